@@ -42,7 +42,7 @@ PEERD = {("direct", 200): (3.5, 3.8, 3.9), ("cold", 200): (6.5, 11, 13), ("cold"
 def scan(place, numbers, blob, block, source):
     """One row's figures of one run."""
     way = {"refill": REFILL} if source == "direct" else through_waggle()
-    busy, idle = machine_ticks()
+    busy, idle, _ = machine_ticks()
     figures, traffic = read_together(place, numbers, blob, {**way, "scan": block})
     busy, idle = (after - before for after, before in zip(machine_ticks(), (busy, idle)))
     if wrong := [each["digest"] for each in figures if each["digest"] != blob.digest]:

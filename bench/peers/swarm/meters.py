@@ -80,13 +80,14 @@ class Meter:
         """Processor seconds, MiB, drops, the machine's idle share of this run."""
         self._stopped.set()
         self._sampler.join()
-        busy, idle = (after - before for after, before in zip(machine_ticks(), self._ticks))
+        busy, idle, stolen = (after - before for after, before in zip(machine_ticks(), self._ticks))
         self.nodes.sample_memory()
         return {
             "cpu_nodes_s": self.nodes.cpu_seconds() - self._cpu[self.nodes],
             "cpu_origin_s": self.origin.cpu_seconds() - self._cpu[self.origin],
             "rss_mib": self.nodes.resident_mib, "rss_anon_mib": self.nodes.anonymous_mib,
             "cpu_idle_percent": 100 * idle / max(1, busy + idle),
+            "cpu_stolen_percent": 100 * stolen / max(1, busy + idle),
             "port_drops": self._port_drops(), "tcp_timeouts": self._tcp_timeouts(),
             "packets_per_mib": self._packets(),
         }
@@ -166,8 +167,8 @@ def _ports():
 
 
 def machine_ticks():
-    """(busy, idle) of all processors; time that the host took away counts as busy."""
+    """(busy, idle, stolen) of all processors; time that the host took away counts as busy, too."""
     with open("/proc/stat") as file:
         ticks = [int(word) for word in file.readline().split()[1:9]]
     idle = ticks[3] + ticks[4]
-    return sum(ticks) - idle, idle
+    return sum(ticks) - idle, idle, ticks[7]

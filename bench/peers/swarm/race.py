@@ -10,6 +10,7 @@ import threading
 import time
 
 _TICK_SECONDS = 0.01
+_WARM_SECONDS = 2  # free memory stays with a virtual machine
 _CALM_SECONDS = 0.1  # between looks while nobody can have ended: looking costs the processors that are measured
 
 
@@ -104,11 +105,11 @@ class WarmReserve:
     def __init__(self, count):
         self._file = _touched(count)
         self._count = self._left = self._file.tell()
-        self._before = self._others()
         self._over = threading.Event()
         self._thread = threading.Thread(target=self._follow, daemon=True)
 
     def __enter__(self):
+        self._before = self._others()
         self._thread.start()
 
     def __exit__(self, *_):
@@ -131,9 +132,10 @@ class WarmReserve:
 def run(system, meter, plan, shape):
     """The figures of one run, or an error."""
     system.liars = plan.liars
+    written = shape.nodes * shape.blob_bytes
+    reserve = WarmReserve(written)  # what the run before has freed is still warm
     system.prepare()
-    reserve = WarmReserve(shape.nodes * shape.blob_bytes)
-    warm_memory(shape.nodes * shape.blob_bytes)
+    warm_memory(int(written * min(1, _WARM_SECONDS / plan.bound)))
     with reserve:
         return _race(system, meter, plan, shape)
 
@@ -179,7 +181,7 @@ def figures(ended, plan, shape, spent):
         "cpu_s_per_gib": (spent["cpu_nodes_s"] + spent["cpu_origin_s"]) / delivered,
         "cpu_origin_s_per_gib": spent["cpu_origin_s"] / delivered,
         "rss_mib": spent["rss_mib"], "rss_anon_mib": spent["rss_anon_mib"],
-        "cpu_idle_percent": spent["cpu_idle_percent"], "port_drops": spent["port_drops"],
-        "tcp_timeouts": spent["tcp_timeouts"],
+        "cpu_idle_percent": spent["cpu_idle_percent"], "cpu_stolen_percent": spent["cpu_stolen_percent"],
+        "port_drops": spent["port_drops"], "tcp_timeouts": spent["tcp_timeouts"],
         "packets_per_mib": spent["packets_per_mib"],
     }

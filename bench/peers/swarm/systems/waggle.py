@@ -52,6 +52,8 @@ class Waggle(HttpSystem):
                                                        "--lie", "bytes"])
         members = self._members = [*self.nodes, *([self._node(self.lab.origin)] if warm else [])]
         start_together(members)
+        for node in members:  # draining one after the other would take as long as the run
+            self.scratch.defer(node.process.kill)
         if warm:
             self._fetch_once(self.lab.origin)
         time.sleep(_SETTLE_SECONDS)
