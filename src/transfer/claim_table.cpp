@@ -64,10 +64,15 @@ void ClaimTable::measure(TimePoint now, Wanter& wanter, std::uint64_t received) 
     const Duration since = now - *wanter.measured_at;
     if (since < pace_window) return;
     const std::uint64_t before = received < wanter.received ? 0 : wanter.received;  // begun again
+    // When upstream pauses, who tells of that first is not slow, and who was slow is not fast.
+    const bool was_slow = wanter.pace && !wanter.kept_up && *wanter.pace < slow_pace_;
+    wanter.kept_up =
+        received_ > 0 && !was_slow && 2 * (received - before) >= received_ - wanter.fetched;
     wanter.is_young = !wanter.pace && since < young_for;
     wanter.pace = static_cast<double>(received - before) / to_seconds(since);
   }
   wanter.received = received;
+  wanter.fetched = received_;
   wanter.measured_at = now;
   if (now - slow_pace_at_ < pace_window) return;
   std::vector<double> paces;
@@ -88,7 +93,7 @@ bool ClaimTable::is_slow(TimePoint now, const Wanter& wanter) const {
   if (wanter.is_accused) return true;
   if (!wanter.pace) return false;
   const double slow = (wanter.is_young ? young_pace_share : 1) * slow_pace_;
-  return *wanter.pace < slow || now - *wanter.measured_at >= pace_lives;
+  return (*wanter.pace < slow && !wanter.kept_up) || now - *wanter.measured_at >= pace_lives;
 }
 
 bool ClaimTable::is_accused(const NodeId& node) const {

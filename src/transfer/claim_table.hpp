@@ -146,6 +146,8 @@ class ClaimTable {
     std::optional<TimePoint> measured_at;
     std::optional<double> pace;          ///< since the WANT before [bytes per second]
     bool is_young = false;               ///< the first one, and short
+    std::uint64_t fetched = 0;           ///< by all claimants, when it was measured
+    bool kept_up = false;                ///< with them in that window, however little they brought
     HopName accuses = 0;                 ///< whom it banned last
     bool is_accused = false;             ///< by accusers_min others
     std::uint64_t answered_request = 0;  ///< for retries: the same answer again

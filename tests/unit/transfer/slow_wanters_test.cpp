@@ -62,4 +62,25 @@ TEST_SUITE("transfer/slow_wanters") {
     REQUIRE(nothing);
     CHECK(*nothing <= 2s);
   }
+
+  TEST_CASE("when upstream pauses nobody is slow for it, and who was slow stays so") {
+    constexpr TimePoint began{1000s};
+    constexpr int nodes = 10;
+    const auto node = [](int i) { return NodeId{.bytes = {static_cast<std::byte>(i + 1)}}; };
+    ClaimTable table(began, node(0));
+    std::vector<ExtentClaim> denied;
+    for (int step = 0; step < 44; ++step) {  // each tells once a second, the last has a tenth
+      CAPTURE(step);
+      const TimePoint now = began + step * 100ms;
+      const std::uint64_t fetched = rate / 10 * std::min(step, 30);
+      ProgressMessage progress{.incarnation = 1};
+      progress.items.push_back({{ExtentIndex{0}, 1}, fetched});
+      table.progress(now, node(0), progress, denied);
+      const int teller = step % nodes;
+      const std::uint64_t bytes = teller == nodes - 1 ? fetched / 10 : fetched;
+      table.want(now, node(teller), {1, 1, 0, std::nullopt, {}, {}, bytes}, denied);
+      for (int i = 0; i < nodes - 1; ++i) CHECK_FALSE(table.is_slow(now, node(i)));
+      if (step >= 20) CHECK(table.is_slow(now, node(nodes - 1)));
+    }
+  }
 }
