@@ -257,6 +257,7 @@ void KeyTable::add_transfer_and_upstream() {
   now("transfer.threads", count(WAGGLE_KEY(transfer.threads)));
   now("transfer.dscp", count(WAGGLE_KEY(transfer.dscp)));
   now("transfer.relay", flag(WAGGLE_KEY(transfer.relay)));
+  now("transfer.mesh_members", count(WAGGLE_KEY(transfer.mesh_members)));
   now("transfer.multicast", text(WAGGLE_KEY(transfer.multicast)));
   later("transfer.early_bytes", choice(WAGGLE_KEY(transfer.early_bytes), {"members", "own"}));
 
@@ -516,6 +517,8 @@ void validate(ConfigResult& result) {
       fail(key, "must be 0 (no limit) or at least 64KiB, per second");
   }
   if (config.transfer.dscp > 63) fail("transfer.dscp", "must be a code point of 0 to 63");
+  if (config.transfer.mesh_members > limits::sessions_max / 2)
+    fail("transfer.mesh_members", "must be 0 to 128: a node has 256 sessions at most");
   const auto in_flight = config.upstream.in_flight_per_host;
   if (in_flight == 0 || in_flight > limits::host_entries_max)
     fail("upstream.in_flight_per_host", "must be 1 to 4096");

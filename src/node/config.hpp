@@ -48,6 +48,7 @@ struct Config {
     std::uint64_t dscp = 0;
     std::string early_bytes = "members";
     bool relay = true;
+    std::uint64_t mesh_members = 64;
     std::string multicast;  ///< group:port; empty: not used
   } transfer;
   struct Upstream {

@@ -175,6 +175,7 @@ void NodeDriver::open_cluster() {
   core.exchange.upstream_allowed = config.mirror.on_miss == "fetch";
   core.exchange.reports_sent_blocks = true;
   core.exchange.relays = config.transfer.relay;
+  core.exchange.mesh_members = config.transfer.mesh_members;
   core.exchange.hash_lanes = sha256_lanes();
   core.exchange.extents_ahead_max = extents_ahead(config.mirror);
   core.exchange.in_flight_per_host = static_cast<std::uint32_t>(config.upstream.in_flight_per_host);

@@ -3,6 +3,7 @@
 
 #include "base/assert.hpp"
 #include "base/limits.hpp"
+#include "base/timer_table.hpp"
 #include "transfer/exchange_impl.hpp"
 
 #include <algorithm>
@@ -15,6 +16,8 @@ using namespace std::chrono_literals;
 
 constexpr Duration session_idle_max = 30s;
 constexpr Duration session_check_period = 5s;
+constexpr Duration mesh_delay = 1s;  // a node that joins has seen by then how large the cluster is
+constexpr Duration mesh_period = 60s;  // Linux forgets a connection's least round trip after 300 s
 
 ClaimsConfig claims_config(const ExchangeConfig& config, const Identity& identity) {
   return {.self = identity.node_id(),
@@ -114,11 +117,30 @@ void Exchange::Impl::sweep() {
   }
 }
 
+std::span<const NodeId> Exchange::Impl::mesh() const {
+  const auto members = context.view.registrar_candidates();
+  return members.size() <= config.mesh_members ? members : std::span<const NodeId>();
+}
+
+void Exchange::Impl::keep_mesh(TimePoint now) {
+  mesh_at = now + mesh_period;
+  for (const NodeId& node : mesh()) {
+    if (const auto session = context.sessions.newest(node)) {
+      context.send(*session, CloseMessage{});  // of no swarm: bytes for TCP to time
+    } else if (context.self() < node && !context.scores.is_banned(now, node)) {
+      context.emit(EnsureSession{node});
+    }
+  }
+}
+
 void Exchange::Impl::close_idle_sessions(TimePoint now) {
   sessions_at = now + session_check_period;
   std::set<SessionId> used;
   for (const auto& [id, swarm] : swarms) {
     for (const SessionId session : swarm->peer_sessions()) used.insert(session);
+  }
+  for (const NodeId& node : mesh()) {
+    if (const auto session = context.sessions.newest(node)) used.insert(*session);
   }
   for (const auto& [id, session] : context.sessions.all()) {
     if (used.contains(id) || id == group_session) continue;
@@ -207,6 +229,7 @@ void Exchange::remove_reader(TimePoint now, SwarmId swarm, ReaderId reader) {
 
 void Exchange::members_changed(TimePoint now) {
   impl_->claims.set_members(now, impl_->context.view.registrar_candidates());
+  if (!impl_->mesh().empty()) impl_->mesh_at = earliest(impl_->mesh_at, now + mesh_delay);
   impl_->settle(now);
 }
 
@@ -235,6 +258,7 @@ void Exchange::handle_timeout(TimePoint now) {
   const auto due = impl_->claims.poll_timeout();
   if (due && *due <= now) impl_->claims.handle_timeout(now);
   for (auto& [id, swarm] : impl_->swarms) swarm->handle_timeout(now);
+  if (impl_->mesh_at && *impl_->mesh_at <= now) impl_->keep_mesh(now);
   if (impl_->sessions_at <= now) impl_->close_idle_sessions(now);
   impl_->settle(now);
 }
@@ -461,6 +485,7 @@ std::optional<TimePoint> Exchange::poll_timeout() const {
   };
   for (const auto& [id, swarm] : impl_->swarms) take(swarm->poll_timeout());
   if (!impl_->context.sessions.all().empty()) take(impl_->sessions_at);
+  take(impl_->mesh_at);
   return next;
 }
 

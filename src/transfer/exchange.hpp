@@ -63,6 +63,8 @@ struct ExchangeConfig {
   Duration request_timeout_min = std::chrono::seconds(1);
   bool upstream_allowed = true;  ///< false: peers or nothing, no claims
   bool relays = true;  ///< passes on fresh chunks as they come; false: verified ones, on request
+  /// In a cluster of up to so many members all keep a session with each other (decision D-183).
+  std::size_t mesh_members = 0;
   bool reports_sent_blocks = false;  ///< the driver calls block_sent: then a peer with
                                      ///< limits::requests_per_peer_max unsent blocks gets BUSY
 };

@@ -54,6 +54,9 @@ struct Exchange::Impl {
   [[nodiscard]] std::uint32_t extents_max(const std::vector<Swarm*>& asking) const;
   void share_permits(TimePoint now);
   void sweep();
+  /// With whom a session is kept, in use or not; this node among them.
+  [[nodiscard]] std::span<const NodeId> mesh() const;
+  void keep_mesh(TimePoint now);
   void close_idle_sessions(TimePoint now);
   void dispatch(TimePoint now, SessionId id, const SessionMessage& message);
 
@@ -66,6 +69,7 @@ struct Exchange::Impl {
   BlobServer server;
   std::uint64_t next_swarm = 1;
   TimePoint sessions_at;
+  std::optional<TimePoint> mesh_at;
 };
 
 }  // namespace waggle::transfer

@@ -29,7 +29,7 @@ using namespace std::chrono_literals;
 
 constexpr int notsent_low_water_bytes =
     32 * 1024;  // what the kernel may hold unsent: control waits behind it
-constexpr int keepalive_idle_seconds = 10;
+constexpr int keepalive_idle_seconds = 30;  // dozens of sessions may be idle for good
 constexpr int keepalive_interval_seconds = 5;
 constexpr int keepalive_probes = 2;
 constexpr unsigned user_timeout_ms =
