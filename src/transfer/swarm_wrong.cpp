@@ -66,7 +66,7 @@ void Swarm::replace_wrong(TimePoint now, ChunkIndex chunk, const Download& downl
         });
     if (is_asked) set_aside(now, *stripe.repaired_by);
     stripe.restart();
-    stripe.is_overdue = is_asked || is_first;
+    stripe.is_overdue = is_asked || is_first || stripe.vouched != 0;
   }
   refresh_open(chunk);
   // It has the chunk, whether it has said so or not.
@@ -191,8 +191,10 @@ void Swarm::judge_relay(TimePoint now, ChunkIndex chunk) {
   const auto arriving = arriving_.find(chunk);
   if (arriving == arriving_.end()) return;
   for (RelayStripe& stripe : arriving->second.stripes) {
-    const bool is_liars = stripe.sender && liars.contains(*stripe.sender);
-    stripe.is_overdue = stripe.is_overdue || (is_liars && stripe.received == 0);
+    // Who vouches for wrong bytes will send no others. A vouch by link convicts only once the
+    // right ones are here.
+    const bool is_final = stripe.vouched != 0 || (stripe.sender && liars.contains(*stripe.sender));
+    stripe.is_overdue = stripe.is_overdue || (is_final && stripe.received == 0);
   }
 }
 
