@@ -230,6 +230,11 @@ struct RelayedChunk {
       return stripe.feeder(group_session) != nullptr;
     });
   }
+  /// Some of it came by request.
+  [[nodiscard]] bool is_repaired() const {
+    return std::any_of(stripes.begin(), stripes.end(),
+                       [](const RelayStripe& stripe) { return stripe.repaired_by.has_value(); });
+  }
   [[nodiscard]] bool is_overdue() const {
     return std::any_of(stripes.begin(), stripes.end(),
                        [](const RelayStripe& stripe) { return stripe.is_missed(); });

@@ -252,6 +252,8 @@ void Swarm::mark_have(TimePoint now, ChunkIndex chunk, ChunkSource source) {
   has_foreign_ = has_foreign_ || source != ChunkSource::upstream;
   open_.reset(to_value(chunk));
   const bool is_relayed = arriving_.contains(chunk) || departing_.contains(chunk);
+  // Others lack the same blocks.
+  const bool was_repaired = arriving_.contains(chunk) && arriving_.at(chunk).is_repaired();
   forget_relayed(now, chunk);
   drop_other_sources(chunk);
   suspects_.erase(chunk);
@@ -262,7 +264,7 @@ void Swarm::mark_have(TimePoint now, ChunkIndex chunk, ChunkSource source) {
   // What was relayed everybody gets: it need not go to few at first, nor at once.
   const bool is_fresh = source == ChunkSource::upstream && !is_relayed;
   (is_fresh ? fresh_haves_ : pending_haves_).push_back(chunk);
-  const bool may_wait = is_relayed && !have_.all();
+  const bool may_wait = is_relayed && !was_repaired && !have_.all();
   const TimePoint told_at = now + (may_wait ? relayed_have_batch : have_batch);
   haves_at_ = std::min(haves_at_.value_or(told_at), told_at);
   const ExtentIndex extent = layout_.extent_of(chunk);
@@ -470,14 +472,7 @@ void Swarm::settle(TimePoint now) {
     return;
   }
   bypass_lazy(now);
-  if (std::exchange(pump_all_, false)) {
-    for (auto& [node, peer] : peers_) pump_peers_.insert(node);
-  }
-  const std::set<NodeId> due = std::exchange(pump_peers_, {});
-  for (const NodeId& node : due) {
-    const auto it = peers_.find(node);
-    if (it != peers_.end()) pump_peer(now, node, it->second);
-  }
+  pump_peers(now);
 }
 
 void Swarm::blob_gone(TimePoint now) {

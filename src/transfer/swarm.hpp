@@ -7,6 +7,7 @@
 #pragma once
 
 #include "transfer/availability.hpp"
+#include "transfer/catch_up.hpp"
 #include "transfer/chunk_picker.hpp"
 #include "transfer/downloads.hpp"
 #include "transfer/exchange_context.hpp"
@@ -210,12 +211,16 @@ class Swarm {
   // swarm_downloads.cpp
   [[nodiscard]] std::optional<BlockBuffer> place_of(TimePoint now, SessionId session,
                                                     const BlockFrame& frame);
+  void pump_peers(TimePoint now);
   void pump_peer(TimePoint now, const NodeId& node, SwarmPeer& peer);
   [[nodiscard]] bool start_download(TimePoint now, const NodeId& node, SwarmPeer& peer);
   /// @param active  chunks that this peer is asked for already
   [[nodiscard]] std::optional<ChunkIndex> pick_chunk(TimePoint now, const NodeId& node,
                                                      const SwarmPeer& peer, std::size_t active);
   [[nodiscard]] std::optional<ChunkIndex> pick_endgame(TimePoint now, const NodeId& node,
+                                                       const SwarmPeer& peer) const;
+  [[nodiscard]] std::size_t pulls_max(TimePoint now) const;
+  [[nodiscard]] std::optional<ChunkIndex> pick_awaited(TimePoint now, const NodeId& node,
                                                        const SwarmPeer& peer) const;
   [[nodiscard]] std::size_t partial_count() const;
   /// Its bytes were wrong, perhaps by another's fault: it is asked for nothing for a while.
@@ -377,6 +382,8 @@ class Swarm {
   void relieve(TimePoint now, const NodeId& node);
 
   // swarm_repair.cpp
+  [[nodiscard]] Duration quiet_time() const;
+  [[nodiscard]] bool do_stripes_come(TimePoint now) const;
   [[nodiscard]] Duration relay_grace(TimePoint now) const;
   [[nodiscard]] bool is_relay_due(TimePoint now, ChunkIndex chunk) const;
   [[nodiscard]] bool was_missed(ChunkIndex chunk) const;
@@ -510,7 +517,7 @@ class Swarm {
   std::optional<TimePoint> sharing_since_;  ///< the first that could be asked for its share
   std::optional<TimePoint> share_taken_;    ///< nothing of this node's share is open since
   std::vector<AskedShare> asked_shares_;    ///< and not received
-  bool has_drawn_ = false;                  ///< its first block, by lot
+  std::optional<TimePoint> drawn_at_;       ///< its first block, by lot
 
   // Relay of fresh chunks.
   RelayRow row_;
@@ -519,6 +526,7 @@ class Swarm {
   std::map<ChunkIndex, RelayedChunk> departing_;  ///< of own fetches
   std::map<ChunkIndex, RelayedChunk> late_;       ///< in the store, and not all sent
   std::optional<TimePoint> first_departed_;
+  CatchUp catch_up_;
   GroupCast cast_;
   GroupTrial trial_;
   bool may_try_ = false;              ///< to fetch what the group brings

@@ -4,6 +4,7 @@
 #include "transfer/swarm.hpp"
 
 #include <algorithm>
+#include <utility>
 
 namespace waggle::transfer {
 namespace {
@@ -22,6 +23,11 @@ constexpr Duration rarely_after = 1s;        // who alone has a chunk of what it
 constexpr std::size_t accusations_max = 64;  // further ones are not remembered
 constexpr std::size_t last_chunks = 3;       // arrive side by side, and nothing hides a delay
 
+constexpr Duration stripes_within = 1s;  // who fetches has heard of a newcomer by then
+constexpr std::size_t pulls_before_stripes = 2;
+constexpr Duration reader_yields = 2s;  // to stripes; less than it waits before upstream is asked
+constexpr Duration crawls_after = 1500ms;  // without half of a chunk that a reader waits for
+
 /// What bytes that passed this proof link.
 std::optional<LinkProof> proven_link(const ChunkProof& proof) {
   const auto* crec = std::get_if<CrecProof>(&proof);
@@ -29,7 +35,30 @@ std::optional<LinkProof> proven_link(const ChunkProof& proof) {
   return crec->follows ? crec->link : std::nullopt;
 }
 
+/// One peer is asked for it, and has sent little: flows share a full link unevenly.
+bool crawls(TimePoint now, const Downloads& downloads, ChunkIndex chunk) {
+  const auto sources = downloads.sources_of(chunk);
+  if (sources.size() != 1 || sources.front() == relay_source) return false;
+  const Download& download = downloads.all().at({sources.front(), chunk});
+  return now - download.started >= crawls_after &&
+         2 * download.received.count() < download.received.size();
+}
+
 }  // namespace
+
+void Swarm::pump_peers(TimePoint now) {
+  if (std::exchange(pump_all_, false)) {
+    for (auto& [node, peer] : peers_) pump_peers_.insert(node);
+  }
+  std::vector<NodeId> due(pump_peers_.begin(), pump_peers_.end());
+  pump_peers_.clear();
+  // Where few chunks may be asked for, not all nodes ask the same peer first.
+  context_.prng.shuffle(std::span(due));
+  for (const NodeId& node : due) {
+    const auto it = peers_.find(node);
+    if (it != peers_.end()) pump_peer(now, node, it->second);
+  }
+}
 
 void Swarm::pump_peer(TimePoint now, const NodeId& node, SwarmPeer& peer) {
   if (!peer.counted || peer.busy_until > now || peer.late_until > now) return;
@@ -51,9 +80,8 @@ void Swarm::pump_peer(TimePoint now, const NodeId& node, SwarmPeer& peer) {
 bool Swarm::start_download(TimePoint now, const NodeId& node, SwarmPeer& peer) {
   const bool is_shared = peer.all && is_to_be_shared();
   const auto wrong = is_shared ? pick_wrong(now, node, peer) : std::nullopt;
+  if (peer.all && availability_.complete() == 1 && draw_share(now, peer)) return false;
   if (is_shared && !wrong) return take_share(now, peer);
-  if (!is_shared && peer.all && availability_.complete() == 1 && draw_share(now, peer))
-    return false;
   if (!is_shared && asked_shares(peer.session) > 0) return false;
   const auto median = median_rate();
   const auto rate = peer.rate.rate();
@@ -90,6 +118,10 @@ bool Swarm::start_download(TimePoint now, const NodeId& node, SwarmPeer& peer) {
 
 std::optional<ChunkIndex> Swarm::pick_chunk(TimePoint now, const NodeId& node,
                                             const SwarmPeer& peer, std::size_t active) {
+  if (const std::size_t most = pulls_max(now); most != SIZE_MAX) {
+    const auto awaited = pick_awaited(now, node, peer);
+    if (awaited || downloads_.all().size() - arriving_.size() >= most) return awaited;
+  }
   const auto allowed = [&](ChunkIndex candidate) { return may_ask(now, node, peer, candidate); };
   std::optional<ChunkIndex> chunk;
   const bool is_scarce = peer.all && is_source_scarce();
@@ -101,6 +133,32 @@ std::optional<ChunkIndex> Swarm::pick_chunk(TimePoint now, const NodeId& node,
     chunk = picker_.pick(open_, allowed, availability_, context_.prng);
   }
   return chunk ? chunk : pick_endgame(now, node, peer);
+}
+
+// Chunks at a time, of all peers together.
+std::size_t Swarm::pulls_max(TimePoint now) const {
+  const std::size_t window = catch_up_.window();
+  if (relay_seen_) {
+    const bool is_link_shared = do_stripes_come(now) || !departing_.empty();
+    return is_link_shared ? window : std::max(window, CatchUp::fills_link);
+  }
+  const bool are_stripes_near = may_relay() && row_.size() > 0 && availability_.complete() == 0 &&
+                                now - *pulling_since_ < stripes_within;
+  return are_stripes_near ? std::max(window, pulls_before_stripes) : SIZE_MAX;
+}
+
+// However full the link is, readers go on.
+std::optional<ChunkIndex> Swarm::pick_awaited(TimePoint now, const NodeId& node,
+                                              const SwarmPeer& peer) const {
+  for (const auto& [id, reader] : readers_) {
+    if (reader.offset >= *size_) continue;
+    const ChunkIndex chunk = layout_.chunk_at(reader.offset);
+    const bool is_due =
+        reader.lazy || chunk == ChunkIndex{0} || now - reader.waiting_since >= reader_yields;
+    const bool lacks_source = open_.test(to_value(chunk)) ? is_due : crawls(now, downloads_, chunk);
+    if (lacks_source && may_ask(now, node, peer, chunk)) return chunk;
+  }
+  return std::nullopt;
 }
 
 std::size_t Swarm::partial_count() const {
@@ -300,6 +358,9 @@ void Swarm::chunk_verified(TimePoint now, ChunkIndex chunk, SessionId source, Ch
     if (source == relay_source) {
       context_.stats.relayed_bytes += layout_.chunk_size(chunk);
       vouch_for(arriving_.at(chunk), chunk);
+    } else {
+      catch_up_.pulled(now - download.started);
+      pump_all_ = pump_all_ || relay_seen_;  // its place in the window may be another peer's
     }
     truth_known(now, chunk, blocks, link);
     mark_have(now, chunk, ChunkSource::peer);

@@ -386,8 +386,10 @@ void Swarm::handle(TimePoint now, SessionId session, const NodeId& node,
     if (to_value(chunk) >= layout_.chunk_count()) continue;
     if (!peer->have.set(to_value(chunk))) continue;
     peer->unprovable.reset(to_value(chunk));
+    // What others had before this node came is not on its way.
+    const bool is_fresh = !availability_.is_spreading(chunk) || arriving_.contains(chunk);
     availability_.add(chunk);
-    if (!have_.test(to_value(chunk))) heard_.try_emplace(chunk, now);
+    if (is_fresh && !have_.test(to_value(chunk))) heard_.try_emplace(chunk, now);
   }
   if (!veiled_.empty()) reveal_due(now);
   pump_peers_.insert(node);

@@ -16,8 +16,8 @@ using namespace std::chrono_literals;
 static_assert(limits::chunk_bytes_max / limits::block_bytes <= 64);  // bits of a RelayVouchMessage
 constexpr Duration abandoned_after = 10s;  // no byte, and nobody has the chunk
 constexpr Duration late_lives = 1s;        // what has not left by then is asked for
-// Who begins later lacks what left before: all of them would ask the few that have it.
-constexpr Duration newcomers_get = 6s;
+// Who begins within this time gets what left before, unasked: all would ask the one that has it.
+constexpr Duration newcomers_get = 1s;
 constexpr std::uint64_t late_bytes_max = 8 * limits::MiB;
 constexpr std::size_t arriving_usual = 8;  // chunks at a time, whatever their size
 constexpr Duration behind_after = 500ms;   // of full links' time in further ones
@@ -187,14 +187,13 @@ void Swarm::chunk_departed(TimePoint now, ChunkIndex chunk, SessionId source,
   }
   // Whoever wants the blob, too, becomes known while its first chunks leave.
   if (!first_departed_) first_departed_ = now;
-  const bool is_rush = now - *first_departed_ < newcomers_get;
   relayed.is_own = true;
   relayed.blocks.assign(blocks.begin(), blocks.end());
   make_whole(relayed, chunk, relayed.source == source);
   relay_crec(now, chunk, relayed);
   if (relayed.has_left() || !has_late_room()) vouch_for(relayed, chunk);
   if (!has_late_room()) return;
-  relayed.newcomers_until = is_rush ? now + newcomers_get : now;
+  relayed.newcomers_until = *first_departed_ + newcomers_get;
   keep_late(now, chunk, std::move(relayed));
 }
 
@@ -232,7 +231,11 @@ void Swarm::relay_late(TimePoint now) {
   for (auto it = late_.begin(); it != late_.end();) {
     auto& [chunk, relayed] = *it;
     for (std::size_t i = 0; i < relayed.stripes.size() && row_.size() > 0; ++i) {
-      if (relayed.is_own) spread(now, chunk, i, relayed);
+      const RelayStripe& stripe = relayed.stripes[i];
+      // A latecomer's link has no room for more than what is fresh.
+      const bool is_past =
+          now >= relayed.newcomers_until && !stripe.told.empty() && !stripe.cast_at;
+      if (relayed.is_own && !is_past) spread(now, chunk, i, relayed);
       pass_on(now, chunk, i, relayed);
     }
     relay_crec(now, chunk, relayed);
@@ -269,7 +272,7 @@ void Swarm::relay_crec(TimePoint now, ChunkIndex chunk, RelayedChunk& relayed) {
 }
 
 void Swarm::pass_crec(TimePoint now, const NodeId& from, const CrecMessage& message) {
-  if (context_.scores.is_banned(now, from)) return;
+  if (context_.scores.is_refused(now, from)) return;  // else the signer answers for it
   if (context_.scores.is_banned(now, message.signer.node_id())) return;
   const Crec crec{message.hash, message.signer, message.signature, message.link};
   const auto known = crecs_.find(message.chunk);
@@ -477,6 +480,7 @@ void Swarm::forget_relayed(TimePoint now, ChunkIndex chunk) {
     relay_lag_ = std::max(now - heard->second, relay_lag_ * 7 / 8);
   }
   if (it != arriving_.end()) {
+    catch_up_.relayed(heard == heard_.end() ? Duration() : now - heard->second);
     end_repair(it->second);
     const bool is_other = downloads_.find(relay_source, chunk) != nullptr;  // not these bytes
     if (has_chunk(chunk) && !proven_) chunk_passed(now, chunk, std::move(it->second), !is_other);

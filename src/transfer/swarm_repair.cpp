@@ -29,19 +29,28 @@ constexpr Duration repair_patience_min = 1s;
 constexpr unsigned doublings_max = 4;
 constexpr std::size_t sources_min = 3;  // of fewer not all ask at once, but an eighth
 constexpr std::uint64_t turns = 8;
+constexpr std::uint64_t turns_of_few = 5;
 constexpr Duration turn_takes = 250ms;
 
 // What is asked anew too soon comes twice, and makes everybody's answers later on the same links.
-Duration repair_patience(const RelayedChunk& relayed) {
-  return repair_patience_min * (1U << std::min(relayed.late_repairs, doublings_max));
+Duration repair_patience(const RelayedChunk& relayed, Duration lag) {
+  return std::clamp(lag, repair_patience_min, grace_max) *
+         (1U << std::min(relayed.late_repairs, doublings_max));
 }
 
 }  // namespace
 
+Duration Swarm::quiet_time() const {
+  return std::clamp(arrival_.expected(quiet_bytes), quiet_min, quiet_max);
+}
+
+bool Swarm::do_stripes_come(TimePoint now) const {
+  return relay_seen_ && now - *relay_seen_ < quiet_time();
+}
+
 Duration Swarm::relay_grace(TimePoint now) const {
   if (!relay_seen_ && row_.size() == 0) return Duration();  // nobody who would
-  const Duration quiet = std::clamp(arrival_.expected(quiet_bytes), quiet_min, quiet_max);
-  if (!relay_seen_ || now - *relay_seen_ >= quiet) return quiet;
+  if (!do_stripes_come(now)) return quiet_time();
   if (hop_lost_ && now - *hop_lost_ < hop_missed) return grace_min;
   const Duration longest = context_.sessions.relay_time(grace_chunks * layout_.chunk_bytes());
   return std::clamp(3 * relay_lag_, grace_min, std::max(grace_max, longest));
@@ -58,7 +67,10 @@ bool Swarm::is_relay_due(TimePoint now, ChunkIndex chunk) const {
     return false;
   }
   const auto heard = heard_.find(chunk);
-  return heard != heard_.end() && now - heard->second < relay_grace(now);
+  if (heard == heard_.end()) return false;
+  // Of a chunk that is only late some stripe has come by then.
+  const Duration grace = relay_grace(now);
+  return now - heard->second < (arriving == arriving_.end() ? std::min(grace, grace_min) : grace);
 }
 
 // It left before its source knew that this node wants it, too: what left later is here already.
@@ -97,23 +109,23 @@ void Swarm::start_repair(TimePoint now, ChunkIndex chunk, RelayedChunk& relayed,
   // One or two have it, and all others lack it: these few would send it to each. The others ask
   // those that asked first.
   const auto turn = static_cast<std::uint64_t>((now - relayed.touched) / turn_takes);
-  const bool is_turn = (turn_ + to_value(chunk) + turn) % turns == 0;
+  // A handful need not, unless that one's uplink is full of stripes.
+  const bool is_busy = row_.size() >= turns_of_few && do_stripes_come(now);
+  const std::uint64_t round = row_.size() >= turns ? turns : is_busy ? turns_of_few : 1;
+  const bool is_turn = (turn_ + to_value(chunk) + turn) % round == 0;
   // What the group lost may be lost for all.
   const bool by_group = relayed.is_from_group();
-  if ((is_late || by_group) && !is_turn && able.size() < sources_min && row_.size() >= turns)
-    return;
+  if ((is_late || by_group) && !is_turn && able.size() < sources_min) return;
   const Download& download = *downloads_.find(relay_source, chunk);
-  const SwarmPeer* chosen = able[context_.prng.below(able.size())];
-  if (!is_late && !by_group && download.crec) {
-    // What a few get for all others comes from the one whose word it is.
-    const auto signer = peers_.find(download.crec->signer.node_id());
-    const bool is_able = signer != peers_.end() &&
-                         std::find(able.begin(), able.end(), &signer->second) != able.end();
-    if (is_able) chosen = &signer->second;
+  const auto signer = download.crec ? peers_.find(download.crec->signer.node_id()) : peers_.end();
+  if (signer != peers_.end() && !by_group && able.size() > 1) {
+    // What a few get for all others comes from the one whose word it is. Nothing else does: all
+    // that follows waits for its uplink.
+    if (std::erase(able, &signer->second) > 0 && !is_late) able = {&signer->second};
   }
-  const SwarmPeer& peer = *chosen;
+  const SwarmPeer& peer = *able[context_.prng.below(able.size())];
   Session& session = *context_.sessions.find(peer.session);
-  RelayedChunk::Repair repair{peer.session, 0, now + repair_patience(relayed)};
+  RelayedChunk::Repair repair{peer.session, 0, now + repair_patience(relayed, relay_lag_)};
   for (std::size_t i = 0; i < relayed.stripes.size(); ++i) {
     // The first block brings the CREC.
     const bool for_proof = i == 0 && !has_links() && !download.crec;
@@ -156,7 +168,7 @@ std::optional<BlockBuffer> Swarm::repair_received(TimePoint now, SessionId sessi
     --entry->asked_blocks;
   }
   if (repair.waiting > 0) --repair.waiting;
-  repair.deadline = now + repair_patience(it->second);
+  repair.deadline = now + repair_patience(it->second, relay_lag_);
   const Download* download = downloads_.find(relay_source, frame.chunk);
   std::optional<BlockBuffer> place;
   RelayStripe& stripe = it->second.stripes[index];

@@ -12,7 +12,7 @@ namespace {
 using namespace std::chrono_literals;
 
 // Asked of a peer beside the one that comes: as much as comes in this time.
-constexpr Duration ahead = 40ms;
+constexpr Duration ahead = 100ms;
 // Of a block, for many draw on the peer; less when nothing comes from anybody. When twice in a row
 // none came, the peer is left alone.
 constexpr Duration share_patience = 15s;
@@ -25,7 +25,10 @@ constexpr Duration help_step = 6s;
 constexpr Duration silence_max = 1s;
 constexpr Duration first_silence_max = 2s;
 constexpr std::uint32_t large_blob = 64;  // chunks: the first block is drawn by lot
-constexpr std::uint32_t lot_chunks = 16;  // from the first ones
+// From behind the first round of turns, and from so many that few draw the same.
+constexpr std::uint64_t lot_begin = 2 * limits::MiB;
+constexpr std::uint64_t lot_bytes = 12 * limits::MiB;
+constexpr Duration turns_known = 300ms;  // by then those that began together know each other
 
 }  // namespace
 
@@ -144,7 +147,7 @@ void Swarm::drop_whole(const SwarmPeer& peer) {
 bool Swarm::take_share(TimePoint now, SwarmPeer& peer) {
   drop_whole(peer);
   // Those that the first chunks wait for do not wait for what was drawn.
-  const std::size_t drawn = has_drawn_ && have_.none() ? 1 : 0;
+  const std::size_t drawn = drawn_at_ && now - *drawn_at_ >= turns_known && have_.none() ? 1 : 0;
   // Whose share comes slowly must not ask for less than the others: it would stay slow.
   const Duration known = arrival_.expected((row_.size() + 1) * block_bytes);
   const Duration each = known > Duration() ? known : peer.rate.expected(block_bytes);
@@ -157,11 +160,11 @@ bool Swarm::take_share(TimePoint now, SwarmPeer& peer) {
 // Who else wants the blob becomes known meanwhile; were the first block the same for all, it would
 // leave as often.
 bool Swarm::draw_share(TimePoint now, SwarmPeer& peer) {
-  if (has_drawn_ || !may_relay() || layout_.chunk_count() < large_blob) return false;
+  if (drawn_at_ || !may_relay() || layout_.chunk_count() < large_blob) return false;
   if (!have_.none() || !arriving_.empty() || !downloads_.empty()) return false;
-  has_drawn_ = true;
-  const ChunkIndex chunk{static_cast<std::uint32_t>(context_.prng.below(lot_chunks))};
-  return ask_share(now, peer, chunk, context_.prng.below(layout_.chunk_bytes() / block_bytes));
+  drawn_at_ = now;
+  const std::uint64_t at = lot_begin + context_.prng.below(lot_bytes);
+  return ask_share(now, peer, layout_.chunk_at(at), at % layout_.chunk_bytes() / block_bytes);
 }
 
 bool Swarm::ask_share(TimePoint now, SwarmPeer& peer, ChunkIndex chunk, std::size_t block) {

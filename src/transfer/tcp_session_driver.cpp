@@ -87,12 +87,7 @@ void TcpSession::uncount_control(std::size_t bytes) {
 void TcpSession::send_payload(const PayloadHeader& header, PayloadSource source) {
   if (closed_) return;
   WAGGLE_ASSERT(header.length <= limits::payload_bytes_max);
-  // A stripe is for all that come after this peer, what was asked for is for the peer alone.
-  const auto place = header.relayed
-                         ? std::find_if(payloads_.begin(), payloads_.end(),
-                                        [](const auto& queued) { return !queued.header.relayed; })
-                         : payloads_.end();
-  payloads_.insert(place, {header, std::move(source)});
+  payloads_.push_back({header, std::move(source)});
   enqueue(payload_record_bytes(header.length));
 }
 

@@ -223,4 +223,38 @@ TEST_SUITE("scenario/first_bytes") {
       CHECK(bypasses <= 8);
     }
   }
+
+  TEST_CASE(
+      "sixteen that begin within five seconds: little comes twice, and every reader goes on") {
+    constexpr double rate = 50 * bytes_per_mbit;
+    const sim::Blob blob = sim::make_blob("layer", 96 * MiB);
+    const auto size = static_cast<double>(blob.size);
+    constexpr int runs = 4;
+    std::uint64_t sent = 0;
+    for (std::uint64_t seed = 1; seed <= runs; ++seed) {
+      CAPTURE(seed);
+      sim::SwarmWorld world(full_links(16, seed, rate));
+      for (sim::NodeIndex i = 0; i < world.size(); ++i)
+        world.pull(i, blob, world.now() + i * 333ms);
+      REQUIRE(world.run_until_done(60s));
+      for (sim::NodeIndex i = 0; i < world.size(); ++i) {
+        sent += world.sent_bytes(i);
+        CHECK(to_seconds(world.reads(i).front().worst_gap) < 6);  // then it would go upstream
+      }
+      CHECK(to_seconds(world.now().time_since_epoch()) / (5 + size / rate) <= 1.12);
+    }
+    CHECK(static_cast<double>(sent) / (runs * 15 * size) <= 1.03);
+  }
+
+  TEST_CASE("who begins late behind a slow upstream catches up at the rate of its own link") {
+    constexpr double rate = 100 * bytes_per_mbit;
+    sim::SwarmWorld world({.node_count = 8, .node = {rate, rate}, .origin_rate = rate / 5});
+    const sim::Blob blob = sim::make_blob("layer", 128 * MiB);
+    for (sim::NodeIndex i = 1; i < world.size(); ++i) world.pull(i, blob);
+    world.pull(0, blob, world.now() + 30s);
+    world.run_until(world.now() + 35s);
+    CHECK(static_cast<double>(world.stats(0).peer_bytes) >= 0.8 * 5 * rate);
+    REQUIRE(world.run_until_done(60s));
+    CHECK(to_seconds(world.reads(0).front().worst_gap) <= 3);  // also where one flow gets little
+  }
 }

@@ -45,16 +45,7 @@ void SwarmLinks::close(PipeIndex index) {
 void SwarmLinks::send(PipeIndex index, Message message) {
   Pipe& pipe = pipes_[index];
   WAGGLE_ASSERT(pipe.open);
-  if (message.is_control) {
-    pipe.controls.push_back(std::move(message));
-  } else {
-    const auto place =
-        message.group != relayed_group
-            ? pipe.payloads.end()
-            : std::find_if(pipe.payloads.begin(), pipe.payloads.end(),
-                           [](const Message& each) { return each.group != relayed_group; });
-    pipe.payloads.insert(place, std::move(message));
-  }
+  (message.is_control ? pipe.controls : pipe.payloads).push_back(std::move(message));
   fill_socket(pipe);
   make_ready(index);
 }

@@ -48,7 +48,7 @@ struct SwarmLinkConfig {
 /// makes of it.
 class SwarmLinks {
  public:
-  /// Goes before payload of other groups, as in a session.
+  /// Is never taken back.
   static constexpr std::uint64_t relayed_group = 0;
   struct Message {
     std::uint32_t bytes = 0;

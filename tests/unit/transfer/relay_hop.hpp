@@ -36,6 +36,7 @@ struct Hop {
   explicit Hop(std::uint64_t own_seed = 1, std::uint32_t extents = 0, std::uint64_t size = 2 * MiB)
       : self(identity_of(own_seed)), layout(size) {
     ExchangeConfig config;
+    config.seed = own_seed;
     config.extents_in_flight_max = extents;
     exchange = std::make_unique<Exchange>(config, self, view, now);
     view.size = layout.size();
@@ -161,12 +162,12 @@ struct Hop {
                                {hop_name(bob.node_id())}});
   }
   /// Dave took chunk 0 from upstream: his word for it comes from Ann, after the stripes.
-  void tell_crec() {
+  void tell_crec(const std::vector<HopName>& next = {}) {
     const std::vector<ChunkHash> blocks = stripes(0);
     const Crec crec =
         Crec::make(dave, {"waggle", key.origin, key.digest, layout.size(), {}}, chunk_hash(blocks));
     tell(from_ann, CrecMessage{key.tag(), ChunkIndex{0}, layout.size(), crec.hash, crec.signer,
-                               crec.signature, std::vector<HopName>{}, blocks});
+                               crec.signature, next, blocks});
   }
   /// All of chunk 0 from Ann, to go on to Bob; hashed, and wrong in its second stripe.
   void take_wrong_chunk() {

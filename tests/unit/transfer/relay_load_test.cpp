@@ -183,4 +183,19 @@ TEST_SUITE("transfer/relay_load") {
       hop.exchange->check_invariants();
     }
   }
+
+  TEST_CASE("what is late is not asked of who fetches it, if another one has it") {
+    for (std::uint64_t seed = 20; seed < 28; ++seed) {
+      CAPTURE(seed);
+      Hop hop(seed);
+      const SessionId to_dave{4};
+      hop.open(to_dave, hop.dave);
+      hop.announce();
+      hop.tell_crec();
+      for (const SessionId session : {to_dave, to_carol})
+        hop.tell(session, HaveMessage{hop.key.tag(), {ChunkIndex{0}}});
+      hop.sleep(500ms);
+      CHECK(hop.asked_of(to_carol).size() == 4);
+    }
+  }
 }

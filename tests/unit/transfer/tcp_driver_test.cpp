@@ -198,8 +198,8 @@ TEST_SUITE("transfer/tcp_driver") {
   }
 
   TEST_CASE(
-      "queued frames can be taken back, relayed ones go first, and a source that fails costs only "
-      "its frame") {
+      "queued frames can be taken back, the others keep their order, and a source that fails "
+      "costs only its frame") {
     asio::io_context context;
     Node a(context);
     Node b(context);
@@ -218,7 +218,7 @@ TEST_SUITE("transfer/tcp_driver") {
     CHECK(a.driver.recall_payload(id, relayed.tag, ChunkIndex{2}) == 1);
     CHECK(a.driver.recall_payload(id, relayed.tag, ChunkIndex{2}) == 0);
     REQUIRE(run_until(context, [&] { return b.payloads.size() == 3; }));
-    CHECK(b.payloads == std::vector{relayed, header_of(1, 10), header_of(4, 10)});
+    CHECK(b.payloads == std::vector{header_of(1, 10), header_of(4, 10), relayed});
     CHECK(a.unavailable == 1);
     CHECK(a.driver.queued_bytes(id) == 0);
   }

@@ -164,4 +164,30 @@ TEST_SUITE("transfer/wrong_stripes") {
     CHECK_FALSE(takes(from_ann, 0));
     hop.exchange->check_invariants();
   }
+
+  // Its vouch names the chunk's link, which convicts only once the right bytes are here.
+  TEST_CASE("who vouches for a wrong stripe is not waited for, convicted or not") {
+    Hop hop;
+    (void)hop.left();
+    hop.take_wrong_chunk();
+    hop.tell(to_carol, HaveMessage{hop.key.tag(), {ChunkIndex{0}}});
+    hop.tell(from_ann, RelayVouchMessage{hop.key.tag(), ChunkIndex{0}, 7, 0b1111, link_mark({})});
+    CHECK(hop.exchange->banned(hop.now).empty());
+    CHECK(hop.asked_of(to_carol) == std::set{second});
+  }
+
+  TEST_CASE("another's signed word goes on, also when a convicted hop brings it") {
+    Hop hop;
+    (void)hop.left();
+    hop.take_wrong_chunk();
+    hop.tell(from_ann, RelayVouchMessage{hop.key.tag(), ChunkIndex{0}, 7, 0b1111, right_hash});
+    REQUIRE(hop.exchange->banned(hop.now).size() == 1);
+    (void)hop.left();
+    hop.tell_crec({hop_name(hop.bob.node_id())});
+    const auto output = hop.exchange->poll_output();
+    REQUIRE(output);
+    const auto& sent = std::get<SendControl>(*output);
+    CHECK(sent.session == to_bob);
+    CHECK(std::holds_alternative<CrecMessage>(*decode_session_message(sent.message)));
+  }
 }

@@ -1,0 +1,43 @@
+// How many chunks a node asks for at once beside the stripes that come unasked. For the swarm;
+// docs/decisions/D-182-latecomers.md.
+#pragma once
+
+#include "base/time.hpp"
+
+#include <algorithm>
+#include <cstddef>
+#include <utility>
+
+namespace waggle::transfer {
+
+/// Who begins late lacks the blob's begin while stripes of its middle fill the link. Whatever it
+/// asks for then makes these late, here and at all that come after it. So pulls take the room that
+/// stripes leave: a window that closes when they lag, and opens while chunks come at once. O(1)
+/// @source RFC 6817 (LEDBAT): give way by delay, before anything is lost
+class CatchUp {
+ public:
+  static constexpr Duration lag_max = std::chrono::milliseconds(150);
+  static constexpr Duration at_once = std::chrono::milliseconds(50);  ///< from request to proof
+  static constexpr std::size_t fills_link = 4;  ///< more end together, and some come twice
+  static constexpr std::size_t window_max = 64;
+
+  /// A chunk came in stripes. @param lag  since a peer said that it has it; zero if none did
+  void relayed(Duration lag) {
+    was_pulled_ = false;
+    window_ = lag > lag_max ? window_ / 2 : std::max<std::size_t>(window_, 1);
+  }
+  /// A chunk came by request.
+  void pulled(Duration took) {
+    // Two in a row: pulls are faster than stripes, so these do not fill the link.
+    const bool has_room = std::exchange(was_pulled_, true) && window_ < fills_link;
+    if (took < at_once || has_room) window_ = std::min(window_ + 1, window_max);
+  }
+  /// [chunks]
+  [[nodiscard]] std::size_t window() const { return window_; }
+
+ private:
+  std::size_t window_ = 1;
+  bool was_pulled_ = false;  ///< the last chunk that came
+};
+
+}  // namespace waggle::transfer
