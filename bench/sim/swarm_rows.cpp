@@ -1,6 +1,7 @@
 // Cases, their bounds, and what is counted of a run.
 #include "sim/swarm_rows.hpp"
 
+#include "base/blob_layout.hpp"
 #include "base/prng.hpp"
 #include "sim/swarm_world.hpp"
 
@@ -230,8 +231,7 @@ void print_case(const Case& c, const SimOptions& options) {
     spread["origin_x"] = rounded(outcome.origin_x, 4);
     spread["origin_end_ratio"] = rounded(outcome.origin_end / bound);
     spread["requests"] = outcome.requests;
-    spread["requests_of_one"] =
-        c.files * ((c.blob_bytes + limits::extent_bytes - 1) / limits::extent_bytes);
+    spread["requests_of_one"] = c.files * BlobLayout(c.blob_bytes).extent_count();
   }
   spread["gap_p50_s"] = rounded(quantile(outcome.gaps, 0.5));
   spread["gap_worst_s"] = rounded(quantile(outcome.gaps, 1));
