@@ -18,6 +18,7 @@
 
 #include <algorithm>
 #include <csignal>
+#include <cstdlib>
 #include <thread>
 #include <utility>
 
@@ -60,6 +61,13 @@ gossip::BroadcastMode broadcast_mode(const std::string& name) {
   if (name == "unicast") return gossip::BroadcastMode::unicast;
   if (name == "multicast") return gossip::BroadcastMode::multicast;
   return gossip::BroadcastMode::automatic;
+}
+
+// Without destructors: answers under way are coroutines that the io_context would destroy after the
+// drivers that they use. The cache needs no farewell, as after `kill -9`.
+[[noreturn]] void exit_at_once(const Config& config, int code) {
+  if (!config.ops.socket.empty()) ::unlink(config.ops.socket.c_str());
+  std::_Exit(code);
 }
 
 }  // namespace
@@ -297,7 +305,12 @@ int NodeDriver::run() {
                config_.config.node.name, identity_->node_id().short_string(),
                config_.config.cluster.name);
   notify_service_manager("READY=1");
-  context_.run();
+  try {
+    context_.run();
+  } catch (const std::exception& error) {
+    spdlog::critical("cannot go on: {}; the cache is kept for the next start", error.what());
+    exit_at_once(config_.config, 1);
+  }
   return 0;
 }
 
@@ -419,8 +432,7 @@ asio::awaitable<void> NodeDriver::wait_signals() {
     }
     if (draining_) {
       spdlog::warn("second signal: leaving at once");
-      context_.stop();
-      co_return;
+      exit_at_once(config_.config, 0);
     }
     drain();
   }

@@ -57,7 +57,8 @@ class NodeDriver : public ops::ApiSource {
   NodeDriver(ConfigResult config, ConfigLoader loader);
   ~NodeDriver() override;
 
-  /// Runs until a signal or `waggle drain` ended the node. @return the exit code
+  /// Runs until a signal or `waggle drain` ended the node. A second signal, or an exception out of
+  /// the loop, ends the process instead. @return the exit code
   int run();
 
   // ops::ApiSource

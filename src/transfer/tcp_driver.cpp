@@ -313,7 +313,8 @@ asio::awaitable<error_code> TcpDriver::Core::shake(ConnectionPtr connection,
       if (error) co_return connection->reason(error);
     }
     const std::size_t wanted = handshake->wanted();
-    if (wanted == 0) co_return error_code{};
+    // The timer may have closed the socket between the last operation and its completion.
+    if (wanted == 0) co_return connection->closed_for;
     const auto [error, size] = co_await asio::async_read(
         connection->socket, asio::buffer(buffer.data(), wanted), no_throw);
     if (error) co_return connection->reason(error);

@@ -1,6 +1,7 @@
 """Crashes, restarts, broken upstreams: nobody else suffers, nothing kept is fetched again, nothing wrong passes."""
 
 import http.client
+import signal
 import time
 
 from harness.cases import case, expect, expect_equal
@@ -134,3 +135,18 @@ def _(context):
     expect_equal([name for name, _ in errors if name == nodes[0].name], [], "the other node's client")
     clients[0].verify(image)
     wait_for(lambda: nodes[0].alive_members() == 1, 5, "the leave was heard")
+
+
+@case("a second signal during a pull ends the daemon at once, and without a crash")
+def _(context):
+    registry = context.registry(10_000_000)
+    image = context.image(registry, 30 * MIB)
+    nodes = context.cluster(registry, 1).nodes
+    clients = make_clients(context.scratch, nodes, Skopeo)
+
+    def leave():
+        wait_for(lambda: nodes[0].have_bytes(image.biggest.digest) > 0, 30, "the pull has begun")
+        nodes[0].process.signal(signal.SIGINT)
+        expect_equal(nodes[0].terminate(10), 0, "exit code")
+
+    release(nodes, clients, image, registry.endpoint, on_start=leave)

@@ -4,6 +4,7 @@
 #include <doctest/doctest.h>
 
 #include <deque>
+#include <thread>
 
 using namespace waggle;
 using namespace waggle::transfer;
@@ -21,6 +22,23 @@ TEST_SUITE("transfer/tcp_driver_hostile") {
                   {Endpoint::v4(127, 0, 0, 1, mute.local_endpoint().port())});
     REQUIRE(run_until(context, [&] { return !a.dials_failed.empty(); }));
     CHECK(a.dials_failed[0] == TransferError::handshake_timeout);
+  }
+
+  TEST_CASE("a handshake's time may be up between any two of its steps") {
+    TcpConfig config = loopback_config();
+    config.handshake_timeout = 20ms;
+    bool was_done = false;
+    for (int steps = 0; !was_done; ++steps) {
+      CAPTURE(steps);
+      asio::io_context context;
+      Node a(context, config), b(context, config);
+      const auto is_over = [&] { return !a.opened.empty() || !a.dials_failed.empty(); };
+      a.dial(b);
+      for (int i = 0; i < steps; ++i) context.poll_one();
+      was_done = is_over() && b.driver.half_open_count() == 0;
+      std::this_thread::sleep_for(config.handshake_timeout);  // as a process without a processor
+      CHECK(run_until(context, [&] { return is_over() && b.driver.half_open_count() == 0; }));
+    }
   }
 
   TEST_CASE("strangers get not one byte") {
