@@ -58,7 +58,10 @@ bool ClaimTable::take(TimePoint now, const NodeId& from, std::uint64_t incarnati
 // On a busy machine, or where many begin at once, the first bytes come late: measured from these
 // on, and judged gently at first. Whoever is taken for slow has its stripes sent another way, too.
 void ClaimTable::measure(TimePoint now, Wanter& wanter, std::uint64_t received) {
-  if (!wanter.measured_at) wanter.first_want = now;
+  if (!wanter.measured_at) {
+    wanter.first_want = now;
+    wanter.fetched_before = received_;
+  }
   const bool begins = !wanter.pace && received == 0 && now - wanter.first_want < first_bytes_max;
   if (wanter.measured_at && !begins) {
     const Duration since = now - *wanter.measured_at;
@@ -66,8 +69,8 @@ void ClaimTable::measure(TimePoint now, Wanter& wanter, std::uint64_t received) 
     const std::uint64_t before = received < wanter.received ? 0 : wanter.received;  // begun again
     // When upstream pauses, who tells of that first is not slow, and who was slow is not fast.
     const bool was_slow = wanter.pace && !wanter.kept_up && *wanter.pace < slow_pace_;
-    wanter.kept_up =
-        received_ > 0 && !was_slow && 2 * (received - before) >= received_ - wanter.fetched;
+    wanter.kept_up = received_ > wanter.fetched_before && !was_slow &&
+                     2 * (received - before) >= received_ - wanter.fetched;
     wanter.is_young = !wanter.pace && since < young_for;
     wanter.pace = static_cast<double>(received - before) / to_seconds(since);
   }

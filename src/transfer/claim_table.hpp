@@ -147,6 +147,7 @@ class ClaimTable {
     std::optional<double> pace;          ///< since the WANT before [bytes per second]
     bool is_young = false;               ///< the first one, and short
     std::uint64_t fetched = 0;           ///< by all claimants, when it was measured
+    std::uint64_t fetched_before = 0;    ///< and when it came
     bool kept_up = false;                ///< with them in that window, however little they brought
     HopName accuses = 0;                 ///< whom it banned last
     bool is_accused = false;             ///< by accusers_min others

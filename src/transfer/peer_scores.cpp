@@ -16,12 +16,14 @@ constexpr Duration longest_ban = std::chrono::hours(24);
 }  // namespace
 
 bool PeerScores::add(TimePoint now, const NodeId& node, double points) {
+  // All that is left to take from a banned node is that it is listened to.
+  if (points < wrong_bytes ? is_refused(now, node) : is_banned(now, node)) return false;
   if (!entries_.contains(node)) make_room();
   Entry& entry = entries_[node];
   entry.points = std::max(0.0, entry.points - decay_per_second * to_seconds(now - entry.updated));
   entry.updated = now;
   entry.points += points;
-  if (entry.points < ban_points || entry.banned_until > now) return false;
+  if (entry.points < ban_points) return false;
   entry.banned_until = now + std::min(longest_ban, first_ban * (1U << std::min(entry.bans, 8U)));
   entry.refused = points < wrong_bytes;
   entry.points = 0;

@@ -20,7 +20,7 @@ class PeerScores {
   static constexpr double wrong_bytes = 100;
   static constexpr double malformed_frame = 50;
 
-  /// True when this bans the node now.
+  /// True when this bans the node now, or refuses one that was only banned.
   bool add(TimePoint now, const NodeId& node, double points);
   /// Nothing that it sends or says is used.
   [[nodiscard]] bool is_banned(TimePoint now, const NodeId& node) const;

@@ -35,6 +35,18 @@ TEST_SUITE("transfer/peer_scores") {
     CHECK_FALSE(scores.is_banned(start, node(2)));
   }
 
+  TEST_CASE("who is banned for wrong bytes and goes on with malformed messages is refused") {
+    PeerScores scores;
+    const TimePoint now{};
+    CHECK(scores.add(now, node(1), PeerScores::wrong_bytes));
+    CHECK_FALSE(scores.add(now, node(1), PeerScores::wrong_bytes));
+    CHECK_FALSE(scores.add(now, node(1), PeerScores::malformed_frame));
+    CHECK_FALSE(scores.is_refused(now, node(1)));
+    CHECK(scores.add(now, node(1), PeerScores::malformed_frame));
+    CHECK_FALSE(scores.add(now, node(1), PeerScores::wrong_bytes));
+    CHECK(scores.is_refused(now, node(1)));
+  }
+
   TEST_CASE("points decay by 10 a minute") {
     PeerScores scores;
     CHECK_FALSE(scores.add(TimePoint{}, node(1), 95));

@@ -83,4 +83,23 @@ TEST_SUITE("transfer/slow_wanters") {
       if (step >= 20) CHECK(table.is_slow(now, node(nodes - 1)));
     }
   }
+
+  TEST_CASE("who is slow is found also long after the blob came from upstream") {
+    constexpr TimePoint began{1000s};
+    const auto node = [](int i) { return NodeId{.bytes = {static_cast<std::byte>(i + 1)}}; };
+    ClaimTable table(began, node(0));
+    std::vector<ExtentClaim> denied;
+    for (const std::uint64_t fetched : {rate, 2 * rate}) {
+      ProgressMessage progress{.incarnation = 1};
+      progress.items.push_back({{ExtentIndex{0}, 1}, fetched});
+      table.progress(began, node(0), progress, denied);
+    }
+    for (int second = 0; second <= 3; ++second) {
+      for (int i = 1; i <= 5; ++i) {
+        const std::uint64_t bytes = (i == 5 ? rate / 10 : rate) * second;
+        table.want(began + 60s + second * 1s, node(i), {1, 1, 0, {}, {}, {}, bytes}, denied);
+      }
+    }
+    for (int i = 1; i <= 5; ++i) CHECK(table.is_slow(began + 63s, node(i)) == (i == 5));
+  }
 }
