@@ -5,6 +5,7 @@
 #include "base/siphash.hpp"
 
 #include <algorithm>
+#include <numeric>
 #include <tuple>
 #include <utility>
 
@@ -15,7 +16,14 @@ namespace {
 /// or gone. With so many others or more they come back soon, so that a node has sessions with some
 /// dozens, not all.
 constexpr std::size_t large = 192;
-constexpr std::size_t shift_step = relay_fan + 1;
+
+/// Places per round. Every node comes to every place: the last ones have less to send, and the work
+/// of slow nodes.
+std::size_t shift_step(std::size_t places) {
+  std::size_t step = relay_fan + 1;
+  while (std::gcd(step, places) != 1) step += relay_fan;
+  return step;
+}
 
 }  // namespace
 
@@ -72,8 +80,8 @@ std::vector<HopName> RelayRow::hops(std::uint64_t stripe) const {
   if (size == 0) return {};
   const std::size_t turn = stripe % relay_fan;
   const std::uint64_t round = stripe / relay_fan;
-  const std::size_t shift =
-      row_.size() < large ? round * shift_step : round % relay_fan * (row_.size() / relay_fan + 1);
+  const std::size_t shift = row_.size() < large ? round * shift_step(size)
+                                                : round % relay_fan * (row_.size() / relay_fan + 1);
   const std::size_t inner = 1 + inner_hops(size - 1);
   std::vector<HopName> first, rest;
   for (std::size_t place = 0; place < size; ++place) {

@@ -213,8 +213,7 @@ struct RelayedChunk {
   std::vector<ChunkHash> blocks;    ///< their hashes, as the CREC says; empty until then
   SessionId source = fetch_source;  ///< where its bytes come from
   bool is_own = false;              ///< this node took it from upstream
-  TimePoint touched{};              ///< when its last byte came; or its ways were forgotten
-  TimePoint newcomers_until{};      ///< they get it from the store
+  TimePoint touched{};              ///< when its last byte came
 
   [[nodiscard]] bool waits() const {
     return proof.waits() || std::any_of(stripes.begin(), stripes.end(),

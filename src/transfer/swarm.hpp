@@ -296,7 +296,6 @@ class Swarm {
   void keep_late(TimePoint now, ChunkIndex chunk, RelayedChunk relayed);
   [[nodiscard]] bool has_late_room() const;
   void relay_late(TimePoint now);
-  void forget_ways(ChunkIndex chunk, RelayedChunk& relayed);
   void relay_crec(TimePoint now, ChunkIndex chunk, RelayedChunk& relayed);
   void pass_crec(TimePoint now, const NodeId& from, const CrecMessage& message);
   [[nodiscard]] bool begin_arriving(TimePoint now, ChunkIndex chunk);

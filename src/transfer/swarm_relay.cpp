@@ -192,9 +192,7 @@ void Swarm::chunk_departed(TimePoint now, ChunkIndex chunk, SessionId source,
   make_whole(relayed, chunk, relayed.source == source);
   relay_crec(now, chunk, relayed);
   if (relayed.has_left() || !has_late_room()) vouch_for(relayed, chunk);
-  if (!has_late_room()) return;
-  relayed.newcomers_until = *first_departed_ + newcomers_get;
-  keep_late(now, chunk, std::move(relayed));
+  if (has_late_room()) keep_late(now, chunk, std::move(relayed));
 }
 
 // A hop that could reach none of those after it while the stripe came, or got the chunk another way
@@ -228,34 +226,23 @@ void Swarm::keep_late(TimePoint now, ChunkIndex chunk, RelayedChunk relayed) {
 void Swarm::relay_late(TimePoint now) {
   if (late_.empty() || ended_) return;
   refresh_row();
+  // A latecomer's link has no room for more than what is fresh.
+  const bool is_young = first_departed_ && now - *first_departed_ < newcomers_get;
   for (auto it = late_.begin(); it != late_.end();) {
     auto& [chunk, relayed] = *it;
     for (std::size_t i = 0; i < relayed.stripes.size() && row_.size() > 0; ++i) {
       const RelayStripe& stripe = relayed.stripes[i];
-      // A latecomer's link has no room for more than what is fresh.
-      const bool is_past =
-          now >= relayed.newcomers_until && !stripe.told.empty() && !stripe.cast_at;
+      const bool is_past = !is_young && !stripe.told.empty() && !stripe.cast_at;
       if (relayed.is_own && !is_past) spread(now, chunk, i, relayed);
       pass_on(now, chunk, i, relayed);
     }
     relay_crec(now, chunk, relayed);
-    bool is_over = false;
-    const bool is_due = now - relayed.touched >= late_lives;
-    if (is_due && !(relayed.waits_for_group() && may_use_group(now))) {
-      vouch_for(relayed, chunk);
-      forget_ways(chunk, relayed);
-      relayed.touched = now;
-      is_over = now >= relayed.newcomers_until;
-    }
+    const bool is_over =
+        now - relayed.touched >= late_lives && !(relayed.waits_for_group() && may_use_group(now));
+    if (is_over) vouch_for(relayed, chunk);
+    if (is_over && chunk == ChunkIndex{0}) head_ways_.branches.clear();
     it = is_over ? late_.erase(it) : std::next(it);
   }
-}
-
-// What has not left on them by now is asked for. A stripe has few, and newcomers need the room.
-void Swarm::forget_ways(ChunkIndex chunk, RelayedChunk& relayed) {
-  for (RelayStripe& stripe : relayed.stripes) stripe.branches.clear();
-  relayed.proof.branches.clear();
-  if (chunk == ChunkIndex{0}) head_ways_.branches.clear();
 }
 
 // What proves the chunk, down chains of its own.

@@ -28,6 +28,7 @@ constexpr std::uint32_t large_blob = 64;  // chunks: the first block is drawn by
 // From behind the first round of turns, and from so many that few draw the same.
 constexpr std::uint64_t lot_begin = 2 * limits::MiB;
 constexpr std::uint64_t lot_bytes = 12 * limits::MiB;
+static_assert(lot_begin + lot_bytes <= (large_blob - 1) * limits::chunk_bytes_min);
 constexpr Duration turns_known = 300ms;  // by then those that began together know each other
 
 }  // namespace

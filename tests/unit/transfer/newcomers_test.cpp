@@ -3,6 +3,7 @@
 #include "relay_hop.hpp"
 
 #include "transfer/session_message.hpp"
+#include "transfer/swarm.hpp"
 
 #include <doctest/doctest.h>
 
@@ -95,5 +96,37 @@ TEST_SUITE("transfer/newcomers") {
     hop.tell(from_ann, RelayMessage{hop.key.tag(), ChunkIndex{0}, 0, hop.layout.size(), 7, {}});
     CHECK(hop.frame(0).has_value());
     CHECK(hop.left() == Left{"3 R", "3 B0"});
+  }
+
+  TEST_CASE("what has left of a chunk is sent to a newcomer before the chunk is whole") {
+    Hop hop;
+    const FetchId fetch = hop.wait_for_own_fetch();
+    hop.exchange->fetch_bytes(hop.now, fetch, ChunkIndex{0}, 64 * KiB);
+    (void)hop.passing();
+    hop.open(SessionId{4}, hop.dave);
+    hop.sleep(500ms);
+    CHECK(hop.passing().size() == 1);
+  }
+
+  TEST_CASE("a newcomer that is granted a later extent before it knows the size waits for that") {
+    const Identity self = identity_of(1);
+    const SwarmKey key{sha256_of(as_bytes("content")), "https://r:443"};
+    const BlobLayout layout(64 * MiB);
+    const TimePoint now{};
+    const ExchangeConfig config;
+    FixedView view;
+    Claims claims({.self = self.node_id()});
+    ExchangeContext context{config, self, view, claims, Prng(1)};
+    Swarm swarm(context, SwarmId{1}, key, now);
+    swarm.add_reader(now, ReaderId{1}, 0);
+    swarm.extent_granted(now, ExtentIndex{1}, 1);
+    swarm.hint_size(now, layout.size());
+    swarm.blob_opened(now, std::vector<StoredChunk>{});
+    swarm.settle(now);
+    std::vector<std::uint64_t> offsets;
+    for (const ExchangeOutput& output : context.outputs) {
+      if (const auto* start = std::get_if<StartFetch>(&output)) offsets.push_back(start->offset);
+    }
+    CHECK(offsets == std::vector{layout.extent_size(ExtentIndex{0})});
   }
 }

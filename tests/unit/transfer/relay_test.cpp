@@ -75,7 +75,7 @@ TEST_SUITE("transfer/relay") {
 
   TEST_CASE("whoever sends stripes, all others pass on as much at any time") {
     const SwarmTag tag{};
-    for (const std::size_t count : {8U, 17U, 32U, 100U}) {
+    for (const std::size_t count : {8U, 11U, 16U, 17U, 32U, 100U}) {
       CAPTURE(count);
       std::vector<NodeId> nodes;
       for (std::uint32_t i = 1; i <= count; ++i) nodes.push_back(identity_of(i).node_id());
@@ -98,6 +98,20 @@ TEST_SUITE("transfer/relay") {
         }
         for (const NodeId& other : others) CHECK(sent[hop_name(other)] >= 4 * (count - 2) * 9 / 10);
       }
+    }
+  }
+
+  TEST_CASE("each comes last in turn, where the work of slow nodes goes, however many they are") {
+    std::vector<NodeId> others;
+    for (std::uint32_t count = 1; count <= 64; ++count) {
+      others.push_back(identity_of(count + 1).node_id());
+      std::sort(others.begin(), others.end());
+      RelayRow row(SwarmTag{}, identity_of(1).node_id());
+      row.set_others(others);
+      std::set<HopName> last;
+      for (std::uint64_t round = 0; round < count; ++round)
+        last.insert(row.hops(round * relay_fan).back());
+      CHECK(last.size() == count);
     }
   }
 
