@@ -17,8 +17,7 @@ namespace {
 /// dozens, not all.
 constexpr std::size_t large = 192;
 
-/// Places per round. Every node comes to every place: the last ones have less to send, and the work
-/// of slow nodes.
+/// Places per round. Every node comes to every place: the last ones have more or less to send.
 std::size_t shift_step(std::size_t places) {
   std::size_t step = relay_fan + 1;
   while (std::gcd(step, places) != 1) step += relay_fan;
@@ -75,23 +74,29 @@ void RelayRow::set_others(std::vector<NodeId> others) {
   for (const Place& place : places) row_.push_back(std::get<NodeId>(place));
 }
 
-std::vector<HopName> RelayRow::hops(std::uint64_t stripe) const {
-  const std::size_t size = std::min(row_.size(), limits::relay_hops_max);
+// Were slow nodes to keep their places, their work would go to the same few in every round.
+std::vector<HopName> RelayRow::hops(std::uint64_t stripe, const IsSlow& is_slow) const {
+  std::vector<HopName> fit, slow;
+  for (const NodeId& node : row_) (is_slow(hop_name(node)) ? slow : fit).push_back(hop_name(node));
+  if (fit.empty()) fit.swap(slow);
+  const std::size_t size = std::min(fit.size(), limits::relay_hops_max);
   if (size == 0) return {};
+  slow.resize(std::min(slow.size(), limits::relay_hops_max - size));
   const std::size_t turn = stripe % relay_fan;
   const std::uint64_t round = stripe / relay_fan;
   const std::size_t shift = row_.size() < large ? round * shift_step(size)
-                                                : round % relay_fan * (row_.size() / relay_fan + 1);
-  const std::size_t inner = 1 + inner_hops(size - 1);
+                                                : round % relay_fan * (fit.size() / relay_fan + 1);
+  const std::size_t inner = 1 + inner_hops(size + slow.size() - 1);
   std::vector<HopName> first, rest;
   for (std::size_t place = 0; place < size; ++place) {
     // Every fourth may be one too few: then the last has two turns, and few to send to in both.
     const bool is_turn = place % relay_fan == turn || place == size - 1;
     const bool passes_on =
         first.size() < inner && (is_turn || size - place <= inner - first.size());
-    (passes_on ? first : rest).push_back(hop_name(row_[(place + shift) % row_.size()]));
+    (passes_on ? first : rest).push_back(fit[(place + shift) % fit.size()]);
   }
   first.insert(first.end(), rest.begin(), rest.end());
+  first.insert(first.end(), slow.begin(), slow.end());
   return first;
 }
 

@@ -267,6 +267,7 @@ class RelayRow {
  public:
   /// Equal numbers for nodes of one zone.
   using ZoneOf = std::function<std::uint64_t(const NodeId&)>;
+  using IsSlow = std::function<bool(HopName)>;
 
   RelayRow(
       const SwarmTag& tag, const NodeId& self, ZoneOf zone_of = [](const NodeId&) { return 0; })
@@ -280,7 +281,9 @@ class RelayRow {
   [[nodiscard]] std::span<const NodeId> others() const { return others_; }
   /// To whom the stripe with this number in the blob goes, at most limits::relay_hops_max: the one
   /// that gets it from this node, and then a list for split_hops(). O(others)
-  [[nodiscard]] std::vector<HopName> hops(std::uint64_t stripe) const;
+  /// @param is_slow  these come last, and have no turns while the others are enough
+  [[nodiscard]] std::vector<HopName> hops(
+      std::uint64_t stripe, const IsSlow& is_slow = [](HopName) { return false; }) const;
   /// Those that most of this node's stripes come from or go to, at most eight.
   [[nodiscard]] std::vector<NodeId> neighbours() const;
 

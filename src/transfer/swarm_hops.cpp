@@ -123,16 +123,13 @@ bool Swarm::is_slow(HopName hop) const {
   return node != hops_.end() && candidates_.at(node->second).slow;
 }
 
-// The last of those that pass it on has the least to send: it moves up, and who steps in, beside a
-// turn of its own, gets that place.
 void Swarm::spare_slow(std::vector<HopName>& hops, std::size_t inner) const {
-  const auto is_fast = [&](HopName hop) { return !is_slow(hop); };
-  const auto leaves = hops.begin() + static_cast<std::ptrdiff_t>(inner);
-  auto end = hops.end();
-  for (auto slow = std::stable_partition(hops.begin(), leaves, is_fast); slow != leaves; ++slow) {
-    while (end != leaves && !is_fast(*std::prev(end))) --end;
-    if (end == leaves) return;
-    std::iter_swap(slow, --end);
+  std::size_t end = hops.size();
+  for (std::size_t i = 0; i < inner; ++i) {
+    if (!is_slow(hops[i])) continue;
+    while (end > inner && is_slow(hops[end - 1])) --end;
+    if (end == inner) return;
+    std::swap(hops[i], hops[--end]);
   }
 }
 
@@ -161,8 +158,7 @@ void Swarm::begin_stripe(TimePoint now, RelayStripe& stripe, std::uint64_t numbe
 }
 
 void Swarm::begin_trees(RelayStripe& stripe, std::uint64_t number) {
-  RelayBranch branch{row_.hops(number), std::nullopt, 0};
-  if (!branch.rest.empty()) spare_slow(branch.rest, 1 + inner_hops(branch.rest.size() - 1));
+  RelayBranch branch{row_.hops(number, [this](HopName hop) { return is_slow(hop); }), {}, 0};
   stripe.told.insert(branch.rest.begin(), branch.rest.end());
   stripe.branches.push_back(std::move(branch));
 }

@@ -198,4 +198,31 @@ TEST_SUITE("transfer/relay_load") {
       CHECK(hop.asked_of(to_carol).size() == 4);
     }
   }
+
+  TEST_CASE("the work of slow nodes is shared evenly, however many the others are") {
+    std::vector<NodeId> others{identity_of(2).node_id()};
+    const HopName slow = hop_name(others.front());
+    for (std::uint32_t fit = 1; fit <= 64; ++fit) {
+      CAPTURE(fit);
+      others.push_back(identity_of(fit + 2).node_id());
+      std::sort(others.begin(), others.end());
+      RelayRow row(SwarmTag{}, identity_of(1).node_id());
+      row.set_others(others);
+      std::vector<std::vector<HopName>> lists;  // the first of each passes on to the rest
+      for (std::uint64_t stripe = 0; stripe < fit * relay_fan; ++stripe)
+        lists.push_back(row.hops(stripe, [&](HopName hop) { return hop == slow; }));
+      std::map<HopName, std::size_t> copies;
+      while (!lists.empty()) {
+        const std::vector<HopName> list = std::move(lists.back());
+        lists.pop_back();
+        if (list.size() == 1) continue;
+        for (RelayBranch& branch : split_hops({list.begin() + 1, list.end()})) {
+          ++copies[list.front()];
+          lists.push_back(std::move(branch.rest));
+        }
+      }
+      CHECK_FALSE(copies.contains(slow));
+      for (const auto& sent : copies) CHECK(sent.second == fit * relay_fan);
+    }
+  }
 }

@@ -101,20 +101,6 @@ TEST_SUITE("transfer/relay") {
     }
   }
 
-  TEST_CASE("each comes last in turn, where the work of slow nodes goes, however many they are") {
-    std::vector<NodeId> others;
-    for (std::uint32_t count = 1; count <= 64; ++count) {
-      others.push_back(identity_of(count + 1).node_id());
-      std::sort(others.begin(), others.end());
-      RelayRow row(SwarmTag{}, identity_of(1).node_id());
-      row.set_others(others);
-      std::set<HopName> last;
-      for (std::uint64_t round = 0; round < count; ++round)
-        last.insert(row.hops(round * relay_fan).back());
-      CHECK(last.size() == count);
-    }
-  }
-
   TEST_CASE("in a large swarm a node has sessions with some dozens") {
     const SwarmTag tag{};
     std::vector<NodeId> others;
