@@ -16,12 +16,13 @@ namespace {
 /// or gone. With so many others or more they come back soon, so that a node has sessions with some
 /// dozens, not all.
 constexpr std::size_t large = 192;
+constexpr std::size_t shift_step = relay_fan + 1;
 
-/// Places per round. Every node comes to every place: the last ones have more or less to send.
-std::size_t shift_step(std::size_t places) {
-  std::size_t step = relay_fan + 1;
-  while (std::gcd(step, places) != 1) step += relay_fan;
-  return step;
+/// Every node comes to every place, for the last ones have more or less to send: where the steps
+/// would go round in a short circle, they slip by one place after each.
+std::size_t shift_of(std::uint64_t round, std::size_t places) {
+  const std::size_t circle = places / std::gcd(shift_step, places);  // [rounds]
+  return round * shift_step + (circle < places ? round / circle : 0);
 }
 
 }  // namespace
@@ -84,7 +85,7 @@ std::vector<HopName> RelayRow::hops(std::uint64_t stripe, const IsSlow& is_slow)
   slow.resize(std::min(slow.size(), limits::relay_hops_max - size));
   const std::size_t turn = stripe % relay_fan;
   const std::uint64_t round = stripe / relay_fan;
-  const std::size_t shift = row_.size() < large ? round * shift_step(size)
+  const std::size_t shift = row_.size() < large ? shift_of(round, size)
                                                 : round % relay_fan * (fit.size() / relay_fan + 1);
   const std::size_t inner = 1 + inner_hops(size + slow.size() - 1);
   std::vector<HopName> first, rest;
