@@ -71,8 +71,10 @@ class GroupTrial {
     const double together = began_.rate({now, total + own});
     const bool is_useless =
         others > 0 && together < (1 + share_min / static_cast<double>(others)) * alone;
-    if (is_useless) rests_until_ = now + rest;
-    return is_useless;
+    if (!is_useless) return false;
+    rests_until_ = now + rest;
+    seen_.erase(self);
+    return true;
   }
 
  private:

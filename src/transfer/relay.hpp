@@ -255,6 +255,7 @@ struct RelayedChunk {
   bool is_over = false;      ///< the group has brought later ones: nothing more of it comes unasked
   unsigned group_asked = 0;  ///< times, to send again what it lost
   TimePoint group_asked_at{};
+  NodeId caster;              ///< in whose name it came by the group
   unsigned late_repairs = 0;  ///< peers that did not answer in time: the next one has longer
 };
 

@@ -245,9 +245,9 @@ class Swarm {
   void meet_hops(TimePoint now);
   void dial_hop(TimePoint now, const NodeId& node);
   [[nodiscard]] bool is_slow(HopName hop) const;
-  /// Of those that are to pass a stripe on, the first `inner`, slow ones change places with the
+  /// Of those that are to pass a stripe on, slow ones change places with the
   /// last that would only get it.
-  void spare_slow(std::vector<HopName>& hops, std::size_t inner) const;
+  void spare_slow(std::vector<HopName>& hops) const;
   [[nodiscard]] bool is_fit_hop(TimePoint now, const NodeId& node);
   /// Who of the members wants the blob under this name; the view may know it when this node does
   /// not.
@@ -424,6 +424,7 @@ class Swarm {
   void pause_claims(TimePoint now, std::optional<Duration> retry_after);
   void update_want(TimePoint now);
   [[nodiscard]] bool fetch_covers(std::uint32_t chunk) const;
+  [[nodiscard]] bool is_fetching() const;
   [[nodiscard]] bool is_fetching(ExtentIndex extent) const;
   [[nodiscard]] std::optional<ExtentIndex> lowest_missing_extent() const;
   [[nodiscard]] std::optional<ExtentIndex> random_missing_extent();

@@ -36,6 +36,10 @@ bool Swarm::fetch_covers(std::uint32_t chunk) const {
   });
 }
 
+bool Swarm::is_fetching() const {
+  return std::ranges::any_of(fetches_, [](const auto& entry) { return !entry.second.canceled; });
+}
+
 bool Swarm::is_fetching(ExtentIndex extent) const {
   return std::any_of(fetches_.begin(), fetches_.end(), [&](const auto& entry) {
     const Fetch& fetch = entry.second;
@@ -70,7 +74,7 @@ std::optional<ExtentIndex> Swarm::random_missing_extent() {
 std::uint32_t Swarm::claim_appetite(TimePoint now) const {
   if (ended_ || proven_ || readers_.empty() || !upstream_usable(now)) return 0;
   if (holders_known() && !holders_failed(now) && !own_only_) return 0;
-  if (cast_.is_heard(now) && fetches_.empty() && !may_try_) return 0;
+  if (cast_.is_heard(now) && !is_fetching() && !may_try_) return 0;
   if (careful_) return whole_mine_ || !fetches_.empty() ? 0 : 1;
   if (!size_) return fetches_.empty() ? 1 : 0;
   // Somebody streams the whole blob: only when that has dried up is another stream worth it.
@@ -366,9 +370,7 @@ void Swarm::pause_claims(TimePoint now, std::optional<Duration> retry_after) {
 // Whether waiting may still bring bytes although this node can't or mustn't ask upstream.
 bool Swarm::has_hope() const {
   if (!downloads_.empty() || holders_known()) return true;
-  const bool fetching = std::any_of(fetches_.begin(), fetches_.end(),
-                                    [](const auto& entry) { return !entry.second.canceled; });
-  return fetching || std::any_of(peers_.begin(), peers_.end(), [](const auto& entry) {
+  return is_fetching() || std::any_of(peers_.begin(), peers_.end(), [](const auto& entry) {
            return entry.second.all || !entry.second.have.none();
          });
 }

@@ -136,8 +136,9 @@ bool Swarm::is_group_over(TimePoint now, const RelayedChunk& relayed) const {
 // While the group takes the whole link nothing else comes through it. When a CREC alone lacks, a
 // peer is asked: that is one packet.
 bool Swarm::ask_group(TimePoint now, ChunkIndex chunk, RelayedChunk& relayed) {
-  const auto session = context_.caster_session(now);
-  if (!session || !relayed.is_from_group() || relayed.group_asked >= asked_max) return false;
+  if (!relayed.is_from_group() || !context_.is_casting(now, relayed.caster)) return false;
+  const auto session = context_.sessions.newest(relayed.caster);
+  if (!session || relayed.group_asked >= asked_max) return false;
   // What it fetches itself is on the way to it, too, and takes the room: soon that is over.
   if (!fetches_.empty() && now - relayed.touched < own_fetch_lasts) return true;
   if (relayed.group_asked > 0 && now - relayed.group_asked_at < answered_after) return true;
@@ -184,6 +185,7 @@ bool Swarm::is_on_trial(TimePoint now, const Fetch& fetch, ChunkIndex chunk, std
 void Swarm::end_trial(TimePoint now) {
   const bool is_useless = trial_.end(now, context_.self(), received_bytes_, tried_bytes_);
   if (!is_useless || !cast_.is_heard(now)) return;
+  may_try_ = false;
   for (const auto& [id, fetch] : fetches_) {
     if (fetch.kind == FetchKind::claimed) cancel_fetch(id);
   }

@@ -123,7 +123,8 @@ bool Swarm::is_slow(HopName hop) const {
   return node != hops_.end() && candidates_.at(node->second).slow;
 }
 
-void Swarm::spare_slow(std::vector<HopName>& hops, std::size_t inner) const {
+void Swarm::spare_slow(std::vector<HopName>& hops) const {
+  const std::size_t inner = inner_hops(hops.size());
   std::size_t end = hops.size();
   for (std::size_t i = 0; i < inner; ++i) {
     if (!is_slow(hops[i])) continue;
@@ -243,7 +244,7 @@ void Swarm::spread_under_way(TimePoint now) {
 // Every uplink is full, so who falls behind would stay so, and with it all that get stripes through
 // it: it sends once, and one that would only get the stripe does the rest.
 std::vector<RelayBranch> Swarm::ways_of(TimePoint now, std::vector<HopName> hops) {
-  spare_slow(hops, inner_hops(hops.size()));
+  spare_slow(hops);
   const Duration usual = std::max(behind, context_.sessions.relay_time(turn_bytes));
   if (hops.size() < 2 || context_.sessions.relay_backlog(now) < usual) return split_hops(hops);
   const std::size_t heir = idlest(hops, inner_hops(hops.size()));

@@ -329,7 +329,10 @@ void Swarm::handle(TimePoint now, SessionId session, const NodeId& node,
     // Any member may have written what came by the group in another's name.
     stripe.add_feeder({session, by_group ? NodeId{} : node, message.serial});
     relayed.touched = now;
-    if (by_group) lost_by_group(message);
+    if (by_group) {
+      relayed.caster = node;
+      lost_by_group(message);
+    }
   }
   add_ways(now, stripe, message.next);
   if (stripe.received > 0 && !is_verifying) pass_on(now, chunk, index, relayed);

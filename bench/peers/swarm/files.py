@@ -63,7 +63,7 @@ def one_run(kind, files, shape, queue_ms):
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--systems", default="waggle", help="waggle, direct")
+    parser.add_argument("--systems", default="waggle", help="waggle, waggle-pull, waggle-multicast, direct")
     parser.add_argument("--nodes", default="1,8", help="comma-separated")
     parser.add_argument("--files", type=int, default=8)
     parser.add_argument("--file-mib", type=float, default=16)

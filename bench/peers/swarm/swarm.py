@@ -136,9 +136,7 @@ def chosen_systems(options, parser):
     known["chain"].program = os.path.join(PROGRAMS, "chain")
     known["anacrolix"].program = os.path.join(PROGRAMS, "torrent")
     Reader.program = os.path.join(PROGRAMS, "reader")
-    ways = ["waggle-pull={\"transfer\": {\"relay\": false}}",
-            "waggle-multicast={\"transfer\": {\"multicast\": \"239.255.79.48:7948\"}}"]
-    for text in [*ways, *options.waggle_config]:
+    for text in options.waggle_config:
         name, _, config = text.partition("=")
         known[name] = with_config(json.loads(config))
     names = options.systems.split(",") if options.systems else list(known)

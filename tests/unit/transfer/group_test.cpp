@@ -365,4 +365,14 @@ TEST_SUITE("transfer/group") {
     }
     CHECK(tried.size() >= 3);
   }
+
+  TEST_CASE("who tried in vain and is granted an extent all the same is tried again") {
+    Flow flow;
+    flow.trial.begin(flow.now, flow.self, flow.total);
+    flow.trial.fetches(flow.now, flow.self);
+    flow.go_on(200ms);
+    REQUIRE(flow.trial.end(flow.now, flow.self, flow.total, 1000));
+    flow.trial.begin(flow.now, flow.self, flow.total);
+    CHECK(flow.trial.is_on());
+  }
 }

@@ -16,6 +16,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 #include <variant>
 #include <vector>
 
@@ -28,6 +29,22 @@ using namespace std::chrono_literals;
 inline constexpr SessionId from_ann{1}, to_bob{2}, to_carol{3};
 
 using Left = std::vector<std::string>;
+
+/// From whom to whom a stripe goes when all can be reached. @param fan  of `from` itself
+inline std::vector<std::pair<HopName, HopName>> copies_of(HopName from,
+                                                          const std::vector<HopName>& hops,
+                                                          std::size_t fan = 4) {
+  std::vector<std::pair<HopName, HopName>> copies;
+  if (hops.empty()) return copies;
+  const auto branches = fan == 1 ? std::vector{RelayBranch{hops, {}, 0}} : split_hops(hops);
+  for (const RelayBranch& branch : branches) {
+    const HopName to = branch.rest.front();
+    copies.emplace_back(from, to);
+    const auto behind = copies_of(to, {branch.rest.begin() + 1, branch.rest.end()});
+    copies.insert(copies.end(), behind.begin(), behind.end());
+  }
+  return copies;
+}
 
 /// A node in the middle: Ann sends to it, Bob comes after it and then Carol, beside three that
 /// nobody has heard of.

@@ -29,6 +29,55 @@ std::vector<SessionId> take_stripe(Hop& hop, std::uint32_t chunk,
 
 }  // namespace
 
+namespace {
+
+/// The frame at byte `at` of the blob comes by the multicast group.
+void hear(Hop& hop, const Identity& sender, std::uint64_t at) {
+  const ChunkIndex chunk = hop.layout.chunk_at(at);
+  const auto offset = static_cast<std::uint32_t>(at - hop.layout.chunk_offset(chunk));
+  if (offset % limits::block_bytes == 0) {
+    const RelayMessage relay{hop.key.tag(), chunk, offset, hop.layout.size(), 7, {}};
+    hop.exchange->handle_group(hop.now, sender.node_id(), encode(relay));
+  }
+  CHECK(hop.exchange->block_received(hop.now, group_session,
+                                     {hop.key.tag(), chunk, offset, frame_bytes, true}));
+}
+
+/// It has asked upstream for the blob's begin, and hears Dave send a later part to the group.
+struct Listener : Hop {
+  Listener() : Hop(1, 1, 8 * MiB) {
+    exchange->group_opened(now);
+    fetch = wait_for_own_fetch();
+  }
+  void hear_for(Duration time) {
+    for (const TimePoint end = now + time; now < end; heard_at += frame_bytes) {
+      hear(*this, dave, heard_at);
+      sleep(frame_takes);
+    }
+    note_outputs();
+  }
+  /// So much of the first chunk has come from upstream.
+  void take(std::uint32_t filled) {
+    exchange->fetch_bytes(now, fetch, ChunkIndex{0}, filled);
+    exchange->fetch_progress(now, fetch, filled);
+    note_outputs();
+  }
+  void note_outputs() {
+    while (auto output = exchange->poll_output()) {
+      if (const auto* block = std::get_if<SendBlock>(&*output)) sent += block->length;
+      is_canceled = is_canceled || std::holds_alternative<CancelFetch>(*output);
+      fetches_again = fetches_again || std::holds_alternative<StartFetch>(*output);
+    }
+  }
+
+  FetchId fetch{};
+  Duration frame_takes = 10ms;
+  std::uint64_t heard_at = MiB, sent = 0;
+  bool is_canceled = false, fetches_again = false;
+};
+
+}  // namespace
+
 TEST_SUITE("transfer/relay_load") {
   TEST_CASE("who has not taken a stripe is not given the next one to pass on") {
     for (const bool takes : {false, true}) {
@@ -144,45 +193,50 @@ TEST_SUITE("transfer/relay_load") {
   TEST_CASE("what is fetched while the group flows stays here until it has shown to be worth it") {
     for (const bool is_worth_it : {false, true}) {
       CAPTURE(is_worth_it);
-      Hop hop(1, 1);
-      hop.exchange->group_opened(hop.now);
-      const FetchId fetch = hop.wait_for_own_fetch();
-      // Another one's bytes, 1.6 MB/s: 16 KiB every 10 ms.
-      std::uint32_t at = 0;
-      const auto hear_for = [&](Duration time) {
-        for (const TimePoint end = hop.now + time; hop.now < end; at += 16 * KiB) {
-          const auto chunk = ChunkIndex{static_cast<std::uint32_t>(4 + at / (256 * KiB))};
-          const auto offset = static_cast<std::uint32_t>(at % (256 * KiB));
-          if (offset % limits::block_bytes == 0) {
-            const RelayMessage relay{hop.key.tag(), chunk, offset, hop.layout.size(), 7, {}};
-            hop.exchange->handle_group(hop.now, hop.dave.node_id(), encode(relay));
-          }
-          CHECK(hop.exchange->block_received(hop.now, group_session,
-                                             {hop.key.tag(), chunk, offset, 16 * KiB, true}));
-          hop.sleep(10ms);
-        }
-      };
-      hear_for(100ms);
-      std::uint64_t left = 0;
-      bool is_canceled = false;
-      const auto take = [&](std::uint32_t filled) {
-        hop.exchange->fetch_bytes(hop.now, fetch, ChunkIndex{0}, filled);
-        hop.exchange->fetch_progress(hop.now, fetch, filled);
-        while (auto output = hop.exchange->poll_output()) {
-          if (const auto* block = std::get_if<SendBlock>(&*output)) left += block->length;
-          is_canceled = is_canceled || std::holds_alternative<CancelFetch>(*output);
-        }
-      };
-      take(16 * KiB);
-      hear_for(100ms);
-      take((is_worth_it ? 208 : 32) * KiB);
-      CHECK(left == 0);
-      hear_for(200ms);
-      take((is_worth_it ? 240 : 48) * KiB);
-      CHECK(is_canceled == !is_worth_it);
-      CHECK(left == (is_worth_it ? 240 * KiB : 0));
+      Listener hop;
+      hop.hear_for(100ms);
+      hop.take(16 * KiB);
+      hop.hear_for(100ms);
+      hop.take((is_worth_it ? 208 : 32) * KiB);
+      CHECK(hop.sent == 0);
+      hop.hear_for(200ms);
+      hop.take((is_worth_it ? 240 : 48) * KiB);
+      CHECK(hop.is_canceled == !is_worth_it);
+      CHECK(hop.sent == (is_worth_it ? 240 * KiB : 0));
       hop.exchange->check_invariants();
     }
+  }
+
+  TEST_CASE("a vain trial that ends with a whole chunk is not followed by another fetch") {
+    for (Duration before = 10ms; before <= 200ms; before += 10ms) {  // every phase of the ticks
+      Listener hop;
+      hop.frame_takes = 2ms;
+      hop.hear_for(before);
+      hop.take(16 * KiB);
+      hop.hear_for(140ms);
+      hop.take(256 * KiB);
+      REQUIRE(hop.is_canceled);
+      hop.exchange->fetch_ended(hop.now, hop.fetch, {FetchEnd::Kind::canceled, std::nullopt});
+      hop.hear_for(300ms);
+      CHECK_FALSE(hop.fetches_again);
+    }
+  }
+
+  TEST_CASE("what the group lost is asked of who sent it, not of who was heard last") {
+    Hop hop;
+    hop.exchange->group_opened(hop.now);
+    hear(hop, hop.ann, 0);
+    hear(hop, hop.ann, 2 * frame_bytes);
+    hop.now += 1ms;
+    hear(hop, hop.bob, 256 * KiB);
+    hop.sleep(300ms);
+    std::vector<SessionId> asked;
+    while (auto output = hop.exchange->poll_output()) {
+      const auto* sent = std::get_if<SendControl>(&*output);
+      const auto message = decode_session_message(sent ? sent->message : Bytes{});
+      if (message && std::holds_alternative<LostMessage>(*message)) asked.push_back(sent->session);
+    }
+    CHECK(asked == std::vector{from_ann});
   }
 
   TEST_CASE("what is late is not asked of who fetches it, if another one has it") {
@@ -209,18 +263,11 @@ TEST_SUITE("transfer/relay_load") {
       std::sort(others.begin(), others.end());
       RelayRow row(SwarmTag{}, identity_of(1).node_id());
       row.set_others(others);
-      std::vector<std::vector<HopName>> lists;  // the first of each passes on to the rest
-      for (std::uint64_t stripe = 0; stripe < fit * relay_fan; ++stripe)
-        lists.push_back(row.hops(stripe, [&](HopName hop) { return hop == slow; }));
       std::map<HopName, std::size_t> copies;
-      while (!lists.empty()) {
-        const std::vector<HopName> list = std::move(lists.back());
-        lists.pop_back();
-        if (list.size() == 1) continue;
-        for (RelayBranch& branch : split_hops({list.begin() + 1, list.end()})) {
-          ++copies[list.front()];
-          lists.push_back(std::move(branch.rest));
-        }
+      for (std::uint64_t stripe = 0; stripe < fit * relay_fan; ++stripe) {
+        const auto hops = row.hops(stripe, [&](HopName hop) { return hop == slow; });
+        for (const auto& [from, to] : copies_of(hops.front(), {hops.begin() + 1, hops.end()}))
+          ++copies[from];
       }
       CHECK_FALSE(copies.contains(slow));
       for (const auto& sent : copies) CHECK(sent.second == fit * relay_fan);

@@ -33,21 +33,6 @@ std::uint64_t sum(Net& net, std::uint64_t ExchangeStats::*field) {
   return total;
 }
 
-/// From whom to whom a stripe goes when all can be reached. @param fan  of `from` itself
-std::vector<std::pair<HopName, HopName>> copies_of(HopName from, const std::vector<HopName>& hops,
-                                                   std::size_t fan = 4) {
-  std::vector<std::pair<HopName, HopName>> copies;
-  if (hops.empty()) return copies;
-  const auto branches = fan == 1 ? std::vector{RelayBranch{hops, {}, 0}} : split_hops(hops);
-  for (const RelayBranch& branch : branches) {
-    const HopName to = branch.rest.front();
-    copies.emplace_back(from, to);
-    const auto behind = copies_of(to, {branch.rest.begin() + 1, branch.rest.end()});
-    copies.insert(copies.end(), behind.begin(), behind.end());
-  }
-  return copies;
-}
-
 }  // namespace
 
 TEST_SUITE("transfer/relay") {
