@@ -318,6 +318,7 @@ void Exchange::handle_group(TimePoint now, const NodeId& sender, ByteView messag
                       std::is_same_v<Message, HeadMessage>) {
           impl_->context.group_senders[sender].heard = now;
           impl_->context.listeners.hears_another();
+          impl_->context.floor.heard(now);
           Swarm* swarm = impl_->find(m.tag);
           if (swarm == nullptr || swarm->ended()) return;
           impl_->context.say_heard(now, sender, m.tag);

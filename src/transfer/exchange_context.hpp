@@ -6,6 +6,7 @@
 #include "transfer/claims.hpp"
 #include "transfer/exchange.hpp"
 #include "transfer/group_cast.hpp"
+#include "transfer/group_floor.hpp"
 #include "transfer/group_listeners.hpp"
 #include "transfer/peer_scores.hpp"
 #include "transfer/proof.hpp"
@@ -41,6 +42,7 @@ struct ExchangeContext {
   std::map<std::string, std::uint64_t> upstream_bytes{};  ///< taken from each origin so far
   std::map<std::string, TimePoint> down_origins{};        ///< gone a moment ago: since when
   GroupListeners listeners{};
+  GroupFloor floor{};
   struct GroupSender {
     TimePoint heard{};
     std::optional<TimePoint> told;  ///< that it is heard

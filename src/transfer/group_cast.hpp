@@ -38,9 +38,7 @@ class GroupCast {
     if (credit_ < credit_max) credit_ = std::min(credit_max, credit_ + bytes / again_one_in);
   }
   [[nodiscard]] bool is_flowing(TimePoint now) const { return now - last_ < pause; }
-  [[nodiscard]] bool rests(TimePoint now) const {
-    return now < rests_until_ || now - on_session_ < rest_of_others;
-  }
+  [[nodiscard]] bool rests(TimePoint now) const { return now < rests_until_; }
   /// Who began late gets what left before from peers, and needs room on its link: the sender halves
   /// its pace. For long: then the blob is better off on sessions.
   void make_room(TimePoint now) {
@@ -50,11 +48,6 @@ class GroupCast {
     if (now - room_since_ >= room_max) leave(now);
   }
   [[nodiscard]] bool makes_room(TimePoint now) const { return now < room_until_; }
-  /// Fresh bytes came on a session. When none come by the group, who fetched them has had to leave
-  /// it.
-  void came_on_session(TimePoint now) {
-    if (!is_heard(now)) on_session_ = now;
-  }
 
   /// Somebody lacks this frame. @return whether it is to be sent again
   [[nodiscard]] bool take(TimePoint now, ChunkIndex chunk, std::uint32_t offset,
@@ -99,7 +92,6 @@ class GroupCast {
   static constexpr Duration room_max = std::chrono::seconds(30);
   static constexpr Duration rest_first = std::chrono::seconds(30);
   static constexpr Duration rest_max = std::chrono::minutes(5);
-  static constexpr Duration rest_of_others = std::chrono::seconds(2);
   /// All that lack the frame say so within this time.
   static constexpr Duration one_time = std::chrono::milliseconds(300);
 
@@ -112,7 +104,6 @@ class GroupCast {
   std::uint64_t counted_ = 0, refused_ = 0;  ///< bytes since: what left, and was not sent again
   std::uint64_t counted_before_ = 0;
   TimePoint rests_until_{Duration::min() / 2};
-  TimePoint on_session_{Duration::min() / 2};
   TimePoint room_since_{}, room_until_{};
   Duration rest_ = rest_first;  ///< the next one
   std::map<std::pair<ChunkIndex, std::uint32_t>, TimePoint> again_;

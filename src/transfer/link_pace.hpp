@@ -24,7 +24,7 @@ class LinkPace {
       full_since_.reset();
     }
   }
-  /// Nothing is left to send, or it is another's turn.
+  /// Nothing is left to send.
   void idle() { full_since_.reset(); }
   /// So much left. @return when the next may
   /// @param gently  half of what lately left is for others

@@ -77,7 +77,6 @@ void MulticastDriver::receive(MutableByteView datagram) {
     return;
   }
   if (opened->sender == self_) return;
-  turns_.heard(steady_now(), opened->sender < self_);
   stats_.received_bytes += datagram.size();
   for (const ByteView message : opened->messages) callbacks_.on_control(opened->sender, message);
   if (opened->header) callbacks_.on_payload(opened->sender, *opened->header, opened->data);
@@ -108,10 +107,6 @@ void MulticastDriver::write() {
     if (*alive) write();
   };
   while (socket_ && !(queue_.empty() && waiting_.empty())) {
-    if (const TimePoint free = turns_.may_send(steady_now()); free > steady_now()) {
-      pace_.idle();  // the link is another's for a while: that says nothing of its rate
-      return write_at(free);
-    }
     if (waiting_.empty()) waiting_ = next_datagram();
     const auto sent = socket_->send(config_.group, waiting_,
                                     {config_.interface.address, config_.interface.index});
@@ -125,7 +120,6 @@ void MulticastDriver::write() {
     const Duration rest = std::max(config_.upload->spend(now, waiting_.size()),
                                    pace_.sent(now, waiting_.size(), is_gentle_)) -
                           now;
-    turns_.sent(now, waiting_.size());
     waiting_.clear();
     if (rest > Duration{0}) return write_at(now + rest);
   }

@@ -12,7 +12,6 @@
 #include "base/rate_limit.hpp"
 #include "base/udp_socket_driver.hpp"
 #include "transfer/frame.hpp"
-#include "transfer/group_turns.hpp"
 #include "transfer/link_pace.hpp"
 #include "transfer/multicast_seal.hpp"
 #include "transfer/tcp_driver.hpp"
@@ -106,7 +105,6 @@ class MulticastDriver {
   bool is_gentle_ = false;          ///< so the last frame leaves, and what follows it
   bool is_writing_ = false;         ///< a write is due, or waits
   LinkPace pace_;
-  GroupTurns turns_;
   MulticastStats stats_;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };

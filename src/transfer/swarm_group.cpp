@@ -34,6 +34,7 @@ void Swarm::tell_listeners(TimePoint now, RelayStripe& stripe) {
 bool Swarm::may_use_group(TimePoint now) {
   const Session* group = context_.sessions.find(group_session);
   if (group == nullptr || now < group->relay_rests_until || cast_.rests(now)) return false;
+  if (!context_.floor.is_open(now)) return false;
   // Several connections bring more at times than the group takes: that waits for room there. When
   // the group is slow on purpose, or nobody is known to hear it, trees help.
   const bool is_carried = context_.listeners.has_any() || cast_.is_heard(now);
@@ -194,7 +195,7 @@ void Swarm::end_trial(TimePoint now) {
 
 // A link that is full of the group brings nothing else, as what left before this node began. A slow
 // one has more of what came later half finished, and room would not help it. What nobody has sent
-// yet is only waited for: of several that fetch one sends at a time.
+// yet is only waited for.
 bool Swarm::began_late(TimePoint now) const {
   if (!size_ || arriving_.size() > arriving_max) return false;
   const auto has_left = [&](ChunkIndex chunk) {

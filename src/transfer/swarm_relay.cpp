@@ -138,6 +138,7 @@ void Swarm::pass_on(TimePoint now, ChunkIndex chunk, std::size_t stripe, Relayed
 void Swarm::send_relayed(TimePoint now, SendBlock block) {
   if (block.session == group_session) {
     cast_.sent(now, block.length);
+    context_.floor.sent(now);
     block.gently = cast_.makes_room(now);
   }
   context_.sessions.relay_queued(now, *context_.sessions.find(block.session), block.length);
@@ -312,7 +313,7 @@ void Swarm::handle(TimePoint now, SessionId session, const NodeId& node,
   if (by_group) {
     trial_.fetches(now, node);
   } else {
-    cast_.came_on_session(now);
+    context_.floor.came_on_session(now);
   }
   const ChunkIndex chunk = message.chunk;
   if (has_chunk(chunk)) return pass_stored(now, message);

@@ -1,16 +1,15 @@
-// Who hears the multicast group, what is sent there again, how fast, and whose turn it is.
+// Who hears the multicast group, what is sent there again, how fast, and who may send.
 #include "transfer/early_frames.hpp"
 #include "transfer/exchange.hpp"
 #include "transfer/group_cast.hpp"
+#include "transfer/group_floor.hpp"
 #include "transfer/group_listeners.hpp"
 #include "transfer/group_trial.hpp"
-#include "transfer/group_turns.hpp"
 #include "transfer/link_pace.hpp"
 
 #include <doctest/doctest.h>
 
 #include <array>
-#include <deque>
 #include <set>
 #include <vector>
 
@@ -225,72 +224,27 @@ TEST_SUITE("transfer/group") {
   }
 
   TEST_CASE("who gets fresh chunks on a session sends its own there") {
-    GroupCast cast;
-    cast.came_on_session(start);
-    CHECK(cast.rests(start + 1s));
-    CHECK_FALSE(cast.rests(start + 3s));
-    // Some of what comes by the group goes on sessions, too: to those who do not hear it.
-    cast.heard(start + 4s);
-    cast.came_on_session(start + 4s);
-    CHECK_FALSE(cast.rests(start + 4s));
+    GroupFloor floor;
+    floor.came_on_session(start);
+    CHECK_FALSE(floor.is_open(start + 1s));
+    CHECK(floor.is_open(start + 3s));
   }
 
-  TEST_CASE("alone a node sends at once; of two that have much to send one at a time does") {
-    GroupTurns alone;
-    for (TimePoint now = start; now < start + 2s; now += 1ms) CHECK(alone.may_send(now) == now);
-    GroupTurns first, second;
-    first.heard(start, false);
-    second.heard(start, true);
-    unsigned sent_by_first = 0, sent_by_second = 0, together = 0;
-    for (TimePoint now = start; now < start + 10s; now += 8ms) {
-      const bool is_firsts = first.may_send(now) <= now;
-      const bool is_seconds = second.may_send(now) <= now;
-      if (is_firsts) {
-        first.sent(now, 16'384);
-        second.heard(now + 1ms, true);
-        ++sent_by_first;
+  TEST_CASE("two that send at one time both leave the group; one after the other they keep it") {
+    for (const Duration between : {100ms, 1000ms}) {
+      GroupFloor first, second;
+      first.sent(start);
+      second.heard(start);
+      const TimePoint then = start + between;
+      CHECK(second.is_open(then));
+      second.sent(then);
+      first.heard(then);
+      for (GroupFloor* floor : {&first, &second}) {
+        floor->came_on_session(then);
+        CHECK(floor->is_open(then + 5s) == (between == 1s));
+        CHECK(floor->is_open(then + 11s));
       }
-      if (is_seconds) {
-        second.sent(now, 16'384);
-        first.heard(now + 1ms, false);
-        ++sent_by_second;
-      }
-      if (is_firsts && is_seconds) ++together;
     }
-    const unsigned all = sent_by_first + sent_by_second;
-    CHECK(together * 50 < all);
-    CHECK(sent_by_first * 3 > all);
-    CHECK(sent_by_second * 3 > all);
-    CHECK(all > 1000);  // of 1,250 moments
-  }
-
-  TEST_CASE("who fills its link alone lets another one in within half a second") {
-    constexpr Duration takes = 13ms;  // a datagram at 10 Mb/s
-    constexpr std::size_t socket = 5;
-    struct Sender {
-      GroupTurns turns;
-      std::deque<TimePoint> leaves;  // what is in its socket
-      unsigned sent = 0;
-    };
-    std::array<Sender, 2> both;
-    for (TimePoint now = start; now < start + 12s; now += 1ms) {
-      for (std::size_t i = 0; i < both.size(); ++i) {
-        Sender& sender = both.at(i);
-        if (!sender.leaves.empty() && sender.leaves.front() <= now) {
-          sender.leaves.pop_front();
-          both.at(1 - i).turns.heard(now, i == 0);
-        }
-        if (i == 1 && now < start + 2s) continue;
-        if (sender.leaves.size() == socket || sender.turns.may_send(now) > now) continue;
-        sender.turns.sent(now, 16'384);
-        sender.leaves.push_back((sender.leaves.empty() ? now : sender.leaves.back()) + takes);
-        ++sender.sent;
-      }
-      if (now == start + 2500ms) CHECK(both[1].sent > 0);
-    }
-    CHECK(both[1].sent > 250);  // of 769 that ten seconds have room for
-    CHECK(both[0].sent > 400);  // two seconds are its own
-    CHECK(both[0].sent + both[1].sent > 750);
   }
 
   TEST_CASE("what came of a blob before this node wanted it is there when it does, once") {

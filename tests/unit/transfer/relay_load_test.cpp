@@ -8,6 +8,7 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 #include <vector>
 
 using namespace waggle;
@@ -272,5 +273,24 @@ TEST_SUITE("transfer/relay_load") {
       CHECK_FALSE(copies.contains(slow));
       for (const auto& sent : copies) CHECK(sent.second == fit * relay_fan);
     }
+  }
+
+  TEST_CASE("who hears another sender, of whatever blob, sends its stripes on sessions") {
+    Hop hop;
+    hop.exchange->group_opened(hop.now);
+    const FetchId fetch = hop.wait_for_own_fetch();
+    const auto ways_of_stripe = [&](std::uint32_t stripe) {
+      hop.exchange->fetch_bytes(hop.now, fetch, ChunkIndex{0}, (stripe + 1) * block_bytes);
+      std::set<bool> by_group;
+      while (auto output = hop.exchange->poll_output()) {
+        if (const auto* block = std::get_if<SendBlock>(&*output))
+          by_group.insert(block->session == group_session);
+      }
+      return by_group;
+    };
+    CHECK(ways_of_stripe(0) == std::set{true});
+    hop.exchange->handle_group(hop.now, hop.dave.node_id(),
+                               encode(RelayMessage{SwarmTag{}, ChunkIndex{0}, 0, MiB, 7, {}}));
+    CHECK(ways_of_stripe(1) == std::set{false});
   }
 }
