@@ -364,7 +364,10 @@ void Exchange::relay_sent(TimePoint now, SessionId session, std::uint32_t length
   SessionTable& sessions = impl_->context.sessions;
   Session* found = sessions.find(session);
   if (found == nullptr) return;
-  if (session == group_session) impl_->context.listeners.sent(now);
+  if (session == group_session) {
+    impl_->context.listeners.sent(now);
+    impl_->context.floor.sent(now);
+  }
   const bool was_full = !found->has_relay_room();
   sessions.relay_sent(now, *found, length);
   if (session != group_session || !was_full || !found->has_relay_room()) return;

@@ -102,14 +102,11 @@ struct ExchangeContext {
     known.told_on = session;
     send(*session, HearMessage{tag});
   }
-  /// To who sends to the group.
-  [[nodiscard]] std::optional<SessionId> caster_session(TimePoint now) const {
-    std::optional<NodeId> last;
-    for (const auto& [node, sender] : group_senders) {
-      const bool is_later = !last || sender.heard > group_senders.at(*last).heard;
-      if (now - sender.heard < GroupCast::pause && is_later) last = node;
-    }
-    return last ? sessions.newest(*last) : std::nullopt;
+  /// To `node`, while it sends to the group.
+  [[nodiscard]] std::optional<SessionId> caster_session(TimePoint now, const NodeId& node) const {
+    const auto known = group_senders.find(node);
+    const bool sends = known != group_senders.end() && now - known->second.heard < GroupCast::pause;
+    return sends ? sessions.newest(node) : std::nullopt;
   }
   /// It sends to the group, at its link's rate: what it is asked for everybody waits for.
   [[nodiscard]] bool is_casting(TimePoint now, const NodeId& node) const {

@@ -17,8 +17,8 @@
 namespace waggle::transfer {
 
 /// Now and then one of those that hear the group begins to fetch, too: in silence for a moment, and
-/// it stays if more comes by it. Till then nothing of it leaves, and all others go on as before. No
-/// clock.
+/// it stays if more comes by it; both use sessions then (group_floor.hpp). Till then nothing of it
+/// leaves, and all others go on as before. No clock.
 class GroupTrial {
  public:
   /// So long a trial takes, or until a chunk is whole.

@@ -113,6 +113,14 @@ struct RelayStripe {
     return std::any_of(branches.begin(), branches.end(),
                        [](const RelayBranch& branch) { return branch.by_group && !branch.to; });
   }
+  /// If it waits for the group, it is as one that has not begun.
+  void leave_group() {
+    if (!waits_for_group()) return;
+    std::erase_if(branches, [](const RelayBranch& branch) { return branch.by_group; });
+    cast_at.reset();
+    told.clear();
+    told_row = 0;
+  }
   /// What went to `session`, or is on its way there, is to go elsewhere.
   /// @param again  to this node first, if it can be reached: its session ended
   /// @return whether anything was
@@ -222,6 +230,11 @@ struct RelayedChunk {
   [[nodiscard]] bool waits_for_group() const {
     return std::any_of(stripes.begin(), stripes.end(),
                        [](const RelayStripe& stripe) { return stripe.waits_for_group(); });
+  }
+  void leave_group(TimePoint now) {
+    for (RelayStripe& stripe : stripes) stripe.leave_group();
+    proof.leave_group();
+    touched = now;
   }
   /// Some of it came by the cluster's multicast group.
   [[nodiscard]] bool is_from_group() const {

@@ -529,6 +529,7 @@ class Swarm {
   CatchUp catch_up_;
   GroupCast cast_;
   GroupTrial trial_;
+  NodeId caster_;                     ///< who sent of this blob to the group last
   bool may_try_ = false;              ///< to fetch what the group brings
   std::uint32_t tried_bytes_ = 0;     ///< of the chunk that came by it
   std::uint64_t received_bytes_ = 0;  ///< of the blob, from anywhere, since this swarm began

@@ -278,7 +278,7 @@ void Swarm::fetch_progress(TimePoint now, FetchId id, std::uint64_t bytes) {
   moved(now);
   fetch.last_progress = now;
   fetch.has_bytes = true;
-  trial_.fetches(now, context_.self());
+  if (fetch.kind != FetchKind::bypass) trial_.fetches(now, context_.self());
   if (fetch.end > 0 && bytes >= bytes_of(fetch.first, fetch.end)) {
     fetch.is_read = true;
     begin_waiting(now);

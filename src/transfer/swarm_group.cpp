@@ -137,11 +137,11 @@ bool Swarm::is_group_over(TimePoint now, const RelayedChunk& relayed) const {
 // While the group takes the whole link nothing else comes through it. When a CREC alone lacks, a
 // peer is asked: that is one packet.
 bool Swarm::ask_group(TimePoint now, ChunkIndex chunk, RelayedChunk& relayed) {
-  if (!relayed.is_from_group() || !context_.is_casting(now, relayed.caster)) return false;
-  const auto session = context_.sessions.newest(relayed.caster);
-  if (!session || relayed.group_asked >= asked_max) return false;
+  if (!relayed.is_from_group() || relayed.group_asked >= asked_max) return false;
+  const auto session = context_.caster_session(now, relayed.caster);
+  if (!session) return false;
   // What it fetches itself is on the way to it, too, and takes the room: soon that is over.
-  if (!fetches_.empty() && now - relayed.touched < own_fetch_lasts) return true;
+  if (is_fetching() && now - relayed.touched < own_fetch_lasts) return true;
   if (relayed.group_asked > 0 && now - relayed.group_asked_at < answered_after) return true;
   // Who fetched it may have stopped half-way: then there is nothing to send again.
   const bool is_whole =
@@ -168,7 +168,7 @@ void Swarm::tend_group(TimePoint now) {
   trial_.measure(now, received_bytes_);
   if (trial_.is_due(now)) end_trial(now);
   may_try_ = cast_.is_heard(now) && trial_.is_next(now, context_.self(), row_.others());
-  const auto session = context_.caster_session(now);
+  const auto session = context_.caster_session(now, caster_);
   if (session && cast_.is_heard(now) && began_late(now))
     context_.send(*session, LostMessage{tag_, ChunkIndex{0}, {}});
 }

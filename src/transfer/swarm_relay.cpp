@@ -138,7 +138,6 @@ void Swarm::pass_on(TimePoint now, ChunkIndex chunk, std::size_t stripe, Relayed
 void Swarm::send_relayed(TimePoint now, SendBlock block) {
   if (block.session == group_session) {
     cast_.sent(now, block.length);
-    context_.floor.sent(now);
     block.gently = cast_.makes_room(now);
   }
   context_.sessions.relay_queued(now, *context_.sessions.find(block.session), block.length);
@@ -231,6 +230,7 @@ void Swarm::relay_late(TimePoint now) {
   const bool is_young = first_departed_ && now - *first_departed_ < newcomers_get;
   for (auto it = late_.begin(); it != late_.end();) {
     auto& [chunk, relayed] = *it;
+    if (relayed.waits_for_group() && !may_use_group(now)) relayed.leave_group(now);
     for (std::size_t i = 0; i < relayed.stripes.size() && row_.size() > 0; ++i) {
       const RelayStripe& stripe = relayed.stripes[i];
       const bool is_past = !is_young && !stripe.told.empty() && !stripe.cast_at;
@@ -238,8 +238,7 @@ void Swarm::relay_late(TimePoint now) {
       pass_on(now, chunk, i, relayed);
     }
     relay_crec(now, chunk, relayed);
-    const bool is_over =
-        now - relayed.touched >= late_lives && !(relayed.waits_for_group() && may_use_group(now));
+    const bool is_over = now - relayed.touched >= late_lives && !relayed.waits_for_group();
     if (is_over) vouch_for(relayed, chunk);
     if (is_over && chunk == ChunkIndex{0}) head_ways_.branches.clear();
     it = is_over ? late_.erase(it) : std::next(it);
@@ -312,7 +311,7 @@ void Swarm::handle(TimePoint now, SessionId session, const NodeId& node,
   const bool by_group = session == group_session;
   if (by_group) {
     trial_.fetches(now, node);
-  } else {
+  } else if (message.serial != no_bytes) {
     context_.floor.came_on_session(now);
   }
   const ChunkIndex chunk = message.chunk;
@@ -331,7 +330,7 @@ void Swarm::handle(TimePoint now, SessionId session, const NodeId& node,
     stripe.add_feeder({session, by_group ? NodeId{} : node, message.serial});
     relayed.touched = now;
     if (by_group) {
-      relayed.caster = node;
+      caster_ = relayed.caster = node;
       lost_by_group(message);
     }
   }

@@ -8,7 +8,6 @@
 
 #include <algorithm>
 #include <map>
-#include <set>
 #include <vector>
 
 using namespace waggle;
@@ -275,22 +274,27 @@ TEST_SUITE("transfer/relay_load") {
     }
   }
 
-  TEST_CASE("who hears another sender, of whatever blob, sends its stripes on sessions") {
+  TEST_CASE("who hears another sender, of whatever blob, goes on sessions with all that waits") {
     Hop hop;
     hop.exchange->group_opened(hop.now);
     const FetchId fetch = hop.wait_for_own_fetch();
-    const auto ways_of_stripe = [&](std::uint32_t stripe) {
-      hop.exchange->fetch_bytes(hop.now, fetch, ChunkIndex{0}, (stripe + 1) * block_bytes);
-      std::set<bool> by_group;
-      while (auto output = hop.exchange->poll_output()) {
-        if (const auto* block = std::get_if<SendBlock>(&*output))
-          by_group.insert(block->session == group_session);
-      }
-      return by_group;
+    hop.tell(to_bob, HearMessage{hop.key.tag()});
+    const auto take = [&](std::uint32_t chunk) {
+      hop.exchange->fetch_bytes(hop.now, fetch, ChunkIndex{chunk}, 256 * KiB);
+      hop.exchange->fetch_chunk(hop.now, fetch, ChunkIndex{chunk}, {}, ChunkVerdict::ok);
     };
-    CHECK(ways_of_stripe(0) == std::set{true});
+    take(0);
+    hop.exchange->relay_sent(hop.now, group_session, 256 * KiB);
+    for (std::uint32_t chunk = 1; chunk <= 6; ++chunk) take(chunk);  // its queue takes four
     hop.exchange->handle_group(hop.now, hop.dave.node_id(),
                                encode(RelayMessage{SwarmTag{}, ChunkIndex{0}, 0, MiB, 7, {}}));
-    CHECK(ways_of_stripe(1) == std::set{false});
+    take(7);
+    std::uint64_t by_group = 0, on_sessions = 0;
+    while (auto output = hop.exchange->poll_output()) {
+      if (const auto* block = std::get_if<SendBlock>(&*output))
+        (block->session == group_session ? by_group : on_sessions) += block->length;
+    }
+    CHECK(by_group == 5 * 256 * KiB);
+    CHECK(on_sessions == 3 * 256 * KiB);
   }
 }
