@@ -41,6 +41,7 @@ class Plan:
     slow: set = dataclasses.field(default_factory=set)
     liars: set = dataclasses.field(default_factory=set)
     bound: float = 0.0
+    patience: float = math.inf  # in bounds; a system has a limit of its own
 
     @property
     def waited_for(self):
@@ -141,7 +142,7 @@ def run(system, meter, plan, shape):
 
 
 def _race(system, meter, plan, shape):
-    deadline = plan.bound * system.patience(shape.nodes)
+    deadline = plan.bound * min(plan.patience, system.patience(shape.nodes))
     waiting = set(plan.waited_for)
     starts = sorted(range(shape.nodes), key=lambda node: plan.starts[node])
     faults = [(at, system.kill, node) for node, at in plan.kills.items()]

@@ -66,6 +66,7 @@ def one_run(name, kind, options, shape, blob, seed):
         lab = Lab(scratch, shape.nodes, shape.node_mbit, shape.origin_mbit, options.queue_ms)
         meter = Meter(scratch, lab)
         plan = plan_of(options.scenario, shape, seed)
+        plan.patience = options.patience
         for node in plan.slow:
             lab.slow_down(lab.hosts[node], shape.node_mbit / 10)
         return run(kind(lab, blob, options.scenario), meter, plan, shape)
@@ -169,6 +170,8 @@ def main():
     parser.add_argument("--origin-mbit", type=float, help="default as a node's")
     parser.add_argument("--blob-mib", type=float, help=f"default {SUM_MIB} / nodes")
     parser.add_argument("--queue-ms", type=float, default=25, help="of queue at each end of each cable")
+    parser.add_argument("--patience", type=float, default=float("inf"),
+                        help="a run fails after so many times the bound: enough to see who is behind")
     parser.add_argument("--seed", type=int, default=1, help="of who is late, killed or slow")
     parser.add_argument("--out", help="append the lines there too")
     options = parser.parse_args()
