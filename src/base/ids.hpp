@@ -18,7 +18,14 @@ namespace waggle {
 /// BLAKE2b-128 of the node's Ed25519 public key (base/identity.hpp). Ordered bytewise.
 struct NodeId {
   std::array<std::byte, 16> bytes{};
-  auto operator<=>(const NodeId&) const = default;
+  bool operator==(const NodeId&) const = default;
+  /// By bytes. The first or second decides nearly always, which a call of memcmp would outweigh.
+  std::strong_ordering operator<=>(const NodeId& other) const {
+    for (std::size_t i = 0; i < 2; ++i) {
+      if (bytes[i] != other.bytes[i]) return bytes[i] <=> other.bytes[i];
+    }
+    return bytes <=> other.bytes;
+  }
   [[nodiscard]] bool is_zero() const { return *this == NodeId{}; }
   /// 32 lower-case hex digits.
   [[nodiscard]] std::string to_string() const { return to_hex(bytes); }
