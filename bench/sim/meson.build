@@ -10,7 +10,7 @@ sim_world_dep = declare_dependency(link_with: sim_world_lib, include_directories
 
 sim_swarm_world_lib = static_library('waggle_sim_swarm_world',
   files('../../tests/sim/content.cpp', '../../tests/sim/swarm_links.cpp', '../../tests/sim/swarm_node.cpp',
-        '../../tests/sim/swarm_world.cpp'),
+        '../../tests/sim/swarm_node_fetches.cpp', '../../tests/sim/swarm_world.cpp'),
   include_directories: include_directories('../../tests'), implicit_include_directories: false,
   dependencies: [base_dep, transfer_core_dep])
 sim_swarm_world_dep = declare_dependency(link_with: sim_swarm_world_lib,

@@ -28,7 +28,7 @@ std::vector<std::string> split(const std::string& text) {
   std::fprintf(stderr,
                "not understood: %s\n"
                "--nodes=100,1000  --rows=A,B  --seed=N  --long  --hours=H  --pause-every=S  "
-               "--mib=M  --mbit=R  --group=LOSS; rows:%s\n",
+               "--mib=M  --mbit=R  --group=LOSS  --timeline; rows:%s\n",
                wrong.c_str(), names.c_str());
   std::exit(2);
 }
@@ -53,6 +53,8 @@ bool set(SimOptions& options, const std::string& key, const std::string& value,
     options.seed = std::strtoull(value.c_str(), nullptr, 10);
   } else if (key == "long") {
     options.is_long = value != "0";
+  } else if (key == "timeline") {
+    options.has_timeline = value != "0";
   } else if (key == "hours") {
     options.hours = std::strtod(value.c_str(), nullptr);
   } else if (key == "pause-every") {
@@ -77,8 +79,8 @@ SimOptions sim_options(int argc, char** argv, const std::vector<std::string>& kn
                        const OptionDefaults& defaults) {
   SimOptions options;
   options.nodes = defaults.nodes;
-  for (const char* key :
-       {"nodes", "rows", "seed", "long", "hours", "pause-every", "mib", "mbit", "group"}) {
+  for (const char* key : {"nodes", "rows", "seed", "long", "hours", "pause-every", "mib", "mbit",
+                          "group", "timeline"}) {
     std::string name = defaults.prefix + key;
     std::transform(name.begin(), name.end(), name.begin(), [](unsigned char c) {
       return c == '-' ? '_' : static_cast<char>(std::toupper(c));
@@ -103,10 +105,10 @@ void print(const Row& row) {
   line["params"] = row.params;
   line["value"] = rounded(row.value);
   line["unit"] = row.unit;
-  if (row.at_most) {
-    line["goal"] = *row.at_most;
-    line["met"] = row.value <= *row.at_most;
-  }
+  if (row.at_most) line["goal"] = *row.at_most;
+  if (row.at_most || !row.missed.empty())
+    line["met"] = row.value <= row.at_most.value_or(row.value) && row.missed.empty();
+  if (!row.missed.empty()) line["missed"] = row.missed;
   if (!row.spread.is_null()) line["spread"] = row.spread;
   line["wall_s"] = rounded(wall_seconds(), 1);
   if (const char* date = std::getenv("WAGGLE_BENCH_DATE")) line["date"] = date;

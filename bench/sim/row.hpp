@@ -25,6 +25,7 @@ struct SimOptions {
   std::optional<double> mbit;  ///< of every link there
   /// There the nodes have a multicast group, which loses this share of the datagrams at each.
   std::optional<double> group;
+  bool has_timeline = false;  ///< their counts after each virtual second, on stderr
 };
 
 /// What a program takes for granted.
@@ -34,10 +35,8 @@ struct OptionDefaults {
 };
 
 /// From WAGGLE_SIM_NODES ("100,1000"), WAGGLE_SIM_ROWS, WAGGLE_SIM_SEED, WAGGLE_SIM_LONG,
-/// WAGGLE_SIM_HOURS, _PAUSE_EVERY, _MIB, _MBIT and _GROUP, then from --nodes=, --rows=, --seed=,
-/// --long,
-/// --hours=, --pause-every=, --mib=, --mbit= and --group=. Ends the program with status 2 on
-/// anything else.
+/// WAGGLE_SIM_HOURS, _PAUSE_EVERY, _MIB, _MBIT, _GROUP and _TIMELINE, then from --nodes=, --rows=
+/// and so on. Ends the program with status 2 on anything else.
 [[nodiscard]] SimOptions sim_options(int argc, char** argv, const std::vector<std::string>& known,
                                      const OptionDefaults& defaults = {});
 
@@ -48,7 +47,8 @@ struct Row {
   std::string unit;
   std::optional<double>
       at_most;  ///< the goal of DESIGN.md section 11, or a bound named in the README
-  nlohmann::ordered_json spread;  ///< more figures of the same runs
+  nlohmann::ordered_json spread;      ///< more figures of the same runs
+  std::vector<std::string> missed{};  ///< those of them that have goals, too, and miss them
 };
 
 /// Prints it, with the date and commit when WAGGLE_BENCH_DATE and WAGGLE_BENCH_COMMIT say them.

@@ -6,7 +6,11 @@
 #include "sim/swarm_world.hpp"
 
 #include <algorithm>
+#include <cstdio>
 #include <ctime>
+#include <set>
+#include <string>
+#include <vector>
 
 namespace waggle::bench {
 namespace {
@@ -15,7 +19,12 @@ using namespace std::chrono_literals;
 
 constexpr double mbit = 125'000;  // bytes per second
 constexpr std::uint64_t MiB = limits::MiB;
-constexpr std::size_t large = 200;  // nodes: half the bytes at half the rate
+constexpr std::size_t large = 200;  // nodes: fewer bytes on fast links
+// DESIGN section 11.
+constexpr double requests_max = 1.2;  // of one node's
+constexpr double gap_max = 5;         // [s] at 50 Mb/s upstream, or more
+constexpr double late_gap_max =
+    8;  // of who begins late on links that stripes fill: mirror.first_byte
 
 struct Case {
   const char* name = "";
@@ -31,20 +40,24 @@ struct Case {
   bool stalls = false;
   bool is_warm = false;
   bool has_liar = false;  ///< the second node
-  double timeouts = 0;    ///< sim::SwarmLinkConfig::timeouts
+  bool is_private = false;
+  bool has_keyless = false;  ///< every second node
+  double timeouts = 0;       ///< sim::SwarmLinkConfig::timeouts
   std::optional<double> group_loss;
   std::optional<double> goal;
+  bool has_timeline = false;
 };
 
 Case base_case(const char* name, const SimOptions& options, std::size_t nodes) {
   Case base;
   base.name = name;
   base.nodes = nodes;
-  base.blob_bytes = (nodes > large ? 64 : 128) * MiB * (options.is_long ? 2 : 1);
-  base.node_rate = base.origin_rate = (nodes > large ? 50 : 100) * mbit;
+  base.blob_bytes = 128 * MiB * (options.is_long ? 2 : 1);
+  base.node_rate = base.origin_rate = 100 * mbit;
   if (options.mib) base.blob_bytes = static_cast<std::uint64_t>(*options.mib * MiB);
   if (options.mbit) base.node_rate = base.origin_rate = *options.mbit * mbit;
   base.group_loss = options.group;
+  base.has_timeline = options.has_timeline;
   base.goal = nodes <= 8 ? 1.10 : nodes <= 16 ? 1.12 : 1.15;
   return base;
 }
@@ -76,7 +89,7 @@ struct Outcome {
   double last_start = 0;
   double origin_x = 0;
   double origin_end = 0;
-  std::uint64_t requests = 0;
+  std::uint64_t requests = 0, logins = 0;
   nlohmann::ordered_json counts;
 };
 
@@ -147,8 +160,26 @@ void collect(const sim::SwarmWorld& world, const Case& c, TimePoint began, Outco
   }
 }
 
+void print_moment(const sim::SwarmWorld& world, const Case& c, Duration since) {
+  std::vector<double> have;
+  for (sim::NodeIndex i = 0; i < world.size(); ++i) {
+    if (!world.is_up(i)) continue;
+    const transfer::ExchangeStats stats = world.stats(i);
+    have.push_back(static_cast<double>(stats.peer_bytes + stats.upstream_chunk_bytes));
+  }
+  nlohmann::ordered_json line = {
+      {"s", rounded(to_seconds(since))},
+      {"origin_x", rounded(static_cast<double>(world.origin_bytes()) / total_bytes(c))},
+      {"have_p50", rounded(quantile(have, 0.5) / total_bytes(c))},
+      {"have_least", rounded(quantile(have, 0) / total_bytes(c))}};
+  line.update(count(world, wall_seconds(), total_bytes(c)));
+  std::fprintf(stderr, "%s\n", line.dump().c_str());
+}
+
 Outcome play(const Case& c, std::uint64_t seed) {
   const std::clock_t cpu_began = std::clock();
+  std::set<sim::NodeIndex> keyless;
+  for (sim::NodeIndex i = 1; c.has_keyless && i < c.nodes; i += 2) keyless.insert(i);
   sim::SwarmWorld world({.node_count = c.nodes,
                          .seed = seed,
                          .node = {c.node_rate, c.node_rate},
@@ -156,7 +187,9 @@ Outcome play(const Case& c, std::uint64_t seed) {
                          .link = {.timeouts = c.timeouts, .seed = seed},
                          .relays = c.relays,
                          .group = c.group_loss.has_value(),
-                         .group_loss = c.group_loss.value_or(0)});
+                         .group_loss = c.group_loss.value_or(0),
+                         .is_private = c.is_private,
+                         .keyless = keyless});
   Outcome outcome;
   std::vector<sim::Blob> files;
   for (std::size_t f = 0; f < c.files; ++f)
@@ -177,7 +210,7 @@ Outcome play(const Case& c, std::uint64_t seed) {
   const auto others_done = [&] {
     for (sim::NodeIndex i = 0; i < c.nodes; ++i) {
       if (!world.is_up(i) || is_sick(c, i)) continue;
-      if (world.reads(i).empty()) return false;
+      if (world.reads(i).empty() && !(c.is_warm && i == 0)) return false;
       for (const auto& read : world.reads(i)) {
         if (!read.is_over()) return false;
       }
@@ -191,14 +224,14 @@ Outcome play(const Case& c, std::uint64_t seed) {
     }
   }
   const TimePoint until = began + from_seconds(20 * bound + 60);
-  if (c.has_slow || c.stalls || c.has_liar) {
-    while (world.now() < until && !others_done()) world.run_until(world.now() + 100ms);
-  } else {
-    world.run_until_done(until - began);
+  for (int tenths = 1; world.now() < until && !others_done(); ++tenths) {
+    world.run_until(world.now() + 100ms);
+    if (c.has_timeline && tenths % 10 == 0) print_moment(world, c, world.now() - began);
   }
   world.check_invariants();
   collect(world, c, began, outcome);
   outcome.requests = world.origin_requests();
+  outcome.logins = world.login_requests();
   outcome.origin_x = static_cast<double>(world.origin_bytes()) / total_bytes(c);
   outcome.origin_end = to_seconds(world.origin_end() - began);
   const double cpu = static_cast<double>(std::clock() - cpu_began) / CLOCKS_PER_SEC;
@@ -206,8 +239,45 @@ Outcome play(const Case& c, std::uint64_t seed) {
   return outcome;
 }
 
+/// What one node asks of the origin that has no cluster.
+Outcome play_alone(const Case& c, std::uint64_t seed) {
+  return play({.nodes = 1,
+               .blob_bytes = c.blob_bytes,
+               .files = c.files,
+               .node_rate = c.node_rate,
+               .origin_rate = c.origin_rate,
+               .is_private = c.is_private},
+              seed);
+}
+
+/// The goals beside the last node's time that this case has, and misses.
+std::vector<std::string> missed_goals(const Case& c, Outcome& outcome, const Outcome& alone) {
+  std::vector<std::string> missed;
+  const auto check = [&](const char* name, double value, double most) {
+    if (value > most) missed.emplace_back(name);
+  };
+  check("counted", outcome.is_complete ? 0 : 1, 0);
+  if (!c.goal && !c.kills) return missed;
+  check("origin_x", outcome.origin_x, c.is_warm ? 0 : c.kills ? 1.10 : 1.02);
+  if (c.kills) return missed;
+  if (c.origin_rate >= 50 * mbit)
+    check("gap_worst_s", quantile(outcome.gaps, 1), c.spread > 1s ? late_gap_max : gap_max);
+  if (c.is_warm) return missed;
+  check("requests", static_cast<double>(outcome.requests),
+        requests_max * static_cast<double>(alone.requests));
+  if (c.spread > Duration()) return missed;
+  // Beyond a lone node's: a round trip, and one chunk at the blob's share of upstream.
+  const auto chunks = static_cast<double>(c.files * BlobLayout(c.blob_bytes).chunk_bytes());
+  const double trip = 2 * to_seconds(sim::SwarmLinkConfig{}.delay);
+  const double logins = c.has_keyless ? alone.firsts.front() : 0;  // of one that gets no token
+  check("first_p99_s", quantile(outcome.firsts, 0.99),
+        alone.firsts.front() + logins + trip + chunks / c.origin_rate);
+  return missed;
+}
+
 void print_case(const Case& c, const SimOptions& options) {
   Outcome outcome = play(c, options.seed);
+  const Outcome alone = play_alone(c, options.seed);
   double bound = bound_seconds(c);
   // Who begins last needs its own time.
   bound = std::max(bound, outcome.last_start + total_bytes(c) / c.node_rate);
@@ -224,21 +294,28 @@ void print_case(const Case& c, const SimOptions& options) {
                                    {"last_s", rounded(last)},
                                    {"p50_s", rounded(quantile(outcome.times, 0.5))},
                                    {"counted", outcome.times.size()}};
+  spread["origin_x"] = rounded(outcome.origin_x, 4);
   if (!c.is_warm) {
     spread["direct_s"] =
         rounded(std::max(static_cast<double>(c.nodes) * total_bytes(c) / c.origin_rate,
                          total_bytes(c) / c.node_rate));
-    spread["origin_x"] = rounded(outcome.origin_x, 4);
     spread["origin_end_ratio"] = rounded(outcome.origin_end / bound);
     spread["requests"] = outcome.requests;
-    spread["requests_of_one"] = c.files * BlobLayout(c.blob_bytes).extent_count();
+    spread["requests_of_one"] = alone.requests;
+    if (c.is_private) {
+      spread["logins"] = outcome.logins;
+      spread["logins_of_one"] = alone.logins;
+    }
   }
   spread["gap_p50_s"] = rounded(quantile(outcome.gaps, 0.5));
   spread["gap_worst_s"] = rounded(quantile(outcome.gaps, 1));
   spread["first_p50_s"] = rounded(quantile(outcome.firsts, 0.5));
+  spread["first_p99_s"] = rounded(quantile(outcome.firsts, 0.99));
   spread["first_worst_s"] = rounded(quantile(outcome.firsts, 1));
+  spread["first_of_one_s"] = rounded(alone.firsts.front());
   spread.update(outcome.counts);
-  print({"sim_swarm/" + std::string(c.name), params, last / bound, "of the bound", c.goal, spread});
+  print({"sim_swarm/" + std::string(c.name), params, last / bound, "of the bound", c.goal, spread,
+         missed_goals(c, outcome, alone)});
 }
 
 }  // namespace
@@ -250,6 +327,7 @@ void flash_row(const SimOptions& options, std::size_t nodes) {
 void pull_row(const SimOptions& options, std::size_t nodes) {
   Case c = base_case("pull", options, nodes);
   c.relays = false;
+  c.goal.reset();
   print_case(c, options);
 }
 
@@ -311,6 +389,28 @@ void limited_row(const SimOptions& options, std::size_t nodes) {
   c.origin_rate = c.node_rate / 4;
   c.blob_bytes /= 2;
   c.goal = 1.07;
+  print_case(c, options);
+}
+
+void files_row(const SimOptions& options, std::size_t nodes) {
+  Case c = base_case("files", options, nodes);
+  c.files = 8;
+  c.blob_bytes /= c.files;
+  c.origin_rate = options.mbit.value_or(50) * mbit;
+  c.node_rate = 2 * c.origin_rate;
+  c.goal = 1.07;
+  print_case(c, options);
+}
+
+void private_row(const SimOptions& options, std::size_t nodes) {
+  Case c = base_case("private", options, nodes);
+  c.is_private = true;
+  print_case(c, options);
+}
+
+void keyless_row(const SimOptions& options, std::size_t nodes) {
+  Case c = base_case("keyless", options, nodes);
+  c.is_private = c.has_keyless = true;
   print_case(c, options);
 }
 

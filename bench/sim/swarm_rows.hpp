@@ -30,6 +30,12 @@ void lossy_row(const SimOptions& options, std::size_t nodes);
 void warm_row(const SimOptions& options, std::size_t nodes);
 /// The origin has a quarter of a node's rate.
 void limited_row(const SimOptions& options, std::size_t nodes);
+/// The same bytes in eight files at once, the origin at 50 Mb/s and nodes at twice that.
+void files_row(const SimOptions& options, std::size_t nodes);
+/// The origin wants a token of each node that fetches.
+void private_row(const SimOptions& options, std::size_t nodes);
+/// The same, and every second node gets none.
+void keyless_row(const SimOptions& options, std::size_t nodes);
 /// Links of 10 Gb/s: what takes a fixed time counts more.
 void fast_row(const SimOptions& options, std::size_t nodes);
 /// A model of several files, all at once, scaled down.

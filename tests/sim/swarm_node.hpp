@@ -4,6 +4,8 @@
 
 #include "sim/swarm_world.hpp"
 
+#include <boost/container/flat_map.hpp>
+
 #include <set>
 #include <span>
 #include <tuple>
@@ -22,6 +24,8 @@ class SwarmNode final : public transfer::ClusterView {
     PipeIndex pipe = 0;  ///< to the peer
   };
 
+  using Sessions = boost::container::flat_map<SessionId, Session>;
+
   // Inputs. Each ends in a pump.
   void open(const Blob& blob);
   void take(const Blob& blob);  ///< it is complete here
@@ -32,7 +36,7 @@ class SwarmNode final : public transfer::ClusterView {
   void dial_failed(NodeIndex peer);
   void members_changed(const NodeId& gone);
 
-  [[nodiscard]] const std::map<SessionId, Session>& sessions() const { return sessions_; }
+  [[nodiscard]] const Sessions& sessions() const { return sessions_; }
   [[nodiscard]] std::optional<SessionId> session_with(NodeIndex peer) const;
   [[nodiscard]] transfer::Exchange& exchange() { return exchange_; }
   [[nodiscard]] const transfer::Exchange& exchange() const { return exchange_; }
@@ -47,6 +51,8 @@ class SwarmNode final : public transfer::ClusterView {
   [[nodiscard]] bool index_ready() const override { return true; }
 
  private:
+  static constexpr Duration hash_time = std::chrono::microseconds(700);  ///< of a chunk
+
   struct Fetch {
     SwarmId swarm{};
     Blob blob;
@@ -114,7 +120,7 @@ class SwarmNode final : public transfer::ClusterView {
   const NodeIndex index_;
   Prng prng_;
   transfer::Exchange exchange_;
-  std::map<SessionId, Session> sessions_;
+  Sessions sessions_;
   std::map<NodeIndex, SessionId> by_peer_;
   std::set<NodeIndex> dialling_;
   std::map<SwarmId, Blob> swarms_;
@@ -127,6 +133,7 @@ class SwarmNode final : public transfer::ClusterView {
   std::uint64_t timer_number_ = 0;
   std::optional<PipeIndex> group_pipe_;
   TimePoint group_free_{};  ///< its next datagram leaves then
+  bool has_token_ = false;
   bool pumping_ = false;
   SwarmWorld::Traffic traffic_;
 };

@@ -40,6 +40,10 @@ struct SwarmWorldConfig {
   bool group = false;
   double group_loss = 0;       ///< so likely a datagram does not get to a node, each by itself
   std::set<NodeIndex> deaf{};  ///< get none
+  /// The origin serves who has a token: a node's first request is answered 401, and asking for a
+  /// token is another one.
+  bool is_private = false;
+  std::set<NodeIndex> keyless{};                        ///< get no token
   Duration first_byte = std::chrono::milliseconds(20);  ///< of the origin
   Duration news = std::chrono::milliseconds(75);        ///< from a commit until all know the holder
   Duration deaths = std::chrono::seconds(10);           ///< from a crash until all know
@@ -101,6 +105,8 @@ class SwarmWorld {
   [[nodiscard]] const Traffic& traffic(NodeIndex node) const;
   [[nodiscard]] std::uint64_t origin_bytes() const { return links_.sent_bytes(origin_port()); }
   [[nodiscard]] std::uint64_t origin_requests() const { return origin_requests_; }
+  /// Beside those: answered 401, or for a token.
+  [[nodiscard]] std::uint64_t login_requests() const { return login_requests_; }
   /// When the last byte so far left it.
   [[nodiscard]] TimePoint origin_end() const { return links_.last_sent(origin_port()); }
   [[nodiscard]] std::uint64_t sent_bytes(NodeIndex node) const { return links_.sent_bytes(node); }
@@ -133,7 +139,7 @@ class SwarmWorld {
   std::vector<std::unique_ptr<SwarmNode>> nodes_;
   std::set<NodeIndex> corrupt_;
   std::uint64_t next_session_ = 1;
-  std::uint64_t origin_requests_ = 0;
+  std::uint64_t origin_requests_ = 0, login_requests_ = 0;
   std::uint64_t unfinished_ = 0;  ///< reads asked for and not over
 };
 
