@@ -18,8 +18,8 @@ using Reason = ReleaseMessage::Reason;
 
 // Those that want a blob at once are known to each other after the first few.
 constexpr std::array<Duration, 4> want_intervals = {100ms, 200ms, 500ms, 1s};
-// Of who fetches the blob's begin: what left before it knew of a node comes to that one late.
-constexpr Duration first_claimant_interval = 50ms;
+// Of who fetches, and the blob's begin: what left before it knew of a node comes to that one late.
+constexpr Duration claimant_interval = 200ms, first_claimant_interval = 50ms;
 constexpr std::array<Duration, 3> ask_patience = {50ms, 100ms, 200ms};
 /// On full links answers take longer, now and then: the first question has twice the time of the
 /// slowest one lately.
@@ -132,6 +132,7 @@ void ClaimSeeker::send_want(TimePoint now) {
   send_all(message);
   const std::size_t round = is_brisk_ ? wants_sent_++ : want_intervals.size();
   Duration interval = want_intervals[std::min(round, want_intervals.size() - 1)];
+  if (!held_.empty()) interval = std::min(interval, claimant_interval);
   if (held_.contains(ExtentIndex{0})) interval = std::min(interval, first_claimant_interval);
   const auto tenth = static_cast<std::uint64_t>(interval.count() / 10);
   timers_.arm(Timer::want,

@@ -7,6 +7,7 @@
 #include "transfer/registrars.hpp"
 
 #include <algorithm>
+#include <array>
 #include <tuple>
 #include <utility>
 
@@ -413,6 +414,20 @@ std::optional<ExtentIndex> ClaimTable::lowest_free(bool ignore_holders) const {
   return std::nullopt;
 }
 
+// One of hundreds may find no holder that has room for it, and gets the blob from the others.
+bool ClaimTable::do_holders_serve() const {
+  if (holders_.empty() || !claims_.empty()) return false;
+  std::size_t failed = 0, served = 0;
+  for (const auto& [node, wanter] : wanters_) {
+    if (wanter.waiting && wanter.waiting->holders_failed) {
+      ++failed;
+    } else if (wanter.pace.value_or(0) > 0) {
+      ++served;
+    }
+  }
+  return served > failed;
+}
+
 bool ClaimTable::is_nearly_done(ExtentIndex extent, const Claim& claim) const {
   const std::uint64_t rest = rest_of(extent, claim);
   return 4 * rest <= claim_bytes_max(extent) && fair_seconds(rest) <= to_seconds(nearly_done);
@@ -472,6 +487,7 @@ void ClaimTable::end_vain_trial(TimePoint now, std::vector<Granted>& granted) {
   const auto trial = claims_.find(trial_.extent);
   if (pace_.is_trying() || trial == claims_.end() || !is_trial(trial->first, trial->second)) return;
   if (is_nearly_done(trial->first, trial->second)) return;
+  if ((takeovers_ + 1) * extents_per_takeover > extent_count()) return;
   for (const auto& [extent, claim] : claims_) {
     if (claim.node == trial->second.node || !takes_more(now, claim.node)) continue;
     return grant(now, claim.node, trial->first, true, granted);
@@ -527,11 +543,12 @@ std::vector<ClaimTable::Granted> ClaimTable::assign(TimePoint now) {
     const auto has_room = [&](const NodeId& node) { return held.taken(node) < pace_.limit(); };
     auto next = wanters_.end();
     std::optional<ExtentIndex> extent;
+    const std::array lowest{lowest_free(false), lowest_free(!do_holders_serve())};
     for (auto it = wanters_.begin(); it != wanters_.end(); ++it) {
       // What was under way goes on whatever has begun since: readers stand there.
       if (!it->second.waiting || (interrupted_.empty() && !has_room(it->first))) continue;
       if (next != wanters_.end() && rank(*next) <= rank(*it)) continue;
-      const auto free = lowest_free(it->second.waiting->holders_failed);
+      const auto free = lowest[it->second.waiting->holders_failed ? 1 : 0];
       if (!free) continue;
       next = it;
       extent = free;

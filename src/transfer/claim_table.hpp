@@ -59,6 +59,8 @@ inline constexpr double slow_pace_share = 0.5;   ///< of the median pace
 inline constexpr double young_pace_share = 0.5;  ///< of that, in a node's first window,
 inline constexpr Duration young_for = std::chrono::seconds(1);  ///< if that is shorter
 inline constexpr std::ptrdiff_t accusers_min = 2;  ///< that banned a node: one alone may lie
+inline constexpr std::uint64_t extents_per_takeover =
+    5;  ///< of a vain trial: it is one request more to upstream, and a fifth more is the promise
 inline constexpr Duration elsewhere_time =
     std::chrono::seconds(1);  ///< an extent that other registrars refused
 inline constexpr Duration first_assignment_delay =
@@ -111,6 +113,11 @@ class ClaimTable {
   /// Gets the blob at less than half of the median's pace: its links are narrow, or it is gone. Or
   /// others banned it: what it passes on they do not take.
   [[nodiscard]] bool is_slow(TimePoint now, const NodeId& node) const;
+  /// It has asked for an extent, and got none yet.
+  [[nodiscard]] bool waits(const NodeId& node) const {
+    const auto wanter = wanters_.find(node);
+    return wanter != wanters_.end() && wanter->second.waiting;
+  }
   [[nodiscard]] TimePoint last_use() const { return last_use_; }
   [[nodiscard]] const NodeId& creator() const { return creator_; }
   [[nodiscard]] std::size_t claim_count() const { return claims_.size(); }
@@ -206,6 +213,8 @@ class ClaimTable {
   [[nodiscard]] std::uint32_t extent_count() const;
   [[nodiscard]] bool is_available(ExtentIndex extent, bool ignore_holders) const;
   [[nodiscard]] std::optional<ExtentIndex> lowest_free(bool ignore_holders) const;
+  /// More get the blob, and not from upstream, than say that its holders failed them.
+  [[nodiscard]] bool do_holders_serve() const;
   [[nodiscard]] bool is_nearly_done(ExtentIndex extent, const Claim& claim) const;
   /// One of its claims is nearly done: its connection is fast by now, and free for the next.
   [[nodiscard]] bool goes_on(const NodeId& node) const;

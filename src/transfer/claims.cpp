@@ -196,9 +196,19 @@ void Claims::Impl::send_news(TimePoint now, const NodeId& to, const SwarmTag& ta
   std::erase(news.holders, to);
   std::vector<NodeId> wanters = table.wanters();
   std::erase(wanters, to);
-  prng.shuffle(std::span<NodeId>(wanters));
-  // Who fetches begins the chains of all the others.
-  if (want.claims.empty()) wanters.resize(std::min(wanters.size(), news_sample));
+  // Where a crowd draws on holders, the first by id take the shares, and all know who they are.
+  const bool is_large = candidates.size() > limits::small_cluster_max;
+  const bool has_takers = is_large && !table.waits(to);
+  const std::size_t takers = has_takers ? std::min(wanters.size(), limits::share_takers_max) : 0;
+  const bool is_taker = takers > 0 && to < wanters[takers - 1];
+  const auto others = std::span(wanters).subspan(takers);
+  const std::size_t near = is_large ? std::min(others.size(), news_sample / 2) : 0;
+  std::ranges::partial_sort(others, others.begin() + static_cast<std::ptrdiff_t>(near), {},
+                            [&](const NodeId& node) { return peer_distance(to, node); });
+  prng.shuffle(others.subspan(near));
+  // Who fetches, or takes shares, begins the chains of all the others.
+  if (want.claims.empty() && !is_taker)
+    wanters.resize(std::min(wanters.size(), takers + news_sample));
   auto told = wanters.begin();
   do {
     const auto left = static_cast<std::size_t>(wanters.end() - told);

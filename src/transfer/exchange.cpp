@@ -14,10 +14,7 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr Duration session_idle_max = 30s;
-constexpr Duration session_check_period = 5s;
 constexpr Duration mesh_delay = 1s;  // a node that joins has seen by then how large the cluster is
-constexpr Duration mesh_period = 60s;  // Linux forgets a connection's least round trip after 300 s
 
 ClaimsConfig claims_config(const ExchangeConfig& config, const Identity& identity) {
   return {.self = identity.node_id(),
@@ -117,39 +114,6 @@ void Exchange::Impl::sweep() {
   }
 }
 
-std::span<const NodeId> Exchange::Impl::mesh() const {
-  const auto members = context.view.registrar_candidates();
-  return members.size() <= config.mesh_members ? members : std::span<const NodeId>();
-}
-
-void Exchange::Impl::keep_mesh(TimePoint now) {
-  mesh_at = now + mesh_period;
-  for (const NodeId& node : mesh()) {
-    if (const auto session = context.sessions.newest(node)) {
-      context.send(*session, CloseMessage{});  // of no swarm: bytes for TCP to time
-    } else if (context.self() < node && !context.scores.is_banned(now, node)) {
-      context.emit(EnsureSession{node});
-    }
-  }
-}
-
-void Exchange::Impl::close_idle_sessions(TimePoint now) {
-  sessions_at = now + session_check_period;
-  std::set<SessionId> used;
-  for (const auto& [id, swarm] : swarms) {
-    for (const SessionId session : swarm->peer_sessions()) used.insert(session);
-  }
-  for (const NodeId& node : mesh()) {
-    if (const auto session = context.sessions.newest(node)) used.insert(*session);
-  }
-  for (const auto& [id, session] : context.sessions.all()) {
-    if (used.contains(id) || id == group_session) continue;
-    if (now - session.last_used < session_idle_max) continue;
-    context.emit(CloseSession{id, "idle"});
-    context.sessions.find(id)->last_used = now;  // asked once per period
-  }
-}
-
 void Exchange::Impl::dispatch(TimePoint now, SessionId id, const SessionMessage& message) {
   const NodeId node = context.sessions.find(id)->peer;
   std::visit(
@@ -229,6 +193,7 @@ void Exchange::remove_reader(TimePoint now, SwarmId swarm, ReaderId reader) {
 
 void Exchange::members_changed(TimePoint now) {
   impl_->claims.set_members(now, impl_->context.view.registrar_candidates());
+  for (auto& [id, swarm] : impl_->swarms) swarm->members_changed();
   if (!impl_->mesh().empty()) impl_->mesh_at = earliest(impl_->mesh_at, now + mesh_delay);
   impl_->settle(now);
 }
@@ -266,6 +231,7 @@ void Exchange::handle_timeout(TimePoint now) {
 void Exchange::session_opened(TimePoint now, SessionId session, const NodeId& peer) {
   impl_->context.sessions.add(now, session, peer);
   for (auto& [id, swarm] : impl_->swarms) swarm->session_opened(now, session, peer);
+  impl_->make_room_for_sessions(now);
   impl_->settle(now);
 }
 
@@ -288,8 +254,9 @@ void Exchange::handle_control(TimePoint now, SessionId session, ByteView message
   Session* found = impl_->context.sessions.find(session);
   if (found == nullptr) return;
   found->last_used = now;
-  const auto decoded = decode_session_message(message);
+  auto decoded = decode_session_message(message);
   if (decoded) {
+    if (auto* relay = std::get_if<RelayMessage>(&*decoded)) found->hops_received.restore(*relay);
     impl_->dispatch(now, session, *decoded);
   } else {
     impl_->context.score(now, found->peer, PeerScores::malformed_frame);
@@ -376,6 +343,9 @@ void Exchange::relay_sent(TimePoint now, SessionId session, std::uint32_t length
 
 std::optional<std::uint64_t> Exchange::relay_turn(TimePoint now,
                                                   std::optional<std::uint64_t> turn) const {
+  for (const auto& [id, swarm] : impl_->swarms) {
+    if (swarm->is_ahead(now)) return turn.value_or(0);
+  }
   const bool is_behind = std::any_of(impl_->swarms.begin(), impl_->swarms.end(),
                                      [](const auto& entry) { return entry.second->is_behind(); });
   return impl_->context.sessions.relay_turn(now, turn, is_behind);

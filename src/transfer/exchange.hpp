@@ -375,7 +375,7 @@ class Exchange {
   void relay_sent(TimePoint now, SessionId session, std::uint32_t length);
   /// Whether bytes from upstream should wait, because relayed ones that wait for their sockets are
   /// many: nullopt, or how many bytes must have left for sockets by then: of those before them in
-  /// line 256 KiB per session.
+  /// line 256 KiB per session. They wait, too, while the others are far behind (fetch_window.hpp).
   /// @param turn  what it answered when this wait began
   [[nodiscard]] std::optional<std::uint64_t> relay_turn(
       TimePoint now, std::optional<std::uint64_t> turn = std::nullopt) const;

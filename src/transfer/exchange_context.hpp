@@ -124,6 +124,14 @@ struct ExchangeContext {
   void send(SessionId session, const SessionMessage& message) {
     emit(SendControl{session, encode(message)});
   }
+  void send(SessionId session, RelayMessage message) {
+    if (Session* entry = sessions.find(session)) entry->hops_sent.shorten(message);
+    emit(SendControl{session, encode(message)});
+  }
+  /// Not all members have sessions with each other, or hear of each other at once.
+  [[nodiscard]] bool is_cluster_large() const {
+    return view.registrar_candidates().size() > limits::small_cluster_max;
+  }
 };
 
 }  // namespace waggle::transfer

@@ -1,5 +1,4 @@
-// The inside of Exchange: its swarms, and what they share. For exchange.cpp and
-// exchange_permits.cpp only.
+// The inside of Exchange: its swarms, and what they share. For exchange*.cpp only.
 #pragma once
 
 #include "transfer/blob_server.hpp"
@@ -17,6 +16,7 @@ namespace waggle::transfer {
 
 /// Between two blobs that nobody brings and this node takes up beside what it fetches.
 inline constexpr Duration first_byte_period = std::chrono::milliseconds(200);
+inline constexpr Duration session_check_period = std::chrono::seconds(5);
 
 struct Exchange::Impl {
   Impl(const ExchangeConfig& given, const Identity& identity, ClusterView& view, TimePoint now);
@@ -57,7 +57,9 @@ struct Exchange::Impl {
   /// With whom a session is kept, in use or not; this node among them.
   [[nodiscard]] std::span<const NodeId> mesh() const;
   void keep_mesh(TimePoint now);
+  [[nodiscard]] std::set<SessionId> kept_sessions() const;
   void close_idle_sessions(TimePoint now);
+  void make_room_for_sessions(TimePoint now);
   void dispatch(TimePoint now, SessionId id, const SessionMessage& message);
 
   const ExchangeConfig config;

@@ -8,6 +8,7 @@
 #include <span>
 #include <string_view>
 #include <vector>
+#include "base/prng.hpp"
 
 namespace waggle::transfer {
 
@@ -26,6 +27,12 @@ inline constexpr Duration pause_allowance =
                                                         std::string_view domain, ByteView subject) {
   if (candidates.empty()) return {self};
   return hrw_top(key, candidates, domain, subject, registrar_count);
+}
+
+/// In a large cluster: the lower, the rather two nodes are peers. The same for both and for every
+/// blob, so that twenty layers need the sessions of one.
+[[nodiscard]] inline std::uint64_t peer_distance(const NodeId& one, const NodeId& other) {
+  return mix_seed(one.prefix() ^ other.prefix());
 }
 
 }  // namespace waggle::transfer

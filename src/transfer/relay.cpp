@@ -1,4 +1,4 @@
-// Turns: SipHash keyed by the swarm's tag gives every node its place in the row.
+// Turns in a row of zones and ids, and lists of hops split into trees.
 #include "transfer/relay.hpp"
 
 #include "base/prng.hpp"
@@ -6,7 +6,6 @@
 
 #include <algorithm>
 #include <numeric>
-#include <tuple>
 #include <utility>
 
 namespace waggle::transfer {
@@ -62,13 +61,11 @@ void RelayRow::set_others(std::vector<NodeId> others) {
   if (others == others_) return;
   others_ = std::move(others);
   ++version_;
-  using Place = std::tuple<std::uint64_t, std::uint64_t, NodeId>;  // of its zone, in it
-  const auto place_of = [&](const NodeId& node) {
-    return Place(mix_seed(zone_of_(node)), swarm_order(tag_, node, {}), node);
-  };
+  using Place = std::pair<std::uint64_t, NodeId>;  // of its zone, in it
+  const auto place_of = [&](const NodeId& node) { return Place(mix_seed(zone_of_(node)), node); };
   std::vector<Place> places;
   for (const NodeId& node : others_) places.push_back(place_of(node));
-  std::sort(places.begin(), places.end());
+  if (!std::ranges::is_sorted(places)) std::ranges::sort(places);
   const auto own = std::upper_bound(places.begin(), places.end(), place_of(self_));
   own_place_ = static_cast<std::size_t>(own - places.begin());
   row_.clear();
@@ -83,10 +80,15 @@ std::vector<HopName> RelayRow::hops(std::uint64_t stripe, const IsSlow& is_slow)
   const std::size_t size = std::min(fit.size(), limits::relay_hops_max);
   if (size == 0) return {};
   slow.resize(std::min(slow.size(), limits::relay_hops_max - size));
+  stripe += std::to_integer<std::uint64_t>(tag_.bytes[0]);  // blobs begin with different turns
   const std::size_t turn = stripe % relay_fan;
   const std::uint64_t round = stripe / relay_fan;
-  const std::size_t shift = row_.size() < large ? shift_of(round, size)
-                                                : round % relay_fan * (fit.size() / relay_fan + 1);
+  const bool is_large = row_.size() >= large;
+  const std::size_t shift =
+      is_large ? round % relay_fan * (fit.size() / relay_fan + 1) : shift_of(round, size);
+  // Else neighbours in the row were the same in all four shifts: their connection would carry four
+  // stripes where others carry one, and on a full link each gets the same.
+  if (is_large && round % 2 == 1) std::ranges::reverse(fit);
   const std::size_t inner = 1 + inner_hops(size + slow.size() - 1);
   std::vector<HopName> first, rest;
   for (std::size_t place = 0; place < size; ++place) {

@@ -265,6 +265,8 @@ struct RelayedChunk {
     TimePoint deadline{};
   };
   std::optional<Repair> repair;
+  bool is_gathered = false;   ///< no stripes come: its blocks are asked of several peers
+  std::set<SessionId> asked;  ///< for repairs, ever: a late answer is as good as any
   bool is_over = false;      ///< the group has brought later ones: nothing more of it comes unasked
   unsigned group_asked = 0;  ///< times, to send again what it lost
   TimePoint group_asked_at{};
@@ -274,8 +276,8 @@ struct RelayedChunk {
 
 /// Who passes a stripe on, among the nodes that want a blob. They stand in a row, and stripes take
 /// turns: every fourth node passes on every fourth stripe, and the rest only get it. So all have as
-/// much to send, at any moment. Who knows the same others has the same row. A zone stands together,
-/// and most copies stay in it.
+/// much to send, at any moment. Who knows the same others has the same row, for every blob: so
+/// several need the same sessions. A zone stands together, and most copies stay in it.
 /// @source Castro et al. 2003 (SplitStream): an inner node of one tree is a leaf of all others
 class RelayRow {
  public:
@@ -286,13 +288,17 @@ class RelayRow {
   RelayRow(
       const SwarmTag& tag, const NodeId& self, ZoneOf zone_of = [](const NodeId&) { return 0; })
       : tag_(tag), self_(self), zone_of_(std::move(zone_of)) {}
-  /// The others, sorted. Cost: nothing when they are the same; else a hash each and a sort.
+  /// The others, sorted. O(others), and a sort where there are zones.
   void set_others(std::vector<NodeId> others);
   [[nodiscard]] std::size_t size() const { return others_.size(); }
   /// Another one whenever the others are.
   [[nodiscard]] std::uint64_t version() const { return version_; }
   /// All others, sorted by id.
   [[nodiscard]] std::span<const NodeId> others() const { return others_; }
+  /// How many of them have a smaller id than this node.
+  [[nodiscard]] std::size_t rank() const {
+    return static_cast<std::size_t>(std::ranges::lower_bound(others_, self_) - others_.begin());
+  }
   /// To whom the stripe with this number in the blob goes, at most limits::relay_hops_max: the one
   /// that gets it from this node, and then a list for split_hops(). O(others)
   /// @param is_slow  these come last, and have no turns while the others are enough

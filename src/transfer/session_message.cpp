@@ -129,7 +129,11 @@ class Encoder {
   Bytes operator()(const RelayMessage& m) {
     begin(8, Kind::relay, m.tag).uint(to_value(m.chunk)).uint(m.offset).uint(m.size);
     out_.uint(m.serial);
-    put_hops(m.next);
+    if (m.has_same_hops) {
+      out_.nil();
+    } else {
+      put_hops(m.next);
+    }
     return out_.uint(m.attempt).take();
   }
   Bytes operator()(const FollowMessage& m) {
@@ -277,7 +281,8 @@ RelayMessage get_relay(MsgReader& in, const SwarmTag& tag) {
   m.offset = get_u32(in, limits::chunk_bytes_max - 1);
   m.size = in.uint(limits::blob_bytes_max);
   m.serial = get_u32(in, UINT32_MAX);
-  m.next = get_hops(in);
+  m.has_same_hops = in.next_is_nil();
+  if (!m.has_same_hops) m.next = get_hops(in);
   m.attempt = get_u32(in, relay_attempts_max);
   if (!in.ok()) return m;
   const BlobLayout layout(m.size);

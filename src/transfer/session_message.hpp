@@ -129,6 +129,7 @@ struct RelayMessage {
   /// Of the claim by which the chunk is fetched, at most relay_attempts_max: what came of a former
   /// one is begun anew.
   std::uint32_t attempt = 1;
+  bool has_same_hops = false;  ///< `next` is left out: hop_memory.hpp
 };
 
 /// The sender has verified the chunk, whose hash is this, and passed these of its stripes on, under

@@ -40,6 +40,7 @@ void SessionTable::remove(SessionId id) {
   const auto peer = by_peer_.find(it->second.peer);
   peer->second.erase(id);
   if (peer->second.empty()) by_peer_.erase(peer);
+  end_relaying(it->second);
   sessions_.erase(it);
 }
 
@@ -98,6 +99,7 @@ void SessionTable::relay_queued(TimePoint now, Session& session, std::uint32_t l
   if (session.relay_unsent == 0) {
     session.relay_moved = now;
     session.relay_moved_at = relay_sent_;
+    if (length > 0) relaying_.emplace_back(session);
   }
   session.relay_unsent += length;
 }
@@ -114,11 +116,12 @@ void SessionTable::relay_sent(TimePoint now, Session& session, std::uint32_t len
   session.last_used = session.relay_moved = now;
   session.relay_moved_at = relay_sent_;
   session.relay_unsent -= std::min<std::uint64_t>(session.relay_unsent, length);
+  if (session.relay_unsent == 0) end_relaying(session);
 }
 
 std::uint64_t SessionTable::relay_waiting(TimePoint now, std::uint64_t each_max) const {
   std::uint64_t bytes = 0;
-  for (const auto& [id, session] : sessions_) {
+  for (const Session& session : relaying_) {
     if (now >= std::max(session.relay_rests_until, session.slow_until))
       bytes += std::min(session.relay_unsent, each_max);
   }

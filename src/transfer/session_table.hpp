@@ -6,10 +6,12 @@
 #include "base/ids.hpp"
 #include "base/limits.hpp"
 #include "base/time.hpp"
+#include "transfer/hop_memory.hpp"
 
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
@@ -41,6 +43,7 @@ struct Session {
   TimePoint relay_rests_until{};     ///< it stood still: no stripe before
   Duration relay_rest{};             ///< how long the last time
   TimePoint slow_until{};            ///< others say that its node gets things slowly
+  HopMemory hops_sent{}, hops_received{};
 
   /// Something of what it asked for has not come there yet.
   [[nodiscard]] bool is_served() const { return unsent_blocks > 0 || (pull && pull->is_whole); }
@@ -115,6 +118,9 @@ class SessionTable {
   void check_invariants() const;
 
  private:
+  void end_relaying(const Session& session) {
+    std::erase_if(relaying_, [&](const Session& other) { return &other == &session; });
+  }
   /// Relayed bytes not sent yet, of each session at most `each_max`; none of those that stand
   /// still or are slow: what waits for them does not wait for this node's link.
   [[nodiscard]] std::uint64_t relay_waiting(TimePoint now, std::uint64_t each_max) const;
@@ -123,6 +129,8 @@ class SessionTable {
 
   std::map<SessionId, Session> sessions_;
   std::map<NodeId, std::set<SessionId>> by_peer_;
+  std::vector<std::reference_wrapper<const Session>>
+      relaying_;                  ///< those with relay_unsent: few of hundreds
   std::uint64_t relay_sent_ = 0;  ///< bytes, of all sessions
   double relay_rate_ = 0;         ///< bytes per second lately; 0: not known
   TimePoint rate_since_{};        ///< when its next measurement began

@@ -14,14 +14,10 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr Duration tick_period = 100ms;
-constexpr Duration have_batch = 10ms;
-constexpr Duration relayed_have_batch = 200ms;  // everybody gets these anyway
-constexpr Duration holders_period = 200ms;      // the index may have learned of more holders
-constexpr Duration veil_max = 2s;               // on a slow link a chunk takes a second
-constexpr std::size_t first_told = 2;           // peers that hear of a fresh chunk at once
-constexpr Duration linger = 30s;                // a swarm without readers stays this long
-constexpr Duration give_up_after = 8s;          // without any sign of life from any source
-constexpr Duration hope_lasts = 1s;  // upstream is closed to us, and nobody else has a byte
+constexpr Duration holders_period = 200ms;  // the index may have learned of more holders
+constexpr Duration linger = 30s;            // a swarm without readers stays this long
+constexpr Duration give_up_after = 8s;      // without any sign of life from any source
+constexpr Duration hope_lasts = 1s;         // upstream is closed to us, and nobody else has a byte
 constexpr std::uint32_t upstream_failures_max = 3;
 constexpr std::uint32_t origin_failures_min =
     2;  // then others need not wait as long for the origin
@@ -46,6 +42,7 @@ Swarm::Swarm(ExchangeContext& context, SwarmId id, SwarmKey key, TimePoint now)
       id_(id),
       key_(std::move(key)),
       tag_(key_.tag()),
+      began_(now),
       tick_at_(now + random_phase(context.prng)),
       row_(tag_, context.self(),
            [&view = context.view](const NodeId& node) { return view.zone(node); }),
@@ -58,7 +55,7 @@ Swarm::Swarm(ExchangeContext& context, SwarmId id, SwarmKey key, TimePoint now)
   replace_at_ = now + 5s;
   patience_ = bypass_after + random_below(context_.prng, bypass_spread);
   close_at_ = now + linger;
-  not_found_ = !context_.config.upstream_allowed;
+  upstream_.not_found = !context_.config.upstream_allowed;
   if (key_.digest.algorithm() != DigestAlgorithm::sha256) {
     fail(now, SwarmError::unsupported);
     return;
@@ -124,8 +121,8 @@ void Swarm::remove_reader(TimePoint now, ReaderId reader) {
 }
 
 void Swarm::retry_upstream(TimePoint now) {
-  no_credential_ = false;
-  not_found_ = !context_.config.upstream_allowed;
+  upstream_.no_credential = false;
+  upstream_.not_found = !context_.config.upstream_allowed;
   progress_ = now;
   context_.claims_dirty = true;
 }
@@ -196,6 +193,7 @@ void Swarm::reset_blob(TimePoint now) {
   departing_.clear();
   late_.clear();
   first_departed_.reset();
+  window_ = {};
   early_crecs_.clear();
   head_.reset();
   head_ways_ = {};
@@ -261,18 +259,14 @@ void Swarm::mark_have(TimePoint now, ChunkIndex chunk, ChunkSource source) {
   const std::uint64_t bytes = layout_.chunk_size(chunk);
   if (source == ChunkSource::peer) context_.stats.peer_bytes += bytes;
   if (source == ChunkSource::upstream) context_.stats.upstream_chunk_bytes += bytes;
-  // What was relayed everybody gets: it need not go to few at first, nor at once.
-  const bool is_fresh = source == ChunkSource::upstream && !is_relayed;
-  (is_fresh ? fresh_haves_ : pending_haves_).push_back(chunk);
-  const bool may_wait = is_relayed && !was_repaired && !have_.all();
-  const TimePoint told_at = now + (may_wait ? relayed_have_batch : have_batch);
-  haves_at_ = std::min(haves_at_.value_or(told_at), told_at);
+  queue_have(now, chunk, source == ChunkSource::upstream && !is_relayed,
+             is_relayed && !was_repaired);
   const ExtentIndex extent = layout_.extent_of(chunk);
   const std::uint32_t first = to_value(layout_.extent_first_chunk(extent));
   if (have_.run_length(first) >= layout_.extent_chunk_count(extent) &&
       extents_done_.set(to_value(extent))) {
     // Who streams the whole blob keeps its one claim to the end: nobody else is to begin.
-    if (!no_range_ && owned_.erase(extent) > 0)
+    if (!upstream_.no_range && owned_.erase(extent) > 0)
       context_.claims.extent_done(now, claims_tag_, extent);
     context_.claims_dirty = true;
   }
@@ -337,60 +331,6 @@ void Swarm::refresh_all_open() {
   for (std::uint32_t i = 0; i < layout_.chunk_count(); ++i) refresh_open(ChunkIndex{i});
 }
 
-// A chunk that only this node has is told to a few random peers first. They pass it on, so the
-// uplink of whoever fetches from upstream is not what the whole swarm waits for.
-void Swarm::flush_haves(TimePoint now) {
-  haves_at_.reset();
-  std::vector<ChunkIndex> chunks = std::exchange(pending_haves_, {});
-  hold_queued(now, chunks);
-  const std::vector<ChunkIndex> fresh = std::exchange(fresh_haves_, {});
-  std::vector<NodeId> lacking;
-  for (const auto& [node, peer] : peers_) {
-    if (peer.link == SwarmPeer::Link::ready && !peer.all) lacking.push_back(node);
-  }
-  if (lacking.size() <= 2 * first_told) {
-    chunks.insert(chunks.end(), fresh.begin(), fresh.end());
-  } else {
-    std::map<NodeId, std::vector<ChunkIndex>> told;
-    for (const ChunkIndex chunk : fresh) {
-      veiled_[chunk] = now + veil_max;
-      for (std::size_t i = 0; i < first_told; ++i) {
-        told[lacking[context_.prng.below(lacking.size())]].push_back(chunk);
-      }
-    }
-    for (const auto& [node, some] : told) tell_haves(now, peers_.at(node), some);
-  }
-  for (auto& [node, peer] : peers_) tell_haves(now, peer, chunks);
-}
-
-void Swarm::tell_haves(TimePoint now, SwarmPeer& peer, const std::vector<ChunkIndex>& chunks) {
-  if (peer.link != SwarmPeer::Link::ready || peer.all) return;
-  HaveMessage message{.tag = tag_, .chunks = {}};
-  for (const ChunkIndex chunk : chunks) {
-    if (peer.has(chunk)) continue;
-    message.chunks.push_back(chunk);
-    if (message.chunks.size() == have_chunks_max) {
-      context_.send(peer.session, message);
-      message.chunks.clear();
-    }
-  }
-  if (!message.chunks.empty()) context_.send(peer.session, message);
-  if (Session* session = context_.sessions.find(peer.session)) session->last_used = now;
-}
-
-// Two others have it, or those told did not take it: now everybody may know.
-void Swarm::reveal_due(TimePoint now) {
-  for (auto it = veiled_.begin(); it != veiled_.end();) {
-    if (it->second <= now || availability_.count(it->first) >= first_told) {
-      pending_haves_.push_back(it->first);
-      if (!haves_at_) haves_at_ = now + have_batch;
-      it = veiled_.erase(it);
-    } else {
-      ++it;
-    }
-  }
-}
-
 bool Swarm::is_active() const {
   return !committed_ && (!readers_.empty() || !downloads_.empty() || !fetches_.empty());
 }
@@ -433,9 +373,10 @@ void Swarm::tick(TimePoint now) {
   send_vouches();
   choose_lead(now);
   advance_proof(now);  // whom it waited for may be gone, or another
-  pump_all_ = context_.claims_dirty = true;
+  may_lack_peers_ = pump_all_ = context_.claims_dirty = true;
   if (readers_.empty() || proven_) return;
   resume_stalled_extents(now);
+  ask_list_of_peers(now);
   tend_group(now);
   bypass(now);
   replace_worst(now);
@@ -445,18 +386,18 @@ void Swarm::tick(TimePoint now) {
 // Ends the swarm when every way to the bytes is closed.
 void Swarm::judge(TimePoint now) {
   if (ended_) return;
-  const bool long_pause = claims_paused_until_ - now >= give_up_after;
-  if (upstream_failures_ >= origin_failures_min && now - progress_ >= give_up_after / 2)
+  const bool long_pause = upstream_.paused_until - now >= give_up_after;
+  if (upstream_.failures >= origin_failures_min && now - progress_ >= give_up_after / 2)
     context_.origin_down(now, key_.origin);
-  const bool down = upstream_failures_ > 0 && context_.was_origin_down(now, key_.origin, progress_);
-  const bool closed = no_credential_ || not_found_ || long_pause || down;
+  const bool down = upstream_.failures > 0 && context_.was_origin_down(now, key_.origin, progress_);
+  const bool closed = upstream_.no_credential || upstream_.not_found || long_pause || down;
   const Duration patience = closed && !has_hope() ? hope_lasts : give_up_after;
   if (now - progress_ < patience) return;
-  if (no_credential_) {
+  if (upstream_.no_credential) {
     fail(now, SwarmError::unauthorized);
-  } else if (not_found_) {
+  } else if (upstream_.not_found) {
     fail(now, SwarmError::not_found);
-  } else if (long_pause || down || upstream_failures_ >= upstream_failures_max) {
+  } else if (long_pause || down || upstream_.failures >= upstream_failures_max) {
     fail(now, SwarmError::unreachable);
   }
 }
@@ -577,7 +518,7 @@ void Swarm::check_invariants() const {
   }
   for (const auto& [chunk, nodes] : suspects_) WAGGLE_ASSERT(!nodes.empty());
   for (const ExtentIndex extent : owned_) {
-    WAGGLE_ASSERT(!size_ || no_range_ || !extents_done_.test(to_value(extent)));
+    WAGGLE_ASSERT(!size_ || upstream_.no_range || !extents_done_.test(to_value(extent)));
   }
   for (const auto& [chunk, relayed] : arriving_) {
     WAGGLE_ASSERT(!downloads_.sources_of(chunk).empty());

@@ -1,9 +1,6 @@
 // One blob on its way into this node: its peers, its chunks, its upstream extents and its proof.
-// The exchange owns all swarms and routes to them. The implementation is split by subject:
-// swarm.cpp (life, readers, size), swarm_peers.cpp, swarm_downloads.cpp, swarm_extents.cpp,
-// swarm_fetches.cpp, swarm_proofs.cpp, and for relays swarm_relay.cpp, swarm_hops.cpp,
-// swarm_repair.cpp, swarm_scarce.cpp, swarm_head.cpp, swarm_group.cpp; swarm_lead.cpp for proofs
-// that follow each other.
+// The exchange owns all swarms and routes to them. The implementation is split by subject into
+// swarm*.cpp, as the private part says.
 #pragma once
 
 #include "transfer/availability.hpp"
@@ -11,12 +8,12 @@
 #include "transfer/chunk_picker.hpp"
 #include "transfer/downloads.hpp"
 #include "transfer/exchange_context.hpp"
-#include "transfer/group_cast.hpp"
-#include "transfer/group_trial.hpp"
+#include "transfer/fetch_window.hpp"
 #include "transfer/proof.hpp"
 #include "transfer/relay.hpp"
 #include "transfer/running_proof.hpp"
 #include "transfer/swarm_fetch.hpp"
+#include "transfer/swarm_group.hpp"
 #include "transfer/swarm_peer.hpp"
 #include "transfer/swarm_words.hpp"
 
@@ -26,6 +23,7 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <unordered_map>
 #include <utility>
 #include <vector>
 
@@ -44,7 +42,6 @@ class Swarm {
   /// It failed or closed; the exchange forgets it.
   [[nodiscard]] bool ended() const { return ended_; }
 
-  // Readers.
   void hint_size(TimePoint now, std::uint64_t size) { set_size(now, size, SizeSource::hint); }
   void add_reader(TimePoint now, ReaderId reader, std::uint64_t offset, bool lazy = false);
   void move_reader(TimePoint now, ReaderId reader, std::uint64_t offset);
@@ -53,6 +50,7 @@ class Swarm {
 
   // Cluster and claims.
   void refresh_holders(TimePoint now);
+  void members_changed() { is_row_stale_ = true; }
   void member_gone(TimePoint now, const NodeId& node);
   void handle_news(TimePoint now, const SwarmNews& news);
   void extent_granted(TimePoint now, ExtentIndex extent, std::uint32_t attempt);
@@ -67,26 +65,23 @@ class Swarm {
   /// The other swarms' blocks freed room on this node's session.
   void wake_peer(const NodeId& node) { pump_peers_.insert(node); }
   void resume_relays(TimePoint now);  ///< what nobody could take before
-  void handle(TimePoint now, SessionId session, const NodeId& node, const OpenMessage& message);
-  void handle(TimePoint now, SessionId session, const NodeId& node, const StateMessage& message);
-  void handle(TimePoint now, SessionId session, const NodeId& node, const HaveMessage& message);
-  void handle(TimePoint now, SessionId session, const NodeId& node, const RequestMessage& message);
-  void handle(TimePoint now, SessionId session, const NodeId& node, const RejectMessage& message);
-  void handle(TimePoint now, SessionId session, const NodeId& node, const BusyMessage& message);
-  void handle(TimePoint now, SessionId session, const NodeId& node, const CrecMessage& message);
-  void handle(TimePoint now, SessionId session, const NodeId& node,
-              const GetMidstatesMessage& message);
-  void handle(TimePoint now, SessionId session, const NodeId& node,
-              const MidstatesMessage& message);
-  void handle(TimePoint now, SessionId session, const NodeId& node, const CloseMessage& message);
-  void handle(TimePoint now, SessionId session, const NodeId& node, const VouchMessage& message);
-  void handle(TimePoint now, SessionId session, const NodeId& node, const RelayMessage& message);
-  void handle(TimePoint now, SessionId session, const NodeId& node,
-              const RelayVouchMessage& message);
-  void handle(TimePoint now, SessionId session, const NodeId& node, const HeadMessage& message);
-  void handle(TimePoint now, SessionId session, const NodeId& node, const FollowMessage& message);
-  void handle(TimePoint now, SessionId session, const NodeId& node, const ReachedMessage& message);
-  void handle(TimePoint now, SessionId session, const NodeId& node, const LostMessage& message);
+  void handle(TimePoint now, SessionId session, const NodeId& node, const OpenMessage&);
+  void handle(TimePoint now, SessionId session, const NodeId& node, const StateMessage&);
+  void handle(TimePoint now, SessionId session, const NodeId& node, const HaveMessage&);
+  void handle(TimePoint now, SessionId session, const NodeId& node, const RequestMessage&);
+  void handle(TimePoint now, SessionId session, const NodeId& node, const RejectMessage&);
+  void handle(TimePoint now, SessionId session, const NodeId& node, const BusyMessage&);
+  void handle(TimePoint now, SessionId session, const NodeId& node, const CrecMessage&);
+  void handle(TimePoint now, SessionId session, const NodeId& node, const GetMidstatesMessage&);
+  void handle(TimePoint now, SessionId session, const NodeId& node, const MidstatesMessage&);
+  void handle(TimePoint now, SessionId session, const NodeId& node, const CloseMessage&);
+  void handle(TimePoint now, SessionId session, const NodeId& node, const VouchMessage&);
+  void handle(TimePoint now, SessionId session, const NodeId& node, const RelayMessage&);
+  void handle(TimePoint now, SessionId session, const NodeId& node, const RelayVouchMessage&);
+  void handle(TimePoint now, SessionId session, const NodeId& node, const HeadMessage&);
+  void handle(TimePoint now, SessionId session, const NodeId& node, const FollowMessage&);
+  void handle(TimePoint now, SessionId session, const NodeId& node, const ReachedMessage&);
+  void handle(TimePoint now, SessionId session, const NodeId& node, const LostMessage&);
   /// nullopt: not wanted.
   [[nodiscard]] std::optional<BlockBuffer> block_received(TimePoint now, SessionId session,
                                                           const BlockFrame& frame);
@@ -115,7 +110,6 @@ class Swarm {
   [[nodiscard]] Bytes make_crec(ChunkIndex chunk, std::span<const ChunkHash> blocks,
                                 const std::optional<LinkProof>& link) const;
 
-  // Time.
   void handle_timeout(TimePoint now);
   [[nodiscard]] std::optional<TimePoint> poll_timeout() const;
   /// Dials, asks and fetches what the inputs made possible.
@@ -133,6 +127,8 @@ class Swarm {
   /// Fresh chunks lie half finished here for long: the nodes that want it get more than they can
   /// pass on.
   [[nodiscard]] bool is_behind() const;
+  /// What it has fetched is too long on its way to the others.
+  [[nodiscard]] bool is_ahead(TimePoint now) const { return is_fetching() && window_.is_full(now); }
   /// Not a byte of it is here, or comes from anywhere.
   [[nodiscard]] bool has_nothing() const;
   /// In which order this node takes up blobs that are equal otherwise: each node has another one.
@@ -171,15 +167,19 @@ class Swarm {
   void take_back_progress();
   void refresh_open(ChunkIndex chunk);
   void refresh_all_open();
-  void flush_haves(TimePoint now);
-  void tell_haves(TimePoint now, SwarmPeer& peer, const std::vector<ChunkIndex>& chunks);
-  void reveal_due(TimePoint now);
   void tick(TimePoint now);
   [[nodiscard]] bool has_hope() const;
   void judge(TimePoint now);
   void fail(TimePoint now, SwarmError error);
   void close(TimePoint now, bool discard);
   [[nodiscard]] bool is_active() const;
+
+  // swarm_haves.cpp
+  void queue_have(TimePoint now, ChunkIndex chunk, bool is_fresh, bool is_everywhere);
+  void flush_haves(TimePoint now);
+  void tell_haves(TimePoint now, const NodeId& node, SwarmPeer& peer,
+                  const std::vector<ChunkIndex>& chunks);
+  void reveal_due(TimePoint now);
 
   // swarm_peers.cpp
   void add_candidate(const NodeId& node, bool holder);
@@ -206,7 +206,7 @@ class Swarm {
   [[nodiscard]] std::optional<double> median_rate() const;
   [[nodiscard]] bool someone_has(TimePoint now, ChunkIndex chunk) const;
   [[nodiscard]] bool holders_failed(TimePoint now) const;
-  [[nodiscard]] bool holders_known() const;
+  [[nodiscard]] bool holders_known() const { return !holders_.empty(); }
 
   // swarm_downloads.cpp
   [[nodiscard]] std::optional<BlockBuffer> place_of(TimePoint now, SessionId session,
@@ -222,6 +222,8 @@ class Swarm {
   [[nodiscard]] std::size_t pulls_max(TimePoint now) const;
   [[nodiscard]] std::optional<ChunkIndex> pick_awaited(TimePoint now, const NodeId& node,
                                                        const SwarmPeer& peer) const;
+  [[nodiscard]] bool is_reader_due(TimePoint now, const Reader& reader) const;
+  [[nodiscard]] bool gather(TimePoint now, const NodeId& node, SwarmPeer& peer);
   [[nodiscard]] std::size_t partial_count() const;
   /// Its bytes were wrong, perhaps by another's fault: it is asked for nothing for a while.
   void set_aside(TimePoint now, const NodeId& node);
@@ -248,6 +250,8 @@ class Swarm {
   /// Of those that are to pass a stripe on, slow ones change places with the
   /// last that would only get it.
   void spare_slow(std::vector<HopName>& hops) const;
+  /// It is being dialled, and has not been for long.
+  [[nodiscard]] bool awaits_session(TimePoint now, HopName hop);
   [[nodiscard]] bool is_fit_hop(TimePoint now, const NodeId& node);
   /// Who of the members wants the blob under this name; the view may know it when this node does
   /// not.
@@ -271,6 +275,7 @@ class Swarm {
   void spread(TimePoint now, RelayStripe& stripe, std::uint64_t number);
   void spread(TimePoint now, ChunkIndex chunk, std::size_t index, RelayedChunk& relayed);
   void spread_under_way(TimePoint now);
+  [[nodiscard]] bool is_busy_fetching(TimePoint now, ChunkIndex chunk) const;
 
   // swarm_relay.cpp
   /// Not before the size is known.
@@ -358,8 +363,13 @@ class Swarm {
   // swarm_scarce.cpp
   [[nodiscard]] bool is_source_scarce() const;
   [[nodiscard]] bool many_draw_on_few() const;
+  /// Chunks have come as somebody fetched them from upstream: they went to all.
+  [[nodiscard]] bool was_cold() const { return !crecs_.empty(); }
   [[nodiscard]] bool is_to_be_shared();
-  [[nodiscard]] bool is_share_asked(ChunkIndex chunk, std::size_t block) const;
+  [[nodiscard]] std::size_t share_takers() const;
+  [[nodiscard]] bool leaves_holders_alone(TimePoint now);
+  void ask_list_of_peers(TimePoint now);
+  [[nodiscard]] bool is_share_asked(ChunkIndex chunk, std::size_t block, TimePoint since) const;
   [[nodiscard]] bool are_shares_quiet(TimePoint now);
   [[nodiscard]] Duration lacked_for(TimePoint now, ChunkIndex chunk) const;
   [[nodiscard]] std::size_t asked_shares(SessionId session) const;
@@ -383,16 +393,20 @@ class Swarm {
   // swarm_repair.cpp
   [[nodiscard]] Duration quiet_time() const;
   [[nodiscard]] bool do_stripes_come(TimePoint now) const;
+  [[nodiscard]] Duration slow_link_grace() const;
   [[nodiscard]] Duration relay_grace(TimePoint now) const;
   [[nodiscard]] bool is_relay_due(TimePoint now, ChunkIndex chunk) const;
   [[nodiscard]] bool was_missed(ChunkIndex chunk) const;
   /// @param is_late  all that lacks is asked for, else only the overdue stripes
   void start_repair(TimePoint now, ChunkIndex chunk, RelayedChunk& relayed, bool is_late);
   void end_repair(RelayedChunk& relayed);
+  void end_repairs(SessionId session);
   [[nodiscard]] std::optional<BlockBuffer> repair_received(TimePoint now, SessionId session,
                                                            const BlockFrame& frame);
   /// The next chunks of which something did not come.
   [[nodiscard]] bool is_awaited(ChunkIndex chunk) const;
+  /// One has waited for it so long that it is asked for, whatever may still be on its way.
+  [[nodiscard]] bool starves_reader(TimePoint now, ChunkIndex chunk) const;
   /// Stripes of chunks that are not complete came from there.
   [[nodiscard]] bool was_fed_by(SessionId session) const;
   void repair_late(TimePoint now);
@@ -467,7 +481,9 @@ class Swarm {
   const SwarmId id_;
   const SwarmKey key_;
   const SwarmTag tag_;
+  const TimePoint began_;
   bool ended_ = false;
+  bool has_news_ = false;  ///< a registrar has answered
   TimePoint tick_at_{};
   TimePoint holders_at_{};
   std::optional<TimePoint> haves_at_;
@@ -496,7 +512,9 @@ class Swarm {
 
   // Peers.
   std::map<NodeId, PeerCandidate> candidates_;
+  std::set<NodeId> holders_;  ///< those of them
   std::map<NodeId, SwarmPeer> peers_;
+  bool may_lack_peers_ = true;  ///< one went, a candidate came, or time has passed
   Availability availability_;
   std::size_t known_holders_ = 0;  ///< live ones, by the index, and most are no peers of this node
   std::set<NodeId> pump_peers_;
@@ -510,28 +528,21 @@ class Swarm {
   Downloads downloads_;
   std::map<ChunkIndex, std::set<NodeId>> suspects_;  ///< senders of bytes that failed
   std::vector<Accusation> accusations_;
-  std::map<NodeId, TimePoint> set_aside_;  ///< bytes failed, blame unknown: not asked until then
-
-  // Shares of a scarce source.
+  std::map<NodeId, TimePoint> set_aside_;   ///< bytes failed, blame unknown: not asked until then
   std::optional<TimePoint> pulling_since_;  ///< the first that could be asked
-  std::optional<TimePoint> sharing_since_;  ///< the first that could be asked for its share
-  std::optional<TimePoint> share_taken_;    ///< nothing of this node's share is open since
-  std::vector<AskedShare> asked_shares_;    ///< and not received
-  std::optional<TimePoint> drawn_at_;       ///< its first block, by lot
+  SwarmShares shares_;
 
   // Relay of fresh chunks.
   RelayRow row_;
-  std::map<HopName, NodeId> hops_;                ///< the candidates by their short names
+  bool is_row_stale_ = true;                      ///< candidates or members have changed
+  std::unordered_map<HopName, NodeId> hops_;      ///< the candidates by their short names
   std::map<ChunkIndex, RelayedChunk> arriving_;   ///< each is a download from relay_source
   std::map<ChunkIndex, RelayedChunk> departing_;  ///< of own fetches
   std::map<ChunkIndex, RelayedChunk> late_;       ///< in the store, and not all sent
   std::optional<TimePoint> first_departed_;
+  FetchWindow window_;
   CatchUp catch_up_;
-  GroupCast cast_;
-  GroupTrial trial_;
-  NodeId caster_;                     ///< who sent of this blob to the group last
-  bool may_try_ = false;              ///< to fetch what the group brings
-  std::uint32_t tried_bytes_ = 0;     ///< of the chunk that came by it
+  SwarmGroup group_;
   std::uint64_t received_bytes_ = 0;  ///< of the blob, from anywhere, since this swarm began
   ArrivalMeter arrival_;              ///< of them
   std::map<ChunkIndex, EarlyCrec> early_crecs_;
@@ -555,12 +566,7 @@ class Swarm {
   std::uint32_t demand_ = 0;
   bool want_sent_ = false;
   WantState last_want_;
-  bool no_range_ = false;
-  bool no_credential_ = false;
-  bool not_found_ = false;
-  std::uint32_t upstream_failures_ = 0;
-  std::uint32_t backoffs_ = 0;
-  TimePoint claims_paused_until_{};
+  SwarmUpstream upstream_;
   Duration patience_{};  ///< of a reader without head-of-line progress, then it is rescued
 
   // Proofs.

@@ -25,8 +25,12 @@ constexpr std::size_t last_chunks = 3;       // arrive side by side, and nothing
 
 constexpr Duration stripes_within = 1s;  // who fetches has heard of a newcomer by then
 constexpr std::size_t pulls_before_stripes = 2;
-constexpr Duration reader_yields = 2s;  // to stripes; less than it waits before upstream is asked
-constexpr Duration crawls_after = 1500ms;  // without half of a chunk that a reader waits for
+constexpr Duration reader_yields =
+    500ms;  // to stripes; less than it waits before upstream is asked
+constexpr std::uint64_t gathered_bytes_min = 512 * limits::KiB;
+constexpr Duration block_hedged_after = 700ms;  // of a gathered chunk: a peer that is free is asked
+constexpr Duration stripes_paused = 500ms;      // at most, while they share the link
+constexpr Duration crawls_after = 1500ms;       // without half of a chunk that a reader waits for
 
 /// What bytes that passed this proof link.
 std::optional<LinkProof> proven_link(const ChunkProof& proof) {
@@ -78,7 +82,8 @@ void Swarm::pump_peer(TimePoint now, const NodeId& node, SwarmPeer& peer) {
 }
 
 bool Swarm::start_download(TimePoint now, const NodeId& node, SwarmPeer& peer) {
-  const bool is_shared = peer.all && is_to_be_shared();
+  if (peer.all && leaves_holders_alone(now)) return false;
+  const bool is_shared = peer.all && is_to_be_shared() && row_.rank() < share_takers();
   const auto wrong = is_shared ? pick_wrong(now, node, peer) : std::nullopt;
   if (peer.all && availability_.complete() == 1 && draw_share(now, peer)) return false;
   if (is_shared && !wrong) return take_share(now, peer);
@@ -88,6 +93,10 @@ bool Swarm::start_download(TimePoint now, const NodeId& node, SwarmPeer& peer) {
   const bool is_slow = rate && median && *rate < slow_share * *median;
   // At first one at a time: who else wants the blob becomes known meanwhile.
   if (!pulling_since_) pulling_since_ = now;
+  const bool is_narrow = relay_seen_ && now - *relay_seen_ < stripes_paused &&
+                         catch_up_.window() < CatchUp::fills_link;
+  if (is_narrow && layout_.chunk_bytes() >= gathered_bytes_min && gather(now, node, peer))
+    return false;
   const bool is_young = peer.all && availability_.complete() == 1 && now - *pulling_since_ < rush;
   const std::size_t least = peer.all ? pipeline_chunks : 1;
   const std::size_t chunks_max =
@@ -147,14 +156,46 @@ std::size_t Swarm::pulls_max(TimePoint now) const {
   return are_stripes_near ? std::max(window, pulls_before_stripes) : SIZE_MAX;
 }
 
+// A full uplink gives one connection a twentieth of its rate, and a large chunk would take seconds:
+// each peer that has it brings one block after the other. False: it is to be asked for whole.
+bool Swarm::gather(TimePoint now, const NodeId& node, SwarmPeer& peer) {
+  if (!may_relay() || !relay_failures_.empty()) return false;
+  for (const auto& [id, reader] : readers_) {
+    if (reader.offset >= *size_) continue;
+    const ChunkIndex chunk = layout_.chunk_at(reader.offset);
+    const auto arriving = arriving_.find(chunk);
+    const bool has_begun = arriving != arriving_.end();
+    if (has_begun ? !arriving->second.is_gathered : !open_.test(to_value(chunk))) {
+      if (crawls(now, downloads_, chunk)) return false;
+      continue;
+    }
+    if (!has_begun && catch_up_.window() == 0 && !is_reader_due(now, reader)) continue;
+    if (!may_ask(now, node, peer, chunk)) continue;
+    if (!availability_.is_spreading(chunk)) return false;
+    for (std::size_t block = 0; block * block_bytes < layout_.chunk_size(chunk); ++block) {
+      if (has_begun && downloads_.find(relay_source, chunk)->received.test(block)) continue;
+      if (is_share_asked(chunk, block, now - block_hedged_after)) continue;
+      if (!ask_share(now, peer, chunk, block)) return false;
+      arriving_.at(chunk).is_gathered = true;
+      arriving_.at(chunk).asked.insert(peer.session);
+      return true;
+    }
+  }
+  return true;
+}
+
+bool Swarm::is_reader_due(TimePoint now, const Reader& reader) const {
+  return reader.lazy || reader.offset < layout_.chunk_bytes() ||
+         now - reader.waiting_since >= reader_yields;
+}
+
 // However full the link is, readers go on.
 std::optional<ChunkIndex> Swarm::pick_awaited(TimePoint now, const NodeId& node,
                                               const SwarmPeer& peer) const {
   for (const auto& [id, reader] : readers_) {
     if (reader.offset >= *size_) continue;
     const ChunkIndex chunk = layout_.chunk_at(reader.offset);
-    const bool is_due =
-        reader.lazy || chunk == ChunkIndex{0} || now - reader.waiting_since >= reader_yields;
+    const bool is_due = is_reader_due(now, reader);
     const bool lacks_source = open_.test(to_value(chunk)) ? is_due : crawls(now, downloads_, chunk);
     if (lacks_source && may_ask(now, node, peer, chunk)) return chunk;
   }
@@ -355,7 +396,7 @@ void Swarm::chunk_verified(TimePoint now, ChunkIndex chunk, SessionId source, Ch
     if (arriving != arriving_.end() && !blocks.empty()) {
       arriving->second.blocks.assign(blocks.begin(), blocks.end());
     }
-    if (source == relay_source) {
+    if (source == relay_source && !arriving->second.is_gathered) {
       context_.stats.relayed_bytes += layout_.chunk_size(chunk);
       vouch_for(arriving_.at(chunk), chunk);
     } else {

@@ -12,7 +12,7 @@ constexpr int quick_answer = 16;  // a fetch takes so many times as long as its 
 
 void Swarm::extent_granted(TimePoint now, ExtentIndex extent, std::uint32_t attempt) {
   attempts_[extent] = attempt;
-  if (ended_ || proven_ || readers_.empty() || no_credential_ || not_found_) {
+  if (ended_ || proven_ || readers_.empty() || upstream_.no_credential || upstream_.not_found) {
     context_.claims.release(now, claims_tag_, extent);
     return;
   }
@@ -88,7 +88,7 @@ void Swarm::start_extent(TimePoint now, ExtentIndex extent, FetchKind kind) {
   if (extents_done_.test(to_value(extent))) return;
   if (kind == FetchKind::claimed) owned_.insert(extent);
   if (is_fetching(extent)) return;
-  if (no_range_) {
+  if (upstream_.no_range) {
     start_fetch(now, kind, extent, 0, layout_.chunk_count());
     return;
   }

@@ -28,6 +28,16 @@ struct SwarmFetch {
   std::optional<Duration> answered_in{};
 };
 
+/// What upstream's answers have shown so far.
+struct SwarmUpstream {
+  bool no_range = false;
+  bool no_credential = false;
+  bool not_found = false;
+  std::uint32_t failures = 0;
+  std::uint32_t backoffs = 0;
+  TimePoint paused_until{};  ///< nothing is claimed before
+};
+
 struct SwarmReader {
   std::uint64_t offset = 0;
   TimePoint waiting_since{};

@@ -48,7 +48,7 @@ bool Swarm::is_fetching(ExtentIndex extent) const {
 }
 
 bool Swarm::upstream_usable(TimePoint now) const {
-  return !no_credential_ && !not_found_ && now >= claims_paused_until_;
+  return !upstream_.no_credential && !upstream_.not_found && now >= upstream_.paused_until;
 }
 
 std::optional<ExtentIndex> Swarm::lowest_missing_extent() const {
@@ -74,11 +74,11 @@ std::optional<ExtentIndex> Swarm::random_missing_extent() {
 std::uint32_t Swarm::claim_appetite(TimePoint now) const {
   if (ended_ || proven_ || readers_.empty() || !upstream_usable(now)) return 0;
   if (holders_known() && !holders_failed(now) && !own_only_) return 0;
-  if (cast_.is_heard(now) && !is_fetching() && !may_try_) return 0;
+  if (group_.cast.is_heard(now) && !is_fetching() && !group_.may_try) return 0;
   if (careful_) return whole_mine_ || !fetches_.empty() ? 0 : 1;
   if (!size_) return fetches_.empty() ? 1 : 0;
   // Somebody streams the whole blob: only when that has dried up is another stream worth it.
-  if (no_range_) return fetches_.empty() && now - progress_ >= patience_ ? 1 : 0;
+  if (upstream_.no_range) return fetches_.empty() && now - progress_ >= patience_ ? 1 : 0;
   if (!opened_) return 0;
   std::uint32_t missing = 0;
   for (auto i = extents_done_.find(false); i && missing < appetite_max;
@@ -101,13 +101,12 @@ std::uint32_t Swarm::busy_extents() const {
 
 bool Swarm::holders_failed(TimePoint now) const {
   if (!holders_known()) return false;
-  const bool all_failed =
-      std::all_of(candidates_.begin(), candidates_.end(), [&](const auto& entry) {
-        const PeerCandidate& candidate = entry.second;
-        return !candidate.holder || candidate.dead_end || is_set_aside(now, entry.first) ||
-               (candidate.retry_at > now && !peers_.contains(entry.first)) ||
-               context_.scores.is_banned(now, entry.first);
-      });
+  const bool all_failed = std::ranges::all_of(holders_, [&](const NodeId& node) {
+    const PeerCandidate& candidate = candidates_.at(node);
+    return candidate.dead_end || is_set_aside(now, node) ||
+           (candidate.retry_at > now && !peers_.contains(node)) ||
+           context_.scores.is_banned(now, node);
+  });
   // While stripes come, one that has no place for this node yet has not failed.
   const bool is_fed = relay_seen_ && now - *relay_seen_ < holder_patience;
   if (all_failed && !is_fed) return true;
@@ -248,10 +247,10 @@ void Swarm::fetch_head(TimePoint now, FetchId id, const FetchHead& head) {
   const bool was_wrong = size_ && *size_ != total;
   set_size(now, total, SizeSource::upstream);
   if (ended_) return;
-  const bool knew_no_range = no_range_;
-  no_range_ = no_range_ || head.whole;
+  const bool knew_no_range = upstream_.no_range;
+  upstream_.no_range = upstream_.no_range || head.whole;
   if (!careful_ && (is_new || (head.whole && !knew_no_range))) {
-    context_.claims.size_known(now, tag_, total, no_range_);
+    context_.claims.size_known(now, tag_, total, upstream_.no_range);
   }
   if (was_wrong) return;  // the request was cut for another layout: claimed again
   Fetch& fetch = it->second;
@@ -278,7 +277,7 @@ void Swarm::fetch_progress(TimePoint now, FetchId id, std::uint64_t bytes) {
   moved(now);
   fetch.last_progress = now;
   fetch.has_bytes = true;
-  if (fetch.kind != FetchKind::bypass) trial_.fetches(now, context_.self());
+  if (fetch.kind != FetchKind::bypass) group_.trial.fetches(now, context_.self());
   if (fetch.end > 0 && bytes >= bytes_of(fetch.first, fetch.end)) {
     fetch.is_read = true;
     begin_waiting(now);
@@ -312,7 +311,7 @@ void Swarm::fetch_chunk(TimePoint now, FetchId id, ChunkIndex chunk,
   fetch.next = std::max(fetch.next, to_value(chunk) + 1);
   for (std::uint32_t i = skipped; i < to_value(chunk); ++i) refresh_open(ChunkIndex{i});
   context_.upstream_bytes[key_.origin] += layout_.chunk_size(chunk);
-  backoffs_ = upstream_failures_ = 0;
+  upstream_.backoffs = upstream_.failures = 0;
   judge_upstream(chunk, {chunk_hash(blocks), context_.identity.public_key(), {}, link});
   const bool departs = departing_.contains(chunk) || is_for_all(now, fetch.kind, chunk);
   mark_have(now, chunk, ChunkSource::upstream);
@@ -342,29 +341,29 @@ void Swarm::fetch_ended(TimePoint now, FetchId id, const FetchEnd& end) {
   if (fetch.kind == FetchKind::whole) release_whole(now);
   if (end.kind == Kind::canceled) return;
   if (end.kind == Kind::unauthorized) {
-    no_credential_ = true;
+    upstream_.no_credential = true;
     if (candidates_.empty() && peers_.empty()) fail(now, SwarmError::unauthorized);
     return;
   }
   if (end.kind == Kind::not_found) {
-    not_found_ = true;
+    upstream_.not_found = true;
     const bool hope = std::any_of(peers_.begin(), peers_.end(), [](const auto& entry) {
       return entry.second.all || !entry.second.have.none();
     });
     if (!hope && downloads_.empty()) fail(now, SwarmError::not_found);
     return;
   }
-  ++upstream_failures_;
+  ++upstream_.failures;
   pause_claims(now, end.retry_after);
 }
 
 void Swarm::pause_claims(TimePoint now, std::optional<Duration> retry_after) {
   Duration pause =
-      std::min(backoff_max, backoff_first * (std::int64_t{1} << std::min(backoffs_, 5U)));
-  ++backoffs_;
+      std::min(backoff_max, backoff_first * (std::int64_t{1} << std::min(upstream_.backoffs, 5U)));
+  ++upstream_.backoffs;
   if (retry_after) pause = std::max(pause, std::min(retry_after_max, *retry_after));
   const double jitter = 0.75 + 0.5 * context_.prng.unit();
-  claims_paused_until_ = now + from_seconds(to_seconds(pause) * jitter);
+  upstream_.paused_until = now + from_seconds(to_seconds(pause) * jitter);
 }
 
 // Whether waiting may still bring bytes although this node can't or mustn't ask upstream.
@@ -387,14 +386,14 @@ void Swarm::resume_stalled_extents(TimePoint now) {
         std::find(waiting_.begin(), waiting_.end(), extent) != waiting_.end()) {
       continue;
     }
-    if (no_credential_ || not_found_) {
+    if (upstream_.no_credential || upstream_.not_found) {
       release_extent(now, extent);
       continue;
     }
     const std::uint32_t first = to_value(layout_.extent_first_chunk(extent));
     const std::uint64_t here = have_.run_length(first) * layout_.chunk_bytes();
     context_.claims.progress(now, claims_tag_, extent, here, here);
-    if (now >= claims_paused_until_) start_extent(now, extent, FetchKind::claimed);
+    if (now >= upstream_.paused_until) start_extent(now, extent, FetchKind::claimed);
   }
 }
 
@@ -515,7 +514,8 @@ void Swarm::bypass_reader(TimePoint now, Reader& reader) {
 void Swarm::trim_fetches(TimePoint now) {
   std::vector<std::pair<FetchId, Fetch>> superfluous;
   for (const auto& [id, fetch] : fetches_) {
-    if (!fetch.canceled && !no_range_ && fetch.next < fetch.end && have_.test(fetch.next)) {
+    if (!fetch.canceled && !upstream_.no_range && fetch.next < fetch.end &&
+        have_.test(fetch.next)) {
       superfluous.emplace_back(id, fetch);
     }
   }

@@ -33,12 +33,12 @@ void Swarm::tell_listeners(TimePoint now, RelayStripe& stripe) {
 
 bool Swarm::may_use_group(TimePoint now) {
   const Session* group = context_.sessions.find(group_session);
-  if (group == nullptr || now < group->relay_rests_until || cast_.rests(now)) return false;
+  if (group == nullptr || now < group->relay_rests_until || group_.cast.rests(now)) return false;
   if (!context_.floor.is_open(now)) return false;
   // Several connections bring more at times than the group takes: that waits for room there. When
   // the group is slow on purpose, or nobody is known to hear it, trees help.
-  const bool is_carried = context_.listeners.has_any() || cast_.is_heard(now);
-  const bool may_wait = is_carried && !cast_.makes_room(now);
+  const bool is_carried = context_.listeners.has_any() || group_.cast.is_heard(now);
+  const bool may_wait = is_carried && !group_.cast.makes_room(now);
   if (!group->has_relay_room() && !may_wait) return false;
   const auto listeners =
       std::count_if(row_.others().begin(), row_.others().end(),
@@ -66,7 +66,7 @@ void Swarm::hold_queued(TimePoint now, std::vector<ChunkIndex>& haves) {
 
 // What it asks for would come on the link by which everybody gets the blob.
 bool Swarm::feeds_group(TimePoint now) const {
-  return cast_.is_flowing(now) &&
+  return group_.cast.is_flowing(now) &&
          std::any_of(departing_.begin(), departing_.end(), [](const auto& entry) {
            return entry.second.stripes.front().cast_at.has_value();
          });
@@ -76,8 +76,8 @@ void Swarm::handle(TimePoint now, SessionId, const NodeId& node, const LostMessa
   const ChunkIndex chunk = message.chunk;
   if (ended_ || !size_ || to_value(chunk) >= layout_.chunk_count()) return;
   if (context_.scores.is_banned(now, node)) return;
-  if (!cast_.is_flowing(now)) return;
-  if (message.frames.empty()) return cast_.make_room(now);
+  if (!group_.cast.is_flowing(now)) return;
+  if (message.frames.empty()) return group_.cast.make_room(now);
   const auto departing = departing_.find(chunk);
   const auto size = static_cast<std::uint32_t>(layout_.chunk_size(chunk));
   for (const std::uint32_t number : message.frames) {
@@ -98,7 +98,7 @@ void Swarm::handle(TimePoint now, SessionId, const NodeId& node, const LostMessa
       if (stripe.received < offset % block_bytes + length) return;
       block.source = fetch_source;
     }
-    if (!cast_.take(now, chunk, offset, length)) continue;
+    if (!group_.cast.take(now, chunk, offset, length)) continue;
     ++context_.stats.relay_repairs;
     send_relayed(now, std::move(block));
   }
@@ -165,28 +165,31 @@ bool Swarm::ask_group(TimePoint now, ChunkIndex chunk, RelayedChunk& relayed) {
 }
 
 void Swarm::tend_group(TimePoint now) {
-  trial_.measure(now, received_bytes_);
-  if (trial_.is_due(now)) end_trial(now);
-  may_try_ = cast_.is_heard(now) && trial_.is_next(now, context_.self(), row_.others());
-  const auto session = context_.caster_session(now, caster_);
-  if (session && cast_.is_heard(now) && began_late(now))
+  group_.trial.measure(now, received_bytes_);
+  if (group_.trial.is_due(now)) end_trial(now);
+  group_.may_try =
+      group_.cast.is_heard(now) && group_.trial.is_next(now, context_.self(), row_.others());
+  const auto session = context_.caster_session(now, group_.caster);
+  if (session && group_.cast.is_heard(now) && began_late(now))
     context_.send(*session, LostMessage{tag_, ChunkIndex{0}, {}});
 }
 
 // A chunk of a trial is whole at its end, at the latest: it leaves, or is not asked for any more.
 bool Swarm::is_on_trial(TimePoint now, const Fetch& fetch, ChunkIndex chunk, std::uint32_t filled) {
   if (fetch.kind != FetchKind::claimed) return false;
-  if (!fetch.has_bytes && cast_.is_heard(now)) trial_.begin(now, context_.self(), received_bytes_);
-  if (!trial_.is_on()) return false;
-  tried_bytes_ = filled;
+  if (!fetch.has_bytes && group_.cast.is_heard(now))
+    group_.trial.begin(now, context_.self(), received_bytes_);
+  if (!group_.trial.is_on()) return false;
+  group_.tried_bytes = filled;
   if (filled == layout_.chunk_size(chunk)) end_trial(now);
-  return trial_.is_on() || fetch.canceled;
+  return group_.trial.is_on() || fetch.canceled;
 }
 
 void Swarm::end_trial(TimePoint now) {
-  const bool is_useless = trial_.end(now, context_.self(), received_bytes_, tried_bytes_);
-  if (!is_useless || !cast_.is_heard(now)) return;
-  may_try_ = false;
+  const bool is_useless =
+      group_.trial.end(now, context_.self(), received_bytes_, group_.tried_bytes);
+  if (!is_useless || !group_.cast.is_heard(now)) return;
+  group_.may_try = false;
   for (const auto& [id, fetch] : fetches_) {
     if (fetch.kind == FetchKind::claimed) cancel_fetch(id);
   }

@@ -17,18 +17,22 @@ constexpr Duration behind = 50ms;
 constexpr std::uint64_t turn_bytes = relay_fan * block_bytes;
 constexpr int hops_compared = 4;  // the one for which least waits does the work
 constexpr std::uint64_t slow_waits = UINT64_MAX / 2;
-// In a larger cluster all would dial the few that are known first, and these take no more sessions.
-constexpr std::size_t acquaintances_max = 64;
-constexpr Duration known_after = 500ms;  // at the latest, that a node wants the blob
+constexpr Duration known_after = 500ms;   // at the latest, that a node wants the blob
+constexpr Duration dial_awaited = 200ms;  // a handshake on full links
+constexpr std::uint32_t other_sources_min = 3;
+
+/// Times as much as in a small cluster may wait before another node does a hop's work. There all
+/// have sessions with each other; here it goes to the same few, and they fall behind in turn.
+int leeway(const ExchangeContext& context) { return context.is_cluster_large() ? 4 : 1; }
 
 }  // namespace
 
 void Swarm::refresh_row() {
+  if (!std::exchange(is_row_stale_, false)) return;
   std::vector<NodeId> others;
   for (const auto& [node, candidate] : candidates_) {
-    const auto peer = peers_.find(node);
-    const bool has_all = candidate.holder || (peer != peers_.end() && peer->second.all);
-    if (!has_all && !candidate.dead_end && context_.view.is_live(node)) others.push_back(node);
+    if (!candidate.holder && !candidate.dead_end && context_.view.is_live(node))
+      others.push_back(node);
   }
   row_.set_others(std::move(others));
 }
@@ -37,7 +41,7 @@ void Swarm::refresh_row() {
 // first is skipped, and its turn is another node's work.
 void Swarm::meet_hops(TimePoint now) {
   if (!context_.config.relays || readers_.empty() || proven_) return;
-  if (context_.view.registrar_candidates().size() > acquaintances_max) return;
+  if (context_.is_cluster_large()) return;  // all would dial the few that are known first
   refresh_row();
   if (may_use_group(now)) return;  // nobody passes anything on
   for (const NodeId& node : row_.others()) {
@@ -75,6 +79,18 @@ std::size_t Swarm::idlest(const std::vector<HopName>& hops, std::size_t begin) {
   return best;
 }
 
+// Were others to stand in for each hop that has to be dialled first, those with many sessions, the
+// first of a large swarm, would do the work of hundreds.
+bool Swarm::awaits_session(TimePoint now, HopName hop) {
+  const NodeId* node = node_of(hop);
+  if (node == nullptr || context_.sessions.newest(*node)) return false;
+  PeerCandidate& candidate = candidates_.at(*node);
+  if (candidate.holder || candidate.slow) return false;
+  if (!candidate.awaited_until) candidate.awaited_until = now + dial_awaited;
+  dial_hop(now, *node);
+  return now < *candidate.awaited_until;
+}
+
 // The first goes off the list. One that would only get the stripe takes its place where it has not
 // taken what it got before (TCP waits for what a full link lost, for seconds), takes nothing or
 // cannot be reached. Then by lot: nobody gets all of another one's work. The first is then the
@@ -90,7 +106,7 @@ std::optional<SessionId> Swarm::next_hop(TimePoint now, std::vector<HopName>& re
   const std::size_t leaves = rest.size() - first_leaf;
   const std::size_t lot = leaves > 0 ? context_.prng.below(leaves) : 0;
   const auto first_waits = waiting_for(rest.front());
-  if (leaves > 0 && first_waits && *first_waits >= block_bytes) {
+  if (leaves > 0 && first_waits && *first_waits >= std::uint64_t{block_bytes} * leeway(context_)) {
     const std::size_t idle = idlest(rest, first_leaf);
     const auto idle_waits = waiting_for(rest[idle]);
     if (idle_waits && *first_waits >= *idle_waits + block_bytes)
@@ -197,6 +213,7 @@ void Swarm::spread(TimePoint now, ChunkIndex chunk, std::size_t index, RelayedCh
   if (stripe.told.empty()) return begin_stripe(now, stripe, stripe_number(chunk, index));
   auto names = newcomers(now, stripe);
   if (names.empty()) return;
+  context_.prng.shuffle(std::span(names));  // the first pass it on
   const auto helper = helper_of(now, stripe, names);
   if (!helper) return add_way(stripe, std::move(names));
   const std::uint32_t offset = static_cast<std::uint32_t>(index) * block_bytes;
@@ -241,12 +258,19 @@ void Swarm::spread_under_way(TimePoint now) {
   }
 }
 
+// All that follows waits for this node's uplink, and others have the chunk.
+bool Swarm::is_busy_fetching(TimePoint now, ChunkIndex chunk) const {
+  return is_fetching() && availability_.count(chunk) >= other_sources_min &&
+         context_.sessions.relay_backlog(now) >= behind;
+}
+
 // Every uplink is full, so who falls behind would stay so, and with it all that get stripes through
 // it: it sends once, and one that would only get the stripe does the rest.
 std::vector<RelayBranch> Swarm::ways_of(TimePoint now, std::vector<HopName> hops) {
   spare_slow(hops);
   const Duration usual = std::max(behind, context_.sessions.relay_time(turn_bytes));
-  if (hops.size() < 2 || context_.sessions.relay_backlog(now) < usual) return split_hops(hops);
+  if (hops.size() < 2 || context_.sessions.relay_backlog(now) < leeway(context_) * usual)
+    return split_hops(hops);
   const std::size_t heir = idlest(hops, inner_hops(hops.size()));
   std::rotate(hops.begin(), hops.begin() + static_cast<std::ptrdiff_t>(heir),
               hops.begin() + static_cast<std::ptrdiff_t>(heir) + 1);

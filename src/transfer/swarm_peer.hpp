@@ -34,6 +34,7 @@ struct SwarmPeer {
   RateMeter rate;
   TimePoint last_chunk{};  ///< when its last chunk was whole
   std::optional<TimePoint> list_asked;
+  bool awaits_list = false;                   ///< it asked for one when this node had none
   bool leads = false;                         ///< this node follows its running proof
   std::optional<std::uint32_t> follows_from;  ///< the next state to tell it; none: it did not ask
   std::uint32_t timeouts = 0;
@@ -58,6 +59,13 @@ struct AskedShare {
   std::uint32_t waiting = 0;  ///< frames that have not come
 };
 
+struct SwarmShares {
+  std::optional<TimePoint> since;     ///< the first peer that could be asked for this node's share
+  std::optional<TimePoint> taken_at;  ///< nothing of it is open since
+  std::vector<AskedShare> asked;      ///< and not received
+  std::optional<TimePoint> drawn_at;  ///< its first block, by lot
+};
+
 /// A node that may become a peer.
 struct PeerCandidate {
   bool holder = false;
@@ -67,7 +75,8 @@ struct PeerCandidate {
   std::uint32_t failures = 0;
   std::uint32_t turn = UINT32_MAX;  ///< among the holders that the index named last
   TimePoint retry_at{};
-  TimePoint relay_dial_at{};  ///< not dialled for a stripe's sake before
+  TimePoint relay_dial_at{};               ///< not dialled for a stripe's sake before
+  std::optional<TimePoint> awaited_until;  ///< stripes wait for its session; none: not asked yet
 };
 
 }  // namespace waggle::transfer

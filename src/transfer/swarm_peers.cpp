@@ -2,6 +2,7 @@
 #include "base/assert.hpp"
 #include "base/limits.hpp"
 #include "base/median.hpp"
+#include "transfer/registrars.hpp"
 #include "transfer/swarm.hpp"
 
 #include <algorithm>
@@ -27,28 +28,32 @@ constexpr std::size_t young_chunks = 8;  // of a blob, at most, that has just be
 void Swarm::add_candidate(const NodeId& node, bool holder) {
   if (node == context_.self()) return;
   const auto it = candidates_.find(node);
-  if (it != candidates_.end()) {
-    it->second.holder = it->second.holder || holder;
-  } else if (candidates_.size() < candidates_max) {
-    candidates_[node].holder = holder;
+  if (it == candidates_.end()) {
+    if (candidates_.size() >= candidates_max) return;
     hops_.try_emplace(hop_name(node), node);
+  } else if (it->second.holder || !holder) {
+    return;
   }
+  candidates_[node].holder = holder;
+  if (holder) holders_.insert(node);
+  is_row_stale_ = may_lack_peers_ = true;
 }
 
 void Swarm::refresh_holders(TimePoint) {
   std::array<NodeId, holders_taken_max> holders;
   const std::size_t known = context_.view.holders(key_.digest, holders);
   known_holders_ = known;
-  for (auto& [node, candidate] : candidates_) candidate.turn = UINT32_MAX;
+  context_.claims_dirty = true;
+  for (const NodeId& node : holders_) candidates_.at(node).turn = UINT32_MAX;
   for (std::uint32_t i = 0; i < std::min(known, holders.size()); ++i) {
     add_candidate(holders[i], true);
     const auto it = candidates_.find(holders[i]);
     if (it != candidates_.end()) it->second.turn = i;
   }
-  context_.claims_dirty = true;
 }
 
 void Swarm::handle_news(TimePoint now, const SwarmNews& news) {
+  if (!std::exchange(has_news_, true)) may_lack_peers_ = true;
   if (news.size && !size_) set_size(now, *news.size, SizeSource::hint);
   for (const NodeId& node : news.holders) add_candidate(node, true);
   std::vector<NodeId> slower;
@@ -79,6 +84,8 @@ void Swarm::handle_news(TimePoint now, const SwarmNews& news) {
 void Swarm::member_gone(TimePoint now, const NodeId& node) {
   drop_peer(now, node, false);
   if (candidates_.erase(node) > 0) hops_.erase(hop_name(node));
+  holders_.erase(node);
+  is_row_stale_ = true;
 }
 
 // What it asks for it gets: it would else take one more copy from upstream.
@@ -98,6 +105,7 @@ void Swarm::drop_banned(TimePoint now, const NodeId& node) {
   if (it != candidates_.end()) {
     it->second.slow = true;
     it->second.dead_end = it->second.dead_end || is_refused;
+    is_row_stale_ = true;
   }
   fetch_passed_over(now);
   if (!list_ || list_signature_.prover.node_id() != node) return;
@@ -118,14 +126,16 @@ bool Swarm::may_become_peer(TimePoint now, const NodeId& node,
 }
 
 void Swarm::fill_peers(TimePoint now) {
-  if (peers_.size() >= candidates_.size()) return;  // after each block: all are peers already
+  if (!std::exchange(may_lack_peers_, false) || peers_.size() >= candidates_.size()) return;
   std::size_t outgoing = 0;
   for (const auto& [node, peer] : peers_) outgoing += peer.outgoing ? 1 : 0;
+  const bool spares_holders = leaves_holders_alone(now);
+  if (spares_holders) ++outgoing;  // it may need one later
   if (outgoing >= limits::swarm_peers_out) return;
   std::vector<NodeId> holders;
   std::vector<NodeId> wanters;
   for (const auto& [node, candidate] : candidates_) {
-    if (!may_become_peer(now, node, candidate)) continue;
+    if (!may_become_peer(now, node, candidate) || (candidate.holder && spares_holders)) continue;
     (candidate.holder ? holders : wanters).push_back(node);
   }
   if (holders.empty() && wanters.empty()) return;
@@ -153,8 +163,14 @@ void Swarm::fill_peers(TimePoint now) {
   for (const NodeId& node : chosen) connect(now, node);
 }
 
-// So that the nodes that pass stripes to each other have sessions.
+// So that the nodes that pass stripes to each other have sessions; and where not all can have one,
+// so that other blobs' peers are the same.
 void Swarm::put_neighbours_first(std::vector<NodeId>& wanters) {
+  if (context_.is_cluster_large()) {
+    std::ranges::sort(wanters, {},
+                      [&](auto& node) { return peer_distance(context_.self(), node); });
+    return;
+  }
   if (!context_.config.relays) return;
   refresh_row();
   const auto neighbours = row_.neighbours();
@@ -205,13 +221,14 @@ void Swarm::session_opened(TimePoint now, SessionId session, const NodeId& node)
 
 void Swarm::session_closed(TimePoint now, SessionId session, const NodeId& node) {
   if (was_fed_by(session)) hop_lost_ = now;
+  const auto candidate = candidates_.find(node);
+  if (candidate != candidates_.end()) candidate->second.awaited_until = now;  // it may be gone
   reroute(now, session, hop_name(node));
   SwarmPeer* peer = peer_on(session, node);
   if (peer == nullptr) return;
   drop_peer(now, node, false);
   // Of two sessions with the node one survives: go on there.
   const auto other = context_.sessions.newest(node);
-  const auto candidate = candidates_.find(node);
   if (candidate == candidates_.end()) return;
   if (other && *other != session && !readers_.empty() && !proven_) {
     connect(now, node);
@@ -224,6 +241,7 @@ void Swarm::dial_failed(TimePoint now, const NodeId& node) {
   const auto it = peers_.find(node);
   if (it == peers_.end() || it->second.link != SwarmPeer::Link::dialing) return;
   peers_.erase(it);
+  may_lack_peers_ = true;
   PeerCandidate& candidate = candidates_[node];
   const Duration cooldown = 1s * (std::int64_t{1} << std::min(candidate.failures, 6U));
   candidate.retry_at = now + std::min(dial_cooldown_max, cooldown);
@@ -231,9 +249,10 @@ void Swarm::dial_failed(TimePoint now, const NodeId& node) {
   context_.claims_dirty = true;
 }
 
-void Swarm::drop_peer(TimePoint, const NodeId& node, bool tell) {
+void Swarm::drop_peer(TimePoint now, const NodeId& node, bool tell) {
   const auto it = peers_.find(node);
   if (it == peers_.end()) return;
+  window_.forget(now, node);
   SwarmPeer& peer = it->second;
   if (tell && peer.link != SwarmPeer::Link::dialing) {
     context_.send(peer.session, CloseMessage{tag_});
@@ -254,7 +273,7 @@ void Swarm::ask_nothing(SwarmPeer& peer) {
     assemblies_.erase(peer.session);
   }
   uncount_peer(peer);
-  pump_all_ = context_.claims_dirty = true;
+  may_lack_peers_ = pump_all_ = context_.claims_dirty = true;
 }
 
 SwarmPeer* Swarm::peer_on(SessionId session, const NodeId& node) {
@@ -340,6 +359,13 @@ void Swarm::apply_state(TimePoint now, const NodeId& node, SwarmPeer& peer,
       if (!have_.test(*i)) heard_.try_emplace(ChunkIndex{static_cast<std::uint32_t>(*i)}, now);
     }
   }
+  // It is done before its last stripes have left: requests would hold them up for everybody.
+  if (peer.counted && peer.all && was_cold() && do_stripes_come(now)) {
+    for (auto i = have_.find(false); i; i = have_.find(false, *i + 1)) {
+      const ChunkIndex chunk{static_cast<std::uint32_t>(*i)};
+      if (!availability_.is_spreading(chunk)) heard_.try_emplace(chunk, now);
+    }
+  }
   pump_peers_.insert(node);
   context_.claims_dirty = true;
 }
@@ -385,6 +411,7 @@ void Swarm::handle(TimePoint now, SessionId session, const NodeId& node,
   for (const ChunkIndex chunk : message.chunks) {
     if (to_value(chunk) >= layout_.chunk_count()) continue;
     if (!peer->have.set(to_value(chunk))) continue;
+    window_.arrived(now, node, chunk);
     peer->unprovable.reset(to_value(chunk));
     // What others had before this node came is not on its way.
     const bool is_fresh = !availability_.is_spreading(chunk) || arriving_.contains(chunk);
@@ -415,6 +442,9 @@ void Swarm::handle(TimePoint now, SessionId session, const NodeId& node,
     context_.send(session, RejectMessage{tag_, chunk, RejectReason::no_proof});
     return;
   }
+  const Session& asker = *context_.sessions.find(session);
+  if (!asker.is_served() && is_busy_fetching(now, chunk))
+    return context_.send(session, BusyMessage{tag_, busy_retry_ms(asker)});
   if (!context_.take_request(now, session, message, layout_.chunk_size(chunk))) return;
   if (message.offset == 0 && (message.crec_wanted || !is_vouched)) {
     send_crec(session, chunk);
@@ -459,7 +489,7 @@ void Swarm::handle(TimePoint now, SessionId session, const NodeId& node,
   if (message.reason == RejectReason::overloaded) {
     candidate.retry_at = now + 5s;
   } else {
-    candidate.dead_end = true;
+    candidate.dead_end = is_row_stale_ = true;
   }
   drop_peer(now, node, false);
 }
@@ -470,6 +500,7 @@ void Swarm::handle(TimePoint now, SessionId session, const NodeId& node,
   if (peer == nullptr) return;
   peer->busy_until = now + std::chrono::milliseconds(message.retry_ms);
   forget_shares([&](const AskedShare& share) { return share.session == session; });
+  end_repairs(session);
   for (const ChunkIndex chunk : downloads_.chunks_of(session)) {
     const Download* download = downloads_.find(session, chunk);
     if (download->state != Download::State::verifying) drop_download(session, chunk);
@@ -541,11 +572,6 @@ bool Swarm::someone_has(TimePoint now, ChunkIndex chunk) const {
     return peer.has(chunk) && (!peer.all || has_links()) &&
            !peer.unprovable.test(to_value(chunk)) && !is_set_aside(now, node);
   });
-}
-
-bool Swarm::holders_known() const {
-  return std::any_of(candidates_.begin(), candidates_.end(),
-                     [](const auto& entry) { return entry.second.holder; });
 }
 
 std::vector<SessionId> Swarm::peer_sessions() const {

@@ -99,8 +99,8 @@ void Swarm::handle(TimePoint now, SessionId session, const NodeId& node,
   SessionId source = session;
   Download* download = downloads_.find(session, message.chunk);
   const auto relayed = arriving_.find(message.chunk);
-  if (download == nullptr && relayed != arriving_.end() && relayed->second.repair &&
-      relayed->second.repair->session == session) {
+  if (download == nullptr && relayed != arriving_.end() &&
+      relayed->second.asked.contains(session)) {
     source = relay_source;
     download = downloads_.find(source, message.chunk);
   }
@@ -141,7 +141,9 @@ void Swarm::ask_list(TimePoint now, SwarmPeer& peer) {
 }
 
 void Swarm::handle(TimePoint, SessionId session, const NodeId& node, const GetMidstatesMessage&) {
-  if (peer_on(session, node) == nullptr) return;
+  SwarmPeer* peer = peer_on(session, node);
+  if (peer == nullptr) return;
+  peer->awaits_list = !proven_ && !list_;
   const ListTarget target{.session = session, .tag = tag_, .size = size_.value_or(0)};
   if (proven_) {
     send_own_list(context_, target, key_.digest, running_.midstates());
@@ -199,6 +201,8 @@ void Swarm::adopt_list(TimePoint now, SessionId session) {
   list_failures_ = list_successes_ = 0;
   for (auto& [node, peer] : peers_) {
     if (peer.counted && !peer.all) peer.unprovable = Bitfield(layout_.chunk_count());
+    if (std::exchange(peer.awaits_list, false))
+      send_list(context_, {peer.session, tag_, *size_}, *list_, list_signature_);
   }
   pump_all_ = true;
   submit_waiting();

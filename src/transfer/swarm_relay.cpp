@@ -17,7 +17,7 @@ static_assert(limits::chunk_bytes_max / limits::block_bytes <= 64);  // bits of 
 constexpr Duration abandoned_after = 10s;  // no byte, and nobody has the chunk
 constexpr Duration late_lives = 1s;        // what has not left by then is asked for
 // Who begins within this time gets what left before, unasked: all would ask the one that has it.
-constexpr Duration newcomers_get = 1s;
+constexpr Duration newcomers_get = 500ms;
 constexpr std::uint64_t late_bytes_max = 8 * limits::MiB;
 constexpr std::size_t arriving_usual = 8;  // chunks at a time, whatever their size
 constexpr Duration behind_after = 500ms;   // of full links' time in further ones
@@ -109,6 +109,7 @@ void Swarm::pass_on(TimePoint now, ChunkIndex chunk, std::size_t stripe, Relayed
   const bool is_whole = state.received == stripe_length(chunk, stripe);
   for (RelayBranch& branch : state.branches) {
     if (!branch.to) {
+      if (!branch.rest.empty() && awaits_session(now, branch.rest.front())) continue;
       branch.to = next_of(now, branch);
       if (!branch.to) continue;
       branch.sent = 0;
@@ -137,8 +138,8 @@ void Swarm::pass_on(TimePoint now, ChunkIndex chunk, std::size_t stripe, Relayed
 
 void Swarm::send_relayed(TimePoint now, SendBlock block) {
   if (block.session == group_session) {
-    cast_.sent(now, block.length);
-    block.gently = cast_.makes_room(now);
+    group_.cast.sent(now, block.length);
+    block.gently = group_.cast.makes_room(now);
   }
   context_.sessions.relay_queued(now, *context_.sessions.find(block.session), block.length);
   context_.stats.upload_bytes += block.length;
@@ -187,6 +188,7 @@ void Swarm::chunk_departed(TimePoint now, ChunkIndex chunk, SessionId source,
   }
   // Whoever wants the blob, too, becomes known while its first chunks leave.
   if (!first_departed_) first_departed_ = now;
+  window_.departed(now, chunk);
   relayed.is_own = true;
   relayed.blocks.assign(blocks.begin(), blocks.end());
   make_whole(relayed, chunk, relayed.source == source);
@@ -310,7 +312,7 @@ void Swarm::handle(TimePoint now, SessionId session, const NodeId& node,
   relay_seen_ = now;
   const bool by_group = session == group_session;
   if (by_group) {
-    trial_.fetches(now, node);
+    group_.trial.fetches(now, node);
   } else if (message.serial != no_bytes) {
     context_.floor.came_on_session(now);
   }
@@ -330,7 +332,7 @@ void Swarm::handle(TimePoint now, SessionId session, const NodeId& node,
     stripe.add_feeder({session, by_group ? NodeId{} : node, message.serial});
     relayed.touched = now;
     if (by_group) {
-      caster_ = relayed.caster = node;
+      group_.caster = relayed.caster = node;
       lost_by_group(message);
     }
   }
@@ -383,7 +385,7 @@ RelayedChunk* Swarm::fed_chunk(SessionId session, const BlockFrame& frame) {
 std::optional<BlockBuffer> Swarm::relay_received(TimePoint now, SessionId session,
                                                  const BlockFrame& frame) {
   if (session == group_session) {
-    cast_.heard(now);
+    group_.cast.heard(now);
     begin_by_group(now, frame);
   }
   RelayedChunk* const relayed = fed_chunk(session, frame);
@@ -470,7 +472,8 @@ void Swarm::forget_relayed(TimePoint now, ChunkIndex chunk) {
     relay_lag_ = std::max(now - heard->second, relay_lag_ * 7 / 8);
   }
   if (it != arriving_.end()) {
-    catch_up_.relayed(heard == heard_.end() ? Duration() : now - heard->second);
+    if (!it->second.is_gathered)
+      catch_up_.relayed(heard == heard_.end() ? Duration() : now - heard->second);
     end_repair(it->second);
     const bool is_other = downloads_.find(relay_source, chunk) != nullptr;  // not these bytes
     if (has_chunk(chunk) && !proven_) chunk_passed(now, chunk, std::move(it->second), !is_other);
@@ -534,9 +537,7 @@ void Swarm::reroute(TimePoint now, SessionId session, std::optional<HopName> aga
   }
   if (!again) return;  // it takes no stripes now; what was asked of it may come all the same
   if (head_ways_.cut(session, again)) relay_head(now);
-  for (auto& [chunk, relayed] : arriving_) {
-    if (relayed.repair && relayed.repair->session == session) end_repair(relayed);
-  }
+  end_repairs(session);
 }
 
 // It still gets what is on its way to it. What it was to pass on the next in line gets anew.

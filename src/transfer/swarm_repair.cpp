@@ -22,10 +22,13 @@ constexpr std::uint64_t quiet_bytes = 512 * limits::KiB;
 constexpr Duration quiet_min = 100ms;
 constexpr Duration quiet_max = 250ms;
 constexpr Duration grace_when_awaited = 1s;   // a reader stands there
+constexpr Duration starves_after = 2s;        // then it is asked for, whatever may be on its way
 constexpr std::size_t repairs_max = 2;        // chunks at a time
 constexpr std::size_t group_repairs_max = 8;  // a frame or two of each lack
 constexpr std::uint32_t missed_after = 2;  // chunks: their stripes go other ways, of other lengths
 constexpr Duration repair_patience_min = 1s;
+constexpr Duration hurried_patience = 500ms;  // of the first repairs for a reader that starves
+constexpr unsigned hurried_repairs_max = 3;
 constexpr unsigned doublings_max = 4;
 constexpr std::size_t sources_min = 3;  // of fewer not all ask at once, but an eighth
 constexpr std::uint64_t turns = 8;
@@ -48,12 +51,15 @@ bool Swarm::do_stripes_come(TimePoint now) const {
   return relay_seen_ && now - *relay_seen_ < quiet_time();
 }
 
+Duration Swarm::slow_link_grace() const {
+  return context_.sessions.relay_time(grace_chunks * layout_.chunk_bytes());
+}
+
 Duration Swarm::relay_grace(TimePoint now) const {
   if (!relay_seen_ && row_.size() == 0) return Duration();  // nobody who would
   if (!do_stripes_come(now)) return quiet_time();
   if (hop_lost_ && now - *hop_lost_ < hop_missed) return grace_min;
-  const Duration longest = context_.sessions.relay_time(grace_chunks * layout_.chunk_bytes());
-  return std::clamp(3 * relay_lag_, grace_min, std::max(grace_max, longest));
+  return std::clamp(3 * relay_lag_, grace_min, std::max(grace_max, slow_link_grace()));
 }
 
 // A peer has it, and it is still under way to here, down a longer chain.
@@ -68,6 +74,7 @@ bool Swarm::is_relay_due(TimePoint now, ChunkIndex chunk) const {
   }
   const auto heard = heard_.find(chunk);
   if (heard == heard_.end()) return false;
+  if (starves_reader(now, chunk)) return false;
   // Of a chunk that is only late some stripe has come by then.
   const Duration grace = relay_grace(now);
   return now - heard->second < (arriving == arriving_.end() ? std::min(grace, grace_min) : grace);
@@ -86,6 +93,12 @@ void Swarm::end_repair(RelayedChunk& relayed) {
     session->asked_blocks -= std::min(session->asked_blocks, relayed.repair->waiting);
   }
   relayed.repair.reset();
+}
+
+void Swarm::end_repairs(SessionId session) {
+  for (auto& [chunk, relayed] : arriving_) {
+    if (relayed.repair && relayed.repair->session == session) end_repair(relayed);
+  }
 }
 
 void Swarm::start_repair(TimePoint now, ChunkIndex chunk, RelayedChunk& relayed, bool is_late) {
@@ -115,9 +128,12 @@ void Swarm::start_repair(TimePoint now, ChunkIndex chunk, RelayedChunk& relayed,
   const bool is_turn = (turn_ + to_value(chunk) + turn) % round == 0;
   // What the group lost may be lost for all.
   const bool by_group = relayed.is_from_group();
-  if ((is_late || by_group) && !is_turn && able.size() < sources_min) return;
   const Download& download = *downloads_.find(relay_source, chunk);
   const auto signer = download.crec ? peers_.find(download.crec->signer.node_id()) : peers_.end();
+  // In a large cluster few of those that lack it know the same peer.
+  const bool may_hurry =
+      context_.is_cluster_large() && signer == peers_.end() && starves_reader(now, chunk);
+  if ((is_late || by_group) && !is_turn && !may_hurry && able.size() < sources_min) return;
   if (signer != peers_.end() && !by_group && able.size() > 1) {
     // What a few get for all others comes from the one whose word it is. Nothing else does: all
     // that follows waits for its uplink.
@@ -126,6 +142,9 @@ void Swarm::start_repair(TimePoint now, ChunkIndex chunk, RelayedChunk& relayed,
   const SwarmPeer& peer = *able[context_.prng.below(able.size())];
   Session& session = *context_.sessions.find(peer.session);
   RelayedChunk::Repair repair{peer.session, 0, now + repair_patience(relayed, relay_lag_)};
+  // Who has a blob's begin may be a second behind with its answers; the next one may not be.
+  if (starves_reader(now, chunk) && able.size() > 1 && relayed.late_repairs < hurried_repairs_max)
+    repair.deadline = now + std::max(hurried_patience, slow_link_grace() / 2);
   for (std::size_t i = 0; i < relayed.stripes.size(); ++i) {
     // The first block brings the CREC.
     const bool for_proof = i == 0 && !has_links() && !download.crec;
@@ -151,6 +170,7 @@ void Swarm::start_repair(TimePoint now, ChunkIndex chunk, RelayedChunk& relayed,
   session.last_used = now;
   context_.stats.relay_repairs += repair.waiting;
   relayed.repair = repair;
+  relayed.asked.insert(peer.session);
 }
 
 std::optional<BlockBuffer> Swarm::repair_received(TimePoint now, SessionId session,
@@ -158,17 +178,19 @@ std::optional<BlockBuffer> Swarm::repair_received(TimePoint now, SessionId sessi
   const auto it = arriving_.find(frame.chunk);
   const std::size_t index = frame.offset / block_bytes;
   const std::uint32_t end = frame.offset % block_bytes + frame.length;
-  if (it == arriving_.end() || !it->second.repair || it->second.repair->session != session ||
+  if (it == arriving_.end() || !it->second.asked.contains(session) ||
       index >= it->second.stripes.size() || end > stripe_length(frame.chunk, index)) {
     ++context_.stats.duplicate_blocks;
     return std::nullopt;
   }
-  RelayedChunk::Repair& repair = *it->second.repair;
-  if (Session* entry = context_.sessions.find(session); entry->asked_blocks > 0) {
-    --entry->asked_blocks;
+  Session& sender = *context_.sessions.find(session);
+  if (auto& repair = it->second.repair; repair && repair->session == session) {
+    if (sender.asked_blocks > 0) --sender.asked_blocks;
+    if (repair->waiting > 0) --repair->waiting;
+    repair->deadline = now + repair_patience(it->second, relay_lag_);
+  } else if (context_.scores.is_banned(now, sender.peer)) {
+    return std::nullopt;
   }
-  if (repair.waiting > 0) --repair.waiting;
-  repair.deadline = now + repair_patience(it->second, relay_lag_);
   const Download* download = downloads_.find(relay_source, frame.chunk);
   std::optional<BlockBuffer> place;
   RelayStripe& stripe = it->second.stripes[index];
@@ -182,7 +204,7 @@ std::optional<BlockBuffer> Swarm::repair_received(TimePoint now, SessionId sessi
     place = BlockBuffer{id_, relay_source, before - frame.offset % block_bytes};
     stripe.extend(end, stripe_length(frame.chunk, index));
     stripe.is_mixed = true;
-    if (const Session* from = context_.sessions.find(session)) stripe.repaired_by = from->peer;
+    stripe.repaired_by = sender.peer;
     pass_on(now, frame.chunk, index, it->second);
     show_head();
     if (stripe.received == stripe_length(frame.chunk, index))
@@ -196,6 +218,15 @@ std::optional<BlockBuffer> Swarm::repair_received(TimePoint now, SessionId sessi
 bool Swarm::is_awaited(ChunkIndex chunk) const {
   return std::any_of(readers_.begin(), readers_.end(),
                      [&](const auto& entry) { return stands_at(entry.second, chunk); });
+}
+
+// The blocks of a shared chunk begin at different moments, seconds apart.
+bool Swarm::starves_reader(TimePoint now, ChunkIndex chunk) const {
+  if (holders_known() && !was_cold() && many_draw_on_few()) return false;
+  const Duration too_long = std::max(starves_after, slow_link_grace());
+  return std::ranges::any_of(readers_, [&](const auto& entry) {
+    return stands_at(entry.second, chunk) && now - entry.second.sure_since >= too_long;
+  });
 }
 
 bool Swarm::was_fed_by(SessionId session) const {
@@ -214,12 +245,16 @@ void Swarm::repair_late(TimePoint now) {
                     [](const auto& entry) { return entry.second.repair.has_value(); }));
   const bool is_shared = availability_.complete() > 0 && is_to_be_shared();
   for (auto& [chunk, relayed] : arriving_) {
-    if (repairs >= (relayed.is_from_group() ? group_repairs_max : repairs_max)) continue;
+    if (relayed.is_gathered && now - relayed.touched < hurried_patience) continue;
+    const bool is_starved = starves_reader(now, chunk);
+    if (!is_starved && repairs >= (relayed.is_from_group() ? group_repairs_max : repairs_max))
+      continue;
     // The blocks of a shared chunk begin at different moments.
     const bool is_urgent = is_awaited(chunk) && !is_shared;
     const Duration grace =
         is_urgent ? std::min(grace_when_awaited, relay_grace(now)) : relay_grace(now);
-    const bool is_late = now - relayed.touched >= grace || is_group_over(now, relayed);
+    const bool is_late =
+        is_starved || now - relayed.touched >= grace || is_group_over(now, relayed);
     if (relayed.repair || (!is_late && !relayed.is_overdue())) continue;
     if (downloads_.find(relay_source, chunk)->submitted) continue;
     if (ask_group(now, chunk, relayed)) continue;

@@ -29,7 +29,8 @@ constexpr std::uint32_t large_blob = 64;  // chunks: the first block is drawn by
 constexpr std::uint64_t lot_begin = 2 * limits::MiB;
 constexpr std::uint64_t lot_bytes = 12 * limits::MiB;
 static_assert(lot_begin + lot_bytes <= (large_blob - 1) * limits::chunk_bytes_min);
-constexpr Duration turns_known = 300ms;  // by then those that began together know each other
+constexpr Duration takers_known = 150ms;  // by the registrars' second news
+constexpr Duration turns_known = 300ms;   // by then those that began together know each other
 
 }  // namespace
 
@@ -45,27 +46,53 @@ bool Swarm::many_draw_on_few() const {
 }
 
 bool Swarm::is_to_be_shared() {
-  if (!may_relay()) return false;
+  if (!may_relay() || was_cold()) return false;
   refresh_row();
   return many_draw_on_few();
 }
 
+// Hundreds do not know all of each other, nor has a holder sessions for them: there the first few
+// by id take the shares.
+std::size_t Swarm::share_takers() const {
+  const std::size_t all = row_.size() + 1;
+  return context_.is_cluster_large() ? std::min(all, limits::share_takers_max) : all;
+}
+
+// The others get what these take, and ask a holder only when nothing comes. Who they are shows a
+// moment after all have begun.
+bool Swarm::leaves_holders_alone(TimePoint now) {
+  if (!context_.is_cluster_large() || !holders_known() || !may_relay()) return false;
+  if (layout_.chunk_count() == 1 || reads_lazily()) return false;
+  const bool is_early = now - began_ < takers_known;
+  if (!has_news_) return is_early;
+  if (!is_to_be_shared()) return false;
+  return is_early || (row_.rank() >= share_takers() && !are_shares_quiet(now));
+}
+
+// Without a session with a holder: of one more peer each time. It comes as soon as one has it.
+void Swarm::ask_list_of_peers(TimePoint now) {
+  if (has_links() || !leaves_holders_alone(now)) return;
+  for (auto& [node, peer] : peers_) {
+    if (peer.counted && !peer.list_asked) return ask_list(now, peer);
+  }
+}
+
 std::size_t Swarm::asked_shares(SessionId session) const {
   return static_cast<std::size_t>(
-      std::count_if(asked_shares_.begin(), asked_shares_.end(),
+      std::count_if(shares_.asked.begin(), shares_.asked.end(),
                     [&](const AskedShare& share) { return share.session == session; }));
 }
 
-bool Swarm::is_share_asked(ChunkIndex chunk, std::size_t block) const {
-  return std::any_of(asked_shares_.begin(), asked_shares_.end(), [&](const AskedShare& share) {
-    return share.chunk == chunk && share.block == block;
+bool Swarm::is_share_asked(ChunkIndex chunk, std::size_t block, TimePoint since) const {
+  return std::any_of(shares_.asked.begin(), shares_.asked.end(), [&](const AskedShare& share) {
+    return share.chunk == chunk && share.block == block && share.since >= since;
   });
 }
 
 // So long has a reader here waited for the chunk, or this node's share been taken, and nothing come
 // of it.
 Duration Swarm::lacked_for(TimePoint now, ChunkIndex chunk) const {
-  TimePoint since = share_taken_.value_or(now);
+  TimePoint since = shares_.taken_at.value_or(now);
   for (const auto& [id, reader] : readers_) {
     if (stands_at(reader, chunk)) since = std::min(since, reader.waiting_since);
   }
@@ -76,19 +103,17 @@ Duration Swarm::lacked_for(TimePoint now, ChunkIndex chunk) const {
 
 // Turns are those of nodes that have the blob by now, perhaps: what nobody takes comes from nobody.
 bool Swarm::are_shares_quiet(TimePoint now) {
-  if (!sharing_since_) sharing_since_ = now;
-  return relay_seen_ ? now - std::max(*relay_seen_, *sharing_since_) >= silence_max
-                     : now - *sharing_since_ >= first_silence_max;
+  if (!shares_.since) shares_.since = now;
+  return relay_seen_ ? now - std::max(*relay_seen_, *shares_.since) >= silence_max
+                     : now - *shares_.since >= first_silence_max;
 }
 
 // The blocks take turns among those that want the blob. The first of this node's that nobody has
 // yet, then what others were to take and did not: of that each node has its own order.
 std::optional<std::pair<ChunkIndex, std::size_t>> Swarm::next_share(TimePoint now,
                                                                     const SwarmPeer& peer) {
-  const auto others = row_.others();
-  const std::size_t all = others.size() + 1;
-  const auto own = static_cast<std::size_t>(
-      std::lower_bound(others.begin(), others.end(), context_.self()) - others.begin());
+  const std::size_t all = share_takers();
+  const std::size_t own = row_.rank();
   const Duration patience = std::max(help_step, relay_grace(now));
   const bool is_quiet = are_shares_quiet(now);
   std::optional<std::pair<ChunkIndex, std::size_t>> found;
@@ -111,15 +136,15 @@ std::optional<std::pair<ChunkIndex, std::size_t>> Swarm::next_share(TimePoint no
       const std::uint32_t here = has_begun ? arriving->second.stripes[block].received : 0;
       // What has begun is on its way, unless nothing more comes.
       if (here == stripe_length(chunk, block) || (here > 0 && lacked == 0)) continue;
-      if (is_share_asked(chunk, block)) continue;
+      if (is_share_asked(chunk, block, TimePoint::min())) continue;
       found = std::pair(chunk, block);
       least = before;
       if (before > 0) continue;
-      share_taken_.reset();
+      shares_.taken_at.reset();
       return found;
     }
   }
-  if (!share_taken_) share_taken_ = now;
+  if (!shares_.taken_at) shares_.taken_at = now;
   return found;
 }
 
@@ -148,9 +173,10 @@ void Swarm::drop_whole(const SwarmPeer& peer) {
 bool Swarm::take_share(TimePoint now, SwarmPeer& peer) {
   drop_whole(peer);
   // Those that the first chunks wait for do not wait for what was drawn.
-  const std::size_t drawn = drawn_at_ && now - *drawn_at_ >= turns_known && have_.none() ? 1 : 0;
+  const std::size_t drawn =
+      shares_.drawn_at && now - *shares_.drawn_at >= turns_known && have_.none() ? 1 : 0;
   // Whose share comes slowly must not ask for less than the others: it would stay slow.
-  const Duration known = arrival_.expected((row_.size() + 1) * block_bytes);
+  const Duration known = arrival_.expected(share_takers() * block_bytes);
   const Duration each = known > Duration() ? known : peer.rate.expected(block_bytes);
   const std::size_t width = 1 + (each > Duration() ? static_cast<std::size_t>(ahead / each) : 0);
   if (asked_shares(peer.session) >= width + drawn) return false;
@@ -161,9 +187,10 @@ bool Swarm::take_share(TimePoint now, SwarmPeer& peer) {
 // Who else wants the blob becomes known meanwhile; were the first block the same for all, it would
 // leave as often.
 bool Swarm::draw_share(TimePoint now, SwarmPeer& peer) {
-  if (drawn_at_ || !may_relay() || layout_.chunk_count() < large_blob) return false;
+  if (shares_.drawn_at || !may_relay() || layout_.chunk_count() < large_blob) return false;
+  if (context_.is_cluster_large()) return false;  // it waits for that instead
   if (!have_.none() || !arriving_.empty() || !downloads_.empty()) return false;
-  drawn_at_ = now;
+  shares_.drawn_at = now;
   const std::uint64_t at = lot_begin + context_.prng.below(lot_bytes);
   return ask_share(now, peer, layout_.chunk_at(at), at % layout_.chunk_bytes() / block_bytes);
 }
@@ -173,14 +200,14 @@ bool Swarm::ask_share(TimePoint now, SwarmPeer& peer, ChunkIndex chunk, std::siz
   if (session.asked_blocks + block_bytes / frame_bytes > limits::requests_per_peer_max)
     return false;
   if (!arriving_.contains(chunk) && !begin_arriving(now, chunk)) return false;
-  if (!list_ && layout_.chunk_count() > 1) ask_list(now, peer);
+  if (peer.all && !list_ && layout_.chunk_count() > 1) ask_list(now, peer);
   session.last_used = now;
-  asked_shares_.push_back({peer.session, chunk, block, now});
+  shares_.asked.push_back({peer.session, chunk, block, now});
   const auto begin = static_cast<std::uint32_t>(block) * block_bytes;
   const std::uint32_t length = stripe_length(chunk, block);
   for (std::uint32_t at = 0; at < length; at += frame_bytes) {
     ++session.asked_blocks;
-    ++asked_shares_.back().waiting;
+    ++shares_.asked.back().waiting;
     context_.send(peer.session, RequestMessage{tag_, chunk, begin + at,
                                                std::min(frame_bytes, length - at), false});
   }
@@ -193,14 +220,14 @@ std::optional<BlockBuffer> Swarm::share_received(TimePoint now, SessionId sessio
                                                  const BlockFrame& frame) {
   const std::size_t block = frame.offset / block_bytes;
   const auto asked =
-      std::find_if(asked_shares_.begin(), asked_shares_.end(), [&](const AskedShare& share) {
+      std::find_if(shares_.asked.begin(), shares_.asked.end(), [&](const AskedShare& share) {
         return share.session == session && share.chunk == frame.chunk && share.block == block;
       });
-  if (asked == asked_shares_.end()) return repair_received(now, session, frame);
+  if (asked == shares_.asked.end()) return repair_received(now, session, frame);
   const TimePoint since = asked->since;
   Session* entry = context_.sessions.find(session);
   if (entry != nullptr && entry->asked_blocks > 0) --entry->asked_blocks;
-  if (--asked->waiting == 0) asked_shares_.erase(asked);
+  if (--asked->waiting == 0) shares_.asked.erase(asked);
   if (SwarmPeer* peer = entry == nullptr ? nullptr : peer_on(session, entry->peer)) {
     peer->rate.add(frame.length, now - std::max(since, peer->last_chunk));
     peer->last_chunk = now;
@@ -224,7 +251,10 @@ std::optional<BlockBuffer> Swarm::share_received(TimePoint now, SessionId sessio
   stripe.is_mixed = stripe.is_mixed || stripe.sender;
   stripe.extend(within + frame.length, stripe_length(frame.chunk, block));
   refresh_row();
-  if (row_.size() > 0 && stripe.branches.empty())
+  // Others have it: it goes nowhere.
+  if (entry != nullptr && stripe.branches.empty() && availability_.is_spreading(frame.chunk))
+    stripe.repaired_by = entry->peer;
+  if (row_.size() > 0 && stripe.branches.empty() && !stripe.repaired_by)
     begin_trees(stripe, stripe_number(frame.chunk, block));
   pass_on(now, frame.chunk, block, it->second);
   show_head();
@@ -252,7 +282,7 @@ void Swarm::expire_shares(TimePoint now) {
 }
 
 void Swarm::forget_shares(const std::function<bool(const AskedShare&)>& which) {
-  std::erase_if(asked_shares_, [&](const AskedShare& share) {
+  std::erase_if(shares_.asked, [&](const AskedShare& share) {
     if (!which(share)) return false;
     Session* session = context_.sessions.find(share.session);
     if (session != nullptr) session->asked_blocks -= std::min(session->asked_blocks, share.waiting);

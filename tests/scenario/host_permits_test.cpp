@@ -114,6 +114,8 @@ TEST_SUITE("scenario/host_permits") {
       REQUIRE(simulator.run_until(sim::converged, 30s));
       const auto registrars = simulator.host_registrars();
       simulator.faults().partition({registrars.begin(), registrars.end()});
+      // A blob's own registrars may all be on the other side: these three then each take a copy.
+      simulator.memory().extra_copies += registrars.size() - 1;
       pull_all_everywhere(simulator, blobs_of(3, 20 * MiB));
       REQUIRE(simulator.run_until(sim::pulls_done, 60s));
       all_finished(simulator);

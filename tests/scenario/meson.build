@@ -1,3 +1,3 @@
 # Stories on the simulator.
-test('scenario', executable('scenario', 'churn_test.cpp', 'cold_pull_test.cpp', 'first_bytes_test.cpp', 'group_test.cpp', 'host_permits_test.cpp', 'large_test.cpp', 'liars_test.cpp', 'membership_test.cpp', 'partition_test.cpp', 'random_test.cpp', 'registrar_test.cpp', 'rotation_test.cpp', 'store_test.cpp', 'stranger_test.cpp', 'swarm_test.cpp', 'upstream_test.cpp',
+test('scenario', executable('scenario', 'churn_test.cpp', 'cold_pull_test.cpp', 'crowd_test.cpp', 'first_bytes_test.cpp', 'group_test.cpp', 'host_permits_test.cpp', 'large_test.cpp', 'liars_test.cpp', 'membership_test.cpp', 'partition_test.cpp', 'random_test.cpp', 'registrar_test.cpp', 'rotation_test.cpp', 'store_test.cpp', 'stranger_test.cpp', 'swarm_test.cpp', 'upstream_test.cpp',
   dependencies: [sim_dep, unit_deps]), timeout: 600)

@@ -19,8 +19,8 @@ namespace {
 class Pull {
  public:
   /// @param rate_each  of one connection  @param rate_all  of all together [bytes/s]
-  Pull(std::uint64_t rate_each, std::uint64_t rate_all)
-      : rate_each_(rate_each), rate_all_(rate_all) {}
+  Pull(std::uint64_t rate_each, std::uint64_t rate_all, std::uint64_t extents = 40)
+      : size_(extents * limits::extent_bytes), rate_each_(rate_each), rate_all_(rate_all) {}
 
   void run_for(Duration duration) {
     for (const TimePoint end = now_ + duration; now_ < end; now_ += 250ms) {
@@ -46,7 +46,7 @@ class Pull {
 
   void tell(const NodeId& node) {
     std::vector<ExtentClaim> denied;
-    table_.want(now_, node, {1, 1, 0, size, done_, {}}, denied);
+    table_.want(now_, node, {1, 1, 0, size_, done_, {}}, denied);
     std::vector<Part>& parts = work_[node];
     if (!parts.empty()) {
       std::uint64_t more = std::min(rate_each_, rate_all_ / fetching()) / 4;
@@ -86,8 +86,7 @@ class Pull {
     }
   }
 
-  static constexpr std::uint64_t size = 40 * limits::extent_bytes;
-  std::uint64_t rate_each_, rate_all_;
+  std::uint64_t size_, rate_each_, rate_all_;
   TimePoint now_{1000s};
   std::vector<NodeId> nodes_{{{std::byte{1}}}, {{std::byte{2}}}, {{std::byte{3}}}};
   ClaimTable table_{now_, nodes_.front(), 1};
@@ -126,6 +125,13 @@ TEST_SUITE("transfer/claim_trials") {
     pull.run_for(10s);
     CHECK(pull.fetching() == 1);
     CHECK(pull.busiest() == 2);
+  }
+
+  TEST_CASE("of a blob with few extents it goes on: one more request would be half as many again") {
+    Pull pull(2'000'000, 2'000'000, 2);
+    pull.run_for(30s);
+    CHECK(pull.busiest() == 2);
+    CHECK(pull.taken_over() == 0);
   }
 
   TEST_CASE("two that bring little are joined by a third one within a minute") {

@@ -102,6 +102,20 @@ struct Hop {
     }
     now = end;
   }
+  /// Sleeps while Ann goes on announcing a stripe of the last chunk.
+  void trickle(Duration duration) {
+    const ChunkIndex last{layout.chunk_count() - 1};
+    for (const TimePoint end = now + duration; now < end; sleep(50ms))
+      tell(from_ann, RelayMessage{key.tag(), last, 0, layout.size(), 7, {}});
+  }
+  /// Ann's list of the blob's midstates, which was asked for.
+  void give_list(SessionId session) {
+    const std::vector<Midstate> list(layout.chunk_count() - 1);
+    const auto signature = ListSignature::make(ann, "waggle", key.digest, layout.size(), list);
+    tell(session,
+         MidstatesMessage{key.tag(), layout.size(), 0, static_cast<std::uint32_t>(list.size()),
+                          list, signature.prover, signature.signature});
+  }
   /// Until the reader has waited so long that this node asks upstream; the sessions move meanwhile.
   FetchId wait_for_own_fetch() {
     for (int i = 0; i < 600; ++i) {
@@ -187,7 +201,9 @@ struct Hop {
                                crec.signature, next, blocks});
   }
   /// All of chunk 0 from Ann, to go on to Bob; hashed, and wrong in its second stripe.
-  void take_wrong_chunk() {
+  void take_wrong_chunk() { take_chunk(2); }
+  /// Or right, as variant 0.
+  void take_chunk(Variant variant = 0) {
     for (std::uint32_t stripe = 0; stripe < 4; ++stripe) {
       const auto begin = static_cast<std::uint32_t>(stripe * limits::block_bytes);
       tell(from_ann,
@@ -198,8 +214,20 @@ struct Hop {
     (void)left();
     tell_crec();
     CHECK(left() == Left{"V"});
-    exchange->chunk_verified(now, swarm, ChunkIndex{0}, relay_source, ChunkVerdict::mismatch,
-                             stripes(2));
+    exchange->chunk_verified(now, swarm, ChunkIndex{0}, relay_source,
+                             variant == 0 ? ChunkVerdict::ok : ChunkVerdict::mismatch,
+                             stripes(variant));
+  }
+  /// Where such messages went since the last call of this or left(), ascending.
+  template <class Message>
+  std::vector<SessionId> told() {
+    std::set<SessionId> sessions;
+    while (auto output = exchange->poll_output()) {
+      const auto* sent = std::get_if<SendControl>(&*output);
+      if (sent && std::holds_alternative<Message>(*decode_session_message(sent->message)))
+        sessions.insert(sent->session);
+    }
+    return {sessions.begin(), sessions.end()};
   }
   /// Blocks asked of a node since the last call of this or left(): chunk 0, by their offsets.
   std::set<std::uint32_t> asked_of(SessionId session) {

@@ -117,6 +117,67 @@ TEST_SUITE("transfer/relay_load") {
     hop.exchange->check_invariants();
   }
 
+  TEST_CASE("when who was asked for a late block is busy, another one is asked at once") {
+    Hop hop;
+    hop.announce();
+    CHECK(hop.frame(0).has_value());  // the rest of the chunk does not come
+    hop.tell(to_bob, HaveMessage{hop.key.tag(), {ChunkIndex{0}}});
+    while (hop.asked_of(to_bob).empty() && hop.now < TimePoint{5s}) hop.sleep(50ms);
+    hop.tell(to_carol, HaveMessage{hop.key.tag(), {ChunkIndex{0}}});
+    hop.tell(to_bob, BusyMessage{hop.key.tag(), 1000});
+    hop.sleep(100ms);
+    CHECK(hop.asked_of(to_carol).size() == 4);
+  }
+
+  TEST_CASE("what a reader has waited for two seconds is asked of the first that has it") {
+    for (const Duration waited : {Duration(1200ms), Duration(2200ms)}) {
+      CAPTURE(to_seconds(waited));
+      Hop hop(1, 0, 8 * MiB);
+      hop.announce();
+      CHECK(hop.frame(0).has_value());
+      hop.trickle(waited);
+      hop.tell(to_bob, HaveMessage{hop.key.tag(), {ChunkIndex{0}}});
+      hop.trickle(200ms);
+      CHECK(hop.asked_of(to_bob).empty() == (waited < 2s));
+    }
+  }
+
+  TEST_CASE("a block that comes when the next peer has been asked for it is taken") {
+    Hop hop;
+    hop.announce();
+    CHECK(hop.frame(0).has_value());
+    hop.tell(to_bob, HaveMessage{hop.key.tag(), {ChunkIndex{0}}});
+    while (hop.asked_of(to_bob).empty() && hop.now < TimePoint{5s}) hop.sleep(50ms);
+    hop.tell(to_carol, HaveMessage{hop.key.tag(), {ChunkIndex{0}}});
+    while (hop.asked_of(to_carol).empty() && hop.now < TimePoint{5s}) hop.sleep(50ms);
+    hop.give_block(to_bob, 64 * KiB);
+    const BlockFrame unasked{hop.key.tag(), ChunkIndex{0}, 128 * KiB, limits::block_bytes, false};
+    CHECK_FALSE(hop.exchange->block_received(hop.now, from_ann, unasked));
+    hop.exchange->check_invariants();
+  }
+
+  TEST_CASE("beside stripes a reader's large chunk is asked of all that have it, a block each") {
+    Hop hop(1, 0, 128 * MiB);
+    hop.trickle(100ms);
+    for (const SessionId session : {to_bob, to_carol})
+      hop.tell(session, HaveMessage{hop.key.tag(), {ChunkIndex{0}}});
+    hop.trickle(1200ms);
+    CHECK(hop.asked(ChunkIndex{0}) == 2 * block_bytes / frame_bytes);
+    hop.exchange->check_invariants();
+  }
+
+  TEST_CASE("who has fetched all is not asked for what it is still sending") {
+    Hop hop(1, 0, 8 * MiB);
+    hop.take_chunk();
+    hop.trickle(100ms);
+    hop.tell(from_ann, StateMessage{hop.key.tag(), hop.layout.size(), {.all = true, .chunks = {}}});
+    hop.give_list(from_ann);
+    hop.trickle(300ms);
+    CHECK(hop.told<RequestMessage>().empty());
+    hop.sleep(1s);
+    CHECK(hop.told<RequestMessage>() == std::vector{from_ann});
+  }
+
   TEST_CASE("of many that lack a block, few ask the only one that has it at first") {
     constexpr std::uint64_t nodes = 24;
     std::vector<Duration> asked;

@@ -110,6 +110,8 @@ TEST_SUITE("transfer/session_message") {
                      times("22", 32) + "c440" + times("33", 64) + "c420" + times("44", 32) + "c0");
     check_golden(RelayMessage{tag(), ChunkIndex{1}, 65536, 1024 * 1024, 9, {0xdeadbeef}},
                  "980c" + tag_msg + "01ce00010000ce001000000991cedeadbeef01");
+    check_golden(RelayMessage{tag(), ChunkIndex{1}, 65536, 1024 * 1024, 9, {}, 1, true},
+                 "980c" + tag_msg + "01ce00010000ce0010000009c001");
     check_golden(RelayVouchMessage{tag(), ChunkIndex{1}, 9, 5, 0xdeadbeef},
                  "960d" + tag_msg + "010905cedeadbeef");
     check_golden(HeadMessage{tag(),

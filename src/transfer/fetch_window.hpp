@@ -1,0 +1,78 @@
+// How far the node that fetches a blob may be ahead of those that get it from there. For the swarm;
+// docs/decisions/D-187-fetch-window.md.
+#pragma once
+
+#include "base/ids.hpp"
+#include "base/time.hpp"
+
+#include <algorithm>
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <optional>
+
+namespace waggle::transfer {
+
+/// Hops take whatever comes, so queues that grow behind the first one tell the fetcher nothing, and
+/// on full links they stay to the end. Its peers say which chunks have reached them; no more are
+/// under way to the median peer than have ever left in `span`. O(peers + window) a call.
+/// @source Jacobson 1988: a window that acknowledgements move
+class FetchWindow {
+ public:
+  static constexpr Duration span = std::chrono::seconds(1);
+  static constexpr std::size_t chunks_min = 4;
+  static constexpr std::size_t peers_min = 5;  ///< fewer do not speak for the others
+  /// Of one wait. Then what is under way is written off: peers can slow a fetch, but not stop it.
+  static constexpr Duration wait_max = std::chrono::seconds(2);
+
+  /// The whole chunk has left.
+  void departed(TimePoint now, ChunkIndex chunk) {
+    recent_.push_back({chunk, now, ++departed_});
+    while (now - recent_.front().at > remembered) recent_.pop_front();
+    const auto in_span =
+        std::ranges::count_if(recent_, [&](const Departure& one) { return now - one.at < span; });
+    width_ = std::max(width_, static_cast<std::uint64_t>(in_span));
+    if (full_since_ && now - *full_since_ >= wait_max) reached_.clear();
+    look(now);
+  }
+  /// `peer` says that it has the chunk.
+  void arrived(TimePoint now, const NodeId& peer, ChunkIndex chunk) {
+    const auto one = std::ranges::find(recent_, chunk, &Departure::chunk);
+    if (one == recent_.end()) return;
+    reached_[peer] = std::max(reached_[peer], one->number);
+    look(now);
+  }
+  void forget(TimePoint now, const NodeId& peer) {
+    if (reached_.erase(peer) > 0) look(now);
+  }
+  /// Upstream is to wait.
+  [[nodiscard]] bool is_full(TimePoint now) const {
+    return full_since_ && now - *full_since_ < wait_max;
+  }
+
+ private:
+  static constexpr Duration remembered = std::chrono::seconds(8);
+  struct Departure {
+    ChunkIndex chunk{};
+    TimePoint at{};
+    std::uint64_t number = 0;
+  };
+
+  void look(TimePoint now) {
+    const auto behind = std::ranges::count_if(
+        reached_, [&](const auto& entry) { return departed_ - entry.second > width_; });
+    if (reached_.size() < peers_min || 2 * static_cast<std::size_t>(behind) <= reached_.size()) {
+      full_since_.reset();
+    } else if (!full_since_) {
+      full_since_ = now;
+    }
+  }
+
+  std::deque<Departure> recent_;
+  std::uint64_t departed_ = 0;
+  std::uint64_t width_ = chunks_min;
+  std::map<NodeId, std::uint64_t> reached_;  ///< the last departure that each peer has
+  std::optional<TimePoint> full_since_;
+};
+
+}  // namespace waggle::transfer
