@@ -25,8 +25,7 @@ constexpr std::size_t last_chunks = 3;       // arrive side by side, and nothing
 
 constexpr Duration stripes_within = 1s;  // who fetches has heard of a newcomer by then
 constexpr std::size_t pulls_before_stripes = 2;
-constexpr Duration reader_yields =
-    500ms;  // to stripes; less than it waits before upstream is asked
+constexpr Duration reader_yields = 1s;  // to stripes; less than it waits before upstream is asked
 constexpr std::uint64_t gathered_bytes_min = 512 * limits::KiB;
 constexpr Duration block_hedged_after = 700ms;  // of a gathered chunk: a peer that is free is asked
 constexpr Duration stripes_paused = 500ms;      // at most, while they share the link
@@ -159,7 +158,7 @@ std::size_t Swarm::pulls_max(TimePoint now) const {
 // A full uplink gives one connection a twentieth of its rate, and a large chunk would take seconds:
 // each peer that has it brings one block after the other. False: it is to be asked for whole.
 bool Swarm::gather(TimePoint now, const NodeId& node, SwarmPeer& peer) {
-  if (!may_relay() || !relay_failures_.empty()) return false;
+  if (!context_.is_cluster_large() || !may_relay() || !relay_failures_.empty()) return false;
   for (const auto& [id, reader] : readers_) {
     if (reader.offset >= *size_) continue;
     const ChunkIndex chunk = layout_.chunk_at(reader.offset);

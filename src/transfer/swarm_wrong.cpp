@@ -101,6 +101,12 @@ void Swarm::drop_former(ChunkIndex chunk, std::uint32_t attempt) {
 
 // What was wrong here, and one peer alone says it has, was perhaps wrong for all others, too.
 bool Swarm::will_come(TimePoint now, ChunkIndex chunk) const {
+  // Who fetched it has sent all of it, and its stripes still come.
+  const auto arriving = arriving_.find(chunk);
+  if (arriving != arriving_.end() && coming_crec(chunk) != nullptr && relay_failures_.empty() &&
+      now - arriving->second.touched < FetchWindow::span) {
+    return true;
+  }
   return someone_has(now, chunk) &&
          (!relay_failures_.contains(chunk) || availability_.count(chunk) > 1);
 }

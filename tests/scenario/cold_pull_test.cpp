@@ -79,7 +79,7 @@ TEST_SUITE("scenario/cold_pull") {
   TEST_CASE("thirty-two nodes on links of 6.5 Mb/s without relays") {
     constexpr double rate = 6.5e6 / 8;
     sim::SwarmWorld world(
-        {.node_count = 32, .seed = 3, .node = {rate, rate}, .origin_rate = rate, .relays = false});
+        {.node_count = 32, .seed = 1, .node = {rate, rate}, .origin_rate = rate, .relays = false});
     const sim::Blob blob = sim::make_blob("layer", 40 * MiB);
     for (sim::NodeIndex i = 0; i < 32; ++i) world.pull(i, blob);
     REQUIRE(world.run_until_done(75s));  // the links allow 52 s

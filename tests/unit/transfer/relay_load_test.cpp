@@ -158,6 +158,7 @@ TEST_SUITE("transfer/relay_load") {
 
   TEST_CASE("beside stripes a reader's large chunk is asked of all that have it, a block each") {
     Hop hop(1, 0, 128 * MiB);
+    hop.view.members.resize(limits::small_cluster_max + 1);
     hop.trickle(100ms);
     for (const SessionId session : {to_bob, to_carol})
       hop.tell(session, HaveMessage{hop.key.tag(), {ChunkIndex{0}}});
