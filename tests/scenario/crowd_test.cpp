@@ -63,7 +63,7 @@ TEST_SUITE("scenario/crowd") {
     std::ranges::sort(done);
     const double lag = to_seconds(done[5].time_since_epoch()) - origin_done;
     MESSAGE("done after ", seconds_of(world), " s, lag ", lag, " s, gap ", to_seconds(gap), " s");
-    CHECK(lag <= 2);
+    CHECK(lag <= 1.4);  // the window of a second, a HAVE's wait and a chunk
     CHECK(to_seconds(gap) <= 5);
     CHECK(seconds_of(world) <= 1.15 * (5 + alone_seconds(blob)));
     CHECK(world.origin_bytes() <= blob.size * 102 / 100);
@@ -79,7 +79,7 @@ TEST_SUITE("scenario/crowd") {
     std::size_t sessions = 0;
     for (sim::NodeIndex i = 0; i < world.size(); ++i) sessions += world.traffic(i).sessions_max;
     MESSAGE("done after ", seconds_of(world), " s, sessions: ", sessions / world.size());
-    CHECK(sessions / world.size() <= 100);
+    CHECK(sessions / world.size() <= 32 + 2 * limits::swarm_peers_out);  // sixteen trees, and peers
     CHECK(world.origin_requests() == 20);
   }
 
