@@ -260,11 +260,12 @@ std::vector<std::string> missed_goals(const Case& c, Outcome& outcome, const Out
   if (!c.goal && !c.kills) return missed;
   check("origin_x", outcome.origin_x, c.is_warm ? 0 : c.kills ? 1.10 : 1.02);
   if (c.kills) return missed;
+  const bool is_late_on_full_links = c.spread > 1s && c.node_rate <= c.origin_rate;
   if (c.origin_rate >= 50 * mbit)
-    check("gap_worst_s", quantile(outcome.gaps, 1), c.spread > 1s ? late_gap_max : gap_max);
+    check("gap_worst_s", quantile(outcome.gaps, 1), is_late_on_full_links ? late_gap_max : gap_max);
   if (c.is_warm) return missed;
-  check("requests", static_cast<double>(outcome.requests),
-        requests_max * static_cast<double>(alone.requests));
+  check("requests", static_cast<double>(outcome.requests + outcome.logins),
+        requests_max * static_cast<double>(alone.requests + alone.logins));
   if (c.spread > Duration()) return missed;
   // Beyond a lone node's: a round trip, and one chunk at the blob's share of upstream.
   const auto chunks = static_cast<double>(c.files * BlobLayout(c.blob_bytes).chunk_bytes());
@@ -334,6 +335,13 @@ void pull_row(const SimOptions& options, std::size_t nodes) {
 void spread_row(const SimOptions& options, std::size_t nodes) {
   Case c = base_case("spread", options, nodes);
   c.spread = 5s;
+  print_case(c, options);
+}
+
+void late_row(const SimOptions& options, std::size_t nodes) {
+  Case c = base_case("late", options, nodes);
+  c.spread = 5s;
+  c.node_rate = 2 * c.origin_rate;
   print_case(c, options);
 }
 

@@ -14,6 +14,8 @@ void flash_row(const SimOptions& options, std::size_t nodes);
 void pull_row(const SimOptions& options, std::size_t nodes);
 /// They begin within 5 s.
 void spread_row(const SimOptions& options, std::size_t nodes);
+/// The same with nodes twice as fast as the origin.
+void late_row(const SimOptions& options, std::size_t nodes);
 void staggered_row(const SimOptions& options, std::size_t nodes);
 /// A tenth is killed at half the bound: the survivors' times.
 void killed_row(const SimOptions& options, std::size_t nodes);

@@ -110,6 +110,7 @@ struct RequestState {
   UpstreamRoute route;
   Url url;
   std::string authorization;
+  bool logged_in = false;
   bool may_authenticate = true;  ///< until the first redirect to another origin
   bool answered_challenge = false;
   bool asked_again = false;  ///< for a fresh redirect
@@ -142,6 +143,7 @@ struct RequestState {
     url.target = target.path_and_query;
     const bool ours = target.authorization.empty() && !target.as_client;
     authorization = ours ? auth->remembered(route) : target.authorization;
+    logged_in = ours && !authorization.empty();
     may_authenticate = true;
     return boost::system::in_place_value;
   }
@@ -243,6 +245,7 @@ struct RequestState {
         answer.redirected = redirects > 0;
         answer.url = self->url.to_string();
         answer.authorization = self->authorization;
+        answer.logged_in = self->logged_in;
         co_return answer;
       }
       const auto answered = co_await answer_challenge(self, head->header("WWW-Authenticate"));
@@ -322,6 +325,7 @@ struct RequestState {
       co_return answer.error();
     }
     self->authorization = std::move(*answer);
+    self->logged_in = true;
     co_return boost::system::in_place_value;
   }
 

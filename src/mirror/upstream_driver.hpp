@@ -88,6 +88,7 @@ struct UpstreamHead {
   bool redirected = false;              ///< somebody else than the registry answered
   std::string url;            ///< who did; may hold a signature: never log, store or share it
   std::string authorization;  ///< what was sent there; the same holds
+  bool logged_in = false;     ///< the registry had asked who we are, now or earlier
   bool paused = false;        ///< a 429 of our own: the host asked for a pause, nothing was sent
 };
 

@@ -329,6 +329,7 @@ asio::awaitable<std::optional<FetchEnd>> FetchDriver::open_body(std::shared_ptr<
   head.status = started->status;
   head.whole = fetch->whole = body->whole;
   head.total_size = body->total;
+  head.logged_in = started->logged_in;
   input_([&](TimePoint now, transfer::Exchange& exchange) {
     exchange.fetch_head(now, command.fetch, head);
   });

@@ -48,8 +48,17 @@ void ClaimSeeker::send_all(const ClaimBody& body) {
 }
 
 void ClaimSeeker::set_registrars(TimePoint now, std::vector<NodeId> ranked) {
-  if (ranked == registrars_) return;
-  registrars_ = std::move(ranked);
+  ranked_ = std::move(ranked);
+  choose_registrars(now);
+}
+
+void ClaimSeeker::choose_registrars(TimePoint now) {
+  std::vector<NodeId> trio = ranked_;
+  if (trio.size() < registrar_count + passed_over_.size()) passed_over_.clear();
+  std::erase_if(trio, [&](const NodeId& node) { return passed_over_.contains(node); });
+  trio.resize(std::min(trio.size(), registrar_count));
+  if (trio == registrars_) return;
+  registrars_ = std::move(trio);
   if (!wanting_) return;
   send_want(now);
   if (!held_.empty()) send_progress(now);
@@ -130,6 +139,7 @@ void ClaimSeeker::send_want(TimePoint now) {
   message.received = received_;
   message.banned = state_.banned;
   send_all(message);
+  for (const NodeId& silent : passed_over_) send(silent, message);
   const std::size_t round = is_brisk_ ? wants_sent_++ : want_intervals.size();
   Duration interval = want_intervals[std::min(round, want_intervals.size() - 1)];
   if (!held_.empty()) interval = std::min(interval, claimant_interval);
@@ -184,7 +194,7 @@ void ClaimSeeker::ask(TimePoint now) {
   leader_ = registrars_[rank_ % registrars_.size()];
   send(leader_, ClaimMessage{request_, incarnation_, state_.upstream_bytes,
                              std::min<std::uint32_t>(state_.demand, claims_per_message_max),
-                             state_.holders_failed});
+                             state_.holders_failed, state_.logged_in});
   timers_.arm(Timer::ask, now + (phase_ == Phase::waiting ? waiting_refresh : patience()));
 }
 
@@ -214,6 +224,13 @@ void ClaimSeeker::next_rank(TimePoint now) {
   ++ranks_tried_;
   attempts_at_rank_ = 0;
   if (now - asking_since_ >= unreachable_after && ranks_tried_ >= registrars_.size()) {
+    if (passed_over_.empty() && ranked_.size() >= 2 * registrar_count) {
+      // All that wait miss them, and meet at those who will follow once they are declared dead.
+      passed_over_.insert(registrars_.begin(), registrars_.end());
+      choose_registrars(now);
+      asking_since_ = now - unreachable_after;  // each of these has one turn
+      return;
+    }
     outputs_.push_back(ClaimsEvent(TrioUnreachable{tag_}));
     phase_ = Phase::idle;
     timers_.arm(Timer::ask, now + unreachable_after);
@@ -249,6 +266,10 @@ void ClaimSeeker::note_answer(const NodeId& from, Duration took) {
 }
 
 void ClaimSeeker::handle(TimePoint now, const NodeId& from, const ClaimBody& body) {
+  if (wanting_ && passed_over_.contains(from)) {
+    passed_over_.clear();
+    choose_registrars(now);
+  }
   if (!wanting_ || !is_registrar(from)) return;
   silent_until_.erase(from);
   if (const auto* news = std::get_if<NewsMessage>(&body)) {

@@ -39,7 +39,8 @@ class ClaimSeeker {
   /// @param is_brisk  asks for news more often at first
   ClaimSeeker(const SwarmTag& tag, std::uint64_t incarnation, std::uint64_t seed, bool is_brisk);
 
-  /// The trio in rank order, self possibly among it. A changed trio hears of everything anew.
+  /// The trio in rank order, self possibly among it, and then the next three, who stand in while
+  /// none of it answers. A changed trio hears of everything anew.
   void set_registrars(TimePoint now, std::vector<NodeId> ranked);
   void want(TimePoint now, const WantState& state);
   void unwant(bool completed);
@@ -79,6 +80,7 @@ class ClaimSeeker {
   };
 
   void send(const NodeId& to, ClaimBody body) { outputs_.push_back(Send{to, std::move(body)}); }
+  void choose_registrars(TimePoint now);
   void send_all(const ClaimBody& body);
   void send_want(TimePoint now);
   void send_progress(TimePoint now);
@@ -102,7 +104,9 @@ class ClaimSeeker {
   SwarmTag tag_;
   std::uint64_t incarnation_;
   Prng prng_;
-  std::vector<NodeId> registrars_;
+  std::vector<NodeId> ranked_;
+  std::set<NodeId> passed_over_;    ///< a trio that fell silent: it gets WANTs until one answers
+  std::vector<NodeId> registrars_;  ///< the first three of the rest
   std::map<NodeId, TimePoint>
       silent_until_;  ///< registrars that did not answer: asked last for a while
   std::map<NodeId, Duration> answered_in_;  ///< the slowest of late, per registrar

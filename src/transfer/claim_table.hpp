@@ -59,8 +59,9 @@ inline constexpr double slow_pace_share = 0.5;   ///< of the median pace
 inline constexpr double young_pace_share = 0.5;  ///< of that, in a node's first window,
 inline constexpr Duration young_for = std::chrono::seconds(1);  ///< if that is shorter
 inline constexpr std::ptrdiff_t accusers_min = 2;  ///< that banned a node: one alone may lie
-inline constexpr std::uint64_t extents_per_takeover =
-    5;  ///< of a vain trial: it is one request more to upstream, and a fifth more is the promise
+inline constexpr std::uint64_t requests_per_extra =
+    5;  ///< the takeover of a vain trial is one more to upstream, and a fifth more is the promise
+inline constexpr std::uint64_t login_requests = 2;  ///< of each node that fetches: a 401, a token
 inline constexpr Duration elsewhere_time =
     std::chrono::seconds(1);  ///< an extent that other registrars refused
 inline constexpr Duration first_assignment_delay =
@@ -145,6 +146,7 @@ class ClaimTable {
     std::uint64_t incarnation = 0;
     std::uint64_t upstream_bytes = 0;
     std::uint32_t lost_claims = 0;  ///< that ended without bytes: others that wait go first
+    bool logged_in = false;
     DoneWindow done;
     TimePoint last_seen;
     std::optional<Waiting> waiting;
@@ -218,6 +220,7 @@ class ClaimTable {
   [[nodiscard]] bool is_nearly_done(ExtentIndex extent, const Claim& claim) const;
   /// One of its claims is nearly done: its connection is fast by now, and free for the next.
   [[nodiscard]] bool goes_on(const NodeId& node) const;
+  [[nodiscard]] bool has_claim(const NodeId& node) const;
   /// It waits for an extent, and gets the blob as fast as others.
   [[nodiscard]] bool takes_more(TimePoint now, const NodeId& node) const;
   /// Places that are taken. What is nearly done needs none, but a node that waits for the next

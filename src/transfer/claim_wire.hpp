@@ -60,6 +60,7 @@ struct ClaimMessage {
   std::uint64_t upstream_bytes = 0;
   std::uint32_t count = 0;  ///< extents it would start now
   bool holders_failed = false;
+  bool logged_in = false;  ///< it has a token for this blob; only sent when true
 };
 struct ConfirmMessage {
   std::uint64_t request = 0;

@@ -89,7 +89,7 @@ struct Claims::Impl {
   void enter(TimePoint now);
   void settle(TimePoint now);
   [[nodiscard]] std::optional<TimePoint> next_deadline() const;
-  [[nodiscard]] std::vector<NodeId> trio(const Digest& digest) const;
+  [[nodiscard]] std::vector<NodeId> ranked(const Digest& digest, std::size_t trios) const;
 
   ClaimsConfig config;
   Prng prng;
@@ -106,8 +106,9 @@ struct Claims::Impl {
   std::uint64_t granted = 0, waited = 0, takeovers = 0, sent = 0;
 };
 
-std::vector<NodeId> Claims::Impl::trio(const Digest& digest) const {
-  return registrar_trio(config.id_key, config.self, candidates, blob_domain, digest.to_wire());
+std::vector<NodeId> Claims::Impl::ranked(const Digest& digest, std::size_t trios) const {
+  return registrar_trio(config.id_key, config.self, candidates, blob_domain, digest.to_wire(),
+                        trios * registrar_count);
 }
 
 void Claims::Impl::send(const NodeId& to, const SwarmTag& tag, ClaimBody body) {
@@ -385,7 +386,7 @@ void Claims::set_members(TimePoint now, std::span<const NodeId> registrar_candid
   impl_->enter(now);
   impl_->candidates.assign(registrar_candidates.begin(), registrar_candidates.end());
   for (auto& [tag, seeker] : impl_->seekers)
-    seeker.core.set_registrars(now, impl_->trio(seeker.key.digest));
+    seeker.core.set_registrars(now, impl_->ranked(seeker.key.digest, 2));
   impl_->permits.set_members(now, registrar_candidates);
   impl_->settle(now);
 }
@@ -440,7 +441,7 @@ void Claims::want(TimePoint now, const SwarmKey& key, const WantState& state) {
     const bool is_brisk = impl_->seekers.size() < brisk_seekers_max;
     ClaimSeeker core(tag, impl_->config.incarnation, impl_->prng.next(), is_brisk);
     found = impl_->seekers.emplace(tag, Impl::Seeker{key, std::move(core)}).first;
-    found->second.core.set_registrars(now, impl_->trio(key.digest));
+    found->second.core.set_registrars(now, impl_->ranked(key.digest, 2));
   }
   found->second.core.want(now, state);
   impl_->settle(now);
@@ -527,7 +528,9 @@ std::optional<ClaimsEvent> Claims::poll_event() {
 
 std::optional<TimePoint> Claims::poll_timeout() const { return impl_->deadline; }
 
-std::vector<NodeId> Claims::registrars(const Digest& digest) const { return impl_->trio(digest); }
+std::vector<NodeId> Claims::registrars(const Digest& digest) const {
+  return impl_->ranked(digest, 1);
+}
 
 std::size_t Claims::granted_count(const SwarmTag& tag) const {
   const auto found = impl_->seekers.find(tag);

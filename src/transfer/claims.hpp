@@ -69,7 +69,8 @@ struct SwarmNews {
   std::vector<HopName> slow;     ///< others that get the blob slowly: not in `wanters`
   std::vector<NodeId> holders;   ///< nodes that said they completed it, at most 16
 };
-/// Nobody of the trio answered for 2 s: the caller fetches without a claim (liveness beats egress).
+/// Nobody of the trio answered for 2 s, nor of the next three: the caller fetches without a claim
+/// (liveness beats egress).
 struct TrioUnreachable {
   SwarmTag tag;
 };
@@ -93,6 +94,7 @@ struct WantState {
       false;           ///< every holder tried has rejected, is banned or made no progress for 1 s
   HopName banned = 0;  ///< whom this node banned last; 0: nobody
   bool reader_waits = true;  ///< somebody reads the blob here
+  bool logged_in = false;    ///< to the registry, for this blob
 };
 
 /// Contract as of every core: drain poll_event, re-read poll_timeout after each input.

@@ -274,8 +274,9 @@ enum class ChunkVerdict : std::uint8_t {
 struct FetchHead {
   unsigned status = 0;
   std::optional<std::uint64_t>
-      total_size;      ///< of the blob: Content-Range total, or Content-Length of a 200
-  bool whole = false;  ///< a 200 to a range request: the body is the whole blob from byte 0
+      total_size;          ///< of the blob: Content-Range total, or Content-Length of a 200
+  bool whole = false;      ///< a 200 to a range request: the body is the whole blob from byte 0
+  bool logged_in = false;  ///< each other node's first request costs two more: a 401 and a token
 };
 struct FetchEnd {
   enum class Kind : std::uint8_t {

@@ -1,5 +1,5 @@
 transfer_core_lib = static_library('waggle_transfer_core',
-  'availability.cpp', 'blob_server.cpp', 'chunk_picker.cpp', 'claim_seeker.cpp', 'claim_table.cpp', 'claim_wire.cpp', 'claims.cpp',
+  'availability.cpp', 'blob_server.cpp', 'chunk_picker.cpp', 'claim_seeker.cpp', 'claim_table.cpp', 'claim_table_grants.cpp', 'claim_wire.cpp', 'claims.cpp',
   'downloads.cpp', 'error.cpp', 'exchange.cpp', 'exchange_permits.cpp', 'exchange_sessions.cpp', 'frame.cpp', 'handshake.cpp', 'host_book.cpp', 'host_permits.cpp', 'midstate_sender.cpp', 'multicast_seal.cpp', 'noise.cpp',
   'hop_name.cpp', 'link_hashes.cpp', 'noise_handshake.cpp', 'peer_scores.cpp', 'proof.cpp', 'relay.cpp', 'running_proof.cpp', 'seen_handshakes.cpp',
   'session_crypt.cpp',

@@ -22,11 +22,13 @@ inline constexpr Duration pause_allowance =
 
 /// In rank order. Draining and alone, this node keeps its own book.
 /// @param candidates  live members that do not drain, sorted
+/// @param count  more than the trio: with those who would follow it
 [[nodiscard]] inline std::vector<NodeId> registrar_trio(const IdKey& key, const NodeId& self,
                                                         std::span<const NodeId> candidates,
-                                                        std::string_view domain, ByteView subject) {
+                                                        std::string_view domain, ByteView subject,
+                                                        std::size_t count = registrar_count) {
   if (candidates.empty()) return {self};
-  return hrw_top(key, candidates, domain, subject, registrar_count);
+  return hrw_top(key, candidates, domain, subject, count);
 }
 
 /// In a large cluster: the lower, the rather two nodes are peers. The same for both and for every

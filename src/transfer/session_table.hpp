@@ -70,6 +70,10 @@ struct Session {
 /// order.
 class SessionTable {
  public:
+  SessionTable() = default;
+  SessionTable(const SessionTable&) = delete;  // it refers to its own entries
+  SessionTable& operator=(const SessionTable&) = delete;
+
   void add(TimePoint now, SessionId id, const NodeId& peer);
   void remove(SessionId id);
   [[nodiscard]] Session* find(SessionId id);

@@ -6,6 +6,7 @@
 #include "base/timer_table.hpp"
 
 #include <algorithm>
+#include <cmath>
 #include <utility>
 
 namespace waggle::transfer {
@@ -32,6 +33,13 @@ Duration random_below(Prng& prng, Duration bound) {
       static_cast<Duration::rep>(prng.below(static_cast<std::uint64_t>(bound.count()))));
 }
 
+// Of `count` that draw, about one comes early, and what it does may spare the others theirs
+// (Nonnenmacher and Biersack 1999, "Scalable feedback for large groups": exponential timers).
+Duration random_mostly_late(Prng& prng, Duration bound, std::size_t count) {
+  const auto n = static_cast<double>(count);
+  return from_seconds(to_seconds(bound) * std::log1p((n - 1) * prng.unit()) / std::log(n));
+}
+
 // Nodes that began together need not do everything at the same moment.
 Duration random_phase(Prng& prng) { return random_below(prng, tick_period) + Duration(1); }
 
@@ -53,7 +61,10 @@ Swarm::Swarm(ExchangeContext& context, SwarmId id, SwarmKey key, TimePoint now)
   sure_peer_progress_ = peer_progress_ = now;
   context_.claimants[claims_tag_] = id_;
   replace_at_ = now + 5s;
-  patience_ = bypass_after + random_below(context_.prng, bypass_spread);
+  const std::size_t members = context_.view.registrar_candidates().size();
+  patience_ = bypass_after + (context_.is_cluster_large()
+                                  ? random_mostly_late(context_.prng, bypass_spread, members)
+                                  : random_below(context_.prng, bypass_spread));
   close_at_ = now + linger;
   upstream_.not_found = !context_.config.upstream_allowed;
   if (key_.digest.algorithm() != DigestAlgorithm::sha256) {

@@ -403,13 +403,13 @@ class Swarm {
   void end_repairs(SessionId session);
   [[nodiscard]] std::optional<BlockBuffer> repair_received(TimePoint now, SessionId session,
                                                            const BlockFrame& frame);
-  /// The next chunks of which something did not come.
   [[nodiscard]] bool is_awaited(ChunkIndex chunk) const;
+  [[nodiscard]] bool is_overlong(TimePoint now, TimePoint since) const;
   /// One has waited for it so long that it is asked for, whatever may still be on its way.
   [[nodiscard]] bool starves_reader(TimePoint now, ChunkIndex chunk) const;
   /// Stripes of chunks that are not complete came from there.
   [[nodiscard]] bool was_fed_by(SessionId session) const;
-  void repair_late(TimePoint now);
+  void repair_late(TimePoint now);  ///< the next chunks of which something did not come
 
   // swarm_extents.cpp
   static constexpr ExtentIndex whole_claim{0};  ///< in a careful round the one claim there is

@@ -164,7 +164,11 @@ bool Swarm::gather(TimePoint now, const NodeId& node, SwarmPeer& peer) {
     const ChunkIndex chunk = layout_.chunk_at(reader.offset);
     const auto arriving = arriving_.find(chunk);
     const bool has_begun = arriving != arriving_.end();
-    if (has_begun ? !arriving->second.is_gathered : !open_.test(to_value(chunk))) {
+    // Or some stripes of it came, long ago, when this node began to want the blob.
+    const bool is_left =
+        has_begun && (arriving->second.is_gathered ||
+                      is_overlong(now, downloads_.find(relay_source, chunk)->started));
+    if (has_begun ? !is_left : !open_.test(to_value(chunk))) {
       if (crawls(now, downloads_, chunk)) return false;
       continue;
     }
@@ -175,7 +179,7 @@ bool Swarm::gather(TimePoint now, const NodeId& node, SwarmPeer& peer) {
       if (has_begun && downloads_.find(relay_source, chunk)->received.test(block)) continue;
       if (is_share_asked(chunk, block, now - block_hedged_after)) continue;
       if (!ask_share(now, peer, chunk, block)) return false;
-      arriving_.at(chunk).is_gathered = true;
+      if (!std::exchange(arriving_.at(chunk).is_gathered, true)) arriving_.at(chunk).touched = now;
       arriving_.at(chunk).asked.insert(peer.session);
       return true;
     }
@@ -395,9 +399,9 @@ void Swarm::chunk_verified(TimePoint now, ChunkIndex chunk, SessionId source, Ch
     if (arriving != arriving_.end() && !blocks.empty()) {
       arriving->second.blocks.assign(blocks.begin(), blocks.end());
     }
+    if (source == relay_source) vouch_for(arriving_.at(chunk), chunk);
     if (source == relay_source && !arriving->second.is_gathered) {
       context_.stats.relayed_bytes += layout_.chunk_size(chunk);
-      vouch_for(arriving_.at(chunk), chunk);
     } else {
       catch_up_.pulled(now - download.started);
       pump_all_ = pump_all_ || relay_seen_;  // its place in the window may be another peer's

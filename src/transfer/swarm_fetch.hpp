@@ -32,6 +32,7 @@ struct SwarmFetch {
 struct SwarmUpstream {
   bool no_range = false;
   bool no_credential = false;
+  bool logged_in = false;
   bool not_found = false;
   std::uint32_t failures = 0;
   std::uint32_t backoffs = 0;

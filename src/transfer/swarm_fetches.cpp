@@ -138,6 +138,7 @@ void Swarm::update_want(TimePoint now) {
   WantState state{.size = size_, .extents_done = extents_done_, .demand = demand_};
   state.holders_failed = failed;
   state.reader_waits = !readers_.empty();
+  state.logged_in = upstream_.logged_in;
   if (careful_) {  // without a size there is but one claim: to all of it
     state.size.reset();
     state.extents_done = {};
@@ -235,6 +236,7 @@ void Swarm::fetch_head(TimePoint now, FetchId id, const FetchHead& head) {
   if (it == fetches_.end() || it->second.canceled) return;
   if (head.status != 200 && head.status != 206) return;  // fetch_ended says what it means
   context_.down_origins.erase(key_.origin);
+  upstream_.logged_in = head.logged_in;
   moved(now);
   it->second.last_progress = now;
   it->second.answered_in = now - it->second.began;

@@ -16,6 +16,7 @@ constexpr Duration relay_lives = 2s;  // since the last stripe: more are to be e
 constexpr Duration grace_min = 1s;
 constexpr Duration grace_max = 3s;
 constexpr std::uint64_t grace_chunks = 16;  // on slow links as long as these take
+constexpr std::uint64_t crowd_grace_chunks = 8;
 constexpr Duration hop_missed = 5s;  // since it was lost: what it had not passed on comes no more
 // Nothing more comes when nothing has for as long as so much takes.
 constexpr std::uint64_t quiet_bytes = 512 * limits::KiB;
@@ -69,7 +70,8 @@ bool Swarm::is_relay_due(TimePoint now, ChunkIndex chunk) const {
   if (was_missed(chunk)) return false;
   const auto arriving = arriving_.find(chunk);
   if (arriving != arriving_.end() &&
-      (arriving->second.is_overdue() || is_group_over(now, arriving->second))) {
+      (arriving->second.is_gathered || arriving->second.is_overdue() ||
+       is_group_over(now, arriving->second))) {
     return false;
   }
   const auto heard = heard_.find(chunk);
@@ -220,12 +222,20 @@ bool Swarm::is_awaited(ChunkIndex chunk) const {
                      [&](const auto& entry) { return stands_at(entry.second, chunk); });
 }
 
-// The blocks of a shared chunk begin at different moments, seconds apart.
-bool Swarm::starves_reader(TimePoint now, ChunkIndex chunk) const {
+// Whether a chunk should be here by now that is awaited, or began to come, since then.
+bool Swarm::is_overlong(TimePoint now, TimePoint since) const {
+  // The blocks of a shared chunk begin at different moments, seconds apart.
   if (holders_known() && !was_cold() && many_draw_on_few()) return false;
-  const Duration too_long = std::max(starves_after, slow_link_grace());
+  // In a crowd who came late passes little on, which says nothing of its link.
+  const Duration slow = context_.is_cluster_large()
+                            ? arrival_.expected(crowd_grace_chunks * layout_.chunk_bytes())
+                            : slow_link_grace();
+  return now - since >= std::max(starves_after, slow);
+}
+
+bool Swarm::starves_reader(TimePoint now, ChunkIndex chunk) const {
   return std::ranges::any_of(readers_, [&](const auto& entry) {
-    return stands_at(entry.second, chunk) && now - entry.second.sure_since >= too_long;
+    return stands_at(entry.second, chunk) && is_overlong(now, entry.second.sure_since);
   });
 }
 

@@ -83,6 +83,19 @@ TEST_SUITE("scenario/crowd") {
     CHECK(world.origin_requests() == 20);
   }
 
+  TEST_CASE("a private registry gets a fifth more requests than of one node, logins counted") {
+    for (const double rate : {crowd_rate, 8 * crowd_rate}) {
+      CAPTURE(rate);
+      sim::SwarmWorld world(
+          {.node_count = 8, .node = {rate, rate}, .origin_rate = rate, .is_private = true});
+      const sim::Blob blob = sim::make_blob("layer", 128 * MiB);
+      for (sim::NodeIndex i = 0; i < world.size(); ++i) world.pull(i, blob);
+      REQUIRE(world.run_until_done(60s));
+      const std::uint64_t of_one = blob.layout().extent_count() + 2;  // a 401 and a token
+      CHECK(5 * (world.origin_requests() + world.login_requests()) <= 6 * of_one);
+    }
+  }
+
   TEST_CASE("a private registry for which most have no key sends each byte once") {
     sim::SwarmWorldConfig config = crowd(70);
     config.is_private = true;

@@ -143,9 +143,8 @@ TEST_SUITE("scenario/swarm") {
         crowd.simulator.faults().crash(node);
       }
       crowd.all_finish(60s);
-      // Until the others have noticed, nobody is left who keeps claims: who waits two seconds for
-      // one goes to upstream by itself.
-      CHECK(crowd.egress() <= crowd.egress_with(10));
+      // The next three stand in, and may not know of two extents that are under way.
+      CHECK(crowd.egress() <= crowd.egress_with(2));
     }
   }
 

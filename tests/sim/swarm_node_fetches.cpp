@@ -34,7 +34,8 @@ void SwarmNode::run(const transfer::StartFetch& start) {
   after((1 + logins) * world_.config_.first_byte, [id = start.fetch](SwarmNode& node) {
     const auto found = node.fetches_.find(id);
     if (found == node.fetches_.end()) return;
-    node.exchange_.fetch_head(node.now(), id, {206, found->second.blob.size, false});
+    node.exchange_.fetch_head(
+        node.now(), id, {206, found->second.blob.size, false, node.world_.config_.is_private});
     found->second.pipe = node.world_.links_.open(node.world_.origin_port(), node.index_);
     node.fill_pipe(id, found->second);
   });

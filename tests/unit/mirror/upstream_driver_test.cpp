@@ -267,6 +267,7 @@ TEST_SUITE("mirror/upstream_driver") {
     }
     client.wait();
     for (const auto& outcome : outcomes) CHECK(outcome.body == "blob");
+    CHECK(outcomes.front().head.logged_in);
     REQUIRE(tokens.requests().size() == 1);
     CHECK(tokens.requests()[0].starts_with(
         "GET /token?service=r.test&scope=repository%3Ateam%2Fapp%3Apull HTTP/1.1"));

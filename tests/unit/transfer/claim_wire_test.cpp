@@ -18,6 +18,7 @@ TEST_SUITE("transfer/claim_wire") {
     const std::vector<ClaimBody> bodies = {
         WantMessage{1, 2, 3, 4, done, {{ExtentIndex{5}, 6}}, 7, 8},
         ClaimMessage{1, 2, 3, 4, true},
+        ClaimMessage{1, 2, 3, 4, false, true},
         ConfirmMessage{1, 2, {{ExtentIndex{3}, 4}}},
         ProgressMessage{1, std::nullopt, true, {{{ExtentIndex{2}, 3}, 4}}},
         ReleaseMessage{1, {ExtentIndex{2}, ExtentIndex{3}}, ReleaseMessage::Reason::elsewhere},

@@ -1,0 +1,191 @@
+// Who is granted which extent, and how many are under way at once.
+#include "transfer/claim_table.hpp"
+
+#include <algorithm>
+#include <array>
+#include <tuple>
+
+namespace waggle::transfer {
+
+std::uint32_t ClaimTable::extent_count() const {
+  return size_ ? BlobLayout(*size_).extent_count() : 1;
+}
+
+bool ClaimTable::is_available(ExtentIndex extent, bool ignore_holders) const {
+  if (!holders_.empty() && !ignore_holders) return true;
+  return std::any_of(wanters_.begin(), wanters_.end(),
+                     [&](const auto& entry) { return entry.second.done.test(extent); });
+}
+
+std::optional<ExtentIndex> ClaimTable::lowest_free(bool ignore_holders) const {
+  // One claimant streams everything: nothing else is granted while it lives.
+  if (whole_stream_ && !claims_.empty()) return std::nullopt;
+  for (std::uint32_t i = 0; i < extent_count(); ++i) {
+    const ExtentIndex extent{i};
+    if (claims_.contains(extent) || elsewhere_.contains(extent)) continue;
+    if (!is_available(extent, ignore_holders)) return extent;
+  }
+  return std::nullopt;
+}
+
+// One of hundreds may find no holder that has room for it, and gets the blob from the others.
+bool ClaimTable::do_holders_serve() const {
+  if (holders_.empty() || !claims_.empty()) return false;
+  std::size_t failed = 0, served = 0;
+  for (const auto& [node, wanter] : wanters_) {
+    if (wanter.waiting && wanter.waiting->holders_failed) {
+      ++failed;
+    } else if (wanter.pace.value_or(0) > 0) {
+      ++served;
+    }
+  }
+  return served > failed;
+}
+
+bool ClaimTable::is_nearly_done(ExtentIndex extent, const Claim& claim) const {
+  const std::uint64_t rest = rest_of(extent, claim);
+  return 4 * rest <= claim_bytes_max(extent) && fair_seconds(rest) <= to_seconds(nearly_done);
+}
+
+bool ClaimTable::goes_on(const NodeId& node) const {
+  return std::any_of(claims_.begin(), claims_.end(), [&](const auto& entry) {
+    return entry.second.node == node && is_nearly_done(entry.first, entry.second);
+  });
+}
+
+bool ClaimTable::has_claim(const NodeId& node) const {
+  return std::ranges::any_of(claims_, [&](const auto& entry) { return entry.second.node == node; });
+}
+
+bool ClaimTable::takes_more(TimePoint now, const NodeId& node) const {
+  const auto wanter = wanters_.find(node);
+  return wanter != wanters_.end() && wanter->second.waiting && !is_slow(now, wanter->second);
+}
+
+// Nor do those count that crawl, as many as the pace allows: slow nodes would else hold all places.
+ClaimTable::Places ClaimTable::places(TimePoint now) const {
+  const Duration judged = judged_after();
+  Places places;
+  std::uint32_t crawling = 0;
+  for (const auto& [extent, claim] : claims_) {
+    const bool is_ending = is_nearly_done(extent, claim);
+    if (is_ending && !takes_more(now, claim.node)) continue;
+    const bool is_judged = claim.bytes > 0 && now - claim.since >= judged;
+    const double rate =
+        static_cast<double>(claim.bytes - claim.before) / to_seconds(now - claim.since);
+    const bool may_crawl = is_judged && !is_trial(extent, claim);
+    if (may_crawl && crawling < pace_.limit() && crawls_for(extent, claim, rate)) {
+      ++crawling;
+    } else if (is_ending) {
+      places.kept.push_back(claim.node);
+    } else {
+      ++places.busy;
+    }
+  }
+  return places;
+}
+
+std::optional<double> ClaimTable::crawls_for(ExtentIndex extent, const Claim& claim,
+                                             double rate) const {
+  // What each would get if all got the same of what upstream gives now.
+  const double fair = fair_rate();
+  if (fair <= 0) return std::nullopt;
+  const auto rest = static_cast<double>(rest_of(extent, claim));
+  const double takes = rest / std::max(rate, 1.0);
+  if (takes <= slow_factor * rest / fair + to_seconds(slow_margin)) return std::nullopt;
+  return takes;
+}
+
+bool ClaimTable::is_trial(ExtentIndex extent, const Claim& claim) const {
+  return trial_.number > 0 && trial_.number == pace_.trials() && trial_.extent == extent &&
+         trial_.attempt == claim.attempt;
+}
+
+void ClaimTable::end_vain_trial(TimePoint now, std::vector<Granted>& granted) {
+  const auto trial = claims_.find(trial_.extent);
+  if (pace_.is_trying() || trial == claims_.end() || !is_trial(trial->first, trial->second)) return;
+  if (is_nearly_done(trial->first, trial->second)) return;
+  for (const auto& [extent, claim] : claims_) {
+    if (claim.node == trial->second.node || !takes_more(now, claim.node)) continue;
+    const std::uint64_t logins = wanters_.at(claim.node).logged_in ? login_requests : 0;
+    const std::uint64_t more = takeovers_ + 1 + logins * pace_.trials();
+    if (more * requests_per_extra > extent_count() + logins) return;
+    return grant(now, claim.node, trial->first, true, granted);
+  }
+}
+
+void ClaimTable::grant(TimePoint now, const NodeId& node, ExtentIndex extent, bool is_queued,
+                       std::vector<Granted>& granted) {
+  Wanter& wanter = wanters_.at(node);
+  std::uint32_t& attempt = attempts_[extent];
+  last_use_ = now;
+  if (attempt > 0) ++takeovers_;
+  ++attempt;
+  Claim claim{node, wanter.incarnation, attempt, now + claim_grace, now, now};
+  claim.is_queued = is_queued;
+  claims_[extent] = claim;
+  wanter.upstream_bytes += std::min(limits::extent_bytes, claim_bytes_max(extent));
+  auto answer = std::find_if(granted.begin(), granted.end(),
+                             [&](const Granted& one) { return one.to == node; });
+  if (answer == granted.end())
+    answer = granted.insert(granted.end(), {node, wanter.waiting->request, {}});
+  answer->grants.push_back({extent, attempt});
+  wanter.answered_request = wanter.waiting->request;
+  wanter.answer = answer->grants;
+  if (--wanter.waiting->count == 0 || answer->grants.size() >= claims_per_message_max)
+    wanter.waiting.reset();
+}
+
+std::vector<ClaimTable::Granted> ClaimTable::assign(TimePoint now) {
+  expire(now);
+  std::vector<Granted> granted;
+  const bool anyone_waits = std::any_of(wanters_.begin(), wanters_.end(), [](const auto& entry) {
+    return entry.second.waiting.has_value();
+  });
+  const std::size_t taken = anyone_waits ? places(now).taken() : 0;
+  pace_.update(now, received_, anyone_waits && taken >= pace_.limit(), taken);
+  if (!first_assignment_ || now < *first_assignment_) return granted;
+  opened_ = true;
+  (void)end_slowest(now, true);
+  end_vain_trial(now, granted);
+  for (;;) {
+    const Places held = places(now);
+    const bool is_full = held.taken() >= pace_.limit();
+    if (is_full && held.kept.empty() && interrupted_.empty()) return granted;
+    // Among those who wait, who ends another extent goes first, for a new connection is slow to
+    // begin on a full link; then who has logged in and fetches nothing; then the one that took
+    // fewest bytes from this origin, ties by id. Whoever is slow or let claims end goes after all
+    // others.
+    const auto rank = [&](const auto& entry) {
+      const Wanter& wanter = entry.second;
+      return std::tuple(wanter.lost_claims + (is_slow(now, wanter) ? 1 : 0), !goes_on(entry.first),
+                        !(wanter.logged_in && !has_claim(entry.first)), wanter.upstream_bytes);
+    };
+    const auto has_room = [&](const NodeId& node) { return held.taken(node) < pace_.limit(); };
+    auto next = wanters_.end();
+    std::optional<ExtentIndex> extent;
+    const std::array lowest{lowest_free(false), lowest_free(!do_holders_serve())};
+    for (auto it = wanters_.begin(); it != wanters_.end(); ++it) {
+      // What was under way goes on whatever has begun since: readers stand there.
+      if (!it->second.waiting || (interrupted_.empty() && !has_room(it->first))) continue;
+      if (next != wanters_.end() && rank(*next) <= rank(*it)) continue;
+      const auto free = lowest[it->second.waiting->holders_failed ? 1 : 0];
+      if (!free) continue;
+      next = it;
+      extent = free;
+    }
+    if (next == wanters_.end()) {
+      if (!is_full && end_slowest(now, false)) continue;
+      return granted;
+    }
+    const NodeId& node = next->first;
+    if (!has_room(node) && !interrupted_.contains(*extent)) return granted;
+    const bool is_queued = goes_on(node);
+    const bool is_more = !is_queued && pace_.is_trying() && !claims_.empty();
+    grant(now, node, *extent, is_queued, granted);
+    if (is_more) trial_ = {pace_.trials(), *extent, attempts_.at(*extent)};
+  }
+  return granted;
+}
+
+}  // namespace waggle::transfer
