@@ -25,6 +25,9 @@ constexpr double requests_max = 1.2;  // of one node's
 constexpr double gap_max = 5;         // [s] at 50 Mb/s upstream, or more
 constexpr double late_gap_max =
     8;  // of who begins late on links that stripes fill: mirror.first_byte
+// Nobody knows whose key is good before it has tried. Where every second one is, two that log in
+// are found with more refusals in one case of sixteen.
+constexpr double refused_logins_max = 5;
 
 struct Case {
   const char* name = "";
@@ -89,7 +92,7 @@ struct Outcome {
   double last_start = 0;
   double origin_x = 0;
   double origin_end = 0;
-  std::uint64_t requests = 0, logins = 0;
+  std::uint64_t requests = 0, logins = 0, refused_logins = 0;
   nlohmann::ordered_json counts;
 };
 
@@ -232,6 +235,7 @@ Outcome play(const Case& c, std::uint64_t seed) {
   collect(world, c, began, outcome);
   outcome.requests = world.origin_requests();
   outcome.logins = world.login_requests();
+  outcome.refused_logins = world.refused_logins();
   outcome.origin_x = static_cast<double>(world.origin_bytes()) / total_bytes(c);
   outcome.origin_end = to_seconds(world.origin_end() - began);
   const double cpu = static_cast<double>(std::clock() - cpu_began) / CLOCKS_PER_SEC;
@@ -266,6 +270,7 @@ std::vector<std::string> missed_goals(const Case& c, Outcome& outcome, const Out
   if (c.is_warm) return missed;
   check("requests", static_cast<double>(outcome.requests + outcome.logins),
         requests_max * static_cast<double>(alone.requests + alone.logins));
+  check("refused_logins", static_cast<double>(outcome.refused_logins), refused_logins_max);
   if (c.spread > Duration()) return missed;
   // Beyond a lone node's: a round trip, and one chunk at the blob's share of upstream.
   const auto chunks = static_cast<double>(c.files * BlobLayout(c.blob_bytes).chunk_bytes());
@@ -307,6 +312,7 @@ void print_case(const Case& c, const SimOptions& options) {
       spread["logins"] = outcome.logins;
       spread["logins_of_one"] = alone.logins;
     }
+    if (c.has_keyless) spread["refused_logins"] = outcome.refused_logins;
   }
   spread["gap_p50_s"] = rounded(quantile(outcome.gaps, 0.5));
   spread["gap_worst_s"] = rounded(quantile(outcome.gaps, 1));

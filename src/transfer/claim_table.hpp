@@ -61,6 +61,10 @@ inline constexpr Duration young_for = std::chrono::seconds(1);  ///< if that is 
 inline constexpr std::ptrdiff_t accusers_min = 2;  ///< that banned a node: one alone may lie
 inline constexpr std::uint64_t requests_per_extra =
     5;  ///< the takeover of a vain trial is one more to upstream, and a fifth more is the promise
+/// For each chunk of the first claim: then readers, who stand there, are worth one more request.
+inline constexpr Duration chunk_time_max = std::chrono::seconds(2);
+/// Were fetched before a node came: it has to catch up, and no room on its link for upstream.
+inline constexpr std::uint64_t latecomer_bytes = 2 * limits::MiB;
 inline constexpr std::uint64_t login_requests = 2;  ///< of each node that fetches: a 401, a token
 inline constexpr Duration elsewhere_time =
     std::chrono::seconds(1);  ///< an extent that other registrars refused
@@ -162,6 +166,10 @@ class ClaimTable {
     bool is_accused = false;             ///< by accusers_min others
     std::uint64_t answered_request = 0;  ///< for retries: the same answer again
     std::vector<ExtentClaim> answer;
+
+    [[nodiscard]] bool catches_up() const {
+      return fetched_before >= latecomer_bytes && !done.test(ExtentIndex{0});
+    }
   };
   struct Claim {
     NodeId node;
@@ -242,6 +250,13 @@ class ClaimTable {
   /// One more connection that brought nothing ends before it has a full share of the link, which
   /// the others would need time to fill again: one of them takes its extent over.
   void end_vain_trial(TimePoint now, std::vector<Granted>& granted);
+  /// A connection that began on a full link may get next to nothing of it for good. Where readers
+  /// stand, one that is fast takes the extent over.
+  void end_crawling_first(TimePoint now, std::vector<Granted>& granted);
+  /// Another node than this one that fetches, and waits for more; nullptr: none.
+  [[nodiscard]] const NodeId* successor_of(TimePoint now, const NodeId& node) const;
+  /// Bytes per second since it was granted; nullopt: too early to tell.
+  [[nodiscard]] std::optional<double> mean_rate(TimePoint now, const Claim& claim) const;
 
   TimePoint created_;
   TimePoint last_use_;

@@ -62,19 +62,28 @@ bool ClaimTable::takes_more(TimePoint now, const NodeId& node) const {
   return wanter != wanters_.end() && wanter->second.waiting && !is_slow(now, wanter->second);
 }
 
+const NodeId* ClaimTable::successor_of(TimePoint now, const NodeId& node) const {
+  for (const auto& [extent, claim] : claims_) {
+    if (claim.node != node && takes_more(now, claim.node)) return &claim.node;
+  }
+  return nullptr;
+}
+
+std::optional<double> ClaimTable::mean_rate(TimePoint now, const Claim& claim) const {
+  if (claim.bytes == 0 || now - claim.since < judged_after()) return std::nullopt;
+  return static_cast<double>(claim.bytes - claim.before) / to_seconds(now - claim.since);
+}
+
 // Nor do those count that crawl, as many as the pace allows: slow nodes would else hold all places.
 ClaimTable::Places ClaimTable::places(TimePoint now) const {
-  const Duration judged = judged_after();
   Places places;
   std::uint32_t crawling = 0;
   for (const auto& [extent, claim] : claims_) {
     const bool is_ending = is_nearly_done(extent, claim);
     if (is_ending && !takes_more(now, claim.node)) continue;
-    const bool is_judged = claim.bytes > 0 && now - claim.since >= judged;
-    const double rate =
-        static_cast<double>(claim.bytes - claim.before) / to_seconds(now - claim.since);
-    const bool may_crawl = is_judged && !is_trial(extent, claim);
-    if (may_crawl && crawling < pace_.limit() && crawls_for(extent, claim, rate)) {
+    const auto rate = mean_rate(now, claim);
+    const bool may_crawl = rate && !is_trial(extent, claim);
+    if (may_crawl && crawling < pace_.limit() && crawls_for(extent, claim, *rate)) {
       ++crawling;
     } else if (is_ending) {
       places.kept.push_back(claim.node);
@@ -105,13 +114,22 @@ void ClaimTable::end_vain_trial(TimePoint now, std::vector<Granted>& granted) {
   const auto trial = claims_.find(trial_.extent);
   if (pace_.is_trying() || trial == claims_.end() || !is_trial(trial->first, trial->second)) return;
   if (is_nearly_done(trial->first, trial->second)) return;
-  for (const auto& [extent, claim] : claims_) {
-    if (claim.node == trial->second.node || !takes_more(now, claim.node)) continue;
-    const std::uint64_t logins = wanters_.at(claim.node).logged_in ? login_requests : 0;
-    const std::uint64_t more = takeovers_ + 1 + logins * pace_.trials();
-    if (more * requests_per_extra > extent_count() + logins) return;
-    return grant(now, claim.node, trial->first, true, granted);
-  }
+  const NodeId* next = successor_of(now, trial->second.node);
+  if (next == nullptr) return;
+  const std::uint64_t logins = wanters_.at(*next).logged_in ? login_requests : 0;
+  const std::uint64_t more = takeovers_ + 1 + logins * pace_.trials();
+  if (more * requests_per_extra > extent_count() + logins) return;
+  grant(now, *next, trial->first, true, granted);
+}
+
+void ClaimTable::end_crawling_first(TimePoint now, std::vector<Granted>& granted) {
+  if (!size_ || whole_stream_ || claims_.empty()) return;
+  const auto& [extent, claim] = *claims_.begin();
+  if (now - claim.since < chunk_time_max) return;
+  const auto rate = mean_rate(now, claim);
+  if (!rate || *rate * to_seconds(chunk_time_max) >= BlobLayout(*size_).chunk_bytes()) return;
+  if (!crawls_for(extent, claim, *rate)) return;
+  if (const NodeId* next = successor_of(now, claim.node)) grant(now, *next, extent, true, granted);
 }
 
 void ClaimTable::grant(TimePoint now, const NodeId& node, ExtentIndex extent, bool is_queued,
@@ -147,19 +165,21 @@ std::vector<ClaimTable::Granted> ClaimTable::assign(TimePoint now) {
   if (!first_assignment_ || now < *first_assignment_) return granted;
   opened_ = true;
   (void)end_slowest(now, true);
+  end_crawling_first(now, granted);
   end_vain_trial(now, granted);
   for (;;) {
     const Places held = places(now);
     const bool is_full = held.taken() >= pace_.limit();
     if (is_full && held.kept.empty() && interrupted_.empty()) return granted;
     // Among those who wait, who ends another extent goes first, for a new connection is slow to
-    // begin on a full link; then who has logged in and fetches nothing; then the one that took
-    // fewest bytes from this origin, ties by id. Whoever is slow or let claims end goes after all
-    // others.
+    // begin on a full link; then who has logged in and fetches nothing; then who need not catch
+    // up; then the one that took fewest bytes from this origin, ties by id. Whoever is slow or let
+    // claims end goes after all others.
     const auto rank = [&](const auto& entry) {
       const Wanter& wanter = entry.second;
       return std::tuple(wanter.lost_claims + (is_slow(now, wanter) ? 1 : 0), !goes_on(entry.first),
-                        !(wanter.logged_in && !has_claim(entry.first)), wanter.upstream_bytes);
+                        !(wanter.logged_in && !has_claim(entry.first)), wanter.catches_up(),
+                        wanter.upstream_bytes);
     };
     const auto has_room = [&](const NodeId& node) { return held.taken(node) < pace_.limit(); };
     auto next = wanters_.end();

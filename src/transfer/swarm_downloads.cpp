@@ -187,9 +187,10 @@ bool Swarm::gather(TimePoint now, const NodeId& node, SwarmPeer& peer) {
   return true;
 }
 
+// Blocks that trickle in after their request has timed out do not count.
 bool Swarm::is_reader_due(TimePoint now, const Reader& reader) const {
   return reader.lazy || reader.offset < layout_.chunk_bytes() ||
-         now - reader.waiting_since >= reader_yields;
+         now - reader.sure_since >= reader_yields;
 }
 
 // However full the link is, readers go on.

@@ -107,7 +107,7 @@ TEST_SUITE("scenario/crowd") {
     for (sim::NodeIndex i = 0; i < world.size(); ++i) world.pull(i, blob);
     REQUIRE(world.run_until_done(60s));
     for (sim::NodeIndex i = 0; i < world.size(); ++i) CHECK(world.reads(i).front().finished);
-    MESSAGE("done after ", seconds_of(world), " s, ", world.login_requests(), " logins");
+    MESSAGE("done after ", seconds_of(world), " s, ", world.refused_logins(), " refused logins");
     CHECK(world.origin_bytes() <= blob.size * 102 / 100);
     CHECK(world.origin_requests() == blob.layout().extent_count());
   }

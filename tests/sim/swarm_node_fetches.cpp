@@ -24,12 +24,13 @@ void SwarmNode::run(const transfer::StartFetch& start) {
   const std::uint64_t length = start.length == 0 ? limits::extent_bytes : start.length;
   fetch.stop = std::min(fetch.blob.size, start.offset + length);
   const int logins = world_.config_.is_private && !has_token_ ? 2 : 0;
-  world_.login_requests_ += logins;
   if (world_.config_.keyless.contains(index_)) {
+    ++world_.refused_logins_;
     return after(logins * world_.config_.first_byte,
                  [id = start.fetch](SwarmNode& node) { node.ended(id, Kind::unauthorized); });
   }
   has_token_ = true;
+  world_.login_requests_ += logins;
   ++world_.origin_requests_;
   after((1 + logins) * world_.config_.first_byte, [id = start.fetch](SwarmNode& node) {
     const auto found = node.fetches_.find(id);

@@ -107,6 +107,8 @@ class SwarmWorld {
   [[nodiscard]] std::uint64_t origin_requests() const { return origin_requests_; }
   /// Beside those: answered 401, or for a token.
   [[nodiscard]] std::uint64_t login_requests() const { return login_requests_; }
+  /// Of nodes without a key; each is two more requests.
+  [[nodiscard]] std::uint64_t refused_logins() const { return refused_logins_; }
   /// When the last byte so far left it.
   [[nodiscard]] TimePoint origin_end() const { return links_.last_sent(origin_port()); }
   [[nodiscard]] std::uint64_t sent_bytes(NodeIndex node) const { return links_.sent_bytes(node); }
@@ -139,7 +141,7 @@ class SwarmWorld {
   std::vector<std::unique_ptr<SwarmNode>> nodes_;
   std::set<NodeIndex> corrupt_;
   std::uint64_t next_session_ = 1;
-  std::uint64_t origin_requests_ = 0, login_requests_ = 0;
+  std::uint64_t origin_requests_ = 0, login_requests_ = 0, refused_logins_ = 0;
   std::uint64_t unfinished_ = 0;  ///< reads asked for and not over
 };
 

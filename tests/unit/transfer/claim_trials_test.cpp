@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <map>
+#include <set>
 #include <vector>
 
 using namespace waggle;
@@ -29,6 +30,15 @@ class Pull {
       busiest_ = std::max(busiest_, fetching());
     }
   }
+  /// Connections of all but the first node get no more [bytes/s].
+  void starve_others(std::uint64_t rate) { others_rate_ = rate; }
+  /// One more node wants the blob from now on, and has nothing of it.
+  void join(const NodeId& node) {
+    nodes_.push_back(node);
+    latecomers_.insert(node);
+  }
+  [[nodiscard]] bool fetches(const NodeId& node) const { return !work_.at(node).empty(); }
+  [[nodiscard]] bool is_done(std::uint32_t extent) const { return done_.test(ExtentIndex{extent}); }
   /// Nodes that fetch something.
   [[nodiscard]] std::size_t fetching() const {
     return std::ranges::count_if(work_, [](const auto& entry) { return !entry.second.empty(); });
@@ -46,10 +56,12 @@ class Pull {
 
   void tell(const NodeId& node) {
     std::vector<ExtentClaim> denied;
-    table_.want(now_, node, {1, 1, 0, size_, done_, {}}, denied);
+    table_.want(now_, node, {1, 1, 0, size_, latecomers_.contains(node) ? DoneWindow{} : done_, {}},
+                denied);
     std::vector<Part>& parts = work_[node];
     if (!parts.empty()) {
       std::uint64_t more = std::min(rate_each_, rate_all_ / fetching()) / 4;
+      if (node != nodes_.front()) more = std::min(more, others_rate_ / 4);
       for (Part& part : parts) {  // the next one on the same connection
         const std::uint64_t taken = std::min(more, limits::extent_bytes - part.bytes);
         part.bytes += taken;
@@ -87,8 +99,10 @@ class Pull {
   }
 
   std::uint64_t size_, rate_each_, rate_all_;
+  std::uint64_t others_rate_ = UINT64_MAX;
   TimePoint now_{1000s};
   std::vector<NodeId> nodes_{{{std::byte{1}}}, {{std::byte{2}}}, {{std::byte{3}}}};
+  std::set<NodeId> latecomers_;
   ClaimTable table_{now_, nodes_.front(), 1};
   std::map<NodeId, std::vector<Part>> work_;
   std::map<NodeId, bool> asks_;
@@ -132,6 +146,26 @@ TEST_SUITE("transfer/claim_trials") {
     pull.run_for(30s);
     CHECK(pull.busiest() == 2);
     CHECK(pull.taken_over() == 0);
+  }
+
+  TEST_CASE("but not if readers starve at its extent while the first runs ahead") {
+    // Seen on links of 40 Mb/s: a connection had a fiftieth of the rate for 35 s.
+    Pull pull(5'000'000, 10'000'000, 4);
+    pull.starve_others(100'000);
+    pull.run_for(11s);  // three extents' time
+    CHECK(pull.busiest() == 2);
+    CHECK(pull.taken_over() == 1);
+    CHECK(pull.is_done(1));
+  }
+
+  TEST_CASE("it is not made by a node that has to catch up") {
+    const NodeId latecomer{};  // first by id
+    Pull pull(10'000'000, 20'000'000);
+    pull.run_for(1s);
+    pull.join(latecomer);
+    pull.run_for(3s);
+    REQUIRE(pull.fetching() >= 2);
+    CHECK_FALSE(pull.fetches(latecomer));
   }
 
   TEST_CASE("two that bring little are joined by a third one within a minute") {

@@ -142,6 +142,22 @@ TEST_SUITE("transfer/relay_load") {
     }
   }
 
+  TEST_CASE("a reader does not wait for blocks that trickle in after their request timed out") {
+    Hop hop(1, 0, 8 * MiB);
+    const ChunkIndex chunk{1};
+    hop.exchange->move_reader(hop.now, hop.swarm, ReaderId{1}, hop.layout.chunk_offset(chunk));
+    hop.trickle(100ms);
+    hop.tell(to_bob, HaveMessage{hop.key.tag(), {chunk}});
+    while (hop.exchange->stats().request_timeouts == 0 && hop.now < TimePoint{5s})
+      hop.trickle(50ms);
+    REQUIRE(hop.told<RequestMessage>() == std::vector{to_bob});
+    CHECK(hop.exchange->block_received(hop.now, to_bob,
+                                       {hop.key.tag(), chunk, 0, block_bytes, false}));
+    hop.tell(to_carol, HaveMessage{hop.key.tag(), {chunk}});
+    hop.trickle(200ms);
+    CHECK(hop.told<RequestMessage>() == std::vector{to_carol});
+  }
+
   TEST_CASE("a block that comes when the next peer has been asked for it is taken") {
     Hop hop;
     hop.announce();
