@@ -32,6 +32,8 @@ class Pull {
   }
   /// Connections of all but the first node get no more [bytes/s].
   void starve_others(std::uint64_t rate) { others_rate_ = rate; }
+  /// Logins take up the requests that there are to spare.
+  void make_private() { is_private_ = true; }
   /// One more node wants the blob from now on, and has nothing of it.
   void join(const NodeId& node) {
     nodes_.push_back(node);
@@ -82,7 +84,7 @@ class Pull {
     if (!wants || asks_[node]) return;
     std::vector<ClaimTable::Granted> granted;
     asks_[node] = true;
-    (void)table_.claim(now_, node, {++request_, 1, 0, 1, false}, granted);
+    (void)table_.claim(now_, node, {++request_, 1, 0, 1, false, is_private_}, granted);
     take(granted);
   }
   void take(const std::vector<ClaimTable::Granted>& granted) {
@@ -100,6 +102,7 @@ class Pull {
 
   std::uint64_t size_, rate_each_, rate_all_;
   std::uint64_t others_rate_ = UINT64_MAX;
+  bool is_private_ = false;
   TimePoint now_{1000s};
   std::vector<NodeId> nodes_{{{std::byte{1}}}, {{std::byte{2}}}, {{std::byte{3}}}};
   std::set<NodeId> latecomers_;
@@ -150,7 +153,8 @@ TEST_SUITE("transfer/claim_trials") {
 
   TEST_CASE("but not if readers starve at its extent while the first runs ahead") {
     // Seen on links of 40 Mb/s: a connection had a fiftieth of the rate for 35 s.
-    Pull pull(5'000'000, 10'000'000, 4);
+    Pull pull(5'000'000, 10'000'000, 8);
+    pull.make_private();
     pull.starve_others(100'000);
     pull.run_for(11s);  // three extents' time
     CHECK(pull.busiest() == 2);
@@ -159,7 +163,7 @@ TEST_SUITE("transfer/claim_trials") {
   }
 
   TEST_CASE("it is not made by a node that has to catch up") {
-    const NodeId latecomer{};  // first by id
+    const NodeId latecomer{{std::byte{0}, std::byte{1}}};  // first by id
     Pull pull(10'000'000, 20'000'000);
     pull.run_for(1s);
     pull.join(latecomer);
