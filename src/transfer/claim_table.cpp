@@ -160,7 +160,8 @@ std::vector<VoteMessage::Vote> ClaimTable::confirm(TimePoint now, const NodeId& 
   if (touch(now, from, message.incarnation) == nullptr) return votes;
   for (const auto& claim : message.claims) {
     // What some wanter completed needs no claim, even when the asker's leader has not heard of it.
-    const bool needed = !is_available(claim.extent, true);
+    // A slow node may be its own leader, with news that are seconds old.
+    const bool needed = !is_available(claim.extent, true) && !stands_back(now, from);
     // A later attempt: its leader gave a slow claim to another.
     const auto held = claims_.find(claim.extent);
     if (needed && held != claims_.end() && held->second.node != from &&

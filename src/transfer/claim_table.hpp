@@ -231,6 +231,8 @@ class ClaimTable {
   [[nodiscard]] bool has_claim(const NodeId& node) const;
   /// It waits for an extent, and gets the blob as fast as others.
   [[nodiscard]] bool takes_more(TimePoint now, const NodeId& node) const;
+  /// It is slow, and one that is not has a claim: it gets none.
+  [[nodiscard]] bool stands_back(TimePoint now, const NodeId& node) const;
   /// Places that are taken. What is nearly done needs none, but a node that waits for the next
   /// keeps its own.
   struct Places {

@@ -62,6 +62,13 @@ bool ClaimTable::takes_more(TimePoint now, const NodeId& node) const {
   return wanter != wanters_.end() && wanter->second.waiting && !is_slow(now, wanter->second);
 }
 
+// To go last is not enough: answers reach a slow node late, so it asks the other registrars, and
+// there it waits alone.
+bool ClaimTable::stands_back(TimePoint now, const NodeId& node) const {
+  const auto is_fit = [&](const auto& entry) { return !is_slow(now, entry.second.node); };
+  return is_slow(now, node) && std::ranges::any_of(claims_, is_fit);
+}
+
 const NodeId* ClaimTable::successor_of(TimePoint now, const NodeId& node) const {
   for (const auto& [extent, claim] : claims_) {
     if (claim.node != node && takes_more(now, claim.node)) return &claim.node;
@@ -189,6 +196,7 @@ std::vector<ClaimTable::Granted> ClaimTable::assign(TimePoint now) {
       // What was under way goes on whatever has begun since: readers stand there.
       if (!it->second.waiting || (interrupted_.empty() && !has_room(it->first))) continue;
       if (next != wanters_.end() && rank(*next) <= rank(*it)) continue;
+      if (stands_back(now, it->first)) continue;
       const auto free = lowest[it->second.waiting->holders_failed ? 1 : 0];
       if (!free) continue;
       next = it;

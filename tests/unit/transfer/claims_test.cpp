@@ -568,7 +568,7 @@ TEST_SUITE("transfer/claims") {
     std::vector<ClaimTable::Granted> granted;
     for (const int i : {1, 4}) CHECK(table.claim(now, node(i), {1, 1, 0, 1, false}, granted));
     granted = table.assign(now + 1s);
-    REQUIRE(granted.size() == 2);
+    REQUIRE(granted.size() == 1);  // and not beside that one
     CHECK(granted[0].to == node(4));
   }
 

@@ -117,6 +117,25 @@ TEST_SUITE("transfer/relay_load") {
     hop.exchange->check_invariants();
   }
 
+  TEST_CASE("who fetches sends a slow node to the others, whatever waits for its uplink") {
+    for (const bool fetches : {false, true}) {
+      CAPTURE(fetches);
+      Hop hop;
+      const std::vector<HopName> hops = hop.open_four_more();
+      hop.take_chunk();
+      hop.exchange->relay_sent(hop.now, to_bob, 256 * KiB);
+      hop.exchange->move_reader(hop.now, hop.swarm, ReaderId{1}, 256 * KiB);
+      if (fetches) (void)hop.wait_for_own_fetch();
+      hop.view.members = {hop.bob.node_id(), hop.carol.node_id()};
+      hop.exchange->members_changed(hop.now);
+      const Bytes bob_is_slow = encode_claim({hop.key.tag(), NewsMessage{0, {}, {hops[0]}, {}, 1}});
+      hop.exchange->handle_claim(hop.now, hop.carol.node_id(), bob_is_slow);
+      for (const SessionId session : {to_bob, to_carol})
+        hop.tell(session, RequestMessage{hop.key.tag(), ChunkIndex{0}, 0, block_bytes, true});
+      CHECK(hop.told<BusyMessage>() == (fetches ? std::vector{to_bob} : std::vector<SessionId>{}));
+    }
+  }
+
   TEST_CASE("when who was asked for a late block is busy, another one is asked at once") {
     Hop hop;
     hop.announce();

@@ -39,9 +39,55 @@ std::optional<Duration> slow_since(const std::function<std::uint64_t(Duration)>&
   return found;
 }
 
+/// After three seconds: one node fetches the first extent, all have it at `rate` but one that gets
+/// a tenth. Nobody asks this registrar for extents: another one leads.
+struct OneSlow {
+  OneSlow() {
+    for (std::uint64_t second = 0; second <= 3; ++second) {
+      now = TimePoint{1000s + second * 1s};
+      const std::uint64_t fetched = 1 + second * limits::MiB;
+      for (std::uint8_t i = 1; i <= 5; ++i) {
+        const NodeId node{{std::byte{i}}};
+        const std::uint64_t bytes = node == slow ? fetched / 10 : fetched;
+        table.want(now, node, {1, 1, 0, 64 * limits::MiB, {}, {}, bytes}, denied);
+      }
+      table.progress(now, fetcher, {1, {}, false, {{{ExtentIndex{0}, 1}, fetched}}}, denied);
+    }
+    REQUIRE(table.is_slow(now, slow));
+  }
+  bool is_granted(const NodeId& node) {
+    std::vector<ClaimTable::Granted> granted;
+    (void)table.claim(now, node, {1, 1, 0, 1, false}, granted);
+    return !granted.empty() || !table.assign(now + 100ms).empty();
+  }
+  bool is_confirmed(const NodeId& node, ExtentClaim claim) {
+    return table.confirm(now, node, {1, 1, {claim}}).at(0).yes;
+  }
+
+  const NodeId fetcher{{std::byte{1}}}, fit{{std::byte{2}}}, slow{{std::byte{5}}};
+  TimePoint now{1000s};
+  ClaimTable table{now, fetcher};
+  std::vector<ExtentClaim> denied;
+};
+
 }  // namespace
 
 TEST_SUITE("transfer/slow_wanters") {
+  TEST_CASE_FIXTURE(OneSlow, "a slow node is granted nothing while one fetches that is not") {
+    SUBCASE("though it waits alone") { CHECK_FALSE(is_granted(slow)); }
+    SUBCASE("another one is") { CHECK(is_granted(fit)); }
+    SUBCASE("and it is once nobody fetches") {
+      table.release(now, fetcher, {1, {ExtentIndex{0}}, ReleaseMessage::Reason::given_back});
+      CHECK(is_granted(slow));
+    }
+  }
+
+  TEST_CASE_FIXTURE(OneSlow, "nor does it take an extent over by the word of another registrar") {
+    const ExtentClaim later{ExtentIndex{0}, 2};
+    CHECK_FALSE(is_confirmed(slow, later));
+    CHECK(is_confirmed(fit, later));
+  }
+
   TEST_CASE("who gets its first bytes late, and half as many at first, is not slow") {
     const auto from = [](Duration begin) {
       return [begin](Duration since) -> std::uint64_t {
