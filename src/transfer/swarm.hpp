@@ -275,7 +275,7 @@ class Swarm {
   void spread(TimePoint now, RelayStripe& stripe, std::uint64_t number);
   void spread(TimePoint now, ChunkIndex chunk, std::size_t index, RelayedChunk& relayed);
   void spread_under_way(TimePoint now);
-  [[nodiscard]] bool is_busy_fetching(TimePoint now, ChunkIndex chunk, HopName asker) const;
+  [[nodiscard]] bool is_busy_fetching(TimePoint now, ChunkIndex chunk, const NodeId& asker) const;
 
   // swarm_relay.cpp
   /// Not before the size is known.

@@ -261,9 +261,11 @@ void Swarm::spread_under_way(TimePoint now) {
 // All that follows waits for this node's uplink, and others have the chunk. A slow node asks for as
 // long as the fetch lasts, and for the rarest chunks: those whose stripes are on their way to
 // others.
-bool Swarm::is_busy_fetching(TimePoint now, ChunkIndex chunk, HopName asker) const {
+bool Swarm::is_busy_fetching(TimePoint now, ChunkIndex chunk, const NodeId& asker) const {
   if (!is_fetching()) return false;
-  if (is_slow(asker) && may_relay() && row_.size() > other_sources_min) return true;
+  // Who is banned counts as slow, too, but would turn to upstream.
+  const bool is_narrow = is_slow(hop_name(asker)) && !context_.scores.is_banned(now, asker);
+  if (is_narrow && may_relay() && row_.size() > other_sources_min) return true;
   return availability_.count(chunk) >= other_sources_min &&
          context_.sessions.relay_backlog(now) >= behind;
 }

@@ -443,7 +443,7 @@ void Swarm::handle(TimePoint now, SessionId session, const NodeId& node,
     return;
   }
   const Session& asker = *context_.sessions.find(session);
-  if (!asker.is_served() && is_busy_fetching(now, chunk, hop_name(node)))
+  if (!asker.is_served() && is_busy_fetching(now, chunk, node))
     return context_.send(session, BusyMessage{tag_, busy_retry_ms(asker)});
   if (!context_.take_request(now, session, message, layout_.chunk_size(chunk))) return;
   if (message.offset == 0 && (message.crec_wanted || !is_vouched)) {
