@@ -39,7 +39,7 @@ std::optional<Duration> slow_since(const std::function<std::uint64_t(Duration)>&
   return found;
 }
 
-/// After three seconds: one node fetches the first extent, all have it at `rate` but one that gets
+/// After three seconds: one node fetches the first extent, all get a MiB a second but one that gets
 /// a tenth. Nobody asks this registrar for extents: another one leads.
 struct OneSlow {
   OneSlow() {
