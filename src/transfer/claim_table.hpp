@@ -265,6 +265,7 @@ class ClaimTable {
   NodeId creator_;
   std::optional<TimePoint> first_assignment_;  ///< set by the first asker
   bool opened_ = false;                        ///< it has passed
+  bool has_granted_ = false;                   ///< by itself: others' grants are confirmed here
   std::map<NodeId, Wanter> wanters_;
   std::set<NodeId> holders_;
   std::map<ExtentIndex, Claim> claims_;

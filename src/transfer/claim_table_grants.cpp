@@ -144,6 +144,7 @@ void ClaimTable::grant(TimePoint now, const NodeId& node, ExtentIndex extent, bo
   Wanter& wanter = wanters_.at(node);
   std::uint32_t& attempt = attempts_[extent];
   last_use_ = now;
+  has_granted_ = true;
   if (attempt > 0) ++takeovers_;
   ++attempt;
   Claim claim{node, wanter.incarnation, attempt, now + claim_grace, now, now};
@@ -164,11 +165,12 @@ void ClaimTable::grant(TimePoint now, const NodeId& node, ExtentIndex extent, bo
 std::vector<ClaimTable::Granted> ClaimTable::assign(TimePoint now) {
   expire(now);
   std::vector<Granted> granted;
-  const bool anyone_waits = std::any_of(wanters_.begin(), wanters_.end(), [](const auto& entry) {
-    return entry.second.waiting.has_value();
-  });
-  const std::size_t taken = anyone_waits ? places(now).taken() : 0;
-  pace_.update(now, received_, anyone_waits && taken >= pace_.limit(), taken);
+  const auto waiting = static_cast<std::size_t>(std::ranges::count_if(
+      wanters_, [](const auto& entry) { return entry.second.waiting.has_value(); }));
+  // Who has missed an answer asks the next registrar, which would try one more connection, too.
+  const bool sets_pace = waiting > 0 && (has_granted_ || 2 * waiting >= wanters_.size());
+  const std::size_t taken = sets_pace ? places(now).taken() : 0;
+  pace_.update(now, received_, sets_pace && taken >= pace_.limit(), taken);
   if (!first_assignment_ || now < *first_assignment_) return granted;
   opened_ = true;
   (void)end_slowest(now, true);

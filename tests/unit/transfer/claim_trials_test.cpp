@@ -192,6 +192,29 @@ TEST_SUITE("transfer/claim_trials") {
     CHECK(pull.taken_over() == 0);
   }
 
+  TEST_CASE("another registrar makes none for one that strays to it, but when most have come") {
+    for (const std::size_t askers : {1U, 8U}) {
+      CAPTURE(askers);
+      TimePoint now{1000s};
+      const auto node = [](std::size_t number) { return NodeId{{static_cast<std::byte>(number)}}; };
+      ClaimTable table(now, node(0), 1);
+      std::vector<ExtentClaim> denied;
+      std::vector<ClaimTable::Granted> granted;
+      bool has_granted = false;
+      for (std::uint64_t step = 1; step <= 12; ++step, now += 250ms) {
+        for (std::size_t i = 0; i < 10; ++i)
+          table.want(now, node(i), {1, 1, 0, 8 * limits::extent_bytes, {}, {}}, denied);
+        const ExtentClaim claim{ExtentIndex{0}, 1};  // granted by the first
+        table.progress(now, node(0), {1, {}, false, {{claim, step * 500'000}}}, denied);
+        for (std::size_t i = 1; i <= askers; ++i) {
+          (void)table.claim(now, node(i), {1, 1, 0, 1, false}, granted);
+          has_granted = has_granted || !granted.empty();
+        }
+      }
+      CHECK(has_granted == (askers == 8));
+    }
+  }
+
   TEST_CASE("of two that end an extent at one time and may not both go on, one does") {
     const TimePoint now{1000s};
     const NodeId first{{std::byte{1}}}, second{{std::byte{2}}};
