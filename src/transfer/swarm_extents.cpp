@@ -7,6 +7,9 @@ namespace waggle::transfer {
 namespace {
 
 constexpr int quick_answer = 16;  // a fetch takes so many times as long as its answer's head
+/// When an answer's last segments are lost nothing follows that would tell TCP so: it waits for
+/// half a second and more (RFC 8985, 7.2).
+constexpr Duration tail_lost_after = std::chrono::milliseconds(100);
 
 }  // namespace
 
@@ -45,12 +48,16 @@ void Swarm::extent_granted(TimePoint now, ExtentIndex extent, std::uint32_t atte
 }
 
 // A connection that has found its rate is worth more than a new one, which is slow to begin on a
-// full link; but not where upstream takes long to answer.
+// full link; but not where upstream takes long to answer, or the last bytes do not come.
 std::size_t Swarm::soon_free(TimePoint now) const {
+  const bool is_held_back =
+      is_ahead(now) || context_.sessions.relay_backlog(now) >= tail_lost_after;
   return std::count_if(fetches_.begin(), fetches_.end(), [&](const auto& entry) {
     const Fetch& fetch = entry.second;
     if (fetch.canceled || fetch.is_read || fetch.kind != FetchKind::claimed || fetch.end == 0)
       return false;
+    const bool is_silent = now - fetch.last_progress >= tail_lost_after && !is_held_back;
+    if (is_silent && fetch.next + 1 == fetch.end) return false;
     const auto done = static_cast<int>(fetch.next - fetch.first);
     const auto all = static_cast<int>(fetch.end - fetch.first);
     // All of it takes all / done times as long as this part did.

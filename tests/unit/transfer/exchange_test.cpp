@@ -158,6 +158,17 @@ TEST_SUITE("transfer/exchange") {
     }
   }
 
+  TEST_CASE("nor does it wait for a connection that falls silent just before its end") {
+    // Seen on links of 18 Mb/s: the last segments were lost, and came 0.65 s later.
+    for (const bool flows : {true, false}) {
+      CAPTURE(flows);
+      Net net({.nodes = 2, .upstream_rate = 2e6, .upstream_in_blocks = flows});
+      net.pull(0, net.make_blob(100 * MiB));
+      net.run_for(8380ms);  // the last chunk comes from 8.13 to 8.39 s
+      CHECK(net.origin().requests == (flows ? 1 : 2));
+    }
+  }
+
   TEST_CASE("an extent that waits for a connection is not asked for where upstream says to wait") {
     Net net({.nodes = 2, .upstream_rate = 2e6});
     const Blob blob = net.make_blob(100 * MiB);
