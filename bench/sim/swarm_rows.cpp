@@ -23,8 +23,6 @@ constexpr std::size_t large = 200;  // nodes: fewer bytes on fast links
 // DESIGN section 11.
 constexpr double requests_max = 1.2;  // of one node's
 constexpr double gap_max = 5;         // [s] at 50 Mb/s upstream, or more
-constexpr double late_gap_max =
-    8;  // of who begins late on links that stripes fill: mirror.first_byte
 // Nobody knows whose key is good before it has tried. Where every second one is, two that log in
 // are found with more refusals in one case of sixteen.
 constexpr double refused_logins_max = 5;
@@ -264,9 +262,7 @@ std::vector<std::string> missed_goals(const Case& c, Outcome& outcome, const Out
   if (!c.goal && !c.kills) return missed;
   check("origin_x", outcome.origin_x, c.is_warm ? 0 : c.kills ? 1.10 : 1.02);
   if (c.kills) return missed;
-  const bool is_late_on_full_links = c.spread > 1s && c.node_rate <= c.origin_rate;
-  if (c.origin_rate >= 50 * mbit)
-    check("gap_worst_s", quantile(outcome.gaps, 1), is_late_on_full_links ? late_gap_max : gap_max);
+  if (c.origin_rate >= 50 * mbit) check("gap_worst_s", quantile(outcome.gaps, 1), gap_max);
   if (c.is_warm) return missed;
   check("requests", static_cast<double>(outcome.requests + outcome.logins),
         requests_max * static_cast<double>(alone.requests + alone.logins));

@@ -20,6 +20,7 @@ using Reason = ReleaseMessage::Reason;
 constexpr std::array<Duration, 4> want_intervals = {100ms, 200ms, 500ms, 1s};
 // Of who fetches, and the blob's begin: what left before it knew of a node comes to that one late.
 constexpr Duration claimant_interval = 200ms, first_claimant_interval = 50ms;
+constexpr std::size_t first_claimant_wants = 20;  // a second; later ones have missed the begin
 constexpr std::array<Duration, 3> ask_patience = {50ms, 100ms, 200ms};
 /// On full links answers take longer, now and then: the first question has twice the time of the
 /// slowest one lately.
@@ -143,7 +144,8 @@ void ClaimSeeker::send_want(TimePoint now) {
   const std::size_t round = is_brisk_ ? wants_sent_++ : want_intervals.size();
   Duration interval = want_intervals[std::min(round, want_intervals.size() - 1)];
   if (!held_.empty()) interval = std::min(interval, claimant_interval);
-  if (held_.contains(ExtentIndex{0})) interval = std::min(interval, first_claimant_interval);
+  if (held_.contains(ExtentIndex{0}) && wants_sent_ < first_claimant_wants)
+    interval = std::min(interval, first_claimant_interval);
   const auto tenth = static_cast<std::uint64_t>(interval.count() / 10);
   timers_.arm(Timer::want,
               now + interval + Duration(static_cast<Duration::rep>(prng_.below(tenth))));

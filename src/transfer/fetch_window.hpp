@@ -15,7 +15,8 @@ namespace waggle::transfer {
 
 /// Hops take whatever comes, so queues that grow behind the first one tell the fetcher nothing, and
 /// on full links they stay to the end. Its peers say which chunks have reached them; no more are
-/// under way to the median peer than have ever left in `span`. O(peers + window) a call.
+/// under way to the median peer than have ever left in `span`, those of other nodes that fetch
+/// counted in: they take the same links. O(peers + window) a call.
 /// @source Jacobson 1988: a window that acknowledgements move
 class FetchWindow {
  public:
@@ -26,18 +27,12 @@ class FetchWindow {
   static constexpr Duration wait_max = std::chrono::seconds(2);
 
   /// The whole chunk has left.
-  void departed(TimePoint now, ChunkIndex chunk) {
-    recent_.push_back({chunk, now, ++departed_});
-    while (now - recent_.front().at > remembered) recent_.pop_front();
-    const auto in_span =
-        std::ranges::count_if(recent_, [&](const Departure& one) { return now - one.at < span; });
-    width_ = std::max(width_, static_cast<std::uint64_t>(in_span));
-    if (full_since_ && now - *full_since_ >= wait_max) reached_.clear();
-    look(now);
-  }
+  void departed(TimePoint now, ChunkIndex chunk) { add(now, chunk); }
+  /// A chunk that another node fetches begins to come here.
+  void passes(TimePoint now) { add(now, std::nullopt); }
   /// `peer` says that it has the chunk.
   void arrived(TimePoint now, const NodeId& peer, ChunkIndex chunk) {
-    const auto one = std::ranges::find(recent_, chunk, &Departure::chunk);
+    const auto one = std::ranges::find(recent_, std::optional(chunk), &Departure::chunk);
     if (one == recent_.end()) return;
     reached_[peer] = std::max(reached_[peer], one->number);
     look(now);
@@ -53,14 +48,27 @@ class FetchWindow {
  private:
   static constexpr Duration remembered = std::chrono::seconds(8);
   struct Departure {
-    ChunkIndex chunk{};
+    std::optional<ChunkIndex> chunk;  ///< none: another node's, of which peers need not tell
     TimePoint at{};
     std::uint64_t number = 0;
   };
 
+  void add(TimePoint now, std::optional<ChunkIndex> chunk) {
+    recent_.push_back({chunk, now, ++departed_});
+    while (now - recent_.front().at > remembered) recent_.pop_front();
+    const auto in_span =
+        std::ranges::count_if(recent_, [&](const Departure& one) { return now - one.at < span; });
+    width_ = std::max(width_, static_cast<std::uint64_t>(in_span));
+    if (full_since_ && now - *full_since_ >= wait_max) reached_.clear();
+    look(now);
+  }
   void look(TimePoint now) {
-    const auto behind = std::ranges::count_if(
-        reached_, [&](const auto& entry) { return departed_ - entry.second > width_; });
+    std::uint64_t due = 0;  // the last own one that should have arrived
+    for (const Departure& one : recent_) {
+      if (one.chunk && departed_ - one.number >= width_) due = one.number;
+    }
+    const auto behind =
+        std::ranges::count_if(reached_, [&](const auto& entry) { return entry.second < due; });
     if (reached_.size() < peers_min || 2 * static_cast<std::size_t>(behind) <= reached_.size()) {
       full_since_.reset();
     } else if (!full_since_) {

@@ -94,8 +94,9 @@ bool Swarm::start_download(TimePoint now, const NodeId& node, SwarmPeer& peer) {
   if (!pulling_since_) pulling_since_ = now;
   const bool is_narrow = relay_seen_ && now - *relay_seen_ < stripes_paused &&
                          catch_up_.window() < CatchUp::fills_link;
-  if (is_narrow && layout_.chunk_bytes() >= gathered_bytes_min && gather(now, node, peer))
-    return false;
+  // While a crowd pulls what nobody has yet every peer's uplink is full, whatever comes here.
+  const bool may_gather = is_narrow || (!holders_known() && !reads_lazily());
+  if (may_gather && gather(now, node, peer) && is_narrow) return false;
   const bool is_young = peer.all && availability_.complete() == 1 && now - *pulling_since_ < rush;
   const std::size_t least = peer.all ? pipeline_chunks : 1;
   const std::size_t chunks_max =
@@ -159,6 +160,7 @@ std::size_t Swarm::pulls_max(TimePoint now) const {
 // each peer that has it brings one block after the other. False: it is to be asked for whole.
 bool Swarm::gather(TimePoint now, const NodeId& node, SwarmPeer& peer) {
   if (!context_.is_cluster_large() || !may_relay() || !relay_failures_.empty()) return false;
+  if (layout_.chunk_bytes() < gathered_bytes_min) return false;
   for (const auto& [id, reader] : readers_) {
     if (reader.offset >= *size_) continue;
     const ChunkIndex chunk = layout_.chunk_at(reader.offset);
@@ -168,13 +170,12 @@ bool Swarm::gather(TimePoint now, const NodeId& node, SwarmPeer& peer) {
     const bool is_left =
         has_begun && (arriving->second.is_gathered ||
                       is_overlong(now, downloads_.find(relay_source, chunk)->started));
-    if (has_begun ? !is_left : !open_.test(to_value(chunk))) {
-      if (crawls(now, downloads_, chunk)) return false;
-      continue;
-    }
+    const bool is_crawling = crawls(now, downloads_, chunk);
+    if (has_begun ? !is_left : !open_.test(to_value(chunk)) && !is_crawling) continue;
     if (!has_begun && catch_up_.window() == 0 && !is_reader_due(now, reader)) continue;
     if (!may_ask(now, node, peer, chunk)) continue;
     if (!availability_.is_spreading(chunk)) return false;
+    if (is_crawling) drop_other_sources(chunk);
     for (std::size_t block = 0; block * block_bytes < layout_.chunk_size(chunk); ++block) {
       if (has_begun && downloads_.find(relay_source, chunk)->received.test(block)) continue;
       if (is_share_asked(chunk, block, now - block_hedged_after)) continue;

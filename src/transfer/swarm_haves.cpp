@@ -11,15 +11,20 @@ using namespace std::chrono_literals;
 
 constexpr Duration have_batch = 10ms;
 constexpr Duration relayed_have_batch = 200ms;  // everybody gets these anyway
-constexpr Duration veil_max = 2s;               // on a slow link a chunk takes a second
-constexpr std::size_t first_told = 2;           // peers that hear of a fresh chunk at once
+// Of who fetches for a crowd: its uplink sets the pace, and others tell of the same chunks.
+constexpr Duration fetched_have_batch = 1s;
+constexpr std::size_t crowd_min = 8;
+constexpr Duration veil_max = 2s;      // on a slow link a chunk takes a second
+constexpr std::size_t first_told = 2;  // peers that hear of a fresh chunk at once
 
 }  // namespace
 
 // What was relayed everybody gets: it need not go to few at first, nor at once.
 void Swarm::queue_have(TimePoint now, ChunkIndex chunk, bool is_fresh, bool is_everywhere) {
   (is_fresh ? fresh_haves_ : pending_haves_).push_back(chunk);
-  const TimePoint told_at = now + (is_everywhere && !have_.all() ? relayed_have_batch : have_batch);
+  const bool is_for_crowd = departing_.contains(chunk) && row_.size() >= crowd_min;
+  const Duration relayed = is_for_crowd ? fetched_have_batch : relayed_have_batch;
+  const TimePoint told_at = now + (is_everywhere && !have_.all() ? relayed : have_batch);
   haves_at_ = std::min(haves_at_.value_or(told_at), told_at);
 }
 

@@ -29,13 +29,14 @@ bool Swarm::may_relay() const {
 }
 
 // A stripe that is begun anew, by another predecessor or another fetcher, has other lists: those
-// that came after who is gone come after this node now.
+// that came after who is gone come after this node now. Of two that both took it from a holder each
+// stands in the other's lists: neither can count on its own.
 void Swarm::add_ways(TimePoint now, RelayStripe& stripe, const std::vector<HopName>& hops) {
   const auto is_served = [&](HopName hop) {
     return std::any_of(stripe.branches.begin(), stripe.branches.end(), [&](const auto& branch) {
       const Session* session = branch.to ? context_.sessions.find(*branch.to) : nullptr;
       return (session != nullptr && hop_name(session->peer) == hop) ||
-             std::find(branch.rest.begin(), branch.rest.end(), hop) != branch.rest.end();
+             (stripe.told.empty() && std::ranges::find(branch.rest, hop) != branch.rest.end());
     });
   };
   const bool is_new = stripe.branches.empty();
@@ -319,7 +320,10 @@ void Swarm::handle(TimePoint now, SessionId session, const NodeId& node,
   const ChunkIndex chunk = message.chunk;
   if (has_chunk(chunk)) return pass_stored(now, message);
   drop_former(chunk, message.attempt);
-  if (!arriving_.contains(chunk) && !begin_arriving(now, chunk)) return;
+  if (!arriving_.contains(chunk)) {
+    if (!begin_arriving(now, chunk)) return;
+    if (is_fetching()) window_.passes(now);
+  }
   const bool is_fed = message.serial != no_bytes;
   const bool is_verifying = downloads_.find(relay_source, chunk)->submitted;
   if (is_fed && is_verifying) return;

@@ -251,8 +251,8 @@ std::optional<BlockBuffer> Swarm::share_received(TimePoint now, SessionId sessio
   stripe.is_mixed = stripe.is_mixed || stripe.sender;
   stripe.extend(within + frame.length, stripe_length(frame.chunk, block));
   refresh_row();
-  // Others have it: it goes nowhere.
-  if (entry != nullptr && stripe.branches.empty() && availability_.is_spreading(frame.chunk))
+  // Others have it: it goes to nobody but those for whom it was announced.
+  if (entry != nullptr && stripe.told.empty() && availability_.is_spreading(frame.chunk))
     stripe.repaired_by = entry->peer;
   if (row_.size() > 0 && stripe.branches.empty() && !stripe.repaired_by)
     begin_trees(stripe, stripe_number(frame.chunk, block));

@@ -5,7 +5,9 @@
 
 #include <doctest/doctest.h>
 
+#include <array>
 #include <cstdint>
+#include <vector>
 
 using namespace waggle;
 using namespace waggle::transfer;
@@ -48,6 +50,39 @@ TEST_SUITE("transfer/fetch_window") {
   TEST_CASE("a few that are late, or a handful of peers, hold up nothing") {
     CHECK(fetched_in_a_minute(9, 4, 200ms) == 600);
     CHECK(fetched_in_a_minute(4, 4, 200ms) == 600);
+  }
+
+  TEST_CASE("two that fetch are no further ahead together than one alone") {
+    // Each could take five chunks a second; the peers get five of both.
+    std::array<FetchWindow, 2> windows;
+    std::vector<std::size_t> fetchers;  // of each chunk
+    std::uint32_t arrived = 0;
+    for (TimePoint now{}; now < TimePoint{60s}; now += 200ms) {
+      for (std::size_t own = 0; own < windows.size(); ++own) {
+        if (windows[own].is_full(now)) continue;
+        windows[own].departed(now, ChunkIndex{static_cast<std::uint32_t>(fetchers.size())});
+        windows[1 - own].passes(now);
+        fetchers.push_back(own);
+      }
+      for (std::size_t i = 0; i < 9; ++i)
+        windows[fetchers.at(arrived)].arrived(now, peer(i), ChunkIndex{arrived});
+      ++arrived;
+    }
+    CHECK(fetchers.size() <= arrived + 10 + windows.size());
+  }
+
+  TEST_CASE("who fetches for a crowd tells of its chunks once a second") {
+    Hop hop;
+    (void)hop.open_four_more();
+    for (std::uint64_t more = 8; more <= 12; ++more)
+      hop.open(SessionId{more}, identity_of(more + 6));
+    const FetchId fetch = hop.wait_for_own_fetch();
+    hop.exchange->fetch_bytes(hop.now, fetch, ChunkIndex{0}, 256 * KiB);
+    hop.exchange->fetch_chunk(hop.now, fetch, ChunkIndex{0}, Hop::stripes(0), ChunkVerdict::ok);
+    hop.sleep(900ms);
+    CHECK(hop.told<HaveMessage>().empty());
+    hop.sleep(200ms);
+    CHECK(hop.told<HaveMessage>().size() == 12);
   }
 
   TEST_CASE("peers that fall silent cost one wait") {

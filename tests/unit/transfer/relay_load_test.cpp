@@ -202,6 +202,43 @@ TEST_SUITE("transfer/relay_load") {
     hop.exchange->check_invariants();
   }
 
+  TEST_CASE("in a crowd it is so before any stripe has come, too") {
+    Hop hop(1, 0, 128 * MiB);
+    hop.view.members.resize(limits::small_cluster_max + 1);
+    for (const SessionId session : {to_bob, to_carol})
+      hop.tell(session, HaveMessage{hop.key.tag(), {ChunkIndex{0}}});
+    CHECK(hop.asked(ChunkIndex{0}) == 2 * block_bytes / frame_bytes);
+  }
+
+  TEST_CASE("in a crowd blocks from all take the place of a request that crawls") {
+    Hop hop(1, 0, 128 * MiB);
+    const ChunkIndex chunk{1};
+    hop.view.members.resize(limits::small_cluster_max + 1);
+    hop.tell(to_bob, HaveMessage{hop.key.tag(), {chunk}});
+    REQUIRE(hop.asked(chunk) == MiB / block_bytes);
+    hop.exchange->move_reader(hop.now, hop.swarm, ReaderId{1}, MiB);
+    hop.tell(to_carol, HaveMessage{hop.key.tag(), {chunk}});
+    for (std::uint32_t block = 0; block < 3; ++block) {
+      (void)hop.exchange->block_received(hop.now, to_bob,
+                                         {hop.key.tag(), chunk, block * block_bytes, block_bytes});
+      hop.trickle(600ms);
+    }
+    CHECK(hop.asked(chunk) == 2 * block_bytes / frame_bytes);
+    hop.exchange->check_invariants();
+  }
+
+  TEST_CASE("a block that was asked for while it was announced is not sent to all others") {
+    Hop hop(1, 0, 128 * MiB);
+    hop.view.members.resize(limits::small_cluster_max + 1);
+    hop.tell(to_bob, HaveMessage{hop.key.tag(), {ChunkIndex{0}}});
+    hop.tell(from_ann, RelayMessage{hop.key.tag(), ChunkIndex{0}, 0, hop.layout.size(), 7, {}});
+    REQUIRE(hop.asked_of(to_bob).contains(0));
+    CHECK(hop.exchange->block_received(hop.now, to_bob,
+                                       {hop.key.tag(), ChunkIndex{0}, 0, frame_bytes}));
+    hop.sleep(300ms);
+    CHECK(hop.told<RelayMessage>().empty());
+  }
+
   TEST_CASE("who has fetched all is not asked for what it is still sending") {
     Hop hop(1, 0, 8 * MiB);
     hop.take_chunk();
