@@ -10,7 +10,7 @@
 namespace waggle::transfer {
 
 /// A thousand names are 8 % of a stripe, on the one uplink that has no room; and a large swarm has
-/// sixteen trees, so a hop mostly gets the same names as before. Sender and receiver each keep one
+/// twelve trees, so a hop mostly gets the same names as before. Sender and receiver each keep one
 /// of these, and pass every RELAY through it in the session's order. O(hops)
 class HopMemory {
  public:

@@ -15,6 +15,7 @@ namespace {
 /// or gone. With so many others or more they come back soon, so that a node has sessions with some
 /// dozens, not all.
 constexpr std::size_t large = 192;
+constexpr std::size_t large_shifts = 4;
 constexpr std::size_t shift_step = relay_fan + 1;
 
 /// Every node comes to every place, for the last ones have more or less to send: where the steps
@@ -48,7 +49,7 @@ std::vector<RelayBranch> split_hops(const std::vector<HopName>& hops) {
   };
   for (std::size_t i = 0; i < branches.size() && !hops.empty(); ++i) {
     const std::size_t own_inner = inner * (i + 1) / relay_fan - inner * i / relay_fan;
-    // One for its first hop, four for each that passes it on; the last takes what there is.
+    // One for its first hop, three for each that passes it on; the last takes what there is.
     const std::size_t leaves = own_inner == 0 ? 1 : 1 + (relay_fan - 1) * own_inner;
     const auto left = static_cast<std::size_t>(hops.end() - next_leaf);
     take(next_inner, own_inner, branches[i].rest);
@@ -85,14 +86,14 @@ std::vector<HopName> RelayRow::hops(std::uint64_t stripe, const IsSlow& is_slow)
   const std::uint64_t round = stripe / relay_fan;
   const bool is_large = row_.size() >= large;
   const std::size_t shift =
-      is_large ? round % relay_fan * (fit.size() / relay_fan + 1) : shift_of(round, size);
+      is_large ? round % large_shifts * (fit.size() / large_shifts + 1) : shift_of(round, size);
   // Else neighbours in the row were the same in all four shifts: their connection would carry four
   // stripes where others carry one, and on a full link each gets the same.
   if (is_large && round % 2 == 1) std::ranges::reverse(fit);
   const std::size_t inner = 1 + inner_hops(size + slow.size() - 1);
   std::vector<HopName> first, rest;
   for (std::size_t place = 0; place < size; ++place) {
-    // Every fourth may be one too few: then the last has two turns, and few to send to in both.
+    // Every third may be one too few: then the last has two turns, and few to send to in both.
     const bool is_turn = place % relay_fan == turn || place == size - 1;
     const bool passes_on =
         first.size() < inner && (is_turn || size - place <= inner - first.size());

@@ -28,8 +28,9 @@ inline constexpr std::uint32_t block_bytes = static_cast<std::uint32_t>(limits::
 /// A stripe travels in frames of this size, each passed on as soon as it is here.
 inline constexpr std::uint32_t frame_bytes = static_cast<std::uint32_t>(limits::relay_frame_bytes);
 
-/// How often a node whose turn it is sends a stripe on, and how many turns there are.
-inline constexpr std::size_t relay_fan = 4;
+/// How often a node whose turn it is sends a stripe on, and how many turns there are. On full links
+/// a hop takes as long as its copies do: hops times copies is least with three.
+inline constexpr std::size_t relay_fan = 3;
 /// Ways of one stripe out of a node: who comes one by one gets one each.
 inline constexpr std::size_t stripe_branches_max = 16;
 
@@ -73,10 +74,10 @@ struct RelayBranch {
 
 /// A list of hops begins with those that pass the stripe on, `relay_fan` times each, and as many as
 /// that takes; the others only get it. So many of `hops` others that come after a node are of the
-/// first kind: it sends the stripe four times itself.
+/// first kind: it sends the stripe three times itself.
 [[nodiscard]] std::size_t inner_hops(std::size_t hops);
-/// Such a list in up to four, one for each next hop, alike in length: the last of a thousand nodes
-/// is five hops away. Neighbours in the list stay together. O(hops)
+/// Such a list in up to three, one for each next hop, alike in length: the last of a thousand nodes
+/// is six hops away. Neighbours in the list stay together. O(hops)
 [[nodiscard]] std::vector<RelayBranch> split_hops(const std::vector<HopName>& hops);
 
 struct RelayStripe {
@@ -275,7 +276,7 @@ struct RelayedChunk {
 };
 
 /// Who passes a stripe on, among the nodes that want a blob. They stand in a row, and stripes take
-/// turns: every fourth node passes on every fourth stripe, and the rest only get it. So all have as
+/// turns: every third node passes on every third stripe, and the rest only get it. So all have as
 /// much to send, at any moment. Who knows the same others has the same row, for every blob: so
 /// several need the same sessions. A zone stands together, and most copies stay in it.
 /// @source Castro et al. 2003 (SplitStream): an inner node of one tree is a leaf of all others
@@ -304,7 +305,7 @@ class RelayRow {
   /// @param is_slow  these come last, and have no turns while the others are enough
   [[nodiscard]] std::vector<HopName> hops(
       std::uint64_t stripe, const IsSlow& is_slow = [](HopName) { return false; }) const;
-  /// Those that most of this node's stripes come from or go to, at most eight.
+  /// Those that most of this node's stripes come from or go to, at most six.
   [[nodiscard]] std::vector<NodeId> neighbours() const;
 
  private:

@@ -25,12 +25,12 @@ std::vector<NodeId> crowd(std::size_t count) {
   return nodes;
 }
 
-/// How often one node sends to another in the first 16 stripes of a blob.
+/// How often one node sends to another in the first 12 stripes of a blob.
 std::map<std::pair<HopName, HopName>, int> pairs_of(const SwarmTag& tag, std::size_t count) {
   RelayRow row(tag, {});
   row.set_others(crowd(count));
   std::map<std::pair<HopName, HopName>, int> pairs;
-  for (std::uint64_t stripe = 0; stripe < 16; ++stripe) {
+  for (std::uint64_t stripe = 0; stripe < 12; ++stripe) {
     for (const auto& pair : copies_of(0, row.hops(stripe), 1)) ++pairs[pair];
   }
   return pairs;
@@ -39,7 +39,7 @@ std::map<std::pair<HopName, HopName>, int> pairs_of(const SwarmTag& tag, std::si
 }  // namespace
 
 TEST_SUITE("transfer/large_swarm") {
-  TEST_CASE("hardly a connection carries more than two stripes of sixteen") {
+  TEST_CASE("hardly a connection carries more than two stripes of twelve") {
     for (const std::size_t count : {299, 499, 999}) {
       CAPTURE(count);
       const auto pairs = pairs_of({}, count);

@@ -33,7 +33,7 @@ using Left = std::vector<std::string>;
 /// From whom to whom a stripe goes when all can be reached. @param fan  of `from` itself
 inline std::vector<std::pair<HopName, HopName>> copies_of(HopName from,
                                                           const std::vector<HopName>& hops,
-                                                          std::size_t fan = 4) {
+                                                          std::size_t fan = relay_fan) {
   std::vector<std::pair<HopName, HopName>> copies;
   if (hops.empty()) return copies;
   const auto branches = fan == 1 ? std::vector{RelayBranch{hops, {}, 0}} : split_hops(hops);

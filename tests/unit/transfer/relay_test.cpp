@@ -37,8 +37,8 @@ std::uint64_t sum(Net& net, std::uint64_t ExchangeStats::*field) {
 
 TEST_SUITE("transfer/relay") {
   TEST_CASE(
-      "a list of hops reaches each once, in few steps, and who passes it on does so four times") {
-    for (const std::size_t count : {1U, 2U, 4U, 5U, 8U, 9U, 30U, 31U, 126U, 999U, 1023U}) {
+      "a list of hops reaches each once, in few steps, and who passes it on does so three times") {
+    for (const std::size_t count : {1U, 2U, 3U, 4U, 6U, 7U, 30U, 31U, 126U, 999U, 1023U}) {
       CAPTURE(count);
       std::vector<HopName> hops;
       for (std::size_t i = 1; i <= count; ++i) hops.push_back(static_cast<HopName>(i));
@@ -47,10 +47,10 @@ TEST_SUITE("transfer/relay") {
       for (const auto& [from, to] : copies_of(root, hops)) {
         ++sent[from];
         CHECK(depth.emplace(to, depth[from] + 1).second);
-        CHECK(depth[to] <= (count <= 31 ? 3 : 5));
+        CHECK(depth[to] <= (count <= 39 ? 3 : 6));  // 3 + 9 + 27, and so on to 1,092
       }
       CHECK(depth.size() == count + 1);
-      const auto some = [](const auto& entry) { return entry.second % 4 != 0; };
+      const auto some = [](const auto& entry) { return entry.second % 3 != 0; };
       CHECK(std::count_if(sent.begin(), sent.end(), some) <= 1);
       CHECK(sent.size() == 1 + inner_hops(count));
       for (std::size_t i = 1; i <= inner_hops(count); ++i) CHECK(sent.contains(hops[i - 1]));
@@ -75,7 +75,7 @@ TEST_SUITE("transfer/relay") {
           const auto hops = row.hops(stripe);
           REQUIRE(std::set<HopName>(hops.begin(), hops.end()).size() == count - 1);
           for (const auto& [from, to] : copies_of(hop_name(nodes[sender]), hops, 1)) ++sent[from];
-          // Four copies in each four stripes: as fast as they come.
+          // Three copies in each three stripes: as fast as they come.
           const auto busiest =
               std::max_element(sent.begin(), sent.end(),
                                [](const auto& x, const auto& y) { return x.second < y.second; });
@@ -101,7 +101,7 @@ TEST_SUITE("transfer/relay") {
       }
     }
     for (const NodeId& other : others) CHECK(met[hop_name(other)].size() <= 40);
-    CHECK(row.neighbours().size() == 8);
+    CHECK(row.neighbours().size() == 6);
   }
 
   TEST_CASE("a stripe that finds no session dials a few, not all that are to get it") {
@@ -118,8 +118,8 @@ TEST_SUITE("transfer/relay") {
     std::size_t dialled = 0;
     while (auto output = hop.exchange->poll_output())
       dialled += std::holds_alternative<EnsureSession>(*output) ? 1 : 0;
-    CHECK(dialled >= 4);
-    CHECK(dialled <= 2 * 4 + 8);  // for each way it goes on, and peers to ask for chunks
+    CHECK(dialled >= 3);
+    CHECK(dialled <= 2 * 3 + 8);  // for each way it goes on, and peers to ask for chunks
   }
 
   TEST_CASE("a short name stands for one of the members, or for nobody") {
@@ -374,11 +374,11 @@ TEST_SUITE("transfer/relay") {
       return std::count_if(left.begin(), left.end(),
                            [](const std::string& what) { return what.ends_with("R"); });
     };
-    CHECK(ways(0) == 4);  // 256 KiB wait now, and how fast they leave is not known
+    CHECK(ways(0) == 3);  // 192 KiB wait now, and how fast they leave is not known
     CHECK(ways(1) == 1);
     for (std::uint64_t session = 2; session <= 7; ++session)
       hop.exchange->relay_sent(hop.now, SessionId{session}, 128 * KiB);
-    CHECK(ways(2) == 4);
+    CHECK(ways(2) == 3);
     hop.exchange->check_invariants();
   }
 
@@ -398,7 +398,7 @@ TEST_SUITE("transfer/relay") {
       hop.exchange->relay_sent(hop.now, to_bob, 1 * MiB);
       hop.now += 1s;
     }
-    for (std::uint32_t chunk = 0; chunk < 4; ++chunk) CHECK(ways(chunk) == 4);  // 64 KiB each
+    for (std::uint32_t chunk = 0; chunk < 4; ++chunk) CHECK(ways(chunk) == 3);  // 48 KiB each
     CHECK(ways(4) == 1);
   }
 
