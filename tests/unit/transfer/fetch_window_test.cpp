@@ -5,7 +5,6 @@
 
 #include <doctest/doctest.h>
 
-#include <array>
 #include <cstdint>
 #include <vector>
 
@@ -52,23 +51,17 @@ TEST_SUITE("transfer/fetch_window") {
     CHECK(fetched_in_a_minute(4, 4, 200ms) == 600);
   }
 
-  TEST_CASE("two that fetch are no further ahead together than one alone") {
-    // Each could take five chunks a second; the peers get five of both.
-    std::array<FetchWindow, 2> windows;
-    std::vector<std::size_t> fetchers;  // of each chunk
-    std::uint32_t arrived = 0;
-    for (TimePoint now{}; now < TimePoint{60s}; now += 200ms) {
-      for (std::size_t own = 0; own < windows.size(); ++own) {
-        if (windows[own].is_full(now)) continue;
-        windows[own].departed(now, ChunkIndex{static_cast<std::uint32_t>(fetchers.size())});
-        windows[1 - own].passes(now);
-        fetchers.push_back(own);
-      }
-      for (std::size_t i = 0; i < 9; ++i)
-        windows[fetchers.at(arrived)].arrived(now, peer(i), ChunkIndex{arrived});
-      ++arrived;
-    }
-    CHECK(fetchers.size() <= arrived + 10 + windows.size());
+  TEST_CASE("what another node fetches counts, too") {
+    FetchWindow window;  // a chunk a second: four may be under way
+    TimePoint now{};
+    for (std::uint32_t chunk = 0; chunk < 4; ++chunk) window.departed(now += 1s, ChunkIndex{chunk});
+    for (std::size_t i = 0; i < 9; ++i) window.arrived(now, peer(i), ChunkIndex{0});
+    window.passes(now += 1s);
+    CHECK_FALSE(window.is_full(now));
+    window.passes(now += 1s);
+    CHECK(window.is_full(now));
+    for (std::size_t i = 0; i < 9; ++i) window.arrived(now, peer(i), ChunkIndex{1});
+    CHECK_FALSE(window.is_full(now));
   }
 
   TEST_CASE("who fetches for a crowd tells of its chunks once a second") {
