@@ -51,7 +51,10 @@ class ClaimPace {
   /// @param received  bytes that claimants have told of since the begin
   /// @param is_full  limit() extents are under way, and somebody waits for another
   /// @param under_way  how many are: one that brought nothing may go on all the same
-  void update(TimePoint now, std::uint64_t received, bool is_full, std::size_t under_way = 0) {
+  /// @param links_full  most of those who wait could take no more: a trial is put off, by
+  ///                    `rest_windows` at most, for it may be other traffic that fills the links
+  void update(TimePoint now, std::uint64_t received, bool is_full, std::size_t under_way = 0,
+              bool links_full = false) {
     if (!lately_from_ || received == 0) lately_from_ = grows_from_ = told_ = Mark{now, received};
     was_full_ = was_full_ || is_full;
     if (now - lately_from_->at >= window) {
@@ -66,13 +69,14 @@ class ClaimPace {
     const bool is_first = limit_ == 1 && trials_ == 0;
     const bool is_slow = !is_first && received - grows_from_.bytes < window_bytes;
     if (now - grows_from_.at < (is_slow ? slow_window : window)) return;
-    if (std::exchange(was_full_, false)) try_more(now, grows_from_.rate(told_), under_way);
+    if (std::exchange(was_full_, false))
+      try_more(now, grows_from_.rate(told_), under_way, links_full);
     grows_from_ = told_;
   }
 
  private:
   /// @param rate  of the window that ends, in which all places were taken
-  void try_more(TimePoint now, double rate, std::size_t under_way) {
+  void try_more(TimePoint now, double rate, std::size_t under_way, bool links_full) {
     const double enough = std::max(rise, 1 + share_min / std::max(1.0, limit_ - 1.0));
     const bool has_risen = rate > enough * before_;
     if (trial_since_ && !has_risen) {
@@ -81,7 +85,8 @@ class ClaimPace {
       trial_since_.reset();
       rest_ = rest_windows;
       rests_since_ = now;
-    } else if (trial_since_ || --rest_ == 0 || has_rested(now, rate)) {
+    } else if (trial_since_ || --rest_ <= (links_full ? -rest_windows : 0) ||
+               has_rested(now, rate)) {
       before_ = rate;
       limit_ = std::max(limit_, static_cast<std::uint32_t>(under_way)) + 1;
       ++trials_;

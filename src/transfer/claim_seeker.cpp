@@ -129,6 +129,7 @@ void ClaimSeeker::send_want(TimePoint now) {
   WantMessage message;
   message.request = want_request_ = prng_.next() >> 1U;
   wanted_at_ = now;
+  queuing_.asked();
   message.incarnation = incarnation_;
   message.upstream_bytes = state_.upstream_bytes;
   message.size = state_.size;
@@ -141,7 +142,8 @@ void ClaimSeeker::send_want(TimePoint now) {
   message.banned = state_.banned;
   send_all(message);
   for (const NodeId& silent : passed_over_) send(silent, message);
-  const std::size_t round = is_brisk_ ? wants_sent_++ : want_intervals.size();
+  const std::size_t round = is_brisk_ ? wants_sent_ : want_intervals.size();
+  ++wants_sent_;
   Duration interval = want_intervals[std::min(round, want_intervals.size() - 1)];
   if (!held_.empty()) interval = std::min(interval, claimant_interval);
   if (held_.contains(ExtentIndex{0}) && wants_sent_ < first_claimant_wants)
@@ -196,7 +198,7 @@ void ClaimSeeker::ask(TimePoint now) {
   leader_ = registrars_[rank_ % registrars_.size()];
   send(leader_, ClaimMessage{request_, incarnation_, state_.upstream_bytes,
                              std::min<std::uint32_t>(state_.demand, claims_per_message_max),
-                             state_.holders_failed, state_.logged_in});
+                             state_.holders_failed, state_.logged_in, queuing_.is_link_full()});
   timers_.arm(Timer::ask, now + (phase_ == Phase::waiting ? waiting_refresh : patience()));
 }
 
@@ -262,9 +264,14 @@ void ClaimSeeker::ask_timeout(TimePoint now) {
   }
 }
 
-void ClaimSeeker::note_answer(const NodeId& from, Duration took) {
+void ClaimSeeker::note_answer(TimePoint now, const NodeId& from) {
+  const Duration took = now - wanted_at_;
   Duration& slowest = answered_in_[from];
-  slowest = std::max(took, slowest * 7 / 8);  // one a second: halved in five
+  slowest = std::max(took, slowest * 7 / 8);         // one a second: halved in five
+  if (registrars_.size() < registrar_count) return;  // the one other's queue looks like its own
+  const bool was_full = queuing_.is_link_full();
+  queuing_.answered(from, took);
+  if (phase_ == Phase::waiting && !was_full && queuing_.is_link_full()) ask(now);
 }
 
 void ClaimSeeker::handle(TimePoint now, const NodeId& from, const ClaimBody& body) {
@@ -276,7 +283,7 @@ void ClaimSeeker::handle(TimePoint now, const NodeId& from, const ClaimBody& bod
   silent_until_.erase(from);
   if (const auto* news = std::get_if<NewsMessage>(&body)) {
     if (news->size && !state_.size) state_.size = news->size;
-    if (news->request == want_request_) note_answer(from, now - wanted_at_);
+    if (news->request == want_request_) note_answer(now, from);
     const auto slow = news->wanters.end() - static_cast<std::ptrdiff_t>(news->slow);
     outputs_.push_back(ClaimsEvent(SwarmNews{tag_,
                                              news->size,

@@ -8,6 +8,7 @@
 #include "base/timer_table.hpp"
 #include "transfer/claim_wire.hpp"
 #include "transfer/claims.hpp"
+#include "transfer/queuing_delay.hpp"
 
 #include <cstdint>
 #include <deque>
@@ -91,7 +92,7 @@ class ClaimSeeker {
   void take_back_question();
   void next_rank(TimePoint now);
   [[nodiscard]] Duration patience() const;
-  void note_answer(const NodeId& from, Duration took);
+  void note_answer(TimePoint now, const NodeId& from);
   void ask_timeout(TimePoint now);
   void handle_grant(TimePoint now, const NodeId& from, const GrantMessage& message);
   void handle_vote(TimePoint now, const NodeId& from, const VoteMessage& message);
@@ -112,6 +113,7 @@ class ClaimSeeker {
   std::map<NodeId, Duration> answered_in_;  ///< the slowest of late, per registrar
   std::uint64_t want_request_ = 0;          ///< of the last WANT
   TimePoint wanted_at_{};                   ///< when it was sent
+  QueuingDelay queuing_;
   bool is_brisk_;
   std::size_t wants_sent_ = 0;
   WantState state_;

@@ -145,7 +145,8 @@ bool ClaimTable::claim(TimePoint now, const NodeId& from, const ClaimMessage& me
     return false;
   }
   wanter->upstream_bytes = std::max(wanter->upstream_bytes, message.upstream_bytes);
-  wanter->waiting = Waiting{message.request, message.count, message.holders_failed};
+  wanter->waiting =
+      Waiting{message.request, message.count, message.holders_failed, message.link_full};
   wanter->logged_in = message.logged_in;
   if (message.count > 1) pace_.reach(ClaimPace::first);
   if (!first_assignment_) first_assignment_ = now + first_assignment_delay;

@@ -145,6 +145,7 @@ class ClaimTable {
     std::uint64_t request = 0;
     std::uint32_t count = 0;
     bool holders_failed = false;
+    bool link_full = false;
   };
   struct Wanter {
     std::uint64_t incarnation = 0;

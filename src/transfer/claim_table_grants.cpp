@@ -165,12 +165,16 @@ void ClaimTable::grant(TimePoint now, const NodeId& node, ExtentIndex extent, bo
 std::vector<ClaimTable::Granted> ClaimTable::assign(TimePoint now) {
   expire(now);
   std::vector<Granted> granted;
-  const auto waiting = static_cast<std::size_t>(std::ranges::count_if(
-      wanters_, [](const auto& entry) { return entry.second.waiting.has_value(); }));
+  std::size_t waiting = 0, full_links = 0;
+  for (const auto& [node, wanter] : wanters_) {
+    if (wanter.waiting) ++waiting;
+    if (wanter.waiting && wanter.waiting->link_full) ++full_links;
+  }
   // Who has missed an answer asks the next registrar, which would try one more connection, too.
   const bool sets_pace = waiting > 0 && (has_granted_ || 2 * waiting >= wanters_.size());
   const std::size_t taken = sets_pace ? places(now).taken() : 0;
-  pace_.update(now, received_, sets_pace && taken >= pace_.limit(), taken);
+  pace_.update(now, received_, sets_pace && taken >= pace_.limit(), taken,
+               2 * full_links > waiting);
   if (!first_assignment_ || now < *first_assignment_) return granted;
   opened_ = true;
   (void)end_slowest(now, true);

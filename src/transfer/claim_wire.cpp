@@ -153,13 +153,15 @@ struct ClaimEncoder {
     out.uint(m.received).uint(m.banned);
   }
   void operator()(const ClaimMessage& m) {
-    head(ClaimKind::claim, m.logged_in ? 6 : 5)
+    const std::size_t flags = m.link_full ? 2 : std::size_t{m.logged_in};
+    head(ClaimKind::claim, 5 + flags)
         .uint(m.request)
         .uint(m.incarnation)
         .uint(m.upstream_bytes)
         .uint(m.count);
     out.boolean(m.holders_failed);
-    if (m.logged_in) out.boolean(true);
+    if (flags > 0) out.boolean(m.logged_in);
+    if (flags > 1) out.boolean(m.link_full);
   }
   void operator()(const ConfirmMessage& m) {
     head(ClaimKind::confirm, 3).uint(m.request).uint(m.incarnation);
@@ -260,9 +262,13 @@ ClaimBody get_body(MsgReader& in, ClaimKind kind) {
       return m;
     }
     case ClaimKind::claim:
-      return ClaimMessage{in.uint(),    in.uint(),
-                          in.uint(),    static_cast<std::uint32_t>(in.uint(claims_per_message_max)),
-                          in.boolean(), in.remaining() > 0 && in.boolean()};
+      return ClaimMessage{in.uint(),
+                          in.uint(),
+                          in.uint(),
+                          static_cast<std::uint32_t>(in.uint(claims_per_message_max)),
+                          in.boolean(),
+                          in.remaining() > 0 && in.boolean(),
+                          in.remaining() > 0 && in.boolean()};
     case ClaimKind::confirm: {
       ConfirmMessage m{in.uint(), in.uint(), {}};
       m.claims = get_items<ExtentClaim>(in, get_claim);

@@ -60,7 +60,8 @@ struct ClaimMessage {
   std::uint64_t upstream_bytes = 0;
   std::uint32_t count = 0;  ///< extents it would start now
   bool holders_failed = false;
-  bool logged_in = false;  ///< it has a token for this blob; only sent when true
+  bool logged_in = false;  ///< it has a token for this blob
+  bool link_full = false;  ///< QueuingDelay; both are only sent up to the last that is true
 };
 struct ConfirmMessage {
   std::uint64_t request = 0;

@@ -34,6 +34,11 @@ class Pull {
   void starve_others(std::uint64_t rate) { others_rate_ = rate; }
   /// Logins take up the requests that there are to spare.
   void make_private() { is_private_ = true; }
+  /// So many of the nodes, the last ones, say from now on that their links are full.
+  void fill_links(std::size_t count) {
+    full_ = {nodes_.end() - static_cast<std::ptrdiff_t>(count), nodes_.end()};
+    asks_.clear();
+  }
   /// One more node wants the blob from now on, and has nothing of it.
   void join(const NodeId& node) {
     nodes_.push_back(node);
@@ -84,7 +89,8 @@ class Pull {
     if (!wants || asks_[node]) return;
     std::vector<ClaimTable::Granted> granted;
     asks_[node] = true;
-    (void)table_.claim(now_, node, {++request_, 1, 0, 1, false, is_private_}, granted);
+    (void)table_.claim(now_, node, {++request_, 1, 0, 1, false, is_private_, full_.contains(node)},
+                       granted);
     take(granted);
   }
   void take(const std::vector<ClaimTable::Granted>& granted) {
@@ -105,7 +111,7 @@ class Pull {
   bool is_private_ = false;
   TimePoint now_{1000s};
   std::vector<NodeId> nodes_{{{std::byte{1}}}, {{std::byte{2}}}, {{std::byte{3}}}};
-  std::set<NodeId> latecomers_;
+  std::set<NodeId> latecomers_, full_;
   ClaimTable table_{now_, nodes_.front(), 1};
   std::map<NodeId, std::vector<Part>> work_;
   std::map<NodeId, bool> asks_;
@@ -190,6 +196,34 @@ TEST_SUITE("transfer/claim_trials") {
     pull.run_for(8s);
     CHECK(pull.fetching() >= 2);
     CHECK(pull.taken_over() == 0);
+  }
+
+  TEST_CASE("none is made while most links are full, and one as soon as they have room") {
+    Pull pull(2'000'000, 4'000'000);
+    pull.fill_links(2);
+    pull.run_for(5s);
+    CHECK(pull.busiest() == 1);
+    pull.fill_links(1);
+    pull.run_for(1500ms);
+    CHECK(pull.fetching() == 2);
+  }
+
+  TEST_CASE("other traffic may be what fills them: it is put off for half a minute, no longer") {
+    Pull pull(10'000'000, 20'000'000);
+    pull.fill_links(3);
+    pull.run_for(30s);
+    CHECK(pull.busiest() == 1);
+    pull.run_for(10s);
+    CHECK(pull.fetching() >= 2);
+  }
+
+  TEST_CASE("one that has begun is judged, and ends, when the links fill meanwhile") {
+    Pull pull(10'000'000, 10'000'000);
+    pull.run_for(3s);
+    REQUIRE(pull.fetching() == 2);
+    pull.fill_links(3);
+    pull.run_for(4s);
+    CHECK(pull.fetching() == 1);
   }
 
   TEST_CASE("another registrar makes none for one that strays to it, but when most have come") {

@@ -19,6 +19,7 @@ TEST_SUITE("transfer/claim_wire") {
         WantMessage{1, 2, 3, 4, done, {{ExtentIndex{5}, 6}}, 7, 8},
         ClaimMessage{1, 2, 3, 4, true},
         ClaimMessage{1, 2, 3, 4, false, true},
+        ClaimMessage{1, 2, 3, 4, false, false, true},
         ConfirmMessage{1, 2, {{ExtentIndex{3}, 4}}},
         ProgressMessage{1, std::nullopt, true, {{{ExtentIndex{2}, 3}, 4}}},
         ReleaseMessage{1, {ExtentIndex{2}, ExtentIndex{3}}, ReleaseMessage::Reason::elsewhere},
@@ -50,6 +51,9 @@ TEST_SUITE("transfer/claim_wire") {
     const std::string tag_hex = "c410" + std::string(32, '1');
     // [6 unwant, tag, incarnation 300, completed true]
     CHECK(to_hex(encode_claim({tag, UnwantMessage{300, true}})) == "9406" + tag_hex + "cd012cc3");
+    // [2 claim, tag, request 1, incarnation 2, 3 bytes, count 4, false, not logged in, link full]
+    CHECK(to_hex(encode_claim({tag, ClaimMessage{1, 2, 3, 4, false, false, true}})) ==
+          "9902" + tag_hex + "01020304" + "c2c2c3");
     // [8 grant, tag, request 1, [[2, 3]]]
     CHECK(to_hex(encode_claim({tag, GrantMessage{1, {{ExtentIndex{2}, 3}}}})) ==
           "9408" + tag_hex + "01919202" + "03");
