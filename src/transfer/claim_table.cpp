@@ -217,6 +217,9 @@ void ClaimTable::release(TimePoint now, const NodeId& from, const ReleaseMessage
     if (claim != claims_.end() && claim->second.node == from) {
       if (message.reason == ReleaseMessage::Reason::done) {
         received_ += claim_bytes_max(extent) - claim->second.bytes;
+        // The next one's login counts, and that of the trial that will follow.
+        const bool is_brief = now - claim->second.since < brief_claim;
+        if (is_brief && can_spare(*wanter, 0, 2)) pace_.reach(ClaimPace::first);
       } else {
         interrupted_.insert(extent);
       }

@@ -45,6 +45,9 @@ inline constexpr double slow_factor = 4.0;  ///< times what the rest takes at a 
 inline constexpr Duration nearly_done =
     std::chrono::seconds(2);  ///< what a claim still takes, and a quarter of it at most: the next
                               ///< may begin
+/// One that is done sooner is seldom seen nearly done: the next is granted only then, and upstream
+/// would be idle until its answer begins. So two are under way from then on.
+inline constexpr Duration brief_claim = 2 * progress_interval;
 inline constexpr std::uint64_t growth_min =
     limits::block_bytes;  ///< per stall_limit; less is no growth
 inline constexpr Duration wanter_ttl = std::chrono::seconds(5);  ///< without a WANT: gone
@@ -250,6 +253,10 @@ class ClaimTable {
   void grant(TimePoint now, const NodeId& node, ExtentIndex extent, bool is_queued,
              std::vector<Granted>& granted);
   [[nodiscard]] bool is_trial(ExtentIndex extent, const Claim& claim) const;
+  /// So many requests more than a node alone would make, and logins of so many further nodes, if
+  /// `wanter` had to log in, stay within requests_per_extra.
+  [[nodiscard]] bool can_spare(const Wanter& wanter, std::uint64_t requests,
+                               std::uint64_t nodes) const;
   /// One more connection that brought nothing ends before it has a full share of the link, which
   /// the others would need time to fill again: one of them takes its extent over.
   void end_vain_trial(TimePoint now, std::vector<Granted>& granted);

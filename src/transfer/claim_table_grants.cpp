@@ -117,15 +117,19 @@ bool ClaimTable::is_trial(ExtentIndex extent, const Claim& claim) const {
          trial_.attempt == claim.attempt;
 }
 
+bool ClaimTable::can_spare(const Wanter& wanter, std::uint64_t requests,
+                           std::uint64_t nodes) const {
+  const std::uint64_t logins = wanter.logged_in ? login_requests : 0;
+  return (requests + nodes * logins) * requests_per_extra <= extent_count() + logins;
+}
+
 void ClaimTable::end_vain_trial(TimePoint now, std::vector<Granted>& granted) {
   const auto trial = claims_.find(trial_.extent);
   if (pace_.is_trying() || trial == claims_.end() || !is_trial(trial->first, trial->second)) return;
   if (is_nearly_done(trial->first, trial->second)) return;
   const NodeId* next = successor_of(now, trial->second.node);
   if (next == nullptr) return;
-  const std::uint64_t logins = wanters_.at(*next).logged_in ? login_requests : 0;
-  const std::uint64_t more = takeovers_ + 1 + logins * pace_.trials();
-  if (more * requests_per_extra > extent_count() + logins) return;
+  if (!can_spare(wanters_.at(*next), takeovers_ + 1, pace_.trials())) return;
   grant(now, *next, trial->first, true, granted);
 }
 

@@ -299,7 +299,7 @@ class Swarm {
   void chunk_passed(TimePoint now, ChunkIndex chunk, RelayedChunk relayed, bool as_verified);
   void make_whole(RelayedChunk& relayed, ChunkIndex chunk, bool as_verified);
   void keep_late(TimePoint now, ChunkIndex chunk, RelayedChunk relayed);
-  [[nodiscard]] bool has_late_room() const;
+  [[nodiscard]] bool has_late_room(const RelayedChunk& relayed) const;
   void relay_late(TimePoint now);
   void relay_crec(TimePoint now, ChunkIndex chunk, RelayedChunk& relayed);
   void pass_crec(TimePoint now, const NodeId& from, const CrecMessage& message);

@@ -19,8 +19,9 @@ constexpr Duration late_lives = 1s;        // what has not left by then is asked
 // Who begins within this time gets what left before, unasked: all would ask the one that has it.
 constexpr Duration newcomers_get = 500ms;
 constexpr std::uint64_t late_bytes_max = 8 * limits::MiB;
-constexpr std::size_t arriving_usual = 8;  // chunks at a time, whatever their size
-constexpr Duration behind_after = 500ms;   // of full links' time in further ones
+constexpr std::size_t late_chunks_max = 64;  // beyond that, of which a stripe still waits
+constexpr std::size_t arriving_usual = 8;    // chunks at a time, whatever their size
+constexpr Duration behind_after = 500ms;     // of full links' time in further ones
 
 }  // namespace
 
@@ -194,15 +195,16 @@ void Swarm::chunk_departed(TimePoint now, ChunkIndex chunk, SessionId source,
   relayed.blocks.assign(blocks.begin(), blocks.end());
   make_whole(relayed, chunk, relayed.source == source);
   relay_crec(now, chunk, relayed);
-  if (relayed.has_left() || !has_late_room()) vouch_for(relayed, chunk);
-  if (has_late_room()) keep_late(now, chunk, std::move(relayed));
+  const bool is_kept = has_late_room(relayed);
+  if (relayed.has_left() || !is_kept) vouch_for(relayed, chunk);
+  if (is_kept) keep_late(now, chunk, std::move(relayed));
 }
 
 // A hop that could reach none of those after it while the stripe came, or got the chunk another way
 // before all of it had come: those after it have only a part.
 void Swarm::chunk_passed(TimePoint now, ChunkIndex chunk, RelayedChunk relayed, bool as_verified) {
   make_whole(relayed, chunk, as_verified);
-  if (relayed.waits() && has_late_room()) keep_late(now, chunk, std::move(relayed));
+  if (relayed.waits() && has_late_room(relayed)) keep_late(now, chunk, std::move(relayed));
 }
 
 // All of it is in the store now. What had left before may be other bytes than those verified.
@@ -214,7 +216,10 @@ void Swarm::make_whole(RelayedChunk& relayed, ChunkIndex chunk, bool as_verified
   }
 }
 
-bool Swarm::has_late_room() const {
+// On fast links a chunk is whole before a hop is dialled: dropped, all after that hop would pull
+// it.
+bool Swarm::has_late_room(const RelayedChunk& relayed) const {
+  if (relayed.waits() && late_.size() < late_chunks_max) return true;
   return (late_.size() + 1) * layout_.chunk_bytes() <= late_bytes_max;
 }
 

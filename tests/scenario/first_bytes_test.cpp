@@ -204,6 +204,15 @@ TEST_SUITE("scenario/first_bytes") {
     CHECK(ratios / runs <= 1.16);  // the last one begins at 0.07
   }
 
+  // A chunk is whole here before the first hop of one of its stripes is dialled. That stripe was
+  // dropped, and everybody asked for it a second later.
+  TEST_CASE("a crowd at 10 Gb/s gets every stripe unasked") {
+    sim::SwarmWorld world(full_links(70, 1, 10'000 * bytes_per_mbit));
+    const sim::Blob blob = sim::make_blob("layer", 16 * MiB);
+    for (sim::NodeIndex i = 0; i < world.size(); ++i) world.pull(i, blob);
+    CHECK(world.run_until_done(100ms));  // upstream answers in 20 ms, and sends for 13 ms
+  }
+
   // Found on links: its extent was let go only when no other claim had begun for two seconds, and
   // by then all 32 had asked upstream for the same chunk.
   TEST_CASE("a slow node that came first: others take its extent before readers go upstream") {

@@ -226,6 +226,22 @@ TEST_SUITE("transfer/claim_trials") {
     CHECK(pull.fetching() == 1);
   }
 
+  TEST_CASE("where an extent takes a moment two are under way at once") {
+    Pull pull(100'000'000, 1'000'000'000);
+    pull.run_for(1750ms);  // before a trial
+    CHECK(pull.busiest() == 2);
+  }
+
+  TEST_CASE("but not for a small blob of a private registry: the second one would have to log in") {
+    for (const std::uint64_t extents : {8U, 40U}) {
+      CAPTURE(extents);
+      Pull pull(100'000'000, 1'000'000'000, extents);
+      pull.make_private();
+      pull.run_for(1750ms);
+      CHECK(pull.busiest() == (extents == 8 ? 1 : 2));
+    }
+  }
+
   TEST_CASE("another registrar makes none for one that strays to it, but when most have come") {
     for (const std::size_t askers : {1U, 8U}) {
       CAPTURE(askers);

@@ -105,7 +105,7 @@ TEST_SUITE("transfer/crec_links") {
   }
 
   TEST_CASE("where one node fetches the others hash a fresh blob once, as it comes") {
-    Net net({.nodes = 8, .hash_lanes = 1});
+    Net net({.nodes = 8, .upstream_rate = 30e6, .hash_lanes = 1});  // faster, and two would fetch
     const Blob blob = net.make_blob(64 * MiB);
     for (std::size_t n = 0; n < net.size(); ++n) net.pull(n, blob);
     REQUIRE(net.run_until([&] { return net.all_complete(blob); }, 60s));
