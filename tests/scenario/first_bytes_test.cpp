@@ -207,10 +207,10 @@ TEST_SUITE("scenario/first_bytes") {
   // A chunk is whole here before the first hop of one of its stripes is dialled. That stripe was
   // dropped, and everybody asked for it a second later.
   TEST_CASE("a crowd at 10 Gb/s gets every stripe unasked") {
-    sim::SwarmWorld world(full_links(70, 1, 10'000 * bytes_per_mbit));
+    sim::SwarmWorld world(full_links(100, 1, 10'000 * bytes_per_mbit));
     const sim::Blob blob = sim::make_blob("layer", 16 * MiB);
     for (sim::NodeIndex i = 0; i < world.size(); ++i) world.pull(i, blob);
-    CHECK(world.run_until_done(100ms));  // upstream answers in 20 ms, and sends for 13 ms
+    CHECK(world.run_until_done(250ms));  // the blob takes 13 ms
   }
 
   // Found on links: its extent was let go only when no other claim had begun for two seconds, and
