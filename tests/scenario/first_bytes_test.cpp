@@ -127,9 +127,8 @@ TEST_SUITE("scenario/first_bytes") {
     CHECK(upstream <= runs * blob.size * 101 / 100);
   }
 
-  TEST_CASE("a tenth of 32 dies with stripes in hand: nobody waits until its answer is cut") {
+  TEST_CASE("a tenth of 32 dies with stripes in hand: nobody waits for five seconds") {
     constexpr double rate = 9 * bytes_per_mbit;
-    constexpr Duration cut_after = 8s;  // mirror.first_byte
     const sim::Blob blob = sim::make_blob("layer", 48 * MiB);
     for (const std::uint64_t seed : {11U, 33U, 43U}) {
       CAPTURE(seed);
@@ -143,7 +142,7 @@ TEST_SUITE("scenario/first_bytes") {
         if (world.is_up(i)) gap = std::max(gap, world.reads(i).front().worst_gap);
       }
       MESSAGE("longest gap ", to_seconds(gap), " s");
-      CHECK(gap < cut_after);
+      CHECK(gap < 5s);
     }
   }
 
