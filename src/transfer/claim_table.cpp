@@ -34,6 +34,12 @@ ClaimTable::Wanter* ClaimTable::touch(TimePoint now, const NodeId& from,
   return &wanter;
 }
 
+void ClaimTable::count_upstream(Wanter& wanter, std::uint64_t bytes) {
+  if (bytes <= wanter.upstream_bytes) return;
+  if (wanter.measured_at) is_host_shared_ = true;  // more than was granted here since it came
+  wanter.upstream_bytes = bytes;
+}
+
 void ClaimTable::learn_size(std::optional<std::uint64_t> size, bool whole_stream) {
   if (size && !size_) size_ = size;
   if (whole_stream) whole_stream_ = true;
@@ -120,7 +126,7 @@ void ClaimTable::want(TimePoint now, const NodeId& from, const WantMessage& mess
                       std::vector<ExtentClaim>& denied) {
   Wanter* wanter = touch(now, from, message.incarnation);
   if (wanter == nullptr) return;
-  wanter->upstream_bytes = std::max(wanter->upstream_bytes, message.upstream_bytes);
+  count_upstream(*wanter, message.upstream_bytes);
   wanter->done = message.done;
   measure(now, *wanter, message.received);
   accuse(*wanter, message.banned);
@@ -144,7 +150,7 @@ bool ClaimTable::claim(TimePoint now, const NodeId& from, const ClaimMessage& me
     granted.push_back({from, message.request, wanter->answer});
     return false;
   }
-  wanter->upstream_bytes = std::max(wanter->upstream_bytes, message.upstream_bytes);
+  count_upstream(*wanter, message.upstream_bytes);
   wanter->waiting =
       Waiting{message.request, message.count, message.holders_failed, message.link_full};
   wanter->logged_in = message.logged_in;

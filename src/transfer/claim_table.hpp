@@ -48,6 +48,10 @@ inline constexpr Duration nearly_done =
 /// One that is done sooner is seldom seen nearly done: the next is granted only then, and upstream
 /// would be idle until its answer begins. So two are under way from then on.
 inline constexpr Duration brief_claim = 2 * progress_interval;
+/// Who goes on fetches no more than this beyond another that waits, or that part of a large blob.
+/// docs/decisions/D-195-turns.md
+inline constexpr std::uint64_t turn_bytes = 3 * limits::extent_bytes;
+inline constexpr std::uint64_t turns_max = 8;
 inline constexpr std::uint64_t growth_min =
     limits::block_bytes;  ///< per stall_limit; less is no growth
 inline constexpr Duration wanter_ttl = std::chrono::seconds(5);  ///< without a WANT: gone
@@ -192,6 +196,8 @@ class ClaimTable {
   };
 
   Wanter* touch(TimePoint now, const NodeId& from, std::uint64_t incarnation);
+  /// @param bytes  that it has taken from the blob's host, for whatever blob
+  void count_upstream(Wanter& wanter, std::uint64_t bytes);
   void measure(TimePoint now, Wanter& wanter, std::uint64_t received);
   [[nodiscard]] bool is_slow(TimePoint now, const Wanter& wanter) const;
   void learn_size(std::optional<std::uint64_t> size, bool whole_stream);
@@ -235,17 +241,23 @@ class ClaimTable {
   [[nodiscard]] bool has_claim(const NodeId& node) const;
   /// It waits for an extent, and gets the blob as fast as others.
   [[nodiscard]] bool takes_more(TimePoint now, const NodeId& node) const;
+  /// One more extent would take it a whole turn beyond another that could fetch as well, and
+  /// without a login. Not on full links while this blob is all that comes from its host.
+  [[nodiscard]] bool has_had_turn(TimePoint now, const NodeId& node) const;
   /// It is slow, and one that is not has a claim: it gets none.
   [[nodiscard]] bool stands_back(TimePoint now, const NodeId& node) const;
   /// Places that are taken. What is nearly done needs none, but a node that waits for the next
-  /// keeps its own.
+  /// keeps its own until it has had its turn.
   struct Places {
     std::size_t busy = 0;
     std::vector<NodeId> kept;
     [[nodiscard]] std::size_t taken() const { return busy + kept.size(); }
+    [[nodiscard]] bool is_kept(const NodeId& node) const {
+      return std::ranges::find(kept, node) != kept.end();
+    }
     /// For `node`: of several that keep a place, any may go on.
     [[nodiscard]] std::size_t taken(const NodeId& node) const {
-      return std::ranges::find(kept, node) == kept.end() ? taken() : busy;
+      return is_kept(node) ? busy : taken();
     }
   };
   [[nodiscard]] Places places(TimePoint now) const;
@@ -282,6 +294,8 @@ class ClaimTable {
   std::map<ExtentIndex, std::uint32_t> attempts_;  ///< highest given or seen
   std::optional<std::uint64_t> size_;
   bool whole_stream_ = false;
+  bool is_host_shared_ = false;  ///< wanters have fetched other blobs from it meanwhile
+  bool links_full_ = false;      ///< as most of those say who wait
   ClaimPace pace_;
   /// The claim by which pace_ tries one more, last.
   struct Trial {

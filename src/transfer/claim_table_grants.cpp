@@ -62,6 +62,20 @@ bool ClaimTable::takes_more(TimePoint now, const NodeId& node) const {
   return wanter != wanters_.end() && wanter->second.waiting && !is_slow(now, wanter->second);
 }
 
+bool ClaimTable::has_had_turn(TimePoint now, const NodeId& node) const {
+  if (links_full_ && !is_host_shared_) return false;
+  const Wanter& own = wanters_.at(node);
+  const std::uint64_t turn = std::max(turn_bytes, size_.value_or(0) / turns_max);
+  return std::ranges::any_of(wanters_, [&](const auto& entry) {
+    const Wanter& other = entry.second;
+    const bool is_fit = other.waiting && other.lost_claims == 0 && !other.catches_up() &&
+                        (other.logged_in || !own.logged_in) && !is_slow(now, other) &&
+                        !has_claim(entry.first);
+    return is_fit && own.upstream_bytes > other.upstream_bytes &&
+           own.upstream_bytes - other.upstream_bytes > turn - limits::extent_bytes;
+  });
+}
+
 // To go last is not enough: answers reach a slow node late, so it asks the other registrars, and
 // there it waits alone.
 bool ClaimTable::stands_back(TimePoint now, const NodeId& node) const {
@@ -87,7 +101,7 @@ ClaimTable::Places ClaimTable::places(TimePoint now) const {
   std::uint32_t crawling = 0;
   for (const auto& [extent, claim] : claims_) {
     const bool is_ending = is_nearly_done(extent, claim);
-    if (is_ending && !takes_more(now, claim.node)) continue;
+    if (is_ending && (!takes_more(now, claim.node) || has_had_turn(now, claim.node))) continue;
     const auto rate = mean_rate(now, claim);
     const bool may_crawl = rate && !is_trial(extent, claim);
     if (may_crawl && crawling < pace_.limit() && crawls_for(extent, claim, *rate)) {
@@ -128,7 +142,7 @@ void ClaimTable::end_vain_trial(TimePoint now, std::vector<Granted>& granted) {
   if (pace_.is_trying() || trial == claims_.end() || !is_trial(trial->first, trial->second)) return;
   if (is_nearly_done(trial->first, trial->second)) return;
   const NodeId* next = successor_of(now, trial->second.node);
-  if (next == nullptr) return;
+  if (next == nullptr || has_had_turn(now, *next)) return;
   if (!can_spare(wanters_.at(*next), takeovers_ + 1, pace_.trials())) return;
   grant(now, *next, trial->first, true, granted);
 }
@@ -174,11 +188,11 @@ std::vector<ClaimTable::Granted> ClaimTable::assign(TimePoint now) {
     if (wanter.waiting) ++waiting;
     if (wanter.waiting && wanter.waiting->link_full) ++full_links;
   }
+  links_full_ = 2 * full_links > waiting;
   // Who has missed an answer asks the next registrar, which would try one more connection, too.
   const bool sets_pace = waiting > 0 && (has_granted_ || 2 * waiting >= wanters_.size());
   const std::size_t taken = sets_pace ? places(now).taken() : 0;
-  pace_.update(now, received_, sets_pace && taken >= pace_.limit(), taken,
-               2 * full_links > waiting);
+  pace_.update(now, received_, sets_pace && taken >= pace_.limit(), taken, links_full_);
   if (!first_assignment_ || now < *first_assignment_) return granted;
   opened_ = true;
   (void)end_slowest(now, true);
@@ -188,15 +202,15 @@ std::vector<ClaimTable::Granted> ClaimTable::assign(TimePoint now) {
     const Places held = places(now);
     const bool is_full = held.taken() >= pace_.limit();
     if (is_full && held.kept.empty() && interrupted_.empty()) return granted;
-    // Among those who wait, who ends another extent goes first, for a new connection is slow to
+    // Among those who wait, who keeps its place goes first, for a new connection is slow to
     // begin on a full link; then who has logged in and fetches nothing; then who need not catch
     // up; then the one that took fewest bytes from this origin, ties by id. Whoever is slow or let
     // claims end goes after all others.
     const auto rank = [&](const auto& entry) {
       const Wanter& wanter = entry.second;
-      return std::tuple(wanter.lost_claims + (is_slow(now, wanter) ? 1 : 0), !goes_on(entry.first),
-                        !(wanter.logged_in && !has_claim(entry.first)), wanter.catches_up(),
-                        wanter.upstream_bytes);
+      return std::tuple(wanter.lost_claims + (is_slow(now, wanter) ? 1 : 0),
+                        !held.is_kept(entry.first), !(wanter.logged_in && !has_claim(entry.first)),
+                        wanter.catches_up(), wanter.upstream_bytes);
     };
     const auto has_room = [&](const NodeId& node) { return held.taken(node) < pace_.limit(); };
     auto next = wanters_.end();

@@ -19,7 +19,7 @@ constexpr Duration late_lives = 1s;        // what has not left by then is asked
 // Who begins within this time gets what left before, unasked: all would ask the one that has it.
 constexpr Duration newcomers_get = 500ms;
 constexpr std::uint64_t late_bytes_max = 8 * limits::MiB;
-constexpr std::size_t late_chunks_max = 64;  // beyond that, of which a stripe still waits
+constexpr std::size_t late_chunks_max = 64;  // in all, where a stripe still waits
 constexpr std::size_t arriving_usual = 8;    // chunks at a time, whatever their size
 constexpr Duration behind_after = 500ms;     // of full links' time in further ones
 

@@ -16,6 +16,8 @@ using namespace std::chrono_literals;
 
 namespace {
 
+constexpr std::uint64_t half_extent = limits::extent_bytes / 2;
+
 /// One registrar's table of a blob that three nodes want, and what they fetch by its grants.
 class Pull {
  public:
@@ -32,19 +34,30 @@ class Pull {
   }
   /// Connections of all but the first node get no more [bytes/s].
   void starve_others(std::uint64_t rate) { others_rate_ = rate; }
-  /// Logins take up the requests that there are to spare.
-  void make_private() { is_private_ = true; }
+  /// Logins take up the requests that there are to spare. So many nodes, the first, have made one.
+  void make_private(std::ptrdiff_t count = 3) {
+    logged_in_ = {nodes_.begin(), nodes_.begin() + count};
+  }
   /// So many of the nodes, the last ones, say from now on that their links are full.
   void fill_links(std::size_t count) {
     full_ = {nodes_.end() - static_cast<std::ptrdiff_t>(count), nodes_.end()};
     asks_.clear();
   }
+  /// The last node takes so much of another blob from the same host.
+  void fetch_another(std::uint64_t bytes) { other_bytes_[nodes_.back()] += bytes; }
   /// One more node wants the blob from now on, and has nothing of it.
   void join(const NodeId& node) {
     nodes_.push_back(node);
     latecomers_.insert(node);
   }
   [[nodiscard]] bool fetches(const NodeId& node) const { return !work_.at(node).empty(); }
+  /// Extents that each node has ended, ascending; those that ended none are left out.
+  [[nodiscard]] std::vector<std::size_t> shares() const {
+    std::vector<std::size_t> shares;
+    for (const auto& [node, count] : ended_) shares.push_back(count);
+    std::ranges::sort(shares);
+    return shares;
+  }
   [[nodiscard]] bool is_done(std::uint32_t extent) const { return done_.test(ExtentIndex{extent}); }
   /// Nodes that fetch something.
   [[nodiscard]] std::size_t fetching() const {
@@ -63,8 +76,8 @@ class Pull {
 
   void tell(const NodeId& node) {
     std::vector<ExtentClaim> denied;
-    table_.want(now_, node, {1, 1, 0, size_, latecomers_.contains(node) ? DoneWindow{} : done_, {}},
-                denied);
+    const DoneWindow done = latecomers_.contains(node) ? DoneWindow{} : done_;
+    table_.want(now_, node, {1, 1, other_bytes_[node], size_, done, {}}, denied);
     std::vector<Part>& parts = work_[node];
     if (!parts.empty()) {
       std::uint64_t more = std::min(rate_each_, rate_all_ / fetching()) / 4;
@@ -80,6 +93,7 @@ class Pull {
       while (!parts.empty() && parts.front().bytes == limits::extent_bytes) {
         const ExtentIndex extent = parts.front().claim.extent;
         done_.set(extent);
+        ++ended_[node];
         table_.release(now_, node, {1, {extent}, ReleaseMessage::Reason::done});
         parts.erase(parts.begin());
       }
@@ -89,8 +103,9 @@ class Pull {
     if (!wants || asks_[node]) return;
     std::vector<ClaimTable::Granted> granted;
     asks_[node] = true;
-    (void)table_.claim(now_, node, {++request_, 1, 0, 1, false, is_private_, full_.contains(node)},
-                       granted);
+    (void)table_.claim(
+        now_, node, {++request_, 1, 0, 1, false, logged_in_.contains(node), full_.contains(node)},
+        granted);
     take(granted);
   }
   void take(const std::vector<ClaimTable::Granted>& granted) {
@@ -108,13 +123,14 @@ class Pull {
 
   std::uint64_t size_, rate_each_, rate_all_;
   std::uint64_t others_rate_ = UINT64_MAX;
-  bool is_private_ = false;
   TimePoint now_{1000s};
   std::vector<NodeId> nodes_{{{std::byte{1}}}, {{std::byte{2}}}, {{std::byte{3}}}};
-  std::set<NodeId> latecomers_, full_;
+  std::set<NodeId> latecomers_, full_, logged_in_;
   ClaimTable table_{now_, nodes_.front(), 1};
   std::map<NodeId, std::vector<Part>> work_;
   std::map<NodeId, bool> asks_;
+  std::map<NodeId, std::size_t> ended_;
+  std::map<NodeId, std::uint64_t> other_bytes_;
   DoneWindow done_;
   std::uint64_t request_ = 0;
   std::size_t busiest_ = 0, taken_over_ = 0;
@@ -224,6 +240,40 @@ TEST_SUITE("transfer/claim_trials") {
     pull.fill_links(3);
     pull.run_for(4s);
     CHECK(pull.fetching() == 1);
+  }
+
+  TEST_CASE("who goes on is relieved after three extents, or an eighth of a large blob") {
+    for (const std::size_t extents : {16U, 40U}) {
+      CAPTURE(extents);
+      const std::size_t turn = extents == 16 ? 3 : 5;
+      Pull pull(half_extent, half_extent, extents);
+      pull.fill_links(3);  // no trial
+      pull.run_for(1s);
+      pull.fetch_another(limits::MiB);
+      pull.run_for(2s * (turn + 2));
+      CHECK(pull.shares() == std::vector<std::size_t>{2, turn});
+    }
+  }
+
+  TEST_CASE("a blob that comes alone: relieved where links have room, not where they are full") {
+    for (const std::size_t full : {0U, 3U}) {
+      CAPTURE(full);
+      Pull pull(half_extent, half_extent, 16);
+      pull.fetch_another(limits::MiB);  // before this one
+      pull.fill_links(full);
+      pull.run_for(13s);
+      CHECK(pull.shares().back() == (full == 0 ? 3 : 6));
+    }
+  }
+
+  TEST_CASE("nobody logs in to relieve another") {
+    Pull pull(half_extent, half_extent, 16);
+    pull.make_private(1);
+    pull.fill_links(3);
+    pull.run_for(1s);
+    pull.fetch_another(limits::MiB);
+    pull.run_for(10s);
+    CHECK(pull.shares() == std::vector<std::size_t>{5});
   }
 
   TEST_CASE("where an extent takes a moment two are under way at once") {
