@@ -1,110 +1,203 @@
-// From toml++'s tree to the few values that matter.
+// From the TOML tree to the few values that matter.
 #include "cli/containerd_config.hpp"
 
+#include "cli/toml_document.hpp"
+
 #include <fmt/format.h>
-#include <toml++/toml.h>
 
 #include <algorithm>
+#include <charconv>
 
 namespace waggle::cli {
 namespace {
 
-/// The document, or an empty one and what is wrong with the text.
-toml::table parse_toml(std::string_view text, std::string& problem) {
-  try {
-    return toml::parse(text);
-  } catch (const toml::parse_error& error) {
-    problem = fmt::format("line {}: {}", error.source().begin.line, error.description());
-    return {};
+constexpr const char* images_plugin = "io.containerd.cri.v1.images";
+constexpr const char* cri_plugin = "io.containerd.grpc.v1.cri";
+
+std::vector<std::string> strings_of(const TomlValue& array) {
+  std::vector<std::string> strings;
+  if (!array.is_array()) return strings;
+  for (const auto& item : array) {
+    if (item.is_string()) strings.push_back(item.get<std::string>());
   }
+  return strings;
 }
 
-std::vector<std::string> split_paths(std::string_view rest) {
-  std::vector<std::string> paths;
-  while (!rest.empty()) {
-    const auto colon = std::min(rest.find(':'), rest.size());
-    if (colon > 0) paths.emplace_back(rest.substr(0, colon));
-    rest.remove_prefix(std::min(colon + 1, rest.size()));
-  }
-  return paths;
+int version_of(const TomlValue& file, int otherwise) {
+  const auto& version = member(file, "version");
+  return version.is_number_integer() ? version.get<int>() : otherwise;
 }
 
-HostEntry read_host(const toml::key& key, const toml::table& table) {
-  HostEntry host;
-  host.url = key.str();
-  while (host.url.ends_with('/')) host.url.pop_back();
-  // A table that only its subtables define begins where the first of them does.
-  host.line = key.source().begin.line;
-  if (const auto* abilities = table["capabilities"].as_array()) {
-    for (const auto& ability : *abilities) {
-      if (const auto text = ability.value<std::string>()) host.capabilities.push_back(*text);
-    }
-  }
-  return host;
+/// The image settings of one file in the layout of version 3; null if it has no CRI section.
+TomlValue image_settings(const TomlValue& file, int version) {
+  const auto& plugins = member(file, "plugins");
+  TomlValue settings = member(plugins, images_plugin);
+  if (version >= 3) return settings;
+  const auto& cri = member(plugins, member(plugins, cri_plugin).is_null() ? "cri" : cri_plugin);
+  if (!cri.is_object()) return settings;
+  if (!settings.is_object()) settings = TomlValue::object();
+  const auto take = [&](const TomlValue& table, const char* key) {
+    if (!member(table, key).is_null()) settings[key] = member(table, key);
+  };
+  for (const char* key : {"registry", "max_concurrent_downloads", "image_pull_with_sync_fs"})
+    take(cri, key);
+  for (const char* key : {"disable_snapshot_annotations", "discard_unpacked_layers"})
+    take(member(cri, "containerd"), key);
+  return settings;
+}
+
+bool has_entries(const TomlValue& table) { return table.is_object() && !table.empty(); }
+
+/// containerd falls back to local pulls when a setting is one that the transfer service lacks.
+/// @source containerd internal/cri/config: CheckLocalImagePullConfigs
+bool pulls_locally(const TomlValue& settings) {
+  const auto& registry = member(settings, "registry");
+  const auto& downloads = member(settings, "max_concurrent_downloads");
+  return member(settings, "use_local_image_pull") == true ||
+         member(settings, "disable_snapshot_annotations") == false ||
+         member(settings, "discard_unpacked_layers") == true ||
+         member(settings, "image_pull_with_sync_fs") == true ||
+         (downloads.is_number() && downloads != 3) || has_entries(member(registry, "mirrors")) ||
+         has_entries(member(registry, "configs")) || has_entries(member(registry, "auths"));
+}
+
+/// Since 2.2 an empty config_path means containerd's directory followed by Docker's.
+std::vector<std::string> default_search_path() {
+  return {default_hosts_dir, "/etc/docker/certs.d"};
+}
+
+bool uses_default_search_path(const ContainerdConfig& config) {
+  return config.config_paths.empty() && !config.has_mirrors &&
+         config.release >= ContainerdRelease{2, 2};
+}
+
+bool contains(const std::vector<std::string>& paths, const std::string& path) {
+  return std::find(paths.begin(), paths.end(), path) != paths.end();
 }
 
 }  // namespace
 
-ContainerdConfig parse_containerd_config(std::string_view text) {
-  ContainerdConfig config;
-  const toml::table document = parse_toml(text, config.problem);
-  config.root = document["root"].value_or(config.root);
-  config.version = document["version"].value_or(config.version);
-  const auto plugins = document["plugins"];
-  for (const char* plugin : {"io.containerd.cri.v1.images", "io.containerd.grpc.v1.cri"}) {
-    const auto found = plugins[plugin]["registry"]["config_path"].value<std::string>();
-    if (found && config.config_paths.empty()) config.config_paths = split_paths(*found);
-    config.has_mirrors |= plugins[plugin]["registry"]["mirrors"].is_table();
+ContainerdRelease parse_containerd_release(std::string_view text) {
+  const char* end = text.data() + text.size();
+  for (std::size_t i = 0; i < text.size(); ++i) {
+    if (i > 0 && text[i - 1] != ' ' && text[i - 1] != 'v') continue;
+    ContainerdRelease release;
+    const auto first = std::from_chars(text.data() + i, end, release.generation);
+    if (first.ec != std::errc() || first.ptr == end || *first.ptr != '.') continue;
+    if (std::from_chars(first.ptr + 1, end, release.feature).ec == std::errc()) return release;
   }
-  config.transfer_config_paths =
-      split_paths(plugins["io.containerd.transfer.v1.local"]["config_path"].value_or(""));
+  return {};
+}
+
+std::vector<std::string> split_paths(std::string_view list) {
+  std::vector<std::string> paths;
+  while (!list.empty()) {
+    const auto colon = std::min(list.find(':'), list.size());
+    auto path = list.substr(0, colon);
+    while (path.size() > 1 && path.ends_with('/')) path.remove_suffix(1);
+    if (!path.empty()) paths.emplace_back(path);
+    list.remove_prefix(std::min(colon + 1, list.size()));
+  }
+  return paths;
+}
+
+ContainerdConfig parse_containerd_config(std::string_view text,
+                                         const std::vector<std::string>& imported,
+                                         ContainerdRelease release) {
+  ContainerdConfig config;
+  std::vector<TomlDocument> files{parse_toml(text)};
+  for (const auto& other : imported) files.push_back(parse_toml(other));
+  config.problem = files.front().problem;
+  config.version = version_of(files.front().root, 1);
+  config.imports = strings_of(member(files.front().root, "imports"));
+  config.release = config.version >= 3 && release.generation < 2 ? recent_containerd : release;
+
+  TomlValue settings = TomlValue::object();
+  for (const auto& file : files) {
+    if (auto root = string_member(file.root, "root"); !root.empty()) config.root = root;
+    if (auto state = string_member(file.root, "state"); !state.empty()) config.state = state;
+    const auto more = image_settings(file.root, version_of(file.root, 1));
+    if (!more.is_object()) continue;
+    // In 1.x an imported file replaces a plugin's whole section; 2.x merges key by key.
+    if (config.release.generation == 1) settings = TomlValue::object();
+    settings.merge_patch(more);
+  }
+  const auto& registry = member(settings, "registry");
+  const auto config_path = string_member(registry, "config_path");
+  config.config_paths = split_paths(config_path);
+  config.config_path_has_colon = config_path.find(':') != std::string::npos;
+  config.has_mirrors = has_entries(member(registry, "mirrors"));
+  config.pulls_locally = pulls_locally(settings);
   return config;
+}
+
+std::vector<std::string> search_path(const ContainerdConfig& config, const std::string& hosts_dir) {
+  if (contains(config.config_paths, hosts_dir)) return config.config_paths;
+  const bool may_use_default =
+      uses_default_search_path(config) || !config.is_there ||
+      (config.config_paths.empty() && config.release == ContainerdRelease{});
+  if (may_use_default && hosts_dir == default_hosts_dir) return default_search_path();
+  return {hosts_dir};
+}
+
+std::vector<ConfigFault> config_faults(const ContainerdConfig& config, const std::string& file,
+                                       const std::string& hosts_dir) {
+  if (!config.is_there) {
+    return {{fmt::format("there is no {} here, so it can't be told whether containerd reads {}",
+                         file, hosts_dir),
+             "its config_path has to name that directory (--config FILE reads another file)"}};
+  }
+  std::vector<ConfigFault> faults;
+  if (!config.problem.empty()) faults.push_back({file + " is not TOML", "fix " + config.problem});
+  const auto set_path =
+      fmt::format("in {} under [plugins.\"{}\".registry] set config_path = \"{}\"", file,
+                  config.version >= 3 ? images_plugin : cri_plugin, hosts_dir);
+  const bool by_default = uses_default_search_path(config) && hosts_dir == default_hosts_dir;
+  const bool is_unknown = config.release == ContainerdRelease{};
+  const bool may_transfer =
+      !config.pulls_locally && (is_unknown || config.release >= ContainerdRelease{2, 1});
+  if (!by_default && !contains(config.config_paths, hosts_dir)) {
+    faults.push_back(
+        {fmt::format("pulls by Kubernetes will never ask waggle: config_path does not name {}",
+                     hosts_dir),
+         fmt::format("{}{}, then restart containerd", set_path,
+                     config.has_mirrors ? " and move its `mirrors` into hosts.toml files "
+                                          "(containerd allows one of the two)"
+                                        : "")});
+  } else if (may_transfer && (by_default || config.config_path_has_colon)) {
+    faults.push_back(
+        {fmt::format("{}pulls by Kubernetes will never ask waggle: containerd 2.1 and later pull "
+                     "through the transfer service, which reads {} as the name of one directory",
+                     is_unknown ? "unless this containerd is older than 2.1, " : "",
+                     by_default ? "the default config_path, a list with a colon,"
+                                : "a config_path with a colon"),
+         fmt::format("{} (or under [plugins.\"{}\"] set use_local_image_pull = true), then restart "
+                     "containerd",
+                     set_path, images_plugin)});
+  }
+  return faults;
 }
 
 std::vector<std::string> missing_settings(const ContainerdConfig& config, const std::string& file,
                                           const std::string& hosts_dir) {
-  const auto names = [&](const std::vector<std::string>& paths) {
-    return std::find(paths.begin(), paths.end(), hosts_dir) != paths.end();
-  };
-  if (!config.is_there) {
-    return {
-        fmt::format("there is no {} here, so it can't be told whether containerd reads {}: its "
-                    "config_path has to name it (--config FILE reads another one)",
-                    file, hosts_dir)};
-  }
-  std::vector<std::string> missing;
-  if (!config.problem.empty()) missing.push_back(fmt::format("mend {}: {}", file, config.problem));
-  if (!names(config.config_paths)) {
-    const bool is_new = config.version >= 3;
-    missing.push_back(fmt::format(
-        "for pulls by Kubernetes: in {} under [plugins.\"{}\".registry] set config_path = "
-        "\"{}\"{}, "
-        "then restart containerd",
-        file, is_new ? "io.containerd.cri.v1.images" : "io.containerd.grpc.v1.cri", hosts_dir,
-        config.has_mirrors ? " and move its `mirrors` into hosts.toml files (containerd allows one "
-                             "of the two)"
-                           : ""));
-  }
-  if (config.version >= 3 && !names(config.transfer_config_paths)) {
-    missing.push_back(
-        fmt::format("for `ctr images pull` and others that use the transfer service: in {} under "
-                    "[plugins.\"io.containerd.transfer.v1.local\"] set config_path = \"{}\"",
-                    file, hosts_dir));
-  }
-  return missing;
+  std::vector<std::string> lines;
+  for (const auto& fault : config_faults(config, file, hosts_dir))
+    lines.push_back(fault.what + "; " + fault.to_do);
+  return lines;
 }
 
 HostsFile parse_hosts_toml(std::string_view text) {
-  HostsFile file;
-  const toml::table document = parse_toml(text, file.problem);
-  file.server = document["server"].value_or("");
-  const auto* hosts = document["host"].as_table();
-  if (hosts == nullptr || hosts->is_inline()) return file;
-  for (const auto& [key, value] : *hosts) {
-    if (const auto* table = value.as_table()) file.hosts.push_back(read_host(key, *table));
+  auto document = parse_toml(text);
+  HostsFile file{string_member(document.root, "server"), {}, document.problem};
+  const auto& hosts = member(document.root, "host");
+  if (!hosts.is_object()) return file;
+  for (const auto& [key, table] : hosts.items()) {
+    if (!table.is_object()) continue;
+    // A table that only its subtables define begins where the first of them does.
+    HostEntry host{key, strings_of(member(table, "capabilities")), document.lines[{"host", key}]};
+    while (host.url.ends_with('/')) host.url.pop_back();
+    file.hosts.push_back(std::move(host));
   }
-  std::sort(file.hosts.begin(), file.hosts.end(),
-            [](const HostEntry& a, const HostEntry& b) { return a.line < b.line; });
   return file;
 }
 

@@ -1,7 +1,8 @@
-// What waggle reads of containerd's files: config.toml's root and config_path, hosts.toml's order
-// of hosts. toml++ parses; its exceptions and types end in the .cpp file.
+// What waggle reads of containerd's files: where config.toml makes it look for hosts.toml files,
+// and the order of hosts in one of them. See docs/runtimes.md.
 #pragma once
 
+#include <compare>
 #include <cstddef>
 #include <string>
 #include <string_view>
@@ -9,20 +10,57 @@
 
 namespace waggle::cli {
 
+inline constexpr const char* default_hosts_dir = "/etc/containerd/certs.d";
+
+/// A release of containerd; {0, 0} means unknown.
+struct ContainerdRelease {
+  int generation = 0;  ///< the 2 of 2.1
+  int feature = 0;     ///< the 1 of 2.1
+  auto operator<=>(const ContainerdRelease&) const = default;
+};
+/// Stands for a 2.x release whose number is unknown.
+inline constexpr ContainerdRelease recent_containerd{2, 999};
+
+/// Parses "1.7", "v2.1.4" or the output of `containerd --version`; unknown for anything else.
+[[nodiscard]] ContainerdRelease parse_containerd_release(std::string_view text);
+
 struct ContainerdConfig {
   std::string root = "/var/lib/containerd";
-  int version = 1;                                 ///< of the file's format; 3 since containerd 2.0
-  std::vector<std::string> config_paths;           ///< of the CRI plugin's registry section
-  std::vector<std::string> transfer_config_paths;  ///< of the transfer service (containerd 2.x)
-  bool has_mirrors = false;  ///< the older `registry.mirrors`, which excludes config_path
-  std::string problem;       ///< not empty: no TOML; "line 3: ..."
-  bool is_there = true;      ///< set by whoever read the text: there is such a file
+  std::string state = "/run/containerd";
+  int version = 1;                        ///< of the file's format; 3 since containerd 2.0
+  std::vector<std::string> imports;       ///< of the first file: paths and glob patterns
+  std::vector<std::string> config_paths;  ///< of the CRI plugin's registry section
+  bool config_path_has_colon = false;
+  bool has_mirrors = false;    ///< the older `registry.mirrors`, which excludes config_path
+  bool pulls_locally = false;  ///< a setting keeps CRI pulls out of the transfer service
+  std::string problem;         ///< not empty: no TOML; "line 3: ..."
+  bool is_there = true;        ///< set by whoever read the text: there is such a file
+  ContainerdRelease release;   ///< as given, but 2.x if only 2.x can read the file
 };
+/// @param imported  texts of the imported files, in the order in which containerd loads them
 /// @source containerd docs/cri/registry.md: one or more directories, separated by colons
-[[nodiscard]] ContainerdConfig parse_containerd_config(std::string_view toml);
+[[nodiscard]] ContainerdConfig parse_containerd_config(
+    std::string_view toml, const std::vector<std::string>& imported = {},
+    ContainerdRelease release = {});
 
-/// What to write into config.toml so that containerd reads `hosts_dir`; empty when it does.
+/// Splits a colon-separated list of directories and removes trailing slashes.
+[[nodiscard]] std::vector<std::string> split_paths(std::string_view list);
+
+/// The directories that containerd may search, in order. Always contains `hosts_dir`.
+[[nodiscard]] std::vector<std::string> search_path(const ContainerdConfig& config,
+                                                   const std::string& hosts_dir);
+
+struct ConfigFault {
+  std::string what;
+  std::string to_do;
+};
+/// Why pulls through CRI will not read `hosts_dir`; empty when they will.
 /// @param file  config.toml's name, for the text
+[[nodiscard]] std::vector<ConfigFault> config_faults(const ContainerdConfig& config,
+                                                     const std::string& file,
+                                                     const std::string& hosts_dir);
+
+/// config_faults, one sentence each.
 [[nodiscard]] std::vector<std::string> missing_settings(const ContainerdConfig& config,
                                                         const std::string& file,
                                                         const std::string& hosts_dir);
@@ -37,7 +75,7 @@ struct HostsFile {
   std::vector<HostEntry> hosts;  ///< in the file's order, which is containerd's order of asking
   std::string problem;           ///< not empty: no TOML, and containerd ignores the file
 };
-/// @source containerd docs/hosts.md; only tables `[host."URL"]` count
+/// @source containerd docs/hosts.md
 [[nodiscard]] HostsFile parse_hosts_toml(std::string_view toml);
 
 }  // namespace waggle::cli

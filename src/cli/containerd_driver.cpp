@@ -1,229 +1,158 @@
-// waggle containerd apply, show, revert: our host in front of each registry's hosts.toml.
-#include "cli/containerd_config.hpp"
+// waggle containerd apply, show, revert: carries out the plans of hosts_plan.hpp.
+#include "cli/containerd_files_driver.hpp"
 #include "cli/files_driver.hpp"
-#include "cli/hosts_toml.hpp"
+#include "cli/host_route.hpp"
+#include "cli/hosts_plan.hpp"
+#include "cli/setup_report.hpp"
 #include "cli/verb.hpp"
 
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <iterator>
 
 namespace waggle::cli {
 namespace {
 
 namespace fs = std::filesystem;
-using Json = nlohmann::ordered_json;
-constexpr const char* default_hosts_dir = "/etc/containerd/certs.d";
 
-/// What happened to one registry.
-struct Outcome {
-  std::string registry;
-  std::string file;
-  std::string state;    ///< one word or two, for scripts: "added", "unchanged", ...
-  std::string message;  ///< more, for people
-  bool failed = false;
-};
-
+/// containerd's files as the options locate them.
 struct Place {
   ContainerdConfig config;
-  std::string config_file;
-  fs::path hosts_dir;
+  std::string hosts_dir;
+  HostsTree tree;
 
   explicit Place(const ContainerdOptions& options)
-      : config(parse_containerd_config(read_text(options.config))), config_file(options.config) {
-    std::string dir = options.hosts_dir;
-    if (dir.empty() && !config.config_paths.empty()) dir = config.config_paths.front();
-    hosts_dir = dir.empty() ? default_hosts_dir : dir;
+      : config(load_containerd_config(options.config, options.release)) {
+    const auto given = split_paths(options.hosts_dir);
+    const auto& named = given.empty() ? config.config_paths : given;
+    hosts_dir = named.empty() ? default_hosts_dir : named.front();
+    tree = load_hosts_tree(given.size() > 1 ? given : search_path(config, hosts_dir), hosts_dir,
+                           config.release);
     std::error_code error;
-    config.is_there = fs::exists(options.config, error);
+    for (const auto& path : config.config_paths) {
+      const bool is_later_root = tree.roots.size() > 1 && path != hosts_dir;
+      if (options.in_container && is_later_root && !fs::exists(path, error))
+        tree.unseen_root = path;
+    }
   }
 
-  /// The directory that containerd reads for a registry; it takes "r_5000_" before "r:5000".
-  [[nodiscard]] fs::path directory(const std::string& registry) const {
-    const auto colon = registry.rfind(':');
-    if (colon == std::string::npos) return hosts_dir / registry;
-    const fs::path other =
-        hosts_dir / (registry.substr(0, colon) + "_" + registry.substr(colon + 1) + "_");
-    std::error_code error;
-    return fs::exists(other, error) ? other : hosts_dir / registry;
-  }
-
-  /// The registries asked for, or all that have a directory.
-  [[nodiscard]] std::vector<fs::path> directories(const ContainerdOptions& options) const {
-    std::vector<fs::path> chosen;
-    for (const auto& registry : options.registries) chosen.push_back(directory(registry));
-    return chosen.empty() ? directories_in(hosts_dir) : chosen;
+  [[nodiscard]] fs::path file(const std::string& name) const {
+    return fs::path(hosts_dir) / name / "hosts.toml";
   }
 };
 
-std::vector<std::string> files_in(const fs::path& directory) {
-  std::vector<std::string> names;
+/// Removes the file, and each directory that `apply` created and that is empty now.
+std::error_code remove_created(const fs::path& file, HostsOrigin origin) {
   std::error_code error;
-  for (fs::directory_iterator it(directory, error), end; !error && it != end; it.increment(error)) {
-    if (!it->is_directory(error)) names.push_back(it->path().filename().string());
-  }
-  std::sort(names.begin(), names.end());
-  return names;
+  std::error_code not_empty;
+  fs::remove(file, error);
+  if (!error && origin >= HostsOrigin::new_directory) fs::remove(file.parent_path(), not_empty);
+  return error;
 }
 
-/// Other mirrors behind ours: waggle does not ask them.
-std::string other_mirrors(const HostsFile& file, const std::string& ours) {
-  std::string others;
-  for (const auto& host : file.hosts) {
-    if (host.url != ours) others += (others.empty() ? "" : ", ") + host.url;
-  }
-  if (others.empty()) return {};
-  return "behind it: " + others +
-         "; waggle asks the registry itself unless upstream.registries names an endpoint";
-}
-
-/// What apply has to make for a registry's file.
-HostsOrigin origin_of(const fs::path& directory) {
+std::error_code write_hosts(const fs::path& file, const HostsChange& change) {
+  const auto mode = change.is_private ? private_file_mode : public_file_mode;
   std::error_code error;
-  if (fs::exists(directory / "hosts.toml", error)) return HostsOrigin::file;
-  if (fs::exists(directory, error)) return HostsOrigin::new_file;
-  if (fs::exists(directory.parent_path(), error)) return HostsOrigin::new_directory;
-  return fs::exists(directory.parent_path().parent_path(), error) ? HostsOrigin::new_hosts_dir
-                                                                  : HostsOrigin::new_config_dir;
+  const auto written = fs::exists(file.parent_path(), error)
+                           ? replace_text(file, change.text, mode)
+                           : create_directory_with(file, change.text, mode);
+  return written ? std::error_code()
+                 : std::error_code(written.error().value(), std::system_category());
 }
 
-Outcome apply(const fs::path& directory, HostsOrigin origin, const ContainerdOptions& options) {
-  const fs::path file = directory / "hosts.toml";
-  Outcome outcome{directory.filename().string(), file.string(), "", "", false};
-  std::error_code error;
-  const bool had_file = origin == HostsOrigin::file;
-  const std::string before = read_text(file);
-  const auto edit =
-      add_mirror(before, {options.mirror, !options.pull_only}, origin, files_in(directory));
-  if (!edit.problem.empty()) {
-    outcome.state = "refused";
-    outcome.message = edit.problem;
-    outcome.failed = true;
-    return outcome;
+std::vector<Outcome> carry_out(const Place& place, const std::vector<HostsChange>& changes) {
+  std::vector<Outcome> outcomes;
+  HostsOrigin created = HostsOrigin::file;
+  bool has_failed = false;
+  for (const auto& change : changes) {
+    const auto file = place.file(change.name);
+    std::error_code error;
+    if (change.action == HostsChange::Action::remove) {
+      error = remove_created(file, change.origin);
+      created = std::max(created, change.origin);
+    } else if (change.action == HostsChange::Action::write) {
+      error = has_failed && change.needs_earlier
+                  ? std::make_error_code(std::errc::operation_canceled)
+                  : write_hosts(file, change);
+    }
+    has_failed |= static_cast<bool>(error);
+    outcomes.push_back({change.name, file.string(), error ? "failed" : change.state,
+                        error ? error.message() : change.message,
+                        error || change.state == "refused"});
   }
-  outcome.message = other_mirrors(parse_hosts_toml(edit.text), options.mirror);
-  if (had_file && edit.text == before) {
-    const auto hosts = parse_hosts_toml(before).hosts;
-    const bool is_first = !hosts.empty() && hosts.front().url == options.mirror;
-    outcome.state = is_first ? "unchanged" : "not first";
-    if (!is_first) outcome.message = "written by hand behind others: move its section to the front";
-    return outcome;
-  }
-  fs::create_directories(directory, error);
-  if (const auto written = replace_text(file, edit.text); !written) {
-    outcome.state = "failed";
-    outcome.message = written.error().message();
-    outcome.failed = true;
-    return outcome;
-  }
-  outcome.state = had_file ? "added" : "created";
-  return outcome;
+  std::error_code not_empty;
+  const fs::path hosts_dir = place.hosts_dir;
+  if (created >= HostsOrigin::new_hosts_dir) fs::remove(hosts_dir, not_empty);
+  if (created == HostsOrigin::new_config_dir) fs::remove(hosts_dir.parent_path(), not_empty);
+  return outcomes;
 }
 
-/// @param made  raised to what apply had to make above the registry's directory
-Outcome revert(const fs::path& directory, HostsOrigin& made) {
-  const fs::path file = directory / "hosts.toml";
-  Outcome outcome{directory.filename().string(), file.string(), "unchanged", "", false};
-  const auto removal = remove_mirror(read_text(file));
-  if (!removal.removed) return outcome;
-  std::error_code error;
-  if (removal.text.empty() && removal.origin != HostsOrigin::file) {
-    fs::remove(file, error);
-    // Only when nothing else came to lie in it.
-    std::error_code not_empty;
-    if (!error && removal.origin >= HostsOrigin::new_directory) fs::remove(directory, not_empty);
-    made = std::max(made, removal.origin);
-  } else if (const auto written = replace_text(file, removal.text); !written) {
-    error = std::error_code(written.error().value(), std::system_category());
-  }
-  outcome.state = error ? "failed" : "reverted";
-  outcome.failed = static_cast<bool>(error);
-  if (error) outcome.message = error.message();
-  return outcome;
-}
-
-Outcome show(const fs::path& directory, const ContainerdOptions& options) {
-  const fs::path file = directory / "hosts.toml";
-  const auto hosts = parse_hosts_toml(read_text(file));
-  Outcome outcome{directory.filename().string(), file.string(), "without waggle", "", false};
-  if (!hosts.problem.empty()) {
+/// Describes the file that containerd reads for the registry.
+Outcome show(const Place& place, const std::string& name, const ContainerdOptions& options) {
+  Outcome outcome{name, place.file(name).string(), "without waggle", "", false};
+  const auto* directory = place.tree.lookup(name);
+  if (directory == nullptr) return outcome;
+  if (directory != place.tree.find(place.tree.own_root, name))
+    outcome.file = place.tree.path(*directory) + "/hosts.toml";
+  const auto text = directory->hosts_toml.value_or("");
+  const auto hosts = parse_hosts_toml(text);
+  outcome.failed = !hosts.problem.empty();
+  outcome.message = outcome.failed ? hosts.problem : invalid_setting(text, place.tree.release);
+  if (!outcome.message.empty()) {
     outcome.state = "not read";
-    outcome.message = hosts.problem;
-    outcome.failed = true;
     return outcome;
   }
+  std::vector<std::string> others;
   for (std::size_t i = 0; i < hosts.hosts.size(); ++i) {
-    if (hosts.hosts[i].url == options.mirror) outcome.state = i == 0 ? "first" : "not first";
+    if (hosts.hosts[i].url == options.mirror) {
+      outcome.state = i == 0 ? "first" : "not first";
+    } else {
+      others.push_back(hosts.hosts[i].url);
+    }
   }
-  outcome.message = other_mirrors(hosts, options.mirror);
+  if (!others.empty()) outcome.message = fmt::format("other hosts: {}", fmt::join(others, ", "));
   return outcome;
 }
 
 int report(const Options& options, const std::vector<Outcome>& outcomes,
-           const std::vector<std::string>& missing) {
-  const bool failed = std::any_of(outcomes.begin(), outcomes.end(),
-                                  [](const Outcome& outcome) { return outcome.failed; });
-  if (options.json) {
-    Json list = Json::array();
-    for (const auto& outcome : outcomes) {
-      list.push_back({{"registry", outcome.registry},
-                      {"file", outcome.file},
-                      {"state", outcome.state},
-                      {"message", outcome.message}});
-    }
-    fmt::print("{}\n", Json{{"registries", list}, {"containerd_needs", missing}}.dump(2));
-    return failed ? exit_failed : exit_ok;
-  }
-  for (const auto& outcome : outcomes) {
-    fmt::print("{:<10}  {}\n", outcome.state, outcome.file);
-    if (!outcome.message.empty()) fmt::print("{:<10}  {}\n", "", outcome.message);
-  }
-  if (!missing.empty()) fmt::print("\ncontainerd's own configuration:\n");
-  for (const auto& line : missing) fmt::print("  {}\n", line);
-  return failed ? exit_failed : exit_ok;
+           std::vector<std::string> missing) {
+  return report_setup(options, outcomes, &Outcome::file,
+                      {"containerd_needs", "containerd's own configuration", std::move(missing)});
 }
 
 }  // namespace
 
 int run_containerd_apply(const Options& options, const ContainerdOptions& containerd) {
   const Place place(containerd);
-  auto directories = place.directories(containerd);
-  if (containerd.registries.empty()) {
-    const fs::path standard = place.hosts_dir / "_default";
-    if (std::find(directories.begin(), directories.end(), standard) == directories.end())
-      directories.push_back(standard);
-  }
-  std::vector<Outcome> outcomes;
-  std::vector<HostsOrigin> origins;  // before any of them makes what the next one needs
-  std::transform(directories.begin(), directories.end(), std::back_inserter(origins), origin_of);
-  for (std::size_t i = 0; i < directories.size(); ++i)
-    outcomes.push_back(apply(directories[i], origins[i], containerd));
-  return report(options, outcomes,
-                missing_settings(place.config, place.config_file, place.hosts_dir.string()));
+  HostsRequest request{containerd.registries, containerd.mirror};
+  while (request.mirror_url.ends_with('/')) request.mirror_url.pop_back();
+  if (containerd.resolve_tags) request.tags = TagPolicy::always;
+  if (containerd.pull_only) request.tags = TagPolicy::never;
+  if (containerd.refresh && stale_directories(place.tree).empty()) return exit_ok;
+  return report(options, carry_out(place, plan_apply(place.tree, request)),
+                missing_settings(place.config, containerd.config, place.hosts_dir));
 }
 
 int run_containerd_show(const Options& options, const ContainerdOptions& containerd) {
   const Place place(containerd);
   std::vector<Outcome> outcomes;
-  for (const auto& directory : place.directories(containerd))
-    outcomes.push_back(show(directory, containerd));
+  for (const auto& registry : containerd.registries)
+    outcomes.push_back(show(place, place.tree.own_name(registry), containerd));
+  for (const auto& directory : place.tree.directories) {
+    if (containerd.registries.empty() && place.tree.lookup(directory.name) == &directory)
+      outcomes.push_back(show(place, directory.name, containerd));
+  }
   if (outcomes.empty() && !options.json)
-    fmt::print("no registry has a directory in {}\n", place.hosts_dir.string());
-  return report(options, outcomes,
-                missing_settings(place.config, place.config_file, place.hosts_dir.string()));
+    fmt::print("no registry has a directory in {}\n", place.hosts_dir);
+  auto missing = missing_settings(place.config, containerd.config, place.hosts_dir);
+  for (const auto& name : stale_directories(place.tree))
+    missing.push_back("the settings for " + name + " have changed: run `waggle containerd apply`");
+  return report(options, outcomes, std::move(missing));
 }
 
 int run_containerd_revert(const Options& options, const ContainerdOptions& containerd) {
   const Place place(containerd);
-  std::vector<Outcome> outcomes;
-  HostsOrigin made = HostsOrigin::file;
-  for (const auto& directory : place.directories(containerd))
-    outcomes.push_back(revert(directory, made));
-  std::error_code not_empty;
-  if (made >= HostsOrigin::new_hosts_dir) fs::remove(place.hosts_dir, not_empty);
-  if (made == HostsOrigin::new_config_dir) fs::remove(place.hosts_dir.parent_path(), not_empty);
-  return report(options, outcomes, {});
+  return report(options, carry_out(place, plan_revert(place.tree, containerd.registries)), {});
 }
 
 }  // namespace waggle::cli

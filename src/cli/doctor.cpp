@@ -64,7 +64,8 @@ std::vector<Finding> see_node(const Options& options, const DoctorOptions& docto
     }
   }
   check_listeners(strings_in(*report, "listeners"), findings);
-  check_containerd(doctor.containerd_config, strings_in(*report, "mirrors"), findings);
+  check_containerd(doctor, strings_in(*report, "mirrors"), findings);
+  check_registries(doctor.registries_config, findings);
   check_tainted(status->value("tainted", Json()), containerd_root(doctor), findings);
   return findings;
 }

@@ -4,8 +4,11 @@
 #include "base/endpoint.hpp"
 #include "base/random_source.hpp"
 #include "cli/api_client_driver.hpp"
-#include "cli/containerd_config.hpp"
+#include "cli/containerd_files_driver.hpp"
 #include "cli/files_driver.hpp"
+#include "cli/host_route.hpp"
+#include "cli/hosts_plan.hpp"
+#include "cli/registries_files_driver.hpp"
 
 #include <fmt/format.h>
 
@@ -29,12 +32,19 @@ bool is_ours(const std::string& url, const std::vector<std::string>& mirrors) {
 }
 
 /// Judges one hosts.toml; true when it names us.
-bool check_hosts_file(const fs::path& file, const std::vector<std::string>& mirrors,
-                      std::vector<Finding>& out) {
-  const auto hosts = parse_hosts_toml(read_text(file)).hosts;
+bool check_hosts_file(const HostsTree& tree, const HostDirectory& directory,
+                      const std::vector<std::string>& mirrors, std::vector<Finding>& out) {
+  const fs::path file = tree.path(directory) + "/hosts.toml";
+  const auto text = directory.hosts_toml.value_or("");
+  const auto hosts = parse_hosts_toml(text).hosts;
   const auto ours = std::find_if(hosts.begin(), hosts.end(),
                                  [&](const HostEntry& host) { return is_ours(host.url, mirrors); });
   if (ours == hosts.end()) return false;
+  if (const auto invalid = invalid_setting(text, tree.release); !invalid.empty()) {
+    out.push_back({"warn", "containerd", "containerd ignores " + file.string() + ": " + invalid,
+                   "correct that value"});
+    return false;
+  }
   const auto& abilities = ours->capabilities;
   const bool pulls =
       abilities.empty() || std::find(abilities.begin(), abilities.end(), "pull") != abilities.end();
@@ -84,36 +94,51 @@ std::vector<std::string> find_ingests(const std::string& root, const std::string
   return found;
 }
 
-void check_containerd(const std::string& config_file, const std::vector<std::string>& mirrors,
+void check_containerd(const DoctorOptions& options, const std::vector<std::string>& mirrors,
                       std::vector<Finding>& out) {
+  const std::string& file = options.containerd_config;
   std::error_code error;
-  const auto config = parse_containerd_config(read_text(config_file));
-  if (!fs::exists(config_file, error) && !fs::exists(config.root, error)) {
+  const auto config = load_containerd_config(file, options.containerd_release);
+  if (!fs::exists(file, error) && !fs::exists(config.root, error)) {
     out.push_back({"ok", "containerd", "not installed here", ""});
     return;
   }
-  if (config.config_paths.empty()) {
-    out.push_back(
-        {"warn", "containerd",
-         config_file + " sets no config_path: pulls by Kubernetes do not use waggle",
-         "set config_path = \"/etc/containerd/certs.d\" in the registry section of the CRI "
-         "plugin and restart containerd (docs/operations.md)"});
-    return;
+  const std::string hosts_dir =
+      config.config_paths.empty() ? default_hosts_dir : config.config_paths.front();
+  const auto faults = config_faults(config, file, hosts_dir);
+  for (const auto& fault : faults) out.push_back({"warn", "containerd", fault.what, fault.to_do});
+
+  const auto tree = load_hosts_tree(search_path(config, hosts_dir), hosts_dir, config.release);
+  for (const auto& name : stale_directories(tree)) {
+    out.push_back({"warn", "containerd",
+                   "waggle's files in " + hosts_dir + " hide newer settings for " + name,
+                   "run `waggle containerd apply` again"});
   }
+  if (!faults.empty()) return;
   std::string named;
-  for (const auto& path : config.config_paths) {
-    for (const auto& directory : directories_in(path)) {
-      if (check_hosts_file(directory / "hosts.toml", mirrors, out))
-        named += (named.empty() ? "" : ", ") + directory.filename().string();
-    }
+  for (const auto& directory : tree.directories) {
+    if (tree.lookup(directory.name) == &directory &&
+        check_hosts_file(tree, directory, mirrors, out))
+      named += (named.empty() ? "" : ", ") + directory.name;
   }
   const std::string mirror = mirrors.empty() ? "127.0.0.1:30000" : mirrors.front();
   if (named.empty()) {
     out.push_back({"warn", "containerd",
-                   "no hosts.toml below " + config.config_paths.front() + " names http://" + mirror,
+                   "no hosts.toml below " + hosts_dir + " names http://" + mirror,
                    "run `waggle containerd apply`"});
   } else {
     out.push_back({"ok", "containerd", "asks waggle first for: " + named, ""});
+  }
+}
+
+void check_registries(const std::string& config_file, std::vector<Finding>& out) {
+  const auto files = load_registries_files({.config = config_file});
+  if (!files.drop_in) return;
+  if (is_current(files)) {
+    out.push_back({"ok", "registries", files.drop_in_path + " is up to date", ""});
+  } else {
+    out.push_back({"warn", "registries", files.drop_in_path + " hides newer settings",
+                   "run `waggle registries apply` again"});
   }
 }
 

@@ -23,9 +23,12 @@ struct Finding {
                                                     const std::string& digest);
 
 /// Whether containerd asks one of `mirrors` (host:port).
-/// @param config_file  containerd's config.toml
-void check_containerd(const std::string& config_file, const std::vector<std::string>& mirrors,
+void check_containerd(const DoctorOptions& options, const std::vector<std::string>& mirrors,
                       std::vector<Finding>& out);
+
+/// Whether the drop-in of `waggle registries apply` is up to date; no finding if there is none.
+/// @param config_file  registries.conf
+void check_registries(const std::string& config_file, std::vector<Finding>& out);
 
 /// Wrong bytes that were given out within the last 24 h, and what containerd still holds of them.
 /// @param tainted  of /api/v1/status: digests, or objects with a `digest`; null when absent

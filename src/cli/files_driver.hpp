@@ -12,10 +12,19 @@ namespace waggle::cli {
 /// Empty when it cannot be read; for files that may be missing.
 [[nodiscard]] std::string read_text(const std::filesystem::path& path);
 
+inline constexpr unsigned public_file_mode = 0644;
+inline constexpr unsigned private_file_mode = 0600;
+
 /// Writes beside `path`, syncs and renames: readers see the old text or the new. Owner and mode of
-/// an existing file are kept; a new one gets 0644. A symbolic link stays one: its target is
-/// replaced.
-[[nodiscard]] Result<void> replace_text(const std::filesystem::path& path, const std::string& text);
+/// an existing file are kept; a new one gets `mode`, and no file gets more than private_file_mode
+/// if that is asked for. A symbolic link stays one: its target is replaced.
+[[nodiscard]] Result<void> replace_text(const std::filesystem::path& path, const std::string& text,
+                                        unsigned mode = public_file_mode);
+
+/// Creates the directory of `file` with the file already in it: readers never see it empty.
+/// Missing parents are created too.
+[[nodiscard]] Result<void> create_directory_with(const std::filesystem::path& file,
+                                                 const std::string& text, unsigned mode);
 
 /// The directories in `path`, sorted; none when it cannot be read.
 [[nodiscard]] std::vector<std::filesystem::path> directories_in(const std::filesystem::path& path);

@@ -2,6 +2,7 @@
 #include "cli/hosts_toml.hpp"
 
 #include "cli/containerd_config.hpp"
+#include "cli/toml_document.hpp"
 
 #include <fmt/format.h>
 
@@ -14,6 +15,7 @@ namespace {
 
 constexpr std::string_view begin_mark = "# waggle: begin";
 constexpr std::string_view end_mark = "# waggle: end";
+constexpr std::string_view copy_only_mark = "# waggle is not asked for this registry.\n";
 /// What the mark says beside, by HostsOrigin.
 constexpr std::array<std::string_view, 5> notes = {
     "", " (in a new file)", " (in a new directory)", " (in a new directory of a new directory)",
@@ -42,14 +44,23 @@ std::string certificate_keys(const std::vector<std::string>& files) {
   return text;
 }
 
-std::string block(const MirrorHost& mirror, HostsOrigin origin, const std::string& certificates) {
-  const std::string_view note = notes.at(static_cast<std::size_t>(origin));
-  return fmt::format(
-      "{}{}; `waggle containerd revert` removes it\n{}[host.\"{}\"]\n  capabilities = "
-      "[\"pull\"{}]\n"
-      "{}\n",
-      begin_mark, note, certificates, mirror.url, mirror.resolves_tags ? ", \"resolve\"" : "",
-      end_mark);
+std::string mirror_table(const MirrorHost& mirror) {
+  return fmt::format("[host.\"{}\"]\n  capabilities = [\"pull\"{}]\n", mirror.url,
+                     mirror.resolves_tags ? ", \"resolve\"" : "");
+}
+
+std::string block(HostsOrigin origin, const std::string& content) {
+  return fmt::format("{}{}; `waggle containerd revert` removes it\n{}{}\n", begin_mark,
+                     notes.at(static_cast<std::size_t>(origin)), content, end_mark);
+}
+
+/// True if `after` has every value of `before` in the same place.
+bool keeps_values(const TomlValue& before, const TomlValue& after) {
+  if (!before.is_object() || !after.is_object()) return before == after;
+  for (const auto& [key, value] : before.items()) {
+    if (!after.contains(key) || !keeps_values(value, after[key])) return false;
+  }
+  return true;
 }
 
 /// Where the `number`th line begins, counted from 1.
@@ -90,7 +101,7 @@ std::optional<Span> find_block(std::string_view text) {
 }  // namespace
 
 HostsEdit add_mirror(std::string_view toml, const MirrorHost& mirror, HostsOrigin origin,
-                     const std::vector<std::string>& certificates) {
+                     const std::vector<std::string>& certificates, const HostsExtras& extras) {
   const auto removal = remove_mirror(toml);
   const std::string& before = removal.text;
   const auto refuse = [&](std::string why) { return HostsEdit{std::string(toml), std::move(why)}; };
@@ -100,8 +111,9 @@ HostsEdit add_mirror(std::string_view toml, const MirrorHost& mirror, HostsOrigi
                                    [&](const HostEntry& host) { return host.url == mirror.url; });
   if (by_hand) return {before, {}};
 
-  std::string ours = block(mirror, removal.removed ? removal.origin : origin,
-                           before.empty() ? certificate_keys(certificates) : "");
+  std::string ours = block(removal.removed ? removal.origin : origin,
+                           (before.empty() ? certificate_keys(certificates) : "") + extras.keys +
+                               mirror_table(mirror) + extras.tables);
   const auto place = place_for_ours(before, file.hosts);
   std::string text = before;
   if (place == text.size() && !text.empty() && !text.ends_with('\n')) {
@@ -113,10 +125,24 @@ HostsEdit add_mirror(std::string_view toml, const MirrorHost& mirror, HostsOrigi
     text.insert(place, ours);
   }
   const auto after = parse_hosts_toml(text);
-  if (!after.problem.empty() || after.hosts.empty() || after.hosts.front().url != mirror.url) {
+  if (!after.problem.empty() || after.hosts.empty() || after.hosts.front().url != mirror.url ||
+      !keeps_values(parse_toml(before).root, parse_toml(text).root)) {
     return refuse("hosts are not written as tables [host.\"URL\"], so none can be put before them");
   }
   return {std::move(text), {}};
+}
+
+std::string block_without_mirror(HostsOrigin origin, const HostsExtras& extras) {
+  return block(origin, std::string(copy_only_mark) + extras.keys + extras.tables);
+}
+
+std::string mirror_in_block(std::string_view toml) {
+  const auto found = find_block(toml);
+  if (!found) return {};
+  const auto ours = toml.substr(found->begin, found->end - found->begin);
+  const auto hosts = parse_hosts_toml(ours).hosts;
+  if (hosts.empty() || ours.find(copy_only_mark) != std::string_view::npos) return {};
+  return hosts.front().url;
 }
 
 HostsRemoval remove_mirror(std::string_view toml) {

@@ -23,6 +23,12 @@ enum class HostsOrigin {
   new_config_dir,  ///< and containerd's own
 };
 
+/// More TOML for waggle's block, each line with its newline.
+struct HostsExtras {
+  std::string keys;    ///< top-level keys; only for a file without tables
+  std::string tables;  ///< hosts to ask after waggle
+};
+
 struct HostsEdit {
   std::string text;     ///< of the whole file; unchanged when there was nothing to do
   std::string problem;  ///< not empty: refused, and why; `text` is as it was
@@ -36,7 +42,14 @@ struct HostsEdit {
 /// @source containerd docs/hosts.md: hosts are asked in the order of their tables
 [[nodiscard]] HostsEdit add_mirror(std::string_view toml, const MirrorHost& mirror,
                                    HostsOrigin origin = HostsOrigin::file,
-                                   const std::vector<std::string>& certificates = {});
+                                   const std::vector<std::string>& certificates = {},
+                                   const HostsExtras& extras = {});
+
+/// A marked block that holds only `extras`; remove_mirror takes it out like any other.
+[[nodiscard]] std::string block_without_mirror(HostsOrigin origin, const HostsExtras& extras);
+
+/// The URL of waggle in the marked block; empty if there is no block or waggle is not in it.
+[[nodiscard]] std::string mirror_in_block(std::string_view toml);
 
 struct HostsRemoval {
   std::string text;

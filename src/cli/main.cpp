@@ -1,4 +1,5 @@
 // The `waggle` command: options, verbs, exit codes.
+#include "cli/containerd_config.hpp"
 #include "cli/verb.hpp"
 
 #include <fmt/format.h>
@@ -41,6 +42,13 @@ void add_cache(CLI::App& app, const Options& options, CacheOptions& cache, int& 
   unpin->callback([&] { code = run_unpin(options, cache.what); });
 }
 
+void add_containerd_version(CLI::App& verb, std::string& release) {
+  verb.add_option("--containerd-version", release, "such as 1.7 or 2.1 (default: detected)")
+      ->check([](const std::string& text) {
+        return parse_containerd_release(text).generation > 0 ? "" : "not a version such as 2.1";
+      });
+}
+
 /// `waggle containerd apply|show|revert`.
 void add_containerd(CLI::App& app, const Options& options, ContainerdOptions& containerd,
                     int& code) {
@@ -50,7 +58,8 @@ void add_containerd(CLI::App& app, const Options& options, ContainerdOptions& co
       ->capture_default_str();
   verb->add_option("--hosts-dir", containerd.hosts_dir,
                    "directory of hosts.toml files (default: config_path of config.toml, else "
-                   "/etc/containerd/certs.d)");
+                   "/etc/containerd/certs.d); of a list A:B the first is written to");
+  add_containerd_version(*verb, containerd.release);
   verb->add_option("--mirror", containerd.mirror, "waggled's mirror.bind as a URL")
       ->capture_default_str();
   const auto add = [&](const char* name, const char* text, auto run) {
@@ -60,10 +69,61 @@ void add_containerd(CLI::App& app, const Options& options, ContainerdOptions& co
     action->callback([&options, &containerd, &code, run] { code = run(options, containerd); });
     return action;
   };
-  add("apply", "ask waggle first; everything else in the files stays", run_containerd_apply)
-      ->add_flag("--pull-only", containerd.pull_only, "tags are resolved without waggle");
+  auto* apply =
+      add("apply", "ask waggle first; everything else in the files stays", run_containerd_apply);
+  auto* pull_only =
+      apply->add_flag("--pull-only", containerd.pull_only, "tags are resolved without waggle");
+  apply
+      ->add_flag("--resolve-tags", containerd.resolve_tags,
+                 "waggle resolves tags also in front of another mirror")
+      ->excludes(pull_only);
+  apply->add_flag("--refresh", containerd.refresh,
+                  "do nothing unless an earlier apply is out of date");
+  apply->add_flag("--in-container", containerd.in_container,
+                  "a directory of config_path that is missing here may exist on the node");
   add("show", "which registries ask waggle", run_containerd_show);
   add("revert", "take out what apply added", run_containerd_revert);
+}
+
+/// `waggle registries apply|show|revert`.
+void add_registries(CLI::App& app, const Options& options, RegistriesOptions& registries,
+                    int& code) {
+  auto* verb = app.add_subcommand("registries",
+                                  "make waggle a mirror for podman, CRI-O, buildah and skopeo");
+  verb->require_subcommand(1);
+  verb->add_option("--config", registries.config, "their registries.conf")->capture_default_str();
+  verb->add_option("--drop-in-dir", registries.drop_in_dirs,
+                   "directory of drop-ins (default: --config with .d appended); if repeated, all "
+                   "are read and the last is written to")
+      ->allow_extra_args(false);
+  verb->add_option("--mirror", registries.mirror, "waggled's mirror.bind as a URL")
+      ->capture_default_str();
+  const auto add = [&](const char* name, const char* text, auto run) {
+    auto* action = verb->add_subcommand(name, text);
+    action->add_option("REGISTRY", registries.registries,
+                       "docker.io, registry.example:5000 (default: all that the files name)");
+    action->callback([&options, &registries, &code, run] { code = run(options, registries); });
+    return action;
+  };
+  add("apply", "write a drop-in that asks waggle first", run_registries_apply)
+      ->add_flag("--resolve-tags", registries.resolve_tags,
+                 "waggle resolves tags also in front of another mirror");
+  add("show", "which registries ask waggle", run_registries_show);
+  add("revert", "take out what apply added", run_registries_revert);
+}
+
+void add_doctor(CLI::App& app, const Options& options, DoctorOptions& doctor, int& code) {
+  auto* verb = app.add_subcommand("doctor", "what is wrong with this node, and what to do");
+  verb->add_option("--config", doctor.config, "waggled's configuration")->capture_default_str();
+  verb->add_option("--containerd-config", doctor.containerd_config, "containerd's config.toml")
+      ->capture_default_str();
+  verb->add_option("--containerd-root", doctor.containerd_root,
+                   "containerd's root directory (default: as its configuration says)");
+  add_containerd_version(*verb, doctor.containerd_release);
+  verb->add_option("--registries-config", doctor.registries_config,
+                   "registries.conf of podman and CRI-O")
+      ->capture_default_str();
+  verb->callback([&] { code = run_doctor(options, doctor); });
 }
 
 /// `waggle bench random|scan|pull`.
@@ -148,15 +208,7 @@ int run(int argc, char** argv) {
   reload->add_flag("--force", force, "also when the new cluster keys cut off live members");
   reload->callback([&] { code = run_reload(options, force); });
   DoctorOptions doctor;
-  auto* doctor_verb = app.add_subcommand("doctor", "what is wrong with this node, and what to do");
-  doctor_verb->add_option("--config", doctor.config, "waggled's configuration")
-      ->capture_default_str();
-  doctor_verb
-      ->add_option("--containerd-config", doctor.containerd_config, "containerd's config.toml")
-      ->capture_default_str();
-  doctor_verb->add_option("--containerd-root", doctor.containerd_root,
-                          "containerd's root directory (default: as its configuration says)");
-  doctor_verb->callback([&] { code = run_doctor(options, doctor); });
+  add_doctor(app, options, doctor, code);
   auto* keygen = app.add_subcommand("keygen", "make a cluster key");
   keygen->add_option("FILE,-o,--output", file, "file to create (0600); - or none: standard output");
   keygen->callback([&] { code = run_keygen(file); });
@@ -164,6 +216,8 @@ int run(int argc, char** argv) {
   add_cache(app, options, cache, code);
   ContainerdOptions containerd;
   add_containerd(app, options, containerd, code);
+  RegistriesOptions registries;
+  add_registries(app, options, registries, code);
   OverlaybdOptions overlaybd;
   add_overlaybd(app, options, overlaybd, code);
   BenchOptions bench;

@@ -24,7 +24,9 @@ struct Options {
 struct DoctorOptions {
   std::string config = "/etc/waggle/waggle.yaml";  ///< read when the daemon does not answer
   std::string containerd_config = "/etc/containerd/config.toml";
-  std::string containerd_root;  ///< empty: what containerd's configuration says
+  std::string containerd_root;     ///< empty: what containerd's configuration says
+  std::string containerd_release;  ///< empty: detected
+  std::string registries_config = "/etc/containers/registries.conf";
 };
 
 /// Where `waggle containerd` works, and what it writes.
@@ -32,8 +34,21 @@ struct ContainerdOptions {
   std::string config = "/etc/containerd/config.toml";
   std::string hosts_dir;  ///< empty: what config.toml says, else /etc/containerd/certs.d
   std::string mirror = "http://127.0.0.1:30000";
-  bool pull_only = false;               ///< tags are resolved by the next host
+  bool pull_only = false;     ///< tags are resolved by the next host
+  bool resolve_tags = false;  ///< by waggle, also in front of another mirror
+  bool refresh = false;       ///< do nothing unless an earlier apply is out of date
+  bool in_container = false;  ///< a missing directory of config_path may exist on the node
+  std::string release;        ///< of containerd; empty: detected
   std::vector<std::string> registries;  ///< empty: `_default` and every directory there is
+};
+
+/// Where `waggle registries` works, and what it writes.
+struct RegistriesOptions {
+  std::string config = "/etc/containers/registries.conf";
+  std::vector<std::string> drop_in_dirs;  ///< the last is written to; empty: `config` + ".d"
+  std::string mirror = "http://127.0.0.1:30000";
+  bool resolve_tags = false;            ///< by waggle, also in front of another mirror
+  std::vector<std::string> registries;  ///< empty: docker.io and all that the files name
 };
 
 struct OverlaybdOptions {
@@ -91,6 +106,11 @@ struct BenchOptions {
 [[nodiscard]] int run_containerd_show(const Options& options, const ContainerdOptions& containerd);
 [[nodiscard]] int run_containerd_revert(const Options& options,
                                         const ContainerdOptions& containerd);
+/// Each prints a line per registry. exit_failed when a file could not be read or written.
+[[nodiscard]] int run_registries_apply(const Options& options, const RegistriesOptions& registries);
+[[nodiscard]] int run_registries_show(const Options& options, const RegistriesOptions& registries);
+[[nodiscard]] int run_registries_revert(const Options& options,
+                                        const RegistriesOptions& registries);
 [[nodiscard]] int run_overlaybd_apply(const Options& options, const OverlaybdOptions& overlaybd);
 [[nodiscard]] int run_overlaybd_show(const Options& options, const OverlaybdOptions& overlaybd);
 [[nodiscard]] int run_overlaybd_revert(const Options& options, const OverlaybdOptions& overlaybd);

@@ -18,11 +18,11 @@ def _field(number, content):
 class _Runtime:
     """What a containerd with CRI can do besides: laid over Containerd and Containerd2."""
 
-    def pull_by_cri(self, image, reference, user=None):
+    def pull_by_cri(self, image, reference, user=None, host=HOST):
         """PullImage of `reference`, ":TAG" or "@DIGEST"; `user` (name, password) as kubelet sends a pull secret.
 
         Debian 12 has no crictl; a call of gRPC is one POST of HTTP/2, which curl can do."""
-        name = f"{HOST}/{image.repo}{reference}"
+        name = f"{host}/{image.repo}{reference}"
         message = _field(1, _field(1, name.encode()))
         if user:
             message += _field(2, b"".join(_field(1 + i, word.encode()) for i, word in enumerate(user)))
@@ -33,6 +33,12 @@ class _Runtime:
             input=b"\0" + struct.pack("!I", len(message)) + message, capture_output=True, timeout=160)
         if ran.returncode != 0 or b"grpc-status: 0\r\n" not in ran.stdout:
             raise AssertionError(f"CRI's PullImage {name} failed: {ran.stdout!r} {ran.stderr!r}")
+
+    def digest_by_cri(self, name):
+        """The digest under which a CRI pull stored the image `name`."""
+        listed = subprocess.run(self._ctr("--namespace", "k8s.io", "images", "ls", f"name=={name}"), check=True,
+                                capture_output=True, text=True, timeout=30)
+        return listed.stdout.splitlines()[1].split()[2]
 
     @property
     def _content(self):

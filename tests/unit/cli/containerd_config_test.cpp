@@ -38,9 +38,8 @@ TEST_SUITE("cli/containerd_config") {
               .empty());
     REQUIRE(missing("version = 2").size() == 1);
     CHECK(missing("version = 2")[0].find("io.containerd.grpc.v1.cri") != std::string::npos);
-    REQUIRE(missing("version = 3").size() == 2);
+    REQUIRE(missing("version = 3").size() == 1);
     CHECK(missing("version = 3")[0].find("io.containerd.cri.v1.images") != std::string::npos);
-    CHECK(missing("version = 3")[1].find("io.containerd.transfer.v1.local") != std::string::npos);
     const auto old = missing(
         "[plugins.\"io.containerd.grpc.v1.cri\".registry.mirrors.\"docker.io\"]\nendpoint = "
         "[\"x\"]");
@@ -51,6 +50,68 @@ TEST_SUITE("cli/containerd_config") {
     const auto unknown = missing_settings(absent, "c.toml", "/etc/containerd/certs.d");
     REQUIRE(unknown.size() == 1);
     CHECK(unknown[0].find("no c.toml here") != std::string::npos);
+  }
+
+  TEST_CASE("a colon is a fault exactly when CRI pulls through the transfer service") {
+    const auto faults = [](const std::string& more, ContainerdRelease release) {
+      const auto text =
+          "version = 2\n[plugins.'io.containerd.grpc.v1.cri']\nregistry.config_path = '/a/:/b'\n" +
+          more;
+      return config_faults(parse_containerd_config(text, {}, release), "c.toml", "/a").size();
+    };
+    CHECK(faults("", {1, 7}) == 0);
+    CHECK(faults("", {2, 0}) == 0);
+    CHECK(faults("", {2, 1}) == 1);
+    CHECK(faults("", {}) == 1);
+    CHECK(faults("max_concurrent_downloads = 3", {2, 1}) == 1);
+    for (const char* local :
+         {"max_concurrent_downloads = 5", "containerd.discard_unpacked_layers = true",
+          "containerd.disable_snapshot_annotations = false", "image_pull_with_sync_fs = true",
+          "registry.configs.'a.test'.auth.username = 'me'",
+          "[plugins.'io.containerd.cri.v1.images']\nuse_local_image_pull = true"}) {
+      CAPTURE(local);
+      CHECK(faults(local, {2, 1}) == 0);
+    }
+  }
+
+  TEST_CASE("since 2.2 an empty config_path means two directories") {
+    const std::string local =
+        "version = 3\n[plugins.'io.containerd.cri.v1.images']\nuse_local_image_pull = true";
+    const auto config = parse_containerd_config(local, {}, {2, 2});
+    CHECK(search_path(config, default_hosts_dir) ==
+          Strings{"/etc/containerd/certs.d", "/etc/docker/certs.d"});
+    CHECK(config_faults(config, "c.toml", default_hosts_dir).empty());
+    const auto older = parse_containerd_config(local, {}, {2, 1});
+    CHECK(search_path(older, default_hosts_dir).size() == 1);
+    CHECK(config_faults(older, "c.toml", default_hosts_dir).size() == 1);
+  }
+
+  TEST_CASE("an import replaces the CRI section in 1.x and is merged into it in 2.x") {
+    const std::string main =
+        "version = 2\n[plugins.'io.containerd.grpc.v1.cri'.registry]\nconfig_path = '/a'";
+    const Strings imported{
+        "version = 2\n[plugins.'io.containerd.grpc.v1.cri']\nsandbox_image = 'x'"};
+    CHECK(parse_containerd_config(main, imported, {1, 7}).config_paths.empty());
+    CHECK(parse_containerd_config(main, imported, {2, 0}).config_paths == Strings{"/a"});
+  }
+
+  TEST_CASE("each version of the file has its own name for the CRI section") {
+    CHECK(parse_containerd_config("[plugins.cri.registry]\nconfig_path = '/a'").config_paths ==
+          Strings{"/a"});
+    CHECK(parse_containerd_config(
+              "version = 3\n[plugins.'io.containerd.grpc.v1.cri'.registry]\nconfig_path = '/a'")
+              .config_paths.empty());
+  }
+
+  TEST_CASE("releases as containerd --version prints them") {
+    CHECK(parse_containerd_release(
+              "containerd github.com/containerd/containerd 1.6.20~ds1 1.6.20~ds1-1") ==
+          ContainerdRelease{1, 6});
+    CHECK(
+        parse_containerd_release("containerd github.com/containerd/containerd/v2 v2.1.4 75cb2b7") ==
+        ContainerdRelease{2, 1});
+    for (const char* text : {"", "2", "2.", "new"})
+      CHECK(parse_containerd_release(text) == ContainerdRelease{});
   }
 
   TEST_CASE("hosts in their order, with their capabilities") {

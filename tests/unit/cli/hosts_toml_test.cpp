@@ -92,8 +92,8 @@ TEST_SUITE("cli/hosts_toml") {
   }
 
   TEST_CASE("what is no TOML, or has hosts in another form, is refused with a reason") {
-    for (const char* bad :
-         {"server = \n", "host = { \"https://x\" = { } }\n", "[host]\n[host.]\n"}) {
+    for (const char* bad : {"server = \n", "host = { \"https://x\" = { } }\n", "[host]\n[host.]\n",
+                            "[host]\n\"https://x\" = { skip_verify = true }\n"}) {
       CAPTURE(bad);
       const auto edit = add_mirror(bad, ours);
       CHECK(!edit.problem.empty());
