@@ -25,6 +25,11 @@ registries: []
 containerd:
   configure: true                # write hosts.toml files when a pod starts, take them out again when it ends
   hostsDir: /etc/containerd/certs.d   # `config_path` of containerd's configuration (k3s: /var/lib/rancher/k3s/agent/etc/containerd/certs.d)
+  # More directories with certificates, mounted read-only and created if missing: the rest of `config_path`.
+  # null = [/etc/docker/certs.d] with the default hostsDir, else none.
+  otherCertsDirs: null
+  resolveTags: false             # true: waggle resolves tags also where hosts.toml names another mirror (docs/runtimes.md)
+  version: ""                    # containerd's, as "1.7"; "" = judged by its config.toml
   contentStore: /var/lib/containerd/io.containerd.content.v1.content   # mounted read-only; "" = not mounted
 
 # Credentials for upstream registries: a Secret of type kubernetes.io/dockerconfigjson.

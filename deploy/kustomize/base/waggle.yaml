@@ -186,7 +186,9 @@ spec:
             - containerd
             - --hosts-dir=/etc/containerd/certs.d
             - --mirror=http://127.0.0.1:30000
+            - --config=/etc/containerd/config.toml
             - apply
+            - --in-container
           securityContext:
             runAsGroup: 0
             runAsUser: 0
@@ -195,7 +197,9 @@ spec:
             readOnlyRootFilesystem: true
             capabilities: { drop: [ALL] }
           volumeMounts:
+            - { name: containerd-config, mountPath: /etc/containerd, readOnly: true }
             - { name: containerd-hosts, mountPath: /etc/containerd/certs.d }
+            - { name: certs-0, mountPath: /etc/docker/certs.d, readOnly: true }
       containers:
         - name: waggled
           image: "localhost/waggle:0.1.0"
@@ -240,14 +244,26 @@ spec:
             - { name: cache, mountPath: /var/lib/waggle }
             - { name: run, mountPath: /run/waggle }
             - { name: containerd-content, mountPath: /var/lib/containerd/io.containerd.content.v1.content, readOnly: true }
-        # Takes waggle out of containerd's configuration when the pod ends, for whatever reason it does.
+            - { name: containerd-config, mountPath: /etc/containerd, readOnly: true }
+            - { name: containerd-hosts, mountPath: /etc/containerd/certs.d, readOnly: true }
+            - { name: certs-0, mountPath: /etc/docker/certs.d, readOnly: true }
+        # Takes waggle out of containerd's configuration when the pod ends, for whatever reason it does. Until then it
+        # refreshes waggle's files, which would hide a certificate or mirror that the node gets later.
         - name: containerd-revert
           image: "localhost/waggle:0.1.0"
           imagePullPolicy: IfNotPresent
           command:
             - sh
             - -c
-            - trap 'exec waggle containerd --hosts-dir=/etc/containerd/certs.d revert' TERM; while sleep 86400 & wait $!; do :; done
+            - trap 'exec waggle containerd --hosts-dir=/etc/containerd/certs.d revert' TERM; while sleep 30 & wait $!; do "$@" --refresh; done
+            - sh
+            - waggle
+            - containerd
+            - --hosts-dir=/etc/containerd/certs.d
+            - --mirror=http://127.0.0.1:30000
+            - --config=/etc/containerd/config.toml
+            - apply
+            - --in-container
           resources:
             requests: { cpu: 1m, memory: 4Mi }
             limits: { memory: 32Mi }
@@ -259,7 +275,9 @@ spec:
             readOnlyRootFilesystem: true
             capabilities: { drop: [ALL] }
           volumeMounts:
+            - { name: containerd-config, mountPath: /etc/containerd, readOnly: true }
             - { name: containerd-hosts, mountPath: /etc/containerd/certs.d }
+            - { name: certs-0, mountPath: /etc/docker/certs.d, readOnly: true }
       volumes:
         - name: config
           configMap: { name: waggle }
@@ -271,5 +289,9 @@ spec:
           hostPath: { path: /var/lib/waggle, type: DirectoryOrCreate }
         - name: containerd-hosts
           hostPath: { path: /etc/containerd/certs.d, type: DirectoryOrCreate }
+        - name: containerd-config
+          hostPath: { path: /etc/containerd, type: DirectoryOrCreate }
+        - name: certs-0
+          hostPath: { path: /etc/docker/certs.d, type: DirectoryOrCreate }
         - name: containerd-content
           hostPath: { path: /var/lib/containerd/io.containerd.content.v1.content, type: DirectoryOrCreate }

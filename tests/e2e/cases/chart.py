@@ -45,6 +45,23 @@ def _(context):
     expect(count >= len(GOOD) + 2, f"only {count} configurations were found")
 
 
+@case("the chart mounts containerd's configuration and certificates read-only, and only where the node has that layout")
+def _(_context):
+    def mounts(containerd):
+        """{path: how many of its mounts are writable}"""
+        code, manifests, complaint = render({"containerd": {"contentStore": "", **containerd}})
+        expect_equal(code, 0, complaint)
+        found = re.findall(r"name: (?:containerd-|certs-)\w+, mountPath: ([^ ,]+)(, readOnly: true)?", manifests)
+        return {path: found.count((path, "")) for path, _ in found}
+
+    expect_equal(mounts({}), {"/etc/containerd": 0, "/etc/containerd/certs.d": 2, "/etc/docker/certs.d": 0}, "defaults")
+    k3s = "/var/lib/rancher/k3s/agent/etc/containerd"
+    expect_equal(mounts({"hostsDir": k3s + "/certs.d"}), {k3s: 0, k3s + "/certs.d": 2}, "k3s")
+    expect_equal(mounts({"hostsDir": "/etc/hosts.d", "otherCertsDirs": ["/opt/certs"]}),
+                 {"/etc/hosts.d": 2, "/opt/certs": 0}, "directories of the user's own")
+    expect_equal(mounts({"configure": False}), {}, "without configuration")
+
+
 @case("the plain manifests are those of the chart as it is", needs_daemon=False)
 def _(_context):
     done = subprocess.run([os.path.join(ROOT, "dev.d", "manifests.sh"), "--check"], capture_output=True, text=True, timeout=60)

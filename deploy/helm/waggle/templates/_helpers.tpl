@@ -54,6 +54,45 @@ runAsNonRoot: false
 {{ include "waggle.locked" . }}
 {{- end -}}
 
+{{/* The node's directories that are mounted read-only beside hostsDir, as JSON: {"config": DIR or "", "certs": [DIR]}.
+config.toml lies beside certs.d in containerd's own layout and in that of k3s and RKE2. */}}
+{{- define "waggle.containerdDirs" -}}
+{{- $c := .Values.containerd -}}
+{{- $parent := dir (clean $c.hostsDir) -}}
+{{- $certs := $c.otherCertsDirs -}}
+{{- if kindIs "invalid" $certs -}}
+{{- $certs = ternary (list "/etc/docker/certs.d") list (and $c.configure (eq $parent "/etc/containerd")) -}}
+{{- end -}}
+{{- $config := ternary $parent "" (and $c.configure (eq (base $parent) "containerd")) -}}
+{{- dict "config" $config "certs" (ternary (without $certs $c.hostsDir) $certs $c.configure | uniq) | toJson -}}
+{{- end -}}
+
+{{/* Their mounts and that of hostsDir: (dict "root" $ "writable" BOOL) */}}
+{{- define "waggle.containerdMounts" -}}
+{{- $c := .root.Values.containerd -}}
+{{- $dirs := include "waggle.containerdDirs" .root | fromJson -}}
+{{- with $dirs.config }}
+- { name: containerd-config, mountPath: {{ . }}, readOnly: true }
+{{- end }}
+{{- if $c.configure }}
+- { name: containerd-hosts, mountPath: {{ $c.hostsDir }}{{ if not .writable }}, readOnly: true{{ end }} }
+{{- end }}
+{{- range $index, $dir := $dirs.certs }}
+- { name: certs-{{ $index }}, mountPath: {{ $dir }}, readOnly: true }
+{{- end }}
+{{- end -}}
+
+{{/* The words of `waggle containerd apply`, as a JSON list. */}}
+{{- define "waggle.containerdApply" -}}
+{{- $c := .Values.containerd -}}
+{{- $words := list "waggle" "containerd" (printf "--hosts-dir=%s" $c.hostsDir) (printf "--mirror=http://127.0.0.1:%v" .Values.ports.mirror) -}}
+{{- with (include "waggle.containerdDirs" . | fromJson).config }}{{ $words = append $words (printf "--config=%s/config.toml" .) }}{{ end -}}
+{{- with $c.version }}{{ $words = append $words (printf "--containerd-version=%s" .) }}{{ end -}}
+{{- $words = concat $words (list "apply" "--in-container") -}}
+{{- if $c.pullOnly }}{{ $words = append $words "--pull-only" }}{{ else if $c.resolveTags }}{{ $words = append $words "--resolve-tags" }}{{ end -}}
+{{- concat $words .Values.registries | toJson -}}
+{{- end -}}
+
 {{/* What a role may change, its values laid over the chart's: (dict "root" $ "role" NAME), "" for all other nodes. */}}
 {{- define "waggle.roleValues" -}}
 {{- $common := pick .root.Values "cache" "config" "resources" "nodeSelector" | deepCopy -}}

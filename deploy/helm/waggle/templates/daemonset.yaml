@@ -108,22 +108,12 @@ spec:
           image: {{ include "waggle.image" $ | quote }}
           imagePullPolicy: {{ $v.image.pullPolicy }}
           command:
-            - waggle
-            - containerd
-            - --hosts-dir={{ $v.containerd.hostsDir }}
-            - --mirror=http://127.0.0.1:{{ $v.ports.mirror }}
-            - apply
-            {{- if $v.containerd.pullOnly }}
-            - --pull-only
-            {{- end }}
-            {{- range $v.registries }}
-            - {{ . | quote }}
-            {{- end }}
+            {{- include "waggle.containerdApply" $ | fromJsonArray | toYaml | nindent 12 }}
           securityContext:
             runAsGroup: 0
             {{- include "waggle.nodeFiles" $ | nindent 12 }}
           volumeMounts:
-            - { name: containerd-hosts, mountPath: {{ $v.containerd.hostsDir }} }
+            {{- include "waggle.containerdMounts" (dict "root" $ "writable" true) | trim | nindent 12 }}
         {{- end }}
       {{- end }}
       containers:
@@ -177,15 +167,21 @@ spec:
             {{- if $v.containerd.contentStore }}
             - { name: containerd-content, mountPath: {{ $v.containerd.contentStore }}, readOnly: true }
             {{- end }}
+            {{- with include "waggle.containerdMounts" (dict "root" $ "writable" false) | trim }}
+            {{- . | nindent 12 }}
+            {{- end }}
         {{- if $v.containerd.configure }}
-        # Takes waggle out of containerd's configuration when the pod ends, for whatever reason it does.
+        # Takes waggle out of containerd's configuration when the pod ends, for whatever reason it does. Until then it
+        # refreshes waggle's files, which would hide a certificate or mirror that the node gets later.
         - name: containerd-revert
           image: {{ include "waggle.image" $ | quote }}
           imagePullPolicy: {{ $v.image.pullPolicy }}
           command:
             - sh
             - -c
-            - trap 'exec waggle containerd --hosts-dir={{ $v.containerd.hostsDir }} revert' TERM; while sleep 86400 & wait $!; do :; done
+            - trap 'exec waggle containerd --hosts-dir={{ $v.containerd.hostsDir }} revert' TERM; while sleep 30 & wait $!; do "$@" --refresh; done
+            - sh
+            {{- include "waggle.containerdApply" $ | fromJsonArray | toYaml | nindent 12 }}
           resources:
             requests: { cpu: 1m, memory: 4Mi }
             limits: { memory: 32Mi }
@@ -193,7 +189,7 @@ spec:
             runAsGroup: 0
             {{- include "waggle.nodeFiles" $ | nindent 12 }}
           volumeMounts:
-            - { name: containerd-hosts, mountPath: {{ $v.containerd.hostsDir }} }
+            {{- include "waggle.containerdMounts" (dict "root" $ "writable" true) | trim | nindent 12 }}
         {{- end }}
       volumes:
         - name: config
@@ -220,6 +216,15 @@ spec:
         {{- if $v.containerd.configure }}
         - name: containerd-hosts
           hostPath: { path: {{ $v.containerd.hostsDir }}, type: DirectoryOrCreate }
+        {{- end }}
+        {{- $dirs := include "waggle.containerdDirs" $ | fromJson }}
+        {{- with $dirs.config }}
+        - name: containerd-config
+          hostPath: { path: {{ . }}, type: DirectoryOrCreate }
+        {{- end }}
+        {{- range $index, $dir := $dirs.certs }}
+        - name: certs-{{ $index }}
+          hostPath: { path: {{ $dir }}, type: DirectoryOrCreate }
         {{- end }}
         {{- if $v.containerd.contentStore }}
         - name: containerd-content
