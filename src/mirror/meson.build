@@ -5,7 +5,7 @@ mirror_core_dep = declare_dependency(link_with: mirror_core_lib, dependencies: [
 
 mirror_lib = static_library('waggle_mirror',
   'access_driver.cpp', 'blob_answer_driver.cpp', 'blobs_driver.cpp', 'credential_helper_driver.cpp', 'file_lanes_driver.cpp', 'http_connection_driver.cpp', 'http_server_driver.cpp', 'name_resolver_driver.cpp', 'oci_driver.cpp',
-  'upstream_auth_driver.cpp', 'upstream_connection_driver.cpp', 'upstream_driver.cpp', 'upstream_pool_driver.cpp',
+  'upstream_auth_driver.cpp', 'upstream_channel_driver.cpp', 'upstream_connection_driver.cpp', 'upstream_driver.cpp', 'upstream_pool_driver.cpp',
   'watchdog_driver.cpp',
   implicit_include_directories: false, dependencies: [mirror_core_dep, asio_dep, json_dep])
 mirror_dep = declare_dependency(link_with: mirror_lib, dependencies: [mirror_core_dep, asio_dep])

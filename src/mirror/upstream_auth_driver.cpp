@@ -5,6 +5,7 @@
 #include "base/limits.hpp"
 #include "mirror/callback_gate_driver.hpp"
 #include "mirror/credential_helper_driver.hpp"
+#include "mirror/upstream_channel_driver.hpp"
 
 #include <boost/asio/co_spawn.hpp>
 #include <boost/asio/detached.hpp>
@@ -40,55 +41,6 @@ std::string account_of(const std::optional<Credential>& credential) {
   return sha256_of(as_bytes(credential->username + "\n" + credential->password + "\n" +
                             credential->identity_token))
       .hex();
-}
-
-std::string request_text(std::string_view method, const Url& url,
-                         const UpstreamConnection& connection, std::string_view user_agent) {
-  const bool absolute = connection.wants_absolute_target();
-  std::string text(method);
-  text += " " + (absolute ? url.to_string() : url.target) +
-          " HTTP/1.1\r\nHost: " + url.origin.host_header() +
-          "\r\nUser-Agent: " + std::string(user_agent) + "\r\nAccept-Encoding: identity\r\n";
-  if (absolute && !connection.proxy()->authorization.empty()) {
-    text += "Proxy-Authorization: " + connection.proxy()->authorization + "\r\n";
-  }
-  return text;
-}
-
-asio::awaitable<Result<UpstreamAnswer>> send_upstream(std::shared_ptr<UpstreamPool> pool,
-                                                      UpstreamSend send) {
-  UpstreamAnswer answer;
-  for (bool reuse = true;; reuse = false) {
-    auto connection = reuse ? pool->take(send.route, send.origin) : nullptr;
-    const bool reused = connection != nullptr;
-    const auto ahead = reuse && !reused ? pool->take_ahead(send.route, send.origin) : nullptr;
-    if (ahead) {
-      connection = ahead->connection;
-      if (!send.on_connection(connection)) co_return MirrorError::canceled;
-      if (!ahead->result) co_await ahead->ended.async_wait(no_throw);
-      if (!*ahead->result) co_return ahead->result->error();
-    } else if (!reused) {
-      auto options = pool->options(send.route, send.origin);
-      if (!options) co_return options.error();
-      connection = std::make_shared<UpstreamConnection>(pool->executor);
-      if (!send.on_connection(connection)) co_return MirrorError::canceled;
-      ++pool->stats.connects;
-      const auto connected = co_await connection->connect(std::move(*options));
-      if (!connected) co_return connected.error();
-    } else if (!send.on_connection(connection)) {
-      co_return MirrorError::canceled;
-    }
-    ++pool->stats.requests;
-    auto head = co_await connection->exchange(send.text_for(*connection), send.head_method);
-    const bool died_idle = reused && !head && connection->got_nothing() &&
-                           head.error() != MirrorError::timeout &&
-                           head.error() != MirrorError::canceled;
-    if (died_idle) continue;  // the server closed it while idle; nothing was answered
-    if (!head) co_return head.error();
-    answer.head = std::move(*head);
-    answer.connection = std::move(connection);
-    co_return answer;
-  }
 }
 
 UpstreamAuth::UpstreamAuth(std::shared_ptr<UpstreamPool> pool) : pool_(std::move(pool)) {}
@@ -197,38 +149,22 @@ asio::awaitable<Result<TokenResponse>> UpstreamAuth::ask_token_server(
     url->target +=
         (url->target.find('?') == std::string::npos ? "?" : "&") + token_query(purchase.key);
   }
-  UpstreamSend send;
-  send.route = purchase.route;
-  send.origin = url->origin;
-  send.on_connection = [](const std::shared_ptr<UpstreamConnection>&) { return true; };
-  send.text_for = [&](const UpstreamConnection& connection) {
-    std::string text = request_text(post ? "POST" : "GET", *url, connection,
-                                    purchase.route.rules->config.user_agent);
-    text += "Accept: application/json\r\n";
-    if (post) {
-      text += "Content-Type: application/x-www-form-urlencoded\r\nContent-Length: " +
-              std::to_string(form.size()) + "\r\n";
-    } else if (credential) {
-      text += "Authorization: " + basic_authorization(credential->username, credential->password) +
-              "\r\n";
-    }
-    return text + "\r\n" + form;
-  };
-  ++pool->stats.token_requests;
-  auto answer = co_await send_upstream(pool, std::move(send));
-  if (!answer) co_return answer.error();
-  std::string body;
-  Bytes piece(4096);
-  while (true) {
-    const auto read = co_await answer->connection->read_some(piece);
-    if (!read) co_return read.error();
-    if (*read == 0) break;
-    body += as_text(ByteView(piece).first(*read));
-    if (body.size() > limits::token_body_bytes_max) co_return MirrorError::too_large;
+  UpstreamMessage message{post ? "POST" : "GET", *url, "Accept: application/json\r\n", form};
+  if (post) {
+    message.headers += "Content-Type: application/x-www-form-urlencoded\r\n";
+  } else if (credential) {
+    message.headers +=
+        "Authorization: " + basic_authorization(credential->username, credential->password) +
+        "\r\n";
   }
-  pool->put(purchase.route, url->origin, answer->connection);
-  if (const auto error = error_of_status(answer->head.status)) co_return error;
-  auto response = parse_token_response(body);
+  ++pool->stats.token_requests;
+  UpstreamChannel channel(pool);
+  const auto head = co_await channel.send(route, std::move(message));
+  if (!head) co_return head.error();
+  const auto body = co_await channel.read_all(limits::token_body_bytes_max);
+  if (!body) co_return body.error();
+  if (const auto error = error_of_status(head->status)) co_return error;
+  auto response = parse_token_response(*body);
   if (!response) co_return MirrorError::no_credential;
   co_return response;
 }

@@ -65,29 +65,4 @@ class UpstreamAuth : public std::enable_shared_from_this<UpstreamAuth> {
   std::optional<boost::asio::thread_pool> helpers_;  ///< credential helpers block
 };
 
-/// One request and its whole answer on a pooled or new connection; retried once when a reused
-/// connection was dead.
-/// @param text_for  makes the request's text for the connection (a proxied one wants the absolute
-/// target)
-/// @param on_connection  told which connection is used, so that the caller can cancel it
-struct UpstreamSend {
-  UpstreamRoute route;
-  Origin origin;
-  bool head_method = false;
-  std::function<std::string(const UpstreamConnection&)> text_for;
-  std::function<bool(std::shared_ptr<UpstreamConnection>)>
-      on_connection;  ///< false: canceled meanwhile
-};
-struct UpstreamAnswer {
-  ResponseHead head;
-  std::shared_ptr<UpstreamConnection> connection;
-};
-boost::asio::awaitable<Result<UpstreamAnswer>> send_upstream(std::shared_ptr<UpstreamPool> pool,
-                                                             UpstreamSend send);
-
-/// Request line and the headers every request has, without the final empty line.
-[[nodiscard]] std::string request_text(std::string_view method, const Url& url,
-                                       const UpstreamConnection& connection,
-                                       std::string_view user_agent);
-
 }  // namespace waggle::mirror

@@ -342,6 +342,12 @@ asio::awaitable<Result<std::size_t>> UpstreamConnection::read_chunked(MutableByt
 
 bool UpstreamConnection::is_quiet() {
   if (closed_ || buffer_.size() > 0) return false;
+  // Bytes beyond a response's end may also wait inside TLS, where they would answer the next
+  // request.
+  if (tls_ && (SSL_has_pending(tls_->native_handle()) == 1 ||
+               BIO_ctrl_pending(SSL_get_rbio(tls_->native_handle())) > 0)) {
+    return false;
+  }
   char byte = 0;
   const auto size = ::recv(socket_.native_handle(), &byte, 1, MSG_PEEK | MSG_DONTWAIT);
   return size < 0 && (errno == EAGAIN || errno == EWOULDBLOCK);

@@ -47,8 +47,7 @@ struct ResponseHead {
 };
 
 /// Contract: connect() once; then send(), read_head() and read_some() to its 0, again and again
-/// while reusable(). One operation at a time. Keep the object alive (shared_ptr) until the
-/// operation has returned.
+/// while reusable(). One operation at a time; the object must outlive it.
 class UpstreamConnection {
  public:
   explicit UpstreamConnection(const boost::asio::any_io_executor& executor);
@@ -62,6 +61,8 @@ class UpstreamConnection {
   /// Body bytes; 0 = complete.
   boost::asio::awaitable<Result<std::size_t>> read_some(MutableByteView buffer);
 
+  /// The last response has been read to its end.
+  [[nodiscard]] bool response_complete() const { return body_done_; }
   /// The answer is complete and the server keeps the connection open.
   [[nodiscard]] bool reusable() const { return body_done_ && keep_alive_ && !closed_; }
   /// An idle connection on which the server has said nothing (a close included).

@@ -7,6 +7,7 @@
 #include "mirror/text.hpp"
 #include "mirror/upstream_auth_driver.hpp"
 #include "mirror/upstream_body.hpp"
+#include "mirror/upstream_channel_driver.hpp"
 #include "mirror/upstream_pauses.hpp"
 #include "mirror/upstream_pool_driver.hpp"
 
@@ -17,13 +18,6 @@ namespace waggle::mirror {
 namespace {
 
 namespace asio = boost::asio;
-
-constexpr std::uint64_t drained_bytes_max =
-    64 * limits::KiB;  ///< of an answer nobody wants; beyond: closed
-
-bool is_redirect(unsigned status) {
-  return status == 301 || status == 302 || status == 303 || status == 307 || status == 308;
-}
 
 std::string environment(const char* lower, const char* upper) {
   for (const char* name : {lower, upper}) {
@@ -100,6 +94,9 @@ std::string shared_name(const std::string& origin, std::uint64_t credential) {
 
 /// The state of one request; its coroutines keep it alive when the caller drops its handle.
 struct RequestState {
+  explicit RequestState(const std::shared_ptr<UpstreamPool>& pool_in)
+      : pool(pool_in), channel(pool_in) {}
+
   std::shared_ptr<UpstreamPool> pool;
   std::shared_ptr<UpstreamAuth> auth;
   std::shared_ptr<UpstreamRules> rules;
@@ -115,7 +112,7 @@ struct RequestState {
   bool answered_challenge = false;
   bool asked_again = false;  ///< for a fresh redirect
   RateFloor rate;
-  std::shared_ptr<UpstreamConnection> connection;
+  UpstreamChannel channel;
   std::function<void()> cancel_wait;
   bool canceled = false;
   std::string refused;
@@ -123,7 +120,7 @@ struct RequestState {
   void cancel() {
     if (canceled) return;
     canceled = true;
-    if (connection) connection->cancel();
+    channel.cancel();
     if (const auto wait = std::exchange(cancel_wait, nullptr)) wait();
   }
 
@@ -199,13 +196,12 @@ struct RequestState {
     if (left) pauses->listener(url.origin.to_string(), *shared, *left);
   }
 
-  std::string text(const UpstreamConnection& via) const {
-    std::string text =
-        request_text(head_method ? "HEAD" : "GET", url, via, rules->config.user_agent);
-    if (!target.accept.empty()) text += "Accept: " + target.accept + "\r\n";
-    if (target.range) text += "Range: " + target.range->to_string() + "\r\n";
-    if (!authorization.empty()) text += "Authorization: " + authorization + "\r\n";
-    return text + "\r\n";
+  UpstreamMessage message() const {
+    std::string headers;
+    if (!target.accept.empty()) headers += "Accept: " + target.accept + "\r\n";
+    if (target.range) headers += "Range: " + target.range->to_string() + "\r\n";
+    if (!authorization.empty()) headers += "Authorization: " + authorization + "\r\n";
+    return {head_method ? "HEAD" : "GET", url, std::move(headers), {}};
   }
 
   static asio::awaitable<Result<UpstreamHead>> start(std::shared_ptr<RequestState> self) {
@@ -260,35 +256,15 @@ struct RequestState {
   /// Sends to `url`; of answers that are not final the small body is read away, so that the
   /// connection can be kept.
   static asio::awaitable<Result<ResponseHead>> send(std::shared_ptr<RequestState> self) {
-    UpstreamSend sending;
-    sending.route = self->route;
-    sending.origin = self->url.origin;
-    sending.head_method = self->head_method;
-    sending.text_for = [&state = *self](const UpstreamConnection& via) { return state.text(via); };
-    sending.on_connection = [&state = *self](std::shared_ptr<UpstreamConnection> connection) {
-      state.connection = std::move(connection);
-      return !state.canceled;
-    };
-    auto answer = co_await send_upstream(self->pool, std::move(sending));
-    if (self->canceled) co_return MirrorError::canceled;
-    if (!answer) {
-      if (answer.error() == MirrorError::refused_address)
+    UpstreamMessage message = self->message();
+    auto head = co_await self->channel.send(self->route, std::move(message));
+    if (!head) {
+      if (head.error() == MirrorError::refused_address)
         self->refused = self->url.origin.authority();
-      co_return answer.error();
+      co_return head;
     }
-    if (is_redirect(answer->head.status) || answer->head.status == 401) co_await drain(self);
-    co_return std::move(answer->head);
-  }
-
-  static asio::awaitable<void> drain(std::shared_ptr<RequestState> self) {
-    Bytes scratch(4096);
-    for (std::uint64_t total = 0; total < drained_bytes_max;) {
-      const auto read = co_await self->connection->read_some(scratch);
-      if (!read) co_return;
-      if (*read == 0) break;
-      total += *read;
-    }
-    self->pool->put(self->route, self->url.origin, self->connection);
+    if (is_redirect(head->status) || head->status == 401) co_await self->channel.discard_body();
+    co_return head;
   }
 
   Result<void> follow(const std::string& location) {
@@ -331,19 +307,11 @@ struct RequestState {
 
   static asio::awaitable<Result<std::size_t>> read_some(std::shared_ptr<RequestState> self,
                                                         MutableByteView buffer) {
-    if (self->canceled) co_return MirrorError::canceled;
-    if (!self->connection) co_return 0;
-    const auto connection = self->connection;
     const TimePoint asked = steady_now();
-    const auto read = co_await connection->read_some(buffer);
-    if (self->canceled) co_return MirrorError::canceled;
+    const auto read = co_await self->channel.read_some(buffer);
     if (read && *read > 0 && self->rate.too_slow(steady_now() - asked, *read)) {
-      connection->cancel();
+      self->channel.cancel();
       co_return MirrorError::timeout;
-    }
-    if (read && connection->reusable()) {
-      self->pool->put(self->route, self->url.origin, connection);
-      self->connection.reset();
     }
     co_return read;
   }
@@ -352,22 +320,13 @@ struct RequestState {
 class RequestHandle final : public UpstreamRequest {
  public:
   explicit RequestHandle(std::shared_ptr<RequestState> state) : state_(std::move(state)) {}
-  ~RequestHandle() override {
-    // An answer without a body, or read to its end, leaves a connection worth keeping.
-    if (state_->connection && state_->connection->reusable() && !state_->canceled) {
-      state_->pool->put(state_->route, state_->url.origin, std::move(state_->connection));
-      state_->connection = nullptr;
-    }
-    state_->cancel();
-  }
+  ~RequestHandle() override { state_->cancel(); }
   asio::awaitable<Result<UpstreamHead>> start() override { return RequestState::start(state_); }
   asio::awaitable<Result<std::size_t>> read_some(MutableByteView buffer) override {
     return RequestState::read_some(state_, buffer);
   }
   void cancel() override { state_->cancel(); }
-  [[nodiscard]] std::uint64_t unread() const override {
-    return state_->connection ? state_->connection->unread() : 0;
-  }
+  [[nodiscard]] std::uint64_t unread() const override { return state_->channel.unread(); }
   [[nodiscard]] std::string refused() const override { return state_->refused; }
 
  private:
@@ -405,8 +364,7 @@ struct UpstreamDriver::Impl {
             static_cast<std::uint64_t>(steady_now().time_since_epoch().count()))) {}
 
   std::unique_ptr<UpstreamRequest> request(UpstreamTarget target, bool head_method) const {
-    auto state = std::make_shared<RequestState>();
-    state->pool = pool;
+    auto state = std::make_shared<RequestState>(pool);
     state->auth = auth;
     state->rules = rules;
     state->pauses = pauses;
@@ -426,7 +384,7 @@ UpstreamDriver::UpstreamDriver(asio::any_io_executor executor, UpstreamConfig co
 
 UpstreamDriver::~UpstreamDriver() {
   impl_->pauses->listener = nullptr;
-  impl_->pool->clear();
+  impl_->pool->start_generation();
 }
 
 Result<std::string> UpstreamDriver::origin_of(std::string_view registry) const {

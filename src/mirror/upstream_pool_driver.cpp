@@ -127,14 +127,28 @@ UpstreamPool::UpstreamPool(const asio::any_io_executor& executor_in)
     : executor(executor_in), resolver(executor_in), sweep_timer_(executor_in) {}
 
 UpstreamPool::Key UpstreamPool::key_of(const UpstreamRoute& route, const Origin& origin) {
-  return {origin, route.ca_file, route.insecure};
+  return {origin, route.ca_file, route.insecure, route.rules->generation};
 }
 
-std::shared_ptr<UpstreamConnection> UpstreamPool::take(const UpstreamRoute& route,
-                                                       const Origin& origin) {
-  const auto found = idle_.find(key_of(route, origin));
-  if (found == idle_.end() || route.rules->generation != generation_) return nullptr;
-  std::shared_ptr<UpstreamConnection> connection;
+void UpstreamPool::async_acquire(const UpstreamRoute& route, const Origin& origin, bool reuse,
+                                 Acquired done) {
+  const Key key = key_of(route, origin);
+  if (auto idle = reuse ? take_idle(key) : nullptr) return done(lease(key, std::move(idle), true));
+  const auto attempt = unclaimed_attempt(key);
+  if (attempt == attempts_.end()) return begin_attempt(route, origin, std::move(done));
+  attempt->waiter = std::move(done);
+}
+
+void UpstreamPool::connect_ahead(const UpstreamRoute& route) {
+  const Key key = key_of(route, route.origin);
+  if (!idle_.contains(key) && unclaimed_attempt(key) == attempts_.end())
+    begin_attempt(route, route.origin, nullptr);
+}
+
+std::unique_ptr<UpstreamConnection> UpstreamPool::take_idle(const Key& key) {
+  const auto found = idle_.find(key);
+  if (found == idle_.end()) return nullptr;
+  std::unique_ptr<UpstreamConnection> connection;
   while (!found->second.empty() && !connection) {
     connection = std::move(found->second.back().connection);
     found->second.pop_back();
@@ -144,34 +158,42 @@ std::shared_ptr<UpstreamConnection> UpstreamPool::take(const UpstreamRoute& rout
   return connection;
 }
 
-void UpstreamPool::connect_ahead(const UpstreamRoute& route) {
-  const Key key = key_of(route, route.origin);
-  if (route.rules->generation != generation_ || idle_.contains(key) || ahead_.contains(key)) return;
-  auto options = this->options(route, route.origin);
-  if (!options) return;  // the request will say it
-  const auto ahead = std::make_shared<Ahead>(
-      Ahead{std::make_shared<UpstreamConnection>(executor), asio::steady_timer(executor), {}});
-  ahead->ended.expires_at(asio::steady_timer::time_point::max());
-  ahead_[key] = ahead;
+UpstreamPool::Attempts::iterator UpstreamPool::unclaimed_attempt(const Key& key) {
+  return std::ranges::find_if(
+      attempts_, [&](const Attempt& attempt) { return attempt.key == key && !attempt.waiter; });
+}
+
+void UpstreamPool::begin_attempt(const UpstreamRoute& route, const Origin& origin,
+                                 Acquired waiter) {
+  auto how = options(route, origin);
+  if (!how) return waiter ? waiter(how.error()) : void();
   ++stats.connects;
-  const auto connect = [](std::shared_ptr<UpstreamPool> pool, std::shared_ptr<Ahead> begun,
-                          ConnectOptions how, UpstreamRoute where) -> asio::awaitable<void> {
-    begun->result = co_await begun->connection->connect(std::move(how));
-    begun->ended.cancel();
-    const auto found = pool->ahead_.find(key_of(where, where.origin));
-    if (found == pool->ahead_.end() || found->second != begun) co_return;  // taken, or too late
-    pool->ahead_.erase(found);
-    if (*begun->result) pool->put(where, where.origin, begun->connection);
-  };
-  asio::co_spawn(executor, connect(shared_from_this(), ahead, *std::move(options), route),
+  attempts_.push_front({key_of(route, origin), route.rules,
+                        std::make_unique<UpstreamConnection>(executor), std::move(waiter)});
+  asio::co_spawn(executor, connect(shared_from_this(), attempts_.begin(), *std::move(how)),
                  asio::detached);
 }
 
-std::shared_ptr<UpstreamPool::Ahead> UpstreamPool::take_ahead(const UpstreamRoute& route,
-                                                              const Origin& origin) {
-  if (route.rules->generation != generation_) return nullptr;
-  const auto begun = ahead_.extract(key_of(route, origin));
-  return begun.empty() ? nullptr : begun.mapped();
+asio::awaitable<void> UpstreamPool::connect(std::shared_ptr<UpstreamPool> self,
+                                            Attempts::iterator attempt, ConnectOptions options) {
+  const auto connected = co_await attempt->connection->connect(std::move(options));
+  Attempt ended = std::move(*attempt);
+  self->attempts_.erase(attempt);
+  if (connected && ended.waiter) {
+    ended.waiter(self->lease(ended.key, std::move(ended.connection), false));
+  } else if (connected) {
+    self->keep_idle(ended.key, std::move(ended.connection));
+  } else if (ended.waiter) {
+    ended.waiter(connected.error());
+  }
+}
+
+ConnectionLease UpstreamPool::lease(const Key& key, std::unique_ptr<UpstreamConnection> connection,
+                                    bool reused) {
+  return {std::move(connection), reused,
+          [weak = weak_from_this(), key](std::unique_ptr<UpstreamConnection> returned) {
+            if (const auto self = weak.lock()) self->keep_idle(key, std::move(returned));
+          }};
 }
 
 Result<ConnectOptions> UpstreamPool::options(const UpstreamRoute& route, const Origin& origin) {
@@ -191,11 +213,10 @@ Result<ConnectOptions> UpstreamPool::options(const UpstreamRoute& route, const O
   return options;
 }
 
-void UpstreamPool::put(const UpstreamRoute& route, const Origin& origin,
-                       std::shared_ptr<UpstreamConnection> connection) {
-  if (!connection || !connection->reusable() || route.rules->generation != generation_) return;
+void UpstreamPool::keep_idle(const Key& key, std::unique_ptr<UpstreamConnection> connection) {
+  if (!connection->reusable() || std::get<std::uint64_t>(key) != generation_) return;
   if (idle_count() >= limits::upstream_idle_max) return;
-  auto& kept = idle_[key_of(route, origin)];
+  auto& kept = idle_[key];
   if (kept.size() >= limits::upstream_idle_per_origin_max) return;
   kept.push_back({std::move(connection), std::chrono::steady_clock::now()});
   if (!sweeping_) wait_for_sweep();
@@ -224,15 +245,12 @@ void UpstreamPool::sweep() {
 }
 
 std::uint64_t UpstreamPool::start_generation() {
-  clear();
-  return ++generation_;
-}
-
-void UpstreamPool::clear() {
   idle_.clear();
-  for (const auto& [key, begun] : ahead_) begun->connection->cancel();
-  ahead_.clear();
+  for (const Attempt& attempt : attempts_) {
+    if (!attempt.waiter) attempt.connection->cancel();
+  }
   sweep_timer_.cancel();
+  return ++generation_;
 }
 
 std::size_t UpstreamPool::idle_count() const {

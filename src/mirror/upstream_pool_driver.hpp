@@ -2,6 +2,7 @@
 // Private to it.
 #pragma once
 
+#include "mirror/connection_lease_driver.hpp"
 #include "mirror/docker_config.hpp"
 #include "mirror/host_policy.hpp"
 #include "mirror/name_resolver_driver.hpp"
@@ -12,6 +13,7 @@
 
 #include <boost/asio/steady_timer.hpp>
 
+#include <list>
 #include <map>
 #include <memory>
 #include <optional>
@@ -60,29 +62,15 @@ class UpstreamPool : public std::enable_shared_from_this<UpstreamPool> {
  public:
   explicit UpstreamPool(const boost::asio::any_io_executor& executor);
 
-  /// An idle connection to `origin` that still lives; null when there is none.
-  [[nodiscard]] std::shared_ptr<UpstreamConnection> take(const UpstreamRoute& route,
-                                                         const Origin& origin);
-  /// A connection that was begun before a request needed it.
-  struct Ahead {
-    std::shared_ptr<UpstreamConnection> connection;
-    boost::asio::steady_timer ended;     ///< expires when connect() has
-    std::optional<Result<void>> result;  ///< of it, then
-  };
+  using Acquired = std::function<void(Result<ConnectionLease>)>;
+  /// Leases an idle connection, or else a new one once it is connected. `done` runs once, inside
+  /// the call or later. @param reuse  false: only a new connection will do
+  void async_acquire(const UpstreamRoute& route, const Origin& origin, bool reuse, Acquired done);
   /// Begins to connect to the route's origin, unless a connection is idle or on its way.
   void connect_ahead(const UpstreamRoute& route);
-  /// What connect_ahead() began, for this request alone; null when there is none.
-  [[nodiscard]] std::shared_ptr<Ahead> take_ahead(const UpstreamRoute& route, const Origin& origin);
-  /// What a new connection to `origin` needs.
-  [[nodiscard]] Result<ConnectOptions> options(const UpstreamRoute& route, const Origin& origin);
-  /// Keeps the connection for the next request if it can be reused.
-  void put(const UpstreamRoute& route, const Origin& origin,
-           std::shared_ptr<UpstreamConnection> connection);
   /// Closes all idle connections; those of older rules are not kept any more. Returns the new
   /// rules' generation.
   std::uint64_t start_generation();
-  /// Closes all idle connections.
-  void clear();
   [[nodiscard]] std::size_t idle_count() const;
 
   boost::asio::any_io_executor executor;
@@ -90,17 +78,36 @@ class UpstreamPool : public std::enable_shared_from_this<UpstreamPool> {
   UpstreamDriver::Stats stats;
 
  private:
-  using Key = std::tuple<Origin, std::string, bool>;  ///< origin, CA file, insecure
+  /// Origin, CA file, insecure, generation of the rules.
+  using Key = std::tuple<Origin, std::string, bool, std::uint64_t>;
   struct Idle {
-    std::shared_ptr<UpstreamConnection> connection;
+    std::unique_ptr<UpstreamConnection> connection;
     std::chrono::steady_clock::time_point since;
   };
+  /// A connection that is being made.
+  struct Attempt {
+    Key key;
+    std::shared_ptr<UpstreamRules> rules;  ///< the connection refers to their policy
+    std::unique_ptr<UpstreamConnection> connection;
+    Acquired waiter;  ///< empty: the connection will become idle
+  };
+  using Attempts = std::list<Attempt>;
+
   [[nodiscard]] static Key key_of(const UpstreamRoute& route, const Origin& origin);
+  [[nodiscard]] Result<ConnectOptions> options(const UpstreamRoute& route, const Origin& origin);
+  [[nodiscard]] std::unique_ptr<UpstreamConnection> take_idle(const Key& key);
+  [[nodiscard]] Attempts::iterator unclaimed_attempt(const Key& key);
+  void begin_attempt(const UpstreamRoute& route, const Origin& origin, Acquired waiter);
+  static boost::asio::awaitable<void> connect(std::shared_ptr<UpstreamPool> self,
+                                              Attempts::iterator attempt, ConnectOptions options);
+  [[nodiscard]] ConnectionLease lease(const Key& key,
+                                      std::unique_ptr<UpstreamConnection> connection, bool reused);
+  void keep_idle(const Key& key, std::unique_ptr<UpstreamConnection> connection);
   void sweep();
   void wait_for_sweep();
 
   std::map<Key, std::vector<Idle>> idle_;
-  std::map<Key, std::shared_ptr<Ahead>> ahead_;
+  Attempts attempts_;
   std::uint64_t generation_ = 0;
   boost::asio::steady_timer sweep_timer_;
   bool sweeping_ = false;
