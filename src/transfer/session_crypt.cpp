@@ -64,6 +64,9 @@ class AegisRecord {
       nonce[nonce.size() - 1 - i] ^= static_cast<unsigned char>(counter >> (8 * i));
     aegis128l_state_init(&state_, as_uchar(aad), aad.size(), nonce.data(), key.data());
   }
+  // libaegis aligns its data inside `state_` by address, so a copy at another address is garbage.
+  AegisRecord(const AegisRecord&) = delete;
+  AegisRecord& operator=(const AegisRecord&) = delete;
   void seal(ByteView text, MutableByteView sealed) {
     check(aegis128l_state_encrypt_update(&state_, as_uchar(sealed), as_uchar(text), text.size()));
   }
@@ -83,14 +86,14 @@ class AegisRecord {
 };
 
 template <class RecordOf>
-void seal_parts(RecordOf one, ByteView head, ByteView data, MutableByteView record) {
+void seal_parts(RecordOf&& one, ByteView head, ByteView data, MutableByteView record) {
   one.seal(head, record.first(head.size()));
   one.seal(data, record.subspan(head.size(), data.size()));
   one.end_seal(record.last(record_tag_bytes));
 }
 
 template <class RecordOf>
-bool open_parts(RecordOf one, MutableByteView record, std::size_t head_bytes,
+bool open_parts(RecordOf&& one, MutableByteView record, std::size_t head_bytes,
                 const std::function<MutableByteView(ByteView)>& place) {
   const MutableByteView text = record.first(record.size() - record_tag_bytes);
   const MutableByteView head = text.first(std::min(head_bytes, text.size()));
