@@ -202,7 +202,7 @@ std::optional<std::string> mirror_path(std::string_view name) {
   } else if (host != "localhost" && host.find('.') == std::string::npos) {
     return std::nullopt;
   }
-  const std::string path = host + std::string(rest);
+  std::string path = host + std::string(rest);
   for (std::size_t begin = 0; begin <= path.size();) {
     const auto end = std::min(path.find('/', begin), path.size());
     if (!is_path_component(std::string_view(path).substr(begin, end - begin))) return std::nullopt;
