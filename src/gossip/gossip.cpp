@@ -453,9 +453,13 @@ std::optional<NameRecord> Gossip::find_name(std::uint64_t key64) const {
   return impl_->announcements.find_name(key64);
 }
 
+bool Gossip::expects_members() const {
+  return !impl_->membership.without_hints() || impl_->hints_expected;
+}
+
 bool Gossip::index_ready(TimePoint now) const {
   return impl_->announcements.matched_root() || now - impl_->started >= index_ready_after ||
-         (impl_->membership.without_hints() && !impl_->hints_expected);
+         !expects_members();
 }
 std::uint64_t Gossip::index_root() const { return impl_->announcements.root(); }
 

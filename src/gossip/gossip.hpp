@@ -198,6 +198,8 @@ class Gossip {
   /// Size when the index knows it: somebody (self included) announced the digest.
   [[nodiscard]] std::optional<std::uint64_t> content_size(const Digest& digest) const;
   [[nodiscard]] std::optional<NameRecord> find_name(std::uint64_t key64) const;
+  /// True when a join hint names another node or a multicast group, or is not resolved yet.
+  [[nodiscard]] bool expects_members() const;
   /// True once a root matched one peer, or 10 s passed since the start, or there is nobody to ask.
   [[nodiscard]] bool index_ready(TimePoint now) const;
   /// BLAKE2b-64 over (origin, incarnation, seq, set hash) of all known logs: equal on converged

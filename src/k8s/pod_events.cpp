@@ -43,23 +43,24 @@ std::string members_text(std::size_t others) {
 PodEvents::PodEvents(PodIdentity pod, std::string suffix)
     : pod_(std::move(pod)), suffix_(std::move(suffix)) {}
 
-void PodEvents::see(TimePoint now, std::size_t others, bool ready, std::uint64_t from_peers,
-                    const std::string& clock) {
+void PodEvents::see(TimePoint now, const ClusterState& cluster, const std::string& clock) {
   now_ = now;
-  if (!started_) started_ = now;
-  const bool connected = ready && (others > 0 || !had_others_);
+  // Readiness alone proves nothing: a node whose peers never answer becomes ready after a timeout.
+  const bool searching = cluster.others == 0 && cluster.expects_others && !had_others_;
+  const bool connected = cluster.ready && !searching && (cluster.others > 0 || !had_others_);
   if (connected && !std::exchange(connected_, true))
-    say(PodEventKind::connected, members_text(others), clock);
-  if (others > 0) had_others_ = true;
-  if (connected_ && had_others_ && others == 0) {
+    say(PodEventKind::connected, members_text(cluster.others), clock);
+  if (connected && cluster.others > 0) had_others_ = true;
+  if (connected_ && had_others_ && cluster.others == 0) {
     connected_ = false;
     say(PodEventKind::disconnected, "no other member answers", clock);
   }
-  if (!connected_ && !had_others_ && now - *started_ >= patience &&
-      !events_.contains(PodEventKind::failed)) {
+  searching_since_ = searching ? std::optional(searching_since_.value_or(now)) : std::nullopt;
+  if (searching && now - *searching_since_ >= patience && !events_.contains(PodEventKind::failed)) {
+    connected_ = false;
     say(PodEventKind::failed, "no member was found within a minute; see cluster.join", clock);
   }
-  if (from_peers > 0 && !std::exchange(active_, true))
+  if (cluster.from_peers > 0 && !std::exchange(active_, true))
     say(PodEventKind::active, "content comes from other nodes", clock);
 }
 

@@ -16,10 +16,18 @@
 namespace waggle::k8s {
 
 enum class PodEventKind : std::uint8_t {
-  connected,     ///< Normal P2PConnected: this node sees others, or is ready alone
+  connected,     ///< Normal P2PConnected: ready, and sees other members or expects none
   active,        ///< Normal P2PActive: content came from another node, for the first time
   disconnected,  ///< Warning P2PDisconnected: no other member answers any more
   failed,        ///< Warning P2PFailed: nobody was found for a minute
+};
+
+/// The node's view of the cluster at one moment.
+struct ClusterState {
+  std::size_t others = 0;        ///< live members other than this node
+  bool ready = false;            ///< the index is ready
+  bool expects_others = false;   ///< the join hints name other nodes, or may still do so
+  std::uint64_t from_peers = 0;  ///< bytes received from other nodes so far
 };
 
 /// One request to the API.
@@ -43,12 +51,8 @@ class PodEvents {
   /// @param suffix  tells the events of two runs apart: a few random characters of [a-z0-9]
   PodEvents(PodIdentity pod, std::string suffix);
 
-  /// @param others   live members beside this node
-  /// @param ready    the index is ready
-  /// @param from_peers  bytes that came from other nodes so far
-  /// @param clock    the time of day, RFC 3339 with seconds: "2026-12-18T04:30:00Z"
-  void see(TimePoint now, std::size_t others, bool ready, std::uint64_t from_peers,
-           const std::string& clock);
+  /// @param clock  the time of day, RFC 3339 with seconds: "2026-12-18T04:30:00Z"
+  void see(TimePoint now, const ClusterState& cluster, const std::string& clock);
   /// How the request ended. @return false for a failure, which is worth a word in the log
   [[nodiscard]] bool handle_answer(const boost::system::error_code& error);
 
@@ -71,10 +75,10 @@ class PodEvents {
 
   PodIdentity pod_;
   std::string suffix_;
-  TimePoint now_;  ///< of the last see()
-  std::optional<TimePoint> started_;
+  TimePoint now_;                             ///< of the last see()
+  std::optional<TimePoint> searching_since_;  ///< empty unless the first member is still missing
   bool connected_ = false;
-  bool had_others_ = false;
+  bool had_others_ = false;  ///< was ready with at least one other member
   bool active_ = false;
   std::map<PodEventKind, Event> events_;
   std::optional<Asked> asked_;

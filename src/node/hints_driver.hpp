@@ -45,6 +45,8 @@ class HintsDriver {
   void start();
   /// Others came or went: a node that is alone now asks at once. Cheap.
   void note_members();
+  /// True when a hint is a DNS name or a Kubernetes service, whose addresses can change.
+  [[nodiscard]] bool has_names() const { return book_.has_names(); }
 
  private:
   struct Mailbox;

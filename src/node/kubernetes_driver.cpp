@@ -92,10 +92,9 @@ void KubernetesDriver::ask_service(const HintQuery& query, std::function<void(Na
       });
 }
 
-void KubernetesDriver::see(TimePoint now, std::size_t others, bool ready,
-                           std::uint64_t from_peers) {
+void KubernetesDriver::see(TimePoint now, const k8s::ClusterState& cluster) {
   if (!events_) return;
-  events_->see(now, others, ready, from_peers, time_of_day());
+  events_->see(now, cluster, time_of_day());
   send_events();
 }
 

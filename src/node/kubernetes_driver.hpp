@@ -31,7 +31,7 @@ class KubernetesDriver {
 
   [[nodiscard]] bool has_events() const { return events_.has_value(); }
   /// What the pod's events tell. Cheap; call it every second or so.
-  void see(TimePoint now, std::size_t others, bool ready, std::uint64_t from_peers);
+  void see(TimePoint now, const k8s::ClusterState& cluster);
 
  private:
   void send_events();

@@ -31,6 +31,9 @@ namespace asio = boost::asio;
 
 constexpr Duration upkeep_interval = std::chrono::seconds(5);
 constexpr Duration kubernetes_interval = std::chrono::seconds(1);
+/// Pods that start together appear behind their service's name one by one. During this time a name
+/// that resolves to this node only does not show that the node is meant to be alone.
+constexpr Duration names_settle_time = std::chrono::seconds(10);
 constexpr Duration drain_time_max = std::chrono::seconds(7);
 /// Who connects while the service manager holds the listening socket waits for the next waggled, so
 /// that must come soon. Streams that are cut go on there, at their next byte.
@@ -374,8 +377,12 @@ asio::awaitable<void> NodeDriver::wait_timer() {
 asio::awaitable<void> NodeDriver::tell_kubernetes() {
   asio::steady_timer timer(context_);
   for (;;) {
-    const std::size_t live = distributor_->gossip().live().size();
-    kubernetes_->see(now(), std::max<std::size_t>(live, 1) - 1, ready(), metrics_.peer_bytes());
+    const gossip::Gossip& gossip = distributor_->gossip();
+    const bool names_settle = hints_driver_->has_names() && now() < TimePoint(names_settle_time);
+    kubernetes_->see(now(), {.others = std::max<std::size_t>(gossip.live().size(), 1) - 1,
+                             .ready = ready(),
+                             .expects_others = gossip.expects_members() || names_settle,
+                             .from_peers = metrics_.peer_bytes()});
     timer.expires_after(kubernetes_interval);
     const auto [stopped] = co_await timer.async_wait(no_throw);
     if (stopped) co_return;

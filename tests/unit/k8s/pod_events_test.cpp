@@ -21,7 +21,7 @@ struct Pod {
   /// Reasons of new events, "again" for a repetition; each request ends with `answer`.
   std::vector<std::string> see(Duration at, std::size_t others, bool ready,
                                std::uint64_t bytes = 0) {
-    events.see(TimePoint{at}, others, ready, bytes, "2026-12-18T04:30:00Z");
+    events.see(TimePoint{at}, {others, ready, expects_others, bytes}, "2026-12-18T04:30:00Z");
     std::vector<std::string> said;
     while (const auto request = events.poll_request()) {
       last = json::parse(request->body);
@@ -33,6 +33,7 @@ struct Pod {
     return said;
   }
   boost::system::error_code answer;
+  bool expects_others = true;
   bool taken = true;
   json last;
   std::string path;
@@ -108,13 +109,33 @@ TEST_SUITE("k8s/pod_events") {
 
   TEST_CASE("a node alone by design is connected, one that finds nobody has failed") {
     Pod alone;
+    alone.expects_others = false;
     CHECK(alone.see(0s, 0, true) == Said{"P2PConnected"});
     CHECK(alone.see(100s, 0, true).empty());
     Pod lost;
     CHECK(lost.see(0s, 0, false).empty());
-    CHECK(lost.see(59s, 0, false).empty());
-    CHECK(lost.see(60s, 0, false) == Said{"P2PFailed"});
-    CHECK(lost.see(120s, 0, false).empty());
+    CHECK(lost.see(10s, 0, true).empty());  // ready by the index's timeout
+    CHECK(lost.see(59s, 0, true).empty());
+    CHECK(lost.see(60s, 0, true) == Said{"P2PFailed"});
+    CHECK(lost.see(120s, 0, true).empty());
     CHECK(lost.see(130s, 2, true) == Said{"P2PConnected"});
+  }
+
+  TEST_CASE("a node that was alone fails a minute after its hints name silent peers") {
+    Pod pod;
+    pod.expects_others = false;
+    CHECK(pod.see(0s, 0, true) == Said{"P2PConnected"});
+    pod.expects_others = true;
+    CHECK(pod.see(100s, 0, true).empty());
+    CHECK(pod.see(159s, 0, true).empty());
+    CHECK(pod.see(160s, 0, true) == Said{"P2PFailed"});
+    CHECK(pod.see(170s, 1, true) == Said{"again"});
+  }
+
+  TEST_CASE("a member that goes away before the node is ready does not count as a connection") {
+    Pod pod;
+    CHECK(pod.see(0s, 1, false).empty());
+    CHECK(pod.see(10s, 0, true).empty());
+    CHECK(pod.see(70s, 0, true) == Said{"P2PFailed"});
   }
 }

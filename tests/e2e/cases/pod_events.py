@@ -1,0 +1,65 @@
+"""The events that waggled writes on its pod, against a stand-in for the Kubernetes API."""
+
+import json
+import os
+import shutil
+
+from harness.cases import case, expect_equal
+from harness.cluster import program
+from harness.lan import Dns, Lan
+from harness.mock_registry import Authority, MockRegistry, Response
+from harness.process import wait_for
+
+ACCOUNT_DIR = "/run/secrets/kubernetes.io/serviceaccount"
+# `ip netns exec` gives the command a mount namespace of its own.
+IN_POD = f'mount -t tmpfs tmpfs /run; mkdir -p {ACCOUNT_DIR}; mount --bind "$1" {ACCOUNT_DIR}; shift; exec "$@"'
+
+
+class Pod:
+    """A waggled on `host` with a service account, and an API server on that host's loopback."""
+
+    def __init__(self, host, join):
+        authority = Authority(host.scratch, host.name)
+        with host.inside():
+            self._api = MockRegistry(host.scratch, tls=authority.issue("api", "127.0.0.1"))
+        self._api.filters.append(lambda request, _: Response(201, {}, request.body))
+        account = host.dir(host.name, "account")
+        shutil.copy(authority.certificate, os.path.join(account, "ca.crt"))
+        with open(os.path.join(account, "token"), "w") as file:
+            file.write("token")
+        self.node = host.lan.node(host, join, {"kubernetes": {"events": "on", "namespace": "waggle", "pod": host.name}})
+        self.node.process = host.start(
+            host.name, ["sh", "-ec", IN_POD, "pod", account, program("waggled"), "--config", self.node.config_path],
+            env={"KUBERNETES_SERVICE_HOST": "127.0.0.1", "KUBERNETES_SERVICE_PORT": str(self._api.port)})
+
+    def events(self):
+        return [json.loads(request.body)["reason"] for request in list(self._api.requests) if request.method == "POST"]
+
+
+@case("a pod whose peers never answer is not reported as connected until one does")
+def _(context):
+    lan, dns = Lan(context.scratch), Dns()
+    wire = lan.switch("wire")
+    dns.zone.update({"silent.test": ["10.9.0.2", "10.9.0.9"], "self.test": ["10.9.0.4"]})
+    joins = {"by-address": ["10.9.0.9:7947"], "by-name": ["dns:silent.test:7947"],
+             "unresolved": ["dns:unknown.test:7947"], "alone": ["dns:self.test:7947"]}
+    pods = {}
+    for number, (name, join) in enumerate(joins.items(), 1):
+        host = lan.host(name, (wire, [f"10.9.0.{number}/24"]))
+        host.use_names(dns)
+        pods[name] = Pod(host, join)
+    alone = pods.pop("alone")
+    wait_for(lambda: alone.events() == ["P2PConnected"], 30, "the only pod behind its name is connected")
+    for name, pod in pods.items():
+        pod.node.wait_ready(30)
+        # Events are written once a second.
+        wait_for(lambda pod=pod: pod.node.api("status")["uptime_seconds"] > 12.5, 30, "two more rounds of events", 0.2)
+        expect_equal(pod.events(), [], f"events of the ready pod {name}")
+    before = []
+    if os.environ.get("WAGGLE_WAIT_FOR_P2PFAILED"):  # takes a minute; k8s/pod_events covers it in virtual time
+        before = ["P2PFailed"]
+        wait_for(lambda: all(pod.events() == before for pod in pods.values()), 90, "P2PFailed", 0.2)
+        expect_equal(alone.events(), ["P2PConnected"], "events of the pod that is alone")
+
+    lan.node(lan.host("late", (wire, ["10.9.0.9/24"])), ["10.9.0.1:7947"]).start()
+    wait_for(lambda: pods["by-address"].events() == [*before, "P2PConnected"], 30, "P2PConnected once a peer answers")
