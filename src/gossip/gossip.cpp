@@ -355,6 +355,12 @@ void Gossip::set_keys(TimePoint now, const KeyRing& keys) {
   impl_->settle(now);
 }
 
+void Gossip::set_advertised(TimePoint now, const std::vector<Endpoint>& endpoints) {
+  WAGGLE_ASSERT(!endpoints.empty() && endpoints.size() <= limits::member_addresses_max);
+  impl_->membership.set_endpoints(now, endpoints);
+  impl_->settle(now);
+}
+
 void Gossip::set_load(std::uint8_t load) { impl_->courier.set_load(load); }
 
 bool Gossip::send_app(TimePoint now, const NodeId& to, std::uint8_t kind, ByteView payload) {

@@ -147,6 +147,9 @@ class Gossip {
   /// Key rotation: the first key seals from now on, all open. When names or order changed the own
   /// record says so to everyone. @pre 1 or 2 keys
   void set_keys(TimePoint now, const KeyRing& keys);
+  /// Advertises these addresses from now on; an unchanged list does nothing.
+  /// @pre 1 to limits::member_addresses_max of them
+  void set_advertised(TimePoint now, const std::vector<Endpoint>& endpoints);
   /// How busy this node is with uploads: 0 = idle, 255 = every upload slot busy. Members hear it
   /// with probes, and ask the less busy of the holders they know.
   void set_load(std::uint8_t load);

@@ -94,6 +94,13 @@ class Membership {
   void set_hints(TimePoint now, std::vector<Endpoint> hints);
   void set_draining(TimePoint now, bool draining);
   void set_keys(TimePoint now, const KeyNames& keys);
+  /// Replaces the own addresses under a new incarnation. @pre not empty
+  void set_endpoints(TimePoint now, const std::vector<Endpoint>& endpoints) {
+    Member self = table_.self();
+    if (self.endpoints == endpoints || has_left()) return;
+    self.endpoints = endpoints;
+    raise_incarnation(now, self, self.incarnation + 1);
+  }
   void leave(TimePoint now);
   /// A sign of life, for a suspect only.
   void note_contact(TimePoint now, const NodeId& id);

@@ -83,6 +83,21 @@ void Distributor::set_keys(TimePoint now, const KeyRing& keys) {
   settle(now);
 }
 
+void Distributor::set_advertised(TimePoint now, const std::vector<Endpoint>& endpoints) {
+  now_ = now;
+  gossip_.set_advertised(now, endpoints);
+  settle(now);
+}
+
+void Distributor::sessions_reset(TimePoint now) {
+  for (const NodeId& peer : std::set(dialling_)) dial_failed(now, peer);
+  const auto closed = sessions_;
+  for (const auto& [session, peer] : closed) session_closed(now, session);
+  // A peer gives up its half of the old session when a new one arrives.
+  for (const auto& [session, peer] : closed) ensure_session(peer);
+  settle(now);
+}
+
 void Distributor::drain(TimePoint now) {
   now_ = now;
   gossip_.set_draining(now, true);
@@ -95,9 +110,12 @@ void Distributor::leave(TimePoint now) {
   settle(now);
 }
 
-void Distributor::session_opened(TimePoint now, SessionId session, const NodeId& peer) {
+void Distributor::session_opened(TimePoint now, SessionId session, const NodeId& peer,
+                                 const std::optional<Endpoint>& remote) {
   now_ = now;
   dialling_.erase(peer);
+  remotes_.erase(peer);
+  if (remote && advertises(peer, *remote)) remotes_[peer] = *remote;
   std::optional<SessionId> replaced;
   if (const auto old = nodes_.find(peer); old != nodes_.end()) replaced = old->second;
   sessions_[session] = peer;
@@ -124,6 +142,7 @@ void Distributor::session_closed(TimePoint now, SessionId session) {
   const auto found = sessions_.find(session);
   if (found == sessions_.end()) return;
   nodes_.erase(found->second);
+  remotes_.erase(found->second);
   sessions_.erase(found);
   exchange_.session_closed(now, session);
   settle(now);
@@ -315,6 +334,7 @@ bool Distributor::route_gossip() {
           using T = std::decay_t<decltype(item)>;
           if constexpr (std::is_same_v<T, gossip::MemberChanged>) {
             changed.push_back(item.id);
+            close_session_if_moved(item.id);
           } else if constexpr (std::is_same_v<T, gossip::AppMessage>) {
             pass_changes();
             if (item.kind == app_kind_claims) exchange_.handle_claim(now_, item.from, item.payload);
@@ -435,6 +455,21 @@ void Distributor::ensure_session(const NodeId& node) {
   }
   dialling_.insert(node);
   commands_.push_back(Dial{node, member->endpoints});
+}
+
+bool Distributor::advertises(const NodeId& node, const Endpoint& remote) const {
+  const gossip::Member* member = gossip_.find(node);
+  return member != nullptr && std::ranges::any_of(member->endpoints, [&](const Endpoint& endpoint) {
+           return endpoint.address == remote.address;
+         });
+}
+
+// TCP would need 20 s or more to notice, and no second session is dialled until then.
+void Distributor::close_session_if_moved(const NodeId& node) {
+  const auto remote = remotes_.find(node);
+  if (remote == remotes_.end() || advertises(node, remote->second)) return;
+  remotes_.erase(remote);
+  commands_.push_back(transfer::CloseSession{nodes_.at(node), "the peer's address changed"});
 }
 
 void Distributor::send_bulk(gossip::BulkSend bulk) {

@@ -87,11 +87,18 @@ class Distributor final : private transfer::ClusterView {
   void set_hints(TimePoint now, std::vector<Endpoint> hints, bool more_expected = false);
   /// The first key seals, all open (rotation).
   void set_keys(TimePoint now, const KeyRing& keys);
+  /// This node's addresses changed. @pre as Gossip::set_advertised
+  void set_advertised(TimePoint now, const std::vector<Endpoint>& endpoints);
+  /// The driver closed every session and gave up every dial without reporting them one by one.
+  /// The peers of those sessions are dialled again.
+  void sessions_reset(TimePoint now);
   /// No new registrar work; then leave() tells everyone.
   void drain(TimePoint now);
   void leave(TimePoint now);
   /// The driver keeps at most one session per peer; a second one replaces the first.
-  void session_opened(TimePoint now, SessionId session, const NodeId& peer);
+  /// @param remote  the peer's end: the session is closed when the peer stops advertising it
+  void session_opened(TimePoint now, SessionId session, const NodeId& peer,
+                      const std::optional<Endpoint>& remote = std::nullopt);
   void session_closed(TimePoint now, SessionId session);
   void dial_failed(TimePoint now, const NodeId& peer);
   void handle_control(TimePoint now, SessionId session, ByteView frame);
@@ -174,6 +181,8 @@ class Distributor final : private transfer::ClusterView {
   bool route_gossip();  ///< true when it moved anything
   bool route_exchange();
   void ensure_session(const NodeId& node);
+  [[nodiscard]] bool advertises(const NodeId& node, const Endpoint& remote) const;
+  void close_session_if_moved(const NodeId& node);
   void send_bulk(gossip::BulkSend bulk);
   void create_blob(transfer::CreateBlob create);
   void chunk_ready(const transfer::ChunkReady& ready);
@@ -199,7 +208,8 @@ class Distributor final : private transfer::ClusterView {
   Duration double_copy_max_;
   std::deque<Command> commands_;
   std::map<SessionId, NodeId> sessions_;
-  std::map<NodeId, SessionId> nodes_;  ///< the reverse of sessions_
+  std::map<NodeId, SessionId> nodes_;   ///< the reverse of sessions_
+  std::map<NodeId, Endpoint> remotes_;  ///< of the sessions that lead to an advertised address
   std::set<NodeId> dialling_;
   std::map<NodeId, std::deque<WaitingBulk>> waiting_bulk_;
   std::map<SwarmId, transfer::SwarmKey> partials_;  ///< what each open swarm writes to

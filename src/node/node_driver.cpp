@@ -139,8 +139,8 @@ std::size_t NodeDriver::pool_threads() const {
 
 void NodeDriver::open_cluster() {
   const Config& config = config_.config;
-  const KeyRing keys = load_keys(config.cluster.key_files, config_.place_of("cluster.key_files"));
-  key_names_ = names_of(keys);
+  keys_ = load_keys(config.cluster.key_files, config_.place_of("cluster.key_files"));
+  key_names_ = names_of(keys_);
   bound_ = bind_endpoints(config_, "cluster.bind", config.cluster.bind);
   std::vector<Endpoint> addresses;
   for (const auto& entry : config.cluster.join) {
@@ -153,15 +153,15 @@ void NodeDriver::open_cluster() {
   groups_ = multicast_groups(hints_, config.cluster.broadcast == "multicast", bound_);
   DistributorConfig core;
   core.gossip.cluster_name = config.cluster.name;
-  core.gossip.keys = keys;
+  core.gossip.keys = keys_;
   for (const auto& entry : config.cluster.advertise) {
     const auto endpoint = Endpoint::parse(entry);
     if (!endpoint) fail_key(config_, "cluster.advertise", "'" + entry + "' is not address:port");
     core.gossip.advertise.push_back(*endpoint);
   }
-  if (core.gossip.advertise.empty()) core.gossip.advertise = default_advertise(bound_, addresses);
-  core.gossip.advertise.resize(
-      std::min(core.gossip.advertise.size(), limits::member_addresses_max));
+  addresses_.emplace(AddressWatch::Settings{config.cluster.bind, core.gossip.advertise, addresses},
+                     bound_);
+  core.gossip.advertise = addresses_->current().advertised;
   core.gossip.name = config.node.name;
   core.gossip.zone = config.node.zone;
   core.gossip.packet_bytes = config.cluster.packet_bytes;
@@ -196,7 +196,7 @@ void NodeDriver::open_cluster() {
   core.eviction.min_free_bytes = config.cache.min_free.resolve(disk ? disk->total_bytes : 0);
   distributor_ = std::make_unique<Distributor>(core, *identity_, random_, now());
 
-  open_sockets(keys);
+  open_sockets();
   open_hints();
 }
 
@@ -291,6 +291,7 @@ int NodeDriver::run() {
   asio::co_spawn(context_, wait_timer(), asio::detached);
   hints_driver_->start();
   asio::co_spawn(context_, upkeep(), asio::detached);
+  asio::co_spawn(context_, follow_addresses(), asio::detached);
   if (kubernetes_->has_events()) asio::co_spawn(context_, tell_kubernetes(), asio::detached);
   if (const auto interval = watchdog_interval()) {
     asio::co_spawn(context_, pet_watchdog(*interval), asio::detached);

@@ -14,6 +14,7 @@
 #include "mirror/oci_driver.hpp"
 #include "mirror/upstream_driver.hpp"
 #include "node/activation_driver.hpp"
+#include "node/address_watch_driver.hpp"
 #include "node/config.hpp"
 #include "node/content_driver.hpp"
 #include "node/distributor.hpp"
@@ -96,7 +97,10 @@ class NodeDriver : public ops::ApiSource {
   void open_store();
   [[nodiscard]] std::size_t pool_threads() const;
   void open_cluster();
-  void open_sockets(const KeyRing& keys);
+  /// Both replace the sockets that are open. @return the system's error when one cannot be bound
+  [[nodiscard]] Result<void> open_gossip_sockets();
+  [[nodiscard]] Result<void> open_transfer_sockets();
+  void open_sockets();
   void open_hints();
   void open_content();
   void open_mirror();
@@ -146,6 +150,8 @@ class NodeDriver : public ops::ApiSource {
   boost::asio::awaitable<void> wait_timer();
   boost::asio::awaitable<void> upkeep();
   boost::asio::awaitable<void> tell_kubernetes();
+  boost::asio::awaitable<void> follow_addresses();
+  [[nodiscard]] Result<void> change_addresses(const AddressWatch::Change& change);
   void log_versions();
   boost::asio::awaitable<void> pet_watchdog(Duration interval);
   boost::asio::awaitable<void> wait_signals();
@@ -205,11 +211,13 @@ class NodeDriver : public ops::ApiSource {
   std::unique_ptr<mirror::BlobsHandler> blobs_;
   std::unique_ptr<mirror::HttpServer> mirror_server_;
   std::unique_ptr<mirror::HttpServer> ops_server_;
+  KeyRing keys_;
   KeyNames key_names_;
   TimePoint keys_since_{};  ///< when they became what they are, at the earliest the start
   std::vector<JoinHint> hints_;
   std::vector<Endpoint> groups_;  ///< multicast
   std::vector<Endpoint> bound_;
+  std::optional<AddressWatch> addresses_;
   std::vector<transfer::SwarmKey>
       unfinished_;  ///< full downloads that a crash kept from being committed
   std::uint64_t cache_quota_bytes_ = 0;

@@ -58,6 +58,7 @@ void NodeDriver::set_keys(const KeyRing& keys) {
                  names.opens == 0 ? "" : ", " + waggle::to_text(names.opens) + " opens");
     keys_since_ = now();
   }
+  keys_ = keys;
   key_names_ = names;
   distributor_->set_keys(now(), keys);
   tcp_->set_keys(keys);

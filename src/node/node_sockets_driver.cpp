@@ -1,5 +1,6 @@
 // The sockets between nodes: gossip's, the sessions', the multicast group's, and what comes on
 // them.
+#include "base/async_driver.hpp"
 #include "node/address_driver.hpp"
 #include "node/error.hpp"
 #include "node/log_driver.hpp"
@@ -35,7 +36,18 @@ transfer::BlockFrame frame_of(const transfer::PayloadHeader& header) {
 
 }  // namespace
 
-void NodeDriver::open_sockets(const KeyRing& keys) {
+void NodeDriver::open_sockets() {
+  if (const auto opened = open_gossip_sockets(); !opened) {
+    throw StartError(1, "cannot bind gossip (cluster.bind): " + opened.error().message());
+  }
+  set_rates(config_.config);
+  if (const auto opened = open_transfer_sockets(); !opened) {
+    throw StartError(1, "cannot bind transfer (cluster.bind): " + opened.error().message());
+  }
+  if (!config_.config.transfer.multicast.empty()) open_multicast(keys_);
+}
+
+Result<void> NodeDriver::open_gossip_sockets() {
   udp_ = std::make_unique<gossip::UdpDriver>(
       context_.get_executor(), bound_,
       [this](const Endpoint& from, ByteView datagram) {
@@ -43,27 +55,66 @@ void NodeDriver::open_sockets(const KeyRing& keys) {
         pump();
       },
       [](const Endpoint& to) { return local_address_towards(to, 0); });
-  if (const auto opened = udp_->start(); !opened) {
-    throw StartError(1, "cannot bind gossip (cluster.bind): " + opened.error().message());
-  }
+  if (const auto opened = udp_->start(); !opened) return opened;
   if (!groups_.empty()) {
     if (const auto joined = udp_->join(groups_, multicast_interfaces(bound_)); !joined)
       spdlog::warn("multicast group {}: {}", groups_.front().to_string(), joined.error().message());
   }
+  return {};
+}
+
+Result<void> NodeDriver::open_transfer_sockets() {
   transfer::TcpConfig tcp;
   tcp.bind = bound_;
   tcp.cluster_name = config_.config.cluster.name;
   if (pool_threads() > workers_for_hashing) tcp.workers = payload_->workers();
-  set_rates(config_.config);
   tcp.upload = upload_;
   tcp.download = download_;
   tcp.dscp = static_cast<std::uint8_t>(config_.config.transfer.dscp);
-  tcp_ = std::make_unique<transfer::TcpDriver>(context_.get_executor(), tcp, keys, *identity_,
+  if (tcp_) tcp_->stop();
+  tcp_ = std::make_unique<transfer::TcpDriver>(context_.get_executor(), tcp, keys_, *identity_,
                                                random_, tcp_callbacks());
-  if (const auto opened = tcp_->start(); !opened) {
-    throw StartError(1, "cannot bind transfer (cluster.bind): " + opened.error().message());
+  return tcp_->start();
+}
+
+boost::asio::awaitable<void> NodeDriver::follow_addresses() {
+  boost::asio::steady_timer timer(context_);
+  boost::system::error_code logged;
+  for (;;) {
+    timer.expires_after(AddressWatch::interval);
+    const auto [stopped] = co_await timer.async_wait(no_throw);
+    if (stopped || draining_) co_return;
+    const auto change = addresses_->poll();
+    if (!change) continue;
+    // A new IPv6 address cannot be bound until duplicate address detection has passed.
+    const auto error = change_addresses(*change).error();
+    if (std::exchange(logged, error) != error && error)
+      spdlog::warn("cannot bind the new addresses of cluster.bind: {}; retrying", error.message());
   }
-  if (!config_.config.transfer.multicast.empty()) open_multicast(keys);
+}
+
+Result<void> NodeDriver::change_addresses(const AddressWatch::Change& change) {
+  if (change.reopen) {
+    const auto before = std::exchange(bound_, change.addresses.bound);
+    // Gossip first: if it fails, the old sockets come back and no session is lost.
+    if (const auto opened = open_gossip_sockets(); !opened) {
+      bound_ = before;
+      (void)open_gossip_sockets();
+      return opened;
+    }
+    const auto listening = open_transfer_sockets();
+    distributor_->sessions_reset(now());
+    pump();
+    if (!listening) return listening;
+  }
+  std::string text;
+  for (const Endpoint& endpoint : change.addresses.advertised)
+    text += (text.empty() ? "" : ", ") + endpoint.to_string();
+  spdlog::info("this machine's addresses changed: advertising {}", text);
+  addresses_->accept(change.addresses);
+  distributor_->set_advertised(now(), change.addresses.advertised);
+  pump();
+  return {};
 }
 
 // Without the group everything goes on sessions.
@@ -106,9 +157,10 @@ void NodeDriver::open_multicast(const KeyRing& keys) {
 
 transfer::TcpCallbacks NodeDriver::tcp_callbacks() {
   transfer::TcpCallbacks callbacks;
-  callbacks.on_session_open = [this](SessionId session, const NodeId& peer, bool, const Endpoint&) {
+  callbacks.on_session_open = [this](SessionId session, const NodeId& peer, bool,
+                                     const Endpoint& remote) {
     metrics_.count_handshake("ok");
-    distributor_->session_opened(now(), session, peer);
+    distributor_->session_opened(now(), session, peer, remote);
     pump();
   };
   callbacks.on_dial_failed = [this](const NodeId& peer, boost::system::error_code error) {

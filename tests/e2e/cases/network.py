@@ -183,6 +183,57 @@ def _(context):
     wait_members(two, {"one"}, 8)
 
 
+def change_address(context, bind=("[::]:7947",), mesh_members=64, pause=False, net="10.9.0.", bits=24):
+    """n2 moves from host number 2 to 22. Afterwards each node fetches a blob that only the other one has."""
+    def endpoint(number):
+        return f"[{net}{number}]:7947" if ":" in net else f"{net}{number}:7947"
+
+    def fetch(node, content, digest):
+        with node.host.inside():
+            answer = http_get(f"{MIRROR}/v2/team/app/blobs/{digest}")
+        expect_equal((answer.status, answer.body == content), (200, True), f"{node.name} reads from its peer")
+
+    lan = Lan(context.scratch)
+    wire = lan.switch("wire")
+    config = {"transfer": {"mesh_members": mesh_members}}
+    stays = lan.node(lan.host("n1", (wire, [f"{net}1/{bits}"])), [], config).start()
+    moves = lan.node(lan.host("n2", (wire, [f"{net}2/{bits}"])), [endpoint(1)], config, bind).start()
+    wait_members(stays, {"n2"})
+    moves.wait_ready()
+    contents = [os.urandom(3000) for _ in range(3)]
+    digests = [node.announce(content) for node, content in zip((moves, moves, stays), contents)]
+    wait_for(lambda: stays.knows(digests[1], "n2") and moves.knows(digests[2], "n1"), 10, "both know the holders")
+    fetch(stays, contents[0], digests[0])  # opens a session to the old address
+
+    moves.host.ip("address", "del", f"{net}2/{bits}", "dev", "eth0")
+    if pause:
+        wait_for(lambda: stays.members() == set(), 30, "n1 misses n2")
+        expect_equal(moves.addresses_of("n2"), [endpoint(2)], "what n2 advertises without an address")
+    moves.host.ip("address", "add", f"{net}22/{bits}", "dev", "eth0")
+    wait_for(lambda: stays.addresses_of("n2") == [endpoint(22)], 15, "n1 has the new address")
+    wait_members(stays, {"n2"})
+    wait_members(moves, {"n1"})
+    wait_for(lambda: stays.knows(digests[1], "n2") and moves.knows(digests[2], "n1"), 10, "both know the holders")
+    fetch(stays, contents[1], digests[1])
+    fetch(moves, contents[2], digests[2])
+    expect_equal(stays.api("status")["clones"] + moves.api("status")["clones"], [], "identities seen twice")
+
+
+@case("a node whose address changes advertises the new one, and its peer reaches it")
+def _(context):
+    change_address(context, mesh_members=0)
+
+
+@case("a node whose address changes after a time without one replaces its standing sessions")
+def _(context):
+    change_address(context, pause=True)
+
+
+@case("a node whose address changes binds its interface again, with IPv6")
+def _(context):
+    change_address(context, bind=["if:eth0:7947"], net="fd09::", bits=64)
+
+
 def partition_seconds():
     """Set by the long run; CI leaves partitions to the simulator."""
     return float(os.environ.get("WAGGLE_PARTITION_SECONDS", 0))

@@ -21,6 +21,22 @@ std::size_t count_events(const Cluster::Node& node) {
 }  // namespace
 
 TEST_SUITE("gossip/network") {
+  TEST_CASE("new addresses of a member reach everyone under one new incarnation") {
+    Cluster cluster({.nodes = 8});
+    cluster.start_all();
+    REQUIRE(cluster.run_until([&] { return cluster.all_see_all(); }, 20s));
+    const std::uint64_t before = cluster.at(3).find(id_of(3))->incarnation;
+    const std::vector<Endpoint> addresses{endpoint_of(3), Endpoint::v4(10, 200, 0, 1, 7947)};
+    for (int repeat = 0; repeat < 2; ++repeat)
+      cluster.on(3, [&](Gossip& gossip) { gossip.set_advertised(cluster.now, addresses); });
+    cluster.run_for(5s);
+    for (std::size_t n = 0; n < 8; ++n) {
+      CHECK(cluster.at(n).find(id_of(3))->endpoints == addresses);
+      CHECK(cluster.at(n).find(id_of(3))->incarnation == before + 1);
+      CHECK(cluster.at(n).clones(cluster.now).empty());
+    }
+  }
+
   TEST_CASE("nodes that start at once all see each other within 3 s") {
     for (const std::size_t nodes : {2, 5, 20}) {
       for (std::uint64_t seed = 1; seed <= 4; ++seed) {
