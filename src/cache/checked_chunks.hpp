@@ -19,6 +19,7 @@ namespace waggle::cache {
 struct FileStamp {
   std::int64_t changed_ns = 0;  ///< ctime
   std::uint64_t size = 0;
+  std::uint64_t inode = 0;
   auto operator<=>(const FileStamp&) const = default;
 };
 

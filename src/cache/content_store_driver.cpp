@@ -3,6 +3,7 @@
 
 #include "base/async_driver.hpp"
 #include "base/descriptor_driver.hpp"
+#include "base/sha256.hpp"
 
 #include <boost/asio/co_spawn.hpp>
 #include <boost/asio/detached.hpp>
@@ -15,6 +16,7 @@
 #include <sys/inotify.h>
 #include <sys/stat.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstddef>
 #include <cstring>
@@ -64,6 +66,22 @@ std::optional<std::uint64_t> size_of(const std::string& directory, const Digest&
   return static_cast<std::uint64_t>(status.st_size);
 }
 
+/// The file's size if its content has this digest. Reads all of it.
+std::optional<std::uint64_t> verified_size(const std::string& directory, const Digest& digest) {
+  const auto blob =
+      BlobFile::open(posix_file_ops(), directory + "/" + digest.hex(), BlobFile::Store::containerd);
+  if (!blob) return std::nullopt;
+  const std::uint64_t size = (*blob)->size();
+  Sha256 hash;
+  Bytes bytes;
+  for (std::uint64_t offset = 0; offset < size; offset += bytes.size()) {
+    bytes.resize(std::min<std::uint64_t>(limits::MiB, size - offset));
+    if (!(*blob)->read(offset, bytes)) return std::nullopt;
+    hash.update(bytes);
+  }
+  return hash.finish() == digest ? std::optional(size) : std::nullopt;
+}
+
 /// Everything there; nullopt when the directory cannot be read.
 std::optional<Sizes> scan(const std::string& directory) {
   DIR* const stream = ::opendir(directory.c_str());
@@ -99,6 +117,7 @@ struct ContentStoreDriver::State : std::enable_shared_from_this<ContentStoreDriv
         boost::system::error_code ignored;
         self->events.close(ignored);
         self->touched.clear();
+        self->suspects.clear();
         self->replace({});
       }
       if (!self->alive) co_return;
@@ -110,8 +129,8 @@ struct ContentStoreDriver::State : std::enable_shared_from_this<ContentStoreDriv
   bool open_watch() {
     Descriptor descriptor(::inotify_init1(IN_CLOEXEC | IN_NONBLOCK));
     // containerd writes elsewhere and renames: what is created here otherwise is not complete.
-    const auto wanted =
-        IN_MOVED_TO | IN_DELETE | IN_MOVED_FROM | IN_DELETE_SELF | IN_MOVE_SELF | IN_ONLYDIR;
+    const auto wanted = IN_MOVED_TO | IN_DELETE | IN_MOVED_FROM | IN_MODIFY | IN_CLOSE_WRITE |
+                        IN_DELETE_SELF | IN_MOVE_SELF | IN_ONLYDIR;
     if (!descriptor.is_open() ||
         ::inotify_add_watch(descriptor.get(), directory.c_str(), wanted) < 0) {
       const int error = errno;
@@ -141,18 +160,41 @@ struct ContentStoreDriver::State : std::enable_shared_from_this<ContentStoreDriv
         if ((change.mask & IN_Q_OVERFLOW) != 0) {
           self->rescan();
         } else {
-          self->look_at(change.name);
+          self->look_at(change);
         }
       }
     }
   }
 
-  /// A name changed: what is true of it now?
-  void look_at(const std::string& name) {
-    const auto digest = digest_of(name);
+  /// containerd never writes to a blob and never replaces one. A file to which that happened is
+  /// lost until its content is verified.
+  void look_at(const Change& change) {
+    const auto digest = digest_of(change.name);
     if (!digest) return;
     touched.insert(*digest);
+    const bool is_in_use = known.contains(*digest) || suspects.contains(*digest);
+    const bool is_written = (change.mask & (IN_MODIFY | IN_CLOSE_WRITE)) != 0;
+    if (is_written || (is_in_use && (change.mask & IN_MOVED_TO) != 0)) {
+      suspects[*digest] = ++change_count;
+      set(*digest, std::nullopt);
+      if ((change.mask & IN_MODIFY) == 0) verify(*digest);
+      return;
+    }
+    suspects.erase(*digest);
     set(*digest, size_of(directory, *digest));
+  }
+
+  void verify(const Digest& digest) {
+    asio::post(workers, [self = shared_from_this(), digest, change = change_count] {
+      asio::post(self->executor, [self, digest, change,
+                                  size = verified_size(self->directory, digest)] {
+        const auto suspect = self->suspects.find(digest);
+        if (!self->alive || !size || suspect == self->suspects.end() || suspect->second != change)
+          return;
+        self->suspects.erase(suspect);
+        self->set(digest, size);
+      });
+    });
   }
 
   void set(const Digest& digest, std::optional<std::uint64_t> size) {
@@ -184,7 +226,7 @@ struct ContentStoreDriver::State : std::enable_shared_from_this<ContentStoreDriv
       if (!found.contains(digest) && !touched.contains(digest)) set(digest, std::nullopt);
     }
     for (const auto& [digest, size] : found) {
-      if (!touched.contains(digest)) set(digest, size);
+      if (!touched.contains(digest) && !suspects.contains(digest)) set(digest, size);
     }
     touched.clear();
   }
@@ -202,7 +244,9 @@ struct ContentStoreDriver::State : std::enable_shared_from_this<ContentStoreDriv
   asio::steady_timer timer;
   asio::posix::stream_descriptor events;
   Sizes known;
-  std::set<Digest> touched;  ///< by events while a scan runs
+  std::set<Digest> touched;                  ///< by events while a scan runs
+  std::map<Digest, std::uint64_t> suspects;  ///< changed files, by the number of their last change
+  std::uint64_t change_count = 0;
   std::optional<std::string> said;
   bool alive = true;
 };
@@ -225,12 +269,8 @@ void ContentStoreDriver::start() {
 }
 
 Result<BlobHandle> ContentStoreDriver::open_blob(const std::string& root, const Digest& digest) {
-  auto file = File::open(posix_file_ops(), blobs_in(root) + "/" + digest.hex(), OpenMode::read);
-  if (!file) return file.error();
-  const auto stat = posix_file_ops().stat(blobs_in(root) + "/" + digest.hex());
-  if (!stat) return stat.error();
-  if (!stat->regular) return CacheError::corrupt;
-  return std::make_shared<const BlobFile>(std::move(*file), stat->size);
+  return BlobFile::open(posix_file_ops(), blobs_in(root) + "/" + digest.hex(),
+                        BlobFile::Store::containerd);
 }
 
 }  // namespace waggle::cache

@@ -19,8 +19,9 @@ namespace waggle::cache {
 
 /// Tells what comes and goes. It may appear late, be wiped, or vanish for good: then everything in
 /// it is lost, and it is looked for again every look_interval. A queue of events that overflowed is
-/// answered by another scan. Nothing is read but names and sizes until a blob is opened.
-/// Contract: all calls and callbacks on the executor's one thread; `workers` do the scans.
+/// answered by another scan. A file that is written to or replaced is lost, and found again if it
+/// has its digest. Of other files only names and sizes are read until a blob is opened. Contract:
+/// all calls and callbacks on the executor's one thread; `workers` do the scans.
 class ContentStoreDriver {
  public:
   static constexpr Duration look_interval = std::chrono::seconds(5);

@@ -47,6 +47,16 @@ Result<void> checked(int result) {
   return {};
 }
 
+FileStat to_file_stat(const struct stat& info) {
+  constexpr std::int64_t ns_per_s = 1'000'000'000;
+  return {.size = static_cast<std::uint64_t>(info.st_size),
+          .modified = info.st_mtim.tv_sec,
+          .regular = S_ISREG(info.st_mode),
+          .directory = S_ISDIR(info.st_mode),
+          .modified_ns = info.st_mtim.tv_sec * ns_per_s + info.st_mtim.tv_nsec,
+          .inode = info.st_ino};
+}
+
 int open_flags(OpenMode mode) {
   switch (mode) {
     case OpenMode::read:
@@ -64,7 +74,8 @@ int open_flags(OpenMode mode) {
 }  // namespace
 
 Result<int> PosixFileOps::open(const std::string& path, OpenMode mode) {
-  const int flags = open_flags(mode) | O_CLOEXEC | O_NOFOLLOW;
+  // O_NONBLOCK has no effect on regular files; without it a FIFO at `path` would block for ever.
+  const int flags = open_flags(mode) | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK;
   const int file = retried([&] { return ::open(path.c_str(), flags, 0644); });
   if (file < 0) return from_errno(errno);
   return file;
@@ -126,10 +137,13 @@ Result<void> PosixFileOps::touch(const std::string& path) {
 Result<FileStat> PosixFileOps::stat(const std::string& path) {
   struct stat info {};
   if (::lstat(path.c_str(), &info) < 0) return from_errno(errno);
-  return FileStat{.size = static_cast<std::uint64_t>(info.st_size),
-                  .modified = info.st_mtim.tv_sec,
-                  .regular = S_ISREG(info.st_mode),
-                  .directory = S_ISDIR(info.st_mode)};
+  return to_file_stat(info);
+}
+
+Result<FileStat> PosixFileOps::stat_open(int file) {
+  struct stat info {};
+  if (::fstat(file, &info) < 0) return from_errno(errno);
+  return to_file_stat(info);
 }
 
 Result<void> PosixFileOps::rename(const std::string& from, const std::string& to) {
@@ -232,6 +246,14 @@ Result<void> File::truncate(std::uint64_t size) const { return ops_->truncate(de
 Result<void> File::sync() const { return ops_->sync(descriptor_); }
 Result<void> File::set_read_only() const { return ops_->set_read_only(descriptor_); }
 Result<void> File::lock() const { return ops_->lock(descriptor_); }
+
+Result<bool> File::is_at(const std::string& path) const {
+  const auto named = ops_->stat(path);
+  if (!named && named.error() == CacheError::not_found) return false;
+  const auto own = named ? stat() : named;
+  if (!own) return {boost::system::in_place_error, own.error()};
+  return own->inode == named->inode;
+}
 
 void File::advise(std::uint64_t offset, std::uint64_t size, FileAdvice advice) const {
   ops_->advise(descriptor_, offset, size, advice);

@@ -23,6 +23,8 @@ struct FileStat {
   std::int64_t modified = 0;  ///< wall clock [s since the epoch]
   bool regular = false;       ///< a plain file: not a directory, link or device
   bool directory = false;
+  std::int64_t modified_ns = 0;
+  std::uint64_t inode = 0;
 };
 
 struct DiskStats {
@@ -48,6 +50,7 @@ class FileOps {
   virtual Result<void> set_read_only(int file) = 0;            ///< mode 0444
   virtual Result<void> touch(const std::string& path) = 0;     ///< modification time = now
   virtual Result<FileStat> stat(const std::string& path) = 0;  ///< does not follow links
+  virtual Result<FileStat> stat_open(int file) = 0;
   virtual Result<void> rename(const std::string& from, const std::string& to) = 0;
   virtual Result<void> unlink(const std::string& path) = 0;
   virtual Result<void> remove_directory(const std::string& path) = 0;
@@ -75,6 +78,7 @@ class PosixFileOps : public FileOps {
   Result<void> set_read_only(int file) override;
   Result<void> touch(const std::string& path) override;
   Result<FileStat> stat(const std::string& path) override;
+  Result<FileStat> stat_open(int file) override;
   Result<void> rename(const std::string& from, const std::string& to) override;
   Result<void> unlink(const std::string& path) override;
   Result<void> remove_directory(const std::string& path) override;
@@ -102,6 +106,7 @@ class File {
   [[nodiscard]] static Result<File> open(FileOps& ops, const std::string& path, OpenMode mode);
   void reset();
   [[nodiscard]] bool is_open() const { return ops_ != nullptr; }
+  [[nodiscard]] FileOps& ops() const { return *ops_; }
   [[nodiscard]] int descriptor() const { return descriptor_; }
   Result<std::size_t> pread(MutableByteView out, std::uint64_t offset) const;
   /// `corrupt` when the file ends before `out` is full.
@@ -109,6 +114,9 @@ class File {
   Result<void> pwrite(ByteView bytes, std::uint64_t offset) const;
   Result<void> truncate(std::uint64_t size) const;
   Result<void> sync() const;
+  [[nodiscard]] Result<FileStat> stat() const { return ops_->stat_open(descriptor_); }
+  /// Whether `path` still names this file: false after it was deleted, moved or replaced.
+  [[nodiscard]] Result<bool> is_at(const std::string& path) const;
   Result<void> set_read_only() const;
   Result<void> lock() const;
   void advise(std::uint64_t offset, std::uint64_t size, FileAdvice advice) const;

@@ -74,6 +74,7 @@ Result<void> Partial::resume(JournalState state) {
     resumed_.push_back(std::move(held));
   }
   held_count_ = resumed_.size();
+  note_own_write();
   return {};
 }
 
@@ -90,7 +91,44 @@ Result<void> Partial::create() {
   journal_bytes_ = record.size();
   data_ = std::move(*data);
   journal_ = std::move(*journal);
+  note_own_write();
   return {};
+}
+
+void Partial::note_own_write() {
+  if (const auto stat = data_.stat()) modified_ns_ = stat->modified_ns;
+}
+
+void Partial::notice_foreign_writes() {
+  const auto stat = data_.stat();
+  if (!stat) return;
+  // The time also moves while a chunk is written, by this object or by its successor.
+  const bool is_quiet = writers_ == 0 && phase_ != Phase::retired;
+  const bool is_resized = stat->size != header_.size;
+  if (!is_resized && (!is_quiet || stat->modified_ns == modified_ns_)) return;
+  std::ranges::replace(states_, ChunkState::held, ChunkState::unchecked);
+  if (is_resized && phase_ == Phase::open) static_cast<void>(data_.truncate(header_.size));
+  note_own_write();
+}
+
+Result<void> Partial::restore_data_file() {
+  const std::string path = directory_ + partial_data_name;
+  const auto in_place = data_.is_at(path);
+  if (!in_place) return in_place.error();
+  if (*in_place) return {};
+  if (const auto made = ops_.make_directory(directory_); !made) return made;
+  static_cast<void>(ops_.unlink(path));
+  const auto copy = File::open(ops_, path, OpenMode::truncate);
+  if (!copy) return copy.error();
+  Bytes bytes;
+  for (std::uint32_t index = 0; index < layout_.chunk_count(); ++index) {
+    const std::uint64_t offset = layout_.chunk_offset(ChunkIndex{index});
+    bytes.resize(layout_.chunk_size(ChunkIndex{index}));
+    if (const auto read = data_.pread_exactly(bytes, offset); !read) return read;
+    if (const auto written = copy->pwrite(bytes, offset); !written) return written;
+  }
+  static_cast<void>(copy->set_read_only());
+  return copy->sync();
 }
 
 std::vector<HeldChunk> Partial::take_resumed() {
@@ -161,8 +199,10 @@ Result<void> Partial::write_chunk(ChunkIndex chunk, ByteView bytes, ProofKind ki
     const std::lock_guard lock(mutex_);
     if (phase_ == Phase::closed) return CacheError::closed;
     if (states_[index] == ChunkState::held) return {};
-    if (phase_ != Phase::open) return CacheError::closed;
+    if (phase_ == Phase::retired) return CacheError::closed;
+    if (phase_ != Phase::open) return {};  // sealed with every chunk
     if (states_[index] == ChunkState::writing) return CacheError::busy;
+    notice_foreign_writes();
     if (states_[index] == ChunkState::unchecked) --held_count_;
     states_[index] = ChunkState::writing;
     ++writers_;
@@ -170,7 +210,10 @@ Result<void> Partial::write_chunk(ChunkIndex chunk, ByteView bytes, ProofKind ki
   JournalChunk record{.checksum = checksum(bytes), .kind = kind, .proof = to_bytes(proof)};
   auto written = data_.pwrite(bytes, layout_.chunk_offset(chunk));
   const std::lock_guard lock(mutex_);
-  if (--writers_ == 0) written_.notify_all();
+  if (--writers_ == 0) {
+    note_own_write();
+    written_.notify_all();
+  }
   if (written && phase_ != Phase::open) written = CacheError::closed;
   if (written) {
     const std::uint64_t before = writer_.chain();
@@ -218,8 +261,8 @@ Result<void> Partial::check_chunk(ChunkIndex chunk) {
 
 Result<void> Partial::check(std::uint64_t offset, std::uint64_t size) {
   if (offset > layout_.size() || size > layout_.size() - offset) return CacheError::invalid;
+  if (is_checked(offset, size)) return {};
   if (phase() == Phase::closed) return CacheError::closed;
-  if (size == 0) return {};
   const auto last = to_value(layout_.chunk_at(offset + size - 1));
   for (auto index = to_value(layout_.chunk_at(offset)); index <= last; ++index) {
     if (const auto good = check_chunk(ChunkIndex{index}); !good) return good;
@@ -227,11 +270,12 @@ Result<void> Partial::check(std::uint64_t offset, std::uint64_t size) {
   return {};
 }
 
-bool Partial::is_checked(std::uint64_t offset, std::uint64_t size) const {
+bool Partial::is_checked(std::uint64_t offset, std::uint64_t size) {
   WAGGLE_ASSERT(offset <= layout_.size() && size <= layout_.size() - offset);
   const std::lock_guard lock(mutex_);
   if (phase_ == Phase::closed) return false;
   if (size == 0) return true;
+  notice_foreign_writes();
   const auto first = to_value(layout_.chunk_at(offset));
   const auto last = to_value(layout_.chunk_at(offset + size - 1));
   return std::all_of(states_.begin() + first, states_.begin() + last + 1,
@@ -259,6 +303,7 @@ Result<void> Partial::seal() {
     if (phase_ == Phase::sealed || phase_ == Phase::renamed) return {};
     if (phase_ != Phase::open) return CacheError::closed;
     if (held_count_ != states_.size()) return CacheError::incomplete;
+    notice_foreign_writes();
   }
   // All of them, so that the caller learns of every chunk to fetch again.
   Result<void> checked;

@@ -29,7 +29,8 @@ struct HeldChunk {
 
 /// Thread-safe: calls may come from several threads at once, also for different chunks of the same
 /// blob. Blocking. Dropping the last handle keeps the files for a later begin();
-/// StoreDriver::abandon deletes them.
+/// StoreDriver::abandon deletes them. When another program changes the data file, all held chunks
+/// are checked again like those of a resume.
 class Partial {
  public:
   Partial(const Partial&) = delete;
@@ -58,8 +59,9 @@ class Partial {
   Result<void> read(std::uint64_t offset, MutableByteView out);
   /// As read() without reading: checks what a resume found and nobody has read yet.
   Result<void> check(std::uint64_t offset, std::uint64_t size);
-  /// True when check() would have nothing to do: no I/O. @pre offset + size <= layout().size()
-  [[nodiscard]] bool is_checked(std::uint64_t offset, std::uint64_t size) const;
+  /// True when check() would have nothing to do. Reads no data. @pre offset + size <=
+  /// layout().size()
+  [[nodiscard]] bool is_checked(std::uint64_t offset, std::uint64_t size);
   /// Journals the end midstate of a held chunk. Errors: as write_chunk; not_held.
   Result<void> add_link(ChunkIndex chunk, const Midstate& end);
   /// Chunks that failed their checksum since the last call; they are no longer held.
@@ -83,6 +85,13 @@ class Partial {
   /// Appends a record that writer_ has just made; takes it back on failure. `mutex_` is held.
   Result<void> append(const Bytes& record, std::uint64_t chain_before);
   Result<void> check_chunk(ChunkIndex chunk);
+  /// Marks the held chunks as unchecked if the data file's size or modification time is not what
+  /// this object left behind. `mutex_` is held.
+  void notice_foreign_writes();
+  /// Remembers the data file's modification time as this object's own doing. `mutex_` is held.
+  void note_own_write();
+  /// Writes the data to a new file at its path, if the open file is no longer there.
+  Result<void> restore_data_file();
   void drop(ChunkIndex chunk);
   void settle(ChunkIndex chunk, bool stored);
   /// Checks every chunk, then syncs the data; `commit_mutex_` is held.
@@ -103,6 +112,7 @@ class Partial {
   mutable std::mutex mutex_;  // guards everything below
   Phase phase_ = Phase::open;
   std::size_t writers_ = 0;
+  std::int64_t modified_ns_ = 0;     // of the data file, when writers_ last became 0
   std::condition_variable written_;  // writers_ became 0
   JournalWriter writer_;
   std::uint64_t journal_bytes_ = 0;

@@ -9,6 +9,21 @@
 
 namespace waggle::cache {
 
+Result<BlobHandle> BlobFile::open(FileOps& ops, std::string path, Store store) {
+  auto file = File::open(ops, path, OpenMode::read);
+  if (!file) return file.error();
+  const auto stat = file->stat();
+  if (!stat) return stat.error();
+  if (!stat->regular) return CacheError::corrupt;
+  if (stat->size >= limits::fadvise_bytes_min) file->advise(0, stat->size, FileAdvice::sequential);
+  return std::make_shared<const BlobFile>(std::move(*file), std::move(path), *stat, store);
+}
+
+bool BlobFile::is_in_place() const {
+  const auto stat = file_.ops().stat(path_);
+  return stat && stat->inode == inode_ && stat->size == size_;
+}
+
 Result<void> BlobFile::read(std::uint64_t offset, MutableByteView out) const {
   if (offset > size_ || out.size() > size_ - offset) return CacheError::invalid;
   return file_.pread_exactly(out, offset);
@@ -44,19 +59,57 @@ class StoreDriver::Claim {
 
 Result<std::unique_ptr<StoreDriver>> StoreDriver::open(const std::string& data_dir, FileOps& ops) {
   std::unique_ptr<StoreDriver> store(new StoreDriver(data_dir, ops));
-  if (const auto made = ops.make_directory(data_dir); !made) return made.error();
-  auto lock_file = File::open(ops, store->paths_.lock(), OpenMode::create);
-  if (!lock_file) return lock_file.error();
-  if (const auto locked = lock_file->lock(); !locked) return locked.error();
-  store->lock_file_ = std::move(*lock_file);
+  if (const auto locked = store->take_lock(); !locked) return locked.error();
   if (const auto made = store->make_layout(); !made) return made.error();
   return store;
 }
 
+Result<void> StoreDriver::take_lock() {
+  if (const auto made = ops_.make_directory(paths_.root()); !made) return made;
+  auto file = File::open(ops_, paths_.lock(), OpenMode::create);
+  if (!file) return file.error();
+  if (const auto locked = file->lock(); !locked) return locked;
+  lock_file_ = std::move(*file);
+  return {};
+}
+
+Result<void> StoreDriver::restore_layout() {
+  const std::lock_guard lock(layout_mutex_);
+  const auto has_lock = lock_file_.is_at(paths_.lock());
+  if (!has_lock) return has_lock.error();
+  if (!*has_lock) {
+    if (const auto locked = take_lock(); !locked) return locked;
+  }
+  for (const auto& directory : paths_.directories()) {
+    const auto found = find(directory);
+    if (!found) return found.error();
+    if (!*found) return make_layout();
+  }
+  return {};
+}
+
+Result<void> StoreDriver::remove_tree(const std::string& path) {
+  const auto stat = ops_.stat(path);
+  if (!stat) return stat.error();
+  if (!stat->directory) return ops_.unlink(path);
+  const auto names = ops_.list(path);
+  if (!names) return names.error();
+  for (const auto& name : *names) {
+    if (const auto gone = remove_tree(path + "/" + name); !gone) return gone;
+  }
+  return ops_.remove_directory(path);
+}
+
+Result<void> StoreDriver::rename_over(const std::string& from, const std::string& to) {
+  const auto renamed = ops_.rename(from, to);
+  if (renamed) return renamed;
+  const auto obstacle = ops_.stat(to);
+  if (!obstacle || !obstacle->directory || !remove_tree(to)) return renamed;
+  return ops_.rename(from, to);
+}
+
 Result<void> StoreDriver::make_layout() {
-  for (const auto& directory : {paths_.blobs(), paths_.algorithm(DigestAlgorithm::sha256),
-                                paths_.algorithm(DigestAlgorithm::sha512), paths_.partials(),
-                                paths_.sidecars(), paths_.pins()}) {
+  for (const auto& directory : paths_.directories()) {
     if (const auto made = ops_.make_directory(directory); !made) return made.error();
   }
   if (const auto synced = ops_.sync_directory(paths_.blobs()); !synced) return synced.error();
@@ -71,7 +124,7 @@ Result<std::optional<FileStat>> StoreDriver::find(const std::string& path) {
 }
 
 Result<PartialHandle> StoreDriver::begin(const Digest& digest, const std::string& origin,
-                                         std::uint64_t size) {
+                                         std::uint64_t size, Existing existing) {
   if (size > limits::blob_bytes_max || origin.size() > limits::origin_bytes_max) {
     return CacheError::invalid;
   }
@@ -80,7 +133,9 @@ Result<PartialHandle> StoreDriver::begin(const Digest& digest, const std::string
   if (!claim) return CacheError::busy;
   const auto complete = find(paths_.blob(digest));
   if (!complete) return complete.error();
-  if (*complete) return CacheError::already_stored;
+  if (*complete && existing == Existing::refuse) return CacheError::already_stored;
+  auto partial = open_partial(key, size);
+  if (partial || partial.error() != CacheError::not_found || !restore_layout()) return partial;
   return open_partial(key, size);
 }
 
@@ -117,6 +172,8 @@ Result<void> StoreDriver::commit(const PartialHandle& partial,
     return sealed;
   }
   if (partial->phase() == Partial::Phase::sealed) {
+    if (const auto restored = restore_layout(); !restored) return restored;
+    if (const auto restored = partial->restore_data_file(); !restored) return restored;
     // Before the rename: whoever sees the blob can also see its proven size.
     const auto noted = write_midstates({.digest = partial->digest(),
                                         .size = partial->layout().size(),
@@ -136,7 +193,7 @@ Result<void> StoreDriver::publish(Partial& partial) {
   if (partial.phase() == Partial::Phase::sealed) {
     if (const auto made = ops_.make_directory(directory); !made) return made.error();
     const auto renamed =
-        ops_.rename(partial.directory_ + partial_data_name, paths_.blob(partial.digest()));
+        rename_over(partial.directory_ + partial_data_name, paths_.blob(partial.digest()));
     if (!renamed) return renamed.error();
     partial.set_phase(Partial::Phase::renamed);
     // Only now: a partial that cannot be committed today must be writable when it is resumed. Not
@@ -218,24 +275,15 @@ void StoreDriver::forget(const Partial& partial) {
 }
 
 Result<BlobHandle> StoreDriver::open_blob(const Digest& digest) {
-  const std::string path = paths_.blob(digest);
-  auto file = File::open(ops_, path, OpenMode::read);
-  if (!file) return file.error();
-  const auto stat = ops_.stat(path);
-  if (!stat) return stat.error();
-  if (!stat->regular) return CacheError::corrupt;
-  if (stat->size >= limits::fadvise_bytes_min) {
-    file->advise(0, stat->size, FileAdvice::sequential);
-  }
-  return std::make_shared<const BlobFile>(std::move(*file), stat->size);
+  return BlobFile::open(ops_, paths_.blob(digest), BlobFile::Store::own);
 }
 
-Result<void> StoreDriver::remove(const Digest& digest) {
-  if (const auto gone = ops_.unlink(paths_.blob(digest)); !gone) return gone;
-  // A pin left behind would only pin a later copy.
-  static_cast<void>(ops_.unlink(paths_.pin(digest)));
-  return {};
+bool StoreDriver::holds(const Digest& digest, std::uint64_t size) {
+  const auto stat = ops_.stat(paths_.blob(digest));
+  return stat && stat->regular && stat->size == size;
 }
+
+Result<void> StoreDriver::remove(const Digest& digest) { return remove_tree(paths_.blob(digest)); }
 
 Result<void> StoreDriver::touch(const Digest& digest) { return ops_.touch(paths_.blob(digest)); }
 
@@ -277,13 +325,7 @@ Result<void> StoreDriver::write_midstates(const MidstateList& list) {
   const std::string path = paths_.sidecar(list.digest);
   const auto existing = find(path);
   if (!existing) return existing.error();
-  const std::string temporary = path + ".tmp" + std::to_string(++temporary_count_);
-  auto written = write_sidecar(temporary, encode_sidecar(list));
-  if (written) written = ops_.rename(temporary, path);
-  if (!written) {
-    static_cast<void>(ops_.unlink(temporary));
-    return written;
-  }
+  if (const auto written = replace_file(path, encode_sidecar(list)); !written) return written;
   if (!*existing && ++sidecar_count_ > limits::sidecars_max) {
     // An eighth at once, so that the listing is rare. Failing to prune fails nobody's commit.
     static_cast<void>(prune_sidecars(limits::sidecars_max / 8 * 7));
@@ -291,11 +333,18 @@ Result<void> StoreDriver::write_midstates(const MidstateList& list) {
   return ops_.sync_directory(paths_.sidecars());
 }
 
-Result<void> StoreDriver::write_sidecar(const std::string& temporary, const Bytes& bytes) {
+Result<void> StoreDriver::replace_file(const std::string& path, ByteView bytes) {
+  const std::string temporary = path + ".tmp" + std::to_string(++temporary_count_);
   auto file = File::open(ops_, temporary, OpenMode::truncate);
+  if (!file && file.error() == CacheError::not_found && restore_layout()) {
+    file = File::open(ops_, temporary, OpenMode::truncate);
+  }
   if (!file) return file.error();
-  if (const auto written = file->pwrite(bytes, 0); !written) return written;
-  return file->sync();
+  auto written = file->pwrite(bytes, 0);
+  if (written) written = file->sync();
+  if (written) written = rename_over(temporary, path);
+  if (!written) static_cast<void>(ops_.unlink(temporary));
+  return written;
 }
 
 Result<DiskStats> StoreDriver::disk_stats() { return ops_.disk_stats(paths_.root()); }

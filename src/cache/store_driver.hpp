@@ -26,8 +26,24 @@ namespace waggle::cache {
 /// A complete blob, open for reading; goes on working after remove(). Thread-safe.
 class BlobFile {
  public:
-  BlobFile(File file, std::uint64_t size) : file_(std::move(file)), size_(size) {}
+  enum class Store : std::uint8_t { own, containerd };
+
+  /// Errors: not_found, denied, io, corrupt (not a plain file).
+  [[nodiscard]] static Result<std::shared_ptr<const BlobFile>> open(FileOps& ops, std::string path,
+                                                                    Store store);
+  BlobFile(File file, std::string path, const FileStat& stat, Store store)
+      : file_(std::move(file)),
+        path_(std::move(path)),
+        size_(stat.size),
+        inode_(stat.inode),
+        store_(store) {}
+
+  /// As it was when the file was opened.
   [[nodiscard]] std::uint64_t size() const { return size_; }
+  [[nodiscard]] std::uint64_t inode() const { return inode_; }
+  [[nodiscard]] Store store() const { return store_; }
+  /// True when its path still names this file and the size is unchanged. One system call.
+  [[nodiscard]] bool is_in_place() const;
   /// For sendfile; lives as long as this object.
   [[nodiscard]] int fd() const { return file_.descriptor(); }
   /// Fills `out` from `offset`. Errors: invalid (beyond the end), corrupt (the file is shorter than
@@ -39,7 +55,10 @@ class BlobFile {
 
  private:
   File file_;
+  std::string path_;
   std::uint64_t size_;
+  std::uint64_t inode_;
+  Store store_;
 };
 using BlobHandle = std::shared_ptr<const BlobFile>;
 
@@ -48,6 +67,7 @@ struct StoredBlob {
   std::uint64_t size = 0;
   std::int64_t last_use = 0;  ///< wall clock of the commit or the last touch() [s since the epoch]
   bool pinned = false;
+  bool size_is_proven = false;  ///< a sidecar confirms `size`
 };
 struct StoredPartial {
   Digest digest;
@@ -77,11 +97,18 @@ class StoreDriver {
   /// into place and has its proven size.
   [[nodiscard]] Result<Recovered> recover();
 
+  /// Makes the directories and the lock file again if another program deleted them. Calls that find
+  /// a directory missing do this themselves.
+  Result<void> restore_layout();
+
+  /// What begin() does about a file at the blob's path.
+  enum class Existing : std::uint8_t { refuse, replace };
   /// Creates or resumes the partial of (digest, origin). A partial of another size is replaced.
   /// Errors: already_stored, busy (it is open: neither closed nor its handles dropped), invalid
   /// (origin or size over limits), limit_exceeded (limits::partials_max), disk_full, io.
   [[nodiscard]] Result<PartialHandle> begin(const Digest& digest, const std::string& origin,
-                                            std::uint64_t size);
+                                            std::uint64_t size,
+                                            Existing existing = Existing::refuse);
   // The calls on a partial, for callers that hold only the store.
   Result<void> write_chunk(const PartialHandle& partial, ChunkIndex chunk, ByteView bytes,
                            ProofKind kind, ByteView proof) {
@@ -113,7 +140,9 @@ class StoreDriver {
 
   /// Errors: not_found, io, corrupt (not a plain file).
   [[nodiscard]] Result<BlobHandle> open_blob(const Digest& digest);
-  /// Deletes a complete blob and its pin; open handles go on reading, the sidecar stays. Errors:
+  /// True when the blob's path holds a plain file of this size.
+  [[nodiscard]] bool holds(const Digest& digest, std::uint64_t size);
+  /// Deletes a complete blob; open handles go on reading, the sidecar and the pin stay. Errors:
   /// not_found, io.
   Result<void> remove(const Digest& digest);
   /// Notes the use on disk, so that eviction's order outlives a restart. Errors: not_found, io.
@@ -123,6 +152,8 @@ class StoreDriver {
 
   /// Errors: not_found, corrupt (the sidecar was removed), io.
   [[nodiscard]] Result<MidstateList> read_midstates(const Digest& digest);
+  /// The proven size that the sidecar remembers; nullopt without a readable one.
+  [[nodiscard]] std::optional<std::uint64_t> proven_size(const Digest& digest);
   /// Durable when it returns. Beyond limits::sidecars_max the oldest without a copy go first.
   Result<void> write_midstates(const MidstateList& list);
 
@@ -157,13 +188,17 @@ class StoreDriver {
   [[nodiscard]] bool is_current(const Partial& partial);
   /// @pre is_current
   void forget(const Partial& partial);
-  Result<void> write_sidecar(const std::string& temporary, const Bytes& bytes);
+  /// Writes and syncs a temporary file, then renames it to `path`.
+  Result<void> replace_file(const std::string& path, ByteView bytes);
   Result<void> prune_sidecars(std::size_t keep);
-  /// The proven size that the sidecar remembers; nullopt without a readable one.
-  [[nodiscard]] std::optional<std::uint64_t> proven_size(const Digest& digest);
+  /// Renames a file, also over a directory that another program put at `to`.
+  Result<void> rename_over(const std::string& from, const std::string& to);
+  Result<void> remove_tree(const std::string& path);
+  Result<void> take_lock();
 
   const StorePaths paths_;
   FileOps& ops_;
+  std::mutex layout_mutex_;  // guards lock_file_
   File lock_file_;
   std::atomic<std::uint64_t> temporary_count_{0};
   std::atomic<std::size_t> sidecar_count_{0};

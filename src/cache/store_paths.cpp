@@ -18,6 +18,15 @@ std::string StorePaths::algorithm(DigestAlgorithm algorithm) const {
   return blobs() + (algorithm == DigestAlgorithm::sha512 ? "/sha512" : "/sha256");
 }
 
+std::vector<std::string> StorePaths::directories() const {
+  return {blobs(),
+          algorithm(DigestAlgorithm::sha256),
+          algorithm(DigestAlgorithm::sha512),
+          partials(),
+          sidecars(),
+          pins()};
+}
+
 std::string StorePaths::blob_directory(const Digest& digest) const {
   return algorithm(digest.algorithm()) + "/" + digest.hex().substr(0, 2);
 }

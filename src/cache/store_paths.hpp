@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace waggle::cache {
 
@@ -23,6 +24,8 @@ class StorePaths {
   [[nodiscard]] std::string sidecars() const { return root_ + "/midstates"; }
   [[nodiscard]] std::string pins() const { return root_ + "/pins"; }
   [[nodiscard]] std::string algorithm(DigestAlgorithm algorithm) const;
+  /// The directories that always exist, parents first.
+  [[nodiscard]] std::vector<std::string> directories() const;
   [[nodiscard]] std::string blob_directory(const Digest& digest) const;
   [[nodiscard]] std::string blob(const Digest& digest) const;
   /// The origin enters as BLAKE2b-128, so that it may hold any characters.

@@ -56,12 +56,17 @@ Result<void> StoreDriver::recover_blob(const std::string& path, const Digest& di
   if (!stat) return stat.error();
   if (!stat->regular) return {};
   const auto proven = proven_size(digest);
-  if (proven && *proven != stat->size) {
+  const bool is_emptied =
+      stat->size == 0 && digest.algorithm() == DigestAlgorithm::sha256 && digest != sha256_of({});
+  if (is_emptied || (proven && *proven != stat->size)) {
     if (const auto gone = ops_.unlink(path); !gone) return gone.error();
     ++found.removed;
     return {};
   }
-  found.blobs.push_back({.digest = digest, .size = stat->size, .last_use = stat->modified});
+  found.blobs.push_back({.digest = digest,
+                         .size = stat->size,
+                         .last_use = stat->modified,
+                         .size_is_proven = proven.has_value()});
   return {};
 }
 

@@ -188,17 +188,12 @@ std::unique_ptr<mirror::BlobReader> ContentDriver::open_once(const mirror::BlobR
     if (places_.size() >= places_max) places_.clear();
     places_.insert_or_assign(request.digest, request.registry + "/" + request.repository);
   }
-  if (deps_.distributor.size_here(request.digest)) {
-    if (auto blob = deps_.payload.open_blob(request.digest)) {
-      const bool retained = deps_.distributor.retain(deps_.now(), request.digest);
-      if (retained) deps_.payload.touch(request.digest);
-      return std::make_unique<LocalReader>(*std::move(blob), request.digest,
-                                           request.size_only ? nullptr : range, retained,
-                                           protocol_of(request), *this);
-    }
-    deps_.input([&](TimePoint at, transfer::Exchange&) {
-      deps_.distributor.content_lost(at, request.digest);
-    });
+  if (auto blob = deps_.local.open(request.digest)) {
+    const bool retained = deps_.distributor.retain(deps_.now(), request.digest);
+    if (retained) deps_.payload.touch(request.digest);
+    return std::make_unique<LocalReader>(std::move(blob), request.digest,
+                                         request.size_only ? nullptr : range, retained,
+                                         protocol_of(request), *this);
   }
   const auto origin = request.from_url ? deps_.upstream.origin_of_url(request.from_url->url)
                                        : deps_.upstream.origin_of(request.registry);
@@ -227,16 +222,6 @@ std::unique_ptr<mirror::BlobReader> ContentDriver::open_once(const mirror::BlobR
   }
   return std::make_unique<SwarmReader>(*this, request.digest, *swarm, range, lazy,
                                        protocol_of(request));
-}
-
-void ContentDriver::rotten(const Digest& digest) {
-  if (deps_.distributor.catalog().find_blob(digest) == nullptr) return;
-  spdlog::error("{} rotted on the disk: deleted; who reads it gets it from others",
-                digest.to_string());
-  deps_.metrics.count_verify_failure_disk();
-  deps_.payload.remove_blob(digest);
-  deps_.input(
-      [&](TimePoint at, transfer::Exchange&) { deps_.distributor.content_lost(at, digest); });
 }
 
 /// Where callers prove their rights to upstream, what they prove them with serves their fetches

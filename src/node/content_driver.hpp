@@ -10,6 +10,7 @@
 #include "node/distributor.hpp"
 #include "node/fetch_driver.hpp"
 #include "node/image_names_driver.hpp"
+#include "node/local_blobs_driver.hpp"
 #include "node/payload_driver.hpp"
 #include "ops/metrics.hpp"
 
@@ -51,6 +52,7 @@ class Reading {
 struct ContentDeps {
   Distributor& distributor;
   PayloadDriver& payload;
+  LocalBlobs& local;
   FetchDriver& fetches;
   mirror::UpstreamDriver& upstream;
   ops::Metrics& metrics;
@@ -94,9 +96,6 @@ class ContentDriver final : public mirror::ContentSource {
   /// `discard`: its bytes were worthless; readers that gave some of them out are cut, the others
   /// wait on.
   void swarm_closed(SwarmId swarm, bool discard);
-  /// The own copy of a complete blob does not match its digest any more: deleted, withdrawn,
-  /// counted.
-  void rotten(const Digest& digest);
   void set_draining() { draining_ = true; }
   /// What containerd calls its images: known tags from now on, also to the cluster, while upstream
   /// is down.

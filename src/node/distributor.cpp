@@ -5,6 +5,7 @@
 #include "base/limits.hpp"
 #include "base/timer_table.hpp"
 #include "cache/keepers.hpp"
+#include "transfer/session_message.hpp"
 
 #include <algorithm>
 #include <functional>
@@ -206,6 +207,13 @@ void Distributor::content_lost(TimePoint now, const Digest& digest) {
   settle(now);
 }
 
+void Distributor::reject_requests(SessionId session, const SwarmTag& tag) {
+  if (!sessions_.contains(session)) return;
+  const transfer::RejectMessage reject{tag, std::nullopt, transfer::RejectReason::not_found};
+  commands_.push_back(
+      transfer::SendControl{session, on_channel(Channel::exchange, transfer::encode(reject))});
+}
+
 void Distributor::forget_blob(const Digest& digest) {
   if (other_store_.contains(digest)) return;
   exchange_.blob_gone(now_, digest);
@@ -214,6 +222,8 @@ void Distributor::forget_blob(const Digest& digest) {
 
 void Distributor::other_store_found(TimePoint now, const Digest& digest, std::uint64_t size) {
   now_ = now;
+  const cache::CopyEntry* own = catalog_.find_blob(digest);
+  if (own != nullptr && own->size != size) return;
   OtherCopy& copy = other_store_[digest];
   other_bytes_ += size - copy.size;
   copy = {size, now};

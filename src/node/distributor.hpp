@@ -113,6 +113,8 @@ class Distributor final : private transfer::ClusterView {
                      Bitfield held, TimePoint last_use);
   /// The store lost a complete blob (deleted, unreadable): withdraw it.
   void content_lost(TimePoint now, const Digest& digest);
+  /// A block of a complete blob cannot be sent: tells the peer, so that it asks elsewhere at once.
+  void reject_requests(SessionId session, const SwarmTag& tag);
   /// Another store of this machine (containerd's) has the complete blob, or lost it. It is
   /// announced and served like an own one, and an own copy of it becomes needless.
   void other_store_found(TimePoint now, const Digest& digest, std::uint64_t size);

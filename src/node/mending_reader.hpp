@@ -16,8 +16,8 @@ class MendingReader final : public mirror::BlobReader {
  public:
   /// Another way to the same content after that error; nullptr: there is none.
   using Reopen = std::function<std::unique_ptr<mirror::BlobReader>(boost::system::error_code)>;
-  /// A blob that rots is fetched anew, and what the disk then refuses is streamed.
-  static constexpr std::size_t readers_max = 3;
+  /// The own copy, containerd's, a new download, and streaming if the disk refuses that.
+  static constexpr std::size_t readers_max = 4;
 
   MendingReader(std::unique_ptr<mirror::BlobReader> first, Reopen reopen);
   void async_open(mirror::Callback<mirror::BlobInfo> done) override;

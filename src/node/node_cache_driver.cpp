@@ -23,7 +23,13 @@ void NodeDriver::open_cache_jobs() {
     }
     return blobs;
   };
-  callbacks.rotten = [this](const Digest& digest) { content_->rotten(digest); };
+  callbacks.open = [this](const Digest& digest) { return local_->open(digest); };
+  callbacks.rotten = [this](const Digest& digest, const cache::BlobFile& file) {
+    local_->report_corrupt(digest, file);
+  };
+  callbacks.is_stored = [this](const Digest& digest) {
+    return distributor_->catalog().find_blob(digest) != nullptr;
+  };
   const auto executor = context_.get_executor();
   verify_ = std::make_unique<VerifyDriver>(executor, *payload_, std::move(callbacks));
   warm_ = std::make_unique<WarmDriver>(
@@ -31,6 +37,8 @@ void NodeDriver::open_cache_jobs() {
       WarmDriver::Callbacks{
           [this](const Digest& digest, bool pinned) { pin(digest, pinned); },
           [this](const Digest& digest) { return distributor_->size_here(digest).has_value(); }});
+  // As a scrub without pauses, so that `waggle verify` may take its place.
+  if (!unproven_.empty()) (void)verify_->start(std::exchange(unproven_, {}), Duration{1});
   if (config_.config.cache.scrub > Duration::zero())
     asio::co_spawn(context_, scrub(), asio::detached);
 }

@@ -62,17 +62,12 @@ void NodeDriver::run_command(transfer::SendControl& send) {
 }
 
 void NodeDriver::run_command(transfer::SendBlock& send) {
-  const bool is_own = !send.swarm && distributor_->catalog().find_blob(send.digest) != nullptr;
-  const auto blob = is_own ? payload_->open_blob(send.digest) : Result<cache::BlobHandle>(nullptr);
-  if (!blob || *blob == nullptr) return send_block(send);
-  const std::uint64_t at = BlobLayout((*blob)->size()).chunk_offset(send.chunk);
-  if (payload_->is_checked(send.digest, **blob, at, 1)) return send_block(send);
-  payload_->check(send.digest, *blob, at, [this, send](Result<void> sound) {
+  if (send.swarm || send.source) return send_block(send);
+  local_->check_chunk(send.digest, send.chunk, [this, send](bool sound) {
     if (sound) return send_block(send);
-    content_->rotten(send.digest);
-    input([&](TimePoint when, transfer::Exchange& exchange) {
-      exchange.block_sent(when, send.session);
-    });
+    payload_left(send.session, {send.tag, send.chunk, send.offset, send.length, send.relayed});
+    distributor_->reject_requests(send.session, send.tag);
+    pump();
   });
 }
 
@@ -145,7 +140,9 @@ void NodeDriver::run_command(transfer::CloseBlob& close) {
 }
 
 void NodeDriver::run_command(transfer::LoadMidstates& load) {
+  (void)local_->open(load.digest);  // withdraws a damaged copy before a peer asks for its chunks
   payload_->load_midstates(load.digest, [this, digest = load.digest](auto list) {
+    if (!list) local_->check_chunk(digest, ChunkIndex{0}, [](bool) {});
     input([&](TimePoint at, transfer::Exchange& exchange) {
       exchange.midstates_loaded(at, digest, std::move(list));
     });

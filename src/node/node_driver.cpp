@@ -229,6 +229,8 @@ void NodeDriver::recover_content() {
   TimePoint order{};
   for (const auto& blob : recovered->blobs) {
     distributor_->content_found(now(), blob.digest, blob.size, order += Duration{1}, blob.pinned);
+    if (!blob.size_is_proven && blob.digest.algorithm() == DigestAlgorithm::sha256)
+      unproven_.push_back({blob.digest, blob.size});
   }
   distributor_->store_scanned(now());
   for (auto& partial : recovered->partials) {
@@ -248,10 +250,17 @@ void NodeDriver::watch_other_store() {
   if (root.empty()) return;
   cache::ContentStoreDriver::Callbacks callbacks;
   callbacks.found = [this](const Digest& digest, std::uint64_t size) {
+    const auto proven = store_->proven_size(digest);
+    if (proven ? size != *proven : (size == 0) != (digest == sha256_of({}))) {
+      return spdlog::error(
+          "blob {} has the wrong size in containerd's store; not serving it from there",
+          digest.to_string());
+    }
     distributor_->other_store_found(now(), digest, size);
     pump();
   };
   callbacks.lost = [this](const Digest& digest) {
+    payload_->forget_blob(digest);
     distributor_->other_store_lost(now(), digest);
     pump();
   };
@@ -395,6 +404,7 @@ asio::awaitable<void> NodeDriver::upkeep() {
     upkeep_timer_.expires_after(upkeep_interval);
     const auto [stopped] = co_await upkeep_timer_.async_wait(no_throw);
     if (stopped) co_return;
+    local_->sweep();
     if (const auto disk = store_->disk_stats()) {
       disk_free_bytes_ = disk->free_bytes;
       distributor_->disk_free(now(), disk_free_bytes_);

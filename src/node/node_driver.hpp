@@ -23,6 +23,7 @@
 #include "node/hints_driver.hpp"
 #include "node/join_hint.hpp"
 #include "node/kubernetes_driver.hpp"
+#include "node/local_blobs_driver.hpp"
 #include "node/log_limiter.hpp"
 #include "node/payload_driver.hpp"
 #include "node/told_log_driver.hpp"
@@ -190,6 +191,7 @@ class NodeDriver : public ops::ApiSource {
   std::uint64_t persisted_incarnation_ = 0;  // at least this is on disk
   std::unique_ptr<Distributor> distributor_;
   std::unique_ptr<PayloadDriver> payload_;
+  std::unique_ptr<LocalBlobs> local_;
   std::unique_ptr<mirror::UpstreamDriver> upstream_;
   /// With sessions and fetches that may outlive the drivers for a moment.
   std::shared_ptr<RateLimit> upload_ = std::make_shared<RateLimit>();
@@ -220,6 +222,7 @@ class NodeDriver : public ops::ApiSource {
   std::optional<AddressWatch> addresses_;
   std::vector<transfer::SwarmKey>
       unfinished_;  ///< full downloads that a crash kept from being committed
+  std::vector<VerifyDriver::Blob> unproven_;  ///< found at the start without a sidecar
   std::uint64_t cache_quota_bytes_ = 0;
   std::uint64_t disk_free_bytes_ = 0;
   boost::asio::steady_timer timer_{context_};

@@ -35,9 +35,15 @@ void NodeDriver::open_content() {
   const CoreInput core_input = [this](const auto& apply) { input(apply); };
   fetches_ = std::make_unique<FetchDriver>(executor, *upstream_, *payload_, metrics_, download_,
                                            core_input);
+  const auto distributor_input = [this](const std::function<void(TimePoint)>& apply) {
+    apply(now());
+    pump();
+  };
+  local_ = std::make_unique<LocalBlobs>(
+      executor, LocalBlobs::Deps{*distributor_, *payload_, *store_, metrics_, distributor_input});
   content_ = std::make_unique<ContentDriver>(
       executor, config.mirror, config.cluster.name,
-      ContentDeps{*distributor_, *payload_, *fetches_, *upstream_, metrics_, core_input,
+      ContentDeps{*distributor_, *payload_, *local_, *fetches_, *upstream_, metrics_, core_input,
                   [this] { return now(); }, wall_ms});
   if (config.mirror.access == "challenge")
     access_ = std::make_unique<mirror::AccessDriver>(executor, *upstream_);

@@ -23,6 +23,9 @@ namespace asio = boost::asio;
 using transfer::ChunkVerdict;
 
 constexpr std::size_t served_max = 64;
+/// Above this size a blob of containerd's that has no sidecar is not hashed before its first byte
+/// is served. containerd verified it, and ContentStoreDriver withdraws it when it is written to.
+constexpr std::uint64_t hashed_first_bytes_max = 128 * limits::MiB;
 constexpr auto write_wait = std::chrono::milliseconds(1);
 constexpr int write_waits_max = 5000;
 constexpr Duration touch_period = std::chrono::minutes(1);  ///< the order of evictions is no finer
@@ -32,7 +35,7 @@ cache::FileStamp stamp_of(int descriptor) {
   if (::fstat(descriptor, &info) < 0) return {};
   constexpr std::int64_t ns_per_s = 1'000'000'000;
   return {info.st_ctim.tv_sec * ns_per_s + info.st_ctim.tv_nsec,
-          static_cast<std::uint64_t>(info.st_size)};
+          static_cast<std::uint64_t>(info.st_size), info.st_ino};
 }
 
 /// The chunks that bytes of a blob lie in: the first, and one past the last. @pre size > 0, or
@@ -92,8 +95,14 @@ ChunkCheck check_chunk(cache::StoreDriver& store, const Digest& digest, const ca
   const BlobLayout layout(blob.size());
   ChunkCheck result;
   result.stamp = stamp_of(blob.fd());
+  if (result.stamp.size != blob.size()) return result;
   const auto list = store.read_midstates(digest);
   if (!list || list->midstates.size() + 1 != layout.chunk_count()) {
+    if (!list && blob.store() == cache::BlobFile::Store::containerd &&
+        blob.size() > hashed_first_bytes_max) {
+      result.sound = true;
+      return result;
+    }
     const auto midstates = compute_midstates(blob, digest);
     result.sound = result.whole = midstates.has_value();
     if (midstates) (void)store.write_midstates({digest, blob.size(), *midstates});
@@ -158,7 +167,9 @@ void PayloadDriver::create_blob(
   run_on(
       lifecycle_,
       [&store = store_, open, key = command.key, size = command.size] {
-        auto begun = store.begin(key.digest, key.origin, size);
+        // The catalog has no such blob, so a file at its path is a stray one.
+        auto begun =
+            store.begin(key.digest, key.origin, size, cache::StoreDriver::Existing::replace);
         if (begun) open->made = *begun;
         return begun;
       },
@@ -354,9 +365,13 @@ void PayloadDriver::load_midstates(const Digest& digest,
       std::move(done));
 }
 
-void PayloadDriver::remove_blob(const Digest& digest) {
+void PayloadDriver::forget_blob(const Digest& digest) {
   served_.erase(digest);
   checked_.forget(digest);
+}
+
+void PayloadDriver::remove_blob(const Digest& digest) {
+  forget_blob(digest);
   // The next create_blob finds it gone.
   run_on(
       lifecycle_, [&store = store_, digest] { return store.remove(digest).has_value(); },
@@ -458,11 +473,28 @@ Result<cache::BlobHandle> PayloadDriver::open_blob(const Digest& digest) {
   const auto found = served_.find(digest);
   if (found != served_.end()) return found->second.blob;
   auto blob = open_anywhere(digest);
-  if (blob) {
-    if (served_.size() >= served_max) served_.erase(served_.begin());
-    served_[digest].blob = *blob;
-  }
+  if (blob) keep_open(digest, *blob);
   return blob;
+}
+
+Result<cache::BlobHandle> PayloadDriver::open_current(const Digest& digest, std::uint64_t size,
+                                                      cache::BlobFile::Store store) {
+  if (const auto found = served_.find(digest); found != served_.end()) {
+    const cache::BlobHandle& open = found->second.blob;
+    if (open->store() == store && open->size() == size && open->is_in_place()) return open;
+    served_.erase(found);
+  }
+  auto blob =
+      store == cache::BlobFile::Store::own ? store_.open_blob(digest) : other_store_(digest);
+  if (!blob) return blob;
+  if ((*blob)->size() != size) return cache::CacheError::corrupt;
+  keep_open(digest, *blob);
+  return blob;
+}
+
+void PayloadDriver::keep_open(const Digest& digest, const cache::BlobHandle& blob) {
+  if (served_.size() >= served_max) served_.erase(served_.begin());
+  served_[digest].blob = blob;
 }
 
 bool PayloadDriver::is_checked(const Digest& digest, const cache::BlobFile& blob,
@@ -483,17 +515,18 @@ void PayloadDriver::check(const Digest& digest, const cache::BlobHandle& blob, s
                           std::function<void(Result<void>)> done) {
   const BlobLayout layout(blob->size());
   const ChunkIndex chunk = layout.chunk_at(offset);
-  auto& waiting = checking_[{digest, chunk}];
+  const CheckKey key{digest, blob->inode(), chunk};
+  auto& waiting = checking_[key];
   waiting.push_back(std::move(done));
   if (waiting.size() > 1) return;
   run([&store = store_, digest, blob, chunk] { return check_chunk(store, digest, *blob, chunk); },
-      [this, digest, chunk, count = layout.chunk_count()](const ChunkCheck& check) {
+      [this, key, digest, chunk, count = layout.chunk_count()](const ChunkCheck& check) {
         if (check.whole) {
           checked_.checked_all(steady_now(), digest, check.stamp, count);
         } else if (check.sound) {
           checked_.checked(steady_now(), digest, check.stamp, count, chunk);
         }
-        const auto answered = checking_.extract({digest, chunk});
+        const auto answered = checking_.extract(key);
         for (const auto& answer : answered.mapped())
           answer(check.sound ? Result<void>() : Result<void>(cache::CacheError::corrupt));
       });

@@ -44,6 +44,8 @@ class PayloadDriver {
 
   /// The workers, for jobs of others. They end with this object.
   [[nodiscard]] boost::asio::any_io_executor workers() { return pool_.get_executor(); }
+  /// The same for jobs that wait for the disk.
+  [[nodiscard]] boost::asio::any_io_executor committers() { return committers_.get_executor(); }
 
   void create_blob(const transfer::CreateBlob& command,
                    std::function<void(std::optional<std::vector<transfer::StoredChunk>>)> done);
@@ -107,7 +109,14 @@ class PayloadDriver {
   /// Checks what a resume found there, on a worker: then it may be sent from the file.
   void check(cache::PartialHandle partial, std::uint64_t offset, std::uint64_t size,
              std::function<void(Result<void>)> done);
+  /// The file that is open for this blob already, else the one of whichever store has it.
   [[nodiscard]] Result<cache::BlobHandle> open_blob(const Digest& digest);
+  /// The file that `store` has at the blob's path now. Errors: corrupt (not a plain file of `size`
+  /// bytes), not_found, denied, io.
+  [[nodiscard]] Result<cache::BlobHandle> open_current(const Digest& digest, std::uint64_t size,
+                                                       cache::BlobFile::Store store);
+  /// Closes the blob's file once its readers are done, and forgets what was checked of it.
+  void forget_blob(const Digest& digest);
   /// True when these bytes of a complete blob were checked lately: they may be given out unread.
   [[nodiscard]] bool is_checked(const Digest& digest, const cache::BlobFile& blob,
                                 std::uint64_t offset, std::uint64_t size) const;
@@ -145,6 +154,7 @@ class PayloadDriver {
   template <typename Executor, typename Job, typename Done>
   void run_on(const Executor& executor, Job job, Done done);
 
+  void keep_open(const Digest& digest, const cache::BlobHandle& blob);
   /// Of whichever store. Thread-safe.
   [[nodiscard]] Result<cache::BlobHandle> open_anywhere(const Digest& digest) const;
 
@@ -160,7 +170,8 @@ class PayloadDriver {
   };
   std::map<Digest, Served> served_;  ///< complete blobs that are given out, at most served_max
   cache::CheckedChunks checked_;
-  std::map<std::pair<Digest, ChunkIndex>, std::vector<std::function<void(Result<void>)>>> checking_;
+  using CheckKey = std::tuple<Digest, std::uint64_t, ChunkIndex>;  ///< with the file's inode
+  std::map<CheckKey, std::vector<std::function<void(Result<void>)>>> checking_;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
   boost::asio::thread_pool pool_;
   boost::asio::thread_pool committers_;

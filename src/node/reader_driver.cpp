@@ -65,7 +65,7 @@ LocalReader::~LocalReader() {
 }
 
 bool LocalReader::is_sound(std::uint64_t offset, std::uint64_t size) const {
-  return !retained_ || content_.deps_.payload.is_checked(digest_, *blob_, offset, size);
+  return content_.deps_.payload.is_checked(digest_, *blob_, offset, size);
 }
 
 void LocalReader::check(std::uint64_t offset,
@@ -78,17 +78,18 @@ void LocalReader::check(std::uint64_t offset,
                                [this, alive = alive_, next, end](Result<void> checked) {
                                  if (!*alive) return;
                                  if (checked) return next(end);
-                                 content_.rotten(digest_);
+                                 content_.deps_.local.report_corrupt(digest_, *blob_);
                                  next(mirror::MirrorError::rotten);
                                });
 }
 
 void LocalReader::async_open(mirror::Callback<mirror::BlobInfo> done) {
   const mirror::BlobInfo info{blob_->size(), mirror::Source::local};
-  if (!asked_) return done(info);
-  check(asked_->first, [info, done = std::move(done)](Result<std::uint64_t> end) {
-    done(end ? Result<mirror::BlobInfo>(info) : end.error());
-  });
+  // A range beyond the end is refused by the size, which the last chunk proves.
+  check(asked_ ? asked_->first : std::max<std::uint64_t>(info.size, 1) - 1,
+        [info, done = std::move(done)](Result<std::uint64_t> end) {
+          done(end ? Result<mirror::BlobInfo>(info) : end.error());
+        });
 }
 
 void LocalReader::async_read(std::uint64_t offset, MutableByteView buffer,
@@ -99,7 +100,10 @@ void LocalReader::async_read(std::uint64_t offset, MutableByteView buffer,
     content_.deps_.payload.read(blob_, offset, *scratch,
                                 [this, alive = alive_, scratch, buffer, done](Result<void> read) {
                                   if (!*alive) return;
-                                  if (!read) return done(read.error());
+                                  if (!read) {
+                                    content_.deps_.local.report_corrupt(digest_, *blob_);
+                                    return done(mirror::MirrorError::rotten);
+                                  }
                                   std::copy(scratch->begin(), scratch->end(), buffer.begin());
                                   file_bytes_sent(scratch->size());
                                   done(scratch->size());
@@ -127,13 +131,10 @@ std::optional<mirror::LastingFile> LocalReader::lasting_file() const {
   file.kept = blob_;
   file.descriptor = blob_->fd();
   file.size = blob_->size();
-  file.is_sound = [](const mirror::ByteRange&) { return true; };
-  if (retained_) {
-    file.is_sound = [is_checked = content_.deps_.payload.checked_part(digest_, blob_)](
-                        const mirror::ByteRange& range) {
-      return is_checked(range.first, range.size());
-    };
-  }
+  file.is_sound = [is_checked = content_.deps_.payload.checked_part(digest_, blob_)](
+                      const mirror::ByteRange& range) {
+    return is_checked(range.first, range.size());
+  };
   file.sent = [&metrics = content_.deps_.metrics, protocol = protocol_](std::uint64_t bytes) {
     metrics.add_bytes(protocol, ops::ByteSource::local, bytes);
   };

@@ -12,9 +12,8 @@
 
 namespace waggle::node {
 
-/// A blob that is complete here. What lies in the own store is checked before it is given out,
-/// chunk by chunk, unless it was lately; a rotten blob is deleted and its reader ends with
-/// MirrorError::rotten. containerd answers for its own store.
+/// A blob that is complete here, in either store. Each chunk is checked before it is given out,
+/// unless it was lately; a corrupt blob is discarded and its reader ends with MirrorError::rotten.
 class LocalReader final : public mirror::BlobReader {
  public:
   /// @param range  what the client asked for; null: all

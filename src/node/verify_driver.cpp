@@ -75,10 +75,16 @@ struct VerifyDriver::State {
 
   static asio::awaitable<void> check_one(std::shared_ptr<State> self, Digest digest,
                                          double ns_per_byte, std::uint64_t pass) {
-    const auto blob = self->payload.open_blob(digest);
-    if (!blob) co_return;  // evicted meanwhile
+    if (!self->callbacks.is_stored(digest)) co_return;  // evicted meanwhile
+    const auto blob = self->callbacks.open(digest);
+    if (!self->callbacks.is_stored(digest)) {  // missing, or of another size
+      ++self->info.checked_blobs;
+      self->info.rotten.push_back(digest.to_string());
+      co_return;
+    }
+    if (!blob) co_return;
     const auto check = std::make_shared<Check>();
-    check->blob = *blob;
+    check->blob = blob;
     check->digest = digest;
     while (check->verdict == Verdict::unknown) {
       const std::uint64_t from = check->at;
@@ -101,7 +107,7 @@ struct VerifyDriver::State {
     ++self->info.checked_blobs;
     if (check->verdict != Verdict::rotten) co_return;
     self->info.rotten.push_back(digest.to_string());
-    self->callbacks.rotten(digest);
+    self->callbacks.rotten(digest, *blob);
   }
 
   asio::any_io_executor executor;

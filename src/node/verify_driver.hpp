@@ -25,8 +25,11 @@ class VerifyDriver {
   };
   struct Callbacks {
     std::function<std::vector<Blob>()> blobs;  ///< complete ones of the own store
+    /// Null when the blob is gone or was found damaged.
+    std::function<cache::BlobHandle(const Digest&)> open;
     /// Its bytes are not its digest's: to be withdrawn, deleted and counted.
-    std::function<void(const Digest&)> rotten;
+    std::function<void(const Digest&, const cache::BlobFile&)> rotten;
+    std::function<bool(const Digest&)> is_stored;  ///< the own store's catalog lists it
   };
   /// @param payload  outlives the object
   VerifyDriver(boost::asio::any_io_executor executor, PayloadDriver& payload, Callbacks callbacks);

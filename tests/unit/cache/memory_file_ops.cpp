@@ -218,11 +218,21 @@ Result<FileStat> MemoryFileOps::stat(const std::string& path) {
   if (const auto error = fault()) return *error;
   const auto found = live_.find(path);
   if (found == live_.end()) return CacheError::not_found;
-  const Inode& inode = *found->second;
-  return FileStat{.size = inode.live.size(),
-                  .modified = inode.modified,
-                  .regular = !inode.directory,
-                  .directory = inode.directory};
+  return stat_of(*found->second);
+}
+
+Result<FileStat> MemoryFileOps::stat_open(int file) {
+  const std::lock_guard lock(mutex_);
+  return stat_of(*files_.at(file).inode);
+}
+
+FileStat MemoryFileOps::stat_of(const Inode& inode) {
+  return {.size = inode.live.size(),
+          .modified = inode.modified,
+          .regular = !inode.directory,
+          .directory = inode.directory,
+          .modified_ns = inode.modified,
+          .inode = reinterpret_cast<std::uintptr_t>(&inode)};
 }
 
 Result<void> MemoryFileOps::rename(const std::string& from, const std::string& to) {

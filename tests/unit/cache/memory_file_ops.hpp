@@ -54,6 +54,7 @@ class MemoryFileOps final : public FileOps {
   Result<void> set_read_only(int file) override;
   Result<void> touch(const std::string& path) override;
   Result<FileStat> stat(const std::string& path) override;
+  Result<FileStat> stat_open(int file) override;  ///< never fails and counts as no operation
   Result<void> rename(const std::string& from, const std::string& to) override;
   Result<void> unlink(const std::string& path) override;
   Result<void> remove_directory(const std::string& path) override;
@@ -91,6 +92,7 @@ class MemoryFileOps final : public FileOps {
   };
 
   [[nodiscard]] std::optional<CacheError> fault();
+  static FileStat stat_of(const Inode& inode);
   static void apply(Bytes& content, const Change& change);
   static void apply(Names& names, const NameChange& change);
   void change_names(NameChange change);

@@ -393,7 +393,62 @@ TEST_SUITE("cache/store_driver") {
     REQUIRE(store_whole(*store, blob));
     CHECK(store->recover()->blobs.at(0).pinned);
     REQUIRE(store->remove(blob.digest));
-    CHECK(store->recover()->pins.empty());
+    CHECK(store->recover()->pins == std::vector{blob.digest});
+  }
+
+  TEST_CASE("an open blob knows when its path was truncated, replaced or deleted") {
+    const ScratchDirectory scratch;
+    const TestBlob blob(5000, 20);
+    const auto store = open_real(scratch);
+    const std::string path = StorePaths(scratch.data()).blob(blob.digest);
+    const std::vector<std::function<void()>> damages = {
+        [&] {
+          fs::permissions(path, fs::perms::owner_all);
+          fs::resize_file(path, 4999);
+        },
+        [&] {
+          write_text(path + ".other", std::string(5000, 'x'));
+          fs::rename(path + ".other", path);
+        },
+        [&] { fs::remove(path); }};
+    for (const auto& damage : damages) {
+      REQUIRE(store_whole(*store, blob));
+      const BlobHandle file = *store->open_blob(blob.digest);
+      CHECK(file->is_in_place());
+      damage();
+      CHECK_FALSE(file->is_in_place());
+      fs::remove(path);
+    }
+  }
+
+  TEST_CASE("a download survives the deletion of the data directory, which is locked again") {
+    const ScratchDirectory scratch;
+    const TestBlob blob(2 * limits::MiB, 21);
+    const auto store = open_real(scratch);
+    const auto partial = store->begin(blob.digest, test_origin, blob.bytes.size());
+    REQUIRE(write(*partial, blob, 0));
+    fs::remove_all(scratch.data());
+    REQUIRE(write_missing(*partial, blob));
+    REQUIRE(store->commit(*partial, blob.midstates));
+    CHECK(read_whole(*store, blob.digest) == blob.bytes);
+    CHECK(StoreDriver::open(scratch.data()).error() == CacheError::locked);
+  }
+
+  TEST_CASE("chunks that another program cut off or overwrote are neither read nor committed") {
+    for (const bool truncates : {true, false}) {
+      MemoryFileOps ops;
+      const TestBlob blob(limits::MiB, 22);
+      const auto store = must_open("/d", ops);
+      const auto partial = store->begin(blob.digest, test_origin, blob.bytes.size());
+      for (const std::uint32_t i : {0U, 1U}) REQUIRE(write(*partial, blob, i));
+      const auto data = File::open(
+          ops, StorePaths("/d").partial(blob.digest, test_origin) + "/data", OpenMode::update);
+      REQUIRE((truncates ? data->truncate(300'000) : data->pwrite(Bytes(100), 300'000)));
+      for (const std::uint32_t i : {3U, 2U}) REQUIRE(write(*partial, blob, i));
+      CHECK_FALSE((*partial)->is_checked(300'000, 1));
+      CHECK(store->commit(*partial, blob.midstates).error() == CacheError::corrupt);
+      CHECK((*partial)->take_dropped() == std::vector{ChunkIndex{1}});
+    }
   }
 
   TEST_CASE("sha512 blobs live beside sha256 ones") {
