@@ -158,6 +158,7 @@ paths:
                         problem: { type: string }
                         size: { type: integer }
                         have_bytes: { type: integer }
+                        not_cached: { type: array, items: { type: string }, description: digests of the image that the cache cannot or need not hold }
         "403": { $ref: "#/components/responses/Error" }
     post:
       summary: Bring an image here before somebody asks for it. Unix socket only.
@@ -353,6 +354,7 @@ components:
         names: { type: array, items: { type: string }, description: known tags of a manifest }
         idle_seconds: { type: number, nullable: true, description: since waggle's own copy was used; null when not since the start }
         pinned: { type: boolean, description: never evicted }
+        pinned_by: { type: array, items: { type: string }, description: "the pinned images that hold it; @digest for one whose name is not known" }
     Swarm:
       type: object
       required: [digest, origin, size, have_bytes, peers, readers, proven]

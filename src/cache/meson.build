@@ -1,5 +1,5 @@
 cache_core_lib = static_library('waggle_cache_core',
-  'catalog.cpp', 'checked_chunks.cpp', 'error.cpp', 'eviction.cpp', 'journal.cpp', 'keepers.cpp', 'store_paths.cpp',
+  'catalog.cpp', 'checked_chunks.cpp', 'error.cpp', 'eviction.cpp', 'journal.cpp', 'keepers.cpp', 'pin_table.cpp', 'store_paths.cpp',
   include_directories: src_include, override_options: core_options, implicit_include_directories: false,
   dependencies: [base_dep, xxhash_dep])
 cache_core_dep = declare_dependency(link_with: cache_core_lib, dependencies: base_dep)

@@ -287,15 +287,28 @@ Result<void> StoreDriver::remove(const Digest& digest) { return remove_tree(path
 
 Result<void> StoreDriver::touch(const Digest& digest) { return ops_.touch(paths_.blob(digest)); }
 
-Result<void> StoreDriver::set_pinned(const Digest& digest, bool pinned) {
+Result<void> StoreDriver::set_pinned(const Digest& digest, bool pinned, std::string_view text) {
   if (pinned) {
-    const auto file = File::open(ops_, paths_.pin(digest), OpenMode::create);
-    if (!file) return file.error();
+    if (const auto written = replace_file(paths_.pin(digest), as_bytes(text)); !written)
+      return written;
   } else {
     const auto gone = ops_.unlink(paths_.pin(digest));
     if (!gone && gone.error() != CacheError::not_found) return gone;
   }
-  return ops_.sync_directory(paths_.pins());
+  const auto synced = ops_.sync_directory(paths_.pins());
+  return !synced && synced.error() == CacheError::not_found && !pinned ? Result<void>() : synced;
+}
+
+Result<std::string> StoreDriver::read_pin(const Digest& digest) {
+  constexpr std::uint64_t bytes_max = 16 * limits::MiB;
+  const auto file = File::open(ops_, paths_.pin(digest), OpenMode::read);
+  if (!file) return file.error();
+  const auto stat = file->stat();
+  if (!stat) return stat.error();
+  if (!stat->regular || stat->size > bytes_max) return CacheError::corrupt;
+  Bytes bytes(stat->size);
+  if (const auto read = file->pread_exactly(bytes, 0); !read) return read.error();
+  return std::string(as_text(bytes));
 }
 
 Result<MidstateList> StoreDriver::read_midstates(const Digest& digest) {

@@ -148,7 +148,10 @@ class StoreDriver {
   /// Notes the use on disk, so that eviction's order outlives a restart. Errors: not_found, io.
   Result<void> touch(const Digest& digest);
   /// Pins outlive a restart. Pinning a digest that is not stored is allowed.
-  Result<void> set_pinned(const Digest& digest, bool pinned);
+  /// @param text  the content of the pin file: PinTable::text_of
+  Result<void> set_pinned(const Digest& digest, bool pinned, std::string_view text = {});
+  /// The content of the pin file. Errors: not_found, corrupt, io.
+  [[nodiscard]] Result<std::string> read_pin(const Digest& digest);
 
   /// Errors: not_found, corrupt (the sidecar was removed), io.
   [[nodiscard]] Result<MidstateList> read_midstates(const Digest& digest);

@@ -37,7 +37,7 @@ class StorePaths {
   [[nodiscard]] static std::optional<Digest> parse_hex(std::string_view name);
   /// True for the name of a partial's directory.
   [[nodiscard]] static bool is_partial_name(std::string_view name);
-  /// True for a sidecar that was not yet renamed into place.
+  /// True for a sidecar or pin file that was not yet renamed into place.
   [[nodiscard]] static bool is_temporary_name(std::string_view name);
 
  private:

@@ -174,6 +174,8 @@ Result<void> StoreDriver::recover_pins(Recovered& found) {
   if (!names) return names.error();
   for (const auto& name : *names) {
     if (const auto digest = StorePaths::parse_hex(name)) found.pins.push_back(*digest);
+    if (StorePaths::is_temporary_name(name) && ops_.unlink(paths_.pins() + "/" + name))
+      ++found.removed;
   }
   std::sort(found.pins.begin(), found.pins.end());
   for (auto& blob : found.blobs) {

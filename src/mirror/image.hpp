@@ -17,11 +17,17 @@ struct ImageName {
   /// nullopt for what is no image name. @source docker's reference grammar: the first part is a
   /// host when it holds a dot or a colon, or is "localhost"
   [[nodiscard]] static std::optional<ImageName> parse(std::string_view text);
+  [[nodiscard]] bool is_by_digest() const { return reference.find(':') != std::string::npos; }
+  /// With all defaults filled in: "docker.io/library/nginx:latest".
+  [[nodiscard]] std::string to_string() const;
 };
 
 struct ImageBlob {
   std::string digest;
   std::uint64_t size = 0;
+  /// Clients can do without the registry's copy: a foreign layer, inline data, or `{}`.
+  bool is_optional = false;
+  std::string data{};  ///< the inline content, decoded and not verified
 };
 struct Manifest {
   std::vector<ImageBlob> blobs;  ///< configuration and layers
@@ -40,6 +46,22 @@ inline constexpr std::string_view own_architecture = "ppc64le";
 inline constexpr std::string_view own_architecture = "amd64";
 #endif
 
+/// What a manifest or an index refers to.
+struct ImageDocument {
+  std::vector<ImageBlob> blobs;
+  std::vector<ImageBlob> manifests;  ///< the entries of an index that this machine needs
+  std::vector<ImageBlob> other_manifests;
+  bool is_signed = false;  ///< Docker schema 1 with signatures: its bytes do not have its digest
+};
+/// Reads OCI manifests, indexes and artifact manifests and Docker's schemas 1 and 2, by their
+/// members and not by `mediaType`. Of an index it chooses the best entry for linux/`architecture`;
+/// without one, every entry that names no platform; without those, the first. Attestations come
+/// last. nullopt for any other document.
+/// @source OCI image-spec: manifest.md, image-index.md, descriptor.md
+[[nodiscard]] std::optional<ImageDocument> read_image_document(std::string_view json,
+                                                               std::string_view architecture);
+
+/// read_image_document for callers that follow a single manifest.
 /// @param architecture  such as own_architecture; without a match an index gives its first
 /// nullopt for what is neither manifest nor index.
 [[nodiscard]] std::optional<Manifest> read_manifest(std::string_view json,

@@ -270,6 +270,15 @@ std::uint64_t Distributor::collect_garbage(TimePoint now) {
   return freed;
 }
 
+void Distributor::set_pinned(const Digest& digest, bool pinned) {
+  catalog_.set_pinned(digest, pinned);
+  if (pinned) {
+    pinned_.insert(digest);
+  } else {
+    pinned_.erase(digest);
+  }
+}
+
 std::optional<std::uint64_t> Distributor::size_here(const Digest& digest) const {
   if (const auto* own = catalog_.find_blob(digest)) return own->size;
   const auto other = other_store_.find(digest);
@@ -425,7 +434,8 @@ void Distributor::chunk_ready(const transfer::ChunkReady& ready) {
 void Distributor::committed(const transfer::SwarmCommitted& done) {
   const auto partial = partials_.find(done.swarm);
   WAGGLE_ASSERT(partial != partials_.end());
-  catalog_.commit(now_, partial->second.digest, partial->second.origin);
+  catalog_.commit(now_, partial->second.digest, partial->second.origin,
+                  pinned_.contains(done.digest));
   if (other_store_.contains(done.digest)) catalog_.set_redundant(done.digest, true);
   partials_.erase(partial);
   gossip_.announce(now_, {done.digest, done.size});

@@ -124,8 +124,8 @@ class Distributor final : private transfer::ClusterView {
   std::optional<std::uint64_t> remove(TimePoint now, const Digest& digest);
   /// Deletes what nobody needs: idle partial downloads, and copies of what the other store has.
   std::uint64_t collect_garbage(TimePoint now);
-  /// A pinned blob is never evicted. False when it is not complete here.
-  bool set_pinned(const Digest& digest, bool pinned) { return catalog_.set_pinned(digest, pinned); }
+  /// A pinned blob is never evicted. Also holds for a copy that is stored later.
+  void set_pinned(const Digest& digest, bool pinned);
   /// Size of a complete blob that is here, in whichever store.
   [[nodiscard]] std::optional<std::uint64_t> size_here(const Digest& digest) const;
   struct OtherCopy {
@@ -216,6 +216,7 @@ class Distributor final : private transfer::ClusterView {
   std::map<NodeId, std::deque<WaitingBulk>> waiting_bulk_;
   std::map<SwarmId, transfer::SwarmKey> partials_;  ///< what each open swarm writes to
   std::map<Digest, OtherCopy> other_store_;         ///< containerd's
+  std::set<Digest> pinned_;
   std::uint64_t other_bytes_ = 0;
 };
 

@@ -242,6 +242,8 @@ ops::BlobInfo NodeDriver::blob_info(const Digest& digest) {
     info.size_known = info.complete = true;
     info.stores.emplace_back("containerd");
   }
+  for (const cache::ImagePin& image : pins_->table().images_of(digest))
+    info.pinned_by.push_back(image.name.empty() ? "@" + image.root.to_string() : image.name);
   info.source = content_->place_of(digest);
   if (info.complete) info.holders.push_back(config_.config.node.name);
   for (const NodeId& holder : holders) info.holders.push_back(member_name(holder));

@@ -11,6 +11,16 @@ namespace {
 
 namespace asio = boost::asio;
 
+WarmDriver::Storage storage_of(const Distributor& distributor, const Digest& digest) {
+  if (distributor.size_here(digest)) return WarmDriver::Storage::complete;
+  const auto& copies = distributor.catalog().copies();
+  for (auto copy = copies.lower_bound({digest, std::nullopt});
+       copy != copies.end() && copy->first.digest == digest; ++copy) {
+    if (copy->second.users > 0 && copy->second.held.all()) return WarmDriver::Storage::committing;
+  }
+  return WarmDriver::Storage::absent;
+}
+
 }  // namespace
 
 void NodeDriver::open_cache_jobs() {
@@ -32,11 +42,9 @@ void NodeDriver::open_cache_jobs() {
   };
   const auto executor = context_.get_executor();
   verify_ = std::make_unique<VerifyDriver>(executor, *payload_, std::move(callbacks));
-  warm_ = std::make_unique<WarmDriver>(
-      executor, *content_,
-      WarmDriver::Callbacks{
-          [this](const Digest& digest, bool pinned) { pin(digest, pinned); },
-          [this](const Digest& digest) { return distributor_->size_here(digest).has_value(); }});
+  warm_ = std::make_unique<WarmDriver>(executor, *content_, *pins_, [this](const Digest& digest) {
+    return storage_of(*distributor_, digest);
+  });
   // As a scrub without pauses, so that `waggle verify` may take its place.
   if (!unproven_.empty()) (void)verify_->start(std::exchange(unproven_, {}), Duration{1});
   if (config_.config.cache.scrub > Duration::zero())
@@ -56,15 +64,16 @@ asio::awaitable<void> NodeDriver::scrub() {
   }
 }
 
-void NodeDriver::pin(const Digest& digest, bool pinned) {
-  if (!distributor_->set_pinned(digest, pinned) && pinned) return;
-  payload_->set_pinned(digest, pinned);
+void NodeDriver::drop_pins(const Digest& digest) {
+  pins_->change([&](cache::PinTable& table) { table.remove_blob(digest); });
+  pins_->save();
 }
 
 ops::CacheChange NodeDriver::remove_blob(std::string_view text) {
   const auto digest = Digest::parse(text);
   const auto freed = distributor_->remove(now(), *digest);
   pump();
+  if (freed) drop_pins(*digest);
   if (freed) return {{}, *freed};
   const bool elsewhere = distributor_->other_store().contains(*digest);
   return {elsewhere ? "it lies in containerd's store: remove the image there"
@@ -100,7 +109,7 @@ std::string NodeDriver::start_warm(std::string_view image, bool pin) {
 
 std::string NodeDriver::unpin(std::string_view text) {
   if (const auto digest = Digest::parse(text)) {
-    pin(*digest, false);
+    drop_pins(*digest);
     return {};
   }
   return start_image(text, WarmDriver::Mode::unpin);

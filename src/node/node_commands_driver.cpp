@@ -128,7 +128,6 @@ void NodeDriver::run_command(transfer::CommitBlob& commit) {
     input([&](TimePoint at, transfer::Exchange& exchange) {
       exchange.blob_committed(at, swarm, ok);
     });
-    warm_->blob_committed();
   });
 }
 

@@ -233,6 +233,10 @@ void NodeDriver::recover_content() {
       unproven_.push_back({blob.digest, blob.size});
   }
   distributor_->store_scanned(now());
+  pins_ = std::make_unique<PinsDriver>(
+      context_.get_executor(), payload_->committers(), *store_,
+      [this](const Digest& digest, bool pinned) { distributor_->set_pinned(digest, pinned); });
+  pins_->load(recovered->pins);
   for (auto& partial : recovered->partials) {
     // Every chunk is here, only the commit was missing.
     if (partial.held.all()) unfinished_.push_back({partial.digest, partial.origin});
@@ -405,6 +409,7 @@ asio::awaitable<void> NodeDriver::upkeep() {
     const auto [stopped] = co_await upkeep_timer_.async_wait(no_throw);
     if (stopped) co_return;
     local_->sweep();
+    pins_->restore();
     if (const auto disk = store_->disk_stats()) {
       disk_free_bytes_ = disk->free_bytes;
       distributor_->disk_free(now(), disk_free_bytes_);

@@ -26,6 +26,7 @@
 #include "node/local_blobs_driver.hpp"
 #include "node/log_limiter.hpp"
 #include "node/payload_driver.hpp"
+#include "node/pins_driver.hpp"
 #include "node/told_log_driver.hpp"
 #include "node/verify_driver.hpp"
 #include "node/warm_driver.hpp"
@@ -113,7 +114,7 @@ class NodeDriver : public ops::ApiSource {
   void watch_other_store();
   void ask_for_image_names();
   void open_cache_jobs();
-  void pin(const Digest& digest, bool pinned);
+  void drop_pins(const Digest& digest);
   std::string start_image(std::string_view image, WarmDriver::Mode mode);
   boost::asio::awaitable<void> scrub();
 
@@ -192,6 +193,7 @@ class NodeDriver : public ops::ApiSource {
   std::unique_ptr<Distributor> distributor_;
   std::unique_ptr<PayloadDriver> payload_;
   std::unique_ptr<LocalBlobs> local_;
+  std::unique_ptr<PinsDriver> pins_;
   std::unique_ptr<mirror::UpstreamDriver> upstream_;
   /// With sessions and fetches that may outlive the drivers for a moment.
   std::shared_ptr<RateLimit> upload_ = std::make_shared<RateLimit>();

@@ -405,11 +405,6 @@ void PayloadDriver::touch(const Digest& digest) {
       });
 }
 
-void PayloadDriver::set_pinned(const Digest& digest, bool pinned) {
-  run([&store = store_, digest, pinned] { return store.set_pinned(digest, pinned).has_value(); },
-      [](bool) {});
-}
-
 transfer::PayloadSource PayloadDriver::block_source(const transfer::SendBlock& command) {
   if (command.source) {
     const BufferKey key{command.swarm.value_or(SwarmId{}), command.chunk, *command.source};

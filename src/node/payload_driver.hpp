@@ -94,7 +94,6 @@ class PayloadDriver {
   void remove_blob(const Digest& digest);
   void remove_partial(const Digest& digest, const std::string& origin);
   void touch(const Digest& digest);
-  void set_pinned(const Digest& digest, bool pinned);
 
   /// Reads the block when the session is about to send it. What comes from a buffer stays in
   /// memory until then, whatever becomes of the buffer.

@@ -5,6 +5,7 @@
 #include "base/digest.hpp"
 #include "mirror/content_source.hpp"
 #include "mirror/image.hpp"
+#include "node/pins_driver.hpp"
 #include "ops/http_api.hpp"
 
 #include <boost/asio/any_io_executor.hpp>
@@ -23,23 +24,19 @@ namespace waggle::node {
 class WarmDriver {
  public:
   static constexpr std::size_t jobs_max = 64;
-  struct Callbacks {
-    /// Keeps a complete blob from being evicted, or lets it go.
-    std::function<void(const Digest&, bool pinned)> pin;
-    std::function<bool(const Digest&)> is_complete;
-  };
+  enum class Storage : std::uint8_t { absent, committing, complete };
+  using StorageOf = std::function<Storage(const Digest&)>;
 
-  /// @param content  outlives the object
+  /// @param content, pins  outlive the object
   WarmDriver(boost::asio::any_io_executor executor, mirror::ContentSource& content,
-             Callbacks callbacks);
+             PinsDriver& pins, StorageOf storage_of);
   ~WarmDriver();
 
-  /// What to do with each blob of the image, its manifests included.
+  /// A pin covers the image's manifests and blobs. It replaces an earlier pin of the same name
+  /// once the whole image is here; a job that fails leaves the pins as they were.
   enum class Mode : std::uint8_t { fetch, fetch_and_pin, unpin };
   /// False when too many run.
   bool start(const std::string& text, const mirror::ImageName& image, Mode mode);
-  /// Some blob became complete.
-  void blob_committed();
   /// Newest last.
   [[nodiscard]] std::vector<ops::WarmInfo> jobs() const;
 

@@ -55,6 +55,7 @@ Json to_json(const BlobInfo& blob) {
   out["names"] = blob.names;
   out["idle_seconds"] = blob.idle_seconds ? Json(*blob.idle_seconds) : Json(nullptr);
   out["pinned"] = blob.pinned;
+  out["pinned_by"] = blob.pinned_by;
   return out;
 }
 
@@ -86,11 +87,9 @@ Json to_json(const VerifyInfo& pass) {
 }
 
 Json to_json(const WarmInfo& image) {
-  return {{"image", image.image},
-          {"state", image.state},
-          {"problem", image.problem},
-          {"size", image.size},
-          {"have_bytes", image.have_bytes}};
+  return {{"image", image.image},           {"state", image.state},
+          {"problem", image.problem},       {"size", image.size},
+          {"have_bytes", image.have_bytes}, {"not_cached", image.not_cached}};
 }
 
 template <typename Items>

@@ -53,6 +53,7 @@ struct BlobInfo {
   std::set<std::string> names;         ///< known tags, of manifests: "docker.io/library/busybox:1"
   std::optional<double> idle_seconds;  ///< since a client or peer was given some of waggle's copy
   bool pinned = false;
+  std::vector<std::string> pinned_by;  ///< images; "@digest" for one whose name is not known
 };
 struct SwarmInfo {
   std::string digest, origin;
@@ -110,6 +111,7 @@ struct WarmInfo {
   std::string state;    ///< resolving, fetching, done, failed
   std::string problem;  ///< of a failed one
   std::uint64_t size = 0, have_bytes = 0;
+  std::vector<std::string> not_cached{};  ///< digests that clients get from elsewhere
 };
 /// What a change of the cache came to; `problem` empty: done.
 struct CacheChange {

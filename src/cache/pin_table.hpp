@@ -1,0 +1,64 @@
+// Which images keep which blobs from being evicted. A core; the text of a blob's entry is its file
+// under pins/ (docs/cache-format.md).
+#pragma once
+
+#include "base/digest.hpp"
+
+#include <cstddef>
+#include <functional>
+#include <map>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace waggle::cache {
+
+/// One pinned image.
+struct ImagePin {
+  Digest root;       ///< of the manifest or index that the name resolved to
+  std::string name;  ///< "registry/repository:tag" or with "@digest"; empty when it is not known
+  auto operator<=>(const ImagePin&) const = default;
+};
+
+/// A blob is pinned while an image holds it or it has a bare pin, which names no image.
+class PinTable {
+ public:
+  using Filter = std::function<bool(const ImagePin&)>;
+  /// The digests that a blob refers to if it is a manifest or an index; else none.
+  using References = std::function<std::vector<Digest>(const Digest&)>;
+
+  /// Takes over a pin file. An empty file, and any line that names no image, is a bare pin.
+  void load(const Digest& blob, std::string_view text);
+  /// Turns each manifest with a bare pin, and what it refers to, into an image without a name.
+  void group_bare_pins(const References& references);
+
+  /// @pre image.name has no line break
+  void add(const ImagePin& image, const Digest& blob);
+  /// Unpins the matching images. O(blobs). @return whether there was one
+  bool remove(const Filter& matches);
+  void remove_bare(const Digest& blob);
+  /// Unpins this blob, whoever holds it.
+  void remove_blob(const Digest& blob);
+  /// The blobs whose entries changed since the last call; load() does not count.
+  [[nodiscard]] std::set<Digest> take_changed();
+
+  [[nodiscard]] bool is_pinned(const Digest& blob) const { return entries_.contains(blob); }
+  [[nodiscard]] bool contains(const ImagePin& image) const;
+  [[nodiscard]] bool has_bare_pins() const;
+  [[nodiscard]] std::vector<Digest> blobs() const;
+  [[nodiscard]] std::set<ImagePin> images_of(const Digest& blob) const;
+  /// The content of the blob's pin file. @pre is_pinned(blob)
+  [[nodiscard]] std::string text_of(const Digest& blob) const;
+
+ private:
+  struct Entry {
+    std::set<ImagePin> images;
+    bool is_bare = false;
+  };
+
+  std::map<Digest, Entry> entries_;  ///< none is without an image or a bare pin
+  std::set<Digest> changed_;
+};
+
+}  // namespace waggle::cache
