@@ -34,8 +34,8 @@ std::optional<AddressWatch::Change> AddressWatch::poll() const {
   if (is_local_only(change.addresses) && !is_local_only(current_)) return std::nullopt;
   const std::vector<Endpoint> own = own_endpoints(change.addresses.bound);
   const auto is_gone = [&own](const Endpoint& old) { return std::ranges::count(own, old) == 0; };
-  change.reopen =
-      change.addresses.bound != current_.bound || std::ranges::any_of(current_.advertised, is_gone);
+  change.reopen = change.addresses.bound != current_.bound || is_local_only(current_) ||
+                  std::ranges::any_of(current_.advertised, is_gone);
   return change;
 }
 
