@@ -139,8 +139,8 @@ void NodeDriver::run_command(transfer::CloseBlob& close) {
 }
 
 void NodeDriver::run_command(transfer::LoadMidstates& load) {
-  (void)local_->open(load.digest);  // withdraws a damaged copy before a peer asks for its chunks
   payload_->load_midstates(load.digest, [this, digest = load.digest](auto list) {
+    // Without a list the copy is probably damaged: the check withdraws it.
     if (!list) local_->check_chunk(digest, ChunkIndex{0}, [](bool) {});
     input([&](TimePoint at, transfer::Exchange& exchange) {
       exchange.midstates_loaded(at, digest, std::move(list));
