@@ -217,7 +217,7 @@ def _(context):
 def _(context):
     repo = Repository(context)
     shared, *own = (repo.blob() for _ in range(4))
-    manifests = [repo.image(shared, layer, tag=tag) for layer, tag in zip(own, "abc")]
+    manifests = [repo.image(shared, layer, tag=tag) for layer, tag in zip(own, "abc", strict=True)]
     index = repo.index({**manifests[1], "platform": OWN}, tag="b")
     for tag in "abc":
         repo.run("warm", "--pin", name(tag))
