@@ -11,6 +11,13 @@
 #include <utility>
 
 namespace waggle::gossip {
+namespace {
+
+/// An unchanged name is announced again after this long, so that it outranks older observations
+/// that arrive late.
+constexpr std::uint64_t name_refresh_ms = 60'000;
+
+}  // namespace
 
 Announcements::Announcements(const AnnouncementsConfig& config, const Identity& identity,
                              TimePoint now)
@@ -111,6 +118,14 @@ void Announcements::announce_name(TimePoint now, const NameRecord& record, std::
   name->record = record;
   name->author = config_.self;
   name->hlc_ms = hlc_ms;
+  // A hybrid logical clock: this observation follows the known one, whatever the clocks say.
+  // Time 0 marks a name that was not observed at the registry.
+  if (const SignedName* known = names_.find(record.key64); known != nullptr && hlc_ms > 0) {
+    const bool is_current =
+        known->record.digest == record.digest && known->hlc_ms + name_refresh_ms > hlc_ms;
+    if (is_current) return;
+    name->hlc_ms = std::clamp(known->hlc_ms + 1, hlc_ms, limits::hlc_ms_max);
+  }
   if (!names_.is_newer(*name)) return;
   name->signature = identity_.sign(name_signed_bytes(config_.id_key, *name));
   names_.insert(name);
