@@ -43,10 +43,12 @@ upstream:
   in_flight_per_host: 64        # extents that the whole cluster fetches from one registry host at once, 1 to 4096; the same on all nodes
   connect_timeout: 3s           # each of: DNS, TCP, proxy, TLS
   idle_timeout: 10s             # until the response head, then between two reads
-  docker_config: ""             # a docker config.json with credentials
+  docker_config: ""             # a docker config.json with credentials; read again whenever a registry refuses one
+  certs_dirs: [/etc/containerd/certs.d, /etc/docker/certs.d, /etc/containers/certs.d]   # runtimes' CAs and client certificates, by registry
   registries: {}                # by the name in ns=; these endpoints are always allowed. For example:
   #  docker.io: { endpoint: "https://registry-1.docker.io", username: me, password_file: /etc/waggle/hub.pass }
   #  "registry.local:5000": { endpoint: "http://10.0.0.9:5000" }
+  #  quay.io: { endpoint: "https://harbor.example/v2/quay-proxy" }   # a path with v2 is the API root; to any other /v2 is added
   #  private.example: { ca_file: /etc/waggle/ca.pem, insecure: false }
 
 mirror:

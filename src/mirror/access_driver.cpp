@@ -3,6 +3,8 @@
 
 #include "base/async_driver.hpp"
 #include "mirror/error.hpp"
+#include "mirror/text.hpp"
+#include "mirror/upstream_size_driver.hpp"
 
 #include <boost/asio/co_spawn.hpp>
 #include <boost/asio/detached.hpp>
@@ -15,11 +17,19 @@ namespace {
 
 namespace asio = boost::asio;
 
+/// A gateway may redirect a stranger to a sign-in page, which answers 200 like the content would.
+bool is_other_content(const UpstreamHead& head, std::optional<std::uint64_t> size) {
+  if (!head.redirected) return false;
+  if (size && head.content_length) return size != head.content_length;
+  return to_lower(head.content_type).starts_with("text/html");
+}
+
 /// nullopt: upstream has trouble of its own, which says nothing about the caller.
-std::optional<AccessVerdict> verdict_of(const UpstreamHead& head) {
-  // A redirect to the storage is given to those who may have the content.
-  if (head.status >= 200 && head.status < 400) return AccessVerdict{true, 0, {}};
-  if (head.status == 416) return AccessVerdict{true, 0, {}};  // an empty blob has no first byte
+std::optional<AccessVerdict> verdict_of(const UpstreamHead& head,
+                                        std::optional<std::uint64_t> size) {
+  const auto error = error_of_status(head.status);
+  if (!error && !is_other_content(head, size)) return AccessVerdict{true, 0, {}};
+  if (!error || error == MirrorError::rejected) return AccessVerdict{false, 403, {}};
   // Registries hide what a caller may not see behind a 404.
   if (head.status == 401 || head.status == 403 || head.status == 404)
     return AccessVerdict{false, head.status, head.www_authenticate};
@@ -65,16 +75,11 @@ asio::awaitable<void> AccessDriver::ask(std::shared_ptr<State> state, AccessKey 
   target.url = std::move(question.url);
   target.authorization = std::move(question.authorization);
   target.as_client = true;
-  // Signed URLs are good for GET only, and so is /v2/ of some registries.
-  const bool by_get = !target.url.empty() || target.path_and_query == "/v2/";
-  if (!target.url.empty()) target.range = RangeSpec{RangeSpec::Kind::closed, 0, 0, 0};
-  const auto request =
-      by_get ? state->upstream.get(std::move(target)) : state->upstream.head(std::move(target));
-  const auto head = co_await request->start();
+  const auto head = co_await probe(state->upstream, target);
   if (!state->alive) co_return;
   Result<AccessVerdict> result = MirrorError::unavailable;
   if (head) {
-    if (auto verdict = verdict_of(*head)) {
+    if (auto verdict = verdict_of(*head, question.size)) {
       state->table.put(steady_now(), key, *verdict);
       result = *std::move(verdict);
     }

@@ -18,14 +18,16 @@ namespace waggle::mirror {
 
 /// What a caller wants, as it would ask upstream.
 struct AccessQuestion {
-  std::string registry;       ///< as in `ns`; empty with a URL
-  std::string path;           ///< "/v2/team/app/blobs/sha256:..."
-  std::string accept;         ///< for manifests
-  std::string url;            ///< of /blobs: asked for its first byte
-  std::string authorization;  ///< the caller's header; empty: none
+  std::string registry;               ///< as in `ns`; empty with a URL
+  std::string path;                   ///< "/v2/team/app/blobs/sha256:..."
+  std::string accept;                 ///< for manifests
+  std::string url;                    ///< of /blobs: asked for its first byte
+  std::string authorization;          ///< the caller's header; empty: none
+  std::optional<std::uint64_t> size;  ///< of the content, if the cluster knows it
 };
 
-/// One HEAD per caller and thing while its answer is fresh (AccessTable), however many ask. No
+/// Only a final 2xx, after all redirects, grants access.
+/// One probe per caller and thing while its answer is fresh (AccessTable), however many ask. No
 /// credential of this node is used, and the caller's is sent nowhere else than to the registry.
 /// Contract: all calls on the executor's thread; `upstream` outlives it.
 class AccessDriver {

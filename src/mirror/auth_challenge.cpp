@@ -9,6 +9,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <utility>
 
 namespace waggle::mirror {
 namespace {
@@ -132,12 +133,27 @@ Result<TokenResponse> parse_token_response(std::string_view json) {
                                      [](char c) { return c > ' ' && c < '\x7f'; });
   if (response.token.empty() || !printable) return MirrorError::malformed;
   if (const auto expiry = document.find("expires_in");
-      expiry != document.end() && expiry->is_number()) {
+      expiry != document.end() && expiry->is_number() && expiry->get<double>() > 0) {
     // At most a day: a token server's mistake must not keep a dead token for ever.
     const double seconds = std::clamp(expiry->get<double>(), 0.0, 86'400.0);
     response.expires_in = std::chrono::seconds(static_cast<std::int64_t>(seconds));
   }
   return response;
+}
+
+std::string challenge_text(const AuthChallenge& challenge) {
+  std::string text = challenge.scheme == "basic" ? "Basic" : "Bearer";
+  char separator = ' ';
+  for (const char* name : {"realm", "service", "scope", "error"}) {
+    if (!challenge.parameters.contains(name)) continue;
+    text += std::exchange(separator, ',') + std::string(name) + "=\"";
+    for (const char c : challenge.parameter(name)) {
+      if (c == '"' || c == '\\') text += '\\';
+      text += c;
+    }
+    text += '"';
+  }
+  return text;
 }
 
 std::string basic_authorization(std::string_view username, std::string_view password) {

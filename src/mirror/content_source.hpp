@@ -37,6 +37,7 @@ struct BlobRequest {
   /// Set on /blobs: the content's place instead of registry and repository. Its ranges are given
   /// out chunk by chunk as they verify, no tail is held.
   std::optional<UrlSource> from_url;
+  std::optional<std::uint64_t> expected_size;  ///< by a manifest; used if upstream sends no length
 };
 
 struct BlobInfo {

@@ -28,7 +28,7 @@ class MirrorCategory final : public boost::system::error_category {
       case MirrorError::unavailable:
         return "content is not available now";
       case MirrorError::no_credential:
-        return "upstream wants a credential that is not configured";
+        return "upstream requires a credential with access to this content";
       case MirrorError::timeout:
         return "deadline passed";
       case MirrorError::too_large:
@@ -57,6 +57,10 @@ class MirrorCategory final : public boost::system::error_category {
         return "too many redirects";
       case MirrorError::short_body:
         return "body ended before its announced length";
+      case MirrorError::credential_refused:
+        return "credential refused by the registry";
+      case MirrorError::rejected:
+        return "upstream rejected the request or sent an unusable response";
     }
     return "unknown error";
   }
@@ -80,9 +84,30 @@ boost::system::error_code error_of_status(unsigned status) noexcept {
       return MirrorError::not_found;
     case 413:
       return MirrorError::too_large;
-    default:
+    case 408:
+    case 425:
+    case 429:
       return MirrorError::unavailable;
+    default:
+      return status >= 500 ? MirrorError::unavailable : MirrorError::rejected;
   }
+}
+
+bool is_unauthorized(boost::system::error_code error) noexcept {
+  return error == MirrorError::no_credential || error == MirrorError::credential_refused;
+}
+
+bool is_connect_error(boost::system::error_code error) noexcept {
+  return error == MirrorError::refused_host || error == MirrorError::refused_address ||
+         error == MirrorError::resolve_failed || error == MirrorError::connect_failed ||
+         error == MirrorError::proxy_failed || error == MirrorError::tls_failed;
+}
+
+bool is_permanent(boost::system::error_code error) noexcept {
+  return is_unauthorized(error) || error == MirrorError::refused_host ||
+         error == MirrorError::refused_address || error == MirrorError::proxy_failed ||
+         error == MirrorError::tls_failed || error == MirrorError::too_many_redirects ||
+         error == MirrorError::rejected;
 }
 
 std::optional<Refusal> refusal_of(boost::system::error_code error, const std::string& refused,

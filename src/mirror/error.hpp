@@ -35,11 +35,13 @@ enum class MirrorError {
                     ///< never retried
   resolve_failed,   ///< DNS has no answer; retry with backoff
   connect_failed,   ///< no address accepted the connection; retry with backoff
-  proxy_failed,     ///< the proxy refused CONNECT; retry with backoff
+  proxy_failed,     ///< the proxy refuses this node or this host; not retried
   tls_failed,  ///< handshake or certificate verification failed; never retried with the same trust
   protocol,    ///< the other side does not speak HTTP/1.1 as expected; drop the connection
-  too_many_redirects,  ///< more than limits::upstream_redirects_max; refuse
+  too_many_redirects,  ///< more than redirects_max; refuse
   short_body,          ///< the connection ended before the announced length; ask for the rest
+  credential_refused,  ///< the registry refused this node's credential; not retried
+  rejected,            ///< upstream is up, but its answer is of no use and would be the same again
 };
 
 [[nodiscard]] const boost::system::error_category& mirror_category() noexcept;
@@ -49,8 +51,15 @@ inline boost::system::error_code make_error_code(MirrorError error) noexcept {
 }
 
 /// Non-2xx answers of upstream as an error: 401 and 403 no_credential, 404 and 410 not_found, 413
-/// too_large, everything else unavailable. Success for 2xx.
+/// too_large; 408, 425, 429 and 5xx unavailable; everything else rejected. Success for 2xx.
 [[nodiscard]] boost::system::error_code error_of_status(unsigned status) noexcept;
+
+/// Upstream wants a credential, or another one.
+[[nodiscard]] bool is_unauthorized(boost::system::error_code error) noexcept;
+/// No connection came about, for a reason other than a timeout.
+[[nodiscard]] bool is_connect_error(boost::system::error_code error) noexcept;
+/// The same request from this node would fail in the same way, so the client should fall back.
+[[nodiscard]] bool is_permanent(boost::system::error_code error) noexcept;
 
 /// A refusal in words: what was refused, and which configuration key allows it.
 struct Refusal {

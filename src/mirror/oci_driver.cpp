@@ -2,6 +2,7 @@
 // afterwards.
 #include "mirror/oci_driver.hpp"
 
+#include "base/async_driver.hpp"
 #include "base/limits.hpp"
 #include "mirror/oci.hpp"
 #include "mirror/router.hpp"
@@ -45,10 +46,11 @@ std::string_view code_of_status(unsigned status) {
 /// One request on its way through the handler.
 class Answer final : private BlobAnswer {
  public:
-  Answer(ContentSource& source, const OciConfig& config, HttpExchange& exchange)
+  Answer(ContentSource& source, const OciConfig& config, PullHints& hints, HttpExchange& exchange)
       : BlobAnswer(exchange, config.first_byte, config.on_served),
         source_(source),
-        config_(config) {}
+        config_(config),
+        hints_(hints) {}
 
   asio::awaitable<void> run() {
     const auto route = route_oci(exchange_.request().method, exchange_.request().target);
@@ -56,16 +58,49 @@ class Answer final : private BlobAnswer {
       co_await fail(route.error());
     } else {
       subject_ = subject_of(*route);
-      co_await dispatch(*route);
+      co_await dispatch_readings(*route);
     }
     report();
   }
 
  private:
+  /// Without `ns`, "a.example/app" is the repository "app" at a.example, but it may also be a
+  /// repository of the default registry. Unless that is ruled out, the default registry comes
+  /// first.
+  asio::awaitable<void> dispatch_readings(Route route) {
+    if (route.path_registry.empty()) co_return co_await dispatch(route);
+    const bool is_ambiguous = may_be_at_default_registry(route);
+    if (is_ambiguous) {
+      has_second_reading_ = true;
+      co_await dispatch(route);
+      has_second_reading_ = false;
+      if (served_.status != 0) co_return;
+    }
+    const Route named = at_path_registry(route);
+    co_await dispatch(named);
+    if (is_ambiguous && served_.status == 200)
+      hints_.note_path_registry(steady_now(), route.repository);
+  }
+
+  [[nodiscard]] bool may_be_at_default_registry(const Route& route) const {
+    const auto is_configured = [this](const std::string& registry) {
+      return config_.upstream != nullptr && config_.upstream->is_configured(registry);
+    };
+    if (is_configured(route.path_registry) || route.path_registry == config_.default_registry)
+      return false;
+    // Docker Hub's namespaces have no dots.
+    const bool is_hub = config_.default_registry == "docker.io" && !is_configured("docker.io");
+    if (is_hub && route.path_registry.find('.') != std::string::npos) return false;
+    return !hints_.is_path_registry(steady_now(), route.repository);
+  }
+
+  static asio::awaitable<void> leave_unanswered() { co_return; }
+
   // The functions that build arguments are plain ones that return a coroutine: temporaries inside a
   // co_await expression are what GCC 12 gets wrong.
   asio::awaitable<void> dispatch(const Route& route) {
     registry_ = route.registry.empty() ? config_.default_registry : route.registry;
+    repository_ = route.repository;
     const bool is_ping = route.kind == Route::Kind::ping;
     const bool is_list = route.kind == Route::Kind::tags || route.kind == Route::Kind::referrers;
     const bool goes_on = route.digest && !is_list && source_.still_serves(*route.digest);
@@ -94,6 +129,7 @@ class Answer final : private BlobAnswer {
       question.path = "/v2/";
     } else if (route.kind == Route::Kind::blob) {
       question.path = blob_path(route.repository, *route.digest);
+      if (const auto known = source_.known(*route.digest)) question.size = known->size;
     } else {
       question.path =
           manifest_path(route.repository, route.digest ? route.digest->to_string() : route.tag);
@@ -122,6 +158,9 @@ class Answer final : private BlobAnswer {
   /// Upstream's refusal, with its challenge as it is.
   asio::awaitable<void> deny(const AccessVerdict& verdict, std::string_view message) {
     served_.source.reset();
+    // With `access: challenge` a 401 is the start of the client's login, not a miss.
+    if (has_second_reading_ && (config_.access == nullptr || verdict.status != 401))
+      return leave_unanswered();
     HeaderList headers;
     if (!verdict.challenge.empty()) headers.emplace_back("WWW-Authenticate", verdict.challenge);
     const auto code = verdict.status == 404 ? oci_error_of(MirrorError::not_found, subject_).code
@@ -140,6 +179,7 @@ class Answer final : private BlobAnswer {
     const bool manifest = route.kind == Route::Kind::manifest;
     request.kind = manifest ? BlobRequest::Kind::manifest : BlobRequest::Kind::blob;
     request.authorization = authorization();
+    request.expected_size = hints_.size_of(request.digest);
     return serve(std::move(request));
   }
 
@@ -220,6 +260,7 @@ class Answer final : private BlobAnswer {
       offset += *read;
     }
     note_first_byte();
+    if (!exchange_.request().is_head()) hints_.note_manifest(buffer);
     begin_content(digest, manifest_media_type(buffer), size, range);
     const auto body =
         range ? ByteView(buffer).subspan(range->first, range->size()) : ByteView(buffer);
@@ -250,8 +291,8 @@ class Answer final : private BlobAnswer {
   asio::awaitable<void> fail_list(error_code error) {
     const bool has_answer = error == MirrorError::not_found || error == MirrorError::refused_host ||
                             error == MirrorError::refused_address;
-    if (has_answer) return fail(error);
-    const bool denied = error == MirrorError::no_credential;
+    if (has_answer || !challenge_after(error).empty()) return fail(error);
+    const bool denied = is_unauthorized(error);
     const AccessVerdict verdict{false, denied ? 403U : 503U, {}};
     return deny(verdict, error.message());
   }
@@ -296,14 +337,26 @@ class Answer final : private BlobAnswer {
     return respond(status, std::move(headers), std::move(body));
   }
 
+  /// The challenge that asks the client for its credential after this error; empty: none.
+  [[nodiscard]] std::string challenge_after(error_code error) const {
+    if (!is_unauthorized(error) || config_.upstream == nullptr || config_.access != nullptr)
+      return {};
+    const auto& client = exchange_.request().client;
+    return config_.upstream->challenge_for_client(registry_, repository_, authorization(),
+                                                  !client || client->is_loopback());
+  }
+
   asio::awaitable<void> fail(error_code error) override {
+    served_.source.reset();
+    if (has_second_reading_) return leave_unanswered();
     // A refusal says more than the deadline that passed while others were asked.
     if (error == MirrorError::timeout && reader_ != nullptr && !reader_->refused().empty())
       error = reader_->upstream_error();
+    if (std::string challenge = challenge_after(error); !challenge.empty())
+      return deny({false, 401, std::move(challenge)}, error.message());
     const auto answer = oci_error_of(error, subject_);
     HeaderList headers;
     if (answer.status == 405) headers.emplace_back("Allow", "GET, HEAD");
-    served_.source.reset();
     if (const auto refusal =
             refusal_of(error, reader_ != nullptr ? reader_->refused() : "", registry_)) {
       return respond_typed(answer.status, "application/json", std::move(headers),
@@ -327,8 +380,11 @@ class Answer final : private BlobAnswer {
 
   ContentSource& source_;
   const OciConfig& config_;
+  PullHints& hints_;
   OciSubject subject_ = OciSubject::name;
+  bool has_second_reading_ = false;  ///< a failure is not sent, because another route follows
   std::string registry_;
+  std::string repository_;
   std::string named_registry_;          ///< `ns` as the client wrote it
   const BlobReader* reader_ = nullptr;  ///< while one is open
   Digest digest_;
@@ -343,7 +399,7 @@ OciHandler::OciHandler(ContentSource& source, OciConfig config)
 // The server owns the exchange for as long as this coroutine runs.
 // NOLINTNEXTLINE(cppcoreguidelines-avoid-reference-coroutine-parameters)
 asio::awaitable<void> OciHandler::handle(HttpExchange& exchange) {
-  Answer answer(source_, config_, exchange);
+  Answer answer(source_, config_, hints_, exchange);
   co_await answer.run();
 }
 

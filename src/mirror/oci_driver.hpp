@@ -8,6 +8,7 @@
 #include "mirror/blob_answer_driver.hpp"
 #include "mirror/content_source.hpp"
 #include "mirror/http_server_driver.hpp"
+#include "mirror/pull_hints.hpp"
 
 #include <string>
 
@@ -20,10 +21,13 @@ struct OciConfig {
   /// Asked before anything is given out; null: whoever reaches the port may have it. Outlives the
   /// handler.
   AccessDriver* access = nullptr;
+  /// Knows the configured registries and their challenges; may be null. Outlives the handler.
+  UpstreamDriver* upstream = nullptr;
 };
 
 /// Handles /v2/ requests. GET and HEAD only; everything that cannot be had is a 404, never a 429
-/// and never a hang.
+/// and never a hang. Where the registry accepts no credential of this node, the answer is its 401,
+/// so that the client sends its own.
 class OciHandler {
  public:
   /// @param source  must outlive the server's stop()
@@ -38,6 +42,7 @@ class OciHandler {
  private:
   ContentSource& source_;
   OciConfig config_;
+  PullHints hints_;
 };
 
 }  // namespace waggle::mirror

@@ -7,6 +7,8 @@
 #include "mirror/cidr.hpp"
 #include "mirror/text.hpp"
 
+#include <algorithm>
+
 namespace waggle::mirror {
 namespace {
 
@@ -46,17 +48,24 @@ bool matches(std::string_view entry, const Origin& origin) {
 
 }  // namespace
 
-Result<ProxySettings> ProxySettings::parse(std::string_view https_proxy,
-                                           std::string_view http_proxy, std::string_view no_proxy) {
-  auto https = parse_proxy(https_proxy);
-  auto http = parse_proxy(http_proxy);
-  if (!https) return https.error();
-  if (!http) return http.error();
-  ProxySettings settings;
-  settings.https_ = std::move(*https);
-  settings.http_ = std::move(*http);
-  settings.no_proxy_ = no_proxy;
-  return settings;
+ProxySettings::ProxySettings(std::string_view https_proxy, std::string_view http_proxy,
+                             std::string_view no_proxy)
+    : no_proxy_(no_proxy) {
+  const auto read = [this](const std::string& variable, std::string_view text) {
+    const auto proxy = parse_proxy(text);
+    if (proxy) return *proxy;
+    // Only the scheme is shown: the rest may hold a password.
+    const std::string_view scheme = trim(text.substr(0, text.find("://")));
+    const bool has_other_scheme = text.find("://") != std::string_view::npos && scheme != "http" &&
+                                  std::ranges::all_of(scheme, is_token_char);
+    problems_.push_back(variable + " is ignored and waggled connects directly: " +
+                        (has_other_scheme ? std::string(scheme) + ":// proxies are not supported"
+                                          : "it is not a valid proxy URL") +
+                        ", only http://[user:password@]host:port");
+    return std::optional<Proxy>();
+  };
+  https_ = read("HTTPS_PROXY", https_proxy);
+  http_ = read("HTTP_PROXY", http_proxy);
 }
 
 bool ProxySettings::is_excluded(const Origin& origin) const {

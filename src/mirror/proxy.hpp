@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace waggle::mirror {
 
@@ -19,11 +20,11 @@ struct Proxy {
 class ProxySettings {
  public:
   ProxySettings() = default;
-  /// MirrorError::malformed when a proxy is no http URL or host:port. TLS to the proxy itself is
-  /// not spoken.
-  [[nodiscard]] static Result<ProxySettings> parse(std::string_view https_proxy,
-                                                   std::string_view http_proxy,
-                                                   std::string_view no_proxy);
+  /// A proxy that is not an http:// URL or host:port is left out and named in problems(); the other
+  /// one still holds.
+  ProxySettings(std::string_view https_proxy, std::string_view http_proxy,
+                std::string_view no_proxy);
+  [[nodiscard]] const std::vector<std::string>& problems() const { return problems_; }
   /// The proxy for `origin`; nullopt: connect directly. Loopback hosts never take a proxy.
   [[nodiscard]] std::optional<Proxy> find(const Origin& origin) const;
 
@@ -33,6 +34,7 @@ class ProxySettings {
   std::optional<Proxy> https_;
   std::optional<Proxy> http_;
   std::string no_proxy_;
+  std::vector<std::string> problems_;
 };
 
 }  // namespace waggle::mirror

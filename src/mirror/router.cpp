@@ -50,6 +50,18 @@ Result<Digest> digest_of(std::string_view text) {
   return *digest;
 }
 
+/// The registry that the first segment of a name may stand for; empty when it cannot be one.
+/// @source Docker's reference grammar: a host has a dot or a port, or is "localhost"
+std::string registry_in(std::string_view name) {
+  const auto slash = name.find('/');
+  if (slash == std::string_view::npos || !is_repository_name(name.substr(slash + 1))) return {};
+  std::string host(name.substr(0, slash));
+  const auto port = host.find_last_not_of("0123456789");
+  if (port != std::string::npos && port + 1 < host.size() && host[port] == '_') host[port] = ':';
+  const bool is_host = host.find_first_of(".:") != std::string::npos || host == "localhost";
+  return is_host && HostPort::parse(host) ? host : std::string();
+}
+
 Result<Route> route_path(std::string_view path) {
   Route route;
   if (path == "/v2" || path == "/v2/") return route;
@@ -69,7 +81,9 @@ Result<Route> route_path(std::string_view path) {
   } else {
     return MirrorError::route_unknown;
   }
-  if (!is_repository_name(path)) return MirrorError::name_invalid;
+  route.path_registry = registry_in(path);
+  const bool has_port = !route.path_registry.empty() && path.find(':') != std::string_view::npos;
+  if (!is_repository_name(path) && !has_port) return MirrorError::name_invalid;
   route.repository = path;
   if (route.kind == Route::Kind::tags) return route;
   if (route.kind == Route::Kind::manifest && reference.find(':') == std::string_view::npos) {
@@ -137,6 +151,19 @@ Result<Route> route_oci(std::string_view method, std::string_view target) {
   if (route->kind == Route::Kind::tags || route->kind == Route::Kind::referrers) {
     route->forward_target = forward_target(path, params);
   }
+  const bool is_name = route->kind == Route::Kind::ping || is_repository_name(route->repository);
+  if (route->registry.empty()) return is_name ? *route : at_path_registry(*route);
+  if (!is_name) return MirrorError::name_invalid;
+  route->path_registry.clear();
+  return route;
+}
+
+Route at_path_registry(Route route) {
+  const std::size_t segment = route.repository.find('/') + 1;
+  route.repository.erase(0, segment);
+  if (!route.forward_target.empty())
+    route.forward_target.erase(std::string_view("/v2/").size(), segment);
+  route.registry = std::exchange(route.path_registry, {});
   return route;
 }
 

@@ -1,36 +1,35 @@
-// Docker's token protocol (distribution's docs/spec/auth) and Basic.
+// Each table holds limits::upstream_tokens_max entries at most; a full one is emptied and refills.
 #include "mirror/upstream_auth_driver.hpp"
 
 #include "base/async_driver.hpp"
 #include "base/limits.hpp"
-#include "mirror/callback_gate_driver.hpp"
 #include "mirror/credential_helper_driver.hpp"
-#include "mirror/upstream_channel_driver.hpp"
 
 #include <boost/asio/co_spawn.hpp>
 #include <boost/asio/detached.hpp>
 #include <boost/asio/post.hpp>
-
-#include <algorithm>
 
 namespace waggle::mirror {
 namespace {
 
 namespace asio = boost::asio;
 
-const AuthChallenge* find_scheme(const std::vector<AuthChallenge>& challenges,
-                                 std::string_view scheme) {
-  const auto found =
-      std::find_if(challenges.begin(), challenges.end(),
-                   [&](const AuthChallenge& challenge) { return challenge.scheme == scheme; });
-  return found == challenges.end() ? nullptr : &*found;
+/// Like containerd, asks for the repository's pull scope beside whatever the challenge names.
+TokenKey token_key(const UpstreamRoute& route, const AuthChallenge& challenge, const Login& login) {
+  TokenKey key{std::string(challenge.parameter("realm")),
+               std::string(challenge.parameter("service")),
+               std::string(challenge.parameter("scope")), account_of(login.credential)};
+  const std::string resource =
+      "repository:" + route.endpoint.repository_for(route.repository) + ":";
+  if (!route.repository.empty() && key.scope.find(resource) == std::string::npos)
+    key.scope += (key.scope.empty() ? "" : " ") + resource + "pull";
+  return key;
 }
 
-/// The token server's URL and, for an identity token, the form to post.
-std::string token_query(const TokenKey& key) {
-  std::string query = "service=" + encode_component(key.service);
-  if (!key.scope.empty()) query += "&scope=" + encode_component(key.scope);
-  return query;
+template <typename Waiters, typename Value>
+void answer_all(Waiters& waiters, const typename Waiters::key_type& key, const Value& value) {
+  const auto waiting = waiters.extract(key);
+  for (const auto& done : waiting.mapped()) done(value);
 }
 
 }  // namespace
@@ -39,134 +38,102 @@ std::string account_of(const std::optional<Credential>& credential) {
   if (!credential) return {};
   // Part of a key only: two credentials of one user must not share a token.
   return sha256_of(as_bytes(credential->username + "\n" + credential->password + "\n" +
-                            credential->identity_token))
+                            credential->identity_token + "\n" + credential->registry_token))
       .hex();
 }
 
 UpstreamAuth::UpstreamAuth(std::shared_ptr<UpstreamPool> pool) : pool_(std::move(pool)) {}
 
-std::string UpstreamAuth::remembered(const UpstreamRoute& route) const {
-  const auto found = memory_.find({route.registry, route.repository});
-  if (found == memory_.end()) return {};
-  if (!found->second.basic.empty()) return found->second.basic;
-  const auto token = tokens_.find(steady_now(), found->second.token);
-  return token ? "Bearer " + *token : std::string();
+const LoginMemory* UpstreamAuth::memory(const UpstreamRoute& route, const Origin& origin) const {
+  const auto found = memory_.find({route.registry, route.repository, origin});
+  return found == memory_.end() ? nullptr : &found->second;
 }
 
-void UpstreamAuth::forget(const UpstreamRoute& route) {
-  const auto found = memory_.find({route.registry, route.repository});
-  if (found == memory_.end()) return;
-  tokens_.forget(found->second.token);
-  memory_.erase(found);
+void UpstreamAuth::remember(const UpstreamRoute& route, const Origin& origin, LoginMemory memory) {
+  if (memory_.size() >= limits::upstream_tokens_max) memory_.clear();
+  if (memory.accepted && memory.accepted->owner == Login::Owner::caller)
+    memory.accepted->credential.reset();
+  memory_[{route.registry, route.repository, origin}] = std::move(memory);
+}
+
+const AuthChallenge* UpstreamAuth::registry_challenge(const UpstreamRoute& route) const {
+  const Origin lowest{false, {}, 0};
+  for (auto it = memory_.lower_bound({route.registry, route.repository, lowest});
+       it != memory_.end(); ++it) {
+    const auto& [registry, repository, origin] = it->first;
+    if (registry != route.registry || repository != route.repository) break;
+    if (it->second.is_registry) return &it->second.challenge;
+  }
+  return nullptr;
+}
+
+std::string UpstreamAuth::ready_authorization(const UpstreamRoute& route,
+                                              const AuthChallenge& challenge,
+                                              const Login& login) const {
+  const auto& credential = login.credential;
+  if (credential && !credential->registry_token.empty())
+    return "Bearer " + credential->registry_token;
+  if (challenge.scheme == "bearer") {
+    const auto token = tokens_.find(steady_now(), token_key(route, challenge, login));
+    return token ? "Bearer " + *token : std::string();
+  }
+  if (!credential || credential->username.empty()) return {};
+  return basic_authorization(credential->username, credential->password);
+}
+
+void UpstreamAuth::async_token(const UpstreamRoute& route, const AuthChallenge& challenge,
+                               const Login& login, std::function<void(Result<std::string>)> done) {
+  TokenRequest request{route, token_key(route, challenge, login), login.credential};
+  auto& waiters = token_waiters_[request.key];
+  waiters.push_back(std::move(done));
+  if (waiters.size() > 1) return;
+  asio::co_spawn(pool_->executor, fetch_token(shared_from_this(), std::move(request)),
+                 asio::detached);
+}
+
+asio::awaitable<void> UpstreamAuth::fetch_token(std::shared_ptr<UpstreamAuth> self,
+                                                TokenRequest request) {
+  const auto response = co_await request_token(self->pool_, request);
+  if (response) self->tokens_.put(steady_now(), request.key, response->token, response->expires_in);
+  answer_all(self->token_waiters_, request.key,
+             response ? Result<std::string>("Bearer " + response->token) : response.error());
+}
+
+void UpstreamAuth::forget_token(const UpstreamRoute& route, const AuthChallenge& challenge,
+                                const Login& login, const std::string& authorization) {
+  if (ready_authorization(route, challenge, login) == authorization)
+    tokens_.forget(token_key(route, challenge, login));
+}
+
+void UpstreamAuth::async_ask_helper(const std::string& helper, const std::string& registry,
+                                    std::function<void(Result<Credential>)> done) {
+  const HelperKey key{helper, registry};
+  auto& waiters = helper_waiters_[key];
+  waiters.push_back(std::move(done));
+  if (waiters.size() > 1) return;
+  if (!helpers_) helpers_.emplace(1);
+  asio::post(*helpers_, [weak = weak_from_this(), executor = pool_->executor, key] {
+    asio::post(executor, [weak, key, found = ask_credential_helper(key.first, key.second)] {
+      if (const auto self = weak.lock()) answer_all(self->helper_waiters_, key, found);
+    });
+  });
+}
+
+void UpstreamAuth::note_refusal(const std::string& what, boost::system::error_code why) {
+  if (refusals_.size() >= limits::upstream_tokens_max) refusals_.clear();
+  refusals_[what] = {why, steady_now()};
+}
+
+boost::system::error_code UpstreamAuth::recent_refusal(const std::string& what) const {
+  const auto found = refusals_.find(what);
+  if (found == refusals_.end() || steady_now() - found->second.at >= refused_for) return {};
+  return found->second.why;
 }
 
 void UpstreamAuth::clear() {
   tokens_ = TokenCache();
   memory_.clear();
-}
-
-void UpstreamAuth::async_answer(const UpstreamRoute& route, const std::string& www_authenticate,
-                                std::function<void(Result<std::string>)> done) {
-  const auto credential = route.rules->credential(route.registry, route.repository);
-  const std::string helper = credential ? "" : route.rules->docker.helper(route.registry);
-  if (helper.empty()) return answer(route, www_authenticate, credential, std::move(done));
-  if (!helpers_) helpers_.emplace(1);
-  asio::post(*helpers_, [self = weak_from_this(), executor = pool_->executor, helper, route,
-                         www_authenticate, done = std::move(done)]() mutable {
-    auto found = ask_credential_helper(helper, route.registry);
-    asio::post(executor, [self, route, www_authenticate, done = std::move(done),
-                          found = std::move(found)]() mutable {
-      const auto alive = self.lock();
-      if (!alive) return;
-      // Without one the token server may still sell a token for public content.
-      alive->answer(route, www_authenticate,
-                    found ? std::optional<Credential>(*std::move(found)) : std::nullopt,
-                    std::move(done));
-    });
-  });
-}
-
-void UpstreamAuth::answer(const UpstreamRoute& route, const std::string& www_authenticate,
-                          const std::optional<Credential>& credential,
-                          std::function<void(Result<std::string>)> done) {
-  const auto challenges = parse_challenges(www_authenticate);
-  if (!challenges) return done(MirrorError::no_credential);
-  if (memory_.size() >= limits::upstream_tokens_max) memory_.clear();  // rebuilt by one 401 each
-  auto& memory = memory_[{route.registry, route.repository}];
-  memory = {};
-  const auto* bearer = find_scheme(*challenges, "bearer");
-  if (bearer == nullptr) {
-    const bool usable =
-        find_scheme(*challenges, "basic") != nullptr && credential && !credential->username.empty();
-    if (!usable) return done(MirrorError::no_credential);
-    memory.basic = basic_authorization(credential->username, credential->password);
-    return done(memory.basic);
-  }
-  TokenKey key{std::string(bearer->parameter("realm")), std::string(bearer->parameter("service")),
-               std::string(bearer->parameter("scope")), account_of(credential)};
-  if (key.scope.empty()) key.scope = "repository:" + route.repository + ":pull";
-  memory.token = key;
-  if (const auto token = tokens_.find(steady_now(), key)) return done("Bearer " + *token);
-  auto& waiters = waiting_[key];
-  waiters.push_back(std::move(done));
-  if (waiters.size() > 1) return;
-  asio::co_spawn(pool_->executor, buy(shared_from_this(), {route, key, credential}),
-                 asio::detached);
-}
-
-asio::awaitable<void> UpstreamAuth::buy(std::shared_ptr<UpstreamAuth> self, Purchase purchase) {
-  const TokenKey key = purchase.key;
-  const auto response = co_await ask_token_server(self->pool_, std::move(purchase));
-  Result<std::string> result = MirrorError::no_credential;
-  if (response) {
-    self->tokens_.put(steady_now(), key, response->token, response->expires_in);
-    result = "Bearer " + response->token;
-  } else {
-    result = response.error();
-  }
-  const auto waiters = self->waiting_.extract(key);
-  if (waiters.empty()) co_return;
-  for (const auto& done : waiters.mapped()) done(result);
-}
-
-asio::awaitable<Result<TokenResponse>> UpstreamAuth::ask_token_server(
-    std::shared_ptr<UpstreamPool> pool, Purchase purchase) {
-  auto url = Url::parse(purchase.key.realm);
-  if (!url) co_return MirrorError::no_credential;
-  const auto& route = purchase.route;
-  if (!route.rules->policy.next_allowed(route.host, route.origin, url->origin))
-    co_return MirrorError::refused_host;
-  const auto& credential = purchase.credential;
-  // A registry behind TLS must not make us send its credential in the clear.
-  if (credential && purchase.route.origin.tls && !url->origin.tls)
-    co_return MirrorError::no_credential;
-  const bool post = credential && !credential->identity_token.empty();
-  std::string form;
-  if (post) {
-    form = "grant_type=refresh_token&client_id=waggle&refresh_token=" +
-           encode_component(credential->identity_token) + "&" + token_query(purchase.key);
-  } else {
-    url->target +=
-        (url->target.find('?') == std::string::npos ? "?" : "&") + token_query(purchase.key);
-  }
-  UpstreamMessage message{post ? "POST" : "GET", *url, "Accept: application/json\r\n", form};
-  if (post) {
-    message.headers += "Content-Type: application/x-www-form-urlencoded\r\n";
-  } else if (credential) {
-    message.headers +=
-        "Authorization: " + basic_authorization(credential->username, credential->password) +
-        "\r\n";
-  }
-  ++pool->stats.token_requests;
-  UpstreamChannel channel(pool);
-  const auto head = co_await channel.send(route, std::move(message));
-  if (!head) co_return head.error();
-  const auto body = co_await channel.read_all(limits::token_body_bytes_max);
-  if (!body) co_return body.error();
-  if (const auto error = error_of_status(head->status)) co_return error;
-  auto response = parse_token_response(*body);
-  if (!response) co_return MirrorError::no_credential;
-  co_return response;
+  refusals_.clear();
 }
 
 }  // namespace waggle::mirror

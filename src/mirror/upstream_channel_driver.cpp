@@ -25,7 +25,31 @@ std::string request_text(const UpstreamMessage& message, const ConnectionLease& 
   return text + message.headers + "\r\n" + message.body;
 }
 
+UpstreamFailure::Kind failure_kind(boost::system::error_code error) {
+  if (error == MirrorError::tls_failed) return UpstreamFailure::Kind::certificate;
+  if (error == MirrorError::proxy_failed) return UpstreamFailure::Kind::proxy;
+  if (error == MirrorError::refused_host || error == MirrorError::refused_address)
+    return UpstreamFailure::Kind::policy;
+  return UpstreamFailure::Kind::unreachable;
+}
+
+std::string connection_subject(const UpstreamRoute& route, const Origin& origin) {
+  return route.registry + " " + origin.to_string();
+}
+
 }  // namespace
+
+boost::system::error_code UpstreamChannel::note_blocked(const UpstreamRoute& route,
+                                                        const Origin& origin,
+                                                        boost::system::error_code error) {
+  blocked_at_ = origin.authority();
+  const std::string detail = pool_->failure_detail(route, origin);
+  const std::string cause =
+      blocked_at_ + ": " + error.message() + (detail.empty() ? "" : " (" + detail + ")");
+  pool_->failures.note(steady_now(), connection_subject(route, origin),
+                       {failure_kind(error), route.registry, route.repository, cause});
+  return error;
+}
 
 asio::awaitable<Result<ConnectionLease>> UpstreamChannel::acquire(UpstreamRoute route,
                                                                   Origin origin, bool reuse) {
@@ -40,12 +64,15 @@ asio::awaitable<Result<ConnectionLease>> UpstreamChannel::acquire(UpstreamRoute 
 
 asio::awaitable<Result<ResponseHead>> UpstreamChannel::send(UpstreamRoute route,
                                                             UpstreamMessage message) {
+  const Origin& origin = message.url.origin;
+  if (!route.may_continue_at(origin))
+    co_return note_blocked(route, origin, MirrorError::refused_host);
   for (bool reuse = true;; reuse = false) {
     if (canceled_) co_return MirrorError::canceled;
     lease_.release();
-    auto lease = co_await acquire(route, message.url.origin, reuse);
+    auto lease = co_await acquire(route, origin, reuse);
     if (canceled_) co_return MirrorError::canceled;
-    if (!lease) co_return lease.error();
+    if (!lease) co_return note_blocked(route, origin, lease.error());
     lease_ = std::move(*lease);
     ++pool_->stats.requests;
     std::string text = request_text(message, lease_, route.rules->config.user_agent);
@@ -54,7 +81,17 @@ asio::awaitable<Result<ResponseHead>> UpstreamChannel::send(UpstreamRoute route,
     const bool died_idle =
         !head && lease_.reused() && lease_->got_nothing() && head.error() != MirrorError::timeout;
     if (died_idle) continue;
+    std::string detail = lease_->failure_detail();
+    if (head && head->status == 407 && lease_->wants_absolute_target()) {
+      head = MirrorError::proxy_failed;
+      detail = "the proxy answers 407";
+    }
     if (!head || lease_->response_complete()) lease_.release();
+    if (!head && is_permanent(head.error())) {
+      pool_->note_failure(route, origin, head.error(), std::move(detail));
+      co_return note_blocked(route, origin, head.error());
+    }
+    if (head) pool_->failures.note_success(connection_subject(route, origin));
     co_return head;
   }
 }

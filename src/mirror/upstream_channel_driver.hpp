@@ -18,6 +18,8 @@ struct UpstreamMessage {
   std::string body;
 };
 
+inline constexpr std::size_t redirects_max = 10;  ///< of one request; containerd's limit
+
 [[nodiscard]] constexpr bool is_redirect(unsigned status) {
   return status == 301 || status == 302 || status == 303 || status == 307 || status == 308;
 }
@@ -30,6 +32,7 @@ class UpstreamChannel {
 
   /// Sends the request and reads the response's head. An unfinished earlier response is dropped.
   /// If the server had closed a reused connection, the request is sent again on a new one.
+  /// A host that the policy refuses or that cannot be connected is recorded in the pool's failures.
   boost::asio::awaitable<Result<ResponseHead>> send(UpstreamRoute route, UpstreamMessage message);
   /// Body bytes; 0 when the body is complete.
   boost::asio::awaitable<Result<std::size_t>> read_some(MutableByteView buffer);
@@ -42,14 +45,19 @@ class UpstreamChannel {
   void cancel();
   /// See UpstreamRequest::unread().
   [[nodiscard]] std::uint64_t unread() const { return lease_ ? lease_->unread() : 0; }
+  /// After send() failed to get a usable connection: the host:port it tried. Otherwise empty.
+  [[nodiscard]] const std::string& blocked_at() const { return blocked_at_; }
 
  private:
+  boost::system::error_code note_blocked(const UpstreamRoute& route, const Origin& origin,
+                                         boost::system::error_code error);
   boost::asio::awaitable<Result<ConnectionLease>> acquire(UpstreamRoute route, Origin origin,
                                                           bool reuse);
 
   std::shared_ptr<UpstreamPool> pool_;
   ConnectionLease lease_;
   std::function<void()> cancel_acquire_;
+  std::string blocked_at_;
   bool canceled_ = false;
 };
 

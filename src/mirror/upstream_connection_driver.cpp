@@ -8,7 +8,6 @@
 
 #include <boost/asio/buffer.hpp>
 #include <boost/asio/ssl/error.hpp>
-#include <boost/asio/ssl/host_name_verification.hpp>
 #include <boost/asio/write.hpp>
 #include <boost/beast/http/error.hpp>
 
@@ -26,17 +25,6 @@ namespace http = boost::beast::http;
 using boost::system::error_code;
 
 constexpr std::size_t read_step = 16 * limits::KiB;
-
-asio::ip::tcp::endpoint to_asio(const Endpoint& endpoint) {
-  if (endpoint.is_v4()) {
-    asio::ip::address_v4::bytes_type bytes;
-    std::memcpy(bytes.data(), endpoint.address.data() + 12, bytes.size());
-    return {asio::ip::address_v4(bytes), endpoint.port};
-  }
-  asio::ip::address_v6::bytes_type bytes;
-  std::memcpy(bytes.data(), endpoint.address.data(), bytes.size());
-  return {asio::ip::address_v6(bytes), endpoint.port};
-}
 
 ResponseHead head_of(const http::response<http::buffer_body>& message) {
   ResponseHead head;
@@ -65,11 +53,13 @@ std::string ResponseHead::header(std::string_view name) const {
 UpstreamConnection::UpstreamConnection(const asio::any_io_executor& executor)
     : socket_(executor),
       buffer_(limits::upstream_header_bytes_max + read_step),
-      watchdog_(executor, [this] {
-        timed_out_ = true;
-        error_code ignored;
-        socket_.close(ignored);
-      }) {}
+      watchdog_(executor,
+                [this] {
+                  timed_out_ = true;
+                  error_code ignored;
+                  socket_.close(ignored);
+                }),
+      race_(executor) {}
 
 void UpstreamConnection::close() {
   closed_ = true;
@@ -88,12 +78,20 @@ void UpstreamConnection::cancel() {
   unread_ = unread();
   canceled_ = true;
   close();
+  race_.cancel();
   if (const auto lookup = std::exchange(cancel_lookup_, nullptr)) lookup();
 }
 
-error_code UpstreamConnection::explain(error_code error, MirrorError otherwise) const {
+error_code UpstreamConnection::explain(error_code error, MirrorError otherwise) {
   if (canceled_) return MirrorError::canceled;
   if (timed_out_) return MirrorError::timeout;
+  // In TLS 1.3 a server refuses a client certificate only after the handshake has ended here.
+  if (tls_ && !has_responded_ && error.category() == asio::error::get_ssl_category()) {
+    const auto verdict = SSL_get_verify_result(tls_->native_handle());
+    const bool is_untrusted = options_.verify && verdict != X509_V_OK;
+    failure_detail_ = is_untrusted ? X509_verify_cert_error_string(verdict) : error.message();
+    return MirrorError::tls_failed;
+  }
   return error.category() == mirror_category() ? error : make_error_code(otherwise);
 }
 
@@ -127,6 +125,10 @@ asio::awaitable<Result<std::vector<Endpoint>>> UpstreamConnection::find_addresse
   options_.resolver->async_resolve(next.host, next.port, gate.callback());
   auto addresses = co_await gate.wait(std::chrono::steady_clock::now() + options_.connect_timeout);
   cancel_lookup_ = nullptr;
+  if (!addresses && addresses.error() == MirrorError::timeout) {
+    failure_detail_ = "DNS does not answer for " + next.host;
+    co_return MirrorError::resolve_failed;
+  }
   if (!addresses || options_.proxy) co_return addresses;
   std::erase_if(*addresses, [&](const Endpoint& address) {
     return !options_.policy->address_allowed(origin, address);
@@ -136,25 +138,16 @@ asio::awaitable<Result<std::vector<Endpoint>>> UpstreamConnection::find_addresse
 }
 
 asio::awaitable<Result<void>> UpstreamConnection::connect_tcp(std::vector<Endpoint> addresses) {
-  // A dead first address must leave time for the second: each gets its share, at least a third.
-  const auto share =
-      options_.connect_timeout / static_cast<int>(std::clamp<std::size_t>(addresses.size(), 1, 3));
-  const auto give_up = std::chrono::steady_clock::now() + options_.connect_timeout;
-  for (const Endpoint& address : addresses) {
-    const Duration left = give_up - std::chrono::steady_clock::now();
-    if (left <= Duration::zero()) break;
-    timed_out_ = false;
-    error_code ignored;
-    socket_.close(ignored);
-    watchdog_.arm(std::min<Duration>(share, left));
-    const auto [error] = co_await socket_.async_connect(to_asio(address), no_throw);
-    watchdog_.disarm();
-    if (canceled_) co_return MirrorError::canceled;
-    if (error || timed_out_) continue;
-    socket_.set_option(Tcp::no_delay(true), ignored);
-    co_return boost::system::in_place_value;
+  auto winner = co_await race_.connect(addresses, options_.connect_timeout);
+  if (!winner) co_return winner.error();
+  if (winner->address != addresses.front()) {
+    const Origin& next = options_.proxy ? options_.proxy->origin : options_.origin;
+    options_.resolver->prefer(next.host, winner->address);
   }
-  co_return timed_out_ ? MirrorError::timeout : MirrorError::connect_failed;
+  socket_ = std::move(winner->socket);
+  error_code ignored;
+  socket_.set_option(Tcp::no_delay(true), ignored);
+  co_return boost::system::in_place_value;
 }
 
 asio::awaitable<Result<void>> UpstreamConnection::open_tunnel() {
@@ -171,6 +164,8 @@ asio::awaitable<Result<void>> UpstreamConnection::open_tunnel() {
     co_return head.error() == MirrorError::protocol ? make_error_code(MirrorError::proxy_failed)
                                                     : head.error();
   }
+  if (head->status > 299) failure_detail_ = "the proxy answers " + std::to_string(head->status);
+  if (head->status >= 500) co_return MirrorError::connect_failed;  // it cannot reach the host
   // Bytes behind the proxy's answer could only be the server's, and a TLS server never speaks
   // first.
   if (head->status < 200 || head->status > 299 || buffer_.size() != 0)
@@ -186,14 +181,17 @@ asio::awaitable<Result<void>> UpstreamConnection::handshake() {
     co_return MirrorError::tls_failed;
   if (options_.verify) {
     tls_->set_verify_mode(asio::ssl::verify_peer);
-    tls_->set_verify_callback(asio::ssl::host_name_verification(host));
+    X509_VERIFY_PARAM* check = SSL_get0_param(tls_->native_handle());
+    const int named = literal ? X509_VERIFY_PARAM_set1_ip_asc(check, host.c_str())
+                              : X509_VERIFY_PARAM_set1_host(check, host.c_str(), host.size());
+    if (named != 1) co_return MirrorError::tls_failed;
   } else {
     tls_->set_verify_mode(asio::ssl::verify_none);
   }
   watchdog_.arm(options_.connect_timeout);
   const auto [error] = co_await tls_->async_handshake(asio::ssl::stream_base::client, no_throw);
   watchdog_.disarm();
-  if (error) co_return explain(error, MirrorError::tls_failed);
+  if (error) co_return explain(error, MirrorError::connect_failed);
   co_return boost::system::in_place_value;
 }
 
@@ -235,6 +233,7 @@ asio::awaitable<Result<std::size_t>> UpstreamConnection::read_stream(MutableByte
   }
   watchdog_.disarm();
   if (count > 0) got_bytes_ = true;
+  if (count > 0 && tls_) has_responded_ = true;
   if (count > 0 && !canceled_) co_return count;
   if (failed == asio::error::eof && !timed_out_ && !canceled_) co_return 0;
   co_return explain(failed, MirrorError::short_body);
@@ -243,7 +242,10 @@ asio::awaitable<Result<std::size_t>> UpstreamConnection::read_stream(MutableByte
 asio::awaitable<Result<ResponseHead>> UpstreamConnection::exchange(std::string text,
                                                                    bool head_method) {
   got_bytes_ = body_done_ = false;
-  if (auto sent = co_await write_all(std::move(text)); !sent) co_return sent.error();
+  const auto sent = co_await write_all(std::move(text));
+  // A new TLS connection that was reset may still hold the alert that says why.
+  const bool may_have_alert = tls_ && !has_responded_ && !timed_out_ && !canceled_;
+  if (!sent && !may_have_alert) co_return sent.error();
   head_deadline_ = std::chrono::steady_clock::now() + options_.idle_timeout;
   auto head = co_await read_head(head_method);
   head_deadline_.reset();

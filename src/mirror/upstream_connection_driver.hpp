@@ -8,6 +8,7 @@
 #include "mirror/host_policy.hpp"
 #include "mirror/name_resolver_driver.hpp"
 #include "mirror/proxy.hpp"
+#include "mirror/tcp_race_driver.hpp"
 #include "mirror/watchdog_driver.hpp"
 
 #include <boost/asio/awaitable.hpp>
@@ -75,6 +76,8 @@ class UpstreamConnection {
     return options_.proxy && !options_.origin.tls;
   }
   [[nodiscard]] const std::optional<Proxy>& proxy() const { return options_.proxy; }
+  /// After an error: what went wrong in more words than its code has; may be empty.
+  [[nodiscard]] const std::string& failure_detail() const { return failure_detail_; }
   /// Ends the running operation with MirrorError::canceled.
   void cancel();
   /// See UpstreamRequest::unread().
@@ -95,7 +98,7 @@ class UpstreamConnection {
   boost::asio::awaitable<Result<std::size_t>> read_plain(MutableByteView buffer);
   boost::asio::awaitable<Result<std::size_t>> read_chunked(MutableByteView buffer);
   [[nodiscard]] boost::system::error_code explain(boost::system::error_code error,
-                                                  MirrorError otherwise) const;
+                                                  MirrorError otherwise);
   void close();
 
   ConnectOptions options_;
@@ -104,6 +107,8 @@ class UpstreamConnection {
   boost::beast::flat_buffer buffer_;
   std::optional<Parser> parser_;
   Watchdog watchdog_;
+  TcpRace race_;
+  std::string failure_detail_;
   std::function<void()> cancel_lookup_;
   /// While a head is awaited: a head that trickles ends, too.
   std::optional<std::chrono::steady_clock::time_point> head_deadline_;
@@ -113,6 +118,7 @@ class UpstreamConnection {
   bool keep_alive_ = false;
   bool body_done_ = false;
   bool got_bytes_ = false;
+  bool has_responded_ = false;  ///< the server has sent data through TLS
   bool until_close_ = false;
   std::uint64_t remaining_ = 0;
   std::uint64_t unread_ = 0;  ///< once it is canceled

@@ -8,6 +8,7 @@
 #include "base/error.hpp"
 #include "base/time.hpp"
 #include "mirror/range.hpp"
+#include "mirror/upstream_failures.hpp"
 
 #include <boost/asio/any_io_executor.hpp>
 #include <boost/asio/awaitable.hpp>
@@ -24,18 +25,21 @@ namespace waggle::mirror {
 
 /// upstream.registries of the configuration.
 struct RegistryConfig {
-  std::string endpoint;  ///< "https://registry-1.docker.io", "http://127.0.0.1:5000"; empty:
-                         ///< https://<registry>
+  std::string endpoint;  ///< "https://registry-1.docker.io", "http://proxy/v2/hub" (see
+                         ///< RegistryEndpoint); empty: https://<registry>
   std::string username;
   std::string password;
   std::string ca_file;  ///< PEM; trusted beside the system's in requests to this registry and where
                         ///< it redirects to
-  bool insecure = false;  ///< no certificate check at the endpoint itself
+  bool insecure = false;      ///< no certificate check at the endpoint itself
+  std::string password_file;  ///< read again when the registry refuses `password`; may be empty
 };
+inline constexpr std::uint64_t password_file_bytes_max = 64 * 1024;
 
 struct UpstreamConfig {
   std::map<std::string, RegistryConfig> registries;  ///< by registry name as in `ns`
   std::string docker_config;                         ///< path of a docker config.json; empty: none
+  std::vector<std::string> certs_dirs;  ///< where runtimes keep CAs and client certificates
   Duration connect_timeout = std::chrono::seconds(3);  ///< each of: DNS, TCP, proxy, TLS
   Duration idle_timeout = std::chrono::seconds(10);    ///< until the head is complete; then between
                                                        ///< two reads, limits::upstream_body_gap at
@@ -48,8 +52,7 @@ struct UpstreamConfig {
   std::string user_agent = "waggle/" WAGGLE_VERSION;
 };
 
-/// Fills https_proxy, http_proxy and no_proxy from the environment (either case; HTTP_PROXY only in
-/// lower case).
+/// Fills https_proxy, http_proxy and no_proxy from the environment (either case).
 void read_proxy_environment(UpstreamConfig& config);
 
 struct UpstreamTarget {
@@ -62,9 +65,10 @@ struct UpstreamTarget {
   /// An absolute URL instead of registry, repository and path: asked with `authorization` or
   /// without any, never with a credential of this node.
   std::string url;
-  /// The first answer is wanted as the caller would get it: with its authorization or none, never
-  /// ours, and no redirect is followed.
+  /// The answer is wanted as the caller would get it: with its authorization or none, never ours.
   bool as_client = false;
+  /// `authorization` is used only if the registry accepts no credential of this node.
+  bool node_credentials_first = false;
 };
 [[nodiscard]] std::string blob_path(std::string_view repository, const Digest& digest);
 /// @param reference  a tag or a digest
@@ -78,6 +82,7 @@ struct UpstreamHead {
   std::optional<std::uint64_t> content_length;
   std::optional<ContentRange> content_range;
   std::string content_type;
+  std::string content_encoding;  ///< lower case
   std::string docker_content_digest;
   std::string etag;
   std::string link;
@@ -86,11 +91,18 @@ struct UpstreamHead {
   std::string www_authenticate;         ///< of a 401 that our credentials could not answer
   std::optional<Duration> retry_after;  ///< 429 and 503; an unreadable one counts as 60 s
   bool redirected = false;              ///< somebody else than the registry answered
-  std::string url;            ///< who did; may hold a signature: never log, store or share it
-  std::string authorization;  ///< what was sent there; the same holds
-  bool logged_in = false;     ///< the registry had asked who we are, now or earlier
-  bool paused = false;        ///< a 429 of our own: the host asked for a pause, nothing was sent
+  std::string url;             ///< who did; may hold a signature: never log, store or share it
+  std::string authorization;   ///< what was sent there; the same holds
+  bool logged_in = false;      ///< the registry had asked who we are, now or earlier
+  bool paused = false;         ///< a 429 of our own: the host asked for a pause, nothing was sent
+  bool login_refused = false;  ///< a 401 or 403 of the registry after every login was tried
+  bool credential_refused = false;  ///< and it rejected a credential of this node
 };
+/// The request's error, or that of its status (see error_of_status()); success for 2xx.
+[[nodiscard]] boost::system::error_code error_of(const Result<UpstreamHead>& head);
+/// The answer to a HEAD is about the method, so a GET may succeed: the server has no HEAD, or a
+/// redirect led to a URL that is signed for GET.
+[[nodiscard]] bool refuses_head_method(const UpstreamHead& head);
 
 /// One request. Contract: start() once, then read_some() until it returns 0; one operation at a
 /// time.
@@ -101,8 +113,8 @@ class UpstreamRequest {
 
   /// Connects (or reuses), sends, follows redirects, authenticates, and waits for the head of the
   /// final answer. When a redirect's target says 401 or 403 (its signature has expired) the
-  /// registry is asked once more. A host that said 429, or 503 with Retry-After, is not asked
-  /// until its pause ends (UpstreamHead::paused).
+  /// registry is asked once more. A host that said 429 or 503 with Retry-After is not asked
+  /// until its pause ends (UpstreamHead::paused). A 408, or a 429 without it, is retried briefly.
   virtual boost::asio::awaitable<Result<UpstreamHead>> start() = 0;
   /// Body bytes as they arrive; 0 = the body is complete. MirrorError::short_body when the other
   /// side ended early, timeout when it fell silent or trickles (RateFloor).
@@ -113,9 +125,12 @@ class UpstreamRequest {
   /// Body bytes that have arrived and nobody has read; after cancel() those that nobody will. Under
   /// TLS as it encrypts them.
   [[nodiscard]] virtual std::uint64_t unread() const = 0;
-  /// After refused_host or refused_address: what was refused, as host:port. Empty otherwise.
+  /// After start() failed because a host was refused or could not be connected: that host:port.
+  /// Empty otherwise.
   [[nodiscard]] virtual std::string refused() const = 0;
 };
+
+struct UpstreamServices;
 
 /// Contract: all calls on the executor's one thread; its context must accept work from other
 /// threads (DNS runs on its own) and must outlive the driver and its requests.
@@ -135,6 +150,29 @@ class UpstreamDriver {
   /// configuration goes to that registry's endpoint. Errors as above; malformed also for a URL with
   /// a user name in it.
   [[nodiscard]] Result<std::string> origin_of_url(std::string_view url) const;
+
+  /// Whether upstream.registries has a section for the registry.
+  [[nodiscard]] bool is_configured(std::string_view registry) const;
+  /// The error that a request to the registry would fail with before anything is sent: the policy,
+  /// or a certificate or proxy failure of the last seconds. Success when there is none.
+  [[nodiscard]] boost::system::error_code known_failure(const std::string& registry,
+                                                        const std::string& repository);
+
+  /// The WWW-Authenticate value that makes a client send its credential for a repository; empty
+  /// when the registry has not asked for one. It is the registry's own challenge, unless the
+  /// registry needs TLS settings that the client would not use for a mirror's token server: then it
+  /// is Basic, and this node requests the token.
+  /// @param sent  the client's Authorization, which did not help
+  /// @param may_send_password  the client's connection is safe for Basic
+  [[nodiscard]] std::string challenge_for_client(const std::string& registry,
+                                                 const std::string& repository,
+                                                 std::string_view sent, bool may_send_password);
+
+  /// Called once for each new failure that makes clients fall back.
+  void on_failure(UpstreamFailures::Listener listener);
+  [[nodiscard]] std::vector<UpstreamFailure> recent_failures() const;
+  /// Settings that cannot be used: proxies and the Docker config.json.
+  [[nodiscard]] std::vector<std::string> settings_problems() const;
 
   /// Opens a connection to the registry while the caller finds out whether it has to ask there: the
   /// next request need not wait for TCP and TLS. Nothing is sent; what goes wrong that request
@@ -165,8 +203,7 @@ class UpstreamDriver {
   [[nodiscard]] Stats stats() const;
 
  private:
-  struct Impl;
-  std::shared_ptr<Impl> impl_;
+  std::unique_ptr<UpstreamServices> services_;
 };
 
 }  // namespace waggle::mirror

@@ -1,15 +1,13 @@
-// Endpoint mapping, trust stores, and idle connections by origin.
+// Connections are made in the background, so that one whose caller has left is not lost.
 #include "mirror/upstream_pool_driver.hpp"
 
+#include "base/async_driver.hpp"
 #include "base/limits.hpp"
-#include "mirror/text.hpp"
 
 #include <boost/asio/co_spawn.hpp>
 #include <boost/asio/detached.hpp>
 
 #include <algorithm>
-#include <fstream>
-#include <sstream>
 
 namespace waggle::mirror {
 namespace {
@@ -17,117 +15,13 @@ namespace {
 namespace asio = boost::asio;
 using boost::system::error_code;
 
-/// "https://host:5000", or host[:port] meaning https.
-Result<Origin> parse_endpoint(std::string_view text) {
-  const bool has_scheme = text.find("://") != std::string_view::npos;
-  const auto url = Url::parse(has_scheme ? std::string(text) : "https://" + std::string(text));
-  if (!url) return url.error();
-  return url->origin;
-}
-
-std::string read_file(const std::string& path, std::uint64_t bytes_max) {
-  std::ifstream file(path, std::ios::binary);
-  std::string text;
-  std::array<char, 4096> piece{};
-  while (text.size() <= bytes_max && (file.read(piece.data(), piece.size()) || file.gcount() > 0)) {
-    text.append(piece.data(), static_cast<std::size_t>(file.gcount()));
-  }
-  return text.size() > bytes_max ? std::string() : text;
-}
-
 }  // namespace
-
-UpstreamRules::UpstreamRules(UpstreamConfig config_in, std::uint64_t generation_in)
-    : config(std::move(config_in)), generation(generation_in) {
-  std::vector<Origin> configured;
-  for (const auto& [registry, settings] : config.registries) {
-    if (settings.endpoint.empty()) continue;
-    if (const auto origin = parse_endpoint(settings.endpoint)) {
-      endpoints[canonical_registry(registry)] = *origin;
-      configured.push_back(*origin);
-    }
-  }
-  policy = HostPolicy(config.allow, config.allow_local, std::move(configured));
-  if (auto parsed = ProxySettings::parse(config.https_proxy, config.http_proxy, config.no_proxy))
-    proxies = *parsed;
-  if (!config.docker_config.empty()) {
-    const auto text = read_file(config.docker_config, limits::docker_config_bytes_max);
-    if (auto parsed = DockerConfig::parse(text)) docker = std::move(*parsed);
-  }
-}
-
-const RegistryConfig* UpstreamRules::find(std::string_view registry) const {
-  const auto wanted = canonical_registry(registry);
-  for (const auto& [name, settings] : config.registries) {
-    if (canonical_registry(name) == wanted) return &settings;
-  }
-  return nullptr;
-}
-
-Result<Origin> UpstreamRules::origin_of(std::string_view registry) const {
-  const auto name = HostPort::parse(registry);
-  if (!name) return name.error();
-  const auto canonical = canonical_registry(registry);
-  Origin origin{true, name->host, name->port.value_or(443)};
-  if (const auto mapped = endpoints.find(canonical); mapped != endpoints.end()) {
-    origin = mapped->second;
-  } else if (canonical == "docker.io") {
-    origin.host = "registry-1.docker.io";
-  }
-  if (!policy.host_allowed(name->host, origin)) return MirrorError::refused_host;
-  return origin;
-}
-
-Result<Url> UpstreamRules::mapped(Url url) const {
-  if (!url.userinfo.empty()) return MirrorError::malformed;
-  const std::string host = url.origin.host;
-  const auto endpoint = endpoints.find(canonical_registry(url.origin.host_header()));
-  if (endpoint != endpoints.end()) url.origin = endpoint->second;
-  if (!policy.host_allowed(host, url.origin)) return MirrorError::refused_host;
-  return url;
-}
-
-const RegistryConfig* UpstreamRules::find_endpoint(const Origin& origin) const {
-  for (const auto& [name, endpoint] : endpoints) {
-    if (endpoint == origin) return find(name);
-  }
-  return nullptr;
-}
-
-std::optional<Credential> UpstreamRules::credential(std::string_view registry,
-                                                    std::string_view repository) const {
-  const auto* settings = find(registry);
-  if (settings != nullptr && !settings->username.empty()) {
-    Credential credential;
-    credential.username = settings->username;
-    credential.password = settings->password;
-    return credential;
-  }
-  return docker.find(registry, repository);
-}
-
-Result<std::shared_ptr<asio::ssl::context>> UpstreamRules::context(const std::string& ca_file) {
-  auto& context = contexts[ca_file];
-  if (context) return context;
-  auto fresh = std::make_shared<asio::ssl::context>(asio::ssl::context::tls_client);
-  error_code error;
-  fresh->set_options(asio::ssl::context::default_workarounds | asio::ssl::context::no_tlsv1 |
-                         asio::ssl::context::no_tlsv1_1,
-                     error);
-  fresh->set_default_verify_paths(error);
-  if (!ca_file.empty()) {
-    fresh->load_verify_file(ca_file, error);
-    if (error) return MirrorError::tls_failed;
-  }
-  context = std::move(fresh);
-  return context;
-}
 
 UpstreamPool::UpstreamPool(const asio::any_io_executor& executor_in)
     : executor(executor_in), resolver(executor_in), sweep_timer_(executor_in) {}
 
 UpstreamPool::Key UpstreamPool::key_of(const UpstreamRoute& route, const Origin& origin) {
-  return {origin, route.ca_file, route.insecure, route.rules->generation};
+  return {origin, route.trust.id, route.insecure, route.rules->generation};
 }
 
 void UpstreamPool::async_acquire(const UpstreamRoute& route, const Origin& origin, bool reuse,
@@ -135,14 +29,46 @@ void UpstreamPool::async_acquire(const UpstreamRoute& route, const Origin& origi
   const Key key = key_of(route, origin);
   if (auto idle = reuse ? take_idle(key) : nullptr) return done(lease(key, std::move(idle), true));
   const auto attempt = unclaimed_attempt(key);
-  if (attempt == attempts_.end()) return begin_attempt(route, origin, std::move(done));
+  const Failure* failure = recent_failure(key);
+  const bool is_overdue = attempt != attempts_.end() && attempt->overdue;
+  if (failure != nullptr && (is_overdue || is_permanent(failure->error)))
+    return done(failure->error);
+  if (attempt == attempts_.end() || is_overdue)
+    return begin_attempt(route, origin, std::move(done));
   attempt->waiter = std::move(done);
 }
 
 void UpstreamPool::connect_ahead(const UpstreamRoute& route) {
-  const Key key = key_of(route, route.origin);
-  if (!idle_.contains(key) && unclaimed_attempt(key) == attempts_.end())
-    begin_attempt(route, route.origin, nullptr);
+  const Origin& origin = route.endpoint.origin;
+  const Key key = key_of(route, origin);
+  if (idle_.contains(key) || unclaimed_attempt(key) != attempts_.end()) return;
+  if (!permanent_failure(route, origin)) begin_attempt(route, origin, nullptr);
+}
+
+const UpstreamPool::Failure* UpstreamPool::recent_failure(const Key& key) const {
+  const auto found = failed_.find(key);
+  return found != failed_.end() && steady_now() < found->second.until ? &found->second : nullptr;
+}
+
+void UpstreamPool::remember_failure(const Key& key, Failure failure) {
+  if (failed_.size() >= failed_origins_max) failed_.clear();
+  failed_[key] = std::move(failure);
+}
+
+void UpstreamPool::note_failure(const UpstreamRoute& route, const Origin& origin, error_code error,
+                                std::string detail) {
+  remember_failure(key_of(route, origin),
+                   {error, std::move(detail), steady_now() + permanent_failure_for});
+}
+
+error_code UpstreamPool::permanent_failure(const UpstreamRoute& route, const Origin& origin) const {
+  const Failure* failure = recent_failure(key_of(route, origin));
+  return failure != nullptr && is_permanent(failure->error) ? failure->error : error_code();
+}
+
+std::string UpstreamPool::failure_detail(const UpstreamRoute& route, const Origin& origin) const {
+  const auto found = failed_.find(key_of(route, origin));
+  return found == failed_.end() ? std::string() : found->second.detail;
 }
 
 std::unique_ptr<UpstreamConnection> UpstreamPool::take_idle(const Key& key) {
@@ -166,19 +92,45 @@ UpstreamPool::Attempts::iterator UpstreamPool::unclaimed_attempt(const Key& key)
 void UpstreamPool::begin_attempt(const UpstreamRoute& route, const Origin& origin,
                                  Acquired waiter) {
   auto how = options(route, origin);
-  if (!how) return waiter ? waiter(how.error()) : void();
+  if (!how) {
+    note_failure(route, origin, how.error(), "cannot read a CA from " + route.trust.ca_file);
+    if (waiter) waiter(how.error());
+    return;
+  }
   ++stats.connects;
   attempts_.push_front({key_of(route, origin), route.rules,
                         std::make_unique<UpstreamConnection>(executor), std::move(waiter)});
+  Attempt& attempt = attempts_.front();
+  if (const Failure* failure = recent_failure(attempt.key)) {
+    attempt.recheck = std::make_unique<Watchdog>(executor, [&attempt, error = failure->error] {
+      attempt.overdue = true;
+      if (const auto waiting = std::exchange(attempt.waiter, nullptr)) waiting(error);
+    });
+    attempt.recheck->arm(recheck_wait);
+  }
   asio::co_spawn(executor, connect(shared_from_this(), attempts_.begin(), *std::move(how)),
                  asio::detached);
 }
 
 asio::awaitable<void> UpstreamPool::connect(std::shared_ptr<UpstreamPool> self,
                                             Attempts::iterator attempt, ConnectOptions options) {
+  const TimePoint began = steady_now();
   const auto connected = co_await attempt->connection->connect(std::move(options));
   Attempt ended = std::move(*attempt);
   self->attempts_.erase(attempt);
+  if (connected) {
+    self->failed_.erase(ended.key);
+  } else if (connected.error() != MirrorError::canceled) {
+    // A quick failure costs nothing to repeat: only its words are kept.
+    const error_code error = connected.error();
+    const bool is_lasting = error == MirrorError::tls_failed || error == MirrorError::proxy_failed;
+    const bool was_slow = !is_permanent(error) && steady_now() - began > recheck_wait;
+    const Duration kept = is_lasting ? permanent_failure_for
+                          : was_slow ? slow_failure_for
+                                     : Duration();
+    self->remember_failure(ended.key,
+                           {error, ended.connection->failure_detail(), steady_now() + kept});
+  }
   if (connected && ended.waiter) {
     ended.waiter(self->lease(ended.key, std::move(ended.connection), false));
   } else if (connected) {
@@ -201,11 +153,11 @@ Result<ConnectOptions> UpstreamPool::options(const UpstreamRoute& route, const O
   options.origin = origin;
   options.proxy = route.rules->proxies.find(origin);
   if (origin.tls) {
-    auto context = route.rules->context(route.ca_file);
+    auto context = route.rules->trust.context(route.trust);
     if (!context) return context.error();
     options.tls = *context;
   }
-  options.verify = !(route.insecure && origin == route.origin);
+  options.verify = !(route.insecure && origin == route.endpoint.origin);
   options.policy = &route.rules->policy;
   options.resolver = &resolver;
   options.connect_timeout = route.rules->config.connect_timeout;

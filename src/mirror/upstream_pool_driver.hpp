@@ -1,15 +1,11 @@
-// What all requests of one UpstreamDriver share: configuration, idle connections, trust, tokens.
-// Private to it.
+// Connections to upstream origins: idle ones, those being made, and origins that failed lately.
+// Private to UpstreamDriver.
 #pragma once
 
 #include "mirror/connection_lease_driver.hpp"
-#include "mirror/docker_config.hpp"
-#include "mirror/host_policy.hpp"
 #include "mirror/name_resolver_driver.hpp"
-#include "mirror/proxy.hpp"
-#include "mirror/token_cache.hpp"
-#include "mirror/upstream_connection_driver.hpp"
-#include "mirror/upstream_driver.hpp"
+#include "mirror/upstream_failures.hpp"
+#include "mirror/upstream_rules_driver.hpp"
 
 #include <boost/asio/steady_timer.hpp>
 
@@ -21,45 +17,16 @@
 
 namespace waggle::mirror {
 
-/// One configuration in force: requests keep theirs when it is replaced.
-struct UpstreamRules {
-  UpstreamConfig config;
-  HostPolicy policy;
-  ProxySettings proxies;
-  DockerConfig docker;
-  std::map<std::string, Origin> endpoints;  ///< by canonical registry name
-  std::map<std::string, std::shared_ptr<boost::asio::ssl::context>> contexts;  ///< by CA file
-
-  std::uint64_t generation;  ///< connections made under other rules are not reused
-
-  UpstreamRules(UpstreamConfig config, std::uint64_t generation);
-  /// The registry's section of the configuration; null when it has none.
-  [[nodiscard]] const RegistryConfig* find(std::string_view registry) const;
-  [[nodiscard]] Result<Origin> origin_of(std::string_view registry) const;
-  /// `url` with its host mapped to the endpoint of the registry it names, if there is one.
-  [[nodiscard]] Result<Url> mapped(Url url) const;
-  /// The registry whose configured endpoint is `origin`; null when there is none.
-  [[nodiscard]] const RegistryConfig* find_endpoint(const Origin& origin) const;
-  [[nodiscard]] std::optional<Credential> credential(std::string_view registry,
-                                                     std::string_view repository) const;
-  /// MirrorError::tls_failed when the CA file cannot be read.
-  [[nodiscard]] Result<std::shared_ptr<boost::asio::ssl::context>> context(
-      const std::string& ca_file);
-};
-
-/// How one registry's requests are trusted and routed, redirects included.
-struct UpstreamRoute {
-  std::shared_ptr<UpstreamRules> rules;
-  std::string registry;
-  std::string repository;
-  std::string host;  ///< as the caller named it, without the port
-  Origin origin;
-  std::string ca_file;
-  bool insecure = false;
-};
-
+/// A failure to connect is paid for once. After a permanent one (certificate, proxy) the origin
+/// fails at once for `permanent_failure_for`. After a slow one (a timeout), callers wait only
+/// `recheck_wait` for a new attempt, which goes on without them; its success ends that state.
 class UpstreamPool : public std::enable_shared_from_this<UpstreamPool> {
  public:
+  static constexpr Duration permanent_failure_for = std::chrono::seconds(10);
+  static constexpr Duration slow_failure_for = std::chrono::seconds(60);
+  static constexpr Duration recheck_wait = std::chrono::milliseconds(250);
+  static constexpr std::size_t failed_origins_max = 256;  ///< beyond: all are forgotten
+
   explicit UpstreamPool(const boost::asio::any_io_executor& executor);
 
   using Acquired = std::function<void(Result<ConnectionLease>)>;
@@ -68,6 +35,14 @@ class UpstreamPool : public std::enable_shared_from_this<UpstreamPool> {
   void async_acquire(const UpstreamRoute& route, const Origin& origin, bool reuse, Acquired done);
   /// Begins to connect to the route's origin, unless a connection is idle or on its way.
   void connect_ahead(const UpstreamRoute& route);
+  /// Records a permanent failure that showed only once the connection was in use.
+  void note_failure(const UpstreamRoute& route, const Origin& origin,
+                    boost::system::error_code error, std::string detail);
+  /// The remembered permanent failure of the origin; success when there is none.
+  [[nodiscard]] boost::system::error_code permanent_failure(const UpstreamRoute& route,
+                                                            const Origin& origin) const;
+  /// Further words on the origin's last failure; may be empty.
+  [[nodiscard]] std::string failure_detail(const UpstreamRoute& route, const Origin& origin) const;
   /// Closes all idle connections; those of older rules are not kept any more. Returns the new
   /// rules' generation.
   std::uint64_t start_generation();
@@ -76,9 +51,10 @@ class UpstreamPool : public std::enable_shared_from_this<UpstreamPool> {
   boost::asio::any_io_executor executor;
   NameResolver resolver;
   UpstreamDriver::Stats stats;
+  UpstreamFailures failures;
 
  private:
-  /// Origin, CA file, insecure, generation of the rules.
+  /// Origin, TlsTrust::id, insecure, generation of the rules.
   using Key = std::tuple<Origin, std::string, bool, std::uint64_t>;
   struct Idle {
     std::unique_ptr<UpstreamConnection> connection;
@@ -89,13 +65,22 @@ class UpstreamPool : public std::enable_shared_from_this<UpstreamPool> {
     Key key;
     std::shared_ptr<UpstreamRules> rules;  ///< the connection refers to their policy
     std::unique_ptr<UpstreamConnection> connection;
-    Acquired waiter;  ///< empty: the connection will become idle
+    Acquired waiter;                    ///< empty: the connection will become idle
+    std::unique_ptr<Watchdog> recheck;  ///< after a slow failure: ends the wait early
+    bool overdue = false;               ///< `recheck` has expired
+  };
+  struct Failure {
+    boost::system::error_code error;
+    std::string detail;
+    TimePoint until;
   };
   using Attempts = std::list<Attempt>;
 
   [[nodiscard]] static Key key_of(const UpstreamRoute& route, const Origin& origin);
   [[nodiscard]] Result<ConnectOptions> options(const UpstreamRoute& route, const Origin& origin);
   [[nodiscard]] std::unique_ptr<UpstreamConnection> take_idle(const Key& key);
+  [[nodiscard]] const Failure* recent_failure(const Key& key) const;
+  void remember_failure(const Key& key, Failure failure);
   [[nodiscard]] Attempts::iterator unclaimed_attempt(const Key& key);
   void begin_attempt(const UpstreamRoute& route, const Origin& origin, Acquired waiter);
   static boost::asio::awaitable<void> connect(std::shared_ptr<UpstreamPool> self,
@@ -108,6 +93,7 @@ class UpstreamPool : public std::enable_shared_from_this<UpstreamPool> {
 
   std::map<Key, std::vector<Idle>> idle_;
   Attempts attempts_;
+  std::map<Key, Failure> failed_;
   std::uint64_t generation_ = 0;
   boost::asio::steady_timer sweep_timer_;
   bool sweeping_ = false;

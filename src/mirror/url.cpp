@@ -80,7 +80,14 @@ Result<Url> Url::parse(std::string_view text) {
 }
 
 Result<Url> Url::resolve(std::string_view location) const {
-  const auto reference = urls::parse_uri_reference({location.data(), location.size()});
+  // Servers send spaces, bars and the like unescaped, and other clients accept them.
+  std::string escaped;
+  for (const char c : location) {
+    const bool is_kept =
+        urls::pchars(c) || std::string_view("/?#%[]").find(c) != std::string_view::npos;
+    escaped += is_kept ? std::string(1, c) : encode_component({&c, 1});
+  }
+  const auto reference = urls::parse_uri_reference(escaped);
   const std::string base_text = to_string();
   const auto base = urls::parse_uri(base_text);
   if (!reference || !base) return MirrorError::malformed;

@@ -267,6 +267,7 @@ void KeyTable::add_transfer_and_upstream() {
   now("upstream.connect_timeout", duration(WAGGLE_KEY(upstream.connect_timeout)));
   now("upstream.idle_timeout", duration(WAGGLE_KEY(upstream.idle_timeout)));
   now("upstream.docker_config", text(WAGGLE_KEY(upstream.docker_config)));
+  now_list("upstream.certs_dirs", list(WAGGLE_KEY(upstream.certs_dirs)));
   now("upstream.registries", set_registries);
 }
 

@@ -58,6 +58,8 @@ struct Config {
     Duration connect_timeout = std::chrono::seconds(3);
     Duration idle_timeout = std::chrono::seconds(10);
     std::string docker_config;
+    std::vector<std::string> certs_dirs{"/etc/containerd/certs.d", "/etc/docker/certs.d",
+                                        "/etc/containers/certs.d"};
     std::map<std::string, RegistryConfig> registries;
   } upstream;
   struct Mirror {

@@ -1,6 +1,7 @@
-// Choosing the way to a blob, and names.
+// Choosing the way to a blob.
 #include "node/content_driver.hpp"
 
+#include "mirror/upstream_size_driver.hpp"
 #include "node/checked_reader.hpp"
 #include "node/mending_reader.hpp"
 #include "node/reader_driver.hpp"
@@ -20,7 +21,6 @@ namespace {
 namespace asio = boost::asio;
 using mirror::MirrorError;
 
-constexpr Duration tag_fresh = std::chrono::seconds(5);
 constexpr std::size_t sweep_min = 16;
 constexpr std::size_t read_blobs_max = 256;  ///< beyond: those read a while ago are forgotten
 /// A client that fetches a blob in pieces may have none open for a moment.
@@ -28,7 +28,6 @@ constexpr Duration between_pieces = std::chrono::seconds(2);
 constexpr std::size_t places_max = 16384;  ///< beyond: all are forgotten, and learned anew
 /// Of a larger cluster few nodes are the first to fetch: the others do not connect to upstream.
 constexpr std::size_t ahead_members_max = 16;
-constexpr std::size_t tag_lookups_max = 4096;  ///< beyond: finished ones are forgotten
 
 ops::ByteSource to_metric(transfer::ChunkSource source) {
   switch (source) {
@@ -77,18 +76,6 @@ class EmptyReader final : public mirror::BlobReader {
   }
 };
 
-/// Upstream did not answer at all, or with its own trouble: names from the cluster may stand in.
-bool upstream_is_down(const boost::system::error_code& error) {
-  return error == MirrorError::timeout || error == MirrorError::connect_failed ||
-         error == MirrorError::resolve_failed || error == MirrorError::unavailable ||
-         error == MirrorError::proxy_failed || error == MirrorError::short_body ||
-         error == MirrorError::protocol;
-}
-
-std::string tag_text(const mirror::TagRequest& request) {
-  return request.registry + "/" + request.repository + ":" + request.tag;
-}
-
 }  // namespace
 
 ops::Protocol protocol_of(const mirror::BlobRequest& request) {
@@ -100,7 +87,7 @@ const char* to_text(transfer::SwarmError error) {
     case transfer::SwarmError::not_found:
       return "upstream does not have it";
     case transfer::SwarmError::unauthorized:
-      return "upstream wants a credential that nobody here has";
+      return "this node cannot fetch it from upstream, and no peer has it";
     case transfer::SwarmError::unreachable:
       return "nobody holds it and upstream cannot be reached";
     case transfer::SwarmError::bad_upstream:
@@ -119,8 +106,9 @@ ContentDriver::ContentDriver(asio::any_io_executor strand, const Config::Mirror&
                              const std::string& cluster_name, ContentDeps deps)
     : strand_(std::move(strand)),
       config_(config),
-      id_key_(IdKey::for_cluster(cluster_name)),
-      deps_(std::move(deps)) {
+      deps_(std::move(deps)),
+      tags_(strand_, config, cluster_name,
+            {deps_.distributor, deps_.upstream, deps_.metrics, deps_.input, deps_.wall_ms}) {
   deps_.fetches.tell_fresh_bytes([this](SwarmId swarm, std::uint64_t offset, ByteView bytes) {
     give_first(swarm, offset, bytes, mirror::Source::upstream);
   });
@@ -195,6 +183,11 @@ std::unique_ptr<mirror::BlobReader> ContentDriver::open_once(const mirror::BlobR
                                          request.size_only ? nullptr : range, retained,
                                          protocol_of(request), *this);
   }
+  if (!request.from_url) {
+    const auto failure = deps_.upstream.known_failure(request.registry, request.repository);
+    if (failure && deps_.distributor.holders_of(request.digest).empty())
+      return std::make_unique<FailedReader>(failure);
+  }
   const auto origin = request.from_url ? deps_.upstream.origin_of_url(request.from_url->url)
                                        : deps_.upstream.origin_of(request.registry);
   if (!origin) return std::make_unique<FailedReader>(origin.error());
@@ -224,10 +217,15 @@ std::unique_ptr<mirror::BlobReader> ContentDriver::open_once(const mirror::BlobR
                                        protocol_of(request));
 }
 
-/// Where callers prove their rights to upstream, what they prove them with serves their fetches
-/// too.
-std::string ContentDriver::callers_own(const std::string& authorization) const {
-  return config_.access == "challenge" ? authorization : std::string();
+FetchTarget ContentDriver::fetch_target(const mirror::BlobRequest& request) const {
+  return {.registry = request.registry,
+          .repository = request.repository,
+          .kind = request.kind,
+          .authorization = request.authorization,
+          .node_credentials_first = config_.access != "challenge",
+          .url = request.from_url,
+          .expected_size = request.expected_size,
+          .protocol = protocol_of(request)};
 }
 
 std::optional<SwarmId> ContentDriver::open_swarm(const mirror::BlobRequest& request,
@@ -236,9 +234,7 @@ std::optional<SwarmId> ContentDriver::open_swarm(const mirror::BlobRequest& requ
   deps_.input([&](TimePoint at, transfer::Exchange& exchange) {
     swarm = deps_.distributor.open(at, {request.digest, origin});
     if (!swarm) return;
-    const bool another_way = deps_.fetches.add_target(
-        *swarm, {request.registry, request.repository, request.kind,
-                 callers_own(request.authorization), request.from_url, protocol_of(request)});
+    const bool another_way = deps_.fetches.add_target(*swarm, fetch_target(request));
     if (another_way) exchange.retry_upstream(at, *swarm);
     if (swarms_.size() >= swept_at_) sweep(exchange);
     const auto [state, is_new] = swarms_.try_emplace(*swarm);
@@ -255,16 +251,7 @@ std::unique_ptr<mirror::BlobReader> ContentDriver::open_unshared(const mirror::B
       range == nullptr || (range->kind != mirror::RangeSpec::Kind::suffix && range->first == 0);
   if (request.from_url && range != nullptr) return open_url(*request.from_url, range);
   const bool is_manifest = request.kind == mirror::BlobRequest::Kind::manifest;
-  mirror::UpstreamTarget target;
-  target.registry = request.registry;
-  target.repository = request.repository;
-  target.authorization = callers_own(request.authorization);
-  if (is_manifest) {
-    target.path_and_query = mirror::manifest_path(request.repository, request.digest.to_string());
-    target.accept = mirror::manifest_accept;
-  } else {
-    target.path_and_query = mirror::blob_path(request.repository, request.digest);
-  }
+  mirror::UpstreamTarget target = fetch_target(request).upstream(request.digest);
   auto reader = std::make_unique<UrlReader>(*this, std::move(target), ops::Protocol::oci,
                                             is_manifest ? nullptr : range, nullptr);
   return std::make_unique<CheckedReader>(
@@ -296,16 +283,10 @@ void ContentDriver::async_size(const mirror::BlobRequest& request,
 }
 
 asio::awaitable<Result<mirror::BlobInfo>> ContentDriver::ask_size(mirror::BlobRequest request) {
-  mirror::UpstreamTarget target;
-  target.registry = request.registry;
-  target.repository = request.repository;
-  target.path_and_query = mirror::blob_path(request.repository, request.digest);
-  target.authorization = callers_own(request.authorization);
-  const auto upstream = deps_.upstream.head(std::move(target));
-  const auto head = co_await upstream->start();
+  const mirror::UpstreamTarget target = fetch_target(request).upstream(request.digest);
+  const auto head = co_await mirror::probe(deps_.upstream, target);
   count_answer(deps_.metrics, head);
-  if (!head) co_return head.error();
-  if (const auto error = mirror::error_of_status(head->status)) co_return error;
+  if (const auto error = mirror::error_of(head)) co_return error;
   if (!head->content_length) co_return MirrorError::unavailable;
   co_return mirror::BlobInfo{*head->content_length, mirror::Source::upstream};
 }
@@ -421,118 +402,9 @@ void ContentDriver::forget_if_done(SwarmId swarm) {
     swarms_.erase(found);
 }
 
-std::uint64_t ContentDriver::name_key(const mirror::TagRequest& request) const {
-  return siphash(id_key_, as_bytes("tag:" + tag_text(request)));
-}
-
-std::optional<mirror::ResolvedTag> ContentDriver::resolve_by_name(
-    const mirror::TagRequest& request) const {
-  const auto name = deps_.distributor.gossip().find_name(name_key(request));
-  if (name)
-    return mirror::ResolvedTag{name->digest, name->size, name->media_type, mirror::Source::peer};
-  const auto image = image_names_.find(tag_text(request));
-  if (image == image_names_.end()) return std::nullopt;
-  return image->second;
-}
-
-void ContentDriver::set_image_names(const std::vector<NamedImage>& images) {
-  image_names_.clear();
-  for (const auto& image : images) {
-    const auto slash = image.name.find('/');
-    const auto colon = image.name.rfind(':');
-    const bool has_tag = slash != std::string::npos && colon != std::string::npos &&
-                         colon > slash && image.name.find('@') == std::string::npos;
-    if (!has_tag || image_names_.size() >= tag_lookups_max) continue;
-    image_names_[image.name] = {image.digest, image.size, image.media_type, mirror::Source::local};
-    const mirror::TagRequest request{image.name.substr(0, slash),
-                                     image.name.substr(slash + 1, colon - slash - 1),
-                                     image.name.substr(colon + 1),
-                                     {}};
-    if (deps_.distributor.gossip().find_name(name_key(request))) continue;
-    deps_.input([&](TimePoint now, transfer::Exchange&) {
-      deps_.distributor.announce_name(
-          now, {name_key(request), image.digest, image.size, image.media_type}, deps_.wall_ms());
-    });
-  }
-}
-
-std::map<Digest, std::set<std::string>> ContentDriver::names() const {
-  std::map<Digest, std::set<std::string>> names;
-  for (const auto& [name, image] : image_names_) names[image.digest].insert(name);
-  for (const auto& [name, lookup] : tags_)
-    if (lookup.result && *lookup.result) names[(*lookup.result)->digest].insert(name);
-  return names;
-}
-
 std::string ContentDriver::place_of(const Digest& digest) const {
   const auto found = places_.find(digest);
   return found == places_.end() ? std::string() : found->second;
-}
-
-void ContentDriver::async_resolve_tag(const mirror::TagRequest& request,
-                                      mirror::Callback<mirror::ResolvedTag> done) {
-  if (config_.tags == "off") return done(MirrorError::not_found);
-  if (config_.tags == "peers") {
-    if (auto named = resolve_by_name(request)) return done(*std::move(named));
-  }
-  const std::string key = tag_text(request);
-  const TimePoint now = deps_.now();
-  if (tags_.size() >= tag_lookups_max) {
-    std::erase_if(tags_, [](const auto& entry) { return entry.second.result.has_value(); });
-  }
-  auto [entry, is_new] = tags_.try_emplace(key);
-  TagLookup& lookup = entry->second;
-  if (!is_new && lookup.result && now - lookup.since < tag_fresh && *lookup.result)
-    return done(*lookup.result);
-  if (!is_new && !lookup.result) {
-    lookup.waiting.push_back(std::move(done));
-    return;
-  }
-  lookup = {now, std::nullopt, {}};
-  lookup.waiting.push_back(std::move(done));
-  asio::co_spawn(strand_, resolve(key, request), asio::detached);
-}
-
-asio::awaitable<void> ContentDriver::resolve(std::string key, mirror::TagRequest request) {
-  const auto alive = alive_;
-  auto result = co_await resolve_upstream(request);
-  if (!*alive) co_return;
-  if (result) {
-    const auto known = deps_.distributor.gossip().find_name(name_key(request));
-    if (!known || known->digest != result->digest) {
-      deps_.input([&](TimePoint now, transfer::Exchange&) {
-        deps_.distributor.announce_name(
-            now, {name_key(request), result->digest, result->size, result->media_type},
-            deps_.wall_ms());
-      });
-    }
-  } else if (upstream_is_down(result.error())) {
-    if (auto named = resolve_by_name(request)) result = *std::move(named);
-  }
-  TagLookup& lookup = tags_[key];
-  lookup.since = deps_.now();
-  lookup.result = result;
-  for (auto& waiting : std::exchange(lookup.waiting, {})) waiting(result);
-}
-
-asio::awaitable<Result<mirror::ResolvedTag>> ContentDriver::resolve_upstream(
-    mirror::TagRequest request) {
-  mirror::UpstreamTarget target;
-  target.registry = request.registry;
-  target.repository = request.repository;
-  target.path_and_query = mirror::manifest_path(request.repository, request.tag);
-  target.authorization = callers_own(request.authorization);
-  target.accept = mirror::manifest_accept;
-  const auto upstream = deps_.upstream.head(std::move(target));
-  const auto head = co_await upstream->start();
-  count_answer(deps_.metrics, head);
-  if (!head) co_return head.error();
-  if (const auto error = mirror::error_of_status(head->status)) co_return error;
-  const auto digest = Digest::parse(head->docker_content_digest);
-  if (!digest) co_return MirrorError::unavailable;
-  const auto type = head->content_type.substr(0, head->content_type.find_first_of("; "));
-  co_return mirror::ResolvedTag{*digest, head->content_length.value_or(0), type,
-                                mirror::Source::upstream};
 }
 
 void ContentDriver::async_forward(const mirror::ForwardRequest& request,
@@ -547,7 +419,8 @@ asio::awaitable<Result<mirror::ForwardResponse>> ContentDriver::forward(
   target.repository = request.repository;
   target.path_and_query = request.path_and_query;
   target.accept = request.accept;
-  if (request.as_client) target.authorization = request.authorization;
+  target.authorization = request.authorization;
+  target.node_credentials_first = true;
   target.as_client = request.as_client;
   // Registries know GET only for lists; the server leaves the body out of an answer to HEAD.
   const auto upstream = deps_.upstream.get(std::move(target));

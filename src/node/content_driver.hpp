@@ -12,6 +12,7 @@
 #include "node/image_names_driver.hpp"
 #include "node/local_blobs_driver.hpp"
 #include "node/payload_driver.hpp"
+#include "node/tag_resolver_driver.hpp"
 #include "ops/metrics.hpp"
 
 #include <boost/asio/any_io_executor.hpp>
@@ -80,7 +81,9 @@ class ContentDriver final : public mirror::ContentSource {
   [[nodiscard]] std::unique_ptr<mirror::BlobReader> open_url(
       const mirror::UrlSource& source, const mirror::RangeSpec* range) override;
   void async_resolve_tag(const mirror::TagRequest& request,
-                         mirror::Callback<mirror::ResolvedTag> done) override;
+                         mirror::Callback<mirror::ResolvedTag> done) override {
+    tags_.async_resolve(request, std::move(done));
+  }
   void async_forward(const mirror::ForwardRequest& request,
                      mirror::Callback<mirror::ForwardResponse> done) override;
 
@@ -99,9 +102,9 @@ class ContentDriver final : public mirror::ContentSource {
   void set_draining() { draining_ = true; }
   /// What containerd calls its images: known tags from now on, also to the cluster, while upstream
   /// is down.
-  void set_image_names(const std::vector<NamedImage>& images);
+  void set_image_names(const std::vector<NamedImage>& images) { tags_.set_image_names(images); }
   /// Tags that clients or containerd have for manifests and indexes, as "registry/repository:tag".
-  [[nodiscard]] std::map<Digest, std::set<std::string>> names() const;
+  [[nodiscard]] std::map<Digest, std::set<std::string>> names() const { return tags_.names(); }
   /// "registry/repository" that a client named last for this content; empty: none since the start.
   [[nodiscard]] std::string place_of(const Digest& digest) const;
 
@@ -124,11 +127,6 @@ class ContentDriver final : public mirror::ContentSource {
     ops::Protocol protocol = ops::Protocol::oci;  ///< of the client that opened it
     std::set<ReaderId> readers;
   };
-  struct TagLookup {
-    TimePoint since;
-    std::optional<Result<mirror::ResolvedTag>> result;
-    std::vector<mirror::Callback<mirror::ResolvedTag>> waiting;
-  };
 
   /// Runs `work` on the strand and hands its result over, unless this object is gone by then.
   template <typename T>
@@ -142,28 +140,21 @@ class ContentDriver final : public mirror::ContentSource {
                                                               const mirror::RangeSpec* range);
   [[nodiscard]] std::unique_ptr<mirror::BlobReader> open_unshared(
       const mirror::BlobRequest& request, const mirror::RangeSpec* range);
-  [[nodiscard]] std::string callers_own(const std::string& authorization) const;
+  [[nodiscard]] FetchTarget fetch_target(const mirror::BlobRequest& request) const;
   void sweep(const transfer::Exchange& exchange);
   void wake(SwarmId swarm);
   void wake(ReaderId reader);
   /// Bytes from `offset` on that lie in no file yet: for readers that wait for their first.
   void give_first(SwarmId swarm, std::uint64_t offset, ByteView bytes, mirror::Source source);
   void forget_if_done(SwarmId swarm);
-  [[nodiscard]] std::uint64_t name_key(const mirror::TagRequest& request) const;
-  boost::asio::awaitable<Result<mirror::ResolvedTag>> resolve_upstream(mirror::TagRequest request);
-  boost::asio::awaitable<void> resolve(std::string key, mirror::TagRequest request);
-  [[nodiscard]] std::optional<mirror::ResolvedTag> resolve_by_name(
-      const mirror::TagRequest& request) const;
   boost::asio::awaitable<Result<mirror::ForwardResponse>> forward(mirror::ForwardRequest request);
 
   boost::asio::any_io_executor strand_;
   const Config::Mirror& config_;
-  IdKey id_key_;
   ContentDeps deps_;
+  TagResolver tags_;
   std::map<SwarmId, Swarm> swarms_;
   std::map<ReaderId, SwarmReader*> readers_;
-  std::map<std::string, TagLookup> tags_;
-  std::map<std::string, mirror::ResolvedTag> image_names_;
   std::map<Digest, std::string> places_;
   std::uint64_t next_reader_ = 1;
   struct ReadBlob {

@@ -163,7 +163,8 @@ asio::awaitable<void> probe_registry(Shared examination, mirror::UpstreamDriver&
   } else {
     fact.origin = *origin;
     mirror::UpstreamTarget target;
-    target.url = *origin + "/v2/";
+    target.registry = name;
+    target.path_and_query = "/v2/";
     const auto request = upstream.get(std::move(target));
     const auto head = co_await request->start();
     if (head) {
@@ -205,6 +206,22 @@ void start_probes(const Shared& examination, mirror::UpstreamDriver& upstream) {
   }
 }
 
+void look_at_upstream_failures(const mirror::UpstreamDriver& upstream, ops::DoctorFacts& facts) {
+  using Kind = mirror::UpstreamFailure::Kind;
+  for (const auto& failure : upstream.recent_failures()) {
+    const bool is_serious = failure.kind == Kind::certificate || failure.kind == Kind::proxy ||
+                            failure.kind == Kind::credential_refused;
+    const bool is_of_probe =
+        failure.repository.empty() && std::ranges::count(facts.registries, failure.registry,
+                                                         &ops::DoctorFacts::Registry::name) > 0;
+    if (is_of_probe && !is_serious) continue;  // the probe has its own finding
+    facts.upstream_failures.push_back(
+        {failure.registry, failure.description(), failure.remedy(), is_serious});
+  }
+  for (const auto& problem : upstream.settings_problems())
+    facts.upstream_failures.push_back({{}, problem, "correct that setting of waggled", false});
+}
+
 }  // namespace
 
 std::optional<std::int64_t> parse_http_date(const std::string& text) {
@@ -228,6 +245,7 @@ asio::awaitable<ops::DoctorFacts> examine(
     examination->changed.expires_at(deadline);
     co_await examination->changed.async_wait(no_throw);
   }
+  look_at_upstream_failures(upstream, examination->facts);
   co_return examination->facts;
 }
 

@@ -4,6 +4,7 @@
 #include "base/async_driver.hpp"
 #include "base/limits.hpp"
 #include "mirror/upstream_body.hpp"
+#include "mirror/upstream_size_driver.hpp"
 #include "mirror/url.hpp"
 #include "transfer/proof.hpp"
 
@@ -36,11 +37,7 @@ constexpr Duration resume_delay = std::chrono::milliseconds(100);  ///< doubled 
 FetchEnd::Kind kind_of(const boost::system::error_code& error) {
   if (error == mirror::MirrorError::canceled) return FetchEnd::Kind::canceled;
   // What this node refuses another may be allowed: like a credential that is not here.
-  if (error == mirror::MirrorError::no_credential || error == mirror::MirrorError::refused_host ||
-      error == mirror::MirrorError::refused_address) {
-    return FetchEnd::Kind::unauthorized;
-  }
-  return FetchEnd::Kind::failed;
+  return mirror::is_permanent(error) ? FetchEnd::Kind::unauthorized : FetchEnd::Kind::failed;
 }
 
 /// Never more of a client's URL than its host: the rest may hold a signature.
@@ -63,6 +60,7 @@ struct FetchDriver::Fetch {
   asio::steady_timer wake;  ///< cancelled to say: look again
   bool canceled = false;
   bool store_failed = false;
+  bool gave_up = false;  ///< the last request failed in a way that this node does not retry
   std::optional<std::uint64_t> relay_turn;  ///< it waits for that: Exchange::relay_turn()
   std::size_t in_store = 0;
   BlobLayout layout;
@@ -125,15 +123,20 @@ FetchFailure FetchDriver::failure(SwarmId swarm) const {
   return found == ways_.end() ? FetchFailure{} : found->second.failure;
 }
 
+// Before a download has begun, the client can still fall back, and that is quicker than retrying a
+// host that cannot be connected or that keeps throttling without saying for how long.
+bool FetchDriver::is_final(const Fetch& fetch, const Result<mirror::UpstreamHead>& head) const {
+  if (mirror::is_permanent(mirror::error_of(head))) return true;
+  if (payload_.partial(fetch.command.swarm) != nullptr) return false;
+  return head ? head->status == 429 && !head->retry_after : !fetch.request->refused().empty();
+}
+
 /// The fetch's way failed: takes it off the list when it was denied. @return true with another way
 bool FetchDriver::next_way(Fetch& fetch, const FetchFailure& failure) {
   const auto found = ways_.find(fetch.command.swarm);
   if (found == ways_.end()) return false;
   found->second.failure = failure;
-  const auto kind = kind_of(failure.error);
-  const bool denied =
-      kind == FetchEnd::Kind::unauthorized || failure.error == mirror::MirrorError::not_found;
-  if (!denied) return false;
+  if (!fetch.gave_up && failure.error != mirror::MirrorError::not_found) return false;
   // Upstream's own word. What this node refuses may be another host next time.
   if (fetch.target.url && failure.error == mirror::MirrorError::no_credential)
     denied_.push_back({steady_now(), fetch.target, failure});
@@ -200,34 +203,32 @@ asio::awaitable<void> FetchDriver::run(std::shared_ptr<Fetch> fetch) {
   });
 }
 
-mirror::UpstreamTarget FetchDriver::upstream_target(const Fetch& fetch,
-                                                    const mirror::ByteRange& range) {
-  const auto& command = fetch.command;
+mirror::UpstreamTarget FetchTarget::upstream(const Digest& digest) const {
   mirror::UpstreamTarget target;
-  const mirror::RangeSpec closed{mirror::RangeSpec::Kind::closed, range.first, range.last, 0};
-  if (fetch.target.url) {
-    target.url = fetch.target.url->url;
-    target.authorization = fetch.target.url->authorization;
-    target.range = closed;
+  if (url) {
+    target.url = url->url;
+    target.authorization = url->authorization;
     return target;
   }
-  target.registry = fetch.target.registry;
-  target.authorization = fetch.target.authorization;
-  target.repository = fetch.target.repository;
-  if (fetch.target.kind == mirror::BlobRequest::Kind::manifest) {
-    target.path_and_query =
-        mirror::manifest_path(target.repository, command.key.digest.to_string());
+  target.registry = registry;
+  target.repository = repository;
+  target.authorization = authorization;
+  target.node_credentials_first = node_credentials_first;
+  if (kind == mirror::BlobRequest::Kind::manifest) {
+    target.path_and_query = mirror::manifest_path(repository, digest.to_string());
     target.accept = mirror::manifest_accept;
-    return target;
+  } else {
+    target.path_and_query = mirror::blob_path(repository, digest);
   }
-  target.path_and_query = mirror::blob_path(target.repository, command.key.digest);
-  target.range = closed;
   return target;
 }
 
 asio::awaitable<Result<mirror::UpstreamHead>> FetchDriver::ask(std::shared_ptr<Fetch> fetch,
                                                                mirror::ByteRange range) {
-  fetch->request = upstream_.get(upstream_target(*fetch, range));
+  mirror::UpstreamTarget target = fetch->target.upstream(fetch->command.key.digest);
+  if (fetch->target.kind == mirror::BlobRequest::Kind::blob)
+    target.range = mirror::RangeSpec{mirror::RangeSpec::Kind::closed, range.first, range.last, 0};
+  fetch->request = mirror::get_sized(upstream_, std::move(target), fetch->target.expected_size);
   auto head = co_await fetch->request->start();
   count_answer(metrics_, head);
   co_return head;
@@ -238,11 +239,15 @@ asio::awaitable<Result<mirror::UpstreamHead>> FetchDriver::ask_all_ways(
     std::shared_ptr<Fetch> fetch, mirror::ByteRange range) {
   for (;;) {
     auto head = co_await ask(fetch, range);
-    const auto error = head ? mirror::error_of_status(head->status) : head.error();
+    const auto error = mirror::error_of(head);
     const auto ways = ways_.find(fetch->command.swarm);
     if (!error && ways != ways_.end()) ways->second.failure = {};
     if (fetch->canceled || !error || (head && head->status == 416)) co_return head;
-    if (!next_way(*fetch, {error, fetch->request->refused()})) co_return head;
+    fetch->gave_up = is_final(*fetch, head);
+    const bool is_exact = head && fetch->gave_up && error != mirror::MirrorError::no_credential;
+    if (!next_way(*fetch, {error, is_exact ? host_of(fetch->target) : fetch->request->refused()}))
+      co_return head;
+    fetch->gave_up = false;
   }
 }
 
@@ -250,6 +255,8 @@ FetchEnd FetchDriver::end_of_status(const Fetch& fetch, const mirror::UpstreamHe
   const std::string status = "HTTP " + std::to_string(head.status);
   const std::string blob = fetch.command.key.digest.to_string();
   if (head.status == 401 || head.status == 403) {
+    if (head.login_refused)
+      return {FetchEnd::Kind::unauthorized, {}};  // the upstream client logs it
     if (head.redirected) {
       note(fetch.target, "it redirects to an address that refuses", status + ", " + blob,
            "compare the clocks of the registry and its storage");
@@ -265,22 +272,22 @@ FetchEnd FetchDriver::end_of_status(const Fetch& fetch, const mirror::UpstreamHe
     note(fetch.target, "it is overloaded or limits us",
          status + ", Retry-After " + std::to_string(static_cast<unsigned>(seconds)) + " s",
          "raise its limits, or give waggle a credential with higher ones");
-    return {FetchEnd::Kind::throttled, head.retry_after};
+    return {fetch.gave_up ? FetchEnd::Kind::unauthorized : FetchEnd::Kind::throttled,
+            head.retry_after};
   }
   note(fetch.target, "it fails", status + ", " + blob, "look at the registry's own log");
-  return {FetchEnd::Kind::failed, {}};
+  return {fetch.gave_up ? FetchEnd::Kind::unauthorized : FetchEnd::Kind::failed, {}};
 }
 
 FetchEnd FetchDriver::end_of_error(const Fetch& fetch, const boost::system::error_code& error) {
-  const auto kind = kind_of(error);
-  if (kind == FetchEnd::Kind::canceled) return {kind, {}};
+  const auto kind = fetch.gave_up ? FetchEnd::Kind::unauthorized : kind_of(error);
+  // The upstream client logs the hosts that it refuses or cannot connect.
+  const bool is_logged = fetch.request && !fetch.request->refused().empty();
+  if (kind == FetchEnd::Kind::canceled || is_logged) return {kind, {}};
   const std::string blob = fetch.command.key.digest.to_string();
   if (error == mirror::MirrorError::protocol) {
     note(fetch.target, "its answers are no HTTP/1.1, or their lengths contradict each other", blob,
          "look at the registry and at what stands before it");
-  } else if (error == mirror::MirrorError::tls_failed) {
-    note(fetch.target, "its certificate is not trusted, or TLS fails", blob,
-         "set ca_file in upstream.registries");
   } else {
     note(fetch.target, "it does not deliver", error.message() + ", " + blob,
          "check the network, a proxy or firewall on the way, and the registry");

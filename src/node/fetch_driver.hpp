@@ -31,8 +31,12 @@ struct FetchTarget {
   std::string repository;
   mirror::BlobRequest::Kind kind = mirror::BlobRequest::Kind::blob;
   std::string authorization;             ///< a caller's own, in memory only; empty: this node's
+  bool node_credentials_first = false;   ///< see UpstreamTarget
   std::optional<mirror::UrlSource> url;  ///< instead: a client's own URL, in memory only
+  std::optional<std::uint64_t> expected_size;
   ops::Protocol protocol = ops::Protocol::oci;
+  /// The request for the whole content.
+  [[nodiscard]] mirror::UpstreamTarget upstream(const Digest& digest) const;
   [[nodiscard]] bool same_way(const FetchTarget& other) const;
   [[nodiscard]] bool is_none() const { return registry.empty() && !url; }
 };
@@ -40,7 +44,7 @@ struct FetchTarget {
 /// Why upstream did not deliver, for the clients that wait.
 struct FetchFailure {
   boost::system::error_code error;
-  std::string refused;  ///< host:port, when the error is a refusal
+  std::string refused;  ///< host:port, when the error is more exact than the swarm's
 };
 
 /// Counts the request that `head` answers; a pause kept by this node was none.
@@ -85,10 +89,9 @@ class FetchDriver {
   };
   /// What upstream said of a client's URL a moment ago; nullopt: it may be tried.
   [[nodiscard]] std::optional<FetchFailure> denial_of(const FetchTarget& target);
+  [[nodiscard]] bool is_final(const Fetch& fetch, const Result<mirror::UpstreamHead>& head) const;
   [[nodiscard]] bool next_way(Fetch& fetch, const FetchFailure& failure);
   boost::asio::awaitable<void> run(std::shared_ptr<Fetch> fetch);
-  [[nodiscard]] static mirror::UpstreamTarget upstream_target(const Fetch& fetch,
-                                                              const mirror::ByteRange& range);
   boost::asio::awaitable<Result<mirror::UpstreamHead>> ask(std::shared_ptr<Fetch> fetch,
                                                            mirror::ByteRange range);
   boost::asio::awaitable<Result<mirror::UpstreamHead>> ask_all_ways(std::shared_ptr<Fetch> fetch,

@@ -24,7 +24,7 @@ if grpc_dep.found() and protobuf_dep.found() and protoc.found() and grpc_plugin.
 endif
 node_lib = static_library('waggle_node', names_sources, 'activation_driver.cpp', 'address_driver.cpp', 'address_watch_driver.cpp', 'checked_reader.cpp', 'content_driver.cpp', 'doctor_driver.cpp', 'fetch_driver.cpp', 'hints_driver.cpp', 'kubernetes_driver.cpp', 'local_blobs_driver.cpp', 'log_driver.cpp', 'mending_reader.cpp',
   'node_api_driver.cpp', 'node_cache_driver.cpp', 'node_commands_driver.cpp', 'node_sockets_driver.cpp', 'node_http_driver.cpp', 'node_keys_driver.cpp', 'notify_driver.cpp', 'node_driver.cpp', 'payload_driver.cpp', 'pins_driver.cpp', 'reader_driver.cpp', 'settings_driver.cpp', 'state_files_driver.cpp', 'told_log_driver.cpp',
-  'url_reader_driver.cpp', 'verify_driver.cpp', 'warm_driver.cpp',
+  'tag_resolver_driver.cpp', 'url_reader_driver.cpp', 'verify_driver.cpp', 'warm_driver.cpp',
   implicit_include_directories: false,
   dependencies: [node_core_dep, gossip_dep, transfer_dep, cache_dep, watch_dep, mirror_dep, k8s_dep, ops_core_dep, asio_dep, spdlog_dep, fmt_dep, json_dep, names_deps])
 node_dep = declare_dependency(link_with: node_lib,

@@ -27,6 +27,12 @@ void NodeDriver::open_content() {
   const Config& config = config_.config;
   const auto executor = context_.get_executor();
   upstream_ = std::make_unique<mirror::UpstreamDriver>(executor, upstream_settings(config_));
+  upstream_->on_failure([](const mirror::UpstreamFailure& failure) {
+    const bool is_normal = failure.kind == mirror::UpstreamFailure::Kind::credential_needed;
+    if (is_normal) return spdlog::info("{}", failure.description());
+    spdlog::warn("{}; {}", failure.description(), failure.remedy());
+  });
+  for (const auto& problem : upstream_->settings_problems()) spdlog::warn("{}", problem);
   upstream_->on_pause([this](const std::string& origin, std::uint64_t credential, Duration left) {
     input([&](TimePoint at, transfer::Exchange& exchange) {
       exchange.host_paused(at, origin, credential, left);
@@ -56,7 +62,7 @@ void NodeDriver::open_mirror() {
   };
   oci_ = std::make_unique<mirror::OciHandler>(
       *content_, mirror::OciConfig{config.default_registry, config.first_byte,
-                                   tell(ops::Protocol::oci), access_.get()});
+                                   tell(ops::Protocol::oci), access_.get(), upstream_.get()});
   blobs_ = std::make_unique<mirror::BlobsHandler>(
       *content_,
       mirror::BlobsConfig{config.first_byte, tell(ops::Protocol::overlaybd), access_.get()});

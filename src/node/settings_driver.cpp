@@ -31,7 +31,7 @@ mirror::UpstreamConfig upstream_settings(const ConfigResult& result) {
   for (const auto& [name, registry] : config.upstream.registries) {
     std::string password;
     if (!registry.password_file.empty()) {
-      const auto text = read_file(registry.password_file, 4096);
+      const auto text = read_file(registry.password_file, mirror::password_file_bytes_max);
       if (!text) {
         fail_key(result, "upstream.registries",
                  "'" + name + "': cannot read " + registry.password_file + ": " +
@@ -41,10 +41,11 @@ mirror::UpstreamConfig upstream_settings(const ConfigResult& result) {
       while (!password.empty() && (password.back() == '\n' || password.back() == '\r'))
         password.pop_back();
     }
-    upstream.registries[name] = {registry.endpoint, registry.username, password, registry.ca_file,
-                                 registry.insecure};
+    upstream.registries[name] = {registry.endpoint, registry.username, password,
+                                 registry.ca_file,  registry.insecure, registry.password_file};
   }
   upstream.docker_config = config.upstream.docker_config;
+  upstream.certs_dirs = config.upstream.certs_dirs;
   upstream.connect_timeout = config.upstream.connect_timeout;
   upstream.idle_timeout = config.upstream.idle_timeout;
   upstream.allow = config.upstream.allow;

@@ -2,6 +2,7 @@
 #include "node/url_reader_driver.hpp"
 
 #include "base/limits.hpp"
+#include "mirror/upstream_size_driver.hpp"
 
 #include <boost/asio/co_spawn.hpp>
 #include <boost/asio/detached.hpp>
@@ -63,7 +64,7 @@ void UrlReader::async_read(std::uint64_t offset, MutableByteView buffer,
 
 asio::awaitable<Result<mirror::BlobInfo>> UrlReader::open(std::shared_ptr<State> state) {
   mirror::UpstreamTarget target = state->target;
-  state->request = state->upstream.get(std::move(target));
+  state->request = mirror::get_sized(state->upstream, std::move(target));
   const auto head = co_await state->request->start();
   count_answer(state->metrics, head);
   if (!head) {
@@ -85,7 +86,7 @@ Result<void> UrlReader::adopt(State& state, const mirror::UpstreamHead& head) {
     size = head.content_range->total;  // the caller answers 416 by it
   } else if (head.status == 200) {
     size = head.content_length;
-  } else if (const auto error = mirror::error_of_status(head.status)) {
+  } else if (const auto error = mirror::error_of(head)) {
     return error;
   }
   if (!size || (state.size && state.size != size)) return MirrorError::unavailable;

@@ -273,6 +273,12 @@ Finding judge(const DoctorFacts::Registry& registry) {
   return {Level::ok, "upstream", answer, ""};
 }
 
+bool has_serious_failure(const DoctorFacts& facts, const std::string& registry) {
+  return std::ranges::any_of(facts.upstream_failures, [&](const auto& failure) {
+    return failure.is_serious && failure.registry == registry;
+  });
+}
+
 void check_registries(const DoctorFacts& facts, Findings& out) {
   Findings pauses;
   for (const auto& registry : facts.registries) {
@@ -282,10 +288,13 @@ void check_registries(const DoctorFacts& facts, Findings& out) {
                             "): nothing is asked of it for " +
                             seconds(registry.retry_after.value_or(Duration::zero())),
                         "raise its limits, or give waggle a credential with higher ones"});
-    } else {
+    } else if (!has_serious_failure(facts, registry.name)) {
       out.push_back(judge(registry));
     }
   }
+  for (const auto& failure : facts.upstream_failures)
+    out.push_back(
+        {failure.is_serious ? Level::fail : Level::warn, "upstream", failure.what, failure.to_do});
   if (facts.registries.empty())
     out.push_back({Level::ok, "upstream", "no registry is configured", ""});
   if (pauses.empty()) pauses.push_back({Level::ok, "pause", "no registry is paused", ""});

@@ -91,6 +91,13 @@ struct DoctorFacts {
     std::optional<Duration> retry_after;
   };
   std::vector<Registry> registries;
+  /// Why clients have lately had to go past this node.
+  struct UpstreamFailure {
+    std::string registry;  ///< empty: a setting that holds for all
+    std::string what, to_do;
+    bool is_serious = false;  ///< it lasts until somebody acts
+  };
+  std::vector<UpstreamFailure> upstream_failures;
 };
 
 /// At least one finding per check, in a fixed order: config, key, rotation, identity, clock, index,

@@ -114,7 +114,11 @@ class LyingDns:
                 query, client = self._socket.recvfrom(512)
             except OSError:
                 return
-            self._socket.sendto(self._answer(query), client)
+            if self._answers is not None:
+                self._socket.sendto(self._answer(query), client)
+
+    def fall_silent(self):
+        self._answers = None
 
     def _answer(self, query):
         labels, at = [], 12

@@ -41,8 +41,9 @@ TEST_SUITE("mirror/access_driver") {
   TEST_CASE("upstream's word about the caller is passed on, this node's credential stays out") {
     const ScriptedServer server([](const std::string& request) -> Reply {
       if (has(request, "Authorization: Bearer good")) return {http_text("200 OK", "", "")};
+      if (has(request, " /storage ")) return {http_text("200 OK", "", "")};
       if (has(request, "Authorization: Bearer other"))
-        return {http_text("307 Temporary Redirect", "Location: http://storage.test/x\r\n", "")};
+        return {http_text("307 Temporary Redirect", "Location: /storage\r\n", "")};
       return {
           "HTTP/1.1 401 Unauthorized\r\nWWW-Authenticate: Bearer "
           "realm=\"http://t/\",service=\"s\"\r\n"
@@ -60,14 +61,15 @@ TEST_SUITE("mirror/access_driver") {
     CHECK(refused->challenge == "Bearer realm=\"http://t/\",service=\"s\"");
     CHECK(ask(client, access, question("Bearer good"))->allowed);
     CHECK(ask(client, access, question("Bearer other"))->allowed);
-    CHECK(server.requests().size() == 3);
+    CHECK(server.requests().size() == 4);
     for (const auto& request : server.requests()) {
-      CHECK(request.starts_with("HEAD /v2/team/app/blobs/x "));
+      CHECK((request.starts_with("HEAD /v2/team/app/blobs/x ") ||
+             request.starts_with("HEAD /storage ")));
       CHECK_FALSE(has(request, "Basic"));
     }
     // Fresh answers are not asked for again.
     CHECK(ask(client, access, question("Bearer good"))->allowed);
-    CHECK(server.requests().size() == 3);
+    CHECK(server.requests().size() == 4);
   }
 
   TEST_CASE("many who ask the same at once cost one question") {

@@ -227,14 +227,14 @@ TEST_SUITE("mirror/upstream_driver") {
     CHECK(client.driver.origin_of_url("o.test/x").error() == MirrorError::malformed);
   }
 
-  TEST_CASE("the sixth redirect is one too many, other schemes are refused") {
+  TEST_CASE("the eleventh redirect is one too many, other schemes are refused") {
     std::string location = "/again";
     const ScriptedServer server([&](const std::string&) -> Reply {
       return {http_text("301 Moved Permanently", "Location: " + location + "\r\n", "")};
     });
     Client client(config_for(server));
     CHECK(client.get("r.test").error == MirrorError::too_many_redirects);
-    CHECK(server.requests().size() == 6);
+    CHECK(server.requests().size() == 11);
     location = "ftp://r.test/x";
     CHECK(client.get("r.test").error == MirrorError::protocol);
   }

@@ -1,0 +1,33 @@
+// What earlier requests of an image pull tell the OCI handler about later ones.
+#pragma once
+
+#include "base/bytes.hpp"
+#include "base/digest.hpp"
+#include "base/time.hpp"
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+
+namespace waggle::mirror {
+
+class PullHints {
+ public:
+  static constexpr std::size_t entries_max = 16'384;  ///< of each table; beyond: it is emptied
+  static constexpr Duration path_registry_for = std::chrono::minutes(5);
+
+  /// Notes the blob sizes in a manifest, for registries that send blobs without a length.
+  void note_manifest(ByteView manifest);
+  [[nodiscard]] std::optional<std::uint64_t> size_of(const Digest& digest) const;
+
+  /// The default registry lacked "host/name", and the registry `host` had `name`.
+  void note_path_registry(TimePoint now, const std::string& repository);
+  [[nodiscard]] bool is_path_registry(TimePoint now, const std::string& repository) const;
+
+ private:
+  std::map<Digest, std::uint64_t> sizes_;
+  std::map<std::string, TimePoint> path_registries_;
+};
+
+}  // namespace waggle::mirror
