@@ -52,6 +52,10 @@ data:
     ops:
       bind:
       - 0.0.0.0:30004
+    upstream:
+      certs_dirs:
+      - /etc/containerd/certs.d
+      - /etc/docker/certs.d
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
@@ -141,7 +145,7 @@ spec:
       annotations:
         kubectl.kubernetes.io/default-container: waggled
         # Another configuration restarts the pods, a few at a time.
-        waggle/config: "bc6ec9d913552ecc"
+        waggle/config: "6c5b40afaf3165dc"
     spec:
       serviceAccountName: waggle
       automountServiceAccountToken: true

@@ -52,6 +52,8 @@ def _(_context):
         code, manifests, complaint = render({"containerd": {"contentStore": "", **containerd}})
         expect_equal(code, 0, complaint)
         found = re.findall(r"name: (?:containerd-|certs-)\w+, mountPath: ([^ ,]+)(, readOnly: true)?", manifests)
+        for path in {path for path, _ in found if not path.endswith("/containerd")}:
+            expect(f"- {path}\n" in configurations(manifests)[0], f"{path} in upstream.certs_dirs")
         return {path: found.count((path, "")) for path, _ in found}
 
     expect_equal(mounts({}), {"/etc/containerd": 0, "/etc/containerd/certs.d": 2, "/etc/docker/certs.d": 0}, "defaults")

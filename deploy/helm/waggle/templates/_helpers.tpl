@@ -125,6 +125,10 @@ config.toml lies beside certs.d in containerd's own layout and in that of k3s an
 {{- if $v.registryCredentials.existingSecret -}}
 {{- $_ := set $config "upstream" (dict "docker_config" "/etc/waggle/registry/.dockerconfigjson") -}}
 {{- end -}}
+{{- $certs := (include "waggle.containerdDirs" .root | fromJson).certs -}}
+{{- with ternary (prepend $certs $v.containerd.hostsDir) $certs $v.containerd.configure -}}
+{{- $_ := set $config "upstream" (set (get $config "upstream" | default dict) "certs_dirs" .) -}}
+{{- end -}}
 {{- if or $v.clientService.enabled (not $v.hostNetwork) -}}
 {{- /* Whoever comes from outside the node's own loopback gets what the registry would give to him. */ -}}
 {{- $_ := set $config.mirror "bind" (list (printf "0.0.0.0:%v" $v.ports.mirror)) -}}
