@@ -1,0 +1,485 @@
+"""The promises to users of the last release, checked against its real programs and its files in git history.
+
+1. What was written against the release keeps working, and old and new nodes work in one cluster.
+2. A data directory of the release opens whole.
+
+WAGGLE_RELEASE_BUILD names the directory with the release's waggled and waggle; dev.d/release.sh prints one."""
+
+import ast
+import concurrent.futures
+import json
+import os
+import random
+import re
+import runpy
+import subprocess
+
+from harness.cases import Context, Skip, case, expect, expect_equal
+from harness.chart import CHART, configurations, helm
+from harness.clients import HOST, http_get, http_pull, http_request
+from harness.cluster import ROOT, make_key, program
+from harness.image import MIB
+from harness.mock_registry import MockRegistry, digest_of, error
+from harness.process import Scratch, clean_environment, wait_for
+
+COMMIT = "8e7604b"
+UNKNOWN = digest_of(b"nobody has this")
+
+
+class Build:
+    """A directory with waggled and waggle."""
+
+    def __init__(self, directory):
+        self.waggled, self.waggle = (os.path.join(directory, name) for name in ("waggled", "waggle"))
+
+    def start(self, scratch, node):
+        node.process = scratch.start(node.name, [self.waggled, "--config", node.config_path])
+        return node
+
+    def run(self, node, *words):
+        return execute(self.waggle, "--api", node.socket, *words)
+
+    def must(self, node, *words):
+        done = self.run(node, *words)
+        expect_equal(done.returncode, 0, f"waggle {' '.join(words)}: {done.stderr}")
+        return done.stdout
+
+
+def builds():
+    """(the release, this tree)"""
+    if not os.environ.get("WAGGLE_RELEASE_BUILD"):
+        raise Skip("set WAGGLE_RELEASE_BUILD=$(dev.d/release.sh)")
+    return Build(os.path.abspath(os.environ["WAGGLE_RELEASE_BUILD"])), Build(os.path.dirname(program("waggled")))
+
+
+def execute(*words, env=None, text_in=None):
+    return subprocess.run(words, capture_output=True, text=True, timeout=60, input=text_in,
+                          env={**clean_environment(), **(env or {})})
+
+
+def released_tree(scratch):
+    """The release's deploy files, API description and test harness."""
+    tree = scratch.dir("released")
+    archive = subprocess.run(["git", "-C", ROOT, "archive", COMMIT, "deploy", "api", "tests/e2e/harness"],
+                             check=True, capture_output=True, timeout=60).stdout
+    subprocess.run(["tar", "-x", "-C", tree], input=archive, check=True, timeout=60)
+    return tree
+
+
+def read(*path):
+    with open(os.path.join(*path)) as file:
+        return file.read()
+
+
+def write(path, text):
+    with open(path, "w") as file:
+        file.write(text)
+    return path
+
+
+def expect_kept(old, new, least):
+    """Both are sets of facts; the new build may add facts. `least` guards against an empty comparison."""
+    expect(len(old) >= least, f"only {len(old)} facts were collected from the release")
+    lost = sorted(old - new)
+    expect(not lost, f"{len(lost)} of {len(old)} facts no longer hold:\n    " + "\n    ".join(lost[:40]))
+    print(f"  {len(old)} facts of the release hold")
+
+
+def help_facts(command):
+    name = " ".join(command.words)
+    yield name
+    for option in command.options:
+        for spelling in option.names:
+            takes_value = option.value in ("TEXT", "UINT", "INT", "FLOAT", "ENUM")
+            yield f"{name} {spelling} takes {'a value' if takes_value else 'nothing'}, default {option.default!r}"
+            yield from (f"{name} {spelling} accepts {choice}" for choice in option.choices)
+    yield from (f"{name} takes argument {number}" for number in range(1, len(command.arguments) + 1))
+    required = [word for word in command.usage.split()[len(command.words):] if not word.startswith("[")]
+    yield from (f"{name} needs no more than {count} arguments" for count in range(len(required), 3))
+    for verb in command.verbs:
+        yield from help_facts(verb)
+
+
+def verbs_of(command):
+    """Every complete verb as a tuple of words."""
+    return {words for verb in command.verbs for words in verbs_of(verb)} or {tuple(command.words[1:])}
+
+
+def read_help(path):
+    return runpy.run_path(os.path.join(ROOT, "deploy", "manual", "help_text.py"))["read"](path)
+
+
+@case("every verb, flag and default of the release's --help is still there")
+def _(_context):
+    old, new = ({fact for path in (build.waggle, build.waggled) for fact in help_facts(read_help(path))}
+                for build in builds())
+    expect_kept(old, new, 100)
+
+
+def json_facts(where, value):
+    """The path and type of every field. The order and length of lists do not count."""
+    if value is not None:
+        yield f"{where} is {'number' if type(value) in (int, float) else type(value).__name__}"
+    if isinstance(value, dict):
+        for key, item in value.items():
+            yield from json_facts(f"{where}.{key}", item)
+    elif isinstance(value, list):
+        for item in value:
+            yield from json_facts(where + "[]", item)
+
+
+class Tour:
+    """Uses two nodes of one build as scripts do, and collects facts about the answers."""
+
+    def __init__(self, scratch, daemons, client):
+        context = Context(scratch)
+        self.facts, self.verbs = set(), set()
+        self._scratch, self._client, self._registry = scratch, client, MockRegistry(scratch)
+        self._image = context.image(self._registry, 3 * MIB)
+        cluster = context.idle_cluster(self._registry, 2)
+        self._node, self._other = (daemons.start(scratch, node) for node in cluster.nodes)
+        cluster.wait_joined()
+        self._names = {"IMAGE": f"{HOST}/team/app:v1", "LAYER": self._image.biggest.digest, "UNKNOWN": UNKNOWN,
+                       "MANIFEST": self._image.manifest.digest, "HOME": scratch.dir("files"), "MIRROR": self._node.mirror,
+                       "ORIGIN": self._registry.endpoint, "CONFIG": self._node.config_path, "OPS": self._node.ops}
+
+    def _filled(self, text):
+        return re.sub("|".join(self._names), lambda found: self._names[found[0]], text)
+
+    def _note_json(self, where, text):
+        try:
+            documents = [json.loads(text)]
+        except ValueError:
+            documents = [json.loads(line) for line in text.splitlines() if line.startswith('{"')]
+        for document in documents:
+            self.facts.update(json_facts(where + ": $", document))
+        return documents
+
+    def command(self, line):
+        done = self._client.run(self._node, *map(self._filled, line.split()))
+        self.facts.add(f"waggle {line}: exit {done.returncode}")
+        self.verbs.add(tuple(word for word in line.split() if re.fullmatch("[a-z][a-z-]*", word)))
+        return self._note_json(f"waggle {line}", done.stdout) if "--json" in line else []
+
+    def request(self, method, url, **headers):
+        answer, where = http_request(method, self._filled(url), headers), f"{method} {url} {headers or ''}"
+        self.facts.add(f"{where}: status {answer.status}")
+        self.facts.add(f"{where}: type {answer.headers.get('content-type')}")
+        self.facts.update(f"{where}: header {name}" for name in answer.headers)
+        if "json" in answer.headers.get("content-type", ""):
+            self._note_json(where, answer.body.decode())
+
+    def fill_cache(self):
+        http_pull(self._other.mirror, self._image)
+        wait_for(lambda: all(has_holders(self._node, digest) for digest in self._image.digests), 20, "it is announced")
+        for line in ("--json warm IMAGE", "warm --pin IMAGE", f"warm {HOST}/no/such:v1"):
+            self.command(line)
+        wait_complete(self._node, self._image.digests)
+
+    def ask_routes(self, openapi):
+        for path, method in re.findall(r"^  (/\S+):\n    (get|post):", openapi, re.M):
+            self.request(method.upper(), "OPS" + path.replace("{digest}", "LAYER"))
+        for path in ("blobs/UNKNOWN", "blobs/nonsense", "nonsense"):
+            self.request("GET", "OPS/api/v1/" + path)
+        for path in ("/v2/", "/v2/team/app/manifests/v1", "/v2/team/app/manifests/MANIFEST", "/v2/team/app/blobs/LAYER",
+                     "/v2/team/app/blobs/UNKNOWN", "/v2/team/app/manifests/missing", "/v2/team/app/blobs/nonsense"):
+            for method in ("GET", "HEAD"):
+                self.request(method, f"MIRROR{path}?ns={HOST}")
+                self.request(method, f"MIRROR{path}")
+        self.request("PUT", "MIRROR/v2/team/app/manifests/v1")
+        for base in ("MIRROR", "MIRROR/blobs/ORIGIN"):
+            for wanted in ("bytes=5-9", "bytes=99999999-"):
+                self.request("GET", base + "/v2/team/app/blobs/LAYER", Range=wanted)
+        self.request("GET", "MIRROR/blobs/nonsense")
+
+    def run_verbs(self):
+        home = self._names["HOME"]
+        write(f"{home}/config.toml", 'version = 2\n[plugins."io.containerd.grpc.v1.cri".registry]\n'
+                                     f'  config_path = "{self._scratch.dir("files", "certs.d")}"\n')
+        write(f"{home}/overlaybd.json", "{}\n")
+        bench = "bench --mirror MIRROR --endpoint ORIGIN"
+        lines = ["status", "members", "ls", "who-has LAYER", "who-has UNKNOWN", "who-has not-a-digest", "verify",
+                 "verify LAYER", "gc", "reload", "reload --force", "unpin IMAGE", "rm UNKNOWN", "keygen", "no-such-verb",
+                 f"{bench} pull IMAGE", f"{bench} scan IMAGE", f"{bench} random IMAGE",
+                 *(f"containerd --config HOME/config.toml {verb}" for verb in ("show", "apply", "show", "revert")),
+                 *(f"overlaybd --file HOME/overlaybd.json {verb}" for verb in ("show", "apply", "show", "revert"))]
+        for line in lines:
+            self.command("--json " + line)
+        for line in lines:
+            self.command(line)
+        doctor = "--json doctor --config CONFIG --containerd-config HOME/config.toml --containerd-root HOME"
+        self.facts.update(f"doctor checks {finding['check']}" for finding in self.command(doctor)[0]["findings"])
+        for line in ("keygen HOME/key", "keygen -o HOME/key", "--json rm LAYER"):
+            self.command(line)
+
+    def scrape(self):
+        for node in (self._node, self._other):
+            self.facts.update(re.findall(r"^# TYPE .*", http_get(node.ops + "/metrics").body.decode(), re.M))
+            for name, labels, _ in node.metrics().samples:
+                shown = {key: "*" if key == "version" else value for key, value in sorted(labels.items())}
+                self.facts.add(f"metric {name}{shown}")
+
+    def run(self, openapi):
+        self.fill_cache()
+        self.ask_routes(openapi)
+        self.run_verbs()
+        self.scrape()
+        self.command("--json drain")
+        self.facts.add(f"waggled after drain: exit {self._node.process.wait(15)}")
+        self.command("status --")  # without a daemon; "--" keeps this fact apart from the earlier one
+        self.facts.add(f"waggled after SIGTERM: exit {self._other.terminate(15)}")
+        return self
+
+
+def has_holders(node, digest):
+    return (node.api(f"blobs/{digest}") or {}).get("holders")
+
+
+def is_complete(node, digest):
+    return (node.api(f"blobs/{digest}") or {}).get("complete")
+
+
+def wait_complete(node, digests):
+    wait_for(lambda: all(is_complete(node, digest) for digest in digests), 30, f"{node.name} has all of it")
+
+
+@case("exit codes, routes, headers, JSON fields and metric series of the release are kept, also for its own CLI")
+def _(context):
+    old, new = builds()
+    openapi = read(released_tree(context.scratch), "api", "openapi.yaml")
+    tours = []
+    for daemons, client in ((old, old), (new, new), (new, old)):
+        with Scratch("waggle-tour-") as scratch:
+            tours.append(Tour(scratch, daemons, client).run(openapi))
+    left_out = {verb for verb in verbs_of(read_help(old.waggle))
+                if not any(used[:len(verb)] == verb for used in tours[0].verbs)}
+    expect_equal(left_out, set(), "verbs that the tour does not run")
+    for tour in tours[1:]:
+        expect_kept(tours[0].facts, tour.facts, 500)
+
+
+def check_config(scratch, build, text):
+    """`waggled --check`, with the paths and names that a machine or a pod would supply."""
+    home = scratch.dir("checked")
+    make_key(f"{home}/cluster.key")
+    return execute(build.waggled, "--check", "--config", write(f"{home}/waggle.yaml", text), env={
+        "WAGGLE_CLUSTER_KEY_FILES": f"{home}/cluster.key", "WAGGLE_NODE_DATA_DIR": f"{home}/data",
+        "WAGGLE_UPSTREAM_DOCKER_CONFIG": "", "WAGGLE_NODE_NAME": "n1", "WAGGLE_KUBERNETES_NODE": "n1",
+        "WAGGLE_KUBERNETES_NAMESPACE": "waggle", "WAGGLE_KUBERNETES_POD": "waggle-abcde"})
+
+
+@case("the release's configuration files, with every key, are accepted; a wrong one still exits with 2")
+def _(context):
+    tree = released_tree(context.scratch)
+    texts = {name: read(tree, "deploy", name) for name in ("waggle.yaml", "etc/waggle.yaml")}
+    registries = "upstream:\n  registries:\n    a.test: { endpoint: 'http://127.0.0.1:9', insecure: true }\n"
+    for build in builds():
+        for name, text in {**texts, "registries": registries}.items():
+            done = check_config(context.scratch, build, text)
+            expect_equal(done.returncode, 0, f"{build.waggled}, {name}: {done.stderr}")
+        expect_equal(check_config(context.scratch, build, "clutser: {}\n").returncode, 2, "an unknown key")
+
+
+def render(chart, values):
+    done = execute(helm(), "template", "waggle", chart, "--namespace", "waggle", "--values", "-", text_in=values)
+    expect_equal(done.returncode, 0, f"{chart}: {done.stderr}")
+    return done.stdout
+
+
+def chart_facts(name, manifests, values):
+    """The objects that are made, and the values that reach them."""
+    for document in manifests.split("\n---"):
+        if found := re.search(r"^kind: (\S+).*?^  name: (\S+)", document, re.M | re.S):
+            yield f"{name}: {found[1]} {found[2]}"
+    for value in re.findall(r'[:\[,] ?"?([^\s"{}\[\],]{3,})"?(?=[,\]}])', values):
+        if value in manifests:
+            yield f"{name}: {value} is used"
+
+
+@case("the chart takes the release's values and makes the same objects; the release's ConfigMaps are accepted")
+def _(context):
+    _, new = builds()
+    tree = released_tree(context.scratch)
+    old_chart = os.path.join(tree, "deploy", "helm", "waggle")
+    good = next(node.value for node in ast.parse(read(tree, "tests", "e2e", "harness", "chart.py")).body
+                if isinstance(node, ast.Assign) and node.targets[0].id == "GOOD")
+    deployments = {name: json.dumps(values) for name, values in eval(ast.unparse(good)).items()}
+    old_facts, new_facts = set(), set()
+    for name, values in {**deployments, "values.yaml": read(old_chart, "values.yaml")}.items():
+        before, after = render(old_chart, values), render(CHART, values)
+        old_facts.update(chart_facts(name, before, deployments.get(name, "")))
+        new_facts.update(chart_facts(name, after, deployments.get(name, "")))
+        for text in {*configurations(before), *configurations(after)}:
+            done = check_config(context.scratch, new, text)
+            expect_equal(done.returncode, 0, f"{name}: {done.stderr}")
+    expect_kept(old_facts, new_facts, 100)
+
+
+@case("revert restores the files that the release's apply changed")
+def _(context):
+    old, new = builds()
+    hosts = context.scratch.dir("certs.d")
+    own = 'server = "https://a.test"\n\n[host."https://mirror.test"]\n  capabilities = ["pull"]\n'
+    paths = {write(os.path.join(context.scratch.dir("certs.d", "a.test"), "hosts.toml"), own): own,
+             write(os.path.join(context.scratch.path, "overlaybd.json"), '{"logLevel": 1}\n'): '{"logLevel": 1}\n'}
+    config = write(os.path.join(context.scratch.path, "config.toml"),
+                   f'version = 2\n[plugins."io.containerd.grpc.v1.cri".registry]\n  config_path = "{hosts}"\n')
+    tools = [("containerd", "--config", config), ("overlaybd", "--file", list(paths)[1])]
+    for build, verb in ((old, "apply"), (new, "revert")):
+        for tool in tools:
+            done = execute(build.waggle, *tool, verb)
+            expect_equal(done.returncode, 0, f"{tool[0]} {verb}: {done.stderr}")
+        for path, text in paths.items():
+            expect_equal(read(path) == text, verb == "revert", f"after {verb}, {path} is as it was")
+    expect(not os.path.exists(os.path.join(hosts, "_default", "hosts.toml")), "the release's _default is left")
+
+
+def mixed_cluster(context, registry):
+    """(two old nodes, two new nodes), joined."""
+    cluster = context.idle_cluster(registry, 4)
+    for node, build in zip(cluster.nodes, builds() * 2):
+        build.start(context.scratch, node)
+    cluster.wait_joined()
+    return cluster.nodes[0::2], cluster.nodes[1::2]
+
+
+def at_once(work, nodes):
+    with concurrent.futures.ThreadPoolExecutor(len(nodes)) as pool:
+        list(pool.map(work, nodes))
+
+
+def expect_no_blame(nodes):
+    for node in nodes:
+        for name in ("waggle_peer_bans_total", "waggle_chunk_verify_failures_total"):
+            expect_equal(node.metrics().total(name), 0, f"{node.name}: {name}")
+        expect_equal(node.alive_members(), len(nodes), f"{node.name}: live members")
+
+
+@case("old and new nodes share images and tags in both directions, cold and warm")
+def _(context):
+    registry = MockRegistry(context.scratch)
+    old, new = mixed_cluster(context, registry)
+    registry.rate = 20e6
+    for number, (pullers, what) in enumerate(((old + new, "all"), ([old[0], new[0]], "one of each"))):
+        image, before = context.image(registry, 40 * MIB, 5 * MIB, 1000, tag=f"cold{number}"), registry.blob_bytes()
+        at_once(lambda node, image=image: http_pull(node.mirror, image), pullers)
+        share = (registry.blob_bytes() - before) / image.blob_bytes
+        print(f"  cold, {what}: the registry sent {share:.3f} times the image")
+        expect(share <= 1.05, f"cold, {what}: the registry sent {share:.3f} times the image")
+    warm = []
+    for tag, source, takers in (("from-old", old[0], new), ("from-new", new[0], old)):
+        image = context.image(registry, 20 * MIB, 1000, tag=tag)
+        expect_equal(http_get(f"{source.mirror}/v2/team/app/manifests/{tag}?ns={HOST}").status, 200, tag)
+        http_pull(source.mirror, image)
+        for node in takers:
+            wait_for(lambda node=node, image=image: all(has_holders(node, digest) for digest in image.digests), 20,
+                     f"{node.name} knows who holds {tag}")
+        before = registry.blob_bytes()
+        http_pull(takers[0].mirror, image)
+        expect_equal(registry.blob_bytes() - before, 0, f"{tag}: bytes from the registry")
+        warm.append((tag, image, takers[1]))
+    registry.stop()
+    for tag, image, node in warm:
+        answer = http_get(f"{node.mirror}/v2/team/app/manifests/{tag}?ns={HOST}")
+        expect_equal((answer.status, digest_of(answer.body)), (200, image.manifest.digest), f"{tag} without the registry")
+        http_pull(node.mirror, image)
+    expect_no_blame(old + new)
+
+
+@case("old and new nodes read ranges of cold layers together on /blobs")
+def _(context):
+    registry = MockRegistry(context.scratch)
+    old, new = mixed_cluster(context, registry)
+    registry.rate = 20e6
+    for _ in range(4):  # the digest decides whether the first registrar is old or new
+        content, before = os.urandom(24 * MIB), registry.blob_bytes()
+        url = f"{registry.endpoint}/v2/team/app/blobs/{registry.add_blob('team/app', content)}"
+
+        def read_all(node, content=content, url=url):
+            for first in random.Random(node.name).sample(range(0, len(content), MIB // 4), 96):
+                answer = http_get(f"{node.mirror}/blobs/{url}", {"Range": f"bytes={first}-{first + 4095}"})
+                expect(answer.body == content[first:first + 4096], f"{node.name} at {first}: {answer.status}")
+
+        at_once(read_all, old + new)
+        share = (registry.blob_bytes() - before) / len(content)
+        print(f"  the origin sent {share:.3f} times the layer")
+        expect(share < 2, f"the origin sent {share:.3f} times the layer to four nodes")
+    expect_no_blame(old + new)
+
+
+class OldCache:
+    """A node that the release filled: two pinned images, a complete one, and 16 MiB of a 40 MiB blob."""
+
+    def __init__(self, context, old):
+        self.context, self.registry = context, MockRegistry(context.scratch)
+        self.pinned = [context.image(self.registry, 3 * MIB, 1000, repo=f"team/pinned{number}") for number in range(2)]
+        self.plain = context.image(self.registry, 5 * MIB, repo="team/plain")
+        self.content = os.urandom(40 * MIB)
+        self.partial = self.registry.add_blob("team/big", self.content)
+        self.node = context.idle_cluster(self.registry, 1, {"cache": {"max_bytes": "64MiB"}}).nodes[0]
+        self.partial_url = f"{self.node.mirror}/v2/team/big/blobs/{self.partial}?ns={HOST}"
+        self._pushed = 0
+        old.start(context.scratch, self.node).wait_ready()
+        for image in self.pinned:
+            old.must(self.node, "warm", "--pin", f"{HOST}/{image.repo}:v1")
+        http_pull(self.node.mirror, self.plain)
+        wait_complete(self.node, [digest for image in (*self.pinned, self.plain) for digest in image.digests])
+        self.registry.filters.append(lambda request, proceed: proceed(request)
+                                     if request.headers.get("range", "").startswith("bytes=0-") else error(500, "UNKNOWN"))
+        expect_equal(http_get(self.partial_url, {"Range": "bytes=0-0"}).status, 206, "the first byte")
+        wait_for(lambda: self.node.have_bytes(self.partial) == 16 * MIB, 30, "the first extent is stored")
+
+    def inventory(self):
+        return {blob["digest"]: (blob["size"], blob["have_bytes"], blob["complete"])
+                for blob in self.node.api("blobs")["blobs"]}
+
+    def push_out(self):
+        """Pulls more than the cache holds."""
+        for _ in range(5):
+            self._pushed += 1
+            image = self.context.image(self.registry, 15 * MIB, repo=f"team/filler{self._pushed}")
+            http_pull(self.node.mirror, image)
+            wait_complete(self.node, image.digests)
+
+    def held(self, image):
+        return [bool(is_complete(self.node, digest)) for digest in image.digests]
+
+
+def check_upgrade(context, stop):
+    old, new = builds()
+    cache = OldCache(context, old)
+    node, registry = cache.node, cache.registry
+    identity, inventory = node.api("status")["id"], cache.inventory()
+    stop(node)
+    registry.filters.clear()
+    registry.requests.clear()
+    new.start(context.scratch, node).wait_ready()
+    expect_equal(node.api("status")["id"], identity, "identity")
+    expect_equal(cache.inventory(), inventory, "the cache after the upgrade")
+    for image in (*cache.pinned, cache.plain):
+        http_pull(node.mirror, image)
+    expect_equal(registry.blob_bytes(), 0, "bytes fetched for complete blobs")
+    expect(http_get(cache.partial_url).body == cache.content, "the resumed blob")
+    expect_equal(registry.blob_bytes(), 24 * MIB, "bytes fetched for the partial blob")
+    wait_complete(node, [cache.partial])
+    new.must(node, "verify")
+
+    cache.push_out()
+    expect(not is_complete(node, cache.plain.biggest.digest), "the unpinned image was evicted")
+    expect(all(all(cache.held(image)) for image in cache.pinned), "the pinned images stayed")
+    new.must(node, "unpin", f"{HOST}/{cache.pinned[0].repo}:v1")
+    expect_equal(node.terminate(15), 0, "exit code")
+    new.start(context.scratch, node).wait_ready()
+    cache.push_out()
+    expect(not any(cache.held(cache.pinned[0])), f"held of the image that was unpinned: {cache.held(cache.pinned[0])}")
+    expect(all(cache.held(cache.pinned[1])), f"held of the image that is still pinned: {cache.held(cache.pinned[1])}")
+
+
+@case("a data directory that the release closed opens with its identity and its complete, partial and pinned blobs")
+def _(context):
+    check_upgrade(context, lambda node: node.terminate(15))
+
+
+@case("a data directory in which the release was killed opens whole, too")
+def _(context):
+    check_upgrade(context, lambda node: node.kill9())
