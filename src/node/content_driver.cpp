@@ -203,7 +203,11 @@ std::unique_ptr<mirror::BlobReader> ContentDriver::open_once(const mirror::BlobR
                                deps_.distributor.gossip().live().size() <= ahead_members_max;
   if (is_likely_asked) deps_.upstream.connect_ahead(request.registry);
   const auto swarm = open_swarm(request, *origin);
-  if (!swarm) return std::make_unique<FailedReader>(MirrorError::unavailable);
+  if (!swarm) {
+    const bool may_fetch = request.from_url || config_.on_miss != "not_found";
+    if (may_fetch) return open_unshared(request, range);
+    return std::make_unique<FailedReader>(MirrorError::unavailable);
+  }
   if (deps_.distributor.exchange().is_tainted(deps_.now(), request.digest)) swarm_tainted(*swarm);
   const bool lazy = request.from_url && range != nullptr;
   if (lazy && config_.lazy_reads == "upstream") {
@@ -250,6 +254,10 @@ std::unique_ptr<mirror::BlobReader> ContentDriver::open_unshared(const mirror::B
   const bool from_begin =
       range == nullptr || (range->kind != mirror::RangeSpec::Kind::suffix && range->first == 0);
   if (request.from_url && range != nullptr) return open_url(*request.from_url, range);
+  if (request.from_url) {
+    return std::make_unique<CheckedReader>(open_url(*request.from_url, nullptr), request.digest,
+                                           CheckedReader::Before::read);
+  }
   const bool is_manifest = request.kind == mirror::BlobRequest::Kind::manifest;
   mirror::UpstreamTarget target = fetch_target(request).upstream(request.digest);
   auto reader = std::make_unique<UrlReader>(*this, std::move(target), ops::Protocol::oci,

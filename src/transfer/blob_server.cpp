@@ -16,21 +16,16 @@ void BlobServer::handle(TimePoint, SessionId id, const OpenMessage& message) {
     context_.send(id, RejectMessage{message.tag, std::nullopt, RejectReason::not_found});
     return;
   }
-  if (session.served.size() >= limits::swarms_max && !session.served.contains(message.tag)) {
-    context_.send(id, RejectMessage{message.tag, std::nullopt, RejectReason::overloaded});
-    return;
-  }
-  session.served[message.tag] = message.digest;
+  session.served.add(message.tag, message.digest);
   context_.send(id, StateMessage{message.tag, complete->second, {.all = true, .chunks = {}}});
 }
 
 void BlobServer::handle(TimePoint now, SessionId id, const RequestMessage& message) {
   Session& session = *context_.sessions.find(id);
-  const auto served = session.served.find(message.tag);
-  const auto complete = served == session.served.end() ? context_.complete.end()
-                                                       : context_.complete.find(served->second);
+  const auto served = session.served.use(message.tag);
+  const auto complete = served ? context_.complete.find(*served) : context_.complete.end();
   if (complete == context_.complete.end()) {
-    if (served != session.served.end()) session.served.erase(served);
+    session.served.erase(message.tag);
     context_.send(id, RejectMessage{message.tag, std::nullopt, RejectReason::not_found});
     return;
   }
@@ -52,12 +47,12 @@ void BlobServer::handle(TimePoint now, SessionId id, const RequestMessage& messa
 
 void BlobServer::handle(TimePoint, SessionId id, const GetMidstatesMessage& message) {
   Session& session = *context_.sessions.find(id);
-  const auto served = session.served.find(message.tag);
-  if (served == session.served.end() || !context_.complete.contains(served->second)) {
+  const auto served = session.served.use(message.tag);
+  if (!served || !context_.complete.contains(*served)) {
     context_.send(id, RejectMessage{message.tag, std::nullopt, RejectReason::not_found});
     return;
   }
-  auto& waiters = list_waiters_[served->second];
+  auto& waiters = list_waiters_[*served];
   const std::pair asked{id, message.tag};
   if (std::ranges::find(waiters, asked) != waiters.end()) return;  // one question, one list
   const auto of_session = std::ranges::count(waiters, id, &std::pair<SessionId, SwarmTag>::first);
@@ -66,7 +61,7 @@ void BlobServer::handle(TimePoint, SessionId id, const GetMidstatesMessage& mess
     context_.send(id, RejectMessage{message.tag, std::nullopt, RejectReason::no_list});
     return;
   }
-  if (waiters.empty()) context_.emit(LoadMidstates{served->second});
+  if (waiters.empty()) context_.emit(LoadMidstates{*served});
   waiters.push_back(asked);
 }
 
@@ -83,7 +78,9 @@ void BlobServer::midstates_loaded(const Digest& digest,
       if (usable) {
         send_own_list(context_, {session, tag, complete->second}, digest, *midstates);
       } else {
-        context_.send(session, RejectMessage{tag, std::nullopt, RejectReason::no_list});
+        const bool is_gone = complete == context_.complete.end();
+        const auto reason = is_gone ? RejectReason::not_found : RejectReason::no_list;
+        context_.send(session, RejectMessage{tag, std::nullopt, reason});
       }
     }
   }

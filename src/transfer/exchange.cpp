@@ -7,6 +7,7 @@
 #include "transfer/exchange_impl.hpp"
 
 #include <algorithm>
+#include <functional>
 #include <utility>
 
 namespace waggle::transfer {
@@ -15,6 +16,10 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr Duration mesh_delay = 1s;  // a node that joins has seen by then how large the cluster is
+// A swarm without readers holds open files and costs time at every input. A finished one only
+// passes the last stripes on; an unfinished one shares its chunks and awaits the next lazy read.
+constexpr std::size_t finished_idle_swarms_max = 64;
+constexpr std::size_t unfinished_idle_swarms_max = 256;
 
 ClaimsConfig claims_config(const ExchangeConfig& config, const Identity& identity) {
   return {.self = identity.node_id(),
@@ -100,11 +105,8 @@ void Exchange::Impl::sweep() {
     // Who was served by the swarm goes on being served by the complete blob.
     if (swarm.is_committed() && context.complete.contains(swarm.key().digest)) {
       for (const SessionId id : swarm.peer_sessions()) {
-        if (Session* session = context.sessions.find(id)) {
-          if (session->served.size() < limits::swarms_max) {
-            session->served[swarm.tag()] = swarm.key().digest;
-          }
-        }
+        if (Session* session = context.sessions.find(id))
+          session->served.add(swarm.tag(), swarm.key().digest);
       }
     }
     const auto tag = tags.find(swarm.tag());
@@ -112,6 +114,23 @@ void Exchange::Impl::sweep() {
     std::erase_if(context.fetches, [&](const auto& entry) { return entry.second == it->first; });
     it = swarms.erase(it);
   }
+}
+
+void Exchange::Impl::close_idle_swarms(TimePoint now) {
+  std::size_t open = swarms.size();
+  for (const bool finished : {true, false}) {
+    std::vector<Swarm*> idle;
+    for (const auto& [id, swarm] : swarms) {
+      if (swarm->idle_until() && swarm->is_committed() == finished) idle.push_back(swarm.get());
+    }
+    std::ranges::stable_sort(idle, std::greater(), &Swarm::idle_until);
+    const std::size_t kept = finished ? finished_idle_swarms_max : unfinished_idle_swarms_max;
+    for (; idle.size() > kept || (!idle.empty() && open >= limits::swarms_max); --open) {
+      idle.back()->close(now, false);
+      idle.pop_back();
+    }
+  }
+  if (open < swarms.size()) settle(now);
 }
 
 void Exchange::Impl::dispatch(TimePoint now, SessionId id, const SessionMessage& message) {
@@ -160,6 +179,7 @@ Exchange::~Exchange() = default;
 std::optional<SwarmId> Exchange::open(TimePoint now, const SwarmKey& key,
                                       std::optional<std::uint64_t> size_hint) {
   if (const Swarm* swarm = impl_->find(key.tag())) return swarm->id();
+  impl_->close_idle_swarms(now);
   if (impl_->swarms.size() >= limits::swarms_max) return std::nullopt;
   const SwarmId id{impl_->next_swarm++};
   auto swarm = std::make_unique<Swarm>(impl_->context, id, key, now);

@@ -321,7 +321,7 @@ class Exchange {
   Exchange& operator=(const Exchange&) = delete;
 
   // Readers.
-  /// Opens (or finds) the swarm of `key`. nullopt when limits::swarms_max is reached.
+  /// Opens (or finds) the swarm of `key`. nullopt when limits::swarms_max swarms are busy.
   /// @param size_hint  of an earlier partial download: its file is opened at once. Upstream or a
   /// prover corrects it.
   /// @pre the blob is not complete here

@@ -54,6 +54,8 @@ struct Exchange::Impl {
   [[nodiscard]] std::uint32_t extents_max(const std::vector<Swarm*>& asking) const;
   void share_permits(TimePoint now);
   void sweep();
+  /// Closes the oldest swarms without readers, so that one more swarm fits.
+  void close_idle_swarms(TimePoint now);
   /// With whom a session is kept, in use or not; this node among them.
   [[nodiscard]] std::span<const NodeId> mesh() const;
   void keep_mesh(TimePoint now);

@@ -7,6 +7,7 @@
 #include "base/limits.hpp"
 #include "base/time.hpp"
 #include "transfer/hop_memory.hpp"
+#include "transfer/served_blobs.hpp"
 
 #include <algorithm>
 #include <cstddef>
@@ -23,8 +24,7 @@ namespace waggle::transfer {
 struct Session {
   NodeId peer;
   TimePoint last_used{};
-  std::map<SwarmTag, Digest>
-      served;  ///< complete blobs the other end opened; at most limits::swarms_max
+  ServedBlobs served;
   std::uint32_t asked_blocks = 0;   ///< blocks this node waits for on it
   std::uint32_t unsent_blocks = 0;  ///< blocks the driver has not reported as sent
   TimePoint blocks_moved{};         ///< when it last did, or had none

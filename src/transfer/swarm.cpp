@@ -131,6 +131,10 @@ void Swarm::remove_reader(TimePoint now, ReaderId reader) {
   }
 }
 
+std::optional<TimePoint> Swarm::idle_until() const {
+  return proven_ && !committed_ ? std::nullopt : close_at_;
+}
+
 void Swarm::retry_upstream(TimePoint now) {
   upstream_.no_credential = false;
   upstream_.not_found = !context_.config.upstream_allowed;
@@ -289,6 +293,10 @@ void Swarm::mark_have(TimePoint now, ChunkIndex chunk, ChunkSource source) {
     }
   }
   advance_proof(now);
+}
+
+bool Swarm::stands_at(const Reader& reader, ChunkIndex chunk) const {
+  return size_ && reader.offset < *size_ && layout_.chunk_at(reader.offset) == chunk;
 }
 
 // A reader that waits for this chunk need not be rescued yet.

@@ -47,6 +47,9 @@ class Swarm {
   void move_reader(TimePoint now, ReaderId reader, std::uint64_t offset);
   void remove_reader(TimePoint now, ReaderId reader);
   void retry_upstream(TimePoint now);
+  /// When it closes by itself; nullopt while it has readers or its blob is being committed.
+  [[nodiscard]] std::optional<TimePoint> idle_until() const;
+  void close(TimePoint now, bool discard);
 
   // Cluster and claims.
   void refresh_holders(TimePoint now);
@@ -103,8 +106,7 @@ class Swarm {
   void link_hashed(TimePoint now, ChunkIndex chunk, std::optional<Midstate> end,
                    std::optional<Digest> digest);
   void blob_committed(TimePoint now, bool ok);
-  /// The complete file was deleted: a swarm that lingers after its commit ends, or it would go on
-  /// giving it out.
+  /// The complete file was deleted: a swarm that lingers after its commit ends.
   void blob_gone(TimePoint now);
   [[nodiscard]] std::optional<Midstate> state_before(ChunkIndex chunk) const;
   [[nodiscard]] Bytes make_crec(ChunkIndex chunk, std::span<const ChunkHash> blocks,
@@ -142,8 +144,7 @@ class Swarm {
   [[nodiscard]] bool is_proven() const { return proven_; }
   [[nodiscard]] bool is_committed() const { return committed_; }
   [[nodiscard]] std::uint64_t download_bytes() const { return downloads_.bytes(); }
-  /// Peers that opened this swarm here or were opened: they may go on asking once the blob is
-  /// complete.
+  /// Sessions on which this swarm is open: their peers may go on asking after the commit.
   [[nodiscard]] std::vector<SessionId> peer_sessions() const;
   void check_invariants() const;
 
@@ -159,9 +160,7 @@ class Swarm {
   void mark_have(TimePoint now, ChunkIndex chunk, ChunkSource source);
   void update_windows();
   /// This chunk is what it needs next.
-  [[nodiscard]] bool stands_at(const Reader& reader, ChunkIndex chunk) const {
-    return size_ && reader.offset < *size_ && layout_.chunk_at(reader.offset) == chunk;
-  }
+  [[nodiscard]] bool stands_at(const Reader& reader, ChunkIndex chunk) const;
   void note_progress(TimePoint now, ChunkIndex chunk, bool sure);
   void moved(TimePoint now);
   void take_back_progress();
@@ -171,7 +170,6 @@ class Swarm {
   [[nodiscard]] bool has_hope() const;
   void judge(TimePoint now);
   void fail(TimePoint now, SwarmError error);
-  void close(TimePoint now, bool discard);
   [[nodiscard]] bool is_active() const;
 
   // swarm_haves.cpp
@@ -247,17 +245,14 @@ class Swarm {
   void meet_hops(TimePoint now);
   void dial_hop(TimePoint now, const NodeId& node);
   [[nodiscard]] bool is_slow(HopName hop) const;
-  /// Of those that are to pass a stripe on, slow ones change places with the
-  /// last that would only get it.
+  /// Swaps slow hops that would pass a stripe on with the last ones that would only get it.
   void spare_slow(std::vector<HopName>& hops) const;
   /// It is being dialled, and has not been for long.
   [[nodiscard]] bool awaits_session(TimePoint now, HopName hop);
   [[nodiscard]] bool is_fit_hop(TimePoint now, const NodeId& node);
-  /// Who of the members wants the blob under this name; the view may know it when this node does
-  /// not.
+  /// The member with this short name, from the candidates or else from the view.
   [[nodiscard]] const NodeId* node_of(HopName name);
-  /// Relayed bytes that wait for it to take them; very many for a slow one, nullopt without
-  /// session.
+  /// Relayed bytes queued for the hop; very many for a slow one, nullopt without a session.
   [[nodiscard]] std::optional<std::uint64_t> waiting_for(HopName hop);
   /// The place of the one for which least waits, of a few from `begin` on, drawn by lot.
   [[nodiscard]] std::size_t idlest(const std::vector<HopName>& hops, std::size_t begin);
@@ -500,9 +495,8 @@ class Swarm {
   Bitfield open_;  ///< lacking, asked from nobody, not in an own fetch
   Bitfield extents_done_;
   std::vector<ChunkIndex> pending_haves_;
-  std::vector<ChunkIndex> fresh_haves_;  ///< from upstream: told to few first
-  std::map<ChunkIndex, TimePoint>
-      veiled_;  ///< told to few; to everybody at this time at the latest
+  std::vector<ChunkIndex> fresh_haves_;     ///< from upstream: told to few first
+  std::map<ChunkIndex, TimePoint> veiled_;  ///< told to few; to everybody by this time
   bool proven_ = false;
   bool committed_ = false;
 

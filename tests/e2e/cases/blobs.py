@@ -158,6 +158,16 @@ def _(context):
     expect(store.body_bytes() < 1.5 * len(content), f"egress {store.body_bytes() / len(content):.2f} of the blob")
 
 
+@case("a layer that the cache cannot hold is streamed from its URL, whole and in ranges")
+def _(context):
+    store, content = Store(context.scratch), os.urandom(3 * MIB)
+    path, _ = layer(store, content)
+    node = nodes(context, store, 1, {"cache": {"max_bytes": "1MiB"}})[0]
+    whole = http_get(blobs_url(node, store.url(path)))
+    expect(whole.status == 200 and whole.body == content, f"the whole: {whole.status}")
+    expect_range(ask(node, store.url(path), MIB, MIB + 9), content, MIB, MIB + 9, "a range")
+
+
 @case("with lazy_reads: upstream unproven ranges come from upstream alone")
 def _(context):
     store, content = Store(context.scratch), os.urandom(3 * MIB)

@@ -382,7 +382,7 @@ TEST_SUITE("transfer/exchange_session") {
     CHECK(bench.take<EnsureSession>().size() == 1);
   }
 
-  TEST_CASE("beyond 24 incoming peers a swarm refuses, and swarms_max refuses swarms") {
+  TEST_CASE("beyond 24 incoming peers a swarm refuses") {
     Bench bench;
     const auto swarm = bench.exchange->open(bench.now, bench.key);
     REQUIRE(swarm);
@@ -396,11 +396,42 @@ TEST_SUITE("transfer/exchange_session") {
       CHECK(std::holds_alternative<StateMessage>(sent[0]) == (i < limits::swarm_peers_in_max));
     }
     bench.exchange->check_invariants();
+  }
+
+  TEST_CASE("only swarms with readers count towards swarms_max") {
+    Bench bench;
+    const auto open = [&](std::size_t i) {
+      return bench.exchange->open(bench.now, {sha256_of(as_bytes(std::to_string(i))), "origin"});
+    };
+    const auto active = bench.exchange->open(bench.now, bench.key);
+    bench.exchange->add_reader(bench.now, *active, ReaderId{1}, 0);
+    for (std::size_t i = 0; i < limits::swarms_max / 2; ++i) REQUIRE(open(i));
+    CHECK(bench.exchange->stats().swarms < limits::swarms_max / 2);
+    std::optional<SwarmId> last;
     for (std::size_t i = 1; i < limits::swarms_max; ++i) {
-      REQUIRE(bench.exchange->open(bench.now, {bench.key.digest, std::to_string(i)}));
+      last = open(i);
+      REQUIRE(last);
+      bench.exchange->add_reader(bench.now, *last, ReaderId{1}, 0, true);
     }
-    CHECK_FALSE(bench.exchange->open(bench.now, {bench.key.digest, "one more"}));
-    CHECK(bench.exchange->open(bench.now, bench.key) == swarm);
+    CHECK_FALSE(open(0));
+    CHECK(bench.exchange->open(bench.now, bench.key) == active);
+    bench.exchange->remove_reader(bench.now, *last, ReaderId{1});
+    CHECK(open(0));
+    bench.exchange->check_invariants();
+  }
+
+  TEST_CASE("a session serves any number of blobs, and keeps those that are in use") {
+    Bench bench;
+    bench.exchange->blob_available(bench.now, bench.key.digest, 3 * MiB);
+    bench.exchange->session_opened(bench.now, first, bench.ann);
+    bench.tell(first, open_message(bench.key));
+    for (std::size_t i = 0; i < 2 * limits::swarms_max; ++i) {
+      bench.tell(first, open_message({bench.key.digest, std::to_string(i)}));
+      REQUIRE(std::holds_alternative<StateMessage>(bench.sent().back()));
+      bench.tell(first, RequestMessage{bench.key.tag(), ChunkIndex{0}, 0, 1, false});
+      REQUIRE(bench.take<SendBlock>().size() == 1);
+    }
+    bench.exchange->check_invariants();
   }
 
   TEST_CASE("stripes of the last three chunks are waited for") {

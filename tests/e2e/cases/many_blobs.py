@@ -1,0 +1,47 @@
+"""More blobs in a short time than any table of a node has entries."""
+
+import concurrent.futures
+import resource
+
+from harness.cases import case, expect, expect_equal
+from harness.clients import HOST, http_get
+from harness.mock_registry import MockRegistry, digest_of
+from harness.process import wait_for
+
+BLOBS = 1100  # a node has at most 1,024 swarms, and a session 1,024 open blobs
+DESCRIPTORS = 1024
+
+
+def failures(node, blobs):
+    """Requests {digest: body} with eight clients; a body of None must be answered with 404."""
+    def failure(digest):
+        answer, body = http_get(f"{node.mirror}/v2/team/app/blobs/{digest}?ns={HOST}"), blobs[digest]
+        right = answer.status == 404 if body is None else (answer.status, answer.body) == (200, body)
+        return None if right else f"{digest}: {answer.status}"
+
+    with concurrent.futures.ThreadPoolExecutor(8) as pool:
+        return [found for found in pool.map(failure, blobs) if found]
+
+
+@case("1,100 new blobs and failed lookups in a row are all served, and then by a peer without the registry")
+def _(context):
+    registry, blobs = MockRegistry(context.scratch), {}
+    for number in range(BLOBS):
+        body = b"blob %d" % number
+        blobs[registry.add_blob("team/app", body)] = body
+        if number % 10 == 0:
+            blobs[digest_of(b"missing %d" % number)] = None
+    cluster = context.cluster(registry, 1)
+    first = cluster.nodes[0]
+    failed = failures(first, blobs)
+    expect(not failed, f"{len(failed)} of {len(blobs)} from the registry failed: {failed[:3]}")
+    second = cluster.add().start()
+    cluster.wait_joined()
+    present = {digest: body for digest, body in blobs.items() if body}
+    for digest in present:
+        wait_for(lambda digest=digest: (second.api(f"blobs/{digest}") or {}).get("holders"), 20, "it is announced")
+    expect_equal(registry.blob_bytes(), sum(map(len, present.values())), "bytes from the registry")
+    registry.stop()
+    resource.prlimit(second.process.pid, resource.RLIMIT_NOFILE, (DESCRIPTORS, DESCRIPTORS))
+    failed = failures(second, present)
+    expect(not failed, f"{len(failed)} of {len(present)} from a peer failed: {failed[:3]}")
