@@ -37,10 +37,17 @@ Exchange::Impl::Impl(const ExchangeConfig& given, const Identity& identity, Clus
                      TimePoint now)
     : config(given),
       claims(claims_config(given, identity)),
+      leases(
+          identity.node_id(),
+          [this](const Digest& digest) { return claims.registrars(digest).front(); },
+          [this](const NodeId& to, Bytes payload) {
+            context.emit(SendClaim{to, std::move(payload)});
+          }),
       context{.config = config,
               .identity = identity,
               .view = view,
               .claims = claims,
+              .leases = leases,
               .prng = Prng(given.seed)},
       server(context),
       sessions_at(now + session_check_period) {
@@ -220,6 +227,7 @@ void Exchange::members_changed(TimePoint now) {
 
 void Exchange::member_gone(TimePoint now, const NodeId& node) {
   impl_->claims.member_gone(now, node);
+  impl_->leases.member_gone(node);
   impl_->context.listeners.forget(node);
   impl_->context.group_senders.erase(node);
   for (auto& [id, swarm] : impl_->swarms) swarm->member_gone(now, node);
@@ -229,7 +237,11 @@ void Exchange::member_gone(TimePoint now, const NodeId& node) {
 void Exchange::handle_claim(TimePoint now, const NodeId& from, ByteView payload) {
   if (impl_->context.scores.is_refused(now, from)) return;
   const bool is_banned = impl_->context.scores.is_banned(now, from);
-  impl_->claims.handle_message(now, from, payload, !is_banned);
+  if (const auto lease = decode_lease(payload)) {
+    if (!is_banned) impl_->leases.handle_message(now, from, *lease);
+  } else {
+    impl_->claims.handle_message(now, from, payload, !is_banned);
+  }
   impl_->settle(now);
 }
 
@@ -242,6 +254,7 @@ void Exchange::host_paused(TimePoint now, const std::string& origin, std::uint64
 void Exchange::handle_timeout(TimePoint now) {
   const auto due = impl_->claims.poll_timeout();
   if (due && *due <= now) impl_->claims.handle_timeout(now);
+  impl_->leases.handle_timeout(now);
   for (auto& [id, swarm] : impl_->swarms) swarm->handle_timeout(now);
   if (impl_->mesh_at && *impl_->mesh_at <= now) impl_->keep_mesh(now);
   if (impl_->sessions_at <= now) impl_->close_idle_sessions(now);
@@ -480,6 +493,7 @@ std::optional<TimePoint> Exchange::poll_timeout() const {
   for (const auto& [id, swarm] : impl_->swarms) take(swarm->poll_timeout());
   if (!impl_->context.sessions.all().empty()) take(impl_->sessions_at);
   take(impl_->mesh_at);
+  take(impl_->leases.poll_timeout());
   return next;
 }
 

@@ -8,6 +8,7 @@
 #include "transfer/group_cast.hpp"
 #include "transfer/group_floor.hpp"
 #include "transfer/group_listeners.hpp"
+#include "transfer/leases.hpp"
 #include "transfer/peer_scores.hpp"
 #include "transfer/proof.hpp"
 #include "transfer/session_message.hpp"
@@ -32,6 +33,7 @@ struct ExchangeContext {
   const Identity& identity;
   ClusterView& view;
   Claims& claims;
+  Leases& leases;
   Prng prng;
   std::deque<ExchangeOutput> outputs{};
   SessionTable sessions{};

@@ -66,6 +66,7 @@ struct Exchange::Impl {
 
   const ExchangeConfig config;
   Claims claims;
+  Leases leases;
   ExchangeContext context;
   std::map<SwarmId, std::unique_ptr<Swarm>> swarms;
   std::map<SwarmTag, SwarmId> tags;

@@ -87,8 +87,11 @@ void Swarm::add_reader(TimePoint now, ReaderId reader, std::uint64_t offset, boo
                  .lazy = lazy,
                  .patience = patience_};
   if (lazy) {
-    // The more others are at it, the likelier one of them wants the same chunk at this moment.
-    const Duration spread = std::min<Duration>(lazy_spread_max, lazy_spread * peers_.size());
+    slices_.had_lazy_reader = true;
+    // Without leases, only a random delay keeps nodes from fetching the same chunk at once.
+    const bool is_leased = uses_leases() && !context_.leases.is_registrar_silent(key_.digest);
+    const std::size_t rivals = is_leased ? 0 : peers_.size();
+    const Duration spread = std::min<Duration>(lazy_spread_max, lazy_spread * rivals);
     added.patience = random_below(context_.prng, spread + Duration(1));
   }
   close_at_.reset();
@@ -239,6 +242,9 @@ void Swarm::blob_opened(TimePoint now, std::optional<std::vector<StoredChunk>> h
     return;
   }
   opened_ = true;
+  for (auto& [id, reader] : readers_) {
+    if (reader.lazy) reader.sure_since = now;  // the wait for the size makes no chunk overdue
+  }
   context_.emit(SwarmSize{id_, *size_});
   if (*size_ == 0) mark_have(now, ChunkIndex{0}, ChunkSource::local);
   for (const StoredChunk& stored : *held) {
@@ -280,6 +286,7 @@ void Swarm::mark_have(TimePoint now, ChunkIndex chunk, ChunkSource source) {
   const std::uint32_t first = to_value(layout_.extent_first_chunk(extent));
   if (have_.run_length(first) >= layout_.extent_chunk_count(extent) &&
       extents_done_.set(to_value(extent))) {
+    slices_.extents.erase(extent);
     // Who streams the whole blob keeps its one claim to the end: nobody else is to begin.
     if (!upstream_.no_range && owned_.erase(extent) > 0)
       context_.claims.extent_done(now, claims_tag_, extent);
@@ -432,6 +439,7 @@ void Swarm::settle(TimePoint now) {
     return;
   }
   bypass_lazy(now);
+  fetch_slices(now);
   pump_peers(now);
 }
 

@@ -412,6 +412,11 @@ class Swarm {
   /// Begins granted extents beyond those for which a connection is soon free.
   void begin_waiting(TimePoint now);
   [[nodiscard]] std::size_t soon_free(TimePoint now) const;
+  [[nodiscard]] bool uses_leases() const;
+  [[nodiscard]] std::optional<ChunkRun> lease(TimePoint now, ChunkRun run);
+  void begin_slices(TimePoint now, FetchId id);
+  void fetch_slices(TimePoint now);
+  [[nodiscard]] bool fetch_slice(TimePoint now, ExtentIndex extent, SlicedExtent& sliced);
 
   // swarm_fetches.cpp
   [[nodiscard]] std::uint64_t bytes_of(std::uint32_t first, std::uint32_t end) const;
@@ -561,6 +566,7 @@ class Swarm {
   bool want_sent_ = false;
   WantState last_want_;
   SwarmUpstream upstream_;
+  SwarmSlices slices_;
   Duration patience_{};  ///< of a reader without head-of-line progress, then it is rescued
 
   // Proofs.

@@ -3,8 +3,10 @@
 
 #include "base/ids.hpp"
 #include "base/time.hpp"
+#include "transfer/slice_pace.hpp"
 
 #include <cstdint>
+#include <map>
 #include <optional>
 
 namespace waggle::transfer {
@@ -22,10 +24,26 @@ struct SwarmFetch {
   bool cancel_at_chunk = false;
   bool canceled = false;
   bool has_bytes = false;
-  bool is_read = false;  ///< all its bytes are here: its connection is free
+  bool is_read = false;        ///< all its bytes are here: its connection is free
+  bool is_leased = false;      ///< a short request of a swarm with lazy readers
+  std::uint64_t received = 0;  ///< body bytes
+  TimePoint renewed{};         ///< when its lease was last granted or renewed
   TimePoint last_progress{};
   TimePoint began{};
   std::optional<Duration> answered_in{};
+};
+
+/// An extent that is fetched slice by slice.
+struct SlicedExtent {
+  FetchKind kind{};
+  bool is_half_requested = false;
+};
+
+/// What a swarm needs once a lazy reader has used it.
+struct SwarmSlices {
+  bool had_lazy_reader = false;
+  SlicePace pace;
+  std::map<ExtentIndex, SlicedExtent> extents;
 };
 
 /// What upstream's answers have shown so far.

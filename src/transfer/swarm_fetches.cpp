@@ -41,6 +41,7 @@ bool Swarm::is_fetching() const {
 }
 
 bool Swarm::is_fetching(ExtentIndex extent) const {
+  if (slices_.extents.contains(extent)) return true;
   return std::any_of(fetches_.begin(), fetches_.end(), [&](const auto& entry) {
     const Fetch& fetch = entry.second;
     return !fetch.canceled && fetch.extent == extent && fetch.kind != FetchKind::bypass;
@@ -94,8 +95,9 @@ std::uint32_t Swarm::busy_extents() const {
   for (const auto& [id, fetch] : fetches_) {
     if (fetch.canceled || fetch.kind == FetchKind::bypass) continue;
     const std::uint32_t done = fetch.next - fetch.first;
-    if (fetch.end == 0 || 2 * done < fetch.end - fetch.first) ++busy;
+    if (fetch.end == 0 || (!fetch.is_leased && 2 * done < fetch.end - fetch.first)) ++busy;
   }
+  for (const auto& [extent, sliced] : slices_.extents) busy += sliced.is_half_requested ? 0 : 1;
   return busy;
 }
 
@@ -180,6 +182,8 @@ void Swarm::start_fetch(TimePoint now, FetchKind kind, ExtentIndex extent, std::
                        .first = first,
                        .next = first,
                        .end = end,
+                       .is_leased = uses_leases(),
+                       .renewed = now,
                        .last_progress = now,
                        .began = now};
   for (std::uint32_t i = first; i < end; ++i) refresh_open(ChunkIndex{i});
@@ -196,9 +200,10 @@ std::uint64_t Swarm::bytes_of(std::uint32_t first, std::uint32_t end) const {
 void Swarm::start_unsized(TimePoint now, FetchKind kind) {
   const FetchId id{context_.next_fetch++};
   context_.fetches[id] = id_;
-  fetches_[id] = Fetch{.kind = kind, .last_progress = now, .began = now};
+  fetches_[id] =
+      Fetch{.kind = kind, .is_leased = uses_leases(), .last_progress = now, .began = now};
   fetches_[id].cancel_at_chunk = kind == FetchKind::bypass;
-  context_.emit(StartFetch{id, id_, key_, 0, 0});
+  context_.emit(StartFetch{id, id_, key_, 0, uses_leases() ? SlicePace::first_bytes : 0});
 }
 
 void Swarm::cancel_fetch(FetchId id) {
@@ -219,6 +224,7 @@ void Swarm::cancel_fetches() {
 }
 
 void Swarm::release_extent(TimePoint now, ExtentIndex extent) {
+  slices_.extents.erase(extent);
   if (owned_.erase(extent) == 0) return;
   context_.claims.release(now, claims_tag_, extent);
   context_.claims_dirty = true;
@@ -226,6 +232,7 @@ void Swarm::release_extent(TimePoint now, ExtentIndex extent) {
 
 void Swarm::release_claims(TimePoint now) {
   waiting_.clear();
+  slices_.extents.clear();
   release_whole(now);
   const std::set<ExtentIndex> owned = owned_;
   for (const ExtentIndex extent : owned) release_extent(now, extent);
@@ -256,6 +263,8 @@ void Swarm::fetch_head(TimePoint now, FetchId id, const FetchHead& head) {
   }
   if (was_wrong) return;  // the request was cut for another layout: claimed again
   Fetch& fetch = it->second;
+  if (head.whole) fetch.is_leased = false;
+  if (fetch.end == 0 && fetch.is_leased) return begin_slices(now, id);
   if (fetch.end == 0) fetch.end = layout_.extent_chunk_count(ExtentIndex{0});
   if (head.whole) {
     // Only one node should stream it all: who began in the middle gives way, unless that was known
@@ -279,8 +288,11 @@ void Swarm::fetch_progress(TimePoint now, FetchId id, std::uint64_t bytes) {
   moved(now);
   fetch.last_progress = now;
   fetch.has_bytes = true;
+  fetch.received = bytes;
   if (fetch.kind != FetchKind::bypass) group_.trial.fetches(now, context_.self());
   if (fetch.end > 0 && bytes >= bytes_of(fetch.first, fetch.end)) {
+    if (fetch.is_leased && !fetch.is_read && fetch.answered_in && bytes > 0)
+      slices_.pace.measure(*fetch.answered_in, now - fetch.began - *fetch.answered_in, bytes);
     fetch.is_read = true;
     begin_waiting(now);
   }
@@ -332,6 +344,8 @@ void Swarm::fetch_ended(TimePoint now, FetchId id, const FetchEnd& end) {
   fetches_.erase(it);
   for (std::uint32_t i = fetch.next; i < fetch.end; ++i) refresh_open(ChunkIndex{i});
   context_.claims_dirty = pump_all_ = true;
+  if (fetch.is_leased && fetch.next < fetch.end)
+    context_.leases.release(now, {tag_, key_.digest}, {fetch.next, fetch.end});
   if (fetch.kind == FetchKind::claimed && !owned_.contains(fetch.extent))
     context_.claims.fetch_over(now, claims_tag_, fetch.extent);
   if (fetch.canceled) return;
@@ -483,11 +497,17 @@ Duration Swarm::patience_of(TimePoint now, const Reader& reader, ChunkIndex head
 void Swarm::bypass_reader(TimePoint now, Reader& reader) {
   const ChunkIndex head = layout_.chunk_at(reader.offset);
   const std::uint32_t first = to_value(head);
+  // One connection may crawl while others do not, so an overdue chunk is requested a second time.
+  const Duration lazy_patience = slices_.pace.reader_patience(layout_.chunk_bytes());
+  const bool is_overdue = reader.lazy && uses_leases() && now - reader.sure_since >= lazy_patience;
   const bool flowing = std::any_of(fetches_.begin(), fetches_.end(), [&](const auto& entry) {
     const Fetch& fetch = entry.second;
+    if (is_overdue && fetch.kind != FetchKind::bypass && now - fetch.began >= lazy_patience)
+      return false;
     // Who reads anywhere does not wait until a whole extent has come that far.
+    const bool can_overtake = reader.lazy && !fetch.is_leased && !upstream_.no_range;
     const std::uint32_t end =
-        reader.lazy ? std::min(fetch.end, fetch.next + lazy_lead_max) : fetch.end;
+        can_overtake ? std::min(fetch.end, fetch.next + lazy_lead_max) : fetch.end;
     return !fetch.canceled && first >= fetch.next && first < end &&
            now - fetch.last_progress < patience_;
   });
@@ -497,17 +517,25 @@ void Swarm::bypass_reader(TimePoint now, Reader& reader) {
   }
   const bool was_rescued =
       reader.bypass_chunks > 0 && !someone_has(now, head) && now - peer_progress_ >= patience_;
-  if (!was_rescued && now - reader.waiting_since < patience_of(now, reader, head)) return;
-  reader.waiting_since = now;
-  reader.bypass_chunks = was_rescued ? std::min(2 * reader.bypass_chunks, bypass_chunks_max) : 1;
+  const bool is_hedge = is_overdue && fetch_covers(first);
+  if (!was_rescued && !is_hedge && now - reader.waiting_since < patience_of(now, reader, head))
+    return;
+  const auto chunks = was_rescued ? std::min(2 * reader.bypass_chunks, bypass_chunks_max) : 1;
   const ExtentIndex extent = layout_.extent_of(head);
   const std::uint32_t extent_end =
       to_value(layout_.extent_first_chunk(extent)) + layout_.extent_chunk_count(extent);
   std::uint32_t end = first + 1;
-  while (end < extent_end && end < first + reader.bypass_chunks && open_.test(end) &&
+  while (end < extent_end && end < first + chunks && open_.test(end) &&
          !someone_has(now, ChunkIndex{end})) {
     ++end;
   }
+  if (reader.lazy && uses_leases() && !is_overdue) {
+    const auto granted = lease(now, {first, end});
+    if (!granted) return;
+    end = granted->end;
+  }
+  reader.waiting_since = now;
+  reader.bypass_chunks = chunks;
   ++context_.stats.bypasses;
   start_fetch(now, FetchKind::bypass, extent, first, end);
 }

@@ -5,6 +5,7 @@
 #include "target.hpp"
 #include "transfer/claim_wire.hpp"
 #include "transfer/exchange.hpp"
+#include "transfer/lease_wire.hpp"
 #include "transfer/session_message.hpp"
 
 #include <algorithm>
@@ -192,7 +193,8 @@ class World {
         expect(sessions_.contains(send->session), "messages go to sessions that are up");
         expect(decode_session_message(send->message).has_value(), "what is sent decodes");
       } else if (const auto* claim = std::get_if<SendClaim>(&*output)) {
-        expect(decode_claim(claim->payload).has_value(), "claims that are sent decode");
+        expect(decode_claim(claim->payload).has_value() || decode_lease(claim->payload).has_value(),
+               "claims that are sent decode");
       } else if (const auto* block = std::get_if<SendBlock>(&*output)) {
         expect(block->length >= 1 && block->length <= limits::block_bytes, "a block is one");
         expect(block->digest == held_key().digest || block->swarm, "it is of something held");

@@ -2,6 +2,7 @@
 #include "exchange_net.hpp"
 
 #include "base/keys.hpp"
+#include "transfer/lease_wire.hpp"
 #include "transfer/proof.hpp"
 
 #include <doctest/doctest.h>
@@ -345,7 +346,7 @@ void Net::carry(Node&, CloseSession command) {
 void Net::carry(Node& node, SendClaim command) {
   at(now_ + config_.delay, [this, from = node.identity.node_id(), command = std::move(command)] {
     Node& to = node_of(command.to);
-    if (to.dead || to.frozen) return;
+    if (to.dead || to.frozen || (config_.drops_leases && decode_lease(command.payload))) return;
     to.exchange->handle_claim(now_, from, command.payload);
     pump(to);
   });

@@ -31,6 +31,7 @@ struct NetConfig {
   std::uint64_t seed = 1;
   double link_rate = 1e9;           ///< each node's uplink [bytes/s]
   double upstream_rate = 100e6;     ///< the origin's link, shared [bytes/s]
+  double connection_rate = 0;       ///< if set, of each request instead [bytes/s]
   bool upstream_in_blocks = false;  ///< as they arrive; else chunk by chunk
   Duration delay = std::chrono::microseconds(200);
   Duration announce_delay = std::chrono::milliseconds(50);
@@ -38,6 +39,7 @@ struct NetConfig {
   Duration commit_time = std::chrono::microseconds(300);
   std::uint32_t extents_in_flight = 1;
   std::size_t hash_lanes = 4;  ///< 1: processors with instructions for SHA
+  bool drops_leases = false;   ///< as nodes do that predate leases
 };
 
 /// How the origin answers.
@@ -49,6 +51,8 @@ struct Origin {
   Duration latency = std::chrono::milliseconds(5);  ///< until an answer's head
   std::uint64_t bytes_out = 0;
   std::uint64_t requests = 0;
+  std::uint64_t crawling_request =
+      0;                          ///< by its number, from 1 on: its body takes 100 times as long
   std::set<std::size_t> refused;  ///< nodes that get 401
 };
 
@@ -135,6 +139,7 @@ class Net {
     SwarmId swarm{};
     std::uint32_t next = 0, end = 0;
     std::uint64_t first_byte = 0;
+    bool crawls = false;
     bool canceled = false;
   };
   struct Node {

@@ -11,7 +11,7 @@ using namespace std::chrono_literals;
 
 void Net::carry(Node& node, StartFetch command) {
   ++origin_.requests;
-  Fetch fetch{.swarm = command.swarm};
+  Fetch fetch{.swarm = command.swarm, .crawls = origin_.requests == origin_.crawling_request};
   node.fetches[command.fetch] = fetch;
   at(now_ + origin_.latency, [this, &node, command] {
     if (!node.dead) start_fetch(node, command);
@@ -70,13 +70,16 @@ void Net::fetch_step(Node& node, FetchId id) {
   }
   const ChunkIndex chunk{it->second.next};
   const std::uint64_t bytes = partial->second.layout.chunk_size(chunk);
-  const TimePoint begin = std::max(now_, origin_free_);
+  const bool is_shared = config_.connection_rate == 0;
+  const double rate =
+      (is_shared ? config_.upstream_rate : config_.connection_rate) / (it->second.crawls ? 100 : 1);
+  const TimePoint begin = is_shared ? std::max(now_, origin_free_) : now_;
   for (std::uint64_t part = limits::block_bytes; config_.upstream_in_blocks && part < bytes;
        part += limits::block_bytes) {
-    at(begin + transmission(part, config_.upstream_rate) + config_.delay,
+    at(begin + transmission(part, rate) + config_.delay,
        [this, &node, id, chunk, part] { fetch_part(node, id, chunk, part); });
   }
-  origin_free_ = begin + transmission(bytes, config_.upstream_rate);
+  origin_free_ = begin + transmission(bytes, rate);
   at(origin_free_ + config_.delay, [this, &node, id, chunk, bytes] {
     if (node.dead || node.frozen) return;
     origin_.bytes_out += bytes;

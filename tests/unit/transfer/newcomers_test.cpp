@@ -116,7 +116,8 @@ TEST_SUITE("transfer/newcomers") {
     const ExchangeConfig config;
     FixedView view;
     Claims claims({.self = self.node_id()});
-    ExchangeContext context{config, self, view, claims, Prng(1)};
+    Leases leases(self.node_id(), {}, {});
+    ExchangeContext context{config, self, view, claims, leases, Prng(1)};
     Swarm swarm(context, SwarmId{1}, key, now);
     swarm.add_reader(now, ReaderId{1}, 0);
     swarm.extent_granted(now, ExtentIndex{1}, 1);
