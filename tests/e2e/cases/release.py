@@ -53,7 +53,7 @@ def builds():
 
 
 def execute(*words, env=None, text_in=None):
-    return subprocess.run(words, capture_output=True, text=True, timeout=60, input=text_in,
+    return subprocess.run(words, check=False, capture_output=True, text=True, timeout=60, input=text_in,
                           env={**clean_environment(), **(env or {})})
 
 
@@ -177,7 +177,7 @@ class Tour:
         wait_complete(self._node, self._image.digests)
 
     def ask_routes(self, openapi):
-        for path, method in re.findall(r"^  (/\S+):\n    (get|post):", openapi, re.M):
+        for path, method in re.findall(r"^  (/\S+):\n    (get|post):", openapi, re.MULTILINE):
             self.request(method.upper(), "OPS" + path.replace("{digest}", "LAYER"))
         for path in ("blobs/UNKNOWN", "blobs/nonsense", "nonsense"):
             self.request("GET", "OPS/api/v1/" + path)
@@ -214,7 +214,7 @@ class Tour:
 
     def scrape(self):
         for node in (self._node, self._other):
-            self.facts.update(re.findall(r"^# TYPE .*", http_get(node.ops + "/metrics").body.decode(), re.M))
+            self.facts.update(re.findall(r"^# TYPE .*", http_get(node.ops + "/metrics").body.decode(), re.MULTILINE))
             for name, labels, _ in node.metrics().samples:
                 shown = {key: "*" if key == "version" else value for key, value in sorted(labels.items())}
                 self.facts.add(f"metric {name}{shown}")
@@ -289,7 +289,7 @@ def render(chart, values):
 def chart_facts(name, manifests, values):
     """The objects that are made, and the values that reach them."""
     for document in manifests.split("\n---"):
-        if found := re.search(r"^kind: (\S+).*?^  name: (\S+)", document, re.M | re.S):
+        if found := re.search(r"^kind: (\S+).*?^  name: (\S+)", document, re.MULTILINE | re.DOTALL):
             yield f"{name}: {found[1]} {found[2]}"
     for value in re.findall(r'[:\[,] ?"?([^\s"{}\[\],]{3,})"?(?=[,\]}])', values):
         if value in manifests:
