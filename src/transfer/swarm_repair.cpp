@@ -24,6 +24,7 @@ constexpr Duration quiet_min = 100ms;
 constexpr Duration quiet_max = 250ms;
 constexpr Duration grace_when_awaited = 1s;   // a reader stands there
 constexpr Duration starves_after = 2s;        // then it is asked for, whatever may be on its way
+constexpr Duration lazy_starves = 250ms;      // the same for a lazy reader: a container is blocked
 constexpr std::size_t repairs_max = 2;        // chunks at a time
 constexpr std::size_t group_repairs_max = 8;  // a frame or two of each lack
 constexpr std::uint32_t missed_after = 2;  // chunks: their stripes go other ways, of other lengths
@@ -235,7 +236,10 @@ bool Swarm::is_overlong(TimePoint now, TimePoint since) const {
 
 bool Swarm::starves_reader(TimePoint now, ChunkIndex chunk) const {
   return std::ranges::any_of(readers_, [&](const auto& entry) {
-    return stands_at(entry.second, chunk) && is_overlong(now, entry.second.sure_since);
+    const Reader& reader = entry.second;
+    if (!stands_at(reader, chunk)) return false;
+    const bool is_lazy_late = reader.lazy && was_cold() && now - reader.sure_since >= lazy_starves;
+    return is_lazy_late || is_overlong(now, reader.sure_since);
   });
 }
 
