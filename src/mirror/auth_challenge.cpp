@@ -9,7 +9,6 @@
 
 #include <algorithm>
 #include <optional>
-#include <utility>
 
 namespace waggle::mirror {
 namespace {
@@ -139,21 +138,6 @@ Result<TokenResponse> parse_token_response(std::string_view json) {
     response.expires_in = std::chrono::seconds(static_cast<std::int64_t>(seconds));
   }
   return response;
-}
-
-std::string challenge_text(const AuthChallenge& challenge) {
-  std::string text = challenge.scheme == "basic" ? "Basic" : "Bearer";
-  char separator = ' ';
-  for (const char* name : {"realm", "service", "scope", "error"}) {
-    if (!challenge.parameters.contains(name)) continue;
-    text += std::exchange(separator, ',') + std::string(name) + "=\"";
-    for (const char c : challenge.parameter(name)) {
-      if (c == '"' || c == '\\') text += '\\';
-      text += c;
-    }
-    text += '"';
-  }
-  return text;
 }
 
 std::string basic_authorization(std::string_view username, std::string_view password) {

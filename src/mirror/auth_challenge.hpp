@@ -25,9 +25,6 @@ struct AuthChallenge {
 /// @source RFC 9110 sections 11.2, 11.6.1 and 5.6.4
 [[nodiscard]] Result<std::vector<AuthChallenge>> parse_challenges(std::string_view header);
 
-/// A Basic or Bearer challenge as a WWW-Authenticate value, with the parameters that clients use.
-[[nodiscard]] std::string challenge_text(const AuthChallenge& challenge);
-
 /// A token server's answer.
 struct TokenResponse {
   std::string token;

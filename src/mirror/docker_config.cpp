@@ -141,8 +141,8 @@ std::vector<Credential> DockerConfig::find_all(std::string_view registry,
       matches.push_back(&entry);
   }
   std::ranges::stable_sort(matches, std::greater(), [&](const Entry* entry) {
-    return std::tuple(ends_at_segment(entry->path, repository), entry->registry == wanted,
-                      entry->path.size());
+    return std::tuple(ends_at_segment(entry->path, repository),
+                      entry->registry.find('*') == std::string::npos, entry->path.size());
   });
   std::vector<Credential> credentials;
   for (const Entry* entry : matches) credentials.push_back(entry->credential);

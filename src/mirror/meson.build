@@ -1,5 +1,5 @@
 mirror_core_lib = static_library('waggle_mirror_core',
-  'access_table.cpp', 'auth_challenge.cpp', 'blob_url.cpp', 'cidr.cpp', 'content_source.cpp', 'docker_config.cpp', 'error.cpp', 'host_policy.cpp', 'image.cpp', 'oci.cpp', 'proxy.cpp', 'pull_hints.cpp', 'range.cpp', 'registry_endpoint.cpp', 'repeat_request.cpp', 'router.cpp', 'text.cpp', 'token_cache.cpp', 'upstream_body.cpp', 'upstream_failures.cpp', 'upstream_pauses.cpp', 'url.cpp',
+  'access_table.cpp', 'auth_challenge.cpp', 'blob_url.cpp', 'cidr.cpp', 'client_challenge.cpp', 'content_source.cpp', 'docker_config.cpp', 'error.cpp', 'host_policy.cpp', 'image.cpp', 'oci.cpp', 'proxy.cpp', 'pull_hints.cpp', 'range.cpp', 'registry_endpoint.cpp', 'repeat_request.cpp', 'router.cpp', 'text.cpp', 'token_cache.cpp', 'upstream_body.cpp', 'upstream_failures.cpp', 'upstream_pauses.cpp', 'url.cpp',
   implicit_include_directories: false, dependencies: [base_dep, boost_dep, json_dep])
 mirror_core_dep = declare_dependency(link_with: mirror_core_lib, dependencies: [base_dep, boost_dep])
 

@@ -4,6 +4,7 @@
 
 #include "base/async_driver.hpp"
 #include "base/limits.hpp"
+#include "mirror/client_challenge.hpp"
 #include "mirror/oci.hpp"
 #include "mirror/router.hpp"
 
@@ -60,6 +61,8 @@ class Answer final : private BlobAnswer {
       subject_ = subject_of(*route);
       co_await dispatch_readings(*route);
     }
+    if (served_.source && config_.upstream != nullptr)
+      config_.upstream->note_served(registry_, repository_);
     report();
   }
 
@@ -341,17 +344,23 @@ class Answer final : private BlobAnswer {
   [[nodiscard]] std::string challenge_after(error_code error) const {
     if (!is_unauthorized(error) || config_.upstream == nullptr || config_.access != nullptr)
       return {};
-    const auto& client = exchange_.request().client;
-    return config_.upstream->challenge_for_client(registry_, repository_, authorization(),
-                                                  !client || client->is_loopback());
+    const auto challenge = config_.upstream->last_challenge(registry_, repository_);
+    if (!challenge) return {};
+    const HttpRequest& request = exchange_.request();
+    return challenge_for_client(*challenge,
+                                {.user_agent = request.header("User-Agent"),
+                                 .authorization = request.header("Authorization"),
+                                 .is_local = !request.client || request.client->is_loopback()});
   }
 
   asio::awaitable<void> fail(error_code error) override {
     served_.source.reset();
     if (has_second_reading_) return leave_unanswered();
     // A refusal says more than the deadline that passed while others were asked.
-    if (error == MirrorError::timeout && reader_ != nullptr && !reader_->refused().empty())
+    if (error == MirrorError::timeout && reader_ != nullptr &&
+        (!reader_->refused().empty() || is_unauthorized(reader_->upstream_error()))) {
       error = reader_->upstream_error();
+    }
     if (std::string challenge = challenge_after(error); !challenge.empty())
       return deny({false, 401, std::move(challenge)}, error.message());
     const auto answer = oci_error_of(error, subject_);

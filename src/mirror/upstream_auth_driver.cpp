@@ -56,15 +56,14 @@ void UpstreamAuth::remember(const UpstreamRoute& route, const Origin& origin, Lo
   memory_[{route.registry, route.repository, origin}] = std::move(memory);
 }
 
-const AuthChallenge* UpstreamAuth::registry_challenge(const UpstreamRoute& route) const {
+std::optional<AuthChallenge> UpstreamAuth::registry_challenge(const std::string& registry,
+                                                              const std::string& repository) const {
   const Origin lowest{false, {}, 0};
-  for (auto it = memory_.lower_bound({route.registry, route.repository, lowest});
-       it != memory_.end(); ++it) {
-    const auto& [registry, repository, origin] = it->first;
-    if (registry != route.registry || repository != route.repository) break;
-    if (it->second.is_registry) return &it->second.challenge;
+  for (auto it = memory_.lower_bound({registry, repository, lowest}); it != memory_.end(); ++it) {
+    if (std::get<0>(it->first) != registry || std::get<1>(it->first) != repository) break;
+    if (it->second.is_registry) return it->second.challenge;
   }
-  return nullptr;
+  return std::nullopt;
 }
 
 std::string UpstreamAuth::ready_authorization(const UpstreamRoute& route,

@@ -47,7 +47,8 @@ class UpstreamAuth : public std::enable_shared_from_this<UpstreamAuth> {
   [[nodiscard]] const LoginMemory* memory(const UpstreamRoute& route, const Origin& origin) const;
   void remember(const UpstreamRoute& route, const Origin& origin, LoginMemory memory);
   /// The challenge of the registry itself, or of the one that its gateway redirects to.
-  [[nodiscard]] const AuthChallenge* registry_challenge(const UpstreamRoute& route) const;
+  [[nodiscard]] std::optional<AuthChallenge> registry_challenge(
+      const std::string& registry, const std::string& repository) const;
 
   /// The Authorization value for a login if it needs no request; else empty.
   [[nodiscard]] std::string ready_authorization(const UpstreamRoute& route,

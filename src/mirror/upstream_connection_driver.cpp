@@ -216,7 +216,7 @@ std::chrono::nanoseconds UpstreamConnection::read_patience() const {
   return std::max(std::chrono::nanoseconds(1), *head_deadline_ - std::chrono::steady_clock::now());
 }
 
-/// At least one byte, or 0 at the end of the stream; an unclean end of TLS is an error.
+/// At least one byte, or 0 at the end of the stream.
 asio::awaitable<Result<std::size_t>> UpstreamConnection::read_stream(MutableByteView buffer) {
   error_code failed;
   std::size_t count = 0;
@@ -235,7 +235,9 @@ asio::awaitable<Result<std::size_t>> UpstreamConnection::read_stream(MutableByte
   if (count > 0) got_bytes_ = true;
   if (count > 0 && tls_) has_responded_ = true;
   if (count > 0 && !canceled_) co_return count;
-  if (failed == asio::error::eof && !timed_out_ && !canceled_) co_return 0;
+  // Many servers close without TLS's close_notify. Lengths and digests show what is incomplete.
+  const bool has_ended = failed == asio::error::eof || failed == asio::ssl::error::stream_truncated;
+  if (has_ended && !timed_out_ && !canceled_) co_return 0;
   co_return explain(failed, MirrorError::short_body);
 }
 

@@ -89,21 +89,14 @@ boost::system::error_code UpstreamDriver::known_failure(const std::string& regis
   return services_->pool->permanent_failure(*route, route->endpoint.origin);
 }
 
-std::string UpstreamDriver::challenge_for_client(const std::string& registry,
-                                                 const std::string& repository,
-                                                 std::string_view sent, bool may_send_password) {
-  const auto route = services_->route(registry, repository, true);
-  const AuthChallenge* known = route ? services_->auth->registry_challenge(*route) : nullptr;
-  if (known == nullptr) return {};
-  AuthChallenge challenge = *known;
-  const bool has_own_tls = challenge.parameter("realm").starts_with("https:") &&
-                           (route->insecure || !route->trust.id.empty());
-  if (has_own_tls && may_send_password) challenge = {"basic", {{"realm", route->registry}}, {}};
-  if (challenge.scheme == "basic") return may_send_password ? challenge_text(challenge) : "";
-  // A client drops its token only when the challenge names an error.
-  challenge.parameters.erase("error");
-  if (!sent.empty()) challenge.parameters["error"] = "invalid_token";
-  return challenge_text(challenge);
+std::optional<AuthChallenge> UpstreamDriver::last_challenge(const std::string& registry,
+                                                            const std::string& repository) const {
+  return services_->auth->registry_challenge(canonical_registry(registry), repository);
+}
+
+void UpstreamDriver::note_served(const std::string& registry, const std::string& repository) {
+  services_->pool->failures.note_success(
+      repository_subject(canonical_registry(registry), repository));
 }
 
 void UpstreamDriver::on_failure(UpstreamFailures::Listener listener) {

@@ -7,6 +7,7 @@
 #include "base/digest.hpp"
 #include "base/error.hpp"
 #include "base/time.hpp"
+#include "mirror/auth_challenge.hpp"
 #include "mirror/range.hpp"
 #include "mirror/upstream_failures.hpp"
 
@@ -158,15 +159,12 @@ class UpstreamDriver {
   [[nodiscard]] boost::system::error_code known_failure(const std::string& registry,
                                                         const std::string& repository);
 
-  /// The WWW-Authenticate value that makes a client send its credential for a repository; empty
-  /// when the registry has not asked for one. It is the registry's own challenge, unless the
-  /// registry needs TLS settings that the client would not use for a mirror's token server: then it
-  /// is Basic, and this node requests the token.
-  /// @param sent  the client's Authorization, which did not help
-  /// @param may_send_password  the client's connection is safe for Basic
-  [[nodiscard]] std::string challenge_for_client(const std::string& registry,
-                                                 const std::string& repository,
-                                                 std::string_view sent, bool may_send_password);
+  /// What the registry last asked for when it refused the repository; nullopt when it has not.
+  [[nodiscard]] std::optional<AuthChallenge> last_challenge(const std::string& registry,
+                                                            const std::string& repository) const;
+
+  /// A client was served from the repository, so no credential is missing for it.
+  void note_served(const std::string& registry, const std::string& repository);
 
   /// Called once for each new failure that makes clients fall back.
   void on_failure(UpstreamFailures::Listener listener);

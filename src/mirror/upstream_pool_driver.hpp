@@ -23,7 +23,7 @@ namespace waggle::mirror {
 class UpstreamPool : public std::enable_shared_from_this<UpstreamPool> {
  public:
   static constexpr Duration permanent_failure_for = std::chrono::seconds(10);
-  static constexpr Duration slow_failure_for = std::chrono::seconds(60);
+  static constexpr Duration slow_failure_for = std::chrono::minutes(10);
   static constexpr Duration recheck_wait = std::chrono::milliseconds(250);
   static constexpr std::size_t failed_origins_max = 256;  ///< beyond: all are forgotten
 

@@ -246,16 +246,12 @@ class RunningRequest {
     return head;
   }
 
-  [[nodiscard]] std::string repository_subject() const {
-    return route_.registry + "/" + route_.repository;
-  }
   [[nodiscard]] std::string credential_subject() const { return route_.registry + " credential"; }
 
   void note_accepted() {
     logins_->accepted();
     logged_in_ = logged_in_ || !logins_->authorization().empty();
     UpstreamFailures& failures = services_.pool->failures;
-    if (logins_->challenged()) failures.note_success(repository_subject());
     if (logins_->owner() == Login::Owner::node) {
       failures.note_success(credential_subject());
     } else if (logins_->node_credential_refused()) {
@@ -267,7 +263,7 @@ class RunningRequest {
     if (logins_->node_credential_refused()) return note_credential_refused();
     if (route_.repository.empty()) return;
     services_.pool->failures.note(
-        steady_now(), repository_subject(),
+        steady_now(), repository_subject(route_.registry, route_.repository),
         {UpstreamFailure::Kind::credential_needed, route_.registry, route_.repository,
          "the registry answers " + std::to_string(status) +
              " and this node has no credential with access; the client is asked for its own"});

@@ -35,6 +35,12 @@ struct UpstreamServices {
                                             const std::string& repository, bool as_node) const;
 };
 
+/// The subject under which UpstreamFailures keeps a repository's missing credential.
+[[nodiscard]] inline std::string repository_subject(const std::string& registry,
+                                                    const std::string& repository) {
+  return registry + "/" + repository;
+}
+
 /// @param method  "GET" or "HEAD"
 [[nodiscard]] std::unique_ptr<UpstreamRequest> make_upstream_request(UpstreamServices services,
                                                                      std::string method,

@@ -40,6 +40,12 @@ FetchEnd::Kind kind_of(const boost::system::error_code& error) {
   return mirror::is_permanent(error) ? FetchEnd::Kind::unauthorized : FetchEnd::Kind::failed;
 }
 
+/// Some servers refuse every range, or one that ends beyond the content, but send the whole.
+bool refuses_range(const mirror::UpstreamHead& head) {
+  const bool is_empty = head.content_range && head.content_range->total == 0U;
+  return head.status == 400 || head.status == 501 || (head.status == 416 && !is_empty);
+}
+
 /// Never more of a client's URL than its host: the rest may hold a signature.
 std::string host_of(const FetchTarget& target) {
   if (!target.url) return target.registry;
@@ -228,10 +234,14 @@ asio::awaitable<Result<mirror::UpstreamHead>> FetchDriver::ask(std::shared_ptr<F
   mirror::UpstreamTarget target = fetch->target.upstream(fetch->command.key.digest);
   if (fetch->target.kind == mirror::BlobRequest::Kind::blob)
     target.range = mirror::RangeSpec{mirror::RangeSpec::Kind::closed, range.first, range.last, 0};
-  fetch->request = mirror::get_sized(upstream_, std::move(target), fetch->target.expected_size);
-  auto head = co_await fetch->request->start();
-  count_answer(metrics_, head);
-  co_return head;
+  while (true) {
+    fetch->request = mirror::get_sized(upstream_, target, fetch->target.expected_size);
+    auto head = co_await fetch->request->start();
+    count_answer(metrics_, head);
+    const bool is_first_range = target.range && range.first == 0;
+    if (fetch->canceled || !is_first_range || !head || !refuses_range(*head)) co_return head;
+    target.range.reset();
+  }
 }
 
 // The head of the first way that is not denied. Each is asked once.

@@ -8,6 +8,7 @@
 #include <spdlog/spdlog.h>
 #include <boost/asio/co_spawn.hpp>
 #include <boost/asio/detached.hpp>
+#include <boost/asio/steady_timer.hpp>
 
 #include <algorithm>
 #include <utility>
@@ -17,6 +18,14 @@ namespace {
 
 namespace asio = boost::asio;
 using mirror::MirrorError;
+
+/// A known tag's lookup that failed within `retried_within` is repeated before it counts as an
+/// outage.
+constexpr unsigned outage_retries = 2;
+constexpr Duration retry_delay = std::chrono::milliseconds(50);
+/// After a timeout the pool gives up early while it still connects: that attempt gets time to end.
+constexpr Duration slow_retry_delay = std::chrono::milliseconds(500);
+constexpr Duration retried_within = std::chrono::seconds(1);
 
 /// The registry did not answer, or reported trouble of its own. Any other answer is final.
 bool is_outage(const boost::system::error_code& error) {
@@ -82,7 +91,17 @@ asio::awaitable<void> TagResolver::run(std::shared_ptr<Lookup> lookup) {
   const mirror::HeadObserver count = [&metrics = deps_.metrics, alive](const auto& head) {
     if (*alive) count_answer(metrics, head);
   };
-  const auto result = co_await mirror::look_up_tag(deps_.upstream, target, count);
+  auto result = co_await mirror::look_up_tag(deps_.upstream, target, count);
+  // One lost response must not bring an old image back.
+  for (unsigned retry = 0; retry < outage_retries && lookup->known_before; ++retry) {
+    if (!*alive || result || !is_outage(result.error()) || lookup->waiting.empty()) break;
+    if (steady_now() - lookup->began > retried_within) break;
+    const bool is_slow =
+        result.error() == MirrorError::timeout || result.error() == MirrorError::resolve_failed;
+    asio::steady_timer delay(strand_, is_slow ? slow_retry_delay : retry_delay);
+    co_await delay.async_wait(no_throw);
+    if (*alive) result = co_await mirror::look_up_tag(deps_.upstream, target, count);
+  }
   if (!*alive) co_return;
   const auto entry = running_.find(lookup_key(lookup->request));
   if (entry != running_.end() && entry->second == lookup) running_.erase(entry);

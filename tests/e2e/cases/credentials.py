@@ -87,7 +87,7 @@ def _(context):
     real.serve, real.requests = registry.serve, registry.requests
     real.filters.append(TokenAuth(real, dict([ANN]), public=[]))
     password = write_file(os.path.join(context.scratch.path, "password"), "wrong\n")
-    node = context.cluster(registry, 1, {"upstream": {"allow_local": [real.host], "registries": {
+    node = context.cluster(registry, 1, {"log": {"level": "trace"}, "upstream": {"allow_local": [real.host], "registries": {
         HOST: {"username": "node", "password_file": password}}}}).nodes[0]
     client = containerd_behind(context, node, registry)
     kinds = {"basic": BasicAuth(dict([ANN])), "ecr": BasicAuth(dict([ANN]), wrong_status=403),
@@ -100,7 +100,11 @@ def _(context):
         client.pull_by_cri(image, ":v1", ANN)
         client.verify(image)
         expect_only_waggle_fetched(registry, image, kind)
-    expect(ANN[1] not in node.log(), "the log holds the password")
+    for directory, _, names in os.walk(node.home):
+        for path in filter(os.path.isfile, [node.process.log, *(os.path.join(directory, name) for name in names)]):
+            with open(path, "rb") as file:
+                content = file.read()
+            expect(ANN[1].encode() not in content and basic(*ANN).encode() not in content, f"{path} holds the secret")
 
 
 @case("the pull secret is used at a registry whose token server has a private CA")
@@ -114,6 +118,42 @@ def _(context):
                f'server = "{registry.endpoint}"\nca = "{authority.certificate}"\n[host."{node.mirror}"]\n')
     client.pull_by_cri(image, ":v1", ANN)
     expect_only_waggle_fetched(registry, image, "a private CA")
+
+
+@case("sharing goes on when the token for a pull secret expires in the middle of a layer")
+def _(context):
+    registry, image = mock_with_image(context, 40 * MIB)
+    auth = TokenAuth(registry, dict([ANN]), public=[])
+    expired = []
+
+    def expire_once(request, proceed):
+        if request.path.endswith(image.biggest.digest) and not expired:
+            expired.append(auth.tokens.clear())
+        return proceed(request)
+    registry.filters += [auth, expire_once]
+    nodes = context.cluster(registry, 2).nodes
+    clients = [CONTAINERD(context.scratch, node.name).start() for node in nodes]
+    for node, client in zip(nodes, clients):
+        client.use_mirror(node.mirror, registry.endpoint)
+    with concurrent.futures.ThreadPoolExecutor(2) as pool:
+        list(pool.map(lambda client: client.pull_by_cri(image, ":v1", ANN), clients))
+    for client in clients:
+        client.verify(image)
+    expect(expired, "no token expired")
+    expect_only_waggle_fetched(registry, image, "an expired token")
+
+
+@case("a client other than containerd gets the registry's own challenge, and its token is used")
+def _(context):
+    registry, image = mock_with_image(context)
+    registry.filters.append(TokenAuth(registry, dict([ANN]), public=[]))
+    node = context.cluster(registry, 1).nodes[0]
+    blob = "blobs/" + image.biggest.digest
+    answer, direct = ask(node, image, blob), http_get(f"{registry.endpoint}/v2/{image.repo}/{blob}")
+    expect_equal((answer.status, answer.headers["www-authenticate"]), (401, direct.headers["www-authenticate"]), blob)
+    issued = http_get(f"{registry.endpoint}/token?scope=repository:{image.repo}:pull", {"Authorization": basic(*ANN)})
+    answer = ask(node, image, blob, headers={"Authorization": "Bearer " + json.loads(issued.body)["token"]})
+    expect_equal((answer.status, len(answer.body)), (200, image.biggest.size), "with the token")
 
 
 @case("one caller's token resolves no tag for another, and storage never sees a credential")

@@ -19,7 +19,7 @@ from harness.mock_pulls import (
     upstream_findings,
     write_file,
 )
-from harness.mock_registry import Authority, MockRegistry, error
+from harness.mock_registry import ODDITIES, Authority, MockRegistry, error
 from harness.namespace import DNS_ADDRESS, LyingDns, enter_private_network
 from harness.process import wait_for
 
@@ -76,6 +76,16 @@ def _(context):
     registry.requests.clear()
     containerd_behind(context, node, registry).pull(None, image, reference=":v1")
     expect_only_waggle_fetched(registry, image, "mutual TLS")
+
+
+@case("a body that ends when a TLS connection is closed without close_notify is complete")
+def _(context):
+    authority = Authority(context.scratch)
+    registry, image = mock_with_image(context, tls=authority.issue("registry", "127.0.0.1"))
+    ODDITIES["manifests ended by closing"](registry)
+    node = context.cluster(registry, 1, {"upstream": {"registries": {HOST: {"ca_file": authority.certificate}}}}).nodes[0]
+    expect_equal(resolved(node, image), image.top.digest, "the tag")
+    http_pull(node.mirror, image)
 
 
 @case("a 429 without Retry-After gets five attempts, then the client falls back")

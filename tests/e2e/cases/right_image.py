@@ -124,6 +124,9 @@ def _(context):
     registry.filters = [lambda *_: error(502, "UNAVAILABLE")]
     expect_equal(resolved(node, image), image.top.digest, "an outage")
     wait_for(lambda: log_lines(node, f"{HOST}/team/app:v1", "last known image"), 5, "the log names the tag")
+    moved, blips = new_image(context, registry), [error(503, "UNAVAILABLE"), None]
+    registry.filters = [lambda request, proceed: blips.pop() if blips else proceed(request)]
+    expect_equal(resolved(node, moved), moved.top.digest, "a closed connection and one 503")
 
 
 @case("a later observation of a tag wins over one from a node whose clock is a day ahead")

@@ -311,6 +311,10 @@ def _no_ranges(registry):
     registry.filters.append(ignore_range)
 
 
+def _ranges_refused(registry):
+    registry.filters.append(lambda request, proceed: Response(416) if "range" in request.headers else proceed(request))
+
+
 def _once(where, response):
     """An oddity that gives `response` to each kind of client's first request for each path."""
     def install(registry):
@@ -378,6 +382,7 @@ ODDITIES = {
     "chunked blobs": _changes("/blobs/", framing="chunked"),
     "chunked blobs without ranges": _all(_changes("/blobs/", framing="chunked"), _no_ranges),
     "no ranges": _no_ranges,
+    "ranges refused": _ranges_refused,
     "anonymous token": _anonymous_token,
     "redirecting token server": _token_redirect,
     "blobs on object storage": _all(_anonymous_token, _storage_redirect),

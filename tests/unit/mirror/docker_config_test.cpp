@@ -58,4 +58,35 @@ TEST_SUITE("mirror/docker_config") {
     for (const char* text : {"", "credentials not found", R"({"Username": "u"})", "[]"})
       CHECK(parse_helper_answer(text).error() == MirrorError::no_credential);
   }
+
+  TEST_CASE("a wildcard stands for one label, ports must be equal, and every match is offered") {
+    const auto config = DockerConfig::parse(R"({"auths":{
+      "*.r.test":{"username":"any","password":"p"},
+      "eu.r.test:443":{"username":"eu","password":"p"},
+      "https://eu.r.test/v2/team":{"username":"team","password":"p"}}})");
+    std::vector<std::string> users;
+    for (const auto& credential : config->find_all("eu.r.test", "team/app"))
+      users.push_back(credential.username);
+    CHECK(users == std::vector<std::string>{"team", "eu", "any"});
+    for (const char* registry : {"r.test", "a.b.r.test", "eu.r.test:5000", "eu.r.test.evil"})
+      CHECK_MESSAGE(config->find_all(registry, "team/app").empty(), registry);
+  }
+
+  TEST_CASE("a .dockercfg without `auths`, and a registry token, are read") {
+    CHECK(DockerConfig::parse(R"({"r.test":{"auth":"dXNlcjpwYTpzcw=="}})")
+              ->find("r.test", "x")
+              ->username == "user");
+    CHECK(DockerConfig::parse(R"({"auths":{"r.test":{"registrytoken":"t"}}})")
+              ->find("r.test", "x")
+              ->registry_token == "t");
+    CHECK(DockerConfig::parse(R"({"auths":{"r.test":{"registrytoken":"t\r\nA: b"}}})")->size() ==
+          0);
+  }
+
+  TEST_CASE("a client's Authorization is Basic, Bearer, or no credential") {
+    CHECK(parse_authorization("basic dXNlcjpwYTpzcw==") == Credential{"user", "pa:ss", "", ""});
+    CHECK(parse_authorization("Bearer abc") == Credential{"", "", "", "abc"});
+    for (const char* value : {"", "Bearer ", "Basic !", "Negotiate abc"})
+      CHECK_FALSE(parse_authorization(value));
+  }
 }

@@ -106,4 +106,22 @@ TEST_SUITE("mirror/router") {
     CHECK_FALSE(is_tag("a/b"));
     CHECK_FALSE(is_tag("-a"));
   }
+
+  TEST_CASE("without ns, a first segment that looks like a host may name the registry") {
+    const auto named = [](const std::string& name) {
+      return route_oci("GET", "/v2/" + name + "/tags/list?n=1").value();
+    };
+    CHECK(named("team/app").path_registry.empty());
+    CHECK(named("ghcr.io").path_registry.empty());
+    CHECK(named("localhost/app").path_registry == "localhost");
+    CHECK(named("r.test_5000/app").path_registry == "r.test:5000");
+    const Route moved = at_path_registry(named("ghcr.io/team/app"));
+    CHECK(moved.registry == "ghcr.io");
+    CHECK(moved.repository == "team/app");
+    CHECK(moved.forward_target == "/v2/team/app/tags/list?n=1");
+    CHECK(named("r.test:5000/app").registry == "r.test:5000");  // no repository has a colon
+    CHECK(route_oci("GET", "/v2/ghcr.io/app/tags/list?ns=a.test")->path_registry.empty());
+    CHECK(route_oci("GET", "/v2/r.test:5000/app/tags/list?ns=a.test").error() ==
+          MirrorError::name_invalid);
+  }
 }

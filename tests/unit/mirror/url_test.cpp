@@ -65,4 +65,9 @@ TEST_SUITE("mirror/url") {
     CHECK(encode_component("repository:a/b:pull,push ~-._") ==
           "repository%3Aa%2Fb%3Apull%2Cpush%20~-._");
   }
+
+  TEST_CASE("characters that a Location leaves unescaped are escaped, and escapes are kept") {
+    const auto next = Url::parse("https://r.test/a")->resolve("/b c?acl=x|y&sig=a%2Fb");
+    CHECK(next->target == "/b%20c?acl=x%7Cy&sig=a%2Fb");
+  }
 }
