@@ -3,6 +3,7 @@
 set -e
 
 waggle containerd revert >/dev/null || true
+waggle registries revert >/dev/null || true
 waggle overlaybd revert >/dev/null || true
 if [ -d /run/systemd/system ]; then systemctl disable --quiet --now waggled.socket waggled.service; fi
 if [ -f /etc/waggle/made-at-install ]; then rm -f "$(cat /etc/waggle/made-at-install)"; fi
