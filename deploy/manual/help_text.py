@@ -35,7 +35,7 @@ _ENTRY = re.compile(r"^  (\S.*?)(?:\s{2,}(\S.*))?$")
 
 def _entry(head, text):
     names, _, rest = head.partition(" ")
-    value = re.match(r"[A-Z]+", rest)
+    value = re.match(r"[A-Z]+\b", rest)
     default = re.search(r"=([^\s()=]+)(?: \(Env:\w+\))?$", rest)
     choices = re.search(r"\{(.*?)\}", rest)
     return Entry(names.split(","), text, value.group() if value else "", default.group(1) if default else "",
