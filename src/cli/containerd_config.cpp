@@ -1,7 +1,7 @@
 // From the TOML tree to the few values that matter.
 #include "cli/containerd_config.hpp"
 
-#include "cli/toml_document.hpp"
+#include "mirror/toml_document.hpp"
 
 #include <fmt/format.h>
 
@@ -14,7 +14,7 @@ namespace {
 constexpr const char* images_plugin = "io.containerd.cri.v1.images";
 constexpr const char* cri_plugin = "io.containerd.grpc.v1.cri";
 
-std::vector<std::string> strings_of(const TomlValue& array) {
+std::vector<std::string> strings_of(const mirror::TomlValue& array) {
   std::vector<std::string> strings;
   if (!array.is_array()) return strings;
   for (const auto& item : array) {
@@ -23,42 +23,45 @@ std::vector<std::string> strings_of(const TomlValue& array) {
   return strings;
 }
 
-int version_of(const TomlValue& file, int otherwise) {
-  const auto& version = member(file, "version");
+int version_of(const mirror::TomlValue& file, int otherwise) {
+  const auto& version = mirror::toml_member(file, "version");
   return version.is_number_integer() ? version.get<int>() : otherwise;
 }
 
 /// The image settings of one file in the layout of version 3; null if it has no CRI section.
-TomlValue image_settings(const TomlValue& file, int version) {
-  const auto& plugins = member(file, "plugins");
-  TomlValue settings = member(plugins, images_plugin);
+mirror::TomlValue image_settings(const mirror::TomlValue& file, int version) {
+  const auto& plugins = mirror::toml_member(file, "plugins");
+  mirror::TomlValue settings = mirror::toml_member(plugins, images_plugin);
   if (version >= 3) return settings;
-  const auto& cri = member(plugins, member(plugins, cri_plugin).is_null() ? "cri" : cri_plugin);
+  const auto& cri = mirror::toml_member(
+      plugins, mirror::toml_member(plugins, cri_plugin).is_null() ? "cri" : cri_plugin);
   if (!cri.is_object()) return settings;
-  if (!settings.is_object()) settings = TomlValue::object();
-  const auto take = [&](const TomlValue& table, const char* key) {
-    if (!member(table, key).is_null()) settings[key] = member(table, key);
+  if (!settings.is_object()) settings = mirror::TomlValue::object();
+  const auto take = [&](const mirror::TomlValue& table, const char* key) {
+    if (!mirror::toml_member(table, key).is_null()) settings[key] = mirror::toml_member(table, key);
   };
   for (const char* key : {"registry", "max_concurrent_downloads", "image_pull_with_sync_fs"})
     take(cri, key);
   for (const char* key : {"disable_snapshot_annotations", "discard_unpacked_layers"})
-    take(member(cri, "containerd"), key);
+    take(mirror::toml_member(cri, "containerd"), key);
   return settings;
 }
 
-bool has_entries(const TomlValue& table) { return table.is_object() && !table.empty(); }
+bool has_entries(const mirror::TomlValue& table) { return table.is_object() && !table.empty(); }
 
 /// containerd falls back to local pulls when a setting is one that the transfer service lacks.
 /// @source containerd internal/cri/config: CheckLocalImagePullConfigs
-bool pulls_locally(const TomlValue& settings) {
-  const auto& registry = member(settings, "registry");
-  const auto& downloads = member(settings, "max_concurrent_downloads");
-  return member(settings, "use_local_image_pull") == true ||
-         member(settings, "disable_snapshot_annotations") == false ||
-         member(settings, "discard_unpacked_layers") == true ||
-         member(settings, "image_pull_with_sync_fs") == true ||
-         (downloads.is_number() && downloads != 3) || has_entries(member(registry, "mirrors")) ||
-         has_entries(member(registry, "configs")) || has_entries(member(registry, "auths"));
+bool pulls_locally(const mirror::TomlValue& settings) {
+  const auto& registry = mirror::toml_member(settings, "registry");
+  const auto& downloads = mirror::toml_member(settings, "max_concurrent_downloads");
+  return mirror::toml_member(settings, "use_local_image_pull") == true ||
+         mirror::toml_member(settings, "disable_snapshot_annotations") == false ||
+         mirror::toml_member(settings, "discard_unpacked_layers") == true ||
+         mirror::toml_member(settings, "image_pull_with_sync_fs") == true ||
+         (downloads.is_number() && downloads != 3) ||
+         has_entries(mirror::toml_member(registry, "mirrors")) ||
+         has_entries(mirror::toml_member(registry, "configs")) ||
+         has_entries(mirror::toml_member(registry, "auths"));
 }
 
 /// Since 2.2 an empty config_path means containerd's directory followed by Docker's.
@@ -105,28 +108,28 @@ ContainerdConfig parse_containerd_config(std::string_view text,
                                          const std::vector<std::string>& imported,
                                          ContainerdRelease release) {
   ContainerdConfig config;
-  std::vector<TomlDocument> files{parse_toml(text)};
-  for (const auto& other : imported) files.push_back(parse_toml(other));
+  std::vector<mirror::TomlDocument> files{mirror::parse_toml(text)};
+  for (const auto& other : imported) files.push_back(mirror::parse_toml(other));
   config.problem = files.front().problem;
   config.version = version_of(files.front().root, 1);
-  config.imports = strings_of(member(files.front().root, "imports"));
+  config.imports = strings_of(mirror::toml_member(files.front().root, "imports"));
   config.release = config.version >= 3 && release.generation < 2 ? recent_containerd : release;
 
-  TomlValue settings = TomlValue::object();
+  mirror::TomlValue settings = mirror::TomlValue::object();
   for (const auto& file : files) {
-    if (auto root = string_member(file.root, "root"); !root.empty()) config.root = root;
-    if (auto state = string_member(file.root, "state"); !state.empty()) config.state = state;
+    if (auto root = mirror::toml_string(file.root, "root"); !root.empty()) config.root = root;
+    if (auto state = mirror::toml_string(file.root, "state"); !state.empty()) config.state = state;
     const auto more = image_settings(file.root, version_of(file.root, 1));
     if (!more.is_object()) continue;
     // In 1.x an imported file replaces a plugin's whole section; 2.x merges key by key.
-    if (config.release.generation == 1) settings = TomlValue::object();
+    if (config.release.generation == 1) settings = mirror::TomlValue::object();
     settings.merge_patch(more);
   }
-  const auto& registry = member(settings, "registry");
-  const auto config_path = string_member(registry, "config_path");
+  const auto& registry = mirror::toml_member(settings, "registry");
+  const auto config_path = mirror::toml_string(registry, "config_path");
   config.config_paths = split_paths(config_path);
   config.config_path_has_colon = config_path.find(':') != std::string::npos;
-  config.has_mirrors = has_entries(member(registry, "mirrors"));
+  config.has_mirrors = has_entries(mirror::toml_member(registry, "mirrors"));
   config.pulls_locally = pulls_locally(settings);
   return config;
 }
@@ -187,14 +190,15 @@ std::vector<std::string> missing_settings(const ContainerdConfig& config, const 
 }
 
 HostsFile parse_hosts_toml(std::string_view text) {
-  auto document = parse_toml(text);
-  HostsFile file{string_member(document.root, "server"), {}, document.problem};
-  const auto& hosts = member(document.root, "host");
+  auto document = mirror::parse_toml(text);
+  HostsFile file{mirror::toml_string(document.root, "server"), {}, document.problem};
+  const auto& hosts = mirror::toml_member(document.root, "host");
   if (!hosts.is_object()) return file;
   for (const auto& [key, table] : hosts.items()) {
     if (!table.is_object()) continue;
     // A table that only its subtables define begins where the first of them does.
-    HostEntry host{key, strings_of(member(table, "capabilities")), document.lines[{"host", key}]};
+    HostEntry host{key, strings_of(mirror::toml_member(table, "capabilities")),
+                   document.lines[{"host", key}]};
     while (host.url.ends_with('/')) host.url.pop_back();
     file.hosts.push_back(std::move(host));
   }

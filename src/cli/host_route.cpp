@@ -1,8 +1,9 @@
 // containerd uses a directory's hosts.toml if it is valid, else its *.crt, *.cert and *.key files.
 // containerd 1.x also rejects a file without a `host` table, which waggle's table would make valid.
 #include "cli/host_route.hpp"
+#include "mirror/text.hpp"
 
-#include "cli/toml_document.hpp"
+#include "mirror/toml_document.hpp"
 
 #include <fmt/format.h>
 
@@ -12,11 +13,11 @@ namespace waggle::cli {
 namespace {
 
 bool names_files(const std::string& key) {
-  return lower_case(key) == "ca" || lower_case(key) == "client";
+  return mirror::to_lower(key) == "ca" || mirror::to_lower(key) == "client";
 }
 
 /// `value` with each path in it resolved against `base`.
-TomlValue with_base(TomlValue value, const std::string& base) {
+mirror::TomlValue with_base(mirror::TomlValue value, const std::string& base) {
   if (value.is_string() && !value.get<std::string>().starts_with('/'))
     return base + "/" + value.get<std::string>();
   if (value.is_array()) {
@@ -25,36 +26,38 @@ TomlValue with_base(TomlValue value, const std::string& base) {
   return value;
 }
 
-void collect_paths(const TomlValue& value, std::vector<std::string>& paths) {
+void collect_paths(const mirror::TomlValue& value, std::vector<std::string>& paths) {
   if (value.is_string()) paths.push_back(value.get<std::string>());
   if (!value.is_array()) return;
   for (const auto& item : value) collect_paths(item, paths);
 }
 
 /// The settings of one host, or the top-level ones, one per line.
-std::string format_settings(const TomlValue& table, const std::string& base,
+std::string format_settings(const mirror::TomlValue& table, const std::string& base,
                             const std::string& indent) {
   std::string text;
   for (const auto& [key, value] : table.items()) {
-    if (lower_case(key) == "host") continue;
-    text += indent + format_toml_line(key, names_files(key) ? with_base(value, base) : value);
+    if (mirror::to_lower(key) == "host") continue;
+    text +=
+        indent + mirror::format_toml_line(key, names_files(key) ? with_base(value, base) : value);
   }
   return text;
 }
 
-std::string format_host(const std::string& url, const TomlValue& table, const std::string& base) {
-  return "[host." + format_toml(url) + "]\n" + format_settings(table, base, "  ");
+std::string format_host(const std::string& url, const mirror::TomlValue& table,
+                        const std::string& base) {
+  return "[host." + mirror::format_toml(url) + "]\n" + format_settings(table, base, "  ");
 }
 
 /// `ca` and `client` for the Docker-style certificate files among `files`.
-TomlValue certificate_settings(const std::vector<std::string>& files) {
-  TomlValue settings = TomlValue::object();
+mirror::TomlValue certificate_settings(const std::vector<std::string>& files) {
+  mirror::TomlValue settings = mirror::TomlValue::object();
   for (const auto& name : files) {
     if (name.ends_with(".crt")) settings["ca"].push_back(name);
     if (!name.ends_with(".cert")) continue;
     const std::string key = name.substr(0, name.size() - 5) + ".key";
     const bool has_key = std::find(files.begin(), files.end(), key) != files.end();
-    settings["client"].push_back(TomlValue::array({name, has_key ? key : name}));
+    settings["client"].push_back(mirror::TomlValue::array({name, has_key ? key : name}));
   }
   return settings;
 }
@@ -65,7 +68,7 @@ std::string address_of(std::string url) {
   for (const std::string_view suffix : {"/", "/v2", ":443"}) {
     if (url.ends_with(suffix)) url.resize(url.size() - suffix.size());
   }
-  return url == "docker.io" ? "registry-1.docker.io" : lower_case(url);
+  return url == "docker.io" ? "registry-1.docker.io" : mirror::to_lower(url);
 }
 
 bool is_loopback(const std::string& registry) {
@@ -79,24 +82,24 @@ std::string default_server(const std::string& registry) {
   return (is_loopback(registry) ? "http://" : "https://") + registry;
 }
 
-std::string invalid_host_setting(const TomlValue& host, ContainerdRelease release) {
+std::string invalid_host_setting(const mirror::TomlValue& host, ContainerdRelease release) {
   if (!host.is_object()) return "a host is not a table";
   for (const char* key : {"skip_verify", "override_path"}) {
-    if (!member(host, key).is_null() && !member(host, key).is_boolean())
+    if (!mirror::toml_member(host, key).is_null() && !mirror::toml_member(host, key).is_boolean())
       return fmt::format("{} is not true or false", key);
   }
   for (const char* key : {"ca", "client"}) {
-    const auto& value = member(host, key);
+    const auto& value = mirror::toml_member(host, key);
     if (!value.is_null() && !value.is_string() && !value.is_array())
       return fmt::format("{} is not a path or a list", key);
   }
-  const auto& capabilities = member(host, "capabilities");
+  const auto& capabilities = mirror::toml_member(host, "capabilities");
   if (!capabilities.is_null() && !capabilities.is_array()) return "capabilities is not a list";
   for (const auto& item : capabilities) {
-    const auto name = item.is_string() ? lower_case(item.get<std::string>()) : "";
+    const auto name = item.is_string() ? mirror::to_lower(item.get<std::string>()) : "";
     const bool is_known = name == "pull" || name == "resolve" || name == "push" ||
                           (name == "referrers" && release.generation != 1);
-    if (!is_known) return "unknown capability " + format_toml(item);
+    if (!is_known) return "unknown capability " + mirror::format_toml(item);
   }
   return {};
 }
@@ -110,7 +113,7 @@ class RouteReader {
         registry_(registry_of(registry)),
         release_(tree.release),
         text_(directory.original_text()),
-        document_(parse_toml(text_)),
+        document_(mirror::parse_toml(text_)),
         certificates_(certificate_settings(directory.files)) {}
 
   [[nodiscard]] HostRoute read(const std::string& mirror_url, bool as_copy) const {
@@ -125,7 +128,7 @@ class RouteReader {
       return route;
     }
     if (as_copy) route.extras.keys = format_settings(document_.root, base_, "");
-    const auto& hosts = member(document_.root, "host");
+    const auto& hosts = mirror::toml_member(document_.root, "host");
     for (const auto& [url, table] : hosts.items()) {
       if (address_of(url) == address_of(mirror_url)) continue;
       if (as_copy) route.extras.tables += format_host(url, table, base_);
@@ -139,15 +142,15 @@ class RouteReader {
   }
 
  private:
-  [[nodiscard]] std::string server() const { return string_member(document_.root, "server"); }
+  [[nodiscard]] std::string server() const { return mirror::toml_string(document_.root, "server"); }
 
-  void note_host(const std::string& url, const TomlValue& table, HostRoute& route) const {
+  void note_host(const std::string& url, const mirror::TomlValue& table, HostRoute& route) const {
     if (address_of(url) == address_of(registry_)) return;
     route.other_hosts.push_back(url);
-    const auto& capabilities = member(table, "capabilities");
+    const auto& capabilities = mirror::toml_member(table, "capabilities");
     route.others_resolve_tags |=
         capabilities.empty() ||
-        lower_case(capabilities.dump()).find("\"resolve\"") != std::string::npos;
+        mirror::to_lower(capabilities.dump()).find("\"resolve\"") != std::string::npos;
   }
 
   /// True if the top-level settings name every Docker-style certificate file.
@@ -164,10 +167,10 @@ class RouteReader {
   /// 2.x follows the file.
   void keep_route_of_containerd_1(HostRoute& route) const {
     const bool has_default_server =
-        server().empty() ||
-        (address_of(server()) == address_of(registry_) && !is_loopback(registry_) &&
-         !server().starts_with("http:") && member(document_.root, "capabilities").is_null() &&
-         member(document_.root, "override_path") != true);
+        server().empty() || (address_of(server()) == address_of(registry_) &&
+                             !is_loopback(registry_) && !server().starts_with("http:") &&
+                             mirror::toml_member(document_.root, "capabilities").is_null() &&
+                             mirror::toml_member(document_.root, "override_path") != true);
     if (!directory_.names_missing_file) {
       if (has_default_server && names_all_certificates()) return;
       if (document_.root.empty()) {
@@ -175,7 +178,7 @@ class RouteReader {
         return;
       }
       if (registry_ != default_host && (has_default_server || release_.generation == 1)) {
-        TomlValue settings = certificates_;
+        mirror::TomlValue settings = certificates_;
         if (is_loopback(registry_)) settings["skip_verify"] = true;
         route.extras.tables = format_host(default_server(registry_), settings, base_);
         return;
@@ -193,8 +196,8 @@ class RouteReader {
   std::string registry_;
   ContainerdRelease release_;
   std::string text_;
-  TomlDocument document_;
-  TomlValue certificates_;
+  mirror::TomlDocument document_;
+  mirror::TomlValue certificates_;
 };
 
 }  // namespace
@@ -209,25 +212,25 @@ HostRoute route_in_place(const HostsTree& tree, const HostDirectory& directory,
 HostRoute route_as_copy(const HostsTree& tree, const HostDirectory& source,
                         const std::string& registry, const std::string& mirror_url) {
   auto route = RouteReader(tree, source, registry).read(mirror_url, true);
-  route.extras.keys.insert(0, "# Settings of " + format_toml(tree.path(source)) +
+  route.extras.keys.insert(0, "# Settings of " + mirror::format_toml(tree.path(source)) +
                                   ", which this directory hides; `apply` refreshes them.\n");
   return route;
 }
 
 std::string invalid_setting(const std::string& toml, ContainerdRelease release) {
-  const auto document = parse_toml(toml);
+  const auto document = mirror::parse_toml(toml);
   auto found = invalid_host_setting(document.root, release);
-  for (const auto& host : member(document.root, "host")) {
+  for (const auto& host : mirror::toml_member(document.root, "host")) {
     if (found.empty()) found = invalid_host_setting(host, release);
   }
   return found;
 }
 
 std::vector<std::string> top_level_files(const std::string& toml, const std::string& directory) {
-  const auto document = parse_toml(toml);
+  const auto document = mirror::parse_toml(toml);
   std::vector<std::string> paths;
   for (const char* key : {"ca", "client"})
-    collect_paths(with_base(member(document.root, key), directory), paths);
+    collect_paths(with_base(mirror::toml_member(document.root, key), directory), paths);
   return paths;
 }
 

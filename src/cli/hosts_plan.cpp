@@ -3,7 +3,7 @@
 #include "cli/hosts_plan.hpp"
 
 #include "cli/host_route.hpp"
-#include "cli/toml_document.hpp"
+#include "mirror/toml_document.hpp"
 
 #include <fmt/format.h>
 
@@ -163,9 +163,9 @@ HostsChange plan_default(const HostsTree& tree, const Names& hidden, const Hosts
 }
 
 /// The settings of a hosts.toml apart from waggle's own table.
-TomlValue settings_behind(const std::string& text, const std::string& mirror_url) {
-  auto root = parse_toml(text).root;
-  if (member(root, "host").is_object()) root["host"].erase(mirror_url);
+mirror::TomlValue settings_behind(const std::string& text, const std::string& mirror_url) {
+  auto root = mirror::parse_toml(text).root;
+  if (mirror::toml_member(root, "host").is_object()) root["host"].erase(mirror_url);
   return root;
 }
 

@@ -2,7 +2,7 @@
 #include "cli/hosts_toml.hpp"
 
 #include "cli/containerd_config.hpp"
-#include "cli/toml_document.hpp"
+#include "mirror/toml_document.hpp"
 
 #include <fmt/format.h>
 
@@ -55,7 +55,7 @@ std::string block(HostsOrigin origin, const std::string& content) {
 }
 
 /// True if `after` has every value of `before` in the same place.
-bool keeps_values(const TomlValue& before, const TomlValue& after) {
+bool keeps_values(const mirror::TomlValue& before, const mirror::TomlValue& after) {
   if (!before.is_object() || !after.is_object()) return before == after;
   for (const auto& [key, value] : before.items()) {
     if (!after.contains(key) || !keeps_values(value, after[key])) return false;
@@ -126,7 +126,7 @@ HostsEdit add_mirror(std::string_view toml, const MirrorHost& mirror, HostsOrigi
   }
   const auto after = parse_hosts_toml(text);
   if (!after.problem.empty() || after.hosts.empty() || after.hosts.front().url != mirror.url ||
-      !keeps_values(parse_toml(before).root, parse_toml(text).root)) {
+      !keeps_values(mirror::parse_toml(before).root, mirror::parse_toml(text).root)) {
     return refuse("hosts are not written as tables [host.\"URL\"], so none can be put before them");
   }
   return {std::move(text), {}};

@@ -1,5 +1,6 @@
 // Keys that waggle does not know are kept, so that a copied entry loses nothing.
 #include "cli/registries_conf.hpp"
+#include "mirror/text.hpp"
 
 #include <algorithm>
 
@@ -11,7 +12,7 @@ std::string without_final_slashes(std::string text) {
   return text;
 }
 
-std::vector<std::string> names_in(const TomlValue& list) {
+std::vector<std::string> names_in(const mirror::TomlValue& list) {
   std::vector<std::string> names;
   for (const auto& item : list) {
     if (item.is_string()) names.push_back(without_final_slashes(item.get<std::string>()));
@@ -19,27 +20,28 @@ std::vector<std::string> names_in(const TomlValue& list) {
   return names;
 }
 
-RegistryEntry read_entry(const TomlValue& table) {
-  RegistryEntry entry{without_final_slashes(string_member(table, "prefix")),
-                      without_final_slashes(string_member(table, "location"))};
+RegistryEntry read_entry(const mirror::TomlValue& table) {
+  RegistryEntry entry{without_final_slashes(mirror::toml_string(table, "prefix")),
+                      without_final_slashes(mirror::toml_string(table, "location"))};
   if (entry.prefix.empty()) entry.prefix = entry.location;
   for (const auto& [key, value] : table.items()) {
-    const auto name = lower_case(key);
+    const auto name = mirror::to_lower(key);
     if (name != "prefix" && name != "location" && name != "mirror") entry.settings[name] = value;
   }
-  for (const auto& mirror : member(table, "mirror")) {
-    TomlValue copy = TomlValue::object();
-    for (const auto& [key, value] : mirror.items()) copy[lower_case(key)] = value;
-    copy["location"] = without_final_slashes(string_member(copy, "location"));
+  for (const auto& mirror : mirror::toml_member(table, "mirror")) {
+    mirror::TomlValue copy = mirror::TomlValue::object();
+    for (const auto& [key, value] : mirror.items()) copy[mirror::to_lower(key)] = value;
+    copy["location"] = without_final_slashes(mirror::toml_string(copy, "location"));
     entry.mirrors.push_back(std::move(copy));
   }
   return entry;
 }
 
 /// Format 1 has lists of insecure and blocked registries instead of tables.
-void read_format_1(const TomlValue& lists, std::map<std::string, RegistryEntry>& entries) {
+void read_format_1(const mirror::TomlValue& lists, std::map<std::string, RegistryEntry>& entries) {
   for (const auto& [list, key] : {std::pair{"insecure", "insecure"}, {"block", "blocked"}}) {
-    for (const auto& name : names_in(member(member(lists, list), "registries"))) {
+    for (const auto& name :
+         names_in(mirror::toml_member(mirror::toml_member(lists, list), "registries"))) {
       auto& entry = entries[name];
       entry.prefix = entry.location = name;
       entry.settings[key] = true;
@@ -47,33 +49,34 @@ void read_format_1(const TomlValue& lists, std::map<std::string, RegistryEntry>&
   }
 }
 
-bool demands_signature(const TomlValue& requirements) {
-  return std::any_of(requirements.begin(), requirements.end(), [](const TomlValue& requirement) {
-    const auto type = string_member(requirement, "type");
-    return type == "signedBy" || type == "sigstoreSigned";
-  });
+bool demands_signature(const mirror::TomlValue& requirements) {
+  return std::any_of(requirements.begin(), requirements.end(),
+                     [](const mirror::TomlValue& requirement) {
+                       const auto type = mirror::toml_string(requirement, "type");
+                       return type == "signedBy" || type == "sigstoreSigned";
+                     });
 }
 
 }  // namespace
 
 std::string RegistryEntry::format() const {
-  std::string text = "[[registry]]\n" + format_toml_line("prefix", prefix) +
-                     format_toml_line("location", location);
-  for (const auto& [key, value] : settings.items()) text += format_toml_line(key, value);
+  std::string text = "[[registry]]\n" + mirror::format_toml_line("prefix", prefix) +
+                     mirror::format_toml_line("location", location);
+  for (const auto& [key, value] : settings.items()) text += mirror::format_toml_line(key, value);
   for (const auto& mirror : mirrors) {
     text += "[[registry.mirror]]\n";
-    for (const auto& [key, value] : mirror.items()) text += format_toml_line(key, value);
+    for (const auto& [key, value] : mirror.items()) text += mirror::format_toml_line(key, value);
   }
   return text;
 }
 
 std::string RegistriesConf::add(const std::string& file, std::string_view text) {
-  const auto document = parse_toml(text);
+  const auto document = mirror::parse_toml(text);
   if (!document.problem.empty()) return document.problem;
   std::map<std::string, RegistryEntry> added;
-  const auto& lists = member(document.root, "registries");
+  const auto& lists = mirror::toml_member(document.root, "registries");
   read_format_1(lists, added);
-  for (const auto& table : member(document.root, "registry")) {
+  for (const auto& table : mirror::toml_member(document.root, "registry")) {
     auto entry = read_entry(table);
     if (entry.prefix.empty()) return "a [[registry]] has neither prefix nor location";
     const auto prefix = entry.prefix;
@@ -83,11 +86,12 @@ std::string RegistriesConf::add(const std::string& file, std::string_view text) 
     entry.file = file;
     entries_[prefix] = std::move(entry);
   }
-  for (const auto* search : {&member(member(lists, "search"), "registries"),
-                             &member(document.root, "unqualified-search-registries")}) {
+  for (const auto* search :
+       {&mirror::toml_member(mirror::toml_member(lists, "search"), "registries"),
+        &mirror::toml_member(document.root, "unqualified-search-registries")}) {
     if (search->is_array()) search_ = names_in(*search);
   }
-  for (const auto& target : names_in(member(document.root, "aliases")))
+  for (const auto& target : names_in(mirror::toml_member(document.root, "aliases")))
     alias_targets_.push_back(target);
   return {};
 }
@@ -108,7 +112,8 @@ RegistryEntry RegistriesConf::entry_for(const std::string& name) const {
   const auto rest = name.substr(match_prefix(name, found->prefix).value_or(name.size()));
   entry.prefix = name;
   entry.location = found->location.empty() ? name : found->location + rest;
-  for (auto& mirror : entry.mirrors) mirror["location"] = string_member(mirror, "location") + rest;
+  for (auto& mirror : entry.mirrors)
+    mirror["location"] = mirror::toml_string(mirror, "location") + rest;
   return entry;
 }
 
@@ -126,7 +131,7 @@ std::vector<std::string> RegistriesConf::mentioned_hosts() const {
   for (const auto& [prefix, entry] : entries_) {
     names.push_back(host_part(entry.location));
     for (const auto& mirror : entry.mirrors)
-      names.push_back(host_part(string_member(mirror, "location")));
+      names.push_back(host_part(mirror::toml_string(mirror, "location")));
   }
   return names;
 }
@@ -148,9 +153,9 @@ std::optional<std::size_t> match_prefix(std::string_view name, std::string_view 
 std::string host_part(std::string_view name) { return std::string(name.substr(0, name.find('/'))); }
 
 bool needs_signatures(std::string_view policy_json, const std::string& prefix) {
-  const auto policy = TomlValue::parse(policy_json, nullptr, false);
-  const auto& scopes = member(member(policy, "transports"), "docker");
-  const TomlValue* closest = &member(policy, "default");
+  const auto policy = mirror::TomlValue::parse(policy_json, nullptr, false);
+  const auto& scopes = mirror::toml_member(mirror::toml_member(policy, "transports"), "docker");
+  const mirror::TomlValue* closest = &mirror::toml_member(policy, "default");
   std::size_t closest_rank = 0;
   for (auto it = scopes.begin(); scopes.is_object() && it != scopes.end(); ++it) {
     const std::string& scope = it.key();

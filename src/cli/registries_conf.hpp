@@ -3,7 +3,7 @@
 // Source: containers-registries.conf(5), containers-policy.json(5).
 #pragma once
 
-#include "cli/toml_document.hpp"
+#include "mirror/toml_document.hpp"
 
 #include <map>
 #include <optional>
@@ -17,11 +17,13 @@ namespace waggle::cli {
 struct RegistryEntry {
   std::string prefix;
   std::string location;  ///< empty only with a wildcard prefix: the name is not rewritten
-  TomlValue settings = TomlValue::object();  ///< all other keys, such as `insecure`
-  std::vector<TomlValue> mirrors;            ///< [[registry.mirror]] tables, in order
-  std::string file;                          ///< where it is defined
+  mirror::TomlValue settings = mirror::TomlValue::object();  ///< all other keys, such as `insecure`
+  std::vector<mirror::TomlValue> mirrors;  ///< [[registry.mirror]] tables, in order
+  std::string file;                        ///< where it is defined
 
-  [[nodiscard]] bool is_set(std::string_view key) const { return member(settings, key) == true; }
+  [[nodiscard]] bool is_set(std::string_view key) const {
+    return mirror::toml_member(settings, key) == true;
+  }
   /// The table as TOML text.
   [[nodiscard]] std::string format() const;
 };

@@ -79,7 +79,7 @@ int report_failure(const Options& options, const RegistriesFiles& files, const R
 /// "first", "not first" or "without waggle".
 std::string position_of(const std::string& address, const RegistryEntry& entry) {
   for (std::size_t i = 0; i < entry.mirrors.size(); ++i) {
-    if (host_part(string_member(entry.mirrors[i], "location")) == address)
+    if (host_part(mirror::toml_string(entry.mirrors[i], "location")) == address)
       return i == 0 ? "first" : "not first";
   }
   return "without waggle";

@@ -1,5 +1,6 @@
 // One entry per registry, one per longer prefix below it, and one per known other port of its host.
 #include "cli/registries_plan.hpp"
+#include "mirror/text.hpp"
 
 #include <fmt/format.h>
 
@@ -34,8 +35,8 @@ bool is_path_component(std::string_view text) {
   return true;
 }
 
-bool serves_tags(const TomlValue& mirror) {
-  return string_member(mirror, "pull-from-mirror") != "digest-only";
+bool serves_tags(const mirror::TomlValue& mirror) {
+  return mirror::toml_string(mirror, "pull-from-mirror") != "digest-only";
 }
 
 /// Collects the entries of the drop-in.
@@ -133,10 +134,10 @@ class DropInBuilder {
     const auto location = mirror.address + "/" + mirror_path(entry.location).value_or("");
     auto& mirrors = entry.mirrors;
     // An entry for waggle that was written by hand may lack the registry in its location.
-    std::erase_if(mirrors, [&](const TomlValue& other) {
-      return host_part(string_member(other, "location")) == mirror.address;
+    std::erase_if(mirrors, [&](const mirror::TomlValue& other) {
+      return host_part(mirror::toml_string(other, "location")) == mirror.address;
     });
-    TomlValue ours{{"location", location}, {"insecure", true}};
+    mirror::TomlValue ours{{"location", location}, {"insecure", true}};
     const bool digests_only = entry.is_set("mirror-by-digest-only");
     if (digests_only || mirror.resolves_tags ||
         std::none_of(mirrors.begin(), mirrors.end(), serves_tags)) {
@@ -194,7 +195,7 @@ bool is_current(const RegistriesFiles& files) {
 }
 
 std::optional<std::string> mirror_path(std::string_view name) {
-  std::string host = lower_case(host_part(name));
+  std::string host = mirror::to_lower(host_part(name));
   const auto rest = name.substr(host.size());
   if (const auto colon = host.find(':'); colon != std::string::npos) {
     if (host.find_first_not_of("0123456789", colon + 1) != std::string::npos) return std::nullopt;

@@ -3,8 +3,7 @@
 
 #include "mirror/registry_endpoint.hpp"
 #include "mirror/small_file_driver.hpp"
-
-#include <toml++/toml.h>
+#include "mirror/toml_document.hpp"
 
 #include <filesystem>
 #include <set>
@@ -29,30 +28,19 @@ void add_docker_files(const fs::path& directory, RegistryCertificates& found) {
   }
 }
 
-/// A value that is one item or an array of items, as a list.
-std::vector<const toml::node*> toml_items(const toml::node* value) {
-  if (value == nullptr) return {};
-  if (!value->is_array()) return {value};
-  std::vector<const toml::node*> items;
-  for (const toml::node& item : *value->as_array()) items.push_back(&item);
-  return items;
-}
-
-/// The non-empty file names of a value; relative ones start at `directory`.
-std::vector<std::string> toml_paths(const fs::path& directory, const toml::node* value) {
+/// The non-empty file names in a string or an array of strings; relative ones start at `directory`.
+std::vector<std::string> toml_paths(const fs::path& directory, const TomlValue& value) {
   std::vector<std::string> paths;
-  for (const toml::node* item : toml_items(value)) {
-    const std::string name = item->value_or(std::string());
-    if (!name.empty()) paths.push_back(directory / name);
+  for (const TomlValue& item : value) {  // a string iterates as itself
+    if (item.is_string() && item != "") paths.push_back(directory / item.get<std::string>());
   }
   return paths;
 }
 
-void add_host_table(const fs::path& directory, const toml::table& host,
-                    RegistryCertificates& found) {
-  for (auto& path : toml_paths(directory, host.get("ca")))
+void add_host_table(const fs::path& directory, const TomlValue& host, RegistryCertificates& found) {
+  for (auto& path : toml_paths(directory, toml_member(host, "ca")))
     found.authorities.push_back(std::move(path));
-  for (const toml::node* client : toml_items(host.get("client"))) {
+  for (const TomlValue& client : toml_member(host, "client")) {
     const auto pair = toml_paths(directory, client);
     if (!pair.empty()) found.clients.push_back({pair.front(), pair.back()});
   }
@@ -61,19 +49,11 @@ void add_host_table(const fs::path& directory, const toml::table& host,
 void add_hosts_toml(const fs::path& directory, const Origin& origin, RegistryCertificates& found) {
   const auto text = read_small_file(directory / "hosts.toml", hosts_toml_bytes_max);
   if (!text) return;
-  toml::table file;
-  try {
-    file = toml::parse(*text);
-  } catch (const toml::parse_error&) {
-    return;  // containerd ignores such a file too
-  }
-  add_host_table(directory, file, found);
-  const toml::table* hosts = file["host"].as_table();
-  if (hosts == nullptr) return;
-  for (const auto& [url, host] : *hosts) {
-    const auto endpoint = RegistryEndpoint::parse(url.str());
-    if (endpoint && endpoint->origin == origin && host.is_table())
-      add_host_table(directory, *host.as_table(), found);
+  const TomlDocument file = parse_toml(*text);
+  add_host_table(directory, file.root, found);
+  for (const auto& host : toml_member(file.root, "host").items()) {
+    const auto endpoint = RegistryEndpoint::parse(host.key());
+    if (endpoint && endpoint->origin == origin) add_host_table(directory, host.value(), found);
   }
 }
 

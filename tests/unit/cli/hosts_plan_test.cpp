@@ -1,7 +1,7 @@
 // Plans are carried out on a tree in memory. Real containerd judges the same layouts in
 // tests/e2e/cases/differential.py.
 #include "cli/hosts_plan.hpp"
-#include "cli/toml_document.hpp"
+#include "mirror/toml_document.hpp"
 
 #include <doctest/doctest.h>
 
@@ -51,8 +51,8 @@ struct Disk {
     const auto* directory = tree.lookup(registry);
     return directory == nullptr ? "" : directory->hosts_toml.value_or("");
   }
-  [[nodiscard]] TomlValue settings(const std::string& registry) const {
-    return parse_toml(text(registry)).root;
+  [[nodiscard]] waggle::mirror::TomlValue settings(const std::string& registry) const {
+    return waggle::mirror::parse_toml(text(registry)).root;
   }
   [[nodiscard]] Urls hosts(const std::string& registry) const {
     Urls urls;
@@ -71,8 +71,9 @@ TEST_SUITE("cli/hosts_plan") {
     Disk disk;
     disk.add(1, "a.test_5000_", std::nullopt, {"ca.crt", "me.cert", "me.key"});
     CHECK(disk.apply() == Urls{"a.test_5000_ created", "_default created"});
-    CHECK(format_toml(disk.settings("a.test:5000")["ca"]) == R"(["/second/a.test_5000_/ca.crt"])");
-    CHECK(format_toml(disk.settings("a.test:5000")["client"]) ==
+    CHECK(waggle::mirror::format_toml(disk.settings("a.test:5000")["ca"]) ==
+          R"(["/second/a.test_5000_/ca.crt"])");
+    CHECK(waggle::mirror::format_toml(disk.settings("a.test:5000")["client"]) ==
           R"([["/second/a.test_5000_/me.cert", "/second/a.test_5000_/me.key"]])");
     CHECK(disk.apply() == Urls{"a.test_5000_ unchanged", "_default unchanged"});
     CHECK(disk.revert({"_default"}) == Urls{"_default reverted", "a.test_5000_ reverted"});
@@ -100,7 +101,7 @@ TEST_SUITE("cli/hosts_plan") {
     CHECK(settings["server"] == "https://last.test");
     CHECK(settings["ca"] == "/first/_default/a.pem");
     CHECK(settings["header"]["x y"][0] == "1");
-    CHECK(format_toml(settings["host"]["https://z.test"]) ==
+    CHECK(waggle::mirror::format_toml(settings["host"]["https://z.test"]) ==
           R"({client = [["/c", "/first/_default/k"]], dial_timeout = "1s"})");
   }
 

@@ -30,8 +30,9 @@ Locations sources(const RegistriesConf& conf, const std::string& repository) {
   const auto entry = conf.entry_for(repository);
   Locations found;
   for (const auto& mirror : entry.mirrors) {
-    const auto only = string_member(mirror, "pull-from-mirror");
-    found.push_back(string_member(mirror, "location") + (only.empty() ? "" : " " + only));
+    const auto only = waggle::mirror::toml_string(mirror, "pull-from-mirror");
+    found.push_back(waggle::mirror::toml_string(mirror, "location") +
+                    (only.empty() ? "" : " " + only));
   }
   found.push_back(entry.location);
   return found;

@@ -10,7 +10,7 @@
 #include <string_view>
 #include <utility>
 
-namespace waggle::cli {
+namespace waggle::mirror {
 
 using TomlValue = nlohmann::ordered_json;
 
@@ -24,10 +24,10 @@ struct TomlDocument {
 
 /// Returns table[key], or null when `table` is not a table or lacks the key. Like the Go decoders
 /// of containerd and podman, it accepts the key in another case.
-[[nodiscard]] const TomlValue& member(const TomlValue& table, std::string_view key);
+[[nodiscard]] const TomlValue& toml_member(const TomlValue& table, std::string_view key);
 
 /// Returns table[key] if it is a string, else "".
-[[nodiscard]] std::string string_member(const TomlValue& table, std::string_view key);
+[[nodiscard]] std::string toml_string(const TomlValue& table, std::string_view key);
 
 /// Formats a value on one line; tables become inline tables.
 [[nodiscard]] std::string format_toml(const TomlValue& value);
@@ -35,7 +35,4 @@ struct TomlDocument {
 /// Formats `key = value` and a newline, quoting the key if TOML requires it.
 [[nodiscard]] std::string format_toml_line(const std::string& key, const TomlValue& value);
 
-/// ASCII lower case.
-[[nodiscard]] std::string lower_case(std::string_view text);
-
-}  // namespace waggle::cli
+}  // namespace waggle::mirror

@@ -1,14 +1,15 @@
 // Converts toml++'s tree. JSON's syntax for strings, numbers and booleans is also valid TOML.
-#include "cli/toml_document.hpp"
+#include "mirror/toml_document.hpp"
 
-#include <fmt/format.h>
+#include "mirror/text.hpp"
+
 #include <toml++/toml.h>
 
 #include <algorithm>
 #include <sstream>
 #include <vector>
 
-namespace waggle::cli {
+namespace waggle::mirror {
 namespace {
 
 TomlValue to_value(const toml::node& node) {
@@ -56,22 +57,23 @@ TomlDocument parse_toml(std::string_view text) {
         document.lines[{std::string(name.str()), std::string(key.str())}] = key.source().begin.line;
     }
   } catch (const toml::parse_error& error) {
-    document.problem = fmt::format("line {}: {}", error.source().begin.line, error.description());
+    document.problem = "line " + std::to_string(error.source().begin.line) + ": " +
+                       std::string(error.description());
   }
   return document;
 }
 
-const TomlValue& member(const TomlValue& table, std::string_view key) {
+const TomlValue& toml_member(const TomlValue& table, std::string_view key) {
   static const TomlValue absent;
   if (!table.is_object()) return absent;
   for (auto it = table.begin(); it != table.end(); ++it) {
-    if (lower_case(it.key()) == key) return *it;
+    if (iequals(it.key(), key)) return *it;
   }
   return absent;
 }
 
-std::string string_member(const TomlValue& table, std::string_view key) {
-  const auto& value = member(table, key);
+std::string toml_string(const TomlValue& table, std::string_view key) {
+  const auto& value = toml_member(table, key);
   return value.is_string() ? value.get<std::string>() : std::string();
 }
 
@@ -91,10 +93,4 @@ std::string format_toml_line(const std::string& key, const TomlValue& value) {
   return format_key(key) + " = " + format_toml(value) + "\n";
 }
 
-std::string lower_case(std::string_view text) {
-  std::string result(text);
-  for (char& c : result) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
-  return result;
-}
-
-}  // namespace waggle::cli
+}  // namespace waggle::mirror
