@@ -4,6 +4,23 @@
 #include <algorithm>
 
 namespace waggle::cache {
+namespace {
+
+/// The oldest idle partials beyond Eviction::partials_kept.
+std::vector<Victim> surplus_partials(const Catalog& catalog, const CopyKey* spare) {
+  const std::size_t partials = catalog.copies().size() - catalog.blob_count();
+  std::vector<Victim> victims;
+  for (const auto& use : catalog.by_use()) {
+    if (partials - victims.size() <= Eviction::partials_kept) break;
+    const CopyEntry& entry = catalog.copies().at(use.copy);
+    const bool is_spared = spare != nullptr && use.copy == *spare;
+    if (use.copy.origin && entry.users == 0 && !is_spared)
+      victims.push_back({.copy = use.copy, .bytes = entry.bytes, .keeper = false});
+  }
+  return victims;
+}
+
+}  // namespace
 
 std::uint64_t Eviction::shortage(const Catalog& catalog, std::uint64_t bytes,
                                  std::uint64_t disk_free_bytes) const {
@@ -48,6 +65,8 @@ RoomDecision Eviction::make_room(const Catalog& catalog, std::uint64_t bytes,
   RoomDecision decision =
       choose(catalog, shortage(catalog, bytes, disk_free_bytes), is_keeper, spare);
   if (!decision.possible) decision.victims.clear();
+  if (decision.possible && decision.victims.empty())
+    decision.victims = surplus_partials(catalog, spare);
   return decision;
 }
 

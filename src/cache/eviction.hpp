@@ -3,6 +3,7 @@
 #pragma once
 
 #include "base/digest.hpp"
+#include "base/limits.hpp"
 #include "cache/catalog.hpp"
 
 #include <cstdint>
@@ -37,6 +38,10 @@ using KeeperTest = std::function<bool(const Digest&)>;
 /// Deterministic.
 class Eviction {
  public:
+  /// make_room() drops abandoned downloads beyond this count, so that they never fill the store's
+  /// limit. The margin is for those whose files are still being deleted.
+  static constexpr std::size_t partials_kept = limits::partials_max - limits::swarms_max;
+
   explicit Eviction(const EvictionConfig& config) : config_(config) {}
 
   /// What must go so that `bytes` more can be begun now: quota and minimum free space both hold

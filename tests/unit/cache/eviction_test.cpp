@@ -47,6 +47,15 @@ TEST_SUITE("cache/eviction") {
           std::vector{digest_of(1), digest_of(2)});
   }
 
+  TEST_CASE("abandoned downloads beyond the kept count go, oldest first, although there is room") {
+    Catalog catalog = catalog_of(1, plenty);
+    for (std::uint64_t i = 2; i <= Eviction::partials_kept + 3; ++i)
+      catalog.add_partial(digest_of(i), "origin", 100, Bitfield(1), at(i));
+    const auto decision = Eviction({.min_free_bytes = 0}).make_room(catalog, 100, plenty, nobody);
+    CHECK(decision.possible);
+    CHECK(digests(decision) == std::vector{digest_of(2), digest_of(3)});
+  }
+
   TEST_CASE("a use moves a blob to the end of the order") {
     Catalog catalog = catalog_of(3, 300);
     catalog.touch(at(9), digest_of(1));
