@@ -266,7 +266,7 @@ inline constexpr std::size_t repository_bytes_max = 255;  ///< longer names are 
 inline constexpr std::size_t tag_bytes_max = 128;         ///< distribution spec
 
 // Upstream. Beyond these the request fails as a value; idle connections beyond the pool are closed.
-inline constexpr std::size_t upstream_redirects_max = 5;
+inline constexpr std::size_t upstream_redirects_max = 10;  ///< as containerd
 inline constexpr std::size_t fetch_targets_max =
     4;  ///< ways to one blob (clients' URLs); beyond: the oldest is forgotten
 inline constexpr std::size_t upstream_header_bytes_max = 64 * KiB;

@@ -38,7 +38,7 @@ enum class MirrorError {
   proxy_failed,     ///< the proxy refuses this node or this host; not retried
   tls_failed,  ///< handshake or certificate verification failed; never retried with the same trust
   protocol,    ///< the other side does not speak HTTP/1.1 as expected; drop the connection
-  too_many_redirects,  ///< more than redirects_max; refuse
+  too_many_redirects,  ///< more than limits::upstream_redirects_max; refuse
   short_body,          ///< the connection ended before the announced length; ask for the rest
   credential_refused,  ///< the registry refused this node's credential; not retried
   rejected,            ///< upstream is up, but its answer is of no use and would be the same again

@@ -19,6 +19,7 @@ Result<RegistryEndpoint> RegistryEndpoint::parse(std::string_view text) {
   if (!url) return url.error();
   std::string root = url->target.substr(0, url->target.find('?'));
   while (root.ends_with('/')) root.pop_back();
+  if (root == "/v1") root.clear();  // Docker's files still write "https://index.docker.io/v1/"
   if ((root + "/").find(spec_root) == std::string::npos) root += "/v2";
   return RegistryEndpoint{url->origin, std::move(root)};
 }

@@ -18,8 +18,6 @@ struct UpstreamMessage {
   std::string body;
 };
 
-inline constexpr std::size_t redirects_max = 10;  ///< of one request; containerd's limit
-
 [[nodiscard]] constexpr bool is_redirect(unsigned status) {
   return status == 301 || status == 302 || status == 303 || status == 307 || status == 308;
 }

@@ -19,10 +19,10 @@ class UpstreamPauses {
   /// @param who  origin and account, as one text
   explicit UpstreamPauses(std::uint64_t seed) : prng_(seed) {}
 
-  /// The host said 429, or 503 with Retry-After. The pause is limits::upstream_pause_max at most,
-  /// 1 s when the host names none, and ends up to a tenth later, so that not everybody is back at
+  /// The host said 429 or 503 with Retry-After. The pause is limits::upstream_pause_max at most,
+  /// and ends up to a tenth later, so that not everybody is back at
   /// the same moment. A later end than the present one counts, an earlier one does not.
-  void pause(TimePoint now, const std::string& who, std::optional<Duration> retry_after);
+  void pause(TimePoint now, const std::string& who, Duration retry_after);
   /// How long it still lasts; nullopt: go on.
   [[nodiscard]] std::optional<Duration> remaining(TimePoint now, const std::string& who) const;
   [[nodiscard]] std::size_t size() const { return until_.size(); }

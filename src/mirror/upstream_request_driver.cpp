@@ -2,6 +2,7 @@
 #include "mirror/upstream_request_driver.hpp"
 
 #include "base/async_driver.hpp"
+#include "base/limits.hpp"
 #include "mirror/login_sequence_driver.hpp"
 #include "mirror/text.hpp"
 #include "mirror/upstream_body.hpp"
@@ -186,7 +187,7 @@ class RunningRequest {
   }
 
   Result<NextStep> follow(const std::string& location) {
-    if (++redirects_ > redirects_max) return MirrorError::too_many_redirects;
+    if (++redirects_ > limits::upstream_redirects_max) return MirrorError::too_many_redirects;
     auto next = url_.resolve(location);
     if (!next) return MirrorError::protocol;
     ++services_.pool->stats.redirects;
@@ -317,7 +318,7 @@ class RunningRequest {
     const auto wait = head.status == 429 || head.status == 503 ? retry_after(head) : std::nullopt;
     if (!wait) return;
     HostPauses& pauses = *services_.pauses;
-    pauses.table.pause(steady_now(), who, wait);
+    pauses.table.pause(steady_now(), who, *wait);
     const auto shared = shared_credential();
     if (!shared || url_.origin != route_.endpoint.origin || !pauses.listener) return;
     const auto left = pauses.table.remaining(steady_now(), who);

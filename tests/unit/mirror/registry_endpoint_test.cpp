@@ -11,6 +11,7 @@ TEST_SUITE("mirror/registry_endpoint") {
   TEST_CASE("a path with a v2 segment is the API root; any other gets /v2") {
     for (const auto& [text, manifest, ping, repository] :
          {std::tuple{"r.test", "/v2/a/manifests/1", "/v2/", "a"},
+          {"https://r.test/v1/", "/v2/a/manifests/1", "/v2/", "a"},
           {"https://r.test/v2/", "/v2/a/manifests/1", "/v2/", "a"},
           {"https://r.test/v2/hub/x/", "/v2/hub/x/a/manifests/1", "/v2/", "hub/x/a"},
           {"https://r.test/api/v20", "/api/v20/v2/a/manifests/1", "/api/v20/v2/", "a"},

@@ -28,14 +28,10 @@ TEST_SUITE("mirror/upstream_pauses") {
     }
   }
 
-  TEST_CASE(
-      "without a time it is a second, with an endless one a minute, with none of it nothing") {
+  TEST_CASE("an endless pause lasts a minute, and one of no length is none") {
     UpstreamPauses pauses(7);
-    pauses.pause(start, "none", std::nullopt);
     pauses.pause(start, "endless", 24h);
     pauses.pause(start, "zero", 0s);
-    CHECK(pauses.remaining(start, "none").value() <= 1100ms);
-    CHECK(pauses.remaining(start, "none").value() >= 1s);
     CHECK(pauses.remaining(start, "endless").value() <= 66s);
     CHECK(pauses.remaining(start, "endless").value() >= limits::upstream_pause_max);
     CHECK_FALSE(pauses.remaining(start, "zero"));
