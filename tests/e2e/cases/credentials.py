@@ -54,7 +54,7 @@ def pull_with_secrets(context, access):
         reference = f":{tag}" if tag else "@" + image.top.digest
         for user in ((ANN[0], "wrong"), None):
             said = refusal(clients[0], image, reference, user)
-            expect(re.search("401|authoriz|denied", said, re.I) and "not found" not in said, f"{user}: {said}")
+            expect(re.search("401|authoriz|denied", said.lower()) and "not found" not in said, f"{user}: {said}")
         before = registry.log.blob_bytes()
         with concurrent.futures.ThreadPoolExecutor(3) as pool:
             for pull in [pool.submit(client.pull_by_cri, image, reference, ANN) for client in clients]:

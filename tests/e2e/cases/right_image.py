@@ -200,7 +200,8 @@ def _(context):
         with open(os.path.join(context.scratch.dir("hosts", names[name]), "hosts.toml"), "w") as file:
             file.write(f'server = "{registry.endpoint}"\n[host."{node.mirror}"]\n')
         ran = subprocess.run(["ctr", "--address", client.address, "content", "fetch", "--hosts-dir",
-                              context.scratch.dir("hosts"), f"{names[name]}/team/app:v1"], capture_output=True, text=True)
+                              context.scratch.dir("hosts"), f"{names[name]}/team/app:v1"],
+                             check=False, capture_output=True, text=True)
         agents = {request.agent for request in registry.requests}
         if ran.returncode != 0 or agents != {"waggle"}:
             failed.append(f"{name}: asked by {sorted(agents)}; {ran.stderr.strip()[-200:]}")
