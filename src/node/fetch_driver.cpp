@@ -251,7 +251,8 @@ asio::awaitable<Result<mirror::UpstreamHead>> FetchDriver::ask_all_ways(
     auto head = co_await ask(fetch, range);
     const auto error = mirror::error_of(head);
     const auto ways = ways_.find(fetch->command.swarm);
-    if (!error && ways != ways_.end()) ways->second.failure = {};
+    // A late success of a way that was refused since does not undo that refusal.
+    if (!error && ways != ways_.end() && !ways->second.targets.empty()) ways->second.failure = {};
     if (fetch->canceled || !error || (head && head->status == 416)) co_return head;
     fetch->gave_up = is_final(*fetch, head);
     const bool is_exact = head && fetch->gave_up && error != mirror::MirrorError::no_credential;

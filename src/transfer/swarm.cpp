@@ -432,6 +432,18 @@ void Swarm::settle(TimePoint now) {
   if (ended_) return;
   if (whole_mine_ && !proven_) fetch_whole(now);
   if (ended_) return;
+  // Requests that upstream accepted before it refused one still deliver, so only a reader that none
+  // of them will serve ends the swarm.
+  const auto is_stranded = [this](const auto& entry) {
+    if (!size_ || !opened_) return !is_fetching();
+    if (entry.second.offset >= *size_) return false;
+    const ChunkIndex chunk = layout_.chunk_at(entry.second.offset);
+    return !has_chunk(chunk) && !fetch_covers(to_value(chunk));
+  };
+  if (upstream_.no_credential && !proven_ && candidates_.empty() && peers_.empty() &&
+      std::ranges::any_of(readers_, is_stranded)) {
+    return fail(now, SwarmError::unauthorized);
+  }
   if (!proven_ && !readers_.empty()) fill_peers(now);
   if (!opened_ || proven_) {
     pump_all_ = false;

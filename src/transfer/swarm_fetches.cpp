@@ -357,8 +357,7 @@ void Swarm::fetch_ended(TimePoint now, FetchId id, const FetchEnd& end) {
   if (fetch.kind == FetchKind::whole) release_whole(now);
   if (end.kind == Kind::canceled) return;
   if (end.kind == Kind::unauthorized) {
-    upstream_.no_credential = true;
-    if (candidates_.empty() && peers_.empty()) fail(now, SwarmError::unauthorized);
+    upstream_.no_credential = true;  // settle() ends the swarm once a reader depends on upstream
     return;
   }
   if (end.kind == Kind::not_found) {
