@@ -261,7 +261,8 @@ def scan(reader, content, first=TAR_HEADER, last=None, block=128 * 1024):
 
 @case("overlaybd reads on when its signed URL expires in the middle of a layer")
 def _(context):
-    store, content = SigningStore(context.scratch, uses=4), os.urandom(96 * MIB + 77)
+    # A signature has to outlast the requests that a node has open at once: two for each of three extents, and a read.
+    store, content = SigningStore(context.scratch, uses=8), os.urandom(96 * MIB + 77)
     path, _ = layer(store, content)
     node = nodes(context, store, 1)[0]
     reader = Layer(store.registry_url(path), p2p=f"{node.mirror}/blobs", patience=20)
