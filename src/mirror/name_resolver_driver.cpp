@@ -31,7 +31,7 @@ struct NameResolver::Host {
   void answer_waiters() {
     for (const auto& [port, done] : std::exchange(waiters, {})) {
       std::vector<Endpoint> found = addresses;
-      std::ranges::stable_partition(found, [&](const Endpoint& one) {
+      std::stable_partition(found.begin(), found.end(), [&](const Endpoint& one) {
         return preferred && one.address == preferred->address;
       });
       for (Endpoint& one : found) one.port = port;
