@@ -16,8 +16,9 @@ TEST_SUITE("mirror/registry_endpoint") {
           {"https://r.test/v2/hub/x/", "/v2/hub/x/a/manifests/1", "/v2/", "hub/x/a"},
           {"https://r.test/api/v20", "/api/v20/v2/a/manifests/1", "/api/v20/v2/", "a"},
           {"https://r.test/api/v2/hub", "/api/v2/hub/a/manifests/1", "/api/v2/", "hub/a"}}) {
-      CAPTURE(text);
-      const auto endpoint = RegistryEndpoint::parse(text).value();
+      const std::string_view configured = text;  // Clang 14 cannot capture a structured binding
+      CAPTURE(configured);
+      const auto endpoint = RegistryEndpoint::parse(configured).value();
       CHECK(endpoint.path_for("/v2/a/manifests/1") == manifest);
       CHECK(endpoint.path_for("/v2/") == ping);
       CHECK(endpoint.repository_for("a") == repository);
