@@ -94,7 +94,7 @@ aegis_dep = dependency('libaegis', required: false)
 if not aegis_dep.found()
   add_languages('c', native: false)
   aegis_root = meson.project_source_root() / get_option('aegis_sources')
-  aegis_files = ['src/transfer/aegis_variants.c', aegis_root / 'common/common.c', aegis_root / 'common/cpu.c', aegis_root / 'common/softaes.c']
+  aegis_files = ['src/transfer/session/aegis_variants.c', aegis_root / 'common/common.c', aegis_root / 'common/cpu.c', aegis_root / 'common/softaes.c']
   foreach part : ['', '_aesni', '_altivec', '_neon_aes', '_neon_sha3', '_soft']
     aegis_files += aegis_root / 'aegis128l/aegis128l@0@.c'.format(part)
   endforeach

@@ -1,5 +1,7 @@
-# The star: base, then the spokes (each sees only base), then what joins them.
+# The star: base, http and content, then the spokes (each sees only those), then what joins them.
 subdir('base')
+subdir('http')
+subdir('content')
 subdir('gossip')
 subdir('transfer')
 subdir('cache')

@@ -1,9 +1,9 @@
 // Memory of the content index at the size of a cluster, as resident pages: what malloc keeps and
 // what growing leaves behind count too. Each shape is built in a process of its own.
+#include "base/crypto/siphash.hpp"
 #include "base/limits.hpp"
-#include "base/siphash.hpp"
 #include "bench.hpp"
-#include "gossip/content_index.hpp"
+#include "gossip/index/content_index.hpp"
 #include "workload.hpp"
 
 #include <algorithm>

@@ -1,10 +1,10 @@
 // How long a new node takes to know a full cluster: bytes of the snapshot, processor time of both
 // sides, and the time until its root matches over a link of the given speed.
+#include "base/crypto/random_source.hpp"
+#include "base/crypto/siphash.hpp"
 #include "base/limits.hpp"
-#include "base/random_source.hpp"
-#include "base/siphash.hpp"
 #include "bench.hpp"
-#include "gossip/announcements.hpp"
+#include "gossip/announce/announcements.hpp"
 #include "workload.hpp"
 
 #include <algorithm>

@@ -1,11 +1,11 @@
 // Lookups in the index of 1,000 nodes x 20,000 digests: hits, misses and a blob that everybody
 // holds. The parts of Announcements::lookup one after the other, over an index filled directly.
 #include "../index/workload.hpp"
+#include "base/crypto/siphash.hpp"
 #include "base/limits.hpp"
-#include "base/siphash.hpp"
 #include "bench.hpp"
-#include "gossip/content_index.hpp"
-#include "gossip/holder_choice.hpp"
+#include "gossip/index/content_index.hpp"
+#include "gossip/index/holder_choice.hpp"
 
 #include <array>
 #include <string>

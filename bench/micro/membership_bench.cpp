@@ -1,9 +1,9 @@
 // What membership costs per member: CPU to learn one, CPU of a protocol period, bytes of heap.
 // One JSON line per figure; `./dev bench membership [members...]`.
+#include "base/crypto/random_source.hpp"
 #include "base/prng.hpp"
-#include "base/random_source.hpp"
-#include "gossip/courier.hpp"
-#include "gossip/membership.hpp"
+#include "gossip/swim/membership.hpp"
+#include "gossip/transport/courier.hpp"
 
 #include <algorithm>
 #include <chrono>

@@ -1,9 +1,9 @@
 // What a datagram costs: sealing, opening, decoding, and applying announcements.
-#include "base/siphash.hpp"
+#include "base/crypto/siphash.hpp"
 #include "bench.hpp"
-#include "gossip/announcements.hpp"
-#include "gossip/packet_seal.hpp"
-#include "gossip/wire.hpp"
+#include "gossip/announce/announcements.hpp"
+#include "gossip/transport/packet_seal.hpp"
+#include "gossip/transport/wire.hpp"
 
 #include <cstdlib>
 #include <string>

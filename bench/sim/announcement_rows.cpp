@@ -1,6 +1,6 @@
 // How fast and at what price announcements travel: one at a time, and a storm of them.
-#include "sim/announcement_watch.hpp"
 #include "sim/gossip_rows.hpp"
+#include "sim/worlds/announcement_watch.hpp"
 
 #include <algorithm>
 #include <cmath>

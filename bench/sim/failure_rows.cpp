@@ -1,6 +1,6 @@
 // Deaths: how soon everybody knows of a true one, and how often one is made up.
-#include "sim/gossip_checks.hpp"
 #include "sim/gossip_rows.hpp"
+#include "sim/worlds/gossip_checks.hpp"
 
 #include <algorithm>
 #include <array>

@@ -1,8 +1,8 @@
 // The rows of sim_gossip: each makes its own world of `nodes` real gossip cores, measures, prints.
 #pragma once
 
-#include "sim/gossip_world.hpp"
 #include "sim/row.hpp"
+#include "sim/worlds/gossip_world.hpp"
 
 #include <cstddef>
 #include <string>

@@ -1,16 +1,16 @@
 # Virtual time: real gossip cores, a thousand or five thousand of them, with a model of memberlist beside them; real
 # exchanges, up to a thousand.
 sim_world_lib = static_library('waggle_sim_world',
-  files('../../tests/sim/announcement_watch.cpp', '../../tests/sim/gossip_checks.cpp',
-        '../../tests/sim/gossip_world.cpp'),
+  files('../../tests/sim/worlds/announcement_watch.cpp', '../../tests/sim/worlds/gossip_checks.cpp',
+        '../../tests/sim/worlds/gossip_world.cpp'),
   include_directories: include_directories('../../tests'), implicit_include_directories: false,
   dependencies: [base_dep, gossip_core_dep])
 sim_world_dep = declare_dependency(link_with: sim_world_lib, include_directories: include_directories('../../tests'),
   dependencies: [base_dep, gossip_core_dep])
 
 sim_swarm_world_lib = static_library('waggle_sim_swarm_world',
-  files('../../tests/sim/content.cpp', '../../tests/sim/swarm_links.cpp', '../../tests/sim/swarm_node.cpp',
-        '../../tests/sim/swarm_node_fetches.cpp', '../../tests/sim/swarm_world.cpp'),
+  files('../../tests/sim/content.cpp', '../../tests/sim/worlds/swarm_links.cpp', '../../tests/sim/worlds/swarm_node.cpp',
+        '../../tests/sim/worlds/swarm_node_fetches.cpp', '../../tests/sim/worlds/swarm_world.cpp'),
   include_directories: include_directories('../../tests'), implicit_include_directories: false,
   dependencies: [base_dep, transfer_core_dep])
 sim_swarm_world_dep = declare_dependency(link_with: sim_swarm_world_lib,

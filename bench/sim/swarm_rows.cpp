@@ -3,7 +3,7 @@
 
 #include "base/blob_layout.hpp"
 #include "base/prng.hpp"
-#include "sim/swarm_world.hpp"
+#include "sim/worlds/swarm_world.hpp"
 
 #include <algorithm>
 #include <cstdio>

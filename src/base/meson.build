@@ -1,7 +1,20 @@
 base_lib = static_library('waggle_base',
-  'assert.cpp', 'bitfield.cpp', 'blob_layout.cpp', 'bytes.cpp', 'digest.cpp', 'endpoint.cpp', 'error.cpp',
-  'identity.cpp', 'ids.cpp', 'keys.cpp', 'msg.cpp', 'prng.cpp', 'random_source.cpp', 'sha256.cpp',
-  'sha256_lanes.cpp', 'siphash.cpp',
+  'assert.cpp',
+  'bitfield.cpp',
+  'blob_layout.cpp',
+  'bytes.cpp',
+  'digest.cpp',
+  'endpoint.cpp',
+  'error.cpp',
+  'ids.cpp',
+  'msg.cpp',
+  'prng.cpp',
+  'crypto/identity.cpp',
+  'crypto/keys.cpp',
+  'crypto/random_source.cpp',
+  'crypto/sha256.cpp',
+  'crypto/sha256_lanes.cpp',
+  'crypto/siphash.cpp',
   include_directories: src_include, override_options: core_options, implicit_include_directories: false,
   dependencies: [boost_dep.partial_dependency(includes: true, compile_args: true), sodium_dep, crypto_dep, msgpack_dep])
 base_dep = declare_dependency(link_with: base_lib, include_directories: src_include,
@@ -9,8 +22,12 @@ base_dep = declare_dependency(link_with: base_lib, include_directories: src_incl
 
 # What drivers link: Asio's declarations everywhere, its bodies (and its TLS) compiled once.
 asio_args = ['-DBOOST_ASIO_SEPARATE_COMPILATION']
-asio_lib = static_library('waggle_asio', 'asio_driver.cpp', 'name_lookup_driver.cpp',
-  'socket_address_driver.cpp', 'udp_socket_driver.cpp', cpp_args: asio_args,
+asio_lib = static_library('waggle_asio',
+  'io/asio_driver.cpp',
+  'io/name_lookup_driver.cpp',
+  'io/socket_address_driver.cpp',
+  'io/udp_socket_driver.cpp',
+  cpp_args: asio_args,
   include_directories: src_include, implicit_include_directories: false, dependencies: [base_dep, boost_dep, ssl_dep, threads_dep])
 asio_dep = declare_dependency(link_with: asio_lib, compile_args: asio_args,
   dependencies: [boost_dep, ssl_dep, threads_dep])

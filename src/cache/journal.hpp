@@ -3,10 +3,10 @@
 #pragma once
 
 #include "base/bytes.hpp"
+#include "base/crypto/sha256.hpp"
 #include "base/digest.hpp"
 #include "base/error.hpp"
 #include "base/ids.hpp"
-#include "base/sha256.hpp"
 
 #include <cstdint>
 #include <map>

@@ -1,9 +1,9 @@
 // Who keeps a blob for the cluster when all who hold it need room at one moment.
 #pragma once
 
+#include "base/crypto/siphash.hpp"
 #include "base/digest.hpp"
 #include "base/ids.hpp"
-#include "base/siphash.hpp"
 
 #include <cstddef>
 #include <span>

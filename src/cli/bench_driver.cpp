@@ -1,14 +1,14 @@
 // waggle bench random, scan, pull: the same reads from upstream and through waggle, timed.
+#include "base/crypto/random_source.hpp"
 #include "base/limits.hpp"
 #include "base/prng.hpp"
-#include "base/random_source.hpp"
 #include "cli/bench_report.hpp"
-#include "cli/files_driver.hpp"
+#include "cli/runtimes/files_driver.hpp"
 #include "cli/table.hpp"
 #include "cli/verb.hpp"
-#include "mirror/error.hpp"
-#include "mirror/image.hpp"
-#include "mirror/upstream_driver.hpp"
+#include "http/client/upstream_driver.hpp"
+#include "http/error.hpp"
+#include "mirror/oci/image.hpp"
 
 #include <fmt/chrono.h>
 #include <fmt/format.h>

@@ -1,14 +1,14 @@
 // Files, one HTTP request per listener, and waggled itself as the judge of its configuration.
 #include "cli/doctor_driver.hpp"
 
+#include "base/crypto/random_source.hpp"
 #include "base/endpoint.hpp"
-#include "base/random_source.hpp"
 #include "cli/api_client_driver.hpp"
-#include "cli/containerd_files_driver.hpp"
-#include "cli/files_driver.hpp"
-#include "cli/host_route.hpp"
-#include "cli/hosts_plan.hpp"
-#include "cli/registries_files_driver.hpp"
+#include "cli/runtimes/containerd_files_driver.hpp"
+#include "cli/runtimes/files_driver.hpp"
+#include "cli/runtimes/host_route.hpp"
+#include "cli/runtimes/hosts_plan.hpp"
+#include "cli/runtimes/registries_files_driver.hpp"
 
 #include <fmt/format.h>
 

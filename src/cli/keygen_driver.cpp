@@ -1,6 +1,6 @@
 // waggle keygen: a new cluster key, as base64 in a file that only its owner reads.
-#include "base/keys.hpp"
-#include "base/random_source.hpp"
+#include "base/crypto/keys.hpp"
+#include "base/crypto/random_source.hpp"
 #include "cli/verb.hpp"
 
 #include <fmt/format.h>

@@ -1,5 +1,5 @@
 // The `waggle` command: options, verbs, exit codes.
-#include "cli/containerd_config.hpp"
+#include "cli/runtimes/containerd_config.hpp"
 #include "cli/verb.hpp"
 
 #include <fmt/format.h>

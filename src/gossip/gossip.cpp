@@ -4,12 +4,12 @@
 
 #include "base/assert.hpp"
 #include "base/limits.hpp"
-#include "gossip/announcement_wire.hpp"
-#include "gossip/announcements.hpp"
-#include "gossip/clone_watch.hpp"
-#include "gossip/courier.hpp"
+#include "gossip/announce/announcement_wire.hpp"
+#include "gossip/announce/announcements.hpp"
 #include "gossip/error.hpp"
-#include "gossip/membership.hpp"
+#include "gossip/swim/clone_watch.hpp"
+#include "gossip/swim/membership.hpp"
+#include "gossip/transport/courier.hpp"
 
 #include <algorithm>
 #include <array>

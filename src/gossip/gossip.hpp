@@ -4,13 +4,13 @@
 #pragma once
 
 #include "base/bytes.hpp"
+#include "base/crypto/identity.hpp"
+#include "base/crypto/keys.hpp"
+#include "base/crypto/random_source.hpp"
 #include "base/digest.hpp"
 #include "base/endpoint.hpp"
-#include "base/identity.hpp"
 #include "base/ids.hpp"
-#include "base/keys.hpp"
 #include "base/latency_histogram.hpp"
-#include "base/random_source.hpp"
 #include "base/time.hpp"
 #include "gossip/records.hpp"
 

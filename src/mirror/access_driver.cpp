@@ -1,10 +1,10 @@
 // One question upstream, many who wait for its answer.
 #include "mirror/access_driver.hpp"
 
-#include "base/async_driver.hpp"
-#include "mirror/error.hpp"
-#include "mirror/text.hpp"
-#include "mirror/upstream_size_driver.hpp"
+#include "base/io/async_driver.hpp"
+#include "http/client/upstream_size_driver.hpp"
+#include "http/error.hpp"
+#include "http/text.hpp"
 
 #include <boost/asio/co_spawn.hpp>
 #include <boost/asio/detached.hpp>

@@ -3,8 +3,8 @@
 #pragma once
 
 #include "base/error.hpp"
+#include "http/client/upstream_driver.hpp"
 #include "mirror/access_table.hpp"
-#include "mirror/upstream_driver.hpp"
 
 #include <boost/asio/any_io_executor.hpp>
 #include <boost/asio/awaitable.hpp>

@@ -1,7 +1,7 @@
 // What upstream said to callers themselves, for a while: `mirror.access: challenge`.
 #pragma once
 
-#include "base/sha256.hpp"
+#include "base/crypto/sha256.hpp"
 #include "base/time.hpp"
 
 #include <cstdint>

@@ -4,9 +4,9 @@
 #pragma once
 
 #include "base/time.hpp"
-#include "mirror/callback_gate_driver.hpp"
-#include "mirror/content_source.hpp"
-#include "mirror/http_server_driver.hpp"
+#include "content/content_source.hpp"
+#include "http/callback_gate_driver.hpp"
+#include "http/server/http_server_driver.hpp"
 
 #include <chrono>
 #include <functional>

@@ -5,7 +5,7 @@
 #include "base/limits.hpp"
 #include "base/timer_table.hpp"
 #include "cache/keepers.hpp"
-#include "transfer/session_message.hpp"
+#include "transfer/session/session_message.hpp"
 
 #include <algorithm>
 #include <functional>

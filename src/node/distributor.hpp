@@ -3,10 +3,10 @@
 #pragma once
 
 #include "base/bytes.hpp"
+#include "base/crypto/identity.hpp"
+#include "base/crypto/random_source.hpp"
 #include "base/endpoint.hpp"
-#include "base/identity.hpp"
 #include "base/ids.hpp"
-#include "base/random_source.hpp"
 #include "base/time.hpp"
 #include "cache/catalog.hpp"
 #include "cache/eviction.hpp"

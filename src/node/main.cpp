@@ -1,10 +1,10 @@
 // The daemon's command line: configuration, log, run.
 #include "base/limits.hpp"
-#include "node/config.hpp"
+#include "node/config/config.hpp"
 #include "node/error.hpp"
-#include "node/log_driver.hpp"
 #include "node/node_driver.hpp"
-#include "node/state_files_driver.hpp"
+#include "node/system/log_driver.hpp"
+#include "node/system/state_files_driver.hpp"
 
 #include <fmt/format.h>
 #include <sodium.h>

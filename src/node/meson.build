@@ -1,30 +1,68 @@
 # What joins the spokes: the distributor (a core), then the drivers of the daemon.
-node_core_lib = static_library('waggle_node_core', 'config.cpp', 'config_value.cpp', 'distributor.cpp', 'early_bytes.cpp', 'hint_book.cpp', 'join_hint.cpp', 'key_rotation.cpp', 'log_limiter.cpp', 'told_log.cpp', 'trouble_log.cpp',
+node_core_lib = static_library('waggle_node_core',
+  'distributor.cpp',
+  'admin/key_rotation.cpp',
+  'blobs/early_bytes.cpp',
+  'blobs/trouble_log.cpp',
+  'config/config.cpp',
+  'config/config_value.cpp',
+  'join/hint_book.cpp',
+  'join/join_hint.cpp',
+  'system/log_limiter.cpp',
+  'system/told_log.cpp',
   override_options: core_options, implicit_include_directories: false,
   dependencies: [base_dep, gossip_core_dep, transfer_core_dep, cache_core_dep, yaml_dep, xxhash_dep])
 node_core_dep = declare_dependency(link_with: node_core_lib,
   dependencies: [base_dep, gossip_core_dep, transfer_core_dep, cache_core_dep, xxhash_dep])
 # gRPC for one question of containerd's: its library is as large as waggled.
 names_deps = []
-names_sources = files('no_image_names_driver.cpp')
+names_sources = files('names/no_image_names_driver.cpp')
 grpc_dep = dependency('grpc++', required: get_option('containerd_images'))
 protobuf_dep = dependency('protobuf', required: get_option('containerd_images'))
 protoc = find_program('protoc', required: get_option('containerd_images'))
 grpc_plugin = find_program('grpc_cpp_plugin', required: get_option('containerd_images'))
 if grpc_dep.found() and protobuf_dep.found() and protoc.found() and grpc_plugin.found()
-  images_proto = custom_target('images_proto', input: 'images.proto',
+  images_proto = custom_target('images_proto', input: 'names/images.proto',
     output: ['images.pb.cc', 'images.pb.h', 'images.grpc.pb.cc', 'images.grpc.pb.h'],
-    command: [protoc, '--proto_path=@CURRENT_SOURCE_DIR@', '--cpp_out=@OUTDIR@', '--grpc_out=@OUTDIR@',
+    command: [protoc, '--proto_path=@CURRENT_SOURCE_DIR@/names', '--cpp_out=@OUTDIR@', '--grpc_out=@OUTDIR@',
               '--plugin=protoc-gen-grpc=' + grpc_plugin.full_path(), '@INPUT@'])
   images_lib = static_library('waggle_images_proto', images_proto, dependencies: [grpc_dep, protobuf_dep],
     override_options: ['werror=false', 'warning_level=0', 'unity=off'])
   names_deps = declare_dependency(link_with: images_lib, sources: images_proto[3],
     dependencies: [grpc_dep, protobuf_dep])
-  names_sources = files('image_names_driver.cpp')
+  names_sources = files('names/image_names_driver.cpp')
 endif
-node_lib = static_library('waggle_node', names_sources, 'activation_driver.cpp', 'address_driver.cpp', 'address_watch_driver.cpp', 'checked_reader.cpp', 'content_driver.cpp', 'doctor_driver.cpp', 'fetch_driver.cpp', 'hints_driver.cpp', 'kubernetes_driver.cpp', 'local_blobs_driver.cpp', 'log_driver.cpp', 'mending_reader.cpp',
-  'node_api_driver.cpp', 'node_cache_driver.cpp', 'node_commands_driver.cpp', 'node_sockets_driver.cpp', 'node_http_driver.cpp', 'node_keys_driver.cpp', 'notify_driver.cpp', 'node_driver.cpp', 'payload_driver.cpp', 'pins_driver.cpp', 'reader_driver.cpp', 'settings_driver.cpp', 'state_files_driver.cpp', 'told_log_driver.cpp',
-  'tag_resolver_driver.cpp', 'url_reader_driver.cpp', 'verify_driver.cpp', 'warm_driver.cpp',
+node_lib = static_library('waggle_node', names_sources,
+  'node_api_driver.cpp',
+  'node_cache_driver.cpp',
+  'node_commands_driver.cpp',
+  'node_driver.cpp',
+  'node_http_driver.cpp',
+  'node_keys_driver.cpp',
+  'node_sockets_driver.cpp',
+  'admin/doctor_driver.cpp',
+  'blobs/checked_reader.cpp',
+  'blobs/content_driver.cpp',
+  'blobs/fetch_driver.cpp',
+  'blobs/local_blobs_driver.cpp',
+  'blobs/mending_reader.cpp',
+  'blobs/payload_driver.cpp',
+  'blobs/reader_driver.cpp',
+  'blobs/url_reader_driver.cpp',
+  'config/settings_driver.cpp',
+  'jobs/pins_driver.cpp',
+  'jobs/verify_driver.cpp',
+  'jobs/warm_driver.cpp',
+  'join/address_driver.cpp',
+  'join/address_watch_driver.cpp',
+  'join/hints_driver.cpp',
+  'join/kubernetes_driver.cpp',
+  'names/tag_resolver_driver.cpp',
+  'system/activation_driver.cpp',
+  'system/log_driver.cpp',
+  'system/notify_driver.cpp',
+  'system/state_files_driver.cpp',
+  'system/told_log_driver.cpp',
   implicit_include_directories: false,
   dependencies: [node_core_dep, gossip_dep, transfer_dep, cache_dep, watch_dep, mirror_dep, k8s_dep, ops_core_dep, asio_dep, spdlog_dep, fmt_dep, json_dep, names_deps])
 node_dep = declare_dependency(link_with: node_lib,

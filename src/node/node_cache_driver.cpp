@@ -1,6 +1,6 @@
 // What an operator does with the cache: delete, collect, check, bring here, pin.
-#include "base/async_driver.hpp"
-#include "mirror/image.hpp"
+#include "base/io/async_driver.hpp"
+#include "mirror/oci/image.hpp"
 #include "node/node_driver.hpp"
 
 #include <boost/asio/co_spawn.hpp>

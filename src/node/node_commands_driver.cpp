@@ -1,6 +1,6 @@
 // The core's commands carried out: one small function each; results come back as inputs.
 #include "node/node_driver.hpp"
-#include "node/state_files_driver.hpp"
+#include "node/system/state_files_driver.hpp"
 
 #include <spdlog/spdlog.h>
 

@@ -2,14 +2,14 @@
 // node_api_driver.cpp.
 #include "node/node_driver.hpp"
 
-#include "base/async_driver.hpp"
-#include "base/sha256_lanes.hpp"
-#include "node/address_driver.hpp"
+#include "base/crypto/sha256_lanes.hpp"
+#include "base/io/async_driver.hpp"
+#include "node/config/settings_driver.hpp"
 #include "node/error.hpp"
-#include "node/log_driver.hpp"
-#include "node/notify_driver.hpp"
-#include "node/settings_driver.hpp"
-#include "node/state_files_driver.hpp"
+#include "node/join/address_driver.hpp"
+#include "node/system/log_driver.hpp"
+#include "node/system/notify_driver.hpp"
+#include "node/system/state_files_driver.hpp"
 
 #include <spdlog/spdlog.h>
 #include <boost/asio/co_spawn.hpp>

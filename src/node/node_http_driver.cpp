@@ -1,10 +1,10 @@
 // The daemon's HTTP side: content and who may have it, the mirror's listeners, the operator's.
-#include "mirror/blob_url.hpp"
-#include "mirror/callback_gate_driver.hpp"
+#include "http/callback_gate_driver.hpp"
+#include "mirror/overlaybd/blob_url.hpp"
+#include "node/config/settings_driver.hpp"
 #include "node/error.hpp"
 #include "node/node_driver.hpp"
-#include "node/settings_driver.hpp"
-#include "node/state_files_driver.hpp"
+#include "node/system/state_files_driver.hpp"
 
 #include <spdlog/spdlog.h>
 

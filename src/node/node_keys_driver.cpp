@@ -1,10 +1,10 @@
 // Re-reading the configuration, and what the node tells about cluster keys.
+#include "node/admin/key_rotation.hpp"
+#include "node/config/settings_driver.hpp"
 #include "node/error.hpp"
-#include "node/key_rotation.hpp"
-#include "node/log_driver.hpp"
 #include "node/node_driver.hpp"
-#include "node/settings_driver.hpp"
-#include "node/state_files_driver.hpp"
+#include "node/system/log_driver.hpp"
+#include "node/system/state_files_driver.hpp"
 
 #include <fmt/format.h>
 #include <spdlog/spdlog.h>

@@ -1,10 +1,10 @@
 // The sockets between nodes: gossip's, the sessions', the multicast group's, and what comes on
 // them.
-#include "base/async_driver.hpp"
-#include "node/address_driver.hpp"
+#include "base/io/async_driver.hpp"
 #include "node/error.hpp"
-#include "node/log_driver.hpp"
+#include "node/join/address_driver.hpp"
 #include "node/node_driver.hpp"
+#include "node/system/log_driver.hpp"
 
 #include <spdlog/spdlog.h>
 

@@ -6,14 +6,14 @@
 #include "base/bitfield.hpp"
 #include "base/blob_layout.hpp"
 #include "base/bytes.hpp"
+#include "base/crypto/identity.hpp"
+#include "base/crypto/sha256.hpp"
+#include "base/crypto/siphash.hpp"
 #include "base/digest.hpp"
-#include "base/identity.hpp"
 #include "base/ids.hpp"
-#include "base/sha256.hpp"
-#include "base/siphash.hpp"
 #include "base/time.hpp"
-#include "transfer/claims.hpp"
-#include "transfer/relay.hpp"
+#include "transfer/claims/claims.hpp"
+#include "transfer/relay/relay.hpp"
 
 #include <cstdint>
 #include <memory>

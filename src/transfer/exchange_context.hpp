@@ -3,17 +3,17 @@
 
 #include "base/limits.hpp"
 #include "base/prng.hpp"
-#include "transfer/claims.hpp"
+#include "transfer/claims/claims.hpp"
 #include "transfer/exchange.hpp"
-#include "transfer/group_cast.hpp"
-#include "transfer/group_floor.hpp"
-#include "transfer/group_listeners.hpp"
-#include "transfer/leases.hpp"
-#include "transfer/peer_scores.hpp"
-#include "transfer/proof.hpp"
-#include "transfer/session_message.hpp"
-#include "transfer/session_table.hpp"
-#include "transfer/tainted.hpp"
+#include "transfer/multicast/group_cast.hpp"
+#include "transfer/multicast/group_floor.hpp"
+#include "transfer/multicast/group_listeners.hpp"
+#include "transfer/permits/leases.hpp"
+#include "transfer/session/session_message.hpp"
+#include "transfer/session/session_table.hpp"
+#include "transfer/verify/peer_scores.hpp"
+#include "transfer/verify/proof.hpp"
+#include "transfer/verify/tainted.hpp"
 
 #include <cstdint>
 #include <deque>

@@ -1,10 +1,10 @@
 // The inside of Exchange: its swarms, and what they share. For exchange*.cpp only.
 #pragma once
 
-#include "transfer/blob_server.hpp"
 #include "transfer/exchange.hpp"
 #include "transfer/exchange_context.hpp"
-#include "transfer/swarm.hpp"
+#include "transfer/pull/blob_server.hpp"
+#include "transfer/swarm/swarm.hpp"
 
 #include <cstdint>
 #include <map>

@@ -5,6 +5,7 @@ import argparse
 import importlib
 import json
 import os
+import pathlib
 import re
 import signal
 import sys
@@ -20,9 +21,8 @@ from harness.process import Scratch, end_in_order  # noqa: E402
 
 
 def load_cases():
-    for file in sorted(os.listdir(os.path.join(HERE, "cases"))):
-        if file.endswith(".py") and file != "__init__.py":
-            importlib.import_module("cases." + file[:-3])
+    for path in sorted(pathlib.Path(HERE, "cases").rglob("[a-z]*.py"), key=lambda path: path.name):
+        importlib.import_module(".".join(path.relative_to(HERE).with_suffix("").parts))
     return CASES
 
 

@@ -1,7 +1,7 @@
 // Log records, anti-entropy and bulk sets.
 #include "../unit/gossip/samples.hpp"
 #include "base/limits.hpp"
-#include "gossip/announcement_wire.hpp"
+#include "gossip/announce/announcement_wire.hpp"
 #include "target.hpp"
 
 #include <algorithm>

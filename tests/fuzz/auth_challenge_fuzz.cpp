@@ -1,5 +1,5 @@
 // WWW-Authenticate headers and the answers of token servers.
-#include "mirror/auth_challenge.hpp"
+#include "http/auth/auth_challenge.hpp"
 #include "target.hpp"
 
 namespace waggle::fuzz {

@@ -1,6 +1,6 @@
 // Messages between wanters and registrars.
 #include "target.hpp"
-#include "transfer/claim_wire.hpp"
+#include "transfer/claims/claim_wire.hpp"
 
 namespace waggle::fuzz {
 namespace {

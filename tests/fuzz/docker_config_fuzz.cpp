@@ -1,5 +1,5 @@
 // Docker's config.json.
-#include "mirror/docker_config.hpp"
+#include "http/auth/docker_config.hpp"
 #include "target.hpp"
 
 namespace waggle::fuzz {

@@ -3,10 +3,10 @@
 #include "../unit/gossip/samples.hpp"
 #include "base/limits.hpp"
 #include "target.hpp"
-#include "transfer/claim_wire.hpp"
+#include "transfer/claims/claim_wire.hpp"
 #include "transfer/exchange.hpp"
-#include "transfer/lease_wire.hpp"
-#include "transfer/session_message.hpp"
+#include "transfer/permits/lease_wire.hpp"
+#include "transfer/session/session_message.hpp"
 
 #include <algorithm>
 #include <deque>

@@ -3,9 +3,9 @@
 #pragma once
 
 #include "../unit/gossip/samples.hpp"
-#include "base/random_source.hpp"
-#include "gossip/packet_seal.hpp"
-#include "gossip/wire.hpp"
+#include "base/crypto/random_source.hpp"
+#include "gossip/transport/packet_seal.hpp"
+#include "gossip/transport/wire.hpp"
 #include "target.hpp"
 
 #include <optional>

@@ -1,11 +1,11 @@
 // An authenticated member that says anything: sealed bodies of every type and bulk frames, one
 // after the other, against a whole gossip core.
-#include "../unit/gossip/log_samples.hpp"
 #include "base/limits.hpp"
-#include "gossip/announcement_wire.hpp"
+#include "gossip/announce/announcement_wire.hpp"
 #include "gossip/gossip.hpp"
 #include "gossip_peer.hpp"
 #include "target.hpp"
+#include "unit/gossip/announce/log_samples.hpp"
 
 namespace waggle::fuzz {
 namespace {

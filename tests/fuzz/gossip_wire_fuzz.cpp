@@ -1,6 +1,6 @@
 // The messages inside sealed datagrams: the decoder behind the seal.
 #include "../unit/gossip/samples.hpp"
-#include "gossip/wire.hpp"
+#include "gossip/transport/wire.hpp"
 #include "target.hpp"
 
 namespace waggle::fuzz {

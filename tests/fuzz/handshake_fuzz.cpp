@@ -2,8 +2,8 @@
 // says anything.
 #include "../unit/gossip/samples.hpp"
 #include "target.hpp"
-#include "transfer/handshake.hpp"
-#include "transfer/noise_handshake.hpp"
+#include "transfer/session/handshake.hpp"
+#include "transfer/session/noise_handshake.hpp"
 
 namespace waggle::fuzz {
 namespace {

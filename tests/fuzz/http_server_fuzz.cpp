@@ -1,5 +1,5 @@
 // A connection of the HTTP server whose client sends anything, in two pieces, and leaves.
-#include "mirror/http_connection_driver.hpp"
+#include "http/server/http_connection_driver.hpp"
 #include "target.hpp"
 
 #include <boost/asio/co_spawn.hpp>

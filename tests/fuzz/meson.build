@@ -8,7 +8,7 @@ fuzz_targets = {
   'state_files': base_dep, 'text': node_core_dep, 'url': mirror_core_dep,
 }
 # One file of the daemon's, without its other drivers.
-state_files_source = files('../../src/node/state_files_driver.cpp')
+state_files_source = files('../../src/node/system/state_files_driver.cpp')
 fuzz_sources = [state_files_source]
 fuzz_deps = []
 fuzz_programs = []

@@ -1,5 +1,5 @@
 // Range and Content-Range headers.
-#include "mirror/range.hpp"
+#include "http/range.hpp"
 #include "target.hpp"
 
 namespace waggle::fuzz {

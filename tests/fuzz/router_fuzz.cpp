@@ -1,7 +1,7 @@
 // The request line of the OCI API, and what is read of manifests.
-#include "mirror/oci.hpp"
-#include "mirror/router.hpp"
-#include "mirror/url.hpp"
+#include "http/url.hpp"
+#include "mirror/oci/oci.hpp"
+#include "mirror/oci/router.hpp"
 #include "target.hpp"
 
 #include <algorithm>

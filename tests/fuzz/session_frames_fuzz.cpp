@@ -2,8 +2,8 @@
 // sealed around anything.
 #include "base/limits.hpp"
 #include "target.hpp"
-#include "transfer/frame.hpp"
-#include "transfer/session_crypt.hpp"
+#include "transfer/session/frame.hpp"
+#include "transfer/session/session_crypt.hpp"
 
 #include <algorithm>
 

@@ -2,9 +2,9 @@
 #include "base/blob_layout.hpp"
 #include "base/limits.hpp"
 #include "target.hpp"
-#include "transfer/claims.hpp"
-#include "transfer/proof.hpp"
-#include "transfer/session_message.hpp"
+#include "transfer/claims/claims.hpp"
+#include "transfer/session/session_message.hpp"
+#include "transfer/verify/proof.hpp"
 
 namespace waggle::fuzz {
 namespace {

@@ -1,6 +1,6 @@
 // The small files of data_dir and the key files.
 #include "node/error.hpp"
-#include "node/state_files_driver.hpp"
+#include "node/system/state_files_driver.hpp"
 #include "target.hpp"
 
 #include <cstdlib>

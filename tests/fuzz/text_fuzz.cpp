@@ -1,11 +1,11 @@
 // The small readers of text and bytes that everything else stands on.
 #include "base/bytes.hpp"
+#include "base/crypto/keys.hpp"
 #include "base/digest.hpp"
 #include "base/endpoint.hpp"
 #include "base/ids.hpp"
-#include "base/keys.hpp"
 #include "base/msg.hpp"
-#include "node/config_value.hpp"
+#include "node/config/config_value.hpp"
 #include "target.hpp"
 
 namespace waggle::fuzz {

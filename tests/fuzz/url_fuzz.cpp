@@ -1,9 +1,9 @@
 // URLs of clients and registries: what a redirect names, what `ns=` and configuration keys hold.
 #include "base/endpoint.hpp"
-#include "mirror/cidr.hpp"
-#include "mirror/host_policy.hpp"
-#include "mirror/text.hpp"
-#include "mirror/url.hpp"
+#include "http/cidr.hpp"
+#include "http/client/host_policy.hpp"
+#include "http/text.hpp"
+#include "http/url.hpp"
 #include "target.hpp"
 
 #include <algorithm>

@@ -3,7 +3,7 @@
 //   garbage_blaster udp FILE KIND COUNT RATE SEED TARGET...      RATE in datagrams/s, 0 = all
 //   garbage_blaster tcp FILE KIND COUNT PARALLEL SEED TARGET...  one connection each
 // TARGET is a.b.c.d:port; GARBAGE_FROM=a.b.c.d,count dials from that many addresses. Prints one
-// JSON line. Used by tests/e2e/cases/garbage.py.
+// JSON line. Used by tests/e2e/cases/cluster/garbage.py.
 #include "seeds.hpp"
 
 #include <algorithm>

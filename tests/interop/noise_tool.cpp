@@ -1,10 +1,10 @@
 // One side of a transfer session over stdin and stdout, for tests/interop/run.py: the real
 // handshake, records and ciphers against a peer that shares no code. Exit 0 when everything it read
 // was right.
-#include "base/keys.hpp"
-#include "transfer/frame.hpp"
-#include "transfer/handshake.hpp"
-#include "transfer/session_crypt.hpp"
+#include "base/crypto/keys.hpp"
+#include "transfer/session/frame.hpp"
+#include "transfer/session/handshake.hpp"
+#include "transfer/session/session_crypt.hpp"
 
 #include <algorithm>
 #include <array>

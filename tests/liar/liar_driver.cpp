@@ -1,7 +1,7 @@
 // The lies.
 #include "liar/liar_driver.hpp"
 
-#include "base/sha256.hpp"
+#include "base/crypto/sha256.hpp"
 
 #include <spdlog/spdlog.h>
 

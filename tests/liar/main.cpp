@@ -1,8 +1,8 @@
 // The hostile member's command line: that of waggled, and the lie.
 #include "liar/liar_driver.hpp"
 #include "node/error.hpp"
-#include "node/log_driver.hpp"
-#include "node/state_files_driver.hpp"
+#include "node/system/log_driver.hpp"
+#include "node/system/state_files_driver.hpp"
 
 #include <fmt/format.h>
 #include <sodium.h>

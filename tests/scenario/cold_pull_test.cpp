@@ -1,6 +1,6 @@
 // A flash crowd on a cold cluster: every byte leaves upstream once.
 #include "sim/simulator.hpp"
-#include "sim/swarm_world.hpp"
+#include "sim/worlds/swarm_world.hpp"
 
 #include <doctest/doctest.h>
 

@@ -1,6 +1,6 @@
 // More nodes want a blob than know each other, or than one node has sessions for.
 #include "base/prng.hpp"
-#include "sim/swarm_world.hpp"
+#include "sim/worlds/swarm_world.hpp"
 
 #include <doctest/doctest.h>
 

@@ -1,6 +1,6 @@
 // When clients have their first bytes while many nodes pull several files at one moment.
 #include "base/prng.hpp"
-#include "sim/swarm_world.hpp"
+#include "sim/worlds/swarm_world.hpp"
 
 #include <doctest/doctest.h>
 

@@ -1,5 +1,5 @@
 // A fresh blob by the cluster's multicast group, on model links (sim::SwarmWorld).
-#include "sim/swarm_world.hpp"
+#include "sim/worlds/swarm_world.hpp"
 
 #include <doctest/doctest.h>
 

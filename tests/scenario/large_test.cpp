@@ -1,7 +1,7 @@
 // A large cluster's gossip: a hundred nodes in every test run, a thousand in ./dev soak
 // (WAGGLE_SIM_LARGE). Real cores on sim::GossipWorld, invariants checked all the time.
-#include "sim/announcement_watch.hpp"
-#include "sim/gossip_checks.hpp"
+#include "sim/worlds/announcement_watch.hpp"
+#include "sim/worlds/gossip_checks.hpp"
 
 #include "base/digest.hpp"
 #include "base/limits.hpp"

@@ -1,7 +1,7 @@
 // Symbolic hashes: sha256 over a description of what would be hashed.
 #include "sim/content.hpp"
 
-#include "transfer/proof.hpp"
+#include "transfer/verify/proof.hpp"
 
 #include <algorithm>
 #include <array>

@@ -4,11 +4,11 @@
 
 #include "base/blob_layout.hpp"
 #include "base/bytes.hpp"
+#include "base/crypto/sha256.hpp"
 #include "base/digest.hpp"
 #include "base/ids.hpp"
-#include "base/sha256.hpp"
 #include "transfer/exchange.hpp"
-#include "transfer/proof.hpp"
+#include "transfer/verify/proof.hpp"
 
 #include <cstdint>
 #include <map>

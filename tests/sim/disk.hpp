@@ -1,7 +1,7 @@
 // What survives a crash of a node: complete blobs, journalled chunks, the incarnation, key files.
 #pragma once
 
-#include "node/told_log.hpp"
+#include "node/system/told_log.hpp"
 #include "sim/content.hpp"
 #include "transfer/exchange.hpp"
 

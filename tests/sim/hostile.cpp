@@ -3,7 +3,7 @@
 
 #include "sim/node.hpp"
 #include "sim/simulator.hpp"
-#include "transfer/session_message.hpp"
+#include "transfer/session/session_message.hpp"
 
 namespace waggle::sim {
 namespace {

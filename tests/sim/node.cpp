@@ -1,8 +1,8 @@
 // A simulated node's pump and the answers to its commands.
 #include "sim/node.hpp"
 
+#include "base/crypto/sha256_lanes.hpp"
 #include "base/limits.hpp"
-#include "base/sha256_lanes.hpp"
 #include "sim/addresses.hpp"
 #include "sim/simulator.hpp"
 

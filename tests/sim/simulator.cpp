@@ -2,7 +2,7 @@
 #include "sim/simulator.hpp"
 
 #include "base/assert.hpp"
-#include "base/siphash.hpp"
+#include "base/crypto/siphash.hpp"
 #include "sim/addresses.hpp"
 
 #include <algorithm>

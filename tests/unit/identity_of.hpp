@@ -1,8 +1,8 @@
 // Identities that a test can name by number.
 #pragma once
 
-#include "base/identity.hpp"
-#include "base/random_source.hpp"
+#include "base/crypto/identity.hpp"
+#include "base/crypto/random_source.hpp"
 
 #include <cstdint>
 

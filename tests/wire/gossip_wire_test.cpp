@@ -5,8 +5,8 @@
 #include "base/msg.hpp"
 #include "base/prng.hpp"
 #include "gossip/error.hpp"
-#include "gossip/packet_seal.hpp"
-#include "gossip/wire.hpp"
+#include "gossip/transport/packet_seal.hpp"
+#include "gossip/transport/wire.hpp"
 
 #include <doctest/doctest.h>
 

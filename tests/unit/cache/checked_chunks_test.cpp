@@ -1,6 +1,6 @@
 // Chunks that may be given out unread.
 #include "cache/checked_chunks.hpp"
-#include "base/sha256.hpp"
+#include "base/crypto/sha256.hpp"
 
 #include <doctest/doctest.h>
 

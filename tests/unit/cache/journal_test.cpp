@@ -3,7 +3,7 @@
 
 #include "base/blob_layout.hpp"
 #include "base/limits.hpp"
-#include "store_fixture.hpp"
+#include "unit/cache/io/store_fixture.hpp"
 
 using namespace waggle;
 using namespace waggle::cache;

@@ -1,7 +1,7 @@
 // A cluster whose nodes all make room for the same new image at one moment.
 #include "cache/keepers.hpp"
 
-#include "base/sha256.hpp"
+#include "base/crypto/sha256.hpp"
 #include "cache/eviction.hpp"
 
 #include <doctest/doctest.h>

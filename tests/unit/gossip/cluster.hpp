@@ -2,9 +2,9 @@
 // repeatable by seed.
 #pragma once
 
-#include "base/identity.hpp"
+#include "base/crypto/identity.hpp"
+#include "base/crypto/random_source.hpp"
 #include "base/prng.hpp"
-#include "base/random_source.hpp"
 #include "base/timer_table.hpp"
 #include "gossip/gossip.hpp"
 #include "samples.hpp"

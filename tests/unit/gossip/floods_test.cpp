@@ -2,12 +2,12 @@
 #include "../mutate.hpp"
 #include "base/limits.hpp"
 #include "cluster.hpp"
-#include "gossip/announcement_wire.hpp"
-#include "gossip/member_table.hpp"
-#include "gossip/packet_seal.hpp"
-#include "gossip/send_budget.hpp"
-#include "gossip/wire.hpp"
-#include "log_samples.hpp"
+#include "gossip/announce/announcement_wire.hpp"
+#include "gossip/announce/send_budget.hpp"
+#include "gossip/swim/member_table.hpp"
+#include "gossip/transport/packet_seal.hpp"
+#include "gossip/transport/wire.hpp"
+#include "unit/gossip/announce/log_samples.hpp"
 
 #include <doctest/doctest.h>
 

@@ -1,11 +1,11 @@
 // Datagrams to the cluster's group: joining through it, and whose announcements are read from it.
 #include "base/limits.hpp"
 #include "cluster.hpp"
-#include "gossip/announcement_wire.hpp"
+#include "gossip/announce/announcement_wire.hpp"
 #include "gossip/error.hpp"
-#include "gossip/packet_seal.hpp"
-#include "gossip/wire.hpp"
-#include "log_samples.hpp"
+#include "gossip/transport/packet_seal.hpp"
+#include "gossip/transport/wire.hpp"
+#include "unit/gossip/announce/log_samples.hpp"
 
 #include <doctest/doctest.h>
 

@@ -1,9 +1,9 @@
 // Members and identities for gossip tests: node n is always the same node.
 #pragma once
 
-#include "base/identity.hpp"
+#include "base/crypto/identity.hpp"
 #include "gossip/gossip.hpp"
-#include "gossip/wire.hpp"
+#include "gossip/transport/wire.hpp"
 
 #include <string>
 

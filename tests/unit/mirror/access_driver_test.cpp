@@ -1,8 +1,8 @@
 // What is asked of upstream for a caller, and what comes of it.
 #include "mirror/access_driver.hpp"
 
-#include "mirror/error.hpp"
-#include "upstream_client.hpp"
+#include "http/error.hpp"
+#include "unit/http/client/upstream_client.hpp"
 
 #include <doctest/doctest.h>
 

@@ -1,8 +1,8 @@
 // A ContentSource in memory whose readers can be slow, stuck or broken on demand.
 #pragma once
 
-#include "mirror/content_source.hpp"
-#include "mirror/error.hpp"
+#include "content/content_source.hpp"
+#include "http/error.hpp"
 
 #include <algorithm>
 #include <atomic>

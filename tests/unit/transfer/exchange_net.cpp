@@ -1,9 +1,9 @@
 // The net's drivers: every command of an exchange becomes events in virtual time.
 #include "exchange_net.hpp"
 
-#include "base/keys.hpp"
-#include "transfer/lease_wire.hpp"
-#include "transfer/proof.hpp"
+#include "base/crypto/keys.hpp"
+#include "transfer/permits/lease_wire.hpp"
+#include "transfer/verify/proof.hpp"
 
 #include <doctest/doctest.h>
 

@@ -4,9 +4,9 @@
 #include "transfer/exchange.hpp"
 
 #include "base/limits.hpp"
-#include "transfer/hop_name.hpp"
-#include "transfer/proof.hpp"
-#include "transfer/session_message.hpp"
+#include "transfer/relay/hop_name.hpp"
+#include "transfer/session/session_message.hpp"
+#include "transfer/verify/proof.hpp"
 
 #include <doctest/doctest.h>
 

@@ -2,18 +2,18 @@
 // without bound, and honest work goes on.
 #include "../mutate.hpp"
 #include "fixed_view.hpp"
-#include "relay_hop.hpp"
+#include "unit/transfer/relay/relay_hop.hpp"
 
 #include "base/limits.hpp"
 #include "base/prng.hpp"
-#include "transfer/claim_wire.hpp"
-#include "transfer/claims.hpp"
+#include "transfer/claims/claim_wire.hpp"
+#include "transfer/claims/claims.hpp"
 #include "transfer/error.hpp"
 #include "transfer/exchange.hpp"
-#include "transfer/frame.hpp"
-#include "transfer/handshake.hpp"
-#include "transfer/session_crypt.hpp"
-#include "transfer/session_message.hpp"
+#include "transfer/session/frame.hpp"
+#include "transfer/session/handshake.hpp"
+#include "transfer/session/session_crypt.hpp"
+#include "transfer/session/session_message.hpp"
 
 #include <doctest/doctest.h>
 

@@ -1,0 +1,162 @@
+// nlohmann's parser judges the text; where a member of the outermost object lies is found here,
+// since the library does not tell.
+#include "cli/runtimes/overlaybd_json.hpp"
+
+#include <fmt/format.h>
+#include <nlohmann/json.hpp>
+
+#include <optional>
+#include <vector>
+
+namespace waggle::cli {
+namespace {
+
+using Json = nlohmann::ordered_json;
+constexpr std::string_view key_name = "p2pConfig";
+
+Json parse(std::string_view text, std::string& problem) {
+  try {
+    Json document = Json::parse(text);
+    if (document.is_object()) return document;
+    problem = "is not an object";
+  } catch (const Json::exception& error) {
+    problem = error.what();
+  }
+  return Json::object();
+}
+
+struct Member {
+  std::string name;
+  std::size_t begin = 0;  ///< of the name's quote
+  std::size_t value = 0;
+  std::size_t end = 0;  ///< behind the value
+};
+
+/// Walks over valid JSON: strings are skipped, brackets are counted.
+class Scanner {
+ public:
+  explicit Scanner(std::string_view text) : text_(text) {}
+
+  std::vector<Member> members() {
+    std::vector<Member> found;
+    skip_blanks();
+    ++at_;  // the outermost brace
+    for (skip_blanks(); text_[at_] != '}'; skip_blanks()) {
+      if (text_[at_] == ',') {
+        ++at_;
+        continue;
+      }
+      Member member;
+      member.begin = at_;
+      skip_value();
+      member.name = Json::parse(text_.substr(member.begin, at_ - member.begin)).get<std::string>();
+      skip_blanks();
+      ++at_;  // the colon
+      skip_blanks();
+      member.value = at_;
+      skip_value();
+      member.end = at_;
+      found.push_back(std::move(member));
+    }
+    return found;
+  }
+  /// After members(): of the closing brace.
+  [[nodiscard]] std::size_t end() const { return at_; }
+
+ private:
+  void skip_blanks() { at_ = text_.find_first_not_of(" \t\r\n", at_); }
+  void skip_string() {
+    for (++at_; text_[at_] != '"'; ++at_) at_ += text_[at_] == '\\' ? 1 : 0;
+    ++at_;
+  }
+  void skip_value() {
+    const char first = text_[at_];
+    if (first == '"') return skip_string();
+    if (first != '{' && first != '[') {
+      at_ = text_.find_first_of(",}] \t\r\n", at_);
+      return;
+    }
+    int depth = 0;
+    do {
+      const char c = text_[at_];
+      if (c == '"') {
+        skip_string();
+        continue;
+      }
+      if (c == '{' || c == '[') ++depth;
+      if (c == '}' || c == ']') --depth;
+      ++at_;
+    } while (depth > 0);
+  }
+
+  std::string_view text_;
+  std::size_t at_ = 0;
+};
+
+std::optional<Member> find_p2p(const std::vector<Member>& members) {
+  for (const auto& member : members) {
+    if (member.name == key_name) return member;
+  }
+  return std::nullopt;
+}
+
+/// With the value `value`, in its place or as the last member, indented like the others.
+std::string with_p2p(std::string_view json, std::string_view value) {
+  Scanner scanner(json);
+  const auto members = scanner.members();
+  std::string text(json);
+  if (const auto old = find_p2p(members)) {
+    return text.replace(old->value, old->end - old->value, value);
+  }
+  const std::string member = fmt::format("\"{}\": {}", key_name, value);
+  if (members.empty()) return text.insert(scanner.end(), member);
+  const auto& first = members.front();
+  const auto blanks = json.find('{') + 1;
+  return text.insert(members.back().end,
+                     fmt::format(",{}{}", json.substr(blanks, first.begin - blanks), member));
+}
+
+std::string without_p2p(std::string_view json) {
+  Scanner scanner(json);
+  const auto members = scanner.members();
+  std::string text(json);
+  for (std::size_t i = 0; i < members.size(); ++i) {
+    if (members[i].name != key_name) continue;
+    if (i > 0) return text.erase(members[i - 1].end, members[i].end - members[i - 1].end);
+    const auto end = members.size() > 1 ? members[1].begin : members[i].end;
+    return text.erase(members[i].begin, end - members[i].begin);
+  }
+  return text;
+}
+
+}  // namespace
+
+JsonEdit set_p2p_address(std::string_view json, const std::string& address) {
+  std::string problem;
+  if (p2p_address(json, problem) == address || !problem.empty())
+    return {std::string(json), problem};
+  const Json value = {{"enable", true}, {"address", address}};
+  return {with_p2p(json, value.dump()), {}};
+}
+
+JsonEdit restore_p2p(std::string_view json, std::string_view original) {
+  std::string problem;
+  (void)parse(json, problem);
+  if (problem.empty()) (void)parse(original, problem);
+  if (!problem.empty()) return {std::string(json), problem};
+  const auto before = find_p2p(Scanner(original).members());
+  if (!before) return {without_p2p(json), {}};
+  return {with_p2p(json, original.substr(before->value, before->end - before->value)), {}};
+}
+
+std::string p2p_address(std::string_view json, std::string& problem) {
+  const Json document = parse(json, problem);
+  const auto config = document.find(key_name);
+  if (config == document.end() || !config->is_object()) return {};
+  const auto enabled = config->find("enable");
+  const auto address = config->find("address");
+  if (enabled == config->end() || !enabled->is_boolean() || !enabled->get<bool>()) return {};
+  return address != config->end() && address->is_string() ? address->get<std::string>() : "";
+}
+
+}  // namespace waggle::cli

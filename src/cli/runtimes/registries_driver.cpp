@@ -1,0 +1,179 @@
+// waggle registries apply, show, revert: writes and removes the drop-in of registries_plan.hpp.
+#include "cli/runtimes/files_driver.hpp"
+#include "cli/runtimes/registries_files_driver.hpp"
+#include "cli/runtimes/setup_report.hpp"
+
+#include <fmt/format.h>
+
+#include <set>
+
+namespace waggle::cli {
+namespace {
+
+namespace fs = std::filesystem;
+using RegistryNames = std::set<std::string>;
+
+/// "host:port" of a URL, or a registry's name as clients normalize it.
+std::string plain_name(std::string text) {
+  if (const auto scheme = text.find("://"); scheme != std::string::npos) text.erase(0, scheme + 3);
+  while (text.ends_with('/')) text.pop_back();
+  if (host_part(text) == "index.docker.io") text.erase(0, std::string_view("index.").size());
+  return text;
+}
+
+/// The registries of the command line, or else those of the drop-in.
+RegistryNames chosen_registries(const RegistriesOptions& options, const DropInRequest& recorded) {
+  RegistryNames names;
+  for (const auto& registry : options.registries) names.insert(plain_name(registry));
+  if (!names.empty()) return names;
+  for (const auto& [registry, mirror] : recorded.registries) names.insert(registry);
+  return names;
+}
+
+/// docker.io and the registries that the configuration names.
+RegistryNames configured_registries(const RegistriesFiles& files) {
+  RegistryNames names{"docker.io"};
+  for (const auto& registry : files.earlier.registries()) {
+    if (mirror_path(registry)) names.insert(registry);
+  }
+  return names;
+}
+
+/// Why the drop-in cannot be rebuilt; empty if it can.
+std::string refusal(const RegistriesFiles& files) {
+  if (files.drop_in && !parse_drop_in(*files.drop_in))
+    return files.drop_in_path + " was not written by waggle";
+  return files.problem;
+}
+
+/// Returns an error message, or "".
+std::string write_drop_in(const RegistriesFiles& files, const std::string& text) {
+  if (files.drop_in == text) return {};
+  std::error_code error;
+  fs::create_directories(fs::path(files.drop_in_path).parent_path(), error);
+  const auto written = replace_text(files.drop_in_path, text);
+  return written ? "" : written.error().message();
+}
+
+/// Returns an error message, or "".
+std::string remove_drop_in(const fs::path& file, bool with_directory) {
+  std::error_code error;
+  std::error_code not_empty;
+  fs::remove(file, error);
+  if (with_directory) fs::remove(file.parent_path(), not_empty);
+  return error ? error.message() : "";
+}
+
+int report_registries(const Options& options, const std::vector<Outcome>& outcomes,
+                      std::vector<std::string> notes = {}) {
+  return report_setup(options, outcomes, &Outcome::registry, {"notes", "notes", std::move(notes)});
+}
+
+int report_failure(const Options& options, const RegistriesFiles& files, const RegistryNames& names,
+                   const std::string& state, const std::string& why) {
+  std::vector<Outcome> outcomes;
+  for (const auto& name : names) outcomes.push_back({name, files.drop_in_path, state, why, true});
+  return report_registries(options, outcomes);
+}
+
+/// "first", "not first" or "without waggle".
+std::string position_of(const std::string& address, const RegistryEntry& entry) {
+  for (std::size_t i = 0; i < entry.mirrors.size(); ++i) {
+    if (host_part(mirror::toml_string(entry.mirrors[i], "location")) == address)
+      return i == 0 ? "first" : "not first";
+  }
+  return "without waggle";
+}
+
+}  // namespace
+
+int run_registries_apply(const Options& options, const RegistriesOptions& registries) {
+  const auto address = plain_name(registries.mirror);
+  if (!mirror_path(address) || address != host_part(address)) {
+    fmt::print(stderr, "waggle: --mirror: {} is not http://HOST:PORT with a name or IPv4 address\n",
+               registries.mirror);
+    return exit_usage;
+  }
+  for (const auto& registry : registries.registries) {
+    if (mirror_path(plain_name(registry))) continue;
+    fmt::print(stderr, "waggle: {} is not a registry such as docker.io or registry.example:5000\n",
+               registry);
+    return exit_usage;
+  }
+  const auto files = load_registries_files(registries);
+  const auto recorded = parse_drop_in(files.drop_in.value_or("")).value_or(DropInRequest{});
+  auto names = chosen_registries(registries, recorded);
+  if (names.empty()) names = configured_registries(files);
+  if (const auto why = refusal(files); !why.empty())
+    return report_failure(options, files, names, "refused", why);
+
+  auto request = recorded;
+  std::error_code error;
+  request.created_directory |= !fs::exists(fs::path(files.drop_in_path).parent_path(), error);
+  for (const auto& name : names) request.registries[name] = {address, registries.resolve_tags};
+  const auto drop_in = build_drop_in(files, request);
+  if (const auto why = write_drop_in(files, drop_in.text); !why.empty())
+    return report_failure(options, files, names, "failed", why);
+
+  std::vector<Outcome> outcomes;
+  for (const auto& name : names) {
+    const auto& result = drop_in.registries.at(name);
+    const char* state = files.drop_in == drop_in.text ? "unchanged" : "added";
+    outcomes.push_back(
+        {name, files.drop_in_path, result.asks_waggle ? state : "skipped", result.message});
+  }
+  return report_registries(
+      options, outcomes,
+      {"the drop-in is " + files.drop_in_path + "; apply again after changing the other files",
+       "if one of these hosts has another registry on another port, apply HOST:PORT too: "
+       "clients match it with HOST's entry and fail",
+       "CRI-O reads the change after `systemctl reload crio`"});
+}
+
+int run_registries_show(const Options& options, const RegistriesOptions& registries) {
+  const auto files = load_registries_files(registries);
+  const auto recorded = parse_drop_in(files.drop_in.value_or("")).value_or(DropInRequest{});
+  auto names = chosen_registries(registries, recorded);
+  if (registries.registries.empty()) names.merge(configured_registries(files));
+  auto conf = files.earlier;
+  auto problem = conf.add(files.drop_in_path, files.drop_in.value_or(""));
+  problem = problem.empty() ? files.problem : files.drop_in_path + ": " + problem;
+  if (!problem.empty()) return report_failure(options, files, names, "not read", problem);
+
+  auto planned = build_drop_in(files, recorded).registries;
+  std::vector<Outcome> outcomes;
+  for (const auto& name : names) {
+    const auto later = files.later.entries().find(name);
+    const auto entry = later == files.later.entries().end() ? conf.entry_for(name) : later->second;
+    const auto applied = recorded.registries.find(name);
+    const auto address = applied == recorded.registries.end() ? plain_name(registries.mirror)
+                                                              : applied->second.address;
+    outcomes.push_back({name, entry.file, position_of(address, entry), planned[name].message});
+  }
+  if (!files.drop_in || is_current(files)) return report_registries(options, outcomes);
+  return report_registries(
+      options, outcomes,
+      {files.drop_in_path + " hides newer settings: run `waggle registries apply` again"});
+}
+
+int run_registries_revert(const Options& options, const RegistriesOptions& registries) {
+  const auto files = load_registries_files(registries);
+  const auto recorded = parse_drop_in(files.drop_in.value_or(""));
+  auto request = recorded.value_or(DropInRequest{});
+  const auto names = chosen_registries(registries, request);
+  std::vector<Outcome> outcomes;
+  for (const auto& name : names) {
+    outcomes.push_back(
+        {name, files.drop_in_path, request.registries.erase(name) > 0 ? "reverted" : "unchanged"});
+  }
+  if (!recorded) return report_registries(options, outcomes);
+  if (!request.registries.empty() && !files.problem.empty())
+    return report_failure(options, files, names, "refused", files.problem);
+  const auto why = request.registries.empty()
+                       ? remove_drop_in(files.drop_in_path, request.created_directory)
+                       : write_drop_in(files, build_drop_in(files, request).text);
+  if (!why.empty()) return report_failure(options, files, names, "failed", why);
+  return report_registries(options, outcomes);
+}
+
+}  // namespace waggle::cli

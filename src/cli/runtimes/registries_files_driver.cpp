@@ -1,0 +1,59 @@
+// Clients read registries.conf, then the *.conf files of each drop-in directory by name.
+#include "cli/runtimes/registries_files_driver.hpp"
+
+#include "cli/runtimes/files_driver.hpp"
+
+#include <algorithm>
+
+#include <unistd.h>
+
+namespace waggle::cli {
+namespace {
+
+namespace fs = std::filesystem;
+
+std::vector<fs::path> drop_ins_in(const fs::path& directory) {
+  std::vector<fs::path> found;
+  std::error_code error;
+  std::error_code ignored;
+  for (fs::directory_iterator it(directory, error), end; !error && it != end; it.increment(error)) {
+    if (it->path().string().ends_with(".conf") && !it->is_directory(ignored))
+      found.push_back(it->path());
+  }
+  std::sort(found.begin(), found.end());
+  return found;
+}
+
+}  // namespace
+
+RegistriesFiles load_registries_files(const RegistriesOptions& options) {
+  auto directories = options.drop_in_dirs;
+  if (directories.empty()) directories.push_back(options.config + ".d");
+  const fs::path ours = fs::path(directories.back()) / drop_in_name;
+  RegistriesFiles files{.drop_in_path = ours.string()};
+  std::error_code error;
+  if (fs::exists(ours, error)) files.drop_in = read_text(ours);
+
+  const auto add = [&](RegistriesConf& conf, const fs::path& file) {
+    if (file == ours || !fs::exists(file, error)) return;
+    const std::string problem = ::access(file.c_str(), R_OK) == 0
+                                    ? conf.add(file.string(), read_text(file))
+                                    : "cannot be read";
+    if (files.problem.empty() && !problem.empty()) files.problem = file.string() + ": " + problem;
+  };
+  add(files.earlier, options.config);
+  for (const auto& directory : directories) {
+    for (const auto& file : drop_ins_in(directory))
+      add(directory == directories.back() && file > ours ? files.later : files.earlier, file);
+  }
+
+  const fs::path home = fs::path(options.config).parent_path();
+  files.policy_json = read_text(home / "policy.json");
+  for (const auto& certs : {home / "certs.d", home.parent_path() / "docker" / "certs.d"}) {
+    for (const auto& directory : directories_in(certs))
+      files.certificate_hosts.push_back(directory.filename().string());
+  }
+  return files;
+}
+
+}  // namespace waggle::cli

@@ -1,0 +1,13 @@
+// Reads registries.conf and the files around it, for `waggle registries` and `waggle doctor`.
+#pragma once
+
+#include "cli/runtimes/registries_plan.hpp"
+#include "cli/verb.hpp"
+
+namespace waggle::cli {
+
+/// Reads registries.conf, its drop-ins in the clients' order, and policy.json and certs.d from the
+/// directory of registries.conf. Missing files count as empty.
+[[nodiscard]] RegistriesFiles load_registries_files(const RegistriesOptions& options);
+
+}  // namespace waggle::cli

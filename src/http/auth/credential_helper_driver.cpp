@@ -1,0 +1,106 @@
+// posix_spawn, a pipe each way, and a clock.
+#include "http/auth/credential_helper_driver.hpp"
+
+#include "base/io/descriptor_driver.hpp"
+#include "http/error.hpp"
+#include "http/text.hpp"
+
+#include <fcntl.h>
+#include <poll.h>
+#include <spawn.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+#include <csignal>
+#include <optional>
+
+extern "C" char** environ;  // NOLINT: POSIX declares it nowhere
+
+namespace waggle::mirror {
+namespace {
+
+constexpr std::size_t answer_bytes_max = 64 * 1024;
+
+struct Pipe {
+  Descriptor read;
+  Descriptor write;
+};
+
+std::optional<Pipe> make_pipe() {
+  std::array<int, 2> ends{};
+  if (::pipe2(ends.data(), O_CLOEXEC) != 0) return std::nullopt;
+  return Pipe{Descriptor(ends[0]), Descriptor(ends[1])};
+}
+
+/// The child's pid, or nullopt when there is no such program.
+std::optional<pid_t> start(const std::string& program, const Pipe& input, const Pipe& output) {
+  posix_spawn_file_actions_t actions{};
+  ::posix_spawn_file_actions_init(&actions);
+  ::posix_spawn_file_actions_adddup2(&actions, input.read.get(), STDIN_FILENO);
+  ::posix_spawn_file_actions_adddup2(&actions, output.write.get(), STDOUT_FILENO);
+  std::string name = program;
+  std::string verb = "get";
+  std::array<char*, 3> arguments = {name.data(), verb.data(), nullptr};
+  pid_t child = 0;
+  const int failed =
+      ::posix_spawnp(&child, program.c_str(), &actions, nullptr, arguments.data(), environ);
+  ::posix_spawn_file_actions_destroy(&actions);
+  if (failed != 0) return std::nullopt;
+  return child;
+}
+
+/// Everything until the other side closes; nullopt when that takes too long or is too much.
+std::optional<std::string> read_answer(int descriptor, Duration time_max) {
+  const auto end = std::chrono::steady_clock::now() + time_max;
+  std::string answer;
+  while (answer.size() <= answer_bytes_max) {
+    const auto left = std::chrono::duration_cast<std::chrono::milliseconds>(
+        end - std::chrono::steady_clock::now());
+    pollfd ready{descriptor, POLLIN, 0};
+    if (left.count() <= 0 || ::poll(&ready, 1, static_cast<int>(left.count())) <= 0)
+      return std::nullopt;
+    std::array<char, 4096> piece{};
+    const auto size = ::read(descriptor, piece.data(), piece.size());
+    if (size < 0) return std::nullopt;
+    if (size == 0) return answer;
+    answer.append(piece.data(), static_cast<std::size_t>(size));
+  }
+  return std::nullopt;
+}
+
+/// Docker Hub's entry has the name it had in the registry's first version.
+std::string server_name(const std::string& registry) {
+  return registry == "docker.io" ? "https://index.docker.io/v1/" : registry;
+}
+
+}  // namespace
+
+Result<Credential> ask_credential_helper(const std::string& helper, const std::string& registry,
+                                         Duration time_max) {
+  const bool is_name = !helper.empty() && std::all_of(helper.begin(), helper.end(), [](char c) {
+    return c == '-' || c == '_' ||
+           (is_token_char(c) && std::isalnum(static_cast<unsigned char>(c)) != 0);
+  });
+  auto input = make_pipe();
+  auto output = make_pipe();
+  if (!is_name || !input || !output) return MirrorError::no_credential;
+  const auto child = start("docker-credential-" + helper, *input, *output);
+  if (!child) return MirrorError::no_credential;
+  input->read.reset();
+  output->write.reset();
+  const std::string question = server_name(registry) + "\n";  // shorter than any pipe's buffer
+  const bool asked = ::write(input->write.get(), question.data(), question.size()) ==
+                     static_cast<ssize_t>(question.size());
+  input->write.reset();
+  const auto answer = asked ? read_answer(output->read.get(), time_max) : std::nullopt;
+  if (!answer) ::kill(*child, SIGKILL);
+  int status = 0;
+  while (::waitpid(*child, &status, 0) < 0 && errno == EINTR) {
+  }
+  if (!answer || !WIFEXITED(status) || WEXITSTATUS(status) != 0) return MirrorError::no_credential;
+  return parse_helper_answer(*answer);
+}
+
+}  // namespace waggle::mirror

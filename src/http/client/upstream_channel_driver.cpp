@@ -1,0 +1,131 @@
+// The request text, the retry on a connection that died idle, and the end of a lease.
+#include "http/client/upstream_channel_driver.hpp"
+
+#include "base/limits.hpp"
+#include "http/callback_gate_driver.hpp"
+
+namespace waggle::mirror {
+namespace {
+
+namespace asio = boost::asio;
+
+constexpr std::uint64_t discarded_bytes_max = 64 * limits::KiB;  ///< beyond: close the connection
+
+std::string request_text(const UpstreamMessage& message, const ConnectionLease& lease,
+                         const std::string& user_agent) {
+  const bool absolute = lease->wants_absolute_target();
+  const Url& url = message.url;
+  std::string text = message.method + " " + (absolute ? url.to_string() : url.target) +
+                     " HTTP/1.1\r\nHost: " + url.origin.host_header() +
+                     "\r\nUser-Agent: " + user_agent + "\r\nAccept-Encoding: identity\r\n";
+  if (absolute && !lease->proxy()->authorization.empty())
+    text += "Proxy-Authorization: " + lease->proxy()->authorization + "\r\n";
+  if (message.method == "POST")
+    text += "Content-Length: " + std::to_string(message.body.size()) + "\r\n";
+  return text + message.headers + "\r\n" + message.body;
+}
+
+UpstreamFailure::Kind failure_kind(boost::system::error_code error) {
+  if (error == MirrorError::tls_failed) return UpstreamFailure::Kind::certificate;
+  if (error == MirrorError::proxy_failed) return UpstreamFailure::Kind::proxy;
+  if (error == MirrorError::refused_host || error == MirrorError::refused_address)
+    return UpstreamFailure::Kind::policy;
+  return UpstreamFailure::Kind::unreachable;
+}
+
+std::string connection_subject(const UpstreamRoute& route, const Origin& origin) {
+  return route.registry + " " + origin.to_string();
+}
+
+}  // namespace
+
+boost::system::error_code UpstreamChannel::note_blocked(const UpstreamRoute& route,
+                                                        const Origin& origin,
+                                                        boost::system::error_code error) {
+  blocked_at_ = origin.authority();
+  const std::string detail = pool_->failure_detail(route, origin);
+  const std::string cause =
+      blocked_at_ + ": " + error.message() + (detail.empty() ? "" : " (" + detail + ")");
+  pool_->failures.note(steady_now(), connection_subject(route, origin),
+                       {failure_kind(error), route.registry, route.repository, cause});
+  return error;
+}
+
+asio::awaitable<Result<ConnectionLease>> UpstreamChannel::acquire(UpstreamRoute route,
+                                                                  Origin origin, bool reuse) {
+  CallbackGate<ConnectionLease> gate(pool_->executor);
+  cancel_acquire_ = gate.canceler();
+  pool_->async_acquire(route, origin, reuse, gate.callback());
+  // Each step of connecting has its own timeout.
+  auto lease = co_await gate.wait(std::chrono::steady_clock::time_point::max());
+  cancel_acquire_ = nullptr;
+  co_return lease;
+}
+
+asio::awaitable<Result<ResponseHead>> UpstreamChannel::send(UpstreamRoute route,
+                                                            UpstreamMessage message) {
+  const Origin& origin = message.url.origin;
+  if (!route.may_continue_at(origin))
+    co_return note_blocked(route, origin, MirrorError::refused_host);
+  for (bool reuse = true;; reuse = false) {
+    if (canceled_) co_return MirrorError::canceled;
+    lease_.release();
+    auto lease = co_await acquire(route, origin, reuse);
+    if (canceled_) co_return MirrorError::canceled;
+    if (!lease) co_return note_blocked(route, origin, lease.error());
+    lease_ = std::move(*lease);
+    ++pool_->stats.requests;
+    std::string text = request_text(message, lease_, route.rules->config.user_agent);
+    auto head = co_await lease_->exchange(std::move(text), message.method == "HEAD");
+    if (canceled_) co_return MirrorError::canceled;
+    const bool died_idle =
+        !head && lease_.reused() && lease_->got_nothing() && head.error() != MirrorError::timeout;
+    if (died_idle) continue;
+    std::string detail = lease_->failure_detail();
+    if (head && head->status == 407 && lease_->wants_absolute_target()) {
+      head = MirrorError::proxy_failed;
+      detail = "the proxy answers 407";
+    }
+    if (!head || lease_->response_complete()) lease_.release();
+    if (!head && is_permanent(head.error())) {
+      pool_->note_failure(route, origin, head.error(), std::move(detail));
+      co_return note_blocked(route, origin, head.error());
+    }
+    if (head) pool_->failures.note_success(connection_subject(route, origin));
+    co_return head;
+  }
+}
+
+asio::awaitable<Result<std::size_t>> UpstreamChannel::read_some(MutableByteView buffer) {
+  if (canceled_) co_return MirrorError::canceled;
+  if (!lease_) co_return 0;
+  const auto count = co_await lease_->read_some(buffer);
+  if (canceled_) co_return MirrorError::canceled;
+  if (count && lease_->response_complete()) lease_.release();
+  co_return count;
+}
+
+asio::awaitable<Result<std::string>> UpstreamChannel::read_all(std::uint64_t bytes_max) {
+  std::string body;
+  Bytes piece(4 * limits::KiB);
+  while (body.size() <= bytes_max) {
+    const auto count = co_await read_some(piece);
+    if (!count) co_return count.error();
+    if (*count == 0) co_return body;
+    body += as_text(ByteView(piece).first(*count));
+  }
+  co_return MirrorError::too_large;
+}
+
+asio::awaitable<void> UpstreamChannel::discard_body() {
+  (void)co_await read_all(discarded_bytes_max);
+  lease_.release();
+}
+
+void UpstreamChannel::cancel() {
+  canceled_ = true;
+  if (lease_) lease_->cancel();
+  if (const auto stop_waiting = std::exchange(cancel_acquire_, nullptr)) stop_waiting();
+}
+
+}  // namespace waggle::mirror

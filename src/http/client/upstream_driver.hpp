@@ -1,0 +1,207 @@
+// Requests to upstream registries: TLS, proxies, redirects, credentials, connection reuse and the
+// rules about which addresses may be talked to. Whether to retry, and how many bytes to want, is
+// the caller's business.
+#pragma once
+
+#include "base/bytes.hpp"
+#include "base/digest.hpp"
+#include "base/error.hpp"
+#include "base/time.hpp"
+#include "http/auth/auth_challenge.hpp"
+#include "http/client/upstream_failures.hpp"
+#include "http/range.hpp"
+
+#include <boost/asio/any_io_executor.hpp>
+#include <boost/asio/awaitable.hpp>
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace waggle::mirror {
+
+/// upstream.registries of the configuration.
+struct RegistryConfig {
+  std::string endpoint;  ///< "https://registry-1.docker.io", "http://proxy/v2/hub" (see
+                         ///< RegistryEndpoint); empty: https://<registry>
+  std::string username;
+  std::string password;
+  std::string ca_file;  ///< PEM; trusted beside the system's in requests to this registry and where
+                        ///< it redirects to
+  bool insecure = false;      ///< no certificate check at the endpoint itself
+  std::string password_file;  ///< read again when the registry refuses `password`; may be empty
+};
+inline constexpr std::uint64_t password_file_bytes_max = 64 * 1024;
+
+struct UpstreamConfig {
+  std::map<std::string, RegistryConfig> registries;  ///< by registry name as in `ns`
+  std::string docker_config;                         ///< path of a docker config.json; empty: none
+  std::vector<std::string> certs_dirs;  ///< where runtimes keep CAs and client certificates
+  Duration connect_timeout = std::chrono::seconds(3);  ///< each of: DNS, TCP, proxy, TLS
+  Duration idle_timeout = std::chrono::seconds(10);    ///< until the head is complete; then between
+                                                       ///< two reads, limits::upstream_body_gap at
+                                                       ///< most
+  std::vector<std::string> allow = {"*"};              ///< host globs
+  std::vector<std::string> allow_local;                ///< `host[:port]` globs
+  std::string https_proxy;  ///< "http://[user:password@]host:port", used for https origins
+  std::string http_proxy;   ///< the same for http origins
+  std::string no_proxy;     ///< as in NO_PROXY
+  std::string user_agent = "waggle/" WAGGLE_VERSION;
+};
+
+/// Fills https_proxy, http_proxy and no_proxy from the environment (either case).
+void read_proxy_environment(UpstreamConfig& config);
+
+struct UpstreamTarget {
+  std::string registry;        ///< as in `ns`
+  std::string repository;      ///< for the token's scope
+  std::string path_and_query;  ///< "/v2/library/busybox/blobs/sha256:...", see the builders below
+  std::string accept;          ///< empty: none sent
+  std::string authorization;   ///< the caller's own, sent instead of ours; empty: ours
+  std::optional<RangeSpec> range;
+  /// An absolute URL instead of registry, repository and path: asked with `authorization` or
+  /// without any, never with a credential of this node.
+  std::string url;
+  /// The answer is wanted as the caller would get it: with its authorization or none, never ours.
+  bool as_client = false;
+  /// `authorization` is used only if the registry accepts no credential of this node.
+  bool node_credentials_first = false;
+};
+[[nodiscard]] std::string blob_path(std::string_view repository, const Digest& digest);
+/// @param reference  a tag or a digest
+[[nodiscard]] std::string manifest_path(std::string_view repository, std::string_view reference);
+/// The Accept value for manifests: docker v2 and OCI, single and list.
+extern const char* const manifest_accept;
+
+/// Head of the final answer, whatever its status (see error_of_status()).
+struct UpstreamHead {
+  unsigned status = 0;
+  std::optional<std::uint64_t> content_length;
+  std::optional<ContentRange> content_range;
+  std::string content_type;
+  std::string content_encoding;  ///< lower case
+  std::string docker_content_digest;
+  std::string etag;
+  std::string link;
+  std::string filters;                  ///< OCI-Filters-Applied
+  std::string date;                     ///< the server's clock, as HTTP writes it
+  std::string www_authenticate;         ///< of a 401 that our credentials could not answer
+  std::optional<Duration> retry_after;  ///< 429 and 503; an unreadable one counts as 60 s
+  bool redirected = false;              ///< somebody else than the registry answered
+  std::string url;             ///< who did; may hold a signature: never log, store or share it
+  std::string authorization;   ///< what was sent there; the same holds
+  bool logged_in = false;      ///< the registry had asked who we are, now or earlier
+  bool paused = false;         ///< a 429 of our own: the host asked for a pause, nothing was sent
+  bool login_refused = false;  ///< a 401 or 403 of the registry after every login was tried
+  bool credential_refused = false;  ///< and it rejected a credential of this node
+};
+/// The request's error, or that of its status (see error_of_status()); success for 2xx.
+[[nodiscard]] boost::system::error_code error_of(const Result<UpstreamHead>& head);
+/// The answer to a HEAD is about the method, so a GET may succeed: the server has no HEAD, or a
+/// redirect led to a URL that is signed for GET.
+[[nodiscard]] bool refuses_head_method(const UpstreamHead& head);
+
+/// One request. Contract: start() once, then read_some() until it returns 0; one operation at a
+/// time.
+class UpstreamRequest {
+ public:
+  /// Cancels. A connection whose body was read to its end goes back to the pool.
+  virtual ~UpstreamRequest() = default;
+
+  /// Connects (or reuses), sends, follows redirects, authenticates, and waits for the head of the
+  /// final answer. When a redirect's target says 401 or 403 (its signature has expired) the
+  /// registry is asked once more. A host that said 429 or 503 with Retry-After is not asked
+  /// until its pause ends (UpstreamHead::paused). A 408, or a 429 without it, is retried briefly.
+  virtual boost::asio::awaitable<Result<UpstreamHead>> start() = 0;
+  /// Body bytes as they arrive; 0 = the body is complete. MirrorError::short_body when the other
+  /// side ended early, timeout when it fell silent or trickles (RateFloor).
+  virtual boost::asio::awaitable<Result<std::size_t>> read_some(MutableByteView buffer) = 0;
+  /// Ends the running operation with MirrorError::canceled; safe to call at any time on the
+  /// executor's thread.
+  virtual void cancel() = 0;
+  /// Body bytes that have arrived and nobody has read; after cancel() those that nobody will. Under
+  /// TLS as it encrypts them.
+  [[nodiscard]] virtual std::uint64_t unread() const = 0;
+  /// After start() failed because a host was refused or could not be connected: that host:port.
+  /// Empty otherwise.
+  [[nodiscard]] virtual std::string refused() const = 0;
+};
+
+struct UpstreamServices;
+
+/// Contract: all calls on the executor's one thread; its context must accept work from other
+/// threads (DNS runs on its own) and must outlive the driver and its requests.
+class UpstreamDriver {
+ public:
+  UpstreamDriver(boost::asio::any_io_executor executor, UpstreamConfig config);
+  ~UpstreamDriver();
+  UpstreamDriver(const UpstreamDriver&) = delete;
+  UpstreamDriver& operator=(const UpstreamDriver&) = delete;
+
+  /// "scheme://host:port" after endpoint mapping; part of a cold swarm's key. docker.io and names
+  /// with a scheme-less endpoint are handled. Fails with refused_host, or malformed for text that
+  /// is no host[:port].
+  [[nodiscard]] Result<std::string> origin_of(std::string_view registry) const;
+
+  /// The same for an absolute URL: where its request goes. A host that names a registry of the
+  /// configuration goes to that registry's endpoint. Errors as above; malformed also for a URL with
+  /// a user name in it.
+  [[nodiscard]] Result<std::string> origin_of_url(std::string_view url) const;
+
+  /// Whether upstream.registries has a section for the registry.
+  [[nodiscard]] bool is_configured(std::string_view registry) const;
+  /// The error that a request to the registry would fail with before anything is sent: the policy,
+  /// or a certificate or proxy failure of the last seconds. Success when there is none.
+  [[nodiscard]] boost::system::error_code known_failure(const std::string& registry,
+                                                        const std::string& repository);
+
+  /// What the registry last asked for when it refused the repository; nullopt when it has not.
+  [[nodiscard]] std::optional<AuthChallenge> last_challenge(const std::string& registry,
+                                                            const std::string& repository) const;
+
+  /// A client was served from the repository, so no credential is missing for it.
+  void note_served(const std::string& registry, const std::string& repository);
+
+  /// Called once for each new failure that makes clients fall back.
+  void on_failure(UpstreamFailures::Listener listener);
+  [[nodiscard]] std::vector<UpstreamFailure> recent_failures() const;
+  /// Settings that cannot be used: proxies and the Docker config.json.
+  [[nodiscard]] std::vector<std::string> settings_problems() const;
+
+  /// Opens a connection to the registry while the caller finds out whether it has to ask there: the
+  /// next request need not wait for TCP and TLS. Nothing is sent; what goes wrong that request
+  /// says.
+  void connect_ahead(std::string_view registry);
+  [[nodiscard]] std::unique_ptr<UpstreamRequest> get(UpstreamTarget target);
+  [[nodiscard]] std::unique_ptr<UpstreamRequest> head(UpstreamTarget target);
+
+  /// Called when a registry asked for a pause under a credential that other nodes may use, too: not
+  /// a caller's own, not a token. A redirect's target is no registry.
+  /// @param credential  a hash of the user name; 0: none was used
+  using PauseListener =
+      std::function<void(const std::string& origin, std::uint64_t credential, Duration remaining)>;
+  void on_pause(PauseListener listener);
+  /// Another node was asked for one. A tenth at most is added, as to own ones.
+  void pause(const std::string& origin, std::uint64_t credential, Duration remaining);
+
+  /// Replaces credentials, endpoints and rules; running requests finish under the old ones.
+  void reconfigure(UpstreamConfig config);
+
+  struct Stats {
+    std::uint64_t connects = 0;  ///< TCP connections made
+    std::uint64_t requests = 0;  ///< HTTP requests sent, redirects and token requests included
+    std::uint64_t redirects = 0;
+    std::uint64_t token_requests = 0;
+    std::size_t idle_connections = 0;
+  };
+  [[nodiscard]] Stats stats() const;
+
+ private:
+  std::unique_ptr<UpstreamServices> services_;
+};
+
+}  // namespace waggle::mirror

@@ -1,0 +1,381 @@
+// The request loop: send, then follow a redirect, try the next login, retry, or finish.
+#include "http/client/upstream_request_driver.hpp"
+
+#include "base/io/async_driver.hpp"
+#include "base/limits.hpp"
+#include "http/auth/login_sequence_driver.hpp"
+#include "http/client/upstream_body.hpp"
+#include "http/client/upstream_channel_driver.hpp"
+#include "http/text.hpp"
+
+#include <ctime>
+
+namespace waggle::mirror {
+namespace {
+
+namespace asio = boost::asio;
+
+/// A 408, or a 429 without Retry-After, is retried this often; containerd makes five attempts too.
+constexpr unsigned quick_retries_max = 4;
+constexpr Duration quick_retry_delay = std::chrono::milliseconds(20);  ///< doubles each time
+
+std::optional<Duration> retry_after(const ResponseHead& head) {
+  const auto text = head.header("Retry-After");
+  if (text.empty()) return std::nullopt;
+  unsigned long long seconds = 0;
+  if (parse_decimal(trim(text), seconds))
+    return std::chrono::seconds(std::min<unsigned long long>(seconds, 86'400));
+  std::tm date{};
+  if (::strptime(text.c_str(), "%a, %d %b %Y %H:%M:%S GMT", &date) == nullptr)
+    return std::chrono::seconds(60);
+  const auto left = ::timegm(&date) - std::time(nullptr);
+  return std::chrono::seconds(std::clamp<std::int64_t>(left, 0, 86'400));
+}
+
+UpstreamHead to_upstream_head(const ResponseHead& head) {
+  UpstreamHead result;
+  result.status = head.status;
+  result.content_length = head.content_length;
+  result.content_range = parse_content_range(head.header("Content-Range"));
+  result.content_type = head.header("Content-Type");
+  result.content_encoding = to_lower(head.header("Content-Encoding"));
+  result.docker_content_digest = head.header("Docker-Content-Digest");
+  result.etag = head.header("ETag");
+  result.link = head.header("Link");
+  result.filters = head.header("OCI-Filters-Applied");
+  result.date = head.header("Date");
+  if (head.status == 401) result.www_authenticate = head.header("WWW-Authenticate");
+  result.retry_after = retry_after(head);
+  return result;
+}
+
+/// Header text from outside must not end a header.
+bool is_header_value(std::string_view text) {
+  return text.find_first_of(std::string_view("\r\n\0", 3)) == std::string_view::npos;
+}
+
+std::string_view path_of(std::string_view target) { return target.substr(0, target.find('?')); }
+
+/// Its coroutines keep it alive when the caller drops the handle.
+class RunningRequest {
+ public:
+  RunningRequest(UpstreamServices services, std::string method, UpstreamTarget target)
+      : services_(std::move(services)),
+        method_(std::move(method)),
+        target_(std::move(target)),
+        channel_(services_.pool),
+        delay_(services_.pool->executor) {}
+
+  static asio::awaitable<Result<UpstreamHead>> start(std::shared_ptr<RunningRequest> self) {
+    if (const auto prepared = self->prepare(); !prepared) co_return prepared.error();
+    while (true) {
+      const std::string who = self->pause_key();
+      if (auto paused = self->paused(who)) co_return *std::move(paused);
+      UpstreamMessage message = self->message();
+      const auto head = co_await self->channel_.send(self->route_, std::move(message));
+      if (!head) {
+        self->blocked_at_ = self->channel_.blocked_at();
+        co_return head.error();
+      }
+      self->note_pause(who, *head);
+      const auto again = co_await self->prepare_next(*head);
+      if (!again) co_return again.error();
+      if (*again == NextStep::finish) co_return self->finish(*head);
+    }
+  }
+
+  static asio::awaitable<Result<std::size_t>> read_some(std::shared_ptr<RunningRequest> self,
+                                                        MutableByteView buffer) {
+    const TimePoint asked = steady_now();
+    const auto read = co_await self->channel_.read_some(buffer);
+    if (read && *read > 0 && self->rate_.too_slow(steady_now() - asked, *read)) {
+      self->channel_.cancel();
+      co_return MirrorError::timeout;
+    }
+    co_return read;
+  }
+
+  void cancel() {
+    channel_.cancel();
+    delay_.cancel();
+    if (logins_) logins_->cancel();
+  }
+  [[nodiscard]] std::uint64_t unread() const { return channel_.unread(); }
+  [[nodiscard]] const std::string& blocked_at() const { return blocked_at_; }
+
+ private:
+  /// Whether the node logs in itself. Otherwise only the caller's Authorization is sent, as it is.
+  [[nodiscard]] bool logs_in() const {
+    return target_.url.empty() && !target_.as_client &&
+           (target_.authorization.empty() || target_.node_credentials_first);
+  }
+
+  Result<void> prepare() {
+    if (!is_header_value(target_.accept) || !is_header_value(target_.authorization))
+      return MirrorError::malformed;
+    const auto routed = target_.url.empty() ? route_to_registry() : route_to_url();
+    if (!routed) return routed;
+    redirects_ = 0;
+    logged_in_ = false;
+    arrive(true);
+    sends_callers_ = !logs_in();
+    return boost::system::in_place_value;
+  }
+
+  Result<void> route_to_registry() {
+    const std::string& path = target_.path_and_query;
+    if (!path.starts_with('/') || path.find_first_of(" \r\n") != std::string::npos)
+      return MirrorError::malformed;
+    auto route = services_.route(target_.registry, target_.repository, logs_in());
+    if (!route) return route.error();
+    route_ = *std::move(route);
+    url_ = {route_.endpoint.origin, route_.endpoint.path_for(path), {}};
+    return boost::system::in_place_value;
+  }
+
+  Result<void> route_to_url() {
+    const auto named = Url::parse(target_.url);
+    if (!named) return MirrorError::malformed;
+    auto mapped = services_.rules->mapped(*named);
+    if (!mapped) {
+      if (mapped.error() == MirrorError::refused_host) blocked_at_ = named->origin.authority();
+      return mapped.error();
+    }
+    url_ = *std::move(mapped);
+    route_ = UpstreamRoute::to_url(services_.rules, named->origin, url_.origin);
+    return boost::system::in_place_value;
+  }
+
+  /// The request has reached a new origin, which has been sent no credential yet.
+  void arrive(bool is_registry) {
+    at_registry_ = is_registry;
+    sends_callers_ = false;
+    if (!logs_in()) return;
+    logins_.emplace(services_.auth, services_.pool->executor, route_, url_.origin, is_registry,
+                    parse_authorization(target_.authorization));
+  }
+
+  [[nodiscard]] std::string authorization() const {
+    if (logins_) return logins_->authorization();
+    return sends_callers_ ? target_.authorization : std::string();
+  }
+
+  [[nodiscard]] UpstreamMessage message() const {
+    std::string headers;
+    if (!target_.accept.empty()) headers += "Accept: " + target_.accept + "\r\n";
+    if (target_.range) headers += "Range: " + target_.range->to_string() + "\r\n";
+    if (!authorization().empty()) headers += "Authorization: " + authorization() + "\r\n";
+    return {method_, url_, std::move(headers), {}};
+  }
+
+  /// Unless the response is final, makes the next request ready to be sent.
+  asio::awaitable<Result<NextStep>> prepare_next(ResponseHead head) {
+    const std::string location = head.header("Location");
+    const bool is_refusal = head.status == 401 || head.status == 403;
+    const bool is_retried = (head.status == 408 || (head.status == 429 && !retry_after(head))) &&
+                            quick_retries_ < quick_retries_max;
+    if (!is_redirect(head.status) && !is_refusal && !is_retried) co_return NextStep::finish;
+    co_await channel_.discard_body();
+    if (is_refusal) co_return co_await answer_refusal(std::move(head));
+    if (is_retried) {
+      delay_.expires_after(quick_retry_delay * (1U << quick_retries_++));
+      co_await delay_.async_wait(no_throw);
+      co_return NextStep::send_again;
+    }
+    if (location.empty()) co_return NextStep::finish;
+    co_return follow(location);
+  }
+
+  Result<NextStep> follow(const std::string& location) {
+    if (++redirects_ > limits::upstream_redirects_max) return MirrorError::too_many_redirects;
+    auto next = url_.resolve(location);
+    if (!next) return MirrorError::protocol;
+    ++services_.pool->stats.redirects;
+    const bool leaves_origin = next->origin != url_.origin;
+    url_ = *std::move(next);
+    if (!leaves_origin) return NextStep::send_again;
+    if (logins_) note_accepted();
+    arrive(url_.origin == route_.endpoint.origin || is_behind_gateway());
+    return NextStep::send_again;
+  }
+
+  /// A gateway passes a request on to the real registry before anybody has logged in, and keeps its
+  /// path. Storage, which must never see a credential, is reached after the login or by another
+  /// path.
+  [[nodiscard]] bool is_behind_gateway() const {
+    if (!target_.url.empty() || !at_registry_ || logged_in_) return false;
+    if (route_.endpoint.origin.tls && !url_.origin.tls) return false;
+    const std::string_view asked = path_of(target_.path_and_query);
+    const std::string_view path = path_of(url_.target);
+    return asked.starts_with("/v2/") && path.find("/v2/") != std::string_view::npos &&
+           path.ends_with(asked.substr(3));
+  }
+
+  asio::awaitable<Result<NextStep>> answer_refusal(ResponseHead head) {
+    const bool is_challenge = head.status == 401 && !head.header("WWW-Authenticate").empty();
+    // A signed URL that has expired: the registry is asked for a new one.
+    if (redirects_ > 0 && !is_challenge && !asked_again_ && target_.url.empty()) {
+      asked_again_ = true;
+      if (const auto prepared = prepare(); !prepared) co_return prepared.error();
+      co_return NextStep::send_again;
+    }
+    if (!logins_) {
+      const bool is_unsent = is_challenge && at_registry_ && !target_.authorization.empty() &&
+                             !std::exchange(sends_callers_, true);
+      co_return is_unsent ? NextStep::send_again : NextStep::finish;
+    }
+    std::string challenge = head.header("WWW-Authenticate");
+    const auto again = co_await logins_->advance(head.status, std::move(challenge));
+    if (!again && is_connect_error(again.error()))
+      blocked_at_ = "the token server of " + url_.origin.authority();
+    if (again && *again == NextStep::finish && logins_->challenged())
+      note_login_failure(head.status);
+    co_return again;
+  }
+
+  UpstreamHead finish(const ResponseHead& response) {
+    UpstreamHead head = to_upstream_head(response);
+    const bool is_refusal = head.status == 401 || head.status == 403;
+    if (logins_ && !is_refusal && head.status < 500) note_accepted();
+    head.link = route_.endpoint.spec_link(std::move(head.link));
+    head.redirected = redirects_ > 0;
+    head.url = url_.to_string();
+    head.authorization = authorization();
+    head.logged_in = logged_in_;
+    head.login_refused = is_refusal && logins_ && logins_->challenged() && at_registry_;
+    head.credential_refused = head.login_refused && logins_->node_credential_refused();
+    return head;
+  }
+
+  [[nodiscard]] std::string credential_subject() const { return route_.registry + " credential"; }
+
+  void note_accepted() {
+    logins_->accepted();
+    logged_in_ = logged_in_ || !logins_->authorization().empty();
+    UpstreamFailures& failures = services_.pool->failures;
+    if (logins_->owner() == Login::Owner::node) {
+      failures.note_success(credential_subject());
+    } else if (logins_->node_credential_refused()) {
+      note_credential_refused();
+    }
+  }
+
+  void note_login_failure(unsigned status) {
+    if (logins_->node_credential_refused()) return note_credential_refused();
+    if (route_.repository.empty()) return;
+    services_.pool->failures.note(
+        steady_now(), repository_subject(route_.registry, route_.repository),
+        {UpstreamFailure::Kind::credential_needed, route_.registry, route_.repository,
+         "the registry answers " + std::to_string(status) +
+             " and this node has no credential with access; the client is asked for its own"});
+  }
+
+  void note_credential_refused() {
+    services_.pool->failures.note(
+        steady_now(), credential_subject(),
+        {UpstreamFailure::Kind::credential_refused, route_.registry, route_.repository,
+         "credential refused by " + url_.origin.authority()});
+  }
+
+  /// What the cluster may know of who asks: the hash of a user name, or 0. nullopt: nothing.
+  [[nodiscard]] std::optional<std::uint64_t> shared_credential() const {
+    if (uses_callers_credential()) return std::nullopt;
+    if (!logs_in()) return 0;
+    const CredentialStore& store = services_.rules->credentials;
+    auto credential = store.configured(route_.registry);
+    if (!credential) credential = store.docker().find(route_.registry, route_.repository);
+    // Only the helper knows whom it names.
+    if (!credential && !store.docker().helper(route_.registry).empty()) return std::nullopt;
+    if (!credential) return 0;
+    if (credential->username.empty() || !credential->identity_token.empty()) return std::nullopt;
+    return std::max<std::uint64_t>(
+        1, load_le<std::uint64_t>(sha256_of(as_bytes("user " + credential->username)).bytes()));
+  }
+
+  [[nodiscard]] bool uses_callers_credential() const {
+    return logins_ ? logins_->owner() == Login::Owner::caller : !target_.authorization.empty();
+  }
+
+  /// A pause holds for one host and one account.
+  [[nodiscard]] std::string pause_key() const {
+    const std::string origin = url_.origin.to_string();
+    if (const auto shared = shared_credential()) return HostPauses::shared_name(origin, *shared);
+    return origin + " " +
+           (uses_callers_credential() ? sha256_of(as_bytes(target_.authorization)).hex() : "node");
+  }
+
+  [[nodiscard]] std::optional<UpstreamHead> paused(const std::string& who) const {
+    const auto left = services_.pauses->table.remaining(steady_now(), who);
+    if (!left) return std::nullopt;
+    UpstreamHead head;
+    head.status = 429;
+    head.retry_after = *left;
+    head.paused = true;
+    return head;
+  }
+
+  void note_pause(const std::string& who, const ResponseHead& head) const {
+    const auto wait = head.status == 429 || head.status == 503 ? retry_after(head) : std::nullopt;
+    if (!wait) return;
+    HostPauses& pauses = *services_.pauses;
+    pauses.table.pause(steady_now(), who, *wait);
+    const auto shared = shared_credential();
+    if (!shared || url_.origin != route_.endpoint.origin || !pauses.listener) return;
+    const auto left = pauses.table.remaining(steady_now(), who);
+    if (left) pauses.listener(url_.origin.to_string(), *shared, *left);
+  }
+
+  UpstreamServices services_;
+  std::string method_;
+  UpstreamTarget target_;
+  UpstreamChannel channel_;
+  asio::steady_timer delay_;
+  UpstreamRoute route_;
+  Url url_;
+  std::optional<LoginSequence> logins_;  ///< at the current origin, if logs_in()
+  bool at_registry_ = true;              ///< the current origin may get the registry's credentials
+  bool sends_callers_ = false;           ///< without logins_: the caller's Authorization is sent
+  bool logged_in_ = false;
+  bool asked_again_ = false;
+  std::size_t redirects_ = 0;
+  unsigned quick_retries_ = 0;
+  RateFloor rate_;
+  std::string blocked_at_;
+};
+
+class RequestHandle final : public UpstreamRequest {
+ public:
+  explicit RequestHandle(std::shared_ptr<RunningRequest> request) : request_(std::move(request)) {}
+  ~RequestHandle() override { request_->cancel(); }
+  asio::awaitable<Result<UpstreamHead>> start() override { return RunningRequest::start(request_); }
+  asio::awaitable<Result<std::size_t>> read_some(MutableByteView buffer) override {
+    return RunningRequest::read_some(request_, buffer);
+  }
+  void cancel() override { request_->cancel(); }
+  [[nodiscard]] std::uint64_t unread() const override { return request_->unread(); }
+  [[nodiscard]] std::string refused() const override { return request_->blocked_at(); }
+
+ private:
+  std::shared_ptr<RunningRequest> request_;
+};
+
+}  // namespace
+
+Result<UpstreamRoute> UpstreamServices::route(const std::string& registry,
+                                              const std::string& repository, bool as_node) const {
+  auto found = UpstreamRoute::to_registry(rules, registry, repository, as_node);
+  if (!found && found.error() == MirrorError::refused_host) {
+    pool->failures.note(
+        steady_now(), registry,
+        {UpstreamFailure::Kind::policy, registry, repository, found.error().message()});
+  }
+  return found;
+}
+
+std::unique_ptr<UpstreamRequest> make_upstream_request(UpstreamServices services,
+                                                       std::string method, UpstreamTarget target) {
+  return std::make_unique<RequestHandle>(
+      std::make_shared<RunningRequest>(std::move(services), std::move(method), std::move(target)));
+}
+
+}  // namespace waggle::mirror

@@ -1,0 +1,49 @@
+// One upstream request from its target to its final response: redirects, logins, pauses, retries.
+// Private to UpstreamDriver.
+#pragma once
+
+#include "http/auth/upstream_auth_driver.hpp"
+#include "http/client/upstream_driver.hpp"
+#include "http/client/upstream_pauses.hpp"
+
+#include <memory>
+#include <string>
+
+namespace waggle::mirror {
+
+/// The pauses that hosts have asked one driver for.
+struct HostPauses {
+  explicit HostPauses(std::uint64_t seed) : table(seed) {}
+  /// The table's key for a credential that other nodes may use too.
+  [[nodiscard]] static std::string shared_name(const std::string& origin,
+                                               std::uint64_t credential) {
+    return origin + " #" + std::to_string(credential);
+  }
+  UpstreamPauses table;
+  UpstreamDriver::PauseListener listener;
+};
+
+/// What the requests of one driver share.
+struct UpstreamServices {
+  std::shared_ptr<UpstreamPool> pool;
+  std::shared_ptr<UpstreamAuth> auth;
+  std::shared_ptr<UpstreamRules> rules;
+  std::shared_ptr<HostPauses> pauses;
+
+  /// UpstreamRoute::to_registry(), which also records a refusal by upstream.allow.
+  [[nodiscard]] Result<UpstreamRoute> route(const std::string& registry,
+                                            const std::string& repository, bool as_node) const;
+};
+
+/// The subject under which UpstreamFailures keeps a repository's missing credential.
+[[nodiscard]] inline std::string repository_subject(const std::string& registry,
+                                                    const std::string& repository) {
+  return registry + "/" + repository;
+}
+
+/// @param method  "GET" or "HEAD"
+[[nodiscard]] std::unique_ptr<UpstreamRequest> make_upstream_request(UpstreamServices services,
+                                                                     std::string method,
+                                                                     UpstreamTarget target);
+
+}  // namespace waggle::mirror

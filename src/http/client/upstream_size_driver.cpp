@@ -1,0 +1,121 @@
+// Second requests are created up front and started only when needed, so that no coroutine refers
+// to the driver.
+#include "http/client/upstream_size_driver.hpp"
+
+#include "base/limits.hpp"
+#include "http/error.hpp"
+
+#include <algorithm>
+
+namespace waggle::mirror {
+namespace {
+
+namespace asio = boost::asio;
+
+class SizedRequest final : public UpstreamRequest {
+ public:
+  SizedRequest(UpstreamDriver& upstream, UpstreamTarget target,
+               std::optional<std::uint64_t> expected_size)
+      : get_(upstream.get(target)), expected_size_(expected_size), is_url_(!target.url.empty()) {
+    target.range.reset();
+    head_ = upstream.head(std::move(target));
+  }
+
+  asio::awaitable<Result<UpstreamHead>> start() override {
+    auto head = co_await get_->start();
+    if (!head || (head->status != 200 && head->status != 206)) co_return head;
+    if (!is_url_ && (head->content_encoding == "gzip" || head->content_encoding == "zstd" ||
+                     head->content_encoding == "deflate")) {
+      co_return MirrorError::rejected;
+    }
+    const bool is_part = head->status == 206 && head->content_range;
+    std::optional<std::uint64_t>& size =
+        is_part ? head->content_range->total : head->content_length;
+    if (!size) size = expected_size_;
+    if (!size && !is_part) {
+      const auto read = co_await read_ahead();
+      if (!read) co_return read.error();
+      if (buffered_.size() <= limits::manifest_bytes_max) size = buffered_.size();
+    }
+    if (!size) {
+      const auto described = co_await head_->start();
+      if (described && described->status == 200) size = described->content_length;
+    }
+    co_return head;
+  }
+
+  asio::awaitable<Result<std::size_t>> read_some(MutableByteView buffer) override {
+    if (given_ == buffered_.size()) co_return co_await get_->read_some(buffer);
+    const std::size_t count = std::min(buffer.size(), buffered_.size() - given_);
+    std::ranges::copy(ByteView(buffered_).subspan(given_, count), buffer.begin());
+    given_ += count;
+    co_return count;
+  }
+
+  void cancel() override {
+    get_->cancel();
+    head_->cancel();
+  }
+  [[nodiscard]] std::uint64_t unread() const override {
+    return buffered_.size() - given_ + get_->unread();
+  }
+  [[nodiscard]] std::string refused() const override { return get_->refused(); }
+
+ private:
+  /// Reads until the body ends or exceeds the limit.
+  asio::awaitable<Result<void>> read_ahead() {
+    Bytes piece(16 * limits::KiB);
+    while (buffered_.size() <= limits::manifest_bytes_max) {
+      const auto count = co_await get_->read_some(piece);
+      if (!count) co_return count.error();
+      if (*count == 0) break;
+      append(buffered_, ByteView(piece).first(*count));
+    }
+    co_return boost::system::in_place_value;
+  }
+
+  std::unique_ptr<UpstreamRequest> get_;
+  std::unique_ptr<UpstreamRequest> head_;
+  std::optional<std::uint64_t> expected_size_;
+  bool is_url_;
+  Bytes buffered_;
+  std::size_t given_ = 0;
+};
+
+bool answers_head(const UpstreamHead& head) {
+  return head.status == 200 ? head.content_length.has_value() : !refuses_head_method(head);
+}
+
+/// @param by_head  null: HEAD is known not to work
+asio::awaitable<Result<UpstreamHead>> run_probe(std::unique_ptr<UpstreamRequest> by_head,
+                                                std::unique_ptr<UpstreamRequest> by_get) {
+  if (by_head) {
+    auto head = co_await by_head->start();
+    if (!head || answers_head(*head)) co_return head;
+  }
+  auto head = co_await by_get->start();
+  if (!head || !head->content_range) co_return head;
+  head->content_length = head->content_range->total;
+  if (head->status == 416 && head->content_length == 0U)
+    head->status = 200;  // it has no first byte
+  co_return head;
+}
+
+}  // namespace
+
+std::unique_ptr<UpstreamRequest> get_sized(UpstreamDriver& upstream, UpstreamTarget target,
+                                           std::optional<std::uint64_t> expected_size) {
+  return std::make_unique<SizedRequest>(upstream, std::move(target), expected_size);
+}
+
+asio::awaitable<Result<UpstreamHead>> probe(UpstreamDriver& upstream,
+                                            const UpstreamTarget& target) {
+  // Signed URLs are good for GET only, and so is /v2/ of some registries.
+  const bool is_ping = target.path_and_query == "/v2/";
+  UpstreamTarget first_byte = target;
+  if (!is_ping) first_byte.range = RangeSpec{RangeSpec::Kind::closed, 0, 0, 0};
+  return run_probe(is_ping || !target.url.empty() ? nullptr : upstream.head(target),
+                   upstream.get(std::move(first_byte)));
+}
+
+}  // namespace waggle::mirror

@@ -1,0 +1,157 @@
+// nlohmann_json reads manifests; missing members are no reason to fail.
+#include "mirror/oci/image.hpp"
+
+#include <sodium.h>
+#include <nlohmann/json.hpp>
+
+#include <algorithm>
+#include <utility>
+
+namespace waggle::mirror {
+namespace {
+
+using Json = nlohmann::json;
+
+std::string text_of(const Json& object, const char* name) {
+  const auto found = object.find(name);
+  return found != object.end() && found->is_string() ? found->get<std::string>() : std::string();
+}
+
+/// Of the two bytes `{}`. @source OCI image-spec manifest.md, "Guidance for an Empty Descriptor"
+constexpr std::string_view empty_json_digest =
+    "sha256:44136fa355b3678a1146ad16f7e8649e94fb4fc21fe77e8310c060f61caaff8a";
+
+/// Null when `object` has no such member or is no object.
+const Json& json_member(const Json& object, const char* name) {
+  static const Json none;
+  const auto found = object.find(name);
+  return found == object.end() ? none : *found;
+}
+
+/// Empty when the member is no array.
+const Json& json_array(const Json& object, const char* name) {
+  static const Json none = Json::array();
+  return json_member(object, name).is_array() ? json_member(object, name) : none;
+}
+
+bool media_type_has(const Json& descriptor, std::string_view word) {
+  return text_of(descriptor, "mediaType").find(word) != std::string::npos;
+}
+
+std::string inline_data_of(const Json& descriptor) {
+  const std::string encoded = text_of(descriptor, "data");
+  std::string data(encoded.size(), '\0');
+  std::size_t size = 0;
+  const int failed =
+      sodium_base642bin(reinterpret_cast<unsigned char*>(data.data()), data.size(), encoded.data(),
+                        encoded.size(), nullptr, &size, nullptr, sodium_base64_VARIANT_ORIGINAL);
+  data.resize(failed == 0 ? size : 0);
+  return data;
+}
+
+void add_blob(const Json& descriptor, std::vector<ImageBlob>& blobs, const char* key = "digest") {
+  ImageBlob blob{.digest = text_of(descriptor, key), .data = inline_data_of(descriptor)};
+  if (blob.digest.empty()) return;
+  const Json& size = json_member(descriptor, "size");
+  if (size.is_number_unsigned()) blob.size = size.get<std::uint64_t>();
+  blob.is_optional = !blob.data.empty() || blob.digest == empty_json_digest ||
+                     !json_array(descriptor, "urls").empty() ||
+                     media_type_has(descriptor, ".foreign.") ||
+                     media_type_has(descriptor, ".nondistributable.");
+  blobs.push_back(std::move(blob));
+}
+
+/// How well an entry of an index suits this machine, best first.
+enum class PlatformFit : std::uint8_t { exact, newer_variant, unspecified, other, attestation };
+
+PlatformFit platform_fit(const Json& entry, std::string_view architecture) {
+  const Json& platform = json_member(entry, "platform");
+  const std::string os = text_of(platform, "os");
+  const std::string named = text_of(platform, "architecture");
+  const std::string role = text_of(json_member(entry, "annotations"), "vnd.docker.reference.type");
+  if (os == "unknown" || role == "attestation-manifest") return PlatformFit::attestation;
+  if (os.empty() && named.empty()) return PlatformFit::unspecified;
+  if (os != "linux" || named != architecture) return PlatformFit::other;
+  const std::string variant = text_of(platform, "variant");
+  const bool is_baseline = variant.empty() || variant == "v1" || variant == "v8";
+  return is_baseline ? PlatformFit::exact : PlatformFit::newer_variant;
+}
+
+void read_index_entries(const Json& entries, std::string_view architecture, ImageDocument& out) {
+  std::vector<std::pair<PlatformFit, const Json*>> manifests;
+  PlatformFit best = PlatformFit::attestation;
+  for (const Json& entry : entries) {
+    if (text_of(entry, "digest").empty()) continue;
+    // BuildKit's cache export lists layers in an index.
+    if (!text_of(entry, "mediaType").empty() && !media_type_has(entry, "manifest") &&
+        !media_type_has(entry, "index")) {
+      add_blob(entry, out.blobs);
+      continue;
+    }
+    manifests.emplace_back(platform_fit(entry, architecture), &entry);
+    best = std::min(best, manifests.back().first);
+  }
+  for (const auto& [fit, entry] : manifests) {
+    const bool is_needed =
+        fit == best && (out.manifests.empty() || fit == PlatformFit::unspecified);
+    add_blob(*entry, is_needed ? out.manifests : out.other_manifests);
+  }
+}
+
+}  // namespace
+
+std::optional<ImageName> ImageName::parse(std::string_view text) {
+  if (std::ranges::any_of(text, [](char letter) { return letter <= ' ' || letter > '~'; }))
+    return std::nullopt;
+  ImageName name;
+  const auto slash = text.find('/');
+  if (slash != std::string_view::npos) {
+    const auto host = text.substr(0, slash);
+    if (host.find_first_of(".:") != std::string_view::npos || host == "localhost") {
+      name.registry = host;
+      text.remove_prefix(slash + 1);
+    }
+  }
+  if (const auto at = text.find('@'); at != std::string_view::npos) {
+    name.reference = text.substr(at + 1);
+    text = text.substr(0, at);
+    if (const auto tag = text.rfind(':'); tag != std::string_view::npos) text = text.substr(0, tag);
+  } else if (const auto colon = text.rfind(':'); colon != std::string_view::npos) {
+    name.reference = text.substr(colon + 1);
+    text = text.substr(0, colon);
+  }
+  if (text.empty() || name.reference.empty()) return std::nullopt;
+  const bool official = name.registry == "docker.io" && text.find('/') == std::string_view::npos;
+  name.repository = (official ? "library/" : "") + std::string(text);
+  return name;
+}
+
+std::string ImageName::to_string() const {
+  return registry + "/" + repository + (is_by_digest() ? "@" : ":") + reference;
+}
+
+std::optional<ImageDocument> read_image_document(std::string_view json,
+                                                 std::string_view architecture) {
+  const auto document = Json::parse(json.begin(), json.end(), nullptr, false);
+  if (!document.is_object()) return std::nullopt;
+  ImageDocument out;
+  read_index_entries(json_array(document, "manifests"), architecture, out);
+  add_blob(json_member(document, "config"), out.blobs);
+  for (const Json& layer : json_array(document, "layers")) add_blob(layer, out.blobs);
+  for (const Json& blob : json_array(document, "blobs")) add_blob(blob, out.blobs);
+  for (const Json& layer : json_array(document, "fsLayers")) add_blob(layer, out.blobs, "blobSum");
+  out.is_signed = document.contains("fsLayers") && document.contains("signatures");
+  const bool is_known = !out.blobs.empty() || document.contains("manifests") ||
+                        document.contains("layers") || media_type_has(document, "manifest");
+  return is_known ? std::optional(std::move(out)) : std::nullopt;
+}
+
+std::optional<Manifest> read_manifest(std::string_view json, std::string_view architecture) {
+  auto document = read_image_document(json, architecture);
+  if (!document) return std::nullopt;
+  if (!document->manifests.empty()) return Manifest{{}, document->manifests.front().digest};
+  if (document->blobs.empty()) return std::nullopt;
+  return Manifest{std::move(document->blobs), {}};
+}
+
+}  // namespace waggle::mirror

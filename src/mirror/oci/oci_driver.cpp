@@ -1,0 +1,419 @@
+// From routes to answers. One Answer object carries a request's clock and what is told about it
+// afterwards.
+#include "mirror/oci/oci_driver.hpp"
+
+#include "base/io/async_driver.hpp"
+#include "base/limits.hpp"
+#include "mirror/oci/client_challenge.hpp"
+#include "mirror/oci/oci.hpp"
+#include "mirror/oci/router.hpp"
+
+namespace waggle::mirror {
+namespace {
+
+namespace asio = boost::asio;
+using boost::system::error_code;
+
+OciSubject subject_of(const Route& route) {
+  switch (route.kind) {
+    case Route::Kind::manifest:
+      return OciSubject::manifest;
+    case Route::Kind::blob:
+      return OciSubject::blob;
+    case Route::Kind::ping:
+    case Route::Kind::tags:
+    case Route::Kind::referrers:
+      break;
+  }
+  return OciSubject::name;
+}
+
+std::string_view code_of_status(unsigned status) {
+  switch (status) {
+    case 401:
+      return "UNAUTHORIZED";
+    case 403:
+      return "DENIED";
+    case 416:
+      return "SIZE_INVALID";
+    case 500:
+    case 503:
+      return "UNAVAILABLE";
+    default:  // the spec has no word for the rest
+      return "UNSUPPORTED";
+  }
+}
+
+/// One request on its way through the handler.
+class Answer final : private BlobAnswer {
+ public:
+  Answer(ContentSource& source, const OciConfig& config, PullHints& hints, HttpExchange& exchange)
+      : BlobAnswer(exchange, config.first_byte, config.on_served),
+        source_(source),
+        config_(config),
+        hints_(hints) {}
+
+  asio::awaitable<void> run() {
+    const auto route = route_oci(exchange_.request().method, exchange_.request().target);
+    if (!route) {
+      co_await fail(route.error());
+    } else {
+      subject_ = subject_of(*route);
+      co_await dispatch_readings(*route);
+    }
+    if (served_.source && config_.upstream != nullptr)
+      config_.upstream->note_served(registry_, repository_);
+    report();
+  }
+
+ private:
+  /// Without `ns`, "a.example/app" is the repository "app" at a.example, but it may also be a
+  /// repository of the default registry. Unless that is ruled out, the default registry comes
+  /// first.
+  asio::awaitable<void> dispatch_readings(Route route) {
+    if (route.path_registry.empty()) co_return co_await dispatch(route);
+    const bool is_ambiguous = may_be_at_default_registry(route);
+    if (is_ambiguous) {
+      has_second_reading_ = true;
+      co_await dispatch(route);
+      has_second_reading_ = false;
+      if (served_.status != 0) co_return;
+    }
+    const Route named = at_path_registry(route);
+    co_await dispatch(named);
+    if (is_ambiguous && served_.status == 200)
+      hints_.note_path_registry(steady_now(), route.repository);
+  }
+
+  [[nodiscard]] bool may_be_at_default_registry(const Route& route) const {
+    const auto is_configured = [this](const std::string& registry) {
+      return config_.upstream != nullptr && config_.upstream->is_configured(registry);
+    };
+    if (is_configured(route.path_registry) || route.path_registry == config_.default_registry)
+      return false;
+    // Docker Hub's namespaces have no dots.
+    const bool is_hub = config_.default_registry == "docker.io" && !is_configured("docker.io");
+    if (is_hub && route.path_registry.find('.') != std::string::npos) return false;
+    return !hints_.is_path_registry(steady_now(), route.repository);
+  }
+
+  static asio::awaitable<void> leave_unanswered() { co_return; }
+
+  // The functions that build arguments are plain ones that return a coroutine: temporaries inside a
+  // co_await expression are what GCC 12 gets wrong.
+  asio::awaitable<void> dispatch(const Route& route) {
+    registry_ = route.registry.empty() ? config_.default_registry : route.registry;
+    repository_ = route.repository;
+    const bool is_ping = route.kind == Route::Kind::ping;
+    const bool is_list = route.kind == Route::Kind::tags || route.kind == Route::Kind::referrers;
+    const bool goes_on = route.digest && !is_list && source_.still_serves(*route.digest);
+    if (!is_ping && !goes_on && !source_.ready())
+      return is_list ? fail_list(MirrorError::not_ready) : fail(MirrorError::not_ready);
+    if (is_list) {
+      named_registry_ = route.registry;
+      const std::string accept(exchange_.request().header("Accept"));
+      return forward({registry_, route.repository, route.forward_target, accept, authorization(),
+                      config_.access != nullptr});
+    }
+    if (config_.access != nullptr) return serve_if_allowed(route);
+    return serve_route(route);
+  }
+
+  [[nodiscard]] std::string authorization() const {
+    return std::string(exchange_.request().header("Authorization"));
+  }
+
+  /// How the caller would ask upstream for the same.
+  [[nodiscard]] AccessQuestion question_of(const Route& route) const {
+    AccessQuestion question;
+    question.registry = registry_;
+    question.authorization = authorization();
+    if (route.kind == Route::Kind::ping) {
+      question.path = "/v2/";
+    } else if (route.kind == Route::Kind::blob) {
+      question.path = blob_path(route.repository, *route.digest);
+      if (const auto known = source_.known(*route.digest)) question.size = known->size;
+    } else {
+      question.path =
+          manifest_path(route.repository, route.digest ? route.digest->to_string() : route.tag);
+      question.accept = manifest_accept;
+    }
+    return question;
+  }
+
+  asio::awaitable<void> serve_if_allowed(Route route) {
+    const auto verdict = co_await call<AccessVerdict>(first_byte_deadline(), [&](auto done) {
+      config_.access->async_ask(question_of(route), std::move(done));
+    });
+    if (!verdict) {
+      const bool silent =
+          verdict.error() == MirrorError::unavailable || verdict.error() == MirrorError::timeout;
+      if (!silent) co_return co_await fail(verdict.error());
+      const AccessVerdict unknown{false, 503, {}};
+      co_await deny(unknown, "upstream does not say whether you may have this");
+    } else if (verdict->allowed) {
+      co_await serve_route(route);
+    } else {
+      co_await deny(*verdict, "upstream refuses this to you");
+    }
+  }
+
+  /// Upstream's refusal, with its challenge as it is.
+  asio::awaitable<void> deny(const AccessVerdict& verdict, std::string_view message) {
+    served_.source.reset();
+    // With `access: challenge` a 401 is the start of the client's login, not a miss.
+    if (has_second_reading_ && (config_.access == nullptr || verdict.status != 401))
+      return leave_unanswered();
+    HeaderList headers;
+    if (!verdict.challenge.empty()) headers.emplace_back("WWW-Authenticate", verdict.challenge);
+    const auto code = verdict.status == 404 ? oci_error_of(MirrorError::not_found, subject_).code
+                                            : code_of_status(verdict.status);
+    return respond_typed(verdict.status, "application/json", std::move(headers),
+                         oci_error_json(code, message));
+  }
+
+  asio::awaitable<void> serve_route(const Route& route) {
+    if (route.kind == Route::Kind::ping) return respond_typed(200, "application/json", {}, "{}");
+    if (!route.digest) return serve_tag({registry_, route.repository, route.tag, authorization()});
+    BlobRequest request;
+    request.digest = *route.digest;
+    request.registry = registry_;
+    request.repository = route.repository;
+    const bool manifest = route.kind == Route::Kind::manifest;
+    request.kind = manifest ? BlobRequest::Kind::manifest : BlobRequest::Kind::blob;
+    request.authorization = authorization();
+    request.expected_size = hints_.size_of(request.digest);
+    return serve(std::move(request));
+  }
+
+  asio::awaitable<void> serve_tag(TagRequest request) {
+    const auto resolved = co_await call<ResolvedTag>(first_byte_deadline(), [&](auto done) {
+      source_.async_resolve_tag(request, std::move(done));
+    });
+    if (!resolved) co_return co_await fail(resolved.error());
+    if (exchange_.request().is_head() && !resolved->media_type.empty()) {
+      served_.source = resolved->source;
+      begin_content(resolved->digest, resolved->media_type, resolved->size, {});
+      co_return;
+    }
+    BlobRequest manifest;
+    manifest.digest = resolved->digest;
+    manifest.registry = request.registry;
+    manifest.repository = request.repository;
+    manifest.kind = BlobRequest::Kind::manifest;
+    manifest.authorization = request.authorization;
+    co_await serve(std::move(manifest));
+  }
+
+  asio::awaitable<void> serve(BlobRequest request) {
+    const bool head = exchange_.request().is_head();
+    if (head && request.kind == BlobRequest::Kind::blob) {
+      if (const auto known = source_.known(request.digest)) {
+        served_.source = known->source;
+        begin_content(request.digest, octet_stream, known->size, {});
+        co_return;
+      }
+    }
+    request.size_only = head && request.kind == BlobRequest::Kind::blob;
+    const auto spec = wanted_range(request.digest);
+    Bytes buffer;  // outlives the reader, which may be writing into it until it is destroyed
+    const auto reader = source_.open(request, spec ? &*spec : nullptr);
+    reader_ = reader.get();
+    const auto info = co_await call<BlobInfo>(
+        first_byte_deadline(), [&](auto done) { reader->async_open(std::move(done)); });
+    if (!info) {
+      co_await fail(info.error());
+    } else {
+      served_.source = info->source;
+      co_await serve_opened(request, *reader, info->size, spec, buffer);
+    }
+    reader_ = nullptr;
+  }
+
+  // Each of these is awaited in place by serve(), whose frame owns what they refer to.
+  // NOLINTBEGIN(cppcoreguidelines-avoid-reference-coroutine-parameters)
+  asio::awaitable<void> serve_opened(const BlobRequest& request, BlobReader& reader,
+                                     std::uint64_t size, const std::optional<RangeSpec>& spec,
+                                     Bytes& buffer) {
+    std::optional<ByteRange> range;
+    if (spec && size > 0) {  // containerd sends bytes=0- for everything, empty blobs included
+      range = resolve_range(*spec, size);
+      if (!range) co_return co_await refuse_range(size);
+    }
+    if (request.kind == BlobRequest::Kind::manifest) {
+      co_await serve_manifest(request.digest, reader, size, range, buffer);
+    } else if (exchange_.request().is_head() || size == 0) {
+      begin_content(request.digest, octet_stream, size, {});
+    } else {
+      describe(request.digest, octet_stream);
+      co_await send_blob(reader, size, range, buffer);
+    }
+  }
+
+  asio::awaitable<void> serve_manifest(const Digest& digest, BlobReader& reader, std::uint64_t size,
+                                       const std::optional<ByteRange>& range, Bytes& buffer) {
+    if (size > limits::manifest_bytes_max) co_return co_await fail(MirrorError::too_large);
+    buffer.resize(size);
+    for (std::uint64_t offset = 0; offset < size;) {
+      const auto rest = MutableByteView(buffer).subspan(offset);
+      const auto read = co_await call<std::size_t>(first_byte_deadline(), [&](auto done) {
+        reader.async_read(offset, rest, std::move(done));
+      });
+      if (!read) co_return co_await fail(read.error());
+      offset += *read;
+    }
+    note_first_byte();
+    if (!exchange_.request().is_head()) hints_.note_manifest(buffer);
+    begin_content(digest, manifest_media_type(buffer), size, range);
+    const auto body =
+        range ? ByteView(buffer).subspan(range->first, range->size()) : ByteView(buffer);
+    co_await send(body);
+  }
+  // NOLINTEND(cppcoreguidelines-avoid-reference-coroutine-parameters)
+
+  asio::awaitable<void> forward(ForwardRequest request) {
+    const auto answer = co_await call<ForwardResponse>(
+        first_byte_deadline(), [&](auto done) { source_.async_forward(request, std::move(done)); });
+    if (!answer) co_return co_await fail_list(answer.error());
+    if (config_.access != nullptr && (answer->status == 401 || answer->status == 403)) {
+      const AccessVerdict refusal{false, answer->status, answer->challenge};
+      co_return co_await deny(refusal, "upstream refuses this to you");
+    }
+    if (const auto error = error_of_status(answer->status)) co_return co_await fail_list(error);
+    served_.source = Source::upstream;
+    HeaderList headers;
+    if (!answer->link.empty())
+      headers.emplace_back("Link", link_through_mirror(answer->link, named_registry_));
+    if (!answer->filters.empty()) headers.emplace_back("OCI-Filters-Applied", answer->filters);
+    note_first_byte();
+    co_await respond_typed(answer->status, answer->content_type, std::move(headers), answer->body);
+  }
+
+  /// For lists a 404 has a meaning of its own: no such repository, no such API. Clients that get it
+  /// for mere trouble take it that there are no signatures.
+  asio::awaitable<void> fail_list(error_code error) {
+    const bool has_answer = error == MirrorError::not_found || error == MirrorError::refused_host ||
+                            error == MirrorError::refused_address;
+    if (has_answer || !challenge_after(error).empty()) return fail(error);
+    const bool denied = is_unauthorized(error);
+    const AccessVerdict verdict{false, denied ? 403U : 503U, {}};
+    return deny(verdict, error.message());
+  }
+
+  /// The Range header, if it is to be heeded.
+  std::optional<RangeSpec> wanted_range(const Digest& digest) const {
+    const auto& request = exchange_.request();
+    if (request.is_head()) return std::nullopt;  // RFC 9110 section 14.2: GET only
+    const auto condition = request.header("If-Range");
+    if (!condition.empty() && condition != entity_tag(digest)) return std::nullopt;
+    return parse_range(request.header("Range"));
+  }
+
+  static std::string entity_tag(const Digest& digest) { return '"' + digest.to_string() + '"'; }
+
+  void describe(const Digest& digest, std::string_view media_type) {
+    digest_ = digest;
+    media_type_ = media_type;
+  }
+
+  void begin_content(const Digest& digest, std::string_view media_type, std::uint64_t size,
+                     const std::optional<ByteRange>& range) {
+    describe(digest, media_type);
+    begin(size, range);
+  }
+
+  [[nodiscard]] std::string shown_target() const override { return exchange_.request().target; }
+
+  [[nodiscard]] HeaderList content_headers() const override {
+    HeaderList headers = common_headers();
+    headers.insert(headers.end(), {{"Content-Type", media_type_},
+                                   {"Docker-Content-Digest", digest_.to_string()},
+                                   {"ETag", entity_tag(digest_)}});
+    return headers;
+  }
+
+  asio::awaitable<void> respond_typed(unsigned status, std::string_view media_type,
+                                      HeaderList extra, std::string body) {
+    HeaderList headers = common_headers();
+    headers.emplace_back("Content-Type", media_type);
+    for (auto& header : extra) headers.push_back(std::move(header));
+    return respond(status, std::move(headers), std::move(body));
+  }
+
+  /// The challenge that asks the client for its credential after this error; empty: none.
+  [[nodiscard]] std::string challenge_after(error_code error) const {
+    if (!is_unauthorized(error) || config_.upstream == nullptr || config_.access != nullptr)
+      return {};
+    const auto challenge = config_.upstream->last_challenge(registry_, repository_);
+    if (!challenge) return {};
+    const HttpRequest& request = exchange_.request();
+    return challenge_for_client(*challenge,
+                                {.user_agent = request.header("User-Agent"),
+                                 .authorization = request.header("Authorization"),
+                                 .is_local = !request.client || request.client->is_loopback()});
+  }
+
+  asio::awaitable<void> fail(error_code error) override {
+    served_.source.reset();
+    if (has_second_reading_) return leave_unanswered();
+    // A refusal says more than the deadline that passed while others were asked.
+    if (error == MirrorError::timeout && reader_ != nullptr &&
+        (!reader_->refused().empty() || is_unauthorized(reader_->upstream_error()))) {
+      error = reader_->upstream_error();
+    }
+    if (std::string challenge = challenge_after(error); !challenge.empty())
+      return deny({false, 401, std::move(challenge)}, error.message());
+    const auto answer = oci_error_of(error, subject_);
+    HeaderList headers;
+    if (answer.status == 405) headers.emplace_back("Allow", "GET, HEAD");
+    if (const auto refusal =
+            refusal_of(error, reader_ != nullptr ? reader_->refused() : "", registry_)) {
+      return respond_typed(answer.status, "application/json", std::move(headers),
+                           oci_error_json("DENIED", refusal->message, refusal->hint));
+    }
+    return respond_typed(answer.status, "application/json", std::move(headers),
+                         oci_error_json(answer.code, error.message()));
+  }
+
+  asio::awaitable<void> refuse_range(std::uint64_t size) {
+    return respond_typed(416, "application/json", {{"Content-Range", unsatisfied_range_text(size)}},
+                         OciHandler::error_body(416, "range is not satisfiable"));
+  }
+
+  HeaderList common_headers() const {
+    return {{"Docker-Distribution-Api-Version", "registry/2.0"},
+            {"X-Waggle-Source", std::string(to_text(served_.source.value_or(Source::local)))}};
+  }
+
+  static constexpr std::string_view octet_stream = "application/octet-stream";
+
+  ContentSource& source_;
+  const OciConfig& config_;
+  PullHints& hints_;
+  OciSubject subject_ = OciSubject::name;
+  bool has_second_reading_ = false;  ///< a failure is not sent, because another route follows
+  std::string registry_;
+  std::string repository_;
+  std::string named_registry_;          ///< `ns` as the client wrote it
+  const BlobReader* reader_ = nullptr;  ///< while one is open
+  Digest digest_;
+  std::string media_type_;
+};
+
+}  // namespace
+
+OciHandler::OciHandler(ContentSource& source, OciConfig config)
+    : source_(source), config_(std::move(config)) {}
+
+// The server owns the exchange for as long as this coroutine runs.
+// NOLINTNEXTLINE(cppcoreguidelines-avoid-reference-coroutine-parameters)
+asio::awaitable<void> OciHandler::handle(HttpExchange& exchange) {
+  Answer answer(source_, config_, hints_, exchange);
+  co_await answer.run();
+}
+
+std::string OciHandler::error_body(unsigned status, std::string_view message) {
+  return oci_error_json(code_of_status(status), message);
+}
+
+}  // namespace waggle::mirror

@@ -1,0 +1,71 @@
+// HEAD first, GET where its answer is incomplete.
+#include "mirror/oci/tag_lookup_driver.hpp"
+
+#include "base/limits.hpp"
+#include "mirror/oci/oci.hpp"
+
+namespace waggle::mirror {
+namespace {
+
+namespace asio = boost::asio;
+
+std::string media_type_of(const UpstreamHead& head) {
+  return head.content_type.substr(0, head.content_type.find_first_of("; "));
+}
+
+Result<ResolvedTag> describe_manifest(const UpstreamHead& head, const Bytes& manifest) {
+  const std::string type = manifest_media_type(manifest);
+  // Neither a sign-in page nor a signed schema 1 manifest, whose digest is not that of its bytes.
+  if (type == "application/octet-stream" || type.ends_with("+prettyjws"))
+    return MirrorError::rejected;
+  const auto named = Digest::parse(head.docker_content_digest);
+  const bool is_other_algorithm = named && named->algorithm() != DigestAlgorithm::sha256;
+  return ResolvedTag{is_other_algorithm ? *named : sha256_of(manifest), manifest.size(), type,
+                     Source::upstream};
+}
+
+asio::awaitable<Result<ResolvedTag>> fetch_and_hash(std::unique_ptr<UpstreamRequest> request,
+                                                    HeadObserver observe) {
+  const auto head = co_await request->start();
+  observe(head);
+  if (const auto error = error_of(head)) co_return error;
+  Bytes manifest;
+  Bytes piece(16 * limits::KiB);
+  while (manifest.size() <= limits::manifest_bytes_max) {
+    const auto count = co_await request->read_some(piece);
+    if (!count) break;
+    if (*count == 0) co_return describe_manifest(*head, manifest);
+    append(manifest, ByteView(piece).first(*count));
+  }
+  co_return MirrorError::rejected;
+}
+
+asio::awaitable<Result<ResolvedTag>> run_tag_lookup(std::unique_ptr<UpstreamRequest> by_head,
+                                                    std::unique_ptr<UpstreamRequest> by_get,
+                                                    HeadObserver observe) {
+  const auto head = co_await by_head->start();
+  observe(head);
+  const auto error = error_of(head);
+  if (error && (!head || !refuses_head_method(*head))) co_return error;
+  const auto digest = Digest::parse(head->docker_content_digest);
+  if (!error && digest && head->content_length.value_or(0) > 0)
+    co_return ResolvedTag{*digest, *head->content_length, media_type_of(*head), Source::upstream};
+  auto fetched = co_await fetch_and_hash(std::move(by_get), std::move(observe));
+  if (!fetched && !error && !is_unauthorized(fetched.error())) co_return MirrorError::rejected;
+  co_return fetched;
+}
+
+}  // namespace
+
+UpstreamTarget tag_target(const TagRequest& request) {
+  return {request.registry, request.repository, manifest_path(request.repository, request.tag),
+          manifest_accept, request.authorization};
+}
+
+asio::awaitable<Result<ResolvedTag>> look_up_tag(UpstreamDriver& upstream,
+                                                 const UpstreamTarget& target,
+                                                 HeadObserver observe) {
+  return run_tag_lookup(upstream.head(target), upstream.get(target), std::move(observe));
+}
+
+}  // namespace waggle::mirror

@@ -1,0 +1,68 @@
+// The complete blobs of this node as files. Keeps the catalog and the announcements true when other
+// programs truncate, replace or delete those files.
+#pragma once
+
+#include "base/digest.hpp"
+#include "cache/io/store_driver.hpp"
+#include "node/blobs/payload_driver.hpp"
+#include "node/distributor.hpp"
+#include "ops/metrics.hpp"
+
+#include <boost/asio/any_io_executor.hpp>
+
+#include <functional>
+#include <memory>
+#include <string_view>
+#include <vector>
+
+namespace waggle::node {
+
+/// A damaged copy is withdrawn from the cluster, logged and counted, and deleted if it is waggle's
+/// own. The next request fetches the blob again. All calls on the strand.
+class LocalBlobs {
+ public:
+  /// So many files one sweep() looks at.
+  static constexpr std::size_t sweep_blobs_max = 1024;
+
+  /// All outlive the object.
+  struct Deps {
+    Distributor& distributor;
+    PayloadDriver& payload;
+    cache::StoreDriver& store;
+    ops::Metrics& metrics;
+    /// Runs an input of the distributor and carries out its commands.
+    std::function<void(const std::function<void(TimePoint)>&)> input;
+  };
+  LocalBlobs(boost::asio::any_io_executor strand, Deps deps);
+  ~LocalBlobs() { *alive_ = false; }
+  LocalBlobs(const LocalBlobs&) = delete;
+  LocalBlobs& operator=(const LocalBlobs&) = delete;
+
+  /// The blob's file, from waggle's store or else containerd's; null when neither has one of the
+  /// expected size. Its content still has to be checked: PayloadDriver::check.
+  [[nodiscard]] cache::BlobHandle open(const Digest& digest);
+  /// The content of `file` does not match the digest. A copy that has replaced the file since
+  /// stays.
+  void report_corrupt(const Digest& digest, const cache::BlobFile& file);
+  /// Calls `done` with whether this chunk may be sent to a peer; at once if it was checked lately.
+  void check_chunk(const Digest& digest, ChunkIndex chunk, const std::function<void(bool)>& done);
+  /// On a worker: restores deleted directories and compares the next files with the catalog. Goes
+  /// on with further files as long as it finds damage.
+  void sweep();
+
+ private:
+  struct Expected {
+    Digest digest;
+    std::uint64_t size = 0;
+  };
+  void discard(const Digest& digest, cache::BlobFile::Store store, std::string_view problem);
+  [[nodiscard]] std::vector<Expected> next_to_sweep();
+
+  boost::asio::any_io_executor strand_;
+  Deps deps_;
+  cache::CopyKey swept_until_;
+  bool is_sweeping_ = false;
+  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+};
+
+}  // namespace waggle::node

@@ -1,0 +1,530 @@
+// Jobs on the pool, results on the strand.
+#include "node/blobs/payload_driver.hpp"
+
+#include "base/blob_layout.hpp"
+#include "base/crypto/sha256.hpp"
+#include "base/io/async_driver.hpp"
+#include "base/limits.hpp"
+#include "transfer/verify/link_hashes.hpp"
+
+#include <boost/asio/post.hpp>
+
+#include <algorithm>
+#include <thread>
+#include <type_traits>
+#include <utility>
+
+#include <sys/stat.h>
+
+namespace waggle::node {
+namespace {
+
+namespace asio = boost::asio;
+using transfer::ChunkVerdict;
+
+constexpr std::size_t served_max = 64;
+/// Above this size a blob of containerd's that has no sidecar is not hashed before its first byte
+/// is served. containerd verified it, and ContentStoreDriver withdraws it when it is written to.
+constexpr std::uint64_t hashed_first_bytes_max = 128 * limits::MiB;
+constexpr auto write_wait = std::chrono::milliseconds(1);
+constexpr int write_waits_max = 5000;
+constexpr Duration touch_period = std::chrono::minutes(1);  ///< the order of evictions is no finer
+
+cache::FileStamp stamp_of(int descriptor) {
+  struct stat info {};
+  if (::fstat(descriptor, &info) < 0) return {};
+  constexpr std::int64_t ns_per_s = 1'000'000'000;
+  return {info.st_ctim.tv_sec * ns_per_s + info.st_ctim.tv_nsec,
+          static_cast<std::uint64_t>(info.st_size), info.st_ino};
+}
+
+/// The chunks that bytes of a blob lie in: the first, and one past the last. @pre size > 0, or
+/// unused
+std::pair<ChunkIndex, ChunkIndex> chunks_of(const cache::BlobFile& blob, std::uint64_t offset,
+                                            std::uint64_t size) {
+  const BlobLayout layout(blob.size());
+  if (size == 0) return {};
+  return {layout.chunk_at(offset), ChunkIndex{to_value(layout.chunk_at(offset + size - 1)) + 1}};
+}
+
+/// For a PayloadSource that reads into `out`.
+Result<ByteView> filled(const Result<void>& read, MutableByteView out) {
+  if (!read) return read.error();
+  return ByteView(out);
+}
+
+/// Stores a verified chunk. Two verified copies of one chunk may meet here (endgame): the second
+/// waits until the first is on disk, and then finds the chunk held.
+ChunkVerdict store(cache::Partial& partial, ChunkIndex chunk, ByteView bytes, cache::ProofKind kind,
+                   ByteView record) {
+  for (int i = 0; i < write_waits_max; ++i) {
+    const auto stored = partial.write_chunk(chunk, bytes, kind, record);
+    if (stored) return ChunkVerdict::ok;
+    if (stored.error() != cache::CacheError::busy) break;
+    std::this_thread::sleep_for(write_wait);
+  }
+  return ChunkVerdict::store_failed;
+}
+
+/// The midstate list of a complete blob, by one pass over it.
+std::optional<std::vector<Midstate>> compute_midstates(const cache::BlobFile& blob,
+                                                       const Digest& digest) {
+  const BlobLayout layout(blob.size());
+  std::vector<Midstate> midstates;
+  Sha256 hash;
+  Bytes bytes;
+  for (std::uint32_t i = 0; i < layout.chunk_count(); ++i) {
+    bytes.resize(layout.chunk_size(ChunkIndex{i}));
+    if (!blob.read(layout.chunk_offset(ChunkIndex{i}), bytes)) return std::nullopt;
+    hash.update(bytes);
+    if (i + 1 < layout.chunk_count()) midstates.push_back(hash.midstate());
+  }
+  if (hash.finish() != digest) return std::nullopt;
+  return midstates;
+}
+
+struct ChunkCheck {
+  bool sound = false;
+  bool whole = false;  ///< the pass went over all of the blob
+  cache::FileStamp stamp;
+};
+
+/// One chunk against its links; all of the blob when they are lost.
+ChunkCheck check_chunk(cache::StoreDriver& store, const Digest& digest, const cache::BlobFile& blob,
+                       ChunkIndex chunk) {
+  const BlobLayout layout(blob.size());
+  ChunkCheck result;
+  result.stamp = stamp_of(blob.fd());
+  if (result.stamp.size != blob.size()) return result;
+  const auto list = store.read_midstates(digest);
+  if (!list || list->midstates.size() + 1 != layout.chunk_count()) {
+    if (!list && blob.store() == cache::BlobFile::Store::containerd &&
+        blob.size() > hashed_first_bytes_max) {
+      result.sound = true;
+      return result;
+    }
+    const auto midstates = compute_midstates(blob, digest);
+    result.sound = result.whole = midstates.has_value();
+    if (midstates) (void)store.write_midstates({digest, blob.size(), *midstates});
+    return result;
+  }
+  Bytes bytes(layout.chunk_size(chunk));
+  result.sound = blob.read(layout.chunk_offset(chunk), bytes) &&
+                 transfer::verify_chunk(transfer::link_proof(list->midstates, layout, chunk),
+                                        digest, layout, chunk, bytes);
+  return result;
+}
+
+}  // namespace
+
+PayloadDriver::PayloadDriver(asio::any_io_executor strand, cache::StoreDriver& store,
+                             std::size_t threads, BlobOpener other_store)
+    : strand_(std::move(strand)),
+      store_(store),
+      other_store_(std::move(other_store)),
+      pool_(std::max<std::size_t>(1, threads)),
+      committers_(std::max<std::size_t>(1, threads)),
+      lifecycle_(asio::make_strand(pool_)) {}
+
+PayloadDriver::~PayloadDriver() {
+  *alive_ = false;
+  committers_.join();
+  pool_.join();
+}
+
+template <typename Job, typename Done>
+void PayloadDriver::run(Job job, Done done) {
+  run_on(pool_.get_executor(), std::move(job), std::move(done));
+}
+
+template <typename Job, typename Done>
+void PayloadDriver::run_for(SwarmId swarm, Job job, Done done) {
+  const auto found = open_.find(swarm);
+  run(std::move(job), [this, swarm, open = found == open_.end() ? nullptr : found->second,
+                       done = std::move(done)](auto result) mutable {
+    const auto now_open = open_.find(swarm);
+    if (open && now_open != open_.end() && now_open->second == open) done(std::move(result));
+  });
+}
+
+template <typename Executor, typename Job, typename Done>
+void PayloadDriver::run_on(const Executor& executor, Job job, Done done) {
+  asio::post(executor, [strand = strand_, alive = alive_, job = std::move(job),
+                        done = std::move(done)]() mutable {
+    auto result = job();
+    asio::post(strand, [alive, done = std::move(done), result = std::move(result)]() mutable {
+      if (*alive) done(std::move(result));
+    });
+  });
+}
+
+void PayloadDriver::create_blob(
+    const transfer::CreateBlob& command,
+    std::function<void(std::optional<std::vector<transfer::StoredChunk>>)> done) {
+  const auto open = std::make_shared<Open>();
+  open->layout = BlobLayout(command.size);
+  open_[command.swarm] = open;
+  run_on(
+      lifecycle_,
+      [&store = store_, open, key = command.key, size = command.size] {
+        // The catalog has no such blob, so a file at its path is a stray one.
+        auto begun =
+            store.begin(key.digest, key.origin, size, cache::StoreDriver::Existing::replace);
+        if (begun) open->made = *begun;
+        return begun;
+      },
+      [open, done = std::move(done)](Result<cache::PartialHandle> partial) {
+        if (!partial) return done(std::nullopt);
+        std::vector<transfer::StoredChunk> held;
+        for (auto& chunk : (*partial)->take_resumed()) {
+          held.push_back({chunk.chunk, chunk.kind == cache::ProofKind::linked
+                                           ? Bytes{}
+                                           : std::move(chunk.proof)});
+        }
+        // Closed in the meantime: then nobody reads what is set here.
+        open->partial = *std::move(partial);
+        done(std::move(held));
+      });
+}
+
+void PayloadDriver::receive_block(SwarmId swarm, ChunkIndex chunk, SessionId source,
+                                  std::uint32_t offset, ByteView data) {
+  const auto open = open_.find(swarm);
+  if (open == open_.end()) return;
+  const BlobLayout& layout = open->second->layout;
+  if (to_value(chunk) >= layout.chunk_count()) return;
+  const std::uint64_t chunk_size = layout.chunk_size(chunk);
+  if (offset > chunk_size || data.size() > chunk_size - offset) return;
+  auto& buffer = buffers_[{swarm, chunk, source}];
+  if (!buffer) buffer = std::make_shared<Buffer>(chunk_size);
+  const MutableByteView place = buffer->view().subspan(offset, data.size());
+  if (place.data() != data.data()) std::copy(data.begin(), data.end(), place.begin());
+}
+
+void PayloadDriver::lend_buffer(SwarmId swarm, ChunkIndex chunk,
+                                std::shared_ptr<const Bytes> bytes) {
+  lent_[{swarm, chunk, transfer::fetch_source}] = std::move(bytes);
+}
+
+void PayloadDriver::take_back_buffer(SwarmId swarm, ChunkIndex chunk,
+                                     const std::shared_ptr<const Bytes>& bytes) {
+  const auto lent = lent_.find({swarm, chunk, transfer::fetch_source});
+  if (lent != lent_.end() && lent->second == bytes) lent_.erase(lent);
+}
+
+MutableByteView PayloadDriver::block_place(SwarmId swarm, ChunkIndex chunk, SessionId source,
+                                           std::uint32_t offset, std::uint32_t length) {
+  const auto found = buffers_.find({swarm, chunk, source});
+  if (found == buffers_.end()) return {};
+  const Buffer& buffer = *found->second;
+  if (offset > buffer.size || length > buffer.size - offset) return {};
+  return buffer.view().subspan(offset, length);
+}
+
+std::optional<Bytes> PayloadDriver::head_of(const transfer::HeadReady& event) const {
+  const auto found = buffers_.find({event.swarm, ChunkIndex{0}, transfer::relay_source});
+  if (found == buffers_.end() || found->second->size < transfer::head_bytes) return std::nullopt;
+  const ByteView head = found->second->view().first(transfer::head_bytes);
+  if (transfer::block_hash(head) != event.hash) return std::nullopt;
+  return Bytes(head.begin(), head.end());
+}
+
+void PayloadDriver::drop_buffer(const transfer::DropBuffer& command) {
+  buffers_.erase({command.swarm, command.chunk, command.source});
+}
+
+void PayloadDriver::verify_chunk(
+    const transfer::VerifyChunk& command,
+    std::function<void(ChunkVerdict, std::vector<transfer::ChunkHash>)> done) {
+  const auto partial = this->partial(command.swarm);
+  const auto buffer = buffers_.find({command.swarm, command.chunk, command.source});
+  if (!partial || (buffer == buffers_.end() && partial->layout().size() != 0)) {
+    asio::post(strand_, [alive = alive_, done = std::move(done)] {
+      if (*alive) done(ChunkVerdict::store_failed, {});
+    });
+    return;
+  }
+  std::shared_ptr<Buffer> taken;  // nobody writes to what is checked
+  if (buffer != buffers_.end()) {
+    taken = std::move(buffer->second);
+    buffers_.erase(buffer);
+  }
+  run_for(
+      command.swarm,
+      [partial, command, taken]() -> transfer::CheckedChunk {
+        const ByteView bytes = taken ? taken->view() : MutableByteView{};
+        auto result = transfer::check_chunk(command.proof, partial->digest(), partial->layout(),
+                                            command.chunk, bytes, command.want_hashes);
+        if (result.verdict != ChunkVerdict::ok) return result;
+        const bool by_crec = std::holds_alternative<transfer::CrecProof>(command.proof);
+        const auto kind = by_crec ? cache::ProofKind::crec : cache::ProofKind::linked;
+        result.verdict = store(*partial, command.chunk, bytes, kind, command.record);
+        return result;
+      },
+      [this, key = BufferKey{command.swarm, command.chunk, command.source}, taken,
+       done = std::move(done)](transfer::CheckedChunk verified) {
+        const bool may_be_mended = std::get<SessionId>(key) == transfer::relay_source;
+        if (verified.verdict == ChunkVerdict::mismatch && may_be_mended) {
+          buffers_.try_emplace(key, taken);
+        }
+        done(verified.verdict, std::move(verified.blocks));
+      });
+}
+
+void PayloadDriver::hash_chunk(cache::PartialHandle partial, ChunkIndex chunk,
+                               std::shared_ptr<const Bytes> bytes, std::optional<Midstate> before,
+                               std::function<void(ChunkHashes)> done) {
+  run(
+      [partial = std::move(partial), chunk, bytes = std::move(bytes), before] {
+        ChunkHashes hashes{transfer::block_hashes(*bytes), std::nullopt};
+        if (before && partial) {
+          hashes.link =
+              transfer::make_link(*before, partial->digest(), partial->layout(), chunk, *bytes);
+        }
+        return hashes;
+      },
+      std::move(done));
+}
+
+void PayloadDriver::store_chunk(cache::PartialHandle partial, ChunkIndex chunk,
+                                std::shared_ptr<const Bytes> bytes, Bytes record,
+                                std::function<void(ChunkVerdict)> done) {
+  run(
+      [partial = std::move(partial), chunk, bytes = std::move(bytes), record = std::move(record)] {
+        if (!partial) return ChunkVerdict::store_failed;
+        return store(*partial, chunk, *bytes, cache::ProofKind::own, record);
+      },
+      std::move(done));
+}
+
+void PayloadDriver::hash_links(const transfer::HashLink& command,
+                               std::function<void(const std::vector<transfer::LinkHash>&)> done) {
+  run_for(
+      command.swarm,
+      [partial = this->partial(command.swarm), command] {
+        if (!partial) return std::vector{transfer::LinkHash{}};
+        return transfer::hash_links(command, partial->layout(),
+                                    [&](std::uint64_t offset, MutableByteView out) {
+                                      return partial->read(offset, out).has_value();
+                                    });
+      },
+      std::move(done));
+}
+
+void PayloadDriver::commit_blob(const transfer::CommitBlob& command,
+                                std::function<void(bool)> done) {
+  const auto partial = this->partial(command.swarm);
+  run_on(
+      committers_.get_executor(),
+      [&store = store_, partial,
+       midstates = command.midstates]() -> std::optional<cache::FileStamp> {
+        if (!partial || !store.commit(partial, midstates)) return std::nullopt;
+        return stamp_of(partial->fd());
+      },
+      [this, partial, done = std::move(done)](const std::optional<cache::FileStamp>& committed) {
+        if (committed)
+          checked_.checked_all(steady_now(), partial->digest(), *committed,
+                               partial->layout().chunk_count());
+        done(committed.has_value());
+      });
+}
+
+void PayloadDriver::close_blob(const transfer::CloseBlob& command) {
+  const auto is_of_swarm = [&command](const auto& buffer) {
+    return std::get<0>(buffer.first) == command.swarm;
+  };
+  std::erase_if(buffers_, is_of_swarm);
+  std::erase_if(lent_, is_of_swarm);
+  const auto found = open_.find(command.swarm);
+  if (found == open_.end()) return;
+  run_on(
+      lifecycle_,
+      [&store = store_, open = found->second, discard = command.discard] {
+        if (!open->made) return false;
+        return (discard ? store.abandon(open->made) : store.close(open->made)).has_value();
+      },
+      [](bool) {});
+  open_.erase(found);
+}
+
+void PayloadDriver::load_midstates(const Digest& digest,
+                                   std::function<void(std::optional<std::vector<Midstate>>)> done) {
+  run(
+      [this, &store = store_, digest]() -> std::optional<std::vector<Midstate>> {
+        auto list = store.read_midstates(digest);
+        if (list) return std::move(list->midstates);
+        const auto blob = open_anywhere(digest);
+        if (!blob) return std::nullopt;
+        auto midstates = compute_midstates(**blob, digest);
+        if (midstates) {
+          // Keeping the list is an economy; failing to is no error.
+          (void)store.write_midstates({digest, (*blob)->size(), *midstates});
+        }
+        return midstates;
+      },
+      std::move(done));
+}
+
+void PayloadDriver::forget_blob(const Digest& digest) {
+  served_.erase(digest);
+  checked_.forget(digest);
+}
+
+void PayloadDriver::remove_blob(const Digest& digest) {
+  forget_blob(digest);
+  // The next create_blob finds it gone.
+  run_on(
+      lifecycle_, [&store = store_, digest] { return store.remove(digest).has_value(); },
+      [](bool) {});
+}
+
+void PayloadDriver::remove_partial(const Digest& digest, const std::string& origin) {
+  run_on(
+      lifecycle_,
+      [&store = store_, digest, origin] {
+        return store.remove_partial(digest, origin).has_value();
+      },
+      [](bool) {});
+}
+
+void PayloadDriver::touch(const Digest& digest) {
+  const auto served = served_.find(digest);
+  if (served == served_.end() || steady_now() - served->second.touched < touch_period) return;
+  served->second.touched = steady_now();
+  using Stamps = std::pair<cache::FileStamp, cache::FileStamp>;
+  run(
+      [&store = store_, digest, blob = served->second.blob] {
+        Stamps stamps;
+        stamps.first = stamp_of(blob->fd());
+        (void)store.touch(digest);
+        stamps.second = stamp_of(blob->fd());
+        return stamps;
+      },
+      [this, digest](const Stamps& stamps) {
+        checked_.restamp(digest, stamps.first, stamps.second);
+      });
+}
+
+transfer::PayloadSource PayloadDriver::block_source(const transfer::SendBlock& command) {
+  if (command.source) {
+    const BufferKey key{command.swarm.value_or(SwarmId{}), command.chunk, *command.source};
+    if (const auto lent = lent_.find(key); lent != lent_.end()) {
+      return transfer::payload_of(lent->second, command.offset);
+    }
+    if (const auto own = buffers_.find(key); own != buffers_.end()) {
+      return [buffer = own->second, at = command.offset](MutableByteView out) -> Result<ByteView> {
+        return buffer->view().subspan(at, out.size());
+      };
+    }
+    const auto gone =
+        boost::system::errc::make_error_code(boost::system::errc::no_such_file_or_directory);
+    return [gone](MutableByteView) -> Result<ByteView> { return boost::system::error_code(gone); };
+  }
+  if (command.swarm) {
+    if (const auto partial = this->partial(*command.swarm)) {
+      const std::uint64_t at = partial->layout().chunk_offset(command.chunk) + command.offset;
+      return [partial, at](MutableByteView out) { return filled(partial->read(at, out), out); };
+    }
+  }
+  auto blob = open_blob(command.digest);
+  if (!blob) return [error = blob.error()](MutableByteView) -> Result<ByteView> { return error; };
+  const std::uint64_t at = BlobLayout((*blob)->size()).chunk_offset(command.chunk) + command.offset;
+  return [blob = *std::move(blob), at](MutableByteView out) {
+    return filled(blob->read(at, out), out);
+  };
+}
+
+cache::PartialHandle PayloadDriver::partial(SwarmId swarm) const {
+  const auto found = open_.find(swarm);
+  return found == open_.end() ? nullptr : found->second->partial;
+}
+
+void PayloadDriver::read(cache::PartialHandle partial, std::uint64_t offset, MutableByteView buffer,
+                         std::function<void(Result<void>)> done) {
+  run([partial = std::move(partial), offset, buffer] { return partial->read(offset, buffer); },
+      std::move(done));
+}
+
+void PayloadDriver::read(cache::BlobHandle blob, std::uint64_t offset, MutableByteView buffer,
+                         std::function<void(Result<void>)> done) {
+  run([blob = std::move(blob), offset, buffer] { return blob->read(offset, buffer); },
+      std::move(done));
+}
+
+void PayloadDriver::check(cache::PartialHandle partial, std::uint64_t offset, std::uint64_t size,
+                          std::function<void(Result<void>)> done) {
+  run([partial = std::move(partial), offset, size] { return partial->check(offset, size); },
+      std::move(done));
+}
+
+Result<cache::BlobHandle> PayloadDriver::open_anywhere(const Digest& digest) const {
+  auto blob = store_.open_blob(digest);
+  if (blob || !other_store_) return blob;
+  auto other = other_store_(digest);
+  return other ? other : blob;
+}
+
+Result<cache::BlobHandle> PayloadDriver::open_blob(const Digest& digest) {
+  const auto found = served_.find(digest);
+  if (found != served_.end()) return found->second.blob;
+  auto blob = open_anywhere(digest);
+  if (blob) keep_open(digest, *blob);
+  return blob;
+}
+
+Result<cache::BlobHandle> PayloadDriver::open_current(const Digest& digest, std::uint64_t size,
+                                                      cache::BlobFile::Store store) {
+  if (const auto found = served_.find(digest); found != served_.end()) {
+    const cache::BlobHandle& open = found->second.blob;
+    if (open->store() == store && open->size() == size && open->is_in_place()) return open;
+    served_.erase(found);
+  }
+  auto blob =
+      store == cache::BlobFile::Store::own ? store_.open_blob(digest) : other_store_(digest);
+  if (!blob) return blob;
+  if ((*blob)->size() != size) return cache::CacheError::corrupt;
+  keep_open(digest, *blob);
+  return blob;
+}
+
+void PayloadDriver::keep_open(const Digest& digest, const cache::BlobHandle& blob) {
+  if (served_.size() >= served_max) served_.erase(served_.begin());
+  served_[digest].blob = blob;
+}
+
+bool PayloadDriver::is_checked(const Digest& digest, const cache::BlobFile& blob,
+                               std::uint64_t offset, std::uint64_t size) const {
+  const auto [first, end] = chunks_of(blob, offset, size);
+  return size == 0 || checked_.trusts(steady_now(), digest, stamp_of(blob.fd()), first, end);
+}
+
+std::function<bool(std::uint64_t, std::uint64_t)> PayloadDriver::checked_part(
+    const Digest& digest, const cache::BlobHandle& blob) const {
+  return [blob, known = checked_.find(digest)](std::uint64_t offset, std::uint64_t size) {
+    const auto [first, end] = chunks_of(*blob, offset, size);
+    return known && known->trusts(steady_now(), stamp_of(blob->fd()), first, end);
+  };
+}
+
+void PayloadDriver::check(const Digest& digest, const cache::BlobHandle& blob, std::uint64_t offset,
+                          std::function<void(Result<void>)> done) {
+  const BlobLayout layout(blob->size());
+  const ChunkIndex chunk = layout.chunk_at(offset);
+  const CheckKey key{digest, blob->inode(), chunk};
+  auto& waiting = checking_[key];
+  waiting.push_back(std::move(done));
+  if (waiting.size() > 1) return;
+  run([&store = store_, digest, blob, chunk] { return check_chunk(store, digest, *blob, chunk); },
+      [this, key, digest, chunk, count = layout.chunk_count()](const ChunkCheck& check) {
+        if (check.whole) {
+          checked_.checked_all(steady_now(), digest, check.stamp, count);
+        } else if (check.sound) {
+          checked_.checked(steady_now(), digest, check.stamp, count, chunk);
+        }
+        const auto answered = checking_.extract(key);
+        for (const auto& answer : answered.mapped())
+          answer(check.sound ? Result<void>() : Result<void>(cache::CacheError::corrupt));
+      });
+}
+
+}  // namespace waggle::node

@@ -1,0 +1,113 @@
+// Failures are said once each, in the log.
+#include "node/join/kubernetes_driver.hpp"
+
+#include "base/crypto/random_source.hpp"
+#include "k8s/endpoint_slice.hpp"
+#include "k8s/error.hpp"
+
+#include <fmt/chrono.h>
+#include <spdlog/spdlog.h>
+
+#include <array>
+#include <ctime>
+#include <utility>
+
+namespace waggle::node {
+namespace {
+
+/// The pod by the configuration, the rest by its token.
+std::optional<k8s::PodIdentity> find_pod(const Config::Kubernetes& config,
+                                         const std::string& token) {
+  auto pod = k8s::identity_of_token(token).value_or(k8s::PodIdentity{});
+  if (!config.namespace_name.empty()) pod.namespace_name = config.namespace_name;
+  if (!config.node.empty()) pod.node = config.node;
+  if (!config.pod.empty() && config.pod != pod.pod) {
+    pod.pod = config.pod;
+    pod.uid.clear();  // the token's is another pod's
+  }
+  if (pod.namespace_name.empty() || pod.pod.empty()) return std::nullopt;
+  return pod;
+}
+
+std::string random_suffix() {
+  std::array<std::byte, 4> bytes{};
+  SystemRandomSource().fill(bytes);
+  return to_hex(bytes);
+}
+
+std::string time_of_day() {
+  return fmt::format("{:%Y-%m-%dT%H:%M:%SZ}", fmt::gmtime(std::time(nullptr)));
+}
+
+}  // namespace
+
+KubernetesDriver::KubernetesDriver(boost::asio::any_io_executor executor,
+                                   const Config::Kubernetes& config, std::function<bool()> alone)
+    : alone_(std::move(alone)) {
+  const auto api = k8s::api_of_this_pod();
+  if (!api) {
+    if (config.events == "on")
+      spdlog::warn(
+          "kubernetes.events is on, but this is no pod: KUBERNETES_SERVICE_HOST is not set");
+    return;
+  }
+  api_ = std::make_unique<k8s::ApiDriver>(std::move(executor), *api);
+  if (config.events == "off") return;
+  if (auto pod = find_pod(config, api_->token())) {
+    events_.emplace(*std::move(pod), random_suffix());
+  } else {
+    spdlog::warn(
+        "no events on the pod: its service account's token does not name it; set kubernetes.pod");
+  }
+}
+
+void KubernetesDriver::note_failure(const std::string& what,
+                                    const boost::system::error_code& error) {
+  const std::string line = what + ": " + error.message();
+  if (noted_.insert(line).second) spdlog::warn("Kubernetes API: {}", line);
+}
+
+void KubernetesDriver::ask_service(const HintQuery& query, std::function<void(NameAnswer)> answer,
+                                   std::function<void()> changed) {
+  if (!api_) return answer({{}, "this is no pod, and without a service account nobody answers"});
+  const auto slash = query.host.find('/');
+  const std::string path =
+      k8s::endpoint_slices_path(query.host.substr(0, slash), query.host.substr(slash + 1));
+  api_->async_request(
+      "GET", path, {},
+      [this, path, service = query.host, port = query.port, answer = std::move(answer),
+       changed = std::move(changed)](Result<k8s::ApiAnswer> listed) {
+        if (!listed) return answer({{}, listed.error().message()});
+        auto found = k8s::parse_endpoint_slices(listed->body, port);
+        if (!found) return answer({{}, found.error().message()});
+        // Who has company learns of others by gossip: a thousand nodes must not all watch.
+        if (alone_() && watched_.insert(service).second) {
+          api_->async_watch(path, found->version, [this, service, changed](Result<void> result) {
+            watched_.erase(service);
+            if (result) return changed();
+            note_failure("watching " + service, result.error());
+          });
+        }
+        answer({std::move(found->endpoints), {}});
+      });
+}
+
+void KubernetesDriver::see(TimePoint now, const k8s::ClusterState& cluster) {
+  if (!events_) return;
+  events_->see(now, cluster, time_of_day());
+  send_events();
+}
+
+void KubernetesDriver::send_events() {
+  auto request = events_->poll_request();
+  if (!request) return;
+  api_->async_request(std::move(request->method), std::move(request->path),
+                      std::move(request->body), [this](const Result<k8s::ApiAnswer>& answer) {
+                        const auto error = answer ? boost::system::error_code{} : answer.error();
+                        if (!events_->handle_answer(error))
+                          note_failure("events on the own pod", error);
+                        send_events();
+                      });
+}
+
+}  // namespace waggle::node

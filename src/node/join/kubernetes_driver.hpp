@@ -1,0 +1,48 @@
+// What the daemon has to do with Kubernetes when it runs in a pod: events on that pod, and
+// addresses behind `k8s:` hints. All of it may fail without harm.
+#pragma once
+
+#include "base/io/name_lookup_driver.hpp"
+#include "base/time.hpp"
+#include "k8s/api_driver.hpp"
+#include "k8s/pod_events.hpp"
+#include "node/config/config.hpp"
+#include "node/join/hint_book.hpp"
+
+#include <boost/asio/any_io_executor.hpp>
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+
+namespace waggle::node {
+
+class KubernetesDriver {
+ public:
+  /// @param alone  no other member is live: only then changes behind a service are watched
+  KubernetesDriver(boost::asio::any_io_executor executor, const Config::Kubernetes& config,
+                   std::function<bool()> alone);
+
+  /// One request to the API; `changed` runs once, when something changed behind it.
+  void ask_service(const HintQuery& query, std::function<void(NameAnswer)> answer,
+                   std::function<void()> changed);
+
+  [[nodiscard]] bool has_events() const { return events_.has_value(); }
+  /// What the pod's events tell. Cheap; call it every second or so.
+  void see(TimePoint now, const k8s::ClusterState& cluster);
+
+ private:
+  void send_events();
+  void note_failure(const std::string& what, const boost::system::error_code& error);
+
+  std::optional<k8s::PodEvents> events_;
+  std::function<bool()> alone_;
+  std::set<std::string> noted_;    ///< failures already in the log
+  std::set<std::string> watched_;  ///< services
+  std::unique_ptr<k8s::ApiDriver>
+      api_;  ///< null outside of a pod; last: its callbacks touch the rest
+};
+
+}  // namespace waggle::node

@@ -1,0 +1,197 @@
+// Shared lookups, what counts as an outage, and announcing what was observed.
+#include "node/names/tag_resolver_driver.hpp"
+
+#include "base/io/async_driver.hpp"
+#include "http/watchdog_driver.hpp"
+#include "mirror/oci/tag_lookup_driver.hpp"
+
+#include <spdlog/spdlog.h>
+#include <boost/asio/co_spawn.hpp>
+#include <boost/asio/detached.hpp>
+#include <boost/asio/steady_timer.hpp>
+
+#include <algorithm>
+#include <utility>
+
+namespace waggle::node {
+namespace {
+
+namespace asio = boost::asio;
+using mirror::MirrorError;
+
+/// A known tag's lookup that failed within `retried_within` is repeated before it counts as an
+/// outage.
+constexpr unsigned outage_retries = 2;
+constexpr Duration retry_delay = std::chrono::milliseconds(50);
+/// After a timeout the pool gives up early while it still connects: that attempt gets time to end.
+constexpr Duration slow_retry_delay = std::chrono::milliseconds(500);
+constexpr Duration retried_within = std::chrono::seconds(1);
+
+/// The registry did not answer, or reported trouble of its own. Any other answer is final.
+bool is_outage(const boost::system::error_code& error) {
+  return error == MirrorError::timeout || error == MirrorError::connect_failed ||
+         error == MirrorError::resolve_failed || error == MirrorError::unavailable ||
+         error == MirrorError::short_body || error == MirrorError::protocol;
+}
+
+std::string tag_text(const mirror::TagRequest& request) {
+  return request.registry + "/" + request.repository + ":" + request.tag;
+}
+
+std::string lookup_key(const mirror::TagRequest& request) {
+  return tag_text(request) + " " + request.authorization;
+}
+
+}  // namespace
+
+struct TagResolver::Lookup {
+  void answer(const Result<mirror::ResolvedTag>& result) {
+    for (const auto& done : std::exchange(waiting, {})) done(result);
+  }
+
+  mirror::TagRequest request;
+  TimePoint began;
+  std::optional<mirror::ResolvedTag> known_before;
+  std::vector<mirror::Callback<mirror::ResolvedTag>> waiting;
+};
+
+TagResolver::TagResolver(asio::any_io_executor strand, const Config::Mirror& config,
+                         const std::string& cluster_name, TagResolverDeps deps)
+    : strand_(std::move(strand)),
+      config_(config),
+      id_key_(IdKey::for_cluster(cluster_name)),
+      deps_(std::move(deps)) {}
+
+TagResolver::~TagResolver() { *alive_ = false; }
+
+void TagResolver::async_resolve(const mirror::TagRequest& request,
+                                mirror::Callback<mirror::ResolvedTag> done) {
+  if (config_.tags == "off") return done(MirrorError::not_found);
+  const auto last = known(request);
+  if (config_.tags == "peers" && last) return done(*last);
+  auto& lookup = running_[lookup_key(request)];
+  if (lookup && !lookup->waiting.empty() && steady_now() - lookup->began <= shared_for)
+    return lookup->waiting.push_back(std::move(done));
+  lookup = std::make_shared<Lookup>(Lookup{request, steady_now(), last, {std::move(done)}});
+  asio::co_spawn(strand_, run(lookup), asio::detached);
+}
+
+asio::awaitable<void> TagResolver::run(std::shared_ptr<Lookup> lookup) {
+  const auto alive = alive_;
+  const std::string registry = lookup->request.registry;
+  mirror::Watchdog silence(strand_, [this, alive, lookup, registry] {
+    if (!*alive) return;
+    if (silent_registries_.size() >= entries_max) silent_registries_.clear();
+    silent_registries_[registry] = steady_now();
+    answer_during_outage(*lookup, MirrorError::timeout);
+  });
+  silence.arm(patience_with(registry));
+  mirror::UpstreamTarget target = mirror::tag_target(lookup->request);
+  target.node_credentials_first = config_.access != "challenge";
+  const mirror::HeadObserver count = [&metrics = deps_.metrics, alive](const auto& head) {
+    if (*alive) count_answer(metrics, head);
+  };
+  auto result = co_await mirror::look_up_tag(deps_.upstream, target, count);
+  // One lost response must not bring an old image back.
+  for (unsigned retry = 0; retry < outage_retries && lookup->known_before; ++retry) {
+    if (!*alive || result || !is_outage(result.error()) || lookup->waiting.empty()) break;
+    if (steady_now() - lookup->began > retried_within) break;
+    const bool is_slow =
+        result.error() == MirrorError::timeout || result.error() == MirrorError::resolve_failed;
+    asio::steady_timer delay(strand_, is_slow ? slow_retry_delay : retry_delay);
+    co_await delay.async_wait(no_throw);
+    if (*alive) result = co_await mirror::look_up_tag(deps_.upstream, target, count);
+  }
+  if (!*alive) co_return;
+  const auto entry = running_.find(lookup_key(lookup->request));
+  if (entry != running_.end() && entry->second == lookup) running_.erase(entry);
+  if (result) note_observed(*lookup, *result);
+  if (!result && is_outage(result.error())) {
+    answer_during_outage(*lookup, result.error());
+  } else {
+    silent_registries_.erase(registry);
+  }
+  lookup->answer(result);
+}
+
+// A slow registry is still right, so it gets most of the client's deadline; the rest is for reading
+// the manifest.
+Duration TagResolver::patience_with(const std::string& registry) const {
+  const Duration most = config_.first_byte * 3 / 4;
+  const auto silent = silent_registries_.find(registry);
+  const bool was_silent =
+      silent != silent_registries_.end() && steady_now() - silent->second < silent_for;
+  return was_silent ? std::min(most, silent_wait) : most;
+}
+
+void TagResolver::note_observed(const Lookup& lookup, const mirror::ResolvedTag& tag) {
+  // If the known digest changed during this lookup, this answer may be the older observation.
+  const auto now_known = known(lookup.request);
+  const bool was_overtaken = now_known && lookup.known_before && tag.digest != now_known->digest &&
+                             tag.digest == lookup.known_before->digest;
+  if (was_overtaken) return;
+  if (observed_.size() >= entries_max) observed_.clear();
+  observed_.insert_or_assign(tag_text(lookup.request), tag.digest);
+  announce(lookup.request, tag, std::max<std::uint64_t>(1, deps_.wall_ms()));
+}
+
+void TagResolver::answer_during_outage(Lookup& lookup, boost::system::error_code why) {
+  const auto last = known(lookup.request);
+  if (!last || lookup.waiting.empty()) return;
+  const auto line = troubles_.note(
+      steady_now(),
+      {lookup.request.registry, "no answer for a tag, so its last known image is served",
+       tag_text(lookup.request) + " is " + last->digest.to_string() + ": " + why.message(),
+       "if the tag has moved since, pull it again when the registry is back"});
+  if (line) spdlog::warn("{}", *line);
+  lookup.answer(*last);
+}
+
+void TagResolver::announce(const mirror::TagRequest& request, const mirror::ResolvedTag& tag,
+                           std::uint64_t observed_ms) {
+  deps_.input([&](TimePoint now, transfer::Exchange&) {
+    deps_.distributor.announce_name(now, {name_key(request), tag.digest, tag.size, tag.media_type},
+                                    observed_ms);
+  });
+}
+
+std::uint64_t TagResolver::name_key(const mirror::TagRequest& request) const {
+  return siphash(id_key_, as_bytes("tag:" + tag_text(request)));
+}
+
+std::optional<mirror::ResolvedTag> TagResolver::known(const mirror::TagRequest& request) const {
+  if (const auto name = deps_.distributor.gossip().find_name(name_key(request)))
+    return mirror::ResolvedTag{name->digest, name->size, name->media_type, mirror::Source::peer};
+  const auto image = image_names_.find(tag_text(request));
+  if (image == image_names_.end()) return std::nullopt;
+  return image->second;
+}
+
+void TagResolver::set_image_names(const std::vector<NamedImage>& images) {
+  image_names_.clear();
+  for (const auto& image : images) {
+    const auto slash = image.name.find('/');
+    const auto colon = image.name.rfind(':');
+    const bool has_tag = slash != std::string::npos && colon != std::string::npos &&
+                         colon > slash && image.name.find('@') == std::string::npos;
+    if (!has_tag || image_names_.size() >= entries_max) continue;
+    const mirror::ResolvedTag tag{image.digest, image.size, image.media_type,
+                                  mirror::Source::local};
+    image_names_[image.name] = tag;
+    const mirror::TagRequest request{image.name.substr(0, slash),
+                                     image.name.substr(slash + 1, colon - slash - 1),
+                                     image.name.substr(colon + 1),
+                                     {}};
+    // containerd may have pulled it long ago: time 0 lets every observation at the registry win.
+    if (!deps_.distributor.gossip().find_name(name_key(request))) announce(request, tag, 0);
+  }
+}
+
+std::map<Digest, std::set<std::string>> TagResolver::names() const {
+  std::map<Digest, std::set<std::string>> names;
+  for (const auto& [name, image] : image_names_) names[image.digest].insert(name);
+  for (const auto& [name, digest] : observed_) names[digest].insert(name);
+  return names;
+}
+
+}  // namespace waggle::node

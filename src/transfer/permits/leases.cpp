@@ -1,0 +1,85 @@
+// Asking for chunk leases, and routing lease messages to the table or the asker.
+#include "transfer/permits/leases.hpp"
+
+#include "base/timer_table.hpp"
+
+namespace waggle::transfer {
+
+Leases::Leases(const NodeId& self, RegistrarOf registrar_of, Send send)
+    : self_(self), registrar_of_(std::move(registrar_of)), send_(std::move(send)) {}
+
+void Leases::tell(TimePoint now, const NodeId& to, const LeaseMessage& message) {
+  if (message.run.first >= message.run.end) return;
+  if (to == self_) return handle_message(now, self_, message);
+  send_(to, encode_lease(message));
+}
+
+bool Leases::is_in(State state, const SwarmTag& tag, std::uint32_t chunk) const {
+  const auto request = requests_.find({tag, chunk});
+  return request != requests_.end() && request->second.state == state;
+}
+
+std::optional<ChunkRun> Leases::acquire(TimePoint now, const Blob& blob, ChunkRun run) {
+  if (!requests_.contains({blob.tag, run.first})) {
+    const NodeId registrar = registrar_of_(blob.digest);
+    const bool is_silent = silent_.contains(registrar);
+    if (!is_silent) requests_[{blob.tag, run.first}] = {State::asked, registrar, now + answer_time};
+    tell(now, registrar, {LeaseMessage::Kind::ask, blob.tag, run});
+    if (is_silent) return run;
+  }
+  ChunkRun granted{run.first, run.first};
+  while (granted.end < run.end && is_in(State::granted, blob.tag, granted.end))
+    requests_.erase({blob.tag, granted.end++});
+  return granted.end > granted.first ? std::optional(granted) : std::nullopt;
+}
+
+void Leases::renew(TimePoint now, const Blob& blob, ChunkRun run) {
+  tell(now, registrar_of_(blob.digest), {LeaseMessage::Kind::renew, blob.tag, run});
+}
+
+void Leases::release(TimePoint now, const Blob& blob, ChunkRun run) {
+  tell(now, registrar_of_(blob.digest), {LeaseMessage::Kind::release, blob.tag, run});
+}
+
+bool Leases::is_denied(const SwarmTag& tag, std::uint32_t chunk) const {
+  return is_in(State::denied, tag, chunk);
+}
+
+bool Leases::is_registrar_silent(const Digest& digest) const {
+  return !silent_.empty() && silent_.contains(registrar_of_(digest));
+}
+
+void Leases::handle_message(TimePoint now, const NodeId& from, const LeaseMessage& message) {
+  using Kind = LeaseMessage::Kind;
+  silent_.erase(from);
+  if (message.kind != Kind::grant && message.kind != Kind::deny) {
+    if (const auto answer = table_.handle(now, from, message)) tell(now, from, *answer);
+    return;
+  }
+  const auto asked = requests_.find({message.tag, message.run.first});
+  if (asked == requests_.end() || asked->second.registrar != from) return;
+  const State state = message.kind == Kind::grant ? State::granted : State::denied;
+  for (std::uint32_t chunk = message.run.first; chunk < message.run.end; ++chunk)
+    requests_[{message.tag, chunk}] = {state, from, now + answer_kept};
+}
+
+void Leases::handle_timeout(TimePoint now) {
+  table_.sweep(now);
+  for (auto it = requests_.begin(); it != requests_.end();) {
+    const auto [tag, chunk] = it->first;
+    const Request request = it->second;
+    it = request.until <= now ? requests_.erase(it) : std::next(it);
+    if (request.until > now) continue;
+    if (request.state == State::asked) silent_.insert(request.registrar);
+    if (request.state == State::granted)
+      tell(now, request.registrar, {LeaseMessage::Kind::release, tag, {chunk, chunk + 1}});
+  }
+}
+
+std::optional<TimePoint> Leases::poll_timeout() const {
+  std::optional<TimePoint> next;
+  for (const auto& [key, request] : requests_) next = earliest(next, request.until);
+  return next;
+}
+
+}  // namespace waggle::transfer

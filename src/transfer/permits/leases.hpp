@@ -1,0 +1,74 @@
+// Chunk leases of one node: it asks for them before it fetches for lazy readers, and it keeps the
+// table for the blobs whose first registrar it is. Protocol: docs/wire-claims.md.
+#pragma once
+
+#include "base/digest.hpp"
+#include "base/ids.hpp"
+#include "base/time.hpp"
+#include "transfer/permits/lease_table.hpp"
+#include "transfer/permits/lease_wire.hpp"
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <set>
+#include <utility>
+
+namespace waggle::transfer {
+
+/// Leases only save upstream bytes, so a node waits for a silent registrar once, for answer_time,
+/// and then fetches without waiting until that registrar answers again.
+class Leases {
+ public:
+  static constexpr Duration answer_time = std::chrono::milliseconds(100);
+  /// How long a denial or an unused grant is kept.
+  static constexpr Duration answer_kept = std::chrono::milliseconds(100);
+  static constexpr Duration renew_period = LeaseTable::lease_time / 3;
+
+  using RegistrarOf = std::function<NodeId(const Digest&)>;
+  using Send = std::function<void(const NodeId& to, Bytes payload)>;
+  /// A blob as one swarm fetches it.
+  struct Blob {
+    SwarmTag tag;
+    Digest digest;
+  };
+
+  Leases(const NodeId& self, RegistrarOf registrar_of, Send send);
+
+  /// Returns the leading chunks of `run` that this node may fetch now; the caller must fetch them.
+  /// Returns nullopt while the answer is pending or the first chunk is denied: call again after the
+  /// next input. @pre `run` has 1..lease_chunks_max chunks
+  [[nodiscard]] std::optional<ChunkRun> acquire(TimePoint now, const Blob& blob, ChunkRun run);
+  /// Due every renew_period while `run` is being fetched. An empty run is ignored.
+  void renew(TimePoint now, const Blob& blob, ChunkRun run);
+  /// The fetch of `run` ended early. An empty run is ignored.
+  void release(TimePoint now, const Blob& blob, ChunkRun run);
+  /// True if another node held the chunk's lease a moment ago.
+  [[nodiscard]] bool is_denied(const SwarmTag& tag, std::uint32_t chunk) const;
+  [[nodiscard]] bool is_registrar_silent(const Digest& digest) const;
+
+  void handle_message(TimePoint now, const NodeId& from, const LeaseMessage& message);
+  void member_gone(const NodeId& node) { silent_.erase(node); }
+  void handle_timeout(TimePoint now);
+  [[nodiscard]] std::optional<TimePoint> poll_timeout() const;
+
+ private:
+  enum class State : std::uint8_t { asked, granted, denied };
+  struct Request {
+    State state = State::asked;
+    NodeId registrar;
+    TimePoint until{};
+  };
+  void tell(TimePoint now, const NodeId& to, const LeaseMessage& message);
+  [[nodiscard]] bool is_in(State state, const SwarmTag& tag, std::uint32_t chunk) const;
+
+  NodeId self_;
+  RegistrarOf registrar_of_;
+  Send send_;
+  LeaseTable table_;
+  std::map<std::pair<SwarmTag, std::uint32_t>, Request> requests_;  ///< by chunk
+  std::set<NodeId> silent_;
+};
+
+}  // namespace waggle::transfer

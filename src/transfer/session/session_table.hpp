@@ -1,0 +1,144 @@
+// The transfer sessions that are up: whose they are, what the other end opened on them, when they
+// were last used.
+#pragma once
+
+#include "base/digest.hpp"
+#include "base/ids.hpp"
+#include "base/limits.hpp"
+#include "base/time.hpp"
+#include "transfer/pull/served_blobs.hpp"
+#include "transfer/session/hop_memory.hpp"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <set>
+#include <span>
+#include <vector>
+
+namespace waggle::transfer {
+
+struct Session {
+  NodeId peer;
+  TimePoint last_used{};
+  ServedBlobs served;
+  std::uint32_t asked_blocks = 0;   ///< blocks this node waits for on it
+  std::uint32_t unsent_blocks = 0;  ///< blocks the driver has not reported as sent
+  TimePoint blocks_moved{};         ///< when it last did, or had none
+  /// A chunk that the other end pulls, until it says that it has it: what sockets have taken may
+  /// still be seconds of a narrow link.
+  struct Pull {
+    SwarmTag tag;
+    ChunkIndex chunk{};
+    std::uint64_t asked = 0;  ///< bytes
+    bool is_whole = false;    ///< all were; of a share or a repair nothing is said
+  };
+  std::optional<Pull> pull;
+  std::uint64_t relay_unsent = 0;    ///< relayed bytes that it has not reported as sent
+  TimePoint relay_moved{};           ///< when it last did, or had nothing to
+  std::uint64_t relay_moved_at = 0;  ///< and how much all sessions had sent by then
+  TimePoint relay_rests_until{};     ///< it stood still: no stripe before
+  Duration relay_rest{};             ///< how long the last time
+  TimePoint slow_until{};            ///< others say that its node gets things slowly
+  HopMemory hops_sent{}, hops_received{};
+
+  /// Something of what it asked for has not come there yet.
+  [[nodiscard]] bool is_served() const { return unsent_blocks > 0 || (pull && pull->is_whole); }
+  [[nodiscard]] bool has_relay_room() const {
+    return relay_unsent < limits::relay_unsent_bytes_max;
+  }
+  [[nodiscard]] bool takes_stripes(TimePoint now) const {
+    return now >= relay_rests_until && has_relay_room();
+  }
+  /// No stripe for a while: for longer, if the last rest is not long ago.
+  void rest(TimePoint now) {
+    const bool is_again = relay_rest > Duration() && now - relay_rests_until < relay_rest;
+    relay_rest = is_again ? std::min(2 * relay_rest, limits::relay_rest_max) : limits::relay_rest;
+    relay_rests_until = now + relay_rest;
+  }
+};
+
+/// What BUSY says to the other end: it has much to come already, or others are to be done first.
+[[nodiscard]] inline std::uint32_t busy_retry_ms(const Session& session) {
+  return session.unsent_blocks > 0 ? 100 : 1000;
+}
+
+/// At most one per SessionId; two of one node are allowed (simultaneous dials). Iteration is in id
+/// order.
+class SessionTable {
+ public:
+  SessionTable() = default;
+  SessionTable(const SessionTable&) = delete;  // it refers to its own entries
+  SessionTable& operator=(const SessionTable&) = delete;
+
+  void add(TimePoint now, SessionId id, const NodeId& peer);
+  void remove(SessionId id);
+  [[nodiscard]] Session* find(SessionId id);
+  /// The newest session with `peer`.
+  [[nodiscard]] std::optional<SessionId> newest(const NodeId& peer) const;
+  [[nodiscard]] const std::map<SessionId, Session>& all() const { return sessions_; }
+  /// Unsent blocks of all sessions: 0 = none, 255 = limits::upload_blocks_busy or more.
+  [[nodiscard]] std::uint8_t upload_load() const {
+    std::size_t unsent = 0;
+    for (const auto& [id, session] : sessions_) unsent += session.unsent_blocks;
+    return static_cast<std::uint8_t>(
+        std::min<std::size_t>(UINT8_MAX, unsent * UINT8_MAX / limits::upload_blocks_busy));
+  }
+  /// A block that the other end asks for. @return whether it is to be sent: not while
+  /// limits::requests_per_peer_max of them wait for it, nor, when it has nothing to come, while six
+  /// others have and two of them wait half a second for more. A few who soon have a whole chunk,
+  /// and can give it to the rest, are worth more than many with a part each.
+  [[nodiscard]] bool take_request(TimePoint now, Session& session);
+  void block_sent(TimePoint now, Session& session);
+  /// A request that was taken, for `length` bytes of a chunk.
+  static void pulls(Session& session, const SwarmTag& tag, ChunkIndex chunk, std::uint64_t length,
+                    std::uint64_t chunk_size);
+  /// The other end has these chunks, or does not want them any more.
+  static void pull_over(Session& session, const SwarmTag& tag, std::span<const ChunkIndex> chunks);
+  /// A relayed frame waits for the session's socket.
+  void relay_queued(TimePoint now, Session& session, std::uint32_t length);
+  /// It has left for it.
+  void relay_sent(TimePoint now, Session& session, std::uint32_t length);
+  /// See Exchange::relay_turn().
+  /// @param is_behind  all nodes have more to pass on than they can: this one's part goes first
+  [[nodiscard]] std::optional<std::uint64_t> relay_turn(TimePoint now,
+                                                        std::optional<std::uint64_t> turn,
+                                                        bool is_behind = false) const;
+  /// How long the relayed bytes that wait will take to leave, at the rate of late. Without those of
+  /// sessions that stand still.
+  [[nodiscard]] Duration relay_backlog(TimePoint now) const;
+  /// How long so many relayed bytes took to leave of late; 0 while that is not known.
+  [[nodiscard]] Duration relay_time(std::uint64_t bytes) const {
+    return relay_rate_ > 0 ? from_seconds(static_cast<double>(bytes) / relay_rate_) : Duration();
+  }
+  /// Sessions that stand still get no stripe for limits::relay_rest or longer: nothing of their
+  /// relayed bytes left for limits::relay_stall, in which 6 MiB left for others, or for 4 s: on a
+  /// narrow uplink each waits long for its turn, and TCP for what was lost. What is taken from it
+  /// too soon leaves twice. All that rest now, ascending.
+  [[nodiscard]] std::vector<SessionId> rest_stalled(TimePoint now);
+  void check_invariants() const;
+
+ private:
+  void end_relaying(const Session& session) {
+    std::erase_if(relaying_, [&](const Session& other) { return &other == &session; });
+  }
+  /// Relayed bytes not sent yet, of each session at most `each_max`; none of those that stand
+  /// still or are slow: what waits for them does not wait for this node's link.
+  [[nodiscard]] std::uint64_t relay_waiting(TimePoint now, std::uint64_t each_max) const;
+  /// Of all relayed bytes together, before a fetch waits for its turn.
+  [[nodiscard]] std::uint64_t unsent_max() const;
+
+  std::map<SessionId, Session> sessions_;
+  std::map<NodeId, std::set<SessionId>> by_peer_;
+  std::vector<std::reference_wrapper<const Session>>
+      relaying_;                  ///< those with relay_unsent: few of hundreds
+  std::uint64_t relay_sent_ = 0;  ///< bytes, of all sessions
+  double relay_rate_ = 0;         ///< bytes per second lately; 0: not known
+  TimePoint rate_since_{};        ///< when its next measurement began
+  std::uint64_t rate_since_at_ = 0;
+};
+
+}  // namespace waggle::transfer

@@ -1,0 +1,159 @@
+// A node's requests to the origin.
+#include "sim/worlds/swarm_node.hpp"
+
+#include <algorithm>
+
+namespace waggle::sim {
+namespace {
+
+using namespace std::chrono_literals;
+using Kind = transfer::FetchEnd::Kind;
+
+constexpr Duration relay_look = 50ms;
+constexpr std::uint64_t read_bytes = 16 * limits::KiB;
+constexpr std::uint64_t window_bytes = 256 * limits::KiB;  ///< of one upstream connection
+constexpr std::uint32_t chunks_in_store_max = 4;
+
+}  // namespace
+
+void SwarmNode::run(const transfer::StartFetch& start) {
+  Fetch& fetch = fetches_[start.fetch];
+  fetch.swarm = start.swarm;
+  fetch.blob = world_.blobs_.at(start.key.digest);
+  fetch.at = fetch.read_at = start.offset;
+  const std::uint64_t length = start.length == 0 ? limits::extent_bytes : start.length;
+  fetch.stop = std::min(fetch.blob.size, start.offset + length);
+  const int logins = world_.config_.is_private && !has_token_ ? 2 : 0;
+  if (world_.config_.keyless.contains(index_)) {
+    ++world_.refused_logins_;
+    return after(logins * world_.config_.first_byte,
+                 [id = start.fetch](SwarmNode& node) { node.ended(id, Kind::unauthorized); });
+  }
+  has_token_ = true;
+  world_.login_requests_ += logins;
+  ++world_.origin_requests_;
+  after((1 + logins) * world_.config_.first_byte, [id = start.fetch](SwarmNode& node) {
+    const auto found = node.fetches_.find(id);
+    if (found == node.fetches_.end()) return;
+    node.exchange_.fetch_head(
+        node.now(), id, {206, found->second.blob.size, false, node.world_.config_.is_private});
+    found->second.pipe = node.world_.links_.open(node.world_.origin_port(), node.index_);
+    node.fill_pipe(id, found->second);
+  });
+}
+
+void SwarmNode::fill_pipe(FetchId id, Fetch& fetch) {
+  while (fetch.at < fetch.stop && fetch.at - fetch.read_at < window_bytes) {
+    const std::uint64_t bytes = std::min(read_bytes, fetch.stop - fetch.at);
+    fetch.at += bytes;
+    world_.links_.send(*fetch.pipe, {.bytes = static_cast<std::uint32_t>(bytes),
+                                     .is_control = false,
+                                     .arrived =
+                                         [&world = world_, index = index_, id, bytes] {
+                                           if (world.nodes_[index])
+                                             world.nodes_[index]->arrived(id, bytes);
+                                         },
+                                     .taken = nullptr});
+  }
+}
+
+void SwarmNode::arrived(FetchId id, std::uint64_t bytes) {
+  const auto found = fetches_.find(id);
+  if (found == fetches_.end()) return;
+  found->second.unread += bytes;
+  read_on(id);
+  pump();
+}
+
+// Not faster than the relay and the store take it: the origin waits for the window.
+void SwarmNode::read_on(FetchId id) {
+  for (auto found = fetches_.find(id); found != fetches_.end() && found->second.unread > 0;
+       found = fetches_.find(id)) {
+    Fetch& fetch = found->second;
+    fetch.relay_turn = exchange_.relay_turn(now(), fetch.relay_turn);
+    if (fetch.relay_turn) {
+      after(relay_look, [id, number = ++fetch.look](SwarmNode& node) {
+        const auto waiting = node.fetches_.find(id);
+        if (waiting != node.fetches_.end() && waiting->second.look == number) node.read_on(id);
+      });
+      return;
+    }
+    if (fetch.hashing >= chunks_in_store_max) return;
+    const BlobLayout layout = fetch.blob.layout();
+    const ChunkIndex chunk = layout.chunk_at(fetch.read_at);
+    const std::uint64_t begin = layout.chunk_offset(chunk);
+    const std::uint64_t end = begin + layout.chunk_size(chunk);
+    const std::uint64_t bytes = std::min({fetch.unread, end - fetch.read_at, read_bytes});
+    fetch.unread -= bytes;
+    fetch.read_at += bytes;
+    fetch.received += bytes;
+    const std::uint64_t read_at = fetch.read_at;
+    const std::uint64_t received = fetch.received;
+    const bool is_first = chunk == ChunkIndex{0} && layout.chunk_count() > 1;
+    const bool has_head =
+        is_first && read_at >= transfer::head_bytes && read_at - bytes < transfer::head_bytes;
+    if (is_first) first_bytes(fetch.swarm);
+    const Digest digest = fetch.blob.digest;
+    if (read_at == end) chunk_read(id, fetch, chunk);
+    fill_pipe(id, fetch);
+    if (has_head) exchange_.head_hashed(now(), id, block_hash(digest, chunk, 0, true_bytes));
+    exchange_.fetch_bytes(now(), id, chunk, static_cast<std::uint32_t>(read_at - begin));
+    exchange_.fetch_progress(now(), id, received);
+    pump();
+  }
+}
+
+void SwarmNode::chunk_read(FetchId id, Fetch& fetch, ChunkIndex chunk) {
+  ++fetch.hashing;
+  after(hash_time, [id, chunk](SwarmNode& node) {
+    const auto found = node.fetches_.find(id);
+    if (found == node.fetches_.end()) return;
+    Fetch& hashed = found->second;
+    --hashed.hashing;
+    const bool is_over = hashed.read_at == hashed.stop && hashed.hashing == 0;
+    const auto blocks = block_hashes(hashed.blob.digest, hashed.blob.layout(), chunk, true_bytes);
+    const auto link = link_of(hashed.blob.digest, hashed.blob.layout(), chunk, true_bytes,
+                              node.exchange_.state_before(hashed.swarm, chunk));
+    (void)node.exchange_.make_crec(hashed.swarm, chunk, blocks, link);
+    node.exchange_.fetch_chunk(node.now(), id, chunk, blocks, transfer::ChunkVerdict::ok, link);
+    node.pump();
+    if (!node.fetches_.contains(id)) return;
+    if (is_over)
+      node.ended(id, Kind::complete);
+    else
+      node.read_on(id);
+  });
+}
+
+void SwarmNode::relay_moved() {
+  std::vector<FetchId> waiting;
+  for (const auto& [id, fetch] : fetches_) {
+    if (fetch.relay_turn) waiting.push_back(id);
+  }
+  for (const FetchId id : waiting) read_on(id);
+}
+
+void SwarmNode::close_fetch(Fetch& fetch) {
+  if (fetch.pipe) world_.links_.close(*fetch.pipe);
+  fetch.pipe.reset();
+}
+
+void SwarmNode::ended(FetchId id, Kind kind) {
+  const auto found = fetches_.find(id);
+  if (found == fetches_.end()) return;
+  close_fetch(found->second);
+  fetches_.erase(found);
+  exchange_.fetch_ended(now(), id, {kind, std::nullopt});
+}
+
+void SwarmNode::run(const transfer::CancelFetch& cancel) {
+  const auto found = fetches_.find(cancel.fetch);
+  if (found == fetches_.end()) return;
+  close_fetch(found->second);
+  fetches_.erase(found);
+  after(Duration{0}, [id = cancel.fetch](SwarmNode& node) {
+    node.exchange_.fetch_ended(node.now(), id, {Kind::canceled, std::nullopt});
+  });
+}
+
+}  // namespace waggle::sim

@@ -1,0 +1,25 @@
+test('http', executable('unit_http',
+  'range_test.cpp',
+  'url_test.cpp',
+  'auth/auth_challenge_test.cpp',
+  'auth/docker_config_test.cpp',
+  'auth/registry_endpoint_test.cpp',
+  'auth/token_cache_test.cpp',
+  'client/host_policy_test.cpp',
+  'client/proxy_test.cpp',
+  'client/upstream_body_test.cpp',
+  'client/upstream_failures_test.cpp',
+  'client/upstream_pauses_test.cpp',
+  'server/repeat_request_test.cpp',
+  override_options: unit_options, dependencies: [http_core_dep, unit_deps]))
+loopback_lib = static_library('loopback', 'loopback.cpp', override_options: unit_options,
+  dependencies: [http_dep, unit_header_deps])
+loopback_dep = declare_dependency(link_with: loopback_lib, dependencies: http_dep)
+test('http_driver', executable('unit_http_driver',
+  'auth/credential_helper_driver_test.cpp',
+  'client/upstream_driver_test.cpp',
+  'client/upstream_pause_driver_test.cpp',
+  'client/upstream_property_test.cpp',
+  'server/file_lanes_driver_test.cpp',
+  'server/http_server_driver_test.cpp',
+  override_options: unit_options, dependencies: [mirror_dep, loopback_dep, unit_deps]), timeout: 120)
