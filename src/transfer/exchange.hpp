@@ -14,6 +14,7 @@
 #include "base/time.hpp"
 #include "transfer/claims/claims.hpp"
 #include "transfer/relay/relay.hpp"
+#include "transfer/tuning.hpp"
 
 #include <cstdint>
 #include <memory>
@@ -67,6 +68,7 @@ struct ExchangeConfig {
   std::size_t mesh_members = 0;
   bool reports_sent_blocks = false;  ///< the driver calls block_sent: then a peer with
                                      ///< limits::requests_per_peer_max unsent blocks gets BUSY
+  Tuning tuning{};
 };
 
 /// How a chunk proves itself. LinkProof: relay.hpp.
