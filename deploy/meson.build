@@ -20,7 +20,12 @@ meson.add_install_script('sh', '-c',
   meson.current_source_dir() / 'etc/waggle.yaml')
 
 # Made from what the programs say of themselves, and from docs/.
-manual_sources = files('manual/help_text.py', '../docs/operations.md')
+manual_sources = files(
+  'manual/help_text.py',
+  '../docs/guide/operations.md',
+  '../docs/guide/troubleshooting.md',
+  '../docs/reference/configuration.md',
+)
 foreach page : ['waggled.8', 'waggle.1', 'waggle.yaml.5']
   custom_target(page, input: ['manual/man.py', 'manual' / page + '.md'], output: page, capture: true,
     command: [python, '@INPUT0@', '@INPUT1@', meson.project_version(), programs_dir],

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
-"""Holds docs/oci-conformance.md to the tests: `conformance.py RESULTS...`.
+"""Checks docs/reference/oci-conformance.md against test results: `conformance.py RESULTS...`.
 
-Every clause of its tables names the tests that prove it, or says why it is none of waggled's business. A clause fails
+Every clause of its tables names the tests that prove it, or says why it does not apply to a mirror. A clause fails
 when one of its tests did not run or did not pass. RESULTS are JSON lists of {"name", "status"}, as
 `tests/e2e/run.py --json` and `dev.d/run_tests.py --json` write them.
 """
@@ -12,8 +12,8 @@ import re
 import sys
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
-PAGE = os.path.join("docs", "oci-conformance.md")
-ELSEWHERE = "not for a mirror that only reads: "
+PAGE = os.path.join("docs", "reference", "oci-conformance.md")
+ELSEWHERE = "not applicable: "
 
 
 def clauses(text):
