@@ -4,22 +4,20 @@
 #include "base/assert.hpp"
 #include "base/limits.hpp"
 #include "base/timer_table.hpp"
-#include "transfer/exchange_impl.hpp"
+#include "transfer/exchange_context.hpp"
+#include "transfer/permits/extent_budget.hpp"
+#include "transfer/pull/blob_server.hpp"
+#include "transfer/session/session_keeper.hpp"
+#include "transfer/swarm/swarm.hpp"
 
 #include <algorithm>
 #include <functional>
+#include <map>
+#include <set>
 #include <utility>
 
 namespace waggle::transfer {
 namespace {
-
-using namespace std::chrono_literals;
-
-constexpr Duration mesh_delay = 1s;  // a node that joins has seen by then how large the cluster is
-// A swarm without readers holds open files and costs time at every input. A finished one only
-// passes the last stripes on; an unfinished one shares its chunks and awaits the next lazy read.
-constexpr std::size_t finished_idle_swarms_max = 64;
-constexpr std::size_t unfinished_idle_swarms_max = 256;
 
 ClaimsConfig claims_config(const ExchangeConfig& config, const Identity& identity) {
   return {.self = identity.node_id(),
@@ -27,11 +25,63 @@ ClaimsConfig claims_config(const ExchangeConfig& config, const Identity& identit
           .id_key = IdKey::for_cluster(config.cluster_name),
           .seed = mix_seed(config.seed),
           .payload_bytes_max = config.claim_payload_bytes_max,
-          .extents_at_first = config.relays ? 1U : ClaimPace::first,
-          .in_flight_per_host = config.in_flight_per_host};
+          .extents_at_first = config.relays ? 1U : config.tuning.claims.concurrency.initial_limit,
+          .in_flight_per_host = config.in_flight_per_host,
+          .tuning = config.tuning.claims,
+          .permit_tuning = config.tuning.host_permits};
 }
 
 }  // namespace
+
+struct Exchange::Impl {
+  Impl(const ExchangeConfig& given, const Identity& identity, ClusterView& view, TimePoint now);
+
+  Swarm* find(SwarmId id) {
+    const auto it = swarms.find(id);
+    return it == swarms.end() ? nullptr : it->second.get();
+  }
+  Swarm* find(const SwarmTag& tag) {
+    const auto it = tags.find(tag);
+    return it == tags.end() ? nullptr : find(it->second);
+  }
+  /// Whose claims go by this tag.
+  Swarm* find_claimant(const SwarmTag& tag) {
+    const auto it = context.claimants.find(tag);
+    return it == context.claimants.end() ? nullptr : find(it->second);
+  }
+  Swarm* of_fetch(FetchId fetch) {
+    const auto it = context.fetches.find(fetch);
+    return it == context.fetches.end() ? nullptr : find(it->second);
+  }
+
+  void settle(TimePoint now);
+  bool drain_claims(TimePoint now);
+  void drop_banned(TimePoint now);
+  void share_permits(TimePoint now);
+  void sweep();
+  /// Closes the oldest swarms without readers, so that one more swarm fits.
+  void close_idle_swarms(TimePoint now);
+  [[nodiscard]] std::span<const NodeId> members() const {
+    return context.view.registrar_candidates();
+  }
+  [[nodiscard]] std::set<SessionId> sessions_in_use() const;
+  void close_session(TimePoint now, SessionId id, std::string reason);
+  /// Sends the mesh's keepalives and dials, and closes idle sessions, when these are due.
+  void maintain_sessions(TimePoint now);
+  void make_room_for_sessions(TimePoint now);
+  void dispatch(TimePoint now, SessionId id, const SessionMessage& message);
+
+  const ExchangeConfig config;
+  Claims claims;
+  Leases leases;
+  ExchangeContext context;
+  std::map<SwarmId, std::unique_ptr<Swarm>> swarms;
+  std::map<SwarmTag, SwarmId> tags;
+  BlobServer server;
+  std::uint64_t next_swarm = 1;
+  ExtentBudget extent_budget;
+  SessionKeeper session_keeper;
+};
 
 Exchange::Impl::Impl(const ExchangeConfig& given, const Identity& identity, ClusterView& view,
                      TimePoint now)
@@ -42,15 +92,20 @@ Exchange::Impl::Impl(const ExchangeConfig& given, const Identity& identity, Clus
           [this](const Digest& digest) { return claims.registrars(digest).front(); },
           [this](const NodeId& to, Bytes payload) {
             context.emit(SendClaim{to, std::move(payload)});
-          }),
+          },
+          given.tuning.leases),
       context{.config = config,
               .identity = identity,
               .view = view,
               .claims = claims,
               .leases = leases,
-              .prng = Prng(given.seed)},
+              .prng = Prng(given.seed),
+              .sessions = SessionTable(given.tuning.uplink)},
       server(context),
-      sessions_at(now + session_check_period) {
+      extent_budget(given.tuning.extent_budget,
+                    {given.extents_in_flight_max, given.extents_ahead_max}),
+      session_keeper(now, given.tuning.session_keeper, identity.node_id(), given.mesh_members,
+                     context.sessions) {
   claims.set_members(now, view.registrar_candidates());
 }
 
@@ -73,7 +128,7 @@ bool Exchange::Impl::drain_claims(TimePoint now) {
     } else if (const auto* granted = std::get_if<ExtentGranted>(&*event)) {
       context.claims_dirty = true;
       if (Swarm* swarm = find_claimant(granted->tag)) {
-        offers[swarm->key().origin].width = 1;
+        extent_budget.extent_granted(swarm->key().origin);
         swarm->extent_granted(now, granted->extent, granted->attempt);
       } else {
         claims.release(now, granted->tag, granted->extent);
@@ -100,6 +155,60 @@ void Exchange::Impl::drop_banned(TimePoint now) {
       if (session.peer == node) context.sessions.find(id)->served.clear();
     }
   }
+}
+
+void Exchange::Impl::share_permits(TimePoint now) {
+  std::map<SwarmId, std::uint32_t> awaiting_permits;
+  for (const auto& [tag, id] : context.claimants)
+    awaiting_permits[id] += static_cast<std::uint32_t>(claims.waiting_count(tag));
+  ExtentBudget::ByOrigin claimants;
+  for (const auto& [id, swarm] : swarms) {
+    claimants[swarm->key().origin].push_back(
+        {.swarm = id,
+         .busy_extents = swarm->busy_extents() + awaiting_permits[id],
+         .appetite = swarm->claim_appetite(now),
+         .lowest_reader = swarm->lowest_reader(),
+         .tie_break = swarm->turn(),
+         .reads_lazily = swarm->reads_lazily(),
+         .has_nothing = swarm->has_nothing(),
+         .is_asking = swarm->demand() > 0});
+  }
+  extent_budget.share(
+      now, std::move(claimants), members().size() <= 1,
+      [&](SwarmId id) { return claims.waiting_count(find(id)->claims_tag()) > 0; },
+      [&](SwarmId id, std::uint32_t extents) { find(id)->set_demand(now, extents); });
+}
+
+std::set<SessionId> Exchange::Impl::sessions_in_use() const {
+  std::set<SessionId> used{group_session};
+  for (const auto& [id, swarm] : swarms) {
+    for (const SessionId session : swarm->peer_sessions()) used.insert(session);
+  }
+  return used;
+}
+
+void Exchange::Impl::close_session(TimePoint now, SessionId id, std::string reason) {
+  context.emit(CloseSession{id, std::move(reason)});
+  context.sessions.find(id)->last_used = now;  // not picked again while the driver closes it
+}
+
+void Exchange::Impl::maintain_sessions(TimePoint now) {
+  for (const auto& [member, session] : session_keeper.maintain_mesh(now, members())) {
+    if (session) {
+      context.send(*session, CloseMessage{});  // names no swarm; it gives TCP a round trip to time
+    } else if (!context.scores.is_banned(now, member)) {
+      context.emit(EnsureSession{member});
+    }
+  }
+  if (!session_keeper.is_idle_check_due(now)) return;
+  for (const SessionId id : session_keeper.check_idle(now, members(), sessions_in_use()))
+    close_session(now, id, "idle");
+}
+
+void Exchange::Impl::make_room_for_sessions(TimePoint now) {
+  if (!session_keeper.is_crowded()) return;
+  if (const auto id = session_keeper.pick_eviction(now, members(), sessions_in_use()))
+    close_session(now, *id, "room for others");
 }
 
 void Exchange::Impl::sweep() {
@@ -131,7 +240,8 @@ void Exchange::Impl::close_idle_swarms(TimePoint now) {
       if (swarm->idle_until() && swarm->is_committed() == finished) idle.push_back(swarm.get());
     }
     std::ranges::stable_sort(idle, std::greater(), &Swarm::idle_until);
-    const std::size_t kept = finished ? finished_idle_swarms_max : unfinished_idle_swarms_max;
+    const IdleSwarmTuning& tuning = config.tuning.idle_swarms;
+    const std::size_t kept = finished ? tuning.finished_max : tuning.unfinished_max;
     for (; idle.size() > kept || (!idle.empty() && open >= limits::swarms_max); --open) {
       idle.back()->close(now, false);
       idle.pop_back();
@@ -221,7 +331,7 @@ void Exchange::remove_reader(TimePoint now, SwarmId swarm, ReaderId reader) {
 void Exchange::members_changed(TimePoint now) {
   impl_->claims.set_members(now, impl_->context.view.registrar_candidates());
   for (auto& [id, swarm] : impl_->swarms) swarm->members_changed();
-  if (!impl_->mesh().empty()) impl_->mesh_at = earliest(impl_->mesh_at, now + mesh_delay);
+  impl_->session_keeper.members_changed(now, impl_->members());
   impl_->settle(now);
 }
 
@@ -256,8 +366,7 @@ void Exchange::handle_timeout(TimePoint now) {
   if (due && *due <= now) impl_->claims.handle_timeout(now);
   impl_->leases.handle_timeout(now);
   for (auto& [id, swarm] : impl_->swarms) swarm->handle_timeout(now);
-  if (impl_->mesh_at && *impl_->mesh_at <= now) impl_->keep_mesh(now);
-  if (impl_->sessions_at <= now) impl_->close_idle_sessions(now);
+  impl_->maintain_sessions(now);
   impl_->settle(now);
 }
 
@@ -491,8 +600,7 @@ std::optional<TimePoint> Exchange::poll_timeout() const {
     if (at && (!next || *at < *next)) next = at;
   };
   for (const auto& [id, swarm] : impl_->swarms) take(swarm->poll_timeout());
-  if (!impl_->context.sessions.all().empty()) take(impl_->sessions_at);
-  take(impl_->mesh_at);
+  take(impl_->session_keeper.poll_timeout());
   take(impl_->leases.poll_timeout());
   return next;
 }

@@ -1,12 +1,35 @@
 // The policy settings of the transfer module. Hard maximums are in base/limits.hpp.
 #pragma once
 
+#include "transfer/claims/claims_tuning.hpp"
+#include "transfer/permits/permits_tuning.hpp"
+#include "transfer/session/session_tuning.hpp"
 #include "transfer/swarm/swarm_tuning.hpp"
+
+#include <cstddef>
 
 namespace waggle::transfer {
 
+/// How many swarms without readers stay open. Each holds open files and costs time at every input.
+struct IdleSwarmTuning {
+  /// A finished swarm only forwards its last stripes.
+  std::size_t finished_max = 64;
+  /// An unfinished swarm serves its chunks and waits for the next lazy read.
+  std::size_t unfinished_max = 256;
+};
+
+/// The defaults were measured with real sockets on shaped links of 6.5 to 120 Mb/s, with up to 32
+/// nodes. Larger clusters and links of 10 Gb/s were only simulated. The settings of the sockets are
+/// in TcpConfig::tuning, because the exchange does not own the driver.
 struct Tuning {
   SwarmTuning swarm;
+  IdleSwarmTuning idle_swarms{};
+  ClaimsTuning claims{};
+  ExtentBudgetTuning extent_budget{};
+  HostPermitTuning host_permits{};
+  LeaseTuning leases{};
+  SessionKeeperTuning session_keeper{};
+  UplinkTuning uplink{};
 };
 
 }  // namespace waggle::transfer

@@ -10,7 +10,8 @@
 #include "base/digest.hpp"
 #include "base/ids.hpp"
 #include "base/time.hpp"
-#include "transfer/claims/claim_pace.hpp"
+#include "transfer/claims/claims_tuning.hpp"
+#include "transfer/permits/permits_tuning.hpp"
 #include "transfer/relay/hop_name.hpp"
 
 #include <cstdint>
@@ -38,9 +39,11 @@ struct ClaimsConfig {
   IdKey id_key;
   std::uint64_t seed = 1;
   std::size_t payload_bytes_max = 1200;  ///< of one datagram payload
-  std::uint32_t extents_at_first =
-      ClaimPace::first;                   ///< of a blob; one where relays spread it as it comes
+  /// Of a blob; one where relays spread it as it comes.
+  std::uint32_t extents_at_first = ConcurrencyTuning{}.initial_limit;
   std::uint32_t in_flight_per_host = 64;  ///< claimed extents under way in the whole cluster
+  ClaimsTuning tuning{};
+  HostPermitTuning permit_tuning{};
 };
 
 struct ClaimsSend {

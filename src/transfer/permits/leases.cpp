@@ -5,8 +5,11 @@
 
 namespace waggle::transfer {
 
-Leases::Leases(const NodeId& self, RegistrarOf registrar_of, Send send)
-    : self_(self), registrar_of_(std::move(registrar_of)), send_(std::move(send)) {}
+Leases::Leases(const NodeId& self, RegistrarOf registrar_of, Send send, const LeaseTuning& tuning)
+    : tuning_(tuning),
+      self_(self),
+      registrar_of_(std::move(registrar_of)),
+      send_(std::move(send)) {}
 
 void Leases::tell(TimePoint now, const NodeId& to, const LeaseMessage& message) {
   if (message.run.first >= message.run.end) return;
@@ -23,7 +26,8 @@ std::optional<ChunkRun> Leases::acquire(TimePoint now, const Blob& blob, ChunkRu
   if (!requests_.contains({blob.tag, run.first})) {
     const NodeId registrar = registrar_of_(blob.digest);
     const bool is_silent = silent_.contains(registrar);
-    if (!is_silent) requests_[{blob.tag, run.first}] = {State::asked, registrar, now + answer_time};
+    if (!is_silent)
+      requests_[{blob.tag, run.first}] = {State::asked, registrar, now + tuning_.answer_timeout};
     tell(now, registrar, {LeaseMessage::Kind::ask, blob.tag, run});
     if (is_silent) return run;
   }
@@ -60,7 +64,7 @@ void Leases::handle_message(TimePoint now, const NodeId& from, const LeaseMessag
   if (asked == requests_.end() || asked->second.registrar != from) return;
   const State state = message.kind == Kind::grant ? State::granted : State::denied;
   for (std::uint32_t chunk = message.run.first; chunk < message.run.end; ++chunk)
-    requests_[{message.tag, chunk}] = {state, from, now + answer_kept};
+    requests_[{message.tag, chunk}] = {state, from, now + tuning_.answer_ttl};
 }
 
 void Leases::handle_timeout(TimePoint now) {

@@ -7,6 +7,7 @@
 #include "base/time.hpp"
 #include "transfer/permits/lease_table.hpp"
 #include "transfer/permits/lease_wire.hpp"
+#include "transfer/permits/permits_tuning.hpp"
 
 #include <cstdint>
 #include <functional>
@@ -17,13 +18,11 @@
 
 namespace waggle::transfer {
 
-/// Leases only save upstream bytes, so a node waits for a silent registrar once, for answer_time,
-/// and then fetches without waiting until that registrar answers again.
+/// Leases only save upstream bytes, so a node waits for a silent registrar once, for
+/// LeaseTuning::answer_timeout, and then fetches without waiting until that registrar answers
+/// again.
 class Leases {
  public:
-  static constexpr Duration answer_time = std::chrono::milliseconds(100);
-  /// How long a denial or an unused grant is kept.
-  static constexpr Duration answer_kept = std::chrono::milliseconds(100);
   static constexpr Duration renew_period = LeaseTable::lease_time / 3;
 
   using RegistrarOf = std::function<NodeId(const Digest&)>;
@@ -34,7 +33,7 @@ class Leases {
     Digest digest;
   };
 
-  Leases(const NodeId& self, RegistrarOf registrar_of, Send send);
+  Leases(const NodeId& self, RegistrarOf registrar_of, Send send, const LeaseTuning& tuning = {});
 
   /// Returns the leading chunks of `run` that this node may fetch now; the caller must fetch them.
   /// Returns nullopt while the answer is pending or the first chunk is denied: call again after the
@@ -63,6 +62,7 @@ class Leases {
   void tell(TimePoint now, const NodeId& to, const LeaseMessage& message);
   [[nodiscard]] bool is_in(State state, const SwarmTag& tag, std::uint32_t chunk) const;
 
+  LeaseTuning tuning_;
   NodeId self_;
   RegistrarOf registrar_of_;
   Send send_;

@@ -7,26 +7,6 @@
 #include <algorithm>
 
 namespace waggle::transfer {
-namespace {
-
-constexpr std::uint64_t stall_bytes = 6 * limits::MiB;
-/// A fetch reads as much in its turn: where each of N nodes passes on what the others fetch, its
-/// own bytes are one of N - 1 parts of what leaves it.
-constexpr std::uint64_t turn_bytes = 256 * limits::KiB;
-constexpr Duration upload_wait_max = std::chrono::milliseconds(500);
-constexpr std::size_t uploads_max = 6;                    ///< at once, while some wait so long:
-constexpr std::size_t late_uploads_min = 2;               ///< one may have stopped reading,
-constexpr Duration gone_after = std::chrono::seconds(5);  ///< or be gone
-constexpr Duration stall_max = std::chrono::seconds(4);
-/// What waits on this node's own link is late at all that come after it: so much at most, even on a
-/// slow link.
-constexpr double unsent_seconds_max = 0.25;
-constexpr std::uint64_t unsent_bytes_min = 512 * limits::KiB;
-constexpr double relay_rate_min = 1.0 * limits::MiB;  ///< taken for less, and before it is known
-constexpr Duration rate_window = std::chrono::seconds(1);
-constexpr Duration rate_window_max = std::chrono::seconds(2);  ///< it was idle in between
-
-}  // namespace
 
 void SessionTable::add(TimePoint now, SessionId id, const NodeId& peer) {
   const bool added = sessions_.emplace(id, Session{.peer = peer, .last_used = now}).second;
@@ -61,11 +41,11 @@ bool SessionTable::take_request(TimePoint now, Session& session) {
     std::size_t served = 0, late = 0;
     for (const auto& [id, other] : sessions_) {
       const Duration waited = now - other.blocks_moved;
-      if (!other.is_served() || waited >= gone_after) continue;
+      if (!other.is_served() || waited >= tuning_.upload_dead_after) continue;
       ++served;
-      if (waited >= upload_wait_max) ++late;
+      if (waited >= tuning_.upload_late_after) ++late;
     }
-    if (served >= uploads_max && late >= late_uploads_min) return false;
+    if (served >= tuning_.uploads_max && late >= tuning_.late_uploads_min) return false;
     session.blocks_moved = now;
   }
   ++session.unsent_blocks;
@@ -107,8 +87,8 @@ void SessionTable::relay_queued(TimePoint now, Session& session, std::uint32_t l
 void SessionTable::relay_sent(TimePoint now, Session& session, std::uint32_t length) {
   relay_sent_ += length;
   const Duration measured = now - rate_since_;
-  if (measured >= rate_window) {
-    if (measured <= rate_window_max)
+  if (measured >= tuning_.rate_window) {
+    if (measured <= tuning_.rate_window_max)
       relay_rate_ = static_cast<double>(relay_sent_ - rate_since_at_) / to_seconds(measured);
     rate_since_ = now;
     rate_since_at_ = relay_sent_;
@@ -130,9 +110,9 @@ std::uint64_t SessionTable::relay_waiting(TimePoint now, std::uint64_t each_max)
 
 std::uint64_t SessionTable::unsent_max() const {
   if (relay_rate_ <= 0) return limits::relay_unsent_total_max;
-  return static_cast<std::uint64_t>(
-      std::clamp(unsent_seconds_max * relay_rate_, static_cast<double>(unsent_bytes_min),
-                 static_cast<double>(limits::relay_unsent_total_max)));
+  return static_cast<std::uint64_t>(std::clamp(
+      to_seconds(tuning_.backlog_max) * relay_rate_, static_cast<double>(tuning_.backlog_bytes_min),
+      static_cast<double>(limits::relay_unsent_total_max)));
 }
 
 // Not until they are few: what other nodes send to be passed on would take all the room.
@@ -140,21 +120,21 @@ std::optional<std::uint64_t> SessionTable::relay_turn(TimePoint now,
                                                       std::optional<std::uint64_t> turn,
                                                       bool is_behind) const {
   if (relay_waiting(now, UINT64_MAX) < (is_behind ? 1 : unsent_max())) return std::nullopt;
-  if (!turn) return relay_sent_ + relay_waiting(now, turn_bytes);
+  if (!turn) return relay_sent_ + relay_waiting(now, tuning_.fetch_wait_bytes);
   return relay_sent_ < *turn ? turn : std::nullopt;
 }
 
 Duration SessionTable::relay_backlog(TimePoint now) const {
   const auto waiting = static_cast<double>(relay_waiting(now, UINT64_MAX));
-  return from_seconds(waiting / std::max(relay_rate_, relay_rate_min));
+  return from_seconds(waiting / std::max(relay_rate_, tuning_.relay_rate_min));
 }
 
 std::vector<SessionId> SessionTable::rest_stalled(TimePoint now) {
   std::vector<SessionId> resting;
-  const Duration longest = std::max(stall_max, relay_time(stall_bytes));
+  const Duration longest = std::max(tuning_.stall_timeout, relay_time(tuning_.stall_bytes));
   for (auto& [id, session] : sessions_) {
     const Duration still = now - session.relay_moved;
-    const bool others_moved = relay_sent_ - session.relay_moved_at >= stall_bytes;
+    const bool others_moved = relay_sent_ - session.relay_moved_at >= tuning_.stall_bytes;
     const bool stands_still = session.relay_unsent > 0 &&
                               (still >= longest || (still >= limits::relay_stall && others_moved));
     if (stands_still && now >= session.relay_rests_until) session.rest(now);

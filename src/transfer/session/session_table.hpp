@@ -8,6 +8,7 @@
 #include "base/time.hpp"
 #include "transfer/pull/served_blobs.hpp"
 #include "transfer/session/hop_memory.hpp"
+#include "transfer/session/session_tuning.hpp"
 
 #include <algorithm>
 #include <cstddef>
@@ -71,6 +72,7 @@ struct Session {
 class SessionTable {
  public:
   SessionTable() = default;
+  explicit SessionTable(const UplinkTuning& tuning) : tuning_(tuning) {}
   SessionTable(const SessionTable&) = delete;  // it refers to its own entries
   SessionTable& operator=(const SessionTable&) = delete;
 
@@ -131,6 +133,7 @@ class SessionTable {
   /// Of all relayed bytes together, before a fetch waits for its turn.
   [[nodiscard]] std::uint64_t unsent_max() const;
 
+  UplinkTuning tuning_;
   std::map<SessionId, Session> sessions_;
   std::map<NodeId, std::set<SessionId>> by_peer_;
   std::vector<std::reference_wrapper<const Session>>

@@ -1,0 +1,77 @@
+// The mesh's timer, and the choice of sessions to close.
+#include "transfer/session/session_keeper.hpp"
+
+#include "base/timer_table.hpp"
+
+namespace waggle::transfer {
+
+SessionKeeper::SessionKeeper(TimePoint now, const SessionKeeperTuning& tuning, const NodeId& self,
+                             std::size_t mesh_members, const SessionTable& sessions)
+    : tuning_(tuning),
+      self_(self),
+      mesh_members_(mesh_members),
+      sessions_(sessions),
+      idle_check_at_(now + tuning.idle_check_interval) {}
+
+std::span<const NodeId> SessionKeeper::mesh(std::span<const NodeId> members) const {
+  return members.size() <= mesh_members_ ? members : std::span<const NodeId>();
+}
+
+void SessionKeeper::add_mesh_sessions(std::span<const NodeId> members,
+                                      std::set<SessionId>& kept) const {
+  for (const NodeId& member : mesh(members)) {
+    if (const auto session = sessions_.newest(member)) kept.insert(*session);
+  }
+}
+
+void SessionKeeper::members_changed(TimePoint now, std::span<const NodeId> members) {
+  if (!mesh(members).empty()) mesh_at_ = earliest(mesh_at_, now + tuning_.mesh_delay);
+}
+
+std::vector<SessionKeeper::MeshLink> SessionKeeper::maintain_mesh(TimePoint now,
+                                                                  std::span<const NodeId> members) {
+  std::vector<MeshLink> links;
+  if (!mesh_at_ || now < *mesh_at_) return links;
+  mesh_at_ = now + tuning_.mesh_interval;
+  for (const NodeId& member : mesh(members)) {
+    const auto session = sessions_.newest(member);
+    if (session || self_ < member) links.push_back({member, session});
+  }
+  return links;
+}
+
+std::vector<SessionId> SessionKeeper::check_idle(TimePoint now, std::span<const NodeId> members,
+                                                 std::set<SessionId> in_use) {
+  idle_check_at_ = now + tuning_.idle_check_interval;
+  add_mesh_sessions(members, in_use);
+  std::vector<SessionId> idle;
+  for (const auto& [id, session] : sessions_.all()) {
+    if (!in_use.contains(id) && now - session.last_used >= tuning_.idle_timeout) idle.push_back(id);
+  }
+  return idle;
+}
+
+bool SessionKeeper::is_crowded() const {
+  return sessions_.all().size() >= tuning_.evict_from_count;
+}
+
+std::optional<SessionId> SessionKeeper::pick_eviction(TimePoint now,
+                                                      std::span<const NodeId> members,
+                                                      std::set<SessionId> in_use) const {
+  add_mesh_sessions(members, in_use);
+  std::optional<SessionId> oldest;
+  TimePoint oldest_use = now - tuning_.evict_idle_min;
+  for (const auto& [id, session] : sessions_.all()) {
+    const bool is_busy = session.relay_unsent > 0 || session.is_served() || in_use.contains(id);
+    if (is_busy || session.last_used >= oldest_use) continue;
+    oldest = id;
+    oldest_use = session.last_used;
+  }
+  return oldest;
+}
+
+std::optional<TimePoint> SessionKeeper::poll_timeout() const {
+  return sessions_.all().empty() ? mesh_at_ : earliest(mesh_at_, idle_check_at_);
+}
+
+}  // namespace waggle::transfer

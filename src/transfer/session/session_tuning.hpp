@@ -1,0 +1,65 @@
+// The policy settings of transfer sessions; members of Tuning (transfer/tuning.hpp).
+#pragma once
+
+#include "base/limits.hpp"
+#include "base/time.hpp"
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+
+namespace waggle::transfer {
+
+/// Which sessions stay open (SessionKeeper).
+struct SessionKeeperTuning {
+  /// From a membership change to dialling the mesh; a joining node knows the cluster's size by
+  /// then.
+  Duration mesh_delay = std::chrono::seconds(1);
+  /// The interval between keepalive messages and redials in the mesh. Linux forgets a connection's
+  /// minimum round-trip time after 300 s, and TCP keepalive probes do not renew it.
+  Duration mesh_interval = std::chrono::seconds(60);
+  /// A session that neither a swarm nor the mesh needs is closed after this time without traffic.
+  Duration idle_timeout = std::chrono::seconds(30);
+  /// The interval between searches for idle sessions, each of which visits every swarm.
+  Duration idle_check_interval = std::chrono::seconds(5);
+  /// From this many sessions on, each new one evicts an unused one, so that the hard limit is not
+  /// reached.
+  std::size_t evict_from_count = limits::sessions_max * 3 / 4;
+  /// A session that was used more recently than this is not evicted.
+  Duration evict_idle_min = std::chrono::milliseconds(250);
+};
+
+/// How sessions share this node's uplink (SessionTable).
+struct UplinkTuning {
+  /// A further peer is answered BUSY while `uploads_max` peers are served and `late_uploads_min` of
+  /// them have waited `upload_late_after` for a block. A few peers with a whole chunk can serve the
+  /// rest; many with a part each cannot. One late peer alone may just have stopped reading.
+  std::size_t uploads_max = 6;
+  std::size_t late_uploads_min = 2;
+  Duration upload_late_after = std::chrono::milliseconds(500);
+  /// A peer that has taken no block for this long may be dead, and is not counted.
+  Duration upload_dead_after = std::chrono::seconds(5);
+
+  /// A session is stalled if none of its relayed bytes left while `stall_bytes` left on others, or
+  /// for `stall_timeout`. Both are generous: on a narrow uplink each session waits long for its
+  /// share, and stripes that are rerouted too early are sent twice.
+  std::uint64_t stall_bytes = 6 * limits::MiB;
+  Duration stall_timeout = std::chrono::seconds(4);
+
+  /// Upstream reads pause while the relay queues hold more than `backlog_max` at the recent rate
+  /// and more than `backlog_bytes_min`. Whatever waits here is late at every later hop.
+  Duration backlog_max = std::chrono::milliseconds(250);
+  std::uint64_t backlog_bytes_min = 512 * limits::KiB;
+  /// A paused read waits for at most this many queued bytes per session, which is the size of one
+  /// read: when N nodes fetch and relay, a node's own data is one of N - 1 parts of what it sends.
+  std::uint64_t fetch_wait_bytes = 256 * limits::KiB;
+
+  /// The relay rate that is assumed while the measured one is lower or unknown [bytes/s].
+  double relay_rate_min = 1.0 * limits::MiB;
+  /// The period over which the relay rate is measured. A measurement longer than `rate_window_max`
+  /// contains idle time and is discarded.
+  Duration rate_window = std::chrono::seconds(1);
+  Duration rate_window_max = std::chrono::seconds(2);
+};
+
+}  // namespace waggle::transfer
