@@ -1,8 +1,8 @@
 // The daemon's command line: configuration, log, run.
 #include "base/limits.hpp"
 #include "node/config/config.hpp"
+#include "node/daemon_driver.hpp"
 #include "node/error.hpp"
-#include "node/node_driver.hpp"
 #include "node/system/log_driver.hpp"
 #include "node/system/state_files_driver.hpp"
 
@@ -81,8 +81,8 @@ int run(const std::string& path, bool check) {
   for (const auto& warning : config.warnings) spdlog::warn("{}", warning.to_string());
   raise_descriptor_limit();
   keep_buffers_mapped();
-  NodeDriver node(std::move(config), [path] { return load_config(path); });
-  return node.run();
+  Daemon daemon(std::move(config), [path] { return load_config(path); });
+  return daemon.run();
 }
 
 }  // namespace

@@ -2,8 +2,13 @@
 #include "liar/liar_driver.hpp"
 
 #include "base/crypto/sha256.hpp"
+#include "node/blobs/payload_driver.hpp"
+#include "node/content_path_driver.hpp"
+#include "node/core_loop_driver.hpp"
+#include "node/network/peer_network_driver.hpp"
 
 #include <spdlog/spdlog.h>
+#include <boost/asio/post.hpp>
 
 #include <algorithm>
 #include <memory>
@@ -27,7 +32,7 @@ void spoil(MutableByteView bytes) {
 }  // namespace
 
 LiarDriver::LiarDriver(node::ConfigResult config, node::ConfigLoader loader, const LiarConfig& liar)
-    : NodeDriver(std::move(config), std::move(loader)), liar_(liar), timer_(context()) {
+    : Daemon(std::move(config), std::move(loader)), liar_(liar), timer_(context()) {
   timer_.expires_after(2s);  // by then the cluster knows this node
   timer_.async_wait([this](const boost::system::error_code& error) {
     if (!error) start_up();
@@ -50,26 +55,27 @@ void LiarDriver::execute(node::Command command) {
     if (liar_.lie == Lie::claims) return;
     if (liar_.lie == Lie::crec && start->key.digest == liar_.target) return make_up(*start);
   }
-  NodeDriver::execute(std::move(command));
+  Daemon::execute(std::move(command));
 }
 
 void LiarDriver::send(const transfer::SendBlock& block) {
-  const auto source = payload().block_source(block);
-  tcp().send_payload(block.session,
-                     {block.tag, block.chunk, block.offset, block.length, block.relayed},
-                     [source](MutableByteView out) -> Result<ByteView> {
-                       const auto data = source(out);
-                       if (!data) return data.error();
-                       if (data->data() != out.data()) std::ranges::copy(*data, out.begin());
-                       spoil(out);
-                       return ByteView(out);
-                     });
+  const auto source = content().payload().block_source(block);
+  network().links().tcp().send_payload(
+      block.session, {block.tag, block.chunk, block.offset, block.length, block.relayed},
+      [source](MutableByteView out) -> Result<ByteView> {
+        const auto data = source(out);
+        if (!data) return data.error();
+        if (data->data() != out.data()) std::ranges::copy(*data, out.begin());
+        spoil(out);
+        return ByteView(out);
+      });
 }
 
 // Entry by entry, as an honest node would compute it, but over bytes of its own from `forged_from`.
 void LiarDriver::tell_list(const Digest& digest) {
-  payload().load_midstates(digest, [this, digest](std::optional<std::vector<Midstate>> list) {
-    const auto blob = payload().open_blob(digest);
+  content().payload().load_midstates(digest, [this,
+                                              digest](std::optional<std::vector<Midstate>> list) {
+    const auto blob = content().payload().open_blob(digest);
     if (list && list->size() > forged_from && blob) {
       const BlobLayout layout((*blob)->size());
       if (liar_.lie == Lie::midstate) (*list)[forged_from].bytes[0] ^= std::byte{1};
@@ -82,7 +88,7 @@ void LiarDriver::tell_list(const Digest& digest) {
         (*list)[i] = hash.midstate();
       }
     }
-    input([&](TimePoint at, transfer::Exchange& exchange) {
+    core().input([&](TimePoint at, transfer::Exchange& exchange) {
       exchange.midstates_loaded(at, digest, std::move(list));
     });
   });
@@ -91,7 +97,7 @@ void LiarDriver::tell_list(const Digest& digest) {
 // An extent that upstream never sent.
 void LiarDriver::make_up(const transfer::StartFetch& start) {
   boost::asio::post(context(), [this, start] {
-    input([&](TimePoint at, transfer::Exchange& exchange) {
+    core().input([&](TimePoint at, transfer::Exchange& exchange) {
       exchange.fetch_head(at, start.fetch, {206, liar_.size, false});
     });
     make_up_chunk(start, BlobLayout(liar_.size).chunk_at(start.offset));
@@ -103,11 +109,11 @@ void LiarDriver::make_up_chunk(const transfer::StartFetch& start, ChunkIndex chu
   const std::uint64_t length = start.length == 0 ? limits::extent_bytes : start.length;
   const std::uint64_t stop = std::min(liar_.size, start.offset + length);
   if (layout.chunk_offset(chunk) >= stop || to_value(chunk) >= layout.chunk_count()) {
-    return input([&](TimePoint at, transfer::Exchange& exchange) {
+    return core().input([&](TimePoint at, transfer::Exchange& exchange) {
       exchange.fetch_ended(at, start.fetch, {transfer::FetchEnd::Kind::complete, {}});
     });
   }
-  if (!payload().partial(start.swarm)) {  // its file is not open yet, or not any more
+  if (!content().payload().partial(start.swarm)) {  // its file is not open yet, or not any more
     timer_.expires_after(20ms);
     timer_.async_wait([this, start, chunk](const boost::system::error_code& error) {
       if (!error) make_up_chunk(start, chunk);
@@ -115,39 +121,40 @@ void LiarDriver::make_up_chunk(const transfer::StartFetch& start, ChunkIndex chu
     return;
   }
   auto bytes = std::make_shared<const Bytes>(layout.chunk_size(chunk), std::byte{0x42});
-  payload().hash_chunk(nullptr, chunk, bytes, std::nullopt,
-                       [this, start, chunk, bytes](const node::PayloadDriver::ChunkHashes& hashes) {
-                         const auto& blocks = hashes.blocks;
-                         Bytes crec;
-                         input([&](TimePoint, transfer::Exchange& exchange) {
-                           crec = exchange.make_crec(start.swarm, chunk, blocks);
-                         });
-                         payload().store_chunk(
-                             payload().partial(start.swarm), chunk, bytes, crec,
-                             [this, start, chunk, blocks](ChunkVerdict verdict) {
-                               input([&](TimePoint at, transfer::Exchange& exchange) {
-                                 exchange.fetch_chunk(at, start.fetch, chunk, blocks, verdict);
-                               });
-                               const ChunkIndex next{to_value(chunk) + 1};
-                               timer_.expires_after(50ms);  // as if it came from somewhere
-                               timer_.async_wait([this, start, next](const auto& error) {
-                                 if (!error) make_up_chunk(start, next);
-                               });
-                             });
-                       });
+  content().payload().hash_chunk(
+      nullptr, chunk, bytes, std::nullopt,
+      [this, start, chunk, bytes](const node::PayloadDriver::ChunkHashes& hashes) {
+        const auto& blocks = hashes.blocks;
+        Bytes crec;
+        core().input([&](TimePoint, transfer::Exchange& exchange) {
+          crec = exchange.make_crec(start.swarm, chunk, blocks);
+        });
+        content().payload().store_chunk(
+            content().payload().partial(start.swarm), chunk, bytes, crec,
+            [this, start, chunk, blocks](ChunkVerdict verdict) {
+              core().input([&](TimePoint at, transfer::Exchange& exchange) {
+                exchange.fetch_chunk(at, start.fetch, chunk, blocks, verdict);
+              });
+              const ChunkIndex next{to_value(chunk) + 1};
+              timer_.expires_after(50ms);  // as if it came from somewhere
+              timer_.async_wait([this, start, next](const auto& error) {
+                if (!error) make_up_chunk(start, next);
+              });
+            });
+      });
 }
 
 void LiarDriver::start_up() {
   if (liar_.lie == Lie::holdings && liar_.target) {
-    distributor().content_found(now(), *liar_.target, liar_.size, now());
-    input([](TimePoint, transfer::Exchange&) {});
+    core().distributor().content_found(core().now(), *liar_.target, liar_.size, core().now());
+    core().input([](TimePoint, transfer::Exchange&) {});
   }
   if (liar_.lie != Lie::flood) return;
   for (std::size_t i = 0; i < flood_blobs; ++i) {
-    distributor().content_found(now(), sha256_of(as_bytes("fake" + std::to_string(i))), flood_size,
-                                now());
+    core().distributor().content_found(
+        core().now(), sha256_of(as_bytes("fake" + std::to_string(i))), flood_size, core().now());
   }
-  input([&](TimePoint at, transfer::Exchange& exchange) {
+  core().input([&](TimePoint at, transfer::Exchange& exchange) {
     for (std::size_t i = 0; i < flood_swarms; ++i) {
       const Digest digest = sha256_of(as_bytes("wanted" + std::to_string(i)));
       const auto swarm = exchange.open(at, {digest, "http://127.0.0.1:1"});

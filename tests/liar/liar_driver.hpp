@@ -2,7 +2,7 @@
 // tests only; what each lie costs the others: docs/adversity.md.
 #pragma once
 
-#include "node/node_driver.hpp"
+#include "node/daemon_driver.hpp"
 
 #include <boost/asio/steady_timer.hpp>
 
@@ -28,7 +28,7 @@ struct LiarConfig {
   std::uint64_t size = 0;  ///< of `target`
 };
 
-class LiarDriver final : public node::NodeDriver {
+class LiarDriver final : public node::Daemon {
  public:
   LiarDriver(node::ConfigResult config, node::ConfigLoader loader, const LiarConfig& liar);
 

@@ -22,10 +22,19 @@ constexpr auto names_period = std::chrono::seconds(30);
 constexpr auto names_time_max = std::chrono::seconds(5);
 constexpr int names_bytes_max = 16 * 1024 * 1024;
 
-}  // namespace
+class GrpcImageNames final : public ImageNamesDriver {
+ public:
+  GrpcImageNames(boost::asio::any_io_executor strand, const std::string& socket,
+                 const std::string& containerd_namespace, Callbacks callbacks);
+  ~GrpcImageNames() override;
+
+ private:
+  struct State;
+  std::shared_ptr<State> state_;
+};
 
 /// Shared with the thread and with what it has posted; `gone` guards the callbacks.
-struct ImageNamesDriver::State : std::enable_shared_from_this<State> {
+struct GrpcImageNames::State : std::enable_shared_from_this<State> {
   boost::asio::any_io_executor strand;
   std::string socket, containerd_namespace;
   Callbacks callbacks;
@@ -79,10 +88,8 @@ struct ImageNamesDriver::State : std::enable_shared_from_this<State> {
   }
 };
 
-bool ImageNamesDriver::is_built_in() { return true; }
-
-ImageNamesDriver::ImageNamesDriver(boost::asio::any_io_executor strand, const std::string& socket,
-                                   const std::string& containerd_namespace, Callbacks callbacks)
+GrpcImageNames::GrpcImageNames(boost::asio::any_io_executor strand, const std::string& socket,
+                               const std::string& containerd_namespace, Callbacks callbacks)
     : state_(std::make_shared<State>()) {
   state_->strand = std::move(strand);
   state_->socket = socket;
@@ -91,7 +98,7 @@ ImageNamesDriver::ImageNamesDriver(boost::asio::any_io_executor strand, const st
   state_->thread = std::thread([state = state_.get()] { state->run(); });
 }
 
-ImageNamesDriver::~ImageNamesDriver() {
+GrpcImageNames::~GrpcImageNames() {
   state_->gone = true;
   {
     const std::scoped_lock lock(state_->mutex);
@@ -100,6 +107,16 @@ ImageNamesDriver::~ImageNamesDriver() {
   }
   state_->changed.notify_all();
   state_->thread.join();
+}
+
+}  // namespace
+
+std::unique_ptr<ImageNamesDriver> make_image_names_driver(boost::asio::any_io_executor strand,
+                                                          const std::string& socket,
+                                                          const std::string& containerd_namespace,
+                                                          ImageNamesDriver::Callbacks callbacks) {
+  return std::make_unique<GrpcImageNames>(std::move(strand), socket, containerd_namespace,
+                                          std::move(callbacks));
 }
 
 }  // namespace waggle::node

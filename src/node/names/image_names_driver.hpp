@@ -30,20 +30,18 @@ class ImageNamesDriver {
     /// Why there is no answer, once per change; empty: there is one again. On the strand.
     std::function<void(const std::string& problem)> state;
   };
-  /// False in builds without gRPC: then nothing is ever called.
-  [[nodiscard]] static bool is_built_in();
 
-  /// @param socket  of containerd: "/run/containerd/containerd.sock"
-  /// @param containerd_namespace  Kubernetes keeps its images in "k8s.io"
-  ImageNamesDriver(boost::asio::any_io_executor strand, const std::string& socket,
-                   const std::string& containerd_namespace, Callbacks callbacks);
-  ~ImageNamesDriver();
+  ImageNamesDriver() = default;
+  virtual ~ImageNamesDriver() = default;
   ImageNamesDriver(const ImageNamesDriver&) = delete;
   ImageNamesDriver& operator=(const ImageNamesDriver&) = delete;
-
- private:
-  struct State;
-  std::shared_ptr<State> state_;
 };
+
+/// Returns null in builds without gRPC.
+/// @param socket  of containerd: "/run/containerd/containerd.sock"
+/// @param containerd_namespace  Kubernetes keeps its images in "k8s.io"
+[[nodiscard]] std::unique_ptr<ImageNamesDriver> make_image_names_driver(
+    boost::asio::any_io_executor strand, const std::string& socket,
+    const std::string& containerd_namespace, ImageNamesDriver::Callbacks callbacks);
 
 }  // namespace waggle::node

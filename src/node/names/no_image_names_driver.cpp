@@ -3,12 +3,10 @@
 
 namespace waggle::node {
 
-struct ImageNamesDriver::State {};
-
-bool ImageNamesDriver::is_built_in() { return false; }
-
-ImageNamesDriver::ImageNamesDriver(boost::asio::any_io_executor, const std::string&,
-                                   const std::string&, Callbacks) {}
-ImageNamesDriver::~ImageNamesDriver() = default;
+std::unique_ptr<ImageNamesDriver> make_image_names_driver(boost::asio::any_io_executor,
+                                                          const std::string&, const std::string&,
+                                                          ImageNamesDriver::Callbacks) {
+  return nullptr;
+}
 
 }  // namespace waggle::node

@@ -1,0 +1,97 @@
+// Translates between HTTP exchanges and ops::handle_api.
+#include "node/admin/admin_server_driver.hpp"
+
+#include "node/admin/admin_service_driver.hpp"
+#include "node/admin/api_access.hpp"
+#include "node/error.hpp"
+#include "node/system/listeners_driver.hpp"
+#include "node/system/state_files_driver.hpp"
+
+#include <boost/asio/use_awaitable.hpp>
+#include <boost/url/parse.hpp>
+#include <boost/url/url_view.hpp>
+
+#include <string_view>
+#include <utility>
+#include <vector>
+
+namespace waggle::node {
+namespace {
+
+namespace asio = boost::asio;
+
+mirror::HttpServerConfig admin_server_config() {
+  mirror::HttpServerConfig config;
+  config.allow_all = true;  // api_access decides for each request
+  config.error_body = [](unsigned status, std::string_view message) {
+    return ops::error_body("HTTP_" + std::to_string(status), message, "");
+  };
+  return config;
+}
+
+/// The decoded value of a query parameter; empty if the target has none of that name.
+std::string query_parameter(const std::string& target, std::string_view name) {
+  const auto url = boost::urls::parse_origin_form(target);
+  if (!url) return {};
+  const auto parameters = url->params();
+  const auto found = parameters.find(name);
+  return found == parameters.end() ? std::string() : std::string((*found).value);
+}
+
+mirror::HttpResponseHead api_response_head(const ops::ApiResponse& response) {
+  mirror::HttpResponseHead head;
+  head.status = response.status;
+  head.headers = {{"Content-Type", response.content_type}, {"X-Waggle-Source", "local"}};
+  return head;
+}
+
+}  // namespace
+
+AdminServer::AdminServer(const asio::any_io_executor& executor, const ConfigResult& config,
+                         Listeners& listeners, AdminService& service)
+    : service_(service),
+      expose_(config.config.ops.expose),
+      server_(executor, admin_server_config(),
+              [this](mirror::HttpExchange& exchange) { return serve(exchange); }) {
+  listeners.listen(server_, config, "ops.bind", config.config.ops.bind);
+  const std::string& socket = config.config.ops.socket;
+  if (socket.empty()) return;
+  make_parent_directory(socket);
+  if (const auto bound = server_.listen_unix(socket, 0660); !bound)
+    throw StartError(1, "cannot bind ops.socket " + socket + ": " + bound.error().message());
+}
+
+// The server owns the exchange for as long as these coroutines run.
+// NOLINTBEGIN(cppcoreguidelines-avoid-reference-coroutine-parameters)
+asio::awaitable<void> AdminServer::serve_livez(mirror::HttpExchange& exchange) {
+  const mirror::HttpRequest& request = exchange.request();
+  const std::string nonce = query_parameter(request.target, "nonce");
+  ops::ApiResponse response = ops::handle_api({request.method, "/livez", nonce}, service_);
+  mirror::HttpResponseHead head = api_response_head(response);
+  (void)co_await exchange.respond(std::move(head), std::move(response.body));
+}
+
+asio::awaitable<void> AdminServer::serve(mirror::HttpExchange& exchange) {
+  const mirror::HttpRequest& request = exchange.request();
+  const std::string path = request.target.substr(0, request.target.find('?'));
+  const std::string nonce = query_parameter(request.target, "nonce");
+  const std::string what = query_parameter(request.target, "what");
+  ops::ApiRequest api{request.method, path, nonce};
+  api.what = what;
+  api.pin = query_parameter(request.target, "pin") == "true";
+  api.force = query_parameter(request.target, "force") == "true";
+  api.access = api_access(request.client, expose_);
+  // handle_api cannot wait, so the doctor's checks run before it.
+  if (path == "/api/v1/doctor" && request.method == "GET" &&
+      api.access != ops::ApiRequest::Access::health) {
+    const asio::any_io_executor executor = exchange.executor();
+    std::vector<Endpoint> endpoints = server_.endpoints();
+    co_await service_.run_doctor(executor, std::move(endpoints));
+  }
+  ops::ApiResponse response = ops::handle_api(api, service_);
+  mirror::HttpResponseHead head = api_response_head(response);
+  (void)co_await exchange.respond(std::move(head), std::move(response.body));
+}
+// NOLINTEND(cppcoreguidelines-avoid-reference-coroutine-parameters)
+
+}  // namespace waggle::node

@@ -1,0 +1,90 @@
+// Answers the operator's API: collects status from the daemon's parts and passes commands on to
+// them. AdminServer provides the HTTP side.
+#pragma once
+
+#include "base/digest.hpp"
+#include "base/ids.hpp"
+#include "node/admin/doctor_questions.hpp"
+#include "node/admin/reload_driver.hpp"
+#include "ops/http_api.hpp"
+
+#include <boost/asio/any_io_executor.hpp>
+#include <boost/asio/awaitable.hpp>
+
+#include <functional>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace waggle::ops {
+class Metrics;
+}
+
+namespace waggle::node {
+
+class CacheJobs;
+class ContentPath;
+class CoreLoop;
+class DataStore;
+
+/// All calls on the daemon's thread.
+class AdminService final : public ops::ApiSource {
+ public:
+  /// All must outlive the object.
+  struct Deps {
+    const ConfigResult& config;
+    CoreLoop& core;
+    DataStore& store;
+    ContentPath& content;
+    PeerNetwork& network;
+    CacheJobs& jobs;
+    ops::Metrics& metrics;
+  };
+
+  /// @param drain  starts the node's shutdown
+  AdminService(const Deps& deps, const NodeId& self, ConfigLoader loader,
+               std::function<void()> drain);
+
+  /// Runs the doctor's checks, which take a few seconds at most. doctor() returns the result.
+  /// @param ops_endpoints  where the operator's API listens
+  boost::asio::awaitable<void> run_doctor(boost::asio::any_io_executor executor,
+                                          std::vector<Endpoint> ops_endpoints);
+
+  // ops::ApiSource
+  [[nodiscard]] bool ready() const override;
+  [[nodiscard]] ops::StatusInfo status() override;
+  [[nodiscard]] std::vector<ops::MemberInfo> members() override;
+  [[nodiscard]] std::vector<ops::BlobInfo> blobs() override;
+  [[nodiscard]] std::optional<ops::BlobInfo> blob(std::string_view digest) override;
+  [[nodiscard]] std::vector<ops::SwarmInfo> swarms() override;
+  [[nodiscard]] std::string metrics() override;
+  [[nodiscard]] ops::DoctorReport doctor() override { return doctor_report_; }
+  void drain() override { drain_(); }
+  [[nodiscard]] ops::ReloadResult reload(bool force) override { return reloader_.reload(force); }
+  [[nodiscard]] ops::CacheChange remove_blob(std::string_view digest) override;
+  [[nodiscard]] ops::CacheChange collect_garbage() override;
+  [[nodiscard]] std::string start_verify(std::string_view digest) override;
+  [[nodiscard]] ops::VerifyInfo verify() override;
+  [[nodiscard]] std::string start_warm(std::string_view image, bool pin) override;
+  [[nodiscard]] std::string unpin(std::string_view image) override;
+  [[nodiscard]] std::vector<ops::WarmInfo> warm() override;
+
+ private:
+  [[nodiscard]] ops::BlobInfo describe_blob(const Digest& digest);
+  [[nodiscard]] DoctorQuestions prepare_doctor();
+
+  const ConfigResult& config_;
+  CoreLoop& core_;
+  DataStore& store_;
+  ContentPath& content_;
+  PeerNetwork& network_;
+  CacheJobs& jobs_;
+  ops::Metrics& metrics_;
+  NodeId self_;
+  Reloader reloader_;
+  std::function<void()> drain_;
+  ops::DoctorReport doctor_report_;
+};
+
+}  // namespace waggle::node

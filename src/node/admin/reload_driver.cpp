@@ -1,0 +1,44 @@
+// Reads, checks and applies a new configuration.
+#include "node/admin/reload_driver.hpp"
+
+#include "node/admin/key_views.hpp"
+#include "node/config/settings_driver.hpp"
+#include "node/error.hpp"
+#include "node/network/peer_network_driver.hpp"
+#include "node/system/log_driver.hpp"
+#include "node/system/state_files_driver.hpp"
+
+#include <spdlog/spdlog.h>
+
+namespace waggle::node {
+
+// Everything that can fail comes before the first change.
+ops::ReloadResult Reloader::reload(bool force) {
+  using Outcome = ops::ReloadResult::Outcome;
+  const ConfigResult fresh = loader_();
+  if (!fresh.errors.empty()) return {Outcome::invalid, fresh.errors.front().to_string(), {}};
+  mirror::UpstreamConfig upstream;
+  KeyRing keys;
+  try {
+    upstream = upstream_settings(fresh);
+    keys = load_keys(fresh.config.cluster.key_files, fresh.place_of("cluster.key_files"));
+  } catch (const StartError& error) {
+    return {Outcome::invalid, error.what(), {}};
+  }
+  ops::ReloadResult result =
+      judge_key_change(network_.key_names(), names_of(keys), gossip_.members(), force);
+  if (result.outcome != Outcome::done) return result;
+  for (const std::string& warning : result.warnings) spdlog::warn("{}", warning);
+
+  upstream_.reconfigure(std::move(upstream));
+  network_.set_keys(keys);
+  key_files_ = fresh.config.cluster.key_files;
+  set_log_level(fresh.config.log.level);
+  network_.links().set_rates(fresh.config);
+  spdlog::info(
+      "reloaded: log level, transfer rates, upstream registries and cluster keys; the rest needs a "
+      "restart");
+  return result;
+}
+
+}  // namespace waggle::node

@@ -1,0 +1,45 @@
+// Builds the answers of the operator's API and the metric levels from the core's state. No I/O.
+#pragma once
+
+#include "base/time.hpp"
+#include "node/distributor.hpp"
+#include "ops/http_api.hpp"
+#include "ops/metrics.hpp"
+
+#include <cstdint>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+namespace waggle::node {
+
+/// The member's name; its id if the member is unknown or has no name.
+[[nodiscard]] std::string member_name(const gossip::Gossip& gossip, const NodeId& id);
+[[nodiscard]] ops::MemberInfo member_view(const gossip::Member& member);
+[[nodiscard]] std::vector<ops::CloneInfo> clone_views(TimePoint now, const gossip::Gossip& gossip,
+                                                      const NodeId& self);
+[[nodiscard]] std::vector<ops::SwarmInfo> swarm_views(const transfer::Exchange& exchange);
+[[nodiscard]] ops::CoreLevels core_levels(TimePoint now, const Distributor& distributor);
+
+/// The status as far as the core knows it. The caller adds the version, the configured names,
+/// readiness, free disk space and keys.
+[[nodiscard]] ops::StatusInfo status_view(TimePoint now, const Distributor& distributor,
+                                          const NodeId& self);
+
+/// The blobs of which this node has a complete or partial copy, in either store.
+[[nodiscard]] std::set<Digest> local_digests(const Distributor& distributor);
+
+/// What the cluster's content index says about a blob.
+struct IndexEntry {
+  std::optional<std::uint64_t> size;  ///< in bytes
+  std::vector<NodeId> holders;        ///< other than this node
+};
+
+/// Combines the index entry with this node's copies. The caller adds source, names and pinned_by.
+/// @param own_name  listed among the holders if this node has the complete blob
+[[nodiscard]] ops::BlobInfo blob_view(TimePoint now, const Distributor& distributor,
+                                      const Digest& digest, const IndexEntry& indexed,
+                                      const std::string& own_name);
+
+}  // namespace waggle::node

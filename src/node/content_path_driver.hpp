@@ -1,0 +1,109 @@
+// Builds and owns everything between a client's request and a blob's bytes: the mirror's server and
+// handlers, the content driver, upstream fetches, and the workers that hash and store chunks.
+#pragma once
+
+#include "base/digest.hpp"
+#include "base/time.hpp"
+#include "http/server/http_server_driver.hpp"
+#include "node/system/log_limiter.hpp"
+#include "ops/metrics.hpp"
+
+#include <boost/asio/any_io_executor.hpp>
+#include <boost/asio/awaitable.hpp>
+
+#include <cstddef>
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+#include <vector>
+
+namespace waggle {
+class RateLimit;
+}
+namespace waggle::cache {
+class StoreDriver;
+}
+namespace waggle::mirror {
+class AccessDriver;
+class BlobsHandler;
+class ContentSource;
+class OciHandler;
+class UpstreamDriver;
+struct ServedRequest;
+}  // namespace waggle::mirror
+
+namespace waggle::node {
+
+class ContentCommands;
+class ContentDriver;
+class CoreLoop;
+class FetchDriver;
+class LocalBlobs;
+class PayloadDriver;
+struct ConfigResult;
+struct NamedImage;
+
+/// Built in two steps, because the peer network needs the workers and fetches need the network's
+/// download limit. Before open(), only the first group of accessors may be used. All calls on the
+/// executor's thread.
+class ContentPath {
+ public:
+  /// Starts the workers. @param config, core, store, metrics  must outlive the object
+  ContentPath(boost::asio::any_io_executor executor, const ConfigResult& config, CoreLoop& core,
+              cache::StoreDriver& store, ops::Metrics& metrics);
+  ~ContentPath();
+
+  [[nodiscard]] PayloadDriver& payload() { return *payload_; }
+  [[nodiscard]] LocalBlobs& local_blobs() { return *local_; }
+  [[nodiscard]] std::size_t worker_count() const;
+
+  /// Builds the upstream client and the mirror, which does not listen yet. Throws StartError.
+  /// @param livez  answers /livez on the mirror's port, which proves to `waggle doctor` that the
+  ///               port belongs to this node
+  void open(std::shared_ptr<RateLimit> download_limit, mirror::HttpHandler livez);
+
+  [[nodiscard]] ContentCommands& commands() { return *commands_; }
+  [[nodiscard]] mirror::ContentSource& source();
+  [[nodiscard]] mirror::UpstreamDriver& upstream() { return *upstream_; }
+  [[nodiscard]] mirror::HttpServer& server() { return *server_; }
+
+  /// Relayed bytes were sent, so a fetch that waits for the relay may continue.
+  void relay_moved();
+  /// Takes containerd's image list as a source of tags.
+  void set_image_names(const std::vector<NamedImage>& images);
+  /// The known tags of manifests and indexes, as "registry/repository:tag".
+  [[nodiscard]] std::map<Digest, std::set<std::string>> names() const;
+  /// The "registry/repository" that a client last named for the blob; empty if none did.
+  [[nodiscard]] std::string repository_of(const Digest& digest) const;
+
+  void refuse_new_downloads();
+  /// The number of clients that are receiving a blob.
+  [[nodiscard]] std::size_t open_readers() const;
+  /// Stops the mirror, giving responses under way `grace` to finish, then cancels all fetches.
+  boost::asio::awaitable<void> stop(Duration grace);
+
+ private:
+  void open_upstream();
+  void open_mirror(mirror::HttpHandler livez);
+  void record_request(ops::Protocol protocol, const mirror::ServedRequest& request);
+
+  boost::asio::any_io_executor executor_;
+  const ConfigResult& config_;
+  CoreLoop& core_;
+  ops::Metrics& metrics_;
+  LogLimiter log_limiter_;
+  // Each member below uses only members above it, and is destroyed before them.
+  std::unique_ptr<PayloadDriver> payload_;
+  std::unique_ptr<LocalBlobs> local_;
+  std::unique_ptr<mirror::UpstreamDriver> upstream_;
+  std::unique_ptr<FetchDriver> fetches_;
+  std::unique_ptr<ContentDriver> content_;
+  std::unique_ptr<ContentCommands> commands_;
+  std::unique_ptr<mirror::AccessDriver> access_;  ///< null unless mirror.access is "challenge"
+  std::unique_ptr<mirror::OciHandler> oci_;
+  std::unique_ptr<mirror::BlobsHandler> blobs_;
+  std::unique_ptr<mirror::HttpServer> server_;
+};
+
+}  // namespace waggle::node

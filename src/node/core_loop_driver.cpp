@@ -1,0 +1,72 @@
+// The only place that drains the distributor's outputs.
+#include "node/core_loop_driver.hpp"
+
+#include "base/io/async_driver.hpp"
+
+#include <boost/asio/co_spawn.hpp>
+#include <boost/asio/detached.hpp>
+
+#include <utility>
+
+namespace waggle::node {
+
+namespace asio = boost::asio;
+
+CoreLoop::CoreLoop(const asio::any_io_executor& executor,
+                   std::chrono::steady_clock::time_point started, const DistributorConfig& config,
+                   const Identity& identity, RandomSource& random, Outputs outputs)
+    : started_(started),
+      distributor_(config, identity, random, now()),
+      outputs_(std::move(outputs)),
+      timer_(executor) {}
+
+void CoreLoop::start() {
+  asio::co_spawn(timer_.get_executor(), deliver_timeouts(), asio::detached);
+}
+
+TimePoint CoreLoop::now() const {
+  return TimePoint(
+      std::chrono::duration_cast<Duration>(std::chrono::steady_clock::now() - started_));
+}
+
+void CoreLoop::input(const std::function<void(TimePoint, transfer::Exchange&)>& apply) {
+  const TimePoint at = now();
+  apply(at, distributor_.exchange());
+  distributor_.settle(at);
+  pump();
+}
+
+void CoreLoop::pump() {
+  if (is_pumping_ || is_stopped_) return;
+  is_pumping_ = true;
+  for (bool moved = true; moved;) {
+    moved = false;
+    while (const auto transmit = distributor_.poll_transmit()) {
+      outputs_.transmit(*transmit);
+      moved = true;
+    }
+    while (auto command = distributor_.poll_command()) {
+      outputs_.execute(*std::move(command));
+      moved = true;
+    }
+  }
+  is_pumping_ = false;
+  const auto deadline = distributor_.poll_timeout();
+  const auto wake =
+      deadline ? started_ + deadline->time_since_epoch() : asio::steady_timer::time_point::max();
+  if (timer_.expiry() != wake) timer_.expires_at(wake);
+}
+
+asio::awaitable<void> CoreLoop::deliver_timeouts() {
+  while (!is_stopped_) {
+    const auto [cancelled] = co_await timer_.async_wait(no_throw);
+    if (cancelled) continue;  // pump() moved the deadline
+    distributor_.handle_timeout(now());
+    pump();
+    // A deadline that is already due must not turn this loop into a busy wait.
+    if (timer_.expiry() <= std::chrono::steady_clock::now())
+      timer_.expires_after(std::chrono::milliseconds(1));
+  }
+}
+
+}  // namespace waggle::node

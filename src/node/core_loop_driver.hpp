@@ -1,0 +1,67 @@
+// Runs the distributor on the daemon's thread: owns the core, its clock and its timer, and hands
+// the core's outputs to the callbacks that execute them.
+#pragma once
+
+#include "base/time.hpp"
+#include "node/distributor.hpp"
+
+#include <boost/asio/any_io_executor.hpp>
+#include <boost/asio/awaitable.hpp>
+#include <boost/asio/steady_timer.hpp>
+
+#include <chrono>
+#include <functional>
+
+namespace waggle::node {
+
+/// Every input on distributor() must be followed by pump(). All calls on the executor's thread.
+class CoreLoop {
+ public:
+  struct Outputs {
+    std::function<void(const gossip::Transmit&)> transmit;
+    std::function<void(Command)> execute;  ///< may feed further inputs into the loop
+  };
+
+  /// @param started  the moment at which now() is zero
+  /// @param identity, random  must outlive the object
+  CoreLoop(const boost::asio::any_io_executor& executor,
+           std::chrono::steady_clock::time_point started, const DistributorConfig& config,
+           const Identity& identity, RandomSource& random, Outputs outputs);
+  CoreLoop(const CoreLoop&) = delete;
+  CoreLoop& operator=(const CoreLoop&) = delete;
+
+  /// Starts delivering the core's timeouts.
+  void start();
+  /// Stops delivering outputs for good, so that their receivers can be destroyed. Inputs stay
+  /// legal: destructors of readers make some.
+  void stop() { is_stopped_ = true; }
+
+  /// Delivers the pending datagrams, then the pending commands, until none is left, and sets the
+  /// timer. A call from inside an output returns at once; the outer call delivers what it added.
+  void pump();
+  /// Applies an input to the exchange, then settles the distributor and pumps.
+  void input(const std::function<void(TimePoint, transfer::Exchange&)>& apply);
+
+  [[nodiscard]] TimePoint now() const;
+  [[nodiscard]] Distributor& distributor() { return distributor_; }
+  [[nodiscard]] const Distributor& distributor() const { return distributor_; }
+
+  /// Marks the node as shutting down. The cluster learns of it through Distributor::drain.
+  void set_draining() { is_draining_ = true; }
+  [[nodiscard]] bool is_draining() const { return is_draining_; }
+  /// True if the content index is ready and the node is not shutting down.
+  [[nodiscard]] bool is_ready() const { return !is_draining_ && distributor_.ready(now()); }
+
+ private:
+  boost::asio::awaitable<void> deliver_timeouts();
+
+  std::chrono::steady_clock::time_point started_;
+  Distributor distributor_;
+  Outputs outputs_;
+  boost::asio::steady_timer timer_;
+  bool is_pumping_ = false;
+  bool is_draining_ = false;
+  bool is_stopped_ = false;
+};
+
+}  // namespace waggle::node

@@ -1,0 +1,165 @@
+// Connects the pin, verify and warm drivers to the core's catalog.
+#include "node/jobs/cache_jobs_driver.hpp"
+
+#include "base/io/async_driver.hpp"
+#include "mirror/oci/image.hpp"
+#include "node/blobs/local_blobs_driver.hpp"
+#include "node/content_path_driver.hpp"
+#include "node/core_loop_driver.hpp"
+#include "node/error.hpp"
+#include "node/store/data_store_driver.hpp"
+
+#include <spdlog/spdlog.h>
+#include <boost/asio/co_spawn.hpp>
+#include <boost/asio/detached.hpp>
+#include <boost/asio/steady_timer.hpp>
+
+#include <cstddef>
+#include <cstdint>
+#include <utility>
+
+namespace waggle::node {
+namespace {
+
+namespace asio = boost::asio;
+
+WarmDriver::Storage storage_of(const Distributor& distributor, const Digest& digest) {
+  if (distributor.size_here(digest)) return WarmDriver::Storage::complete;
+  const auto& copies = distributor.catalog().copies();
+  for (auto copy = copies.lower_bound({digest, std::nullopt});
+       copy != copies.end() && copy->first.digest == digest; ++copy) {
+    if (copy->second.users > 0 && copy->second.held.all()) return WarmDriver::Storage::committing;
+  }
+  return WarmDriver::Storage::absent;
+}
+
+VerifyDriver::Callbacks verify_callbacks(const cache::Catalog& catalog, LocalBlobs& local) {
+  VerifyDriver::Callbacks callbacks;
+  callbacks.blobs = [&catalog] {
+    std::vector<VerifyDriver::Blob> blobs;
+    for (const auto& [key, copy] : catalog.copies()) {
+      const bool is_verifiable = key.digest.algorithm() == DigestAlgorithm::sha256;
+      if (!key.origin && is_verifiable) blobs.push_back({key.digest, copy.size});
+    }
+    return blobs;
+  };
+  callbacks.open = [&local](const Digest& digest) { return local.open(digest); };
+  callbacks.rotten = [&local](const Digest& digest, const cache::BlobFile& file) {
+    local.report_corrupt(digest, file);
+  };
+  callbacks.is_stored = [&catalog](const Digest& digest) {
+    return catalog.find_blob(digest) != nullptr;
+  };
+  return callbacks;
+}
+
+}  // namespace
+
+CacheJobs::CacheJobs(const asio::any_io_executor& executor, CoreLoop& core, DataStore& store,
+                     ContentPath& content)
+    : executor_(executor),
+      core_(core),
+      store_(store),
+      local_(content.local_blobs()),
+      pins_(executor, content.payload().committers(), store.files(),
+            [&core](const Digest& digest, bool pinned) {
+              core.distributor().set_pinned(digest, pinned);
+            }),
+      verify_(executor, content.payload(), verify_callbacks(core.distributor().catalog(), local_)),
+      warm_(executor, content.source(), pins_,
+            [&core](const Digest& digest) { return storage_of(core.distributor(), digest); }) {}
+
+void CacheJobs::recover() {
+  auto recovered = store_.files().recover();
+  if (!recovered) throw StartError(1, "cannot read the store: " + recovered.error().message());
+  const std::size_t blobs = recovered->blobs.size();
+  const std::size_t partials = recovered->partials.size();
+  recovery_ = restore_catalog(core_.now(), *std::move(recovered), core_.distributor(),
+                              [this](const std::vector<Digest>& pinned) { pins_.load(pinned); });
+  if (blobs + partials > 0)
+    spdlog::info("store holds {} blobs and {} partial downloads", blobs, partials);
+}
+
+void CacheJobs::start(Duration scrub_period) {
+  RecoveryWork work = std::exchange(recovery_, {});
+  // A period of 1 ns makes this a scrub without pauses, which `waggle verify` may replace.
+  if (!work.unproven.empty()) (void)verify_.start(std::move(work.unproven), Duration{1});
+  if (scrub_period > Duration::zero())
+    asio::co_spawn(executor_, scrub(scrub_period), asio::detached);
+  core_.distributor().disk_free(core_.now(), store_.free_bytes());
+  for (const auto& key : work.uncommitted) (void)core_.distributor().open(core_.now(), key);
+}
+
+void CacheJobs::upkeep() {
+  local_.sweep();
+  pins_.restore();
+  if (!store_.measure_free_space()) return;
+  core_.distributor().disk_free(core_.now(), store_.free_bytes());
+  core_.pump();
+}
+
+// One pass per period. The pass begins late, because a node is busy right after its start.
+asio::awaitable<void> CacheJobs::scrub(Duration period) {
+  asio::steady_timer timer(executor_);
+  for (;;) {
+    timer.expires_after(period / 10);
+    if (const auto [stopped] = co_await timer.async_wait(no_throw); stopped) co_return;
+    (void)verify_.start({}, period * 8 / 10);
+    timer.expires_after(period * 9 / 10);
+    if (const auto [stopped] = co_await timer.async_wait(no_throw); stopped) co_return;
+  }
+}
+
+ops::CacheChange CacheJobs::remove_blob(const Digest& digest) {
+  const auto freed = core_.distributor().remove(core_.now(), digest);
+  core_.pump();
+  if (freed) {
+    drop_pins(digest);
+    return {{}, *freed};
+  }
+  const bool is_containerds = core_.distributor().other_store().contains(digest);
+  return {is_containerds ? "it lies in containerd's store: remove the image there"
+                         : "no copy of it is here, or it is being downloaded",
+          0};
+}
+
+ops::CacheChange CacheJobs::collect_garbage() {
+  const std::uint64_t freed = core_.distributor().collect_garbage(core_.now());
+  core_.pump();
+  return {{}, freed};
+}
+
+std::string CacheJobs::start_verify(std::string_view digest) {
+  std::vector<VerifyDriver::Blob> blobs;
+  if (!digest.empty()) {
+    blobs.push_back({*Digest::parse(digest), 0});
+    if (core_.distributor().catalog().find_blob(blobs.front().digest) == nullptr)
+      return "no complete copy of it is in waggle's store";
+  }
+  return verify_.start(std::move(blobs), Duration::zero()) ? "" : "another check is under way";
+}
+
+std::string CacheJobs::start_warm(std::string_view image, bool pin) {
+  return start_image_job(image, pin ? WarmDriver::Mode::fetch_and_pin : WarmDriver::Mode::fetch);
+}
+
+std::string CacheJobs::unpin(std::string_view image_or_digest) {
+  if (const auto digest = Digest::parse(image_or_digest)) {
+    drop_pins(*digest);
+    return {};
+  }
+  return start_image_job(image_or_digest, WarmDriver::Mode::unpin);
+}
+
+std::string CacheJobs::start_image_job(std::string_view image, WarmDriver::Mode mode) {
+  const auto name = mirror::ImageName::parse(image);
+  if (!name) return "'" + std::string(image) + "' is no image name";
+  return warm_.start(std::string(image), *name, mode) ? "" : "too many images are being fetched";
+}
+
+void CacheJobs::drop_pins(const Digest& digest) {
+  pins_.change([&](cache::PinTable& table) { table.remove_blob(digest); });
+  pins_.save();
+}
+
+}  // namespace waggle::node

@@ -1,0 +1,76 @@
+// Connects the hint and Kubernetes drivers to the core.
+#include "node/join/discovery_driver.hpp"
+
+#include "base/io/async_driver.hpp"
+#include "node/config/core_config.hpp"
+#include "node/core_loop_driver.hpp"
+#include "node/join/address_driver.hpp"
+#include "ops/metrics.hpp"
+
+#include <boost/asio/co_spawn.hpp>
+#include <boost/asio/detached.hpp>
+#include <boost/asio/steady_timer.hpp>
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+namespace waggle::node {
+namespace {
+
+namespace asio = boost::asio;
+
+constexpr Duration kubernetes_interval = std::chrono::seconds(1);
+/// Pods that start together appear behind their service's name one by one. During this time a name
+/// that resolves to this node only does not show that the node is meant to be alone.
+constexpr Duration names_settle_time = std::chrono::seconds(10);
+
+}  // namespace
+
+Discovery::Discovery(const asio::any_io_executor& executor, const Config& config,
+                     std::uint64_t seed, CoreLoop& core, const ops::Metrics& metrics,
+                     BoundEndpoints bound)
+    : executor_(executor),
+      core_(core),
+      metrics_(metrics),
+      kubernetes_(executor, config.kubernetes, [this] { return is_alone(); }),
+      hints_(executor, join_hints(config), seed, hints_deps(std::move(bound))) {}
+
+void Discovery::start() {
+  hints_.start();
+  if (kubernetes_.has_events()) asio::co_spawn(executor_, report_to_kubernetes(), asio::detached);
+}
+
+bool Discovery::is_alone() const { return core_.distributor().gossip().live().size() <= 1; }
+
+HintsDeps Discovery::hints_deps(BoundEndpoints bound) {
+  HintsDeps deps;
+  deps.now = [this] { return core_.now(); };
+  deps.alone = [this] { return is_alone(); };
+  deps.own = [bound = std::move(bound)] { return own_endpoints(bound()); };
+  deps.apply = [this](HintList list) {
+    core_.distributor().set_hints(core_.now(), std::move(list.endpoints), list.more_expected);
+    core_.pump();
+  };
+  deps.ask_service = [this](const HintQuery& query, auto answer, auto changed) {
+    kubernetes_.ask_service(query, std::move(answer), std::move(changed));
+  };
+  return deps;
+}
+
+asio::awaitable<void> Discovery::report_to_kubernetes() {
+  asio::steady_timer timer(executor_);
+  for (;;) {
+    const gossip::Gossip& gossip = core_.distributor().gossip();
+    const bool names_settle = hints_.has_names() && core_.now() < TimePoint(names_settle_time);
+    kubernetes_.see(core_.now(), {.others = std::max<std::size_t>(gossip.live().size(), 1) - 1,
+                                  .ready = core_.is_ready(),
+                                  .expects_others = gossip.expects_members() || names_settle,
+                                  .from_peers = metrics_.peer_bytes()});
+    timer.expires_after(kubernetes_interval);
+    const auto [stopped] = co_await timer.async_wait(no_throw);
+    if (stopped) co_return;
+  }
+}
+
+}  // namespace waggle::node

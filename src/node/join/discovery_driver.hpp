@@ -1,0 +1,50 @@
+// Finds the cluster: resolves the entries of cluster.join for the core and, in Kubernetes, reports
+// the result as events on the pod.
+#pragma once
+
+#include "node/join/hints_driver.hpp"
+#include "node/join/kubernetes_driver.hpp"
+
+#include <boost/asio/any_io_executor.hpp>
+#include <boost/asio/awaitable.hpp>
+
+#include <cstdint>
+#include <functional>
+#include <vector>
+
+namespace waggle::ops {
+class Metrics;
+}
+
+namespace waggle::node {
+
+class CoreLoop;
+
+/// All calls on the executor's thread.
+class Discovery {
+ public:
+  using BoundEndpoints = std::function<std::vector<Endpoint>()>;
+
+  /// @param seed  for the jitter of name lookups
+  /// @param core, metrics  must outlive the object
+  /// @param bound  returns where the cluster's sockets are bound at the moment
+  Discovery(const boost::asio::any_io_executor& executor, const Config& config, std::uint64_t seed,
+            CoreLoop& core, const ops::Metrics& metrics, BoundEndpoints bound);
+
+  void start();
+  /// Periodic work: a node that finds itself alone resolves its join names at once.
+  void upkeep() { hints_.note_members(); }
+
+ private:
+  [[nodiscard]] bool is_alone() const;
+  [[nodiscard]] HintsDeps hints_deps(BoundEndpoints bound);
+  boost::asio::awaitable<void> report_to_kubernetes();
+
+  boost::asio::any_io_executor executor_;
+  CoreLoop& core_;
+  const ops::Metrics& metrics_;
+  KubernetesDriver kubernetes_;
+  HintsDriver hints_;
+};
+
+}  // namespace waggle::node

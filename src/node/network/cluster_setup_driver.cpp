@@ -1,0 +1,33 @@
+// Resolves key files, bind entries and advertised addresses.
+#include "node/network/cluster_setup_driver.hpp"
+
+#include "node/config/core_config.hpp"
+#include "node/config/settings_driver.hpp"
+#include "node/join/address_driver.hpp"
+#include "node/system/state_files_driver.hpp"
+
+#include <utility>
+
+namespace waggle::node {
+
+ClusterSetup resolve_cluster_setup(const ConfigResult& config) {
+  const Config::Cluster& cluster = config.config.cluster;
+  KeyRing keys = load_keys(cluster.key_files, config.place_of("cluster.key_files"));
+  const std::vector<Endpoint> bound = bind_endpoints(config, "cluster.bind", cluster.bind);
+  const std::vector<JoinHint> hints = join_hints(config.config);
+  std::vector<Endpoint> groups = multicast_groups(hints, cluster.broadcast == "multicast", bound);
+  AddressWatch::Settings watch;
+  watch.bind = cluster.bind;
+  for (const JoinHint& hint : hints) {
+    if (hint.kind == JoinHint::Kind::address || hint.kind == JoinHint::Kind::multicast)
+      watch.hints.push_back(hint.endpoint);
+  }
+  for (const auto& entry : cluster.advertise) {
+    const auto endpoint = Endpoint::parse(entry);
+    if (!endpoint) fail_key(config, "cluster.advertise", "'" + entry + "' is not address:port");
+    watch.advertise.push_back(*endpoint);
+  }
+  return {std::move(keys), bound, std::move(groups), AddressWatch(std::move(watch), bound)};
+}
+
+}  // namespace waggle::node

@@ -1,0 +1,147 @@
+// Opens the cluster's sockets, and opens them again when the machine's addresses change.
+#include "node/network/peer_network_driver.hpp"
+
+#include "base/io/async_driver.hpp"
+#include "gossip/io/udp_driver.hpp"
+#include "node/admin/status_views.hpp"
+#include "node/core_loop_driver.hpp"
+#include "node/error.hpp"
+#include "node/join/address_driver.hpp"
+
+#include <spdlog/spdlog.h>
+#include <boost/asio/co_spawn.hpp>
+#include <boost/asio/detached.hpp>
+#include <boost/asio/steady_timer.hpp>
+
+#include <string>
+#include <utility>
+
+namespace waggle::node {
+
+namespace asio = boost::asio;
+
+PeerNetwork::PeerNetwork(const asio::any_io_executor& executor, ClusterSetup setup,
+                         const TransferLinks::Deps& deps)
+    : executor_(executor),
+      core_(deps.core),
+      self_(deps.identity.node_id()),
+      keys_(std::move(setup.keys)),
+      bound_(std::move(setup.bound)),
+      gossip_groups_(std::move(setup.gossip_groups)),
+      addresses_(std::move(setup.addresses)),
+      links_(executor, deps) {
+  if (const auto opened = open_gossip_sockets(); !opened)
+    throw StartError(1, "cannot bind gossip (cluster.bind): " + opened.error().message());
+  if (const auto opened = links_.listen(bound_, keys_); !opened)
+    throw StartError(1, "cannot bind transfer (cluster.bind): " + opened.error().message());
+  links_.join_multicast(bound_, keys_);
+}
+
+PeerNetwork::~PeerNetwork() = default;
+
+void PeerNetwork::start() { asio::co_spawn(executor_, follow_addresses(), asio::detached); }
+
+void PeerNetwork::upkeep() {
+  links_.expire_early_frames();
+  log_versions();
+}
+
+void PeerNetwork::send(const gossip::Transmit& transmit) {
+  udp_->send(transmit.to, transmit.datagram);
+}
+
+void PeerNetwork::execute(const ReportClone& report) const {
+  const gossip::CloneSeen& seen = report.seen;
+  const gossip::Gossip& gossip = core_.distributor().gossip();
+  spdlog::error(
+      "{} has its identity twice: at {} and at {}{}; on one of them stop waggled, remove "
+      "node.data_dir/identity and start it again (a cloned disk image?)",
+      seen.id == self_ ? "this node" : "member " + member_name(gossip, seen.id),
+      seen.at.to_string(), seen.other.to_string(),
+      seen.other_name.empty() ? "" : " (" + seen.other_name + ")");
+}
+
+void PeerNetwork::set_keys(const KeyRing& keys) {
+  const KeyNames names = names_of(keys);
+  if (names != key_names()) {
+    spdlog::info("cluster keys: {} seals{}", waggle::to_text(names.seals),
+                 names.opens == 0 ? "" : ", " + waggle::to_text(names.opens) + " opens");
+    keys_changed_at_ = core_.now();
+  }
+  keys_ = keys;
+  core_.distributor().set_keys(core_.now(), keys);
+  links_.set_keys(keys);
+  core_.pump();
+}
+
+Result<void> PeerNetwork::open_gossip_sockets() {
+  udp_ = std::make_unique<gossip::UdpDriver>(
+      executor_, bound_,
+      [this](const Endpoint& from, ByteView datagram) {
+        core_.distributor().handle_datagram(core_.now(), from, datagram);
+        core_.pump();
+      },
+      [](const Endpoint& to) { return local_address_towards(to, 0); });
+  if (const auto opened = udp_->start(); !opened) return opened;
+  if (gossip_groups_.empty()) return {};
+  if (const auto joined = udp_->join(gossip_groups_, multicast_interfaces(bound_)); !joined) {
+    spdlog::warn("multicast group {}: {}", gossip_groups_.front().to_string(),
+                 joined.error().message());
+  }
+  return {};
+}
+
+asio::awaitable<void> PeerNetwork::follow_addresses() {
+  asio::steady_timer timer(executor_);
+  boost::system::error_code logged;
+  for (;;) {
+    timer.expires_after(AddressWatch::interval);
+    const auto [stopped] = co_await timer.async_wait(no_throw);
+    if (stopped || core_.is_draining()) co_return;
+    const auto change = addresses_.poll();
+    if (!change) continue;
+    // A new IPv6 address cannot be bound until duplicate address detection has passed.
+    const auto error = change_addresses(*change).error();
+    if (std::exchange(logged, error) != error && error)
+      spdlog::warn("cannot bind the new addresses of cluster.bind: {}; retrying", error.message());
+  }
+}
+
+Result<void> PeerNetwork::change_addresses(const AddressWatch::Change& change) {
+  if (change.reopen) {
+    const auto before = std::exchange(bound_, change.addresses.bound);
+    // Gossip first: if it fails, the old sockets come back and no session is lost.
+    if (const auto opened = open_gossip_sockets(); !opened) {
+      bound_ = before;
+      (void)open_gossip_sockets();
+      return opened;
+    }
+    const auto listening = links_.listen(bound_, keys_);
+    core_.distributor().sessions_reset(core_.now());
+    core_.pump();
+    if (!listening) return listening;
+  }
+  std::string text;
+  for (const Endpoint& endpoint : change.addresses.advertised)
+    text += (text.empty() ? "" : ", ") + endpoint.to_string();
+  spdlog::info("this machine's addresses changed: advertising {}", text);
+  addresses_.accept(change.addresses);
+  core_.distributor().set_advertised(core_.now(), change.addresses.advertised);
+  core_.pump();
+  return {};
+}
+
+void PeerNetwork::log_versions() {
+  const gossip::Gossip& gossip = core_.distributor().gossip();
+  const unsigned version = gossip.cluster_version();
+  const std::size_t incompatible = gossip.stats().incompatible;
+  if (version != std::exchange(logged_version_, version)) {
+    spdlog::info("protocol version {} is what every member speaks", version);
+  }
+  if (incompatible > std::exchange(logged_incompatible_, incompatible)) {
+    spdlog::warn("{} members share no protocol version with this node: they are only probed",
+                 incompatible);
+  }
+}
+
+}  // namespace waggle::node

@@ -1,0 +1,255 @@
+// The callbacks of the TCP and multicast drivers, and the commands that send through them.
+#include "node/network/transfer_links_driver.hpp"
+
+#include "node/blobs/local_blobs_driver.hpp"
+#include "node/blobs/payload_driver.hpp"
+#include "node/config/config.hpp"
+#include "node/content_path_driver.hpp"
+#include "node/core_loop_driver.hpp"
+#include "node/join/address_driver.hpp"
+#include "ops/metrics.hpp"
+#include "transfer/io/multicast_driver.hpp"
+
+#include <spdlog/spdlog.h>
+
+#include <string>
+#include <utility>
+#include <variant>
+
+namespace waggle::node {
+namespace {
+
+/// With at most this many workers, sessions encrypt and decrypt on the main thread: handing a batch
+/// to a worker and back costs a quarter of encrypting it, and hashing keeps the workers busy.
+constexpr std::size_t workers_for_hashing = 2;
+
+/// A metric label from a bounded set: all system errors share one value.
+std::string reason_label(const boost::system::error_code& error) {
+  return error.category() == transfer::transfer_category() ? error.message() : "connection_lost";
+}
+
+/// True for the ways in which a healthy session ends; these are not logged.
+bool is_ordinary_end(const boost::system::error_code& error) {
+  return error == transfer::TransferError::closed_by_peer ||
+         error == transfer::TransferError::closed_locally ||
+         error == transfer::TransferError::duplicate_session ||
+         error == transfer::TransferError::session_moved;
+}
+
+transfer::BlockFrame frame_of(const transfer::PayloadHeader& header) {
+  return {header.tag, header.chunk, header.offset, header.length, header.relayed};
+}
+
+transfer::PayloadHeader payload_header_of(const transfer::SendBlock& send) {
+  return {send.tag, send.chunk, send.offset, send.length, send.relayed};
+}
+
+}  // namespace
+
+TransferLinks::TransferLinks(boost::asio::any_io_executor executor, const Deps& deps)
+    : executor_(std::move(executor)),
+      config_(deps.config),
+      identity_(deps.identity),
+      random_(deps.random),
+      core_(deps.core),
+      content_(deps.content),
+      metrics_(deps.metrics) {
+  set_rates(config_);
+}
+
+TransferLinks::~TransferLinks() = default;
+
+Result<void> TransferLinks::listen(const std::vector<Endpoint>& bound, const KeyRing& keys) {
+  transfer::TcpConfig tcp;
+  tcp.bind = bound;
+  tcp.cluster_name = config_.cluster.name;
+  if (content_.worker_count() > workers_for_hashing) tcp.workers = content_.payload().workers();
+  tcp.upload = upload_;
+  tcp.download = download_;
+  tcp.dscp = static_cast<std::uint8_t>(config_.transfer.dscp);
+  transfer::TcpCallbacks callbacks = session_callbacks();
+  add_payload_callbacks(callbacks);
+  if (tcp_) tcp_->stop();
+  tcp_ = std::make_unique<transfer::TcpDriver>(executor_, tcp, keys, identity_, random_,
+                                               std::move(callbacks));
+  return tcp_->start();
+}
+
+void TransferLinks::join_multicast(const std::vector<Endpoint>& bound, const KeyRing& keys) {
+  const std::string& text = config_.transfer.multicast;
+  if (text.empty()) return;
+  transfer::MulticastConfig group;
+  group.group = std::get<JoinHint>(parse_join_hint("multicast:" + text)).endpoint;
+  group.cluster_name = config_.cluster.name;
+  group.upload = upload_;
+  const auto interface = multicast_interface_for(group.group, bound);
+  if (!interface) {
+    return spdlog::warn("transfer.multicast: no interface carries {}: not used", text);
+  }
+  group.interface = *interface;
+  transfer::MulticastCallbacks callbacks;
+  callbacks.on_control = [this](const NodeId& sender, ByteView message) {
+    core_.distributor().handle_group(core_.now(), sender, message);
+    core_.pump();
+  };
+  callbacks.on_payload = [this](const NodeId& sender, const transfer::PayloadHeader& header,
+                                ByteView data) { receive_multicast(sender, header, data); };
+  callbacks.on_payload_sent = [this](const transfer::PayloadHeader& header) {
+    payload_left(transfer::group_session, header);
+    core_.pump();  // the queue has room for the next frame
+  };
+  auto driver = std::make_unique<transfer::MulticastDriver>(
+      executor_, group, keys, identity_.node_id(), random_, std::move(callbacks));
+  if (const auto opened = driver->start(); !opened) {
+    return spdlog::warn("transfer.multicast: cannot join {}: {}", text, opened.error().message());
+  }
+  multicast_ = std::move(driver);
+  core_.distributor().exchange().group_opened(core_.now());
+}
+
+void TransferLinks::execute(Dial& dial) { tcp_->dial(dial.node, std::move(dial.endpoints)); }
+
+void TransferLinks::execute(transfer::SendControl& send) {
+  if (send.session == transfer::group_session)
+    return multicast_->send_control(std::move(send.message));
+  tcp_->send_control(send.session, std::move(send.message));
+}
+
+void TransferLinks::execute(const transfer::SendBlock& send) {
+  if (send.swarm || send.source) return send_block(send);
+  // A block of a complete blob is sent only after its chunk has been checked on disk.
+  content_.local_blobs().check_chunk(send.digest, send.chunk, [this, send](bool is_sound) {
+    if (is_sound) return send_block(send);
+    payload_left(send.session, payload_header_of(send));
+    core_.distributor().reject_requests(send.session, send.tag);
+    core_.pump();
+  });
+}
+
+void TransferLinks::execute(const transfer::RecallBlocks& recall) {
+  std::size_t recalled = tcp_->recall_payload(recall.session, recall.tag, recall.chunk);
+  for (; recalled > 0; --recalled)
+    core_.distributor().exchange().block_sent(core_.now(), recall.session);
+}
+
+void TransferLinks::execute(const transfer::CloseSession& close) {
+  spdlog::debug("closing session {}: {}", to_value(close.session), close.reason);
+  tcp_->close(close.session);
+}
+
+void TransferLinks::set_keys(const KeyRing& keys) {
+  tcp_->set_keys(keys);
+  if (multicast_) multicast_->set_keys(keys);
+}
+
+void TransferLinks::set_rates(const Config& config) {
+  upload_->set(config.transfer.max_upload);
+  download_->set(config.transfer.max_download);
+}
+
+void TransferLinks::expire_early_frames() { early_frames_.expire(core_.now()); }
+
+transfer::TcpCallbacks TransferLinks::session_callbacks() {
+  transfer::TcpCallbacks callbacks;
+  callbacks.on_session_open = [this](SessionId session, const NodeId& peer, bool,
+                                     const Endpoint& remote) {
+    metrics_.count_handshake("ok");
+    core_.distributor().session_opened(core_.now(), session, peer, remote);
+    core_.pump();
+  };
+  callbacks.on_dial_failed = [this](const NodeId& peer, boost::system::error_code error) {
+    spdlog::debug("dialling {} failed: {}", peer.short_string(), error.message());
+    core_.distributor().dial_failed(core_.now(), peer);
+    core_.pump();
+  };
+  callbacks.on_session_closed = [this](SessionId session, const NodeId& peer,
+                                       boost::system::error_code error) {
+    metrics_.count_session_closed(reason_label(error));
+    if (!is_ordinary_end(error)) {
+      if (const auto more = log_limiter_.admit(core_.now(), LogSite::session)) {
+        spdlog::info("session with {} ended: {}{}", peer.short_string(), error.message(),
+                     suppressed_note(*more));
+      }
+    }
+    core_.distributor().session_closed(core_.now(), session);
+    core_.pump();
+  };
+  callbacks.on_control = [this](SessionId session, const Bytes& message) {
+    core_.distributor().handle_control(core_.now(), session, message);
+    core_.pump();
+  };
+  callbacks.on_handshake_failed = [this](boost::system::error_code error, bool outgoing) {
+    metrics_.count_handshake(reason_label(error));
+    if (error == transfer::TransferError::duplicate_session) return;  // the peer's dial won
+    if (const auto more = log_limiter_.admit(core_.now(), LogSite::handshake)) {
+      spdlog::info("{} connection refused: {}{}", outgoing ? "outgoing" : "incoming",
+                   error.message(), suppressed_note(*more));
+    }
+  };
+  return callbacks;
+}
+
+void TransferLinks::add_payload_callbacks(transfer::TcpCallbacks& callbacks) {
+  callbacks.payload_place = [this](SessionId session, const transfer::PayloadHeader& header) {
+    const auto place = core_.distributor().exchange().place_ahead(session, frame_of(header));
+    if (!place) return MutableByteView{};
+    return content_.payload().block_place(place->swarm, header.chunk, place->source, header.offset,
+                                          header.length);
+  };
+  callbacks.on_payload = [this](SessionId session, const transfer::PayloadHeader& header,
+                                ByteView data) { receive_payload(session, header, data); };
+  callbacks.on_payload_sent = [this](SessionId session, const transfer::PayloadHeader& header) {
+    payload_left(session, header);
+  };
+  callbacks.on_payload_unavailable = [this](SessionId session,
+                                            const transfer::PayloadHeader& header,
+                                            boost::system::error_code error) {
+    if (const auto more = log_limiter_.admit(core_.now(), LogSite::unreadable_block)) {
+      spdlog::warn("cannot read a block of chunk {} to send it: {}{}", to_value(header.chunk),
+                   error.message(), suppressed_note(*more));
+    }
+    payload_left(session, header);
+  };
+}
+
+void TransferLinks::send_block(const transfer::SendBlock& send) {
+  const transfer::PayloadHeader header = payload_header_of(send);
+  transfer::PayloadSource source = content_.payload().block_source(send);
+  if (send.session == transfer::group_session)
+    return multicast_->send_payload(header, std::move(source), send.gently);
+  tcp_->send_payload(send.session, header, std::move(source));
+}
+
+bool TransferLinks::receive_payload(SessionId session, const transfer::PayloadHeader& header,
+                                    ByteView data) {
+  const transfer::BlockFrame frame = frame_of(header);
+  bool is_wanted = false;
+  core_.input([&](TimePoint at, transfer::Exchange& exchange) {
+    const auto buffer = exchange.block_received(at, session, frame);
+    is_wanted = buffer.has_value();
+    if (!is_wanted) return;
+    if (buffer->is_near_end) tcp_->read_at_once();
+    content_.payload().receive_block(buffer->swarm, header.chunk, buffer->source,
+                                     header.offset + buffer->skip, data.subspan(buffer->skip));
+  });
+  return is_wanted;
+}
+
+void TransferLinks::receive_multicast(const NodeId& sender, const transfer::PayloadHeader& header,
+                                      ByteView data) {
+  if (!core_.distributor().exchange().hears(core_.now(), sender)) return;
+  if (!receive_payload(transfer::group_session, header, data))
+    return early_frames_.keep(core_.now(), header, data);
+  for (const auto& early : early_frames_.begin(core_.now(), header.tag))
+    receive_payload(transfer::group_session, early.header, early.data);
+}
+
+void TransferLinks::payload_left(SessionId session, const transfer::PayloadHeader& header) {
+  // On a session these inputs only update counters and produce no command, so no pump follows.
+  transfer::Exchange& exchange = core_.distributor().exchange();
+  if (!header.relayed) return exchange.block_sent(core_.now(), session);
+  exchange.relay_sent(core_.now(), session, header.length);
+  content_.relay_moved();
+}
+
+}  // namespace waggle::node

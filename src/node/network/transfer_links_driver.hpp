@@ -1,0 +1,96 @@
+// Connects the core to the transfer sockets: TCP sessions and the optional multicast group.
+// Executes the core's send commands and feeds received frames back into it.
+#pragma once
+
+#include "base/rate_limit.hpp"
+#include "node/distributor.hpp"
+#include "node/system/log_limiter.hpp"
+#include "transfer/io/tcp_driver.hpp"
+#include "transfer/multicast/early_frames.hpp"
+
+#include <boost/asio/any_io_executor.hpp>
+
+#include <cstddef>
+#include <memory>
+#include <vector>
+
+namespace waggle::ops {
+class Metrics;
+}
+namespace waggle::transfer {
+class MulticastDriver;
+}
+
+namespace waggle::node {
+
+struct Config;
+class ContentPath;
+class CoreLoop;
+
+/// All calls on the executor's thread. Everything but set_rates() needs a prior listen().
+class TransferLinks {
+ public:
+  /// All must outlive the object.
+  struct Deps {
+    const Config& config;
+    const Identity& identity;
+    RandomSource& random;
+    CoreLoop& core;
+    ContentPath& content;
+    ops::Metrics& metrics;
+  };
+
+  TransferLinks(boost::asio::any_io_executor executor, const Deps& deps);
+  ~TransferLinks();
+
+  /// Listens for sessions on `bound`. A second call closes all sessions without telling the core.
+  /// @return the system's error if an address cannot be bound
+  [[nodiscard]] Result<void> listen(const std::vector<Endpoint>& bound, const KeyRing& keys);
+  /// Joins the group of transfer.multicast, if one is configured. A failure is logged, and all data
+  /// then travels on sessions.
+  void join_multicast(const std::vector<Endpoint>& bound, const KeyRing& keys);
+
+  void execute(Dial& dial);
+  void execute(transfer::SendControl& send);
+  void execute(const transfer::SendBlock& send);
+  void execute(const transfer::RecallBlocks& recall);
+  void execute(const transfer::CloseSession& close);
+
+  void set_keys(const KeyRing& keys);
+  /// Applies transfer.max_upload and transfer.max_download of `config`.
+  void set_rates(const Config& config);
+  /// Drops buffered multicast frames that no download has claimed in time.
+  void expire_early_frames();
+
+  [[nodiscard]] transfer::TcpDriver& tcp() { return *tcp_; }
+  /// Fetches from upstream count against the same limit.
+  [[nodiscard]] const std::shared_ptr<RateLimit>& download_limit() const { return download_; }
+
+ private:
+  [[nodiscard]] transfer::TcpCallbacks session_callbacks();
+  void add_payload_callbacks(transfer::TcpCallbacks& callbacks);
+  void send_block(const transfer::SendBlock& send);
+  /// Returns false if no download wants the frame.
+  bool receive_payload(SessionId session, const transfer::PayloadHeader& header, ByteView data);
+  void receive_multicast(const NodeId& sender, const transfer::PayloadHeader& header,
+                         ByteView data);
+  /// Tells the core that a frame left the send queue: handed to the kernel, or dropped.
+  void payload_left(SessionId session, const transfer::PayloadHeader& header);
+
+  boost::asio::any_io_executor executor_;
+  const Config& config_;
+  const Identity& identity_;
+  RandomSource& random_;
+  CoreLoop& core_;
+  ContentPath& content_;
+  ops::Metrics& metrics_;
+  LogLimiter log_limiter_;
+  /// Shared with sessions and fetches, which may outlive this object for a moment.
+  std::shared_ptr<RateLimit> upload_ = std::make_shared<RateLimit>();
+  std::shared_ptr<RateLimit> download_ = std::make_shared<RateLimit>();
+  transfer::EarlyFrames early_frames_;
+  std::unique_ptr<transfer::MulticastDriver> multicast_;  ///< null unless the group was joined
+  std::unique_ptr<transfer::TcpDriver> tcp_;
+};
+
+}  // namespace waggle::node

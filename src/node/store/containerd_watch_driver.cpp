@@ -1,0 +1,79 @@
+// Passes changes in containerd's content store and image list on to the core and the content path.
+#include "node/store/containerd_watch_driver.hpp"
+
+#include "base/crypto/sha256.hpp"
+#include "cache/io/content_store_driver.hpp"
+#include "node/blobs/payload_driver.hpp"
+#include "node/config/config.hpp"
+#include "node/content_path_driver.hpp"
+#include "node/core_loop_driver.hpp"
+#include "node/names/image_names_driver.hpp"
+
+#include <spdlog/spdlog.h>
+
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace waggle::node {
+
+ContainerdWatch::ContainerdWatch(const boost::asio::any_io_executor& executor, const Config& config,
+                                 CoreLoop& core, cache::StoreDriver& store, ContentPath& content)
+    : core_(core), store_(store), content_(content) {
+  if (!config.cache.containerd_content_store.empty()) watch_content_store(executor, config);
+  if (!config.cache.containerd_images.empty()) watch_image_names(executor, config);
+}
+
+ContainerdWatch::~ContainerdWatch() = default;
+
+void ContainerdWatch::watch_content_store(const boost::asio::any_io_executor& executor,
+                                          const Config& config) {
+  const std::string& root = config.cache.containerd_content_store;
+  cache::ContentStoreDriver::Callbacks callbacks;
+  callbacks.found = [this](const Digest& digest, std::uint64_t size) { blob_found(digest, size); };
+  callbacks.lost = [this](const Digest& digest) { blob_lost(digest); };
+  callbacks.state = [root](const std::string& problem) {
+    if (problem.empty()) return spdlog::info("sharing what lies in {}", root);
+    spdlog::warn("cannot share containerd's content in {}: {}", root, problem);
+  };
+  content_store_ = std::make_unique<cache::ContentStoreDriver>(
+      executor, content_.payload().workers(), root, std::move(callbacks));
+  content_store_->start();
+}
+
+void ContainerdWatch::watch_image_names(const boost::asio::any_io_executor& executor,
+                                        const Config& config) {
+  const std::string& socket = config.cache.containerd_images;
+  ImageNamesDriver::Callbacks callbacks;
+  callbacks.images = [this](const std::vector<NamedImage>& images) {
+    content_.set_image_names(images);
+  };
+  callbacks.state = [socket](const std::string& problem) {
+    if (problem.empty()) return spdlog::info("names of images come from {}", socket);
+    spdlog::warn("cannot ask {} for names of images: {}", socket, problem);
+  };
+  image_names_ = make_image_names_driver(executor, socket, config.cache.containerd_namespace,
+                                         std::move(callbacks));
+  if (!image_names_)
+    spdlog::warn("cache.containerd.images: this build cannot ask containerd (no gRPC): left out");
+}
+
+void ContainerdWatch::blob_found(const Digest& digest, std::uint64_t size) {
+  // Without a proven size, only one thing can be checked: exactly one digest has an empty blob.
+  const auto proven = store_.proven_size(digest);
+  if (proven ? size != *proven : (size == 0) != (digest == sha256_of({}))) {
+    return spdlog::error(
+        "blob {} has the wrong size in containerd's store; not serving it from there",
+        digest.to_string());
+  }
+  core_.distributor().other_store_found(core_.now(), digest, size);
+  core_.pump();
+}
+
+void ContainerdWatch::blob_lost(const Digest& digest) {
+  content_.payload().forget_blob(digest);
+  core_.distributor().other_store_lost(core_.now(), digest);
+  core_.pump();
+}
+
+}  // namespace waggle::node

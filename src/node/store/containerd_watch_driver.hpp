@@ -1,0 +1,46 @@
+// Follows containerd on this machine: shares the blobs of its content store with the cluster, and
+// learns tags from its image list.
+#pragma once
+
+#include "base/digest.hpp"
+
+#include <boost/asio/any_io_executor.hpp>
+
+#include <cstdint>
+#include <memory>
+
+namespace waggle::cache {
+class ContentStoreDriver;
+class StoreDriver;
+}  // namespace waggle::cache
+
+namespace waggle::node {
+
+class ContentPath;
+class CoreLoop;
+class ImageNamesDriver;
+struct Config;
+
+/// Each of the two sources is followed only if it is configured. All calls on the executor's
+/// thread.
+class ContainerdWatch {
+ public:
+  /// Starts at once. @param core, store, content  must outlive the object
+  ContainerdWatch(const boost::asio::any_io_executor& executor, const Config& config,
+                  CoreLoop& core, cache::StoreDriver& store, ContentPath& content);
+  ~ContainerdWatch();
+
+ private:
+  void watch_content_store(const boost::asio::any_io_executor& executor, const Config& config);
+  void watch_image_names(const boost::asio::any_io_executor& executor, const Config& config);
+  void blob_found(const Digest& digest, std::uint64_t size);
+  void blob_lost(const Digest& digest);
+
+  CoreLoop& core_;
+  cache::StoreDriver& store_;
+  ContentPath& content_;
+  std::unique_ptr<ImageNamesDriver> image_names_;
+  std::unique_ptr<cache::ContentStoreDriver> content_store_;
+};
+
+}  // namespace waggle::node

@@ -1,0 +1,108 @@
+// Signal handling and the steps of a drain.
+#include "node/system/lifecycle_driver.hpp"
+
+#include "base/io/async_driver.hpp"
+#include "node/content_path_driver.hpp"
+#include "node/core_loop_driver.hpp"
+#include "node/network/peer_network_driver.hpp"
+#include "node/system/notify_driver.hpp"
+
+#include <spdlog/spdlog.h>
+#include <boost/asio/co_spawn.hpp>
+#include <boost/asio/detached.hpp>
+#include <boost/asio/steady_timer.hpp>
+
+#include <chrono>
+#include <csignal>
+#include <utility>
+
+namespace waggle::node {
+namespace {
+
+namespace asio = boost::asio;
+
+/// Lets the kernel send the departure message and the last blocks for peers.
+constexpr Duration leave_time = std::chrono::milliseconds(300);
+
+}  // namespace
+
+Lifecycle::Lifecycle(const asio::any_io_executor& executor, DrainPlan plan, CoreLoop& core,
+                     ContentPath& content, PeerNetwork& network, Callbacks callbacks)
+    : executor_(executor),
+      plan_(plan),
+      core_(core),
+      content_(content),
+      network_(network),
+      callbacks_(std::move(callbacks)),
+      signals_(executor) {}
+
+void Lifecycle::catch_signals() {
+  signals_.add(SIGTERM);
+  signals_.add(SIGINT);
+  signals_.add(SIGHUP);
+}
+
+void Lifecycle::start() {
+  if (const auto interval = watchdog_interval())
+    asio::co_spawn(executor_, notify_watchdog(*interval), asio::detached);
+  asio::co_spawn(executor_, handle_signals(), asio::detached);
+}
+
+void Lifecycle::drain() {
+  if (core_.is_draining()) return;
+  core_.set_draining();
+  asio::co_spawn(executor_, shut_down(), asio::detached);
+}
+
+asio::awaitable<void> Lifecycle::notify_watchdog(Duration interval) {
+  asio::steady_timer timer(executor_);
+  for (;;) {
+    timer.expires_after(interval);
+    const auto [stopped] = co_await timer.async_wait(no_throw);
+    if (stopped) co_return;
+    notify_service_manager("WATCHDOG=1");
+  }
+}
+
+asio::awaitable<void> Lifecycle::handle_signals() {
+  for (;;) {
+    const auto [error, signal] = co_await signals_.async_wait(no_throw);
+    if (error) co_return;
+    if (signal == SIGHUP) {
+      callbacks_.reload();
+    } else if (core_.is_draining()) {
+      spdlog::warn("second signal: leaving at once");
+      callbacks_.exit_at_once();
+    } else {
+      drain();
+    }
+  }
+}
+
+asio::awaitable<void> Lifecycle::wait_for_readers() {
+  asio::steady_timer timer(executor_);
+  ReaderWait wait(core_.now());
+  while (wait.keep_waiting(core_.now(), content_.open_readers())) {
+    timer.expires_after(ReaderWait::poll_interval);
+    (void)co_await timer.async_wait(no_throw);
+  }
+}
+
+asio::awaitable<void> Lifecycle::shut_down() {
+  spdlog::info("draining");
+  notify_service_manager("STOPPING=1");
+  if (plan_.finishes_readers) content_.refuse_new_downloads();
+  core_.distributor().drain(core_.now());
+  core_.pump();
+  if (plan_.finishes_readers) co_await wait_for_readers();
+  co_await content_.stop(plan_.response_grace);
+  core_.distributor().leave(core_.now());
+  core_.pump();
+  asio::steady_timer timer(executor_, leave_time);
+  (void)co_await timer.async_wait(no_throw);
+  network_.close_sessions();
+  spdlog::info("left the cluster");
+  callbacks_.drained();
+}
+
+}  // namespace waggle::node

@@ -1,0 +1,69 @@
+// Binding, holding back and adopting listening sockets.
+#include "node/system/listeners_driver.hpp"
+
+#include "base/io/async_driver.hpp"
+#include "http/server/http_server_driver.hpp"
+#include "node/config/settings_driver.hpp"
+#include "node/error.hpp"
+
+#include <spdlog/spdlog.h>
+#include <boost/asio/co_spawn.hpp>
+#include <boost/asio/detached.hpp>
+#include <boost/asio/steady_timer.hpp>
+
+#include <chrono>
+#include <utility>
+
+namespace waggle::node {
+namespace {
+
+namespace asio = boost::asio;
+
+constexpr Duration held_time_max = std::chrono::seconds(3);
+constexpr Duration ready_poll_interval = std::chrono::milliseconds(10);
+
+}  // namespace
+
+void Listeners::listen(mirror::HttpServer& server, const ConfigResult& config, const char* key,
+                       const std::vector<std::string>& entries) {
+  for (const auto& endpoint : bind_endpoints(config, key, entries)) {
+    if (const auto inherited = inherited_.take(endpoint)) {
+      held_.push_back({&server, Descriptor(*inherited)});
+      is_socket_activated_ = true;
+    } else if (const auto bound = server.listen(endpoint); !bound) {
+      throw StartError(1, std::string("cannot bind ") + key + " " + endpoint.to_string() + ": " +
+                              bound.error().message());
+    }
+  }
+}
+
+void Listeners::close_unused() {
+  for (const auto& address : inherited_.unused()) {
+    spdlog::warn(
+        "the service manager passed on {}, which neither mirror.bind nor ops.bind names: closed",
+        address);
+  }
+  inherited_ = {};
+}
+
+void Listeners::start(const asio::any_io_executor& executor, std::function<bool()> is_ready) {
+  if (held_.empty()) return;
+  asio::co_spawn(executor, release_held(executor, std::move(is_ready)), asio::detached);
+}
+
+asio::awaitable<void> Listeners::release_held(asio::any_io_executor executor,
+                                              std::function<bool()> is_ready) {
+  asio::steady_timer timer(executor);
+  const TimePoint deadline = steady_now() + held_time_max;
+  while (!is_ready() && steady_now() < deadline) {
+    timer.expires_after(ready_poll_interval);
+    if (const auto [stopped] = co_await timer.async_wait(no_throw); stopped) co_return;
+  }
+  for (auto& [server, socket] : std::exchange(held_, {})) {
+    if (const auto adopted = server->adopt(socket.release()); !adopted)
+      spdlog::error("cannot use a listening socket of the service manager: {}",
+                    adopted.error().message());
+  }
+}
+
+}  // namespace waggle::node
