@@ -1,29 +1,16 @@
 // Identity, incarnation and keys on disk.
 #include "node/error.hpp"
 #include "node/system/state_files_driver.hpp"
+#include "unit/node/temporary_directory.hpp"
 
 #include <doctest/doctest.h>
 
-#include <cstdlib>
 #include <filesystem>
 #include <string>
 
 using namespace waggle;
 using namespace waggle::node;
-
-namespace {
-
-struct TemporaryDirectory {
-  std::string path;
-  TemporaryDirectory() {
-    std::string pattern = "/tmp/waggle-state-XXXXXX";
-    REQUIRE(mkdtemp(pattern.data()) != nullptr);
-    path = pattern;
-  }
-  ~TemporaryDirectory() { std::filesystem::remove_all(path); }
-};
-
-}  // namespace
+using testing::TemporaryDirectory;
 
 TEST_SUITE("node/state_files") {
   TEST_CASE("the identity is made once and kept; a broken one is never replaced") {
