@@ -1,11 +1,10 @@
 // How many extents are fetched from upstream at once, by all nodes together: of one blob (its
 // registrar counts) and from one host (host_book.hpp). Few: then blobs come nearly in order, for
-// readers and for the running proof; more as long as that makes them come faster. DESIGN section 6,
-// "Pacing".
+// readers and for the running proof; more as long as that makes them come faster.
 #pragma once
 
-#include "base/limits.hpp"
 #include "base/time.hpp"
+#include "transfer/claims/claims_tuning.hpp"
 
 #include <algorithm>
 #include <array>
@@ -18,25 +17,11 @@ namespace waggle::transfer {
 
 class ClaimPace {
  public:
-  static constexpr std::uint32_t first = 2;
-  explicit ClaimPace(std::uint32_t begin = first) : limit_(begin) {}
-  /// A window takes that long. Those that limit() grows by take up to `slow_window` on a slow link,
-  /// until `window_bytes` have come: claimants tell of them in steps, which must not look like a
-  /// rise.
-  static constexpr Duration window = std::chrono::seconds(1), slow_window = std::chrono::seconds(5);
-  static constexpr std::uint64_t window_bytes = 8 * limits::MiB;
-  /// A rate that is higher by less is no rise, nor one by which a further connection brings less
-  /// than this share of what each of the others does: pauses between requests look like that.
-  static constexpr double rise = 1.05;
-  static constexpr double share_min = 0.2;
   static constexpr std::size_t windows_kept = 5;
-  /// One more is tried for so long, and stays if the rate has risen by then.
-  static constexpr Duration trial = std::chrono::milliseconds(1500);
-  /// Between one that brought nothing and the next trial.
-  static constexpr int rest_windows = 30;
-  /// Or so long, where less than this comes [bytes/s]: all that fetch may have narrow links.
-  static constexpr Duration slow_rest = std::chrono::seconds(45);
-  static constexpr double slow_rate = limits::MiB;
+
+  explicit ClaimPace(std::uint32_t begin = ConcurrencyTuning{}.initial_limit,
+                     const ConcurrencyTuning& tuning = {})
+      : tuning_(tuning), limit_(begin), rest_(tuning.first_probe_windows) {}
 
   [[nodiscard]] std::uint32_t limit() const { return limit_; }
   /// How often one more was tried, and whether the last one may still show that it brings more.
@@ -52,12 +37,12 @@ class ClaimPace {
   /// @param is_full  limit() extents are under way, and somebody waits for another
   /// @param under_way  how many are: one that brought nothing may go on all the same
   /// @param links_full  most of those who wait could take no more: a trial is put off, by
-  ///                    `rest_windows` at most, for it may be other traffic that fills the links
+  ///                    `probe_backoff_windows` at most, for other traffic may fill the links
   void update(TimePoint now, std::uint64_t received, bool is_full, std::size_t under_way = 0,
               bool links_full = false) {
     if (!lately_from_ || received == 0) lately_from_ = grows_from_ = told_ = Mark{now, received};
     was_full_ = was_full_ || is_full;
-    if (now - lately_from_->at >= window) {
+    if (now - lately_from_->at >= tuning_.window) {
       std::shift_right(lately_.begin(), lately_.end(), 1);
       lately_.front() = lately_from_->rate({now, received});
       lately_from_ = Mark{now, received};
@@ -67,8 +52,8 @@ class ClaimPace {
     told_ = Mark{now, received};
     // Who begins alone may have a narrow link itself: the second one comes soon in any case.
     const bool is_first = limit_ == 1 && trials_ == 0;
-    const bool is_slow = !is_first && received - grows_from_.bytes < window_bytes;
-    if (now - grows_from_.at < (is_slow ? slow_window : window)) return;
+    const bool is_slow = !is_first && received - grows_from_.bytes < tuning_.window_bytes;
+    if (now - grows_from_.at < (is_slow ? tuning_.slow_window : tuning_.window)) return;
     if (std::exchange(was_full_, false))
       try_more(now, grows_from_.rate(told_), under_way, links_full);
     grows_from_ = told_;
@@ -77,15 +62,16 @@ class ClaimPace {
  private:
   /// @param rate  of the window that ends, in which all places were taken
   void try_more(TimePoint now, double rate, std::size_t under_way, bool links_full) {
-    const double enough = std::max(rise, 1 + share_min / std::max(1.0, limit_ - 1.0));
+    const double enough =
+        std::max(tuning_.probe_gain_min, 1 + tuning_.probe_share_min / std::max(1.0, limit_ - 1.0));
     const bool has_risen = rate > enough * before_;
     if (trial_since_ && !has_risen) {
-      if (now - *trial_since_ < trial) return;
+      if (now - *trial_since_ < tuning_.probe_time) return;
       --limit_;
       trial_since_.reset();
-      rest_ = rest_windows;
+      rest_ = tuning_.probe_backoff_windows;
       rests_since_ = now;
-    } else if (trial_since_ || --rest_ <= (links_full ? -rest_windows : 0) ||
+    } else if (trial_since_ || --rest_ <= (links_full ? -tuning_.probe_backoff_windows : 0) ||
                has_rested(now, rate)) {
       before_ = rate;
       limit_ = std::max(limit_, static_cast<std::uint32_t>(under_way)) + 1;
@@ -95,7 +81,8 @@ class ClaimPace {
   }
 
   [[nodiscard]] bool has_rested(TimePoint now, double rate) const {
-    return rests_since_ && rate < slow_rate && now - *rests_since_ >= slow_rest;
+    return rests_since_ && rate < tuning_.slow_rate &&
+           now - *rests_since_ >= tuning_.slow_probe_backoff;
   }
 
   struct Mark {
@@ -107,6 +94,7 @@ class ClaimPace {
     }
   };
 
+  ConcurrencyTuning tuning_;
   std::uint32_t limit_;
   std::uint32_t trials_ = 0;
   Mark told_{};                                ///< when `received` changed last
@@ -116,7 +104,7 @@ class ClaimPace {
   std::array<double, windows_kept> lately_{};  ///< of the last ones, newest first
   bool was_full_ = false;
   std::optional<TimePoint> trial_since_;  ///< the last one has not shown yet what it brings
-  int rest_ = 2;  ///< windows until the next trial; the first one holds the begin
+  int rest_;  ///< windows until the next trial; the first one holds the begin
   std::optional<TimePoint> rests_since_;  ///< after one that brought nothing
 };
 

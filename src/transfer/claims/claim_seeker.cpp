@@ -2,7 +2,6 @@
 #include "transfer/claims/claim_seeker.hpp"
 
 #include "base/assert.hpp"
-#include "transfer/claims/claim_table.hpp"
 #include "transfer/claims/registrars.hpp"
 
 #include <algorithm>
@@ -106,7 +105,8 @@ void ClaimSeeker::progress(TimePoint now, ExtentIndex extent, std::uint64_t byte
   const auto held = held_.find(extent);
   if (held == held_.end()) return;
   held->second.bytes = std::max(held->second.bytes, bytes);
-  if (!timers_.armed(Timer::progress)) timers_.arm(Timer::progress, now + progress_interval);
+  if (!timers_.armed(Timer::progress))
+    timers_.arm(Timer::progress, now + default_claims_tuning.seeker.progress_interval);
 }
 
 void ClaimSeeker::end_claim(ExtentIndex extent, bool done) {
@@ -164,7 +164,8 @@ void ClaimSeeker::send_progress(TimePoint now) {
   }
   if (!held_.empty() || message.size) send_all(message);
   repeat_done();
-  if (!held_.empty() || !repeats_.empty()) timers_.arm(Timer::progress, now + progress_interval);
+  if (!held_.empty() || !repeats_.empty())
+    timers_.arm(Timer::progress, now + default_claims_tuning.seeker.progress_interval);
 }
 
 void ClaimSeeker::repeat_done() {
@@ -400,7 +401,7 @@ void ClaimSeeker::settle_pending(TimePoint now, bool accept_silence) {
   phase_ = Phase::idle;
   timers_.disarm(Timer::ask);
   if (!held_.empty() && !timers_.armed(Timer::progress))
-    timers_.arm(Timer::progress, now + progress_interval);
+    timers_.arm(Timer::progress, now + default_claims_tuning.seeker.progress_interval);
   if (!lost.extents.empty()) {
     back_off(now);
   } else if (wanting_ && state_.demand > 0) {

@@ -150,7 +150,7 @@ ClaimTable& Claims::Impl::table_of(TimePoint now, const NodeId& from, const Swar
   const auto found = tables.find(tag);
   if (found != tables.end()) return found->second;
   make_room(now, from);
-  return tables.try_emplace(tag, now, from, config.extents_at_first).first->second;
+  return tables.try_emplace(tag, now, from, config.extents_at_first, config.tuning).first->second;
 }
 
 void Claims::Impl::forget(std::map<SwarmTag, ClaimTable>::iterator table) {

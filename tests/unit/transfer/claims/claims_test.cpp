@@ -88,7 +88,8 @@ struct FourExtents {
 
   TimePoint now{1000s};
   NodeId first{{std::byte{1}}}, second{{std::byte{2}}}, third{{std::byte{3}}};
-  ClaimTable table{now, first};
+  std::uint32_t at_first = 2;  ///< extents under way
+  ClaimTable table{now, first, at_first};
 };
 
 std::vector<NodeId> three_registrars() {
@@ -122,8 +123,7 @@ TEST_SUITE("transfer/claims") {
   }
 
   TEST_CASE("who ends an extent goes on with the next, and nobody begins beside it") {
-    FourExtents blob;
-    blob.table = ClaimTable(blob.now, blob.first, 1);
+    FourExtents blob{.at_first = 1};
     REQUIRE(blob.ask(blob.first) + blob.ask(blob.second) == 1);
     std::vector<ClaimTable::Granted> granted;
     for (std::uint64_t quarter = 1; quarter < 8 && granted.empty(); ++quarter) {  // 8 MiB/s
@@ -345,8 +345,8 @@ TEST_SUITE("transfer/claims") {
       int quarters_with_more = 0;
       for (std::uint64_t quarter = 0; quarter < 240; ++quarter) {
         pace.update(TimePoint{quarter * 250ms}, quarter * rate / 4 / step * step, true);
-        CHECK(pace.limit() <= ClaimPace::first + 1);
-        quarters_with_more += pace.limit() > ClaimPace::first ? 1 : 0;
+        CHECK(pace.limit() <= ConcurrencyTuning{}.initial_limit + 1);
+        quarters_with_more += pace.limit() > ConcurrencyTuning{}.initial_limit ? 1 : 0;
       }
       CHECK(quarters_with_more <= 20);  // one more is tried once, for five seconds
     }

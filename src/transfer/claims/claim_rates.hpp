@@ -1,0 +1,60 @@
+// Compares the progress of a blob's claims with what upstream delivers in total, to find the claims
+// that are nearly done and those that are too slow. A part of ClaimTable.
+#pragma once
+
+#include "base/ids.hpp"
+#include "base/time.hpp"
+#include "transfer/claims/claim_pace.hpp"
+#include "transfer/claims/claims_tuning.hpp"
+#include "transfer/claims/extent_claims.hpp"
+#include "transfer/claims/wanter_table.hpp"
+
+#include <cstdint>
+#include <optional>
+
+namespace waggle::transfer {
+
+/// A read-only view of the tables. Every `extent` argument must be claimed.
+class ClaimRates {
+ public:
+  /// All arguments must outlive the view.
+  ClaimRates(const ClaimRateTuning& tuning, const ExtentClaims& claims, const WanterTable& wanters,
+             const ClaimPace& pace)
+      : tuning_(tuning), claims_(claims), wanters_(wanters), pace_(pace) {}
+
+  /// The rate of each claim if all shared upstream equally [bytes/s]; 0: unknown.
+  [[nodiscard]] double fair_rate() const;
+  /// True if the node's next extent may be granted.
+  [[nodiscard]] bool is_nearly_done(ExtentIndex extent) const;
+  /// True if another node would finish the extent far sooner, judged by the claim's mean rate.
+  [[nodiscard]] bool is_slow(TimePoint now, ExtentIndex extent) const;
+  /// True if the claim is slow and also makes a reader wait too long for each chunk.
+  /// @pre the blob's size is known
+  [[nodiscard]] bool blocks_readers(TimePoint now, ExtentIndex extent) const;
+  /// Returns the slow claim that would take longest. This verdict revokes the claim, so it rests on
+  /// the best of several measurements. @pre ExtentClaims::sample() was just called
+  /// @param only_first  considers only the lowest claim, on which readers are blocked, and only if
+  ///                    its node receives the whole blob slowly
+  [[nodiscard]] std::optional<ExtentIndex> slowest(TimePoint now, bool only_first) const;
+
+ private:
+  using Claim = ExtentClaims::Claim;
+
+  /// The time for `bytes` at the fair rate [s]; 0: unknown.
+  [[nodiscard]] double fair_seconds(std::uint64_t bytes) const;
+  /// How long a claim must be observed before its rate counts.
+  [[nodiscard]] Duration measure_time() const;
+  [[nodiscard]] std::uint64_t remaining_bytes(ExtentIndex extent) const;
+  /// Both rates are in bytes per second, and unset while it is too early to tell.
+  [[nodiscard]] std::optional<double> mean_rate(TimePoint now, const Claim& claim) const;
+  [[nodiscard]] std::optional<double> best_rate(TimePoint now, const Claim& claim) const;
+  /// The time for the extent's remainder at `rate` [s], if that is far above the fair time.
+  [[nodiscard]] std::optional<double> slow_seconds(ExtentIndex extent, double rate) const;
+
+  const ClaimRateTuning& tuning_;
+  const ExtentClaims& claims_;
+  const WanterTable& wanters_;
+  const ClaimPace& pace_;
+};
+
+}  // namespace waggle::transfer
