@@ -1,5 +1,5 @@
 // The node's core: joins gossip, exchange and catalog, and routes between them. It decides nothing
-// about any protocol. Sans-IO: NodeDriver runs it on Asio, the simulator on virtual time.
+// about any protocol. Sans-IO: CoreLoop runs it on Asio, the simulator on virtual time.
 #pragma once
 
 #include "base/bytes.hpp"

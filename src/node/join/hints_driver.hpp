@@ -1,5 +1,5 @@
 // Runs the hint book: looks names up on threads of their own, keeps its timer, writes its log
-// lines. Owned by the node driver.
+// lines. Owned by Discovery.
 #pragma once
 
 #include "base/endpoint.hpp"

@@ -1,4 +1,4 @@
-// Keeps the log small when others decide how often something happens. Used by the node driver;
+// Keeps the log small when others decide how often something happens. Used by the drivers;
 // knows no logger.
 #pragma once
 
