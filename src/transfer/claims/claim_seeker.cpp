@@ -5,35 +5,24 @@
 #include "transfer/claims/registrars.hpp"
 
 #include <algorithm>
-#include <array>
 #include <type_traits>
 #include <utility>
 
 namespace waggle::transfer {
 namespace {
 
-using namespace std::chrono_literals;
 using Reason = ReleaseMessage::Reason;
-
-// Those that want a blob at once are known to each other after the first few.
-constexpr std::array<Duration, 4> want_intervals = {100ms, 200ms, 500ms, 1s};
-// Of who fetches, and the blob's begin: what left before it knew of a node comes to that one late.
-constexpr Duration claimant_interval = 200ms, first_claimant_interval = 50ms;
-constexpr std::size_t first_claimant_wants = 20;  // a second; later ones have missed the begin
-constexpr std::array<Duration, 3> ask_patience = {50ms, 100ms, 200ms};
-/// On full links answers take longer, now and then: the first question has twice the time of the
-/// slowest one lately.
-constexpr Duration ask_patience_max = 600ms;
-constexpr std::size_t asks_per_rank = 2;
-constexpr Duration unreachable_after = 2s;
-constexpr std::size_t confirm_rounds_max = 6;
-constexpr int done_repeats = 3;
 
 }  // namespace
 
 ClaimSeeker::ClaimSeeker(const SwarmTag& tag, std::uint64_t incarnation, std::uint64_t seed,
-                         bool is_brisk)
-    : tag_(tag), incarnation_(incarnation), prng_(seed), is_brisk_(is_brisk) {}
+                         bool is_brisk, const SeekerTuning& tuning)
+    : tuning_(tuning),
+      tag_(tag),
+      incarnation_(incarnation),
+      prng_(seed),
+      queuing_(tuning.full_link_delay),
+      is_brisk_(is_brisk) {}
 
 bool ClaimSeeker::is_registrar(const NodeId& node) const {
   return std::find(registrars_.begin(), registrars_.end(), node) != registrars_.end();
@@ -106,7 +95,7 @@ void ClaimSeeker::progress(TimePoint now, ExtentIndex extent, std::uint64_t byte
   if (held == held_.end()) return;
   held->second.bytes = std::max(held->second.bytes, bytes);
   if (!timers_.armed(Timer::progress))
-    timers_.arm(Timer::progress, now + default_claims_tuning.seeker.progress_interval);
+    timers_.arm(Timer::progress, now + tuning_.progress_interval);
 }
 
 void ClaimSeeker::end_claim(ExtentIndex extent, bool done) {
@@ -116,7 +105,7 @@ void ClaimSeeker::end_claim(ExtentIndex extent, bool done) {
   send_all(ReleaseMessage{incarnation_, {extent}, done ? Reason::done : Reason::given_back});
   if (!done || repeats_.size() >= claims_per_message_max) return;
   // Were it lost, the extent would be granted again: say so a few times more.
-  repeats_[extent] = done_repeats;
+  repeats_[extent] = tuning_.done_repeats;
 }
 
 std::uint64_t ClaimSeeker::claim_bytes(ExtentIndex extent) const {
@@ -142,12 +131,12 @@ void ClaimSeeker::send_want(TimePoint now) {
   message.banned = state_.banned;
   send_all(message);
   for (const NodeId& silent : passed_over_) send(silent, message);
-  const std::size_t round = is_brisk_ ? wants_sent_ : want_intervals.size();
+  const std::size_t round = is_brisk_ ? wants_sent_ : tuning_.want_intervals.size();
   ++wants_sent_;
-  Duration interval = want_intervals[std::min(round, want_intervals.size() - 1)];
-  if (!held_.empty()) interval = std::min(interval, claimant_interval);
-  if (held_.contains(ExtentIndex{0}) && wants_sent_ < first_claimant_wants)
-    interval = std::min(interval, first_claimant_interval);
+  Duration interval = tuning_.want_intervals[std::min(round, tuning_.want_intervals.size() - 1)];
+  if (!held_.empty()) interval = std::min(interval, tuning_.fetcher_want_interval);
+  if (held_.contains(ExtentIndex{0}) && wants_sent_ < tuning_.first_extent_wants)
+    interval = std::min(interval, tuning_.first_extent_want_interval);
   const auto tenth = static_cast<std::uint64_t>(interval.count() / 10);
   timers_.arm(Timer::want,
               now + interval + Duration(static_cast<Duration::rep>(prng_.below(tenth))));
@@ -165,7 +154,7 @@ void ClaimSeeker::send_progress(TimePoint now) {
   if (!held_.empty() || message.size) send_all(message);
   repeat_done();
   if (!held_.empty() || !repeats_.empty())
-    timers_.arm(Timer::progress, now + default_claims_tuning.seeker.progress_interval);
+    timers_.arm(Timer::progress, now + tuning_.progress_interval);
 }
 
 void ClaimSeeker::repeat_done() {
@@ -200,16 +189,17 @@ void ClaimSeeker::ask(TimePoint now) {
   send(leader_, ClaimMessage{request_, incarnation_, state_.upstream_bytes,
                              std::min<std::uint32_t>(state_.demand, claims_per_message_max),
                              state_.holders_failed, state_.logged_in, queuing_.is_link_full()});
-  timers_.arm(Timer::ask, now + (phase_ == Phase::waiting ? waiting_refresh : patience()));
+  timers_.arm(Timer::ask, now + (phase_ == Phase::waiting ? tuning_.waiting_refresh : patience()));
 }
 
 // Asking the next registrar while the first one's answer is on its way gets an extent from each,
 // and twice as many are under way at once as the pace allows.
 Duration ClaimSeeker::patience() const {
-  const Duration least = ask_patience[std::min(attempts_at_rank_, ask_patience.size() - 1)];
+  const Duration least =
+      tuning_.ask_timeouts[std::min(attempts_at_rank_, tuning_.ask_timeouts.size() - 1)];
   const auto lately = answered_in_.find(leader_);
   if (attempts_at_rank_ > 0 || lately == answered_in_.end()) return least;
-  return std::max(least, std::min(2 * lately->second, ask_patience_max));
+  return std::max(least, std::min(2 * lately->second, tuning_.ask_timeout_max));
 }
 
 // A registrar owes no answer to who needs nothing: its silence then would look like its death.
@@ -224,21 +214,21 @@ void ClaimSeeker::take_back_question() {
 }
 
 void ClaimSeeker::next_rank(TimePoint now) {
-  silent_until_[leader_] = now + silence_memory;
+  silent_until_[leader_] = now + tuning_.silence_memory;
   ++rank_;
   ++ranks_tried_;
   attempts_at_rank_ = 0;
-  if (now - asking_since_ >= unreachable_after && ranks_tried_ >= registrars_.size()) {
+  if (now - asking_since_ >= tuning_.unreachable_after && ranks_tried_ >= registrars_.size()) {
     if (passed_over_.empty() && ranked_.size() >= 2 * registrar_count) {
       // All that wait miss them, and meet at those who will follow once they are declared dead.
       passed_over_.insert(registrars_.begin(), registrars_.end());
       choose_registrars(now);
-      asking_since_ = now - unreachable_after;  // each of these has one turn
+      asking_since_ = now - tuning_.unreachable_after;  // each of these has one turn
       return;
     }
     outputs_.push_back(ClaimsEvent(TrioUnreachable{tag_}));
     phase_ = Phase::idle;
-    timers_.arm(Timer::ask, now + unreachable_after);
+    timers_.arm(Timer::ask, now + tuning_.unreachable_after);
     return;
   }
   ask(now);
@@ -250,7 +240,7 @@ void ClaimSeeker::ask_timeout(TimePoint now) {
       if (wanting_ && state_.demand > 0) start_asking(now);
       return;
     case Phase::asking:
-      if (++attempts_at_rank_ >= asks_per_rank) return next_rank(now);
+      if (++attempts_at_rank_ >= tuning_.asks_per_registrar) return next_rank(now);
       return ask(now);
     case Phase::waiting:
       // The leader may be gone: ask it again, and if it stays silent the next one.
@@ -260,7 +250,7 @@ void ClaimSeeker::ask_timeout(TimePoint now) {
       ranks_tried_ = 0;
       return ask(now);
     case Phase::confirming:
-      if (++confirm_rounds_ >= confirm_rounds_max) return settle_pending(now, true);
+      if (++confirm_rounds_ >= tuning_.confirm_rounds_max) return settle_pending(now, true);
       return send_confirm(now);
   }
 }
@@ -322,7 +312,7 @@ void ClaimSeeker::handle_grant(TimePoint now, const NodeId& from, const GrantMes
     if (waited_request_ != request_) ++waited_;
     waited_request_ = request_;
     phase_ = Phase::waiting;
-    timers_.arm(Timer::ask, now + waiting_refresh);
+    timers_.arm(Timer::ask, now + tuning_.waiting_refresh);
     return;
   }
   pending_.clear();
@@ -345,7 +335,9 @@ void ClaimSeeker::send_confirm(TimePoint now) {
     });
     if (!answered) send(registrar, message);
   }
-  timers_.arm(Timer::ask, now + ask_patience[std::min(confirm_rounds_, ask_patience.size() - 1)]);
+  timers_.arm(
+      Timer::ask,
+      now + tuning_.ask_timeouts[std::min(confirm_rounds_, tuning_.ask_timeouts.size() - 1)]);
   settle_pending(now, false);
 }
 
@@ -401,7 +393,7 @@ void ClaimSeeker::settle_pending(TimePoint now, bool accept_silence) {
   phase_ = Phase::idle;
   timers_.disarm(Timer::ask);
   if (!held_.empty() && !timers_.armed(Timer::progress))
-    timers_.arm(Timer::progress, now + default_claims_tuning.seeker.progress_interval);
+    timers_.arm(Timer::progress, now + tuning_.progress_interval);
   if (!lost.extents.empty()) {
     back_off(now);
   } else if (wanting_ && state_.demand > 0) {
@@ -410,8 +402,8 @@ void ClaimSeeker::settle_pending(TimePoint now, bool accept_silence) {
 }
 
 void ClaimSeeker::back_off(TimePoint now) {
-  timers_.arm(Timer::ask,
-              now + 5ms + Duration(static_cast<Duration::rep>(prng_.below(20'000'000))));
+  const auto jitter = prng_.below(static_cast<std::uint64_t>(tuning_.backoff_jitter.count()));
+  timers_.arm(Timer::ask, now + tuning_.backoff_min + Duration(static_cast<Duration::rep>(jitter)));
 }
 
 void ClaimSeeker::handle_timeout(TimePoint now) {

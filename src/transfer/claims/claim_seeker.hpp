@@ -8,6 +8,7 @@
 #include "base/timer_table.hpp"
 #include "transfer/claims/claim_wire.hpp"
 #include "transfer/claims/claims.hpp"
+#include "transfer/claims/claims_tuning.hpp"
 #include "transfer/claims/queuing_delay.hpp"
 
 #include <cstdint>
@@ -38,7 +39,9 @@ class ClaimSeeker {
   using Output = std::variant<Send, Permit, ClaimsEvent>;
 
   /// @param is_brisk  asks for news more often at first
-  ClaimSeeker(const SwarmTag& tag, std::uint64_t incarnation, std::uint64_t seed, bool is_brisk);
+  /// @param tuning  must outlive the seeker
+  ClaimSeeker(const SwarmTag& tag, std::uint64_t incarnation, std::uint64_t seed, bool is_brisk,
+              const SeekerTuning& tuning = default_claims_tuning.seeker);
 
   /// The trio in rank order, self possibly among it, and then the next three, who stand in while
   /// none of it answers. A changed trio hears of everything anew.
@@ -102,6 +105,7 @@ class ClaimSeeker {
   [[nodiscard]] std::size_t majority() const;
   [[nodiscard]] bool is_registrar(const NodeId& node) const;
 
+  const SeekerTuning& tuning_;
   SwarmTag tag_;
   std::uint64_t incarnation_;
   Prng prng_;

@@ -21,11 +21,6 @@ namespace waggle::transfer {
 namespace {
 
 constexpr std::string_view blob_domain = "blob:";
-constexpr std::size_t brisk_seekers_max = 16;  // with more, WANTs would be most of the traffic
-constexpr std::size_t news_sample = 32;        // wanters that one without a claim is told of
-constexpr Duration table_ttl = std::chrono::minutes(10);
-constexpr Duration own_pause =
-    std::chrono::milliseconds(100);  ///< a deadline missed by more: this process was late
 
 /// Blobs that are fetched anew after a refutation have claims of their own: the host's name and a
 /// word.
@@ -60,7 +55,8 @@ struct Claims::Impl {
       : config(configuration),
         prng(configuration.seed),
         permits({configuration.self, configuration.incarnation, configuration.id_key,
-                 mix_seed(configuration.seed), configuration.in_flight_per_host}) {}
+                 mix_seed(configuration.seed), configuration.in_flight_per_host,
+                 configuration.permit_tuning}) {}
 
   void send(const NodeId& to, const SwarmTag& tag, ClaimBody body);
   void transmit(const NodeId& to, const SwarmTag& tag, ClaimBody body);
@@ -131,7 +127,7 @@ void Claims::Impl::transmit(const NodeId& to, const SwarmTag& tag, ClaimBody bod
 void Claims::Impl::make_room(TimePoint now, const NodeId& from) {
   for (auto it = tables.begin(); it != tables.end();) {
     const auto table = it++;
-    if (table->second.last_use() + table_ttl <= now) forget(table);
+    if (table->second.last_use() + config.tuning.table_ttl <= now) forget(table);
   }
   const auto is_theirs = [&](const auto& entry) { return entry.second.creator() == from; };
   if (std::count_if(tables.begin(), tables.end(), is_theirs) >=
@@ -203,13 +199,13 @@ void Claims::Impl::send_news(TimePoint now, const NodeId& to, const SwarmTag& ta
   const std::size_t takers = has_takers ? std::min(wanters.size(), limits::share_takers_max) : 0;
   const bool is_taker = takers > 0 && to < wanters[takers - 1];
   const auto others = std::span(wanters).subspan(takers);
-  const std::size_t near = is_large ? std::min(others.size(), news_sample / 2) : 0;
+  const std::size_t near = is_large ? std::min(others.size(), config.tuning.news_sample / 2) : 0;
   std::ranges::partial_sort(others, others.begin() + static_cast<std::ptrdiff_t>(near), {},
                             [&](const NodeId& node) { return peer_distance(to, node); });
   prng.shuffle(others.subspan(near));
   // Who fetches, or takes shares, begins the chains of all the others.
   if (want.claims.empty() && !is_taker)
-    wanters.resize(std::min(wanters.size(), takers + news_sample));
+    wanters.resize(std::min(wanters.size(), takers + config.tuning.news_sample));
   auto told = wanters.begin();
   do {
     const auto left = static_cast<std::size_t>(wanters.end() - told);
@@ -359,7 +355,7 @@ bool Claims::Impl::drain_permits(TimePoint now) {
 /// First of every input. A process that was stopped has PROGRESS waiting unread: it must not judge
 /// others by its own pause (as Lifeguard's local health does for suspicions).
 void Claims::Impl::enter(TimePoint now) {
-  if (!deadline || now - *deadline <= own_pause) return;
+  if (!deadline || now - *deadline <= config.tuning.pause_threshold) return;
   for (auto& [tag, table] : tables) table.excuse(now);
   permits.excuse(now);
 }
@@ -438,8 +434,9 @@ void Claims::want(TimePoint now, const SwarmKey& key, const WantState& state) {
   const SwarmTag tag = key.tag();
   auto found = impl_->seekers.find(tag);
   if (found == impl_->seekers.end()) {
-    const bool is_brisk = impl_->seekers.size() < brisk_seekers_max;
-    ClaimSeeker core(tag, impl_->config.incarnation, impl_->prng.next(), is_brisk);
+    const bool is_brisk = impl_->seekers.size() < impl_->config.tuning.fast_start_blobs_max;
+    ClaimSeeker core(tag, impl_->config.incarnation, impl_->prng.next(), is_brisk,
+                     impl_->config.tuning.seeker);
     found = impl_->seekers.emplace(tag, Impl::Seeker{key, std::move(core)}).first;
     found->second.core.set_registrars(now, impl_->ranked(key.digest, 2));
   }

@@ -1,12 +1,11 @@
 // Whether a node's link is full, told by how long the registrars' answers take. For the claim
-// seeker; docs/decisions/D-194-no-trial-on-full-links.md.
+// seeker.
 #pragma once
 
 #include "base/ids.hpp"
 #include "base/time.hpp"
 
 #include <algorithm>
-#include <chrono>
 #include <optional>
 
 namespace waggle::transfer {
@@ -17,8 +16,8 @@ namespace waggle::transfer {
 /// @source RFC 6817 (LEDBAT), 2.3: base delay and queuing delay
 class QueuingDelay {
  public:
-  /// Ten times a LAN's round trip; a link with room has no such queue for long.
-  static constexpr Duration of_full_link = std::chrono::milliseconds(10);
+  /// @param of_full_link  the delay from which the link counts as full
+  explicit QueuingDelay(Duration of_full_link) : of_full_link_(of_full_link) {}
 
   void asked() {
     first_.reset();
@@ -33,9 +32,10 @@ class QueuingDelay {
     delay_ = took - base_;
   }
   /// As of the last question that two have answered.
-  [[nodiscard]] bool is_link_full() const { return delay_ >= of_full_link; }
+  [[nodiscard]] bool is_link_full() const { return delay_ >= of_full_link_; }
 
  private:
+  Duration of_full_link_;
   std::optional<NodeId> first_;
   bool is_measured_ = false;
   Duration base_ = Duration::max();

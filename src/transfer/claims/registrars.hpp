@@ -13,12 +13,6 @@
 namespace waggle::transfer {
 
 inline constexpr std::size_t registrar_count = 3;
-inline constexpr Duration silence_memory =
-    std::chrono::seconds(5);  ///< a registrar that did not answer is asked last so long
-inline constexpr Duration waiting_refresh =
-    std::chrono::milliseconds(500);  ///< who was told to wait asks again: a grant may be lost
-inline constexpr Duration pause_allowance =
-    std::chrono::milliseconds(500);  ///< a registrar that stood still has messages unread
 
 /// In rank order. Draining and alone, this node keeps its own book.
 /// @param candidates  live members that do not drain, sorted

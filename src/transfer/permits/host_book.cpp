@@ -4,7 +4,6 @@
 #include "base/assert.hpp"
 #include "base/limits.hpp"
 #include "base/timer_table.hpp"
-#include "transfer/claims/registrars.hpp"
 
 #include <algorithm>
 #include <tuple>
@@ -36,8 +35,9 @@ void HostBook::node_gone(const NodeId& node) {
   nodes_.erase(node);
 }
 
-TimePoint HostBook::end_of(const Permit& permit) {
-  return permit.told ? std::min(permit.expires, permit.seen + permit_missed) : permit.expires;
+TimePoint HostBook::end_of(const Permit& permit) const {
+  return permit.told ? std::min(permit.expires, permit.seen + tuning_.hold_timeout)
+                     : permit.expires;
 }
 
 std::vector<HostBook::Answer> HostBook::ask(TimePoint now, const NodeId& from,
@@ -84,7 +84,8 @@ void HostBook::take_item(TimePoint now, const NodeId& from, const PermitHoldMess
   if (found == permits_.end()) {
     if (item.state == State::ended) return;
     if (permits_.size() + askers_.size() >= limits::host_entries_max) return;
-    found = permits_.emplace(key, Permit{now, now + permit_lease, now, 0, false, {}}).first;
+    found =
+        permits_.emplace(key, Permit{now, now + tuning_.stall_timeout, now, 0, false, {}}).first;
   }
   Permit& permit = found->second;
   const bool has_grown = item.bytes > permit.bytes;
@@ -99,7 +100,7 @@ void HostBook::take_item(TimePoint now, const NodeId& from, const PermitHoldMess
     permits_.erase(found);
     return;
   }
-  if (has_grown || !permit.told) permit.expires = now + permit_lease;
+  if (has_grown || !permit.told) permit.expires = now + tuning_.stall_timeout;
   permit.told = true;
   permit.seen = now;
   permit.state = item.state;
@@ -108,7 +109,7 @@ void HostBook::take_item(TimePoint now, const NodeId& from, const PermitHoldMess
 bool HostBook::take_pause(TimePoint now, const HostPause& pause) {
   const TimePoint until = now + pause.remaining;
   const auto known = pauses_.find(pause.credential);
-  if (known != pauses_.end() && until <= known->second + same_pause) return false;
+  if (known != pauses_.end() && until <= known->second + tuning_.same_pause_tolerance) return false;
   if (known == pauses_.end() && pauses_.size() >= limits::host_pauses_max) {
     pauses_.erase(
         std::min_element(pauses_.begin(), pauses_.end(),
@@ -121,25 +122,27 @@ bool HostBook::take_pause(TimePoint now, const HostPause& pause) {
 
 void HostBook::excuse(TimePoint now) {
   for (auto& [key, permit] : permits_) {
-    permit.expires = std::max(permit.expires, now + pause_allowance);
-    permit.seen = std::max(permit.seen, now + pause_allowance - permit_missed);
+    permit.expires = std::max(permit.expires, now + tuning_.pause_allowance);
+    permit.seen = std::max(permit.seen, now + tuning_.pause_allowance - tuning_.hold_timeout);
   }
   for (auto& [key, asker] : askers_)
-    asker.last_seen = std::max(asker.last_seen, now + pause_allowance - permit_asker_ttl);
+    asker.last_seen = std::max(asker.last_seen, now + tuning_.pause_allowance - tuning_.asker_ttl);
 }
 
 void HostBook::expire(TimePoint now) {
   // A holder that goes on listing what does not grow is remembered, so that it is no new one.
   std::erase_if(permits_, [&](const auto& entry) {
     const Permit& permit = entry.second;
-    return end_of(permit) <= now && (!permit.told || permit.seen + permit_lease <= now);
+    return end_of(permit) <= now && (!permit.told || permit.seen + tuning_.stall_timeout <= now);
   });
-  std::erase_if(
-      askers_, [&](const auto& entry) { return entry.second.last_seen + permit_asker_ttl <= now; });
+  std::erase_if(askers_, [&](const auto& entry) {
+    return entry.second.last_seen + tuning_.asker_ttl <= now;
+  });
   std::erase_if(pauses_, [&](const auto& entry) { return entry.second <= now; });
   // Whoever holds or waits has spoken more lately.
-  std::erase_if(nodes_,
-                [&](const auto& entry) { return now - entry.second.last_seen >= host_client_ttl; });
+  std::erase_if(nodes_, [&](const auto& entry) {
+    return now - entry.second.last_seen >= tuning_.client_ttl;
+  });
 }
 
 HostBook::Load HostBook::load(TimePoint now) const {
@@ -191,8 +194,8 @@ std::vector<HostBook::Answer> HostBook::assign(TimePoint now) {
   for (auto next = next_asker(now, load); next != askers_.end(); next = next_asker(now, load)) {
     const auto& [node, permit] = next->first;
     granted.push_back({node, {next->second.request, permit, true, pauses(now)}});
-    permits_.insert_or_assign(next->first,
-                              Permit{now, now + permit_grace, now, 0, false, State::flowing});
+    permits_.insert_or_assign(
+        next->first, Permit{now, now + tuning_.first_hold_timeout, now, 0, false, State::flowing});
     askers_.erase(next);
     load = this->load(now);
     pace_.reach(load.busy);
@@ -203,7 +206,7 @@ std::vector<HostBook::Answer> HostBook::assign(TimePoint now) {
 std::vector<NodeId> HostBook::clients(TimePoint now) const {
   std::vector<NodeId> ids;
   for (const auto& [id, node] : nodes_) {
-    if (now - node.last_seen < host_client_ttl) ids.push_back(id);
+    if (now - node.last_seen < tuning_.client_ttl) ids.push_back(id);
   }
   return ids;
 }
@@ -220,7 +223,7 @@ std::vector<HostPause> HostBook::pauses(TimePoint now) const {
 std::optional<TimePoint> HostBook::next_deadline() const {
   std::optional<TimePoint> deadline;
   for (const auto& [key, asker] : askers_)
-    deadline = earliest(deadline, asker.last_seen + permit_asker_ttl);
+    deadline = earliest(deadline, asker.last_seen + tuning_.asker_ttl);
   if (askers_.empty()) return deadline;
   for (const auto& [key, permit] : permits_) {
     if (end_of(permit) > looked_at_) deadline = earliest(deadline, end_of(permit));

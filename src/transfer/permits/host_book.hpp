@@ -6,6 +6,7 @@
 #include "base/time.hpp"
 #include "transfer/claims/claim_pace.hpp"
 #include "transfer/claims/claim_wire.hpp"
+#include "transfer/permits/permits_tuning.hpp"
 
 #include <cstdint>
 #include <map>
@@ -15,19 +16,6 @@
 #include <vector>
 
 namespace waggle::transfer {
-
-inline constexpr Duration permit_lease = std::chrono::seconds(10);  ///< renewed by new bytes
-inline constexpr Duration permit_grace =
-    std::chrono::seconds(2);  ///< from grant to the first word of its holder
-inline constexpr Duration host_client_ttl =
-    std::chrono::minutes(1);  ///< from its last message: told of pauses no more
-inline constexpr Duration permit_missed =
-    std::chrono::milliseconds(3500);  ///< without a list of its holder, who sends one each second
-inline constexpr Duration permit_asker_ttl =
-    std::chrono::seconds(2);  ///< without repeating its question: gone
-
-inline constexpr Duration same_pause =
-    std::chrono::milliseconds(100);  ///< an end that is later by less is the same: the way here
 
 /// Grants permits in this order: a blob that has a waiting reader and nothing under way; then
 /// waiting readers; then the lowest extent; then who asked first. In all never more than `limit`,
@@ -42,7 +30,11 @@ class HostBook {
   };
 
   /// @param limit  requests of the whole cluster on this host, at least 1
-  HostBook(TimePoint now, std::uint32_t limit) : last_use_(now), limit_(limit) {}
+  HostBook(TimePoint now, std::uint32_t limit, const HostPermitTuning& tuning = {})
+      : tuning_(tuning),
+        last_use_(now),
+        limit_(limit),
+        pace_(tuning.concurrency.initial_limit, tuning.concurrency) {}
 
   /// Answers the asker, and whoever else can have a permit now. The same question gets the same
   /// answer.
@@ -98,13 +90,14 @@ class HostBook {
   Node* touch(TimePoint now, const NodeId& from, std::uint64_t incarnation);
   void take_item(TimePoint now, const NodeId& from, const PermitHoldMessage::Item& item);
   bool take_pause(TimePoint now, const HostPause& pause);
-  [[nodiscard]] static TimePoint end_of(const Permit& permit);
+  [[nodiscard]] TimePoint end_of(const Permit& permit) const;
   void expire(TimePoint now);
   [[nodiscard]] Load load(TimePoint now) const;
   [[nodiscard]] bool is_alone(const Load& load) const;
   /// The next in order; askers_.end() when nobody may have one.
   [[nodiscard]] std::map<Key, Asker>::iterator next_asker(TimePoint now, const Load& load);
 
+  HostPermitTuning tuning_;
   TimePoint last_use_;
   TimePoint looked_at_{};  ///< for what may be granted
   std::uint32_t limit_;

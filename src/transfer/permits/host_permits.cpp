@@ -9,20 +9,14 @@
 #include "transfer/claims/registrars.hpp"
 
 #include <algorithm>
-#include <array>
 #include <utility>
 
 namespace waggle::transfer {
 namespace {
 
-using namespace std::chrono_literals;
 using State = PermitHoldMessage::State;
 
 constexpr std::string_view host_domain = "host:";
-constexpr std::array<Duration, 2> permit_patience = {50ms, 100ms};
-constexpr Duration hold_interval = 1s;
-constexpr Duration slow_after = 1s;
-constexpr Duration book_ttl = 10min;
 
 }  // namespace
 
@@ -110,7 +104,7 @@ void HostPermits::choose_leader(TimePoint now, const SwarmTag& tag, Host& host,
   own.leader.reset();
   own.attempts = 0;
   own.answered = false;
-  own.ask_at = now + waiting_refresh;
+  own.ask_at = now + config_.tuning.waiting_refresh;
   // What is held must fit one HOLD.
   if (host.held_count() >= limits::host_permits_per_node_max) return;
   for (const NodeId& node : host.trio) {
@@ -127,7 +121,9 @@ void HostPermits::send_ask(TimePoint now, const SwarmTag& tag, const PermitId& p
   outputs_.push_back(
       Send{*own.leader, tag,
            PermitAskMessage{own.request, config_.incarnation, permit, own.reader_waits}});
-  own.ask_at = now + permit_patience[std::min(own.attempts, permit_patience.size() - 1)];
+  own.ask_at =
+      now +
+      config_.tuning.ask_timeouts[std::min(own.attempts, config_.tuning.ask_timeouts.size() - 1)];
 }
 
 // Everybody of the trio is silent: the lowest extents first, as many as this node's share.
@@ -153,7 +149,7 @@ void HostPermits::granted(TimePoint now, const PermitId& permit, Host& host, Own
   own.leader.reset();
   outputs_.push_back(Granted{permit});
   // Its first bytes are told at once, too; this is for a request that is not answered for long.
-  if (!host.hold_at) host.hold_at = now + hold_interval;
+  if (!host.hold_at) host.hold_at = now + config_.tuning.hold_interval;
 }
 
 void HostPermits::ask_timeout(TimePoint now, const SwarmTag& tag, Host& host,
@@ -163,8 +159,8 @@ void HostPermits::ask_timeout(TimePoint now, const SwarmTag& tag, Host& host,
     own.attempts = 0;
     return send_ask(now, tag, permit, own);
   }
-  if (++own.attempts < permit_patience.size()) return send_ask(now, tag, permit, own);
-  host.silent_until[*own.leader] = now + silence_memory;
+  if (++own.attempts < config_.tuning.ask_timeouts.size()) return send_ask(now, tag, permit, own);
+  host.silent_until[*own.leader] = now + config_.tuning.silence_memory;
   choose_leader(now, tag, host, permit, own);
 }
 
@@ -187,7 +183,7 @@ PermitHoldMessage::Item HostPermits::item_of(TimePoint now, const PermitId& perm
   State state = State::flowing;
   if (own.total > 0 && 4 * own.bytes >= 3 * own.total) {
     state = State::nearly_done;
-  } else if (now - own.since >= slow_after &&
+  } else if (now - own.since >= config_.tuning.slow_after &&
              static_cast<double>(own.bytes) <
                  static_cast<double>(own.chunk_bytes) * to_seconds(now - own.since)) {
     state = State::slow;
@@ -213,7 +209,7 @@ void HostPermits::send_hold(TimePoint now, const SwarmTag& tag, Host& host) {
   const bool again = holds || host.held_last || !host.pauses.empty();
   host.held_last = holds || !message.items.empty();
   host.hold_at.reset();
-  if (again || host.held_last) host.hold_at = now + hold_interval;
+  if (again || host.held_last) host.hold_at = now + config_.tuning.hold_interval;
   for (const NodeId& node : host.trio) outputs_.push_back(Send{node, tag, message});
 }
 
@@ -281,7 +277,8 @@ void HostPermits::note_pauses(TimePoint now, Host& host, const std::vector<HostP
   for (const HostPause& pause : pauses) {
     const TimePoint until = now + pause.remaining;
     const auto known = host.told.find(pause.credential);
-    if (known != host.told.end() && until <= known->second + same_pause) continue;
+    if (known != host.told.end() && until <= known->second + config_.tuning.same_pause_tolerance)
+      continue;
     if (known == host.told.end() && host.told.size() >= limits::host_pauses_max) continue;
     host.told[pause.credential] = until;
     outputs_.push_back(Paused{host.name, pause});
@@ -310,20 +307,22 @@ void HostPermits::handle_answer(TimePoint now, const NodeId& from, const SwarmTa
   own->second.leader = from;
   own->second.answered = true;
   own->second.attempts = 0;
-  own->second.ask_at = now + waiting_refresh;
+  own->second.ask_at = now + config_.tuning.waiting_refresh;
 }
 
 HostBook& HostPermits::book_of(TimePoint now, const SwarmTag& tag) {
   const auto found = books_.find(tag);
   if (found != books_.end()) return found->second;
-  std::erase_if(books_,
-                [&](const auto& entry) { return entry.second.last_use() + book_ttl <= now; });
+  std::erase_if(books_, [&](const auto& entry) {
+    return entry.second.last_use() + config_.tuning.table_ttl <= now;
+  });
   if (books_.size() >= limits::host_books_max) {
     books_.erase(std::min_element(books_.begin(), books_.end(), [](const auto& a, const auto& b) {
       return a.second.last_use() < b.second.last_use();
     }));
   }
-  return books_.try_emplace(tag, now, std::max(1U, config_.in_flight_max)).first->second;
+  return books_.try_emplace(tag, now, std::max(1U, config_.in_flight_max), config_.tuning)
+      .first->second;
 }
 
 void HostPermits::send_answers(const SwarmTag& tag, const std::vector<HostBook::Answer>& answers) {
@@ -357,7 +356,7 @@ void HostPermits::handle(TimePoint now, const NodeId& from, const SwarmTag& tag,
 void HostPermits::forget_idle(TimePoint now) {
   std::erase_if(hosts_, [&](const auto& entry) {
     const Host& host = entry.second;
-    return host.own.empty() && !host.hold_at && now - host.last_use >= host_client_ttl;
+    return host.own.empty() && !host.hold_at && now - host.last_use >= config_.tuning.client_ttl;
   });
 }
 

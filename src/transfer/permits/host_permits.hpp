@@ -27,6 +27,7 @@ struct HostPermitsConfig {
   IdKey id_key;
   std::uint64_t seed = 1;
   std::uint32_t in_flight_max = 64;  ///< requests of the whole cluster per host; 0 counts as 1
+  HostPermitTuning tuning{};
 };
 
 /// Contract as of Claims, of which it is a part: after each input drain poll_output and re-read
