@@ -2,8 +2,8 @@
 #pragma once
 
 #include "base/ids.hpp"
-#include "base/limits.hpp"
 #include "base/time.hpp"
+#include "transfer/io/tcp_tuning.hpp"
 
 #include <algorithm>
 #include <cstdint>
@@ -18,10 +18,7 @@ namespace waggle::transfer {
 /// get less: asked bytes don't count.
 class ReadPace {
  public:
-  static constexpr Duration pause_max = std::chrono::milliseconds(16);  ///< a hop's part of a delay
-  static constexpr Duration pause_min = std::chrono::milliseconds(1);   ///< shorter: no pause
-  static constexpr std::uint64_t socket_bytes = 64 * limits::KiB;  ///< what a new one holds unread
-  static constexpr std::uint64_t rate_min = 256 * limits::KiB;     ///< [bytes/s] below: no pause
+  explicit ReadPace(const ReadCoalescingTuning& tuning = {}) : tuning_(tuning) {}
 
   /// Relayed bytes.
   void received(SessionId from, std::uint64_t bytes) { by_source_[from] += bytes; }
@@ -29,8 +26,7 @@ class ReadPace {
   void hurry(TimePoint now) { begin_window(now, Duration::zero()); }
   /// From now until the next look; zero: look as soon as something is there.
   [[nodiscard]] Duration pause(TimePoint now) {
-    constexpr Duration window = std::chrono::milliseconds(100);
-    if (const Duration measured = now - since_; measured >= window)
+    if (const Duration measured = now - since_; measured >= tuning_.window)
       begin_window(now, pause_by(to_seconds(measured)));
     return pause_;
   }
@@ -48,11 +44,12 @@ class ReadPace {
       all += bytes;
       most = std::max(most, bytes);
     }
-    if (static_cast<double>(all) < seconds * rate_min || most == 0) return Duration::zero();
-    const Duration pause = from_seconds(seconds * socket_bytes / static_cast<double>(most));
-    return pause < pause_min ? Duration::zero() : std::min(pause, pause_max);
+    if (static_cast<double>(all) < seconds * tuning_.rate_min || most == 0) return Duration::zero();
+    const Duration pause = from_seconds(seconds * tuning_.socket_bytes / static_cast<double>(most));
+    return pause < tuning_.pause_min ? Duration::zero() : std::min(pause, tuning_.pause_max);
   }
 
+  ReadCoalescingTuning tuning_;
   TimePoint since_{};
   std::map<SessionId, std::uint64_t> by_source_;  ///< bytes since then
   Duration pause_{};                              ///< by the window before

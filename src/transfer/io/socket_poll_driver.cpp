@@ -33,12 +33,13 @@ boost::system::error_code change(int set, int operation, int socket, SessionId i
 
 }  // namespace
 
-SocketPoll::SocketPoll(const asio::any_io_executor& executor)
+SocketPoll::SocketPoll(const asio::any_io_executor& executor, const ReadCoalescingTuning& tuning)
     : readers_set_(new_set()),
       writers_set_(new_set()),
       readers_(executor, readers_set_),
       writers_(executor, writers_set_),
-      pause_(executor) {}
+      pause_(executor),
+      pace_(tuning) {}
 
 boost::system::error_code SocketPoll::add(SessionId id, int socket,
                                           std::weak_ptr<PolledSocket> user) {

@@ -35,7 +35,7 @@ class PolledSocket {
 class SocketPoll : public std::enable_shared_from_this<SocketPoll> {
  public:
   /// Throws boost::system::system_error when the process may open no further descriptor.
-  explicit SocketPoll(const boost::asio::any_io_executor& executor);
+  SocketPoll(const boost::asio::any_io_executor& executor, const ReadCoalescingTuning& tuning);
 
   /// Watches `socket` for bytes until remove(id). It doesn't keep `user` alive. Here and below an
   /// error is the system's that can watch no further socket.

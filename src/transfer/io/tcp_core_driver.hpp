@@ -68,7 +68,7 @@ class TcpDriver::Core : public std::enable_shared_from_this<TcpDriver::Core> {
                                        aes ? capability::aes_gcm | capability::aegis : 0);
     shared_ = std::make_shared<TcpShared>();
     shared_->config = std::move(config);
-    shared_->poll = std::make_shared<SocketPoll>(executor_);
+    shared_->poll = std::make_shared<SocketPoll>(executor_, shared_->config.tuning.reads);
     shared_->callbacks = std::move(callbacks);
   }
 

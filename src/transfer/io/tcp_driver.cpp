@@ -25,17 +25,6 @@
 namespace waggle::transfer {
 namespace {
 
-using namespace std::chrono_literals;
-
-constexpr int notsent_low_water_bytes =
-    32 * 1024;  // what the kernel may hold unsent: control waits behind it
-constexpr int keepalive_idle_seconds = 30;  // dozens of sessions may be idle for good
-constexpr int keepalive_interval_seconds = 5;
-constexpr int keepalive_probes = 2;
-constexpr unsigned user_timeout_ms =
-    20'000;  // unacknowledged data ends the session like lost keepalives do
-constexpr auto accept_pause = 100ms;  // when the process is out of descriptors
-
 tcp::endpoint to_asio(const Endpoint& endpoint) {
   asio::ip::address_v6::bytes_type bytes{};
   std::memcpy(bytes.data(), endpoint.address.data(), bytes.size());
@@ -56,22 +45,23 @@ Endpoint from_asio(const tcp::endpoint& endpoint) {
 }
 
 /// Options are advice: a kernel without one of them still carries the session.
-void tune(tcp::socket& socket, std::uint8_t dscp) {
+void tune(tcp::socket& socket, const TcpConfig& config) {
+  const TcpTuning& tuning = config.tuning;
   const auto set = [&socket](int level, int name, auto value) {
     static_cast<void>(::setsockopt(socket.native_handle(), level, name, &value, sizeof(value)));
   };
   set(IPPROTO_TCP, TCP_NODELAY, 1);
-  set(IPPROTO_TCP, TCP_NOTSENT_LOWAT, notsent_low_water_bytes);
+  set(IPPROTO_TCP, TCP_NOTSENT_LOWAT, tuning.unsent_bytes_max);
   // BBR sends at the rate it has seen, whatever is lost. A node passes chunks on to dozens at once:
   // on a narrow link their flows then lose a fifth of what they send.
   avoid_bbr(socket.native_handle());
   set(SOL_SOCKET, SO_KEEPALIVE, 1);
-  set(IPPROTO_TCP, TCP_KEEPIDLE, keepalive_idle_seconds);
-  set(IPPROTO_TCP, TCP_KEEPINTVL, keepalive_interval_seconds);
-  set(IPPROTO_TCP, TCP_KEEPCNT, keepalive_probes);
-  set(IPPROTO_TCP, TCP_USER_TIMEOUT, user_timeout_ms);
-  if (dscp == 0) return;
-  const int traffic_class = dscp << 2U;  // RFC 3168: the lower two bits are ECN's
+  set(IPPROTO_TCP, TCP_KEEPIDLE, static_cast<int>(tuning.keepalive_idle.count()));
+  set(IPPROTO_TCP, TCP_KEEPINTVL, static_cast<int>(tuning.keepalive_interval.count()));
+  set(IPPROTO_TCP, TCP_KEEPCNT, tuning.keepalive_probes);
+  set(IPPROTO_TCP, TCP_USER_TIMEOUT, static_cast<unsigned>(tuning.unacknowledged_timeout.count()));
+  if (config.dscp == 0) return;
+  const int traffic_class = config.dscp << 2U;  // RFC 3168: the lower two bits are ECN's
   set(IPPROTO_IP, IP_TOS, traffic_class);
   set(IPPROTO_IPV6, IPV6_TCLASS, traffic_class);
 }
@@ -162,7 +152,7 @@ asio::awaitable<void> TcpDriver::Core::accept([[maybe_unused]] Self self, std::s
     if (!error) {
       admit(std::move(socket));
     } else if (error != asio::error::connection_aborted) {
-      pause.expires_after(accept_pause);
+      pause.expires_after(shared_->config.tuning.accept_backoff);
       co_await pause.async_wait(no_throw);
     }
   }
@@ -217,7 +207,7 @@ bool TcpDriver::Core::make_room(const std::array<std::byte, 16>& address) {
 
 asio::awaitable<void> TcpDriver::Core::answer([[maybe_unused]] Self self, ConnectionPtr connection,
                                               Endpoint remote, std::uint64_t number) {
-  tune(connection->socket, shared_->config.dscp);
+  tune(connection->socket, shared_->config);
   arm(connection, shared_->config.handshake_timeout);
   auto handshake = std::make_shared<Handshake>(Handshake::responder(handshake_, random_, &seen_));
   error_code error = co_await shake(connection, handshake, number, DialFor::connect);
@@ -274,7 +264,7 @@ asio::awaitable<error_code> TcpDriver::Core::try_endpoint(NodeId expected, Endpo
     error = TransferError::unreachable;
   }
   if (!error && !shared_->stopped) {
-    tune(connection->socket, shared_->config.dscp);
+    tune(connection->socket, shared_->config);
     arm(connection, shared_->config.handshake_timeout);
     const auto who = expected.is_zero() ? std::nullopt : std::optional<NodeId>(expected);
     auto handshake = std::make_shared<Handshake>(Handshake::initiator(handshake_, random_, who));

@@ -13,6 +13,7 @@
 #include "base/limits.hpp"
 #include "base/rate_limit.hpp"
 #include "transfer/error.hpp"
+#include "transfer/io/tcp_tuning.hpp"
 #include "transfer/session/frame.hpp"
 
 #include <boost/asio/any_io_executor.hpp>
@@ -48,6 +49,7 @@ struct TcpConfig {
   std::shared_ptr<RateLimit> download = std::make_shared<RateLimit>();
   std::uint8_t dscp = 0;  ///< RFC 2474 code point of every session's packets, 0 to 63
   bool allow_aes = true;  ///< offer AEGIS-128L and AES-256-GCM for payload where this CPU has AES
+  TcpTuning tuning{};
 };
 
 /// Answers the frame's data, exactly PayloadHeader::length bytes, when its turn has come; so a

@@ -26,9 +26,6 @@ using Clock = std::chrono::steady_clock;
 /// For a timer.
 Clock::time_point steady(TimePoint at) { return Clock::time_point(at.time_since_epoch()); }
 
-/// Less than this is sealed or opened sooner than another thread has woken up.
-constexpr std::size_t offload_bytes_min = 128 * limits::KiB;
-
 static_assert(limits::session_write_batch_bytes >= record_bytes_max);
 
 }  // namespace
@@ -48,7 +45,8 @@ TcpSession::TcpSession(SessionId id, asio::ip::tcp::socket socket, const Session
       ended_(std::move(ended)),
       sealer_(secrets),
       opener_(secrets),
-      read_more_(executor_) {
+      read_more_(executor_),
+      batch_(shared_->config.tuning.write_time_max) {
   if (shared_->callbacks.payload_place) {
     place_ = [this](const PayloadHeader& header) {
       return shared_->callbacks.payload_place(id_, header);
@@ -171,7 +169,7 @@ void TcpSession::read_later(TimePoint due) {
 }
 
 void TcpSession::wait_for_whole_record() {
-  constexpr int worth_a_call = 4096;  // bytes; below, a wake-up more costs less
+  const int worth_a_call = shared_->config.tuning.low_water_bytes_min;
   const int lacking = static_cast<int>(reader_->lacking());
   const int wanted = lacking >= worth_a_call && !shared_->poll->is_paced() ? lacking : 1;
   if (reader_->buffered() == 0) shared_->readers.give(*std::exchange(reader_, std::nullopt));
@@ -188,7 +186,8 @@ FrameReader TcpSession::spare_reader() {
 
 void TcpSession::deliver() {
   while (!closed_ && !opening_) {  // a callback may close the session
-    if (shared_->config.workers && reader_->buffered() >= offload_bytes_min + record_bytes_max) {
+    if (shared_->config.workers &&
+        reader_->buffered() >= shared_->config.tuning.offload_bytes_min + record_bytes_max) {
       open_on_worker();
       break;
     }
@@ -302,7 +301,7 @@ void TcpSession::write() {
     Batch written = std::move(write_->batch);
     const Duration took = steady_now() - write_->begin;
     write_.reset();
-    if (written.size > 0) batch_.written(took, WriteBatch::is_short(took) ? 0 : unsent_bytes());
+    if (written.size > 0) batch_.written(took, batch_.is_short(took) ? 0 : unsent_bytes());
     if (written.memory) shared_->batches.give(std::move(written.memory));
   }
 }
@@ -391,7 +390,7 @@ void TcpSession::seal_ahead() {
   batch.memory = shared_->batches.take([] {
     return std::make_unique_for_overwrite<std::byte[]>(limits::session_write_batch_bytes);
   });
-  if (!shared_->config.workers || bytes < offload_bytes_min) {
+  if (!shared_->config.workers || bytes < shared_->config.tuning.offload_bytes_min) {
     seal(batch);
     sealed_ = std::move(batch);
     return;

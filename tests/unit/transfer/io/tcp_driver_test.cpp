@@ -233,7 +233,7 @@ TEST_SUITE("transfer/tcp_driver") {
     header.relayed = true;
     std::vector<PayloadHeader> sent;
     const auto bytes = block(limits::relay_frame_bytes);
-    // Far above ReadPace::rate_min, for several of its windows.
+    // Far above ReadCoalescingTuning::rate_min, for several of its windows.
     const auto end = std::chrono::steady_clock::now() + 400ms;
     while (std::chrono::steady_clock::now() < end) {
       header.chunk = ChunkIndex{static_cast<std::uint32_t>(sent.size())};

@@ -23,6 +23,12 @@ TEST_SUITE("transfer/write_batch") {
     CHECK(batch.bytes_max() == limits::session_write_batch_bytes);
   }
 
+  TEST_CASE("a longer tuned write time keeps the batch that the default would halve") {
+    WriteBatch batch(100ms);
+    batch.written(60ms, 100'000);
+    CHECK(batch.bytes_max() == limits::block_bytes);
+  }
+
   TEST_CASE("on a loaded machine writes look long, but the kernel has nothing left to send") {
     WriteBatch batch;
     for (int i = 0; i < 10; ++i) batch.written(200ms, 0);

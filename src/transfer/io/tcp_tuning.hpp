@@ -1,0 +1,52 @@
+// The policy settings of the session sockets; a member of TcpConfig. The settings of the protocol
+// are in transfer/tuning.hpp.
+#pragma once
+
+#include "base/limits.hpp"
+#include "base/time.hpp"
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+
+namespace waggle::transfer {
+
+/// How long relayed data may wait in the sockets, so that one wake-up reads several frames
+/// (ReadPace).
+struct ReadCoalescingTuning {
+  /// The longest pause; every relay hop adds it to a stripe's delay.
+  Duration pause_max = std::chrono::milliseconds(16);
+  /// A shorter pause saves too little and is skipped.
+  Duration pause_min = std::chrono::milliseconds(1);
+  /// What a new socket holds unread. A pause ends before the fastest peer has sent this much.
+  std::uint64_t socket_bytes = 64 * limits::KiB;
+  /// Below this rate wake-ups are rare anyway, and there is no pause [bytes/s].
+  std::uint64_t rate_min = 256 * limits::KiB;
+  /// The period over which rates are measured.
+  Duration window = std::chrono::milliseconds(100);
+};
+
+struct TcpTuning {
+  /// What the kernel may hold unsent (TCP_NOTSENT_LOWAT); control messages wait behind it.
+  int unsent_bytes_max = 32 * 1024;
+  /// TCP keepalive. The first probe is late because dozens of sessions may be idle permanently.
+  std::chrono::seconds keepalive_idle{30};
+  std::chrono::seconds keepalive_interval{5};
+  int keepalive_probes = 2;
+  /// Data that stays unacknowledged this long ends the session, as lost keepalives do.
+  std::chrono::milliseconds unacknowledged_timeout{20'000};
+  /// The pause after a failed accept, which means that the process is out of descriptors.
+  Duration accept_backoff = std::chrono::milliseconds(100);
+  /// Fewer bytes are encrypted or decrypted in place: that is faster than waking a worker.
+  std::size_t offload_bytes_min = 128 * limits::KiB;
+  /// SO_RCVLOWAT is raised only if a record lacks this many bytes; below that, one more wake-up is
+  /// cheaper than the system call.
+  int low_water_bytes_min = 4096;
+  /// The link time that one write should take (WriteBatch). Encrypted data cannot be rerouted or
+  /// overtaken by control messages, while small writes cost system calls.
+  Duration write_time_max = std::chrono::milliseconds(50);
+
+  ReadCoalescingTuning reads{};
+};
+
+}  // namespace waggle::transfer
