@@ -2,27 +2,169 @@
 #include "transfer/io/tcp_driver.hpp"
 
 #include "base/assert.hpp"
+#include "base/io/async_driver.hpp"
 #include "base/io/congestion_driver.hpp"
-#include "transfer/io/tcp_core_driver.hpp"
+#include "transfer/io/tcp_session_driver.hpp"
+#include "transfer/session/handshake.hpp"
+#include "transfer/session/key_rotation.hpp"
+#include "transfer/session/seen_handshakes.hpp"
 
+#include <boost/asio/awaitable.hpp>
 #include <boost/asio/buffer.hpp>
 #include <boost/asio/co_spawn.hpp>
+#include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/ip/v6_only.hpp>
 #include <boost/asio/post.hpp>
 #include <boost/asio/read.hpp>
+#include <boost/asio/steady_timer.hpp>
 #include <boost/asio/write.hpp>
 
 #include <algorithm>
+#include <array>
 #include <chrono>
 #include <cstring>
+#include <map>
+#include <memory>
 #include <optional>
+#include <set>
 #include <utility>
+#include <vector>
 
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <sodium.h>
 #include <sys/socket.h>
 
 namespace waggle::transfer {
+
+namespace asio = boost::asio;
+using asio::ip::tcp;
+using boost::system::error_code;
+
+/// A connection that is no session yet, with the one deadline it works against.
+struct Connection {
+  explicit Connection(const asio::any_io_executor& executor) : Connection(tcp::socket(executor)) {}
+  explicit Connection(tcp::socket connected)
+      : socket(std::move(connected)), timer(socket.get_executor()) {}
+
+  void close() {
+    error_code ignored;
+    socket.close(ignored);
+    timer.cancel();
+  }
+
+  /// Why its reads and writes ended: our own reason when it was us who closed it.
+  [[nodiscard]] error_code reason(error_code seen) const { return closed_for ? closed_for : seen; }
+
+  tcp::socket socket;
+  asio::steady_timer timer;
+  bool armed = false;
+  error_code closed_for;
+};
+using ConnectionPtr = std::shared_ptr<Connection>;
+
+/// An incoming connection whose handshake is not over.
+struct HalfOpen {
+  ConnectionPtr connection;
+  std::array<std::byte, 16> address;
+  bool proven = false;  ///< it has shown that it holds a cluster key
+};
+
+class TcpDriver::Core : public std::enable_shared_from_this<TcpDriver::Core> {
+ public:
+  Core(asio::any_io_executor executor, TcpConfig config, KeyRing keys, const Identity& identity,
+       RandomSource& random, TcpCallbacks callbacks)
+      : executor_(std::move(executor)),
+        self_(identity.node_id()),
+        random_(random),
+        rotation_(keys, config.move_window, random) {
+    const bool aes = config.allow_aes && crypto_aead_aes256gcm_is_available() == 1;
+    handshake_ = HandshakeConfig::make(config.cluster_name, std::move(keys), identity,
+                                       aes ? capability::aes_gcm | capability::aegis : 0);
+    shared_ = std::make_shared<TcpShared>();
+    shared_->config = std::move(config);
+    shared_->poll = std::make_shared<SocketPoll>(executor_, shared_->config.tuning.reads);
+    shared_->callbacks = std::move(callbacks);
+  }
+
+  boost::system::result<void> start();
+  void stop();
+  [[nodiscard]] std::vector<Endpoint> local_endpoints() const;
+  void dial(const NodeId& expected, std::vector<Endpoint> endpoints);
+  void set_keys(KeyRing keys);
+  [[nodiscard]] std::vector<std::size_t> sessions_by_key() const;
+  [[nodiscard]] TcpSession* find(SessionId id) const {
+    const auto found = sessions_.find(id);
+    return found == sessions_.end() ? nullptr : found->second.get();
+  }
+  [[nodiscard]] const TcpShared& shared() const { return *shared_; }
+  [[nodiscard]] std::size_t session_count() const { return sessions_.size(); }
+  [[nodiscard]] std::size_t half_open_count() const { return half_open_.size(); }
+
+ private:
+  using Self = std::shared_ptr<Core>;
+  /// A move replaces the session that is open; a connect gives up when there is one.
+  enum class DialFor : std::uint8_t { connect, move };
+  error_code listen(const Endpoint& endpoint);
+  error_code listen_at(const tcp::endpoint& local, bool dual_stack);
+  asio::awaitable<void> accept(Self self, std::size_t listener);
+  void admit(tcp::socket socket);
+  /// Room for one more from there: the oldest stranger goes. False when all have proven a key.
+  [[nodiscard]] bool make_room(const std::array<std::byte, 16>& address);
+  asio::awaitable<void> answer(Self self, ConnectionPtr connection, Endpoint remote,
+                               std::uint64_t number);
+  asio::awaitable<void> run_dial(Self self, NodeId expected, std::vector<Endpoint> endpoints,
+                                 DialFor reason);
+  /// One endpoint: connect, shake hands, open. No error: a session with that peer is open.
+  asio::awaitable<error_code> try_endpoint(NodeId expected, Endpoint endpoint, Duration timeout,
+                                           DialFor reason);
+  /// @param number  of the half-open connection; 0 for a dial
+  asio::awaitable<error_code> shake(ConnectionPtr connection, std::shared_ptr<Handshake> handshake,
+                                    std::uint64_t number, DialFor reason);
+  /// Dials again what is_movable(), until nothing is.
+  asio::awaitable<void> move_sessions(Self self);
+  void start_moving();
+  asio::awaitable<void> linger(Self self, std::shared_ptr<TcpSession> session);
+  error_code open(ConnectionPtr connection, const SessionSecrets& secrets, bool outgoing,
+                  const Endpoint& remote);
+  [[nodiscard]] bool replaces(const TcpSession& old, bool outgoing) const;
+  void supersede(const std::shared_ptr<TcpSession>& old, const SecretKey& psk);
+  /// False for a session that is closed and only waits to be reported.
+  [[nodiscard]] bool has_session(const NodeId& peer) const {
+    const auto found = by_peer_.find(peer);
+    return found != by_peer_.end() && !sessions_.at(found->second)->closed();
+  }
+  /// This side dialled it under a key that is no longer the one that seals.
+  [[nodiscard]] bool is_movable(const TcpSession& session) const {
+    return session.outgoing() && !session.closed() && !rotation_.is_primary(session.psk());
+  }
+  [[nodiscard]] bool is_movable(const NodeId& peer) const {
+    const auto found = by_peer_.find(peer);
+    return found != by_peer_.end() && is_movable(*sessions_.at(found->second));
+  }
+  [[nodiscard]] std::vector<NodeId> movable_peers() const;
+  void ended(SessionId id, error_code reason);
+  void report_handshake(error_code error, bool outgoing);
+
+  asio::any_io_executor executor_;
+  NodeId self_;
+  RandomSource& random_;
+  HandshakeConfig handshake_;
+  std::shared_ptr<TcpShared> shared_;
+  std::vector<tcp::acceptor> acceptors_;
+  std::set<ConnectionPtr> connections_;          // handshakes under way, both directions
+  std::map<std::uint64_t, HalfOpen> half_open_;  // by number: oldest first
+  std::uint64_t last_half_open_ = 0;
+  SeenHandshakes seen_;
+  std::set<NodeId> dialling_;
+  std::size_t dial_count_ = 0;
+  std::map<SessionId, std::shared_ptr<TcpSession>> sessions_;
+  std::map<NodeId, SessionId> by_peer_;
+  std::uint64_t last_session_ = 0;
+  KeyRotation rotation_;
+  std::set<std::shared_ptr<TcpSession>> lingering_;
+};
+
 namespace {
 
 tcp::endpoint to_asio(const Endpoint& endpoint) {
@@ -321,7 +463,7 @@ bool TcpDriver::Core::replaces(const TcpSession& old, bool outgoing) const {
 
 error_code TcpDriver::Core::open(ConnectionPtr connection, const SessionSecrets& secrets,
                                  bool outgoing, const Endpoint& remote) {
-  if (!is_current(secrets.psk)) return TransferError::key_retired;
+  if (!rotation_.is_valid(secrets.psk)) return TransferError::key_retired;
   std::shared_ptr<TcpSession> replaced;
   if (const auto found = by_peer_.find(secrets.peer); found != by_peer_.end()) {
     const std::shared_ptr<TcpSession> old = sessions_.at(found->second);
@@ -350,8 +492,83 @@ error_code TcpDriver::Core::open(ConnectionPtr connection, const SessionSecrets&
     shared_->callbacks.on_session_open(id, secrets.peer, outgoing, remote);
   }
   if (replaced && !shared_->stopped) supersede(replaced, secrets.psk);
-  if (outgoing && secrets.psk != sealing_psk_) start_moving();
+  if (outgoing && !rotation_.is_primary(secrets.psk)) start_moving();
   return {};
+}
+
+// The dialler leaves the old socket to the other side: would it close it now, its end could be seen
+// there before the last message of the handshake.
+void TcpDriver::Core::supersede(const std::shared_ptr<TcpSession>& old, const SecretKey& psk) {
+  if (old->closed()) return;  // a callback closed it: its report is on its way
+  const bool moved = old->psk() != psk;
+  if (moved && old->outgoing()) {
+    old->abandon();
+    lingering_.insert(old);
+    asio::co_spawn(executor_, linger(shared_from_this(), old), rethrow);
+  } else {
+    old->close_silently();
+  }
+  ended(old->id(), moved ? TransferError::session_moved : TransferError::duplicate_session);
+}
+
+asio::awaitable<void> TcpDriver::Core::linger([[maybe_unused]] Self self,
+                                              std::shared_ptr<TcpSession> session) {
+  asio::steady_timer timer(executor_, limits::session_linger);
+  co_await timer.async_wait(no_throw);
+  session->close_silently();
+  lingering_.erase(session);
+}
+
+void TcpDriver::Core::set_keys(KeyRing keys) {
+  rotation_.set_keys(keys);
+  handshake_.keys = std::move(keys);
+  for (const auto& [id, session] : sessions_) {
+    if (!rotation_.is_valid(session->psk())) session->close(TransferError::key_retired);
+  }
+  start_moving();
+}
+
+std::vector<std::size_t> TcpDriver::Core::sessions_by_key() const {
+  std::vector<std::size_t> counts;
+  for (const SecretKey& psk : rotation_.psks()) {
+    counts.push_back(static_cast<std::size_t>(std::ranges::count_if(
+        sessions_, [&](const auto& entry) { return entry.second->psk() == psk; })));
+  }
+  return counts;
+}
+
+std::vector<NodeId> TcpDriver::Core::movable_peers() const {
+  std::vector<NodeId> peers;
+  for (const auto& [id, session] : sessions_) {
+    if (is_movable(*session)) peers.push_back(session->peer());
+  }
+  return peers;
+}
+
+void TcpDriver::Core::start_moving() {
+  if (shared_->stopped || rotation_.is_running() || !rotation_.begin_round(movable_peers())) return;
+  asio::co_spawn(executor_, move_sessions(shared_from_this()), rethrow);
+}
+
+// A peer that is skipped or cannot be reached is tried again in the next round.
+asio::awaitable<void> TcpDriver::Core::move_sessions(Self self) {
+  asio::steady_timer pause(executor_);
+  while (!shared_->stopped) {
+    const std::optional<KeyRotation::Move> move = rotation_.next_move();
+    if (!move) {
+      if (rotation_.begin_round(movable_peers())) continue;
+      break;
+    }
+    const NodeId peer = move->peer;
+    pause.expires_after(move->delay);
+    co_await pause.async_wait(no_throw);
+    if (shared_->stopped) break;
+    if (!is_movable(peer) || dialling_.contains(peer) || dial_count_ >= limits::dials_max) continue;
+    dialling_.insert(peer);
+    ++dial_count_;
+    std::vector<Endpoint> remote(1, sessions_.at(by_peer_.at(peer))->remote());
+    co_await run_dial(self, peer, std::move(remote), DialFor::move);
+  }
 }
 
 void TcpDriver::Core::ended(SessionId id, error_code reason) {
