@@ -37,7 +37,7 @@ constexpr MsgLimits bulk_limits{.depth = 4,
                                 .str_bytes = limits::media_type_bytes_max,
                                 .bin_bytes = limits::ids_per_origin_max * 8};
 // Worst case of everything in a message beside its records or vectors, rounded up.
-constexpr std::size_t header_bytes = 48;
+constexpr std::size_t envelope_bytes = 48;
 
 std::uint64_t number(Kind kind) { return static_cast<std::uint64_t>(kind); }
 
@@ -306,7 +306,7 @@ SnapshotPart read_snapshot_part(MsgReader& in) {
 /// How many of the first states one message of at most `bytes_max` bytes holds.
 std::size_t states_that_fit(std::span<const LogState> states, std::size_t bytes_max) {
   WAGGLE_ASSERT(bytes_max >= 512);
-  std::size_t used = header_bytes;
+  std::size_t used = envelope_bytes;
   std::size_t count = 0;
   while (count < std::min(states.size(), limits::states_per_message_max)) {
     used += packed_bytes(states[count]);
@@ -426,12 +426,12 @@ std::vector<Bytes> pack_records(std::uint32_t rows, std::span<const LogSlice> sl
   WAGGLE_ASSERT(bytes_max >= 512);
   std::vector<Bytes> bodies;
   Records message{rows, {}};
-  std::size_t used = header_bytes;  // of the slices that are whole
+  std::size_t used = envelope_bytes;  // of the slices that are whole
   const auto flush = [&] {
     if (message.logs.empty()) return;
     bodies.push_back(encode(message));
     message.logs.clear();
-    used = header_bytes;
+    used = envelope_bytes;
   };
   for (const LogSlice& slice : slices) {
     std::optional<SliceSize> open;  // of the last slice of the message, when it is of this log
@@ -495,7 +495,7 @@ std::vector<Bytes> pack_some_states(std::span<const LogState> states, std::size_
 
 std::vector<Bytes> pack_pulls(std::span<const LogRange> ranges, std::size_t bytes_max) {
   const std::size_t fit =
-      std::min((bytes_max - header_bytes) / range_bytes_max, limits::pulls_per_message_max);
+      std::min((bytes_max - envelope_bytes) / range_bytes_max, limits::pulls_per_message_max);
   std::vector<Bytes> bodies;
   while (!ranges.empty()) {
     const auto part = ranges.first(std::min(ranges.size(), fit));
@@ -509,13 +509,13 @@ std::vector<Bytes> pack_definitions(std::span<const Definition> definitions,
                                     std::size_t bytes_max) {
   std::vector<Bytes> bodies;
   Definitions part;
-  std::size_t used = header_bytes;
+  std::size_t used = envelope_bytes;
   for (const auto& definition : definitions) {
     const std::size_t size = definition.digest.to_wire().size() + 16;
     if (used + size > bytes_max || part.definitions.size() == limits::definitions_per_message_max) {
       bodies.push_back(encode(part));
       part.definitions.clear();
-      used = header_bytes;
+      used = envelope_bytes;
     }
     part.definitions.push_back(definition);
     used += size;
