@@ -1,5 +1,5 @@
 // What differs between two nodes' logs and how to repair it; which whole sets are being pulled. The
-// part of anti-entropy that decides; announcements.hpp carries it out.
+// part of anti-entropy that decides; Reconciler and SetSync carry it out.
 #pragma once
 
 #include "base/crypto/siphash.hpp"

@@ -1,5 +1,5 @@
 // The receiving side of a snapshot: which part to ask whom for, and what the parts together say
-// about each origin. Announcements carries it out (announcements_snapshot.cpp).
+// about each origin. SnapshotSync carries it out (snapshot_sync.hpp).
 #pragma once
 
 #include "base/crypto/siphash.hpp"
