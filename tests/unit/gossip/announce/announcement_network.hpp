@@ -9,6 +9,7 @@
 #include "base/limits.hpp"
 #include "base/prng.hpp"
 #include "gossip/announce/announcements.hpp"
+#include "unit/gossip/announce/sample_content.hpp"
 
 #include <algorithm>
 #include <functional>
@@ -23,12 +24,6 @@
 namespace waggle::gossip::test {
 
 using namespace std::chrono_literals;
-
-inline Digest digest_of(std::uint64_t number) {
-  return sha256_of(as_bytes("blob " + std::to_string(number)));
-}
-
-inline IdKey cluster_key() { return IdKey::for_cluster("test"); }
 
 /// What all nodes of a network have in common.
 struct NodeOptions {
