@@ -15,6 +15,7 @@ cache_lib = static_library('waggle_cache',
   'io/file_ops_driver.cpp',
   'io/partial_driver.cpp',
   'io/store_driver.cpp',
+  'io/store_files_driver.cpp',
   'io/store_recovery_driver.cpp',
   include_directories: src_include, override_options: core_options, implicit_include_directories: false,
   dependencies: [cache_core_dep, threads_dep])

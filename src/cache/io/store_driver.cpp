@@ -3,6 +3,7 @@
 
 #include "base/assert.hpp"
 #include "base/limits.hpp"
+#include "cache/io/store_files_driver.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -73,6 +74,15 @@ Result<void> StoreDriver::take_lock() {
   return {};
 }
 
+Result<Recovered> StoreDriver::recover() {
+  auto found = recover_store(ops_, paths_);
+  if (!found) return found;
+  sidecar_count_ = found->sidecars;
+  const std::lock_guard lock(mutex_);
+  partial_count_ = found->partials.size();
+  return found;
+}
+
 Result<void> StoreDriver::restore_layout() {
   const std::lock_guard lock(layout_mutex_);
   const auto has_lock = lock_file_.is_at(paths_.lock());
@@ -81,7 +91,7 @@ Result<void> StoreDriver::restore_layout() {
     if (const auto locked = take_lock(); !locked) return locked;
   }
   for (const auto& directory : paths_.directories()) {
-    const auto found = find(directory);
+    const auto found = find_file(ops_, directory);
     if (!found) return found.error();
     if (!*found) return make_layout();
   }
@@ -116,13 +126,6 @@ Result<void> StoreDriver::make_layout() {
   return ops_.sync_directory(paths_.root());
 }
 
-Result<std::optional<FileStat>> StoreDriver::find(const std::string& path) {
-  const auto stat = ops_.stat(path);
-  if (stat) return std::optional<FileStat>(*stat);
-  if (stat.error() == CacheError::not_found) return std::optional<FileStat>();
-  return stat.error();
-}
-
 Result<PartialHandle> StoreDriver::begin(const Digest& digest, const std::string& origin,
                                          std::uint64_t size, Existing existing) {
   if (size > limits::blob_bytes_max || origin.size() > limits::origin_bytes_max) {
@@ -131,7 +134,7 @@ Result<PartialHandle> StoreDriver::begin(const Digest& digest, const std::string
   const PartialKey key(digest, origin);
   const Claim claim(*this, key);
   if (!claim) return CacheError::busy;
-  const auto complete = find(paths_.blob(digest));
+  const auto complete = find_file(ops_, paths_.blob(digest));
   if (!complete) return complete.error();
   if (*complete && existing == Existing::refuse) return CacheError::already_stored;
   auto partial = open_partial(key, size);
@@ -141,7 +144,7 @@ Result<PartialHandle> StoreDriver::begin(const Digest& digest, const std::string
 
 Result<PartialHandle> StoreDriver::open_partial(const PartialKey& key, std::uint64_t size) {
   const std::string directory = paths_.partial(key.first, key.second);
-  const auto existing = find(directory);
+  const auto existing = find_file(ops_, directory);
   if (!existing) return existing.error();
   if (!*existing) {
     const std::lock_guard lock(mutex_);
@@ -152,7 +155,7 @@ Result<PartialHandle> StoreDriver::open_partial(const PartialKey& key, std::uint
   PartialHandle partial(new Partial(ops_, directory, header));
   const auto opened = partial->open_files();
   if (!opened) {
-    if (!*existing && delete_partial_files(directory)) {
+    if (!*existing && delete_partial_files(ops_, directory)) {
       const std::lock_guard lock(mutex_);
       --partial_count_;
     }
@@ -183,7 +186,7 @@ Result<void> StoreDriver::commit(const PartialHandle& partial,
   if (const auto published = publish(*partial); !published) return published;
   partial->set_phase(Partial::Phase::committed);
   // What is left are the journal and its directory; recover() would remove them as well.
-  static_cast<void>(delete_partial_files(partial->directory_));
+  static_cast<void>(delete_partial_files(ops_, partial->directory_));
   forget(*partial);
   return {};
 }
@@ -231,7 +234,7 @@ Result<void> StoreDriver::discard(Partial& partial) {
   // A handle that was closed before may outlive a newer partial of the same name: its files are
   // not ours.
   if (!is_current(partial)) return {};
-  const auto deleted = delete_partial_files(partial.directory_);
+  const auto deleted = delete_partial_files(ops_, partial.directory_);
   if (deleted) forget(partial);
   return deleted;
 }
@@ -243,23 +246,11 @@ Result<void> StoreDriver::remove_partial(const Digest& digest, const std::string
   const std::string directory = paths_.partial(digest, origin);
   const auto existing = ops_.stat(directory);
   if (!existing) return existing.error();
-  if (const auto deleted = delete_partial_files(directory); !deleted) return deleted;
+  if (const auto deleted = delete_partial_files(ops_, directory); !deleted) return deleted;
   const std::lock_guard lock(mutex_);
   open_.erase(key);
   if (partial_count_ > 0) --partial_count_;
   return {};
-}
-
-Result<void> StoreDriver::delete_partial_files(const std::string& directory) {
-  // The journal first: without it nothing can be resumed, however far this gets.
-  Result<void> result;
-  const auto note = [&result](const Result<void>& step) {
-    if (!step && step.error() != CacheError::not_found && result) result = step;
-  };
-  note(ops_.unlink(directory + partial_journal_name));
-  note(ops_.unlink(directory + partial_data_name));
-  note(ops_.remove_directory(directory));
-  return result;
 }
 
 bool StoreDriver::is_current(const Partial& partial) {
@@ -330,18 +321,23 @@ Result<MidstateList> StoreDriver::read_midstates(const Digest& digest) {
   return CacheError::corrupt;
 }
 
+std::optional<std::uint64_t> StoreDriver::proven_size(const Digest& digest) {
+  return read_proven_size(ops_, paths_, digest);
+}
+
 Result<void> StoreDriver::write_midstates(const MidstateList& list) {
   if (list.size > limits::blob_bytes_max ||
       list.midstates.size() > BlobLayout(list.size).chunk_count()) {
     return CacheError::invalid;
   }
   const std::string path = paths_.sidecar(list.digest);
-  const auto existing = find(path);
+  const auto existing = find_file(ops_, path);
   if (!existing) return existing.error();
   if (const auto written = replace_file(path, encode_sidecar(list)); !written) return written;
   if (!*existing && ++sidecar_count_ > limits::sidecars_max) {
     // An eighth at once, so that the listing is rare. Failing to prune fails nobody's commit.
-    static_cast<void>(prune_sidecars(limits::sidecars_max / 8 * 7));
+    const auto remaining = prune_sidecars(ops_, paths_, limits::sidecars_max / 8 * 7);
+    if (remaining) sidecar_count_ = *remaining;
   }
   return ops_.sync_directory(paths_.sidecars());
 }

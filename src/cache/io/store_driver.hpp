@@ -6,6 +6,7 @@
 #include "cache/error.hpp"
 #include "cache/io/file_ops_driver.hpp"
 #include "cache/io/partial_driver.hpp"
+#include "cache/io/store_recovery_driver.hpp"
 #include "cache/journal.hpp"
 #include "cache/store_paths.hpp"
 
@@ -62,28 +63,6 @@ class BlobFile {
 };
 using BlobHandle = std::shared_ptr<const BlobFile>;
 
-struct StoredBlob {
-  Digest digest;
-  std::uint64_t size = 0;
-  std::int64_t last_use = 0;  ///< wall clock of the commit or the last touch() [s since the epoch]
-  bool pinned = false;
-  bool size_is_proven = false;  ///< a sidecar confirms `size`
-};
-struct StoredPartial {
-  Digest digest;
-  std::string origin;
-  std::uint64_t size = 0;
-  Bitfield held;  ///< journalled chunks; each is checked when first read
-  std::uint64_t held_bytes = 0;
-  std::int64_t last_use = 0;  ///< wall clock of the last write [s since the epoch]
-};
-struct Recovered {
-  std::vector<StoredBlob> blobs;        ///< ascending by digest
-  std::vector<StoredPartial> partials;  ///< ascending by (digest, origin)
-  std::vector<Digest> pins;             ///< ascending; also of digests that are not stored
-  std::size_t removed = 0;              ///< leftovers of crashes that were deleted
-};
-
 /// Thread-safe. One process per data directory. Errors are CacheErrors; nothing throws.
 class StoreDriver {
  public:
@@ -92,9 +71,7 @@ class StoreDriver {
   [[nodiscard]] static Result<std::unique_ptr<StoreDriver>> open(const std::string& data_dir,
                                                                  FileOps& ops = posix_file_ops());
 
-  /// What is on disk, after removing leftovers of crashes. Call once, before begin(). Cost: one
-  /// stat per blob and one journal replay per partial. A complete blob counts when it was renamed
-  /// into place and has its proven size.
+  /// Runs recover_store() on the data directory. Call once, before begin().
   [[nodiscard]] Result<Recovered> recover();
 
   /// Makes the directories and the lock file again if another program deleted them. Calls that find
@@ -173,17 +150,8 @@ class StoreDriver {
   StoreDriver(const std::string& root, FileOps& ops) : paths_(root), ops_(ops) {}
 
   Result<void> make_layout();
-  Result<void> recover_blobs(Recovered& found);
-  Result<void> recover_blob(const std::string& path, const Digest& digest, Recovered& found);
-  Result<void> recover_partials(Recovered& found);
-  Result<void> recover_partial(const std::string& directory, Recovered& found);
-  Result<void> recover_sidecars(Recovered& found);
-  Result<void> recover_pins(Recovered& found);
-  /// nullopt when there is no file at `path`.
-  [[nodiscard]] Result<std::optional<FileStat>> find(const std::string& path);
   [[nodiscard]] Result<PartialHandle> open_partial(const PartialKey& key, std::uint64_t size);
   Result<void> publish(Partial& partial);
-  Result<void> delete_partial_files(const std::string& directory);
   /// Deletes the files of a closed partial, unless a newer one has its name; `commit_mutex_` is
   /// held.
   Result<void> discard(Partial& partial);
@@ -193,7 +161,6 @@ class StoreDriver {
   void forget(const Partial& partial);
   /// Writes and syncs a temporary file, then renames it to `path`.
   Result<void> replace_file(const std::string& path, ByteView bytes);
-  Result<void> prune_sidecars(std::size_t keep);
   /// Renames a file, also over a directory that another program put at `to`.
   Result<void> rename_over(const std::string& from, const std::string& to);
   Result<void> remove_tree(const std::string& path);

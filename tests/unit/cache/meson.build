@@ -9,5 +9,6 @@ test('cache', executable('unit_cache',
   'io/memory_file_ops.cpp',
   'io/store_fault_test.cpp',
   'io/store_model_test.cpp',
+  'io/store_recovery_test.cpp',
   'io/store_test.cpp',
   override_options: unit_options, dependencies: [cache_dep, unit_deps]), protocol: 'exitcode', timeout: 150)
