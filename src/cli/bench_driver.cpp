@@ -8,6 +8,8 @@
 #include "cli/verb.hpp"
 #include "http/client/upstream_driver.hpp"
 #include "http/error.hpp"
+#include "http/client/bounded_body_driver.hpp"
+#include "mirror/oci/api_paths.hpp"
 #include "mirror/oci/image.hpp"
 
 #include <fmt/chrono.h>
@@ -216,21 +218,17 @@ class Bench {
     if (!head) co_return head.error();
     if (const auto error = mirror::error_of_status(head->status)) co_return error;
     std::string text;
-    Bytes buffer(64 * limits::KiB);
-    for (;;) {
-      const auto count = co_await request->read_some(buffer);
-      if (!count) co_return count.error();
-      if (*count == 0) co_return text;
-      text += as_text(ByteView(buffer).first(*count));
-      if (text.size() > limits::manifest_bytes_max) co_return mirror::MirrorError::too_large;
-    }
+    const auto error =
+        co_await mirror::append_body(request.get(), &text, limits::manifest_bytes_max);
+    if (error) co_return error;
+    co_return text;
   }
 
   /// Of the image for this machine.
   asio::awaitable<std::vector<mirror::ImageBlob>> find_blobs() {
     std::string reference = image_.reference;
     for (int depth = 0; depth < 2; ++depth) {
-      auto target = registry_target("/v2/" + image_.repository + "/manifests/" + reference);
+      auto target = registry_target(mirror::manifest_path(image_.repository, reference));
       target.accept = mirror::manifest_accept;
       const auto text = co_await fetch_text(std::move(target));
       if (!text) {

@@ -6,6 +6,7 @@
 #include "base/digest.hpp"
 #include "base/error.hpp"
 #include "http/range.hpp"
+#include "http/server/lasting_file.hpp"
 
 #include <cstdint>
 #include <functional>
@@ -53,18 +54,6 @@ struct FileSpan {
 
 template <typename T>
 using Callback = std::function<void(Result<T>)>;
-
-/// A complete file whose bytes may be given again and again without asking the node, also by other
-/// threads.
-struct LastingFile {
-  std::shared_ptr<const void> kept;  ///< holds the descriptor open
-  int descriptor = -1;
-  std::uint64_t size = 0;
-  /// Whether these bytes may still go out as they are. Any thread. @pre last < size
-  std::function<bool(const ByteRange&)> is_sound;
-  /// So many of its bytes went to clients. The node's thread.
-  std::function<void(std::uint64_t)> sent;
-};
 
 /// One client's way through one blob.
 /// Contract: one operation at a time; async_open first; the callback runs exactly once, on the

@@ -1,5 +1,6 @@
 mirror_core_lib = static_library('waggle_mirror_core',
   'access_table.cpp',
+  'oci/api_paths.cpp',
   'oci/client_challenge.cpp',
   'oci/image.cpp',
   'oci/oci.cpp',

@@ -2,6 +2,7 @@
 #include "http/client/upstream_channel_driver.hpp"
 
 #include "base/limits.hpp"
+#include "http/client/bounded_body_driver.hpp"
 #include "http/callback_gate_driver.hpp"
 
 namespace waggle::mirror {
@@ -107,14 +108,9 @@ asio::awaitable<Result<std::size_t>> UpstreamChannel::read_some(MutableByteView 
 
 asio::awaitable<Result<std::string>> UpstreamChannel::read_all(std::uint64_t bytes_max) {
   std::string body;
-  Bytes piece(4 * limits::KiB);
-  while (body.size() <= bytes_max) {
-    const auto count = co_await read_some(piece);
-    if (!count) co_return count.error();
-    if (*count == 0) co_return body;
-    body += as_text(ByteView(piece).first(*count));
-  }
-  co_return MirrorError::too_large;
+  const auto error = co_await append_body(this, &body, bytes_max);
+  if (error) co_return error;
+  co_return body;
 }
 
 asio::awaitable<void> UpstreamChannel::discard_body() {

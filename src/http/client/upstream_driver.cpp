@@ -20,23 +20,10 @@ std::string environment(const char* lower, const char* upper) {
 
 }  // namespace
 
-const char* const manifest_accept =
-    "application/vnd.oci.image.index.v1+json, application/vnd.oci.image.manifest.v1+json, "
-    "application/vnd.docker.distribution.manifest.list.v2+json, "
-    "application/vnd.docker.distribution.manifest.v2+json, */*";
-
 void read_proxy_environment(UpstreamConfig& config) {
   config.https_proxy = environment("https_proxy", "HTTPS_PROXY");
   config.http_proxy = environment("http_proxy", "HTTP_PROXY");
   config.no_proxy = environment("no_proxy", "NO_PROXY");
-}
-
-std::string blob_path(std::string_view repository, const Digest& digest) {
-  return "/v2/" + std::string(repository) + "/blobs/" + digest.to_string();
-}
-
-std::string manifest_path(std::string_view repository, std::string_view reference) {
-  return "/v2/" + std::string(repository) + "/manifests/" + std::string(reference);
 }
 
 boost::system::error_code error_of(const Result<UpstreamHead>& head) {
@@ -126,6 +113,12 @@ std::unique_ptr<UpstreamRequest> UpstreamDriver::get(UpstreamTarget target) {
 
 std::unique_ptr<UpstreamRequest> UpstreamDriver::head(UpstreamTarget target) {
   return make_upstream_request(*services_, "HEAD", std::move(target));
+}
+
+UpstreamDriver::DeferredRequest UpstreamDriver::deferred_head(UpstreamTarget target) {
+  return [services = *services_, target = std::move(target)] {
+    return make_upstream_request(services, "HEAD", target);
+  };
 }
 
 void UpstreamDriver::on_pause(PauseListener listener) {

@@ -59,7 +59,7 @@ void read_proxy_environment(UpstreamConfig& config);
 struct UpstreamTarget {
   std::string registry;        ///< as in `ns`
   std::string repository;      ///< for the token's scope
-  std::string path_and_query;  ///< "/v2/library/busybox/blobs/sha256:...", see the builders below
+  std::string path_and_query;  ///< "/v2/library/busybox/blobs/sha256:..."
   std::string accept;          ///< empty: none sent
   std::string authorization;   ///< the caller's own, sent instead of ours; empty: ours
   std::optional<RangeSpec> range;
@@ -71,11 +71,6 @@ struct UpstreamTarget {
   /// `authorization` is used only if the registry accepts no credential of this node.
   bool node_credentials_first = false;
 };
-[[nodiscard]] std::string blob_path(std::string_view repository, const Digest& digest);
-/// @param reference  a tag or a digest
-[[nodiscard]] std::string manifest_path(std::string_view repository, std::string_view reference);
-/// The Accept value for manifests: docker v2 and OCI, single and list.
-extern const char* const manifest_accept;
 
 /// Head of the final answer, whatever its status (see error_of_status()).
 struct UpstreamHead {
@@ -178,6 +173,9 @@ class UpstreamDriver {
   void connect_ahead(std::string_view registry);
   [[nodiscard]] std::unique_ptr<UpstreamRequest> get(UpstreamTarget target);
   [[nodiscard]] std::unique_ptr<UpstreamRequest> head(UpstreamTarget target);
+  /// Creates head(target) on demand, under the present settings. May outlive the driver.
+  using DeferredRequest = std::function<std::unique_ptr<UpstreamRequest>()>;
+  [[nodiscard]] DeferredRequest deferred_head(UpstreamTarget target);
 
   /// Called when a registry asked for a pause under a credential that other nodes may use, too: not
   /// a caller's own, not a token. A redirect's target is no registry.

@@ -1,8 +1,9 @@
-// Second requests are created up front and started only when needed, so that no coroutine refers
+// Second requests are prepared up front and started only when needed, so that no coroutine refers
 // to the driver.
 #include "http/client/upstream_size_driver.hpp"
 
 #include "base/limits.hpp"
+#include "http/client/bounded_body_driver.hpp"
 #include "http/error.hpp"
 
 #include <algorithm>
@@ -18,7 +19,7 @@ class SizedRequest final : public UpstreamRequest {
                std::optional<std::uint64_t> expected_size)
       : get_(upstream.get(target)), expected_size_(expected_size), is_url_(!target.url.empty()) {
     target.range.reset();
-    head_ = upstream.head(std::move(target));
+    make_head_ = upstream.deferred_head(std::move(target));
   }
 
   asio::awaitable<Result<UpstreamHead>> start() override {
@@ -33,11 +34,12 @@ class SizedRequest final : public UpstreamRequest {
         is_part ? head->content_range->total : head->content_length;
     if (!size) size = expected_size_;
     if (!size && !is_part) {
-      const auto read = co_await read_ahead();
-      if (!read) co_return read.error();
-      if (buffered_.size() <= limits::manifest_bytes_max) size = buffered_.size();
+      const auto error = co_await append_body(get_.get(), &buffered_, limits::manifest_bytes_max);
+      if (error && error != MirrorError::too_large) co_return error;
+      if (!error) size = buffered_.size();
     }
-    if (!size) {
+    if (!size && !canceled_) {
+      head_ = make_head_();
       const auto described = co_await head_->start();
       if (described && described->status == 200) size = described->content_length;
     }
@@ -47,14 +49,15 @@ class SizedRequest final : public UpstreamRequest {
   asio::awaitable<Result<std::size_t>> read_some(MutableByteView buffer) override {
     if (given_ == buffered_.size()) co_return co_await get_->read_some(buffer);
     const std::size_t count = std::min(buffer.size(), buffered_.size() - given_);
-    std::ranges::copy(ByteView(buffered_).subspan(given_, count), buffer.begin());
+    std::ranges::copy(as_bytes(buffered_).subspan(given_, count), buffer.begin());
     given_ += count;
     co_return count;
   }
 
   void cancel() override {
+    canceled_ = true;
     get_->cancel();
-    head_->cancel();
+    if (head_) head_->cancel();
   }
   [[nodiscard]] std::uint64_t unread() const override {
     return buffered_.size() - given_ + get_->unread();
@@ -62,23 +65,13 @@ class SizedRequest final : public UpstreamRequest {
   [[nodiscard]] std::string refused() const override { return get_->refused(); }
 
  private:
-  /// Reads until the body ends or exceeds the limit.
-  asio::awaitable<Result<void>> read_ahead() {
-    Bytes piece(16 * limits::KiB);
-    while (buffered_.size() <= limits::manifest_bytes_max) {
-      const auto count = co_await get_->read_some(piece);
-      if (!count) co_return count.error();
-      if (*count == 0) break;
-      append(buffered_, ByteView(piece).first(*count));
-    }
-    co_return boost::system::in_place_value;
-  }
-
   std::unique_ptr<UpstreamRequest> get_;
-  std::unique_ptr<UpstreamRequest> head_;
+  UpstreamDriver::DeferredRequest make_head_;
+  std::unique_ptr<UpstreamRequest> head_;  ///< null unless the GET left the size unknown
   std::optional<std::uint64_t> expected_size_;
   bool is_url_;
-  Bytes buffered_;
+  bool canceled_ = false;
+  std::string buffered_;
   std::size_t given_ = 0;
 };
 

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "base/time.hpp"
-#include "content/content_source.hpp"
+#include "http/server/lasting_file.hpp"
 #include "http/server/repeat_request.hpp"
 
 #include <cstddef>

@@ -8,7 +8,7 @@
 #include "base/error.hpp"
 #include "base/limits.hpp"
 #include "base/time.hpp"
-#include "content/content_source.hpp"
+#include "http/server/lasting_file.hpp"
 #include "http/server/repeat_request.hpp"
 
 #include <boost/asio/any_io_executor.hpp>

@@ -4,6 +4,7 @@
 
 #include "base/io/async_driver.hpp"
 #include "base/limits.hpp"
+#include "mirror/oci/api_paths.hpp"
 #include "mirror/oci/client_challenge.hpp"
 #include "mirror/oci/oci.hpp"
 #include "mirror/oci/router.hpp"

@@ -2,6 +2,8 @@
 #include "mirror/oci/tag_lookup_driver.hpp"
 
 #include "base/limits.hpp"
+#include "http/client/bounded_body_driver.hpp"
+#include "mirror/oci/api_paths.hpp"
 #include "mirror/oci/oci.hpp"
 
 namespace waggle::mirror {
@@ -13,7 +15,7 @@ std::string media_type_of(const UpstreamHead& head) {
   return head.content_type.substr(0, head.content_type.find_first_of("; "));
 }
 
-Result<ResolvedTag> describe_manifest(const UpstreamHead& head, const Bytes& manifest) {
+Result<ResolvedTag> describe_manifest(const UpstreamHead& head, ByteView manifest) {
   const std::string type = manifest_media_type(manifest);
   // Neither a sign-in page nor a signed schema 1 manifest, whose digest is not that of its bytes.
   if (type == "application/octet-stream" || type.ends_with("+prettyjws"))
@@ -29,15 +31,10 @@ asio::awaitable<Result<ResolvedTag>> fetch_and_hash(std::unique_ptr<UpstreamRequ
   const auto head = co_await request->start();
   observe(head);
   if (const auto error = error_of(head)) co_return error;
-  Bytes manifest;
-  Bytes piece(16 * limits::KiB);
-  while (manifest.size() <= limits::manifest_bytes_max) {
-    const auto count = co_await request->read_some(piece);
-    if (!count) break;
-    if (*count == 0) co_return describe_manifest(*head, manifest);
-    append(manifest, ByteView(piece).first(*count));
-  }
-  co_return MirrorError::rejected;
+  std::string manifest;
+  const auto error = co_await append_body(request.get(), &manifest, limits::manifest_bytes_max);
+  if (error) co_return MirrorError::rejected;
+  co_return describe_manifest(*head, as_bytes(manifest));
 }
 
 asio::awaitable<Result<ResolvedTag>> run_tag_lookup(std::unique_ptr<UpstreamRequest> by_head,

@@ -1,6 +1,7 @@
 // Choosing the way to a blob.
 #include "node/blobs/content_driver.hpp"
 
+#include "http/client/bounded_body_driver.hpp"
 #include "http/client/upstream_size_driver.hpp"
 #include "node/blobs/checked_reader.hpp"
 #include "node/blobs/mending_reader.hpp"
@@ -437,15 +438,9 @@ asio::awaitable<Result<mirror::ForwardResponse>> ContentDriver::forward(
   if (!head) co_return head.error();
   mirror::ForwardResponse response{head->status, head->content_type,     head->link,
                                    {},           head->www_authenticate, head->filters};
-  std::array<std::byte, 16 * limits::KiB> buffer{};
-  for (;;) {
-    const auto count = co_await upstream->read_some(buffer);
-    if (!count) co_return count.error();
-    if (*count == 0) break;
-    if (response.body.size() + *count > limits::forward_body_bytes_max)
-      co_return MirrorError::too_large;
-    response.body += as_text(ByteView(buffer).first(*count));
-  }
+  const auto error =
+      co_await mirror::append_body(upstream.get(), &response.body, limits::forward_body_bytes_max);
+  if (error) co_return error;
   co_return response;
 }
 

@@ -6,6 +6,7 @@
 #include "http/client/upstream_body.hpp"
 #include "http/client/upstream_size_driver.hpp"
 #include "http/url.hpp"
+#include "mirror/oci/api_paths.hpp"
 #include "transfer/verify/proof.hpp"
 
 #include <spdlog/spdlog.h>

@@ -9,7 +9,7 @@
 #include "http/client/upstream_driver.hpp"
 #include "http/error.hpp"
 #include "node/blobs/payload_driver.hpp"
-#include "node/blobs/trouble_log.hpp"
+#include "http/client/trouble_log.hpp"
 #include "ops/metrics.hpp"
 #include "transfer/exchange.hpp"
 
@@ -134,7 +134,7 @@ class FetchDriver {
     FetchFailure why;
   };
   std::deque<Denied> denied_;  ///< clients' URLs, lately, by upstream; newest last
-  TroubleLog troubles_;
+  mirror::TroubleLog troubles_;
   Prng prng_;  ///< for the jitter of resumes
 };
 

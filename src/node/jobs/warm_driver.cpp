@@ -5,6 +5,7 @@
 #include "base/limits.hpp"
 #include "http/callback_gate_driver.hpp"
 #include "http/client/upstream_driver.hpp"
+#include "mirror/oci/api_paths.hpp"
 
 #include <boost/asio/co_spawn.hpp>
 #include <boost/asio/detached.hpp>

@@ -5,7 +5,7 @@
 #include "content/content_source.hpp"
 #include "http/client/upstream_driver.hpp"
 #include "node/blobs/fetch_driver.hpp"
-#include "node/blobs/trouble_log.hpp"
+#include "http/client/trouble_log.hpp"
 #include "node/config/config.hpp"
 #include "node/distributor.hpp"
 #include "node/names/image_names_driver.hpp"
@@ -72,7 +72,7 @@ class TagResolver {
   std::map<std::string, Digest> observed_;
   std::map<std::string, mirror::ResolvedTag> image_names_;
   std::map<std::string, TimePoint> silent_registries_;
-  TroubleLog troubles_;
+  mirror::TroubleLog troubles_;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 

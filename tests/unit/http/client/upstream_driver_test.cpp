@@ -6,6 +6,7 @@
 #include "http/auth/auth_challenge.hpp"
 #include "http/error.hpp"
 #include "http/text.hpp"
+#include "mirror/oci/api_paths.hpp"
 #include "unit/http/client/upstream_client.hpp"
 #include "unit/http/loopback.hpp"
 

@@ -10,7 +10,7 @@
 #include <string>
 #include <utility>
 
-namespace waggle::node {
+namespace waggle::mirror {
 
 /// What went wrong with one upstream request.
 struct Trouble {
@@ -38,4 +38,4 @@ class TroubleLog {
   std::map<std::pair<std::string, std::string>, Told> told_;
 };
 
-}  // namespace waggle::node
+}  // namespace waggle::mirror

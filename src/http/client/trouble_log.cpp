@@ -1,11 +1,11 @@
 // One entry per (where, what).
-#include "node/blobs/trouble_log.hpp"
+#include "http/client/trouble_log.hpp"
 
 #include "base/limits.hpp"
 
 #include <algorithm>
 
-namespace waggle::node {
+namespace waggle::mirror {
 
 std::optional<std::string> TroubleLog::note(TimePoint now, const Trouble& trouble) {
   const auto key = std::make_pair(trouble.where, trouble.what);
@@ -29,4 +29,4 @@ std::optional<std::string> TroubleLog::note(TimePoint now, const Trouble& troubl
   return line;
 }
 
-}  // namespace waggle::node
+}  // namespace waggle::mirror

@@ -1,15 +1,15 @@
 // One line a minute per kind of trouble.
-#include "node/blobs/trouble_log.hpp"
+#include "http/client/trouble_log.hpp"
 
 #include "base/limits.hpp"
 
 #include <doctest/doctest.h>
 
 using namespace waggle;
-using namespace waggle::node;
+using namespace waggle::mirror;
 using namespace std::chrono_literals;
 
-TEST_SUITE("node/trouble_log") {
+TEST_SUITE("mirror/trouble_log") {
   TEST_CASE(
       "a trouble is told at once with what, where and what to do, then counted for a minute") {
     TroubleLog log;
