@@ -6,9 +6,9 @@
 #include "cli/runtimes/files_driver.hpp"
 #include "cli/table.hpp"
 #include "cli/verb.hpp"
+#include "http/client/bounded_body_driver.hpp"
 #include "http/client/upstream_driver.hpp"
 #include "http/error.hpp"
-#include "http/client/bounded_body_driver.hpp"
 #include "mirror/oci/api_paths.hpp"
 #include "mirror/oci/image.hpp"
 

@@ -10,7 +10,7 @@ namespace asio = boost::asio;
 
 // The handler that awaits these owns what they refer to.
 // NOLINTBEGIN(cppcoreguidelines-avoid-reference-coroutine-parameters)
-asio::awaitable<void> BlobAnswer::send_blob(BlobReader& reader, std::uint64_t size,
+asio::awaitable<void> BlobAnswer::send_blob(content::BlobReader& reader, std::uint64_t size,
                                             const std::optional<ByteRange>& range, Bytes& buffer) {
   if (const auto descriptor = reader.complete_file_descriptor()) {
     return send_file(reader, *descriptor, size, range);
@@ -18,7 +18,8 @@ asio::awaitable<void> BlobAnswer::send_blob(BlobReader& reader, std::uint64_t si
   return send_stream(reader, size, range, buffer);
 }
 
-asio::awaitable<void> BlobAnswer::send_file(BlobReader& reader, int descriptor, std::uint64_t size,
+asio::awaitable<void> BlobAnswer::send_file(content::BlobReader& reader, int descriptor,
+                                            std::uint64_t size,
                                             const std::optional<ByteRange>& range) {
   note_first_byte();
   begin(size, range);
@@ -30,7 +31,7 @@ asio::awaitable<void> BlobAnswer::send_file(BlobReader& reader, int descriptor, 
   if (exchange_.repeats()) offer_file(reader);
 }
 
-void BlobAnswer::offer_file(const BlobReader& reader) {
+void BlobAnswer::offer_file(const content::BlobReader& reader) {
   auto file = reader.lasting_file();
   if (!file) return;
   const auto account = [&on_served = on_served_, target = shown_target(),
@@ -41,7 +42,7 @@ void BlobAnswer::offer_file(const BlobReader& reader) {
     served.target = target;
     served.request_id = id;
     served.status = answers.status;
-    served.source = Source::local;
+    served.source = content::Source::local;
     served.body_bytes = answers.bytes;
     served.times = answers.count;
     served.duration = answers.duration / static_cast<Duration::rep>(answers.count);
@@ -53,7 +54,7 @@ void BlobAnswer::offer_file(const BlobReader& reader) {
   exchange_.offer({*std::move(file), std::move(headers), account});
 }
 
-asio::awaitable<void> BlobAnswer::send_stream(BlobReader& reader, std::uint64_t size,
+asio::awaitable<void> BlobAnswer::send_stream(content::BlobReader& reader, std::uint64_t size,
                                               const std::optional<ByteRange>& range,
                                               Bytes& buffer) {
   const auto body = range.value_or(ByteRange{0, size - 1});
@@ -71,22 +72,22 @@ asio::awaitable<void> BlobAnswer::send_stream(BlobReader& reader, std::uint64_t 
 }
 
 asio::awaitable<std::optional<std::uint64_t>> BlobAnswer::send_piece(
-    BlobReader& reader, std::uint64_t size, const std::optional<ByteRange>& range,
+    content::BlobReader& reader, std::uint64_t size, const std::optional<ByteRange>& range,
     std::uint64_t offset, MutableByteView buffer) {
   const auto rest = range.value_or(ByteRange{0, size - 1}).last - offset + 1;
   const auto asked = std::chrono::steady_clock::now();
   const auto deadline = exchange_.begun() ? asked + first_byte_ : first_byte_deadline();
   const bool in_file = reader.is_in_file();
-  Result<FileSpan> found = FileSpan{};
+  Result<content::FileSpan> found = content::FileSpan{};
   if (in_file) {
-    found = co_await call<FileSpan>(deadline, [&](auto done) {
+    found = co_await call<content::FileSpan>(deadline, [&](auto done) {
       reader.async_locate(offset, std::min(rest, limits::http_span_bytes), std::move(done));
     });
   } else {
     buffer = buffer.first(std::min<std::uint64_t>(rest, buffer.size()));
     const auto read = co_await call<std::size_t>(
         deadline, [&](auto done) { reader.async_read(offset, buffer, std::move(done)); });
-    found = read ? Result<FileSpan>(FileSpan{-1, *read}) : read.error();
+    found = read ? Result<content::FileSpan>(content::FileSpan{-1, *read}) : read.error();
   }
   if (!found) {
     if (!exchange_.begun()) {
@@ -110,7 +111,7 @@ asio::awaitable<std::optional<std::uint64_t>> BlobAnswer::send_piece(
   co_return found->size;
 }
 
-asio::awaitable<bool> BlobAnswer::send_span(FileSpan span, std::uint64_t offset) {
+asio::awaitable<bool> BlobAnswer::send_span(content::FileSpan span, std::uint64_t offset) {
   const auto sent = co_await exchange_.write_file(span.descriptor, offset, span.size);
   if (sent && !exchange_.request().is_head()) served_.body_bytes += span.size;
   if (!sent) cut();

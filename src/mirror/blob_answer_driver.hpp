@@ -4,7 +4,7 @@
 #pragma once
 
 #include "base/time.hpp"
-#include "content/content_source.hpp"
+#include "content/blob_reader.hpp"
 #include "http/callback_gate_driver.hpp"
 #include "http/server/http_server_driver.hpp"
 
@@ -20,11 +20,11 @@ struct ServedRequest {
   std::string_view target;  ///< without what must not be logged
   std::string_view request_id;
   unsigned status = 0;
-  std::optional<Source> source;        ///< set when content was given out
-  std::uint64_t body_bytes = 0;        ///< handed to the kernel
-  bool cut = false;                    ///< the body could not be completed
-  std::optional<Duration> first_byte;  ///< until the first body byte was there
-  Duration longest_gap{};              ///< between two reads after the first byte
+  std::optional<content::Source> source;  ///< set when content was given out
+  std::uint64_t body_bytes = 0;           ///< handed to the kernel
+  bool cut = false;                       ///< the body could not be completed
+  std::optional<Duration> first_byte;     ///< until the first body byte was there
+  Duration longest_gap{};                 ///< between two reads after the first byte
   Duration duration{};
   std::uint64_t times =
       1;  ///< so many alike: body_bytes is their sum, the durations are their mean
@@ -65,7 +65,7 @@ class BlobAnswer {
 
   /// The body from a file or through the reader; a failure after the first byte cuts.
   /// @pre size > 0; `reader` and `buffer` outlive the coroutine
-  boost::asio::awaitable<void> send_blob(BlobReader& reader, std::uint64_t size,
+  boost::asio::awaitable<void> send_blob(content::BlobReader& reader, std::uint64_t size,
                                          const std::optional<ByteRange>& range, Bytes& buffer);
   void begin(std::uint64_t size, const std::optional<ByteRange>& range);
   boost::asio::awaitable<bool> send(ByteView bytes);
@@ -80,18 +80,18 @@ class BlobAnswer {
   ServedRequest served_;
 
  private:
-  boost::asio::awaitable<void> send_file(BlobReader& reader, int descriptor, std::uint64_t size,
-                                         const std::optional<ByteRange>& range);
-  boost::asio::awaitable<void> send_stream(BlobReader& reader, std::uint64_t size,
+  boost::asio::awaitable<void> send_file(content::BlobReader& reader, int descriptor,
+                                         std::uint64_t size, const std::optional<ByteRange>& range);
+  boost::asio::awaitable<void> send_stream(content::BlobReader& reader, std::uint64_t size,
                                            const std::optional<ByteRange>& range, Bytes& buffer);
   /// Waits for bytes from `offset` on, at most to the end of `body`, and sends them. How many went:
   /// none when the reader wants to be asked again, nullopt when the answer has ended.
   boost::asio::awaitable<std::optional<std::uint64_t>> send_piece(
-      BlobReader& reader, std::uint64_t size, const std::optional<ByteRange>& range,
+      content::BlobReader& reader, std::uint64_t size, const std::optional<ByteRange>& range,
       std::uint64_t offset, MutableByteView buffer);
-  boost::asio::awaitable<bool> send_span(FileSpan span, std::uint64_t offset);
+  boost::asio::awaitable<bool> send_span(content::FileSpan span, std::uint64_t offset);
 
-  void offer_file(const BlobReader& reader);
+  void offer_file(const content::BlobReader& reader);
 
   const Duration first_byte_;
   const ServedCallback& on_served_;

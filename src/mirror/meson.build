@@ -13,8 +13,13 @@ mirror_core_dep = declare_dependency(link_with: mirror_core_lib, dependencies: c
 mirror_lib = static_library('waggle_mirror',
   'access_driver.cpp',
   'blob_answer_driver.cpp',
+  'oci/image_walk_driver.cpp',
   'oci/oci_driver.cpp',
+  'oci/oci_origin_driver.cpp',
+  'oci/registry_client_driver.cpp',
   'oci/tag_lookup_driver.cpp',
+  'oci/tag_resolver_driver.cpp',
   'overlaybd/blobs_driver.cpp',
+  'overlaybd/url_origin_driver.cpp',
   implicit_include_directories: false, dependencies: [mirror_core_dep, http_dep, json_dep])
 mirror_dep = declare_dependency(link_with: mirror_lib, dependencies: [mirror_core_dep, http_dep])

@@ -5,7 +5,6 @@
 #include "base/digest.hpp"
 #include "base/time.hpp"
 #include "http/server/http_server_driver.hpp"
-#include "node/system/log_limiter.hpp"
 #include "ops/metrics.hpp"
 
 #include <boost/asio/any_io_executor.hpp>
@@ -24,13 +23,14 @@ class RateLimit;
 namespace waggle::cache {
 class StoreDriver;
 }
+namespace waggle::content {
+class BlobStore;
+class NameService;
+}  // namespace waggle::content
 namespace waggle::mirror {
-class AccessDriver;
-class BlobsHandler;
-class ContentSource;
-class OciHandler;
+class Registries;
 class UpstreamDriver;
-struct ServedRequest;
+struct NamedImage;
 }  // namespace waggle::mirror
 
 namespace waggle::node {
@@ -40,9 +40,9 @@ class ContentDriver;
 class CoreLoop;
 class FetchDriver;
 class LocalBlobs;
+class MirrorServer;
 class PayloadDriver;
 struct ConfigResult;
-struct NamedImage;
 
 /// Built in two steps, because the peer network needs the workers and fetches need the network's
 /// download limit. Before open(), only the first group of accessors may be used. All calls on the
@@ -64,18 +64,20 @@ class ContentPath {
   void open(std::shared_ptr<RateLimit> download_limit, mirror::HttpHandler livez);
 
   [[nodiscard]] ContentCommands& commands() { return *commands_; }
-  [[nodiscard]] mirror::ContentSource& source();
+  [[nodiscard]] content::BlobStore& store();
+  [[nodiscard]] content::NameService& name_service() { return *names_; }
+  [[nodiscard]] mirror::Registries& registries();
   [[nodiscard]] mirror::UpstreamDriver& upstream() { return *upstream_; }
-  [[nodiscard]] mirror::HttpServer& server() { return *server_; }
+  [[nodiscard]] mirror::HttpServer& server();
 
   /// Relayed bytes were sent, so a fetch that waits for the relay may continue.
   void relay_moved();
   /// Takes containerd's image list as a source of tags.
-  void set_image_names(const std::vector<NamedImage>& images);
+  void set_image_names(const std::vector<mirror::NamedImage>& images);
   /// The known tags of manifests and indexes, as "registry/repository:tag".
   [[nodiscard]] std::map<Digest, std::set<std::string>> names() const;
-  /// The "registry/repository" that a client last named for the blob; empty if none did.
-  [[nodiscard]] std::string repository_of(const Digest& digest) const;
+  /// See ContentDriver::place_of().
+  [[nodiscard]] std::string place_of(const Digest& digest) const;
 
   void refuse_new_downloads();
   /// The number of clients that are receiving a blob.
@@ -85,14 +87,12 @@ class ContentPath {
 
  private:
   void open_upstream();
-  void open_mirror(mirror::HttpHandler livez);
-  void record_request(ops::Protocol protocol, const mirror::ServedRequest& request);
+  void open_names();
 
   boost::asio::any_io_executor executor_;
   const ConfigResult& config_;
   CoreLoop& core_;
   ops::Metrics& metrics_;
-  LogLimiter log_limiter_;
   // Each member below uses only members above it, and is destroyed before them.
   std::unique_ptr<PayloadDriver> payload_;
   std::unique_ptr<LocalBlobs> local_;
@@ -100,10 +100,8 @@ class ContentPath {
   std::unique_ptr<FetchDriver> fetches_;
   std::unique_ptr<ContentDriver> content_;
   std::unique_ptr<ContentCommands> commands_;
-  std::unique_ptr<mirror::AccessDriver> access_;  ///< null unless mirror.access is "challenge"
-  std::unique_ptr<mirror::OciHandler> oci_;
-  std::unique_ptr<mirror::BlobsHandler> blobs_;
-  std::unique_ptr<mirror::HttpServer> server_;
+  std::unique_ptr<content::NameService> names_;
+  std::unique_ptr<MirrorServer> mirror_;
 };
 
 }  // namespace waggle::node

@@ -137,7 +137,7 @@ void Daemon::open_mirror() {
 void Daemon::open_admin(ConfigLoader loader) {
   const AdminService::Deps deps{config_, *core_, *store_, *content_, *network_, *jobs_, metrics_};
   admin_ = std::make_unique<AdminService>(deps, state_->identity().node_id(), std::move(loader),
-                                          [this] { lifecycle_->drain(); });
+                                          [this] { drain(); });
   admin_server_ =
       std::make_unique<AdminServer>(context_.get_executor(), config_, *listeners_, *admin_);
 }
@@ -180,6 +180,8 @@ int Daemon::run() {
   }
   return 0;
 }
+
+void Daemon::drain() { lifecycle_->drain(); }
 
 void Daemon::execute(Command command) {
   std::visit(

@@ -42,9 +42,11 @@ class Daemon {
   int run();
 
  protected:
-  // For the dishonest member of the end-to-end tests.
+  // For tests: the dishonest member, and nodes inside a test's process.
   /// Passes a command of the core to the part that executes it.
   virtual void execute(Command command);
+  /// Starts the shutdown sequence, at whose end run() returns.
+  void drain();
   [[nodiscard]] boost::asio::io_context& context() { return context_; }
   [[nodiscard]] CoreLoop& core() { return *core_; }
   [[nodiscard]] ContentPath& content() { return *content_; }

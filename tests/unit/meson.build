@@ -6,6 +6,6 @@ unit_options = [get_option('b_sanitize') == 'none' ? 'optimization=0' : 'optimiz
 unit_header_deps = [doctest_dep,
   declare_dependency(include_directories: include_directories('..'), compile_args: test_check_args)]
 unit_deps = [unit_header_deps, declare_dependency(link_whole: doctest_main)]
-foreach folder : ['base', 'http', 'gossip', 'transfer', 'cache', 'mirror', 'k8s', 'ops', 'node', 'cli']
+foreach folder : ['base', 'http', 'gossip', 'transfer', 'cache', 'mirror', 'k8s', 'ops', 'node', 'content', 'cli']
   subdir(folder)
 endforeach

@@ -2,8 +2,8 @@
 #include "http/client/upstream_channel_driver.hpp"
 
 #include "base/limits.hpp"
-#include "http/client/bounded_body_driver.hpp"
 #include "http/callback_gate_driver.hpp"
+#include "http/client/bounded_body_driver.hpp"
 
 namespace waggle::mirror {
 namespace {

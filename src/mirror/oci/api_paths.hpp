@@ -9,6 +9,8 @@
 
 namespace waggle::mirror {
 
+/// A registry answers this path to show that it implements the API.
+inline constexpr std::string_view ping_path = "/v2/";
 [[nodiscard]] std::string blob_path(std::string_view repository, const Digest& digest);
 /// @param reference  a tag or a digest
 [[nodiscard]] std::string manifest_path(std::string_view repository, std::string_view reference);

@@ -48,9 +48,11 @@ std::string_view code_of_status(unsigned status) {
 /// One request on its way through the handler.
 class Answer final : private BlobAnswer {
  public:
-  Answer(ContentSource& source, const OciConfig& config, PullHints& hints, HttpExchange& exchange)
+  Answer(content::BlobStore& store, Registries& registries, const OciConfig& config,
+         PullHints& hints, HttpExchange& exchange)
       : BlobAnswer(exchange, config.first_byte, config.on_served),
-        source_(source),
+        store_(store),
+        registries_(registries),
         config_(config),
         hints_(hints) {}
 
@@ -107,8 +109,8 @@ class Answer final : private BlobAnswer {
     repository_ = route.repository;
     const bool is_ping = route.kind == Route::Kind::ping;
     const bool is_list = route.kind == Route::Kind::tags || route.kind == Route::Kind::referrers;
-    const bool goes_on = route.digest && !is_list && source_.still_serves(*route.digest);
-    if (!is_ping && !goes_on && !source_.ready())
+    const bool goes_on = route.digest && !is_list && store_.still_serves(*route.digest);
+    if (!is_ping && !goes_on && !store_.ready())
       return is_list ? fail_list(MirrorError::not_ready) : fail(MirrorError::not_ready);
     if (is_list) {
       named_registry_ = route.registry;
@@ -130,10 +132,10 @@ class Answer final : private BlobAnswer {
     question.registry = registry_;
     question.authorization = authorization();
     if (route.kind == Route::Kind::ping) {
-      question.path = "/v2/";
+      question.path = ping_path;
     } else if (route.kind == Route::Kind::blob) {
       question.path = blob_path(route.repository, *route.digest);
-      if (const auto known = source_.known(*route.digest)) question.size = known->size;
+      if (const auto known = store_.known(*route.digest)) question.size = known->size;
     } else {
       question.path =
           manifest_path(route.repository, route.digest ? route.digest->to_string() : route.tag);
@@ -176,20 +178,14 @@ class Answer final : private BlobAnswer {
   asio::awaitable<void> serve_route(const Route& route) {
     if (route.kind == Route::Kind::ping) return respond_typed(200, "application/json", {}, "{}");
     if (!route.digest) return serve_tag({registry_, route.repository, route.tag, authorization()});
-    BlobRequest request;
-    request.digest = *route.digest;
-    request.registry = registry_;
-    request.repository = route.repository;
-    const bool manifest = route.kind == Route::Kind::manifest;
-    request.kind = manifest ? BlobRequest::Kind::manifest : BlobRequest::Kind::blob;
-    request.authorization = authorization();
-    request.expected_size = hints_.size_of(request.digest);
-    return serve(std::move(request));
+    const auto kind =
+        route.kind == Route::Kind::manifest ? OciLocation::Kind::manifest : OciLocation::Kind::blob;
+    return serve(*route.digest, kind, hints_.size_of(*route.digest));
   }
 
   asio::awaitable<void> serve_tag(TagRequest request) {
     const auto resolved = co_await call<ResolvedTag>(first_byte_deadline(), [&](auto done) {
-      source_.async_resolve_tag(request, std::move(done));
+      registries_.async_resolve_tag(request, std::move(done));
     });
     if (!resolved) co_return co_await fail(resolved.error());
     if (exchange_.request().is_head() && !resolved->media_type.empty()) {
@@ -197,62 +193,67 @@ class Answer final : private BlobAnswer {
       begin_content(resolved->digest, resolved->media_type, resolved->size, {});
       co_return;
     }
-    BlobRequest manifest;
-    manifest.digest = resolved->digest;
-    manifest.registry = request.registry;
-    manifest.repository = request.repository;
-    manifest.kind = BlobRequest::Kind::manifest;
-    manifest.authorization = request.authorization;
-    co_await serve(std::move(manifest));
+    co_await serve(resolved->digest, OciLocation::Kind::manifest, std::nullopt);
   }
 
-  asio::awaitable<void> serve(BlobRequest request) {
-    const bool head = exchange_.request().is_head();
-    if (head && request.kind == BlobRequest::Kind::blob) {
-      if (const auto known = source_.known(request.digest)) {
+  /// @param size  of the blob, if an earlier manifest told it
+  asio::awaitable<void> serve(Digest digest, OciLocation::Kind kind,
+                              std::optional<std::uint64_t> size) {
+    const bool size_only = exchange_.request().is_head() && kind == OciLocation::Kind::blob;
+    if (size_only) {
+      if (const auto known = store_.known(digest)) {
         served_.source = known->source;
-        begin_content(request.digest, octet_stream, known->size, {});
+        begin_content(digest, octet_stream, known->size, {});
         co_return;
       }
     }
-    request.size_only = head && request.kind == BlobRequest::Kind::blob;
-    const auto spec = wanted_range(request.digest);
+    const auto spec = wanted_range(digest);
+    content::BlobRef blob = blob_ref(digest, kind);
+    blob.size = size;
+    blob.policy.size_only = size_only;
+    // A client that begins at the first byte may take what it gets for the whole blob.
+    blob.policy.hold_tail = !spec || (spec->kind != RangeSpec::Kind::suffix && spec->first == 0);
     Bytes buffer;  // outlives the reader, which may be writing into it until it is destroyed
-    const auto reader = source_.open(request, spec ? &*spec : nullptr);
+    const auto reader = store_.open(blob, spec);
     reader_ = reader.get();
-    const auto info = co_await call<BlobInfo>(
+    const auto info = co_await call<content::BlobInfo>(
         first_byte_deadline(), [&](auto done) { reader->async_open(std::move(done)); });
     if (!info) {
       co_await fail(info.error());
     } else {
       served_.source = info->source;
-      co_await serve_opened(request, *reader, info->size, spec, buffer);
+      co_await serve_opened(digest, kind, *reader, info->size, spec, buffer);
     }
     reader_ = nullptr;
   }
 
+  [[nodiscard]] content::BlobRef blob_ref(const Digest& digest, OciLocation::Kind kind) const {
+    return registries_.blob_at({registry_, repository_, kind, digest, authorization()});
+  }
+
   // Each of these is awaited in place by serve(), whose frame owns what they refer to.
   // NOLINTBEGIN(cppcoreguidelines-avoid-reference-coroutine-parameters)
-  asio::awaitable<void> serve_opened(const BlobRequest& request, BlobReader& reader,
-                                     std::uint64_t size, const std::optional<RangeSpec>& spec,
-                                     Bytes& buffer) {
+  asio::awaitable<void> serve_opened(const Digest& digest, OciLocation::Kind kind,
+                                     content::BlobReader& reader, std::uint64_t size,
+                                     const std::optional<RangeSpec>& spec, Bytes& buffer) {
     std::optional<ByteRange> range;
     if (spec && size > 0) {  // containerd sends bytes=0- for everything, empty blobs included
       range = resolve_range(*spec, size);
       if (!range) co_return co_await refuse_range(size);
     }
-    if (request.kind == BlobRequest::Kind::manifest) {
-      co_await serve_manifest(request.digest, reader, size, range, buffer);
+    if (kind == OciLocation::Kind::manifest) {
+      co_await serve_manifest(digest, reader, size, range, buffer);
     } else if (exchange_.request().is_head() || size == 0) {
-      begin_content(request.digest, octet_stream, size, {});
+      begin_content(digest, octet_stream, size, {});
     } else {
-      describe(request.digest, octet_stream);
+      describe(digest, octet_stream);
       co_await send_blob(reader, size, range, buffer);
     }
   }
 
-  asio::awaitable<void> serve_manifest(const Digest& digest, BlobReader& reader, std::uint64_t size,
-                                       const std::optional<ByteRange>& range, Bytes& buffer) {
+  asio::awaitable<void> serve_manifest(const Digest& digest, content::BlobReader& reader,
+                                       std::uint64_t size, const std::optional<ByteRange>& range,
+                                       Bytes& buffer) {
     if (size > limits::manifest_bytes_max) co_return co_await fail(MirrorError::too_large);
     buffer.resize(size);
     for (std::uint64_t offset = 0; offset < size;) {
@@ -273,15 +274,16 @@ class Answer final : private BlobAnswer {
   // NOLINTEND(cppcoreguidelines-avoid-reference-coroutine-parameters)
 
   asio::awaitable<void> forward(ForwardRequest request) {
-    const auto answer = co_await call<ForwardResponse>(
-        first_byte_deadline(), [&](auto done) { source_.async_forward(request, std::move(done)); });
+    const auto answer = co_await call<ForwardResponse>(first_byte_deadline(), [&](auto done) {
+      registries_.async_forward(request, std::move(done));
+    });
     if (!answer) co_return co_await fail_list(answer.error());
     if (config_.access != nullptr && (answer->status == 401 || answer->status == 403)) {
       const AccessVerdict refusal{false, answer->status, answer->challenge};
       co_return co_await deny(refusal, "upstream refuses this to you");
     }
     if (const auto error = error_of_status(answer->status)) co_return co_await fail_list(error);
-    served_.source = Source::upstream;
+    served_.source = content::Source::upstream;
     HeaderList headers;
     if (!answer->link.empty())
       headers.emplace_back("Link", link_through_mirror(answer->link, named_registry_));
@@ -382,34 +384,36 @@ class Answer final : private BlobAnswer {
   }
 
   HeaderList common_headers() const {
-    return {{"Docker-Distribution-Api-Version", "registry/2.0"},
-            {"X-Waggle-Source", std::string(to_text(served_.source.value_or(Source::local)))}};
+    return {
+        {"Docker-Distribution-Api-Version", "registry/2.0"},
+        {"X-Waggle-Source", std::string(to_text(served_.source.value_or(content::Source::local)))}};
   }
 
   static constexpr std::string_view octet_stream = "application/octet-stream";
 
-  ContentSource& source_;
+  content::BlobStore& store_;
+  Registries& registries_;
   const OciConfig& config_;
   PullHints& hints_;
   OciSubject subject_ = OciSubject::name;
   bool has_second_reading_ = false;  ///< a failure is not sent, because another route follows
   std::string registry_;
   std::string repository_;
-  std::string named_registry_;          ///< `ns` as the client wrote it
-  const BlobReader* reader_ = nullptr;  ///< while one is open
+  std::string named_registry_;                   ///< `ns` as the client wrote it
+  const content::BlobReader* reader_ = nullptr;  ///< while one is open
   Digest digest_;
   std::string media_type_;
 };
 
 }  // namespace
 
-OciHandler::OciHandler(ContentSource& source, OciConfig config)
-    : source_(source), config_(std::move(config)) {}
+OciHandler::OciHandler(content::BlobStore& store, Registries& registries, OciConfig config)
+    : store_(store), registries_(registries), config_(std::move(config)) {}
 
 // The server owns the exchange for as long as this coroutine runs.
 // NOLINTNEXTLINE(cppcoreguidelines-avoid-reference-coroutine-parameters)
 asio::awaitable<void> OciHandler::handle(HttpExchange& exchange) {
-  Answer answer(source_, config_, hints_, exchange);
+  Answer answer(store_, registries_, config_, hints_, exchange);
   co_await answer.run();
 }
 

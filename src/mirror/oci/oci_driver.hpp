@@ -1,14 +1,15 @@
 // The OCI distribution API for clients of this node, on an HttpServer: turns requests into
-// ContentSource calls and keeps the promise that nothing hangs (a 404 before the first byte, a cut
+// BlobStore calls and keeps the promise that nothing hangs (a 404 before the first byte, a cut
 // after it).
 #pragma once
 
 #include "base/time.hpp"
-#include "content/content_source.hpp"
+#include "content/blob_store.hpp"
 #include "http/server/http_server_driver.hpp"
 #include "mirror/access_driver.hpp"
 #include "mirror/blob_answer_driver.hpp"
 #include "mirror/oci/pull_hints.hpp"
+#include "mirror/oci/registries.hpp"
 
 #include <string>
 
@@ -30,8 +31,8 @@ struct OciConfig {
 /// so that the client sends its own.
 class OciHandler {
  public:
-  /// @param source  must outlive the server's stop()
-  OciHandler(ContentSource& source, OciConfig config);
+  /// @param store, registries  must outlive the server's stop()
+  OciHandler(content::BlobStore& store, Registries& registries, OciConfig config);
 
   /// The HttpHandler: `[&](HttpExchange& exchange) { return handler.handle(exchange); }`.
   boost::asio::awaitable<void> handle(HttpExchange& exchange);
@@ -40,7 +41,8 @@ class OciHandler {
   [[nodiscard]] static std::string error_body(unsigned status, std::string_view message);
 
  private:
-  ContentSource& source_;
+  content::BlobStore& store_;
+  Registries& registries_;
   OciConfig config_;
   PullHints hints_;
 };

@@ -23,7 +23,7 @@ Result<ResolvedTag> describe_manifest(const UpstreamHead& head, ByteView manifes
   const auto named = Digest::parse(head.docker_content_digest);
   const bool is_other_algorithm = named && named->algorithm() != DigestAlgorithm::sha256;
   return ResolvedTag{is_other_algorithm ? *named : sha256_of(manifest), manifest.size(), type,
-                     Source::upstream};
+                     content::Source::upstream};
 }
 
 asio::awaitable<Result<ResolvedTag>> fetch_and_hash(std::unique_ptr<UpstreamRequest> request,
@@ -46,7 +46,8 @@ asio::awaitable<Result<ResolvedTag>> run_tag_lookup(std::unique_ptr<UpstreamRequ
   if (error && (!head || !refuses_head_method(*head))) co_return error;
   const auto digest = Digest::parse(head->docker_content_digest);
   if (!error && digest && head->content_length.value_or(0) > 0)
-    co_return ResolvedTag{*digest, *head->content_length, media_type_of(*head), Source::upstream};
+    co_return ResolvedTag{*digest, *head->content_length, media_type_of(*head),
+                          content::Source::upstream};
   auto fetched = co_await fetch_and_hash(std::move(by_get), std::move(observe));
   if (!fetched && !error && !is_unauthorized(fetched.error())) co_return MirrorError::rejected;
   co_return fetched;

@@ -1,8 +1,8 @@
 // Asks a registry which manifest a tag names.
 #pragma once
 
-#include "content/content_source.hpp"
 #include "http/client/upstream_driver.hpp"
+#include "mirror/oci/registries.hpp"
 
 #include <functional>
 

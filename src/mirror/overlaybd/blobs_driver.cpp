@@ -3,6 +3,7 @@
 
 #include "base/limits.hpp"
 #include "mirror/overlaybd/blob_url.hpp"
+#include "mirror/overlaybd/url_origin_driver.hpp"
 
 #include <nlohmann/json.hpp>
 
@@ -38,11 +39,13 @@ std::string error_body(std::string_view code, std::string_view message, std::str
   return body.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace) + "\n";
 }
 
-class Answer final : private BlobAnswer {
+class OverlaybdAnswer final : private BlobAnswer {
  public:
-  Answer(ContentSource& source, const BlobsConfig& config, HttpExchange& exchange)
+  OverlaybdAnswer(content::BlobStore& store, UpstreamDriver& upstream, const BlobsConfig& config,
+                  HttpExchange& exchange)
       : BlobAnswer(exchange, config.first_byte, config.on_served),
-        source_(source),
+        store_(store),
+        upstream_(upstream),
         config_(config) {}
 
   asio::awaitable<void> run() {
@@ -52,7 +55,7 @@ class Answer final : private BlobAnswer {
       co_await fail(parsed.error());
     } else {
       blob_ = *std::move(parsed);
-      if (source_.draining()) {
+      if (store_.draining()) {
         co_await fail(MirrorError::not_ready);
       } else if (const auto refused = co_await refused_by_upstream()) {
         co_await fail(refused);
@@ -85,16 +88,16 @@ class Answer final : private BlobAnswer {
     if (ranged && !spec) co_return co_await refuse_range(std::nullopt);
     if (ranged && !condition_holds()) co_return co_await refuse_condition();
     if (head && blob_.digest) {
-      if (const auto known = source_.known(*blob_.digest)) {
+      if (const auto known = store_.known(*blob_.digest)) {
         served_.source = known->source;
         begin(known->size, {});
         co_return;
       }
     }
     Bytes buffer;  // outlives the reader, which may be writing into it until it is destroyed
-    const auto reader = open(spec ? &*spec : nullptr);
+    const auto reader = open(spec);
     reader_ = reader.get();
-    const auto info = co_await call<BlobInfo>(
+    const auto info = co_await call<content::BlobInfo>(
         first_byte_deadline(), [&](auto done) { reader->async_open(std::move(done)); });
     if (!info) {
       co_await fail(info.error());
@@ -112,17 +115,24 @@ class Answer final : private BlobAnswer {
     reader_ = nullptr;
   }
 
-  std::unique_ptr<BlobReader> open(const RangeSpec* range) {
-    UrlSource from{blob_.url, std::string(exchange_.request().header("Authorization"))};
+  std::unique_ptr<content::BlobReader> open(const std::optional<RangeSpec>& range) {
+    auto origin = std::make_shared<UrlOrigin>(
+        upstream_, UrlSource{blob_.url, std::string(exchange_.request().header("Authorization"))});
+    constexpr auto protocol = content::Protocol::overlaybd;
     // A size is asked with one byte: signed URLs are good for GET only.
     static constexpr RangeSpec first_byte{RangeSpec::Kind::closed, 0, 0, 0};
     const bool head = exchange_.request().is_head();
-    if (!blob_.digest || head) return source_.open_url(from, head ? &first_byte : range);
-    BlobRequest request;
-    request.digest = *blob_.digest;
-    request.registry = blob_.host;  // for messages
-    request.from_url = std::move(from);
-    return source_.open(request, range);
+    if (!blob_.digest || head)
+      return store_.pass_through(std::move(origin), protocol, head ? first_byte : range);
+    content::BlobRef blob;
+    blob.digest = *blob_.digest;
+    blob.origin = std::move(origin);
+    blob.policy.protocol = protocol;
+    // A container waits for each range, so it cannot wait for the proof of the whole blob.
+    blob.policy.lazy = range.has_value();
+    blob.policy.hold_tail = !range;
+    blob.policy.can_fall_back = false;  // overlaybd has no other server to ask
+    return store_.open(blob, range);
   }
 
   /// If-Range names this very digest, or is absent. Another would ask for a 200.
@@ -139,7 +149,7 @@ class Answer final : private BlobAnswer {
 
   [[nodiscard]] HeaderList content_headers() const override {
     HeaderList headers = {
-        {"X-Waggle-Source", std::string(to_text(served_.source.value_or(Source::local)))},
+        {"X-Waggle-Source", std::string(to_text(served_.source.value_or(content::Source::local)))},
         {"Content-Type", "application/octet-stream"}};
     if (blob_.digest) headers.emplace_back("ETag", entity_tag());
     return headers;
@@ -182,21 +192,22 @@ class Answer final : private BlobAnswer {
     return respond(status, std::move(headers), std::move(body));
   }
 
-  ContentSource& source_;
+  content::BlobStore& store_;
+  UpstreamDriver& upstream_;
   const BlobsConfig& config_;
   BlobUrl blob_;
-  const BlobReader* reader_ = nullptr;  ///< while one is open
+  const content::BlobReader* reader_ = nullptr;  ///< while one is open
 };
 
 }  // namespace
 
-BlobsHandler::BlobsHandler(ContentSource& source, BlobsConfig config)
-    : source_(source), config_(std::move(config)) {}
+BlobsHandler::BlobsHandler(content::BlobStore& store, UpstreamDriver& upstream, BlobsConfig config)
+    : store_(store), upstream_(upstream), config_(std::move(config)) {}
 
 // The server owns the exchange for as long as this coroutine runs.
 // NOLINTNEXTLINE(cppcoreguidelines-avoid-reference-coroutine-parameters)
 asio::awaitable<void> BlobsHandler::handle(HttpExchange& exchange) {
-  Answer answer(source_, config_, exchange);
+  OverlaybdAnswer answer(store_, upstream_, config_, exchange);
   co_await answer.run();
 }
 

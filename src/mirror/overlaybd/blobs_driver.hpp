@@ -4,7 +4,8 @@
 #pragma once
 
 #include "base/time.hpp"
-#include "content/content_source.hpp"
+#include "content/blob_store.hpp"
+#include "http/client/upstream_driver.hpp"
 #include "http/server/http_server_driver.hpp"
 #include "mirror/access_driver.hpp"
 #include "mirror/blob_answer_driver.hpp"
@@ -22,14 +23,15 @@ struct BlobsConfig {
 /// that may be better soon. Errors: {"error":{"code","message","hint"}}.
 class BlobsHandler {
  public:
-  /// @param source  must outlive the server's stop()
-  BlobsHandler(ContentSource& source, BlobsConfig config);
+  /// @param store, upstream  must outlive the server's stop()
+  BlobsHandler(content::BlobStore& store, UpstreamDriver& upstream, BlobsConfig config);
 
   /// The HttpHandler for targets that is_blobs_target().
   boost::asio::awaitable<void> handle(HttpExchange& exchange);
 
  private:
-  ContentSource& source_;
+  content::BlobStore& store_;
+  UpstreamDriver& upstream_;
   BlobsConfig config_;
 };
 

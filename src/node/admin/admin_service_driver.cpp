@@ -63,7 +63,7 @@ ops::BlobInfo AdminService::describe_blob(const Digest& digest) {
   ops::BlobInfo info = blob_view(began, distributor, digest, indexed, config_.config.node.name);
   for (const cache::ImagePin& image : jobs_.pins().images_of(digest))
     info.pinned_by.push_back(image.name.empty() ? "@" + image.root.to_string() : image.name);
-  info.source = content_.repository_of(digest);
+  info.source = content_.place_of(digest);
   return info;
 }
 

@@ -5,6 +5,7 @@
 #include "base/io/async_driver.hpp"
 #include "base/io/descriptor_driver.hpp"
 #include "base/io/socket_address_driver.hpp"
+#include "mirror/oci/api_paths.hpp"
 #include "node/join/address_driver.hpp"
 #include "node/system/state_files_driver.hpp"
 
@@ -164,7 +165,7 @@ asio::awaitable<void> probe_registry(Shared examination, mirror::UpstreamDriver&
     fact.origin = *origin;
     mirror::UpstreamTarget target;
     target.registry = name;
-    target.path_and_query = "/v2/";
+    target.path_and_query = mirror::ping_path;
     const auto request = upstream.get(std::move(target));
     const auto head = co_await request->start();
     if (head) {

@@ -10,14 +10,14 @@
 
 namespace waggle::node {
 
-CheckedReader::CheckedReader(std::unique_ptr<mirror::BlobReader> inner, const Digest& digest,
+CheckedReader::CheckedReader(std::unique_ptr<content::BlobReader> inner, const Digest& digest,
                              Before before)
     : digest_(digest), before_(before), inner_(std::move(inner)) {
   crypto_hash_sha512_init(&sha512_);
 }
 
-void CheckedReader::async_open(mirror::Callback<mirror::BlobInfo> done) {
-  inner_->async_open([this, done = std::move(done)](Result<mirror::BlobInfo> info) {
+void CheckedReader::async_open(content::Callback<content::BlobInfo> done) {
+  inner_->async_open([this, done = std::move(done)](Result<content::BlobInfo> info) {
     if (info) size_ = info->size;
     // Nothing is read of an empty one.
     if (info && size_ == 0 && !has_digest()) return done(mirror::MirrorError::unavailable);
@@ -44,7 +44,7 @@ bool CheckedReader::has_digest() {
 }
 
 void CheckedReader::async_read(std::uint64_t offset, MutableByteView buffer,
-                               mirror::Callback<std::size_t> done) {
+                               content::Callback<std::size_t> done) {
   const std::uint64_t tail_from = size_ - std::min(size_, limits::held_tail_bytes);
   if (proven_ && offset >= tail_from) return give_tail(offset, buffer, done);
   if (offset > hashed_ && before_ == Before::read) return catch_up(offset, buffer, std::move(done));
@@ -59,7 +59,7 @@ void CheckedReader::async_read(std::uint64_t offset, MutableByteView buffer,
 }
 
 void CheckedReader::catch_up(std::uint64_t offset, MutableByteView buffer,
-                             mirror::Callback<std::size_t> done) {
+                             content::Callback<std::size_t> done) {
   skipped_.resize(std::min<std::uint64_t>(limits::http_write_bytes, offset - hashed_));
   inner_->async_read(hashed_, skipped_,
                      [this, offset, buffer, done = std::move(done)](Result<std::size_t> read) {
@@ -69,7 +69,7 @@ void CheckedReader::catch_up(std::uint64_t offset, MutableByteView buffer,
                      });
 }
 
-void CheckedReader::read_tail(mirror::Callback<std::size_t> done, MutableByteView out) {
+void CheckedReader::read_tail(content::Callback<std::size_t> done, MutableByteView out) {
   if (hashed_ < size_) {
     const std::size_t had = tail_.size();
     tail_.resize(had + static_cast<std::size_t>(size_ - hashed_));
@@ -88,7 +88,7 @@ void CheckedReader::read_tail(mirror::Callback<std::size_t> done, MutableByteVie
 }
 
 void CheckedReader::give_tail(std::uint64_t offset, MutableByteView out,
-                              const mirror::Callback<std::size_t>& done) {
+                              const content::Callback<std::size_t>& done) {
   const auto rest =
       ByteView(tail_).subspan(static_cast<std::size_t>(offset - (size_ - tail_.size())));
   const auto size = std::min(rest.size(), out.size());

@@ -5,7 +5,7 @@
 #include "base/bytes.hpp"
 #include "base/crypto/sha256.hpp"
 #include "base/digest.hpp"
-#include "content/content_source.hpp"
+#include "content/blob_reader.hpp"
 
 #include <sodium.h>
 
@@ -20,25 +20,25 @@ namespace waggle::node {
 /// complete wrong blob. Reads that begin elsewhere pass unchecked (their client checks the whole),
 /// unless somebody else gave out what is before them: then that is read too, for the digest.
 /// @pre  reads follow each other
-class CheckedReader final : public mirror::BlobReader {
+class CheckedReader final : public content::BlobReader {
  public:
   enum class Before : std::uint8_t { unread, read };
-  CheckedReader(std::unique_ptr<mirror::BlobReader> inner, const Digest& digest,
+  CheckedReader(std::unique_ptr<content::BlobReader> inner, const Digest& digest,
                 Before before = Before::unread);
-  void async_open(mirror::Callback<mirror::BlobInfo> done) override;
+  void async_open(content::Callback<content::BlobInfo> done) override;
   void async_read(std::uint64_t offset, MutableByteView buffer,
-                  mirror::Callback<std::size_t> done) override;
+                  content::Callback<std::size_t> done) override;
   [[nodiscard]] std::string refused() const override { return inner_->refused(); }
   [[nodiscard]] boost::system::error_code upstream_error() const override {
     return inner_->upstream_error();
   }
 
  private:
-  void read_tail(mirror::Callback<std::size_t> done, MutableByteView out);
+  void read_tail(content::Callback<std::size_t> done, MutableByteView out);
   void give_tail(std::uint64_t offset, MutableByteView out,
-                 const mirror::Callback<std::size_t>& done);
+                 const content::Callback<std::size_t>& done);
   /// Reads and hashes what is before `offset`, then goes on.
-  void catch_up(std::uint64_t offset, MutableByteView buffer, mirror::Callback<std::size_t> done);
+  void catch_up(std::uint64_t offset, MutableByteView buffer, content::Callback<std::size_t> done);
   void hash(ByteView bytes);
   /// Ends the hash. True when all that was hashed is the blob.
   [[nodiscard]] bool has_digest();
@@ -52,7 +52,7 @@ class CheckedReader final : public mirror::BlobReader {
   Bytes skipped_;
   Bytes tail_;  ///< read so far, then proven
   bool proven_ = false;
-  std::unique_ptr<mirror::BlobReader> inner_;  ///< last: its callbacks touch the rest
+  std::unique_ptr<content::BlobReader> inner_;  ///< last: its callbacks touch the rest
 };
 
 }  // namespace waggle::node

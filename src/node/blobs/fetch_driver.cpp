@@ -4,9 +4,6 @@
 #include "base/io/async_driver.hpp"
 #include "base/limits.hpp"
 #include "http/client/upstream_body.hpp"
-#include "http/client/upstream_size_driver.hpp"
-#include "http/url.hpp"
-#include "mirror/oci/api_paths.hpp"
 #include "transfer/verify/proof.hpp"
 
 #include <spdlog/spdlog.h>
@@ -47,13 +44,6 @@ bool refuses_range(const mirror::UpstreamHead& head) {
   return head.status == 400 || head.status == 501 || (head.status == 416 && !is_empty);
 }
 
-/// Never more of a client's URL than its host: the rest may hold a signature.
-std::string host_of(const FetchTarget& target) {
-  if (!target.url) return target.registry;
-  const auto url = mirror::Url::parse(target.url->url);
-  return url ? url->origin.authority() : std::string();
-}
-
 }  // namespace
 
 struct FetchDriver::Fetch {
@@ -80,11 +70,10 @@ struct FetchDriver::Fetch {
   std::uint64_t before_resume = 0;  ///< `received` at the last one
 };
 
-FetchDriver::FetchDriver(asio::any_io_executor strand, mirror::UpstreamDriver& upstream,
-                         PayloadDriver& payload, ops::Metrics& metrics,
-                         std::shared_ptr<RateLimit> download, CoreInput input)
+FetchDriver::FetchDriver(asio::any_io_executor strand, PayloadDriver& payload,
+                         ops::Metrics& metrics, std::shared_ptr<RateLimit> download,
+                         CoreInput input)
     : strand_(std::move(strand)),
-      upstream_(upstream),
       payload_(payload),
       metrics_(metrics),
       download_(std::move(download)),
@@ -93,13 +82,6 @@ FetchDriver::FetchDriver(asio::any_io_executor strand, mirror::UpstreamDriver& u
 
 void count_answer(ops::Metrics& metrics, const Result<mirror::UpstreamHead>& head) {
   if (!head || !head->paused) metrics.count_upstream_request(head ? head->status : 0);
-}
-
-bool FetchTarget::same_way(const FetchTarget& other) const {
-  if (url.has_value() != other.url.has_value()) return false;
-  if (url) return url->url == other.url->url && url->authorization == other.url->authorization;
-  return registry == other.registry && repository == other.repository && kind == other.kind &&
-         authorization == other.authorization;
 }
 
 bool FetchDriver::add_target(SwarmId swarm, FetchTarget target) {
@@ -145,7 +127,7 @@ bool FetchDriver::next_way(Fetch& fetch, const FetchFailure& failure) {
   found->second.failure = failure;
   if (!fetch.gave_up && failure.error != mirror::MirrorError::not_found) return false;
   // Upstream's own word. What this node refuses may be another host next time.
-  if (fetch.target.url && failure.error == mirror::MirrorError::no_credential)
+  if (fetch.target.origin->is_denial_final() && failure.error == mirror::MirrorError::no_credential)
     denied_.push_back({steady_now(), fetch.target, failure});
   if (denied_.size() > denied_max) denied_.pop_front();
   auto& targets = found->second.targets;
@@ -210,38 +192,19 @@ asio::awaitable<void> FetchDriver::run(std::shared_ptr<Fetch> fetch) {
   });
 }
 
-mirror::UpstreamTarget FetchTarget::upstream(const Digest& digest) const {
-  mirror::UpstreamTarget target;
-  if (url) {
-    target.url = url->url;
-    target.authorization = url->authorization;
-    return target;
-  }
-  target.registry = registry;
-  target.repository = repository;
-  target.authorization = authorization;
-  target.node_credentials_first = node_credentials_first;
-  if (kind == mirror::BlobRequest::Kind::manifest) {
-    target.path_and_query = mirror::manifest_path(repository, digest.to_string());
-    target.accept = mirror::manifest_accept;
-  } else {
-    target.path_and_query = mirror::blob_path(repository, digest);
-  }
-  return target;
-}
-
 asio::awaitable<Result<mirror::UpstreamHead>> FetchDriver::ask(std::shared_ptr<Fetch> fetch,
                                                                mirror::ByteRange range) {
-  mirror::UpstreamTarget target = fetch->target.upstream(fetch->command.key.digest);
-  if (fetch->target.kind == mirror::BlobRequest::Kind::blob)
-    target.range = mirror::RangeSpec{mirror::RangeSpec::Kind::closed, range.first, range.last, 0};
+  const FetchTarget& target = fetch->target;
+  std::optional<mirror::RangeSpec> asked;
+  if (target.origin->serves_ranges())
+    asked = mirror::RangeSpec{mirror::RangeSpec::Kind::closed, range.first, range.last, 0};
   while (true) {
-    fetch->request = mirror::get_sized(upstream_, target, fetch->target.expected_size);
+    fetch->request = target.origin->get(asked, target.expected_size);
     auto head = co_await fetch->request->start();
     count_answer(metrics_, head);
-    const bool is_first_range = target.range && range.first == 0;
+    const bool is_first_range = asked && range.first == 0;
     if (fetch->canceled || !is_first_range || !head || !refuses_range(*head)) co_return head;
-    target.range.reset();
+    asked.reset();
   }
 }
 
@@ -257,7 +220,8 @@ asio::awaitable<Result<mirror::UpstreamHead>> FetchDriver::ask_all_ways(
     if (fetch->canceled || !error || (head && head->status == 416)) co_return head;
     fetch->gave_up = is_final(*fetch, head);
     const bool is_exact = head && fetch->gave_up && error != mirror::MirrorError::no_credential;
-    if (!next_way(*fetch, {error, is_exact ? host_of(fetch->target) : fetch->request->refused()}))
+    if (!next_way(*fetch,
+                  {error, is_exact ? fetch->target.origin->host() : fetch->request->refused()}))
       co_return head;
     fetch->gave_up = false;
   }
@@ -310,7 +274,7 @@ FetchEnd FetchDriver::end_of_error(const Fetch& fetch, const boost::system::erro
 void FetchDriver::note(const FetchTarget& target, std::string what, std::string about,
                        std::string remedy) {
   const auto line = troubles_.note(
-      steady_now(), {host_of(target), std::move(what), std::move(about), std::move(remedy)});
+      steady_now(), {target.origin->host(), std::move(what), std::move(about), std::move(remedy)});
   if (line) spdlog::warn("{}", *line);
 }
 
@@ -318,14 +282,15 @@ void FetchDriver::note_wrong_bytes(SwarmId swarm) {
   const auto ways = ways_.find(swarm);
   if (ways == ways_.end() || ways->second.targets.empty()) return;
   const FetchTarget& target = ways->second.targets.front();
-  note(target, "its bytes do not have the digest asked for", target.repository,
+  note(target, "its bytes do not have the digest asked for",
+       std::string(target.origin->collection()),
        "look for a broken cache or proxy before it, or a damaged blob in it");
 }
 
 // The head, the size it teaches, and the file to write to. nullopt: the body may follow.
 asio::awaitable<std::optional<FetchEnd>> FetchDriver::open_body(std::shared_ptr<Fetch> fetch) {
   const auto& command = fetch->command;
-  if (fetch->target.is_none()) {  // every way was denied, and nobody has named another since
+  if (!fetch->target.origin) {  // every way was denied, and nobody has named another since
     // Not inside the input that began this: its readers are not there yet.
     co_await asio::post(strand_, asio::use_awaitable);
     const bool missing = this->failure(command.swarm).error == mirror::MirrorError::not_found;
@@ -389,8 +354,8 @@ asio::awaitable<std::optional<FetchEnd>> FetchDriver::resume(std::shared_ptr<Fet
                        fetch->received - fetch->before_resume < limits::upstream_rate_bytes_min;
   fetch->vain_resumes = in_vain ? fetch->vain_resumes + 1 : 0;
   fetch->before_resume = fetch->received;
-  // A server without ranges would begin again; so would one that is asked for a manifest.
-  if (fetch->whole || fetch->target.kind == mirror::BlobRequest::Kind::manifest ||
+  // A server without ranges would begin again.
+  if (fetch->whole || !fetch->target.origin->serves_ranges() ||
       ++fetch->resumes > limits::upstream_resumes_max ||
       fetch->vain_resumes >= limits::upstream_vain_resumes_max) {
     co_return end_of_error(*fetch, why);

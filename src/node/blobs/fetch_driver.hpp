@@ -5,11 +5,11 @@
 #include "base/ids.hpp"
 #include "base/prng.hpp"
 #include "base/rate_limit.hpp"
-#include "content/content_source.hpp"
+#include "content/origin_driver.hpp"
+#include "http/client/trouble_log.hpp"
 #include "http/client/upstream_driver.hpp"
 #include "http/error.hpp"
 #include "node/blobs/payload_driver.hpp"
-#include "http/client/trouble_log.hpp"
 #include "ops/metrics.hpp"
 #include "transfer/exchange.hpp"
 
@@ -25,20 +25,15 @@
 
 namespace waggle::node {
 
-/// Where and as what a swarm's blob is found upstream: as its client named it.
+/// One origin of a swarm's blob, as a client named it.
 struct FetchTarget {
-  std::string registry;
-  std::string repository;
-  mirror::BlobRequest::Kind kind = mirror::BlobRequest::Kind::blob;
-  std::string authorization;             ///< a caller's own, in memory only; empty: this node's
-  bool node_credentials_first = false;   ///< see UpstreamTarget
-  std::optional<mirror::UrlSource> url;  ///< instead: a client's own URL, in memory only
+  std::shared_ptr<const content::Origin> origin;  ///< null: every origin was denied
   std::optional<std::uint64_t> expected_size;
   ops::Protocol protocol = ops::Protocol::oci;
-  /// The request for the whole content.
-  [[nodiscard]] mirror::UpstreamTarget upstream(const Digest& digest) const;
-  [[nodiscard]] bool same_way(const FetchTarget& other) const;
-  [[nodiscard]] bool is_none() const { return registry.empty() && !url; }
+  /// @pre both have an origin
+  [[nodiscard]] bool same_way(const FetchTarget& other) const {
+    return origin->is_same(*other.origin);
+  }
 };
 
 /// Why upstream did not deliver, for the clients that wait.
@@ -59,9 +54,8 @@ using FreshBytes = std::function<void(SwarmId, std::uint64_t offset, ByteView by
 /// All calls on the strand. Every started fetch ends in exactly one fetch_ended, canceled ones too.
 class FetchDriver {
  public:
-  FetchDriver(boost::asio::any_io_executor strand, mirror::UpstreamDriver& upstream,
-              PayloadDriver& payload, ops::Metrics& metrics, std::shared_ptr<RateLimit> download,
-              CoreInput input);
+  FetchDriver(boost::asio::any_io_executor strand, PayloadDriver& payload, ops::Metrics& metrics,
+              std::shared_ptr<RateLimit> download, CoreInput input);
 
   /// Told after each read, and inside it: the bytes are there for the call only.
   void tell_fresh_bytes(FreshBytes told) { fresh_ = std::move(told); }
@@ -120,7 +114,6 @@ class FetchDriver {
                      std::shared_ptr<const Bytes> bytes);
 
   boost::asio::any_io_executor strand_;
-  mirror::UpstreamDriver& upstream_;
   PayloadDriver& payload_;
   ops::Metrics& metrics_;
   std::shared_ptr<RateLimit> download_;

@@ -7,7 +7,7 @@
 
 namespace waggle::node {
 
-MendingReader::MendingReader(std::unique_ptr<mirror::BlobReader> first, Reopen reopen)
+MendingReader::MendingReader(std::unique_ptr<content::BlobReader> first, Reopen reopen)
     : reopen_(std::move(reopen)) {
   readers_.push_back(std::move(first));
 }
@@ -23,24 +23,24 @@ bool MendingReader::replace(boost::system::error_code error) {
 }
 
 template <typename T>
-void MendingReader::mend(boost::system::error_code error, const mirror::Callback<T>& done,
+void MendingReader::mend(boost::system::error_code error, const content::Callback<T>& done,
                          std::function<void()> again) {
   if (!replace(error)) return done(error);
-  now().async_open([this, done, again = std::move(again)](Result<mirror::BlobInfo> info) {
+  now().async_open([this, done, again = std::move(again)](Result<content::BlobInfo> info) {
     if (info) return again();
     mend(info.error(), done, again);
   });
 }
 
-void MendingReader::async_open(mirror::Callback<mirror::BlobInfo> done) {
-  now().async_open([this, done = std::move(done)](Result<mirror::BlobInfo> info) {
+void MendingReader::async_open(content::Callback<content::BlobInfo> done) {
+  now().async_open([this, done = std::move(done)](Result<content::BlobInfo> info) {
     if (info || !replace(info.error())) return done(std::move(info));
     async_open(done);
   });
 }
 
 void MendingReader::async_read(std::uint64_t offset, MutableByteView buffer,
-                               mirror::Callback<std::size_t> done) {
+                               content::Callback<std::size_t> done) {
   now().async_read(offset, buffer,
                    [this, offset, buffer, done = std::move(done)](Result<std::size_t> read) {
                      if (read) return done(read);
@@ -50,11 +50,11 @@ void MendingReader::async_read(std::uint64_t offset, MutableByteView buffer,
 }
 
 void MendingReader::async_locate(std::uint64_t offset, std::uint64_t size_max,
-                                 mirror::Callback<mirror::FileSpan> done) {
-  if (!now().is_in_file()) return done(mirror::FileSpan{});
+                                 content::Callback<content::FileSpan> done) {
+  if (!now().is_in_file()) return done(content::FileSpan{});
   now().async_locate(
       offset, size_max,
-      [this, offset, size_max, done = std::move(done)](Result<mirror::FileSpan> found) {
+      [this, offset, size_max, done = std::move(done)](Result<content::FileSpan> found) {
         if (found) return done(found);
         mend(found.error(), done,
              [this, offset, size_max, done] { async_locate(offset, size_max, done); });

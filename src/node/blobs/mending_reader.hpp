@@ -1,7 +1,7 @@
 // A reader that outlives this node's trouble with its disk: whoever reads has the right bytes.
 #pragma once
 
-#include "content/content_source.hpp"
+#include "content/blob_reader.hpp"
 
 #include <cstddef>
 #include <functional>
@@ -12,21 +12,21 @@ namespace waggle::node {
 
 /// Reads through one reader after the other: where one ends with MirrorError::rotten or not_stored,
 /// the next goes on at the same byte.
-class MendingReader final : public mirror::BlobReader {
+class MendingReader final : public content::BlobReader {
  public:
   /// Another way to the same content after that error; nullptr: there is none.
-  using Reopen = std::function<std::unique_ptr<mirror::BlobReader>(boost::system::error_code)>;
+  using Reopen = std::function<std::unique_ptr<content::BlobReader>(boost::system::error_code)>;
   /// The own copy, containerd's, a new download, and streaming if the disk refuses that.
   static constexpr std::size_t readers_max = 4;
 
-  MendingReader(std::unique_ptr<mirror::BlobReader> first, Reopen reopen);
-  void async_open(mirror::Callback<mirror::BlobInfo> done) override;
+  MendingReader(std::unique_ptr<content::BlobReader> first, Reopen reopen);
+  void async_open(content::Callback<content::BlobInfo> done) override;
   void async_read(std::uint64_t offset, MutableByteView buffer,
-                  mirror::Callback<std::size_t> done) override;
+                  content::Callback<std::size_t> done) override;
   [[nodiscard]] bool is_in_file() const override { return now().is_in_file(); }
   /// A span of 0 bytes: from now on async_read has them.
   void async_locate(std::uint64_t offset, std::uint64_t size_max,
-                    mirror::Callback<mirror::FileSpan> done) override;
+                    content::Callback<content::FileSpan> done) override;
   [[nodiscard]] std::optional<int> complete_file_descriptor() const override {
     return now().complete_file_descriptor();
   }
@@ -40,17 +40,17 @@ class MendingReader final : public mirror::BlobReader {
   }
 
  private:
-  [[nodiscard]] mirror::BlobReader& now() const { return *readers_.back(); }
+  [[nodiscard]] content::BlobReader& now() const { return *readers_.back(); }
   /// True when there is a next reader.
   [[nodiscard]] bool replace(boost::system::error_code error);
   /// Opens the next reader and goes on, or says why not.
   template <typename T>
-  void mend(boost::system::error_code error, const mirror::Callback<T>& done,
+  void mend(boost::system::error_code error, const content::Callback<T>& done,
             std::function<void()> again);
 
   Reopen reopen_;
   /// Those before the last are still inside their callbacks, or keep what was given out open.
-  std::vector<std::unique_ptr<mirror::BlobReader>> readers_;
+  std::vector<std::unique_ptr<content::BlobReader>> readers_;
 };
 
 }  // namespace waggle::node

@@ -66,7 +66,7 @@ CacheJobs::CacheJobs(const asio::any_io_executor& executor, CoreLoop& core, Data
               core.distributor().set_pinned(digest, pinned);
             }),
       verify_(executor, content.payload(), verify_callbacks(core.distributor().catalog(), local_)),
-      warm_(executor, content.source(), pins_,
+      warm_(executor, content.store(), content.registries(), pins_,
             [&core](const Digest& digest) { return storage_of(core.distributor(), digest); }) {}
 
 void CacheJobs::recover() {

@@ -1,15 +1,15 @@
-// Brings images here before somebody asks for them: `waggle warm`. An ordinary reader of the node's
-// own content, so everything it takes is shared, verified and counted as ever.
+// `waggle warm`: prefetches images into the cache. It reads them from the BlobStore like any
+// client, so everything is shared, verified and counted as usual.
 #pragma once
 
 #include "base/digest.hpp"
-#include "content/content_source.hpp"
+#include "content/blob_store.hpp"
 #include "mirror/oci/image.hpp"
+#include "mirror/oci/registries.hpp"
 #include "node/jobs/pins_driver.hpp"
 #include "ops/http_api.hpp"
 
 #include <boost/asio/any_io_executor.hpp>
-#include <boost/asio/awaitable.hpp>
 
 #include <deque>
 #include <functional>
@@ -19,17 +19,17 @@
 
 namespace waggle::node {
 
-/// At most jobs_max are remembered, the oldest that ended goes first; all run at once. All calls on
-/// the executor's thread.
+/// All jobs run at once. At most jobs_max are remembered; the oldest finished one is dropped first.
+/// All calls on the executor's thread.
 class WarmDriver {
  public:
   static constexpr std::size_t jobs_max = 64;
   enum class Storage : std::uint8_t { absent, committing, complete };
   using StorageOf = std::function<Storage(const Digest&)>;
 
-  /// @param content, pins  outlive the object
-  WarmDriver(boost::asio::any_io_executor executor, mirror::ContentSource& content,
-             PinsDriver& pins, StorageOf storage_of);
+  /// @param store, registries, pins  must outlive the object
+  WarmDriver(boost::asio::any_io_executor executor, content::BlobStore& store,
+             mirror::Registries& registries, PinsDriver& pins, StorageOf storage_of);
   ~WarmDriver();
 
   /// A pin covers the image's manifests and blobs. It replaces an earlier pin of the same name
@@ -41,9 +41,17 @@ class WarmDriver {
   [[nodiscard]] std::vector<ops::WarmInfo> jobs() const;
 
  private:
-  struct Job;
-  struct State;
-  std::shared_ptr<State> state_;
+  class Job;
+  struct Deps {
+    boost::asio::any_io_executor executor;
+    content::BlobStore& store;
+    mirror::Registries& registries;
+    PinsDriver& pins;
+    StorageOf storage_of;
+  };
+
+  Deps deps_;
+  std::deque<std::shared_ptr<Job>> jobs_;
 };
 
 }  // namespace waggle::node

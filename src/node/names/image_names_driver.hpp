@@ -2,11 +2,10 @@
 // containerd_images: gRPC is a large library for one question).
 #pragma once
 
-#include "base/digest.hpp"
+#include "mirror/oci/named_image.hpp"
 
 #include <boost/asio/any_io_executor.hpp>
 
-#include <cstdint>
 #include <functional>
 #include <memory>
 #include <string>
@@ -14,12 +13,7 @@
 
 namespace waggle::node {
 
-struct NamedImage {
-  std::string name;  ///< as containerd writes it: "docker.io/library/busybox:1.36"
-  Digest digest;
-  std::uint64_t size = 0;  ///< of the manifest or index
-  std::string media_type;
-};
+using mirror::NamedImage;
 
 /// Asks at once and every 30 s until it is destroyed, on a thread of its own.
 class ImageNamesDriver {

@@ -1,8 +1,10 @@
-// A ContentSource in memory whose readers can be slow, stuck or broken on demand.
+// A BlobStore and registries in memory, whose readers can be slow, stuck or broken on demand.
 #pragma once
 
-#include "content/content_source.hpp"
+#include "content/blob_store.hpp"
 #include "http/error.hpp"
+#include "mirror/oci/registries.hpp"
+#include "mirror/overlaybd/url_origin_driver.hpp"
 
 #include <algorithm>
 #include <atomic>
@@ -11,6 +13,12 @@
 #include <string>
 
 namespace waggle::mirror::test {
+
+using content::BlobInfo;
+using content::BlobReader;
+using content::Callback;
+using content::FileSpan;
+using content::Source;
 
 /// Bytes of which no two neighbouring pages are alike.
 inline std::string pattern(std::size_t size) {
@@ -34,8 +42,17 @@ struct MemoryBlob {
   int growing_descriptor = -1;    ///< a file of the bytes, of which those above are to be had
 };
 
+/// What a handler said about the blob that it opened.
+struct SeenRequest {
+  std::string registry;
+  std::string repository;
+  std::optional<UrlSource> from_url;
+  bool size_only = false;
+  content::ReadPolicy policy;
+};
+
 /// Touched on the loop's thread only, but for the counters.
-class MemorySource final : public ContentSource {
+class MemorySource final : public content::BlobStore, public Registries {
  public:
   [[nodiscard]] bool ready() const override { return is_ready; }
   [[nodiscard]] bool still_serves(const Digest& digest) const override {
@@ -47,19 +64,29 @@ class MemorySource final : public ContentSource {
     if (found == blobs.end() || found->second.open_hangs) return std::nullopt;
     return BlobInfo{found->second.bytes.size(), found->second.source};
   }
-  [[nodiscard]] std::unique_ptr<BlobReader> open(const BlobRequest& request,
-                                                 const RangeSpec* range) override {
-    last_request = request;
-    last_range = range != nullptr ? range->to_string() : std::string();
-    const auto found = blobs.find(request.digest);
+  [[nodiscard]] std::unique_ptr<BlobReader> open(const content::BlobRef& blob,
+                                                 const std::optional<RangeSpec>& range) override {
+    if (const auto* url = dynamic_cast<const UrlOrigin*>(blob.origin.get()))
+      last_request.from_url = url->source();
+    last_request.size_only = blob.policy.size_only;
+    last_request.policy = blob.policy;
+    last_range = range ? range->to_string() : std::string();
+    const auto found = blobs.find(blob.digest);
     return std::make_unique<Reader>(*this, found == blobs.end() ? nullptr : &found->second);
   }
-  [[nodiscard]] std::unique_ptr<BlobReader> open_url(const UrlSource& source,
-                                                     const RangeSpec* range) override {
-    last_url = source;
-    last_range = range != nullptr ? range->to_string() : std::string();
-    const auto found = urls.find(source.url);
+  [[nodiscard]] std::unique_ptr<BlobReader> pass_through(
+      std::shared_ptr<const content::Origin> origin, content::Protocol,
+      const std::optional<RangeSpec>& range) override {
+    last_url = dynamic_cast<const UrlOrigin&>(*origin).source();
+    last_range = range ? range->to_string() : std::string();
+    const auto found = urls.find(last_url.url);
     return std::make_unique<Reader>(*this, found == urls.end() ? nullptr : &found->second);
+  }
+  /// Null: this store fetches nothing.
+  [[nodiscard]] std::shared_ptr<const content::Origin> origin_of(OciLocation location) override {
+    last_request.registry = location.registry;
+    last_request.repository = location.repository;
+    return nullptr;
   }
   void async_resolve_tag(const TagRequest& request, Callback<ResolvedTag> done) override {
     const auto found = tags.find(request.registry + "/" + request.repository + ":" + request.tag);
@@ -78,7 +105,7 @@ class MemorySource final : public ContentSource {
   std::map<std::string, MemoryBlob> urls;
   std::map<std::string, ResolvedTag> tags;
   Result<ForwardResponse> forward = MirrorError::unavailable;
-  BlobRequest last_request;
+  SeenRequest last_request;
   UrlSource last_url;
   std::string last_range;
   std::string last_forward;

@@ -8,6 +8,10 @@ test('mirror', executable('unit_mirror',
   override_options: unit_options, dependencies: [mirror_core_dep, unit_deps]), protocol: 'exitcode')
 test('mirror_driver', executable('unit_mirror_driver',
   'access_driver_test.cpp',
+  'oci/image_walk_driver_test.cpp',
   'oci/oci_driver_test.cpp',
+  'oci/oci_origin_driver_test.cpp',
+  'oci/tag_resolver_driver_test.cpp',
   'overlaybd/blobs_driver_test.cpp',
+  'overlaybd/url_origin_driver_test.cpp',
   override_options: unit_options, dependencies: [mirror_dep, loopback_dep, unit_deps]), protocol: 'exitcode', timeout: 120)

@@ -34,7 +34,7 @@ struct LaneNode {
       answers += request.times;
       body_bytes += request.body_bytes;
     };
-    handler.emplace(source, std::move(config));
+    handler.emplace(source, source, std::move(config));
     HttpServerConfig server_config;
     server_config.error_body = &OciHandler::error_body;
     server_config.file_lanes = 2;

@@ -29,7 +29,7 @@ struct Node {
       cuts += request.cut ? 1 : 0;
       body_bytes += request.body_bytes;
     };
-    handler.emplace(source, std::move(config));
+    handler.emplace(source, source, std::move(config));
     HttpServerConfig server_config;
     server_config.error_body = &OciHandler::error_body;
     loop.run([&] {
@@ -133,6 +133,22 @@ TEST_SUITE("mirror/oci_driver") {
     CHECK(response.header("Content-Range") == "bytes */4000");
     CHECK(get("bytes=0-0,5-6").status == 200);
     CHECK(get("bytes=500-0").status == 416);
+  }
+
+  TEST_CASE("the tail is held for reads that start at the first byte") {
+    Node node;
+    const auto target = blob_target(node.add(pattern(100)));
+    TestClient client(node.endpoint);
+    const auto holds_tail = [&](const char* headers) {
+      (void)client.get(target, headers);
+      return node.source.last_request.policy.hold_tail;
+    };
+    CHECK(holds_tail(""));
+    CHECK(holds_tail("Range: bytes=0-\r\n"));
+    CHECK_FALSE(holds_tail("Range: bytes=1-\r\n"));
+    CHECK_FALSE(holds_tail("Range: bytes=-10\r\n"));
+    CHECK_FALSE(node.source.last_request.policy.lazy);
+    CHECK(node.source.last_request.policy.can_fall_back);
   }
 
   TEST_CASE("If-Range heeds a range only for the same digest") {

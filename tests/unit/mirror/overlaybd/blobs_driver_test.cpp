@@ -21,7 +21,7 @@ struct Node {
       const std::lock_guard lock(mutex);
       targets.emplace_back(request.target);
     };
-    handler.emplace(source, std::move(config));
+    handler.emplace(source, upstream, std::move(config));
     loop.run([&] {
       server.emplace(loop.context.get_executor(), HttpServerConfig{},
                      [this](HttpExchange& exchange) { return handler->handle(exchange); });
@@ -42,6 +42,8 @@ struct Node {
   }
 
   MemorySource source;
+  boost::asio::io_context idle_context;
+  UpstreamDriver upstream{idle_context.get_executor(), {}};
   std::mutex mutex;
   std::vector<std::string> targets;
   std::optional<BlobsHandler> handler;
@@ -59,6 +61,21 @@ std::string range(std::string_view value) { return "Range: " + std::string(value
 }  // namespace
 
 TEST_SUITE("mirror/blobs_driver") {
+  TEST_CASE("a range is a lazy read, and only a whole body holds its tail") {
+    Node node;
+    const auto target = target_of(node.add(pattern(100)));
+    const content::ReadPolicy& policy = node.source.last_request.policy;
+    TestClient client(node.endpoint);
+    (void)client.get(target, range("bytes=0-9"));
+    CHECK(policy.lazy);
+    CHECK_FALSE(policy.hold_tail);
+    (void)client.get(target);
+    CHECK_FALSE(policy.lazy);
+    CHECK(policy.hold_tail);
+    CHECK(policy.protocol == content::Protocol::overlaybd);
+    CHECK_FALSE(policy.can_fall_back);
+  }
+
   TEST_CASE("a range is a 206 with exactly its bytes and the real total, never a 200") {
     Node node;
     const auto body = pattern(700'001);

@@ -15,14 +15,14 @@ using namespace waggle;
 namespace {
 
 /// Gives at most 50,000 bytes a read.
-class Inner final : public mirror::BlobReader {
+class Inner final : public content::BlobReader {
  public:
   explicit Inner(Bytes bytes) : bytes_(std::move(bytes)) {}
-  void async_open(mirror::Callback<mirror::BlobInfo> done) override {
-    done(mirror::BlobInfo{bytes_.size(), mirror::Source::upstream});
+  void async_open(content::Callback<content::BlobInfo> done) override {
+    done(content::BlobInfo{bytes_.size(), content::Source::upstream});
   }
   void async_read(std::uint64_t offset, MutableByteView out,
-                  mirror::Callback<std::size_t> done) override {
+                  content::Callback<std::size_t> done) override {
     const auto size = std::min<std::size_t>({out.size(), bytes_.size() - offset, 50'000});
     std::copy_n(bytes_.begin() + static_cast<std::ptrdiff_t>(offset), size, out.begin());
     done(size);
@@ -32,7 +32,7 @@ class Inner final : public mirror::BlobReader {
   Bytes bytes_;
 };
 
-Bytes content(std::size_t size) {
+Bytes sample_bytes(std::size_t size) {
   Bytes bytes(size);
   for (std::size_t i = 0; i < size; ++i) bytes[i] = static_cast<std::byte>(i * 7 + i / 251);
   return bytes;
@@ -74,7 +74,7 @@ TEST_SUITE("node/checked_reader") {
   TEST_CASE("right bytes arrive whole, whatever their number") {
     for (const std::size_t size : {1UL, 65'536UL, 65'537UL, 400'000UL}) {
       CAPTURE(size);
-      const auto bytes = content(size);
+      const auto bytes = sample_bytes(size);
       const auto [got, error] = read_all(bytes, sha512_of(bytes));
       CHECK_FALSE(error);
       CHECK((got == bytes));
@@ -82,7 +82,7 @@ TEST_SUITE("node/checked_reader") {
   }
 
   TEST_CASE("one wrong byte anywhere keeps the last 64 KiB back") {
-    const auto bytes = content(400'000);
+    const auto bytes = sample_bytes(400'000);
     const auto digest = sha512_of(bytes);
     for (const std::size_t at : {0UL, 200'000UL, 399'999UL}) {
       CAPTURE(at);
@@ -98,7 +98,7 @@ TEST_SUITE("node/checked_reader") {
     for (const bool right : {true, false}) {
       node::CheckedReader reader(std::make_unique<Inner>(Bytes()),
                                  sha512_of(right ? Bytes() : Bytes(1)));
-      std::optional<Result<mirror::BlobInfo>> info;
+      std::optional<Result<content::BlobInfo>> info;
       reader.async_open([&](auto result) { info = result; });
       REQUIRE(info.has_value());
       CHECK(info->has_value() == right);
@@ -106,7 +106,7 @@ TEST_SUITE("node/checked_reader") {
   }
 
   TEST_CASE("a read from the middle on passes") {
-    const auto bytes = content(400'000);
+    const auto bytes = sample_bytes(400'000);
     const auto [got, error] = read_all(bytes, sha512_of(bytes), 390'000);
     CHECK_FALSE(error);
     CHECK(got.size() == 10'000);

@@ -1,8 +1,10 @@
 // One upstream request per reader, as long as upstream does what it is asked.
-#include "node/blobs/url_reader_driver.hpp"
+#include "node/blobs/origin_reader_driver.hpp"
 
 #include "base/limits.hpp"
-#include "http/client/upstream_size_driver.hpp"
+#include "http/error.hpp"
+#include "http/spawn_driver.hpp"
+#include "node/blobs/fetch_driver.hpp"
 
 #include <boost/asio/co_spawn.hpp>
 #include <boost/asio/detached.hpp>
@@ -16,43 +18,50 @@ namespace {
 namespace asio = boost::asio;
 using mirror::MirrorError;
 
-constexpr std::size_t url_read_bytes = 64 * limits::KiB;
+constexpr std::size_t origin_read_bytes = 64 * limits::KiB;
+
+asio::awaitable<Result<content::BlobInfo>> ask_size(std::shared_ptr<const content::Origin> origin,
+                                                    ops::Metrics* metrics) {
+  const auto head = co_await origin->head();
+  count_answer(*metrics, head);
+  if (const auto error = mirror::error_of(head)) co_return error;
+  if (!head->content_length) co_return MirrorError::unavailable;
+  co_return content::BlobInfo{*head->content_length, content::Source::upstream};
+}
 
 }  // namespace
 
-UrlReader::UrlReader(ContentDriver& content, mirror::UpstreamTarget target, ops::Protocol protocol,
-                     const mirror::RangeSpec* range, std::unique_ptr<mirror::BlobReader> beside)
-    : strand_(content.strand_),
-      state_(std::make_shared<State>(State{.upstream = content.deps_.upstream,
-                                           .metrics = content.deps_.metrics,
-                                           .target = std::move(target),
-                                           .protocol = protocol})),
-      beside_(std::move(beside)) {
-  if (range != nullptr) state_->target.range = *range;
-}
+OriginReader::OriginReader(asio::any_io_executor strand, ops::Metrics& metrics,
+                           std::shared_ptr<const content::Origin> origin, ops::Protocol protocol,
+                           const std::optional<mirror::RangeSpec>& range,
+                           std::unique_ptr<content::BlobReader> beside)
+    : strand_(std::move(strand)),
+      state_(std::make_shared<State>(State{
+          .metrics = metrics, .origin = std::move(origin), .range = range, .protocol = protocol})),
+      beside_(std::move(beside)) {}
 
-UrlReader::~UrlReader() {
+OriginReader::~OriginReader() {
   state_->alive = false;
   if (state_->request) state_->request->cancel();
 }
 
-void UrlReader::async_open(mirror::Callback<mirror::BlobInfo> done) {
+void OriginReader::async_open(content::Callback<content::BlobInfo> done) {
   asio::co_spawn(
       strand_,
       [](std::shared_ptr<State> state,
-         mirror::Callback<mirror::BlobInfo> callback) -> asio::awaitable<void> {
+         content::Callback<content::BlobInfo> callback) -> asio::awaitable<void> {
         auto info = co_await open(state);
         if (state->alive) callback(std::move(info));
       }(state_, std::move(done)),
       asio::detached);
 }
 
-void UrlReader::async_read(std::uint64_t offset, MutableByteView buffer,
-                           mirror::Callback<std::size_t> done) {
+void OriginReader::async_read(std::uint64_t offset, MutableByteView buffer,
+                              content::Callback<std::size_t> done) {
   asio::co_spawn(
       strand_,
       [](std::shared_ptr<State> state, std::uint64_t from, MutableByteView out,
-         mirror::Callback<std::size_t> callback) -> asio::awaitable<void> {
+         content::Callback<std::size_t> callback) -> asio::awaitable<void> {
         const auto bytes = co_await read(state, from, out.size());
         if (!state->alive) co_return;
         if (!bytes) co_return callback(bytes.error());
@@ -62,9 +71,8 @@ void UrlReader::async_read(std::uint64_t offset, MutableByteView buffer,
       asio::detached);
 }
 
-asio::awaitable<Result<mirror::BlobInfo>> UrlReader::open(std::shared_ptr<State> state) {
-  mirror::UpstreamTarget target = state->target;
-  state->request = mirror::get_sized(state->upstream, std::move(target));
+asio::awaitable<Result<content::BlobInfo>> OriginReader::open(std::shared_ptr<State> state) {
+  state->request = state->origin->get(state->range, std::nullopt);
   const auto head = co_await state->request->start();
   count_answer(state->metrics, head);
   if (!head) {
@@ -72,11 +80,11 @@ asio::awaitable<Result<mirror::BlobInfo>> UrlReader::open(std::shared_ptr<State>
     co_return head.error();
   }
   if (const auto adopted = adopt(*state, *head); !adopted) co_return adopted.error();
-  co_return mirror::BlobInfo{*state->size, mirror::Source::upstream};
+  co_return content::BlobInfo{*state->size, content::Source::upstream};
 }
 
 /// Size and first byte of what upstream is about to send.
-Result<void> UrlReader::adopt(State& state, const mirror::UpstreamHead& head) {
+Result<void> OriginReader::adopt(State& state, const mirror::UpstreamHead& head) {
   std::optional<std::uint64_t> size;
   std::uint64_t first = 0;
   if (head.status == 206 && head.content_range && head.content_range->range) {
@@ -95,13 +103,14 @@ Result<void> UrlReader::adopt(State& state, const mirror::UpstreamHead& head) {
   return boost::system::in_place_value;
 }
 
-asio::awaitable<Result<Bytes>> UrlReader::read(std::shared_ptr<State> state, std::uint64_t offset,
-                                               std::size_t bytes_max) {
+asio::awaitable<Result<Bytes>> OriginReader::read(std::shared_ptr<State> state,
+                                                  std::uint64_t offset, std::size_t bytes_max) {
   Bytes buffer;
   for (bool asked_again = false;;) {
     while (state->alive && state->at <= offset) {
       const std::uint64_t skip = offset - state->at;
-      const std::size_t wanted = skip > 0 ? url_read_bytes : std::min(url_read_bytes, bytes_max);
+      const std::size_t wanted =
+          skip > 0 ? origin_read_bytes : std::min(origin_read_bytes, bytes_max);
       buffer.resize(skip > 0 ? std::min<std::uint64_t>(skip, wanted) : wanted);
       const auto count = co_await read_body(state, buffer);
       if (!count) co_return count.error();
@@ -113,13 +122,13 @@ asio::awaitable<Result<Bytes>> UrlReader::read(std::shared_ptr<State> state, std
     if (asked_again) co_return MirrorError::unavailable;
     asked_again = true;
     const std::uint64_t end = offset + bytes_max;
-    state->target.range = mirror::RangeSpec{mirror::RangeSpec::Kind::closed, offset, end - 1, 0};
+    state->range = mirror::RangeSpec{mirror::RangeSpec::Kind::closed, offset, end - 1, 0};
     const auto opened = co_await open(state);
     if (!opened) co_return opened.error();
   }
 }
 
-asio::awaitable<Result<std::size_t>> UrlReader::read_body(
+asio::awaitable<Result<std::size_t>> OriginReader::read_body(
     // The awaiting coroutine owns it.
     // NOLINTNEXTLINE(cppcoreguidelines-avoid-reference-coroutine-parameters)
     std::shared_ptr<State> state, Bytes& buffer) {
@@ -128,6 +137,20 @@ asio::awaitable<Result<std::size_t>> UrlReader::read_body(
   state->at += *count;
   state->metrics.add_bytes(state->protocol, ops::ByteSource::upstream, *count);
   co_return count;
+}
+
+SizeReader::SizeReader(asio::any_io_executor strand, ops::Metrics& metrics,
+                       std::shared_ptr<const content::Origin> origin)
+    : strand_(std::move(strand)), metrics_(metrics), origin_(std::move(origin)) {}
+
+SizeReader::~SizeReader() { *alive_ = false; }
+
+void SizeReader::async_open(content::Callback<content::BlobInfo> done) {
+  mirror::spawn_with_callback(strand_, ask_size(origin_, &metrics_), alive_, std::move(done));
+}
+
+void SizeReader::async_read(std::uint64_t, MutableByteView, content::Callback<std::size_t> done) {
+  done(MirrorError::unavailable);
 }
 
 }  // namespace waggle::node

@@ -2,13 +2,12 @@
 // down.
 #pragma once
 
-#include "content/content_source.hpp"
-#include "http/client/upstream_driver.hpp"
-#include "node/blobs/fetch_driver.hpp"
+#include "content/name_service.hpp"
 #include "http/client/trouble_log.hpp"
-#include "node/config/config.hpp"
-#include "node/distributor.hpp"
-#include "node/names/image_names_driver.hpp"
+#include "http/client/upstream_driver.hpp"
+#include "mirror/oci/named_image.hpp"
+#include "mirror/oci/registries.hpp"
+#include "mirror/oci/tag_lookup_driver.hpp"
 
 #include <boost/asio/any_io_executor.hpp>
 #include <boost/asio/awaitable.hpp>
@@ -20,15 +19,23 @@
 #include <string>
 #include <vector>
 
-namespace waggle::node {
+namespace waggle::mirror {
 
-/// All outlive the resolver.
-struct TagResolverDeps {
-  Distributor& distributor;
-  mirror::UpstreamDriver& upstream;
-  ops::Metrics& metrics;
-  CoreInput input;
-  std::function<std::uint64_t()> wall_ms;
+/// The values of `mirror.tags`.
+enum class TagMode : std::uint8_t {
+  upstream,  ///< the registry decides
+  peers,     ///< a tag that the cluster knows is not looked up again
+  off,       ///< every tag is not_found
+};
+
+struct RegistryClientConfig {
+  TagMode tags = TagMode::upstream;
+  Duration first_byte = std::chrono::seconds(8);  ///< how long a client waits for its answer
+  bool node_credentials_first = true;             ///< see UpstreamTarget
+  /// Sees the head of each answer to a tag lookup or a forwarded request. Required.
+  HeadObserver on_head;
+  /// Writes a line to the log. Required.
+  std::function<void(const std::string&)> warn;
 };
 
 /// Every request asks the registry, so a moved tag is seen at once. All calls on the strand.
@@ -41,11 +48,12 @@ class TagResolver {
   static constexpr Duration silent_for = std::chrono::seconds(30);
   static constexpr std::size_t entries_max = 4096;  ///< of each table
 
-  TagResolver(boost::asio::any_io_executor strand, const Config::Mirror& config,
-              const std::string& cluster_name, TagResolverDeps deps);
+  /// @param upstream, names  must outlive the object
+  TagResolver(boost::asio::any_io_executor strand, UpstreamDriver& upstream,
+              content::NameService& names, RegistryClientConfig config);
   ~TagResolver();
 
-  void async_resolve(const mirror::TagRequest& request, mirror::Callback<mirror::ResolvedTag> done);
+  void async_resolve(const TagRequest& request, content::Callback<ResolvedTag> done);
   /// containerd's image names: known tags where nobody has asked the registry.
   void set_image_names(const std::vector<NamedImage>& images);
   /// "registry/repository:tag" by digest, of this node's lookups and of containerd.
@@ -55,25 +63,24 @@ class TagResolver {
   struct Lookup;
   boost::asio::awaitable<void> run(std::shared_ptr<Lookup> lookup);
   [[nodiscard]] Duration patience_with(const std::string& registry) const;
-  void note_observed(const Lookup& lookup, const mirror::ResolvedTag& tag);
+  void note_observed(const Lookup& lookup, const ResolvedTag& tag);
   /// Answers the waiters with the known tag, if there is one.
   void answer_during_outage(Lookup& lookup, boost::system::error_code why);
-  void announce(const mirror::TagRequest& request, const mirror::ResolvedTag& tag,
-                std::uint64_t observed_ms);
-  [[nodiscard]] std::optional<mirror::ResolvedTag> known(const mirror::TagRequest& request) const;
-  [[nodiscard]] std::uint64_t name_key(const mirror::TagRequest& request) const;
+  void announce(const TagRequest& request, const ResolvedTag& tag,
+                content::NameService::Observed observed);
+  [[nodiscard]] std::optional<ResolvedTag> known(const TagRequest& request) const;
 
   boost::asio::any_io_executor strand_;
-  const Config::Mirror& config_;
-  IdKey id_key_;
-  TagResolverDeps deps_;
+  UpstreamDriver& upstream_;
+  content::NameService& names_;
+  RegistryClientConfig config_;
   std::map<std::string, std::shared_ptr<Lookup>>
       running_;  ///< the newest of each tag and credential
   std::map<std::string, Digest> observed_;
-  std::map<std::string, mirror::ResolvedTag> image_names_;
+  std::map<std::string, ResolvedTag> image_names_;
   std::map<std::string, TimePoint> silent_registries_;
-  mirror::TroubleLog troubles_;
+  TroubleLog troubles_;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 
-}  // namespace waggle::node
+}  // namespace waggle::mirror

@@ -1,7 +1,7 @@
-// Text of the content source's enums.
-#include "content/content_source.hpp"
+// The values of the X-Waggle-Source header.
+#include "content/blob_reader.hpp"
 
-namespace waggle::mirror {
+namespace waggle::content {
 
 std::string_view to_text(Source source) {
   switch (source) {
@@ -15,4 +15,4 @@ std::string_view to_text(Source source) {
   return "upstream";
 }
 
-}  // namespace waggle::mirror
+}  // namespace waggle::content

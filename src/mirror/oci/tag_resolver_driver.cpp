@@ -1,11 +1,10 @@
 // Shared lookups, what counts as an outage, and announcing what was observed.
-#include "node/names/tag_resolver_driver.hpp"
+#include "mirror/oci/tag_resolver_driver.hpp"
 
 #include "base/io/async_driver.hpp"
+#include "http/error.hpp"
 #include "http/watchdog_driver.hpp"
-#include "mirror/oci/tag_lookup_driver.hpp"
 
-#include <spdlog/spdlog.h>
 #include <boost/asio/co_spawn.hpp>
 #include <boost/asio/detached.hpp>
 #include <boost/asio/steady_timer.hpp>
@@ -13,11 +12,11 @@
 #include <algorithm>
 #include <utility>
 
-namespace waggle::node {
+namespace waggle::mirror {
 namespace {
 
 namespace asio = boost::asio;
-using mirror::MirrorError;
+using Observed = content::NameService::Observed;
 
 /// A known tag's lookup that failed within `retried_within` is repeated before it counts as an
 /// outage.
@@ -34,41 +33,40 @@ bool is_outage(const boost::system::error_code& error) {
          error == MirrorError::short_body || error == MirrorError::protocol;
 }
 
-std::string tag_text(const mirror::TagRequest& request) {
+std::string tag_text(const TagRequest& request) {
   return request.registry + "/" + request.repository + ":" + request.tag;
 }
 
-std::string lookup_key(const mirror::TagRequest& request) {
+/// The tag's name in the NameService. All nodes must agree on this text.
+std::string cluster_name_of(const TagRequest& request) { return "tag:" + tag_text(request); }
+
+std::string lookup_key(const TagRequest& request) {
   return tag_text(request) + " " + request.authorization;
 }
 
 }  // namespace
 
 struct TagResolver::Lookup {
-  void answer(const Result<mirror::ResolvedTag>& result) {
+  void answer(const Result<ResolvedTag>& result) {
     for (const auto& done : std::exchange(waiting, {})) done(result);
   }
 
-  mirror::TagRequest request;
+  TagRequest request;
   TimePoint began;
-  std::optional<mirror::ResolvedTag> known_before;
-  std::vector<mirror::Callback<mirror::ResolvedTag>> waiting;
+  std::optional<ResolvedTag> known_before;
+  std::vector<content::Callback<ResolvedTag>> waiting;
 };
 
-TagResolver::TagResolver(asio::any_io_executor strand, const Config::Mirror& config,
-                         const std::string& cluster_name, TagResolverDeps deps)
-    : strand_(std::move(strand)),
-      config_(config),
-      id_key_(IdKey::for_cluster(cluster_name)),
-      deps_(std::move(deps)) {}
+TagResolver::TagResolver(asio::any_io_executor strand, UpstreamDriver& upstream,
+                         content::NameService& names, RegistryClientConfig config)
+    : strand_(std::move(strand)), upstream_(upstream), names_(names), config_(std::move(config)) {}
 
 TagResolver::~TagResolver() { *alive_ = false; }
 
-void TagResolver::async_resolve(const mirror::TagRequest& request,
-                                mirror::Callback<mirror::ResolvedTag> done) {
-  if (config_.tags == "off") return done(MirrorError::not_found);
+void TagResolver::async_resolve(const TagRequest& request, content::Callback<ResolvedTag> done) {
+  if (config_.tags == TagMode::off) return done(MirrorError::not_found);
   const auto last = known(request);
-  if (config_.tags == "peers" && last) return done(*last);
+  if (config_.tags == TagMode::peers && last) return done(*last);
   auto& lookup = running_[lookup_key(request)];
   if (lookup && !lookup->waiting.empty() && steady_now() - lookup->began <= shared_for)
     return lookup->waiting.push_back(std::move(done));
@@ -79,19 +77,19 @@ void TagResolver::async_resolve(const mirror::TagRequest& request,
 asio::awaitable<void> TagResolver::run(std::shared_ptr<Lookup> lookup) {
   const auto alive = alive_;
   const std::string registry = lookup->request.registry;
-  mirror::Watchdog silence(strand_, [this, alive, lookup, registry] {
+  Watchdog silence(strand_, [this, alive, lookup, registry] {
     if (!*alive) return;
     if (silent_registries_.size() >= entries_max) silent_registries_.clear();
     silent_registries_[registry] = steady_now();
     answer_during_outage(*lookup, MirrorError::timeout);
   });
   silence.arm(patience_with(registry));
-  mirror::UpstreamTarget target = mirror::tag_target(lookup->request);
-  target.node_credentials_first = config_.access != "challenge";
-  const mirror::HeadObserver count = [&metrics = deps_.metrics, alive](const auto& head) {
-    if (*alive) count_answer(metrics, head);
+  UpstreamTarget target = tag_target(lookup->request);
+  target.node_credentials_first = config_.node_credentials_first;
+  const HeadObserver count = [this, alive](const auto& head) {
+    if (*alive) config_.on_head(head);
   };
-  auto result = co_await mirror::look_up_tag(deps_.upstream, target, count);
+  auto result = co_await look_up_tag(upstream_, target, count);
   // One lost response must not bring an old image back.
   for (unsigned retry = 0; retry < outage_retries && lookup->known_before; ++retry) {
     if (!*alive || result || !is_outage(result.error()) || lookup->waiting.empty()) break;
@@ -100,7 +98,7 @@ asio::awaitable<void> TagResolver::run(std::shared_ptr<Lookup> lookup) {
         result.error() == MirrorError::timeout || result.error() == MirrorError::resolve_failed;
     asio::steady_timer delay(strand_, is_slow ? slow_retry_delay : retry_delay);
     co_await delay.async_wait(no_throw);
-    if (*alive) result = co_await mirror::look_up_tag(deps_.upstream, target, count);
+    if (*alive) result = co_await look_up_tag(upstream_, target, count);
   }
   if (!*alive) co_return;
   const auto entry = running_.find(lookup_key(lookup->request));
@@ -124,7 +122,7 @@ Duration TagResolver::patience_with(const std::string& registry) const {
   return was_silent ? std::min(most, silent_wait) : most;
 }
 
-void TagResolver::note_observed(const Lookup& lookup, const mirror::ResolvedTag& tag) {
+void TagResolver::note_observed(const Lookup& lookup, const ResolvedTag& tag) {
   // If the known digest changed during this lookup, this answer may be the older observation.
   const auto now_known = known(lookup.request);
   const bool was_overtaken = now_known && lookup.known_before && tag.digest != now_known->digest &&
@@ -132,7 +130,7 @@ void TagResolver::note_observed(const Lookup& lookup, const mirror::ResolvedTag&
   if (was_overtaken) return;
   if (observed_.size() >= entries_max) observed_.clear();
   observed_.insert_or_assign(tag_text(lookup.request), tag.digest);
-  announce(lookup.request, tag, std::max<std::uint64_t>(1, deps_.wall_ms()));
+  announce(lookup.request, tag, Observed::now);
 }
 
 void TagResolver::answer_during_outage(Lookup& lookup, boost::system::error_code why) {
@@ -143,25 +141,17 @@ void TagResolver::answer_during_outage(Lookup& lookup, boost::system::error_code
       {lookup.request.registry, "no answer for a tag, so its last known image is served",
        tag_text(lookup.request) + " is " + last->digest.to_string() + ": " + why.message(),
        "if the tag has moved since, pull it again when the registry is back"});
-  if (line) spdlog::warn("{}", *line);
+  if (line) config_.warn(*line);
   lookup.answer(*last);
 }
 
-void TagResolver::announce(const mirror::TagRequest& request, const mirror::ResolvedTag& tag,
-                           std::uint64_t observed_ms) {
-  deps_.input([&](TimePoint now, transfer::Exchange&) {
-    deps_.distributor.announce_name(now, {name_key(request), tag.digest, tag.size, tag.media_type},
-                                    observed_ms);
-  });
+void TagResolver::announce(const TagRequest& request, const ResolvedTag& tag, Observed observed) {
+  names_.publish(cluster_name_of(request), {tag.digest, tag.size, tag.media_type}, observed);
 }
 
-std::uint64_t TagResolver::name_key(const mirror::TagRequest& request) const {
-  return siphash(id_key_, as_bytes("tag:" + tag_text(request)));
-}
-
-std::optional<mirror::ResolvedTag> TagResolver::known(const mirror::TagRequest& request) const {
-  if (const auto name = deps_.distributor.gossip().find_name(name_key(request)))
-    return mirror::ResolvedTag{name->digest, name->size, name->media_type, mirror::Source::peer};
+std::optional<ResolvedTag> TagResolver::known(const TagRequest& request) const {
+  if (const auto name = names_.resolve(cluster_name_of(request)))
+    return ResolvedTag{name->digest, name->size, name->media_type, content::Source::peer};
   const auto image = image_names_.find(tag_text(request));
   if (image == image_names_.end()) return std::nullopt;
   return image->second;
@@ -175,15 +165,14 @@ void TagResolver::set_image_names(const std::vector<NamedImage>& images) {
     const bool has_tag = slash != std::string::npos && colon != std::string::npos &&
                          colon > slash && image.name.find('@') == std::string::npos;
     if (!has_tag || image_names_.size() >= entries_max) continue;
-    const mirror::ResolvedTag tag{image.digest, image.size, image.media_type,
-                                  mirror::Source::local};
+    const ResolvedTag tag{image.digest, image.size, image.media_type, content::Source::local};
     image_names_[image.name] = tag;
-    const mirror::TagRequest request{image.name.substr(0, slash),
-                                     image.name.substr(slash + 1, colon - slash - 1),
-                                     image.name.substr(colon + 1),
-                                     {}};
-    // containerd may have pulled it long ago: time 0 lets every observation at the registry win.
-    if (!deps_.distributor.gossip().find_name(name_key(request))) announce(request, tag, 0);
+    const TagRequest request{image.name.substr(0, slash),
+                             image.name.substr(slash + 1, colon - slash - 1),
+                             image.name.substr(colon + 1),
+                             {}};
+    // containerd may have pulled it long ago, so every observation at the registry wins.
+    if (!names_.resolve(cluster_name_of(request))) announce(request, tag, Observed::long_ago);
   }
 }
 
@@ -194,4 +183,4 @@ std::map<Digest, std::set<std::string>> TagResolver::names() const {
   return names;
 }
 
-}  // namespace waggle::node
+}  // namespace waggle::mirror

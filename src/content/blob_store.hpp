@@ -1,0 +1,75 @@
+// The node's content as protocol handlers see it: blobs by digest, served from the cache or fetched
+// once for the whole cluster. The node implements it. Everything runs on the node's one thread.
+#pragma once
+
+#include "base/digest.hpp"
+#include "content/blob_reader.hpp"
+#include "http/range.hpp"
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+
+namespace waggle::content {
+
+class Origin;
+
+/// The values of the `protocol` label of the metrics.
+enum class Protocol : std::uint8_t { oci, overlaybd, huggingface, object };
+
+/// What the client of one read needs.
+struct ReadPolicy {
+  /// The metric label under which the bytes are counted.
+  Protocol protocol = Protocol::oci;
+  /// Withholds the blob's last limits::held_tail_bytes until its digest is proven, so that the
+  /// client never completes a wrong blob. Otherwise each chunk is served once it is verified.
+  bool hold_tail = true;
+  /// The client reads scattered ranges on demand: the range is fetched first, and a short range is
+  /// complete before async_open finishes. Subject to `mirror.lazy_reads`.
+  bool lazy = false;
+  /// Only async_open will be called, so nothing is fetched.
+  bool size_only = false;
+  /// The client can ask the origin itself. With `mirror.on_miss: not_found` a miss then fails with
+  /// not_found; for other clients the blob is passed through.
+  bool can_fall_back = false;
+};
+
+struct BlobRef {
+  Digest digest;
+  /// The size in bytes if the handler knows it. Used when the origin sends no length.
+  std::optional<std::uint64_t> size;
+  /// Where the blob is fetched if the cluster lacks it. Never null.
+  std::shared_ptr<const Origin> origin;
+  ReadPolicy policy;
+};
+
+class BlobStore {
+ public:
+  virtual ~BlobStore() = default;
+
+  /// False until the content index is ready, and while draining.
+  [[nodiscard]] virtual bool ready() const = 0;
+  /// True once the node is leaving: handlers should begin nothing new.
+  [[nodiscard]] virtual bool draining() const = 0;
+  /// True if the blob is complete here or is being read. Handlers serve such a blob even when the
+  /// store is not ready(), because a client that reads in pieces asks for the later pieces only
+  /// where it got the first.
+  [[nodiscard]] virtual bool still_serves(const Digest& digest) const = 0;
+  /// The blob's size and source if this node or the content index knows them. Does no I/O.
+  [[nodiscard]] virtual std::optional<BlobInfo> known(const Digest& digest) const = 0;
+
+  /// Opens a reader; never null. Readers must be destroyed before the store.
+  /// @param range  what the client will read, which is fetched first; nullopt: all of the blob.
+  ///               Clients often abandon an open range, so it is not fetched to its end for them.
+  [[nodiscard]] virtual std::unique_ptr<BlobReader> open(
+      const BlobRef& blob, const std::optional<mirror::RangeSpec>& range) = 0;
+
+  /// Opens content whose digest is unknown. It goes from the origin to this one client and is not
+  /// verified, cached or shared.
+  /// @param range  the reader delivers exactly this range, or fails
+  [[nodiscard]] virtual std::unique_ptr<BlobReader> pass_through(
+      std::shared_ptr<const Origin> origin, Protocol protocol,
+      const std::optional<mirror::RangeSpec>& range) = 0;
+};
+
+}  // namespace waggle::content

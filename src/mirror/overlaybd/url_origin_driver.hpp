@@ -1,0 +1,42 @@
+// Content at a URL that a client has named, as an origin.
+#pragma once
+
+#include "content/origin_driver.hpp"
+
+#include <string>
+
+namespace waggle::mirror {
+
+/// Used only for this node's own requests: never logged, stored or shared.
+struct UrlSource {
+  std::string url;            ///< absolute, perhaps signed
+  std::string authorization;  ///< the client's Authorization header, empty when it sent none
+  bool operator==(const UrlSource&) const = default;
+};
+
+/// Sends the client's authorization or none, never a credential of this node.
+class UrlOrigin final : public content::Origin {
+ public:
+  /// @param upstream  must outlive the object
+  UrlOrigin(UpstreamDriver& upstream, UrlSource source);
+
+  [[nodiscard]] const UrlSource& source() const { return source_; }
+
+  [[nodiscard]] Result<std::string> id() const override;
+  /// Only host and port: the rest of the URL may hold a signature.
+  [[nodiscard]] std::string host() const override;
+  [[nodiscard]] bool is_same(const content::Origin& other) const override;
+  [[nodiscard]] boost::asio::awaitable<Result<UpstreamHead>> head() const override;
+  [[nodiscard]] std::unique_ptr<UpstreamRequest> get(
+      const std::optional<RangeSpec>& range, std::optional<std::uint64_t> size) const override;
+  /// A signature that has expired stays expired.
+  [[nodiscard]] bool is_denial_final() const override { return true; }
+
+ private:
+  [[nodiscard]] UpstreamTarget target() const;
+
+  UpstreamDriver& upstream_;
+  UrlSource source_;
+};
+
+}  // namespace waggle::mirror

@@ -1,0 +1,63 @@
+// Reads a blob that is complete on this node, in waggle's store or in containerd's.
+#pragma once
+
+#include "cache/io/store_driver.hpp"
+#include "content/blob_store.hpp"
+#include "node/blobs/local_blobs_driver.hpp"
+#include "node/blobs/payload_driver.hpp"
+#include "node/blobs/read_activity.hpp"
+#include "node/distributor.hpp"
+#include "ops/metrics.hpp"
+
+#include <functional>
+#include <memory>
+#include <optional>
+
+namespace waggle::node {
+
+/// Checks each chunk before serving it, unless the chunk was checked recently. A corrupt blob is
+/// discarded, and the reader fails with MirrorError::rotten. A blob in waggle's store is not
+/// evicted while the reader lives.
+class LocalReader final : public content::BlobReader {
+ public:
+  /// All must outlive the reader.
+  struct Deps {
+    ReadActivity& activity;
+    Distributor& distributor;
+    PayloadDriver& payload;
+    LocalBlobs& local;
+    ops::Metrics& metrics;
+    const std::function<TimePoint()>& now;
+  };
+
+  /// @param file  from LocalBlobs::open()
+  LocalReader(const Deps& deps, cache::BlobHandle file, const content::BlobRef& blob,
+              const std::optional<mirror::RangeSpec>& range);
+  ~LocalReader() override;
+
+  void async_open(content::Callback<content::BlobInfo> done) override;
+  void async_read(std::uint64_t offset, MutableByteView buffer,
+                  content::Callback<std::size_t> done) override;
+  [[nodiscard]] bool is_in_file() const override { return true; }
+  void async_locate(std::uint64_t offset, std::uint64_t size_max,
+                    content::Callback<content::FileSpan> done) override;
+  [[nodiscard]] std::optional<int> complete_file_descriptor() const override;
+  [[nodiscard]] std::optional<mirror::LastingFile> lasting_file() const override;
+  void file_bytes_sent(std::uint64_t bytes) override;
+
+ private:
+  [[nodiscard]] bool is_sound(std::uint64_t offset, std::uint64_t size) const;
+  /// Checks the chunk that holds `offset`, then calls `next` with the end of that chunk.
+  void check(std::uint64_t offset, const std::function<void(Result<std::uint64_t>)>& next);
+
+  Deps deps_;
+  ReadActivity::Reading reading_;
+  cache::BlobHandle blob_;
+  Digest digest_;
+  std::optional<mirror::ByteRange> asked_;  ///< nullopt: the range is not satisfiable
+  bool is_retained_;                        ///< false for a blob in containerd's store
+  ops::Protocol protocol_;
+  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+};
+
+}  // namespace waggle::node

@@ -1,0 +1,79 @@
+// Readers that ask the origin for one client alone: when there is no digest, when chunks cannot be
+// proven or stored, for `mirror.lazy_reads: upstream`, and for the size of an unknown blob.
+#pragma once
+
+#include "base/bytes.hpp"
+#include "content/blob_reader.hpp"
+#include "content/origin_driver.hpp"
+#include "ops/metrics.hpp"
+
+#include <boost/asio/any_io_executor.hpp>
+#include <boost/asio/awaitable.hpp>
+
+#include <memory>
+#include <optional>
+#include <string>
+
+namespace waggle::node {
+
+/// Requests exactly the client's range. If the origin answers with the whole body, the bytes before
+/// the range are skipped; if it sends less, the rest is requested again.
+class OriginReader final : public content::BlobReader {
+ public:
+  /// @param metrics  must outlive the reader
+  /// @param beside   another reader that is kept open for as long as this one; may be null
+  OriginReader(boost::asio::any_io_executor strand, ops::Metrics& metrics,
+               std::shared_ptr<const content::Origin> origin, ops::Protocol protocol,
+               const std::optional<mirror::RangeSpec>& range,
+               std::unique_ptr<content::BlobReader> beside);
+  /// Cancels.
+  ~OriginReader() override;
+  void async_open(content::Callback<content::BlobInfo> done) override;
+  void async_read(std::uint64_t offset, MutableByteView buffer,
+                  content::Callback<std::size_t> done) override;
+  [[nodiscard]] std::string refused() const override { return state_->refused; }
+
+ private:
+  /// Outlives the reader while a request is being cancelled.
+  struct State {
+    ops::Metrics& metrics;
+    std::shared_ptr<const content::Origin> origin;
+    std::optional<mirror::RangeSpec> range;
+    ops::Protocol protocol;
+    std::unique_ptr<mirror::UpstreamRequest> request;
+    std::string refused;
+    std::optional<std::uint64_t> size;
+    std::uint64_t at = 0;  ///< the next byte of the body
+    bool alive = true;
+  };
+  static boost::asio::awaitable<Result<content::BlobInfo>> open(std::shared_ptr<State> state);
+  static Result<void> adopt(State& state, const mirror::UpstreamHead& head);
+  static boost::asio::awaitable<Result<Bytes>> read(std::shared_ptr<State> state,
+                                                    std::uint64_t offset, std::size_t bytes_max);
+  static boost::asio::awaitable<Result<std::size_t>> read_body(std::shared_ptr<State> state,
+                                                               Bytes& buffer);
+
+  boost::asio::any_io_executor strand_;
+  std::shared_ptr<State> state_;
+  std::unique_ptr<content::BlobReader> beside_;
+};
+
+/// Asks the origin for a blob's size and fetches nothing. Reads fail.
+class SizeReader final : public content::BlobReader {
+ public:
+  /// @param metrics  must outlive the executor's work
+  SizeReader(boost::asio::any_io_executor strand, ops::Metrics& metrics,
+             std::shared_ptr<const content::Origin> origin);
+  ~SizeReader() override;
+  void async_open(content::Callback<content::BlobInfo> done) override;
+  void async_read(std::uint64_t offset, MutableByteView buffer,
+                  content::Callback<std::size_t> done) override;
+
+ private:
+  boost::asio::any_io_executor strand_;
+  ops::Metrics& metrics_;
+  std::shared_ptr<const content::Origin> origin_;
+  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+};
+
+}  // namespace waggle::node

@@ -1,0 +1,78 @@
+// Applies a client's read policy to the progress of a download.
+#include "node/blobs/read_cursor.hpp"
+
+#include <algorithm>
+
+namespace waggle::node {
+
+using RangeKind = mirror::RangeSpec::Kind;
+
+ReadCursor::ReadCursor(const std::optional<mirror::RangeSpec>& range,
+                       const content::ReadPolicy& policy)
+    : range_(range), policy_(policy) {
+  if (range_ && !has_range(RangeKind::suffix)) offset_ = range_->first;
+}
+
+bool ReadCursor::has_range(RangeKind kind) const { return range_ && range_->kind == kind; }
+
+void ReadCursor::seek(std::uint64_t offset) {
+  if (offset != offset_) first_.clear();
+  offset_ = offset;
+}
+
+bool ReadCursor::seek_suffix(std::uint64_t size) {
+  if (!has_range(RangeKind::suffix)) return false;
+  seek(size - std::min(size, range_->length));
+  return true;
+}
+
+EarlyRule ReadCursor::early_rule(const SwarmProgress& progress) const {
+  if (progress.is_proven()) return EarlyRule::all;
+  if (progress.is_tainted()) return EarlyRule::nothing;
+  return policy_.hold_tail ? EarlyRule::all_but_tail : EarlyRule::all;
+}
+
+std::uint64_t ReadCursor::readable_until(const SwarmProgress& progress) const {
+  if (!progress.layout()) return offset_;
+  return early_until(*progress.layout(), progress.present(), offset_, early_rule(progress));
+}
+
+std::uint64_t ReadCursor::needed_until(std::uint64_t size) const {
+  const bool is_short = policy_.lazy && has_range(RangeKind::closed) &&
+                        range_->last - range_->first < whole_answer_bytes_max;
+  // Once the response head is sent, the client can no longer be told that its URL has expired.
+  return is_short ? std::min(range_->last + 1, size) : offset_ + 1;
+}
+
+bool ReadCursor::offer_first(const SwarmProgress& progress, std::uint64_t offset, ByteView bytes,
+                             content::Source source) {
+  const auto& layout = progress.layout();
+  if (has_served_ || policy_.lazy || has_first() || !layout) return false;
+  // A blob of one chunk waits for its digest. Otherwise a wrong answer from upstream, such as a
+  // sign-in page, would reach the client.
+  if (layout->chunk_count() == 1) return false;
+  if (has_range(RangeKind::suffix)) return false;  // offset_ may still move
+  if (offset_ < offset || offset_ - offset >= bytes.size()) return false;
+  const std::uint64_t available = std::min(offset + bytes.size(), offset_ + first_bytes_max);
+  const std::uint64_t end = cut_early(*layout, offset_, available, early_rule(progress));
+  const ByteView taken = bytes.subspan(offset_ - offset, end - offset_);
+  first_.assign(taken.begin(), taken.end());
+  first_source_ = source;
+  return has_first();
+}
+
+std::size_t ReadCursor::take_first(MutableByteView buffer) {
+  const std::size_t size = std::min(first_.size(), buffer.size());
+  std::copy_n(first_.begin(), size, buffer.begin());
+  // A new vector frees the memory once it is empty.
+  first_ = Bytes(first_.begin() + static_cast<std::ptrdiff_t>(size), first_.end());
+  offset_ += size;
+  has_served_ = true;
+  return size;
+}
+
+content::Source ReadCursor::source(const SwarmProgress& progress) const {
+  return has_first() ? first_source_ : progress.source_at(offset_);
+}
+
+}  // namespace waggle::node

@@ -1,0 +1,95 @@
+// Builds the mirror from its configuration, routes its requests, and records them.
+#include "node/mirror_server_driver.hpp"
+
+#include "base/io/async_driver.hpp"
+#include "mirror/overlaybd/blob_url.hpp"
+#include "node/blobs/fetch_driver.hpp"
+
+#include <fmt/format.h>
+#include <spdlog/spdlog.h>
+
+#include <algorithm>
+#include <string>
+#include <thread>
+#include <utility>
+
+namespace waggle::node {
+namespace {
+
+constexpr unsigned sendfile_workers_max = 4;  ///< enough to fill a link of 100 Gb/s
+
+bool checks_each_caller(const Config::Mirror& config) { return config.access == "challenge"; }
+
+mirror::RegistryClientConfig registry_client_config(const Config::Mirror& config,
+                                                    ops::Metrics& metrics) {
+  mirror::RegistryClientConfig client;
+  if (config.tags == "peers") client.tags = mirror::TagMode::peers;
+  if (config.tags == "off") client.tags = mirror::TagMode::off;
+  client.first_byte = config.first_byte;
+  // In challenge mode the node fetches with the credential that the client has proven.
+  client.node_credentials_first = !checks_each_caller(config);
+  client.on_head = [&metrics](const Result<mirror::UpstreamHead>& head) {
+    count_answer(metrics, head);
+  };
+  client.warn = [](const std::string& line) { spdlog::warn("{}", line); };
+  return client;
+}
+
+mirror::HttpServerConfig mirror_http_config(const Config::Mirror& config) {
+  mirror::HttpServerConfig server;
+  server.allow = config.allow;
+  // Sendfile workers bypass the handlers, so they are off when each request needs an access check.
+  // They take at most half of the processors, because the clients run on this machine too.
+  if (!checks_each_caller(config)) {
+    server.file_lanes =
+        std::clamp(std::thread::hardware_concurrency() / 2, 1U, sendfile_workers_max);
+  }
+  server.error_body = mirror::OciHandler::error_body;
+  return server;
+}
+
+}  // namespace
+
+MirrorServer::MirrorServer(const boost::asio::any_io_executor& executor,
+                           const Config::Mirror& config, const Deps& deps,
+                           mirror::HttpHandler livez)
+    : metrics_(deps.metrics),
+      registries_(executor, deps.upstream, deps.names, registry_client_config(config, metrics_)),
+      access_(checks_each_caller(config)
+                  ? std::make_unique<mirror::AccessDriver>(executor, deps.upstream)
+                  : nullptr),
+      oci_(deps.store, registries_,
+           {config.default_registry, config.first_byte, recorder(ops::Protocol::oci), access_.get(),
+            &deps.upstream}),
+      blobs_(deps.store, deps.upstream,
+             {config.first_byte, recorder(ops::Protocol::overlaybd), access_.get()}),
+      server_(executor, mirror_http_config(config),
+              [this, livez = std::move(livez)](mirror::HttpExchange& exchange) {
+                const std::string& target = exchange.request().target;
+                if (mirror::is_blobs_target(target)) return blobs_.handle(exchange);
+                if (target.starts_with("/livez?") || target == "/livez") return livez(exchange);
+                return oci_.handle(exchange);
+              }) {}
+
+mirror::ServedCallback MirrorServer::recorder(ops::Protocol protocol) {
+  return
+      [this, protocol](const mirror::ServedRequest& request) { record_request(protocol, request); };
+}
+
+void MirrorServer::record_request(ops::Protocol protocol, const mirror::ServedRequest& request) {
+  metrics_.count_request(protocol, request.status, request.first_byte.value_or(request.duration),
+                         request.duration, request.times);
+  if (request.cut) {
+    if (const auto more = log_limiter_.admit(steady_now(), LogSite::cut_response)) {
+      spdlog::warn("cut {} after {} bytes{}", loggable(request.target), request.body_bytes,
+                   suppressed_note(*more));
+    }
+  }
+  if (!spdlog::should_log(spdlog::level::debug)) return;
+  spdlog::debug("{} {} -> {} {} bytes{} in {:.3f} s{}", request.method, loggable(request.target),
+                request.status, request.body_bytes, request.cut ? " (cut)" : "",
+                to_seconds(request.duration),
+                request.times > 1 ? fmt::format(", the mean of {}", request.times) : "");
+}
+
+}  // namespace waggle::node

@@ -1,0 +1,124 @@
+// Which reader the BlobStore of a real node chooses, seen from a toy origin.
+#include "content/blob_store.hpp"
+#include "http/callback_gate_driver.hpp"
+#include "unit/content/toy_origin.hpp"
+#include "unit/node/test_cluster.hpp"
+
+#include <doctest/doctest.h>
+#include <boost/asio/co_spawn.hpp>
+#include <boost/asio/use_future.hpp>
+
+#include <future>
+#include <optional>
+#include <string>
+
+using namespace waggle;
+using namespace waggle::content::test;
+using content::BlobRef;
+using content::Source;
+using mirror::MirrorError;
+using node::test::TestCluster;
+
+namespace {
+
+namespace asio = boost::asio;
+using Range = std::optional<mirror::RangeSpec>;
+
+struct ReadOutcome {
+  boost::system::error_code error;
+  content::BlobInfo info;
+  bool is_in_file = false;
+  bool is_complete_file = false;
+  std::string bytes;
+};
+
+asio::awaitable<ReadOutcome> read_from(content::BlobStore* store, BlobRef blob, Range range) {
+  const auto executor = co_await asio::this_coro::executor;
+  const auto deadline = std::chrono::steady_clock::now() + std::chrono::minutes(1);
+  ReadOutcome outcome;
+  Bytes buffer(limits::MiB);
+  const auto reader = store->open(blob, range);
+  mirror::CallbackGate<content::BlobInfo> opened(executor);
+  reader->async_open(opened.callback());
+  const auto info = co_await opened.wait(deadline);
+  outcome.error = info.error();
+  if (!info) co_return outcome;
+  outcome.info = *info;
+  outcome.is_in_file = reader->is_in_file();
+  outcome.is_complete_file = reader->complete_file_descriptor().has_value();
+  const auto wanted = mirror::resolve_range(range.value_or(mirror::RangeSpec{}), info->size);
+  while (!blob.policy.size_only && !outcome.error && outcome.bytes.size() < wanted->size()) {
+    mirror::CallbackGate<std::size_t> read(executor);
+    const auto room = MutableByteView(buffer).first(wanted->size() - outcome.bytes.size());
+    reader->async_read(wanted->first + outcome.bytes.size(), room, read.callback());
+    const auto count = co_await read.wait(deadline);
+    outcome.error = count.error();
+    if (count) outcome.bytes += as_text(room.first(*count));
+  }
+  co_return outcome;
+}
+
+ReadOutcome read_blob(TestCluster& cluster, const BlobRef& blob, const Range& range = {}) {
+  std::future<ReadOutcome> outcome;
+  cluster.run_on(0, [&](auto& executor, auto& store) {
+    outcome = asio::co_spawn(executor, read_from(&store, blob, range), asio::use_future);
+  });
+  return outcome.get();
+}
+
+}  // namespace
+
+TEST_SUITE("node/content_driver") {
+  TEST_CASE("a blob is fetched when it is read, once, and then served from its file") {
+    ToyServer server(100'000);
+    TestCluster cluster(1);
+    BlobRef sized = toy_blob(server);
+    sized.policy.size_only = true;
+    CHECK(read_blob(cluster, sized).info.size == 100'000);
+    CHECK(server.head_count == 1);
+    CHECK(server.get_count == 0);
+
+    ReadOutcome outcome = read_blob(cluster, toy_blob(server));
+    CHECK(outcome.info.source == Source::upstream);
+    CHECK((outcome.bytes == server.bytes));
+    CHECK(node::test::wait_until([&] {  // for the commit
+      outcome = read_blob(cluster, toy_blob(server));
+      return outcome.is_complete_file;
+    }));
+    CHECK(outcome.info.source == Source::local);
+    CHECK((outcome.bytes == server.bytes));
+    CHECK(server.get_count == 1);
+  }
+
+  TEST_CASE("with on_miss: not_found only a client that cannot fall back is served, uncached") {
+    ToyServer server(100'000);
+    TestCluster cluster(1, {.on_miss = "not_found"});
+    BlobRef blob = toy_blob(server);
+    blob.policy.can_fall_back = true;
+    CHECK(read_blob(cluster, blob).error == MirrorError::not_found);
+    CHECK(server.get_count == 0);
+    blob.policy.can_fall_back = false;
+    for (int round = 0; round < 2; ++round) CHECK((read_blob(cluster, blob).bytes == server.bytes));
+    CHECK(server.get_count == 2);
+  }
+
+  TEST_CASE("with lazy_reads: upstream a lazy range of an unproven blob comes from the origin") {
+    ToyServer server(100'000);
+    TestCluster cluster(1, {.lazy_reads = "upstream"});
+    BlobRef blob = toy_blob(server);
+    blob.policy.lazy = true;
+    blob.policy.hold_tail = false;
+    const ReadOutcome outcome = read_blob(cluster, blob, mirror::parse_range("bytes=10-19"));
+    CHECK(outcome.bytes == server.bytes.substr(10, 10));
+    CHECK_FALSE(outcome.is_in_file);  // a swarm reader would serve from its file
+  }
+
+  TEST_CASE("a blob that cannot be shared is checked as it passes") {
+    ToyServer server(100'000);
+    server.digest = Digest::parse("sha512:" + std::string(128, 'a')).value();
+    TestCluster cluster(1);
+    const ReadOutcome outcome = read_blob(cluster, toy_blob(server));
+    CHECK(outcome.error == MirrorError::unavailable);
+    CHECK(outcome.bytes.size() == 100'000 - limits::held_tail_bytes);
+  }
+}
