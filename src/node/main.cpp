@@ -1,4 +1,5 @@
 // The daemon's command line: configuration, log, run.
+#include "base/io/read_file_driver.hpp"
 #include "base/limits.hpp"
 #include "node/config/config.hpp"
 #include "node/daemon_driver.hpp"
@@ -36,7 +37,7 @@ std::map<std::string, std::string> environment() {
 }
 
 ConfigResult load_config(const std::string& path) {
-  const auto text = read_file(path, config_bytes_max);
+  const auto text = waggle::read_file(path, config_bytes_max);
   if (!text) {
     ConfigResult failed;
     failed.errors.push_back({path, "--config", "cannot read it: " + text.error().message()});

@@ -1,8 +1,8 @@
 // The hostile member's command line: that of waggled, and the lie.
+#include "base/io/read_file_driver.hpp"
 #include "liar/liar_driver.hpp"
 #include "node/error.hpp"
 #include "node/system/log_driver.hpp"
-#include "node/system/state_files_driver.hpp"
 
 #include <fmt/format.h>
 #include <sodium.h>
@@ -26,7 +26,7 @@ const std::map<std::string, liar::Lie> lies = {{"bytes", liar::Lie::bytes},
 constexpr std::size_t config_bytes_max = std::size_t{1} << 20U;
 
 int run(const std::string& path, const liar::LiarConfig& config) {
-  const auto text = node::read_file(path, config_bytes_max);
+  const auto text = read_file(path, config_bytes_max);
   if (!text) throw node::StartError(2, "cannot read " + path);
   auto parsed = node::parse_config(*text, path, {});
   if (!parsed.errors.empty()) throw node::StartError(2, parsed.errors.front().to_string());

@@ -2,10 +2,11 @@
 #include "cli/runtimes/files_driver.hpp"
 
 #include "base/io/descriptor_driver.hpp"
+#include "base/io/read_file_driver.hpp"
 
 #include <algorithm>
-#include <fstream>
-#include <sstream>
+#include <limits>
+#include <utility>
 
 #include <fcntl.h>
 #include <sys/stat.h>
@@ -15,10 +16,8 @@ namespace waggle::cli {
 namespace fs = std::filesystem;
 
 std::string read_text(const fs::path& path) {
-  std::ifstream file(path);
-  std::ostringstream text;
-  text << file.rdbuf();
-  return text.str();
+  auto text = read_file(path, std::numeric_limits<std::size_t>::max());
+  return text ? *std::move(text) : std::string();
 }
 
 Result<void> replace_text(const fs::path& path, const std::string& text, unsigned mode) {

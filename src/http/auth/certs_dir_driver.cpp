@@ -1,8 +1,8 @@
 // Directory names, Docker's file names and containerd's hosts.toml.
 #include "http/auth/certs_dir_driver.hpp"
 
+#include "base/io/read_file_driver.hpp"
 #include "http/auth/registry_endpoint.hpp"
-#include "http/auth/small_file_driver.hpp"
 #include "http/auth/toml_document.hpp"
 
 #include <filesystem>
@@ -47,7 +47,7 @@ void add_host_table(const fs::path& directory, const TomlValue& host, RegistryCe
 }
 
 void add_hosts_toml(const fs::path& directory, const Origin& origin, RegistryCertificates& found) {
-  const auto text = read_small_file(directory / "hosts.toml", hosts_toml_bytes_max);
+  const auto text = read_file(directory / "hosts.toml", hosts_toml_bytes_max);
   if (!text) return;
   const TomlDocument file = parse_toml(*text);
   add_host_table(directory, file.root, found);

@@ -1,8 +1,8 @@
 // The files are small and are read only when a registry refuses a request.
 #include "http/auth/credential_store_driver.hpp"
 
+#include "base/io/read_file_driver.hpp"
 #include "base/limits.hpp"
-#include "http/auth/small_file_driver.hpp"
 
 namespace waggle::mirror {
 
@@ -18,14 +18,14 @@ CredentialStore::CredentialStore(const UpstreamConfig& config)
 
 void CredentialStore::refresh() {
   for (auto& [name, user] : users_) {
-    auto password = read_small_file(user.password_file, password_file_bytes_max);
+    auto password = read_file(user.password_file, password_file_bytes_max);
     if (!password) continue;
     while (password->ends_with('\n') || password->ends_with('\r')) password->pop_back();
     user.credential.password = *std::move(password);
   }
   if (docker_config_file_.empty()) return;
-  const auto text = read_small_file(docker_config_file_, limits::docker_config_bytes_max);
-  auto parsed = DockerConfig::parse(text.value_or(""));
+  const auto text = read_file(docker_config_file_, limits::docker_config_bytes_max);
+  auto parsed = DockerConfig::parse(text ? *text : std::string());
   problem_.clear();
   if (parsed) {
     docker_ = *std::move(parsed);

@@ -4,6 +4,7 @@
 #include "base/crypto/keys.hpp"
 #include "base/io/async_driver.hpp"
 #include "base/io/descriptor_driver.hpp"
+#include "base/io/read_file_driver.hpp"
 #include "base/io/socket_address_driver.hpp"
 #include "mirror/oci/api_paths.hpp"
 #include "node/join/address_driver.hpp"

@@ -1,9 +1,9 @@
 // Files are read anew at every reload.
 #include "node/config/settings_driver.hpp"
 
+#include "base/io/read_file_driver.hpp"
 #include "node/error.hpp"
 #include "node/join/address_driver.hpp"
-#include "node/system/state_files_driver.hpp"
 
 namespace waggle::node {
 

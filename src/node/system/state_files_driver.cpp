@@ -2,6 +2,7 @@
 #include "node/system/state_files_driver.hpp"
 
 #include "base/io/descriptor_driver.hpp"
+#include "base/io/read_file_driver.hpp"
 #include "node/error.hpp"
 
 #include <algorithm>
@@ -31,23 +32,6 @@ std::string trimmed(std::string text) {
 }
 
 }  // namespace
-
-Result<std::string> read_file(const std::string& path, std::size_t bytes_max) {
-  const Descriptor file(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
-  if (file.get() < 0) return last_system_error();
-  std::string content(bytes_max + 1, '\0');
-  std::size_t filled = 0;
-  while (filled < content.size()) {
-    const ssize_t count = ::read(file.get(), content.data() + filled, content.size() - filled);
-    if (count < 0 && errno == EINTR) continue;
-    if (count < 0) return last_system_error();
-    if (count == 0) break;
-    filled += static_cast<std::size_t>(count);
-  }
-  if (filled > bytes_max) return BaseError::limit_exceeded;
-  content.resize(filled);
-  return content;
-}
 
 Result<void> write_file_atomically(const std::string& path, const std::string& content,
                                    unsigned mode) {

@@ -12,8 +12,6 @@
 
 namespace waggle::node {
 
-/// The whole of a file of at most `bytes_max`. Errors: the system's, limit_exceeded.
-[[nodiscard]] Result<std::string> read_file(const std::string& path, std::size_t bytes_max);
 /// Replaces `path` so that a crash leaves the old or the new content: temporary file, fsync,
 /// rename, fsync.
 [[nodiscard]] Result<void> write_file_atomically(const std::string& path,

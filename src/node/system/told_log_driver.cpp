@@ -2,6 +2,7 @@
 #include "node/system/told_log_driver.hpp"
 
 #include "base/crypto/siphash.hpp"
+#include "base/io/read_file_driver.hpp"
 #include "base/limits.hpp"
 #include "node/system/state_files_driver.hpp"
 
