@@ -5,6 +5,7 @@
 #include "base/limits.hpp"
 #include "base/timer_table.hpp"
 #include "transfer/exchange_context.hpp"
+#include "transfer/map_helpers.hpp"
 #include "transfer/permits/extent_budget.hpp"
 #include "transfer/pull/blob_server.hpp"
 #include "transfer/session/session_keeper.hpp"
@@ -46,12 +47,12 @@ struct Exchange::Impl {
   }
   /// Whose claims go by this tag.
   Swarm* find_claimant(const SwarmTag& tag) {
-    const auto it = context.claimants.find(tag);
-    return it == context.claimants.end() ? nullptr : find(it->second);
+    const SwarmId* id = find_in(context.routes.claimants(), tag);
+    return id == nullptr ? nullptr : find(*id);
   }
   Swarm* of_fetch(FetchId fetch) {
-    const auto it = context.fetches.find(fetch);
-    return it == context.fetches.end() ? nullptr : find(it->second);
+    const SwarmId* id = context.routes.swarm_of(fetch);
+    return id == nullptr ? nullptr : find(*id);
   }
 
   void settle(TimePoint now);
@@ -62,7 +63,7 @@ struct Exchange::Impl {
   /// Closes the oldest swarms without readers, so that one more swarm fits.
   void close_idle_swarms(TimePoint now);
   [[nodiscard]] std::span<const NodeId> members() const {
-    return context.view.registrar_candidates();
+    return context.node.view().registrar_candidates();
   }
   [[nodiscard]] std::set<SessionId> sessions_in_use() const;
   void close_session(TimePoint now, SessionId id, std::string reason);
@@ -91,17 +92,11 @@ Exchange::Impl::Impl(const ExchangeConfig& given, const Identity& identity, Clus
           identity.node_id(),
           [this](const Digest& digest) { return claims.registrars(digest).front(); },
           [this](const NodeId& to, Bytes payload) {
-            context.emit(SendClaim{to, std::move(payload)});
+            context.out.emit(SendClaim{to, std::move(payload)});
           },
           given.tuning.leases),
-      context{.config = config,
-              .identity = identity,
-              .view = view,
-              .claims = claims,
-              .leases = leases,
-              .prng = Prng(given.seed),
-              .sessions = SessionTable(given.tuning.uplink)},
-      server(context),
+      context(config, identity, view, claims, leases, Prng(given.seed)),
+      server(context.node, context.complete, context.out),
       extent_budget(given.tuning.extent_budget,
                     {given.extents_in_flight_max, given.extents_ahead_max}),
       session_keeper(now, given.tuning.session_keeper, identity.node_id(), given.mesh_members,
@@ -116,7 +111,7 @@ void Exchange::Impl::settle(TimePoint now) {
     for (auto& [id, swarm] : swarms) swarm->settle(now);
     sweep();
     if (std::exchange(context.claims_dirty, false)) share_permits(now);
-  } while (drain_claims(now) || !context.banned.empty() || context.claims_dirty);
+  } while (drain_claims(now) || context.bans.has_unapplied() || context.claims_dirty);
 }
 
 bool Exchange::Impl::drain_claims(TimePoint now) {
@@ -124,11 +119,11 @@ bool Exchange::Impl::drain_claims(TimePoint now) {
   while (auto event = claims.poll_event()) {
     any = true;
     if (auto* send = std::get_if<ClaimsSend>(&*event)) {
-      context.emit(SendClaim{send->to, std::move(send->payload)});
+      context.out.emit(SendClaim{send->to, std::move(send->payload)});
     } else if (const auto* granted = std::get_if<ExtentGranted>(&*event)) {
       context.claims_dirty = true;
       if (Swarm* swarm = find_claimant(granted->tag)) {
-        extent_budget.extent_granted(swarm->key().origin);
+        extent_budget.extent_granted(swarm->blob().key().origin);
         swarm->extent_granted(now, granted->extent, granted->attempt);
       } else {
         claims.release(now, granted->tag, granted->extent);
@@ -140,17 +135,17 @@ bool Exchange::Impl::drain_claims(TimePoint now) {
     } else if (const auto* alone = std::get_if<TrioUnreachable>(&*event)) {
       if (Swarm* swarm = find_claimant(alone->tag)) swarm->trio_unreachable(now);
     } else if (auto* paused = std::get_if<HostPaused>(&*event)) {
-      context.emit(std::move(*paused));
+      context.out.emit(std::move(*paused));
     }
   }
   return any;
 }
 
 void Exchange::Impl::drop_banned(TimePoint now) {
-  const std::vector<NodeId> banned = std::exchange(context.banned, {});
+  const std::vector<NodeId> banned = context.bans.take_unapplied();
   for (const NodeId& node : banned) {
     claims.member_gone(now, node);  // as registrar: what it claims or says it has counts no more
-    for (auto& [id, swarm] : swarms) swarm->drop_banned(now, node);
+    for (auto& [id, swarm] : swarms) swarm->node_banned(now, node);
     for (const auto& [id, session] : context.sessions.all()) {
       if (session.peer == node) context.sessions.find(id)->served.clear();
     }
@@ -159,45 +154,48 @@ void Exchange::Impl::drop_banned(TimePoint now) {
 
 void Exchange::Impl::share_permits(TimePoint now) {
   std::map<SwarmId, std::uint32_t> awaiting_permits;
-  for (const auto& [tag, id] : context.claimants)
+  for (const auto& [tag, id] : context.routes.claimants())
     awaiting_permits[id] += static_cast<std::uint32_t>(claims.waiting_count(tag));
   ExtentBudget::ByOrigin claimants;
   for (const auto& [id, swarm] : swarms) {
-    claimants[swarm->key().origin].push_back(
+    const ClaimDemand& demand = swarm->demand();
+    const ReaderSet& readers = swarm->state().readers;
+    claimants[swarm->blob().key().origin].push_back(
         {.swarm = id,
-         .busy_extents = swarm->busy_extents() + awaiting_permits[id],
-         .appetite = swarm->claim_appetite(now),
-         .lowest_reader = swarm->lowest_reader(),
-         .tie_break = swarm->turn(),
-         .reads_lazily = swarm->reads_lazily(),
-         .has_nothing = swarm->has_nothing(),
-         .is_asking = swarm->demand() > 0});
+         .busy_extents = demand.busy_extents() + awaiting_permits[id],
+         .appetite = demand.appetite(now),
+         .lowest_reader = readers.lowest_offset(),
+         .tie_break = swarm->blob().turn(),
+         .reads_lazily = readers.has_lazy(),
+         .has_nothing = demand.has_nothing(),
+         .is_asking = demand.current() > 0});
   }
   extent_budget.share(
       now, std::move(claimants), members().size() <= 1,
-      [&](SwarmId id) { return claims.waiting_count(find(id)->claims_tag()) > 0; },
-      [&](SwarmId id, std::uint32_t extents) { find(id)->set_demand(now, extents); });
+      [&](SwarmId id) { return claims.waiting_count(find(id)->demand().claims_tag()) > 0; },
+      [&](SwarmId id, std::uint32_t extents) { find(id)->demand().set(now, extents); });
 }
 
 std::set<SessionId> Exchange::Impl::sessions_in_use() const {
   std::set<SessionId> used{group_session};
   for (const auto& [id, swarm] : swarms) {
-    for (const SessionId session : swarm->peer_sessions()) used.insert(session);
+    for (const SessionId session : swarm->state().peers.sessions()) used.insert(session);
   }
   return used;
 }
 
 void Exchange::Impl::close_session(TimePoint now, SessionId id, std::string reason) {
-  context.emit(CloseSession{id, std::move(reason)});
+  context.out.emit(CloseSession{id, std::move(reason)});
   context.sessions.find(id)->last_used = now;  // not picked again while the driver closes it
 }
 
 void Exchange::Impl::maintain_sessions(TimePoint now) {
   for (const auto& [member, session] : session_keeper.maintain_mesh(now, members())) {
     if (session) {
-      context.send(*session, CloseMessage{});  // names no swarm; it gives TCP a round trip to time
-    } else if (!context.scores.is_banned(now, member)) {
-      context.emit(EnsureSession{member});
+      context.out.send(*session,
+                       CloseMessage{});  // names no swarm; it gives TCP a round trip to time
+    } else if (!context.bans.is_banned(now, member)) {
+      context.out.emit(EnsureSession{member});
     }
   }
   if (!session_keeper.is_idle_check_due(now)) return;
@@ -214,20 +212,20 @@ void Exchange::Impl::make_room_for_sessions(TimePoint now) {
 void Exchange::Impl::sweep() {
   for (auto it = swarms.begin(); it != swarms.end();) {
     Swarm& swarm = *it->second;
-    if (!swarm.ended()) {
+    if (!swarm.blob().is_ended()) {
       ++it;
       continue;
     }
     // Who was served by the swarm goes on being served by the complete blob.
-    if (swarm.is_committed() && context.complete.contains(swarm.key().digest)) {
-      for (const SessionId id : swarm.peer_sessions()) {
+    if (swarm.blob().is_committed() && context.complete.contains(swarm.blob().key().digest)) {
+      for (const SessionId id : swarm.state().peers.sessions()) {
         if (Session* session = context.sessions.find(id))
-          session->served.add(swarm.tag(), swarm.key().digest);
+          session->served.add(swarm.blob().tag(), swarm.blob().key().digest);
       }
     }
-    const auto tag = tags.find(swarm.tag());
+    const auto tag = tags.find(swarm.blob().tag());
     if (tag != tags.end() && tag->second == it->first) tags.erase(tag);
-    std::erase_if(context.fetches, [&](const auto& entry) { return entry.second == it->first; });
+    context.routes.remove_fetches_of(it->first);
     it = swarms.erase(it);
   }
 }
@@ -237,13 +235,14 @@ void Exchange::Impl::close_idle_swarms(TimePoint now) {
   for (const bool finished : {true, false}) {
     std::vector<Swarm*> idle;
     for (const auto& [id, swarm] : swarms) {
-      if (swarm->idle_until() && swarm->is_committed() == finished) idle.push_back(swarm.get());
+      if (swarm->idle_until() && swarm->blob().is_committed() == finished)
+        idle.push_back(swarm.get());
     }
     std::ranges::stable_sort(idle, std::greater(), &Swarm::idle_until);
     const IdleSwarmTuning& tuning = config.tuning.idle_swarms;
     const std::size_t kept = finished ? tuning.finished_max : tuning.unfinished_max;
     for (; idle.size() > kept || (!idle.empty() && open >= limits::swarms_max); --open) {
-      idle.back()->close(now, false);
+      idle.back()->close(now);
       idle.pop_back();
     }
   }
@@ -256,8 +255,8 @@ void Exchange::Impl::dispatch(TimePoint now, SessionId id, const SessionMessage&
       [&](const auto& m) {
         using Message = std::decay_t<decltype(m)>;
         if constexpr (std::is_same_v<Message, OpenMessage>) {
-          if (context.scores.is_refused(now, node)) {
-            context.send(id, RejectMessage{m.tag, std::nullopt, RejectReason::refused});
+          if (context.bans.is_refused(now, node)) {
+            context.out.send(id, RejectMessage{m.tag, std::nullopt, RejectReason::refused});
             return;
           }
         }
@@ -270,17 +269,17 @@ void Exchange::Impl::dispatch(TimePoint now, SessionId id, const SessionMessage&
         if constexpr (std::is_same_v<Message, CloseMessage>) session.served.erase(m.tag);
         if constexpr (std::is_same_v<Message, OpenMessage>) {
           // It takes nothing any more, and gives to all that ask.
-          served = served || (swarm != nullptr && swarm->is_committed());
+          served = served || (swarm != nullptr && swarm->blob().is_committed());
         }
         if constexpr (std::is_same_v<Message, HaveMessage>)
           SessionTable::pull_over(session, m.tag, m.chunks);
         if constexpr (std::is_same_v<Message, HearMessage>) {
-          context.listeners.heard(now, node);
+          context.group.listeners().heard(now, node);
         } else if constexpr (std::is_same_v<Message, CancelMessage>) {
           SessionTable::pull_over(session, m.tag, {&m.chunk, 1});
-          context.emit(RecallBlocks{id, m.tag, m.chunk});
-        } else if (swarm != nullptr && !swarm->ended() && !(is_serving && served)) {
-          swarm->handle(now, id, node, m);
+          context.out.emit(RecallBlocks{id, m.tag, m.chunk});
+        } else if (swarm != nullptr && !swarm->blob().is_ended() && !(is_serving && served)) {
+          swarm->handle(now, id, node, message);
         } else if constexpr (is_serving) {
           server.handle(now, id, m);
         }
@@ -295,13 +294,13 @@ Exchange::~Exchange() = default;
 
 std::optional<SwarmId> Exchange::open(TimePoint now, const SwarmKey& key,
                                       std::optional<std::uint64_t> size_hint) {
-  if (const Swarm* swarm = impl_->find(key.tag())) return swarm->id();
+  if (const Swarm* swarm = impl_->find(key.tag())) return swarm->blob().id();
   impl_->close_idle_swarms(now);
   if (impl_->swarms.size() >= limits::swarms_max) return std::nullopt;
   const SwarmId id{impl_->next_swarm++};
   auto swarm = std::make_unique<Swarm>(impl_->context, id, key, now);
   if (size_hint) swarm->hint_size(now, *size_hint);
-  impl_->tags[swarm->tag()] = id;
+  impl_->tags[swarm->blob().tag()] = id;
   impl_->swarms.emplace(id, std::move(swarm));
   impl_->settle(now);
   return id;
@@ -329,7 +328,7 @@ void Exchange::remove_reader(TimePoint now, SwarmId swarm, ReaderId reader) {
 }
 
 void Exchange::members_changed(TimePoint now) {
-  impl_->claims.set_members(now, impl_->context.view.registrar_candidates());
+  impl_->claims.set_members(now, impl_->context.node.view().registrar_candidates());
   for (auto& [id, swarm] : impl_->swarms) swarm->members_changed();
   impl_->session_keeper.members_changed(now, impl_->members());
   impl_->settle(now);
@@ -338,15 +337,14 @@ void Exchange::members_changed(TimePoint now) {
 void Exchange::member_gone(TimePoint now, const NodeId& node) {
   impl_->claims.member_gone(now, node);
   impl_->leases.member_gone(node);
-  impl_->context.listeners.forget(node);
-  impl_->context.group_senders.erase(node);
+  impl_->context.group.member_gone(node);
   for (auto& [id, swarm] : impl_->swarms) swarm->member_gone(now, node);
   impl_->settle(now);
 }
 
 void Exchange::handle_claim(TimePoint now, const NodeId& from, ByteView payload) {
-  if (impl_->context.scores.is_refused(now, from)) return;
-  const bool is_banned = impl_->context.scores.is_banned(now, from);
+  if (impl_->context.bans.is_refused(now, from)) return;
+  const bool is_banned = impl_->context.bans.is_banned(now, from);
   if (const auto lease = decode_lease(payload)) {
     if (!is_banned) impl_->leases.handle_message(now, from, *lease);
   } else {
@@ -401,8 +399,8 @@ void Exchange::handle_control(TimePoint now, SessionId session, ByteView message
     if (auto* relay = std::get_if<RelayMessage>(&*decoded)) found->hops_received.restore(*relay);
     impl_->dispatch(now, session, *decoded);
   } else {
-    impl_->context.score(now, found->peer, PeerScores::malformed_frame);
-    impl_->context.emit(CloseSession{session, "malformed message"});
+    impl_->context.bans.score(now, found->peer, PeerScores::malformed_frame);
+    impl_->context.out.emit(CloseSession{session, "malformed message"});
   }
   impl_->settle(now);
 }
@@ -412,8 +410,8 @@ void Exchange::group_opened(TimePoint now) {
 }
 
 bool Exchange::hears(TimePoint now, const NodeId& sender) const {
-  const PeerScores& scores = impl_->context.scores;
-  return !scores.is_banned(now, sender) && !scores.is_banned(now, NodeId{});
+  const PeerBans& bans = impl_->context.bans;
+  return !bans.is_banned(now, sender) && !bans.is_banned(now, NodeId{});
 }
 
 void Exchange::handle_group(TimePoint now, const NodeId& sender, ByteView message) {
@@ -425,16 +423,14 @@ void Exchange::handle_group(TimePoint now, const NodeId& sender, ByteView messag
         if constexpr (std::is_same_v<Message, RelayMessage> ||
                       std::is_same_v<Message, CrecMessage> ||
                       std::is_same_v<Message, HeadMessage>) {
-          impl_->context.group_senders[sender].heard = now;
-          impl_->context.listeners.hears_another();
-          impl_->context.floor.heard(now);
+          impl_->context.group.heard(now, sender);
           Swarm* swarm = impl_->find(m.tag);
-          if (swarm == nullptr || swarm->ended()) return;
-          impl_->context.say_heard(now, sender, m.tag);
+          if (swarm == nullptr || swarm->blob().is_ended()) return;
+          impl_->context.group.acknowledge(now, sender, m.tag);
           if constexpr (std::is_same_v<Message, RelayMessage>) {
-            swarm->handle(now, group_session, sender, m);
+            swarm->handle(now, group_session, sender, *decoded);
           } else {
-            swarm->handle(now, group_session, NodeId{}, m);
+            swarm->handle(now, group_session, NodeId{}, *decoded);
           }
         }
       },
@@ -473,10 +469,7 @@ void Exchange::relay_sent(TimePoint now, SessionId session, std::uint32_t length
   SessionTable& sessions = impl_->context.sessions;
   Session* found = sessions.find(session);
   if (found == nullptr) return;
-  if (session == group_session) {
-    impl_->context.listeners.sent(now);
-    impl_->context.floor.sent(now);
-  }
+  if (session == group_session) impl_->context.group.sent(now);
   const bool was_full = !found->has_relay_room();
   sessions.relay_sent(now, *found, length);
   if (session != group_session || !was_full || !found->has_relay_room()) return;
@@ -486,10 +479,11 @@ void Exchange::relay_sent(TimePoint now, SessionId session, std::uint32_t length
 std::optional<std::uint64_t> Exchange::relay_turn(TimePoint now,
                                                   std::optional<std::uint64_t> turn) const {
   for (const auto& [id, swarm] : impl_->swarms) {
-    if (swarm->is_ahead(now)) return turn.value_or(0);
+    if (swarm->state().fetches.is_window_full(now)) return turn.value_or(0);
   }
-  const bool is_behind = std::any_of(impl_->swarms.begin(), impl_->swarms.end(),
-                                     [](const auto& entry) { return entry.second->is_behind(); });
+  const bool is_behind =
+      std::any_of(impl_->swarms.begin(), impl_->swarms.end(),
+                  [](const auto& entry) { return entry.second->state().relays.is_backlogged(); });
   return impl_->context.sessions.relay_turn(now, turn, is_behind);
 }
 
@@ -497,7 +491,7 @@ std::uint8_t Exchange::upload_load() const { return impl_->context.sessions.uplo
 
 std::optional<SwarmId> Exchange::find(const SwarmTag& tag) const {
   const Swarm* swarm = impl_->find(tag);
-  return swarm == nullptr ? std::nullopt : std::optional(swarm->id());
+  return swarm == nullptr ? std::nullopt : std::optional(swarm->blob().id());
 }
 
 void Exchange::blob_opened(TimePoint now, SwarmId swarm,
@@ -513,47 +507,48 @@ void Exchange::chunk_verified(TimePoint now, SwarmId swarm, ChunkIndex chunk, Se
 }
 
 void Exchange::fetch_head(TimePoint now, FetchId fetch, const FetchHead& head) {
-  if (Swarm* found = impl_->of_fetch(fetch)) found->fetch_head(now, fetch, head);
+  if (Swarm* found = impl_->of_fetch(fetch)) found->fetch_handler().on_head(now, fetch, head);
   impl_->settle(now);
 }
 
 void Exchange::fetch_progress(TimePoint now, FetchId fetch, std::uint64_t bytes) {
-  if (Swarm* found = impl_->of_fetch(fetch)) found->fetch_progress(now, fetch, bytes);
+  if (Swarm* found = impl_->of_fetch(fetch)) found->fetch_handler().on_progress(now, fetch, bytes);
   impl_->settle(now);
 }
 
 void Exchange::fetch_bytes(TimePoint now, FetchId fetch, ChunkIndex chunk, std::uint32_t filled) {
-  if (Swarm* found = impl_->of_fetch(fetch)) found->fetch_bytes(now, fetch, chunk, filled);
+  if (Swarm* found = impl_->of_fetch(fetch))
+    found->publisher().bytes_fetched(now, fetch, chunk, filled);
   impl_->settle(now);
 }
 
 void Exchange::head_hashed(TimePoint now, FetchId fetch, const ChunkHash& hash) {
-  if (Swarm* found = impl_->of_fetch(fetch)) found->head_hashed(now, fetch, hash);
+  if (Swarm* found = impl_->of_fetch(fetch)) found->publisher().head_hashed(now, fetch, hash);
   impl_->settle(now);
 }
 
 std::optional<Midstate> Exchange::state_before(SwarmId swarm, ChunkIndex chunk) const {
   const Swarm* found = impl_->find(swarm);
-  return found == nullptr ? std::nullopt : found->state_before(chunk);
+  return found == nullptr ? std::nullopt : found->verifier().state_before(chunk);
 }
 
 Bytes Exchange::make_crec(SwarmId swarm, ChunkIndex chunk, std::span<const ChunkHash> blocks,
                           const std::optional<LinkProof>& link) const {
   const Swarm* found = impl_->find(swarm);
-  return found == nullptr ? Bytes{} : found->make_crec(chunk, blocks, link);
+  return found == nullptr ? Bytes{} : found->verifier().make_crec(chunk, blocks, link);
 }
 
 void Exchange::fetch_chunk(TimePoint now, FetchId fetch, ChunkIndex chunk,
                            std::span<const ChunkHash> blocks, ChunkVerdict verdict,
                            const std::optional<LinkProof>& link) {
   if (Swarm* found = impl_->of_fetch(fetch)) {
-    found->fetch_chunk(now, fetch, chunk, blocks, verdict, link);
+    found->fetch_handler().on_chunk(now, fetch, chunk, blocks, verdict, link);
   }
   impl_->settle(now);
 }
 
 void Exchange::fetch_ended(TimePoint now, FetchId fetch, const FetchEnd& end) {
-  if (Swarm* found = impl_->of_fetch(fetch)) found->fetch_ended(now, fetch, end);
+  if (Swarm* found = impl_->of_fetch(fetch)) found->fetch_handler().on_end(now, fetch, end);
   impl_->settle(now);
 }
 
@@ -581,18 +576,14 @@ void Exchange::blob_available(TimePoint now, const Digest& digest, std::uint64_t
 
 void Exchange::blob_gone(TimePoint now, const Digest& digest) {
   impl_->context.complete.erase(digest);
-  for (const auto& [id, swarm] : impl_->swarms)
-    if (swarm->key().digest == digest) swarm->blob_gone(now);
+  // A swarm that lingers after its commit ends with the file.
+  for (const auto& [id, swarm] : impl_->swarms) {
+    if (swarm->blob().key().digest == digest && swarm->blob().is_committed()) swarm->close(now);
+  }
   impl_->settle(now);
 }
 
-std::optional<ExchangeOutput> Exchange::poll_output() {
-  auto& outputs = impl_->context.outputs;
-  if (outputs.empty()) return std::nullopt;
-  ExchangeOutput output = std::move(outputs.front());
-  outputs.pop_front();
-  return output;
-}
+std::optional<ExchangeOutput> Exchange::poll_output() { return impl_->context.out.poll(); }
 
 std::optional<TimePoint> Exchange::poll_timeout() const {
   std::optional<TimePoint> next = impl_->claims.poll_timeout();
@@ -619,18 +610,18 @@ std::vector<SwarmStatus> Exchange::swarms() const {
 
 bool Exchange::has_chunk(SwarmId swarm, ChunkIndex chunk) const {
   const Swarm* found = impl_->find(swarm);
-  return found != nullptr && found->has_chunk(chunk);
+  return found != nullptr && found->blob().has(chunk);
 }
 
 bool Exchange::is_proven(SwarmId swarm) const {
   const Swarm* found = impl_->find(swarm);
-  return found != nullptr && found->is_proven();
+  return found != nullptr && found->blob().is_proven();
 }
 
 ExchangeStats Exchange::stats() const {
-  ExchangeStats stats = impl_->context.stats;
+  ExchangeStats stats = impl_->context.out.stats();
   stats.swarms = impl_->swarms.size();
-  stats.bans = impl_->context.scores.bans();
+  stats.bans = impl_->context.bans.scores().bans();
   stats.claims = impl_->claims.stats();
   return stats;
 }
@@ -644,7 +635,7 @@ bool Exchange::is_tainted(TimePoint now, const Digest& digest) const {
 }
 
 std::vector<NodeId> Exchange::banned(TimePoint now) const {
-  return impl_->context.scores.banned(now);
+  return impl_->context.bans.scores().banned(now);
 }
 
 std::vector<NodeId> Exchange::host_registrars(const std::string& origin) const {
@@ -657,12 +648,12 @@ void Exchange::check_invariants() const {
   WAGGLE_ASSERT(impl_->swarms.size() <= limits::swarms_max);
   std::uint64_t bytes = 0;
   for (const auto& [id, swarm] : impl_->swarms) {
-    WAGGLE_ASSERT(!swarm->ended());
-    WAGGLE_ASSERT(impl_->tags.at(swarm->tag()) == id);
+    WAGGLE_ASSERT(!swarm->blob().is_ended());
+    WAGGLE_ASSERT(impl_->tags.at(swarm->blob().tag()) == id);
     swarm->check_invariants();
-    bytes += swarm->download_bytes();
+    bytes += swarm->state().assembler.downloads().bytes();
   }
-  WAGGLE_ASSERT(bytes == impl_->context.download_bytes);
+  WAGGLE_ASSERT(bytes == impl_->context.buffered_bytes);
   WAGGLE_ASSERT(bytes <= limits::download_buffer_bytes_max);
   for (const auto& [id, session] : impl_->context.sessions.all()) {
     WAGGLE_ASSERT(session.asked_blocks <= limits::requests_per_peer_max);

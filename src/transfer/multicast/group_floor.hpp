@@ -4,6 +4,7 @@
 #pragma once
 
 #include "base/time.hpp"
+#include "transfer/swarm/swarm_tuning.hpp"
 
 #include <algorithm>
 
@@ -13,27 +14,27 @@ namespace waggle::transfer {
 /// the first hears it, and both leave. O(1), no clock.
 class GroupFloor {
  public:
+  GroupFloor() = default;
+  explicit GroupFloor(const SwarmTuning::GroupFloor& tuning) : tuning_(&tuning) {}
+
   /// This node has sent bytes to the group.
   void sent(TimePoint now) {
     sent_ = now;
-    if (now - heard_ < overlap) close_until(now + rest);
+    if (now - heard_ < tuning_->overlap) close_until(now + tuning_->rest);
   }
   /// Another node has.
   void heard(TimePoint now) {
     heard_ = now;
-    if (now - sent_ < overlap) close_until(now + rest);
+    if (now - sent_ < tuning_->overlap) close_until(now + tuning_->rest);
   }
   /// A stripe came on a session: datagrams would take its successors' room.
-  void came_on_session(TimePoint now) { close_until(now + rest_for_sessions); }
+  void came_on_session(TimePoint now) { close_until(now + tuning_->rest_for_sessions); }
   [[nodiscard]] bool is_open(TimePoint now) const { return now >= opens_at_; }
 
  private:
   void close_until(TimePoint then) { opens_at_ = std::max(opens_at_, then); }
 
-  static constexpr Duration overlap = std::chrono::milliseconds(250);  ///< of a link's queue, too
-  static constexpr Duration rest = std::chrono::seconds(10);
-  static constexpr Duration rest_for_sessions = std::chrono::seconds(2);
-
+  const SwarmTuning::GroupFloor* tuning_ = &default_swarm_tuning.group_floor;
   TimePoint sent_{Duration::min() / 2};
   TimePoint heard_{Duration::min() / 2};
   TimePoint opens_at_{Duration::min() / 2};

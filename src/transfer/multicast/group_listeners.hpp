@@ -4,6 +4,7 @@
 
 #include "base/ids.hpp"
 #include "base/time.hpp"
+#include "transfer/swarm/swarm_tuning.hpp"
 
 #include <algorithm>
 #include <map>
@@ -15,12 +16,12 @@ namespace waggle::transfer {
 /// counts as deaf, for minutes or until it does. O(log members) each.
 class GroupListeners {
  public:
-  /// A receiver says so as often while anything comes.
-  static constexpr Duration said_again = std::chrono::seconds(5);
+  GroupListeners() = default;
+  explicit GroupListeners(const SwarmTuning::GroupListeners& tuning) : tuning_(&tuning) {}
 
   /// Something has left for the group.
   void sent(TimePoint now) {
-    if (now - last_sent_ > pause) began_ = now;
+    if (now - last_sent_ > tuning_->pause) began_ = now;
     last_sent_ = now;
   }
   /// `node` says that it hears this one.
@@ -28,7 +29,7 @@ class GroupListeners {
     is_heard_ = true;
     Listener& listener = listeners_[node];
     if (!listener.since || now > listener.expected_by) listener.since = now;
-    listener.expected_by = now + patience_later;
+    listener.expected_by = now + 2 * tuning_->hear_period + tuning_->patience_first;
     listener.deaf_until = TimePoint{};
   }
   /// This node hears somebody: the network carries the group.
@@ -43,16 +44,17 @@ class GroupListeners {
 
   [[nodiscard]] bool is_deaf(TimePoint now, const NodeId& node) {
     Listener& listener =
-        listeners_.try_emplace(node, Listener{{}, now + patience_first, TimePoint{}}).first->second;
+        listeners_.try_emplace(node, Listener{{}, now + tuning_->patience_first, TimePoint{}})
+            .first->second;
     if (now < listener.deaf_until) return true;
     // Nothing was sent that it could have heard.
-    if (now - last_sent_ > pause)
-      listener.expected_by = std::max(listener.expected_by, now + patience_first);
+    if (now - last_sent_ > tuning_->pause)
+      listener.expected_by = std::max(listener.expected_by, now + tuning_->patience_first);
     const bool goes_nowhere =
-        !is_heard_ && !is_carried_ && last_sent_ - began_ >= patience_with_all;
+        !is_heard_ && !is_carried_ && last_sent_ - began_ >= tuning_->patience_with_all;
     if (now <= listener.expected_by && !goes_nowhere) return false;
-    listener.deaf_until = now + deaf_for;
-    listener.expected_by = listener.deaf_until + patience_first;
+    listener.deaf_until = now + tuning_->deaf_for;
+    listener.expected_by = listener.deaf_until + tuning_->patience_first;
     return true;
   }
 
@@ -62,13 +64,8 @@ class GroupListeners {
     TimePoint expected_by{};           ///< or it is deaf
     TimePoint deaf_until{};
   };
-  static constexpr Duration pause = std::chrono::seconds(1);
-  static constexpr Duration patience_first = std::chrono::seconds(2);
-  /// Many networks carry no multicast: then not one node says that it hears.
-  static constexpr Duration patience_with_all = std::chrono::seconds(1);
-  static constexpr Duration patience_later = 2 * said_again + patience_first;
-  static constexpr Duration deaf_for = std::chrono::minutes(5);
 
+  const SwarmTuning::GroupListeners* tuning_ = &default_swarm_tuning.group_listeners;
   std::map<NodeId, Listener> listeners_;
   TimePoint began_{}, last_sent_{};  ///< sending, without a pause
   bool is_heard_ = false;            ///< by anybody, since this node began

@@ -7,6 +7,7 @@
 #include "base/ids.hpp"
 #include "base/prng.hpp"
 #include "base/time.hpp"
+#include "transfer/swarm/swarm_tuning.hpp"
 
 #include <algorithm>
 #include <cstdint>
@@ -21,17 +22,18 @@ namespace waggle::transfer {
 /// leaves, and all others go on as before. No clock.
 class GroupTrial {
  public:
-  /// So long a trial takes, or until a chunk is whole.
-  static constexpr Duration lasts = std::chrono::milliseconds(150);
+  GroupTrial() = default;
+  explicit GroupTrial(const SwarmTuning::GroupTrial& tuning) : tuning_(&tuning) {}
 
   /// Say it several times a second.
   /// @param total  bytes of the blob that have come so far, without those of a trial
   void measure(TimePoint now, std::uint64_t total) {
-    if (now - last_.at >= window) before_ = std::exchange(last_, {now, total});
+    if (now - last_.at >= tuning_->window) before_ = std::exchange(last_, {now, total});
   }
   /// `node` fetches, and is heard or is this one. O(nodes that fetch)
   void fetches(TimePoint now, const NodeId& node) {
-    std::erase_if(seen_, [&](const auto& entry) { return now - entry.second >= gone_after; });
+    std::erase_if(seen_,
+                  [&](const auto& entry) { return now - entry.second >= tuning_->gone_after; });
     if (seen_.empty()) since_ = now;
     seen_[node] = now;
   }
@@ -41,7 +43,7 @@ class GroupTrial {
                              std::span<const NodeId> others) const {
     if (now < rests_until_ || seen_.empty()) return false;
     if (seen_.contains(self)) return true;  // it goes on
-    const auto turn = static_cast<std::uint64_t>((now - since_) / rest);
+    const auto turn = static_cast<std::uint64_t>((now - since_) / tuning_->rest);
     const std::uint64_t lot = mix_seed(seen_.begin()->first.prefix() + turn);
     const auto place = [&](const NodeId& node) { return mix_seed(node.prefix() ^ lot); };
     return std::ranges::none_of(others, [&](const NodeId& other) {
@@ -57,22 +59,24 @@ class GroupTrial {
     rate_alone_ = before_.rate(began_);
   }
   [[nodiscard]] bool is_on() const { return is_on_; }
-  [[nodiscard]] bool is_due(TimePoint now) const { return is_on_ && now - began_.at >= lasts; }
+  [[nodiscard]] bool is_due(TimePoint now) const {
+    return is_on_ && now - began_.at >= tuning_->lasts;
+  }
   /// @param own  bytes that came by the trial
   /// @return whether it brings less than half of what each of the others does: then it is to end
   [[nodiscard]] bool end(TimePoint now, const NodeId& self, std::uint64_t total,
                          std::uint64_t own) {
     is_on_ = false;
     const auto others = std::ranges::count_if(seen_, [&](const auto& entry) {
-      return entry.first != self && now - entry.second < 2 * lasts;
+      return entry.first != self && now - entry.second < 2 * tuning_->lasts;
     });
     // What came before may have begun just then.
     const double alone = std::max(rate_alone_, began_.rate({now, total}));
     const double together = began_.rate({now, total + own});
     const bool is_useless =
-        others > 0 && together < (1 + share_min / static_cast<double>(others)) * alone;
+        others > 0 && together < (1 + tuning_->share_min / static_cast<double>(others)) * alone;
     if (!is_useless) return false;
-    rests_until_ = now + rest;
+    rests_until_ = now + tuning_->rest;
     seen_.erase(self);
     return true;
   }
@@ -87,11 +91,8 @@ class GroupTrial {
       return static_cast<double>(later.bytes - bytes) / passed;
     }
   };
-  static constexpr Duration window = std::chrono::seconds(1);
-  static constexpr Duration gone_after = std::chrono::seconds(5);
-  static constexpr Duration rest = std::chrono::seconds(20);
-  static constexpr double share_min = 0.5;  ///< of what each of the others brings
 
+  const SwarmTuning::GroupTrial* tuning_ = &default_swarm_tuning.group_trial;
   std::map<NodeId, TimePoint> seen_;  ///< who fetches, and when it was heard last
   TimePoint since_{};                 ///< somebody does, without a pause
   Mark last_, before_;                ///< one and two windows ago

@@ -4,6 +4,7 @@
 
 #include "base/limits.hpp"
 #include "base/time.hpp"
+#include "transfer/swarm/swarm_tuning.hpp"
 
 #include <algorithm>
 #include <cstdint>
@@ -15,8 +16,8 @@ namespace waggle::transfer {
 /// times as long as upstream takes to answer a new request, whatever the rate is.
 class SlicePace {
  public:
-  /// The size of a slice before anything is measured, and of the request that learns a blob's size.
-  static constexpr std::uint64_t first_bytes = limits::MiB;
+  SlicePace() = default;
+  explicit SlicePace(const SwarmTuning::Slices& tuning) : tuning_(&tuning) {}
 
   /// A request's head came after `latency`, and then its `bytes` in `transfer`.
   void measure(Duration latency, Duration transfer, std::uint64_t bytes) {
@@ -25,8 +26,9 @@ class SlicePace {
     seconds_per_byte_ = (seconds_per_byte_.value_or(per_byte) + per_byte) / 2;
     // A short body may come out of socket buffers at once, so its rate is trusted only so far.
     const auto most = static_cast<double>(
-        std::min(limits::extent_bytes, std::max(slice_bytes_, growth_max * bytes)));
-    const double target = to_seconds(std::clamp(latencies * latency_, time_min, time_max));
+        std::min(limits::extent_bytes, std::max(slice_bytes_, tuning_->growth_max * bytes)));
+    const double target =
+        to_seconds(std::clamp(tuning_->latencies * latency_, tuning_->time_min, tuning_->time_max));
     const bool fits = most * *seconds_per_byte_ <= target;
     slice_bytes_ = static_cast<std::uint64_t>(fits ? most : target / *seconds_per_byte_);
   }
@@ -40,28 +42,21 @@ class SlicePace {
   }
   /// How long a reader waits for a chunk that another node is fetching.
   [[nodiscard]] Duration reader_patience(std::uint64_t chunk_bytes) const {
-    if (!seconds_per_byte_) return patience_unmeasured;
+    if (!seconds_per_byte_) return tuning_->patience_unmeasured;
     const Duration slice = latency_ + time_for(std::max(slice_bytes_, chunk_bytes));
-    return std::clamp(patience_slices * slice, patience_min, patience_max);
+    return std::clamp(tuning_->patience_slices * slice, tuning_->patience_min,
+                      tuning_->patience_max);
   }
 
  private:
-  static constexpr int latencies = 4;  ///< the transfer time of a slice
-  static constexpr Duration time_min = std::chrono::milliseconds(50);
-  static constexpr Duration time_max = std::chrono::milliseconds(500);
-  static constexpr std::uint64_t growth_max = 4;
-  static constexpr int patience_slices = 2;
-  static constexpr Duration patience_min = std::chrono::milliseconds(600);
-  static constexpr Duration patience_unmeasured = std::chrono::milliseconds(1200);
-  static constexpr Duration patience_max = std::chrono::seconds(3);
-
   [[nodiscard]] Duration time_for(std::uint64_t bytes) const {
     return from_seconds(static_cast<double>(bytes) * seconds_per_byte_.value_or(0));
   }
 
+  const SwarmTuning::Slices* tuning_ = &default_swarm_tuning.slices;
   Duration latency_{};
   std::optional<double> seconds_per_byte_;
-  std::uint64_t slice_bytes_ = first_bytes;
+  std::uint64_t slice_bytes_ = tuning_->first_bytes;
 };
 
 }  // namespace waggle::transfer

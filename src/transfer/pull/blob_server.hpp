@@ -4,8 +4,10 @@
 
 #include "base/digest.hpp"
 #include "base/ids.hpp"
-#include "transfer/exchange_context.hpp"
+#include "transfer/outbox.hpp"
+#include "transfer/swarm/local_node.hpp"
 
+#include <cstdint>
 #include <map>
 #include <optional>
 #include <utility>
@@ -15,8 +17,9 @@ namespace waggle::transfer {
 
 class BlobServer {
  public:
-  /// @param context  must outlive the object
-  explicit BlobServer(ExchangeContext& context) : context_(context) {}
+  /// @param complete  the blobs with their sizes; like the other two it must outlive the object
+  BlobServer(const LocalNode& node, const std::map<Digest, std::uint64_t>& complete, Outbox& out)
+      : node_(node), complete_(complete), out_(out) {}
 
   // @pre the session is up
   void handle(TimePoint now, SessionId id, const OpenMessage& message);
@@ -28,7 +31,9 @@ class BlobServer {
   void session_closed(SessionId id);
 
  private:
-  ExchangeContext& context_;
+  const LocalNode& node_;
+  const std::map<Digest, std::uint64_t>& complete_;
+  Outbox& out_;
   /// Who waits for the list of a blob while it is loaded.
   std::map<Digest, std::vector<std::pair<SessionId, SwarmTag>>> list_waiters_;
 };

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "base/time.hpp"
+#include "transfer/swarm/swarm_tuning.hpp"
 
 #include <algorithm>
 #include <cstddef>
@@ -16,26 +17,29 @@ namespace waggle::transfer {
 /// @source RFC 6817 (LEDBAT): give way by delay, before anything is lost
 class CatchUp {
  public:
-  static constexpr Duration lag_max = std::chrono::milliseconds(150);
-  static constexpr Duration at_once = std::chrono::milliseconds(50);  ///< from request to proof
-  static constexpr std::size_t fills_link = 4;  ///< more end together, and some come twice
-  static constexpr std::size_t window_max = 64;
+  /// The defaults of two settings.
+  static constexpr std::size_t fills_link = default_swarm_tuning.catch_up.fills_link;
+  static constexpr std::size_t window_max = default_swarm_tuning.catch_up.window_max;
+
+  CatchUp() = default;
+  explicit CatchUp(const SwarmTuning::CatchUp& tuning) : tuning_(&tuning) {}
 
   /// A chunk came in stripes. @param lag  since a peer said that it has it; zero if none did
   void relayed(Duration lag) {
     was_pulled_ = false;
-    window_ = lag > lag_max ? window_ / 2 : std::max<std::size_t>(window_, 1);
+    window_ = lag > tuning_->lag_max ? window_ / 2 : std::max<std::size_t>(window_, 1);
   }
   /// A chunk came by request.
   void pulled(Duration took) {
     // Two in a row: pulls are faster than stripes, so these do not fill the link.
-    const bool has_room = std::exchange(was_pulled_, true) && window_ < fills_link;
-    if (took < at_once || has_room) window_ = std::min(window_ + 1, window_max);
+    const bool has_room = std::exchange(was_pulled_, true) && window_ < tuning_->fills_link;
+    if (took < tuning_->at_once || has_room) window_ = std::min(window_ + 1, tuning_->window_max);
   }
   /// [chunks]
   [[nodiscard]] std::size_t window() const { return window_; }
 
  private:
+  const SwarmTuning::CatchUp* tuning_ = &default_swarm_tuning.catch_up;
   std::size_t window_ = 1;
   bool was_pulled_ = false;  ///< the last chunk that came
 };

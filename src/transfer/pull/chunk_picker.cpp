@@ -1,18 +1,10 @@
 // One scan per stage; equal candidates are drawn by reservoir sampling.
 #include "transfer/pull/chunk_picker.hpp"
 
-#include "base/limits.hpp"
-
 #include <algorithm>
 
 namespace waggle::transfer {
 namespace {
-
-constexpr std::uint32_t urgent_chunks = 2;
-constexpr std::uint32_t window_chunks_min = 8;
-constexpr std::uint64_t window_bytes = 16 * limits::MiB;
-constexpr double urgent_askers = 1;
-constexpr double window_share = 0.1;  // of what is asked from a scarce source
 
 std::optional<ChunkIndex> rarest(const Bitfield& open, std::size_t from, std::size_t end,
                                  const ChunkPicker::Allowed& allowed,
@@ -38,14 +30,15 @@ std::optional<ChunkIndex> rarest(const Bitfield& open, std::size_t from, std::si
 
 }  // namespace
 
-PlaybackWindow PlaybackWindow::at(const BlobLayout& layout, std::uint64_t offset) {
+PlaybackWindow PlaybackWindow::at(const BlobLayout& layout, std::uint64_t offset,
+                                  const SwarmTuning::Picker& tuning) {
   const std::uint32_t count = layout.chunk_count();
   if (offset >= layout.size()) return {.first = count, .urgent = count, .end = count};
   const std::uint32_t first = to_value(layout.chunk_at(offset));
-  const auto wide = static_cast<std::uint32_t>(window_bytes / layout.chunk_bytes());
+  const auto wide = static_cast<std::uint32_t>(tuning.window_bytes / layout.chunk_bytes());
   return {.first = first,
-          .urgent = std::min(count, first + urgent_chunks),
-          .end = std::min(count, first + std::max(window_chunks_min, wide))};
+          .urgent = std::min(count, first + tuning.urgent_chunks),
+          .end = std::min(count, first + std::max(tuning.window_chunks_min, wide))};
 }
 
 std::optional<ChunkIndex> ChunkPicker::pick_scarce(const Bitfield& open, const Allowed& allowed,
@@ -55,12 +48,12 @@ std::optional<ChunkIndex> ChunkPicker::pick_scarce(const Bitfield& open, const A
     return availability.count(chunk) == availability.complete() && allowed(chunk);
   };
   for (const PlaybackWindow& window : windows_) {
-    if (prng.chance(urgent_askers / static_cast<double>(askers + 1))) {
+    if (prng.chance(tuning_->urgent_askers / static_cast<double>(askers + 1))) {
       if (auto chunk = rarest(open, window.first, window.urgent, only_here, availability, prng)) {
         return chunk;
       }
     }
-    if (!prng.chance(window_share)) continue;
+    if (!prng.chance(tuning_->window_share)) continue;
     if (auto chunk = rarest(open, window.first, window.end, only_here, availability, prng)) {
       return chunk;
     }

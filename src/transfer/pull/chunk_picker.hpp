@@ -6,6 +6,7 @@
 #include "base/ids.hpp"
 #include "base/prng.hpp"
 #include "transfer/pull/availability.hpp"
+#include "transfer/swarm/swarm_tuning.hpp"
 
 #include <cstdint>
 #include <functional>
@@ -21,14 +22,19 @@ struct PlaybackWindow {
   std::uint32_t first = 0;   ///< chunk the reader waits for
   std::uint32_t urgent = 0;  ///< end of the urgent part
   std::uint32_t end = 0;     ///< end of the window
-  /// The window at byte `offset`: 2 chunks urgent, max(8 chunks, 16 MiB) in all, cut at the blob's
-  /// end.
-  [[nodiscard]] static PlaybackWindow at(const BlobLayout& layout, std::uint64_t offset);
+  /// The window at byte `offset`: by default 2 chunks urgent, max(8 chunks, 16 MiB) in all, cut at
+  /// the blob's end.
+  [[nodiscard]] static PlaybackWindow at(
+      const BlobLayout& layout, std::uint64_t offset,
+      const SwarmTuning::Picker& tuning = default_swarm_tuning.picker);
 };
 
 /// @source Cohen 2003, "rarest first" and "endgame mode"
 class ChunkPicker {
  public:
+  ChunkPicker() = default;
+  explicit ChunkPicker(const SwarmTuning::Picker& tuning) : tuning_(&tuning) {}
+
   using Allowed = std::function<bool(ChunkIndex)>;
 
   void set_windows(std::vector<PlaybackWindow> windows) { windows_ = std::move(windows); }
@@ -50,10 +56,8 @@ class ChunkPicker {
                                                const Availability& availability, Prng& prng) const;
 
  private:
+  const SwarmTuning::Picker* tuning_ = &default_swarm_tuning.picker;
   std::vector<PlaybackWindow> windows_;
 };
-
-/// When every lacking chunk is asked and at most this many lack, a second source per chunk is fair.
-inline constexpr std::size_t endgame_chunks_max = 16;
 
 }  // namespace waggle::transfer

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "base/time.hpp"
+#include "transfer/swarm/swarm_tuning.hpp"
 
 #include <algorithm>
 #include <cstdint>
@@ -12,14 +13,17 @@ namespace waggle::transfer {
 
 class RateMeter {
  public:
+  RateMeter() = default;
+  explicit RateMeter(const SwarmTuning::Rates& tuning) : tuning_(&tuning) {}
+
   /// `bytes` arrived while they were the peer's business for `elapsed`. Sockets are read in turns:
   /// what came in one is one measurement, together with the wait before it.
   void add(std::uint64_t bytes, Duration elapsed) {
     bytes_ += bytes;
     elapsed_ += elapsed;
-    if (rate_ && elapsed_ < least) return;
+    if (rate_ && elapsed_ < tuning_->sample_min) return;
     const double sample = static_cast<double>(bytes_) / std::max(to_seconds(elapsed_), 1e-6);
-    rate_ = rate_ ? *rate_ + weight * (sample - *rate_) : sample;
+    rate_ = rate_ ? *rate_ + tuning_->weight * (sample - *rate_) : sample;
     bytes_ = 0;
     elapsed_ = Duration();
   }
@@ -37,8 +41,7 @@ class RateMeter {
   }
 
  private:
-  static constexpr double weight = 0.3;
-  static constexpr Duration least = std::chrono::milliseconds(1);
+  const SwarmTuning::Rates* tuning_ = &default_swarm_tuning.rates;
   std::optional<double> rate_;
   std::uint64_t bytes_ = 0;  ///< not measured yet
   Duration elapsed_{};
@@ -47,13 +50,16 @@ class RateMeter {
 /// How fast bytes come from all peers and upstream together, over the seconds in which some did.
 class ArrivalMeter {
  public:
+  ArrivalMeter() = default;
+  explicit ArrivalMeter(const SwarmTuning::Rates& tuning)
+      : window_(tuning.arrival_window), rate_(tuning) {}
+
   /// @param total  all that have come so far
   void measure(TimePoint now, std::uint64_t total) {
-    constexpr Duration window = std::chrono::seconds(1);
     const Duration measured = now - since_;
-    if (measured < window) return;
+    if (measured < window_) return;
     // A longer one began before the first bytes, or nobody wanted any meanwhile.
-    if (total > total_ && measured <= 2 * window) rate_.add(total - total_, measured);
+    if (total > total_ && measured <= 2 * window_) rate_.add(total - total_, measured);
     since_ = now;
     total_ = total;
   }
@@ -61,6 +67,7 @@ class ArrivalMeter {
   [[nodiscard]] Duration expected(std::uint64_t bytes) const { return rate_.expected(bytes); }
 
  private:
+  Duration window_ = default_swarm_tuning.rates.arrival_window;
   RateMeter rate_;
   TimePoint since_{};
   std::uint64_t total_ = 0;

@@ -4,6 +4,7 @@
 
 #include "base/ids.hpp"
 #include "base/time.hpp"
+#include "transfer/swarm/swarm_tuning.hpp"
 
 #include <algorithm>
 #include <cstdint>
@@ -20,11 +21,8 @@ namespace waggle::transfer {
 /// @source Jacobson 1988: a window that acknowledgements move
 class FetchWindow {
  public:
-  static constexpr Duration span = std::chrono::seconds(1);
-  static constexpr std::size_t chunks_min = 4;
-  static constexpr std::size_t peers_min = 5;  ///< fewer do not speak for the others
-  /// Of one wait. Then what is under way is written off: peers can slow a fetch, but not stop it.
-  static constexpr Duration wait_max = std::chrono::seconds(2);
+  FetchWindow() = default;
+  explicit FetchWindow(const SwarmTuning::FetchWindow& tuning) : tuning_(&tuning) {}
 
   /// The whole chunk has left.
   void departed(TimePoint now, ChunkIndex chunk) { add(now, chunk); }
@@ -42,11 +40,10 @@ class FetchWindow {
   }
   /// Upstream is to wait.
   [[nodiscard]] bool is_full(TimePoint now) const {
-    return full_since_ && now - *full_since_ < wait_max;
+    return full_since_ && now - *full_since_ < tuning_->wait_max;
   }
 
  private:
-  static constexpr Duration remembered = std::chrono::seconds(8);
   struct Departure {
     std::optional<ChunkIndex> chunk;  ///< none: another node's, of which peers need not tell
     TimePoint at{};
@@ -55,11 +52,11 @@ class FetchWindow {
 
   void add(TimePoint now, std::optional<ChunkIndex> chunk) {
     recent_.push_back({chunk, now, ++departed_});
-    while (now - recent_.front().at > remembered) recent_.pop_front();
-    const auto in_span =
-        std::ranges::count_if(recent_, [&](const Departure& one) { return now - one.at < span; });
+    while (now - recent_.front().at > tuning_->remembered) recent_.pop_front();
+    const auto in_span = std::ranges::count_if(
+        recent_, [&](const Departure& one) { return now - one.at < tuning_->span; });
     width_ = std::max(width_, static_cast<std::uint64_t>(in_span));
-    if (full_since_ && now - *full_since_ >= wait_max) reached_.clear();
+    if (full_since_ && now - *full_since_ >= tuning_->wait_max) reached_.clear();
     look(now);
   }
   void look(TimePoint now) {
@@ -69,16 +66,18 @@ class FetchWindow {
     }
     const auto behind =
         std::ranges::count_if(reached_, [&](const auto& entry) { return entry.second < due; });
-    if (reached_.size() < peers_min || 2 * static_cast<std::size_t>(behind) <= reached_.size()) {
+    if (reached_.size() < tuning_->peers_min ||
+        2 * static_cast<std::size_t>(behind) <= reached_.size()) {
       full_since_.reset();
     } else if (!full_since_) {
       full_since_ = now;
     }
   }
 
+  const SwarmTuning::FetchWindow* tuning_ = &default_swarm_tuning.fetch_window;
   std::deque<Departure> recent_;
   std::uint64_t departed_ = 0;
-  std::uint64_t width_ = chunks_min;
+  std::uint64_t width_ = tuning_->chunks_min;
   std::map<NodeId, std::uint64_t> reached_;  ///< the last departure that each peer has
   std::optional<TimePoint> full_since_;
 };

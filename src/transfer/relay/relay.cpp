@@ -12,10 +12,7 @@ namespace waggle::transfer {
 namespace {
 
 /// The turns shift each round, so that nobody always comes after the same node, which may be slow
-/// or gone. With so many others or more they come back soon, so that a node has sessions with some
-/// dozens, not all.
-constexpr std::size_t large = 192;
-constexpr std::size_t large_shifts = 4;
+/// or gone.
 constexpr std::size_t shift_step = relay_fan + 1;
 
 /// Every node comes to every place, for the last ones have more or less to send: where the steps
@@ -84,9 +81,10 @@ std::vector<HopName> RelayRow::hops(std::uint64_t stripe, const IsSlow& is_slow)
   stripe += std::to_integer<std::uint64_t>(tag_.bytes[0]);  // blobs begin with different turns
   const std::size_t turn = stripe % relay_fan;
   const std::uint64_t round = stripe / relay_fan;
-  const bool is_large = row_.size() >= large;
+  const bool is_large = row_.size() >= tuning_.large;
   const std::size_t shift =
-      is_large ? round % large_shifts * (fit.size() / large_shifts + 1) : shift_of(round, size);
+      is_large ? round % tuning_.large_shifts * (fit.size() / tuning_.large_shifts + 1)
+               : shift_of(round, size);
   // Else neighbours in the row were the same in all four shifts: their connection would carry four
   // stripes where others carry one, and on a full link each gets the same.
   if (is_large && round % 2 == 1) std::ranges::reverse(fit);

@@ -9,6 +9,7 @@
 #include "base/limits.hpp"
 #include "base/time.hpp"
 #include "transfer/relay/hop_name.hpp"
+#include "transfer/swarm/swarm_tuning.hpp"
 
 #include <algorithm>
 #include <array>
@@ -287,8 +288,9 @@ class RelayRow {
   using IsSlow = std::function<bool(HopName)>;
 
   RelayRow(
-      const SwarmTag& tag, const NodeId& self, ZoneOf zone_of = [](const NodeId&) { return 0; })
-      : tag_(tag), self_(self), zone_of_(std::move(zone_of)) {}
+      const SwarmTag& tag, const NodeId& self, ZoneOf zone_of = [](const NodeId&) { return 0; },
+      const SwarmTuning::Row& tuning = default_swarm_tuning.row)
+      : tag_(tag), self_(self), zone_of_(std::move(zone_of)), tuning_(tuning) {}
   /// The others, sorted. O(others), and a sort where there are zones.
   void set_others(std::vector<NodeId> others);
   [[nodiscard]] std::size_t size() const { return others_.size(); }
@@ -312,6 +314,7 @@ class RelayRow {
   SwarmTag tag_;
   NodeId self_;
   ZoneOf zone_of_;
+  SwarmTuning::Row tuning_;
   std::vector<NodeId> others_;
   std::uint64_t version_ = 0;
   std::vector<NodeId> row_;    ///< the others as they stand in it

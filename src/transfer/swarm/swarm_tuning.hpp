@@ -1,8 +1,589 @@
 // The policy settings of a swarm's parts; a member of Tuning (transfer/tuning.hpp).
 #pragma once
 
+#include "base/limits.hpp"
+#include "base/time.hpp"
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+
 namespace waggle::transfer {
 
-struct SwarmTuning {};
+/// Each group names the classes that read it. They keep a reference, so the settings must outlive
+/// them.
+struct SwarmTuning {
+  /// Swarm's own timers.
+  struct Timers {
+    /// Between rounds of timeouts and repairs while a swarm is active.
+    Duration tick_period = std::chrono::milliseconds(100);
+    /// Between look-ups in the index, which may have learned of more holders.
+    Duration holders_period = std::chrono::milliseconds(200);
+    /// A swarm without readers stays open this long and serves its chunks.
+    Duration linger = std::chrono::seconds(30);
+  } timers{};
+
+  /// FailureDetector.
+  struct GiveUp {
+    /// Without a sign of life from any source; then a failing origin fails the swarm.
+    Duration after = std::chrono::seconds(8);
+    /// The same if the origin is closed to this node and no other node has a byte.
+    Duration without_source_after = std::chrono::seconds(1);
+    /// Failed origin requests in a row that make the origin unreachable.
+    std::uint32_t failures_max = 3;
+    /// After so many, and half of `after`, other swarms need not wait as long for the origin.
+    std::uint32_t origin_down_failures = 2;
+    /// How long other swarms go by that finding.
+    Duration origin_down_for = std::chrono::seconds(15);
+  } give_up{};
+
+  /// ReaderSet.
+  struct Readers {
+    /// A reader without progress on its next chunk for this long gets it from the origin.
+    Duration bypass_after = std::chrono::seconds(3);
+    /// Random addition, so that not all nodes do so at once: one node's fetch serves all.
+    Duration bypass_jitter = std::chrono::milliseconds(750);
+    /// A lazy reader's random delay per peer, if no leases prevent duplicate fetches.
+    Duration lazy_jitter_per_peer = std::chrono::milliseconds(20);
+    /// The bound of that delay: a container is blocked meanwhile.
+    Duration lazy_jitter_max = std::chrono::milliseconds(500);
+    /// How long a reader's pull yields to stripes. Less than `bypass_after`.
+    Duration yields_to_stripes = std::chrono::seconds(1);
+    /// Playback windows that the picker considers; each costs a scan.
+    std::size_t windows_max = 16;
+  } readers{};
+
+  /// ChunkPicker and PlaybackWindow.
+  struct Picker {
+    /// Chunks at a reader's position that are pulled strictly in order.
+    std::uint32_t urgent_chunks = 2;
+    /// The least length of a playback window, for blobs with large chunks.
+    std::uint32_t window_chunks_min = 8;
+    /// The part ahead of a reader that is pulled before the rest of the blob.
+    std::uint64_t window_bytes = 16 * limits::MiB;
+    /// Nodes, on average, that ask a scarce seeder for an urgent chunk.
+    double urgent_askers = 1;
+    /// The share of requests to a scarce seeder that go to the window. Nodes that all ask in the
+    /// same order have nothing to give each other.
+    double window_share = 0.1;
+  } picker{};
+
+  /// CandidateSet.
+  struct Candidates {
+    /// Further nodes are not remembered.
+    std::size_t candidates_max = 1024;
+    /// After a failed dial; doubles with each failure.
+    Duration dial_backoff_first = std::chrono::seconds(1);
+    /// Enough doublings to reach `dial_backoff_max`.
+    std::uint32_t dial_doublings_max = 6;
+    /// An unreachable candidate is still tried this often.
+    Duration dial_backoff_max = std::chrono::seconds(60);
+    /// One registrar's report that a node is slow holds this long; the other two may not know yet.
+    Duration slow_for = std::chrono::milliseconds(2500);
+    /// With more wanters per holder the holders' uplinks are the bottleneck.
+    std::size_t wanters_per_scarce_holder = 2;
+  } candidates{};
+
+  /// PeerSet, PeerConnector and PeerTracker.
+  struct Peers {
+    /// Of the median rate: a slower peer gets one chunk at a time and is replaced first.
+    double slow_share = 0.25;
+    /// With more partial peers per complete one, seeders should send each chunk once.
+    std::size_t partial_per_scarce_seeder = 2;
+    /// A peer that does not answer a dial or an OPEN makes room for another.
+    Duration opening_timeout = std::chrono::seconds(5);
+    /// Between replacements of the slowest peer; the new one needs time to show its rate.
+    Duration replace_period = std::chrono::seconds(5);
+    /// Before a peer whose session ended is dialled again.
+    Duration reconnect_after = std::chrono::seconds(1);
+    /// Before a peer that had no room is asked again.
+    Duration overloaded_for = std::chrono::seconds(5);
+    /// Before a peer that timed out, was too slow or closed the swarm is tried again.
+    Duration suspended_for = std::chrono::seconds(30);
+    /// One peer in so many is from another zone, so that no zone is an island.
+    std::size_t other_zone_one_in = 4;
+    /// A peer with at most so many chunks has a blob that has just begun to come.
+    std::size_t young_blob_chunks = 8;
+  } peers{};
+
+  /// HaveBatcher.
+  struct Haves {
+    /// HAVEs are collected this long into one message.
+    Duration delay = std::chrono::milliseconds(10);
+    /// The same for relayed chunks, which all wanters get anyway.
+    Duration relayed_delay = std::chrono::milliseconds(200);
+    /// The same for a node that fetches for many: its uplink sets the pace, and others announce the
+    /// same chunks.
+    Duration fetcher_delay = std::chrono::seconds(1);
+    /// Other wanters from which `fetcher_delay` applies.
+    std::size_t many_wanters = 8;
+    /// Peers that hear at once of a chunk which only this node has.
+    std::size_t first_recipients = 2;
+    /// All other peers hear of it by then. On a slow link a chunk takes a second.
+    Duration broadcast_after = std::chrono::seconds(2);
+    /// Between checks whether a chunk that waits for the multicast group has left.
+    Duration multicast_retry = std::chrono::milliseconds(200);
+  } haves{};
+
+  /// ChunkSources.
+  struct Sources {
+    /// Without progress from any peer for this long, holders stop blocking claims.
+    Duration holder_timeout = std::chrono::seconds(1);
+    /// On that timeout if many nodes draw on few holders, where the first block is slow.
+    int crowded_timeout_factor = 4;
+    /// The assumed rate at which a holder hashes a blob for its midstate list.
+    std::uint64_t list_bytes_per_ms = 500'000;
+    /// The longest wait for that list.
+    Duration list_timeout_max = std::chrono::seconds(8);
+    /// A node that multicasts is not asked for a chunk that is younger; other peers will have it.
+    Duration spare_multicaster_for = std::chrono::seconds(1);
+    /// An attested chunk whose last stripe is younger is not fetched from the origin.
+    Duration stripe_gap_max = std::chrono::seconds(1);
+  } sources{};
+
+  /// ChunkSelector and BlockGatherer.
+  struct Pulls {
+    /// The least depth for a complete peer. A partial peer's is 1: more peers will have its chunks.
+    std::size_t seeder_pipeline_chunks = 2;
+    /// A peer's pipeline holds this much at its rate: several round trips of a LAN.
+    Duration pipeline_time = std::chrono::milliseconds(4);
+    /// A sole seeder gets one request at a time for this long, until other wanters are known.
+    Duration slow_start = std::chrono::milliseconds(300);
+    /// A fetcher has heard of a new wanter by then.
+    Duration stripes_expected_within = std::chrono::seconds(1);
+    /// Chunks pulled at once until then, to leave room for the stripes.
+    std::size_t pulls_before_stripes = 2;
+    /// The longest gap between stripes while they share the link.
+    Duration stripe_pause_max = std::chrono::milliseconds(500);
+    /// A download that a reader waits for and that is not half done by then gets a second source.
+    Duration lagging_after = std::chrono::milliseconds(1500);
+    /// Smaller chunks come fast enough from one peer.
+    std::uint64_t gathered_chunk_bytes_min = 512 * limits::KiB;
+    /// A block of a gathered chunk is then also requested from a peer that is free.
+    Duration block_hedged_after = std::chrono::milliseconds(700);
+    /// With at most so many chunks missing, all assigned, a second source for each is fair.
+    std::size_t endgame_chunks_max = 16;
+    /// A younger download gets no second source.
+    Duration endgame_wait_min = std::chrono::milliseconds(200);
+  } pulls{};
+
+  /// ResponseHandler and TransferProgress.
+  struct Downloads {
+    /// A request may take so many times its expected time.
+    int timeout_factor = 4;
+    /// Timeouts without a block in between after which the peer is suspended.
+    std::uint32_t timeouts_max = 4;
+    /// Unverified blocks of one chunk count as progress this long, so a trickle cannot stall a
+    /// reader for ever.
+    Duration block_credit = std::chrono::seconds(6);
+    /// The last chunks arrive side by side and nothing hides a delay, so the driver reads them at
+    /// once.
+    std::size_t last_chunks = 3;
+  } downloads{};
+
+  /// RateMeter and ArrivalMeter.
+  struct Rates {
+    /// Of a new sample in the moving average.
+    double weight = 0.3;
+    /// Sockets are read in turns, so shorter samples are merged.
+    Duration sample_min = std::chrono::milliseconds(1);
+    /// The length of one sample of the overall arrival rate.
+    Duration arrival_window = std::chrono::seconds(1);
+  } rates{};
+
+  /// CatchUp: the window of pulls beside relayed stripes.
+  struct CatchUp {
+    /// A relayed chunk that is complete later than this after a peer's HAVE halves the window.
+    Duration lag_max = std::chrono::milliseconds(150);
+    /// A pull that is verified sooner than this shows room on the link, and widens the window.
+    Duration at_once = std::chrono::milliseconds(50);
+    /// Chunks at once that fill a link. More end together, and some come twice.
+    std::size_t fills_link = 4;
+    /// The widest window, in chunks.
+    std::size_t window_max = 64;
+  } catch_up{};
+
+  /// RequestServer.
+  struct Serving {
+    /// A busy fetcher refers an asker to other peers if so many have the chunk.
+    std::uint32_t other_sources_min = 3;
+    /// Queued relay data from which a fetcher counts as busy.
+    Duration backlog_max = std::chrono::milliseconds(50);
+  } serving{};
+
+  /// SeedingPolicy, SeedStriper and BlockRequests.
+  struct Seeding {
+    /// Beside the block that is coming, as much is requested as arrives in this time.
+    Duration request_ahead = std::chrono::milliseconds(100);
+    /// For one block; long, because many nodes draw on the seeder.
+    Duration block_timeout = std::chrono::seconds(15);
+    /// The same if nothing has come from any peer for this long.
+    Duration quiet_block_timeout = std::chrono::seconds(4);
+    /// Timeouts in a row after which the peer is suspended.
+    std::uint32_t timeouts_max = 2;
+    /// Before the next node in line takes a block that another should have taken.
+    Duration takeover_step = std::chrono::seconds(6);
+    /// Without stripes for this long, every node takes what it lacks.
+    Duration silence_max = std::chrono::seconds(1);
+    /// The same before the first stripe.
+    Duration first_silence_max = std::chrono::seconds(2);
+    /// The registrars' second news, which shows who takes shares, has come by then.
+    Duration takers_known_after = std::chrono::milliseconds(150);
+    /// Nodes that began together know each other by then.
+    Duration rotation_known_after = std::chrono::milliseconds(300);
+    /// A blob with at least so many chunks starts with a random block.
+    std::uint32_t random_start_chunks_min = 64;
+    /// That block lies behind the first round of the rotation.
+    std::uint64_t random_start_offset = 2 * limits::MiB;
+    /// It is drawn from so many bytes that few nodes draw the same.
+    std::uint64_t random_start_bytes = 12 * limits::MiB;
+  } seeding{};
+
+  /// RelayTable, RelayForwarder and RelaySupervisor.
+  struct Relay {
+    /// An arriving chunk without a byte for this long, which no peer has, is dropped.
+    Duration abandoned_after = std::chrono::seconds(10);
+    /// A stored chunk is forwarded this long. What has not left by then is pulled.
+    Duration stored_for = std::chrono::seconds(1);
+    /// Nodes that join this soon after the first chunk get earlier chunks unasked; they would all
+    /// ask the fetcher.
+    Duration joiners_served_for = std::chrono::milliseconds(500);
+    /// Of stored chunks that are kept for such joiners.
+    std::uint64_t stored_bytes_max = 8 * limits::MiB;
+    /// Stored chunks in all, if a stripe still waits for its hop.
+    std::size_t stored_chunks_max = 64;
+    /// Chunks that normally arrive at once, whatever their size.
+    std::size_t arriving_usual = 8;
+    /// Link time in further arriving chunks from which the relay counts as backlogged.
+    Duration backlog_max = std::chrono::milliseconds(500);
+    /// Failed verifications of a relayed chunk after which it is only pulled whole.
+    unsigned failures_max = 4;
+  } relay{};
+
+  /// RelayTopology.
+  struct Topology {
+    /// Between dials of one hop.
+    Duration redial_after = std::chrono::seconds(1);
+    /// Hops dialled for one stripe, so that a node does not dial all wanters.
+    std::size_t dials_per_stripe_max = 2;
+    /// A stripe waits this long for its hop's session: a handshake on full links.
+    Duration dial_wait = std::chrono::milliseconds(200);
+    /// Queued data that is normal on an uplink. On a slow link it is one turn's stripes, which come
+    /// at once.
+    Duration backlog_usual = std::chrono::milliseconds(50);
+    /// The factor on tolerated backlogs in a large cluster, where reassigned work goes to the same
+    /// few nodes and they fall behind in turn.
+    int large_cluster_leeway = 4;
+    /// The size of the sample from which the least-backlogged hop is taken.
+    int hops_compared = 4;
+    /// A fetcher has learned by then that a node wants the blob.
+    Duration wanter_known_after = std::chrono::milliseconds(500);
+  } topology{};
+
+  /// RelayRow.
+  struct Row {
+    /// With so many other wanters the rotation repeats soon, so that a node needs sessions with
+    /// some dozens and not with all.
+    std::size_t large = 192;
+    /// The rounds after which it then repeats.
+    std::size_t large_shifts = 4;
+  } row{};
+
+  /// RelayTimer.
+  struct RelayTiming {
+    /// More stripes are expected until this long after the last one.
+    Duration relay_lasts = std::chrono::seconds(2);
+    /// The least wait for a missing stripe while others come.
+    Duration grace_min = std::chrono::seconds(1);
+    /// The longest, except on slow links.
+    Duration grace_max = std::chrono::seconds(3);
+    /// Between these bounds the wait is so many times the recent lag.
+    int grace_lags = 3;
+    /// The recent lag decays by one part in so many per chunk.
+    int lag_memory = 8;
+    /// On a slow link the wait may last as long as so many chunks take to leave.
+    std::uint64_t grace_chunks = 16;
+    /// In a large cluster a reader waits as long as so many chunks take to arrive.
+    std::uint64_t large_grace_chunks = 8;
+    /// For this long after a predecessor is lost the wait is `grace_min`: what it had not forwarded
+    /// will not come.
+    Duration lost_hop_matters = std::chrono::seconds(5);
+    /// No more stripes are expected after a silence in which so much would have come.
+    std::uint64_t quiet_bytes = 512 * limits::KiB;
+    /// The lower bound of that silence, for fast links.
+    Duration quiet_min = std::chrono::milliseconds(100);
+    /// Its upper bound, for slow links.
+    Duration quiet_max = std::chrono::milliseconds(250);
+    /// A chunk that a reader has awaited this long is pulled whatever may be on its way.
+    Duration starves_after = std::chrono::seconds(2);
+    /// The same for a lazy reader, which blocks a container.
+    Duration lazy_starves_after = std::chrono::milliseconds(250);
+    /// A chunk was missed if one so much later is here. Neighbours may overtake each other on their
+    /// different routes.
+    std::uint32_t missed_after_chunks = 2;
+    /// Silence after which no more of a multicast chunk is expected.
+    Duration multicast_grace = std::chrono::milliseconds(500);
+  } relay_timing{};
+
+  /// RepairScheduler.
+  struct Repair {
+    /// Chunks in repair at once; repairs share the links with the stripes.
+    std::size_t chunks_max = 2;
+    /// The same for multicast chunks, which lack only a frame or two each.
+    std::size_t multicast_chunks_max = 8;
+    /// The longest wait for a stripe of a chunk that blocks a reader.
+    Duration grace_when_awaited = std::chrono::seconds(1);
+    /// A repair's timeout follows the recent lag from this bound on.
+    Duration timeout_min = std::chrono::seconds(1);
+    /// Its upper bound, before doubling.
+    Duration timeout_max = std::chrono::seconds(3);
+    /// The timeout doubles with each late answer, so many times.
+    unsigned doublings_max = 4;
+    /// The timeout for a starving reader's first repairs, if another peer could answer.
+    Duration hurried_timeout = std::chrono::milliseconds(500);
+    /// How many repairs of a chunk are hurried.
+    unsigned hurried_repairs_max = 3;
+    /// With fewer sources the nodes ask in turns, so that these do not send the chunk to each.
+    std::size_t sources_min = 3;
+    /// The number of turns, with at least so many other wanters.
+    std::uint64_t turns = 8;
+    /// The same for fewer wanters, while stripes flow.
+    std::uint64_t turns_of_few = 5;
+    /// Time for one turn's nodes to get the chunk and become sources.
+    Duration turn_lasts = std::chrono::milliseconds(250);
+  } repair{};
+
+  /// FetchWindow: how far a fetcher may be ahead of its peers.
+  struct FetchWindow {
+    /// The window is the most chunks that have ever left in this time.
+    Duration span = std::chrono::seconds(1);
+    /// The least window, in chunks.
+    std::size_t chunks_min = 4;
+    /// Fewer peers do not represent the swarm, and never close the window.
+    std::size_t peers_min = 5;
+    /// After one wait this long the chunks under way are written off: peers can slow a fetch but
+    /// not stop it.
+    Duration wait_max = std::chrono::seconds(2);
+    /// How long a departure can be acknowledged.
+    Duration remembered = std::chrono::seconds(8);
+  } fetch_window{};
+
+  /// MulticastGroup, MulticastChannel and MulticastReceiver.
+  struct Multicast {
+    /// A single listener is served as cheaply, and reliably, on its session.
+    std::size_t listeners_min = 2;
+    /// When a chunk so much later is announced, an earlier one's attestation has come too.
+    std::uint32_t over_after_chunks = 2;
+    /// A lost frame has come again by then, or was lost again.
+    Duration request_timeout = std::chrono::milliseconds(400);
+    /// Retransmission requests per chunk before peers are asked.
+    unsigned requests_max = 4;
+    /// While this node's own fetch takes its link, losses are not reported for this long.
+    Duration own_fetch_lasts = std::chrono::seconds(3);
+    /// A node with more unfinished chunks has a slow link, and is not a late joiner.
+    std::size_t arriving_max = 4;
+    /// A reader's wait for a chunk that no peer is known to have, before the node counts as late.
+    Duration reader_wait = std::chrono::milliseconds(500);
+    /// A sender that was heard this recently counts as filling its uplink.
+    Duration stripe_gap_max = std::chrono::seconds(1);
+    /// Between dials of a sender that is to be told that it is heard.
+    Duration redial_after = std::chrono::seconds(1);
+  } multicast{};
+
+  /// GroupCast: the budget for multicast retransmissions.
+  struct GroupCast {
+    /// A sender that is silent this long has nothing to send.
+    Duration pause = std::chrono::milliseconds(500);
+    /// The largest burst of retransmissions. All links are full, so a larger one is lost again and
+    /// takes other frames with it.
+    std::uint64_t credit_max = 64 * limits::KiB;
+    /// The initial budget: not all nodes want the blob yet when its first frames leave.
+    std::uint64_t credit_first = limits::MiB;
+    /// How long the initial budget holds.
+    Duration first_lasts = std::chrono::milliseconds(1500);
+    /// One byte of budget is earned per so many bytes sent.
+    std::uint32_t again_one_in = 64;
+    /// If the budget is exhausted for this long, the blob moves to sessions.
+    Duration short_for = std::chrono::seconds(3);
+    /// The interval in which sent and refused bytes are compared.
+    Duration counted_for = std::chrono::seconds(1);
+    /// If at least so much is refused, and as much as was sent, a receiver's link is far slower:
+    /// the blob moves to sessions at once.
+    std::uint64_t hopeless_min = limits::MiB;
+    /// One request of a late joiner halves the pace for this long.
+    Duration room_for = std::chrono::seconds(1);
+    /// After so long at half pace the blob is better off on sessions.
+    Duration room_max = std::chrono::seconds(30);
+    /// The first stay on sessions; each further one doubles.
+    Duration rest_first = std::chrono::seconds(30);
+    /// The longest stay.
+    Duration rest_max = std::chrono::minutes(5);
+    /// All nodes that lack a frame report it within this time, and one retransmission serves them.
+    Duration one_time = std::chrono::milliseconds(300);
+  } group_cast{};
+
+  /// GroupFloor: one multicast sender at a time.
+  struct GroupFloor {
+    /// Two senders this close in time collide. It covers a link's queue.
+    Duration overlap = std::chrono::milliseconds(250);
+    /// After a collision both use sessions for this long.
+    Duration rest = std::chrono::seconds(10);
+    /// No multicast for this long after a stripe came on a session: datagrams would take its
+    /// successors' room.
+    Duration rest_for_sessions = std::chrono::seconds(2);
+  } group_floor{};
+
+  /// GroupListeners: who hears this node's multicast.
+  struct GroupListeners {
+    /// A receiver repeats its HEAR this often. It may miss one before it counts as deaf.
+    Duration hear_period = std::chrono::seconds(5);
+    /// After a longer gap in sending, no HEAR can be expected.
+    Duration pause = std::chrono::seconds(1);
+    /// The wait for a node's first HEAR.
+    Duration patience_first = std::chrono::seconds(2);
+    /// The wait for any HEAR at all: many networks carry no multicast.
+    Duration patience_with_all = std::chrono::seconds(1);
+    /// A deaf node is served on sessions for this long, or until it sends HEAR.
+    Duration deaf_for = std::chrono::minutes(5);
+  } group_listeners{};
+
+  /// GroupTrial: the probe of an additional fetcher beside a multicast.
+  struct GroupTrial {
+    /// The length of a probe, unless a chunk is complete sooner.
+    Duration lasts = std::chrono::milliseconds(150);
+    /// The interval over which the rate without the probe is measured.
+    Duration window = std::chrono::seconds(1);
+    /// A fetcher that is silent this long has stopped.
+    Duration gone_after = std::chrono::seconds(5);
+    /// Between probes, each of which disturbs the multicast.
+    Duration rest = std::chrono::seconds(20);
+    /// A probe succeeds if it adds this share of what each other fetcher brings.
+    double share_min = 0.5;
+  } group_trial{};
+
+  /// UpstreamStatus.
+  struct Upstream {
+    /// The pause after a failed origin request; doubles with each failure.
+    Duration backoff_first = std::chrono::milliseconds(200);
+    /// Enough doublings to reach `backoff_max`.
+    std::uint32_t doublings_max = 5;
+    /// The longest pause that the origin did not ask for.
+    Duration backoff_max = std::chrono::seconds(5);
+    /// A longer Retry-After is cut to this.
+    Duration retry_after_max = std::chrono::seconds(60);
+    /// Pauses vary by this share either way, so that nodes do not retry together.
+    double jitter = 0.25;
+  } upstream{};
+
+  /// ExtentFetcher and ClaimDemand.
+  struct Extents {
+    /// Extents that one swarm asks for at once.
+    std::uint32_t appetite_max = 8;
+    /// Without registrars a node picks among so many of the first missing extents.
+    std::size_t unclaimed_choices = 8;
+    /// A busy connection is worth waiting for if its fetch takes so many times as long as its
+    /// response head.
+    int quick_answer_ratio = 16;
+    /// Silence in a fetch's last chunk that suggests lost final segments, which TCP notices only
+    /// after half a second or more (RFC 8985, 7.2).
+    Duration tail_lost_after = std::chrono::milliseconds(100);
+  } extents{};
+
+  /// SlicePace, SliceFetcher and OriginRequests: fetching for lazy readers.
+  struct Slices {
+    /// The size of a slice before anything is measured, and of the request that learns a blob's
+    /// size.
+    std::uint64_t first_bytes = limits::MiB;
+    /// A slice lasts so many times the origin's latency, because a reader may have to wait for it.
+    int latencies = 4;
+    /// The shortest slice, which bounds the request rate.
+    Duration time_min = std::chrono::milliseconds(50);
+    /// The longest slice, which bounds a reader's wait.
+    Duration time_max = std::chrono::milliseconds(500);
+    /// A slice is at most so many times the last: a short body may come from socket buffers at
+    /// once.
+    std::uint64_t growth_max = 4;
+    /// Slices of one extent under way: the one that is ending, and the next.
+    std::size_t at_once = 2;
+    /// A reader waits for another node's fetch as long as so many slices take.
+    int patience_slices = 2;
+    /// The lower bound of that wait.
+    Duration patience_min = std::chrono::milliseconds(600);
+    /// Its upper bound.
+    Duration patience_max = std::chrono::seconds(3);
+    /// That wait before a slice was measured.
+    Duration patience_unmeasured = std::chrono::milliseconds(1200);
+    /// A new swarm waits at most this long for its peers to say what they have.
+    Duration peer_states_wait = std::chrono::milliseconds(100);
+    /// A chunk whose last relayed frame is younger is still being fetched by another node.
+    Duration relay_gap_max = std::chrono::milliseconds(250);
+  } slices{};
+
+  /// ReaderBypass.
+  struct Bypass {
+    /// The longest bypass request, in chunks.
+    std::uint32_t chunks_max = 16;
+    /// Peers that sent bytes this recently are still delivering, and the reader waits longer.
+    Duration peers_active_for = std::chrono::seconds(1);
+    /// That extra wait is the time in which so many chunks arrive.
+    std::uint64_t extra_wait_chunks = 4;
+    /// A lazy reader waits for a running fetch only if its chunk is among the next so many.
+    std::uint32_t lazy_lead_chunks = 2;
+    /// During recovery a node fetches without the claim after this long without progress.
+    Duration recovery_timeout = std::chrono::seconds(10);
+    /// The blob's size at this rate is added to that timeout.
+    std::uint64_t recovery_bytes_per_ms = 20'000;
+  } bypass{};
+
+  /// BlobProver, ChunkVerifier and ProofSupervisor.
+  struct Prover {
+    /// Hashed in one job, but at least one chunk. It lets a node that is behind catch up.
+    std::uint64_t job_bytes_max = 4 * limits::MiB;
+    /// Midstates per REACHED while the blob is still coming, to save messages.
+    std::size_t states_per_report_min = 8;
+    /// The wait for the leader's midstates while the blob is still coming.
+    Duration leader_timeout = std::chrono::seconds(1);
+    /// With all chunks here the wait is the unhashed rest at this rate: a few times what hashing
+    /// alone would take.
+    std::uint64_t waited_bytes_per_s = 64 * limits::MiB;
+    /// Signed links that are followed beyond the proven prefix; each look-up walks them.
+    std::uint32_t links_followed_max = 64;
+    /// Digest mismatches after which the swarm fails.
+    std::uint32_t mismatches_max = 3;
+  } prover{};
+
+  /// MidstateList.
+  struct List {
+    /// A list under which so many chunks failed and none passed is refused.
+    std::uint32_t failures_max = 3;
+    /// So is one under which so many senders failed on the same chunk.
+    std::size_t failed_senders_max = 2;
+    /// Dropped lists that are remembered for judging their provers; the oldest goes first.
+    std::size_t dropped_max = 16;
+  } list{};
+
+  /// BlameLedger.
+  struct Blame {
+    /// A sender of wrong bytes whose guilt is open is not asked for this long.
+    Duration set_aside_for = std::chrono::seconds(30);
+    /// Further accusations are not remembered.
+    std::size_t accusations_max = 64;
+    /// Further disputed attestations of a chunk are not remembered.
+    std::size_t disputed_per_chunk_max = 4;
+  } blame{};
+
+  /// PeerScores. A ban takes 100 points.
+  struct Bans {
+    /// Points that are forgiven per second, so that rare malformed messages never add up to a ban.
+    double decay_per_second = 10.0 / 60;
+    /// The length of a node's first ban; each further one doubles.
+    Duration first_ban = std::chrono::minutes(10);
+    /// The longest ban.
+    Duration longest_ban = std::chrono::hours(24);
+  } bans{};
+};
+
+/// For parts that are constructed without a configuration.
+inline constexpr SwarmTuning default_swarm_tuning{};
 
 }  // namespace waggle::transfer

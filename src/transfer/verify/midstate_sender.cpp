@@ -5,7 +5,7 @@
 
 namespace waggle::transfer {
 
-void send_list(ExchangeContext& context, const ListTarget& target, std::span<const Midstate> list,
+void send_list(Outbox& out, const ListTarget& target, std::span<const Midstate> list,
                const ListSignature& signature) {
   std::size_t first = 0;
   do {
@@ -17,16 +17,16 @@ void send_list(ExchangeContext& context, const ListTarget& target, std::span<con
     message.part.assign(part.begin(), part.end());
     message.prover = signature.prover;
     message.signature = signature.signature;
-    context.send(target.session, message);
+    out.send(target.session, message);
     first += part.size();
   } while (first < list.size());
 }
 
-void send_own_list(ExchangeContext& context, const ListTarget& target, const Digest& digest,
-                   std::span<const Midstate> list) {
-  send_list(context, target, list,
-            ListSignature::make(context.identity, context.config.cluster_name, digest, target.size,
-                                list));
+void send_own_list(Outbox& out, const LocalNode& node, const ListTarget& target,
+                   const Digest& digest, std::span<const Midstate> list) {
+  send_list(
+      out, target, list,
+      ListSignature::make(node.identity(), node.config().cluster_name, digest, target.size, list));
 }
 
 }  // namespace waggle::transfer

@@ -1,7 +1,8 @@
 // Sends a midstate list in parts. Used for complete blobs and by swarms.
 #pragma once
 
-#include "transfer/exchange_context.hpp"
+#include "transfer/outbox.hpp"
+#include "transfer/swarm/local_node.hpp"
 #include "transfer/verify/proof.hpp"
 
 #include <span>
@@ -15,10 +16,10 @@ struct ListTarget {
 };
 
 /// As another prover signed it.
-void send_list(ExchangeContext& context, const ListTarget& target, std::span<const Midstate> list,
+void send_list(Outbox& out, const ListTarget& target, std::span<const Midstate> list,
                const ListSignature& signature);
 /// Signed by this node. @pre this node has proven the blob
-void send_own_list(ExchangeContext& context, const ListTarget& target, const Digest& digest,
-                   std::span<const Midstate> list);
+void send_own_list(Outbox& out, const LocalNode& node, const ListTarget& target,
+                   const Digest& digest, std::span<const Midstate> list);
 
 }  // namespace waggle::transfer

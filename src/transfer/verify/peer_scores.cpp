@@ -8,10 +8,7 @@
 namespace waggle::transfer {
 namespace {
 
-constexpr double decay_per_second = 10.0 / 60;
 constexpr double ban_points = 100;
-constexpr Duration first_ban = std::chrono::minutes(10);
-constexpr Duration longest_ban = std::chrono::hours(24);
 
 }  // namespace
 
@@ -20,11 +17,13 @@ bool PeerScores::add(TimePoint now, const NodeId& node, double points) {
   if (points < wrong_bytes ? is_refused(now, node) : is_banned(now, node)) return false;
   if (!entries_.contains(node)) make_room();
   Entry& entry = entries_[node];
-  entry.points = std::max(0.0, entry.points - decay_per_second * to_seconds(now - entry.updated));
+  entry.points =
+      std::max(0.0, entry.points - tuning_->decay_per_second * to_seconds(now - entry.updated));
   entry.updated = now;
   entry.points += points;
   if (entry.points < ban_points) return false;
-  entry.banned_until = now + std::min(longest_ban, first_ban * (1U << std::min(entry.bans, 8U)));
+  entry.banned_until =
+      now + std::min(tuning_->longest_ban, tuning_->first_ban * (1U << std::min(entry.bans, 8U)));
   entry.refused = points < wrong_bytes;
   entry.points = 0;
   ++entry.bans;

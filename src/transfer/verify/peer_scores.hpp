@@ -3,6 +3,7 @@
 
 #include "base/ids.hpp"
 #include "base/time.hpp"
+#include "transfer/swarm/swarm_tuning.hpp"
 
 #include <cstdint>
 #include <map>
@@ -11,12 +12,15 @@
 
 namespace waggle::transfer {
 
-/// Points per node, decaying by 10 a minute; 100 points ban for 10 minutes, doubling per ban up to
-/// 24 h.
-/// Holds at most limits::members_max nodes: the one with the lowest score goes first.
+/// Points per node, by default decaying by 10 a minute; 100 points ban for 10 minutes, doubling per
+/// ban up to 24 h. Holds at most limits::members_max nodes: the one with the lowest score goes
+/// first.
 /// @source protocol research section 7
 class PeerScores {
  public:
+  PeerScores() = default;
+  explicit PeerScores(const SwarmTuning::Bans& tuning) : tuning_(&tuning) {}
+
   static constexpr double wrong_bytes = 100;
   static constexpr double malformed_frame = 50;
 
@@ -40,6 +44,7 @@ class PeerScores {
   };
   void make_room();
 
+  const SwarmTuning::Bans* tuning_ = &default_swarm_tuning.bans;
   std::map<NodeId, Entry> entries_;
   std::uint64_t bans_ = 0;
 };

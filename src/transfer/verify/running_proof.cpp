@@ -5,11 +5,13 @@
 
 namespace waggle::transfer {
 
-RunningProof::RunningProof(const Digest& digest, const BlobLayout& layout, std::size_t lanes)
+RunningProof::RunningProof(const Digest& digest, const BlobLayout& layout, std::size_t lanes,
+                           std::uint64_t job_bytes)
     : digest_(digest),
       layout_(layout),
       running_(sha256_initial_midstate()),
-      lanes_(static_cast<std::uint32_t>(lanes)) {}
+      lanes_(static_cast<std::uint32_t>(lanes)),
+      job_bytes_(job_bytes) {}
 
 void RunningProof::add_link(ChunkIndex chunk, const LinkProof& link) {
   if (to_value(chunk) >= prefix_) links_[chunk] = link;
@@ -41,8 +43,8 @@ std::optional<RunningProof::Job> RunningProof::advance(const Bitfield& have, boo
       pass(link->second.is_last ? std::nullopt : std::optional(link->second.end));
       continue;
     }
-    const auto most = static_cast<std::uint32_t>(
-        std::max<std::uint64_t>(1, job_bytes_max / layout_.chunk_bytes()));
+    const auto most =
+        static_cast<std::uint32_t>(std::max<std::uint64_t>(1, job_bytes_ / layout_.chunk_bytes()));
     Job job{.chunk = ChunkIndex{prefix_}, .begin = running_, .told = {}};
     job.count = present(have, std::max(most, lanes_));
     // The first begins where the prefix ends, each other one where a peer says.

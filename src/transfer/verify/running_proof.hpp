@@ -9,6 +9,7 @@
 #include "base/digest.hpp"
 #include "base/limits.hpp"
 #include "transfer/relay/relay.hpp"
+#include "transfer/swarm/swarm_tuning.hpp"
 
 #include <cstdint>
 #include <map>
@@ -34,11 +35,14 @@ class RunningProof {
     std::uint32_t count = 1;
     std::vector<Midstate> told;  ///< after the first chunks, by a peer's word; fewer than `count`
   };
-  static constexpr std::uint64_t job_bytes_max = 4 * limits::MiB;  ///< but one chunk at least
+  /// The default of `job_bytes`.
+  static constexpr std::uint64_t job_bytes_max = default_swarm_tuning.prover.job_bytes_max;
 
   RunningProof() = default;
   /// @param lanes  chunks that are best hashed at once; 1: there is nothing to wait for
-  RunningProof(const Digest& digest, const BlobLayout& layout, std::size_t lanes = 1);
+  /// @param job_bytes  the most that one job hashes, but one chunk at least
+  RunningProof(const Digest& digest, const BlobLayout& layout, std::size_t lanes = 1,
+               std::uint64_t job_bytes = job_bytes_max);
 
   /// The chunk is present and was verified as this link.
   void add_link(ChunkIndex chunk, const LinkProof& link);
@@ -76,6 +80,7 @@ class RunningProof {
   std::map<ChunkIndex, LinkProof> links_;  ///< of chunks beyond the prefix
   std::uint32_t hashing_ = 0;              ///< chunks outstanding
   std::uint32_t lanes_ = 1;
+  std::uint64_t job_bytes_ = job_bytes_max;
   std::map<ChunkIndex, Midstate> told_;  ///< after these chunks, none of which has passed
   bool was_misled_ = false;
   std::uint32_t untold_ = 0;

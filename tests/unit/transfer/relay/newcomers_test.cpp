@@ -125,7 +125,7 @@ TEST_SUITE("transfer/newcomers") {
     swarm.blob_opened(now, std::vector<StoredChunk>{});
     swarm.settle(now);
     std::vector<std::uint64_t> offsets;
-    for (const ExchangeOutput& output : context.outputs) {
+    for (const ExchangeOutput& output : context.out.queued()) {
       if (const auto* start = std::get_if<StartFetch>(&output)) offsets.push_back(start->offset);
     }
     CHECK(offsets == std::vector{layout.extent_size(ExtentIndex{0})});

@@ -1,0 +1,137 @@
+// FetchHandler: handles the driver's reports on one swarm's origin requests.
+#include "transfer/origin/fetch_handler.hpp"
+
+#include "base/blob_layout.hpp"
+
+#include <algorithm>
+
+namespace waggle::transfer {
+
+FetchHandler::FetchHandler(const BlobState& blob, PendingWork& work, const PeerSet& peers,
+                           FetchTable& fetches, UpstreamStatus& upstream, HeldClaims& held,
+                           ChunkAssembler& assembler, TransferProgress& progress,
+                           OriginRequests& requests, ExtentFetcher& extents, SliceFetcher& slices,
+                           FetcherProbe& probe, BlobLifecycle& lifecycle, ChunkIntake& intake)
+    : blob_(blob),
+      work_(work),
+      peers_(peers),
+      fetches_(fetches),
+      upstream_(upstream),
+      held_(held),
+      assembler_(assembler),
+      progress_(progress),
+      requests_(requests),
+      extents_(extents),
+      slices_(slices),
+      probe_(probe),
+      lifecycle_(lifecycle),
+      intake_(intake) {}
+
+void FetchHandler::on_head(TimePoint now, FetchId id, const FetchHead& head) {
+  SwarmFetch* fetch = fetches_.find_running(id);
+  if (fetch == nullptr) return;
+  if (head.status != 200 && head.status != 206) return;  // on_end() learns what it means
+  upstream_.answered(head.logged_in);
+  progress_.origin_responded(now);
+  fetch->last_progress = now;
+  fetch->answered_in = now - fetch->began;
+  if (!head.total_size) {
+    if (!blob_.size() || head.whole) lifecycle_.fail(now, SwarmError::unsupported);
+    return;
+  }
+  const bool is_size_news = !blob_.is_size_confirmed();
+  const bool was_size_wrong = blob_.size() && blob_.size() != head.total_size;
+  lifecycle_.confirm_size(now, *head.total_size);
+  if (blob_.is_ended()) return;
+  const bool is_range_news = head.whole && !upstream_.lacks_ranges();
+  if (head.whole) upstream_.mark_without_ranges();
+  if (!blob_.is_recovering() && (is_size_news || is_range_news))
+    held_.report_size(now, *head.total_size);
+  if (was_size_wrong)
+    return;  // the restart has abandoned the fetch, and the extent is claimed again
+  if (head.whole) fetch->is_leased = false;
+  if (fetch->end == 0 && fetch->is_leased) return slices_.adopt_first(now, id);
+  if (fetch->end == 0) fetch->end = blob_.layout().extent_chunk_count(ExtentIndex{0});
+  // Only one node should stream the whole blob. One that asked for the middle gives way, unless it
+  // already knew that the origin ignores ranges.
+  if (is_range_news && fetch->extent != ExtentIndex{0}) {
+    requests_.cancel(id);
+    return held_.release(now, fetch->extent);
+  }
+  if (head.whole) {
+    fetch->first = fetch->next = 0;
+    fetch->end = blob_.layout().chunk_count();
+  }
+  assembler_.refresh(fetch->next, fetch->end);
+}
+
+void FetchHandler::on_progress(TimePoint now, FetchId id, std::uint64_t bytes) {
+  SwarmFetch* fetch = fetches_.find_running(id);
+  if (fetch == nullptr) return;
+  progress_.origin_responded(now);
+  fetch->last_progress = now;
+  fetch->has_bytes = true;
+  fetch->received = bytes;
+  if (fetch->kind != FetchKind::bypass) probe_.note_own_fetch(now);
+  if (fetch->end > 0 && bytes >= requests_.bytes_of(*fetch)) {
+    requests_.mark_read(now, *fetch);
+    extents_.start_waiting(now);
+  }
+  const BlobLayout& layout = blob_.layout();
+  if (fetch->kind == FetchKind::whole && held_.owns_whole()) {
+    const std::uint64_t partial = blob_.size() ? bytes % layout.chunk_bytes() : bytes;
+    held_.report_progress(now, whole_blob_claim,
+                          blob_.have().count() * layout.chunk_bytes() + partial, 0);
+  }
+  if (fetch->kind != FetchKind::claimed || !held_.owned().contains(fetch->extent)) return;
+  // The part of the extent before the fetch's start came another way.
+  const std::uint32_t extent_first =
+      fetch->end == 0 ? 0 : to_value(layout.extent_first_chunk(fetch->extent));
+  const std::uint64_t before =
+      fetch->first > extent_first ? (fetch->first - extent_first) * layout.chunk_bytes() : 0;
+  held_.report_progress(now, fetch->extent, before + bytes, before);
+}
+
+void FetchHandler::on_chunk(TimePoint now, FetchId id, ChunkIndex chunk,
+                            std::span<const ChunkHash> blocks, ChunkVerdict verdict,
+                            const std::optional<LinkProof>& link) {
+  SwarmFetch* fetch = fetches_.find(id);
+  if (fetch == nullptr || !blob_.contains(chunk)) return;
+  if (verdict != ChunkVerdict::ok) return lifecycle_.fail(now, SwarmError::store_failed);
+  fetch->last_progress = now;
+  const std::uint32_t skipped = fetch->next;
+  fetch->next = std::max(fetch->next, to_value(chunk) + 1);
+  assembler_.refresh(skipped, to_value(chunk));
+  upstream_.delivered(blob_.layout().chunk_size(chunk));
+  intake_.fetched(now, fetch->kind, chunk, blocks, link);
+  if (blob_.is_ended()) return;
+  fetch = fetches_.find(id);  // a verdict on the whole blob ends all fetches
+  if (fetch != nullptr && fetch->cancel_at_chunk) requests_.cancel(id);
+  work_.claims_changed();
+}
+
+void FetchHandler::on_end(TimePoint now, FetchId id, const FetchEnd& end) {
+  using Kind = FetchEnd::Kind;
+  const auto fetch = requests_.remove(now, id);
+  if (!fetch) return;
+  work_.sources_changed();
+  const bool is_claimed = fetch->kind == FetchKind::claimed;
+  if (is_claimed && !held_.owned().contains(fetch->extent))
+    held_.report_fetch_over(now, fetch->extent);
+  if (fetch->canceled) return;
+  // After a complete fetch the claim stays: chunks before its start may still come from peers.
+  if (end.kind == Kind::complete && fetch->end > 0 && fetch->next >= fetch->end) return;
+  if (is_claimed) held_.release(now, fetch->extent);
+  if (fetch->kind == FetchKind::whole) held_.release_whole(now);
+  if (end.kind == Kind::unauthorized) {
+    upstream_.mark_unauthorized();  // the swarm fails once a reader depends on the origin
+  } else if (end.kind == Kind::not_found) {
+    upstream_.mark_not_found();
+    if (!peers_.any_has_chunks() && assembler_.downloads().empty())
+      lifecycle_.fail(now, SwarmError::not_found);
+  } else if (end.kind != Kind::canceled) {
+    upstream_.failed(now, end.retry_after);
+  }
+}
+
+}  // namespace waggle::transfer

@@ -1,0 +1,74 @@
+// The origin requests that one swarm has under way, and the flow-control window that limits them.
+#pragma once
+
+#include "base/ids.hpp"
+#include "base/time.hpp"
+#include "transfer/map_helpers.hpp"
+#include "transfer/relay/fetch_window.hpp"
+#include "transfer/swarm/local_node.hpp"
+
+#include <cstdint>
+#include <map>
+#include <optional>
+
+namespace waggle::transfer {
+
+enum class FetchKind : std::uint8_t {
+  claimed,    ///< a registrar granted the extent
+  unclaimed,  ///< no registrar can be reached
+  bypass,     ///< a few chunks for a reader that has waited too long
+  whole,      ///< this node fetches the whole blob after a digest mismatch
+};
+
+/// One request to the origin.
+struct SwarmFetch {
+  FetchKind kind{};
+  ExtentIndex extent{};
+  std::uint32_t first = 0, next = 0, end = 0;  ///< chunks; `end` is 0 while the size is unknown
+  bool cancel_at_chunk = false;  ///< to be canceled when its current chunk is complete
+  bool canceled = false;
+  bool has_bytes = false;
+  bool is_read = false;        ///< all its bytes have arrived, so its connection is free
+  bool is_leased = false;      ///< a short request of a swarm with lazy readers
+  std::uint64_t received = 0;  ///< body bytes
+  TimePoint renewed{};         ///< when its lease was last granted or renewed
+  TimePoint last_progress{};
+  TimePoint began{};
+  std::optional<Duration> answered_in{};  ///< time to the response head
+};
+
+class FetchTable {
+ public:
+  explicit FetchTable(const LocalNode& node) : node_(node), window_(node.tuning().fetch_window) {}
+
+  void add(FetchId id, const SwarmFetch& fetch) { fetches_[id] = fetch; }
+  void erase(FetchId id) { fetches_.erase(id); }
+  void clear() { fetches_.clear(); }
+  [[nodiscard]] FetchWindow& window() { return window_; }
+  void reset_window() { window_ = FetchWindow(node_.tuning().fetch_window); }
+
+  /// Includes canceled fetches whose end the driver has not reported yet.
+  [[nodiscard]] const std::map<FetchId, SwarmFetch>& all() const { return fetches_; }
+  [[nodiscard]] std::map<FetchId, SwarmFetch>& all() { return fetches_; }
+  [[nodiscard]] bool empty() const { return fetches_.empty(); }
+  [[nodiscard]] SwarmFetch* find(FetchId id) { return find_in(fetches_, id); }
+  /// nullptr if the fetch is unknown or canceled.
+  [[nodiscard]] SwarmFetch* find_running(FetchId id);
+  /// True if a running fetch is still to deliver the chunk.
+  [[nodiscard]] bool covers(std::uint32_t chunk) const;
+  [[nodiscard]] bool is_fetching() const;
+  /// Bypasses do not count.
+  [[nodiscard]] bool is_fetching(ExtentIndex extent) const;
+  /// True if this node fetches and its flow-control window is full.
+  [[nodiscard]] bool is_window_full(TimePoint now) const {
+    return is_fetching() && window_.is_full(now);
+  }
+
+ private:
+  const LocalNode& node_;
+
+  FetchWindow window_;
+  std::map<FetchId, SwarmFetch> fetches_;
+};
+
+}  // namespace waggle::transfer

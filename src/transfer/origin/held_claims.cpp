@@ -1,0 +1,108 @@
+// HeldClaims: the extent claims that this node holds for one blob, and the reports about them to
+// the registrars.
+#include "transfer/origin/held_claims.hpp"
+
+#include "base/assert.hpp"
+#include "base/bitfield.hpp"
+
+#include <utility>
+
+namespace waggle::transfer {
+
+HeldClaims::HeldClaims(const BlobState& blob, const FetchTable& fetches,
+                       const UpstreamStatus& upstream, PendingWork& work, Claims& claims,
+                       SwarmRoutes& routes)
+    : blob_(blob),
+      fetches_(fetches),
+      upstream_(upstream),
+      work_(work),
+      claims_(claims),
+      routes_(routes),
+      key_(blob.key()),
+      tag_(blob.tag()) {
+  routes_.add_claimant(tag_, blob_.id());
+}
+
+std::optional<ExtentIndex> HeldClaims::next_missing(std::size_t from) const {
+  const Bitfield& done = blob_.extents_done();
+  for (auto i = done.find(false, from); i; i = done.find(false, *i + 1)) {
+    const ExtentIndex extent{static_cast<std::uint32_t>(*i)};
+    if (!owned_.contains(extent) && !is_fetching(extent)) return extent;
+  }
+  return std::nullopt;
+}
+
+ExtentIndex HeldClaims::dequeue() {
+  const ExtentIndex extent = waiting_.front();
+  waiting_.erase(waiting_.begin());
+  return extent;
+}
+
+void HeldClaims::forget(ExtentIndex extent) {
+  owned_.erase(extent);
+  std::erase(waiting_, extent);
+  sliced_.erase(extent);
+  if (blob_.is_recovering() && extent == whole_blob_claim) owns_whole_ = false;
+}
+
+void HeldClaims::release(TimePoint now, ExtentIndex extent) {
+  sliced_.erase(extent);
+  if (owned_.erase(extent) == 0) return;
+  claims_.release(now, tag_, extent);
+  work_.claims_changed();
+}
+
+void HeldClaims::release_whole(TimePoint now) {
+  if (!std::exchange(owns_whole_, false)) return;
+  claims_.release(now, tag_, whole_blob_claim);
+  work_.claims_changed();
+}
+
+void HeldClaims::release_all(TimePoint now) {
+  waiting_.clear();
+  sliced_.clear();
+  release_whole(now);
+  while (!owned_.empty()) release(now, *owned_.begin());
+}
+
+void HeldClaims::release_idle(TimePoint now) {
+  for (const ExtentIndex extent : std::exchange(waiting_, {})) release(now, extent);
+  for (const ExtentIndex extent : std::set(owned_)) {
+    if (!is_fetching(extent) && !blob_.is_proven()) release(now, extent);
+  }
+}
+
+void HeldClaims::release_beyond_end(TimePoint now) {
+  for (const ExtentIndex extent : std::set(owned_)) {
+    if (to_value(extent) < blob_.layout().extent_count()) continue;
+    std::erase(waiting_, extent);
+    release(now, extent);
+  }
+}
+
+void HeldClaims::extent_completed(TimePoint now, ExtentIndex extent) {
+  sliced_.erase(extent);
+  // A node that streams the whole blob keeps its one claim to the end, so that no other starts.
+  if (!upstream_.lacks_ranges() && owned_.erase(extent) > 0) report_done(now, extent);
+  work_.claims_changed();
+}
+
+void HeldClaims::use_recovery_key() {
+  routes_.remove_claimant(tag_);
+  key_.origin = blob_.key().origin + " again";
+  tag_ = key_.tag();
+  routes_.add_claimant(tag_, blob_.id());
+}
+
+void HeldClaims::close() {
+  routes_.remove_claimant(tag_);
+  owned_.clear();
+}
+
+void HeldClaims::check_invariants() const {
+  if (!blob_.size() || upstream_.lacks_ranges()) return;
+  for (const ExtentIndex extent : owned_)
+    WAGGLE_ASSERT(!blob_.extents_done().test(to_value(extent)));
+}
+
+}  // namespace waggle::transfer

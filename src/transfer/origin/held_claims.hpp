@@ -1,0 +1,116 @@
+// The extent claims that this node holds for one blob, and the reports about them to the
+// registrars.
+#pragma once
+
+#include "base/time.hpp"
+#include "transfer/claims/claims.hpp"
+#include "transfer/map_helpers.hpp"
+#include "transfer/origin/fetch_table.hpp"
+#include "transfer/origin/swarm_routes.hpp"
+#include "transfer/origin/upstream_status.hpp"
+#include "transfer/swarm/blob_state.hpp"
+#include "transfer/swarm/pending_work.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <vector>
+
+namespace waggle::transfer {
+
+/// The only claim there is during recovery from a digest mismatch: it covers the whole blob.
+inline constexpr ExtentIndex whole_blob_claim{0};
+
+/// An extent that is fetched slice by slice.
+struct SlicedExtent {
+  FetchKind kind{};
+  bool is_half_requested = false;
+};
+
+class HeldClaims {
+ public:
+  HeldClaims(const BlobState& blob, const FetchTable& fetches, const UpstreamStatus& upstream,
+             PendingWork& work, Claims& claims, SwarmRoutes& routes);
+
+  /// The key under which the swarm claims: the blob's own, or a separate one during recovery.
+  [[nodiscard]] const SwarmKey& key() const { return key_; }
+  [[nodiscard]] const SwarmTag& tag() const { return tag_; }
+  /// Granted, and neither done nor given back.
+  [[nodiscard]] const std::set<ExtentIndex>& owned() const { return owned_; }
+  /// Owned extents whose request has not begun, oldest first.
+  [[nodiscard]] const std::vector<ExtentIndex>& waiting() const { return waiting_; }
+  [[nodiscard]] const std::map<ExtentIndex, SlicedExtent>& sliced() const { return sliced_; }
+  [[nodiscard]] std::map<ExtentIndex, SlicedExtent>& sliced() { return sliced_; }
+  /// True if this node is the one that fetches the whole blob during recovery.
+  [[nodiscard]] bool owns_whole() const { return owns_whole_; }
+  /// The attempt number of this node's latest claim on the extent, or nullptr.
+  [[nodiscard]] const std::uint32_t* attempt(ExtentIndex extent) const {
+    return find_in(attempts_, extent);
+  }
+  [[nodiscard]] bool is_fetching(ExtentIndex extent) const {
+    return sliced_.contains(extent) || fetches_.is_fetching(extent);
+  }
+  /// The first extent at or after `from` that is neither done, owned nor being fetched.
+  [[nodiscard]] std::optional<ExtentIndex> next_missing(std::size_t from = 0) const;
+
+  void note_attempt(ExtentIndex extent, std::uint32_t attempt) { attempts_[extent] = attempt; }
+  void own(ExtentIndex extent) { owned_.insert(extent); }
+  void own_whole() { owns_whole_ = true; }
+  void enqueue(ExtentIndex extent) { waiting_.push_back(extent); }
+  /// Removes and returns the oldest waiting extent. @pre there is one
+  ExtentIndex dequeue();
+  /// Gives back a grant that this node never took up.
+  void decline(TimePoint now, ExtentIndex extent) { claims_.release(now, tag_, extent); }
+  /// Forgets a claim that a registrar has revoked.
+  void forget(ExtentIndex extent);
+  void release(TimePoint now, ExtentIndex extent);
+  void release_whole(TimePoint now);
+  void release_all(TimePoint now);
+  /// Releases the extents that are not being fetched: the last reader has left.
+  void release_idle(TimePoint now);
+  /// A grant from before the size was known may name an extent that does not exist.
+  void release_beyond_end(TimePoint now);
+  /// All chunks of the extent are here.
+  void extent_completed(TimePoint now, ExtentIndex extent);
+  /// Claims from here on go by a separate key, which the claims of the failed round do not block.
+  void use_recovery_key();
+  /// The swarm ends.
+  void close();
+
+  void report_done(TimePoint now, ExtentIndex extent) { claims_.extent_done(now, tag_, extent); }
+  /// See Claims::progress.
+  void report_progress(TimePoint now, ExtentIndex extent, std::uint64_t bytes,
+                       std::uint64_t before) {
+    claims_.progress(now, tag_, extent, bytes, before);
+  }
+  /// See Claims::fetch_over.
+  void report_fetch_over(TimePoint now, ExtentIndex extent) {
+    claims_.fetch_over(now, tag_, extent);
+  }
+  void report_size(TimePoint now, std::uint64_t size) {
+    claims_.size_known(now, tag_, size, upstream_.lacks_ranges());
+  }
+  /// See Claims::received.
+  void report_received(std::uint64_t bytes) { claims_.received(tag_, bytes); }
+  void check_invariants() const;
+
+ private:
+  const BlobState& blob_;
+  const FetchTable& fetches_;
+  const UpstreamStatus& upstream_;
+  PendingWork& work_;
+  Claims& claims_;
+  SwarmRoutes& routes_;
+
+  SwarmKey key_;
+  SwarmTag tag_;
+  std::set<ExtentIndex> owned_;
+  std::vector<ExtentIndex> waiting_;
+  std::map<ExtentIndex, SlicedExtent> sliced_;
+  std::map<ExtentIndex, std::uint32_t> attempts_;  ///< of every claim that this node ever had
+  bool owns_whole_ = false;
+};
+
+}  // namespace waggle::transfer

@@ -1,0 +1,31 @@
+// What all swarms of a node know about each origin: the bytes taken from it, and whether it was
+// down a moment ago.
+#pragma once
+
+#include "base/time.hpp"
+
+#include <cstdint>
+#include <map>
+#include <string>
+
+namespace waggle::transfer {
+
+class OriginLedger {
+ public:
+  explicit OriginLedger(Duration down_for) : down_for_(down_for) {}
+
+  void add_bytes(const std::string& origin, std::uint64_t bytes) { bytes_[origin] += bytes; }
+  [[nodiscard]] std::uint64_t bytes(const std::string& origin) const;
+  /// The origin gave a swarm nothing for some time, so later swarms give up after one failure.
+  void mark_down(TimePoint now, const std::string& origin);
+  void mark_up(const std::string& origin) { down_since_.erase(origin); }
+  /// True if the origin was marked as down no later than `before`, and the mark has not expired.
+  [[nodiscard]] bool was_down(TimePoint now, const std::string& origin, TimePoint before) const;
+
+ private:
+  const Duration down_for_;
+  std::map<std::string, std::uint64_t> bytes_;
+  std::map<std::string, TimePoint> down_since_;
+};
+
+}  // namespace waggle::transfer

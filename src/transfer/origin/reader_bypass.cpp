@@ -1,0 +1,140 @@
+// ReaderBypass: fetches chunks from the origin outside any claim for readers that have waited too
+// long.
+#include "transfer/origin/reader_bypass.hpp"
+
+#include "base/blob_layout.hpp"
+
+#include <algorithm>
+#include <chrono>
+
+namespace waggle::transfer {
+
+ReaderBypass::ReaderBypass(const BlobState& blob, ReaderSet& readers, const FetchTable& fetches,
+                           const UpstreamStatus& upstream, HeldClaims& held,
+                           const ChunkAssembler& assembler, const TransferProgress& progress,
+                           const ChunkSources& sources, OriginRequests& requests, Outbox& out,
+                           const SwarmTuning::Bypass& tuning)
+    : blob_(blob),
+      readers_(readers),
+      fetches_(fetches),
+      upstream_(upstream),
+      held_(held),
+      assembler_(assembler),
+      progress_(progress),
+      sources_(sources),
+      requests_(requests),
+      out_(out),
+      tuning_(tuning) {}
+
+void ReaderBypass::serve_all(TimePoint now) {
+  if (!upstream_.is_usable(now)) return;
+  if (blob_.is_recovering()) return take_over_recovery(now);
+  if (!blob_.size()) return serve_unsized(now);
+  if (!blob_.is_file_open()) return;
+  for (auto& [id, reader] : readers_.all()) serve(now, reader);
+}
+
+void ReaderBypass::serve_lazy(TimePoint now) {
+  if (!upstream_.is_usable(now)) return;
+  for (auto& [id, reader] : readers_.all()) {
+    if (reader.lazy) serve(now, reader);
+  }
+}
+
+// The owner of the whole claim delivers nothing. Liveness matters more than origin traffic.
+void ReaderBypass::take_over_recovery(TimePoint now) {
+  const Duration timeout =
+      tuning_.recovery_timeout +
+      std::chrono::milliseconds(blob_.size().value_or(0) / tuning_.recovery_bytes_per_ms);
+  if (held_.owns_whole() || !fetches_.empty() || now - progress_.last_in_recovery() < timeout)
+    return;
+  ++out_.stats().bypasses;
+  held_.own_whole();
+}
+
+void ReaderBypass::serve_unsized(TimePoint now) {
+  const Duration patience = readers_.patience();
+  const bool has_waited = std::ranges::any_of(readers_.all(), [&](const auto& entry) {
+    return now - entry.second.waiting_since >= patience;
+  });
+  // A request that is younger than that may still get its response head.
+  const bool is_covered = std::ranges::any_of(fetches_.all(), [&](const auto& entry) {
+    const SwarmFetch& fetch = entry.second;
+    return !fetch.canceled &&
+           (fetch.kind == FetchKind::bypass || now - fetch.last_progress < patience);
+  });
+  if (!has_waited || is_covered) return;
+  ++out_.stats().bypasses;
+  for (auto& [id, reader] : readers_.all()) reader.bypass_chunks = 1;  // they go on as bypassed
+  requests_.start_unsized(now, FetchKind::bypass);
+}
+
+Duration ReaderBypass::patience_of(TimePoint now, const SwarmReader& reader,
+                                   ChunkIndex chunk) const {
+  const bool peer_has = sources_.any_peer_has(now, chunk);
+  if (reader.lazy && (peer_has || sources_.do_holders_serve(now))) return readers_.patience();
+  if (now - progress_.last_from_peer() >= tuning_.peers_active_for) return reader.patience;
+  // Peers are delivering. On full links an origin request would only delay everybody's bytes.
+  const Duration extra =
+      peer_has ? reader.patience
+               : progress_.time_for(tuning_.extra_wait_chunks * blob_.layout().chunk_bytes());
+  return reader.patience + std::min(extra, reader.patience);
+}
+
+bool ReaderBypass::is_being_fetched(TimePoint now, const SwarmReader& reader, std::uint32_t chunk,
+                                    std::optional<TimePoint> began_after) const {
+  return std::ranges::any_of(fetches_.all(), [&](const auto& entry) {
+    const SwarmFetch& fetch = entry.second;
+    if (began_after && fetch.kind != FetchKind::bypass && fetch.began <= *began_after) return false;
+    // A lazy reader does not wait until a request for a whole extent has come that far.
+    const bool can_overtake = reader.lazy && !fetch.is_leased && !upstream_.lacks_ranges();
+    const std::uint32_t end =
+        can_overtake ? std::min(fetch.end, fetch.next + tuning_.lazy_lead_chunks) : fetch.end;
+    return !fetch.canceled && chunk >= fetch.next && chunk < end &&
+           now - fetch.last_progress < readers_.patience();
+  });
+}
+
+// After a bypass no peer has the following chunk either, so the reader does not wait again. Each
+// bypass asks for twice as much, so that a lost extent does not become one request per chunk.
+void ReaderBypass::serve(TimePoint now, SwarmReader& reader) {
+  const auto chunk = readers_.next_chunk(reader);
+  if (!chunk) return;
+  const BlobLayout& layout = blob_.layout();
+  const std::uint32_t first = to_value(*chunk);
+  // One connection may be slow while others are not, so an overdue chunk is requested a second
+  // time.
+  const Duration lazy_timeout = requests_.pace().reader_patience(layout.chunk_bytes());
+  const bool is_leased = reader.lazy && requests_.uses_leases();
+  const bool is_overdue = is_leased && now - reader.verified_since >= lazy_timeout;
+  const auto began_after = is_overdue ? std::optional(now - lazy_timeout) : std::nullopt;
+  if (blob_.has(*chunk) || is_being_fetched(now, reader, first, began_after)) {
+    reader.waiting_since = now;
+    return;
+  }
+  const bool continues = reader.bypass_chunks > 0 && !sources_.any_peer_has(now, *chunk) &&
+                         now - progress_.last_from_peer() >= readers_.patience();
+  const bool is_hedge = is_overdue && fetches_.covers(first);
+  if (!continues && !is_hedge && now - reader.waiting_since < patience_of(now, reader, *chunk))
+    return;
+  const std::uint32_t chunks =
+      continues ? std::min(2 * reader.bypass_chunks, tuning_.chunks_max) : 1;
+  const ExtentIndex extent = layout.extent_of(*chunk);
+  const std::uint32_t limit = std::min(first + chunks, to_value(layout.extent_first_chunk(extent)) +
+                                                           layout.extent_chunk_count(extent));
+  std::uint32_t end = first + 1;
+  while (end < limit && assembler_.is_unassigned(ChunkIndex{end}) &&
+         !sources_.any_peer_has(now, ChunkIndex{end}))
+    ++end;
+  if (is_leased && !is_overdue) {
+    const auto granted = requests_.lease(now, {first, end});
+    if (!granted) return;
+    end = granted->end;
+  }
+  reader.waiting_since = now;
+  reader.bypass_chunks = chunks;
+  ++out_.stats().bypasses;
+  requests_.start(now, FetchKind::bypass, extent, first, end);
+}
+
+}  // namespace waggle::transfer

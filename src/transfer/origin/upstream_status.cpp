@@ -1,0 +1,43 @@
+// UpstreamStatus: what the origin's answers about one blob have shown, and the back-off after
+// failures.
+#include "transfer/origin/upstream_status.hpp"
+
+#include <algorithm>
+
+namespace waggle::transfer {
+
+UpstreamStatus::UpstreamStatus(const LocalNode& node, const BlobState& blob, OriginLedger& origins,
+                               Prng& prng)
+    : node_(node),
+      blob_(blob),
+      origins_(origins),
+      prng_(prng),
+      tuning_(node.tuning().upstream),
+      is_not_found_(!node.config().upstream_allowed) {}
+
+void UpstreamStatus::answered(bool logged_in) {
+  origins_.mark_up(blob_.key().origin);
+  is_logged_in_ = logged_in;
+}
+
+void UpstreamStatus::delivered(std::uint64_t bytes) {
+  origins_.add_bytes(blob_.key().origin, bytes);
+  failures_ = 0;
+}
+
+void UpstreamStatus::failed(TimePoint now, std::optional<Duration> retry_after) {
+  Duration pause = std::min(
+      tuning_.backoff_max,
+      tuning_.backoff_first * (std::int64_t{1} << std::min(failures_, tuning_.doublings_max)));
+  ++failures_;
+  if (retry_after) pause = std::max(pause, std::min(tuning_.retry_after_max, *retry_after));
+  const double factor = 1 - tuning_.jitter + 2 * tuning_.jitter * prng_.unit();
+  paused_until_ = now + from_seconds(to_seconds(pause) * factor);
+}
+
+void UpstreamStatus::forget_denials() {
+  is_unauthorized_ = false;
+  is_not_found_ = !node_.config().upstream_allowed;
+}
+
+}  // namespace waggle::transfer

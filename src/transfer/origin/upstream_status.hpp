@@ -1,0 +1,59 @@
+// What the origin's answers about one blob have shown, and the back-off after failures.
+#pragma once
+
+#include "base/prng.hpp"
+#include "base/time.hpp"
+#include "transfer/origin/origin_ledger.hpp"
+#include "transfer/swarm/blob_state.hpp"
+#include "transfer/swarm/local_node.hpp"
+#include "transfer/swarm/swarm_tuning.hpp"
+
+#include <cstdint>
+#include <optional>
+
+namespace waggle::transfer {
+
+class UpstreamStatus {
+ public:
+  UpstreamStatus(const LocalNode& node, const BlobState& blob, OriginLedger& origins, Prng& prng);
+
+  /// The origin sent a successful response head.
+  void answered(bool logged_in);
+  /// The origin delivered a chunk, which ends the run of failures.
+  void delivered(std::uint64_t bytes);
+  /// Pauses with exponential back-off and jitter, or for as long as the origin asks.
+  void failed(TimePoint now, std::optional<Duration> retry_after);
+  void mark_unauthorized() { is_unauthorized_ = true; }
+  void mark_not_found() { is_not_found_ = true; }
+  void mark_without_ranges() { lacks_ranges_ = true; }
+  /// A client brought a new URL or credential, so earlier denials no longer hold.
+  void forget_denials();
+
+  [[nodiscard]] bool is_unauthorized() const { return is_unauthorized_; }
+  /// Also true if the configuration forbids origin requests.
+  [[nodiscard]] bool is_not_found() const { return is_not_found_; }
+  [[nodiscard]] bool is_denied() const { return is_unauthorized_ || is_not_found_; }
+  /// True if the origin answers a range request with the whole blob.
+  [[nodiscard]] bool lacks_ranges() const { return lacks_ranges_; }
+  [[nodiscard]] bool is_logged_in() const { return is_logged_in_; }
+  /// Failed requests since the last delivered chunk.
+  [[nodiscard]] std::uint32_t failures() const { return failures_; }
+  [[nodiscard]] TimePoint paused_until() const { return paused_until_; }
+  [[nodiscard]] bool is_usable(TimePoint now) const { return !is_denied() && now >= paused_until_; }
+
+ private:
+  const LocalNode& node_;
+  const BlobState& blob_;
+  OriginLedger& origins_;
+  Prng& prng_;
+  const SwarmTuning::Upstream& tuning_;
+
+  bool is_not_found_;
+  bool is_unauthorized_ = false;
+  bool lacks_ranges_ = false;
+  bool is_logged_in_ = false;
+  std::uint32_t failures_ = 0;
+  TimePoint paused_until_{};
+};
+
+}  // namespace waggle::transfer

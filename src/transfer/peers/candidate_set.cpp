@@ -1,0 +1,146 @@
+// CandidateSet: the nodes that hold or want one blob, whether or not they are peers, and the relay
+// order of those that want it.
+#include "transfer/peers/candidate_set.hpp"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+namespace waggle::transfer {
+namespace {
+
+constexpr std::size_t holders_per_lookup = 64;  // the length of a buffer on the stack
+
+}  // namespace
+
+CandidateSet::CandidateSet(const LocalNode& node, const BlobState& blob, PendingWork& work,
+                           const PeerBans& bans, Outbox& out)
+    : node_(node),
+      blob_(blob),
+      work_(work),
+      bans_(bans),
+      out_(out),
+      tuning_(node.tuning().candidates),
+      row_(
+          blob.tag(), node.id(),
+          [&view = node.view()](const NodeId& other) { return view.zone(other); },
+          node.tuning().row) {}
+
+void CandidateSet::add(const NodeId& node, bool holder) {
+  if (node == node_.id()) return;
+  const auto it = candidates_.find(node);
+  if (it == candidates_.end()) {
+    if (candidates_.size() >= tuning_.candidates_max) return;
+    by_name_.try_emplace(hop_name(node), node);
+  } else if (it->second.holder || !holder) {
+    return;
+  }
+  candidates_[node].holder = holder;
+  if (holder) holders_.insert(node);
+  is_row_stale_ = true;
+  work_.want_peers();
+}
+
+void CandidateSet::remove(const NodeId& node) {
+  if (candidates_.erase(node) > 0) by_name_.erase(hop_name(node));
+  holders_.erase(node);
+  is_row_stale_ = true;
+}
+
+void CandidateSet::refresh_holders() {
+  std::array<NodeId, holders_per_lookup> holders;
+  indexed_holders_ = node_.view().holders(blob_.key().digest, holders);
+  work_.claims_changed();
+  for (const NodeId& node : holders_) candidates_.at(node).index_rank = UINT32_MAX;
+  for (std::uint32_t i = 0; i < std::min(indexed_holders_, holders.size()); ++i) {
+    add(holders[i], true);
+    if (PeerCandidate* candidate = find(holders[i])) candidate->index_rank = i;
+  }
+}
+
+std::vector<NodeId> CandidateSet::apply_news(TimePoint now, const SwarmNews& news) {
+  if (!std::exchange(has_news_, true)) work_.want_peers();
+  for (const NodeId& node : news.holders) add(node, true);
+  std::vector<NodeId> slowed;
+  const auto take = [&](const std::vector<HopName>& names, bool is_called_slow) {
+    for (const HopName name : names) {
+      const NodeId* node = resolve(name);
+      if (node != nullptr && update_slow(now, *node, is_called_slow)) slowed.push_back(*node);
+    }
+  };
+  take(news.wanters, false);
+  take(news.slow, true);
+  return slowed;
+}
+
+const NodeId* CandidateSet::resolve(HopName name) {
+  if (!by_name_.contains(name)) {
+    if (const auto node = node_named(node_.view().registrar_candidates(), name)) add(*node, false);
+  }
+  return named(name);
+}
+
+void CandidateSet::mark_banned(const NodeId& node, bool is_refused) {
+  PeerCandidate* candidate = find(node);
+  if (candidate == nullptr) return;
+  candidate->slow = true;
+  candidate->dead_end = candidate->dead_end || is_refused;
+  is_row_stale_ = true;
+}
+
+void CandidateSet::mark_dead_end(const NodeId& node) {
+  candidates_[node].dead_end = true;
+  is_row_stale_ = true;
+}
+
+bool CandidateSet::stop_awaiting(TimePoint now, const NodeId& node) {
+  PeerCandidate* candidate = find(node);
+  if (candidate != nullptr) candidate->awaited_until = now;
+  return candidate != nullptr;
+}
+
+void CandidateSet::dial_failed(TimePoint now, const NodeId& node) {
+  PeerCandidate& candidate = candidates_[node];
+  const Duration backoff =
+      tuning_.dial_backoff_first *
+      (std::int64_t{1} << std::min(candidate.failures, tuning_.dial_doublings_max));
+  candidate.retry_at = now + std::min(tuning_.dial_backoff_max, backoff);
+  ++candidate.failures;
+}
+
+const RelayRow& CandidateSet::refresh_row() {
+  if (!std::exchange(is_row_stale_, false)) return row_;
+  std::vector<NodeId> others;
+  for (const auto& [node, candidate] : candidates_) {
+    if (!candidate.holder && !candidate.dead_end && node_.view().is_live(node))
+      others.push_back(node);
+  }
+  row_.set_others(std::move(others));
+  return row_;
+}
+
+bool CandidateSet::is_slow(HopName name) const {
+  const NodeId* node = named(name);
+  return node != nullptr && candidates_.at(*node).slow;
+}
+
+bool CandidateSet::wanters_outnumber_holders(std::size_t complete_peers) const {
+  return row_.size() >
+         tuning_.wanters_per_scarce_holder * std::max(complete_peers, indexed_holders_);
+}
+
+bool CandidateSet::update_slow(TimePoint now, const NodeId& node, bool is_called_slow) {
+  PeerCandidate& candidate = candidates_.at(node);
+  if (is_called_slow) {
+    candidate.called_slow = now;
+    if (const auto session = out_.sessions().newest(node))
+      out_.sessions().find(*session)->slow_until = now + tuning_.slow_for;
+  }
+  const bool was_called_slow =
+      candidate.called_slow && now - *candidate.called_slow < tuning_.slow_for;
+  const bool was_slow =
+      std::exchange(candidate.slow, was_called_slow || bans_.is_banned(now, node));
+  return candidate.slow && !was_slow;
+}
+
+}  // namespace waggle::transfer

@@ -1,0 +1,108 @@
+// The nodes that hold or want one blob, whether or not they are peers, and the relay order of those
+// that want it.
+#pragma once
+
+#include "base/ids.hpp"
+#include "base/time.hpp"
+#include "transfer/claims/claims.hpp"
+#include "transfer/map_helpers.hpp"
+#include "transfer/outbox.hpp"
+#include "transfer/relay/relay.hpp"
+#include "transfer/swarm/blob_state.hpp"
+#include "transfer/swarm/local_node.hpp"
+#include "transfer/swarm/pending_work.hpp"
+#include "transfer/swarm/swarm_tuning.hpp"
+#include "transfer/verify/peer_bans.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <unordered_map>
+#include <vector>
+
+namespace waggle::transfer {
+
+/// A node that may become a peer or a relay hop.
+struct PeerCandidate {
+  bool holder = false;
+  bool dead_end = false;  ///< it rejected this node, or is refused here: never tried again
+  bool slow = false;      ///< it receives slowly or is banned here: it forwards no stripes
+  std::optional<TimePoint> called_slow;    ///< the last time that a registrar said so
+  std::uint32_t failures = 0;              ///< failed dials
+  std::uint32_t index_rank = UINT32_MAX;   ///< among the holders that the index named last
+  TimePoint retry_at{};                    ///< no new attempt before
+  TimePoint relay_dial_at{};               ///< not dialled as a relay hop before
+  std::optional<TimePoint> awaited_until;  ///< stripes wait for its session; empty: none has yet
+};
+
+class CandidateSet {
+ public:
+  CandidateSet(const LocalNode& node, const BlobState& blob, PendingWork& work,
+               const PeerBans& bans, Outbox& out);
+
+  /// Adds a candidate, or promotes one to a holder. A holder is never demoted.
+  void add(const NodeId& node, bool holder);
+  void remove(const NodeId& node);
+  /// Reads the holders from the content index.
+  void refresh_holders();
+  /// Takes in a registrar's news. Returns the nodes that have just become slow.
+  std::vector<NodeId> apply_news(TimePoint now, const SwarmNews& news);
+  /// The node with this short name, or nullptr. A member that is no candidate yet becomes one,
+  /// because the sender of the name knows more wanters than this node does.
+  const NodeId* resolve(HopName name);
+  void mark_banned(const NodeId& node, bool is_refused);
+  void mark_dead_end(const NodeId& node);
+  /// The node's session has ended and it may be gone, so stripes do not wait for a new one. Returns
+  /// false if it is no candidate.
+  bool stop_awaiting(TimePoint now, const NodeId& node);
+  void retry_at(const NodeId& node, TimePoint when) { candidates_[node].retry_at = when; }
+  /// Backs off exponentially.
+  void dial_failed(TimePoint now, const NodeId& node);
+  void members_changed() { is_row_stale_ = true; }
+  /// Brings row() up to date with the candidates and the membership, and returns it.
+  const RelayRow& refresh_row();
+
+  /// The other live wanters as of the last refresh_row().
+  [[nodiscard]] const RelayRow& row() const { return row_; }
+  [[nodiscard]] const std::map<NodeId, PeerCandidate>& all() const { return candidates_; }
+  [[nodiscard]] PeerCandidate* find(const NodeId& node) { return find_in(candidates_, node); }
+  [[nodiscard]] const PeerCandidate* find(const NodeId& node) const {
+    return find_in(candidates_, node);
+  }
+  /// The candidate with this short name, or nullptr.
+  [[nodiscard]] const NodeId* named(HopName name) const { return find_in(by_name_, name); }
+  [[nodiscard]] const std::set<NodeId>& holders() const { return holders_; }
+  [[nodiscard]] bool has_holders() const { return !holders_.empty(); }
+  /// True once a registrar has answered.
+  [[nodiscard]] bool has_news() const { return has_news_; }
+  /// A slow node cannot forward in time. Its own links tell it so too late, which is why the
+  /// registrars compare how fast all nodes receive the blob.
+  [[nodiscard]] bool is_slow(HopName name) const;
+  /// True if many nodes want the blob from few holders. All wanters and all indexed holders count,
+  /// with or without a session: the last nodes of a large swarm know few of the others, and learn
+  /// late which of them are done.
+  [[nodiscard]] bool wanters_outnumber_holders(std::size_t complete_peers) const;
+
+ private:
+  /// Returns true if the node was not slow before and is slow afterwards.
+  bool update_slow(TimePoint now, const NodeId& node, bool is_called_slow);
+
+  const LocalNode& node_;
+  const BlobState& blob_;
+  PendingWork& work_;
+  const PeerBans& bans_;
+  Outbox& out_;
+  const SwarmTuning::Candidates& tuning_;
+
+  RelayRow row_;
+  bool is_row_stale_ = true;
+  std::map<NodeId, PeerCandidate> candidates_;
+  std::set<NodeId> holders_;
+  std::unordered_map<HopName, NodeId> by_name_;
+  std::size_t indexed_holders_ = 0;  ///< live holders in the index; most are not peers
+  bool has_news_ = false;
+};
+
+}  // namespace waggle::transfer

@@ -1,0 +1,67 @@
+// Decides which peers are told of this node's new chunks, and when.
+#pragma once
+
+#include "base/ids.hpp"
+#include "base/prng.hpp"
+#include "base/time.hpp"
+#include "transfer/outbox.hpp"
+#include "transfer/peers/candidate_set.hpp"
+#include "transfer/peers/peer_set.hpp"
+#include "transfer/relay/relay_table.hpp"
+#include "transfer/swarm/blob_state.hpp"
+#include "transfer/swarm/swarm_tuning.hpp"
+#include "transfer/verify/chunk_verifier.hpp"
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <vector>
+
+namespace waggle::transfer {
+
+enum class ChunkSpread : std::uint8_t {
+  only_here,   ///< fetched by this node and not relayed
+  partial,     ///< some peers may lack it
+  everywhere,  ///< relayed: all wanters get it anyway
+};
+
+/// A chunk that only this node has is announced to a few random peers first. They pass it on, so
+/// the whole swarm does not wait for the fetcher's uplink.
+class HaveBatcher {
+ public:
+  HaveBatcher(const BlobState& blob, const CandidateSet& candidates, PeerSet& peers,
+              const RelayTable& relays, const ChunkVerifier& verifier, Outbox& out, Prng& prng,
+              const SwarmTuning::Haves& tuning);
+
+  /// When flush() is due.
+  [[nodiscard]] std::optional<TimePoint> deadline() const { return flush_at_; }
+  /// How far a new chunk has spread. Must be asked while the chunk is still in the relay table.
+  [[nodiscard]] ChunkSpread spread_of(ChunkIndex chunk, ChunkSource source) const;
+  /// Queues the announcement of a new chunk.
+  void queue(TimePoint now, ChunkIndex chunk, ChunkSpread spread);
+  void flush(TimePoint now);
+  /// Queues for everybody the chunks that their first recipients have, or have not taken in time.
+  void broadcast_due(TimePoint now);
+  /// Sends the full STATE to all peers in place of the pending HAVEs.
+  void send_state();
+  void reset();
+
+ private:
+  void announce(TimePoint now, const NodeId& node, const std::vector<ChunkIndex>& chunks);
+
+  const BlobState& blob_;
+  const CandidateSet& candidates_;
+  PeerSet& peers_;
+  const RelayTable& relays_;
+  const ChunkVerifier& verifier_;
+  Outbox& out_;
+  Prng& prng_;
+  const SwarmTuning::Haves& tuning_;
+
+  std::vector<ChunkIndex> pending_;
+  std::vector<ChunkIndex> exclusive_;                    ///< only this node has them
+  std::map<ChunkIndex, TimePoint> broadcast_deadlines_;  ///< of chunks announced to a few
+  std::optional<TimePoint> flush_at_;
+};
+
+}  // namespace waggle::transfer

@@ -1,0 +1,110 @@
+// The peers of one swarm and the count of how many of them have each chunk.
+#pragma once
+
+#include "base/bitfield.hpp"
+#include "base/ids.hpp"
+#include "base/limits.hpp"
+#include "base/time.hpp"
+#include "transfer/map_helpers.hpp"
+#include "transfer/outbox.hpp"
+#include "transfer/pull/availability.hpp"
+#include "transfer/pull/rate_meter.hpp"
+#include "transfer/swarm/blob_state.hpp"
+#include "transfer/swarm/local_node.hpp"
+#include "transfer/swarm/swarm_tuning.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <vector>
+
+namespace waggle::transfer {
+
+/// One peer of one swarm as this node sees it.
+struct SwarmPeer {
+  enum class Link : std::uint8_t {
+    dialing,  ///< no session yet
+    opening,  ///< OPEN sent, no answer yet
+    ready,    ///< its state is known
+  } link = Link::dialing;
+  SessionId session{};
+  bool outgoing = false;              ///< this node chose it
+  TimePoint since{};                  ///< when `link` last changed
+  std::optional<std::uint64_t> size;  ///< of the blob, as the peer states it
+  bool all = false;                   ///< it has the complete blob
+  Bitfield have;
+  bool counted = false;    ///< ready, not banned and of our size: its chunks count as available
+  Bitfield unprovable;     ///< chunks for which it offers no proof that this node can check
+  TimePoint busy_until{};  ///< from its BUSY message
+  TimePoint late_until{};  ///< it missed a repair's deadline: other peers are asked first
+  RateMeter rate;
+  TimePoint last_chunk{};                     ///< when its last chunk was complete
+  std::optional<TimePoint> list_asked;        ///< when it was asked for the midstate list
+  bool awaits_list = false;                   ///< it asked for the list when this node had none
+  bool leads = false;                         ///< this node follows its running proof
+  std::optional<std::uint32_t> follows_from;  ///< the next midstate to send it, if it follows
+  std::uint32_t timeouts = 0;                 ///< in a row
+  bool banned = false;                        ///< it is asked for nothing, but still served
+
+  [[nodiscard]] bool has(ChunkIndex chunk) const {
+    return counted && (all || have.test(to_value(chunk)));
+  }
+};
+
+class PeerSet {
+ public:
+  PeerSet(const LocalNode& node, const BlobState& blob, Outbox& out)
+      : node_(node), blob_(blob), out_(out), tuning_(node.tuning().peers) {}
+
+  /// Adds a peer in state `dialing`. @pre the node is not a peer
+  SwarmPeer& add(TimePoint now, const NodeId& node, bool outgoing);
+  /// @pre the peer is not counted
+  void erase(const NodeId& node) { peers_.erase(node); }
+  /// Adds the peer's chunks to the availability, unless it is banned or states another size.
+  void count(SwarmPeer& peer);
+  void uncount(SwarmPeer& peer);
+  /// Counts all peers anew for a blob that starts from nothing. A proof that was useless before may
+  /// be acceptable in the new round.
+  void recount();
+  /// Returns false if the peer was known to have the chunk. @pre the peer is counted and partial
+  bool add_chunk(SwarmPeer& peer, ChunkIndex chunk);
+  /// The peer denies having the chunk. @pre the peer is counted
+  void remove_chunk(SwarmPeer& peer, ChunkIndex chunk);
+  /// Sends this node's STATE to every ready peer.
+  void broadcast_state();
+
+  [[nodiscard]] const std::map<NodeId, SwarmPeer>& all() const { return peers_; }
+  [[nodiscard]] std::map<NodeId, SwarmPeer>& all() { return peers_; }
+  [[nodiscard]] SwarmPeer* find(const NodeId& node) { return find_in(peers_, node); }
+  [[nodiscard]] const SwarmPeer* find(const NodeId& node) const { return find_in(peers_, node); }
+  /// The peer, if the swarm speaks with it on this session; else nullptr.
+  [[nodiscard]] SwarmPeer* on_session(SessionId session, const NodeId& node);
+  [[nodiscard]] const Availability& availability() const { return availability_; }
+  /// The sessions on which the swarm is open.
+  [[nodiscard]] std::vector<SessionId> sessions() const;
+  [[nodiscard]] std::size_t outgoing_count() const;
+  [[nodiscard]] std::size_t ready_count() const;
+  /// Counted peers that do not have the complete blob.
+  [[nodiscard]] std::size_t partial_count() const;
+  [[nodiscard]] bool has_room_for_incoming() const {
+    return peers_.size() - outgoing_count() < limits::swarm_peers_in_max;
+  }
+  [[nodiscard]] bool any_has_chunks() const;
+  /// True with few complete peers and many partial ones: the few should send each chunk once.
+  [[nodiscard]] bool are_seeders_scarce() const;
+  /// True if the peer's measured rate is far below the median of all peers.
+  [[nodiscard]] bool is_slow(const SwarmPeer& peer) const;
+  void check_invariants() const;
+
+ private:
+  const LocalNode& node_;
+  const BlobState& blob_;
+  Outbox& out_;
+  const SwarmTuning::Peers& tuning_;
+
+  std::map<NodeId, SwarmPeer> peers_;
+  Availability availability_;
+};
+
+}  // namespace waggle::transfer

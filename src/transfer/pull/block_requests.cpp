@@ -1,0 +1,108 @@
+// BlockRequests: single blocks that are requested frame by frame into an arriving chunk.
+#include "transfer/pull/block_requests.hpp"
+
+#include "base/limits.hpp"
+#include "transfer/relay/stripe_layout.hpp"
+
+#include <algorithm>
+#include <set>
+
+namespace waggle::transfer {
+
+BlockRequests::BlockRequests(const BlobState& blob, PendingWork& work, PeerSet& peers,
+                             const TransferProgress& progress, RelayTable& relays,
+                             MidstateList& list, Outbox& out, const SwarmTuning::Seeding& tuning)
+    : blob_(blob),
+      work_(work),
+      peers_(peers),
+      progress_(progress),
+      relays_(relays),
+      list_(list),
+      out_(out),
+      tuning_(tuning) {}
+
+std::size_t BlockRequests::count(SessionId session) const {
+  return static_cast<std::size_t>(std::ranges::count(requests_, session, &Request::session));
+}
+
+bool BlockRequests::is_requested(ChunkIndex chunk, std::size_t block, TimePoint since) const {
+  return std::ranges::any_of(requests_, [&](const Request& request) {
+    return request.chunk == chunk && request.block == block && request.since >= since;
+  });
+}
+
+bool BlockRequests::request(TimePoint now, SwarmPeer& peer, ChunkIndex chunk, std::size_t block) {
+  const Session& session = *out_.sessions().find(peer.session);
+  if (session.asked_blocks + block_bytes / frame_bytes > limits::requests_per_peer_max)
+    return false;
+  if (!relays_.arriving().contains(chunk) && !relays_.begin_arriving(now, chunk)) return false;
+  if (peer.all && !list_.has_links()) list_.request(now, peer);
+  Request& added = requests_.emplace_back(Request{peer.session, chunk, block, now});
+  const auto begin = static_cast<std::uint32_t>(block) * block_bytes;
+  const std::uint32_t length = stripe_length(blob_.layout(), chunk, block);
+  for (std::uint32_t at = 0; at < length; at += frame_bytes) {
+    ++added.waiting;
+    out_.send_request(now, peer.session,
+                      {blob_.tag(), chunk, begin + at, std::min(frame_bytes, length - at), false});
+  }
+  return true;
+}
+
+bool BlockRequests::frame_received(TimePoint now, SessionId session, const BlockFrame& frame) {
+  const auto request = std::ranges::find_if(requests_, [&](const Request& open) {
+    return open.session == session && open.chunk == frame.chunk &&
+           open.block == frame.offset / block_bytes;
+  });
+  if (request == requests_.end()) return false;
+  const TimePoint since = request->since;
+  out_.free_request_slots(session, 1);
+  if (--request->waiting == 0) requests_.erase(request);
+  const Session* sender = out_.sessions().find(session);
+  if (SwarmPeer* peer = sender == nullptr ? nullptr : peers_.on_session(session, sender->peer)) {
+    peer->rate.add(frame.length, now - std::max(since, peer->last_chunk));
+    peer->last_chunk = now;
+    peer->timeouts = 0;
+    work_.wake_peer(sender->peer);
+  }
+  return true;
+}
+
+std::vector<NodeId> BlockRequests::expire(TimePoint now) {
+  const bool is_quiet = now - progress_.last_from_peer() >= tuning_.quiet_block_timeout;
+  const Duration timeout = is_quiet ? tuning_.quiet_block_timeout : tuning_.block_timeout;
+  std::set<SessionId> late;
+  forget_if([&](const Request& request) {
+    if (now - request.since < timeout) return false;
+    late.insert(request.session);
+    return true;
+  });
+  std::vector<NodeId> unresponsive;
+  for (const SessionId id : late) {
+    const Session* session = out_.sessions().find(id);
+    SwarmPeer* peer = session == nullptr ? nullptr : peers_.on_session(id, session->peer);
+    if (peer == nullptr) continue;
+    ++out_.stats().request_timeouts;
+    if (++peer->timeouts >= tuning_.timeouts_max) unresponsive.push_back(session->peer);
+  }
+  return unresponsive;
+}
+
+void BlockRequests::forget(SessionId session, std::optional<ChunkIndex> chunk) {
+  forget_if([&](const Request& request) {
+    return request.session == session && (!chunk || request.chunk == *chunk);
+  });
+}
+
+void BlockRequests::reset() {
+  forget_if([](const Request&) { return true; });
+}
+
+void BlockRequests::forget_if(const std::function<bool(const Request&)>& matches) {
+  std::erase_if(requests_, [&](const Request& request) {
+    if (!matches(request)) return false;
+    out_.free_request_slots(request.session, request.waiting);
+    return true;
+  });
+}
+
+}  // namespace waggle::transfer

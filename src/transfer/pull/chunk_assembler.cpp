@@ -1,0 +1,101 @@
+// ChunkAssembler: the chunk buffers that one swarm is filling, and the set of missing chunks that
+// have no source yet.
+#include "transfer/pull/chunk_assembler.hpp"
+
+#include "base/assert.hpp"
+
+namespace waggle::transfer {
+
+ChunkAssembler::ChunkAssembler(const BlobState& blob, const FetchTable& fetches, PendingWork& work,
+                               Outbox& out, std::uint64_t& buffered_bytes)
+    : blob_(blob), fetches_(fetches), work_(work), out_(out), buffered_bytes_(buffered_bytes) {}
+
+Download& ChunkAssembler::start(TimePoint now, SessionId source, const NodeId& node,
+                                ChunkIndex chunk, TimePoint deadline) {
+  const auto size = static_cast<std::uint32_t>(blob_.layout().chunk_size(chunk));
+  downloads_.start(source, node, chunk, size, now, deadline);
+  buffered_bytes_ += size;
+  return *downloads_.find(source, chunk);
+}
+
+Download ChunkAssembler::take(SessionId source, ChunkIndex chunk) {
+  Download download = *downloads_.find(source, chunk);
+  buffered_bytes_ -= download.size;
+  downloads_.erase(source, chunk);
+  return download;
+}
+
+void ChunkAssembler::make_late(SessionId source, ChunkIndex chunk) {
+  out_.free_request_slots(source, downloads_.make_late(source, chunk));
+  refresh(chunk);
+}
+
+void ChunkAssembler::drop(SessionId source, ChunkIndex chunk) {
+  const Download* download = downloads_.find(source, chunk);
+  if (download == nullptr) return;
+  buffered_bytes_ -= download->size;
+  out_.free_request_slots(source, downloads_.erase(source, chunk));
+  out_.emit(DropBuffer{blob_.id(), chunk, source});
+  refresh(chunk);
+}
+
+void ChunkAssembler::cancel(SessionId source, ChunkIndex chunk) {
+  const bool is_complete = downloads_.find(source, chunk)->state == Download::State::verifying;
+  if (!is_complete && out_.sessions().find(source) != nullptr)
+    out_.send(source, CancelMessage{blob_.tag(), chunk});
+  drop(source, chunk);
+}
+
+void ChunkAssembler::cancel_all_sources(ChunkIndex chunk) {
+  for (const SessionId source : downloads_.sources_of(chunk)) cancel(source, chunk);
+}
+
+void ChunkAssembler::drop_session(SessionId session) {
+  for (const ChunkIndex chunk : downloads_.chunks_of(session)) {
+    if (!downloads_.find(session, chunk)->submitted) drop(session, chunk);
+  }
+}
+
+void ChunkAssembler::drop_all() {
+  while (!downloads_.empty()) {
+    const auto [source, chunk] = downloads_.all().begin()->first;
+    drop(source, chunk);
+  }
+}
+
+void ChunkAssembler::refresh(ChunkIndex chunk) {
+  if (has_source(chunk)) {
+    mark_assigned(chunk);
+  } else if (unassigned_.set(to_value(chunk))) {
+    work_.wake_all_peers();
+  }
+}
+
+void ChunkAssembler::refresh(std::uint32_t first, std::uint32_t end) {
+  for (std::uint32_t i = first; i < end; ++i) refresh(ChunkIndex{i});
+}
+
+bool ChunkAssembler::is_lagging(TimePoint now, ChunkIndex chunk, Duration patience) const {
+  const auto sources = downloads_.sources_of(chunk);
+  if (sources.size() != 1 || sources.front() == relay_source) return false;
+  const Download& download = *find(sources.front(), chunk);
+  return now - download.started >= patience &&
+         2 * download.received.count() < download.received.size();
+}
+
+void ChunkAssembler::check_invariants() const {
+  downloads_.check_invariants();
+  for (std::uint32_t i = 0; i < blob_.have().size(); ++i) {
+    const ChunkIndex chunk{i};
+    WAGGLE_ASSERT(unassigned_.test(i) != has_source(chunk));
+    WAGGLE_ASSERT(downloads_.active_sources_of(chunk) <= 3);  // two peers, and the relay
+    if (blob_.has(chunk)) WAGGLE_ASSERT(downloads_.sources_of(chunk).empty());
+  }
+}
+
+bool ChunkAssembler::has_source(ChunkIndex chunk) const {
+  const std::uint32_t i = to_value(chunk);
+  return blob_.have().test(i) || downloads_.live_sources_of(chunk) > 0 || fetches_.covers(i);
+}
+
+}  // namespace waggle::transfer

@@ -1,0 +1,97 @@
+// The chunk buffers that one swarm is filling, and the set of missing chunks that have no source
+// yet.
+#pragma once
+
+#include "base/bitfield.hpp"
+#include "base/ids.hpp"
+#include "base/time.hpp"
+#include "transfer/map_helpers.hpp"
+#include "transfer/origin/fetch_table.hpp"
+#include "transfer/outbox.hpp"
+#include "transfer/pull/downloads.hpp"
+#include "transfer/swarm/blob_state.hpp"
+#include "transfer/swarm/pending_work.hpp"
+
+#include <cstdint>
+#include <optional>
+
+namespace waggle::transfer {
+
+/// Keeps three accounts in step with its downloads: the node's buffer budget, the sessions' request
+/// slots and the set of unassigned chunks.
+class ChunkAssembler {
+ public:
+  ChunkAssembler(const BlobState& blob, const FetchTable& fetches, PendingWork& work, Outbox& out,
+                 std::uint64_t& buffered_bytes);
+
+  /// Starts a download of the chunk from a session or from relay_source.
+  Download& start(TimePoint now, SessionId source, const NodeId& node, ChunkIndex chunk,
+                  TimePoint deadline);
+  /// Removes a download whose buffer the driver has taken, so no DropBuffer follows.
+  Download take(SessionId source, ChunkIndex chunk);
+  /// Gives up on an active download. Blocks that still arrive are accepted.
+  void make_late(SessionId source, ChunkIndex chunk);
+  /// Discards the download and its buffer, if there is one.
+  void drop(SessionId source, ChunkIndex chunk);
+  /// Like drop(), and sends CANCEL if blocks are outstanding. @pre the download exists
+  void cancel(SessionId source, ChunkIndex chunk);
+  void cancel_all_sources(ChunkIndex chunk);
+  /// Keeps the chunks that the driver is already hashing, because all their bytes are here.
+  void drop_session(SessionId session);
+  void drop_all();
+  /// See Downloads::next_request.
+  [[nodiscard]] std::optional<BlockRequest> next_request(SessionId session) {
+    return downloads_.next_request(session);
+  }
+  /// See Downloads::block.
+  Downloads::Block add_block(SessionId source, ChunkIndex chunk, std::uint32_t offset,
+                             std::uint32_t length) {
+    return downloads_.block(source, chunk, offset, length);
+  }
+  /// See Downloads::extend.
+  void extend_deadlines(SessionId session, TimePoint deadline) {
+    downloads_.extend(session, deadline);
+  }
+
+  /// Makes every chunk of the current layout unassigned.
+  void reset() { unassigned_ = Bitfield(blob_.layout().chunk_count(), true); }
+  void mark_assigned(ChunkIndex chunk) { unassigned_.reset(to_value(chunk)); }
+  /// Recomputes whether the chunk is unassigned, and wakes the peers if it has become so.
+  void refresh(ChunkIndex chunk);
+  /// The same for the chunks [first, end).
+  void refresh(std::uint32_t first, std::uint32_t end);
+
+  [[nodiscard]] const Downloads& downloads() const { return downloads_; }
+  [[nodiscard]] Download* find(SessionId source, ChunkIndex chunk) {
+    return downloads_.find(source, chunk);
+  }
+  [[nodiscard]] const Download* find(SessionId source, ChunkIndex chunk) const {
+    return find_in(downloads_.all(), Downloads::Key{source, chunk});
+  }
+  /// Chunks that are missing, requested from no peer and not part of an origin fetch.
+  [[nodiscard]] const Bitfield& unassigned() const { return unassigned_; }
+  [[nodiscard]] bool is_unassigned(ChunkIndex chunk) const {
+    return unassigned_.test(to_value(chunk));
+  }
+  /// Bytes of the chunk buffers of all swarms of this node.
+  [[nodiscard]] std::uint64_t node_buffered_bytes() const { return buffered_bytes_; }
+  /// True if one peer alone is asked for the chunk and has sent less than half of it in `patience`.
+  /// Flows share a full link unevenly.
+  [[nodiscard]] bool is_lagging(TimePoint now, ChunkIndex chunk, Duration patience) const;
+  void check_invariants() const;
+
+ private:
+  /// True if the chunk is here or on its way.
+  [[nodiscard]] bool has_source(ChunkIndex chunk) const;
+
+  const BlobState& blob_;
+  const FetchTable& fetches_;
+  PendingWork& work_;
+  Outbox& out_;
+  std::uint64_t& buffered_bytes_;
+
+  Downloads downloads_;
+  Bitfield unassigned_;
+};
+
+}  // namespace waggle::transfer

@@ -1,0 +1,137 @@
+// ChunkSelector: decides whether a peer is asked for one more whole chunk, and for which.
+#include "transfer/pull/chunk_selector.hpp"
+
+#include "base/bitfield.hpp"
+#include "base/limits.hpp"
+#include "transfer/pull/chunk_picker.hpp"
+#include "transfer/pull/downloads.hpp"
+
+#include <algorithm>
+#include <cstdint>
+
+namespace waggle::transfer {
+
+ChunkSelector::ChunkSelector(const LocalNode& node, const BlobState& blob, const ReaderSet& readers,
+                             const CandidateSet& candidates, const PeerSet& peers,
+                             const FetchTable& fetches, const ChunkAssembler& assembler,
+                             const RelayTable& relays, const RelayTimer& timer,
+                             const ChunkSources& sources, Prng& prng)
+    : node_(node),
+      blob_(blob),
+      readers_(readers),
+      candidates_(candidates),
+      peers_(peers),
+      fetches_(fetches),
+      assembler_(assembler),
+      relays_(relays),
+      timer_(timer),
+      sources_(sources),
+      prng_(prng),
+      tuning_(node.tuning().pulls) {}
+
+void ChunkSelector::begin(TimePoint now) {
+  if (!pulling_since_) pulling_since_ = now;
+}
+
+bool ChunkSelector::has_room(TimePoint now, const SwarmPeer& peer) const {
+  const std::uint64_t chunk_bytes = blob_.layout().chunk_bytes();
+  // A sole seeder is asked for one chunk at a time at first, until the other wanters are known.
+  const bool is_early = peer.all && peers_.availability().complete() == 1 &&
+                        now - *pulling_since_ < tuning_.slow_start;
+  const auto by_rate =
+      static_cast<std::size_t>(peer.rate.rate().value_or(0) * to_seconds(tuning_.pipeline_time)) /
+      chunk_bytes;
+  const std::size_t least = peer.all ? tuning_.seeder_pipeline_chunks : 1;
+  const std::size_t depth = is_early || peers_.is_slow(peer) ? 1 : std::max(least, by_rate);
+  const Downloads& downloads = assembler_.downloads();
+  return downloads.active_of(peer.session) < depth &&
+         downloads.bytes_of(peer.session) + chunk_bytes <= limits::reassembly_bytes_per_peer_max &&
+         assembler_.node_buffered_bytes() + chunk_bytes <= limits::download_buffer_bytes_max;
+}
+
+std::optional<ChunkIndex> ChunkSelector::pick(TimePoint now, const NodeId& node,
+                                              const SwarmPeer& peer) {
+  if (const auto most = pull_limit(now)) {
+    const auto awaited = pick_awaited(now, node, peer);
+    const std::size_t pulls = assembler_.downloads().all().size() - relays_.arriving().size();
+    if (awaited || pulls >= *most) return awaited;
+  }
+  const auto allowed = [&](ChunkIndex chunk) {
+    return sources_.may_request(now, node, peer, chunk);
+  };
+  const ChunkPicker& picker = readers_.picker();
+  std::optional<ChunkIndex> chunk;
+  const bool is_scarce = peer.all && peers_.are_seeders_scarce();
+  if (is_scarce)
+    chunk = picker.pick_scarce(assembler_.unassigned(), allowed, peers_.availability(),
+                               peers_.partial_count(), prng_);
+  // A scarce seeder is asked for what partial peers have too only if it would otherwise be idle.
+  if (!chunk && !(is_scarce && assembler_.downloads().active_of(peer.session) > 0)) {
+    chunk = picker.pick(assembler_.unassigned(), allowed, peers_.availability(), prng_);
+  }
+  return chunk ? chunk : pick_endgame(now, node, peer);
+}
+
+std::optional<ChunkIndex> ChunkSelector::pick_pull_only(TimePoint now, const NodeId& node,
+                                                        const SwarmPeer& peer) const {
+  for (const auto& [chunk, failures] : relays_.failures()) {
+    if (relays_.is_pull_only(chunk) && !peers_.availability().is_spreading(chunk) &&
+        assembler_.is_unassigned(chunk) && sources_.may_request(now, node, peer, chunk))
+      return chunk;
+  }
+  return std::nullopt;
+}
+
+std::optional<std::size_t> ChunkSelector::pull_limit(TimePoint now) const {
+  const std::size_t window = timer_.pull_window();
+  if (timer_.last_stripe()) {
+    const bool is_link_shared = timer_.are_stripes_flowing(now) || !relays_.departing().empty();
+    return is_link_shared ? window : std::max(window, node_.tuning().catch_up.fills_link);
+  }
+  const bool are_stripes_near = blob_.may_relay() && candidates_.row().size() > 0 &&
+                                peers_.availability().complete() == 0 &&
+                                now - *pulling_since_ < tuning_.stripes_expected_within;
+  if (!are_stripes_near) return std::nullopt;
+  return std::max(window, tuning_.pulls_before_stripes);
+}
+
+std::optional<ChunkIndex> ChunkSelector::pick_awaited(TimePoint now, const NodeId& node,
+                                                      const SwarmPeer& peer) const {
+  for (const auto& [id, reader] : readers_.all()) {
+    const auto chunk = readers_.next_chunk(reader);
+    if (!chunk) continue;
+    const bool needs_source = assembler_.is_unassigned(*chunk)
+                                  ? readers_.is_due(now, reader)
+                                  : assembler_.is_lagging(now, *chunk, tuning_.lagging_after);
+    if (needs_source && sources_.may_request(now, node, peer, *chunk)) return chunk;
+  }
+  return std::nullopt;
+}
+
+std::optional<ChunkIndex> ChunkSelector::pick_endgame(TimePoint now, const NodeId& node,
+                                                      const SwarmPeer& peer) const {
+  const Bitfield& have = blob_.have();
+  if (have.size() - have.count() > tuning_.endgame_chunks_max || !assembler_.unassigned().none())
+    return std::nullopt;
+  const Downloads& downloads = assembler_.downloads();
+  const Duration wait =
+      std::max(tuning_.endgame_wait_min, 2 * peer.rate.expected(blob_.layout().chunk_bytes()));
+  for (auto i = have.find(false); i; i = have.find(false, *i + 1)) {
+    const ChunkIndex chunk{static_cast<std::uint32_t>(*i)};
+    if (!sources_.may_request(now, node, peer, chunk)) continue;
+    if (relays_.arriving().contains(chunk)) continue;  // its gaps are repaired block by block
+    if (downloads.live_sources_of(chunk) + (fetches_.covers(to_value(chunk)) ? 1 : 0) > 1) continue;
+    TimePoint since = now;
+    for (const SessionId source : downloads.sources_of(chunk)) {
+      const Download& download = *assembler_.find(source, chunk);
+      if (download.state == Download::State::active) since = std::min(since, download.started);
+    }
+    for (const auto& [id, fetch] : fetches_.all()) {
+      if (*i >= fetch.next && *i < fetch.end) since = std::min(since, fetch.last_progress);
+    }
+    if (now - since >= wait) return chunk;
+  }
+  return std::nullopt;
+}
+
+}  // namespace waggle::transfer

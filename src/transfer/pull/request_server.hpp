@@ -1,0 +1,48 @@
+// Serves blocks and midstate lists from a swarm's blob, complete or not, to its peers.
+#pragma once
+
+#include "base/ids.hpp"
+#include "base/time.hpp"
+#include "transfer/origin/fetch_table.hpp"
+#include "transfer/outbox.hpp"
+#include "transfer/peers/candidate_set.hpp"
+#include "transfer/peers/peer_set.hpp"
+#include "transfer/swarm/blob_state.hpp"
+#include "transfer/swarm/local_node.hpp"
+#include "transfer/swarm/swarm_tuning.hpp"
+#include "transfer/verify/blob_prover.hpp"
+#include "transfer/verify/chunk_verifier.hpp"
+#include "transfer/verify/midstate_list.hpp"
+#include "transfer/verify/peer_bans.hpp"
+
+namespace waggle::transfer {
+
+class RequestServer {
+ public:
+  RequestServer(const LocalNode& node, const BlobState& blob, const CandidateSet& candidates,
+                PeerSet& peers, const FetchTable& fetches, const MidstateList& list,
+                const BlobProver& prover, ChunkVerifier& verifier, const PeerBans& bans,
+                Outbox& out);
+
+  void on_request(TimePoint now, SessionId session, const NodeId& node,
+                  const RequestMessage& message);
+  /// Without a list the peer is rejected, and gets the list as soon as this node adopts one.
+  void on_get_midstates(SessionId session, const NodeId& node);
+
+ private:
+  [[nodiscard]] bool is_busy_fetching(TimePoint now, ChunkIndex chunk, const NodeId& asker) const;
+
+  const LocalNode& node_;
+  const BlobState& blob_;
+  const CandidateSet& candidates_;
+  PeerSet& peers_;
+  const FetchTable& fetches_;
+  const MidstateList& list_;
+  const BlobProver& prover_;
+  ChunkVerifier& verifier_;
+  const PeerBans& bans_;
+  Outbox& out_;
+  const SwarmTuning::Serving& tuning_;
+};
+
+}  // namespace waggle::transfer

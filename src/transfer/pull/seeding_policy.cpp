@@ -1,0 +1,50 @@
+// SeedingPolicy: decides whether a blob is striped from scarce seeders, and whether this node is
+// one of those that ask them.
+#include "transfer/pull/seeding_policy.hpp"
+
+#include "base/limits.hpp"
+
+#include <algorithm>
+
+namespace waggle::transfer {
+
+SeedingPolicy::SeedingPolicy(const LocalNode& node, const BlobState& blob, const ReaderSet& readers,
+                             CandidateSet& candidates, const PeerSet& peers,
+                             const ChunkVerifier& verifier, const RelayTimer& timer)
+    : node_(node),
+      blob_(blob),
+      readers_(readers),
+      candidates_(candidates),
+      peers_(peers),
+      verifier_(verifier),
+      timer_(timer),
+      tuning_(node.tuning().seeding) {}
+
+bool SeedingPolicy::is_striped() {
+  if (!blob_.may_relay() || verifier_.is_cold_pull()) return false;
+  candidates_.refresh_row();
+  return candidates_.wanters_outnumber_holders(peers_.availability().complete());
+}
+
+std::size_t SeedingPolicy::taker_count() const {
+  const std::size_t all = candidates_.row().size() + 1;
+  return node_.is_cluster_large() ? std::min(all, limits::share_takers_max) : all;
+}
+
+bool SeedingPolicy::spares_holders(TimePoint now) {
+  if (!node_.is_cluster_large() || !candidates_.has_holders() || !blob_.may_relay()) return false;
+  if (blob_.layout().chunk_count() == 1 || readers_.has_lazy()) return false;
+  const bool is_early = now - blob_.began() < tuning_.takers_known_after;
+  if (!candidates_.has_news()) return is_early;
+  if (!is_striped()) return false;
+  return is_early || (candidates_.row().rank() >= taker_count() && !is_quiet(now));
+}
+
+bool SeedingPolicy::is_quiet(TimePoint now) {
+  if (!watching_since_) watching_since_ = now;
+  const auto& last_stripe = timer_.last_stripe();
+  return last_stripe ? now - std::max(*last_stripe, *watching_since_) >= tuning_.silence_max
+                     : now - *watching_since_ >= tuning_.first_silence_max;
+}
+
+}  // namespace waggle::transfer

@@ -1,0 +1,56 @@
+// Decides whether a blob is striped from scarce seeders, and whether this node is one of those that
+// ask them.
+#pragma once
+
+#include "base/time.hpp"
+#include "transfer/peers/candidate_set.hpp"
+#include "transfer/peers/peer_set.hpp"
+#include "transfer/relay/relay_timer.hpp"
+#include "transfer/swarm/blob_state.hpp"
+#include "transfer/swarm/local_node.hpp"
+#include "transfer/swarm/reader_set.hpp"
+#include "transfer/swarm/swarm_tuning.hpp"
+#include "transfer/verify/chunk_verifier.hpp"
+
+#include <cstddef>
+#include <optional>
+
+namespace waggle::transfer {
+
+/// With few holders and many wanters, the blocks rotate among the wanters. Each pulls its share
+/// from a seeder and relays it to the others, so the seeders send the blob about once, in order.
+class SeedingPolicy {
+ public:
+  SeedingPolicy(const LocalNode& node, const BlobState& blob, const ReaderSet& readers,
+                CandidateSet& candidates, const PeerSet& peers, const ChunkVerifier& verifier,
+                const RelayTimer& timer);
+
+  /// True if the blob is to be striped. Refreshes the relay order.
+  [[nodiscard]] bool is_striped();
+  /// How many nodes take shares. Hundreds of nodes do not all know each other, and a holder has no
+  /// sessions for them all, so in a large cluster only the first few by id do.
+  [[nodiscard]] std::size_t taker_count() const;
+  [[nodiscard]] bool takes_share() {
+    return is_striped() && candidates_.row().rank() < taker_count();
+  }
+  /// True if this node should not ask holders: it gets the takers' stripes, and turns to a holder
+  /// only when none come. Who the takers are shows a moment after all nodes have begun.
+  [[nodiscard]] bool spares_holders(TimePoint now);
+  /// True if no stripes come. The shares may belong to nodes that have finished, so nobody takes
+  /// them.
+  [[nodiscard]] bool is_quiet(TimePoint now);
+
+ private:
+  const LocalNode& node_;
+  const BlobState& blob_;
+  const ReaderSet& readers_;
+  CandidateSet& candidates_;
+  const PeerSet& peers_;
+  const ChunkVerifier& verifier_;
+  const RelayTimer& timer_;
+  const SwarmTuning::Seeding& tuning_;
+
+  std::optional<TimePoint> watching_since_;  ///< the first call of is_quiet()
+};
+
+}  // namespace waggle::transfer

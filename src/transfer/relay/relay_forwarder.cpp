@@ -1,0 +1,259 @@
+// RelayForwarder: sends stripes and attestations on to their next hops, from the buffer while a
+// chunk comes and from the store afterwards.
+#include "transfer/relay/relay_forwarder.hpp"
+
+#include "base/blob_layout.hpp"
+#include "transfer/map_helpers.hpp"
+#include "transfer/relay/stripe_layout.hpp"
+
+#include <algorithm>
+#include <cstdint>
+#include <iterator>
+#include <utility>
+
+namespace waggle::transfer {
+namespace {
+
+// Marks all stripes as complete. Bytes that left earlier may differ from the verified ones.
+void mark_complete(const BlobLayout& layout, ChunkIndex chunk, RelayedChunk& relayed,
+                   bool sent_verified_bytes) {
+  for (std::size_t i = 0; i < relayed.stripes.size(); ++i) {
+    RelayStripe& stripe = relayed.stripes[i];
+    stripe.is_mixed = stripe.is_mixed || (!sent_verified_bytes && stripe.received > 0);
+    stripe.received = stripe_length(layout, chunk, i);
+  }
+}
+
+}  // namespace
+
+RelayForwarder::RelayForwarder(const BlobState& blob, CandidateSet& candidates,
+                               const PeerSet& peers, RelayTable& relays, ChunkVerifier& verifier,
+                               MulticastChannel& multicast, RelayTopology& topology,
+                               HeadAttestation& head, VouchQueue& vouches, Outbox& out,
+                               const SwarmTuning::Relay& tuning)
+    : blob_(blob),
+      candidates_(candidates),
+      peers_(peers),
+      relays_(relays),
+      verifier_(verifier),
+      multicast_(multicast),
+      topology_(topology),
+      head_(head),
+      vouches_(vouches),
+      out_(out),
+      tuning_(tuning) {}
+
+void RelayForwarder::forward(TimePoint now, ChunkIndex chunk, std::size_t index,
+                             RelayedChunk& relayed) {
+  RelayStripe& stripe = relayed.stripes[index];
+  const std::uint32_t begin = static_cast<std::uint32_t>(index) * block_bytes;
+  const bool is_complete = stripe.received == stripe_length(blob_.layout(), chunk, index);
+  const auto source =
+      relayed.source == stored_source ? std::nullopt : std::optional(relayed.source);
+  for (RelayBranch& branch : stripe.branches) {
+    if (!branch.to) {
+      if (!branch.rest.empty() && topology_.awaits_session(now, branch.rest.front())) continue;
+      branch.to = topology_.next_session(now, branch);
+      if (!branch.to) continue;
+      branch.sent = 0;
+      branch.is_vouched = false;
+      out_.send(*branch.to, RelayMessage{blob_.tag(), chunk, begin, *blob_.size(), relayed.serial,
+                                         branch.rest, relayed.attempt});
+      vouches_.flush(*branch.to);
+    }
+    if (out_.sessions().find(*branch.to) == nullptr) continue;  // rerouted later
+    while (branch.sent < stripe.received) {
+      const std::uint32_t length = std::min(frame_bytes, stripe.received - branch.sent);
+      if (length < frame_bytes && !is_complete) break;
+      send_frame(now, {.session = *branch.to,
+                       .tag = blob_.tag(),
+                       .digest = blob_.key().digest,
+                       .swarm = blob_.id(),
+                       .chunk = chunk,
+                       .offset = begin + branch.sent,
+                       .length = length,
+                       .relayed = true,
+                       .source = source});
+      branch.sent += length;
+    }
+  }
+}
+
+void RelayForwarder::forward_from_store(TimePoint now, const RelayMessage& message) {
+  const std::size_t index = message.offset / block_bytes;
+  const std::uint32_t length = stripe_length(blob_.layout(), message.chunk, index);
+  for (RelayBranch& branch : topology_.split(now, message.next)) {
+    const auto to = topology_.next_hop(now, branch.rest);
+    if (!to) continue;
+    const std::uint32_t serial = relays_.new_serial();
+    out_.send(*to, RelayMessage{blob_.tag(), message.chunk, message.offset, *blob_.size(), serial,
+                                branch.rest, message.attempt});
+    for (std::uint32_t sent = 0; sent < length; sent += frame_bytes) {
+      send_frame(now, {.session = *to,
+                       .tag = blob_.tag(),
+                       .digest = blob_.key().digest,
+                       .swarm = blob_.partial_file(),
+                       .chunk = message.chunk,
+                       .offset = message.offset + sent,
+                       .length = std::min(frame_bytes, length - sent),
+                       .relayed = true});
+    }
+    if (const OwnCrec* own = verifier_.crec(message.chunk)) {
+      out_.send(*to, RelayVouchMessage{blob_.tag(), message.chunk, serial,
+                                       std::uint64_t{1} << index, own->mark()});
+    }
+  }
+}
+
+void RelayForwarder::forward_head(TimePoint now) {
+  constexpr ChunkIndex first{0};
+  if (!head_.is_current()) return;
+  if (head_.is_own()) {
+    if (candidates_.refresh_row().size() == 0) return;
+    RelayedChunk* departing = find_in(relays_.departing(), first);
+    for (std::size_t i = 0; departing != nullptr && i < departing->stripes.size(); ++i) {
+      if (departing->stripes[i].received == 0) break;
+      topology_.cover_wanters(now, first, i, *departing);
+      forward(now, first, i, *departing);
+    }
+  }
+  head_.send(now);
+}
+
+void RelayForwarder::finish_own(TimePoint now, ChunkIndex chunk, RelayedChunk relayed,
+                                bool sent_verified_bytes) {
+  if (!first_departed_) first_departed_ = now;
+  relayed.is_own = true;
+  mark_complete(blob_.layout(), chunk, relayed, sent_verified_bytes);
+  forward_crec(now, chunk, relayed);
+  const bool is_kept = has_room_to_keep(relayed);
+  if (relayed.has_left() || !is_kept) vouches_.add(chunk, relayed);
+  if (is_kept) keep(now, chunk, std::move(relayed));
+}
+
+void RelayForwarder::finish_relayed(TimePoint now, ChunkIndex chunk, RelayedChunk relayed,
+                                    bool sent_verified_bytes) {
+  mark_complete(blob_.layout(), chunk, relayed, sent_verified_bytes);
+  if (relayed.waits() && has_room_to_keep(relayed)) keep(now, chunk, std::move(relayed));
+}
+
+void RelayForwarder::retry_stored(TimePoint now) {
+  RelayedChunks& stored = relays_.stored();
+  if (stored.empty() || blob_.is_ended()) return;
+  const RelayRow& row = candidates_.refresh_row();
+  // After the first moments a joiner's link has room only for fresh chunks.
+  const bool is_young = first_departed_ && now - *first_departed_ < tuning_.joiners_served_for;
+  for (auto it = stored.begin(); it != stored.end();) {
+    auto& [chunk, relayed] = *it;
+    if (relayed.waits_for_group() && !multicast_.is_usable(now)) relayed.leave_group(now);
+    for (std::size_t i = 0; i < relayed.stripes.size() && row.size() > 0; ++i) {
+      const RelayStripe& stripe = relayed.stripes[i];
+      const bool is_past = !is_young && !stripe.told.empty() && !stripe.cast_at;
+      if (relayed.is_own && !is_past) topology_.cover_wanters(now, chunk, i, relayed);
+      forward(now, chunk, i, relayed);
+    }
+    forward_crec(now, chunk, relayed);
+    const bool is_over = now - relayed.touched >= tuning_.stored_for && !relayed.waits_for_group();
+    if (is_over) vouches_.add(chunk, relayed);
+    if (is_over && chunk == ChunkIndex{0}) head_.drop_branches();
+    it = is_over ? stored.erase(it) : std::next(it);
+  }
+}
+
+void RelayForwarder::resume(TimePoint now) {
+  for (const auto& [chunk, relayed] : relays_.forwardable(false)) {
+    for (std::size_t i = 0; i < relayed->stripes.size(); ++i) {
+      const RelayStripe& stripe = relayed->stripes[i];
+      if (stripe.waits() && stripe.received > 0) forward(now, chunk, i, *relayed);
+    }
+  }
+  forward_head(now);
+  retry_stored(now);
+}
+
+void RelayForwarder::cover_late_joiners(TimePoint now) {
+  if (relays_.departing().empty() && relays_.arriving().empty()) return;
+  if (candidates_.refresh_row().size() == 0) return;
+  for (RelayedChunks* each : {&relays_.departing(), &relays_.arriving()}) {
+    for (auto& [chunk, relayed] : *each) {
+      for (std::size_t i = 0; i < relayed.stripes.size(); ++i) {
+        const RelayStripe& stripe = relayed.stripes[i];
+        const bool starts_here = stripe.received > 0 && !stripe.sender && !stripe.repaired_by;
+        if (starts_here) topology_.cover_wanters(now, chunk, i, relayed);
+      }
+    }
+  }
+}
+
+// A hop whose session ended stays in line. Two nodes that dialled each other at once keep only one
+// session; what was sent on the other may be lost, and its end may be reported before the survivor
+// is open.
+void RelayForwarder::reroute(TimePoint now, SessionId session, std::optional<HopName> closed_hop) {
+  for (const auto& [chunk, relayed] : relays_.forwardable(true)) {
+    // A node that is done closes its sessions, and needs none of its chunks again.
+    const auto has_chunk = [&, chunk = chunk](HopName hop) {
+      const NodeId* node = candidates_.named(hop);
+      const SwarmPeer* peer = node == nullptr ? nullptr : peers_.find(*node);
+      return peer != nullptr && peer->has(chunk);
+    };
+    for (std::size_t i = 0; i < relayed->stripes.size(); ++i) {
+      RelayStripe& stripe = relayed->stripes[i];
+      if (!stripe.cut(session, closed_hop)) continue;
+      for (RelayBranch& branch : stripe.branches) std::erase_if(branch.rest, has_chunk);
+      forward(now, chunk, i, *relayed);
+    }
+    if (closed_hop && relayed->proof.cut(session, closed_hop)) forward_crec(now, chunk, *relayed);
+  }
+  if (!closed_hop) return;  // a stalled session may still deliver what was requested on it
+  if (head_.cut(session, *closed_hop)) forward_head(now);
+  relays_.end_repairs(session);
+}
+
+void RelayForwarder::bypass_slow_hop(TimePoint now, const NodeId& node) {
+  const auto session = out_.sessions().newest(node);
+  if (!session) return;
+  for (const auto& [chunk, relayed] : relays_.forwardable(true)) {
+    for (std::size_t i = 0; i < relayed->stripes.size(); ++i) {
+      if (relayed->stripes[i].relieve(*session)) forward(now, chunk, i, *relayed);
+    }
+  }
+}
+
+void RelayForwarder::reset() {
+  first_departed_.reset();
+  head_.reset();
+}
+
+void RelayForwarder::send_frame(TimePoint now, SendBlock block) {
+  if (block.session == group_session) return multicast_.send(now, std::move(block));
+  out_.send_relayed(now, std::move(block));
+}
+
+void RelayForwarder::forward_crec(TimePoint now, ChunkIndex chunk, RelayedChunk& relayed) {
+  const OwnCrec* own = verifier_.crec(chunk);
+  if (candidates_.row().size() == 0 || own == nullptr) return;
+  if (relayed.is_own) topology_.cover_wanters(now, relayed.proof, to_value(chunk));
+  if (!relayed.proof.waits() || chunk_hash(relayed.blocks) != own->crec.hash) return;
+  for (RelayBranch& branch : relayed.proof.branches) {
+    if (branch.to) continue;
+    branch.to = topology_.next_session(now, branch);
+    if (branch.to) verifier_.send_crec(*branch.to, chunk, branch.rest, relayed.blocks);
+  }
+}
+
+// On fast links a chunk is complete before a hop is dialled. If it were dropped, every node after
+// that hop would pull it.
+bool RelayForwarder::has_room_to_keep(const RelayedChunk& relayed) const {
+  const std::size_t kept = relays_.stored().size();
+  if (relayed.waits() && kept < tuning_.stored_chunks_max) return true;
+  return (kept + 1) * blob_.layout().chunk_bytes() <= tuning_.stored_bytes_max;
+}
+
+void RelayForwarder::keep(TimePoint now, ChunkIndex chunk, RelayedChunk relayed) {
+  relayed.source = stored_source;
+  relayed.touched = now;
+  relays_.stored().emplace(chunk, std::move(relayed));
+  retry_stored(now);
+}
+
+}  // namespace waggle::transfer

@@ -1,0 +1,166 @@
+// RelayTable: the chunks of one swarm that travel as relayed stripes, with their forwarding state.
+#include "transfer/relay/relay_table.hpp"
+
+#include "base/assert.hpp"
+#include "base/limits.hpp"
+#include "transfer/map_helpers.hpp"
+#include "transfer/pull/downloads.hpp"
+#include "transfer/relay/stripe_layout.hpp"
+
+#include <algorithm>
+
+namespace waggle::transfer {
+
+RelayTable::RelayTable(const LocalNode& node, const BlobState& blob, ChunkAssembler& assembler,
+                       Outbox& out, Prng& prng)
+    : blob_(blob), assembler_(assembler), out_(out), prng_(prng), tuning_(node.tuning().relay) {}
+
+const Crec* RelayTable::pending_crec(ChunkIndex chunk) const {
+  if (const EarlyCrec* early = find_in(early_crecs_, chunk)) return &early->crec;
+  const Download* pending = download(chunk);
+  return pending != nullptr && pending->crec ? &*pending->crec : nullptr;
+}
+
+bool RelayTable::is_flowing(TimePoint now, ChunkIndex chunk, Duration gap) const {
+  const RelayedChunk* relayed = find_in(arriving_, chunk);
+  return relayed != nullptr && now - relayed->touched < gap;
+}
+
+bool RelayTable::is_fed_by(SessionId session) const {
+  return std::ranges::any_of(arriving_, [&](const auto& entry) {
+    return std::ranges::any_of(entry.second.stripes, [&](const RelayStripe& stripe) {
+      return stripe.feeder(session) != nullptr;
+    });
+  });
+}
+
+bool RelayTable::is_backlogged() const {
+  if (arriving_.size() <= tuning_.arriving_usual) return false;
+  const std::uint64_t excess =
+      (arriving_.size() - tuning_.arriving_usual) * blob_.layout().chunk_bytes();
+  return out_.sessions().relay_time(excess) > tuning_.backlog_max;
+}
+
+bool RelayTable::is_pull_only(ChunkIndex chunk) const {
+  const unsigned* failures = find_in(failures_, chunk);
+  return failures != nullptr && *failures >= tuning_.failures_max;
+}
+
+RelayedChunk* RelayTable::target_of(SessionId session, const BlockFrame& frame) {
+  RelayedChunk* relayed = find_in(arriving_, frame.chunk);
+  const std::size_t index = frame.offset / block_bytes;
+  if (relayed == nullptr || index >= relayed->stripes.size()) return nullptr;
+  const std::uint32_t end = frame.offset % block_bytes + frame.length;
+  const bool fits = frame.length > 0 && frame.length <= block_bytes &&
+                    end <= stripe_length(blob_.layout(), frame.chunk, index);
+  const bool is_fed =
+      session == group_session || relayed->stripes[index].feeder(session) != nullptr;
+  return fits && is_fed ? relayed : nullptr;
+}
+
+std::vector<std::pair<ChunkIndex, RelayedChunk*>> RelayTable::forwardable(bool with_stored) {
+  std::vector<std::pair<ChunkIndex, RelayedChunk*>> chunks;
+  for (RelayedChunks* each : {&arriving_, &departing_}) {
+    for (auto& [chunk, relayed] : *each) {
+      const Download* buffer = assembler_.find(relayed.source, chunk);
+      if (buffer == nullptr || !buffer->submitted) chunks.emplace_back(chunk, &relayed);
+    }
+  }
+  if (!with_stored) return chunks;
+  for (auto& [chunk, relayed] : stored_) chunks.emplace_back(chunk, &relayed);
+  return chunks;
+}
+
+RelayedChunk RelayTable::new_entry(ChunkIndex chunk) {
+  RelayedChunk relayed;
+  relayed.serial = new_serial();
+  relayed.stripes.resize(stripe_count(blob_.layout(), chunk));
+  return relayed;
+}
+
+bool RelayTable::begin_arriving(TimePoint now, ChunkIndex chunk) {
+  if (is_pull_only(chunk)) return false;
+  // Half of the buffers are reserved for what this node requests itself.
+  const std::uint64_t needed = assembler_.node_buffered_bytes() + blob_.layout().chunk_size(chunk);
+  if (needed > limits::download_buffer_bytes_max / 2) return false;
+  RelayedChunk& relayed = arriving_.emplace(chunk, new_entry(chunk)).first->second;
+  relayed.source = relay_source;
+  Download& started = start_download(now, chunk);
+  if (auto early = early_crecs_.extract(chunk)) {
+    relayed.proof.branches = std::move(early.mapped().unsent);
+    relayed.blocks = std::move(early.mapped().blocks);
+    started.crec = early.mapped().crec;
+  }
+  return true;
+}
+
+Download& RelayTable::start_download(TimePoint now, ChunkIndex chunk) {
+  RelayedChunk& relayed = arriving_.at(chunk);
+  relayed.touched = now;
+  Download& started = assembler_.start(now, relay_source, NodeId{}, chunk, TimePoint::max());
+  started.next_block = static_cast<std::uint32_t>(relayed.stripes.size());
+  assembler_.mark_assigned(chunk);
+  return started;
+}
+
+bool RelayTable::complete_stripe(TimePoint now, ChunkIndex chunk, std::size_t index) {
+  RelayedChunk& relayed = arriving_.at(chunk);
+  relayed.stripes[index].is_overdue = false;
+  const auto offset = static_cast<std::uint32_t>(index) * block_bytes;
+  const std::uint32_t length = stripe_length(blob_.layout(), chunk, index);
+  if (assembler_.add_block(relay_source, chunk, offset, length) != Downloads::Block::complete)
+    return false;
+  end_repair(relayed);
+  relayed.touched = now;
+  return true;
+}
+
+void RelayTable::drop_earlier_attempt(ChunkIndex chunk, std::uint32_t attempt) {
+  RelayedChunk* earlier = find_in(arriving_, chunk);
+  if (earlier == nullptr || earlier->attempt >= attempt || download(chunk)->submitted) return;
+  end_repair(*earlier);
+  arriving_.erase(chunk);
+  assembler_.drop(relay_source, chunk);
+}
+
+void RelayTable::keep_early_crec(ChunkIndex chunk, EarlyCrec early) {
+  if (early_crecs_.size() < limits::relay_early_crecs_max)
+    early_crecs_.try_emplace(chunk, std::move(early));
+}
+
+void RelayTable::count_failure(ChunkIndex chunk, bool are_blocks_known) {
+  unsigned& failures = failures_[chunk];
+  failures = are_blocks_known ? failures + 1 : tuning_.failures_max;
+}
+
+void RelayTable::end_repair(RelayedChunk& relayed) {
+  if (!relayed.repair) return;
+  out_.free_request_slots(relayed.repair->session, relayed.repair->waiting);
+  relayed.repair.reset();
+}
+
+void RelayTable::end_repairs(SessionId session) {
+  for (auto& [chunk, relayed] : arriving_) {
+    if (relayed.repair && relayed.repair->session == session) end_repair(relayed);
+  }
+}
+
+void RelayTable::clear_arriving() {
+  for (auto& [chunk, relayed] : arriving_) end_repair(relayed);
+  arriving_.clear();
+}
+
+void RelayTable::reset() {
+  clear_arriving();
+  departing_.clear();
+  stored_.clear();
+  early_crecs_.clear();
+  failures_.clear();
+}
+
+void RelayTable::check_invariants() const {
+  for (const auto& [chunk, relayed] : arriving_) WAGGLE_ASSERT(download(chunk) != nullptr);
+  WAGGLE_ASSERT(early_crecs_.size() <= limits::relay_early_crecs_max);
+}
+
+}  // namespace waggle::transfer

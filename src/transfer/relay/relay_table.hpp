@@ -1,0 +1,110 @@
+// The chunks of one swarm that travel as relayed stripes, with their forwarding state.
+#pragma once
+
+#include "base/ids.hpp"
+#include "base/prng.hpp"
+#include "base/time.hpp"
+#include "transfer/outbox.hpp"
+#include "transfer/pull/chunk_assembler.hpp"
+#include "transfer/relay/relay.hpp"
+#include "transfer/swarm/blob_state.hpp"
+#include "transfer/swarm/local_node.hpp"
+#include "transfer/swarm/swarm_tuning.hpp"
+#include "transfer/verify/proof.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <utility>
+#include <vector>
+
+namespace waggle::transfer {
+
+using RelayedChunks = std::map<ChunkIndex, RelayedChunk>;
+
+/// A relayed attestation of a chunk whose first stripe has not come yet.
+struct EarlyCrec {
+  Crec crec;
+  std::vector<ChunkHash> blocks;    ///< the block hashes that it attests
+  std::vector<RelayBranch> unsent;  ///< branches on which no hop could be reached
+};
+
+/// A chunk is `arriving` while its stripes come from peers, `departing` while this node fetches it
+/// from the origin, and `stored` once it is verified but not yet sent to everybody.
+class RelayTable {
+ public:
+  RelayTable(const LocalNode& node, const BlobState& blob, ChunkAssembler& assembler, Outbox& out,
+             Prng& prng);
+
+  /// Each has a download from relay_source.
+  [[nodiscard]] const RelayedChunks& arriving() const { return arriving_; }
+  [[nodiscard]] RelayedChunks& arriving() { return arriving_; }
+  [[nodiscard]] const RelayedChunks& departing() const { return departing_; }
+  [[nodiscard]] RelayedChunks& departing() { return departing_; }
+  [[nodiscard]] const RelayedChunks& stored() const { return stored_; }
+  [[nodiscard]] RelayedChunks& stored() { return stored_; }
+  /// The download of an arriving chunk, or nullptr.
+  [[nodiscard]] const Download* download(ChunkIndex chunk) const {
+    return std::as_const(assembler_).find(relay_source, chunk);
+  }
+  Download* download(ChunkIndex chunk) { return assembler_.find(relay_source, chunk); }
+  /// The attestation of a chunk that is on its way, or nullptr.
+  [[nodiscard]] const Crec* pending_crec(ChunkIndex chunk) const;
+  /// True if the chunk is arriving and its last frame is younger than `gap`.
+  [[nodiscard]] bool is_flowing(TimePoint now, ChunkIndex chunk, Duration gap) const;
+  /// True if the session has announced a stripe of an arriving chunk.
+  [[nodiscard]] bool is_fed_by(SessionId session) const;
+  /// True if many chunks stay half finished: the wanters receive more than they can forward. Other
+  /// nodes get this node's chunks as late as it gets theirs, so no message is needed to find out.
+  [[nodiscard]] bool is_backlogged() const;
+  /// How often each chunk failed verification after it came in stripes.
+  [[nodiscard]] const std::map<ChunkIndex, unsigned>& failures() const { return failures_; }
+  /// True if the chunk failed too often: it is only accepted whole and by request.
+  [[nodiscard]] bool is_pull_only(ChunkIndex chunk) const;
+  /// The arriving chunk that the frame fits, if the session may send that stripe; else nullptr.
+  [[nodiscard]] RelayedChunk* target_of(SessionId session, const BlockFrame& frame);
+  /// The chunks whose bytes can be forwarded from their buffers, and optionally the stored ones. A
+  /// chunk that is being verified is left out: it leaves from the store afterwards.
+  [[nodiscard]] std::vector<std::pair<ChunkIndex, RelayedChunk*>> forwardable(bool with_stored);
+
+  /// A random serial that is never no_bytes.
+  [[nodiscard]] std::uint32_t new_serial() { return static_cast<std::uint32_t>(prng_.next()) | 1U; }
+  /// An entry without bytes or branches; not yet in the table.
+  [[nodiscard]] RelayedChunk new_entry(ChunkIndex chunk);
+  /// Returns false if the chunk is pull-only or there is no buffer for it. @pre it is not arriving
+  bool begin_arriving(TimePoint now, ChunkIndex chunk);
+  /// Starts the download of an arriving chunk. Its blocks count as requested.
+  Download& start_download(TimePoint now, ChunkIndex chunk);
+  /// A stripe of an arriving chunk is complete. Returns true if it was the last one.
+  bool complete_stripe(TimePoint now, ChunkIndex chunk, std::size_t index);
+  /// Drops what an earlier claimant sent of the chunk. The node that took the extent over fetches
+  /// it anew; the old bytes may be wrong, and their attestation may never come.
+  void drop_earlier_attempt(ChunkIndex chunk, std::uint32_t attempt);
+  void keep_early_crec(ChunkIndex chunk, EarlyCrec early);
+  void forget_early_crec(ChunkIndex chunk) { early_crecs_.erase(chunk); }
+  /// @param are_blocks_known  false if the wrong blocks cannot be identified: the chunk becomes
+  /// pull-only at once
+  void count_failure(ChunkIndex chunk, bool are_blocks_known);
+  /// Ends the chunk's repair, if it has one, and frees its request slots.
+  void end_repair(RelayedChunk& relayed);
+  void end_repairs(SessionId session);
+  /// The caller drops the downloads.
+  void clear_arriving();
+  void reset();
+  void check_invariants() const;
+
+ private:
+  const BlobState& blob_;
+  ChunkAssembler& assembler_;
+  Outbox& out_;
+  Prng& prng_;
+  const SwarmTuning::Relay& tuning_;
+
+  RelayedChunks arriving_;
+  RelayedChunks departing_;
+  RelayedChunks stored_;
+  std::map<ChunkIndex, EarlyCrec> early_crecs_;
+  std::map<ChunkIndex, unsigned> failures_;
+};
+
+}  // namespace waggle::transfer

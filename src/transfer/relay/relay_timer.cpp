@@ -1,0 +1,111 @@
+// RelayTimer: decides how long a chunk that may still come in relayed stripes is waited for before
+// it is pulled.
+#include "transfer/relay/relay_timer.hpp"
+
+#include "transfer/map_helpers.hpp"
+
+#include <algorithm>
+
+namespace waggle::transfer {
+
+RelayTimer::RelayTimer(const LocalNode& node, const BlobState& blob, const ReaderSet& readers,
+                       const CandidateSet& candidates, const PeerSet& peers,
+                       const TransferProgress& progress, const RelayTable& relays,
+                       const ChunkVerifier& verifier, const Outbox& out)
+    : node_(node),
+      blob_(blob),
+      readers_(readers),
+      candidates_(candidates),
+      peers_(peers),
+      progress_(progress),
+      relays_(relays),
+      verifier_(verifier),
+      out_(out),
+      catch_up_(node.tuning().catch_up) {}
+
+void RelayTimer::session_closed(TimePoint now, SessionId session) {
+  if (relays_.is_fed_by(session)) hop_lost_ = now;
+}
+
+void RelayTimer::chunk_finished(TimePoint now, ChunkIndex chunk) {
+  const auto announced = announced_.extract(chunk);
+  const RelayedChunk* relayed = find_in(relays_.arriving(), chunk);
+  if (relayed == nullptr) return;
+  const Duration lag = announced ? now - announced.mapped() : Duration();
+  if (announced) lag_ = std::max(lag, lag_ * (tuning().lag_memory - 1) / tuning().lag_memory);
+  if (!relayed->is_gathered) catch_up_.relayed(lag);
+}
+
+bool RelayTimer::was_announced_within(TimePoint now, ChunkIndex chunk, Duration span) const {
+  const TimePoint* announced = find_in(announced_, chunk);
+  return announced != nullptr && now - *announced < span;
+}
+
+Duration RelayTimer::slow_link_grace() const {
+  return out_.sessions().relay_time(tuning().grace_chunks * blob_.layout().chunk_bytes());
+}
+
+Duration RelayTimer::grace(TimePoint now) const {
+  if (!last_stripe_ && candidates_.row().size() == 0) return Duration();  // nobody would relay
+  if (!are_stripes_flowing(now)) return quiet_time();
+  if (hop_lost_ && now - *hop_lost_ < tuning().lost_hop_matters) return tuning().grace_min;
+  return std::clamp(tuning().grace_lags * lag_, tuning().grace_min,
+                    std::max(tuning().grace_max, slow_link_grace()));
+}
+
+bool RelayTimer::expects_stripes(TimePoint now, ChunkIndex chunk) const {
+  if (relays_.failures().contains(chunk) || !blob_.may_relay()) return false;
+  const bool is_relay_over =
+      last_stripe_ ? now - *last_stripe_ >= tuning().relay_lasts : candidates_.row().size() == 0;
+  if (is_relay_over || was_missed(chunk)) return false;
+  const RelayedChunk* relayed = find_in(relays_.arriving(), chunk);
+  if (relayed != nullptr &&
+      (relayed->is_gathered || relayed->is_overdue() || is_multicast_over(now, *relayed)))
+    return false;
+  const TimePoint* announced = find_in(announced_, chunk);
+  if (announced == nullptr || starves_reader(now, chunk)) return false;
+  // If the chunk is merely late, at least one stripe comes within the minimal grace period.
+  const Duration allowed = grace(now);
+  return now - *announced < (relayed == nullptr ? std::min(allowed, tuning().grace_min) : allowed);
+}
+
+bool RelayTimer::is_multicast_over(TimePoint now, const RelayedChunk& relayed) const {
+  return relayed.is_over ||
+         (relayed.is_from_group() && now - relayed.touched >= tuning().multicast_grace);
+}
+
+bool RelayTimer::is_overdue(TimePoint now, TimePoint since) const {
+  // The blocks of a chunk that is striped from a scarce seeder begin seconds apart.
+  if (candidates_.has_holders() && !verifier_.is_cold_pull() &&
+      candidates_.wanters_outnumber_holders(peers_.availability().complete()))
+    return false;
+  // In a large swarm a late joiner forwards little, so its uplink rate says nothing about its link.
+  const Duration slow =
+      node_.is_cluster_large()
+          ? progress_.time_for(tuning().large_grace_chunks * blob_.layout().chunk_bytes())
+          : slow_link_grace();
+  return now - since >= std::max(tuning().starves_after, slow);
+}
+
+bool RelayTimer::starves_reader(TimePoint now, ChunkIndex chunk) const {
+  return std::ranges::any_of(readers_.all(), [&](const auto& entry) {
+    const SwarmReader& reader = entry.second;
+    if (readers_.next_chunk(reader) != chunk) return false;
+    const bool is_lazy_late = reader.lazy && verifier_.is_cold_pull() &&
+                              now - reader.verified_since >= tuning().lazy_starves_after;
+    return is_lazy_late || is_overdue(now, reader.verified_since);
+  });
+}
+
+Duration RelayTimer::quiet_time() const {
+  return std::clamp(progress_.time_for(tuning().quiet_bytes), tuning().quiet_min,
+                    tuning().quiet_max);
+}
+
+bool RelayTimer::was_missed(ChunkIndex chunk) const {
+  const ChunkIndex later{to_value(chunk) + tuning().missed_after_chunks};
+  return !relays_.arriving().contains(chunk) && blob_.has(later) &&
+         blob_.layout().extent_of(later) == blob_.layout().extent_of(chunk);
+}
+
+}  // namespace waggle::transfer

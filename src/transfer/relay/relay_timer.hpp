@@ -1,0 +1,96 @@
+// Decides how long a chunk that may still come in relayed stripes is waited for before it is
+// pulled.
+#pragma once
+
+#include "base/ids.hpp"
+#include "base/time.hpp"
+#include "transfer/outbox.hpp"
+#include "transfer/peers/candidate_set.hpp"
+#include "transfer/peers/peer_set.hpp"
+#include "transfer/pull/catch_up.hpp"
+#include "transfer/relay/relay.hpp"
+#include "transfer/relay/relay_table.hpp"
+#include "transfer/swarm/blob_state.hpp"
+#include "transfer/swarm/local_node.hpp"
+#include "transfer/swarm/reader_set.hpp"
+#include "transfer/swarm/swarm_tuning.hpp"
+#include "transfer/swarm/transfer_progress.hpp"
+#include "transfer/verify/chunk_verifier.hpp"
+
+#include <cstddef>
+#include <map>
+#include <optional>
+
+namespace waggle::transfer {
+
+/// Pulling what is merely late makes it later, because the pulled blocks share the links with the
+/// stripes. Once no stripes come any more, there is room.
+class RelayTimer {
+ public:
+  RelayTimer(const LocalNode& node, const BlobState& blob, const ReaderSet& readers,
+             const CandidateSet& candidates, const PeerSet& peers, const TransferProgress& progress,
+             const RelayTable& relays, const ChunkVerifier& verifier, const Outbox& out);
+
+  /// A stripe was announced, or a frame of one arrived.
+  void stripe_seen(TimePoint now) { last_stripe_ = now; }
+  void session_closed(TimePoint now, SessionId session);
+  /// A peer has a fresh chunk that is missing here, so its stripes should be on their way.
+  void chunk_announced(TimePoint now, ChunkIndex chunk) { announced_.try_emplace(chunk, now); }
+  /// The chunk is here or given up. If it was arriving, its lag is measured.
+  void chunk_finished(TimePoint now, ChunkIndex chunk);
+  /// A chunk came by request.
+  void chunk_pulled(Duration took) { catch_up_.pulled(took); }
+  void reset() { announced_.clear(); }
+
+  [[nodiscard]] const std::optional<TimePoint>& last_stripe() const { return last_stripe_; }
+  [[nodiscard]] bool saw_stripe_within(TimePoint now, Duration span) const {
+    return last_stripe_ && now - *last_stripe_ < span;
+  }
+  [[nodiscard]] bool are_stripes_flowing(TimePoint now) const {
+    return saw_stripe_within(now, quiet_time());
+  }
+  [[nodiscard]] bool was_announced_within(TimePoint now, ChunkIndex chunk, Duration span) const;
+  /// The recent maximum of the time from a peer's HAVE until the chunk is here.
+  [[nodiscard]] Duration lag() const { return lag_; }
+  /// How many chunks may be pulled at once beside the stripes.
+  [[nodiscard]] std::size_t pull_window() const { return catch_up_.window(); }
+  /// The grace period that this node's uplink rate calls for.
+  [[nodiscard]] Duration slow_link_grace() const;
+  /// How long a missing stripe is waited for.
+  [[nodiscard]] Duration grace(TimePoint now) const;
+  /// True if a peer has the chunk and its stripes are still expected down a longer chain.
+  [[nodiscard]] bool expects_stripes(TimePoint now, ChunkIndex chunk) const;
+  /// True if nothing more of the chunk will come by multicast, whose sender waits for nobody.
+  [[nodiscard]] bool is_multicast_over(TimePoint now, const RelayedChunk& relayed) const;
+  /// True if a chunk that began to come, or has been awaited, since `since` should be here.
+  [[nodiscard]] bool is_overdue(TimePoint now, TimePoint since) const;
+  /// True if a reader has waited so long that the chunk is pulled whatever may be on its way.
+  [[nodiscard]] bool starves_reader(TimePoint now, ChunkIndex chunk) const;
+
+ private:
+  [[nodiscard]] const SwarmTuning::RelayTiming& tuning() const {
+    return node_.tuning().relay_timing;
+  }
+  /// The silence after which no more stripes are expected.
+  [[nodiscard]] Duration quiet_time() const;
+  /// True if the chunk left before its fetcher knew of this node: a later one is already here.
+  [[nodiscard]] bool was_missed(ChunkIndex chunk) const;
+
+  const LocalNode& node_;
+  const BlobState& blob_;
+  const ReaderSet& readers_;
+  const CandidateSet& candidates_;
+  const PeerSet& peers_;
+  const TransferProgress& progress_;
+  const RelayTable& relays_;
+  const ChunkVerifier& verifier_;
+  const Outbox& out_;
+
+  CatchUp catch_up_;
+  std::map<ChunkIndex, TimePoint> announced_;  ///< missing chunks: when a peer first had each
+  std::optional<TimePoint> last_stripe_;
+  std::optional<TimePoint> hop_lost_;  ///< when a node that sent stripes last went away
+  Duration lag_{};
+};
+
+}  // namespace waggle::transfer

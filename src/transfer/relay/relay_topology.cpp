@@ -1,0 +1,242 @@
+// RelayTopology: chooses the next hops of one swarm's stripes among the nodes that want the blob,
+// can be reached and have time to forward.
+#include "transfer/relay/relay_topology.hpp"
+
+#include "base/limits.hpp"
+#include "transfer/relay/stripe_layout.hpp"
+
+#include <algorithm>
+#include <iterator>
+#include <span>
+#include <utility>
+
+namespace waggle::transfer {
+namespace {
+
+constexpr std::uint64_t slow_hop_backlog = UINT64_MAX / 2;  // worse than any real backlog
+
+}  // namespace
+
+RelayTopology::RelayTopology(const LocalNode& node, const BlobState& blob, CandidateSet& candidates,
+                             MulticastChannel& multicast, const PeerBans& bans, Outbox& out,
+                             Prng& prng)
+    : node_(node),
+      blob_(blob),
+      candidates_(candidates),
+      multicast_(multicast),
+      bans_(bans),
+      out_(out),
+      prng_(prng),
+      tuning_(node.tuning().topology) {}
+
+void RelayTopology::dial_wanters(TimePoint now) {
+  if (!node_.config().relays || blob_.is_proven()) return;
+  if (node_.is_cluster_large()) return;  // all nodes would dial the few that are known first
+  const RelayRow& row = candidates_.refresh_row();
+  if (multicast_.is_usable(now)) return;  // nobody forwards anything
+  for (const NodeId& node : row.others()) {
+    if (!out_.sessions().newest(node)) dial(now, node);
+  }
+}
+
+bool RelayTopology::awaits_session(TimePoint now, HopName hop) {
+  const NodeId* node = candidates_.resolve(hop);
+  if (node == nullptr || out_.sessions().newest(*node)) return false;
+  PeerCandidate& candidate = *candidates_.find(*node);
+  if (candidate.holder || candidate.slow) return false;
+  if (!candidate.awaited_until) candidate.awaited_until = now + tuning_.dial_wait;
+  dial(now, *node);
+  return now < *candidate.awaited_until;
+}
+
+// Normally that is the first of the list. A leaf takes its place if the first has a backlog (TCP
+// may wait seconds for what a full link lost), takes no stripes or cannot be reached. The leaf is
+// chosen at random, so that no node inherits all of another's work. The skipped node goes to the
+// end of the list, where nobody waits behind it.
+std::optional<SessionId> RelayTopology::next_hop(TimePoint now, std::vector<HopName>& rest) {
+  while (!rest.empty() && needs_nothing(rest.front())) rest.erase(rest.begin());
+  if (rest.empty()) return std::nullopt;
+  const std::size_t first_leaf = 1 + inner_hops(rest.size() - 1);
+  const std::size_t leaves = rest.size() - first_leaf;
+  const std::size_t random_leaf = leaves > 0 ? prng_.below(leaves) : 0;
+  const auto first_backlog = backlog_of(rest.front());
+  if (leaves > 0 && first_backlog && *first_backlog >= std::uint64_t{block_bytes} * leeway()) {
+    const std::size_t idle = least_backlogged(rest, first_leaf);
+    const auto idle_backlog = backlog_of(rest[idle]);
+    if (idle_backlog && *first_backlog >= *idle_backlog + block_bytes)
+      std::swap(rest.front(), rest[idle]);
+  }
+  std::size_t dials = 0;
+  for (std::size_t i = 0; i < rest.size(); ++i) {
+    std::size_t index = i;  // the first, then the leaves from the random one on, then the others
+    if (i > 0) index = i <= leaves ? first_leaf + (random_leaf + i - 1) % leaves : i - leaves;
+    const NodeId* node = candidates_.resolve(rest[index]);
+    if (node == nullptr || needs_nothing(rest[index])) continue;
+    // Nobody would accept what a banned node forwards.
+    if (rest.size() > 1 && bans_.is_banned(now, *node)) continue;
+    const auto session = out_.sessions().newest(*node);
+    if (!session && ++dials <= tuning_.dials_per_stripe_max) dial(now, *node);
+    if (!session || !out_.sessions().find(*session)->takes_stripes(now)) continue;
+    rest.erase(rest.begin() + static_cast<std::ptrdiff_t>(index));
+    if (index > 0) std::ranges::rotate(rest, rest.begin() + 1);
+    return session;
+  }
+  return std::nullopt;
+}
+
+std::optional<SessionId> RelayTopology::next_session(TimePoint now, RelayBranch& branch) {
+  if (!branch.by_group) return next_hop(now, branch.rest);
+  return multicast_.takes_stripes(now) ? std::optional(group_session) : std::nullopt;
+}
+
+// Every uplink is full, so a node that falls behind would stay behind, and with it all nodes that
+// it feeds. Such a node sends the stripe once, to a leaf that does its work.
+std::vector<RelayBranch> RelayTopology::split(TimePoint now, std::vector<HopName> hops) {
+  move_slow_to_leaves(hops);
+  const Duration usual =
+      std::max(tuning_.backlog_usual, out_.sessions().relay_time(relay_fan * block_bytes));
+  if (hops.size() < 2 || out_.sessions().relay_backlog(now) < leeway() * usual)
+    return split_hops(hops);
+  const auto heir =
+      hops.begin() + static_cast<std::ptrdiff_t>(least_backlogged(hops, inner_hops(hops.size())));
+  std::rotate(hops.begin(), heir, heir + 1);
+  return {RelayBranch{std::move(hops), std::nullopt, 0}};
+}
+
+// A stripe that another predecessor or fetcher starts anew has other lists: the successors of a
+// lost node then follow this one. Two nodes that both took the stripe from a holder stand in each
+// other's lists, so neither can rely on its own lists.
+void RelayTopology::add_branches(TimePoint now, RelayStripe& stripe,
+                                 const std::vector<HopName>& hops) {
+  const auto is_reached = [&](HopName hop) {
+    return std::ranges::any_of(stripe.branches, [&](const RelayBranch& branch) {
+      const Session* session = branch.to ? out_.sessions().find(*branch.to) : nullptr;
+      return (session != nullptr && hop_name(session->peer) == hop) ||
+             (stripe.told.empty() && std::ranges::find(branch.rest, hop) != branch.rest.end());
+    });
+  };
+  const bool is_new = stripe.branches.empty();
+  if (stripe.branches.size() >= stripe_branches_max) return;
+  std::vector<HopName> more;
+  std::ranges::remove_copy_if(hops, std::back_inserter(more), is_reached);
+  if (more.empty() && !is_new) return;
+  std::ranges::move(split(now, std::move(more)), std::back_inserter(stripe.branches));
+}
+
+void RelayTopology::start(TimePoint now, RelayStripe& stripe, std::uint64_t number) {
+  if (!multicast_.is_usable(now)) return start_tree(stripe, number);
+  stripe.cast_at = now;
+  multicast_.add_listeners(now, stripe);
+  stripe.branches.push_back({.rest = {}, .to = {}, .by_group = true});
+}
+
+void RelayTopology::start_tree(RelayStripe& stripe, std::uint64_t number) {
+  RelayBranch branch{
+      candidates_.row().hops(number, [this](HopName hop) { return candidates_.is_slow(hop); }),
+      {},
+      0};
+  stripe.told.insert(branch.rest.begin(), branch.rest.end());
+  stripe.branches.push_back(std::move(branch));
+}
+
+void RelayTopology::cover_wanters(TimePoint now, RelayStripe& route, std::uint64_t number) {
+  if (route.told.empty()) return start(now, route, number);
+  add_branch(route, take_late_joiners(now, route));
+}
+
+void RelayTopology::cover_wanters(TimePoint now, ChunkIndex chunk, std::size_t index,
+                                  RelayedChunk& relayed) {
+  RelayStripe& stripe = relayed.stripes[index];
+  if (stripe.told.empty()) return start(now, stripe, stripe_number(blob_.layout(), chunk, index));
+  auto joiners = take_late_joiners(now, stripe);
+  if (joiners.empty()) return;
+  prng_.shuffle(std::span(joiners));  // the first ones forward it
+  const auto helper = random_recipient(now, stripe, joiners);
+  if (!helper) return add_branch(stripe, std::move(joiners));
+  const std::uint32_t offset = static_cast<std::uint32_t>(index) * block_bytes;
+  out_.send(*helper, RelayMessage{blob_.tag(), chunk, offset, *blob_.size(), no_bytes,
+                                  std::move(joiners), relayed.attempt});
+}
+
+bool RelayTopology::needs_nothing(HopName hop) {
+  const NodeId* node = candidates_.resolve(hop);
+  return node == nullptr ? hop == hop_name(node_.id()) : candidates_.find(*node)->holder;
+}
+
+std::optional<std::uint64_t> RelayTopology::backlog_of(HopName hop) {
+  const NodeId* node = candidates_.resolve(hop);
+  const auto session = node == nullptr ? std::nullopt : out_.sessions().newest(*node);
+  if (!session) return std::nullopt;
+  return candidates_.is_slow(hop) ? slow_hop_backlog : out_.sessions().find(*session)->relay_unsent;
+}
+
+std::size_t RelayTopology::least_backlogged(const std::vector<HopName>& hops, std::size_t begin) {
+  const auto draw = [&] { return begin + prng_.below(hops.size() - begin); };
+  const auto backlog = [&](std::size_t i) { return backlog_of(hops[i]).value_or(UINT64_MAX); };
+  std::size_t best = draw();
+  for (int i = 1; i < tuning_.hops_compared; ++i) {
+    const std::size_t other = draw();
+    if (backlog(other) < backlog(best)) best = other;
+  }
+  return best;
+}
+
+void RelayTopology::move_slow_to_leaves(std::vector<HopName>& hops) const {
+  const std::size_t inner = inner_hops(hops.size());
+  std::size_t end = hops.size();
+  for (std::size_t i = 0; i < inner; ++i) {
+    if (!candidates_.is_slow(hops[i])) continue;
+    while (end > inner && candidates_.is_slow(hops[end - 1])) --end;
+    if (end == inner) return;
+    std::swap(hops[i], hops[--end]);
+  }
+}
+
+void RelayTopology::dial(TimePoint now, const NodeId& node) {
+  PeerCandidate& candidate = *candidates_.find(node);
+  if (candidate.retry_at > now || candidate.relay_dial_at > now) return;
+  candidate.relay_dial_at = now + tuning_.redial_after;
+  out_.emit(EnsureSession{node});
+}
+
+std::vector<HopName> RelayTopology::take_late_joiners(TimePoint now, RelayStripe& stripe) {
+  std::vector<HopName> names;
+  // A listener may have heard the stripe before this node learned that it wants the blob.
+  if (stripe.cast_at && now - *stripe.cast_at < tuning_.wanter_known_after) {
+    multicast_.add_listeners(now, stripe);
+    return names;
+  }
+  const RelayRow& row = candidates_.row();
+  if (stripe.told_row == row.version()) return names;
+  for (const NodeId& node : row.others()) {
+    if (names.size() == limits::relay_hops_max) return names;
+    if (!stripe.told.insert(hop_name(node)).second) continue;
+    // That news may even come seconds after the node began to listen.
+    const bool has_heard =
+        stripe.cast_at &&
+        multicast_.has_listened_since(node, *stripe.cast_at + tuning_.wanter_known_after);
+    if (!has_heard) names.push_back(hop_name(node));
+  }
+  stripe.told_row = row.version();
+  return names;
+}
+
+void RelayTopology::add_branch(RelayStripe& stripe, std::vector<HopName> hops) {
+  if (hops.empty() || stripe.branches.size() >= stripe_branches_max) return;
+  stripe.branches.push_back({std::move(hops), std::nullopt, 0});
+}
+
+std::optional<SessionId> RelayTopology::random_recipient(TimePoint now, const RelayStripe& stripe,
+                                                         const std::vector<HopName>& joiners) {
+  std::vector<SessionId> able;
+  for (const HopName hop : stripe.told) {
+    if (candidates_.is_slow(hop) || std::ranges::find(joiners, hop) != joiners.end()) continue;
+    const NodeId* node = candidates_.resolve(hop);
+    const auto session = node == nullptr ? std::nullopt : out_.sessions().newest(*node);
+    if (session && out_.sessions().find(*session)->takes_stripes(now)) able.push_back(*session);
+  }
+  if (able.empty()) return std::nullopt;
+  return able[prng_.below(able.size())];
+}
+
+}  // namespace waggle::transfer

@@ -1,0 +1,153 @@
+// StripeReceiver: places payload frames into the stripes of arriving chunks, forwards them, and
+// submits a chunk when it is complete.
+#include "transfer/relay/stripe_receiver.hpp"
+
+#include "transfer/map_helpers.hpp"
+#include "transfer/relay/stripe_layout.hpp"
+
+#include <cstdint>
+
+namespace waggle::transfer {
+
+StripeReceiver::StripeReceiver(const BlobState& blob, CandidateSet& candidates,
+                               const PeerSet& peers, TransferProgress& progress, RelayTable& relays,
+                               ChunkVerifier& verifier, MulticastChannel& multicast,
+                               RelayTimer& timer, RelayTopology& topology, HeadAttestation& head,
+                               RelayForwarder& forwarder, RepairScheduler& repairs,
+                               const PeerBans& bans, Outbox& out)
+    : blob_(blob),
+      candidates_(candidates),
+      peers_(peers),
+      progress_(progress),
+      relays_(relays),
+      verifier_(verifier),
+      multicast_(multicast),
+      timer_(timer),
+      topology_(topology),
+      head_(head),
+      forwarder_(forwarder),
+      repairs_(repairs),
+      bans_(bans),
+      out_(out) {}
+
+std::optional<BlockBuffer> StripeReceiver::place_ahead(SessionId session,
+                                                       const BlockFrame& frame) const {
+  const RelayedChunk* relayed = relays_.target_of(session, frame);
+  if (relayed == nullptr) return std::nullopt;
+  if (frame.offset % block_bytes != relayed->stripes[frame.offset / block_bytes].received)
+    return std::nullopt;
+  return BlockBuffer{blob_.id(), relay_source};
+}
+
+std::optional<BlockBuffer> StripeReceiver::on_relayed(TimePoint now, SessionId session,
+                                                      const BlockFrame& frame) {
+  const ChunkIndex chunk = frame.chunk;
+  if (session == group_session) {
+    multicast_.frame_heard(now);
+    // A datagram needs no announcement, which may have been lost.
+    if (blob_.may_relay() && blob_.contains(chunk) && !blob_.has(chunk) &&
+        !relays_.arriving().contains(chunk))
+      relays_.begin_arriving(now, chunk);
+  }
+  RelayedChunk* const relayed = relays_.target_of(session, frame);
+  if (relayed == nullptr) return std::nullopt;
+  const std::size_t index = frame.offset / block_bytes;
+  const std::uint32_t within = frame.offset % block_bytes;
+  RelayStripe& stripe = relayed->stripes[index];
+  const std::uint32_t length = stripe_length(blob_.layout(), chunk, index);
+  const bool is_kept_ahead = within > stripe.received && session == group_session &&
+                             stripe.keep_ahead(within, frame.length, length);
+  if (!is_kept_ahead && within != stripe.received) {
+    // Another predecessor or a repair has brought it; or it follows a gap, and will be pulled.
+    if (within < stripe.received) ++out_.stats().duplicate_blocks;
+    return std::nullopt;
+  }
+  relayed->touched = now;
+  timer_.stripe_seen(now);
+  if (!is_kept_ahead) {
+    stripe.extend(within + frame.length, length);
+    const RelayStripe::Feeder* feeder = stripe.feeder(session);
+    stripe.note_sender(feeder == nullptr ? RelayStripe::Feeder{session} : *feeder, within);
+    progress_.block_arrived(now, chunk);
+    stripe_grew(now, chunk, index, *relayed);
+  }
+  return BlockBuffer{blob_.id(), relay_source};
+}
+
+std::optional<BlockBuffer> StripeReceiver::on_requested(TimePoint now, SessionId session,
+                                                        const BlockFrame& frame) {
+  const ChunkIndex chunk = frame.chunk;
+  const std::size_t index = frame.offset / block_bytes;
+  RelayedChunk* const relayed = find_in(relays_.arriving(), chunk);
+  const std::uint32_t within = frame.offset % block_bytes;
+  const std::uint32_t length = relayed == nullptr ? 0 : stripe_length(blob_.layout(), chunk, index);
+  if (relayed == nullptr || within + frame.length > length || !extends_stripe(*relayed, frame)) {
+    ++out_.stats().duplicate_blocks;
+    return std::nullopt;
+  }
+  relayed->touched = now;
+  progress_.block_arrived(now, chunk);
+  RelayStripe& stripe = relayed->stripes[index];
+  const BlockBuffer place{blob_.id(), relay_source, stripe.received - within};
+  stripe.is_mixed = stripe.is_mixed || stripe.sender;
+  stripe.extend(within + frame.length, length);
+  const RelayRow& row = candidates_.refresh_row();
+  // If other peers have the chunk, the block goes only to the hops that were announced for it.
+  const Session* sender = out_.sessions().find(session);
+  if (sender != nullptr && stripe.told.empty() && peers_.availability().is_spreading(chunk))
+    stripe.repaired_by = sender->peer;
+  if (row.size() > 0 && stripe.branches.empty() && !stripe.repaired_by)
+    topology_.start_tree(stripe, stripe_number(blob_.layout(), chunk, index));
+  stripe_grew(now, chunk, index, *relayed);
+  return place;
+}
+
+std::optional<BlockBuffer> StripeReceiver::on_repair(TimePoint now, SessionId session,
+                                                     const BlockFrame& frame) {
+  const ChunkIndex chunk = frame.chunk;
+  const std::size_t index = frame.offset / block_bytes;
+  const std::uint32_t within = frame.offset % block_bytes;
+  RelayedChunk* const relayed = find_in(relays_.arriving(), chunk);
+  if (relayed == nullptr || !relayed->asked.contains(session) || index >= relayed->stripes.size() ||
+      within + frame.length > stripe_length(blob_.layout(), chunk, index)) {
+    ++out_.stats().duplicate_blocks;
+    return std::nullopt;
+  }
+  const NodeId sender = out_.sessions().find(session)->peer;
+  if (!repairs_.block_received(now, session, *relayed) && bans_.is_banned(now, sender))
+    return std::nullopt;
+  std::optional<BlockBuffer> place;
+  if (extends_stripe(*relayed, frame)) {
+    relayed->touched = now;
+    progress_.peer_bytes_arrived(now);
+    RelayStripe& stripe = relayed->stripes[index];
+    // The bytes that are already here stay untouched: they may be on their way out.
+    place = BlockBuffer{blob_.id(), relay_source, stripe.received - within};
+    stripe.extend(within + frame.length, stripe_length(blob_.layout(), chunk, index));
+    stripe.is_mixed = true;
+    stripe.repaired_by = sender;
+    stripe_grew(now, chunk, index, *relayed);
+  }
+  if (relayed->repair && relayed->repair->waiting == 0) relayed->repair.reset();
+  if (!relayed->repair) repairs_.schedule(now);
+  return place;
+}
+
+bool StripeReceiver::extends_stripe(const RelayedChunk& relayed, const BlockFrame& frame) const {
+  const Download& download = *relays_.download(frame.chunk);
+  const std::size_t index = frame.offset / block_bytes;
+  const std::uint32_t within = frame.offset % block_bytes;
+  const std::uint32_t received = relayed.stripes[index].received;
+  return download.state == Download::State::active && !download.received.test(index) &&
+         within <= received && within + frame.length > received;
+}
+
+void StripeReceiver::stripe_grew(TimePoint now, ChunkIndex chunk, std::size_t index,
+                                 RelayedChunk& relayed) {
+  forwarder_.forward(now, chunk, index, relayed);
+  head_.release_to_readers();
+  if (relayed.stripes[index].received != stripe_length(blob_.layout(), chunk, index)) return;
+  if (relays_.complete_stripe(now, chunk, index)) verifier_.submit(relay_source, chunk);
+}
+
+}  // namespace waggle::transfer

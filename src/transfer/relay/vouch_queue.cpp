@@ -1,0 +1,46 @@
+// VouchQueue: this node's statements that the stripes which it forwarded belong to a verified
+// chunk.
+#include "transfer/relay/vouch_queue.hpp"
+
+#include "base/limits.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <utility>
+
+namespace waggle::transfer {
+
+VouchQueue::VouchQueue(const BlobState& blob, const TransferProgress& progress,
+                       const ChunkVerifier& verifier, Outbox& out)
+    : blob_(blob), progress_(progress), verifier_(verifier), out_(out) {}
+
+void VouchQueue::add(ChunkIndex chunk, RelayedChunk& relayed) {
+  if (relayed.blocks.empty()) return;  // proven by a list: its hash is not known
+  const OwnCrec* own = verifier_.crec(chunk);
+  const HashMark mark = own != nullptr ? own->mark() : hash_mark(chunk_hash(relayed.blocks));
+  std::map<SessionId, std::uint64_t> sent;
+  static_assert(limits::chunk_bytes_max / limits::block_bytes <= 64);  // one bit per stripe
+  for (std::size_t i = 0; i < relayed.stripes.size(); ++i) {
+    RelayStripe& stripe = relayed.stripes[i];
+    if (stripe.is_mixed) continue;
+    for (RelayBranch& branch : stripe.branches) {
+      if (!branch.to || branch.by_group || std::exchange(branch.is_vouched, true)) continue;
+      sent[*branch.to] |= std::uint64_t{1} << i;
+    }
+  }
+  for (const auto& [session, stripes] : sent)
+    unsent_[session].push_back({blob_.tag(), chunk, relayed.serial, stripes, mark});
+  if (blob_.have().all() || !progress_.is_active()) flush();
+}
+
+void VouchQueue::flush(SessionId session) {
+  const auto waiting = unsent_.extract(session);
+  if (waiting.empty() || out_.sessions().find(session) == nullptr) return;
+  for (const RelayVouchMessage& vouch : waiting.mapped()) out_.send(session, vouch);
+}
+
+void VouchQueue::flush() {
+  while (!unsent_.empty()) flush(unsent_.begin()->first);
+}
+
+}  // namespace waggle::transfer

@@ -1,0 +1,79 @@
+// BlobState: what one swarm knows about its blob.
+#include "transfer/swarm/blob_state.hpp"
+
+#include "base/assert.hpp"
+
+#include <utility>
+
+namespace waggle::transfer {
+namespace {
+
+SwarmName name_of(SwarmId id, SwarmKey key, const NodeId& self, TimePoint now) {
+  const SwarmTag tag = key.tag();
+  return {id, std::move(key), tag, swarm_order(tag, self, {}), now};
+}
+
+}  // namespace
+
+BlobState::BlobState(const LocalNode& node, Outbox& out, SwarmId id, SwarmKey key, TimePoint now)
+    : node_(node), out_(out), name_(name_of(id, std::move(key), node.id(), now)) {}
+
+std::uint64_t BlobState::have_bytes() const {
+  if (!size_) return 0;
+  const ChunkIndex last{layout_.chunk_count() - 1};
+  const std::uint64_t bytes = have_.count() * layout_.chunk_bytes();
+  return has(last) ? bytes - (layout_.chunk_bytes() - layout_.chunk_size(last)) : bytes;
+}
+
+HaveMap BlobState::have_map() const {
+  if (is_committed_) return {.all = true, .chunks = {}};
+  if (!size_ || !file_.is_open) return {};
+  return {.all = false, .chunks = have_};
+}
+
+void BlobState::set_size(std::uint64_t size, bool is_confirmed) {
+  if (size_ != size) layout_ = BlobLayout(size);
+  size_ = size;
+  is_size_confirmed_ = is_confirmed;
+}
+
+void BlobState::clear_chunks() {
+  have_ = Bitfield(layout_.chunk_count());
+  extents_done_ = Bitfield(layout_.extent_count());
+  has_foreign_chunks_ = false;
+}
+
+bool BlobState::add_chunk(ChunkIndex chunk, ChunkSource source) {
+  if (!have_.set(to_value(chunk))) return false;
+  has_foreign_chunks_ = has_foreign_chunks_ || source != ChunkSource::upstream;
+  return true;
+}
+
+bool BlobState::complete_extent(ExtentIndex extent) {
+  const std::uint32_t first = to_value(layout_.extent_first_chunk(extent));
+  return have_.run_length(first) >= layout_.extent_chunk_count(extent) &&
+         extents_done_.set(to_value(extent));
+}
+
+void BlobState::create_file() {
+  close_file(true);
+  file_ = {.opens_pending = file_.opens_pending + 1, .is_created = true, .is_open = false};
+  out_.emit(CreateBlob{name_.id, name_.key, *size_});
+}
+
+bool BlobState::file_answered(bool is_open) {
+  if (file_.opens_pending == 0 || --file_.opens_pending > 0) return false;
+  file_.is_open = is_open;
+  return true;
+}
+
+void BlobState::close_file(bool discard) {
+  if (file_.is_created) out_.emit(CloseBlob{name_.id, discard});
+}
+
+void BlobState::check_invariants() const {
+  WAGGLE_ASSERT(have_.size() == (size_ ? layout_.chunk_count() : 0));
+  WAGGLE_ASSERT(!is_committed_ || is_proven_);
+}
+
+}  // namespace waggle::transfer

@@ -1,0 +1,125 @@
+// What one swarm knows about its blob: name, size, verified chunks and stage of life.
+#pragma once
+
+#include "base/bitfield.hpp"
+#include "base/blob_layout.hpp"
+#include "base/ids.hpp"
+#include "base/time.hpp"
+#include "transfer/outbox.hpp"
+#include "transfer/swarm/local_node.hpp"
+
+#include <cstdint>
+#include <optional>
+
+namespace waggle::transfer {
+
+/// The names under which one swarm is known. Constant for its life.
+struct SwarmName {
+  SwarmId id{};
+  SwarmKey key;
+  SwarmTag tag;
+  std::uint64_t turn = 0;
+  TimePoint began{};
+};
+
+/// The lowest layer of a swarm: every other part reads it. It also creates and closes the blob's
+/// partial file.
+class BlobState {
+ public:
+  BlobState(const LocalNode& node, Outbox& out, SwarmId id, SwarmKey key, TimePoint now);
+
+  [[nodiscard]] SwarmId id() const { return name_.id; }
+  [[nodiscard]] const SwarmKey& key() const { return name_.key; }
+  [[nodiscard]] const SwarmTag& tag() const { return name_.tag; }
+  /// This node's position in a pseudo-random order of nodes that is specific to the blob.
+  [[nodiscard]] std::uint64_t turn() const { return name_.turn; }
+  [[nodiscard]] TimePoint began() const { return name_.began; }
+
+  /// In bytes; empty while unknown.
+  [[nodiscard]] const std::optional<std::uint64_t>& size() const { return size_; }
+  /// True if the origin stated the size. Otherwise it is a hint.
+  [[nodiscard]] bool is_size_confirmed() const { return is_size_confirmed_; }
+  /// The layout of an empty blob while the size is unknown.
+  [[nodiscard]] const BlobLayout& layout() const { return layout_; }
+  /// True if the size is known and the blob has a chunk with this index.
+  [[nodiscard]] bool contains(ChunkIndex chunk) const {
+    return size_ && to_value(chunk) < layout_.chunk_count();
+  }
+  /// The verified and stored chunks; of length 0 while the size is unknown.
+  [[nodiscard]] const Bitfield& have() const { return have_; }
+  [[nodiscard]] bool has(ChunkIndex chunk) const {
+    return to_value(chunk) < have_.size() && have_.test(to_value(chunk));
+  }
+  [[nodiscard]] const Bitfield& extents_done() const { return extents_done_; }
+  [[nodiscard]] std::uint64_t have_bytes() const;
+  /// The chunks as they are advertised to peers.
+  [[nodiscard]] HaveMap have_map() const;
+  /// The `swarm` field of a SendBlock that reads from the store: empty once the blob is committed.
+  [[nodiscard]] std::optional<SwarmId> partial_file() const {
+    return is_committed_ ? std::nullopt : std::optional(name_.id);
+  }
+
+  [[nodiscard]] bool is_file_open() const { return file_.is_open; }
+  [[nodiscard]] bool is_proven() const { return is_proven_; }
+  [[nodiscard]] bool is_committed() const { return is_committed_; }
+  /// True once the swarm has failed or closed.
+  [[nodiscard]] bool is_ended() const { return is_ended_; }
+  /// True after a digest mismatch: only midstate links and this node's own origin bytes count, and
+  /// one node fetches the whole blob.
+  [[nodiscard]] bool is_recovering() const { return trust_ != Trust::attestations; }
+  /// True after a second mismatch: not even links count.
+  [[nodiscard]] bool trusts_only_own_fetches() const { return trust_ == Trust::own_fetches_only; }
+  /// True if some chunk since the last clear_chunks() did not come straight from the origin.
+  [[nodiscard]] bool has_foreign_chunks() const { return has_foreign_chunks_; }
+  /// True if chunks may travel as relayed stripes. False while the size is unknown.
+  [[nodiscard]] bool may_relay() const {
+    return node_.config().relays && !is_recovering() && size_ && *size_ >= block_bytes;
+  }
+
+  /// After a new size the caller must call clear_chunks().
+  void set_size(std::uint64_t size, bool is_confirmed);
+  void clear_chunks();
+  /// Returns false if the chunk was already here.
+  bool add_chunk(ChunkIndex chunk, ChunkSource source);
+  /// Marks the extent as done if all its chunks are here. Returns true the first time.
+  bool complete_extent(ExtentIndex extent);
+
+  /// Asks the driver for the partial file, and discards an earlier one.
+  void create_file();
+  /// Counts the driver's answer to create_file(). Returns false if it concerns a discarded file.
+  bool file_answered(bool is_open);
+  void close_file(bool discard);
+
+  void lower_trust() { trust_ = is_recovering() ? Trust::own_fetches_only : Trust::links_only; }
+  void mark_proven() { is_proven_ = true; }
+  void mark_committed() { is_committed_ = true; }
+  void mark_ended() { is_ended_ = true; }
+  void check_invariants() const;
+
+ private:
+  /// Which evidence for a chunk is accepted. Each digest mismatch lowers it by one step.
+  enum class Trust : std::uint8_t { attestations, links_only, own_fetches_only };
+  struct File {
+    std::uint32_t opens_pending = 0;  ///< unanswered CreateBlob commands
+    bool is_created = false;
+    bool is_open = false;
+  };
+
+  const LocalNode& node_;
+  Outbox& out_;
+
+  const SwarmName name_;
+  std::optional<std::uint64_t> size_;
+  bool is_size_confirmed_ = false;
+  BlobLayout layout_;
+  Bitfield have_;
+  Bitfield extents_done_;
+  File file_;
+  Trust trust_ = Trust::attestations;
+  bool has_foreign_chunks_ = false;
+  bool is_proven_ = false;
+  bool is_committed_ = false;
+  bool is_ended_ = false;
+};
+
+}  // namespace waggle::transfer

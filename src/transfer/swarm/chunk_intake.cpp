@@ -1,0 +1,94 @@
+// ChunkIntake: takes finished chunks into the blob, from a resumed file, from peers or from the
+// origin, and tells every part that depends on them.
+#include "transfer/swarm/chunk_intake.hpp"
+
+#include <cstdint>
+
+namespace waggle::transfer {
+
+ChunkIntake::ChunkIntake(BlobState& blob, PendingWork& work, HeldClaims& held,
+                         ChunkAssembler& assembler, TransferProgress& progress,
+                         const RelayTable& relays, ChunkVerifier& verifier,
+                         FetchPublisher& publisher, HaveBatcher& haves, RelaySupervisor& supervisor,
+                         MismatchHandler& mismatches, BlobLifecycle& lifecycle,
+                         ProofSupervisor& proofs, Outbox& out)
+    : blob_(blob),
+      work_(work),
+      held_(held),
+      assembler_(assembler),
+      progress_(progress),
+      relays_(relays),
+      verifier_(verifier),
+      publisher_(publisher),
+      haves_(haves),
+      supervisor_(supervisor),
+      mismatches_(mismatches),
+      lifecycle_(lifecycle),
+      proofs_(proofs),
+      out_(out) {}
+
+void ChunkIntake::resume(TimePoint now, std::span<const StoredChunk> chunks) {
+  out_.emit(SwarmSize{blob_.id(), *blob_.size()});
+  if (*blob_.size() == 0) add(now, ChunkIndex{0}, ChunkSource::local);
+  for (const StoredChunk& stored : chunks) {
+    if (!blob_.contains(stored.chunk)) continue;
+    verifier_.add_stored(stored);
+    add(now, stored.chunk, ChunkSource::local);
+  }
+  haves_.send_state();
+}
+
+void ChunkIntake::verified(TimePoint now, ChunkIndex chunk, SessionId source, ChunkVerdict verdict,
+                           std::span<const ChunkHash> blocks) {
+  const Download* found = assembler_.find(source, chunk);
+  // The driver keeps a relay buffer until it is told to drop it.
+  if (found == nullptr && source == relay_source) out_.emit(DropBuffer{blob_.id(), chunk, source});
+  if (found == nullptr || !found->submitted) return;  // dropped, or from before a restart
+  const Download download = assembler_.take(source, chunk);
+  if (verdict == ChunkVerdict::store_failed) {
+    lifecycle_.fail(now, SwarmError::store_failed);
+  } else if (verdict == ChunkVerdict::contradiction) {
+    mismatches_.attestation_contradicts(now, chunk, source, download);
+  } else if (verdict == ChunkVerdict::mismatch && source == relay_source) {
+    mismatches_.relayed_chunk_failed(now, chunk, download, blocks);
+  } else if (verdict == ChunkVerdict::mismatch) {
+    mismatches_.pulled_chunk_failed(now, chunk, source, download, blocks);
+  } else if (!blob_.has(chunk)) {
+    verifier_.add_verified(chunk, download, blocks);
+    // The sender can then serve another node, and knows that the chunk has a second source.
+    if (out_.sessions().find(source) != nullptr)
+      out_.send(source, HaveMessage{blob_.tag(), {chunk}});
+    supervisor_.chunk_verified(now, chunk, source, download, blocks);
+    add(now, chunk, ChunkSource::peer);
+    if (relays_.departing().contains(chunk)) publisher_.chunk_stored(now, chunk, source, blocks);
+  }
+  work_.wake_peer(download.node);
+}
+
+void ChunkIntake::fetched(TimePoint now, FetchKind kind, ChunkIndex chunk,
+                          std::span<const ChunkHash> blocks, const std::optional<LinkProof>& link) {
+  verifier_.add_fetched(chunk, blocks, link);
+  const bool is_published = publisher_.is_published(now, kind, chunk);
+  add(now, chunk, ChunkSource::upstream);
+  if (is_published) publisher_.chunk_stored(now, chunk, fetch_source, blocks);
+}
+
+void ChunkIntake::add(TimePoint now, ChunkIndex chunk, ChunkSource source) {
+  if (!blob_.add_chunk(chunk, source)) return;
+  progress_.chunk_stored(now, chunk, source);
+  assembler_.mark_assigned(chunk);
+  const ChunkSpread spread = haves_.spread_of(chunk, source);
+  supervisor_.retire(now, chunk);
+  assembler_.cancel_all_sources(chunk);
+  verifier_.chunk_stored(chunk);
+  out_.emit(ChunkReady{blob_.id(), chunk, source});
+  const std::uint64_t bytes = blob_.layout().chunk_size(chunk);
+  if (source == ChunkSource::peer) out_.stats().peer_bytes += bytes;
+  if (source == ChunkSource::upstream) out_.stats().upstream_chunk_bytes += bytes;
+  haves_.queue(now, chunk, spread);
+  const ExtentIndex extent = blob_.layout().extent_of(chunk);
+  if (blob_.complete_extent(extent)) held_.extent_completed(now, extent);
+  proofs_.advance(now);
+}
+
+}  // namespace waggle::transfer

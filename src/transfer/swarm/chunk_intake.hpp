@@ -1,0 +1,64 @@
+// Takes finished chunks into the blob, from a resumed file, from peers or from the origin, and
+// tells every part that depends on them.
+#pragma once
+
+#include "base/ids.hpp"
+#include "base/time.hpp"
+#include "transfer/origin/fetch_publisher.hpp"
+#include "transfer/origin/held_claims.hpp"
+#include "transfer/outbox.hpp"
+#include "transfer/peers/have_batcher.hpp"
+#include "transfer/pull/chunk_assembler.hpp"
+#include "transfer/relay/relay_supervisor.hpp"
+#include "transfer/relay/relay_table.hpp"
+#include "transfer/swarm/blob_lifecycle.hpp"
+#include "transfer/swarm/blob_state.hpp"
+#include "transfer/swarm/pending_work.hpp"
+#include "transfer/swarm/transfer_progress.hpp"
+#include "transfer/verify/chunk_verifier.hpp"
+#include "transfer/verify/mismatch_handler.hpp"
+#include "transfer/verify/proof_supervisor.hpp"
+
+#include <optional>
+#include <span>
+
+namespace waggle::transfer {
+
+class ChunkIntake {
+ public:
+  ChunkIntake(BlobState& blob, PendingWork& work, HeldClaims& held, ChunkAssembler& assembler,
+              TransferProgress& progress, const RelayTable& relays, ChunkVerifier& verifier,
+              FetchPublisher& publisher, HaveBatcher& haves, RelaySupervisor& supervisor,
+              MismatchHandler& mismatches, BlobLifecycle& lifecycle, ProofSupervisor& proofs,
+              Outbox& out);
+
+  /// The opened file holds these chunks.
+  void resume(TimePoint now, std::span<const StoredChunk> chunks);
+  /// See Exchange::chunk_verified.
+  void verified(TimePoint now, ChunkIndex chunk, SessionId source, ChunkVerdict verdict,
+                std::span<const ChunkHash> blocks);
+  /// A fetch of this kind has stored the chunk.
+  void fetched(TimePoint now, FetchKind kind, ChunkIndex chunk, std::span<const ChunkHash> blocks,
+               const std::optional<LinkProof>& link);
+
+ private:
+  /// May prove the blob, restart it or end the swarm.
+  void add(TimePoint now, ChunkIndex chunk, ChunkSource source);
+
+  BlobState& blob_;
+  PendingWork& work_;
+  HeldClaims& held_;
+  ChunkAssembler& assembler_;
+  TransferProgress& progress_;
+  const RelayTable& relays_;
+  ChunkVerifier& verifier_;
+  FetchPublisher& publisher_;
+  HaveBatcher& haves_;
+  RelaySupervisor& supervisor_;
+  MismatchHandler& mismatches_;
+  BlobLifecycle& lifecycle_;
+  ProofSupervisor& proofs_;
+  Outbox& out_;
+};
+
+}  // namespace waggle::transfer

@@ -1,0 +1,59 @@
+// FailureDetector: decides when every route to a blob's bytes is closed, so that the swarm fails
+// and its readers get an error.
+#include "transfer/swarm/failure_detector.hpp"
+
+#include <algorithm>
+#include <string>
+
+namespace waggle::transfer {
+
+FailureDetector::FailureDetector(const BlobState& blob, const ReaderSet& readers,
+                                 const CandidateSet& candidates, const PeerSet& peers,
+                                 const FetchTable& fetches, const UpstreamStatus& upstream,
+                                 const ChunkAssembler& assembler, const TransferProgress& progress,
+                                 OriginLedger& origins, const SwarmTuning::GiveUp& tuning)
+    : blob_(blob),
+      readers_(readers),
+      candidates_(candidates),
+      peers_(peers),
+      fetches_(fetches),
+      upstream_(upstream),
+      assembler_(assembler),
+      progress_(progress),
+      origins_(origins),
+      tuning_(tuning) {}
+
+std::optional<SwarmError> FailureDetector::check_progress(TimePoint now) {
+  const std::string& origin = blob_.key().origin;
+  const Duration silence = now - progress_.last();
+  if (upstream_.failures() >= tuning_.origin_down_failures && silence >= tuning_.after / 2)
+    origins_.mark_down(now, origin);
+  const bool is_paused_long = upstream_.paused_until() - now >= tuning_.after;
+  const bool is_down = upstream_.failures() > 0 && origins_.was_down(now, origin, progress_.last());
+  const bool is_origin_closed = upstream_.is_denied() || is_paused_long || is_down;
+  if (silence <
+      (is_origin_closed && !has_other_source() ? tuning_.without_source_after : tuning_.after))
+    return std::nullopt;
+  if (upstream_.is_unauthorized()) return SwarmError::unauthorized;
+  if (upstream_.is_not_found()) return SwarmError::not_found;
+  if (is_paused_long || is_down || upstream_.failures() >= tuning_.failures_max)
+    return SwarmError::unreachable;
+  return std::nullopt;
+}
+
+bool FailureDetector::is_locked_out() const {
+  if (!upstream_.is_unauthorized() || blob_.is_proven()) return false;
+  if (!candidates_.all().empty() || !peers_.all().empty()) return false;
+  return std::ranges::any_of(readers_.all(), [this](const auto& entry) {
+    if (!blob_.is_file_open()) return !fetches_.is_fetching();
+    const auto chunk = readers_.next_chunk(entry.second);
+    return chunk && !blob_.has(*chunk) && !fetches_.covers(to_value(*chunk));
+  });
+}
+
+bool FailureDetector::has_other_source() const {
+  return !assembler_.downloads().empty() || candidates_.has_holders() || fetches_.is_fetching() ||
+         peers_.any_has_chunks();
+}
+
+}  // namespace waggle::transfer

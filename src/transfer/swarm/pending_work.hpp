@@ -1,0 +1,41 @@
+// The work that one swarm's inputs have made possible. Parts set these flags, and the next settle()
+// acts on them.
+#pragma once
+
+#include "base/ids.hpp"
+
+#include <set>
+#include <utility>
+#include <vector>
+
+namespace waggle::transfer {
+
+class PendingWork {
+ public:
+  explicit PendingWork(bool& claims_dirty) : claims_dirty_(claims_dirty) {}
+
+  /// The peer may be able to take more requests.
+  void wake_peer(const NodeId& node) { woken_.insert(node); }
+  void wake_all_peers() { are_all_woken_ = true; }
+  /// The swarm's demand for extents may have changed, so the exchange shares the permits anew.
+  void claims_changed() { claims_dirty_ = true; }
+  /// Both wake_all_peers() and claims_changed().
+  void sources_changed() { are_all_woken_ = claims_dirty_ = true; }
+  /// A peer has gone, a candidate has come, or time has passed.
+  void want_peers() { are_peers_wanted_ = true; }
+
+  [[nodiscard]] bool take_all_peers_woken() { return std::exchange(are_all_woken_, false); }
+  /// In ascending order.
+  [[nodiscard]] std::vector<NodeId> take_woken_peers();
+  void forget_woken_peers();
+  [[nodiscard]] bool take_peers_wanted() { return std::exchange(are_peers_wanted_, false); }
+
+ private:
+  bool& claims_dirty_;
+
+  std::set<NodeId> woken_;
+  bool are_all_woken_ = false;
+  bool are_peers_wanted_ = true;
+};
+
+}  // namespace waggle::transfer

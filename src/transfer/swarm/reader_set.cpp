@@ -1,0 +1,129 @@
+// ReaderSet: the local readers of one blob.
+#include "transfer/swarm/reader_set.hpp"
+
+#include <algorithm>
+#include <cmath>
+#include <utility>
+#include <vector>
+
+namespace waggle::transfer {
+namespace {
+
+// In a large cluster the delay is skewed so that about one node comes early, and its fetch may
+// spare the others theirs (Nonnenmacher and Biersack 1999, "Scalable feedback for large groups":
+// exponential timers).
+Duration draw_patience(const LocalNode& node, Prng& prng) {
+  const auto& tuning = node.tuning().readers;
+  if (!node.is_cluster_large())
+    return tuning.bypass_after + random_delay(prng, tuning.bypass_jitter);
+  const auto n = static_cast<double>(node.view().registrar_candidates().size());
+  return tuning.bypass_after + from_seconds(to_seconds(tuning.bypass_jitter) *
+                                            std::log1p((n - 1) * prng.unit()) / std::log(n));
+}
+
+}  // namespace
+
+ReaderSet::ReaderSet(const LocalNode& node, const BlobState& blob, Prng& prng)
+    : node_(node),
+      blob_(blob),
+      prng_(prng),
+      tuning_(node.tuning().readers),
+      patience_(draw_patience(node, prng)),
+      picker_(node.tuning().picker) {}
+
+void ReaderSet::add(TimePoint now, ReaderId id, std::uint64_t offset, bool lazy,
+                    std::size_t rivals) {
+  SwarmReader& added = readers_[id];
+  added = {.offset = offset,
+           .waiting_since = now,
+           .verified_since = now,
+           .lazy = lazy,
+           .patience = patience_};
+  if (lazy) {
+    const Duration jitter =
+        std::min<Duration>(tuning_.lazy_jitter_max, tuning_.lazy_jitter_per_peer * rivals);
+    added.patience = random_delay(prng_, jitter + Duration(1));
+  }
+  update_windows();
+}
+
+void ReaderSet::move(TimePoint now, ReaderId id, std::uint64_t offset) {
+  const auto it = readers_.find(id);
+  if (it == readers_.end() || it->second.offset == offset) return;
+  it->second.offset = offset;
+  it->second.waiting_since = it->second.verified_since = now;
+  update_windows();
+}
+
+std::optional<SwarmReader> ReaderSet::remove(ReaderId id) {
+  const auto removed = readers_.extract(id);
+  if (removed.empty()) return std::nullopt;
+  update_windows();
+  return removed.mapped();
+}
+
+void ReaderSet::update_windows() {
+  if (!blob_.size()) return;
+  std::vector<PlaybackWindow> windows;
+  for (const auto& [id, reader] : readers_) {
+    const auto window = PlaybackWindow::at(blob_.layout(), reader.offset, node_.tuning().picker);
+    if (window.first < window.end) windows.push_back(window);
+  }
+  std::ranges::sort(windows, {}, &PlaybackWindow::first);
+  const auto repeated = std::ranges::unique(windows, {}, &PlaybackWindow::first);
+  windows.erase(repeated.begin(), repeated.end());
+  if (windows.size() > tuning_.windows_max) windows.resize(tuning_.windows_max);
+  picker_.set_windows(std::move(windows));
+}
+
+void ReaderSet::note_progress(TimePoint now, ChunkIndex chunk, bool is_verified) {
+  for (auto& [id, reader] : readers_) {
+    if (next_chunk(reader) != chunk) continue;
+    reader.waiting_since = now;
+    if (is_verified) reader.verified_since = now;
+  }
+}
+
+void ReaderSet::roll_back() {
+  for (auto& [id, reader] : readers_) reader.waiting_since = reader.verified_since;
+}
+
+void ReaderSet::end_bypass(ChunkIndex chunk) {
+  for (auto& [id, reader] : readers_) {
+    if (next_chunk(reader) == chunk) reader.bypass_chunks = 0;
+  }
+}
+
+void ReaderSet::restart_lazy_waits(TimePoint now) {
+  for (auto& [id, reader] : readers_) {
+    if (reader.lazy) reader.verified_since = now;
+  }
+}
+
+std::optional<ChunkIndex> ReaderSet::next_chunk(const SwarmReader& reader) const {
+  if (!blob_.size() || reader.offset >= *blob_.size()) return std::nullopt;
+  return blob_.layout().chunk_at(reader.offset);
+}
+
+bool ReaderSet::awaits(ChunkIndex chunk) const {
+  return std::ranges::any_of(readers_,
+                             [&](const auto& entry) { return next_chunk(entry.second) == chunk; });
+}
+
+// Blocks that trickle in after their request has timed out do not count as progress here.
+bool ReaderSet::is_due(TimePoint now, const SwarmReader& reader) const {
+  return reader.lazy || reader.offset < blob_.layout().chunk_bytes() ||
+         now - reader.verified_since >= tuning_.yields_to_stripes;
+}
+
+std::uint64_t ReaderSet::lowest_offset() const {
+  std::uint64_t lowest = UINT64_MAX;
+  for (const auto& [id, reader] : readers_) lowest = std::min(lowest, reader.offset);
+  return lowest;
+}
+
+bool ReaderSet::has_lazy() const {
+  return std::ranges::any_of(readers_, [](const auto& entry) { return entry.second.lazy; });
+}
+
+}  // namespace waggle::transfer

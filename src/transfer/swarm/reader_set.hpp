@@ -1,0 +1,83 @@
+// The local readers of one blob: their positions, how long they have waited, and the playback
+// windows that follow from them.
+#pragma once
+
+#include "base/ids.hpp"
+#include "base/prng.hpp"
+#include "base/time.hpp"
+#include "transfer/pull/chunk_picker.hpp"
+#include "transfer/swarm/blob_state.hpp"
+#include "transfer/swarm/local_node.hpp"
+#include "transfer/swarm/swarm_tuning.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+
+namespace waggle::transfer {
+
+struct SwarmReader {
+  std::uint64_t offset = 0;
+  TimePoint waiting_since{};        ///< the last progress on its next chunk
+  TimePoint verified_since{};       ///< the same, without blocks that are not verified yet
+  std::uint32_t bypass_chunks = 0;  ///< length of its last bypass; 0 once a peer has served it
+  bool lazy = false;
+  Duration patience{};  ///< before a bypass; for a lazy reader only if no peer has the chunk
+};
+
+/// Uniform in [0, bound).
+[[nodiscard]] inline Duration random_delay(Prng& prng, Duration bound) {
+  return Duration(
+      static_cast<Duration::rep>(prng.below(static_cast<std::uint64_t>(bound.count()))));
+}
+
+class ReaderSet {
+ public:
+  ReaderSet(const LocalNode& node, const BlobState& blob, Prng& prng);
+
+  /// @param rivals  for a lazy reader, the nodes that may fetch the same chunk at the same moment
+  void add(TimePoint now, ReaderId id, std::uint64_t offset, bool lazy, std::size_t rivals);
+  void move(TimePoint now, ReaderId id, std::uint64_t offset);
+  /// Returns the removed reader, if there was one.
+  std::optional<SwarmReader> remove(ReaderId id);
+  /// Recomputes the picker's windows; due when the blob's size changes.
+  void update_windows();
+
+  /// Bytes of the chunk have arrived, so readers that wait for it need no bypass yet.
+  void note_progress(TimePoint now, ChunkIndex chunk, bool is_verified);
+  /// Forgets the progress that unverified blocks made.
+  void roll_back();
+  /// A peer delivered the chunk, so the next bypass of its readers starts small again.
+  void end_bypass(ChunkIndex chunk);
+  /// The wait for the blob's size must not make the chunk of a lazy reader overdue.
+  void restart_lazy_waits(TimePoint now);
+
+  [[nodiscard]] bool empty() const { return readers_.empty(); }
+  [[nodiscard]] const std::map<ReaderId, SwarmReader>& all() const { return readers_; }
+  [[nodiscard]] std::map<ReaderId, SwarmReader>& all() { return readers_; }
+  [[nodiscard]] const ChunkPicker& picker() const { return picker_; }
+  /// How long a sequential reader waits without progress before a bypass. Drawn once per swarm.
+  [[nodiscard]] Duration patience() const { return patience_; }
+  /// The chunk at the reader's offset; empty at the end of the blob and while the size is unknown.
+  [[nodiscard]] std::optional<ChunkIndex> next_chunk(const SwarmReader& reader) const;
+  /// True if the chunk is the next one of some reader.
+  [[nodiscard]] bool awaits(ChunkIndex chunk) const;
+  /// True if the reader's next chunk is to be pulled even though stripes fill the link.
+  [[nodiscard]] bool is_due(TimePoint now, const SwarmReader& reader) const;
+  /// UINT64_MAX without readers.
+  [[nodiscard]] std::uint64_t lowest_offset() const;
+  [[nodiscard]] bool has_lazy() const;
+
+ private:
+  const LocalNode& node_;
+  const BlobState& blob_;
+  Prng& prng_;
+  const SwarmTuning::Readers& tuning_;
+
+  const Duration patience_;
+  ChunkPicker picker_;
+  std::map<ReaderId, SwarmReader> readers_;
+};
+
+}  // namespace waggle::transfer

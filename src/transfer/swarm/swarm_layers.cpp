@@ -1,0 +1,135 @@
+// Connects each part of a swarm to the parts and services that it uses.
+#include "transfer/swarm/swarm_layers.hpp"
+
+#include <utility>
+
+namespace waggle::transfer {
+
+StateLayer::StateLayer(ExchangeContext& context, SwarmId id, SwarmKey key, TimePoint now)
+    : work(context.claims_dirty),
+      blob(context.node, context.out, id, std::move(key), now),
+      readers(context.node, blob, context.prng),
+      candidates(context.node, blob, work, context.bans, context.out),
+      peers(context.node, blob, context.out),
+      fetches(context.node),
+      upstream(context.node, blob, context.origins, context.prng),
+      held(blob, fetches, upstream, work, context.claims, context.routes),
+      assembler(blob, fetches, work, context.out, context.buffered_bytes),
+      progress(context.node, blob, readers, fetches, assembler, now),
+      relays(context.node, blob, assembler, context.out, context.prng) {}
+
+ProofLayer::ProofLayer(ExchangeContext& context, StateLayer& state)
+    : blame(context.node, state.blob, context.archive),
+      evidence(state.relays, context.bans),
+      list(context.node, state.blob, state.work, state.peers, state.progress, blame, context.bans,
+           context.out),
+      prover(context.node, state.blob, state.candidates, state.peers, list, context.tainted,
+             context.out),
+      verifier(context.node, state.blob, state.assembler, state.relays, blame, evidence, list,
+               prover, context.bans, context.out) {}
+
+RelayLayer::RelayLayer(ExchangeContext& context, StateLayer& state, ProofLayer& proof)
+    : multicast(context.node, state.blob, state.candidates, state.relays, context.group,
+                context.bans, context.out),
+      timer(context.node, state.blob, state.readers, state.candidates, state.peers, state.progress,
+            state.relays, proof.verifier, context.out),
+      sources(state.blob, state.readers, state.candidates, state.peers, state.assembler,
+              state.progress, state.relays, proof.blame, proof.list, multicast, timer,
+              context.group, context.bans, context.node.tuning().sources),
+      topology(context.node, state.blob, state.candidates, multicast, context.bans, context.out,
+               context.prng),
+      head(context.node, state.blob, state.relays, proof.verifier, topology, context.bans,
+           context.out),
+      vouches(state.blob, state.progress, proof.verifier, context.out),
+      forwarder(state.blob, state.candidates, state.peers, state.relays, proof.verifier, multicast,
+                topology, head, vouches, context.out, context.node.tuning().relay),
+      multicast_receiver(state.blob, state.readers, state.peers, state.fetches, state.relays,
+                         multicast, timer, sources, context.group, context.out,
+                         context.node.tuning().multicast),
+      seeding(context.node, state.blob, state.readers, state.candidates, state.peers,
+              proof.verifier, timer),
+      repairs(context.node, state.blob, state.readers, state.candidates, state.peers, state.relays,
+              proof.list, timer, sources, multicast_receiver, seeding, context.bans, context.out,
+              context.prng),
+      stripes(state.blob, state.candidates, state.peers, state.progress, state.relays,
+              proof.verifier, multicast, timer, topology, head, forwarder, repairs, context.bans,
+              context.out) {}
+
+OriginLayer::OriginLayer(ExchangeContext& context, StateLayer& state, RelayLayer& relay)
+    : requests(state.blob, state.peers, state.fetches, state.upstream, state.assembler,
+               state.relays, context.leases, context.routes, context.out,
+               context.node.tuning().slices),
+      extents(context.node, state.blob, state.work, state.readers, state.fetches, state.upstream,
+              state.held, relay.sources, requests, context.out, context.prng),
+      slices(state.blob, state.work, state.readers, state.fetches, state.upstream, state.held,
+             relay.sources, requests, context.node.tuning().slices),
+      bypass(state.blob, state.readers, state.fetches, state.upstream, state.held, state.assembler,
+             state.progress, relay.sources, requests, context.out, context.node.tuning().bypass),
+      probe(context.node, state.blob, state.candidates, state.fetches, state.held, state.progress,
+            relay.multicast, requests),
+      demand(state.blob, state.readers, state.fetches, state.upstream, state.held, state.progress,
+             relay.sources, probe, context.bans, context.origins, context.claims,
+             context.node.tuning().extents),
+      publisher(state.blob, state.candidates, state.fetches, state.held, state.progress,
+                state.relays, relay.sources, relay.topology, relay.head, relay.forwarder, probe) {}
+
+PullLayer::PullLayer(ExchangeContext& context, StateLayer& state, ProofLayer& proof,
+                     RelayLayer& relay)
+    : haves(state.blob, state.candidates, state.peers, state.relays, proof.verifier, context.out,
+            context.prng, context.node.tuning().haves),
+      blocks(state.blob, state.work, state.peers, state.progress, state.relays, proof.list,
+             context.out, context.node.tuning().seeding),
+      connector(context.node, state.blob, state.work, state.candidates, state.peers, state.fetches,
+                state.assembler, proof.list, relay.seeding, blocks, context.bans, context.out,
+                context.prng),
+      tracker(context.node, state.blob, state.work, state.candidates, state.peers, state.fetches,
+              state.assembler, state.progress, state.relays, proof.verifier, relay.timer, haves,
+              connector, context.bans, context.out),
+      striper(context.node, state.blob, state.readers, state.candidates, state.peers,
+              state.assembler, state.progress, state.relays, relay.timer, relay.seeding, blocks,
+              context.prng),
+      gatherer(context.node, state.blob, state.readers, state.candidates, state.peers,
+               state.assembler, state.relays, relay.timer, relay.sources, blocks),
+      selector(context.node, state.blob, state.readers, state.candidates, state.peers,
+               state.fetches, state.assembler, state.relays, relay.timer, relay.sources,
+               context.prng),
+      pulls(state.blob, state.work, state.readers, state.peers, state.assembler, state.progress,
+            proof.list, relay.seeding, relay.repairs, striper, gatherer, selector, context.out,
+            context.prng),
+      responses(context.node, state.blob, state.work, state.peers, state.assembler, state.progress,
+                state.relays, proof.list, proof.verifier, relay.stripes, blocks, connector,
+                context.bans, context.out),
+      server(context.node, state.blob, state.candidates, state.peers, state.fetches, proof.list,
+             proof.prover, proof.verifier, context.bans, context.out) {}
+
+ControlLayer::ControlLayer(ExchangeContext& context, StateLayer& state, ProofLayer& proof,
+                           RelayLayer& relay, OriginLayer& origin, PullLayer& pull)
+    : relay_handler(state.blob, state.candidates, state.fetches, state.relays, proof.verifier,
+                    relay.timer, relay.topology, relay.head, relay.forwarder,
+                    relay.multicast_receiver, relay.repairs, origin.probe, context.bans,
+                    context.out),
+      supervisor(state.blob, state.work, state.fetches, state.assembler, state.relays,
+                 proof.evidence, proof.verifier, relay.timer, relay.sources, relay.vouches,
+                 relay.forwarder, relay.repairs, context.out, context.node.tuning().relay),
+      mismatches(state.blob, state.work, state.assembler, state.progress, state.relays, proof.blame,
+                 proof.evidence, proof.verifier, relay.repairs, origin.extents, pull.tracker,
+                 supervisor, context.bans, context.out),
+      lifecycle(state.blob, state.work, state.readers, state.peers, state.held, state.assembler,
+                proof.blame, proof.verifier, origin.requests, origin.demand, pull.haves,
+                pull.blocks, supervisor, context.complete, context.out),
+      proofs(context.node, state.blob, state.held, state.progress, proof.blame, proof.list,
+             proof.prover, proof.verifier, origin.demand, lifecycle, context.tainted, context.out),
+      intake(state.blob, state.work, state.held, state.assembler, state.progress, state.relays,
+             proof.verifier, origin.publisher, pull.haves, supervisor, mismatches, lifecycle,
+             proofs, context.out),
+      fetch_handler(state.blob, state.work, state.peers, state.fetches, state.upstream, state.held,
+                    state.assembler, state.progress, origin.requests, origin.extents, origin.slices,
+                    origin.probe, lifecycle, intake),
+      failures(state.blob, state.readers, state.candidates, state.peers, state.fetches,
+               state.upstream, state.assembler, state.progress, context.origins,
+               context.node.tuning().give_up),
+      router(state.blob, proof.prover, relay.multicast, pull.connector, pull.tracker,
+             pull.responses, pull.server, relay_handler, mismatches, lifecycle, proofs,
+             context.bans) {}
+
+}  // namespace waggle::transfer

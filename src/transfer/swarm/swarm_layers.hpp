@@ -1,0 +1,153 @@
+// The parts of a swarm, in six layers. A part holds references only to parts that are declared
+// before it, const where it only reads, and returns results to its caller. The layers do nothing
+// but construct their parts; no part sees a layer, the ExchangeContext or the Swarm.
+#pragma once
+
+#include "transfer/exchange_context.hpp"
+#include "transfer/multicast/fetcher_probe.hpp"
+#include "transfer/multicast/multicast_channel.hpp"
+#include "transfer/multicast/multicast_receiver.hpp"
+#include "transfer/origin/claim_demand.hpp"
+#include "transfer/origin/extent_fetcher.hpp"
+#include "transfer/origin/fetch_handler.hpp"
+#include "transfer/origin/fetch_publisher.hpp"
+#include "transfer/origin/fetch_table.hpp"
+#include "transfer/origin/held_claims.hpp"
+#include "transfer/origin/origin_requests.hpp"
+#include "transfer/origin/reader_bypass.hpp"
+#include "transfer/origin/slice_fetcher.hpp"
+#include "transfer/origin/upstream_status.hpp"
+#include "transfer/peers/candidate_set.hpp"
+#include "transfer/peers/chunk_sources.hpp"
+#include "transfer/peers/have_batcher.hpp"
+#include "transfer/peers/peer_connector.hpp"
+#include "transfer/peers/peer_set.hpp"
+#include "transfer/peers/peer_tracker.hpp"
+#include "transfer/pull/block_gatherer.hpp"
+#include "transfer/pull/block_requests.hpp"
+#include "transfer/pull/chunk_assembler.hpp"
+#include "transfer/pull/chunk_selector.hpp"
+#include "transfer/pull/pull_scheduler.hpp"
+#include "transfer/pull/request_server.hpp"
+#include "transfer/pull/response_handler.hpp"
+#include "transfer/pull/seed_striper.hpp"
+#include "transfer/pull/seeding_policy.hpp"
+#include "transfer/relay/head_attestation.hpp"
+#include "transfer/relay/relay_forwarder.hpp"
+#include "transfer/relay/relay_handler.hpp"
+#include "transfer/relay/relay_supervisor.hpp"
+#include "transfer/relay/relay_table.hpp"
+#include "transfer/relay/relay_timer.hpp"
+#include "transfer/relay/relay_topology.hpp"
+#include "transfer/relay/repair_scheduler.hpp"
+#include "transfer/relay/stripe_receiver.hpp"
+#include "transfer/relay/vouch_queue.hpp"
+#include "transfer/swarm/blob_lifecycle.hpp"
+#include "transfer/swarm/blob_state.hpp"
+#include "transfer/swarm/chunk_intake.hpp"
+#include "transfer/swarm/failure_detector.hpp"
+#include "transfer/swarm/message_router.hpp"
+#include "transfer/swarm/pending_work.hpp"
+#include "transfer/swarm/reader_set.hpp"
+#include "transfer/swarm/transfer_progress.hpp"
+#include "transfer/verify/blame_ledger.hpp"
+#include "transfer/verify/blob_prover.hpp"
+#include "transfer/verify/chunk_verifier.hpp"
+#include "transfer/verify/midstate_list.hpp"
+#include "transfer/verify/mismatch_handler.hpp"
+#include "transfer/verify/proof_supervisor.hpp"
+#include "transfer/verify/stripe_evidence.hpp"
+
+namespace waggle::transfer {
+
+/// The records that the higher layers share: blob, readers, peers, fetches and chunks under way.
+struct StateLayer {
+  StateLayer(ExchangeContext& context, SwarmId id, SwarmKey key, TimePoint now);
+
+  PendingWork work;
+  BlobState blob;
+  ReaderSet readers;
+  CandidateSet candidates;
+  PeerSet peers;
+  FetchTable fetches;
+  UpstreamStatus upstream;
+  HeldClaims held;
+  ChunkAssembler assembler;
+  TransferProgress progress;
+  RelayTable relays;
+};
+
+/// Verification of chunks and of the whole blob, and blame.
+struct ProofLayer {
+  ProofLayer(ExchangeContext& context, StateLayer& state);
+
+  BlameLedger blame;
+  StripeEvidence evidence;
+  MidstateList list;
+  BlobProver prover;
+  ChunkVerifier verifier;
+};
+
+/// Forwarding, receiving and repairing stripes, on sessions and by multicast.
+struct RelayLayer {
+  RelayLayer(ExchangeContext& context, StateLayer& state, ProofLayer& proof);
+
+  MulticastChannel multicast;
+  RelayTimer timer;
+  ChunkSources sources;
+  RelayTopology topology;
+  HeadAttestation head;
+  VouchQueue vouches;
+  RelayForwarder forwarder;
+  MulticastReceiver multicast_receiver;
+  SeedingPolicy seeding;
+  RepairScheduler repairs;
+  StripeReceiver stripes;
+};
+
+/// Fetching from the origin.
+struct OriginLayer {
+  OriginLayer(ExchangeContext& context, StateLayer& state, RelayLayer& relay);
+
+  OriginRequests requests;
+  ExtentFetcher extents;
+  SliceFetcher slices;
+  ReaderBypass bypass;
+  FetcherProbe probe;
+  ClaimDemand demand;
+  FetchPublisher publisher;
+};
+
+/// Peers, and requests to and from them.
+struct PullLayer {
+  PullLayer(ExchangeContext& context, StateLayer& state, ProofLayer& proof, RelayLayer& relay);
+
+  HaveBatcher haves;
+  BlockRequests blocks;
+  PeerConnector connector;
+  PeerTracker tracker;
+  SeedStriper striper;
+  BlockGatherer gatherer;
+  ChunkSelector selector;
+  PullScheduler pulls;
+  ResponseHandler responses;
+  RequestServer server;
+};
+
+/// Handlers of the inputs whose effects reach across the lower layers.
+struct ControlLayer {
+  ControlLayer(ExchangeContext& context, StateLayer& state, ProofLayer& proof, RelayLayer& relay,
+               OriginLayer& origin, PullLayer& pull);
+
+  RelayHandler relay_handler;
+  RelaySupervisor supervisor;
+  MismatchHandler mismatches;
+  BlobLifecycle lifecycle;
+  ProofSupervisor proofs;
+  ChunkIntake intake;
+  FetchHandler fetch_handler;
+  FailureDetector failures;
+  MessageRouter router;
+};
+
+}  // namespace waggle::transfer

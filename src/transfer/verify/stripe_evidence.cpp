@@ -1,0 +1,87 @@
+// StripeEvidence: who sent which stripe of a relayed chunk that failed verification.
+#include "transfer/verify/stripe_evidence.hpp"
+
+#include "base/assert.hpp"
+#include "base/limits.hpp"
+#include "transfer/map_helpers.hpp"
+#include "transfer/relay/relay.hpp"
+#include "transfer/verify/peer_scores.hpp"
+
+#include <algorithm>
+#include <cstddef>
+#include <set>
+
+namespace waggle::transfer {
+
+void StripeEvidence::record(ChunkIndex chunk, std::span<const ChunkHash> blocks) {
+  const auto& stripes = relays_.arriving().at(chunk).stripes;
+  if (blocks.size() != stripes.size()) return;
+  // Replacements of wrong blocks incriminate nobody; the first case names the original senders.
+  if (cases_.contains(chunk) && std::ranges::any_of(stripes, &RelayStripe::is_mixed)) return;
+  cases_.erase(chunk);
+  if (cases_.size() == limits::relay_evidence_max) {
+    const auto judged =
+        std::ranges::find_if(cases_, [](const auto& entry) { return !entry.second.truth.empty(); });
+    if (judged == cases_.end()) return;
+    cases_.erase(judged);
+  }
+  RelayEvidence& evidence = cases_[chunk];
+  for (std::size_t i = 0; i < stripes.size(); ++i) {
+    const RelayStripe& stripe = stripes[i];
+    evidence.stripes.push_back(
+        {stripe.is_mixed ? std::nullopt : stripe.sender, stripe.serial, stripe.vouched, blocks[i]});
+  }
+}
+
+bool StripeEvidence::add_vouch(TimePoint now, const NodeId& node,
+                               const RelayVouchMessage& message) {
+  const auto vouch = [&](auto& stripes) {
+    for (std::size_t i = 0; i < stripes.size(); ++i) {
+      const bool is_meant = ((message.stripes >> i) & 1U) != 0 && stripes[i].sender == node &&
+                            stripes[i].serial == message.serial;
+      if (is_meant) stripes[i].vouched = message.hash;
+    }
+  };
+  if (RelayedChunk* relayed = find_in(relays_.arriving(), message.chunk)) vouch(relayed->stripes);
+  RelayEvidence* evidence = find_in(cases_, message.chunk);
+  if (evidence == nullptr) return false;
+  vouch(evidence->stripes);
+  judge(now, message.chunk, *evidence);
+  return true;
+}
+
+void StripeEvidence::set_truth(TimePoint now, ChunkIndex chunk, std::span<const ChunkHash> blocks,
+                               const std::optional<LinkProof>& link) {
+  RelayEvidence* evidence = find_in(cases_, chunk);
+  if (evidence == nullptr || blocks.size() != evidence->stripes.size()) return;
+  evidence->truth.assign(blocks.begin(), blocks.end());
+  evidence->link = link ? link_mark(*link) : 0;
+  judge(now, chunk, *evidence);
+}
+
+void StripeEvidence::check_invariants() const {
+  WAGGLE_ASSERT(cases_.size() <= limits::relay_evidence_max);
+}
+
+void StripeEvidence::judge(TimePoint now, ChunkIndex chunk, const RelayEvidence& evidence) {
+  if (evidence.truth.empty()) return;
+  const HashMark mark = hash_mark(chunk_hash(evidence.truth));
+  std::set<NodeId> liars;
+  for (std::size_t i = 0; i < evidence.stripes.size(); ++i) {
+    const auto& stripe = evidence.stripes[i];
+    const bool is_meant =
+        stripe.vouched != 0 && (stripe.vouched == mark || stripe.vouched == evidence.link);
+    if (stripe.sender && is_meant && stripe.hash != evidence.truth[i]) liars.insert(*stripe.sender);
+  }
+  for (const NodeId& liar : liars) bans_.score(now, liar, PeerScores::wrong_bytes);
+  RelayedChunk* relayed = find_in(relays_.arriving(), chunk);
+  if (relayed == nullptr) return;
+  for (RelayStripe& stripe : relayed->stripes) {
+    // A sender that vouches for wrong bytes will send no others. A vouch by link leads to a ban
+    // only once the right bytes are here.
+    const bool is_final = stripe.vouched != 0 || (stripe.sender && liars.contains(*stripe.sender));
+    stripe.is_overdue = stripe.is_overdue || (is_final && stripe.received == 0);
+  }
+}
+
+}  // namespace waggle::transfer
