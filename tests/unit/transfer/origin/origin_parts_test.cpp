@@ -1,0 +1,290 @@
+// The parts that claim extents and fetch them from the origin.
+#include "unit/transfer/swarm_rig.hpp"
+
+#include <doctest/doctest.h>
+
+#include <map>
+#include <optional>
+#include <set>
+
+using namespace waggle;
+using namespace waggle::transfer;
+using namespace waggle::transfer::testing;
+
+TEST_SUITE("transfer/origin_ledger") {
+  TEST_CASE("an origin counts as down for 15 s, for swarms that have made no progress since") {
+    SwarmRig rig;
+    OriginLedger& origins = rig.context.origins;
+    origins.mark_down(rig.now, "a");
+    CHECK(origins.was_down(rig.now + 14s, "a", rig.now));
+    CHECK(!origins.was_down(rig.now + 14s, "a", rig.now - 1s));
+    CHECK(!origins.was_down(rig.now + 15s, "a", rig.now));
+    CHECK(!origins.was_down(rig.now, "b", rig.now));
+  }
+}
+
+TEST_SUITE("transfer/swarm_routes") {
+  TEST_CASE("removing one swarm's fetches leaves another's") {
+    SwarmRig rig;
+    SwarmRoutes& routes = rig.context.routes;
+    const FetchId first = routes.add_fetch(SwarmId{1});
+    const FetchId second = routes.add_fetch(SwarmId{2});
+    routes.remove_fetches_of(SwarmId{1});
+    CHECK(routes.swarm_of(first) == nullptr);
+    CHECK(*routes.swarm_of(second) == SwarmId{2});
+  }
+}
+
+TEST_SUITE("transfer/fetch_table") {
+  TEST_CASE(
+      "a fetch covers its undelivered chunks until it is canceled, and a bypass is no extent's "
+      "fetch") {
+    SwarmRig rig;
+    FetchTable& fetches = rig.state.fetches;
+    fetches.add(FetchId{1}, {.kind = FetchKind::bypass, .first = 2, .next = 3, .end = 5});
+    CHECK(!fetches.covers(2));
+    CHECK(fetches.covers(4));
+    CHECK(!fetches.covers(5));
+    CHECK(fetches.is_fetching());
+    CHECK(!fetches.is_fetching(ExtentIndex{0}));
+    fetches.find(FetchId{1})->canceled = true;
+    CHECK(!fetches.covers(4));
+  }
+}
+
+TEST_SUITE("transfer/upstream_status") {
+  TEST_CASE("pauses double from 200 ms to 5 s, within a quarter, until a chunk is delivered") {
+    SwarmRig rig;
+    UpstreamStatus& upstream = rig.state.upstream;
+    const auto fails_for = [&](Duration nominal, std::optional<Duration> retry_after = {}) {
+      upstream.failed(rig.now, retry_after);
+      const Duration pause = upstream.paused_until() - rig.now;
+      return pause >= nominal * 3 / 4 && pause <= nominal * 5 / 4;
+    };
+    for (const Duration nominal : {200ms, 400ms, 800ms, 1600ms, 3200ms, 5000ms, 5000ms})
+      CHECK(fails_for(nominal));
+    upstream.delivered(1);
+    CHECK(fails_for(200ms));
+    CHECK(fails_for(60s, 1h));
+  }
+
+  TEST_CASE("a new credential does not lift the configuration's ban on origin requests") {
+    SwarmRig rig({.config = {.upstream_allowed = false}});
+    UpstreamStatus& upstream = rig.state.upstream;
+    upstream.forget_denials();
+    CHECK(!upstream.is_usable(rig.now));
+  }
+}
+
+TEST_SUITE("transfer/held_claims") {
+  TEST_CASE("without readers only the extents that are being fetched are kept") {
+    SwarmRig rig;
+    HeldClaims& held = rig.state.held;
+    rig.fetch(0, 64);
+    held.own(ExtentIndex{1});
+    held.enqueue(ExtentIndex{1});
+    CHECK(!held.next_missing());
+    held.release_idle(rig.now);
+    CHECK(held.owned() == std::set{ExtentIndex{0}});
+    CHECK(held.next_missing() == ExtentIndex{1});
+  }
+
+  TEST_CASE("a node that streams the whole blob keeps its claim when the extent is complete") {
+    SwarmRig rig;
+    HeldClaims& held = rig.state.held;
+    held.own(ExtentIndex{0});
+    held.own(ExtentIndex{1});
+    held.extent_completed(rig.now, ExtentIndex{1});
+    rig.state.upstream.mark_without_ranges();
+    held.extent_completed(rig.now, ExtentIndex{0});
+    CHECK(held.owned() == std::set{ExtentIndex{0}});
+  }
+
+  TEST_CASE("recovery routes claims under another tag") {
+    SwarmRig rig;
+    HeldClaims& held = rig.state.held;
+    held.use_recovery_key();
+    CHECK(held.tag() != rig.tag);
+    CHECK(rig.context.routes.claimants() == std::map<SwarmTag, SwarmId>{{held.tag(), SwarmId{1}}});
+  }
+}
+
+TEST_SUITE("transfer/origin_requests") {
+  TEST_CASE("a request ends at the blob's last byte, and a canceled one frees its chunks") {
+    SwarmRig rig({.size = 8 * SwarmRig::chunk_bytes + 100});
+    OriginRequests& requests = rig.origin.requests;
+    requests.start(rig.now, FetchKind::claimed, ExtentIndex{0}, 7, 9);
+    const StartFetch start = rig.emitted<StartFetch>().at(0);
+    CHECK(start.offset == 7 * SwarmRig::chunk_bytes);
+    CHECK(start.length == SwarmRig::chunk_bytes + 100);
+    CHECK(!rig.state.assembler.is_unassigned(ChunkIndex{7}));
+    requests.cancel(start.fetch);
+    requests.cancel(start.fetch);
+    CHECK(rig.emitted<CancelFetch>().size() == 1);
+    CHECK(rig.state.assembler.is_unassigned(ChunkIndex{7}));
+  }
+
+  TEST_CASE("a chunk is not leased while its frames are coming from another node") {
+    SwarmRig rig;
+    OriginRequests& requests = rig.origin.requests;
+    rig.add_wanter(2);
+    rig.relay_from(2, 5, 1);
+    CHECK(!requests.lease(rig.now + 249ms, {5, 6}));
+    CHECK(requests.lease(rig.now + 250ms, {5, 6}));
+  }
+}
+
+TEST_SUITE("transfer/extent_fetcher") {
+  TEST_CASE("a request runs from the first chunk that no peer has to the first that is here") {
+    SwarmRig rig;
+    ExtentFetcher& extents = rig.origin.extents;
+    rig.add_reader(0);
+    rig.add_peer(2, {0, 1});
+    rig.store(10);
+    extents.granted(rig.now, ExtentIndex{0}, 1);
+    CHECK(rig.emitted<StartFetch>().at(0).offset == 2 * SwarmRig::chunk_bytes);
+    CHECK(rig.emitted<StartFetch>().at(0).length == 8 * SwarmRig::chunk_bytes);
+    SUBCASE("and starts again when that peer is gone") {
+      rig.pull.connector.member_gone(rig.now, SwarmRig::node(2));
+      extents.refetch_skipped(rig.now);
+      CHECK(rig.emitted<CancelFetch>().size() == 1);
+      CHECK(rig.emitted<StartFetch>().at(1).offset == 0);
+    }
+  }
+
+  TEST_CASE("a grant is declined without a reader or beyond the blob's end") {
+    SwarmRig rig;
+    ExtentFetcher& extents = rig.origin.extents;
+    extents.granted(rig.now, ExtentIndex{0}, 1);
+    rig.add_reader(0);
+    extents.granted(rig.now, ExtentIndex{2}, 1);
+    CHECK(rig.state.held.owned().empty());
+    CHECK(rig.emitted<StartFetch>().empty());
+  }
+
+  TEST_CASE("a revoked fetch that has bytes finishes its chunk") {
+    SwarmRig rig;
+    ExtentFetcher& extents = rig.origin.extents;
+    SwarmFetch& fetch = *rig.state.fetches.find(rig.fetch(0, 64));
+    fetch.has_bytes = true;
+    extents.revoked(rig.now, ExtentIndex{0});
+    CHECK(fetch.cancel_at_chunk);
+    CHECK(rig.emitted<CancelFetch>().empty());
+  }
+}
+
+TEST_SUITE("transfer/slice_fetcher") {
+  TEST_CASE("an extent is fetched in slices of 1 MiB at first, each after the one before is read") {
+    SwarmRig rig;
+    SliceFetcher& slices = rig.origin.slices;
+    rig.add_reader(0, true);
+    rig.origin.extents.granted(rig.now, ExtentIndex{0}, 1);
+    slices.advance(rig.now);
+    slices.advance(rig.now);
+    REQUIRE(rig.emitted<StartFetch>().size() == 1);
+    CHECK(rig.emitted<StartFetch>()[0].length == limits::MiB);
+    rig.control.fetch_handler.on_progress(rig.now, rig.emitted<StartFetch>()[0].fetch, limits::MiB);
+    slices.advance(rig.now);
+    CHECK(rig.emitted<StartFetch>().at(1).offset == limits::MiB);
+  }
+}
+
+TEST_SUITE("transfer/reader_bypass") {
+  TEST_CASE("a starving reader gets one chunk, and then twice as many without a new wait") {
+    SwarmRig rig;
+    ReaderBypass& bypass = rig.origin.bypass;
+    rig.add_reader(5);
+    bypass.serve_all(rig.now + 2999ms);
+    CHECK(rig.emitted<StartFetch>().empty());
+    rig.now += 3750ms;
+    bypass.serve_all(rig.now);
+    CHECK(rig.emitted<StartFetch>().at(0).length == SwarmRig::chunk_bytes);
+    rig.state.readers.move(rig.now, ReaderId{1}, 6 * SwarmRig::chunk_bytes);
+    bypass.serve_all(rig.now);
+    CHECK(rig.emitted<StartFetch>().at(1).length == 2 * SwarmRig::chunk_bytes);
+  }
+
+  TEST_CASE("a lazy reader is served at once unless a peer has its chunk") {
+    SwarmRig rig;
+    ReaderBypass& bypass = rig.origin.bypass;
+    rig.add_peer(2, {5});
+    rig.add_reader(5, true);
+    rig.add_reader(9, true);
+    bypass.serve_lazy(rig.now);
+    REQUIRE(rig.emitted<StartFetch>().size() == 1);
+    CHECK(rig.emitted<StartFetch>()[0].offset == 9 * SwarmRig::chunk_bytes);
+  }
+}
+
+TEST_SUITE("transfer/claim_demand") {
+  TEST_CASE("the appetite is the missing extents, while there is a reader and no holder serves") {
+    SwarmRig rig;
+    ClaimDemand& demand = rig.origin.demand;
+    CHECK(demand.appetite(rig.now) == 0);
+    rig.add_reader(0);
+    CHECK(demand.appetite(rig.now) == 2);
+    rig.fetch(0, 64);
+    CHECK(demand.appetite(rig.now) == 1);
+    rig.add_seeder(2);
+    CHECK(demand.appetite(rig.now) == 0);
+    CHECK(demand.appetite(rig.now + 1s) == 1);
+  }
+
+  TEST_CASE("an extent is busy until half of it is here") {
+    SwarmRig rig;
+    ClaimDemand& demand = rig.origin.demand;
+    SwarmFetch& fetch = *rig.state.fetches.find(rig.fetch(0, 64));
+    fetch.next = 31;
+    CHECK(demand.busy_extents() == 1);
+    fetch.next = 32;
+    CHECK(demand.busy_extents() == 0);
+  }
+}
+
+TEST_SUITE("transfer/fetch_publisher") {
+  TEST_CASE("fetched bytes leave before their chunk is complete, under the claim's attempt") {
+    SwarmRig rig;
+    FetchPublisher& publisher = rig.origin.publisher;
+    rig.add_wanter(2);
+    rig.state.held.note_attempt(ExtentIndex{0}, 3);
+    publisher.bytes_fetched(rig.now, rig.fetch(0, 64), ChunkIndex{0}, block_bytes + frame_bytes);
+    CHECK(rig.sent<RelayMessage>(2).size() == 2);
+    CHECK(rig.sent<RelayMessage>(2).at(0).attempt == 3);
+    CHECK(rig.emitted<SendBlock>().size() == 5);
+  }
+
+  TEST_CASE("a bypass's chunk is published only if no peer has it") {
+    SwarmRig rig;
+    FetchPublisher& publisher = rig.origin.publisher;
+    rig.add_peer(2, {5});
+    CHECK(!publisher.is_published(rig.now, FetchKind::bypass, ChunkIndex{5}));
+    CHECK(publisher.is_published(rig.now, FetchKind::bypass, ChunkIndex{6}));
+    CHECK(publisher.is_published(rig.now, FetchKind::claimed, ChunkIndex{5}));
+  }
+}
+
+TEST_SUITE("transfer/fetch_handler") {
+  TEST_CASE(
+      "if the origin ignores ranges, the first extent's fetch takes the whole blob and another "
+      "gives way") {
+    SwarmRig rig;
+    FetchHandler& handler = rig.control.fetch_handler;
+    const FetchId first = rig.fetch(0, 64);
+    rig.origin.requests.start(rig.now, FetchKind::claimed, ExtentIndex{1}, 64, 128);
+    const FetchId second = rig.emitted<StartFetch>().at(1).fetch;
+    const FetchHead whole{.status = 200, .total_size = rig.state.blob.size(), .whole = true};
+    handler.on_head(rig.now, second, whole);
+    handler.on_head(rig.now, first, whole);
+    CHECK(rig.emitted<CancelFetch>().at(0).fetch == second);
+    CHECK(rig.state.fetches.find(first)->end == 128);
+  }
+
+  TEST_CASE("a response that ends early is a failure and gives the claim back") {
+    SwarmRig rig;
+    FetchHandler& handler = rig.control.fetch_handler;
+    handler.on_end(rig.now, rig.fetch(0, 64), {.kind = FetchEnd::Kind::complete});
+    CHECK(rig.state.upstream.failures() == 1);
+    CHECK(rig.state.held.owned().empty());
+    CHECK(rig.state.assembler.is_unassigned(ChunkIndex{0}));
+  }
+}
