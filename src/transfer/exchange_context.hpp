@@ -8,7 +8,7 @@
 #include "transfer/multicast/multicast_group.hpp"
 #include "transfer/origin/origin_ledger.hpp"
 #include "transfer/origin/swarm_routes.hpp"
-#include "transfer/outbox.hpp"
+#include "transfer/output_queue.hpp"
 #include "transfer/permits/leases.hpp"
 #include "transfer/session/session_table.hpp"
 #include "transfer/swarm/local_node.hpp"
@@ -41,7 +41,7 @@ struct ExchangeContext {
   Prng prng;
   bool claims_dirty = false;  ///< some swarm's demand for extents may have changed
   SessionTable sessions;
-  Outbox out;
+  OutputQueue out;
   PeerBans bans;
   OriginLedger origins;
   MulticastGroup group;

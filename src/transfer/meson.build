@@ -1,7 +1,7 @@
 transfer_core_lib = static_library('waggle_transfer_core',
   'error.cpp',
   'exchange.cpp',
-  'outbox.cpp',
+  'output_queue.cpp',
   'claims/claim_rates.cpp',
   'claims/claim_seeker.cpp',
   'claims/claim_table.cpp',

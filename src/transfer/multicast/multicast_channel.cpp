@@ -11,7 +11,7 @@ namespace waggle::transfer {
 
 MulticastChannel::MulticastChannel(const LocalNode& node, const BlobState& blob,
                                    const CandidateSet& candidates, const RelayTable& relays,
-                                   MulticastGroup& group, const PeerBans& bans, Outbox& out)
+                                   MulticastGroup& group, const PeerBans& bans, OutputQueue& out)
     : blob_(blob),
       candidates_(candidates),
       relays_(relays),

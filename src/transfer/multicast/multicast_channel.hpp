@@ -6,7 +6,7 @@
 #include "base/time.hpp"
 #include "transfer/multicast/group_cast.hpp"
 #include "transfer/multicast/multicast_group.hpp"
-#include "transfer/outbox.hpp"
+#include "transfer/output_queue.hpp"
 #include "transfer/peers/candidate_set.hpp"
 #include "transfer/relay/relay.hpp"
 #include "transfer/relay/relay_table.hpp"
@@ -23,7 +23,7 @@ class MulticastChannel {
  public:
   MulticastChannel(const LocalNode& node, const BlobState& blob, const CandidateSet& candidates,
                    const RelayTable& relays, MulticastGroup& group, const PeerBans& bans,
-                   Outbox& out);
+                   OutputQueue& out);
 
   /// A frame of the blob came by multicast.
   void frame_heard(TimePoint now) { cast_.heard(now); }
@@ -53,7 +53,7 @@ class MulticastChannel {
   const RelayTable& relays_;
   MulticastGroup& group_;
   const PeerBans& bans_;
-  Outbox& out_;
+  OutputQueue& out_;
   const SwarmTuning::Multicast& tuning_;
 
   GroupCast cast_;

@@ -6,7 +6,7 @@
 #include "base/time.hpp"
 #include "transfer/multicast/group_floor.hpp"
 #include "transfer/multicast/group_listeners.hpp"
-#include "transfer/outbox.hpp"
+#include "transfer/output_queue.hpp"
 #include "transfer/swarm/local_node.hpp"
 
 #include <map>
@@ -16,7 +16,7 @@ namespace waggle::transfer {
 
 class MulticastGroup {
  public:
-  MulticastGroup(const LocalNode& node, Outbox& out)
+  MulticastGroup(const LocalNode& node, OutputQueue& out)
       : node_(node),
         out_(out),
         listeners_(node.tuning().group_listeners),
@@ -52,7 +52,7 @@ class MulticastGroup {
   [[nodiscard]] bool was_heard_within(TimePoint now, const NodeId& node, Duration span) const;
 
   const LocalNode& node_;
-  Outbox& out_;
+  OutputQueue& out_;
 
   GroupListeners listeners_;
   GroupFloor floor_;

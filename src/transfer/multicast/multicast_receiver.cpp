@@ -15,7 +15,7 @@ MulticastReceiver::MulticastReceiver(const BlobState& blob, const ReaderSet& rea
                                      const PeerSet& peers, const FetchTable& fetches,
                                      RelayTable& relays, const MulticastChannel& multicast,
                                      const RelayTimer& timer, const ChunkSources& sources,
-                                     MulticastGroup& group, Outbox& out,
+                                     MulticastGroup& group, OutputQueue& out,
                                      const SwarmTuning::Multicast& tuning)
     : blob_(blob),
       readers_(readers),

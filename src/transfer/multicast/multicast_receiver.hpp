@@ -7,7 +7,7 @@
 #include "transfer/multicast/multicast_channel.hpp"
 #include "transfer/multicast/multicast_group.hpp"
 #include "transfer/origin/fetch_table.hpp"
-#include "transfer/outbox.hpp"
+#include "transfer/output_queue.hpp"
 #include "transfer/peers/chunk_sources.hpp"
 #include "transfer/peers/peer_set.hpp"
 #include "transfer/relay/relay.hpp"
@@ -24,7 +24,7 @@ class MulticastReceiver {
   MulticastReceiver(const BlobState& blob, const ReaderSet& readers, const PeerSet& peers,
                     const FetchTable& fetches, RelayTable& relays,
                     const MulticastChannel& multicast, const RelayTimer& timer,
-                    const ChunkSources& sources, MulticastGroup& group, Outbox& out,
+                    const ChunkSources& sources, MulticastGroup& group, OutputQueue& out,
                     const SwarmTuning::Multicast& tuning);
 
   /// A stripe with data was announced on a session. See GroupFloor::came_on_session.
@@ -51,7 +51,7 @@ class MulticastReceiver {
   const RelayTimer& timer_;
   const ChunkSources& sources_;
   MulticastGroup& group_;
-  Outbox& out_;
+  OutputQueue& out_;
   const SwarmTuning::Multicast& tuning_;
 
   NodeId sender_;  ///< the node that last multicast this blob

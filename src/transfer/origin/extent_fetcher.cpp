@@ -16,7 +16,7 @@ ExtentFetcher::ExtentFetcher(const LocalNode& node, const BlobState& blob, Pendi
                              const ReaderSet& readers, FetchTable& fetches,
                              const UpstreamStatus& upstream, HeldClaims& held,
                              const ChunkSources& sources, OriginRequests& requests,
-                             const Outbox& out, Prng& prng)
+                             const OutputQueue& out, Prng& prng)
     : node_(node),
       blob_(blob),
       work_(work),

@@ -8,7 +8,7 @@
 #include "transfer/origin/held_claims.hpp"
 #include "transfer/origin/origin_requests.hpp"
 #include "transfer/origin/upstream_status.hpp"
-#include "transfer/outbox.hpp"
+#include "transfer/output_queue.hpp"
 #include "transfer/peers/chunk_sources.hpp"
 #include "transfer/swarm/blob_state.hpp"
 #include "transfer/swarm/local_node.hpp"
@@ -27,7 +27,7 @@ class ExtentFetcher {
   ExtentFetcher(const LocalNode& node, const BlobState& blob, PendingWork& work,
                 const ReaderSet& readers, FetchTable& fetches, const UpstreamStatus& upstream,
                 HeldClaims& held, const ChunkSources& sources, OriginRequests& requests,
-                const Outbox& out, Prng& prng);
+                const OutputQueue& out, Prng& prng);
 
   void granted(TimePoint now, ExtentIndex extent, std::uint32_t attempt);
   /// A fetch that has delivered bytes finishes its current chunk.
@@ -64,7 +64,7 @@ class ExtentFetcher {
   HeldClaims& held_;
   const ChunkSources& sources_;
   OriginRequests& requests_;
-  const Outbox& out_;
+  const OutputQueue& out_;
   Prng& prng_;
   const SwarmTuning::Extents& tuning_;
 };

@@ -11,7 +11,7 @@ namespace waggle::transfer {
 OriginRequests::OriginRequests(const BlobState& blob, const PeerSet& peers, FetchTable& fetches,
                                const UpstreamStatus& upstream, ChunkAssembler& assembler,
                                const RelayTable& relays, Leases& leases, SwarmRoutes& routes,
-                               Outbox& out, const SwarmTuning::Slices& tuning)
+                               OutputQueue& out, const SwarmTuning::Slices& tuning)
     : blob_(blob),
       peers_(peers),
       fetches_(fetches),

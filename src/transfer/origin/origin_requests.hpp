@@ -8,7 +8,7 @@
 #include "transfer/origin/slice_pace.hpp"
 #include "transfer/origin/swarm_routes.hpp"
 #include "transfer/origin/upstream_status.hpp"
-#include "transfer/outbox.hpp"
+#include "transfer/output_queue.hpp"
 #include "transfer/peers/peer_set.hpp"
 #include "transfer/permits/leases.hpp"
 #include "transfer/pull/chunk_assembler.hpp"
@@ -25,7 +25,7 @@ class OriginRequests {
  public:
   OriginRequests(const BlobState& blob, const PeerSet& peers, FetchTable& fetches,
                  const UpstreamStatus& upstream, ChunkAssembler& assembler,
-                 const RelayTable& relays, Leases& leases, SwarmRoutes& routes, Outbox& out,
+                 const RelayTable& relays, Leases& leases, SwarmRoutes& routes, OutputQueue& out,
                  const SwarmTuning::Slices& tuning);
 
   void note_lazy_reader() { had_lazy_reader_ = true; }
@@ -77,7 +77,7 @@ class OriginRequests {
   const RelayTable& relays_;
   Leases& leases_;
   SwarmRoutes& routes_;
-  Outbox& out_;
+  OutputQueue& out_;
   const SwarmTuning::Slices& tuning_;
 
   SlicePace pace_;

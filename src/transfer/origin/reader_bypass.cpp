@@ -12,7 +12,7 @@ namespace waggle::transfer {
 ReaderBypass::ReaderBypass(const BlobState& blob, ReaderSet& readers, const FetchTable& fetches,
                            const UpstreamStatus& upstream, HeldClaims& held,
                            const ChunkAssembler& assembler, const TransferProgress& progress,
-                           const ChunkSources& sources, OriginRequests& requests, Outbox& out,
+                           const ChunkSources& sources, OriginRequests& requests, OutputQueue& out,
                            const SwarmTuning::Bypass& tuning)
     : blob_(blob),
       readers_(readers),

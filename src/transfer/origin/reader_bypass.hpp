@@ -7,7 +7,7 @@
 #include "transfer/origin/held_claims.hpp"
 #include "transfer/origin/origin_requests.hpp"
 #include "transfer/origin/upstream_status.hpp"
-#include "transfer/outbox.hpp"
+#include "transfer/output_queue.hpp"
 #include "transfer/peers/chunk_sources.hpp"
 #include "transfer/pull/chunk_assembler.hpp"
 #include "transfer/swarm/blob_state.hpp"
@@ -25,7 +25,7 @@ class ReaderBypass {
   ReaderBypass(const BlobState& blob, ReaderSet& readers, const FetchTable& fetches,
                const UpstreamStatus& upstream, HeldClaims& held, const ChunkAssembler& assembler,
                const TransferProgress& progress, const ChunkSources& sources,
-               OriginRequests& requests, Outbox& out, const SwarmTuning::Bypass& tuning);
+               OriginRequests& requests, OutputQueue& out, const SwarmTuning::Bypass& tuning);
 
   /// Checks all readers; due at every tick.
   void serve_all(TimePoint now);
@@ -53,7 +53,7 @@ class ReaderBypass {
   const TransferProgress& progress_;
   const ChunkSources& sources_;
   OriginRequests& requests_;
-  Outbox& out_;
+  OutputQueue& out_;
   const SwarmTuning::Bypass& tuning_;
 };
 

@@ -14,7 +14,7 @@ constexpr std::size_t holders_per_lookup = 64;  // the length of a buffer on the
 }  // namespace
 
 CandidateSet::CandidateSet(const LocalNode& node, const BlobState& blob, PendingWork& work,
-                           const PeerBans& bans, Outbox& out)
+                           const PeerBans& bans, OutputQueue& out)
     : node_(node),
       blob_(blob),
       work_(work),

@@ -6,7 +6,7 @@
 #include "base/time.hpp"
 #include "transfer/claims/claims.hpp"
 #include "transfer/map_helpers.hpp"
-#include "transfer/outbox.hpp"
+#include "transfer/output_queue.hpp"
 #include "transfer/relay/relay.hpp"
 #include "transfer/swarm/blob_state.hpp"
 #include "transfer/swarm/local_node.hpp"
@@ -40,7 +40,7 @@ struct PeerCandidate {
 class CandidateSet {
  public:
   CandidateSet(const LocalNode& node, const BlobState& blob, PendingWork& work,
-               const PeerBans& bans, Outbox& out);
+               const PeerBans& bans, OutputQueue& out);
 
   /// Adds a candidate, or promotes one to a holder. A holder is never demoted.
   void add(const NodeId& node, bool holder);
@@ -93,7 +93,7 @@ class CandidateSet {
   const BlobState& blob_;
   PendingWork& work_;
   const PeerBans& bans_;
-  Outbox& out_;
+  OutputQueue& out_;
   const SwarmTuning::Candidates& tuning_;
 
   RelayRow row_;

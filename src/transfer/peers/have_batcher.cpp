@@ -11,7 +11,7 @@
 namespace waggle::transfer {
 
 HaveBatcher::HaveBatcher(const BlobState& blob, const CandidateSet& candidates, PeerSet& peers,
-                         const RelayTable& relays, const ChunkVerifier& verifier, Outbox& out,
+                         const RelayTable& relays, const ChunkVerifier& verifier, OutputQueue& out,
                          Prng& prng, const SwarmTuning::Haves& tuning)
     : blob_(blob),
       candidates_(candidates),

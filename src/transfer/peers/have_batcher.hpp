@@ -4,7 +4,7 @@
 #include "base/ids.hpp"
 #include "base/prng.hpp"
 #include "base/time.hpp"
-#include "transfer/outbox.hpp"
+#include "transfer/output_queue.hpp"
 #include "transfer/peers/candidate_set.hpp"
 #include "transfer/peers/peer_set.hpp"
 #include "transfer/relay/relay_table.hpp"
@@ -30,7 +30,7 @@ enum class ChunkSpread : std::uint8_t {
 class HaveBatcher {
  public:
   HaveBatcher(const BlobState& blob, const CandidateSet& candidates, PeerSet& peers,
-              const RelayTable& relays, const ChunkVerifier& verifier, Outbox& out, Prng& prng,
+              const RelayTable& relays, const ChunkVerifier& verifier, OutputQueue& out, Prng& prng,
               const SwarmTuning::Haves& tuning);
 
   /// When flush() is due.
@@ -54,7 +54,7 @@ class HaveBatcher {
   PeerSet& peers_;
   const RelayTable& relays_;
   const ChunkVerifier& verifier_;
-  Outbox& out_;
+  OutputQueue& out_;
   Prng& prng_;
   const SwarmTuning::Haves& tuning_;
 

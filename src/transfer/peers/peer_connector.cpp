@@ -17,7 +17,8 @@ namespace waggle::transfer {
 PeerConnector::PeerConnector(const LocalNode& node, const BlobState& blob, PendingWork& work,
                              CandidateSet& candidates, PeerSet& peers, FetchTable& fetches,
                              ChunkAssembler& assembler, MidstateList& list, SeedingPolicy& seeding,
-                             BlockRequests& blocks, const PeerBans& bans, Outbox& out, Prng& prng)
+                             BlockRequests& blocks, const PeerBans& bans, OutputQueue& out,
+                             Prng& prng)
     : node_(node),
       blob_(blob),
       work_(work),

@@ -6,7 +6,7 @@
 #include "base/prng.hpp"
 #include "base/time.hpp"
 #include "transfer/origin/fetch_table.hpp"
-#include "transfer/outbox.hpp"
+#include "transfer/output_queue.hpp"
 #include "transfer/peers/candidate_set.hpp"
 #include "transfer/peers/peer_set.hpp"
 #include "transfer/pull/block_requests.hpp"
@@ -28,7 +28,7 @@ class PeerConnector {
   PeerConnector(const LocalNode& node, const BlobState& blob, PendingWork& work,
                 CandidateSet& candidates, PeerSet& peers, FetchTable& fetches,
                 ChunkAssembler& assembler, MidstateList& list, SeedingPolicy& seeding,
-                BlockRequests& blocks, const PeerBans& bans, Outbox& out, Prng& prng);
+                BlockRequests& blocks, const PeerBans& bans, OutputQueue& out, Prng& prng);
 
   /// Connects to more candidates if there is room and something has changed.
   void fill(TimePoint now);
@@ -74,7 +74,7 @@ class PeerConnector {
   SeedingPolicy& seeding_;
   BlockRequests& blocks_;
   const PeerBans& bans_;
-  Outbox& out_;
+  OutputQueue& out_;
   Prng& prng_;
   const SwarmTuning::Peers& tuning_;
 

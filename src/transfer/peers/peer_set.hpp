@@ -6,7 +6,7 @@
 #include "base/limits.hpp"
 #include "base/time.hpp"
 #include "transfer/map_helpers.hpp"
-#include "transfer/outbox.hpp"
+#include "transfer/output_queue.hpp"
 #include "transfer/pull/availability.hpp"
 #include "transfer/pull/rate_meter.hpp"
 #include "transfer/swarm/blob_state.hpp"
@@ -54,7 +54,7 @@ struct SwarmPeer {
 
 class PeerSet {
  public:
-  PeerSet(const LocalNode& node, const BlobState& blob, Outbox& out)
+  PeerSet(const LocalNode& node, const BlobState& blob, OutputQueue& out)
       : node_(node), blob_(blob), out_(out), tuning_(node.tuning().peers) {}
 
   /// Adds a peer in state `dialing`. @pre the node is not a peer
@@ -100,7 +100,7 @@ class PeerSet {
  private:
   const LocalNode& node_;
   const BlobState& blob_;
-  Outbox& out_;
+  OutputQueue& out_;
   const SwarmTuning::Peers& tuning_;
 
   std::map<NodeId, SwarmPeer> peers_;

@@ -10,7 +10,7 @@ PeerTracker::PeerTracker(const LocalNode& node, const BlobState& blob, PendingWo
                          ChunkAssembler& assembler, TransferProgress& progress,
                          const RelayTable& relays, const ChunkVerifier& verifier, RelayTimer& timer,
                          HaveBatcher& haves, PeerConnector& connector, const PeerBans& bans,
-                         Outbox& out)
+                         OutputQueue& out)
     : node_(node),
       blob_(blob),
       work_(work),

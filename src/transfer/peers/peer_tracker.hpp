@@ -4,7 +4,7 @@
 #include "base/ids.hpp"
 #include "base/time.hpp"
 #include "transfer/origin/fetch_table.hpp"
-#include "transfer/outbox.hpp"
+#include "transfer/output_queue.hpp"
 #include "transfer/peers/candidate_set.hpp"
 #include "transfer/peers/have_batcher.hpp"
 #include "transfer/peers/peer_connector.hpp"
@@ -33,7 +33,7 @@ class PeerTracker {
               CandidateSet& candidates, PeerSet& peers, FetchTable& fetches,
               ChunkAssembler& assembler, TransferProgress& progress, const RelayTable& relays,
               const ChunkVerifier& verifier, RelayTimer& timer, HaveBatcher& haves,
-              PeerConnector& connector, const PeerBans& bans, Outbox& out);
+              PeerConnector& connector, const PeerBans& bans, OutputQueue& out);
 
   /// Answers with this node's STATE. Returns the peer, or nullptr if it was rejected.
   [[nodiscard]] SwarmPeer* on_open(TimePoint now, SessionId session, const NodeId& node,
@@ -67,7 +67,7 @@ class PeerTracker {
   HaveBatcher& haves_;
   PeerConnector& connector_;
   const PeerBans& bans_;
-  Outbox& out_;
+  OutputQueue& out_;
 };
 
 }  // namespace waggle::transfer

@@ -4,7 +4,7 @@
 
 #include "base/digest.hpp"
 #include "base/ids.hpp"
-#include "transfer/outbox.hpp"
+#include "transfer/output_queue.hpp"
 #include "transfer/swarm/local_node.hpp"
 
 #include <cstdint>
@@ -18,7 +18,8 @@ namespace waggle::transfer {
 class BlobServer {
  public:
   /// @param complete  the blobs with their sizes; like the other two it must outlive the object
-  BlobServer(const LocalNode& node, const std::map<Digest, std::uint64_t>& complete, Outbox& out)
+  BlobServer(const LocalNode& node, const std::map<Digest, std::uint64_t>& complete,
+             OutputQueue& out)
       : node_(node), complete_(complete), out_(out) {}
 
   // @pre the session is up
@@ -33,7 +34,7 @@ class BlobServer {
  private:
   const LocalNode& node_;
   const std::map<Digest, std::uint64_t>& complete_;
-  Outbox& out_;
+  OutputQueue& out_;
   /// Who waits for the list of a blob while it is loaded.
   std::map<Digest, std::vector<std::pair<SessionId, SwarmTag>>> list_waiters_;
 };

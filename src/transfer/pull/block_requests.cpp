@@ -11,7 +11,8 @@ namespace waggle::transfer {
 
 BlockRequests::BlockRequests(const BlobState& blob, PendingWork& work, PeerSet& peers,
                              const TransferProgress& progress, RelayTable& relays,
-                             MidstateList& list, Outbox& out, const SwarmTuning::Seeding& tuning)
+                             MidstateList& list, OutputQueue& out,
+                             const SwarmTuning::Seeding& tuning)
     : blob_(blob),
       work_(work),
       peers_(peers),

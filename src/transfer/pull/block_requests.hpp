@@ -4,7 +4,7 @@
 
 #include "base/ids.hpp"
 #include "base/time.hpp"
-#include "transfer/outbox.hpp"
+#include "transfer/output_queue.hpp"
 #include "transfer/peers/peer_set.hpp"
 #include "transfer/relay/relay_table.hpp"
 #include "transfer/swarm/blob_state.hpp"
@@ -25,7 +25,7 @@ class BlockRequests {
  public:
   BlockRequests(const BlobState& blob, PendingWork& work, PeerSet& peers,
                 const TransferProgress& progress, RelayTable& relays, MidstateList& list,
-                Outbox& out, const SwarmTuning::Seeding& tuning);
+                OutputQueue& out, const SwarmTuning::Seeding& tuning);
 
   [[nodiscard]] std::size_t count(SessionId session) const;
   /// True if the block has an open request that was made at or after `since`.
@@ -58,7 +58,7 @@ class BlockRequests {
   const TransferProgress& progress_;
   RelayTable& relays_;
   MidstateList& list_;
-  Outbox& out_;
+  OutputQueue& out_;
   const SwarmTuning::Seeding& tuning_;
 
   std::vector<Request> requests_;

@@ -7,7 +7,7 @@
 namespace waggle::transfer {
 
 ChunkAssembler::ChunkAssembler(const BlobState& blob, const FetchTable& fetches, PendingWork& work,
-                               Outbox& out, std::uint64_t& buffered_bytes)
+                               OutputQueue& out, std::uint64_t& buffered_bytes)
     : blob_(blob), fetches_(fetches), work_(work), out_(out), buffered_bytes_(buffered_bytes) {}
 
 Download& ChunkAssembler::start(TimePoint now, SessionId source, const NodeId& node,

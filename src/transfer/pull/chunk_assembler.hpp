@@ -7,7 +7,7 @@
 #include "base/time.hpp"
 #include "transfer/map_helpers.hpp"
 #include "transfer/origin/fetch_table.hpp"
-#include "transfer/outbox.hpp"
+#include "transfer/output_queue.hpp"
 #include "transfer/pull/downloads.hpp"
 #include "transfer/swarm/blob_state.hpp"
 #include "transfer/swarm/pending_work.hpp"
@@ -21,8 +21,8 @@ namespace waggle::transfer {
 /// slots and the set of unassigned chunks.
 class ChunkAssembler {
  public:
-  ChunkAssembler(const BlobState& blob, const FetchTable& fetches, PendingWork& work, Outbox& out,
-                 std::uint64_t& buffered_bytes);
+  ChunkAssembler(const BlobState& blob, const FetchTable& fetches, PendingWork& work,
+                 OutputQueue& out, std::uint64_t& buffered_bytes);
 
   /// Starts a download of the chunk from a session or from relay_source.
   Download& start(TimePoint now, SessionId source, const NodeId& node, ChunkIndex chunk,
@@ -87,7 +87,7 @@ class ChunkAssembler {
   const BlobState& blob_;
   const FetchTable& fetches_;
   PendingWork& work_;
-  Outbox& out_;
+  OutputQueue& out_;
   std::uint64_t& buffered_bytes_;
 
   Downloads downloads_;

@@ -16,7 +16,7 @@ PullScheduler::PullScheduler(const BlobState& blob, PendingWork& work, const Rea
                              PeerSet& peers, ChunkAssembler& assembler,
                              const TransferProgress& progress, MidstateList& list,
                              SeedingPolicy& seeding, RepairScheduler& repairs, SeedStriper& striper,
-                             BlockGatherer& gatherer, ChunkSelector& selector, Outbox& out,
+                             BlockGatherer& gatherer, ChunkSelector& selector, OutputQueue& out,
                              Prng& prng)
     : blob_(blob),
       work_(work),

@@ -5,7 +5,7 @@
 #include "base/ids.hpp"
 #include "base/prng.hpp"
 #include "base/time.hpp"
-#include "transfer/outbox.hpp"
+#include "transfer/output_queue.hpp"
 #include "transfer/peers/peer_set.hpp"
 #include "transfer/pull/block_gatherer.hpp"
 #include "transfer/pull/chunk_assembler.hpp"
@@ -26,7 +26,7 @@ class PullScheduler {
   PullScheduler(const BlobState& blob, PendingWork& work, const ReaderSet& readers, PeerSet& peers,
                 ChunkAssembler& assembler, const TransferProgress& progress, MidstateList& list,
                 SeedingPolicy& seeding, RepairScheduler& repairs, SeedStriper& striper,
-                BlockGatherer& gatherer, ChunkSelector& selector, Outbox& out, Prng& prng);
+                BlockGatherer& gatherer, ChunkSelector& selector, OutputQueue& out, Prng& prng);
 
   /// Sends requests to the peers that were woken since the last call.
   void run(TimePoint now);
@@ -48,7 +48,7 @@ class PullScheduler {
   SeedStriper& striper_;
   BlockGatherer& gatherer_;
   ChunkSelector& selector_;
-  Outbox& out_;
+  OutputQueue& out_;
   Prng& prng_;
 };
 

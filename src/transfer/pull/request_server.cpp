@@ -14,7 +14,7 @@ RequestServer::RequestServer(const LocalNode& node, const BlobState& blob,
                              const CandidateSet& candidates, PeerSet& peers,
                              const FetchTable& fetches, const MidstateList& list,
                              const BlobProver& prover, ChunkVerifier& verifier,
-                             const PeerBans& bans, Outbox& out)
+                             const PeerBans& bans, OutputQueue& out)
     : node_(node),
       blob_(blob),
       candidates_(candidates),

@@ -4,7 +4,7 @@
 #include "base/ids.hpp"
 #include "base/time.hpp"
 #include "transfer/origin/fetch_table.hpp"
-#include "transfer/outbox.hpp"
+#include "transfer/output_queue.hpp"
 #include "transfer/peers/candidate_set.hpp"
 #include "transfer/peers/peer_set.hpp"
 #include "transfer/swarm/blob_state.hpp"
@@ -22,7 +22,7 @@ class RequestServer {
   RequestServer(const LocalNode& node, const BlobState& blob, const CandidateSet& candidates,
                 PeerSet& peers, const FetchTable& fetches, const MidstateList& list,
                 const BlobProver& prover, ChunkVerifier& verifier, const PeerBans& bans,
-                Outbox& out);
+                OutputQueue& out);
 
   void on_request(TimePoint now, SessionId session, const NodeId& node,
                   const RequestMessage& message);
@@ -41,7 +41,7 @@ class RequestServer {
   const BlobProver& prover_;
   ChunkVerifier& verifier_;
   const PeerBans& bans_;
-  Outbox& out_;
+  OutputQueue& out_;
   const SwarmTuning::Serving& tuning_;
 };
 

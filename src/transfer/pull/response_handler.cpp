@@ -17,7 +17,7 @@ ResponseHandler::ResponseHandler(const LocalNode& node, const BlobState& blob, P
                                  TransferProgress& progress, RelayTable& relays, MidstateList& list,
                                  ChunkVerifier& verifier, StripeReceiver& stripes,
                                  BlockRequests& blocks, PeerConnector& connector,
-                                 const PeerBans& bans, Outbox& out)
+                                 const PeerBans& bans, OutputQueue& out)
     : node_(node),
       blob_(blob),
       work_(work),

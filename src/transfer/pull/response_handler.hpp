@@ -4,7 +4,7 @@
 
 #include "base/ids.hpp"
 #include "base/time.hpp"
-#include "transfer/outbox.hpp"
+#include "transfer/output_queue.hpp"
 #include "transfer/peers/peer_connector.hpp"
 #include "transfer/peers/peer_set.hpp"
 #include "transfer/pull/block_requests.hpp"
@@ -30,7 +30,7 @@ class ResponseHandler {
                   ChunkAssembler& assembler, TransferProgress& progress, RelayTable& relays,
                   MidstateList& list, ChunkVerifier& verifier, StripeReceiver& stripes,
                   BlockRequests& blocks, PeerConnector& connector, const PeerBans& bans,
-                  Outbox& out);
+                  OutputQueue& out);
 
   /// See Exchange::block_received.
   [[nodiscard]] std::optional<BlockBuffer> on_frame(TimePoint now, SessionId session,
@@ -65,7 +65,7 @@ class ResponseHandler {
   BlockRequests& blocks_;
   PeerConnector& connector_;
   const PeerBans& bans_;
-  Outbox& out_;
+  OutputQueue& out_;
   const SwarmTuning::Downloads& tuning_;
 };
 

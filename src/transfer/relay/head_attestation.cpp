@@ -9,7 +9,7 @@ namespace waggle::transfer {
 
 HeadAttestation::HeadAttestation(const LocalNode& node, const BlobState& blob,
                                  const RelayTable& relays, const ChunkVerifier& verifier,
-                                 RelayTopology& topology, PeerBans& bans, Outbox& out)
+                                 RelayTopology& topology, PeerBans& bans, OutputQueue& out)
     : node_(node),
       blob_(blob),
       relays_(relays),

@@ -4,7 +4,7 @@
 
 #include "base/ids.hpp"
 #include "base/time.hpp"
-#include "transfer/outbox.hpp"
+#include "transfer/output_queue.hpp"
 #include "transfer/relay/relay.hpp"
 #include "transfer/relay/relay_table.hpp"
 #include "transfer/relay/relay_topology.hpp"
@@ -22,7 +22,7 @@ class HeadAttestation {
  public:
   HeadAttestation(const LocalNode& node, const BlobState& blob, const RelayTable& relays,
                   const ChunkVerifier& verifier, RelayTopology& topology, PeerBans& bans,
-                  Outbox& out);
+                  OutputQueue& out);
 
   /// Signs the hash of a head that this node fetched. Returns false if none is needed.
   bool sign(const ChunkHash& hash);
@@ -56,7 +56,7 @@ class HeadAttestation {
   const ChunkVerifier& verifier_;
   RelayTopology& topology_;
   PeerBans& bans_;
-  Outbox& out_;
+  OutputQueue& out_;
 
   std::optional<Crec> signed_;
   RelayStripe route_;

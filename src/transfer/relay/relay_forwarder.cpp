@@ -29,7 +29,7 @@ void mark_complete(const BlobLayout& layout, ChunkIndex chunk, RelayedChunk& rel
 RelayForwarder::RelayForwarder(const BlobState& blob, CandidateSet& candidates,
                                const PeerSet& peers, RelayTable& relays, ChunkVerifier& verifier,
                                MulticastChannel& multicast, RelayTopology& topology,
-                               HeadAttestation& head, VouchQueue& vouches, Outbox& out,
+                               HeadAttestation& head, VouchQueue& vouches, OutputQueue& out,
                                const SwarmTuning::Relay& tuning)
     : blob_(blob),
       candidates_(candidates),

@@ -5,7 +5,7 @@
 #include "base/ids.hpp"
 #include "base/time.hpp"
 #include "transfer/multicast/multicast_channel.hpp"
-#include "transfer/outbox.hpp"
+#include "transfer/output_queue.hpp"
 #include "transfer/peers/candidate_set.hpp"
 #include "transfer/peers/peer_set.hpp"
 #include "transfer/relay/head_attestation.hpp"
@@ -26,8 +26,8 @@ class RelayForwarder {
  public:
   RelayForwarder(const BlobState& blob, CandidateSet& candidates, const PeerSet& peers,
                  RelayTable& relays, ChunkVerifier& verifier, MulticastChannel& multicast,
-                 RelayTopology& topology, HeadAttestation& head, VouchQueue& vouches, Outbox& out,
-                 const SwarmTuning::Relay& tuning);
+                 RelayTopology& topology, HeadAttestation& head, VouchQueue& vouches,
+                 OutputQueue& out, const SwarmTuning::Relay& tuning);
 
   /// Sends what has arrived of a stripe down each of its branches, in whole frames.
   void forward(TimePoint now, ChunkIndex chunk, std::size_t index, RelayedChunk& relayed);
@@ -73,7 +73,7 @@ class RelayForwarder {
   RelayTopology& topology_;
   HeadAttestation& head_;
   VouchQueue& vouches_;
-  Outbox& out_;
+  OutputQueue& out_;
   const SwarmTuning::Relay& tuning_;
 
   std::optional<TimePoint> first_departed_;

@@ -16,7 +16,7 @@ RelayHandler::RelayHandler(const BlobState& blob, CandidateSet& candidates, Fetc
                            RelayTopology& topology, HeadAttestation& head,
                            RelayForwarder& forwarder, MulticastReceiver& multicast_receiver,
                            RepairScheduler& repairs, FetcherProbe& probe, const PeerBans& bans,
-                           Outbox& out)
+                           OutputQueue& out)
     : blob_(blob),
       candidates_(candidates),
       fetches_(fetches),

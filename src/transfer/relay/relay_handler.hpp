@@ -6,7 +6,7 @@
 #include "transfer/multicast/fetcher_probe.hpp"
 #include "transfer/multicast/multicast_receiver.hpp"
 #include "transfer/origin/fetch_table.hpp"
-#include "transfer/outbox.hpp"
+#include "transfer/output_queue.hpp"
 #include "transfer/peers/candidate_set.hpp"
 #include "transfer/relay/head_attestation.hpp"
 #include "transfer/relay/relay_forwarder.hpp"
@@ -26,7 +26,7 @@ class RelayHandler {
                RelayTable& relays, ChunkVerifier& verifier, RelayTimer& timer,
                RelayTopology& topology, HeadAttestation& head, RelayForwarder& forwarder,
                MulticastReceiver& multicast_receiver, RepairScheduler& repairs, FetcherProbe& probe,
-               const PeerBans& bans, Outbox& out);
+               const PeerBans& bans, OutputQueue& out);
 
   /// A stripe is announced. @pre the sender is not banned
   void on_relay(TimePoint now, SessionId session, const NodeId& node, const RelayMessage& message);
@@ -56,7 +56,7 @@ class RelayHandler {
   RepairScheduler& repairs_;
   FetcherProbe& probe_;
   const PeerBans& bans_;
-  Outbox& out_;
+  OutputQueue& out_;
 };
 
 }  // namespace waggle::transfer

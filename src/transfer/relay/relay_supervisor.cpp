@@ -16,7 +16,7 @@ RelaySupervisor::RelaySupervisor(const BlobState& blob, PendingWork& work, Fetch
                                  StripeEvidence& evidence, ChunkVerifier& verifier,
                                  RelayTimer& timer, const ChunkSources& sources,
                                  VouchQueue& vouches, RelayForwarder& forwarder,
-                                 RepairScheduler& repairs, Outbox& out,
+                                 RepairScheduler& repairs, OutputQueue& out,
                                  const SwarmTuning::Relay& tuning)
     : blob_(blob),
       work_(work),

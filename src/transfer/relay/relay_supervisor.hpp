@@ -5,7 +5,7 @@
 #include "base/ids.hpp"
 #include "base/time.hpp"
 #include "transfer/origin/fetch_table.hpp"
-#include "transfer/outbox.hpp"
+#include "transfer/output_queue.hpp"
 #include "transfer/peers/chunk_sources.hpp"
 #include "transfer/pull/chunk_assembler.hpp"
 #include "transfer/relay/relay_forwarder.hpp"
@@ -29,7 +29,7 @@ class RelaySupervisor {
                   ChunkAssembler& assembler, RelayTable& relays, StripeEvidence& evidence,
                   ChunkVerifier& verifier, RelayTimer& timer, const ChunkSources& sources,
                   VouchQueue& vouches, RelayForwarder& forwarder, RepairScheduler& repairs,
-                  Outbox& out, const SwarmTuning::Relay& tuning);
+                  OutputQueue& out, const SwarmTuning::Relay& tuning);
 
   /// A download from any source has passed its proof, and the chunk is about to be marked as here.
   void chunk_verified(TimePoint now, ChunkIndex chunk, SessionId source, const Download& download,
@@ -59,7 +59,7 @@ class RelaySupervisor {
   VouchQueue& vouches_;
   RelayForwarder& forwarder_;
   RepairScheduler& repairs_;
-  Outbox& out_;
+  OutputQueue& out_;
   const SwarmTuning::Relay& tuning_;
 };
 

@@ -12,7 +12,7 @@
 namespace waggle::transfer {
 
 RelayTable::RelayTable(const LocalNode& node, const BlobState& blob, ChunkAssembler& assembler,
-                       Outbox& out, Prng& prng)
+                       OutputQueue& out, Prng& prng)
     : blob_(blob), assembler_(assembler), out_(out), prng_(prng), tuning_(node.tuning().relay) {}
 
 const Crec* RelayTable::pending_crec(ChunkIndex chunk) const {

@@ -4,7 +4,7 @@
 #include "base/ids.hpp"
 #include "base/prng.hpp"
 #include "base/time.hpp"
-#include "transfer/outbox.hpp"
+#include "transfer/output_queue.hpp"
 #include "transfer/pull/chunk_assembler.hpp"
 #include "transfer/relay/relay.hpp"
 #include "transfer/swarm/blob_state.hpp"
@@ -33,8 +33,8 @@ struct EarlyCrec {
 /// from the origin, and `stored` once it is verified but not yet sent to everybody.
 class RelayTable {
  public:
-  RelayTable(const LocalNode& node, const BlobState& blob, ChunkAssembler& assembler, Outbox& out,
-             Prng& prng);
+  RelayTable(const LocalNode& node, const BlobState& blob, ChunkAssembler& assembler,
+             OutputQueue& out, Prng& prng);
 
   /// Each has a download from relay_source.
   [[nodiscard]] const RelayedChunks& arriving() const { return arriving_; }
@@ -96,7 +96,7 @@ class RelayTable {
  private:
   const BlobState& blob_;
   ChunkAssembler& assembler_;
-  Outbox& out_;
+  OutputQueue& out_;
   Prng& prng_;
   const SwarmTuning::Relay& tuning_;
 

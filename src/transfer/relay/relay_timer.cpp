@@ -11,7 +11,7 @@ namespace waggle::transfer {
 RelayTimer::RelayTimer(const LocalNode& node, const BlobState& blob, const ReaderSet& readers,
                        const CandidateSet& candidates, const PeerSet& peers,
                        const TransferProgress& progress, const RelayTable& relays,
-                       const ChunkVerifier& verifier, const Outbox& out)
+                       const ChunkVerifier& verifier, const OutputQueue& out)
     : node_(node),
       blob_(blob),
       readers_(readers),

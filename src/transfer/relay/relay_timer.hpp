@@ -4,7 +4,7 @@
 
 #include "base/ids.hpp"
 #include "base/time.hpp"
-#include "transfer/outbox.hpp"
+#include "transfer/output_queue.hpp"
 #include "transfer/peers/candidate_set.hpp"
 #include "transfer/peers/peer_set.hpp"
 #include "transfer/pull/catch_up.hpp"
@@ -29,7 +29,7 @@ class RelayTimer {
  public:
   RelayTimer(const LocalNode& node, const BlobState& blob, const ReaderSet& readers,
              const CandidateSet& candidates, const PeerSet& peers, const TransferProgress& progress,
-             const RelayTable& relays, const ChunkVerifier& verifier, const Outbox& out);
+             const RelayTable& relays, const ChunkVerifier& verifier, const OutputQueue& out);
 
   /// A stripe was announced, or a frame of one arrived.
   void stripe_seen(TimePoint now) { last_stripe_ = now; }
@@ -84,7 +84,7 @@ class RelayTimer {
   const TransferProgress& progress_;
   const RelayTable& relays_;
   const ChunkVerifier& verifier_;
-  const Outbox& out_;
+  const OutputQueue& out_;
 
   CatchUp catch_up_;
   std::map<ChunkIndex, TimePoint> announced_;  ///< missing chunks: when a peer first had each

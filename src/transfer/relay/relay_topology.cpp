@@ -18,7 +18,7 @@ constexpr std::uint64_t slow_hop_backlog = UINT64_MAX / 2;  // worse than any re
 }  // namespace
 
 RelayTopology::RelayTopology(const LocalNode& node, const BlobState& blob, CandidateSet& candidates,
-                             MulticastChannel& multicast, const PeerBans& bans, Outbox& out,
+                             MulticastChannel& multicast, const PeerBans& bans, OutputQueue& out,
                              Prng& prng)
     : node_(node),
       blob_(blob),

@@ -6,7 +6,7 @@
 #include "base/prng.hpp"
 #include "base/time.hpp"
 #include "transfer/multicast/multicast_channel.hpp"
-#include "transfer/outbox.hpp"
+#include "transfer/output_queue.hpp"
 #include "transfer/peers/candidate_set.hpp"
 #include "transfer/relay/relay.hpp"
 #include "transfer/swarm/blob_state.hpp"
@@ -24,7 +24,7 @@ namespace waggle::transfer {
 class RelayTopology {
  public:
   RelayTopology(const LocalNode& node, const BlobState& blob, CandidateSet& candidates,
-                MulticastChannel& multicast, const PeerBans& bans, Outbox& out, Prng& prng);
+                MulticastChannel& multicast, const PeerBans& bans, OutputQueue& out, Prng& prng);
 
   /// Dials all other wanters before the links are full. A hop without a session is skipped later,
   /// and its turn becomes another node's work.
@@ -77,7 +77,7 @@ class RelayTopology {
   CandidateSet& candidates_;
   MulticastChannel& multicast_;
   const PeerBans& bans_;
-  Outbox& out_;
+  OutputQueue& out_;
   Prng& prng_;
   const SwarmTuning::Topology& tuning_;
 };

@@ -16,7 +16,7 @@ RepairScheduler::RepairScheduler(const LocalNode& node, const BlobState& blob,
                                  PeerSet& peers, RelayTable& relays, MidstateList& list,
                                  const RelayTimer& timer, const ChunkSources& sources,
                                  MulticastReceiver& multicast_receiver, SeedingPolicy& seeding,
-                                 const PeerBans& bans, Outbox& out, Prng& prng)
+                                 const PeerBans& bans, OutputQueue& out, Prng& prng)
     : node_(node),
       blob_(blob),
       readers_(readers),

@@ -5,7 +5,7 @@
 #include "base/prng.hpp"
 #include "base/time.hpp"
 #include "transfer/multicast/multicast_receiver.hpp"
-#include "transfer/outbox.hpp"
+#include "transfer/output_queue.hpp"
 #include "transfer/peers/candidate_set.hpp"
 #include "transfer/peers/chunk_sources.hpp"
 #include "transfer/peers/peer_set.hpp"
@@ -31,7 +31,7 @@ class RepairScheduler {
                   const CandidateSet& candidates, PeerSet& peers, RelayTable& relays,
                   MidstateList& list, const RelayTimer& timer, const ChunkSources& sources,
                   MulticastReceiver& multicast_receiver, SeedingPolicy& seeding,
-                  const PeerBans& bans, Outbox& out, Prng& prng);
+                  const PeerBans& bans, OutputQueue& out, Prng& prng);
 
   /// Starts repairs for the chunks that are overdue, a few at a time.
   void schedule(TimePoint now);
@@ -69,7 +69,7 @@ class RepairScheduler {
   MulticastReceiver& multicast_receiver_;
   SeedingPolicy& seeding_;
   const PeerBans& bans_;
-  Outbox& out_;
+  OutputQueue& out_;
   Prng& prng_;
   const SwarmTuning::Repair& tuning_;
 };

@@ -14,7 +14,7 @@ StripeReceiver::StripeReceiver(const BlobState& blob, CandidateSet& candidates,
                                ChunkVerifier& verifier, MulticastChannel& multicast,
                                RelayTimer& timer, RelayTopology& topology, HeadAttestation& head,
                                RelayForwarder& forwarder, RepairScheduler& repairs,
-                               const PeerBans& bans, Outbox& out)
+                               const PeerBans& bans, OutputQueue& out)
     : blob_(blob),
       candidates_(candidates),
       peers_(peers),

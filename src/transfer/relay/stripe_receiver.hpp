@@ -5,7 +5,7 @@
 #include "base/ids.hpp"
 #include "base/time.hpp"
 #include "transfer/multicast/multicast_channel.hpp"
-#include "transfer/outbox.hpp"
+#include "transfer/output_queue.hpp"
 #include "transfer/peers/candidate_set.hpp"
 #include "transfer/peers/peer_set.hpp"
 #include "transfer/relay/head_attestation.hpp"
@@ -32,7 +32,7 @@ class StripeReceiver {
                  TransferProgress& progress, RelayTable& relays, ChunkVerifier& verifier,
                  MulticastChannel& multicast, RelayTimer& timer, RelayTopology& topology,
                  HeadAttestation& head, RelayForwarder& forwarder, RepairScheduler& repairs,
-                 const PeerBans& bans, Outbox& out);
+                 const PeerBans& bans, OutputQueue& out);
 
   /// See Exchange::place_ahead. @pre frame.relayed
   [[nodiscard]] std::optional<BlockBuffer> place_ahead(SessionId session,
@@ -66,7 +66,7 @@ class StripeReceiver {
   RelayForwarder& forwarder_;
   RepairScheduler& repairs_;
   const PeerBans& bans_;
-  Outbox& out_;
+  OutputQueue& out_;
 };
 
 }  // namespace waggle::transfer

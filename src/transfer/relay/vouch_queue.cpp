@@ -11,7 +11,7 @@
 namespace waggle::transfer {
 
 VouchQueue::VouchQueue(const BlobState& blob, const TransferProgress& progress,
-                       const ChunkVerifier& verifier, Outbox& out)
+                       const ChunkVerifier& verifier, OutputQueue& out)
     : blob_(blob), progress_(progress), verifier_(verifier), out_(out) {}
 
 void VouchQueue::add(ChunkIndex chunk, RelayedChunk& relayed) {

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "base/ids.hpp"
-#include "transfer/outbox.hpp"
+#include "transfer/output_queue.hpp"
 #include "transfer/relay/relay.hpp"
 #include "transfer/swarm/blob_state.hpp"
 #include "transfer/swarm/transfer_progress.hpp"
@@ -18,7 +18,7 @@ namespace waggle::transfer {
 class VouchQueue {
  public:
   VouchQueue(const BlobState& blob, const TransferProgress& progress, const ChunkVerifier& verifier,
-             Outbox& out);
+             OutputQueue& out);
 
   /// Queues a vouch for each hop that got stripes of the verified chunk and has none yet.
   void add(ChunkIndex chunk, RelayedChunk& relayed);
@@ -29,7 +29,7 @@ class VouchQueue {
   const BlobState& blob_;
   const TransferProgress& progress_;
   const ChunkVerifier& verifier_;
-  Outbox& out_;
+  OutputQueue& out_;
 
   std::map<SessionId, std::vector<RelayVouchMessage>> unsent_;
 };

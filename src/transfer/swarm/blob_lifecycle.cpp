@@ -10,7 +10,7 @@ BlobLifecycle::BlobLifecycle(BlobState& blob, PendingWork& work, ReaderSet& read
                              HeldClaims& held, ChunkAssembler& assembler, BlameLedger& blame,
                              ChunkVerifier& verifier, OriginRequests& requests, ClaimDemand& demand,
                              HaveBatcher& haves, BlockRequests& blocks, RelaySupervisor& supervisor,
-                             std::map<Digest, std::uint64_t>& complete, Outbox& out)
+                             std::map<Digest, std::uint64_t>& complete, OutputQueue& out)
     : blob_(blob),
       work_(work),
       readers_(readers),

@@ -6,7 +6,7 @@
 #include "transfer/origin/claim_demand.hpp"
 #include "transfer/origin/held_claims.hpp"
 #include "transfer/origin/origin_requests.hpp"
-#include "transfer/outbox.hpp"
+#include "transfer/output_queue.hpp"
 #include "transfer/peers/have_batcher.hpp"
 #include "transfer/peers/peer_set.hpp"
 #include "transfer/pull/block_requests.hpp"
@@ -29,7 +29,7 @@ class BlobLifecycle {
                 HeldClaims& held, ChunkAssembler& assembler, BlameLedger& blame,
                 ChunkVerifier& verifier, OriginRequests& requests, ClaimDemand& demand,
                 HaveBatcher& haves, BlockRequests& blocks, RelaySupervisor& supervisor,
-                std::map<Digest, std::uint64_t>& complete, Outbox& out);
+                std::map<Digest, std::uint64_t>& complete, OutputQueue& out);
 
   /// Takes a size from the index, a peer or a registrar. The first hint stays until the origin
   /// speaks.
@@ -66,7 +66,7 @@ class BlobLifecycle {
   BlockRequests& blocks_;
   RelaySupervisor& supervisor_;
   std::map<Digest, std::uint64_t>& complete_;
-  Outbox& out_;
+  OutputQueue& out_;
 };
 
 }  // namespace waggle::transfer

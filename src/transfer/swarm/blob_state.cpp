@@ -15,7 +15,8 @@ SwarmName name_of(SwarmId id, SwarmKey key, const NodeId& self, TimePoint now) {
 
 }  // namespace
 
-BlobState::BlobState(const LocalNode& node, Outbox& out, SwarmId id, SwarmKey key, TimePoint now)
+BlobState::BlobState(const LocalNode& node, OutputQueue& out, SwarmId id, SwarmKey key,
+                     TimePoint now)
     : node_(node), out_(out), name_(name_of(id, std::move(key), node.id(), now)) {}
 
 std::uint64_t BlobState::have_bytes() const {

@@ -5,7 +5,7 @@
 #include "base/blob_layout.hpp"
 #include "base/ids.hpp"
 #include "base/time.hpp"
-#include "transfer/outbox.hpp"
+#include "transfer/output_queue.hpp"
 #include "transfer/swarm/local_node.hpp"
 
 #include <cstdint>
@@ -26,7 +26,7 @@ struct SwarmName {
 /// partial file.
 class BlobState {
  public:
-  BlobState(const LocalNode& node, Outbox& out, SwarmId id, SwarmKey key, TimePoint now);
+  BlobState(const LocalNode& node, OutputQueue& out, SwarmId id, SwarmKey key, TimePoint now);
 
   [[nodiscard]] SwarmId id() const { return name_.id; }
   [[nodiscard]] const SwarmKey& key() const { return name_.key; }
@@ -106,7 +106,7 @@ class BlobState {
   };
 
   const LocalNode& node_;
-  Outbox& out_;
+  OutputQueue& out_;
 
   const SwarmName name_;
   std::optional<std::uint64_t> size_;

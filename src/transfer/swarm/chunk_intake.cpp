@@ -11,7 +11,7 @@ ChunkIntake::ChunkIntake(BlobState& blob, PendingWork& work, HeldClaims& held,
                          const RelayTable& relays, ChunkVerifier& verifier,
                          FetchPublisher& publisher, HaveBatcher& haves, RelaySupervisor& supervisor,
                          MismatchHandler& mismatches, BlobLifecycle& lifecycle,
-                         ProofSupervisor& proofs, Outbox& out)
+                         ProofSupervisor& proofs, OutputQueue& out)
     : blob_(blob),
       work_(work),
       held_(held),

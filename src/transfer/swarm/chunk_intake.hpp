@@ -6,7 +6,7 @@
 #include "base/time.hpp"
 #include "transfer/origin/fetch_publisher.hpp"
 #include "transfer/origin/held_claims.hpp"
-#include "transfer/outbox.hpp"
+#include "transfer/output_queue.hpp"
 #include "transfer/peers/have_batcher.hpp"
 #include "transfer/pull/chunk_assembler.hpp"
 #include "transfer/relay/relay_supervisor.hpp"
@@ -30,7 +30,7 @@ class ChunkIntake {
               TransferProgress& progress, const RelayTable& relays, ChunkVerifier& verifier,
               FetchPublisher& publisher, HaveBatcher& haves, RelaySupervisor& supervisor,
               MismatchHandler& mismatches, BlobLifecycle& lifecycle, ProofSupervisor& proofs,
-              Outbox& out);
+              OutputQueue& out);
 
   /// The opened file holds these chunks.
   void resume(TimePoint now, std::span<const StoredChunk> chunks);
@@ -58,7 +58,7 @@ class ChunkIntake {
   MismatchHandler& mismatches_;
   BlobLifecycle& lifecycle_;
   ProofSupervisor& proofs_;
-  Outbox& out_;
+  OutputQueue& out_;
 };
 
 }  // namespace waggle::transfer

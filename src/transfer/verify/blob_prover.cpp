@@ -12,7 +12,7 @@ namespace waggle::transfer {
 
 BlobProver::BlobProver(const LocalNode& node, const BlobState& blob, const CandidateSet& candidates,
                        PeerSet& peers, const MidstateList& list, const TaintedDigests& tainted,
-                       Outbox& out)
+                       OutputQueue& out)
     : node_(node),
       blob_(blob),
       candidates_(candidates),

@@ -3,7 +3,7 @@
 
 #include "base/ids.hpp"
 #include "base/time.hpp"
-#include "transfer/outbox.hpp"
+#include "transfer/output_queue.hpp"
 #include "transfer/peers/candidate_set.hpp"
 #include "transfer/peers/peer_set.hpp"
 #include "transfer/swarm/blob_state.hpp"
@@ -25,7 +25,8 @@ namespace waggle::transfer {
 class BlobProver {
  public:
   BlobProver(const LocalNode& node, const BlobState& blob, const CandidateSet& candidates,
-             PeerSet& peers, const MidstateList& list, const TaintedDigests& tainted, Outbox& out);
+             PeerSet& peers, const MidstateList& list, const TaintedDigests& tainted,
+             OutputQueue& out);
 
   [[nodiscard]] const RunningProof& running() const { return running_; }
   /// When to go on without the leader's midstates.
@@ -62,7 +63,7 @@ class BlobProver {
   PeerSet& peers_;
   const MidstateList& list_;
   const TaintedDigests& tainted_;
-  Outbox& out_;
+  OutputQueue& out_;
   const SwarmTuning::Prover& tuning_;
 
   RunningProof running_;

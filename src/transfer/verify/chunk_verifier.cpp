@@ -15,7 +15,7 @@ namespace waggle::transfer {
 ChunkVerifier::ChunkVerifier(const LocalNode& node, const BlobState& blob,
                              ChunkAssembler& assembler, const RelayTable& relays,
                              BlameLedger& blame, StripeEvidence& evidence, MidstateList& list,
-                             BlobProver& prover, PeerBans& bans, Outbox& out)
+                             BlobProver& prover, PeerBans& bans, OutputQueue& out)
     : node_(node),
       blob_(blob),
       assembler_(assembler),

@@ -5,7 +5,7 @@
 #include "base/ids.hpp"
 #include "base/time.hpp"
 #include "transfer/map_helpers.hpp"
-#include "transfer/outbox.hpp"
+#include "transfer/output_queue.hpp"
 #include "transfer/pull/chunk_assembler.hpp"
 #include "transfer/relay/relay_table.hpp"
 #include "transfer/swarm/blob_state.hpp"
@@ -47,7 +47,7 @@ class ChunkVerifier {
  public:
   ChunkVerifier(const LocalNode& node, const BlobState& blob, ChunkAssembler& assembler,
                 const RelayTable& relays, BlameLedger& blame, StripeEvidence& evidence,
-                MidstateList& list, BlobProver& prover, PeerBans& bans, Outbox& out);
+                MidstateList& list, BlobProver& prover, PeerBans& bans, OutputQueue& out);
 
   /// The attestation of a chunk that is here, or nullptr.
   [[nodiscard]] const OwnCrec* crec(ChunkIndex chunk) const { return find_in(crecs_, chunk); }
@@ -117,7 +117,7 @@ class ChunkVerifier {
   MidstateList& list_;
   BlobProver& prover_;
   PeerBans& bans_;
-  Outbox& out_;
+  OutputQueue& out_;
 
   std::map<ChunkIndex, OwnCrec> crecs_;  ///< each was checked against the bytes
 };

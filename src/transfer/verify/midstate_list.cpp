@@ -12,7 +12,7 @@ namespace waggle::transfer {
 
 MidstateList::MidstateList(const LocalNode& node, const BlobState& blob, PendingWork& work,
                            PeerSet& peers, TransferProgress& progress, BlameLedger& blame,
-                           PeerBans& bans, Outbox& out)
+                           PeerBans& bans, OutputQueue& out)
     : node_(node),
       blob_(blob),
       work_(work),

@@ -5,7 +5,7 @@
 #include "base/bitfield.hpp"
 #include "base/ids.hpp"
 #include "base/time.hpp"
-#include "transfer/outbox.hpp"
+#include "transfer/output_queue.hpp"
 #include "transfer/peers/peer_set.hpp"
 #include "transfer/swarm/blob_state.hpp"
 #include "transfer/swarm/local_node.hpp"
@@ -39,7 +39,7 @@ struct SignedList {
 class MidstateList {
  public:
   MidstateList(const LocalNode& node, const BlobState& blob, PendingWork& work, PeerSet& peers,
-               TransferProgress& progress, BlameLedger& blame, PeerBans& bans, Outbox& out);
+               TransferProgress& progress, BlameLedger& blame, PeerBans& bans, OutputQueue& out);
 
   /// The adopted list, if any.
   [[nodiscard]] const std::optional<SignedList>& current() const { return current_; }
@@ -112,7 +112,7 @@ class MidstateList {
   TransferProgress& progress_;
   BlameLedger& blame_;
   PeerBans& bans_;
-  Outbox& out_;
+  OutputQueue& out_;
   const SwarmTuning::List& tuning_;
 
   std::optional<SignedList> current_;

@@ -5,7 +5,7 @@
 
 namespace waggle::transfer {
 
-void send_list(Outbox& out, const ListTarget& target, std::span<const Midstate> list,
+void send_list(OutputQueue& out, const ListTarget& target, std::span<const Midstate> list,
                const ListSignature& signature) {
   std::size_t first = 0;
   do {
@@ -22,7 +22,7 @@ void send_list(Outbox& out, const ListTarget& target, std::span<const Midstate> 
   } while (first < list.size());
 }
 
-void send_own_list(Outbox& out, const LocalNode& node, const ListTarget& target,
+void send_own_list(OutputQueue& out, const LocalNode& node, const ListTarget& target,
                    const Digest& digest, std::span<const Midstate> list) {
   send_list(
       out, target, list,

@@ -1,7 +1,7 @@
 // Sends a midstate list in parts. Used for complete blobs and by swarms.
 #pragma once
 
-#include "transfer/outbox.hpp"
+#include "transfer/output_queue.hpp"
 #include "transfer/swarm/local_node.hpp"
 #include "transfer/verify/proof.hpp"
 
@@ -16,10 +16,10 @@ struct ListTarget {
 };
 
 /// As another prover signed it.
-void send_list(Outbox& out, const ListTarget& target, std::span<const Midstate> list,
+void send_list(OutputQueue& out, const ListTarget& target, std::span<const Midstate> list,
                const ListSignature& signature);
 /// Signed by this node. @pre this node has proven the blob
-void send_own_list(Outbox& out, const LocalNode& node, const ListTarget& target,
+void send_own_list(OutputQueue& out, const LocalNode& node, const ListTarget& target,
                    const Digest& digest, std::span<const Midstate> list);
 
 }  // namespace waggle::transfer

@@ -17,7 +17,7 @@ MismatchHandler::MismatchHandler(const BlobState& blob, PendingWork& work,
                                  RelayTable& relays, BlameLedger& blame, StripeEvidence& evidence,
                                  ChunkVerifier& verifier, RepairScheduler& repairs,
                                  ExtentFetcher& extents, PeerTracker& tracker,
-                                 RelaySupervisor& supervisor, PeerBans& bans, Outbox& out)
+                                 RelaySupervisor& supervisor, PeerBans& bans, OutputQueue& out)
     : blob_(blob),
       work_(work),
       assembler_(assembler),

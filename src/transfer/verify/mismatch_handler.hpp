@@ -4,7 +4,7 @@
 #include "base/ids.hpp"
 #include "base/time.hpp"
 #include "transfer/origin/extent_fetcher.hpp"
-#include "transfer/outbox.hpp"
+#include "transfer/output_queue.hpp"
 #include "transfer/peers/peer_tracker.hpp"
 #include "transfer/pull/chunk_assembler.hpp"
 #include "transfer/relay/relay_supervisor.hpp"
@@ -30,7 +30,7 @@ class MismatchHandler {
                   TransferProgress& progress, RelayTable& relays, BlameLedger& blame,
                   StripeEvidence& evidence, ChunkVerifier& verifier, RepairScheduler& repairs,
                   ExtentFetcher& extents, PeerTracker& tracker, RelaySupervisor& supervisor,
-                  PeerBans& bans, Outbox& out);
+                  PeerBans& bans, OutputQueue& out);
 
   /// A chunk from one peer was wrong.
   void pulled_chunk_failed(TimePoint now, ChunkIndex chunk, SessionId source,
@@ -65,7 +65,7 @@ class MismatchHandler {
   PeerTracker& tracker_;
   RelaySupervisor& supervisor_;
   PeerBans& bans_;
-  Outbox& out_;
+  OutputQueue& out_;
 };
 
 }  // namespace waggle::transfer

@@ -10,7 +10,8 @@ namespace waggle::transfer {
 ProofSupervisor::ProofSupervisor(const LocalNode& node, BlobState& blob, HeldClaims& held,
                                  TransferProgress& progress, BlameLedger& blame, MidstateList& list,
                                  BlobProver& prover, ChunkVerifier& verifier, ClaimDemand& demand,
-                                 BlobLifecycle& lifecycle, TaintedDigests& tainted, Outbox& out)
+                                 BlobLifecycle& lifecycle, TaintedDigests& tainted,
+                                 OutputQueue& out)
     : node_(node),
       blob_(blob),
       held_(held),

@@ -6,7 +6,7 @@
 #include "base/time.hpp"
 #include "transfer/origin/claim_demand.hpp"
 #include "transfer/origin/held_claims.hpp"
-#include "transfer/outbox.hpp"
+#include "transfer/output_queue.hpp"
 #include "transfer/swarm/blob_lifecycle.hpp"
 #include "transfer/swarm/blob_state.hpp"
 #include "transfer/swarm/local_node.hpp"
@@ -27,7 +27,7 @@ class ProofSupervisor {
   ProofSupervisor(const LocalNode& node, BlobState& blob, HeldClaims& held,
                   TransferProgress& progress, BlameLedger& blame, MidstateList& list,
                   BlobProver& prover, ChunkVerifier& verifier, ClaimDemand& demand,
-                  BlobLifecycle& lifecycle, TaintedDigests& tainted, Outbox& out);
+                  BlobLifecycle& lifecycle, TaintedDigests& tainted, OutputQueue& out);
 
   /// Enters recovery at once if the digest failed in an earlier swarm a short while ago.
   void resume_recovery(TimePoint now);
@@ -62,7 +62,7 @@ class ProofSupervisor {
   ClaimDemand& demand_;
   BlobLifecycle& lifecycle_;
   TaintedDigests& tainted_;
-  Outbox& out_;
+  OutputQueue& out_;
 
   std::uint32_t mismatches_ = 0;
 };

@@ -9,7 +9,7 @@
 namespace waggle::transfer::testing {
 namespace {
 
-FixedView view_of(std::size_t members) {
+FixedView view_with_members(std::size_t members) {
   FixedView view;
   for (std::size_t n = 1; n <= members; ++n) view.members.push_back(SwarmRig::node(n));
   std::ranges::sort(view.members);
@@ -21,7 +21,7 @@ FixedView view_of(std::size_t members) {
 SwarmRig::SwarmRig(const RigSetup& setup)
     : config(setup.config),
       key{sha256_of(as_bytes("content")), "https://origin:443"},
-      view(view_of(setup.members)),
+      view(view_with_members(setup.members)),
       claims({.self = self.node_id()}),
       leases(
           self.node_id(), [this](const Digest&) { return self.node_id(); },

@@ -12,6 +12,8 @@
 using namespace waggle;
 using namespace waggle::transfer;
 
+// In a unity build its helpers would clash with those of group_test.cpp.
+namespace multicast_seal_test {
 namespace {
 
 ClusterKey key(unsigned seed) {
@@ -92,3 +94,5 @@ TEST_SUITE("transfer/multicast_seal") {
     CHECK(GroupOpener({key(2), key(1)}, "c").open(during_rotation).has_value());
   }
 }
+
+}  // namespace multicast_seal_test

@@ -221,10 +221,10 @@ TEST_SUITE("transfer/message_router") {
   }
 }
 
-TEST_SUITE("transfer/outbox") {
+TEST_SUITE("transfer/output_queue") {
   TEST_CASE("request slots are taken one by one and never fall below zero") {
     SwarmRig rig;
-    Outbox& out = rig.context.out;
+    OutputQueue& out = rig.context.out;
     rig.add_wanter(2);
     for (int i = 0; i < 3; ++i)
       out.send_request(rig.now, SessionId{2}, {rig.tag, ChunkIndex{0}, 0, 1, false});
@@ -236,7 +236,7 @@ TEST_SUITE("transfer/outbox") {
 
   TEST_CASE("a peer with too many unsent blocks is told BUSY") {
     SwarmRig rig({.config = {.reports_sent_blocks = true}});
-    Outbox& out = rig.context.out;
+    OutputQueue& out = rig.context.out;
     rig.add_wanter(2);
     const RequestMessage request{rig.tag, ChunkIndex{0}, 0, block_bytes, false};
     for (std::size_t i = 0; i < limits::requests_per_peer_max; ++i)

@@ -9,6 +9,8 @@
 using namespace waggle;
 using namespace waggle::transfer;
 
+// In a unity build its helpers would clash with those of link_hashes_test.cpp.
+namespace running_proof_test {
 namespace {
 
 const Bytes& content() {
@@ -167,3 +169,5 @@ TEST_SUITE("transfer/running_proof") {
     CHECK(next->told.empty());
   }
 }
+
+}  // namespace running_proof_test

@@ -1,36 +1,36 @@
-// Outbox: the exchange's queue of outputs, with the accounting that sending a message implies for
-// its session and for the statistics.
-#include "transfer/outbox.hpp"
+// OutputQueue: the exchange's queue of outputs, with the accounting that sending a message implies
+// for its session and for the statistics.
+#include "transfer/output_queue.hpp"
 
 #include <algorithm>
 
 namespace waggle::transfer {
 
-void Outbox::send(SessionId session, RelayMessage message) {
+void OutputQueue::send(SessionId session, RelayMessage message) {
   if (Session* entry = sessions_.find(session)) entry->hops_sent.shorten(message);
   emit(SendControl{session, encode(message)});
 }
 
-void Outbox::send_request(TimePoint now, SessionId session, const RequestMessage& request) {
+void OutputQueue::send_request(TimePoint now, SessionId session, const RequestMessage& request) {
   Session& entry = *sessions_.find(session);
   ++entry.asked_blocks;
   entry.last_used = now;
   send(session, request);
 }
 
-void Outbox::free_request_slots(SessionId session, std::uint32_t count) {
+void OutputQueue::free_request_slots(SessionId session, std::uint32_t count) {
   if (Session* entry = sessions_.find(session))
     entry->asked_blocks -= std::min(entry->asked_blocks, count);
 }
 
-void Outbox::send_relayed(TimePoint now, SendBlock block) {
+void OutputQueue::send_relayed(TimePoint now, SendBlock block) {
   sessions_.relay_queued(now, *sessions_.find(block.session), block.length);
   stats_.upload_bytes += block.length;
   emit(std::move(block));
 }
 
-bool Outbox::admit_request(TimePoint now, SessionId session, const RequestMessage& request,
-                           std::uint64_t chunk_size) {
+bool OutputQueue::admit_request(TimePoint now, SessionId session, const RequestMessage& request,
+                                std::uint64_t chunk_size) {
   if (!reports_sent_blocks_) return true;
   Session& entry = *sessions_.find(session);
   if (!sessions_.take_request(now, entry)) {
@@ -41,7 +41,7 @@ bool Outbox::admit_request(TimePoint now, SessionId session, const RequestMessag
   return true;
 }
 
-std::optional<ExchangeOutput> Outbox::poll() {
+std::optional<ExchangeOutput> OutputQueue::poll() {
   if (outputs_.empty()) return std::nullopt;
   ExchangeOutput output = std::move(outputs_.front());
   outputs_.pop_front();

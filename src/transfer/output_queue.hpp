@@ -15,9 +15,9 @@
 
 namespace waggle::transfer {
 
-class Outbox {
+class OutputQueue {
  public:
-  Outbox(SessionTable& sessions, bool reports_sent_blocks)
+  OutputQueue(SessionTable& sessions, bool reports_sent_blocks)
       : sessions_(sessions), reports_sent_blocks_(reports_sent_blocks) {}
 
   void emit(ExchangeOutput output) { outputs_.push_back(std::move(output)); }
