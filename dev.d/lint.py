@@ -1,11 +1,9 @@
 #!/usr/bin/env python3
-"""`./dev lint`: format, the star of includes, file rules, clang-tidy. `--self-test` plants one violation per
+"""`./dev lint`: format, the star of includes, file rules, linters. `--self-test` plants one violation per
 rule in a copy of the tree and wants each to be seen. Ends with `N passed, N failed`, one per rule."""
 
 import argparse
-import concurrent.futures
-import hashlib
-import json
+import collections
 import os
 import re
 import shutil
@@ -14,11 +12,19 @@ import sys
 import tempfile
 import time
 
+import linters
+
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 VENV = os.path.join(ROOT, ".deps", "venv", "bin")
 SPOKES = ("gossip", "transfer", "cache", "mirror", "k8s", "objects", "ops")
 CORES_ONLY = ("tests/sim", "tests/scenario", "bench/sim")
-LINES_MAX = 600
+FOLDER_FILES_MAX = 32
+# What each module may include besides itself. Only node/ may include all of them.
+SHARED = ("base", "http", "content")
+MAY_INCLUDE = {"base": (), "http": ("base",), "content": ("base", "http"), "cli": (*SHARED, "mirror"),
+               **dict.fromkeys(SPOKES, SHARED)}
+# `Type Owner::method(` at the start of a line; captures the owner.
+MEMBER_DEFINITION = re.compile(r"^(?:[^\s=(#][^=(\n]*?[ &*])?([A-Z]\w*(?:::[A-Z]\w*)*)::(?:~?\w+|operator[^\w(]+)\(", re.M)
 
 # What only *_driver files may touch: the network, threads, clocks, files, the machine's randomness.
 WORLD_INCLUDES = re.compile(
@@ -34,7 +40,6 @@ FORBIDDEN_WORDS = re.compile(
     r"\b(" + "|".join(["TO" + "DO", "FIX" + "ME", "X" + "XX", "HA" + "CK", "T" + "BD", "W" + "IP", "lorem ip" + "sum"])
     + r")\b|\b(for n" + "ow|place" + "holder|dum" + "my|not yet impl" + "emented|temporary ha" + r"ck)\b", re.ASCII)
 INCLUDE = re.compile(r'^\s*#\s*include\s*[<"]([^>"]+)[>"]')
-TIDY_FOLDERS = ("src/", "tests/sim/", "bench/")  # unit tests and scenarios join with --tidy-all: minutes more
 CODE, TEXT_SKIP = (".cpp", ".hpp"), (".png", ".jpg", ".tgz", ".gz", ".bin")
 
 
@@ -80,7 +85,7 @@ def is_core(name):
     parts = name.split("/")
     if parts[0] != "src" or is_driver(name):
         return False
-    return parts[1] in ("base", *SPOKES) or (parts[1] == "node" and parts[2].startswith("distributor"))
+    return parts[1] in (*SHARED, *SPOKES) or (parts[1] == "node" and parts[2].startswith("distributor"))
 
 
 def rule_format(tree):
@@ -97,16 +102,16 @@ def rule_format(tree):
 
 
 def rule_spokes(tree):
-    """base includes only base, spokes include only base and themselves; the command also the mirror's client"""
+    """modules include only base, http, content and themselves; the command also mirror"""
     found = []
     for name in tree.code("src"):
         folder = name.split("/")[1]
-        if folder not in ("base", "cli", *SPOKES):
+        if folder not in MAY_INCLUDE:
             continue
         for number, target in tree.includes(name):
             other = target.split("/")[0]
             if os.path.isdir(os.path.join(tree.root, "src", other)) and "/" in target and \
-                    other not in ("base", folder) and (folder, other) != ("cli", "mirror"):
+                    other not in (folder, *MAY_INCLUDE[folder]):
                 found.append(f"{name}:{number}: {folder} includes {target}")
     return found
 
@@ -131,11 +136,22 @@ def rule_cores_include_no_driver(tree):
             if is_driver(target) or (name.startswith(CORES_ONLY) and re.match(r"boost/(asio|beast)", target))]
 
 
-def rule_length(tree):
-    """no source file is longer than 600 lines"""
-    names = [name for name in tree.files if name.endswith((*CODE, ".py", ".sh")) or name == "dev"]
-    return [f"{name}: {count} lines" for name in names
-            if (count := tree.text(name).count("\n")) > LINES_MAX]
+def rule_one_file_per_class(tree):
+    """no class in src/ is implemented in more than one .cpp file"""
+    files = collections.defaultdict(set)
+    for name in tree.code("src"):
+        if name.endswith(".cpp"):
+            for owner in MEMBER_DEFINITION.findall(without_comments_and_strings(tree.text(name))):
+                files[name.split("/")[1], owner].add(name)
+    return [f"{owner} is implemented in {', '.join(sorted(names))}: split the class, not the file"
+            for (_, owner), names in sorted(files.items()) if len(names) > 1]
+
+
+def rule_folder_size(tree):
+    """no folder holds more than 32 source files"""
+    counts = collections.Counter(os.path.dirname(name) for name in tree.files if name.endswith((*CODE, ".py", ".sh")))
+    return [f"{folder}: {count} source files; group them in subfolders" for folder, count in sorted(counts.items())
+            if count > FOLDER_FILES_MAX]
 
 
 def rule_leading_comment(tree):
@@ -179,93 +195,35 @@ def rule_wraps(tree):
             not re.search(r"^source_hash = [0-9a-f]{64}$", tree.text(name), re.M)]
 
 
-class Tidy:
-    """clang-tidy over one compile_commands.json of files that each include several of the tree's: their headers are read
-    once. Such a file is checked again only when something that it includes changed."""
-
-    def __init__(self, tree, build):
-        self._tree, self._build = tree, os.path.join(tree.root, build)
-        self._cache = os.path.join(self._build, ".tidy-cache")
-        os.makedirs(self._cache, exist_ok=True)
-        self._digests = {}
-        self._reached = {}
-
-    def _reach(self, name):
-        """This file and all of this tree that it includes, directly or not."""
-        if name not in self._reached:
-            self._reached[name] = found = {name}
-            for _, target in self._tree.includes(name):
-                for candidate in (f"src/{target}", os.path.normpath(os.path.join(os.path.dirname(name), target)),
-                                  f"tests/{target}"):
-                    if candidate in self._tree.files:
-                        found |= self._reach(candidate)
-                        break
-        return self._reached[name]
-
-    def _digest(self, path):
-        if path not in self._digests:
-            with open(path, "rb") as file:
-                self._digests[path] = hashlib.sha256(file.read()).hexdigest()
-        return self._digests[path]
-
-    def _members(self, path):
-        """The tree's files that a file of the build directory includes, or the file itself."""
-        name = os.path.relpath(path, self._tree.root)
-        if name in self._tree.files:
-            return [name]
-        if not os.path.exists(path):
-            return []
-        with open(path) as file:
-            found = re.findall(r"#include\s*<(.+)>", file.read())
-        names = [os.path.relpath(os.path.normpath(one), self._tree.root) for one in found]
-        return [name for name in names if name in self._tree.files]
-
-    def _key(self, path, entry):
-        names = [".clang-tidy", *sorted(set().union(*map(self._reach, self._members(path))))]
-        parts = [entry["command"], *(self._digest(os.path.join(self._tree.root, name)) for name in names)]
-        return hashlib.sha256("\n".join(parts).encode()).hexdigest()
-
-    def entries(self, everything):
-        with open(os.path.join(self._build, "compile_commands.json")) as file:
-            for entry in json.load(file):
-                path = os.path.normpath(os.path.join(entry["directory"], entry["file"]))
-                members = self._members(path)
-                if members and (everything or members[0].startswith(TIDY_FOLDERS)):
-                    yield path, entry
-
-    def check(self, path, entry):
-        """The findings in one file."""
-        stamp = os.path.join(self._cache, self._key(path, entry))
-        if os.path.exists(stamp):
-            return []
-        ran = subprocess.run([os.path.join(VENV, "clang-tidy"), "-p", self._build, "--quiet",
-                              "--config-file=" + os.path.join(self._tree.root, ".clang-tidy"), path],
-                             capture_output=True, text=True)
-        if ran.returncode == 0:
-            open(stamp, "w").close()
-            return []
-        errors = [line.replace(self._tree.root + "/", "") for line in ran.stdout.splitlines() if " error: " in line]
-        return errors or [f"{os.path.relpath(path, self._tree.root)}: clang-tidy exited {ran.returncode}: "
-                          f"{ran.stderr.strip()[-300:]}"]
+def rule_exemptions(tree):
+    """every file that is exempt from the linters exists"""
+    return [f"{linters.EXEMPT}: remove {name}, or rename it there if it moved"
+            for name in sorted(linters.exempt_files(tree.root) - set(tree.files))]
 
 
-def rule_tidy(tree, build="build/tidy", everything=False):
-    """clang-tidy finds nothing"""
-    if not os.path.exists(os.path.join(tree.root, build, "compile_commands.json")):
-        ran = subprocess.run(["meson", "setup", build, "--unity=on", "--unity-size=6", "-Dcontainerd_images=disabled"],
-                             cwd=tree.root, capture_output=True, text=True)
-        if ran.returncode:
-            return [f"meson setup {build}: {ran.stdout[-500:]}"]
-    tidy = Tidy(tree, build)
-    found = set()
-    with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
-        for findings in pool.map(lambda pair: tidy.check(*pair), tidy.entries(everything)):
-            found.update(findings)
-    return sorted(found)
+def rule_ruff(tree):
+    """ruff finds nothing in new Python files"""
+    return linters.ruff(tree.root, tree.files)
 
 
-RULES = (rule_format, rule_spokes, rule_world, rule_cores_include_no_driver, rule_length, rule_leading_comment,
-         rule_words, rule_whitespace, rule_wraps, rule_tidy)
+def rule_mypy(tree):
+    """mypy finds nothing in new Python source"""
+    return linters.mypy(tree.root, tree.files)
+
+
+def rule_shellcheck(tree):
+    """shellcheck finds nothing in new shell scripts"""
+    return linters.shellcheck(tree.root, tree.files)
+
+
+def rule_tidy(tree):
+    """clang-tidy finds nothing in new C++ files"""
+    return linters.clang_tidy(tree.root, tree.files)
+
+
+RULES = (rule_format, rule_spokes, rule_world, rule_cores_include_no_driver, rule_one_file_per_class, rule_folder_size,
+         rule_leading_comment, rule_words, rule_whitespace, rule_wraps, rule_exemptions, rule_ruff, rule_mypy,
+         rule_shellcheck, rule_tidy)
 
 # One planted violation per rule: file, text, and what the finding has to name.
 PLANTED = (
@@ -279,19 +237,29 @@ PLANTED = (
     (rule_world, "src/base/planted.cpp", "// p\nint fd = ::open(path, 0);\n", "::open"),
     (rule_world, "src/node/distributor_planted.cpp", "// p\n#include <thread>\n", "thread"),
     (rule_cores_include_no_driver, "tests/sim/planted.cpp", '// p\n#include "gossip/udp_driver.hpp"\n', "udp_driver"),
-    (rule_length, "src/base/planted.hpp", "// p\n" * 601, "601"),
+    (rule_spokes, "src/http/planted.hpp", '// p\n#include "content/origin.hpp"\n', "planted.hpp:2"),
+    (rule_one_file_per_class, "src/base/planted.cpp", "// p\nstd::vector<int> Table::Row::cells() const {\n", "Table::Row"),
+    (rule_folder_size, "src/full/planted.hpp", "// p\n", "src/full: 33"),
     (rule_leading_comment, "src/base/planted.hpp", "#pragma once\n", "planted.hpp"),
     (rule_words, "docs/planted.md", "This is fine " + "for n" + "ow.\n", "planted.md:1"),
     (rule_words, "src/base/planted.hpp", "// TO" + "DO: all of it\n", "planted.hpp:1"),
     (rule_whitespace, "docs/planted.md", "a\tb\n", "TAB"),
     (rule_whitespace, "docs/planted.md", "a \n", "trailing"),
     (rule_wraps, "subprojects/planted.wrap", "[wrap-file]\n", "planted.wrap"),
+    (rule_exemptions, linters.EXEMPT, "src/base: gone.cpp\n", "src/base/gone.cpp"),
+    (rule_ruff, "tests/planted.py", "import os\n", "F401"),
+    (rule_mypy, "dev.d/planted.py", "def f(x):\n    return x\n", "no-untyped-def"),
+    (rule_shellcheck, "dev.d/planted", "#!/bin/bash\nrm $1\n", "SC2086"),
+    (rule_tidy, "src/base/planted.cpp", "// p\nint PlantedName();\n", "identifier-naming"),
+    (rule_tidy, "tests/planted.hpp", "// p\nint PlantedName();\n", "identifier-naming"),
 )
 HARMLESS = (
     (rule_world, "src/gossip/planted.cpp", '// steady_clock::now() is told\nauto s = "std::thread";\n'),
     (rule_world, "src/cache/planted_driver.cpp", "// p\n#include <fstream>\n"),
     (rule_world, "src/gossip/planted.cpp", "// p\nauto p = crypto::open(box);\n"),
     (rule_spokes, "src/node/planted.cpp", '// p\n#include "gossip/gossip.hpp"\n'),
+    (rule_one_file_per_class, "src/base/planted.cpp", "// p\nconst auto row = Table::Row::make();\n"),
+    (rule_mypy, "tests/planted.py", "def f(x):\n    return x\n"),
 )
 
 
@@ -303,25 +271,20 @@ def plant(root, name, text):
     return path
 
 
-def self_test_tidy(root):
-    """clang-tidy is really there and stops at a real mistake."""
-    path = plant(root, "planted.cpp", "#include <string>\n#include <utility>\nstd::size_t f(std::string s) {\n"
-                                      "  std::string t = std::move(s);\n  return s.size() + t.size();\n}\n")
-    shutil.copy(os.path.join(ROOT, ".clang-tidy"), root)
-    ran = subprocess.run([os.path.join(VENV, "clang-tidy"), "--quiet", path, "--", "-std=c++20"],
-                         capture_output=True, text=True)
-    os.remove(path)
-    return ran.returncode != 0 and "bugprone-use-after-move" in ran.stdout
-
-
 def self_test():
     """[what failed]: each planted violation must be found, the harmless neighbours must not."""
     failures = []
     with tempfile.TemporaryDirectory(prefix="waggle-lint-") as root:
         subprocess.run(["git", "init", "-q", root], check=True)
-        for folder in ("base", "node", "cli", *SPOKES):
+        for folder in ("node", *MAY_INCLUDE):
             os.makedirs(os.path.join(root, "src", folder))
-        shutil.copy(os.path.join(ROOT, ".clang-format"), root)
+        for name in (".clang-format", ".clang-tidy", "ruff.toml"):
+            shutil.copy(os.path.join(ROOT, name), root)
+        plant(root, ".gitignore", "/build\n")
+        plant(root, "build/compile_commands.json", "[]")
+        plant(root, "src/base/table.cpp", "// p\nvoid Table::Row::clear() {}\n")
+        for number in range(FOLDER_FILES_MAX):
+            plant(root, f"src/full/file_{number}.hpp", "// p\n")
         for rule, name, text, names in PLANTED:
             path = plant(root, name, text)
             if not any(names in finding for finding in rule(Tree(root))):
@@ -332,17 +295,13 @@ def self_test():
             if found := rule(Tree(root)):
                 failures.append(f"{rule.__name__} objects to {name}: {found}")
             os.remove(path)
-        if not self_test_tidy(root):
-            failures.append("clang-tidy does not see a use after move")
     return failures
 
 
 def main():
     parser = argparse.ArgumentParser()
     parser.add_argument("--self-test", action="store_true", help="only the lint's own test")
-    parser.add_argument("--build", default="build/tidy", help="where compile_commands.json is, made when missing")
     parser.add_argument("--no-tidy", action="store_true", help="leave clang-tidy out")
-    parser.add_argument("--tidy-all", action="store_true", help="clang-tidy for unit tests and scenarios too")
     parser.add_argument("--root", default=ROOT)
     options = parser.parse_args()
 
@@ -353,10 +312,7 @@ def main():
         if rule is rule_tidy and options.no_tidy:
             continue
         began = time.monotonic()
-        if rule is rule_tidy:
-            found = rule_tidy(tree, options.build, options.tidy_all)
-        else:
-            found = rule(tree) if rule else self_test()
+        found = rule(tree) if rule else self_test()
         took = time.monotonic() - began
         print(f"{'FAIL' if found else 'PASS'} lint: {text}" + (f" ({took:.0f} s)" if took >= 1 else ""), flush=True)
         for finding in found[:40]:

@@ -3,7 +3,7 @@
 # nothing to build with. Tests boot copies of it.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-dev.d/setup.sh dev.d/packages.txt dev.d/packages-deb.txt dev.d/packages-deb-test.txt
+dev.d/setup.sh build deb deb-test
 
 depends=$(dpkg-deb -f "$1" Depends)
 if [ "$(cat .deps/machine.depends 2>/dev/null)" = "$depends" ]; then exit; fi

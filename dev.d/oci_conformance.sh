@@ -7,7 +7,7 @@ export PATH=$PATH:/usr/local/go/bin
 suite=v0.0.0-20260831232431-97274622c111 olareg=v0.2.2
 bin=$PWD/.deps/oci/$suite-$olareg
 if [ ! -x "$bin/conformance" ] || [ ! -x "$bin/olareg" ]; then
-  if ! command -v go >/dev/null; then dev.d/setup.sh dev.d/packages-go.txt; fi
+  if ! command -v go >/dev/null; then dev.d/setup.sh go; fi
   CGO_ENABLED=0 GOBIN=$bin go install "github.com/opencontainers/distribution-spec/conformance@$suite"
   CGO_ENABLED=0 GOBIN=$bin go install "github.com/olareg/olareg/cmd/olareg@$olareg"
 fi

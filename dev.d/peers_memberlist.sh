@@ -4,7 +4,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 export PATH=$PATH:/usr/local/go/bin
-if ! command -v go >/dev/null; then dev.d/setup.sh dev.d/packages-go.txt; fi
+if ! command -v go >/dev/null; then dev.d/setup.sh go; fi
 program=$PWD/build-bench/peers/memberlist
 mkdir -p "$(dirname "$program")"
 (cd bench/peers/memberlist && CGO_ENABLED=0 go build -o "$program" .)

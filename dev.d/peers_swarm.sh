@@ -6,7 +6,7 @@ cd "$(dirname "$0")/.."
 export PATH=$PATH:/usr/local/go/bin
 torrent=github.com/anacrolix/torrent/cmd/torrent@v1.59.1
 programs=$PWD/build-bench/peers
-dev.d/setup.sh dev.d/packages.txt dev.d/packages-swarm.txt
+dev.d/setup.sh build swarm
 mkdir -p "$programs"
 if [ ! -x "$programs/torrent" ]; then  # Debian 12's Go is too old for it
   CGO_ENABLED=0 GOBIN=$programs go install "$torrent" || echo "peers-swarm: no Go 1.24 or newer here: no anacrolix" >&2

@@ -1,12 +1,12 @@
 #!/bin/bash
-# Brings a Debian 12 machine to where waggle builds: missing packages, the sources of three libraries, pinned clang tools.
+# Brings a Debian 12 machine to where waggle builds: missing packages and the sources of three libraries.
 # Idempotent: looks at what is there, and is done in under a second when nothing is missing.
-#   setup.sh [LIST...]    files of package names; default dev.d/packages.txt
+#   setup.sh [LIST...]    names of package lists in dev.d/packages; default: build
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-lists=("$@")
-if [ $# = 0 ]; then lists=(dev.d/packages.txt); fi
+lists=()
+for list in "${@:-build}"; do lists+=("dev.d/packages/$list.txt"); done
 
 say() { printf 'setup: %s\n' "$*"; }
 
@@ -82,15 +82,6 @@ unpack_crate() { # NAME VERSION SHA256 FOLDER PART
   rm -rf "$dir"
 }
 
-install_clang_tools() {
-  local stamp=.deps/venv/requirements.stamp
-  if cmp -s dev.d/requirements.txt $stamp; then return; fi
-  say "installing $(tr '\n' ' ' <dev.d/requirements.txt)into .deps/venv"
-  python3 -m venv .deps/venv
-  .deps/venv/bin/pip install --quiet --disable-pip-version-check -r dev.d/requirements.txt
-  cp dev.d/requirements.txt $stamp
-}
-
 mkdir -p .deps
 install_packages
 # Installed, msgpack-c's headers would pull in Boost 1.74 beside 1.81, and BLAKE3's C sources, which Debian 12 has
@@ -100,4 +91,3 @@ unpack librust-blake3-dev .deps/blake3 'usr/share/cargo/registry/blake3-*/c'
 # The author of AEGIS has his C library in his package for Rust.
 unpack_crate aegis 0.9.22 1d92f5fc1add24bcc452c34386fa93af450dbdce30e6fb1260b69cce6fc07502 \
   .deps/aegis src/c/libaegis/src
-install_clang_tools

@@ -1,3 +1,4 @@
+python = find_program('python3')
 subdir('unit')
 subdir('sim')
 subdir('scenario')
@@ -5,3 +6,6 @@ subdir('interop')
 subdir('garbage')
 subdir('liar')
 subdir('slow_sync')
+
+alias_target('e2e_programs', built_programs, garbage_blaster, waggled_liar, slow_sync)
+test('docs', python, args: files('docs/check_docs.py'))

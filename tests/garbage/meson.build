@@ -1,2 +1,2 @@
 # Throws garbage at real nodes; the end-to-end case `garbage` drives it.
-executable('garbage_blaster', 'blaster.cpp', 'seeds.cpp', implicit_include_directories: true)
+garbage_blaster = executable('garbage_blaster', 'blaster.cpp', 'seeds.cpp', implicit_include_directories: true)

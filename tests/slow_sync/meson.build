@@ -1,1 +1,1 @@
-shared_module('slow_sync', 'slow_sync.cpp', name_prefix: '', override_options: ['b_sanitize=none'], install: false)
+slow_sync = shared_module('slow_sync', 'slow_sync.cpp', name_prefix: '', override_options: ['b_sanitize=none'], install: false)

@@ -2,8 +2,10 @@
 
 import json
 import os
+import shutil
 import subprocess
 
+from .cases import Skip
 from .cluster import ROOT
 
 CHART = os.path.join(ROOT, "deploy", "helm", "waggle")
@@ -11,6 +13,8 @@ CHART = os.path.join(ROOT, "deploy", "helm", "waggle")
 
 def helm():
     """The path of the program; the first call on a machine fetches it."""
+    if not any(map(shutil.which, ("micromamba", "mamba", "conda"))):
+        raise Skip("helm comes from conda-forge: install micromamba")
     return subprocess.run([os.path.join(ROOT, "dev.d", "helm.sh")], check=True, capture_output=True, text=True,
                           timeout=200).stdout.strip()
 

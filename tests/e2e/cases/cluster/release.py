@@ -337,7 +337,7 @@ def _(context):
 def mixed_cluster(context, registry):
     """(two old nodes, two new nodes), joined."""
     cluster = context.idle_cluster(registry, 4)
-    for node, build in zip(cluster.nodes, builds() * 2):
+    for node, build in zip(cluster.nodes, builds() * 2, strict=False):
         build.start(context.scratch, node)
     cluster.wait_joined()
     return cluster.nodes[0::2], cluster.nodes[1::2]

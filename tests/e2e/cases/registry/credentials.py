@@ -44,7 +44,7 @@ def pull_with_secrets(context, access):
     cluster = context.idle_cluster(registry, 3, {"mirror": {"access": access},
                                                  "upstream": {"allow_local": [registry.tokens.host]}})
     clients = [CONTAINERD(context.scratch, node.name).start() for node in cluster.nodes]
-    for node, client in zip(cluster.nodes, clients):
+    for node, client in zip(cluster.nodes, clients, strict=False):
         client.use_mirror(node.mirror, registry.endpoint)
         store = os.path.join(client.home, "root", "io.containerd.content.v1.content")
         node.change_config({"cache": {"containerd": {"content_store": store}}})
@@ -133,7 +133,7 @@ def _(context):
     registry.filters += [auth, expire_once]
     nodes = context.cluster(registry, 2).nodes
     clients = [CONTAINERD(context.scratch, node.name).start() for node in nodes]
-    for node, client in zip(nodes, clients):
+    for node, client in zip(nodes, clients, strict=False):
         client.use_mirror(node.mirror, registry.endpoint)
     with concurrent.futures.ThreadPoolExecutor(2) as pool:
         list(pool.map(lambda client: client.pull_by_cri(image, ":v1", ANN), clients))

@@ -53,8 +53,8 @@ class ColdLayer:
 @case("three nodes that take turns reading random ranges of a 48 MiB layer fetch it once")
 def _(context):
     layer = ColdLayer(context, 3, 48 * MIB, rate=4e6)
-    for turn in zip(*(layer.ranges(seed) for seed in range(3))):
-        for node, (first, last) in zip(layer.nodes, turn):
+    for turn in zip(*(layer.ranges(seed) for seed in range(3)), strict=False):
+        for node, (first, last) in zip(layer.nodes, turn, strict=False):
             layer.read(node, first, last)
     expect(layer.egress() <= EGRESS_MAX, f"the origin sent {layer.egress():.3f} times the layer")
 

@@ -157,7 +157,8 @@ def _(context):
 def _(context):
     registry = MockRegistry(context.scratch)
     one, two = context.cluster(registry, 2).nodes
-    for name, size in (("emptied", 2 * MIB), ("halved", 3000), ("replaced", 2 * MIB), ("overwritten", 3000), ("deleted", 2 * MIB)):
+    for name, size in (("emptied", 2 * MIB), ("halved", 3000), ("replaced", 2 * MIB), ("overwritten", 3000),
+                       ("deleted", 2 * MIB)):
         blob = Blob(registry, size).store(one)
         wait_for(lambda blob=blob: (two.api(f"blobs/{blob.digest}") or {}).get("holders"), 10, "the holder is known")
         DAMAGES[name](blob.path(one))

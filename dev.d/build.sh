@@ -1,0 +1,67 @@
+# shellcheck shell=bash
+# Configures and compiles the build directories. Sourced by the verbs, in the repository's root.
+
+jobs=${WAGGLE_JOBS:-$(nproc)}
+# A unity build parses and instantiates the headers once for many files, which more than halves a fresh build.
+# gRPC support is left out so that every machine builds the same programs.
+unity_options=(--unity=on --unity-size=16 -Dcontainerd_images=disabled)
+
+usage_error() {
+  echo "dev: $*; see ./dev help" >&2
+  exit 2
+}
+
+# configure DIR OPTIONS...: runs once; afterwards ninja notices changed Meson files itself.
+configure() {
+  local dir=$1 log=build/setup-${1##*/}.log
+  if [ -e "$dir/build.ninja" ]; then return; fi
+  mkdir -p build
+  if ! meson setup "$@" >"$log" 2>&1; then
+    tail -40 "$log" >&2
+    exit 1
+  fi
+}
+
+# compile DIR TARGETS...: prints only the compiler's errors.
+compile() {
+  local dir=$1 log=build/compile-${1##*/}.log
+  mkdir -p build
+  if ! ninja -C "$dir" -j "$jobs" "${@:2}" >"$log" 2>&1; then
+    grep -v '^\[[0-9]*/[0-9]*\] [CL]' "$log" | tail -80 >&2
+    exit 1
+  fi
+}
+
+configure_main() {
+  dev.d/setup.sh || exit 1
+  configure build "${unity_options[@]}"
+}
+
+# build TARGETS...: optimised, in build/.
+build() {
+  configure_main
+  if [ ! -e build/waggled ]; then
+    echo "build: the first one takes some minutes; build/compile-build.log shows the progress" >&2
+  fi
+  compile build "$@"
+}
+
+# configure_with_clang DIR OPTIONS...: a debug build with AddressSanitizer and UndefinedBehaviorSanitizer.
+# Clang compiles it in half the time of GCC. Warnings are checked in the GCC build.
+configure_with_clang() {
+  dev.d/setup.sh build clang || exit 1
+  CC=clang-19 CXX='ccache clang++-19' configure "$@" --buildtype=debug -Db_sanitize=address,undefined \
+    -Db_lundef=false -Dwerror=false
+}
+
+configure_bench() { configure build-bench "${unity_options[@]}" --buildtype=release -Dbench=true -Dtests=false; }
+
+# Installs the pinned linters that Debian 12 lacks into .deps/venv.
+install_python_tools() {
+  local stamp=.deps/venv/requirements.stamp
+  if cmp -s dev.d/requirements.txt $stamp; then return; fi
+  echo "setup: installing $(tr '\n' ' ' <dev.d/requirements.txt)into .deps/venv"
+  python3 -m venv .deps/venv
+  .deps/venv/bin/pip install --quiet --disable-pip-version-check -r dev.d/requirements.txt
+  cp dev.d/requirements.txt $stamp
+}
