@@ -122,6 +122,9 @@ endif
 if get_option('tests') or get_option('fuzz')
   subdir('tests/fuzz')
 endif
+if get_option('tests')
+  alias_target('unit_tests', unit_executables, noise_tool)
+endif
 if get_option('bench')
   subdir('bench')
 endif

@@ -4,7 +4,7 @@ it. The test is green before the patch and must be red with it; a mutant that su
 
 Lines at a patch's head:
   # test: transfer/proof                       suite or case, as `./dev test` takes it
-  # target: tests/unit/transfer/unit_transfer  its program; default: the unit tests of the suite's folder, or scenario
+  # target: tests/unit/unit_transfer           its program; default: the unit tests of the suite's folder, or scenario
   # e2e: words of a case                       instead of `test`, where no unit test can see the difference; `target`
                                                is then what it needs beside waggled and waggle
 """
@@ -40,7 +40,7 @@ def refresh_copy():
     if not os.path.exists(os.path.join(COPY, ".deps")):
         os.symlink(os.path.join(ROOT, ".deps"), os.path.join(COPY, ".deps"))
     if not os.path.exists(PROGRAMS):
-        run("meson", "setup", "build")
+        run("meson", "setup", "build", "--unity=on", "--unity-size=16", "-Dcontainerd_images=disabled", "-Doptimization=0")
 
 
 def run(*command):
@@ -67,7 +67,7 @@ class Mutant:
         with open(PROGRAMS) as file:
             known = file.read()
         guesses = ["tests/scenario/scenario"] if folder == "scenario" else [
-            f"tests/unit/{folder}/unit_{folder}", f"tests/unit/{folder}/unit_{folder}_driver"]
+            f"tests/unit/unit_{folder}", f"tests/unit/unit_{folder}_driver"]
         return [guess for guess in guesses if f"build {guess}:" in known] or ["all"]
 
     def build(self):

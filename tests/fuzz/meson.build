@@ -30,6 +30,7 @@ if get_option('tests')
     build_by_default: sanitized, override_options: ['optimization=0', 'unity=off'],
     cpp_args: test_check_args, dependencies: [fuzz_deps, base_dep])
   if sanitized
+    unit_executables += fuzz_replay
     test('fuzz_corpus', fuzz_replay, args: meson.current_source_dir() / 'corpus', timeout: 120)
   endif
 endif
