@@ -3,5 +3,5 @@ ops_core_lib = static_library('waggle_ops_core',
   'doctor.cpp',
   'http_api.cpp',
   'metrics.cpp',
-  implicit_include_directories: false, dependencies: [base_dep, json_dep, prometheus_dep])
-ops_core_dep = declare_dependency(link_with: ops_core_lib, dependencies: [base_dep, json_dep, prometheus_dep])
+  implicit_include_directories: false, dependencies: [content_dep, json_dep, prometheus_dep])
+ops_core_dep = declare_dependency(link_with: ops_core_lib, dependencies: [content_dep, json_dep, prometheus_dep])

@@ -4,6 +4,7 @@
 
 #include "base/latency_histogram.hpp"
 #include "base/time.hpp"
+#include "content/blob_store.hpp"
 
 #include <cstdint>
 #include <memory>
@@ -31,8 +32,8 @@ struct CoreLevels {
   std::uint64_t cache_bytes = 0, other_store_bytes = 0, evictions_quota = 0;
 };
 
-enum class Protocol : std::uint8_t { oci, overlaybd, huggingface, object };
-enum class ByteSource : std::uint8_t { local, peer, upstream };
+using Protocol = content::Protocol;
+using ByteSource = content::Source;
 
 class Metrics {
  public:

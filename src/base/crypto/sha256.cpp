@@ -1,6 +1,5 @@
 // The SHA256_CTX route: EVP hides the chaining values, this interface shows them at the same speed.
 // It is deprecated in OpenSSL 3.0 but present in every 3.x; decision D-002.
-#define OPENSSL_SUPPRESS_DEPRECATED
 #include "base/crypto/sha256.hpp"
 
 #include "base/assert.hpp"

@@ -6,7 +6,6 @@
 #include "node/blobs/checked_reader.hpp"
 #include "node/blobs/local_reader_driver.hpp"
 #include "node/blobs/mending_reader.hpp"
-#include "node/blobs/metric_labels.hpp"
 #include "node/blobs/origin_reader_driver.hpp"
 #include "node/blobs/swarm_reader_driver.hpp"
 
@@ -144,8 +143,8 @@ ContentDriver::Reader ContentDriver::open(const content::BlobRef& blob, const Ra
 
 ContentDriver::Reader ContentDriver::pass_through(std::shared_ptr<const content::Origin> origin,
                                                   content::Protocol protocol, const Range& range) {
-  return std::make_unique<OriginReader>(strand_, deps_.metrics, std::move(origin),
-                                        label_of(protocol), range, nullptr);
+  return std::make_unique<OriginReader>(strand_, deps_.metrics, std::move(origin), protocol, range,
+                                        nullptr);
 }
 
 ContentDriver::Reader ContentDriver::open_once(const content::BlobRef& blob, const Range& range) {
@@ -191,8 +190,8 @@ ContentDriver::Reader ContentDriver::open_shared(const content::BlobRef& blob, c
   Reader reader = std::make_unique<SwarmReader>(deps, *swarm, blob, range);
   if (!blob.policy.lazy || !lazy_reads_from_upstream_) return reader;
   // The swarm reader is not read. It keeps the download going, so that the blob gets proven.
-  return std::make_unique<OriginReader>(strand_, deps_.metrics, blob.origin,
-                                        label_of(blob.policy.protocol), range, std::move(reader));
+  return std::make_unique<OriginReader>(strand_, deps_.metrics, blob.origin, blob.policy.protocol,
+                                        range, std::move(reader));
 }
 
 ContentDriver::Reader ContentDriver::open_unshared(const content::BlobRef& blob,
@@ -212,7 +211,7 @@ std::optional<SwarmId> ContentDriver::join_swarm(const content::BlobRef& blob,
     swarm = deps_.distributor.open(now, {blob.digest, origin_id});
     if (!swarm) return;
     const bool may_retry =
-        deps_.fetches.add_target(*swarm, {blob.origin, blob.size, label_of(blob.policy.protocol)});
+        deps_.fetches.add_target(*swarm, {blob.origin, blob.size, blob.policy.protocol});
     if (may_retry) exchange.retry_upstream(now, *swarm);
     const auto is_running = [&exchange](SwarmId id) { return exchange.status(id).has_value(); };
     for (const SwarmId ended : swarms_.sweep(is_running)) deps_.fetches.swarm_closed(ended);
@@ -230,7 +229,7 @@ void ContentDriver::chunk_ready(SwarmId swarm, ChunkIndex chunk, transfer::Chunk
   const std::uint64_t added = swarms_.add_chunk(swarm, chunk, source);
   // The FetchDriver counts upstream bytes as they arrive, including those that are never stored.
   if (added > 0 && source != content::Source::upstream)
-    deps_.metrics.add_bytes(label_of(swarms_.protocol_of(swarm)), label_of(source), added);
+    deps_.metrics.add_bytes(label_of(swarms_.protocol_of(swarm)), source, added);
 }
 
 void ContentDriver::swarm_failed(SwarmId swarm, transfer::SwarmError error) {

@@ -2,7 +2,6 @@
 #include "node/blobs/local_reader_driver.hpp"
 
 #include "http/error.hpp"
-#include "node/blobs/metric_labels.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -17,7 +16,7 @@ LocalReader::LocalReader(const Deps& deps, cache::BlobHandle file, const content
       digest_(blob.digest),
       asked_(mirror::resolve_range(range.value_or(mirror::RangeSpec{}), blob_->size())),
       is_retained_(deps.distributor.retain(deps.now(), digest_)),
-      protocol_(label_of(blob.policy.protocol)) {
+      protocol_(blob.policy.protocol) {
   if (is_retained_) deps_.payload.touch(digest_);
 }
 

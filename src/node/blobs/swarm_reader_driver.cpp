@@ -2,7 +2,6 @@
 #include "node/blobs/swarm_reader_driver.hpp"
 
 #include "http/error.hpp"
-#include "node/blobs/metric_labels.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -19,7 +18,7 @@ SwarmReader::SwarmReader(const Deps& deps, SwarmId swarm, const content::BlobRef
       id_(deps.swarms.add_reader(swarm, *this)),
       cursor_(range, blob.policy),
       reported_offset_(cursor_.offset()) {
-  if (deps_.swarms.find(swarm)->is_proven()) local_hit_ = label_of(blob.policy.protocol);
+  if (deps_.swarms.find(swarm)->is_proven()) local_hit_ = blob.policy.protocol;
   deps_.input([&](TimePoint now, transfer::Exchange& exchange) {
     exchange.add_reader(now, swarm_, id_, reported_offset_, blob.policy.lazy);
   });

@@ -1,4 +1,4 @@
-test('base', executable('unit_base',
+unit_programs += {'base': {'sources': files(
   'bitfield_test.cpp',
   'blob_layout_test.cpp',
   'bytes_test.cpp',
@@ -12,4 +12,4 @@ test('base', executable('unit_base',
   'crypto/sha256_lanes_test.cpp',
   'crypto/sha256_test.cpp',
   'crypto/siphash_test.cpp',
-  override_options: unit_options, dependencies: [base_dep, unit_deps]), protocol: 'exitcode')
+), 'dependencies': [base_dep]}}

@@ -1,4 +1,4 @@
-test('cache', executable('unit_cache',
+unit_programs += {'cache': {'sources': files(
   'catalog_test.cpp',
   'checked_chunks_test.cpp',
   'eviction_test.cpp',
@@ -11,4 +11,4 @@ test('cache', executable('unit_cache',
   'io/store_model_test.cpp',
   'io/store_recovery_test.cpp',
   'io/store_test.cpp',
-  override_options: unit_options, dependencies: [cache_dep, unit_deps]), protocol: 'exitcode', timeout: 150)
+), 'dependencies': [cache_dep]}}

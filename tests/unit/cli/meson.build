@@ -1,4 +1,4 @@
-test('cli', executable('unit_cli',
+unit_programs += {'cli': {'sources': files(
   'bench_report_test.cpp',
   'table_test.cpp',
   'runtimes/containerd_config_test.cpp',
@@ -6,4 +6,4 @@ test('cli', executable('unit_cli',
   'runtimes/hosts_toml_test.cpp',
   'runtimes/overlaybd_json_test.cpp',
   'runtimes/registries_plan_test.cpp',
-  override_options: unit_options, dependencies: [cli_dep, unit_deps]))
+), 'dependencies': [cli_dep]}}

@@ -1,3 +1,3 @@
-test('content', executable('unit_content',
+unit_programs += {'content': {'sources': files(
   'collective_fetch_test.cpp',
-  override_options: unit_options, dependencies: [test_cluster_dep, loopback_dep, unit_deps]), timeout: 180)
+), 'dependencies': [test_cluster_dep, loopback_dep]}}

@@ -1,4 +1,4 @@
-test('gossip', executable('unit_gossip',
+unit_programs += {'gossip': {'sources': files(
   'floods_test.cpp',
   'multicast_test.cpp',
   '../../wire/gossip_wire_test.cpp',
@@ -45,9 +45,11 @@ test('gossip', executable('unit_gossip',
   'transport/replay_window_test.cpp',
   'transport/sessions_test.cpp',
   'transport/strangers_test.cpp',
-  override_options: unit_options, dependencies: [gossip_core_dep, unit_deps]), protocol: 'exitcode', timeout: 150)
-test('gossip_driver', executable('unit_gossip_driver',
-  'io/udp_driver_test.cpp', override_options: unit_options, dependencies: [gossip_dep, unit_deps]), protocol: 'exitcode')
+), 'dependencies': [gossip_core_dep]}}
+unit_programs += {'gossip_driver': {'sources': files(
+  'io/udp_driver_test.cpp',
+), 'dependencies': [gossip_dep]}}
 # A program of its own: it counts every allocation.
-test('gossip_lookup', executable('unit_gossip_lookup',
-  'index/lookup_test.cpp', override_options: unit_options, dependencies: [gossip_core_dep, unit_deps]), protocol: 'exitcode')
+unit_programs += {'gossip_lookup': {'sources': files(
+  'index/lookup_test.cpp',
+), 'dependencies': [gossip_core_dep]}}

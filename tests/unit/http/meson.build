@@ -1,4 +1,4 @@
-test('http', executable('unit_http',
+unit_programs += {'http': {'sources': files(
   'range_test.cpp',
   'url_test.cpp',
   'auth/auth_challenge_test.cpp',
@@ -12,15 +12,15 @@ test('http', executable('unit_http',
   'client/upstream_failures_test.cpp',
   'client/upstream_pauses_test.cpp',
   'server/repeat_request_test.cpp',
-  override_options: unit_options, dependencies: [http_core_dep, unit_deps]))
+), 'dependencies': [http_core_dep]}}
 loopback_lib = static_library('loopback', 'loopback.cpp', override_options: unit_options,
   dependencies: [http_dep, unit_header_deps])
 loopback_dep = declare_dependency(link_with: loopback_lib, dependencies: http_dep)
-test('http_driver', executable('unit_http_driver',
+unit_programs += {'http_driver': {'sources': files(
   'auth/credential_helper_driver_test.cpp',
   'client/upstream_driver_test.cpp',
   'client/upstream_pause_driver_test.cpp',
   'client/upstream_property_test.cpp',
   'server/file_lanes_driver_test.cpp',
   'server/http_server_driver_test.cpp',
-  override_options: unit_options, dependencies: [mirror_dep, loopback_dep, unit_deps]), timeout: 120)
+), 'dependencies': [mirror_dep, loopback_dep]}}

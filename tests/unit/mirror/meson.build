@@ -1,12 +1,12 @@
-test('mirror', executable('unit_mirror',
+unit_programs += {'mirror': {'sources': files(
   'access_table_test.cpp',
   'oci/client_challenge_test.cpp',
   'oci/image_test.cpp',
   'oci/oci_test.cpp',
   'oci/router_test.cpp',
   'overlaybd/blob_url_test.cpp',
-  override_options: unit_options, dependencies: [mirror_core_dep, unit_deps]), protocol: 'exitcode')
-test('mirror_driver', executable('unit_mirror_driver',
+), 'dependencies': [mirror_core_dep]}}
+unit_programs += {'mirror_driver': {'sources': files(
   'access_driver_test.cpp',
   'oci/image_walk_driver_test.cpp',
   'oci/oci_driver_test.cpp',
@@ -14,4 +14,4 @@ test('mirror_driver', executable('unit_mirror_driver',
   'oci/tag_resolver_driver_test.cpp',
   'overlaybd/blobs_driver_test.cpp',
   'overlaybd/url_origin_driver_test.cpp',
-  override_options: unit_options, dependencies: [mirror_dep, loopback_dep, unit_deps]), protocol: 'exitcode', timeout: 120)
+), 'dependencies': [mirror_dep, loopback_dep]}}

@@ -1,4 +1,4 @@
-test('node', executable('unit_node',
+unit_programs += {'node': {'sources': files(
   'core_loop_test.cpp',
   'admin/api_access_test.cpp',
   'admin/doctor_questions_test.cpp',
@@ -25,10 +25,10 @@ test('node', executable('unit_node',
   'system/persistent_state_test.cpp',
   'system/state_files_test.cpp',
   'system/told_log_test.cpp',
-  override_options: unit_options, dependencies: [node_dep, unit_deps]))
+), 'dependencies': [node_dep]}}
 test_cluster_lib = static_library('test_cluster', 'test_cluster.cpp', override_options: unit_options,
   dependencies: [node_dep, unit_header_deps])
 test_cluster_dep = declare_dependency(link_with: test_cluster_lib, dependencies: node_dep)
-test('node_driver', executable('unit_node_driver',
+unit_programs += {'node_driver': {'sources': files(
   'blobs/content_driver_test.cpp',
-  override_options: unit_options, dependencies: [test_cluster_dep, unit_deps]), timeout: 180)
+), 'dependencies': [test_cluster_dep]}}

@@ -1,4 +1,4 @@
-test('ops', executable('unit_ops',
+unit_programs += {'ops': {'sources': files(
   'doctor_test.cpp',
   'http_api_test.cpp',
-  override_options: unit_options, dependencies: [ops_core_dep, json_dep, unit_deps]))
+), 'dependencies': [ops_core_dep, json_dep]}}

@@ -1,4 +1,4 @@
-test('transfer', executable('unit_transfer',
+unit_programs += {'transfer': {'sources': files(
   'exchange_net.cpp',
   'exchange_net_origin.cpp',
   'exchange_session_test.cpp',
@@ -60,9 +60,9 @@ test('transfer', executable('unit_transfer',
   'verify/running_proof_test.cpp',
   'verify/tainted_test.cpp',
   'verify/verify_parts_test.cpp',
-  cpp_args: '-DWAGGLE_WIRE_DIR="@0@"'.format(meson.project_source_root() / 'tests' / 'wire'),
-  override_options: unit_options, dependencies: [transfer_core_dep, unit_deps]), protocol: 'exitcode', timeout: 150)
-test('transfer_driver', executable('unit_transfer_driver',
+), 'dependencies': [transfer_core_dep,
+  declare_dependency(compile_args: '-DWAGGLE_WIRE_DIR="@0@"'.format(meson.project_source_root() / 'tests' / 'wire'))]}}
+unit_programs += {'transfer_driver': {'sources': files(
   'io/tcp_driver_hostile_test.cpp',
   'io/tcp_driver_test.cpp',
-  override_options: unit_options, dependencies: [transfer_dep, unit_deps]), protocol: 'exitcode')
+), 'dependencies': [transfer_dep]}}

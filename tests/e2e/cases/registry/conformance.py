@@ -398,9 +398,9 @@ def _(_context):
 | clause | section | what it asks | proven by |
 |---|---|---|---|
 | `good` | S | a | `t: passes`<br>`t: passes, too` |
-| `other` | S | b | not for a mirror that only reads: it takes nothing |
+| `other` | S | b | not applicable: it takes nothing |
 | `silent` | S | c | |
-| `lazy` | S | d | not for a mirror that only reads: |
+| `lazy` | S | d | not applicable: |
 | `missing` | S | e | `t: nowhere` |
 | `half` | S | f | `t: passes`<br>`t: skipped` |
 | `red` | S | g | `t: fails` |
