@@ -165,7 +165,7 @@ def run_e2e(name):
 
 
 def run_conformance(cases):
-    """docs/oci-conformance.md against what ran."""
+    """docs/reference/oci-conformance.md against what ran."""
     found = conformance.check([{"name": case.name, "status": case.status} for case in cases])
     case = Case(f"every clause of {conformance.PAGE} is proven", "failed" if found else "passed", 0, "\n".join(found))
     if found:

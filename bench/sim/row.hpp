@@ -1,5 +1,5 @@
 // One line of JSON per measured figure: what, with which parameters, how much, and the goal beside
-// it. bench/README.md says what the rows mean.
+// it. docs/design/benchmarks.md says what the rows mean.
 #pragma once
 
 #include <nlohmann/json.hpp>
@@ -45,8 +45,7 @@ struct Row {
   nlohmann::ordered_json params;
   double value = 0;
   std::string unit;
-  std::optional<double>
-      at_most;  ///< the goal of DESIGN.md section 11, or a bound named in the README
+  std::optional<double> at_most;      ///< the row's goal or bound
   nlohmann::ordered_json spread;      ///< more figures of the same runs
   std::vector<std::string> missed{};  ///< those of them that have goals, too, and miss them
 };

@@ -20,7 +20,7 @@ using namespace std::chrono_literals;
 constexpr double mbit = 125'000;  // bytes per second
 constexpr std::uint64_t MiB = limits::MiB;
 constexpr std::size_t large = 200;  // nodes: fewer bytes on fast links
-// DESIGN section 11.
+// The rows' goals.
 constexpr double requests_max = 1.2;  // of one node's
 constexpr double gap_max = 5;         // [s] at 50 Mb/s upstream, or more
 // Nobody knows whose key is good before it has tried. Where every second one is, two that log in

@@ -1,5 +1,5 @@
-// Every maximum, named, with the answer when it is reached; docs/adversity-limits.md lists what the
-// other side sees, which metric counts it and which test proves it.
+// Every maximum, named, with the answer when it is reached; docs/reference/limits.md lists those
+// that operators meet.
 #pragma once
 
 #include "base/time.hpp"

@@ -195,7 +195,7 @@ void check_configuration(const std::string& config_file, std::vector<Finding>& o
   if (status == 0) {
     out.push_back({"ok", "config", said.substr(said.rfind('\n') + 1), ""});
   } else {
-    out.push_back({"fail", "config", said, "mend the file; see docs/operations.md"});
+    out.push_back({"fail", "config", said, "mend the file; see docs/reference/configuration.md"});
   }
 }
 

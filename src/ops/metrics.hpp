@@ -1,5 +1,5 @@
 // Every metric of the contract that this build can fill, on prometheus-cpp. Label sets are bounded:
-// never a digest, a peer or a repository. Reference: docs/metrics.md.
+// never a digest, a peer or a repository. Reference: docs/reference/metrics.md.
 #pragma once
 
 #include "base/latency_histogram.hpp"

@@ -1,6 +1,6 @@
 // The transfer spoke's one core: every swarm of this node, the protocol on its sessions, its claims
 // and its upstream fetches. It sees descriptors, never payload: drivers move, hash and store bytes
-// and report back. Formats: docs/wire-transfer.md, docs/wire-claims.md.
+// and report back. Formats: docs/reference/wire-transfer.md, docs/reference/wire-claims.md.
 #pragma once
 
 #include "base/bitfield.hpp"
@@ -312,7 +312,7 @@ struct SwarmStatus {
 
 /// Contract: after any input drain poll_output, then re-read poll_timeout, before the next input.
 /// Deterministic.
-/// @source BEP 3; Cohen 2003 (rarest first, endgame); DESIGN sections 5 and 6
+/// @source BEP 3; Cohen 2003 (rarest first, endgame); docs/design/relay.md
 class Exchange {
  public:
   /// @param identity, view  must outlive the object

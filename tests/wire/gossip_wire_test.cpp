@@ -1,5 +1,5 @@
-// The datagram format, byte for byte (docs/wire-gossip.md): golden vectors, truncations, limits
-// plus one, bit flips.
+// The datagram format, byte for byte (docs/reference/wire-gossip.md): golden vectors, truncations,
+// limits plus one, bit flips.
 #include "../unit/gossip/samples.hpp"
 #include "base/limits.hpp"
 #include "base/msg.hpp"

@@ -1,4 +1,4 @@
-# Values of the waggle chart. Each works as it stands; docs/kubernetes.md walks through the usual changes.
+# Values of the waggle chart. Each works as it stands; docs/guide/kubernetes.md walks through the usual changes.
 
 nameOverride: ""
 fullnameOverride: ""
@@ -28,7 +28,7 @@ containerd:
   # More directories with certificates, mounted read-only and created if missing: the rest of `config_path`.
   # null = [/etc/docker/certs.d] with the default hostsDir, else none.
   otherCertsDirs: null
-  resolveTags: false             # true: waggle resolves tags also where hosts.toml names another mirror (docs/runtimes.md)
+  resolveTags: false             # true: waggle resolves tags also where hosts.toml names another mirror (docs/guide/runtimes.md)
   version: ""                    # containerd's, as "1.7"; "" = judged by its config.toml
   contentStore: /var/lib/containerd/io.containerd.content.v1.content   # mounted read-only; "" = not mounted
 

@@ -1,6 +1,6 @@
 // The cache on disk: complete blobs, partial blobs, midstate sidecars and pins under one data
 // directory. Blocking POSIX calls behind FileOps; meant for a worker pool. Layout and formats:
-// docs/cache-format.md.
+// docs/reference/cache-format.md.
 #pragma once
 
 #include "cache/error.hpp"

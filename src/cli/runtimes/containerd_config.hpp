@@ -1,5 +1,5 @@
 // What waggle reads of containerd's files: where config.toml makes it look for hosts.toml files,
-// and the order of hosts in one of them. See docs/runtimes.md.
+// and the order of hosts in one of them. See docs/guide/runtimes.md.
 #pragma once
 
 #include <compare>

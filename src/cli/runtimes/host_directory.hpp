@@ -1,5 +1,5 @@
 // A snapshot of containerd's host directories (certs.d/<registry>), and containerd's rules for
-// choosing one of them. See docs/runtimes.md.
+// choosing one of them. See docs/guide/runtimes.md.
 #pragma once
 
 #include "cli/runtimes/containerd_config.hpp"

@@ -1,4 +1,5 @@
-// Encoding and strict decoding of announcement messages. Format: docs/wire-announcements.md.
+// Encoding and strict decoding of announcement messages. Format:
+// docs/reference/wire-announcements.md.
 #include "gossip/announce/announcement_wire.hpp"
 
 #include "base/assert.hpp"

@@ -1,6 +1,6 @@
 // Sealing and opening of datagrams: header in clear, body under ChaCha20-Poly1305. Layout:
-// docs/wire-gossip.md. Knows keys and counters only; which boots are trusted is sessions.hpp's
-// business.
+// docs/reference/wire-gossip.md. Knows keys and counters only; which boots are trusted is
+// sessions.hpp's business.
 #pragma once
 
 #include "base/bytes.hpp"

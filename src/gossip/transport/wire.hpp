@@ -1,5 +1,6 @@
-// The messages inside sealed datagrams and their msgpack form. Byte for byte: docs/wire-gossip.md.
-// Decoders take bytes from outside and fail as values; encoders trust their input.
+// The messages inside sealed datagrams and their msgpack form. Byte for byte:
+// docs/reference/wire-gossip.md. Decoders take bytes from outside and fail as values; encoders
+// trust their input.
 #pragma once
 
 #include "base/bytes.hpp"

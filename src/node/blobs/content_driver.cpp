@@ -229,7 +229,7 @@ void ContentDriver::chunk_ready(SwarmId swarm, ChunkIndex chunk, transfer::Chunk
   const std::uint64_t added = swarms_.add_chunk(swarm, chunk, source);
   // The FetchDriver counts upstream bytes as they arrive, including those that are never stored.
   if (added > 0 && source != content::Source::upstream)
-    deps_.metrics.add_bytes(label_of(swarms_.protocol_of(swarm)), source, added);
+    deps_.metrics.add_bytes(swarms_.protocol_of(swarm), source, added);
 }
 
 void ContentDriver::swarm_failed(SwarmId swarm, transfer::SwarmError error) {

@@ -23,7 +23,7 @@ struct RegistryConfig {
 };
 
 /// Defaults are the member initialisers. Each key's meaning: deploy/waggle.yaml and
-/// docs/operations.md.
+/// docs/reference/configuration.md.
 struct Config {
   struct Node {
     std::string name;

@@ -1,6 +1,6 @@
 // Collective fetch, both sides: the registrar's claim tables (this node as one of a blob's trio)
 // and the wanter's side (this node wants extents). Messages travel as opaque sealed datagrams.
-// Format: docs/wire-claims.md.
+// Format: docs/design/origin-fetch.md.
 #pragma once
 
 #include "base/bitfield.hpp"
@@ -107,7 +107,7 @@ struct WantState {
 /// rebuilt from WANTs; a claim names (node, incarnation, attempt); freed by release, completion, a
 /// new incarnation, death, or 3 missed PROGRESS (one each 250 ms). What is granted waits for a
 /// permit of its registry host (host_permits.hpp), which is asked for while the others vote.
-/// @source protocol research section 5; DESIGN section 6
+/// @source docs/design/origin-fetch.md
 class Claims {
  public:
   explicit Claims(const ClaimsConfig& config);

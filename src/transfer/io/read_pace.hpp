@@ -13,9 +13,9 @@ namespace waggle::transfer {
 
 /// A node gets the stripes of a blob from dozens of peers, one small frame after the other. Woken
 /// up by each it spends more time on waking up than on the bytes. As a network card does with its
-/// interrupts it is better woken up for several (docs/performance.md). What is pushed comes as fast
-/// as before while the sockets have room for it; whoever waits for an answer would ask later, and
-/// get less: asked bytes don't count.
+/// interrupts it is better woken up for several (docs/design/relay.md). What is pushed comes as
+/// fast as before while the sockets have room for it; whoever waits for an answer would ask later,
+/// and get less: asked bytes don't count.
 class ReadPace {
  public:
   explicit ReadPace(const ReadCoalescingTuning& tuning = {}) : tuning_(tuning) {}

@@ -1,6 +1,6 @@
 // TcpDriver: the sockets of the transfer spoke. It listens, dials, shakes hands, and moves frames;
 // what they mean is the core's business. Asio coroutines on one strand. Page:
-// docs/wire-transfer.md.
+// docs/reference/wire-transfer.md.
 #pragma once
 
 #include "base/bytes.hpp"
@@ -100,7 +100,7 @@ struct TcpCallbacks {
 /// frames; both kinds keep their own order.
 ///
 /// Floods: of incoming connections that have shown no key the oldest makes room for a newcomer, so
-/// strangers cost a bounded number of descriptors and lock nobody out (docs/adversity-limits.md).
+/// strangers cost a bounded number of descriptors and lock nobody out (docs/reference/limits.md).
 class TcpDriver {
  public:
   /// `identity` and `random` must outlive the driver. Throws boost::system::system_error when the

@@ -1,6 +1,6 @@
 // The multicast group has one sender at a time. Everybody's link gets what all of them send, and
 // datagrams make way for nobody: several that fetch use sessions, where TCP shares the links.
-// docs/decisions/D-186-one-sender-to-the-group.md
+// docs/design/relay.md
 #pragma once
 
 #include "base/time.hpp"

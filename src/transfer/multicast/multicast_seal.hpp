@@ -1,5 +1,6 @@
 // Datagrams of the cluster's multicast group: messages and payload frames as on a session, sealed
-// for all members at once. Layout: docs/wire-transfer.md, "Multicast". No socket, no clock.
+// for all members at once. Layout: docs/reference/wire-transfer.md, "Multicast". No socket, no
+// clock.
 #pragma once
 
 #include "base/bytes.hpp"

@@ -1,5 +1,5 @@
 // How many chunks a node asks for at once beside the stripes that come unasked. For the swarm;
-// docs/decisions/D-182-latecomers.md.
+// docs/design/relay.md.
 #pragma once
 
 #include "base/time.hpp"

@@ -1,5 +1,5 @@
 // How far the node that fetches a blob may be ahead of those that get it from there. For the swarm;
-// docs/decisions/D-187-fetch-window.md.
+// docs/design/relay.md.
 #pragma once
 
 #include "base/ids.hpp"

@@ -1,6 +1,6 @@
 // What a swarm keeps about fresh chunks on their way through it: stripes of 64 KiB that each node
-// passes on while they arrive, down chains of those that want the blob. DESIGN section 5, "Relay of
-// fresh chunks"; messages: docs/wire-session.md.
+// passes on while they arrive, down chains of those that want the blob. Design:
+// docs/design/relay.md; messages: docs/reference/wire-session.md.
 #pragma once
 
 #include "base/bytes.hpp"

@@ -1,5 +1,5 @@
 // The last long list of hops in one direction of a session, so that it need not be sent again. For
-// the session table; RELAY in docs/wire-session.md.
+// the session table; RELAY in docs/reference/wire-session.md.
 #pragma once
 
 #include "transfer/session/session_message.hpp"

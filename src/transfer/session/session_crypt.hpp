@@ -1,6 +1,6 @@
 // Sealing and opening the records of one session: control by the Noise transport cipher
 // (libsodium), payload by keys of its own through libaegis, or through OpenSSL where one side has
-// no AES in hardware or is older. Page: docs/wire-transfer.md, "Records"; decision D-172.
+// no AES in hardware or is older. Page: docs/reference/wire-transfer.md, "Records"; decision D-172.
 #pragma once
 
 #include "base/bytes.hpp"

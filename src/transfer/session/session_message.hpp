@@ -1,5 +1,5 @@
 // Control messages between the two ends of a transfer session, as msgpack arrays.
-// Used by the exchange; format: docs/wire-session.md.
+// Used by the exchange; format: docs/reference/wire-session.md.
 #pragma once
 
 #include "base/bitfield.hpp"
@@ -142,7 +142,7 @@ struct RelayVouchMessage {
   HashMark hash = 0;
 };
 
-/// The hash of the blob's first limits::block_bytes, vouched for by the node that takes
+/// The hash of the blob's first 16 KiB, vouched for by the node that takes
 /// them from upstream: who has them may give them to readers before the first chunk is whole.
 struct HeadMessage {
   SwarmTag tag;

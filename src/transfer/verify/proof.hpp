@@ -1,6 +1,6 @@
 // How chunks prove themselves: midstate links from the initial value to the digest, and CRECs
 // signed by the node that
-// took a chunk from upstream. Pure functions and values. Format: docs/wire-session.md.
+// took a chunk from upstream. Pure functions and values. Format: docs/reference/wire-session.md.
 #pragma once
 
 #include "base/blob_layout.hpp"
@@ -69,7 +69,7 @@ struct CrecSubject {
   ChunkIndex chunk{};
   bool is_head = false;
 };
-/// A signed statement "upstream gave me this chunk". @source DESIGN section 5, "Who may vouch"
+/// A signed statement "upstream gave me this chunk". @source docs/design/verification.md
 struct Crec {
   ChunkHash hash{};
   NodePublicKey signer;

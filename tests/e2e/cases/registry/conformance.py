@@ -1,4 +1,4 @@
-"""The reading side of the OCI distribution spec; docs/oci-conformance.md says which clause each case proves."""
+"""The reading side of the OCI distribution spec; docs/reference/oci-conformance.md says which clause each case proves."""
 
 import hashlib
 import json

@@ -1,5 +1,5 @@
-// Golden vectors (packed by hand from docs/wire-announcements.md), truncation, and every limit plus
-// one.
+// Golden vectors (packed by hand from docs/reference/wire-announcements.md), truncation, and every
+// limit plus one.
 #include "gossip/announce/announcement_wire.hpp"
 
 #include "base/limits.hpp"
