@@ -18,7 +18,7 @@ namespace waggle::gossip {
 /// however many there are, nobody leads, and nothing is agreed on: views that differ cost a copy
 /// more or one that anti-entropy brings. Cost: add and remove O(N) moves; a changed view is ranked
 /// anew on the next use, O(N x N/R) mixes of two words (1 ms at N = 5,000).
-/// @source research on the two-hop "grid all-gather"; Thaler and Ravishankar 1998 (HRW)
+/// @source the two-hop grid all-gather; Thaler and Ravishankar 1998 (HRW)
 class RelayPlan {
  public:
   static constexpr std::size_t redundancy_max = 3;
