@@ -1,5 +1,5 @@
 # Stories on the simulator.
-test('scenario', executable('scenario',
+scenario_sources = files(
   'churn_test.cpp',
   'cold_pull_test.cpp',
   'crowd_test.cpp',
@@ -17,4 +17,9 @@ test('scenario', executable('scenario',
   'stranger_test.cpp',
   'swarm_test.cpp',
   'upstream_test.cpp',
+)
+if get_option('unity') != 'off'
+  scenario_sources = custom_target(output: 'scenarios.cpp', input: scenario_sources, command: combine_tests)
+endif
+test('scenario', executable('scenario', scenario_sources, override_options: 'unity=off',
   dependencies: [sim_dep, unit_deps]), timeout: 600)

@@ -16,7 +16,7 @@ constexpr std::size_t fetchers_per_extent_max = 2;
 constexpr Duration calm_after = 30s;
 constexpr Duration first_byte_max = 8s;
 /// What a crash, a pause or a sick link may cost: the extents that were under way there and then.
-constexpr std::uint64_t extents_per_fault = 4;
+constexpr std::uint64_t refetched_extents_per_fault = 4;
 
 bool is_honest(Simulator& simulator) {
   return simulator.origin().is_honest() && !simulator.memory().has_liars;
@@ -35,7 +35,8 @@ void check_egress(Simulator& simulator) {
   memory.takeovers = std::max(memory.takeovers, takeovers);
   for (const auto& [digest, blob] : simulator.origin().blobs()) {
     const std::uint64_t extents =
-        std::min<std::uint64_t>(extents_per_fault, blob.layout().extent_count()) * memory.faults;
+        std::min<std::uint64_t>(refetched_extents_per_fault, blob.layout().extent_count()) *
+        memory.faults;
     const std::uint64_t most = blob.size * (1 + memory.extra_copies) + memory.bypass_bytes[digest] +
                                memory.takeovers * limits::extent_bytes +
                                extents * std::min(blob.size, limits::extent_bytes);
