@@ -6,7 +6,7 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 home=$PWD/build/kube selector=app.kubernetes.io/component=bench
 mkdir -p "$home"
-export PATH=$PATH:$PWD/.deps/kube/bin
+export PATH=$PWD/.deps/kube/bin:$PATH
 
 say_and_fail() {
   echo "kube: $*" >&2

@@ -133,11 +133,11 @@ class ControlPlane:
 
     def try_kubectl(self, *words, **options):
         """Its output, or None when it failed."""
-        done = self._run(["kubectl", *words], **options)
+        done = self._run([tool("kubectl"), *words], **options)
         return done.stdout or "done" if done.returncode == 0 else None
 
     def kubectl(self, *words, **options):
-        return self._expect(["kubectl", *words], **options)
+        return self._expect([tool("kubectl"), *words], **options)
 
     def get(self, *words):
         """Objects of `kubectl get`."""

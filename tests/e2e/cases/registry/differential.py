@@ -236,6 +236,9 @@ def register_case(chosen):
                                  more_config=LOCAL_PULLS if chosen.two_roots and GENERATION == 2 else "")
         node = site.node()
         for oddity in oddities_for(chosen):
+            # The transfer service of containerd 2.x sends a Range with every GET, so it cannot pull from there at all.
+            if oddity == "ranges refused" and GENERATION == 2 and not chosen.two_roots:
+                continue
             compare(site, client, node, chosen, oddity)
 
 
