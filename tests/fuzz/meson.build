@@ -10,6 +10,7 @@ fuzz_targets = {
 # One file of the daemon's, without its other drivers.
 state_files_source = files('../../src/node/system/state_files_driver.cpp')
 fuzz_sources = [state_files_source]
+fuzz_include = include_directories('..')  # for the samples in tests/unit
 fuzz_deps = []
 fuzz_programs = []
 foreach name, dep : fuzz_targets
@@ -17,7 +18,8 @@ foreach name, dep : fuzz_targets
   fuzz_deps += dep
   if get_option('fuzz')
     fuzz_programs += executable('fuzz_' + name, 'target.cpp', 'fuzz_main.cpp', name + '_fuzz.cpp',
-      name == 'state_files' ? state_files_source : [], link_args: '-fsanitize=fuzzer', dependencies: [dep, base_dep])
+      name == 'state_files' ? state_files_source : [], link_args: '-fsanitize=fuzzer',
+      include_directories: fuzz_include, dependencies: [dep, base_dep])
   endif
 endforeach
 if get_option('fuzz')
@@ -28,7 +30,7 @@ if get_option('tests')
   sanitized = get_option('b_sanitize').contains('address')
   fuzz_replay = executable('fuzz_replay', 'target.cpp', 'replay_main.cpp', fuzz_sources,
     build_by_default: sanitized, override_options: ['optimization=0', 'unity=off'],
-    cpp_args: test_check_args, dependencies: [fuzz_deps, base_dep])
+    include_directories: fuzz_include, cpp_args: test_check_args, dependencies: [fuzz_deps, base_dep])
   if sanitized
     unit_executables += fuzz_replay
     test('fuzz_corpus', fuzz_replay, args: meson.current_source_dir() / 'corpus', timeout: 120)
