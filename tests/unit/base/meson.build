@@ -8,6 +8,7 @@ unit_programs += {'base': {'sources': files(
   'prng_test.cpp',
   'rate_limit_test.cpp',
   'timer_table_test.cpp',
+  'user_text_test.cpp',
   'crypto/identity_test.cpp',
   'crypto/sha256_lanes_test.cpp',
   'crypto/sha256_test.cpp',

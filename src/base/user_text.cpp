@@ -1,0 +1,67 @@
+// Byte order marks, UTF-16 (RFC 2781) and line ends.
+#include "base/user_text.hpp"
+
+#include <cstddef>
+#include <cstdint>
+
+namespace waggle {
+namespace {
+
+constexpr std::uint32_t replacement_character = 0xfffd;
+
+void append_utf8(std::string& out, std::uint32_t code_point) {
+  if (code_point < 0x80) {
+    out += static_cast<char>(code_point);
+    return;
+  }
+  const unsigned trailing = code_point < 0x800 ? 1 : code_point < 0x10000 ? 2 : 3;
+  const std::uint32_t lead = (0xff80U >> trailing) & 0xffU;
+  out += static_cast<char>(lead | (code_point >> (6 * trailing)));
+  for (unsigned left = trailing; left > 0; --left)
+    out += static_cast<char>(0x80U | ((code_point >> (6 * (left - 1))) & 0x3fU));
+}
+
+std::string utf16_to_utf8(std::string_view bytes, bool big_endian) {
+  const std::size_t unit_count = bytes.size() / 2;
+  const auto unit = [&](std::size_t index) -> std::uint32_t {
+    const std::uint32_t first = static_cast<unsigned char>(bytes[2 * index]);
+    const std::uint32_t second = static_cast<unsigned char>(bytes[2 * index + 1]);
+    return big_endian ? (first << 8U) | second : (second << 8U) | first;
+  };
+  std::string out;
+  for (std::size_t index = 0; index < unit_count; ++index) {
+    std::uint32_t code_point = unit(index);
+    if ((code_point & 0xfc00U) == 0xd800 && index + 1 < unit_count &&
+        (unit(index + 1) & 0xfc00U) == 0xdc00) {
+      code_point = 0x10000 + ((code_point & 0x3ffU) << 10U) + (unit(++index) & 0x3ffU);
+    } else if ((code_point & 0xf800U) == 0xd800) {
+      code_point = replacement_character;
+    }
+    append_utf8(out, code_point);
+  }
+  if (bytes.size() % 2 != 0) append_utf8(out, replacement_character);
+  return out;
+}
+
+std::string with_lf_line_ends(std::string_view text) {
+  std::string out;
+  out.reserve(text.size());
+  char previous = 0;
+  for (const char c : text) {
+    if (c != '\n' || previous != '\r') out += c == '\r' ? '\n' : c;
+    previous = c;
+  }
+  return out;
+}
+
+}  // namespace
+
+std::string decode_user_text(std::string_view bytes) {
+  const bool big_endian = bytes.starts_with("\xfe\xff");
+  if (big_endian || bytes.starts_with("\xff\xfe"))
+    return with_lf_line_ends(utf16_to_utf8(bytes.substr(2), big_endian));
+  if (bytes.starts_with("\xef\xbb\xbf")) bytes.remove_prefix(3);
+  return with_lf_line_ends(bytes);
+}
+
+}  // namespace waggle
