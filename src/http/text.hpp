@@ -13,6 +13,8 @@ namespace waggle::mirror {
 [[nodiscard]] bool iequals(std::string_view a, std::string_view b);
 /// Without spaces and tabs at both ends (HTTP's OWS).
 [[nodiscard]] std::string_view trim(std::string_view text);
+/// Without what copying adds at both ends: blanks, line ends, no-break spaces, byte order marks.
+[[nodiscard]] std::string_view trim_pasted(std::string_view text);
 /// RFC 9110 section 5.6.2: may stand in a token.
 [[nodiscard]] bool is_token_char(char c);
 /// Decimal digits only, within 64 bits; false otherwise.

@@ -64,28 +64,11 @@ bool ends_at_segment(std::string_view prefix, std::string_view repository) {
   return prefix.empty() || repository.size() == prefix.size() || repository[prefix.size()] == '/';
 }
 
-}  // namespace
-
-std::string canonical_registry(std::string_view registry) {
-  std::string lower = to_lower(registry);
-  if (lower == "index.docker.io" || lower == "registry-1.docker.io") return "docker.io";
-  return lower;
-}
-
-namespace {
-
 /// "https://index.docker.io/v1/" and "ghcr.io/org" give the registry and what follows it.
-std::pair<std::string, std::string_view> split_key(std::string_view name) {
-  for (const std::string_view scheme : {"https://", "http://"}) {
-    if (name.starts_with(scheme)) name.remove_prefix(scheme.size());
-  }
-  const auto slash = name.find('/');
-  std::string_view path =
-      slash == std::string_view::npos ? std::string_view() : name.substr(slash + 1);
-  while (!path.empty() && path.back() == '/') path.remove_suffix(1);
-  if (path == "v1" || path == "v2") path = {};
-  if (path.starts_with("v1/") || path.starts_with("v2/")) path.remove_prefix(3);
-  return {canonical_registry(name.substr(0, slash)), path};
+RegistryScope split_key(std::string_view name) {
+  auto scope = split_registry_scope(name);
+  scope.registry = canonical_registry(scope.registry);
+  return scope;
 }
 
 }  // namespace
@@ -116,7 +99,7 @@ Result<DockerConfig> DockerConfig::parse(std::string_view text) {
   if (const auto helpers = document.find("credHelpers");
       helpers != document.end() && helpers->is_object()) {
     for (const auto& [key, value] : helpers->items()) {
-      if (value.is_string()) config.helpers_[split_key(key).first] = value.get<std::string>();
+      if (value.is_string()) config.helpers_[split_key(key).registry] = value.get<std::string>();
     }
   }
   // The older .dockercfg is the table of `auths` itself.
@@ -127,7 +110,7 @@ Result<DockerConfig> DockerConfig::parse(std::string_view text) {
     auto credential = read_credential(value);
     if (!credential) continue;
     auto [registry, path] = split_key(key);
-    config.entries_.push_back({std::move(registry), std::string(path), std::move(*credential)});
+    config.entries_.push_back({std::move(registry), std::move(path), std::move(*credential)});
   }
   return config;
 }

@@ -2,6 +2,7 @@
 // write it, and the names of helpers that know others.
 #pragma once
 
+#include "http/auth/registry_name.hpp"
 #include "http/error.hpp"
 
 #include <map>
@@ -54,8 +55,5 @@ class DockerConfig {
 
 /// The credential in a client's Basic or Bearer Authorization value; nullopt for anything else.
 [[nodiscard]] std::optional<Credential> parse_authorization(std::string_view value);
-
-/// Lower case; docker.io for its aliases.
-[[nodiscard]] std::string canonical_registry(std::string_view registry);
 
 }  // namespace waggle::mirror

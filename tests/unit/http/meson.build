@@ -4,6 +4,7 @@ unit_programs += {'http': {'sources': files(
   'auth/auth_challenge_test.cpp',
   'auth/docker_config_test.cpp',
   'auth/registry_endpoint_test.cpp',
+  'auth/registry_name_test.cpp',
   'auth/token_cache_test.cpp',
   'client/host_policy_test.cpp',
   'client/proxy_test.cpp',
