@@ -86,15 +86,19 @@ Result<Credential> ask_credential_helper(const std::string& helper, const std::s
   auto input = make_pipe();
   auto output = make_pipe();
   if (!is_name || !input || !output) return MirrorError::no_credential;
+  // The question is shorter than any pipe's buffer. It is written before the helper starts, because
+  // a helper may exit without reading it, and a later write would then fail.
+  const std::string question = server_name(registry) + "\n";
+  if (::write(input->write.get(), question.data(), question.size()) !=
+      static_cast<ssize_t>(question.size())) {
+    return MirrorError::no_credential;
+  }
+  input->write.reset();
   const auto child = start("docker-credential-" + helper, *input, *output);
   if (!child) return MirrorError::no_credential;
   input->read.reset();
   output->write.reset();
-  const std::string question = server_name(registry) + "\n";  // shorter than any pipe's buffer
-  const bool asked = ::write(input->write.get(), question.data(), question.size()) ==
-                     static_cast<ssize_t>(question.size());
-  input->write.reset();
-  const auto answer = asked ? read_answer(output->read.get(), time_max) : std::nullopt;
+  const auto answer = read_answer(output->read.get(), time_max);
   if (!answer) ::kill(*child, SIGKILL);
   int status = 0;
   while (::waitpid(*child, &status, 0) < 0 && errno == EINTR) {
