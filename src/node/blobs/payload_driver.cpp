@@ -389,7 +389,7 @@ void PayloadDriver::remove_partial(const Digest& digest, const std::string& orig
 
 void PayloadDriver::touch(const Digest& digest) {
   const auto served = served_.find(digest);
-  if (served == served_.end() || steady_now() - served->second.touched < touch_period) return;
+  if (served == served_.end() || steady_now() < served->second.touched + touch_period) return;
   served->second.touched = steady_now();
   using Stamps = std::pair<cache::FileStamp, cache::FileStamp>;
   run(

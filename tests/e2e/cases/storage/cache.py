@@ -122,3 +122,15 @@ def _(context):
     expect(not complete(node, kept), "evicted once it was let go")
     missing = node.waggle("warm", f"{HOST}/no/such:v1")
     expect_equal((missing.returncode, f"{HOST}/no/such:v1" in missing.stderr), (1, True), missing.stderr)
+
+
+@case("reading a cached blob renews its modification time, which orders evictions after a restart")
+def _(context):
+    registry = context.registry()
+    image = context.image(registry, MIB)
+    node, = context.cluster(registry, 1).nodes
+    expect(node.waggle("warm", f"{HOST}/{image.repo}:v1").returncode == 0, "warm")
+    path, long_ago = blob_file(node, image.biggest.digest), 1_000_000_000
+    os.utime(path, (long_ago, long_ago))
+    expect(pull(node, image).body == content(image), "the right bytes")
+    wait_for(lambda: os.stat(path).st_mtime > long_ago, 5, "the modification time is renewed")
