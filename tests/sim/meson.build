@@ -14,6 +14,10 @@ sim_lib = static_library('waggle_sim',
   'checkers/limits_checker.cpp',
   'checkers/membership_checker.cpp',
   'checkers/swarm_checker.cpp',
+  include_directories: include_directories('..'), override_options: core_options, implicit_include_directories: false,
+  dependencies: [base_dep, node_core_dep, fmt_dep])
+# A library of its own, so that a unity build never joins these files with those above: they share local names.
+worlds_lib = static_library('waggle_sim_worlds',
   'worlds/announcement_watch.cpp',
   'worlds/gossip_checks.cpp',
   'worlds/gossip_world.cpp',
@@ -23,7 +27,7 @@ sim_lib = static_library('waggle_sim',
   'worlds/swarm_world.cpp',
   include_directories: include_directories('..'), override_options: core_options, implicit_include_directories: false,
   dependencies: [base_dep, node_core_dep, fmt_dep])
-sim_dep = declare_dependency(link_with: sim_lib, include_directories: include_directories('..'), dependencies: [base_dep, node_core_dep])
+sim_dep = declare_dependency(link_with: [worlds_lib, sim_lib], include_directories: include_directories('..'), dependencies: [base_dep, node_core_dep])
 
 # Random runs by seed: ./dev sim, ./dev soak.
 executable('storm', 'storm.cpp', dependencies: [sim_dep])
