@@ -16,7 +16,7 @@ import combine_tests
 
 EXEMPT = "dev.d/lint-exempt.txt"
 VENV = Path(__file__).resolve().parent.parent / ".deps" / "venv" / "bin"
-CLANG_TIDY = "clang-tidy-19"
+CLANG_TIDY = "clang-tidy-22"  # skips the declarations of system headers, which halves its time
 # Needs generated gRPC code, which only `./dev soak names` builds.
 GRPC_INCLUDE = "#include <grpcpp/"
 FINDING = re.compile(r"^(/\S+?):\d+:\d+: (?:warning|error): .*$", re.M)

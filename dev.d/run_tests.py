@@ -106,17 +106,22 @@ def run_doctest(program, name, share):
     return cases
 
 
-_CASES_WORTH_SPLITTING = 120
+_CASES_WORTH_SPLITTING = 40
+_SHARES = 6
 
 
-def shares(program, name):
-    """Its cases by number in two halves, so that one long program does not keep the other processor waiting."""
-    counted = "" if name or not program.is_doctest() else program.run("--count").stdout
+def shares(program, name, skipped):
+    """Its cases in several ranges, so that one long program does not keep the other processors waiting."""
+    if name or not program.is_doctest():
+        return [(program, [])]
+    without = ["-tce=" + ",".join(case.replace(",", "\\,") for case in skipped)] if skipped else []
+    counted = program.run("--count", *without).stdout
     match = re.search(r"(?:[Uu]nskipped test cases[^:]*: |^)([0-9]+)\s*$", counted.strip(), re.M)
     count = int(match.group(1)) if match else 0
     if count < _CASES_WORTH_SPLITTING:
-        return [(program, [])]
-    return [(program, [f"--last={count // 2}"]), (program, [f"--first={count // 2 + 1}"])]
+        return [(program, without)]
+    return [(program, [*without, f"--first={count * part // _SHARES + 1}", f"--last={count * (part + 1) // _SHARES}"])
+            for part in range(_SHARES)]
 
 
 def run_program(program, name, share):
@@ -133,12 +138,12 @@ def run_program(program, name, share):
         return [Case(f"{program.name}: the program", "failed", time.monotonic() - began, "did not end in time")]
 
 
-def run_meson_tests(build, name, jobs, only="", without="", seconds_max=0):
+def run_meson_tests(build, name, jobs, only="", without="", seconds_max=0, skipped=()):
     cases = []
     chosen = [program for program in programs(build, seconds_max)
               if only in ("", program.name) and program.name != without]
     with concurrent.futures.ThreadPoolExecutor(jobs) as pool:
-        work = [share for program in chosen for share in shares(program, name)]
+        work = [share for program in chosen for share in shares(program, name, skipped)]
         for found in pool.map(lambda share: run_program(share[0], name, share[1]), work):
             for case in found:
                 if case.status == "failed":
@@ -180,6 +185,7 @@ def main():
     parser.add_argument("--no-e2e", action="store_true")
     parser.add_argument("--program", default="", help="only the test program of this name")
     parser.add_argument("--without-program", default="", help="all test programs but this one")
+    parser.add_argument("--without-cases", help="a file with the names of doctest cases to leave out, one a line")
     parser.add_argument("--program-seconds", type=int, default=0,
                         help="a test program that takes longer is stopped; default: what meson says")
     parser.add_argument("--jobs", type=int, default=os.cpu_count())
@@ -187,8 +193,12 @@ def main():
     options = parser.parse_args()
 
     build = os.path.join(ROOT, options.build)
+    left_out = []
+    if options.without_cases:
+        with open(options.without_cases) as file:
+            left_out = [line for line in file.read().splitlines() if not line.startswith("#")]
     cases = run_meson_tests(build, options.name, options.jobs, options.program, options.without_program,
-                            options.program_seconds)
+                            options.program_seconds, left_out)
     passed = sum(case.status == "passed" for case in cases)
     failed = sum(case.status == "failed" for case in cases)
     print(f"cases in {options.build}: {passed} passed, {failed} failed")

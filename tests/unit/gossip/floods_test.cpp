@@ -17,7 +17,7 @@ using namespace waggle::gossip::test;
 
 namespace {
 
-#if defined(__SANITIZE_ADDRESS__)
+#ifdef WAGGLE_SANITIZED
 constexpr int mutation_count = 10'000;
 #else
 constexpr int mutation_count = 100'000;

@@ -30,7 +30,7 @@ using limits::MiB;
 
 namespace {
 
-#if defined(__SANITIZE_ADDRESS__)
+#ifdef WAGGLE_SANITIZED
 constexpr int mutation_count_default = 5'000;
 #else
 constexpr int mutation_count_default = 30'000;
