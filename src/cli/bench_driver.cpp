@@ -2,15 +2,22 @@
 #include "base/crypto/random_source.hpp"
 #include "base/limits.hpp"
 #include "base/prng.hpp"
+#include "base/user_text.hpp"
+#include "cli/arguments.hpp"
 #include "cli/bench_report.hpp"
-#include "cli/runtimes/files_driver.hpp"
 #include "cli/table.hpp"
 #include "cli/verb.hpp"
+#include "http/auth/ca_file_driver.hpp"
+#include "http/auth/credential_store_driver.hpp"
 #include "http/client/bounded_body_driver.hpp"
 #include "http/client/upstream_driver.hpp"
 #include "http/error.hpp"
+#include "http/files/text_file_driver.hpp"
+#include "http/text.hpp"
+#include "http/url.hpp"
 #include "mirror/oci/api_paths.hpp"
 #include "mirror/oci/image.hpp"
+#include "mirror/oci/oci.hpp"
 
 #include <fmt/chrono.h>
 #include <fmt/format.h>
@@ -48,8 +55,21 @@ std::string host_name() {
 }
 
 std::string first_line(const std::string& file) {
-  const std::string text = file.empty() ? "" : read_text(file);
-  return text.substr(0, text.find_first_of("\r\n"));
+  if (file.empty()) return {};
+  const auto content = mirror::read_text_file(file);
+  if (!content.problem.empty())
+    fmt::print(stderr, "waggle: --password-file: {}: {}\n", file, content.problem);
+  const std::string text = decode_user_text(content.bytes);
+  return text.substr(0, text.find('\n'));
+}
+
+void warn_about_files(const BenchOptions& options) {
+  const auto warn = [](const char* option, const std::string& problem) {
+    if (!problem.empty()) fmt::print(stderr, "waggle: {}: {}\n", option, problem);
+  };
+  if (!options.docker_config.empty())
+    warn("--docker-config", mirror::docker_config_problem(options.docker_config));
+  if (!options.ca_file.empty()) warn("--ca-file", mirror::ca_file_problem(options.ca_file));
 }
 
 mirror::UpstreamConfig registry_config(const std::string& registry, const BenchOptions& options) {
@@ -92,8 +112,10 @@ class Bench {
 
   int run(asio::awaitable<void> (Bench::*work)()) {
     // Idle connections would keep the loop for a minute.
-    asio::co_spawn(context_, (this->*work)(),
-                   [this](const std::exception_ptr&) { context_.stop(); });
+    asio::co_spawn(context_, (this->*work)(), [this](const std::exception_ptr& thrown) {
+      context_.stop();
+      if (thrown) std::rethrow_exception(thrown);
+    });
     context_.run();
     if (!problem_.empty()) {
       fmt::print(stderr, "waggle: {}\n", problem_);
@@ -232,8 +254,9 @@ class Bench {
       target.accept = mirror::manifest_accept;
       const auto text = co_await fetch_text(std::move(target));
       if (!text) {
-        problem_ = fmt::format("cannot read the manifest of {}/{}:{}: {}", image_.registry,
-                               image_.repository, reference, text.error().message());
+        problem_ = fmt::format(
+            "cannot read the manifest of {}/{}:{}: {}", image_.registry, image_.repository,
+            reference, mirror::explain_error(text.error(), mirror::OciSubject::manifest, {}));
         co_return std::vector<mirror::ImageBlob>();
       }
       const auto manifest = mirror::read_manifest(*text, mirror::own_architecture);
@@ -263,9 +286,9 @@ class Bench {
 
   asio::awaitable<std::vector<Source>> find_places() {
     std::vector<Source> places;
-    if (bench_.target.starts_with("http://") || bench_.target.starts_with("https://")) {
+    if (image_.repository.empty()) {
       mirror::UpstreamTarget target;
-      target.url = bench_.target;
+      target.url = mirror::trim_pasted(bench_.target);
       if (auto place = co_await find_place(std::move(target))) places.push_back(*std::move(place));
       co_return places;
     }
@@ -337,7 +360,7 @@ class Bench {
 
   const Options& options_;
   const BenchOptions& bench_;
-  const mirror::ImageName image_;
+  const mirror::ImageName image_;  ///< without a repository if the target is the URL of a blob
   asio::io_context context_{1};
   mirror::UpstreamDriver direct_;
   mirror::UpstreamDriver through_;
@@ -348,11 +371,20 @@ class Bench {
 
 int run_bench(const Options& options, const BenchOptions& bench,
               asio::awaitable<void> (Bench::*work)()) {
-  const auto image = mirror::ImageName::parse(bench.target);
+  std::string problem = "the URL is not valid";
+  std::optional<mirror::ImageName> image;
+  if (work == &Bench::pull || !is_blob_url(bench.target)) {
+    image = mirror::ImageName::parse(bench.target, &problem);
+    if (image) note_resolved(options, bench.target, image->to_string());
+  } else if (const auto url = mirror::Url::parse(mirror::trim_pasted(bench.target))) {
+    image = mirror::ImageName{url->origin.host_header(), {}, {}};
+  }
   if (!image) {
-    fmt::print(stderr, "waggle: '{}' is neither an image nor a URL\n", bench.target);
+    fmt::print(stderr, "waggle: {} is neither an image nor a URL: {}\n",
+               quote_argument(bench.target), problem);
     return exit_usage;
   }
+  warn_about_files(bench);
   Bench run(options, bench, *image);
   return run.run(work);
 }

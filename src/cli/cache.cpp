@@ -1,6 +1,9 @@
 // waggle rm, gc, verify, warm, unpin: what an operator does with this node's cache.
+#include "cli/arguments.hpp"
 #include "cli/table.hpp"
 #include "cli/verb.hpp"
+#include "http/text.hpp"
+#include "mirror/oci/image.hpp"
 
 #include <fmt/format.h>
 #include <boost/url/encode.hpp>
@@ -39,21 +42,33 @@ std::optional<Json> wait_for(const Options& options, const std::string& path, En
   }
 }
 
-/// The newest job of that image; null when waggled forgot it.
+/// The newest job of that image; empty when waggled forgot it.
 Json newest_of(const Json& reply, const std::string& image) {
-  Json newest;
-  for (const auto& job : reply["images"])
+  Json newest = Json::object();
+  for (const auto& job : reply.at("images"))
     if (job.value("image", "") == image) newest = job;
   return newest;
 }
 
-int wait_for_image(const Options& options, const std::string& image, const char* done_word) {
+/// Starts a job and waits for its end. @param query  more parameters, each with its "&"
+int run_image_job(const Options& options, const std::string& path, const std::string& typed,
+                  const char* query, const char* done_word) {
+  std::string problem;
+  const auto name = mirror::ImageName::parse(typed, &problem);
+  if (!name) {
+    fmt::print(stderr, "waggle: {} is no image name: {}\n", quote_argument(typed), problem);
+    return exit_failed;
+  }
+  const std::string image(mirror::trim_pasted(typed));
+  note_resolved(options, image, name->to_string());
+  if (!post(options, with(path, image) + query)) return exit_failed;
   const auto reply = wait_for(options, "/api/v1/warm", [&](const Json& jobs) {
     const std::string state = newest_of(jobs, image).value("state", "done");
     return state == "done" || state == "failed";
   });
   if (!reply) return exit_failed;
-  const Json job = newest_of(*reply, image);
+  Json job = newest_of(*reply, image);
+  job["resolved"] = name->to_string();
   const bool failed = job.value("state", "") == "failed";
   if (options.json) {
     fmt::print("{}\n", job.dump(2));
@@ -68,18 +83,25 @@ int wait_for_image(const Options& options, const std::string& image, const char*
 }  // namespace
 
 int run_rm(const Options& options, const std::string& digest) {
-  return show_freed(options, remove(options, "/api/v1/blobs/" + digest));
+  const auto resolved = resolve_digest(options, digest);
+  if (!resolved) return exit_failed;
+  return show_freed(options, remove(options, "/api/v1/blobs/" + *resolved));
 }
 
 int run_gc(const Options& options) { return show_freed(options, post(options, "/api/v1/gc")); }
 
 int run_verify(const Options& options, const std::string& digest) {
-  const std::string path = digest.empty() ? "/api/v1/verify" : with("/api/v1/verify", digest);
+  std::string path = "/api/v1/verify";
+  if (!digest.empty()) {
+    const auto resolved = resolve_digest(options, digest);
+    if (!resolved) return exit_failed;
+    path = with(path, *resolved);
+  }
   if (!post(options, path)) return exit_failed;
   const auto pass = wait_for(options, "/api/v1/verify",
                              [](const Json& reply) { return !reply.value("running", false); });
   if (!pass) return exit_failed;
-  const auto& rotten = (*pass)["rotten"];
+  const auto& rotten = pass->at("rotten");
   if (options.json) {
     fmt::print("{}\n", pass->dump(2));
   } else {
@@ -91,14 +113,18 @@ int run_verify(const Options& options, const std::string& digest) {
 }
 
 int run_warm(const Options& options, const std::string& image, bool pin) {
-  if (!post(options, with("/api/v1/warm", image) + (pin ? "&pin=true" : ""))) return exit_failed;
-  return wait_for_image(options, image, pin ? "here and pinned" : "here");
+  return run_image_job(options, "/api/v1/warm", image, pin ? "&pin=true" : "",
+                       pin ? "here and pinned" : "here");
 }
 
 int run_unpin(const Options& options, const std::string& image_or_digest) {
-  if (!post(options, with("/api/v1/unpin", image_or_digest))) return exit_failed;
-  if (image_or_digest.starts_with("sha256:")) return exit_ok;
-  return wait_for_image(options, image_or_digest, "may be evicted again");
+  const std::string text = mirror::to_lower(mirror::trim_pasted(image_or_digest));
+  const bool names_blob = text.starts_with("sha256:") ||
+                          (text.find('@') == std::string::npos && parse_digest_argument(text));
+  if (!names_blob)
+    return run_image_job(options, "/api/v1/unpin", image_or_digest, "", "may be evicted again");
+  const auto digest = resolve_digest(options, image_or_digest);
+  return digest && post(options, with("/api/v1/unpin", *digest)) ? exit_ok : exit_failed;
 }
 
 }  // namespace waggle::cli

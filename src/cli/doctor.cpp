@@ -87,7 +87,8 @@ int run_doctor(const Options& options, const DoctorOptions& doctor) {
                       {"what", finding.what},
                       {"to_do", finding.to_do}});
     }
-    fmt::print("{}\n", Json{{"ok", ok}, {"findings", list}}.dump(2));
+    fmt::print("{}\n", Json{{"ok", ok}, {"findings", list}}.dump(2, ' ', false,
+                                                                 Json::error_handler_t::replace));
     return ok ? exit_ok : exit_failed;
   }
   for (const auto& finding : findings) {

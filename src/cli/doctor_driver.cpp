@@ -36,7 +36,11 @@ bool check_hosts_file(const HostsTree& tree, const HostDirectory& directory,
                       const std::vector<std::string>& mirrors, std::vector<Finding>& out) {
   const fs::path file = tree.path(directory) + "/hosts.toml";
   const auto text = directory.hosts_toml.value_or("");
-  const auto hosts = parse_hosts_toml(text).hosts;
+  const auto parsed = parse_hosts_toml(text);
+  const auto& hosts = parsed.hosts;
+  const auto& problem = directory.read_problem.empty() ? parsed.problem : directory.read_problem;
+  if (!problem.empty())
+    out.push_back({"warn", "containerd", file.string() + ": " + problem, "correct that file"});
   const auto ours = std::find_if(hosts.begin(), hosts.end(),
                                  [&](const HostEntry& host) { return is_ours(host.url, mirrors); });
   if (ours == hosts.end()) return false;
@@ -80,7 +84,7 @@ std::string askable(const std::string& listener) {
 
 std::string containerd_root(const DoctorOptions& options) {
   if (!options.containerd_root.empty()) return options.containerd_root;
-  return parse_containerd_config(read_text(options.containerd_config)).root;
+  return load_containerd_config(options.containerd_config, options.containerd_release).root;
 }
 
 std::vector<std::string> find_ingests(const std::string& root, const std::string& digest) {
@@ -134,7 +138,9 @@ void check_containerd(const DoctorOptions& options, const std::vector<std::strin
 void check_registries(const std::string& config_file, std::vector<Finding>& out) {
   const auto files = load_registries_files({.config = config_file});
   if (!files.drop_in) return;
-  if (is_current(files)) {
+  if (!files.problem.empty()) {
+    out.push_back({"warn", "registries", files.problem, "correct that file"});
+  } else if (is_current(files)) {
     out.push_back({"ok", "registries", files.drop_in_path + " is up to date", ""});
   } else {
     out.push_back({"warn", "registries", files.drop_in_path + " hides newer settings",

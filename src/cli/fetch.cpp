@@ -1,5 +1,6 @@
 // Calls of the API with errors a person can act on.
 #include "cli/api_client_driver.hpp"
+#include "cli/arguments.hpp"
 #include "cli/verb.hpp"
 
 #include <fmt/format.h>
@@ -28,7 +29,7 @@ std::optional<ApiReply> call(const Options& options, const std::string& method,
 
 void print_error(const ApiReply& reply) {
   const auto body = nlohmann::ordered_json::parse(reply.body, nullptr, false);
-  if (!body.is_object() || !body.contains("error")) {
+  if (!body.is_object() || !body.contains("error") || !body["error"].is_object()) {
     fmt::print(stderr, "waggle: waggled answered {}\n", reply.status);
     return;
   }
@@ -46,7 +47,7 @@ std::optional<nlohmann::ordered_json> ask(const Options& options, const std::str
     return std::nullopt;
   }
   auto body = nlohmann::ordered_json::parse(reply->body, nullptr, false);
-  if (body.is_discarded()) {
+  if (!body.is_object()) {
     fmt::print(stderr, "waggle: {} did not answer with JSON; is that waggled's ops address?\n",
                options.api);
     return std::nullopt;
@@ -66,6 +67,22 @@ std::optional<nlohmann::ordered_json> post(const Options& options, const std::st
 
 std::optional<nlohmann::ordered_json> remove(const Options& options, const std::string& path) {
   return ask(options, "DELETE", path);
+}
+
+std::optional<std::string> resolve_digest(const Options& options, const std::string& typed) {
+  const auto digest = parse_digest_argument(typed);
+  if (!digest) {
+    fmt::print(stderr, "waggle: {} is not a digest\n  use sha256:<64 hex digits>\n",
+               quote_argument(typed));
+    return std::nullopt;
+  }
+  note_resolved(options, typed, digest->to_string());
+  return digest->to_string();
+}
+
+void note_resolved(const Options& options, const std::string& typed, const std::string& resolved) {
+  if (!options.json && typed != resolved)
+    fmt::print(stderr, "waggle: {} means {}\n", quote_argument(typed), resolved);
 }
 
 }  // namespace waggle::cli

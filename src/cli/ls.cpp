@@ -41,15 +41,15 @@ int run_ls(const Options& options) {
   }
   std::vector<std::vector<std::string>> rows = {
       {"DIGEST", "SIZE", "STATE", "HOLDERS", "STORE", "LAST USE", "SOURCE"}};
-  for (const auto& blob : (*reply)["blobs"]) {
-    const auto size = blob["size"].is_null() ? 0 : blob["size"].get<std::uint64_t>();
+  for (const auto& blob : reply->at("blobs")) {
+    const auto size = blob.at("size").is_null() ? 0 : blob.at("size").get<std::uint64_t>();
     const auto have = blob.value("have_bytes", std::uint64_t{0});
     rows.push_back({blob.value("digest", ""), format_bytes(size),
                     blob.value("pinned", false) ? "pinned"
                     : blob.value("complete", false)
                         ? "complete"
                         : fmt::format("{} %", size == 0 ? 0 : have * 100 / size),
-                    std::to_string(blob["holders"].size()), joined(blob, "stores"),
+                    std::to_string(blob.at("holders").size()), joined(blob, "stores"),
                     last_use_of(blob), source_of(blob)});
   }
   fmt::print("{}", format_table(rows));

@@ -1,13 +1,20 @@
 // The `waggle` command: options, verbs, exit codes.
+#include "cli/arguments.hpp"
 #include "cli/runtimes/containerd_config.hpp"
 #include "cli/verb.hpp"
+#include "http/text.hpp"
+#include "http/url.hpp"
 
 #include <fmt/format.h>
 #include <sodium.h>
 #include <CLI/CLI.hpp>
 
 #include <array>
+#include <charconv>
+#include <cstdio>
 #include <cstdlib>
+#include <cstring>
+#include <exception>
 
 namespace {
 
@@ -17,6 +24,47 @@ using namespace waggle::cli;
 /// answer.
 constexpr std::array<const char*, 8> later_verbs = {"explain", "get",    "put",     "pause",
                                                     "top",     "events", "objects", "completion"};
+
+constexpr std::size_t bench_reads_max = 1'000'000;
+constexpr double bench_read_bytes_max = 0x1p62;
+
+std::string trimmed(const std::string& text) {
+  return std::string(waggle::mirror::trim_pasted(text));
+}
+
+std::string listener_url(const std::string& text) {
+  if (const auto url = parse_listener_url(text)) return *url;
+  throw CLI::ValidationError(quote_argument(text) + " is not a URL such as http://127.0.0.1:30000");
+}
+
+/// "HOST:PORT" is an ops address. What is no address stays as it is, for call_api to judge.
+std::string api_address(const std::string& typed) {
+  const std::string text = trimmed(typed);
+  const auto host = waggle::mirror::HostPort::parse(text);
+  const bool is_url = waggle::mirror::to_lower(text).starts_with("http://") || (host && host->port);
+  return is_url ? parse_listener_url(text).value_or(text) : text;
+}
+
+/// "1.5MiB" in bytes. Whole numbers are left to CLI::AsSizeValue.
+std::string without_fraction(const std::string& typed) {
+  const std::string text = trimmed(typed);
+  double number = 0;
+  const auto [rest, error] = std::from_chars(text.data(), text.data() + text.size(), number);
+  std::string unit = "1" + std::string(rest);
+  if (text.find('.') == std::string::npos || error != std::errc() ||
+      unit.find_first_of("0123456789", 1) != std::string::npos ||
+      !CLI::AsSizeValue(false)(unit).empty())
+    return text;
+  const double bytes = number * std::strtod(unit.c_str(), nullptr);
+  if (bytes < 1 || bytes > bench_read_bytes_max) return text;
+  return std::to_string(static_cast<std::uint64_t>(bytes));
+}
+
+void add_mirror_url(CLI::App& verb, std::string& url) {
+  verb.add_option("--mirror", url, "waggled's mirror.bind as a URL")
+      ->transform(listener_url)
+      ->capture_default_str();
+}
 
 /// What an operator does with the cache.
 struct CacheOptions {
@@ -60,8 +108,7 @@ void add_containerd(CLI::App& app, const Options& options, ContainerdOptions& co
                    "directory of hosts.toml files (default: config_path of config.toml, else "
                    "/etc/containerd/certs.d); of a list A:B the first is written to");
   add_containerd_version(*verb, containerd.release);
-  verb->add_option("--mirror", containerd.mirror, "waggled's mirror.bind as a URL")
-      ->capture_default_str();
+  add_mirror_url(*verb, containerd.mirror);
   const auto add = [&](const char* name, const char* text, auto run) {
     auto* action = verb->add_subcommand(name, text);
     action->add_option("REGISTRY", containerd.registries,
@@ -96,8 +143,7 @@ void add_registries(CLI::App& app, const Options& options, RegistriesOptions& re
                    "directory of drop-ins (default: --config with .d appended); if repeated, all "
                    "are read and the last is written to")
       ->allow_extra_args(false);
-  verb->add_option("--mirror", registries.mirror, "waggled's mirror.bind as a URL")
-      ->capture_default_str();
+  add_mirror_url(*verb, registries.mirror);
   const auto add = [&](const char* name, const char* text, auto run) {
     auto* action = verb->add_subcommand(name, text);
     action->add_option("REGISTRY", registries.registries,
@@ -130,11 +176,11 @@ void add_doctor(CLI::App& app, const Options& options, DoctorOptions& doctor, in
 void add_bench(CLI::App& app, const Options& options, BenchOptions& bench, int& code) {
   auto* verb = app.add_subcommand("bench", "read from upstream and through waggle, and compare");
   verb->require_subcommand(1);
-  verb->add_option("--mirror", bench.mirror, "waggled's mirror.bind as a URL")
-      ->capture_default_str();
+  add_mirror_url(*verb, bench.mirror);
   verb->add_option("--only", bench.only, "one side alone")
-      ->check(CLI::IsMember({"upstream", "p2p"}));
-  verb->add_option("--endpoint", bench.endpoint, "the registry's URL, if it is not https://NAME");
+      ->transform(CLI::IsMember({"upstream", "p2p"}, CLI::ignore_case));
+  verb->add_option("--endpoint", bench.endpoint, "the registry's URL, if it is not https://NAME")
+      ->transform(trimmed);
   verb->add_option("--username", bench.username, "for the registry");
   verb->add_option("--password-file", bench.password_file, "its first line is the password");
   verb->add_option("--docker-config", bench.docker_config, "a config.json with credentials");
@@ -148,11 +194,14 @@ void add_bench(CLI::App& app, const Options& options, BenchOptions& bench, int& 
   };
   auto* random =
       add("random", "ranges anywhere in each layer, by /blobs", "IMAGE|URL", run_bench_random);
-  random->add_option("--reads", bench.reads, "per layer")->capture_default_str();
+  random->add_option("--reads", bench.reads, "per layer")
+      ->check(CLI::Range(std::size_t{0}, bench_reads_max).description(""))
+      ->capture_default_str();
   auto* scan = add("scan", "each layer from begin to end, by /blobs", "IMAGE|URL", run_bench_scan);
   for (auto* action : {random, scan}) {
     action->add_option("--read-size", bench.read_bytes, "bytes, or with KiB, MiB")
         ->transform(CLI::AsSizeValue(false))
+        ->transform(without_fraction)  // the last transform runs first
         ->check(CLI::PositiveNumber)
         ->capture_default_str();
   }
@@ -165,6 +214,7 @@ void add_overlaybd(CLI::App& app, const Options& options, OverlaybdOptions& over
   verb->require_subcommand(1);
   verb->add_option("--file", overlaybd.file, "overlaybd's configuration")->capture_default_str();
   verb->add_option("--address", overlaybd.address, "where waggled serves /blobs, on IPv4")
+      ->transform(listener_url)
       ->capture_default_str();
   const auto add = [&](const char* name, const char* text, auto run) {
     verb->add_subcommand(name, text)->callback([&options, &overlaybd, &code, run] {
@@ -184,6 +234,7 @@ int run(int argc, char** argv) {
   Options options;
   app.add_option("--api", options.api, "unix socket or http:// URL of waggled's ops API")
       ->envname("WAGGLE_API")
+      ->transform(api_address)
       ->capture_default_str();
   app.add_flag("--json", options.json, "print JSON");
 
@@ -238,6 +289,14 @@ int run(int argc, char** argv) {
   return code;
 }
 
+/// A script with CRLF line ends leaves a CR on the last word of each line.
+void drop_carriage_returns(int argc, char** argv) {
+  for (int i = 1; i < argc; ++i) {
+    const std::size_t size = std::strlen(argv[i]);
+    if (size > 1 && argv[i][size - 1] == '\r') argv[i][size - 1] = '\0';
+  }
+}
+
 }  // namespace
 
 int main(int argc, char** argv) {
@@ -245,5 +304,15 @@ int main(int argc, char** argv) {
     fmt::print(stderr, "waggle: libsodium does not start on this machine\n");
     return exit_failed;
   }
-  return run(argc, argv);
+  drop_carriage_returns(argc, argv);
+  // fprintf, because fmt::print throws when it cannot write.
+  try {
+    return run(argc, argv);
+  } catch (const nlohmann::json::exception& error) {
+    (void)std::fprintf(stderr, "waggle: unexpected answer; does --api name a waggled? %s\n",
+                       error.what());
+  } catch (const std::exception& error) {
+    (void)std::fprintf(stderr, "waggle: %s\n", error.what());
+  }
+  return exit_failed;
 }

@@ -15,9 +15,9 @@ int run_members(const Options& options) {
   }
   std::vector<std::vector<std::string>> rows = {
       {"NAME", "ID", "STATE", "ADDRESS", "ZONE", "VERSION", "KEYS"}};
-  for (const auto& member : (*reply)["members"]) {
+  for (const auto& member : reply->at("members")) {
     std::string addresses;
-    for (const auto& address : member["addresses"]) {
+    for (const auto& address : member.at("addresses")) {
       addresses += (addresses.empty() ? "" : ",") + address.get<std::string>();
     }
     std::string state = member.value("state", "");

@@ -1,6 +1,7 @@
 # The `waggle` command; builds to build/waggle.
 cli_lib = static_library('waggle_cli',
   'api_client_driver.cpp',
+  'arguments.cpp',
   'bench_driver.cpp',
   'bench_report.cpp',
   'cache.cpp',

@@ -11,12 +11,12 @@ namespace {
 /// "2 (1-2: 4 members, 1-1: 1 member)"
 std::string protocol_text(const nlohmann::json& protocol) {
   std::string mix;
-  for (const auto& [version, members] : protocol["members"].items()) {
+  for (const auto& [version, members] : protocol.at("members").items()) {
     const auto count = members.get<std::uint64_t>();
     mix += fmt::format("{}{}: {} member{}", mix.empty() ? "" : ", ", version, count,
                        count == 1 ? "" : "s");
   }
-  return fmt::format("{} ({})", protocol["cluster"].get<std::uint64_t>(), mix);
+  return fmt::format("{} ({})", protocol.at("cluster").get<std::uint64_t>(), mix);
 }
 
 std::string key_line(const nlohmann::ordered_json& key) {
@@ -31,7 +31,7 @@ std::string key_line(const nlohmann::ordered_json& key) {
   if (lacking == 0) return line;
   std::string names;
   std::uint64_t named = 0;
-  for (const auto& name : key["not_accepted_by"]) {
+  for (const auto& name : key.at("not_accepted_by")) {
     names += (names.empty() ? "" : ", ") + name.get<std::string>();
     ++named;
   }
@@ -48,8 +48,8 @@ int run_status(const Options& options) {
     fmt::print("{}\n", status->dump(2));
     return exit_ok;
   }
-  const auto& members = (*status)["members"];
-  const auto& cache = (*status)["cache"];
+  const auto& members = status->at("members");
+  const auto& cache = status->at("cache");
   const auto number = [](const auto& value) { return value.template get<std::uint64_t>(); };
   std::vector<std::vector<std::string>> rows = {
       {"node",
@@ -60,22 +60,22 @@ int run_status(const Options& options) {
                 : status->value("ready", false)  ? "ready"
                                                  : "starting"},
       {"up", format_seconds(status->value("uptime_seconds", 0.0))},
-      {"members",
-       fmt::format("{} alive, {} suspect, {} faulty, {} left", number(members["alive"]),
-                   number(members["suspect"]), number(members["faulty"]), number(members["left"])) +
-           (number(members["incompatible"]) == 0
-                ? std::string()
-                : fmt::format(", {} incompatible", number(members["incompatible"])))},
-      {"protocol", protocol_text((*status)["protocol"])},
+      {"members", fmt::format("{} alive, {} suspect, {} faulty, {} left",
+                              number(members.at("alive")), number(members.at("suspect")),
+                              number(members.at("faulty")), number(members.at("left"))) +
+                      (number(members.at("incompatible")) == 0
+                           ? std::string()
+                           : fmt::format(", {} incompatible", number(members.at("incompatible"))))},
+      {"protocol", protocol_text(status->at("protocol"))},
       {"index",
-       fmt::format("{} digests, {} facts, root {}", number((*status)["index"]["digests"]),
-                   number((*status)["index"]["facts"]), (*status)["index"].value("root", ""))},
+       fmt::format("{} digests, {} facts, root {}", number(status->at("index").at("digests")),
+                   number(status->at("index").at("facts")), status->at("index").value("root", ""))},
       {"state hash", status->value("state_hash", "")},
-      {"cache", fmt::format("{} of {}, {} free on disk", format_bytes(number(cache["bytes"])),
-                            format_bytes(number(cache["max_bytes"])),
-                            format_bytes(number(cache["disk_free_bytes"])))},
-      {"swarms", fmt::format("{} open, {} sessions", number((*status)["swarms"]),
-                             number((*status)["sessions"]))},
+      {"cache", fmt::format("{} of {}, {} free on disk", format_bytes(number(cache.at("bytes"))),
+                            format_bytes(number(cache.at("max_bytes"))),
+                            format_bytes(number(cache.at("disk_free_bytes"))))},
+      {"swarms", fmt::format("{} open, {} sessions", number(status->at("swarms")),
+                             number(status->at("sessions")))},
   };
   for (const auto& key : status->value("keys", nlohmann::ordered_json::array())) {
     rows.push_back({"key", key_line(key)});

@@ -83,6 +83,12 @@ struct BenchOptions {
 [[nodiscard]] std::optional<nlohmann::ordered_json> remove(const Options& options,
                                                            const std::string& path);
 
+/// The digest that an argument names, or nullopt after the user was told that it names none.
+[[nodiscard]] std::optional<std::string> resolve_digest(const Options& options,
+                                                        const std::string& typed);
+/// Says on stderr what an argument means, unless it is written that way or JSON is asked for.
+void note_resolved(const Options& options, const std::string& typed, const std::string& resolved);
+
 [[nodiscard]] int run_status(const Options& options);
 [[nodiscard]] int run_members(const Options& options);
 [[nodiscard]] int run_ls(const Options& options);

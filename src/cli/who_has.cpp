@@ -7,13 +7,15 @@
 namespace waggle::cli {
 
 int run_who_has(const Options& options, const std::string& digest) {
-  const auto blob = fetch(options, "/api/v1/blobs/" + digest);
+  const auto resolved = resolve_digest(options, digest);
+  if (!resolved) return exit_failed;
+  const auto blob = fetch(options, "/api/v1/blobs/" + *resolved);
   if (!blob) return exit_failed;
   if (options.json) {
     fmt::print("{}\n", blob->dump(2));
     return exit_ok;
   }
-  for (const auto& holder : (*blob)["holders"]) fmt::print("{}\n", holder.get<std::string>());
+  for (const auto& holder : blob->at("holders")) fmt::print("{}\n", holder.get<std::string>());
   if (!blob->value("complete", false)) {
     fmt::print(stderr, "this node has {} of it\n",
                format_bytes(blob->value("have_bytes", std::uint64_t{0})));

@@ -30,6 +30,13 @@ std::string plain_host(urls::host_type type, const std::string& host) {
   return lower;
 }
 
+/// 0 unless it is 1 to 65535. Boost.URL 1.81 lets larger numbers wrap around.
+std::uint16_t port_of(boost::core::string_view digits) {
+  unsigned long long port = 0;
+  const bool is_valid = parse_decimal({digits.data(), digits.size()}, port) && port <= UINT16_MAX;
+  return is_valid ? static_cast<std::uint16_t>(port) : std::uint16_t{0};
+}
+
 Result<Url> from_view(const urls::url_view& view) {
   if (!view.has_authority()) return MirrorError::malformed;
   Url url;
@@ -42,7 +49,7 @@ Result<Url> from_view(const urls::url_view& view) {
   if (url.origin.host.empty()) return MirrorError::malformed;
   url.origin.port = url.origin.tls ? 443 : 80;
   if (view.has_port() && !view.port().empty()) {
-    url.origin.port = view.port_number();
+    url.origin.port = port_of(view.port());
     if (url.origin.port == 0) return MirrorError::malformed;
   }
   url.target = string_of(view.encoded_target());
@@ -59,8 +66,8 @@ Result<HostPort> HostPort::parse(std::string_view text) {
   HostPort result{plain_host(parsed->host_type(), parsed->host_address()), std::nullopt};
   if (result.host.empty()) return MirrorError::malformed;
   if (parsed->has_port()) {
-    if (parsed->port_number() == 0) return MirrorError::malformed;
-    result.port = parsed->port_number();
+    result.port = port_of(parsed->port());
+    if (*result.port == 0) return MirrorError::malformed;
   }
   return result;
 }

@@ -12,13 +12,16 @@ void run(ByteView bytes) {
   Input input(bytes);
   const std::string registry(as_text(input.string()));
   const std::string repository(as_text(input.string()));
-  const auto config = DockerConfig::parse(as_text(input.rest()));
+  std::string problem;
+  const auto config = DockerConfig::parse(as_text(input.rest()), &problem);
+  expect(config.has_value() || !problem.empty(), "a refusal has a cause");
   if (!config) return;
   for (const char* name : {"docker.io", "registry.local:5000", "", registry.c_str()}) {
     const auto found = config->find(name, repository);
     if (!found) continue;
     expect(config->size() > 0, "what is found was there");
-    expect(!found->username.empty() || !found->identity_token.empty(),
+    expect(!found->username.empty() || !found->identity_token.empty() ||
+               !found->registry_token.empty(),
            "a credential says who it is");
   }
 }

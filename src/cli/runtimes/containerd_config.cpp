@@ -1,18 +1,21 @@
 // From the TOML tree to the few values that matter.
 #include "cli/runtimes/containerd_config.hpp"
 
-#include "http/auth/toml_document.hpp"
+#include "http/files/toml_document.hpp"
+#include "http/text.hpp"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <charconv>
+#include <filesystem>
 
 namespace waggle::cli {
 namespace {
 
 constexpr const char* images_plugin = "io.containerd.cri.v1.images";
 constexpr const char* cri_plugin = "io.containerd.grpc.v1.cri";
+constexpr const char* short_cri_plugin = "cri";  ///< its name in version 1
 
 std::vector<std::string> strings_of(const mirror::TomlValue& array) {
   std::vector<std::string> strings;
@@ -28,13 +31,19 @@ int version_of(const mirror::TomlValue& file, int otherwise) {
   return version.is_number_integer() ? version.get<int>() : otherwise;
 }
 
+bool has_plugin(const mirror::TomlValue& file, const char* name) {
+  return !mirror::toml_member(mirror::toml_member(file, "plugins"), name).is_null();
+}
+
 /// The image settings of one file in the layout of version 3; null if it has no CRI section.
-mirror::TomlValue image_settings(const mirror::TomlValue& file, int version) {
+/// @param only_section  of containerd 1.x, which knows the section under one name; else null
+mirror::TomlValue image_settings(const mirror::TomlValue& file, const char* only_section) {
   const auto& plugins = mirror::toml_member(file, "plugins");
-  mirror::TomlValue settings = mirror::toml_member(plugins, images_plugin);
-  if (version >= 3) return settings;
-  const auto& cri = mirror::toml_member(
-      plugins, mirror::toml_member(plugins, cri_plugin).is_null() ? "cri" : cri_plugin);
+  mirror::TomlValue settings;
+  if (only_section == nullptr) settings = mirror::toml_member(plugins, images_plugin);
+  if (version_of(file, 1) >= 3) return settings;
+  const char* present = has_plugin(file, cri_plugin) ? cri_plugin : short_cri_plugin;
+  const auto& cri = mirror::toml_member(plugins, only_section != nullptr ? only_section : present);
   if (!cri.is_object()) return settings;
   if (!settings.is_object()) settings = mirror::TomlValue::object();
   const auto take = [&](const mirror::TomlValue& table, const char* key) {
@@ -78,12 +87,44 @@ bool contains(const std::vector<std::string>& paths, const std::string& path) {
   return std::find(paths.begin(), paths.end(), path) != paths.end();
 }
 
+std::string config_type_problem(const mirror::TomlDocument& file) {
+  using Type = mirror::TomlType;
+  auto problem = mirror::toml_type_problem(file.root, file.lines,
+                                           {{"version", Type::integer},
+                                            {"imports", Type::strings},
+                                            {"root", Type::string},
+                                            {"state", Type::string},
+                                            {"plugins", Type::table}});
+  for (const char* name : {images_plugin, cri_plugin, short_cri_plugin}) {
+    const auto& plugin = mirror::toml_member(mirror::toml_member(file.root, "plugins"), name);
+    const auto& lines = file.lines.of("plugins").of(name);
+    if (problem.empty())
+      problem = mirror::toml_type_problem(plugin, lines, {{"registry", Type::table}});
+    if (!problem.empty()) break;
+    problem =
+        mirror::toml_type_problem(mirror::toml_member(plugin, "registry"), lines.of("registry"),
+                                  {{"config_path", Type::string}, {"mirrors", Type::table}});
+  }
+  return problem;
+}
+
 }  // namespace
+
+std::string config_file_problem(std::string_view text, ContainerdRelease release) {
+  const auto file = mirror::parse_saved_toml(text);
+  if (!file.problem.empty()) return file.problem;
+  // 1.x also takes a byte order mark, CR line ends and Latin-1, but no release takes UTF-16.
+  if (release.generation >= 2 || text.find('\0') != std::string_view::npos) {
+    if (text.starts_with(mirror::utf8_byte_order_mark)) return byte_order_mark_problem;
+    if (auto problem = mirror::parse_toml(text).problem; !problem.empty()) return problem;
+  }
+  return config_type_problem(file);
+}
 
 ContainerdRelease parse_containerd_release(std::string_view text) {
   const char* end = text.data() + text.size();
   for (std::size_t i = 0; i < text.size(); ++i) {
-    if (i > 0 && text[i - 1] != ' ' && text[i - 1] != 'v') continue;
+    if (i > 0 && text[i - 1] != ' ' && mirror::ascii_lower(text[i - 1]) != 'v') continue;
     ContainerdRelease release;
     const auto first = std::from_chars(text.data() + i, end, release.generation);
     if (first.ec != std::errc() || first.ptr == end || *first.ptr != '.') continue;
@@ -96,8 +137,8 @@ std::vector<std::string> split_paths(std::string_view list) {
   std::vector<std::string> paths;
   while (!list.empty()) {
     const auto colon = std::min(list.find(':'), list.size());
-    auto path = list.substr(0, colon);
-    while (path.size() > 1 && path.ends_with('/')) path.remove_suffix(1);
+    std::string path = std::filesystem::path(list.substr(0, colon)).lexically_normal();
+    while (path.size() > 1 && path.ends_with('/')) path.pop_back();
     if (!path.empty()) paths.emplace_back(path);
     list.remove_prefix(std::min(colon + 1, list.size()));
   }
@@ -108,21 +149,33 @@ ContainerdConfig parse_containerd_config(std::string_view text,
                                          const std::vector<std::string>& imported,
                                          ContainerdRelease release) {
   ContainerdConfig config;
-  std::vector<mirror::TomlDocument> files{mirror::parse_toml(text)};
-  for (const auto& other : imported) files.push_back(mirror::parse_toml(other));
-  config.problem = files.front().problem;
+  std::vector<mirror::TomlDocument> files{mirror::parse_saved_toml(text)};
+  for (const auto& other : imported) files.push_back(mirror::parse_saved_toml(other));
   config.version = version_of(files.front().root, 1);
   config.imports = strings_of(mirror::toml_member(files.front().root, "imports"));
   config.release = config.version >= 3 && release.generation < 2 ? recent_containerd : release;
+
+  // In 1.x the last version that any file states decides the name of the section in all of them.
+  int last_version = 1;
+  bool has_long_name = false;
+  for (const auto& file : files) {
+    last_version = version_of(file.root, last_version);
+    has_long_name |= has_plugin(file.root, cri_plugin);
+  }
+  const bool is_1 = config.release.generation == 1;
+  const char* section_of_1 = last_version < 2 ? short_cri_plugin : cri_plugin;
+  config.section = config.version >= 3 ? images_plugin : section_of_1;
+  if (config.version < 3 && has_long_name) config.section = cri_plugin;
+  config.lacks_version = is_1 && last_version < 2 && has_long_name;
 
   mirror::TomlValue settings = mirror::TomlValue::object();
   for (const auto& file : files) {
     if (auto root = mirror::toml_string(file.root, "root"); !root.empty()) config.root = root;
     if (auto state = mirror::toml_string(file.root, "state"); !state.empty()) config.state = state;
-    const auto more = image_settings(file.root, version_of(file.root, 1));
+    const auto more = image_settings(file.root, is_1 ? section_of_1 : nullptr);
     if (!more.is_object()) continue;
     // In 1.x an imported file replaces a plugin's whole section; 2.x merges key by key.
-    if (config.release.generation == 1) settings = mirror::TomlValue::object();
+    if (is_1) settings = mirror::TomlValue::object();
     settings.merge_patch(more);
   }
   const auto& registry = mirror::toml_member(settings, "registry");
@@ -150,11 +203,14 @@ std::vector<ConfigFault> config_faults(const ContainerdConfig& config, const std
                          file, hosts_dir),
              "its config_path has to name that directory (--config FILE reads another file)"}};
   }
+  if (!config.file_faults.empty()) return config.file_faults;
   std::vector<ConfigFault> faults;
-  if (!config.problem.empty()) faults.push_back({file + " is not TOML", "fix " + config.problem});
-  const auto set_path =
-      fmt::format("in {} under [plugins.\"{}\".registry] set config_path = \"{}\"", file,
-                  config.version >= 3 ? images_plugin : cri_plugin, hosts_dir);
+  const auto set_path = fmt::format(
+      "in {} {}under [plugins.\"{}\".registry] set config_path = \"{}\"", file,
+      config.lacks_version ? "add the first line `version = 2`, without which containerd "
+                             "1.x ignores this section, and "
+                           : "",
+      config.section, hosts_dir);
   const bool by_default = uses_default_search_path(config) && hosts_dir == default_hosts_dir;
   const bool is_unknown = config.release == ContainerdRelease{};
   const bool may_transfer =
@@ -167,6 +223,10 @@ std::vector<ConfigFault> config_faults(const ContainerdConfig& config, const std
                      config.has_mirrors ? " and move its `mirrors` into hosts.toml files "
                                           "(containerd allows one of the two)"
                                         : "")});
+  } else if (config.has_mirrors) {
+    faults.push_back(
+        {"containerd does not load its CRI plugin: config_path and `mirrors` are both set",
+         fmt::format("move the `mirrors` of {} into hosts.toml files", file)});
   } else if (may_transfer && (by_default || config.config_path_has_colon)) {
     faults.push_back(
         {fmt::format("{}pulls by Kubernetes will never ask waggle: containerd 2.1 and later pull "
@@ -198,7 +258,7 @@ HostsFile parse_hosts_toml(std::string_view text) {
     if (!table.is_object()) continue;
     // A table that only its subtables define begins where the first of them does.
     HostEntry host{key, strings_of(mirror::toml_member(table, "capabilities")),
-                   document.lines[{"host", key}]};
+                   document.lines.of("host").of(key).line};
     while (host.url.ends_with('/')) host.url.pop_back();
     file.hosts.push_back(std::move(host));
   }

@@ -11,6 +11,8 @@
 namespace waggle::cli {
 
 inline constexpr const char* default_hosts_dir = "/etc/containerd/certs.d";
+inline constexpr const char* byte_order_mark_problem =
+    "line 1: containerd 2.x reads no byte order mark; save the file as UTF-8 without one";
 
 /// A release of containerd; {0, 0} means unknown.
 struct ContainerdRelease {
@@ -24,6 +26,11 @@ inline constexpr ContainerdRelease recent_containerd{2, 999};
 /// Parses "1.7", "v2.1.4" or the output of `containerd --version`; unknown for anything else.
 [[nodiscard]] ContainerdRelease parse_containerd_release(std::string_view text);
 
+struct ConfigFault {
+  std::string what;
+  std::string to_do;
+};
+
 struct ContainerdConfig {
   std::string root = "/var/lib/containerd";
   std::string state = "/run/containerd";
@@ -33,9 +40,12 @@ struct ContainerdConfig {
   bool config_path_has_colon = false;
   bool has_mirrors = false;    ///< the older `registry.mirrors`, which excludes config_path
   bool pulls_locally = false;  ///< a setting keeps CRI pulls out of the transfer service
-  std::string problem;         ///< not empty: no TOML; "line 3: ..."
-  bool is_there = true;        ///< set by whoever read the text: there is such a file
-  ContainerdRelease release;   ///< as given, but 2.x if only 2.x can read the file
+  std::string section;         ///< the plugin in whose `registry` table config_path belongs
+  bool lacks_version = false;  ///< 1.x ignores the file's CRI section until it says `version = 2`
+  /// Set by whoever read the texts: files whose settings are unknown, and why.
+  std::vector<ConfigFault> file_faults;
+  bool is_there = true;       ///< set by whoever read the text: there is such a file
+  ContainerdRelease release;  ///< as given, but 2.x if only 2.x can read the file
 };
 /// @param imported  texts of the imported files, in the order in which containerd loads them
 /// @source containerd docs/cri/registry.md: one or more directories, separated by colons
@@ -43,17 +53,16 @@ struct ContainerdConfig {
     std::string_view toml, const std::vector<std::string>& imported = {},
     ContainerdRelease release = {});
 
-/// Splits a colon-separated list of directories and removes trailing slashes.
+/// Why this release does not load a config.toml or an imported file: "line 3: ..."; else empty.
+[[nodiscard]] std::string config_file_problem(std::string_view toml, ContainerdRelease release);
+
+/// Splits a colon-separated list of directories and cleans each path as Go does.
 [[nodiscard]] std::vector<std::string> split_paths(std::string_view list);
 
 /// The directories that containerd may search, in order. Always contains `hosts_dir`.
 [[nodiscard]] std::vector<std::string> search_path(const ContainerdConfig& config,
                                                    const std::string& hosts_dir);
 
-struct ConfigFault {
-  std::string what;
-  std::string to_do;
-};
 /// Why pulls through CRI will not read `hosts_dir`; empty when they will.
 /// @param file  config.toml's name, for the text
 [[nodiscard]] std::vector<ConfigFault> config_faults(const ContainerdConfig& config,

@@ -1,14 +1,17 @@
 // waggle containerd apply, show, revert: carries out the plans of hosts_plan.hpp.
+#include "cli/arguments.hpp"
 #include "cli/runtimes/containerd_files_driver.hpp"
 #include "cli/runtimes/files_driver.hpp"
 #include "cli/runtimes/host_route.hpp"
 #include "cli/runtimes/hosts_plan.hpp"
 #include "cli/runtimes/setup_report.hpp"
 #include "cli/verb.hpp"
+#include "http/auth/registry_name.hpp"
 
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <optional>
 
 namespace waggle::cli {
 namespace {
@@ -26,6 +29,9 @@ struct Place {
     const auto given = split_paths(options.hosts_dir);
     const auto& named = given.empty() ? config.config_paths : given;
     hosts_dir = named.empty() ? default_hosts_dir : named.front();
+    for (auto& path : config.config_paths) {
+      if (real_path(path) == real_path(hosts_dir)) path = hosts_dir;
+    }
     tree = load_hosts_tree(given.size() > 1 ? given : search_path(config, hosts_dir), hosts_dir,
                            config.release);
     std::error_code error;
@@ -40,6 +46,26 @@ struct Place {
     return fs::path(hosts_dir) / name / "hosts.toml";
   }
 };
+
+/// The registries of the command line as containerd names them; nullopt after telling the user
+/// that one is no registry. A directory that exists keeps its spelling.
+std::optional<std::vector<std::string>> named_registries(const Place& place,
+                                                         const ContainerdOptions& options) {
+  std::vector<std::string> names;
+  for (const auto& typed : options.registries) {
+    const bool exists = place.tree.find(place.tree.own_root, place.tree.own_name(typed)) != nullptr;
+    const auto name = exists ? typed : mirror::normalize_registry_name(typed);
+    if (!name) {
+      fmt::print(
+          stderr,
+          "waggle: {} is not a registry such as docker.io, registry.example:5000 or _default\n",
+          quote_argument(typed));
+      return std::nullopt;
+    }
+    names.push_back(*name);
+  }
+  return names;
+}
 
 /// Removes the file, and each directory that `apply` created and that is empty now.
 std::error_code remove_created(const fs::path& file, HostsOrigin origin) {
@@ -96,8 +122,9 @@ Outcome show(const Place& place, const std::string& name, const ContainerdOption
     outcome.file = place.tree.path(*directory) + "/hosts.toml";
   const auto text = directory->hosts_toml.value_or("");
   const auto hosts = parse_hosts_toml(text);
-  outcome.failed = !hosts.problem.empty();
-  outcome.message = outcome.failed ? hosts.problem : invalid_setting(text, place.tree.release);
+  outcome.message = directory->read_problem.empty() ? hosts.problem : directory->read_problem;
+  outcome.failed = !outcome.message.empty();
+  if (!outcome.failed) outcome.message = invalid_setting(text, place.tree.release);
   if (!outcome.message.empty()) {
     outcome.state = "not read";
     return outcome;
@@ -124,8 +151,9 @@ int report(const Options& options, const std::vector<Outcome>& outcomes,
 
 int run_containerd_apply(const Options& options, const ContainerdOptions& containerd) {
   const Place place(containerd);
-  HostsRequest request{containerd.registries, containerd.mirror};
-  while (request.mirror_url.ends_with('/')) request.mirror_url.pop_back();
+  const auto registries = named_registries(place, containerd);
+  if (!registries) return exit_usage;
+  HostsRequest request{*registries, containerd.mirror};
   if (containerd.resolve_tags) request.tags = TagPolicy::always;
   if (containerd.pull_only) request.tags = TagPolicy::never;
   if (containerd.refresh && stale_directories(place.tree).empty()) return exit_ok;
@@ -135,8 +163,10 @@ int run_containerd_apply(const Options& options, const ContainerdOptions& contai
 
 int run_containerd_show(const Options& options, const ContainerdOptions& containerd) {
   const Place place(containerd);
+  const auto registries = named_registries(place, containerd);
+  if (!registries) return exit_usage;
   std::vector<Outcome> outcomes;
-  for (const auto& registry : containerd.registries)
+  for (const auto& registry : *registries)
     outcomes.push_back(show(place, place.tree.own_name(registry), containerd));
   for (const auto& directory : place.tree.directories) {
     if (containerd.registries.empty() && place.tree.lookup(directory.name) == &directory)
@@ -152,7 +182,9 @@ int run_containerd_show(const Options& options, const ContainerdOptions& contain
 
 int run_containerd_revert(const Options& options, const ContainerdOptions& containerd) {
   const Place place(containerd);
-  return report(options, carry_out(place, plan_revert(place.tree, containerd.registries)), {});
+  const auto registries = named_registries(place, containerd);
+  if (!registries) return exit_usage;
+  return report(options, carry_out(place, plan_revert(place.tree, *registries)), {});
 }
 
 }  // namespace waggle::cli

@@ -8,42 +8,49 @@
 #include <array>
 #include <cstdio>
 #include <map>
+#include <set>
 
 #include <glob.h>
-#include <unistd.h>
 
 namespace waggle::cli {
 namespace {
 
 namespace fs = std::filesystem;
 
-std::vector<fs::path> expand_pattern(const fs::path& pattern) {
+/// As in containerd, only a path with "*" is a pattern, and it also matches hidden files.
+std::vector<fs::path> expand_import(const fs::path& directory, const std::string& name) {
+  const fs::path pattern = (directory / name).lexically_normal();
+  if (name.find('*') == std::string::npos) return {pattern};
   glob_t found{};
   std::vector<fs::path> paths;
-  if (::glob(pattern.c_str(), 0, nullptr, &found) == 0)
+  if (::glob(pattern.c_str(), GLOB_PERIOD, nullptr, &found) == 0)
     paths.assign(found.gl_pathv, found.gl_pathv + found.gl_pathc);
   ::globfree(&found);
+  std::erase_if(paths, [](const fs::path& path) {
+    return path.lexically_normal() != path;  // "*" has matched "." or ".."
+  });
   return paths;
 }
 
-/// The texts of `file` and of all that it imports, breadth first, each file once.
-std::vector<std::string> read_with_imports(const fs::path& file) {
-  std::error_code error;
-  std::vector<fs::path> files{file};
-  std::vector<std::string> texts;
+struct ConfigFile {
+  fs::path path;
+  mirror::TextFile content;
+};
+
+/// `file` and all that it imports, breadth first, each file once.
+std::vector<ConfigFile> read_with_imports(const fs::path& file) {
+  std::vector<ConfigFile> files{{file, mirror::read_text_file(file)}};
+  std::set<fs::path> seen{real_path(file)};
   for (std::size_t i = 0; i < files.size(); ++i) {
-    texts.push_back(read_text(files[i]));
-    for (const auto& pattern : parse_containerd_config(texts.back()).imports) {
-      for (const auto& path : expand_pattern(files[i].parent_path() / pattern)) {
-        const auto is_same = [&](const fs::path& seen) {
-          return fs::equivalent(seen, path, error);
-        };
-        if (fs::exists(path, error) && std::none_of(files.begin(), files.end(), is_same))
-          files.push_back(path);
+    const auto config = parse_containerd_config(files[i].content.bytes);
+    for (const auto& name : config.imports) {
+      for (const auto& path : expand_import(files[i].path.parent_path(), name)) {
+        if (seen.insert(real_path(path)).second)
+          files.push_back({path, mirror::read_text_file(path)});
       }
     }
   }
-  return texts;
+  return files;
 }
 
 ContainerdRelease release_on_path() {
@@ -76,11 +83,12 @@ HostDirectory load_directory(std::size_t root, const fs::path& path) {
     if (!it->is_directory(ignored)) directory.files.push_back(it->path().filename().string());
   }
   std::sort(directory.files.begin(), directory.files.end());
-  directory.is_unreadable = static_cast<bool>(error);
+  if (error) directory.read_problem = "cannot be read: " + error.message();
   const fs::path file = path / "hosts.toml";
   if (!fs::exists(file, ignored)) return directory;
-  directory.hosts_toml = read_text(file);
-  directory.is_unreadable |= ::access(file.c_str(), R_OK) != 0;
+  const auto content = mirror::read_text_file(file);
+  directory.hosts_toml = content.bytes;
+  if (!content.problem.empty()) directory.read_problem = content.problem;
   directory.is_private = !others_may(file, fs::perms::others_read) ||
                          !others_may(path, fs::perms::others_exec) ||
                          !others_may(path.parent_path(), fs::perms::others_exec);
@@ -105,13 +113,26 @@ void mark_shared_files(HostsTree& tree) {
 }  // namespace
 
 ContainerdConfig load_containerd_config(const std::string& file, const std::string& release) {
-  const auto texts = read_with_imports(file);
-  const std::vector<std::string> imported(texts.begin() + 1, texts.end());
-  const auto known = release.empty()
-                         ? detect_release(parse_containerd_config(texts.front(), imported).state)
-                         : parse_containerd_release(release);
-  auto config = parse_containerd_config(texts.front(), imported, known);
-  config.is_there = ::access(file.c_str(), R_OK) == 0;
+  const auto files = read_with_imports(file);
+  const std::string& text = files.front().content.bytes;
+  std::vector<std::string> imported;
+  for (std::size_t i = 1; i < files.size(); ++i) imported.push_back(files[i].content.bytes);
+  const auto known = release.empty() ? detect_release(parse_containerd_config(text, imported).state)
+                                     : parse_containerd_release(release);
+  auto config = parse_containerd_config(text, imported, known);
+  std::error_code error;
+  config.is_there = fs::exists(file, error);
+  for (const auto& [path, content] : files) {
+    // Only 1.x insists that an imported file exists.
+    if (config.release.generation != 1 && !fs::exists(path, error)) continue;
+    if (!content.problem.empty()) {
+      config.file_faults.push_back(
+          {path.string() + " " + content.problem,
+           "check that this is containerd's file and that you may read it"});
+    } else if (const auto why = config_file_problem(content.bytes, config.release); !why.empty()) {
+      config.file_faults.push_back({"containerd cannot load " + path.string(), "fix " + why});
+    }
+  }
   return config;
 }
 
@@ -121,9 +142,11 @@ HostsTree load_hosts_tree(const std::vector<std::string>& roots, const std::stri
   std::error_code error;
   for (const auto& root : roots) {
     const auto path = fs::absolute(root, error);
-    if (std::find(tree.roots.begin(), tree.roots.end(), path.string()) != tree.roots.end())
-      continue;
-    if (root == hosts_dir) tree.own_root = tree.roots.size();
+    const auto same = std::find_if(tree.roots.begin(), tree.roots.end(), [&](const auto& earlier) {
+      return real_path(earlier) == real_path(path);
+    });
+    if (root == hosts_dir) tree.own_root = static_cast<std::size_t>(same - tree.roots.begin());
+    if (same != tree.roots.end()) continue;
     for (const auto& directory : directories_in(path))
       tree.directories.push_back(load_directory(tree.roots.size(), directory));
     tree.roots.push_back(path.string());

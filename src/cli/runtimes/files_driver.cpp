@@ -2,11 +2,8 @@
 #include "cli/runtimes/files_driver.hpp"
 
 #include "base/io/descriptor_driver.hpp"
-#include "base/io/read_file_driver.hpp"
 
 #include <algorithm>
-#include <limits>
-#include <utility>
 
 #include <fcntl.h>
 #include <sys/stat.h>
@@ -15,10 +12,7 @@
 namespace waggle::cli {
 namespace fs = std::filesystem;
 
-std::string read_text(const fs::path& path) {
-  auto text = read_file(path, std::numeric_limits<std::size_t>::max());
-  return text ? *std::move(text) : std::string();
-}
+std::string read_text(const fs::path& path) { return mirror::read_text_file(path).bytes; }
 
 Result<void> replace_text(const fs::path& path, const std::string& text, unsigned mode) {
   std::error_code ignored;
@@ -52,11 +46,18 @@ Result<void> create_directory_with(const fs::path& file, const std::string& text
   return result;
 }
 
+fs::path real_path(const fs::path& path) {
+  std::error_code error;
+  const fs::path resolved = fs::weakly_canonical(fs::absolute(path, error), error);
+  return error ? path : resolved;
+}
+
 std::vector<fs::path> directories_in(const fs::path& path) {
   std::vector<fs::path> found;
   std::error_code error;
   for (fs::directory_iterator it(path, error), end; !error && it != end; it.increment(error)) {
-    if (it->is_directory(error)) found.push_back(it->path());
+    std::error_code dangling_link;
+    if (it->is_directory(dangling_link)) found.push_back(it->path());
   }
   std::sort(found.begin(), found.end());
   return found;

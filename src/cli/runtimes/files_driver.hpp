@@ -2,6 +2,7 @@
 #pragma once
 
 #include "base/error.hpp"
+#include "http/files/text_file_driver.hpp"
 
 #include <filesystem>
 #include <string>
@@ -9,7 +10,7 @@
 
 namespace waggle::cli {
 
-/// Empty when it cannot be read; for files that may be missing.
+/// Empty when it cannot be read; mirror::read_text_file also says why.
 [[nodiscard]] std::string read_text(const std::filesystem::path& path);
 
 inline constexpr unsigned public_file_mode = 0644;
@@ -25,6 +26,9 @@ inline constexpr unsigned private_file_mode = 0600;
 /// Missing parents are created too.
 [[nodiscard]] Result<void> create_directory_with(const std::filesystem::path& file,
                                                  const std::string& text, unsigned mode);
+
+/// The absolute path without symbolic links, as far as it exists.
+[[nodiscard]] std::filesystem::path real_path(const std::filesystem::path& path);
 
 /// The directories in `path`, sorted; none when it cannot be read.
 [[nodiscard]] std::vector<std::filesystem::path> directories_in(const std::filesystem::path& path);

@@ -19,9 +19,9 @@ struct HostDirectory {
   std::string name;                       ///< "docker.io", "registry.test_5000_", "_default"
   std::optional<std::string> hosts_toml;  ///< nullopt: no such file
   std::vector<std::string> files;         ///< names, sorted
-  bool is_unreadable = false;
-  bool is_private = false;          ///< other users cannot read hosts.toml
-  bool is_shared = false;           ///< through a symbolic link, another registry has the same file
+  std::string read_problem;  ///< not empty: the directory or its hosts.toml cannot be read, and why
+  bool is_private = false;   ///< other users cannot read hosts.toml
+  bool is_shared = false;    ///< through a symbolic link, another registry has the same file
   bool names_missing_file = false;  ///< a top-level `ca` or `client` of hosts.toml does not exist
 
   /// hosts.toml without waggle's block.

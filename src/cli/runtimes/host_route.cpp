@@ -3,7 +3,7 @@
 #include "cli/runtimes/host_route.hpp"
 #include "http/text.hpp"
 
-#include "http/auth/toml_document.hpp"
+#include "http/files/toml_document.hpp"
 
 #include <fmt/format.h>
 
@@ -82,24 +82,37 @@ std::string default_server(const std::string& registry) {
   return (is_loopback(registry) ? "http://" : "https://") + registry;
 }
 
-std::string invalid_host_setting(const mirror::TomlValue& host, ContainerdRelease release) {
-  if (!host.is_object()) return "a host is not a table";
-  for (const char* key : {"skip_verify", "override_path"}) {
-    if (!mirror::toml_member(host, key).is_null() && !mirror::toml_member(host, key).is_boolean())
-      return fmt::format("{} is not true or false", key);
-  }
-  for (const char* key : {"ca", "client"}) {
+/// A path, or a list of paths; `client` may also list pairs of paths.
+bool is_path_list(const mirror::TomlValue& value, int depth) {
+  if (!value.is_array()) return value.is_string();
+  return depth > 0 && std::all_of(value.begin(), value.end(), [depth](const auto& item) {
+           return is_path_list(item, depth - 1);
+         });
+}
+
+std::string invalid_host_setting(const mirror::TomlValue& host, const mirror::TomlLines& lines,
+                                 ContainerdRelease release) {
+  using Type = mirror::TomlType;
+  if (!host.is_object()) return fmt::format("line {}: a host is not a table", lines.line);
+  auto problem = mirror::toml_type_problem(host, lines,
+                                           {{"skip_verify", Type::boolean},
+                                            {"override_path", Type::boolean},
+                                            {"capabilities", Type::strings},
+                                            {"header", Type::table}});
+  if (!problem.empty()) return problem;
+  for (const auto& [key, depth] : {std::pair{"ca", 1}, {"client", 2}}) {
     const auto& value = mirror::toml_member(host, key);
-    if (!value.is_null() && !value.is_string() && !value.is_array())
-      return fmt::format("{} is not a path or a list", key);
+    if (!value.is_null() && !is_path_list(value, depth))
+      return fmt::format("line {}: {} is not a path or a list of paths", lines.of(key).line, key);
   }
-  const auto& capabilities = mirror::toml_member(host, "capabilities");
-  if (!capabilities.is_null() && !capabilities.is_array()) return "capabilities is not a list";
-  for (const auto& item : capabilities) {
-    const auto name = item.is_string() ? mirror::to_lower(item.get<std::string>()) : "";
+  for (const auto& item : mirror::toml_member(host, "capabilities")) {
+    const auto name = mirror::to_lower(item.get<std::string>());
     const bool is_known = name == "pull" || name == "resolve" || name == "push" ||
                           (name == "referrers" && release.generation != 1);
-    if (!is_known) return "unknown capability " + mirror::format_toml(item);
+    if (!is_known) {
+      return fmt::format("line {}: unknown capability {}", lines.of("capabilities").line,
+                         mirror::format_toml(item));
+    }
   }
   return {};
 }
@@ -118,10 +131,14 @@ class RouteReader {
 
   [[nodiscard]] HostRoute read(const std::string& mirror_url, bool as_copy) const {
     HostRoute route;
-    route.problem = directory_.is_unreadable ? "cannot be read" : document_.problem;
+    // Line numbers in messages count the lines of waggle's block too.
+    const std::string on_disk = directory_.hosts_toml.value_or("");
+    route.problem = directory_.read_problem.empty() ? document_.problem : directory_.read_problem;
+    if (!document_.problem.empty()) prefer(route.problem, mirror::parse_toml(on_disk).problem);
     route.is_complete = route.problem.empty();
     if (!route.is_complete) return route;
-    const auto invalid = invalid_setting(text_, release_);
+    auto invalid = invalid_setting(text_, release_);
+    if (!invalid.empty()) prefer(invalid, invalid_setting(on_disk, release_));
     if (text_.empty() || !invalid.empty()) {
       if (as_copy) route.extras.keys = format_settings(certificates_, base_, "");
       if (!as_copy && !invalid.empty()) route.obstacle = "containerd ignores this file: " + invalid;
@@ -142,6 +159,10 @@ class RouteReader {
   }
 
  private:
+  static void prefer(std::string& message, const std::string& better) {
+    if (!better.empty()) message = better;
+  }
+
   [[nodiscard]] std::string server() const { return mirror::toml_string(document_.root, "server"); }
 
   void note_host(const std::string& url, const mirror::TomlValue& table, HostRoute& route) const {
@@ -219,9 +240,15 @@ HostRoute route_as_copy(const HostsTree& tree, const HostDirectory& source,
 
 std::string invalid_setting(const std::string& toml, ContainerdRelease release) {
   const auto document = mirror::parse_toml(toml);
-  auto found = invalid_host_setting(document.root, release);
+  if (release.generation >= 2 && toml.starts_with(mirror::utf8_byte_order_mark))
+    return byte_order_mark_problem;
+  auto found = mirror::toml_type_problem(
+      document.root, document.lines,
+      {{"server", mirror::TomlType::string}, {"host", mirror::TomlType::table}});
+  if (found.empty()) found = invalid_host_setting(document.root, document.lines, release);
+  auto lines = document.lines.of("host").members.begin();
   for (const auto& host : mirror::toml_member(document.root, "host")) {
-    if (found.empty()) found = invalid_host_setting(host, release);
+    if (found.empty()) found = invalid_host_setting(host, *lines++, release);
   }
   return found;
 }

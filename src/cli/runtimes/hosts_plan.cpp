@@ -3,7 +3,7 @@
 #include "cli/runtimes/hosts_plan.hpp"
 
 #include "cli/runtimes/host_route.hpp"
-#include "http/auth/toml_document.hpp"
+#include "http/files/toml_document.hpp"
 
 #include <fmt/format.h>
 
@@ -51,7 +51,12 @@ Names hidden_by_default(const HostsTree& tree) {
 
 HostsChange take_out(const HostsTree& tree, const std::string& name) {
   const auto removal = remove_mirror(current_text(tree, name));
-  if (!removal.removed) return {.name = name, .state = "unchanged"};
+  if (!removal.removed) {
+    const auto* directory = tree.find(tree.own_root, name);
+    return {.name = name,
+            .state = "unchanged",
+            .message = directory == nullptr ? "" : directory->read_problem};
+  }
   const bool is_ours = removal.text.empty() && removal.origin != HostsOrigin::file;
   return {.name = name,
           .state = "reverted",

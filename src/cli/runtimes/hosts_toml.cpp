@@ -2,7 +2,8 @@
 #include "cli/runtimes/hosts_toml.hpp"
 
 #include "cli/runtimes/containerd_config.hpp"
-#include "http/auth/toml_document.hpp"
+#include "http/files/toml_document.hpp"
+#include "http/text.hpp"
 
 #include <fmt/format.h>
 
@@ -15,7 +16,7 @@ namespace {
 
 constexpr std::string_view begin_mark = "# waggle: begin";
 constexpr std::string_view end_mark = "# waggle: end";
-constexpr std::string_view copy_only_mark = "# waggle is not asked for this registry.\n";
+constexpr std::string_view copy_only_mark = "# waggle is not asked for this registry.";
 /// What the mark says beside, by HostsOrigin.
 constexpr std::array<std::string_view, 5> notes = {
     "", " (in a new file)", " (in a new directory)", " (in a new directory of a new directory)",
@@ -63,9 +64,16 @@ bool keeps_values(const mirror::TomlValue& before, const mirror::TomlValue& afte
   return true;
 }
 
-/// Where the `number`th line begins, counted from 1.
+std::string with_crlf(const std::string& text) {
+  std::string converted;
+  for (const char c : text) converted += c == '\n' ? "\r\n" : std::string(1, c);
+  return converted;
+}
+
+/// Where the `number`th line begins, counted from 1. A byte order mark stays before the first.
 std::size_t line_start(std::string_view text, std::size_t number) {
-  std::size_t at = 0;
+  const auto mark = mirror::utf8_byte_order_mark;
+  std::size_t at = text.starts_with(mark) ? mark.size() : 0;
   for (; number > 1; --number) at = text.find('\n', at) + 1;
   return at;
 }
@@ -86,7 +94,7 @@ struct Span {
 
 /// Ours, from the start of its first line to the start of the line after its last.
 std::optional<Span> find_block(std::string_view text) {
-  std::size_t begin = 0;
+  std::size_t begin = line_start(text, 1);
   while (!text.substr(begin).starts_with(begin_mark)) {
     begin = text.find('\n', begin);
     if (begin == std::string_view::npos) return std::nullopt;
@@ -118,12 +126,10 @@ HostsEdit add_mirror(std::string_view toml, const MirrorHost& mirror, HostsOrigi
   std::string text = before;
   if (place == text.size() && !text.empty() && !text.ends_with('\n')) {
     // The file keeps its habit of ending without a newline; remove_mirror knows by that.
-    text += '\n';
     ours.pop_back();
-    text += ours;
-  } else {
-    text.insert(place, ours);
+    ours.insert(0, "\n");
   }
+  text.insert(place, before.find("\r\n") == std::string::npos ? ours : with_crlf(ours));
   const auto after = parse_hosts_toml(text);
   if (!after.problem.empty() || after.hosts.empty() || after.hosts.front().url != mirror.url ||
       !keeps_values(mirror::parse_toml(before).root, mirror::parse_toml(text).root)) {
@@ -133,7 +139,7 @@ HostsEdit add_mirror(std::string_view toml, const MirrorHost& mirror, HostsOrigi
 }
 
 std::string block_without_mirror(HostsOrigin origin, const HostsExtras& extras) {
-  return block(origin, std::string(copy_only_mark) + extras.keys + extras.tables);
+  return block(origin, std::string(copy_only_mark) + "\n" + extras.keys + extras.tables);
 }
 
 std::string mirror_in_block(std::string_view toml) {
@@ -153,9 +159,10 @@ HostsRemoval remove_mirror(std::string_view toml) {
   const auto note = first_line.substr(begin_mark.size());
   for (std::size_t i = 1; i < notes.size(); ++i)
     if (note.starts_with(std::string(notes[i]) + ";")) result.origin = static_cast<HostsOrigin>(i);
-  const bool added_newline = found->begin > 0 && !toml.ends_with('\n') && found->end == toml.size();
-  const auto begin = found->begin - (added_newline ? 1 : 0);
-  result.text = std::string(toml.substr(0, begin)) + std::string(toml.substr(found->end));
+  auto head = toml.substr(0, found->begin);
+  if (head.ends_with('\n') && !toml.ends_with('\n') && found->end == toml.size())
+    head.remove_suffix(head.ends_with("\r\n") ? 2 : 1);
+  result.text = std::string(head) + std::string(toml.substr(found->end));
   result.removed = true;
   return result;
 }

@@ -5,6 +5,9 @@
 
 #include <fmt/format.h>
 
+#include <optional>
+#include <utility>
+
 namespace waggle::cli {
 namespace {
 
@@ -24,35 +27,45 @@ int report_edit(const Options& options, const std::string& file, const char* sta
                 const std::string& address) {
   if (options.json) {
     const nlohmann::ordered_json line = {{"file", file}, {"state", state}, {"address", address}};
-    fmt::print("{}\n", line.dump(2));
+    fmt::print("{}\n", line.dump(2, ' ', false, nlohmann::ordered_json::error_handler_t::replace));
     return exit_ok;
   }
   fmt::print("{}  {}{}\n", state, file, address.empty() ? "" : ": " + address);
   return exit_ok;
 }
 
-/// False after telling the user.
-bool is_there(const std::string& file) {
+/// The bytes of a valid file; nullopt after telling the user.
+std::optional<std::string> read_config(const std::string& file) {
   std::error_code error;
-  if (fs::exists(file, error)) return true;
-  fmt::print(stderr,
-             "waggle: {} does not exist\n  Install overlaybd first, or name its file with --file\n",
-             file);
-  return false;
+  if (!fs::exists(file, error)) {
+    fmt::print(
+        stderr,
+        "waggle: {} does not exist\n  Install overlaybd first, or name its file with --file\n",
+        file);
+    return std::nullopt;
+  }
+  auto content = mirror::read_text_file(file);
+  if (content.problem.empty()) (void)p2p_address(content.bytes, content.problem);
+  if (content.problem.empty()) return std::move(content.bytes);
+  fail(file, content.problem);
+  return std::nullopt;
 }
 
 }  // namespace
 
 int run_overlaybd_apply(const Options& options, const OverlaybdOptions& overlaybd) {
   const std::string& file = overlaybd.file;
-  if (!is_there(file)) return exit_failed;
-  const std::string before = read_text(file);
+  const auto config = read_config(file);
+  if (!config) return exit_failed;
+  const std::string& before = *config;
   const auto edit = set_p2p_address(before, overlaybd.address);
   if (!edit.problem.empty()) return fail(file, edit.problem);
   if (edit.text == before) return report_edit(options, file, "unchanged", overlaybd.address);
   std::error_code error;
   if (!fs::exists(original_of(file), error)) {
-    if (const auto kept = replace_text(original_of(file), before); !kept)
+    const auto mode =
+        static_cast<unsigned>(fs::status(file, error).permissions()) & public_file_mode;
+    if (const auto kept = replace_text(original_of(file), before, mode); !kept)
       return fail(original_of(file).string(), kept.error().message());
   }
   if (const auto written = replace_text(file, edit.text); !written)
@@ -62,10 +75,10 @@ int run_overlaybd_apply(const Options& options, const OverlaybdOptions& overlayb
 }
 
 int run_overlaybd_show(const Options& options, const OverlaybdOptions& overlaybd) {
-  if (!is_there(overlaybd.file)) return exit_failed;
+  const auto config = read_config(overlaybd.file);
+  if (!config) return exit_failed;
   std::string problem;
-  const std::string address = p2p_address(read_text(overlaybd.file), problem);
-  if (!problem.empty()) return fail(overlaybd.file, problem);
+  const std::string address = p2p_address(*config, problem);
   const char* state = "off";
   if (!address.empty()) state = address == overlaybd.address ? "waggle" : "another helper";
   return report_edit(options, overlaybd.file, state, address);
@@ -76,10 +89,10 @@ int run_overlaybd_revert(const Options& options, const OverlaybdOptions& overlay
   const fs::path kept = original_of(file);
   std::error_code error;
   if (!fs::exists(kept, error)) return report_edit(options, file, "unchanged", "");
-  if (!is_there(file)) return exit_failed;
-  const std::string original = read_text(kept);
-  const std::string now = read_text(file);
-  const auto restored = restore_p2p(now, original);
+  const auto now = read_config(file);
+  const auto original = now ? read_config(kept) : std::nullopt;
+  if (!now || !original) return exit_failed;
+  const auto restored = restore_p2p(*now, *original);
   if (!restored.problem.empty()) return fail(file, restored.problem);
   if (const auto written = replace_text(file, restored.text); !written)
     return fail(file, written.error().message());

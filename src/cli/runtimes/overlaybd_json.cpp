@@ -2,6 +2,10 @@
 // since the library does not tell.
 #include "cli/runtimes/overlaybd_json.hpp"
 
+#include "base/user_text.hpp"
+#include "http/files/json_document.hpp"
+#include "http/text.hpp"
+
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
@@ -14,15 +18,13 @@ namespace {
 using Json = nlohmann::ordered_json;
 constexpr std::string_view key_name = "p2pConfig";
 
-Json parse(std::string_view text, std::string& problem) {
-  try {
-    Json document = Json::parse(text);
-    if (document.is_object()) return document;
-    problem = "is not an object";
-  } catch (const Json::exception& error) {
-    problem = error.what();
-  }
-  return Json::object();
+/// UTF-8 without a byte order mark. The line ends of a UTF-8 text stay.
+std::string as_overlaybd_reads(std::string_view bytes) {
+  if (bytes.starts_with("\xFF\xFE") || bytes.starts_with("\xFE\xFF"))
+    return as_overlaybd_reads(decode_user_text(bytes));
+  while (bytes.starts_with(mirror::utf8_byte_order_mark))
+    bytes.remove_prefix(mirror::utf8_byte_order_mark.size());
+  return std::string(bytes);
 }
 
 struct Member {
@@ -133,30 +135,38 @@ std::string without_p2p(std::string_view json) {
 
 JsonEdit set_p2p_address(std::string_view json, const std::string& address) {
   std::string problem;
-  if (p2p_address(json, problem) == address || !problem.empty())
-    return {std::string(json), problem};
+  const bool is_set = p2p_address(json, problem) == address;
+  if (!problem.empty()) return {std::string(json), problem};
+  const std::string text = as_overlaybd_reads(json);
+  if (is_set) return {text, {}};
   const Json value = {{"enable", true}, {"address", address}};
-  return {with_p2p(json, value.dump()), {}};
+  return {with_p2p(text, value.dump(-1, ' ', false, Json::error_handler_t::replace)), {}};
 }
 
 JsonEdit restore_p2p(std::string_view json, std::string_view original) {
-  std::string problem;
-  (void)parse(json, problem);
-  if (problem.empty()) (void)parse(original, problem);
-  if (!problem.empty()) return {std::string(json), problem};
-  const auto before = find_p2p(Scanner(original).members());
-  if (!before) return {without_p2p(json), {}};
-  return {with_p2p(json, original.substr(before->value, before->end - before->value)), {}};
+  const std::string now = as_overlaybd_reads(json);
+  const std::string then = as_overlaybd_reads(original);
+  for (const std::string* text : {&now, &then}) {
+    const std::string problem = mirror::parse_json_object(*text).problem;
+    if (!problem.empty()) return {std::string(json), problem};
+  }
+  const auto before = find_p2p(Scanner(then).members());
+  const std::string restored =
+      before ? with_p2p(now, then.substr(before->value, before->end - before->value))
+             : without_p2p(now);
+  return {restored == then ? std::string(original) : restored, {}};
 }
 
 std::string p2p_address(std::string_view json, std::string& problem) {
-  const Json document = parse(json, problem);
-  const auto config = document.find(key_name);
-  if (config == document.end() || !config->is_object()) return {};
-  const auto enabled = config->find("enable");
-  const auto address = config->find("address");
-  if (enabled == config->end() || !enabled->is_boolean() || !enabled->get<bool>()) return {};
-  return address != config->end() && address->is_string() ? address->get<std::string>() : "";
+  const std::string text = as_overlaybd_reads(json);
+  problem = mirror::parse_json_object(text).problem;
+  // Of two members with this name overlaybd reads the first.
+  const auto member = problem.empty() ? find_p2p(Scanner(text).members()) : std::nullopt;
+  if (!member) return {};
+  auto config =
+      mirror::parse_json_object(text.substr(member->value, member->end - member->value)).root;
+  const bool is_on = config["enable"] == true && config["address"].is_string();
+  return is_on ? config["address"].get<std::string>() : "";
 }
 
 }  // namespace waggle::cli

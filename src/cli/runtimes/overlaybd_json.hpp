@@ -1,5 +1,6 @@
 // overlaybd.json's `p2pConfig`, changed in place: text in, text out. Order, indentation and every
-// other key stay as they are.
+// other key stay as they are. overlaybd reads only UTF-8 without a byte order mark, so an edit
+// converts the text to that.
 #pragma once
 
 #include <string>
@@ -18,6 +19,7 @@ struct JsonEdit {
 [[nodiscard]] JsonEdit set_p2p_address(std::string_view json, const std::string& address);
 
 /// Gives `p2pConfig` the text that it has in `original`, or takes it out when there is none there.
+/// If nothing else has changed, the result is `original` in its own encoding.
 [[nodiscard]] JsonEdit restore_p2p(std::string_view json, std::string_view original);
 
 /// The address that is enabled; empty when none is. @param problem  what is wrong with the text

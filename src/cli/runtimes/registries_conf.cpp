@@ -1,5 +1,6 @@
 // Keys that waggle does not know are kept, so that a copied entry loses nothing.
 #include "cli/runtimes/registries_conf.hpp"
+#include "http/files/json_document.hpp"
 #include "http/text.hpp"
 
 #include <algorithm>
@@ -49,6 +50,40 @@ void read_format_1(const mirror::TomlValue& lists, std::map<std::string, Registr
   }
 }
 
+/// Clients reject a file with a value of the wrong type, and a drop-in must not repeat it.
+std::string registries_type_problem(const mirror::TomlDocument& document) {
+  using Type = mirror::TomlType;
+  std::string problem =
+      mirror::toml_type_problem(document.root, document.lines,
+                                {{"registry", Type::tables},
+                                 {"registries", Type::table},
+                                 {"aliases", Type::table},
+                                 {"unqualified-search-registries", Type::strings}});
+  const auto check = [&problem](const mirror::TomlValue& table, const mirror::TomlLines& lines) {
+    if (!problem.empty()) return;
+    problem = mirror::toml_type_problem(table, lines,
+                                        {{"prefix", Type::string},
+                                         {"location", Type::string},
+                                         {"insecure", Type::boolean},
+                                         {"blocked", Type::boolean},
+                                         {"mirror-by-digest-only", Type::boolean},
+                                         {"pull-from-mirror", Type::string},
+                                         {"mirror", Type::tables}});
+  };
+  const auto& entries = mirror::toml_member(document.root, "registry");
+  for (std::size_t i = 0; problem.empty() && i < entries.size(); ++i) {
+    const auto& lines = document.lines.of("registry").members.at(i);
+    check(entries[i], lines);
+    const auto& mirrors = mirror::toml_member(entries[i], "mirror");
+    for (std::size_t j = 0; problem.empty() && j < mirrors.size(); ++j)
+      check(mirrors[j], lines.of("mirror").members.at(j));
+    if (problem.empty() && read_entry(entries[i]).prefix.empty())
+      problem =
+          "line " + std::to_string(lines.line) + ": a [[registry]] has neither prefix nor location";
+  }
+  return problem;
+}
+
 bool demands_signature(const mirror::TomlValue& requirements) {
   return std::any_of(requirements.begin(), requirements.end(),
                      [](const mirror::TomlValue& requirement) {
@@ -73,12 +108,12 @@ std::string RegistryEntry::format() const {
 std::string RegistriesConf::add(const std::string& file, std::string_view text) {
   const auto document = mirror::parse_toml(text);
   if (!document.problem.empty()) return document.problem;
+  if (auto problem = registries_type_problem(document); !problem.empty()) return problem;
   std::map<std::string, RegistryEntry> added;
   const auto& lists = mirror::toml_member(document.root, "registries");
   read_format_1(lists, added);
   for (const auto& table : mirror::toml_member(document.root, "registry")) {
     auto entry = read_entry(table);
-    if (entry.prefix.empty()) return "a [[registry]] has neither prefix nor location";
     const auto prefix = entry.prefix;
     added.emplace(prefix, std::move(entry));  // within one file the first of a prefix counts
   }
@@ -153,7 +188,7 @@ std::optional<std::size_t> match_prefix(std::string_view name, std::string_view 
 std::string host_part(std::string_view name) { return std::string(name.substr(0, name.find('/'))); }
 
 bool needs_signatures(std::string_view policy_json, const std::string& prefix) {
-  const auto policy = mirror::TomlValue::parse(policy_json, nullptr, false);
+  const mirror::TomlValue policy = mirror::parse_json_object(policy_json).root;
   const auto& scopes = mirror::toml_member(mirror::toml_member(policy, "transports"), "docker");
   const mirror::TomlValue* closest = &mirror::toml_member(policy, "default");
   std::size_t closest_rank = 0;

@@ -1,4 +1,5 @@
 // waggle registries apply, show, revert: writes and removes the drop-in of registries_plan.hpp.
+#include "cli/arguments.hpp"
 #include "cli/runtimes/files_driver.hpp"
 #include "cli/runtimes/registries_files_driver.hpp"
 #include "cli/runtimes/setup_report.hpp"
@@ -13,18 +14,11 @@ namespace {
 namespace fs = std::filesystem;
 using RegistryNames = std::set<std::string>;
 
-/// "host:port" of a URL, or a registry's name as clients normalize it.
-std::string plain_name(std::string text) {
-  if (const auto scheme = text.find("://"); scheme != std::string::npos) text.erase(0, scheme + 3);
-  while (text.ends_with('/')) text.pop_back();
-  if (host_part(text) == "index.docker.io") text.erase(0, std::string_view("index.").size());
-  return text;
-}
-
 /// The registries of the command line, or else those of the drop-in.
 RegistryNames chosen_registries(const RegistriesOptions& options, const DropInRequest& recorded) {
   RegistryNames names;
-  for (const auto& registry : options.registries) names.insert(plain_name(registry));
+  for (const auto& typed : options.registries)
+    names.insert(recorded.registries.contains(typed) ? typed : parse_registry_prefix(typed));
   if (!names.empty()) return names;
   for (const auto& [registry, mirror] : recorded.registries) names.insert(registry);
   return names;
@@ -88,16 +82,16 @@ std::string position_of(const std::string& address, const RegistryEntry& entry) 
 }  // namespace
 
 int run_registries_apply(const Options& options, const RegistriesOptions& registries) {
-  const auto address = plain_name(registries.mirror);
+  const auto address = parse_registry_prefix(registries.mirror);
   if (!mirror_path(address) || address != host_part(address)) {
     fmt::print(stderr, "waggle: --mirror: {} is not http://HOST:PORT with a name or IPv4 address\n",
                registries.mirror);
     return exit_usage;
   }
   for (const auto& registry : registries.registries) {
-    if (mirror_path(plain_name(registry))) continue;
+    if (mirror_path(parse_registry_prefix(registry))) continue;
     fmt::print(stderr, "waggle: {} is not a registry such as docker.io or registry.example:5000\n",
-               registry);
+               quote_argument(registry));
     return exit_usage;
   }
   const auto files = load_registries_files(registries);
@@ -146,8 +140,9 @@ int run_registries_show(const Options& options, const RegistriesOptions& registr
     const auto later = files.later.entries().find(name);
     const auto entry = later == files.later.entries().end() ? conf.entry_for(name) : later->second;
     const auto applied = recorded.registries.find(name);
-    const auto address = applied == recorded.registries.end() ? plain_name(registries.mirror)
-                                                              : applied->second.address;
+    const auto address = applied == recorded.registries.end()
+                             ? parse_registry_prefix(registries.mirror)
+                             : applied->second.address;
     outcomes.push_back({name, entry.file, position_of(address, entry), planned[name].message});
   }
   if (!files.drop_in || is_current(files)) return report_registries(options, outcomes);

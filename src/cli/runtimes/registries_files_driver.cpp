@@ -1,11 +1,10 @@
 // Clients read registries.conf, then the *.conf files of each drop-in directory by name.
 #include "cli/runtimes/registries_files_driver.hpp"
 
+#include "base/user_text.hpp"
 #include "cli/runtimes/files_driver.hpp"
 
 #include <algorithm>
-
-#include <unistd.h>
 
 namespace waggle::cli {
 namespace {
@@ -32,13 +31,13 @@ RegistriesFiles load_registries_files(const RegistriesOptions& options) {
   const fs::path ours = fs::path(directories.back()) / drop_in_name;
   RegistriesFiles files{.drop_in_path = ours.string()};
   std::error_code error;
-  if (fs::exists(ours, error)) files.drop_in = read_text(ours);
+  if (fs::exists(ours, error)) files.drop_in = decode_user_text(read_text(ours));
 
   const auto add = [&](RegistriesConf& conf, const fs::path& file) {
     if (file == ours || !fs::exists(file, error)) return;
-    const std::string problem = ::access(file.c_str(), R_OK) == 0
-                                    ? conf.add(file.string(), read_text(file))
-                                    : "cannot be read";
+    const auto content = mirror::read_text_file(file);
+    const std::string problem =
+        content.problem.empty() ? conf.add(file.string(), content.bytes) : content.problem;
     if (files.problem.empty() && !problem.empty()) files.problem = file.string() + ": " + problem;
   };
   add(files.earlier, options.config);

@@ -1,9 +1,9 @@
 // Directory names, Docker's file names and containerd's hosts.toml.
 #include "http/auth/certs_dir_driver.hpp"
 
-#include "base/io/read_file_driver.hpp"
 #include "http/auth/registry_endpoint.hpp"
-#include "http/auth/toml_document.hpp"
+#include "http/files/text_file_driver.hpp"
+#include "http/files/toml_document.hpp"
 
 #include <filesystem>
 #include <set>
@@ -12,8 +12,6 @@ namespace waggle::mirror {
 namespace {
 
 namespace fs = std::filesystem;
-
-constexpr std::uint64_t hosts_toml_bytes_max = 1024 * 1024;
 
 void add_docker_files(const fs::path& directory, RegistryCertificates& found) {
   std::set<fs::path> files;
@@ -47,9 +45,7 @@ void add_host_table(const fs::path& directory, const TomlValue& host, RegistryCe
 }
 
 void add_hosts_toml(const fs::path& directory, const Origin& origin, RegistryCertificates& found) {
-  const auto text = read_file(directory / "hosts.toml", hosts_toml_bytes_max);
-  if (!text) return;
-  const TomlDocument file = parse_toml(*text);
+  const TomlDocument file = parse_saved_toml(read_text_file(directory / "hosts.toml").bytes);
   add_host_table(directory, file.root, found);
   for (const auto& host : toml_member(file.root, "host").items()) {
     const auto endpoint = RegistryEndpoint::parse(host.key());

@@ -10,6 +10,10 @@
 
 namespace waggle::mirror {
 
+/// What is wrong with a Docker config.json, as "FILE: line 3, column 7: cause"; empty if nothing
+/// is. The text holds no secret. @param path  the file, or the directory that holds config.json
+[[nodiscard]] std::string docker_config_problem(const std::string& path);
+
 class CredentialStore {
  public:
   explicit CredentialStore(const UpstreamConfig& config);
@@ -20,7 +24,7 @@ class CredentialStore {
   /// The user that upstream.registries names for the registry.
   [[nodiscard]] std::optional<Credential> configured(std::string_view registry) const;
   [[nodiscard]] const DockerConfig& docker() const { return docker_; }
-  /// Why config.json could not be used at the last refresh; empty when it could.
+  /// Why config.json, or an entry of it, could not be used at the last refresh; else empty.
   [[nodiscard]] const std::string& problem() const { return problem_; }
 
  private:

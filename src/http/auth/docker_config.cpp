@@ -2,6 +2,7 @@
 #include "http/auth/docker_config.hpp"
 
 #include "base/bytes.hpp"
+#include "http/files/json_document.hpp"
 #include "http/text.hpp"
 
 #include <nlohmann/json.hpp>
@@ -14,14 +15,78 @@ namespace {
 
 using nlohmann::json;
 
-std::string string_member(const json& object, const char* name) {
-  const auto found = object.find(name);
-  return found != object.end() && found->is_string() ? found->get<std::string>() : std::string();
+/// The key of the member `name`, which may be spelled in another case; `name` if there is none.
+std::string key_of(const json& object, const std::string& name) {
+  if (object.contains(name)) return name;
+  for (auto it = object.begin(); it != object.end(); ++it) {
+    if (iequals(it.key(), name)) return it.key();
+  }
+  return name;
 }
+
+/// Null if there is none.
+const json& member_of(const json& object, const std::string& name) {
+  static const json absent;
+  const auto found = object.find(key_of(object, name));
+  return found == object.end() ? absent : *found;
+}
+
+std::string string_member(const json& object, const std::string& name) {
+  const json& value = member_of(object, name);
+  return value.is_string() ? value.get<std::string>() : std::string();
+}
+
+using KeyPath = std::vector<std::string>;
+
+KeyPath below(KeyPath path, const std::string& key) {
+  path.push_back(key);
+  return path;
+}
+
+/// Describes the first member that cannot be used, and counts the others.
+class MemberProblems {
+ public:
+  explicit MemberProblems(std::string_view text) : text_(text) {}
+
+  void note(const KeyPath& path, const std::string& cause) {
+    if (++count_ > 1) return;
+    first_ = "line " + std::to_string(json_line_of(text_, path)) + ": ";
+    for (const std::string& key : path) {
+      // A key that is a URL may hold a password.
+      const std::string shown = key.substr(key.rfind('@') + 1, key_bytes_shown);
+      first_ += (&key == path.data() ? "" : ".") +
+                json(shown).dump(-1, ' ', false, json::error_handler_t::replace);
+    }
+    first_ += " " + cause;
+  }
+
+  /// False, with a note, if the member `name` of the object at `path` is set to another type.
+  bool has_type(const json& object, const KeyPath& path, const std::string& name,
+                json::value_t type) {
+    const json& value = member_of(object, name);
+    if (value.is_null() || value.type() == type) return true;
+    note(below(path, key_of(object, name)),
+         type == json::value_t::string ? "is not a string in quotes" : "is not an object in { }");
+    return false;
+  }
+
+  [[nodiscard]] std::string text() const {
+    return count_ > 1 ? first_ + " (and " + std::to_string(count_ - 1) + " more)" : first_;
+  }
+
+ private:
+  static constexpr std::size_t key_bytes_shown = 100;
+  std::string_view text_;
+  std::string first_;
+  std::size_t count_ = 0;
+};
 
 /// From base64 of "user:password".
 std::optional<Credential> decode_user(std::string encoded) {
-  std::erase_if(encoded, [](char c) { return c == '\n' || c == '\r'; });  // base64(1) wraps lines
+  // base64(1) wraps lines, and a shell may turn the line ends into spaces.
+  std::erase_if(encoded, [](char c) { return c == '\n' || c == '\r' || c == ' ' || c == '\t'; });
+  std::ranges::replace(encoded, '-', '+');  // the URL-safe alphabet
+  std::ranges::replace(encoded, '_', '/');
   while (encoded.size() % 4 != 0) encoded += '=';  // some writers leave the padding out
   const auto decoded = from_base64(encoded);
   if (!decoded) return std::nullopt;
@@ -33,20 +98,40 @@ std::optional<Credential> decode_user(std::string encoded) {
       std::string(pair.substr(0, colon)), std::string(pair.substr(colon + 1)), {}, {}};
 }
 
-std::optional<Credential> read_credential(const json& entry) {
-  if (!entry.is_object()) return std::nullopt;
-  std::optional<Credential> credential =
-      Credential{string_member(entry, "username"), string_member(entry, "password"), {}, {}};
-  if (const auto auth = string_member(entry, "auth"); !auth.empty()) credential = decode_user(auth);
-  if (!credential) return std::nullopt;
-  credential->identity_token = string_member(entry, "identitytoken");
-  const std::string token = string_member(entry, "registrytoken");
+/// @param path  of the entry, for `problems`
+std::optional<Credential> read_credential(const json& entry, const KeyPath& path,
+                                          MemberProblems& problems) {
+  const auto text_of = [&](const char* name) {
+    problems.has_type(entry, path, name, json::value_t::string);
+    return string_member(entry, name);
+  };
+  Credential credential{text_of("username"), text_of("password"), {}, {}};
+  if (const auto auth = text_of("auth"); !auth.empty()) {
+    if (const auto user = decode_user(auth)) {
+      credential = *user;
+    } else {
+      problems.note(below(path, key_of(entry, "auth")), "is not the base64 of USER:PASSWORD");
+    }
+  }
+  // `echo USER:PASSWORD | base64` encodes a line end too.
+  credential.password.erase(credential.password.find_last_not_of("\r\n") + 1);
+  credential.identity_token = trim_pasted(text_of("identitytoken"));
+  const std::string token(trim_pasted(text_of("registrytoken")));
   // The token goes into a header as it is.
-  if (std::ranges::all_of(token, [](char c) { return c > ' '; }))
-    credential->registry_token = token;
-  const bool is_empty = credential->username.empty() && credential->identity_token.empty() &&
-                        credential->registry_token.empty();
-  return is_empty ? std::nullopt : credential;
+  if (std::ranges::all_of(token, [](char c) { return c > ' '; })) {
+    credential.registry_token = token;
+  } else {
+    problems.note(below(path, key_of(entry, "registrytoken")), "has a character that no token has");
+  }
+  if (!credential.identity_token.empty() || !credential.registry_token.empty()) return credential;
+  if (credential.username.empty() && !credential.password.empty())
+    problems.note(path, "has a password but no user name");
+  // Registries lock an account after too many wrong passwords.
+  const json& password = member_of(entry, "password");
+  const bool lost_password =
+      credential.password.empty() && !password.is_null() && !password.is_string();
+  if (credential.username.empty() || lost_password) return std::nullopt;
+  return credential;
 }
 
 /// The ports are equal, 443 being the same as none, and each label of the pattern matches the
@@ -71,6 +156,21 @@ RegistryScope split_key(std::string_view name) {
   return scope;
 }
 
+/// By canonical registry; "" stands for all others.
+std::map<std::string, std::string> read_helpers(const json& document, MemberProblems& problems) {
+  std::map<std::string, std::string> helpers;
+  problems.has_type(document, {}, "credsStore", json::value_t::string);
+  if (const auto store = string_member(document, "credsStore"); !store.empty()) helpers[""] = store;
+  if (!problems.has_type(document, {}, "credHelpers", json::value_t::object)) return helpers;
+  const KeyPath path{key_of(document, "credHelpers")};
+  const json& table = member_of(document, "credHelpers");
+  for (const auto& [key, value] : table.items()) {
+    if (problems.has_type(table, path, key, json::value_t::string) && value.is_string())
+      helpers[split_key(key).registry] = value.get<std::string>();
+  }
+  return helpers;
+}
+
 }  // namespace
 
 Result<Credential> parse_helper_answer(std::string_view text) {
@@ -90,28 +190,31 @@ std::string DockerConfig::helper(std::string_view registry) const {
   return store == helpers_.end() ? std::string() : store->second;
 }
 
-Result<DockerConfig> DockerConfig::parse(std::string_view text) {
-  const auto document = json::parse(text.begin(), text.end(), nullptr, false);
-  if (!document.is_object()) return MirrorError::malformed;
+Result<DockerConfig> DockerConfig::parse(std::string_view text, std::string* problem) {
+  const JsonDocument document = parse_json_object(text);
+  const json& root = document.root;
+  MemberProblems problems(text);
+  if (!document.problem.empty() || !problems.has_type(root, {}, "auths", json::value_t::object)) {
+    if (problem != nullptr) *problem = document.problem + problems.text();
+    return MirrorError::malformed;
+  }
   DockerConfig config;
-  if (const auto store = string_member(document, "credsStore"); !store.empty())
-    config.helpers_[""] = store;
-  if (const auto helpers = document.find("credHelpers");
-      helpers != document.end() && helpers->is_object()) {
-    for (const auto& [key, value] : helpers->items()) {
-      if (value.is_string()) config.helpers_[split_key(key).registry] = value.get<std::string>();
-    }
-  }
+  config.helpers_ = read_helpers(root, problems);
   // The older .dockercfg is the table of `auths` itself.
-  const json& auths = document.contains("auths") ? document["auths"] : document;
-  if (auths.is_null()) return config;
-  if (!auths.is_object()) return MirrorError::malformed;
+  const std::string auths_key = key_of(root, "auths");
+  const bool has_auths = root.contains(auths_key);
+  const KeyPath path = has_auths ? KeyPath{auths_key} : KeyPath{};
+  const json& auths = has_auths ? root[auths_key] : root;
   for (const auto& [key, value] : auths.items()) {
-    auto credential = read_credential(value);
+    if (has_auths) problems.has_type(auths, path, key, json::value_t::object);
+    if (!value.is_object()) continue;
+    auto credential = read_credential(value, below(path, key), problems);
     if (!credential) continue;
-    auto [registry, path] = split_key(key);
-    config.entries_.push_back({std::move(registry), std::move(path), std::move(*credential)});
+    auto scope = split_key(key);
+    config.entries_.push_back(
+        {std::move(scope.registry), std::move(scope.path), std::move(*credential)});
   }
+  if (problem != nullptr) *problem = problems.text();
   return config;
 }
 

@@ -24,8 +24,11 @@ struct Credential {
 class DockerConfig {
  public:
   /// MirrorError::malformed when `json` is no object, or `auths` none; single entries that cannot
-  /// be read are left out.
-  [[nodiscard]] static Result<DockerConfig> parse(std::string_view json);
+  /// be read are left out. As in Go, the names of members match in any letter case.
+  /// @param problem  gets the line, key and cause of the error or of the first entry that was left
+  ///                 out, without any secret; else ""
+  [[nodiscard]] static Result<DockerConfig> parse(std::string_view json,
+                                                  std::string* problem = nullptr);
 
   /// The credentials that the kubelet would try for a repository, the most specific first. A key's
   /// host may have `*` within its labels. `registry` is host[:port]; docker.io, index.docker.io and

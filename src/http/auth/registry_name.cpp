@@ -17,7 +17,8 @@ std::string canonical_registry(std::string_view registry) {
 
 std::string_view bare_name(std::string_view typed) {
   typed = trim_pasted(typed);
-  for (const std::string_view scheme : {"https://", "http://", "docker://", "oci://"}) {
+  for (const std::string_view scheme :
+       {"https://", "http://", "docker://", "docker-pullable://", "oci://"}) {
     if (iequals(typed.substr(0, scheme.size()), scheme)) return typed.substr(scheme.size());
   }
   return typed;

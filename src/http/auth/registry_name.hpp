@@ -12,7 +12,7 @@ namespace waggle::mirror {
 [[nodiscard]] std::string canonical_registry(std::string_view registry);
 
 /// Removes what surrounds a pasted name: blanks, line ends, a UTF-8 byte order mark, and a leading
-/// https://, http://, docker:// or oci:// in any letter case.
+/// https://, http://, docker://, oci:// or the kubelet's docker-pullable:// in any letter case.
 [[nodiscard]] std::string_view bare_name(std::string_view typed);
 
 struct RegistryScope {

@@ -2,6 +2,7 @@
 #include "http/auth/trust_store_driver.hpp"
 
 #include "base/io/async_driver.hpp"
+#include "http/auth/ca_file_driver.hpp"
 
 #include <openssl/err.h>
 
@@ -66,11 +67,10 @@ Result<std::shared_ptr<asio::ssl::context>> TrustStore::context(const TlsTrust& 
   // As in Go's TLS, a trusted certificate need not be a root: it may be an intermediate or a leaf.
   X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(context->native_handle()),
                               X509_V_FLAG_PARTIAL_CHAIN);
-  if (!trust.ca_file.empty()) {
-    context->load_verify_file(trust.ca_file, error);
-    if (error) return MirrorError::tls_failed;
-  }
-  for (const auto& file : trust.certificates.authorities) context->load_verify_file(file, error);
+  X509_STORE* const store = SSL_CTX_get_cert_store(context->native_handle());
+  if (!trust.ca_file.empty() && !load_ca_file(store, trust.ca_file).empty())
+    return MirrorError::tls_failed;
+  for (const auto& file : trust.certificates.authorities) (void)load_ca_file(store, file);
   present_first_usable(*context, trust.certificates.clients);
   ERR_clear_error();
   if (contexts_.size() >= entries_max) contexts_.clear();

@@ -102,6 +102,10 @@ std::vector<std::string> UpstreamDriver::settings_problems() const {
   return problems;
 }
 
+std::string UpstreamDriver::credential_problem() const {
+  return services_->rules->credentials.problem();
+}
+
 void UpstreamDriver::connect_ahead(std::string_view registry) {
   if (const auto route = UpstreamRoute::to_registry(services_->rules, registry, {}, true))
     services_->pool->connect_ahead(*route);

@@ -166,6 +166,8 @@ class UpstreamDriver {
   [[nodiscard]] std::vector<UpstreamFailure> recent_failures() const;
   /// Settings that cannot be used: proxies and the Docker config.json.
   [[nodiscard]] std::vector<std::string> settings_problems() const;
+  /// What was wrong with the Docker config.json when it was last read; empty if nothing was.
+  [[nodiscard]] std::string credential_problem() const;
 
   /// Opens a connection to the registry while the caller finds out whether it has to ask there: the
   /// next request need not wait for TCP and TLS. Nothing is sent; what goes wrong that request

@@ -263,11 +263,13 @@ class RunningRequest {
   void note_login_failure(unsigned status) {
     if (logins_->node_credential_refused()) return note_credential_refused();
     if (route_.repository.empty()) return;
+    const std::string& problem = route_.rules->credentials.problem();
     services_.pool->failures.note(
         steady_now(), repository_subject(route_.registry, route_.repository),
         {UpstreamFailure::Kind::credential_needed, route_.registry, route_.repository,
          "the registry answers " + std::to_string(status) +
-             " and this node has no credential with access; the client is asked for its own"});
+             " and this node has no credential with access; the client is asked for its own" +
+             (problem.empty() ? "" : "; " + problem)});
   }
 
   void note_credential_refused() {

@@ -1,6 +1,11 @@
 // nlohmann_json reads manifests; missing members are no reason to fail.
 #include "mirror/oci/image.hpp"
 
+#include "base/digest.hpp"
+#include "http/auth/registry_name.hpp"
+#include "http/text.hpp"
+#include "mirror/oci/router.hpp"
+
 #include <sodium.h>
 #include <nlohmann/json.hpp>
 
@@ -98,32 +103,73 @@ void read_index_entries(const Json& entries, std::string_view architecture, Imag
   }
 }
 
-}  // namespace
+/// Moves the host, if there is one, from `text` to `name`. False if it is not valid.
+/// @param is_url  the first part is a host even without a dot
+bool take_registry(std::string_view& text, bool is_url, ImageName& name) {
+  const auto host = text.substr(0, text.find('/'));
+  const bool is_host =
+      host.find_first_of(".:") != std::string_view::npos || iequals(host, "localhost");
+  if (!is_url && (host == text || !is_host)) return true;
+  const auto registry = normalize_registry_name(host);
+  if (!registry) return false;
+  name.registry = canonical_registry(*registry);
+  text.remove_prefix(std::min(host.size() + 1, text.size()));
+  return true;
+}
 
-std::optional<ImageName> ImageName::parse(std::string_view text) {
-  if (std::ranges::any_of(text, [](char letter) { return letter <= ' ' || letter > '~'; }))
-    return std::nullopt;
-  ImageName name;
-  const auto slash = text.find('/');
-  if (slash != std::string_view::npos) {
-    const auto host = text.substr(0, slash);
-    if (host.find_first_of(".:") != std::string_view::npos || host == "localhost") {
-      name.registry = host;
-      text.remove_prefix(slash + 1);
+/// Moves the tag or the digest, if there is one, from `text` to `name`. A digest overrides a tag.
+void take_reference(std::string_view& text, bool is_url, ImageName& name) {
+  constexpr std::string_view manifests = "/manifests/";
+  if (is_url && text.starts_with("v2/")) {
+    text.remove_prefix(3);
+    if (const auto at = text.rfind(manifests); at != std::string_view::npos) {
+      name.reference = text.substr(at + manifests.size());
+      text = text.substr(0, at);
+      return;
     }
   }
-  if (const auto at = text.find('@'); at != std::string_view::npos) {
-    name.reference = text.substr(at + 1);
-    text = text.substr(0, at);
-    if (const auto tag = text.rfind(':'); tag != std::string_view::npos) text = text.substr(0, tag);
-  } else if (const auto colon = text.rfind(':'); colon != std::string_view::npos) {
-    name.reference = text.substr(colon + 1);
-    text = text.substr(0, colon);
+  const auto at = text.find('@');
+  const auto colon = text.substr(0, at).rfind(':');
+  const auto separator = at == std::string_view::npos ? colon : at;
+  if (separator != std::string_view::npos) name.reference = text.substr(separator + 1);
+  if (at != std::string_view::npos && Digest::parse("sha256:" + to_lower(name.reference)))
+    name.reference.insert(0, "sha256:");
+  text = text.substr(0, std::min(at, colon));
+}
+
+/// Fills `name`. Returns why the text is no image name, or "".
+std::string_view read_image_name(std::string_view typed, ImageName& name) {
+  std::string_view text = bare_name(typed);
+  const bool is_url =
+      text != trim_pasted(typed) && iequals(trim_pasted(typed).substr(0, 4), "http");
+  if (std::ranges::any_of(text, [](char letter) { return letter <= ' ' || letter > '~'; }))
+    return "it has a blank or a character outside ASCII";
+  if (text.find("://") != std::string_view::npos)
+    return "its prefix is not docker://, oci://, https:// or http://";
+  if (Digest::parse(to_lower(text))) return "write REGISTRY/REPOSITORY@ before the digest";
+  if (!take_registry(text, is_url, name)) return "its registry is not HOST or HOST:PORT";
+  while (text.ends_with('/')) text.remove_suffix(1);
+  take_reference(text, is_url, name);
+  if (text.empty()) return "it has no repository";
+  if (!is_repository_name(text)) {
+    return is_repository_name(to_lower(text))
+               ? "the repository must be in lower case"
+               : "a repository is at most 255 letters and digits, joined by / . _ or -";
   }
-  if (text.empty() || name.reference.empty()) return std::nullopt;
   const bool official = name.registry == "docker.io" && text.find('/') == std::string_view::npos;
   name.repository = (official ? "library/" : "") + std::string(text);
-  return name;
+  if (name.is_by_digest()) name.reference = to_lower(name.reference);
+  if (name.is_by_digest() || is_tag(name.reference)) return {};
+  return "a tag is 1 to 128 letters, digits and _ . -, and does not start with . or -";
+}
+
+}  // namespace
+
+std::optional<ImageName> ImageName::parse(std::string_view text, std::string* problem) {
+  ImageName name;
+  const std::string_view cause = read_image_name(text, name);
+  if (problem != nullptr) *problem = cause;
+  return cause.empty() ? std::optional(std::move(name)) : std::nullopt;
 }
 
 std::string ImageName::to_string() const {

@@ -14,9 +14,13 @@ struct ImageName {
   std::string registry = "docker.io";
   std::string repository;
   std::string reference = "latest";  ///< tag or digest
-  /// nullopt for what is no image name. @source docker's reference grammar: the first part is a
-  /// host when it holds a dot or a colon, or is "localhost"
-  [[nodiscard]] static std::optional<ImageName> parse(std::string_view text);
+  /// Also takes a name as it is pasted: see bare_name. The host and the digest may be in upper
+  /// case, and a URL may be that of the manifest. nullopt for what is no image name.
+  /// @param problem  gets the cause of a nullopt
+  /// @source docker's reference grammar: the first part is a host when it holds a dot or a colon,
+  /// or is "localhost"
+  [[nodiscard]] static std::optional<ImageName> parse(std::string_view text,
+                                                      std::string* problem = nullptr);
   [[nodiscard]] bool is_by_digest() const { return reference.find(':') != std::string::npos; }
   /// With all defaults filled in: "docker.io/library/nginx:latest".
   [[nodiscard]] std::string to_string() const;

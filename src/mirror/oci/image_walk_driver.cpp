@@ -7,6 +7,7 @@
 #include "http/callback_gate_driver.hpp"
 #include "http/error.hpp"
 #include "mirror/oci/api_paths.hpp"
+#include "mirror/oci/oci.hpp"
 
 #include <chrono>
 #include <deque>
@@ -83,8 +84,11 @@ asio::awaitable<std::optional<ImageDocument>> ImageWalk::read_entry(ImageBlob en
     text = MirrorError::unavailable;
   }
   if (!document) {
+    if (canceled_) co_return std::nullopt;
     note_problem("manifest " + entry.digest + ": " +
-                 (text ? "neither a manifest nor an index" : text.error().message()));
+                 (text ? "neither a manifest nor an index"
+                       : explain_error(text.error(), OciSubject::manifest,
+                                       registries_.credential_problem())));
     co_return std::nullopt;
   }
   bool is_stored = false;

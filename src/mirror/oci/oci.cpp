@@ -1,6 +1,7 @@
 // nlohmann_json reads and writes the documents; parse errors stay values.
 #include "mirror/oci/oci.hpp"
 
+#include "base/limits.hpp"
 #include "http/text.hpp"
 
 #include <nlohmann/json.hpp>
@@ -48,6 +49,21 @@ OciError oci_error_of(boost::system::error_code error, OciSubject subject) {
   if (error == MirrorError::digest_invalid) return {400, "DIGEST_INVALID"};
   if (error == MirrorError::method_unsupported) return {405, "UNSUPPORTED"};
   return {404, unknown_code(subject)};
+}
+
+std::string explain_error(boost::system::error_code error, OciSubject subject,
+                          std::string_view credential_problem) {
+  if (is_unauthorized(error) && !credential_problem.empty())
+    return error.message() + "; " + std::string(credential_problem);
+  if (error != MirrorError::too_large) return error.message();
+  const auto larger = [](const std::string& what, std::uint64_t count, const char* unit) {
+    return "the " + what + " is larger than the limit of " + std::to_string(count) + unit;
+  };
+  if (subject == OciSubject::manifest)
+    return larger("manifest", limits::manifest_bytes_max / limits::MiB, " MiB");
+  if (subject == OciSubject::blob)
+    return larger("blob", limits::blob_bytes_max / (limits::MiB * limits::MiB), " TiB");
+  return larger("list", limits::forward_body_bytes_max / limits::MiB, " MiB");
 }
 
 std::string link_through_mirror(std::string_view link, std::string_view registry) {

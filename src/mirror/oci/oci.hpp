@@ -26,6 +26,11 @@ enum class OciSubject : std::uint8_t { blob, manifest, name };
 /// grammar is one that no registry has: 404, too.
 [[nodiscard]] OciError oci_error_of(boost::system::error_code error, OciSubject subject);
 
+/// An error's message for people: with the limit that was exceeded, or with the reason why a
+/// credential is missing. @param credential_problem  see Registries::credential_problem
+[[nodiscard]] std::string explain_error(boost::system::error_code error, OciSubject subject,
+                                        std::string_view credential_problem);
+
 /// A registry's Link header as the mirror's client may follow it: an absolute URL loses its host,
 /// and the next page is asked of the same registry. @param registry  the client's `ns`; empty: none
 /// @source RFC 8288 section 3; distribution-spec, "Listing Tags"

@@ -300,7 +300,11 @@ class Answer final : private BlobAnswer {
     if (has_answer || !challenge_after(error).empty()) return fail(error);
     const bool denied = is_unauthorized(error);
     const AccessVerdict verdict{false, denied ? 403U : 503U, {}};
-    return deny(verdict, error.message());
+    return deny(verdict, explain(error));
+  }
+
+  [[nodiscard]] std::string explain(error_code error) const {
+    return explain_error(error, subject_, registries_.credential_problem());
   }
 
   /// The Range header, if it is to be heeded.
@@ -365,7 +369,7 @@ class Answer final : private BlobAnswer {
       error = reader_->upstream_error();
     }
     if (std::string challenge = challenge_after(error); !challenge.empty())
-      return deny({false, 401, std::move(challenge)}, error.message());
+      return deny({false, 401, std::move(challenge)}, explain(error));
     const auto answer = oci_error_of(error, subject_);
     HeaderList headers;
     if (answer.status == 405) headers.emplace_back("Allow", "GET, HEAD");
@@ -375,7 +379,7 @@ class Answer final : private BlobAnswer {
                            oci_error_json("DENIED", refusal->message, refusal->hint));
     }
     return respond_typed(answer.status, "application/json", std::move(headers),
-                         oci_error_json(answer.code, error.message()));
+                         oci_error_json(answer.code, explain(error)));
   }
 
   asio::awaitable<void> refuse_range(std::uint64_t size) {

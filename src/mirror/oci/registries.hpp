@@ -67,6 +67,8 @@ class Registries {
                                  content::Callback<ResolvedTag> done) = 0;
   virtual void async_forward(const ForwardRequest& request,
                              content::Callback<ForwardResponse> done) = 0;
+  /// Why some of this node's credentials could not be loaded; empty if all were.
+  [[nodiscard]] virtual std::string credential_problem() const { return {}; }
 
   /// The reference for reading all of `location` from the BlobStore.
   [[nodiscard]] content::BlobRef blob_at(OciLocation location) {

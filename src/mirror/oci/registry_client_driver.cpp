@@ -42,6 +42,8 @@ std::shared_ptr<const content::Origin> RegistryClient::origin_of(OciLocation loc
   return std::make_shared<OciOrigin>(upstream_, std::move(location), node_credentials_first_);
 }
 
+std::string RegistryClient::credential_problem() const { return upstream_.credential_problem(); }
+
 void RegistryClient::async_forward(const ForwardRequest& request,
                                    content::Callback<ForwardResponse> done) {
   UpstreamTarget target;

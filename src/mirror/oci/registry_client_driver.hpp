@@ -27,6 +27,7 @@ class RegistryClient final : public Registries {
   void async_resolve_tag(const TagRequest& request, content::Callback<ResolvedTag> done) override {
     tags_.async_resolve(request, std::move(done));
   }
+  [[nodiscard]] std::string credential_problem() const override;
   void async_forward(const ForwardRequest& request,
                      content::Callback<ForwardResponse> done) override;
 

@@ -33,6 +33,7 @@ asio::awaitable<Result<ResolvedTag>> fetch_and_hash(std::unique_ptr<UpstreamRequ
   if (const auto error = error_of(head)) co_return error;
   std::string manifest;
   const auto error = co_await append_body(request.get(), &manifest, limits::manifest_bytes_max);
+  if (error == MirrorError::too_large) co_return error;
   if (error) co_return MirrorError::rejected;
   co_return describe_manifest(*head, as_bytes(manifest));
 }
@@ -49,7 +50,9 @@ asio::awaitable<Result<ResolvedTag>> run_tag_lookup(std::unique_ptr<UpstreamRequ
     co_return ResolvedTag{*digest, *head->content_length, media_type_of(*head),
                           content::Source::upstream};
   auto fetched = co_await fetch_and_hash(std::move(by_get), std::move(observe));
-  if (!fetched && !error && !is_unauthorized(fetched.error())) co_return MirrorError::rejected;
+  const bool is_explained =
+      fetched || is_unauthorized(fetched.error()) || fetched.error() == MirrorError::too_large;
+  if (!is_explained && !error) co_return MirrorError::rejected;
   co_return fetched;
 }
 

@@ -152,8 +152,9 @@ std::string CacheJobs::unpin(std::string_view image_or_digest) {
 }
 
 std::string CacheJobs::start_image_job(std::string_view image, WarmDriver::Mode mode) {
-  const auto name = mirror::ImageName::parse(image);
-  if (!name) return "'" + std::string(image) + "' is no image name";
+  std::string problem;
+  const auto name = mirror::ImageName::parse(image, &problem);
+  if (!name) return "not an image name: " + problem;
   return warm_.start(std::string(image), *name, mode) ? "" : "too many images are being fetched";
 }
 

@@ -6,6 +6,7 @@
 #include "base/limits.hpp"
 #include "http/callback_gate_driver.hpp"
 #include "mirror/oci/image_walk_driver.hpp"
+#include "mirror/oci/oci.hpp"
 
 #include <boost/asio/co_spawn.hpp>
 #include <boost/asio/detached.hpp>
@@ -33,6 +34,12 @@ constexpr auto commit_poll_period = std::chrono::milliseconds(10);
 
 /// Other digests are verified as they pass and never stored.
 bool is_cacheable(const Digest& digest) { return digest.algorithm() == DigestAlgorithm::sha256; }
+
+/// Pin files may spell a name in another way, such as with index.docker.io.
+bool is_pinned_as(const cache::ImagePin& image, const std::string& name) {
+  const auto parsed = mirror::ImageName::parse(image.name);
+  return parsed && parsed->to_string() == name;
+}
 
 }  // namespace
 
@@ -76,6 +83,10 @@ class WarmDriver::Job final : public std::enable_shared_from_this<Job>,
 
   void fail(const std::string& subject, const std::string& problem) {
     if (!has_failed()) info_.problem = subject.empty() ? problem : subject + ": " + problem;
+  }
+  void fail(const std::string& subject, boost::system::error_code error, mirror::OciSubject kind) {
+    if (is_canceled_) return;
+    fail(subject, mirror::explain_error(error, kind, deps_.registries.credential_problem()));
   }
   [[nodiscard]] bool has_failed() const { return !info_.problem.empty(); }
 
@@ -155,10 +166,18 @@ class WarmDriver::Job final : public std::enable_shared_from_this<Job>,
   /// Pins before the download, so that the image's later blobs do not evict its earlier ones.
   void hold(const Digest& digest) {
     if (is_canceled_ || mode_ == Mode::fetch || !is_cacheable(digest)) return;
+    const bool was_held = deps_.pins.table().is_pinned(digest);
     deps_.pins.change([&](cache::PinTable& table) {
       if (mode_ == Mode::unpin) return table.remove_bare(digest);
       table.add(pin_, digest);
     });
+    if (was_held) count_if_released(digest);
+  }
+
+  /// @param digest  of a blob that was pinned before this job's last change
+  void count_if_released(const Digest& digest) {
+    if (deps_.pins.table().is_pinned(digest) || deps_.storage_of(digest) == Storage::absent) return;
+    if (const auto known = deps_.store.known(digest)) released_bytes_ += known->size;
   }
 
   asio::awaitable<void> walk(mirror::ImageRoot root) {
@@ -170,7 +189,7 @@ class WarmDriver::Job final : public std::enable_shared_from_this<Job>,
     const auto root = co_await walk_.resolve();
     if (is_canceled_) co_return;
     if (!root) {
-      fail({}, root.error().message());
+      fail({}, root.error(), mirror::OciSubject::manifest);
       co_return finish();
     }
     pin_ = {root->digest, walk_.image().to_string()};
@@ -210,7 +229,7 @@ class WarmDriver::Job final : public std::enable_shared_from_this<Job>,
     } else if (got || is_optional) {
       note_not_cached(digest.to_string());
     } else {
-      fail(digest.to_string(), got.error().message());
+      fail(digest.to_string(), got.error(), mirror::OciSubject::blob);
     }
   }
 
@@ -223,7 +242,7 @@ class WarmDriver::Job final : public std::enable_shared_from_this<Job>,
     deps_.pins.change([this](cache::PinTable& table) {
       table.remove([this](const cache::ImagePin& image) {
         if (has_failed()) return image == pin_ && !was_pinned_;
-        return image.root == pin_.root ? image.name.empty() : image.name == pin_.name;
+        return image.root == pin_.root ? image.name.empty() : is_pinned_as(image, pin_.name);
       });
       if (has_failed()) return;
       // Another job for the same image may have failed and taken its pins back.
@@ -234,19 +253,22 @@ class WarmDriver::Job final : public std::enable_shared_from_this<Job>,
 
   bool remove_pins(const cache::PinTable::Filter& matches) {
     bool found = false;
+    const auto pinned = deps_.pins.table().blobs();
     deps_.pins.change([&](cache::PinTable& table) { found = table.remove(matches); });
+    for (const Digest& digest : pinned) count_if_released(digest);
     return found;
   }
 
   /// By the name it was pinned under, which needs no upstream; else by its digest.
   asio::awaitable<void> unpin() {
     const std::string name = walk_.image().to_string();
-    if (remove_pins([&](const cache::ImagePin& image) { return image.name == name; }))
+    if (remove_pins([&](const cache::ImagePin& image) { return is_pinned_as(image, name); }))
       co_return finish();
     const auto resolved = co_await walk_.resolve();
     if (is_canceled_) co_return;
     if (!resolved) {
-      fail("no pin has this name, and it does not resolve", resolved.error().message());
+      fail("no pin has this name, and it does not resolve", resolved.error(),
+           mirror::OciSubject::manifest);
       co_return finish();
     }
     const mirror::ImageRoot root{resolved->digest, false};
@@ -261,6 +283,7 @@ class WarmDriver::Job final : public std::enable_shared_from_this<Job>,
 
   /// A job ends when its pins are on disk.
   void finish() {
+    if (mode_ == Mode::unpin) info_.size = info_.have_bytes = released_bytes_;
     const auto end = [job = shared_from_this()](const Result<void>& saved) {
       if (!saved) job->fail("cannot write the pins to disk", saved.error().message());
       job->info_.state = job->has_failed() ? "failed" : "done";
@@ -276,7 +299,8 @@ class WarmDriver::Job final : public std::enable_shared_from_this<Job>,
   cache::ImagePin pin_;
   bool was_pinned_ = false;  ///< pin_ existed before this job
   std::map<Digest, Wanted> waiting_;
-  std::set<Digest> stored_;  ///< the parts of the image that are in the cache
+  std::set<Digest> stored_;           ///< the parts of the image that are in the cache
+  std::uint64_t released_bytes_ = 0;  ///< of cached blobs that lost their last pin
   std::size_t worker_count_ = 0;
   /// Owned here and not by the coroutines, which may outlive the BlobStore.
   std::list<std::unique_ptr<content::BlobReader>> readers_;

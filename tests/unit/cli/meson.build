@@ -1,4 +1,5 @@
 unit_programs += {'cli': {'sources': files(
+  'arguments_test.cpp',
   'bench_report_test.cpp',
   'table_test.cpp',
   'runtimes/containerd_config_test.cpp',

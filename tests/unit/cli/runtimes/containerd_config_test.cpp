@@ -1,6 +1,8 @@
 // Containerd's files as its own documents show them.
 #include "cli/runtimes/containerd_config.hpp"
 
+#include "unit/http/files/saved_forms.hpp"
+
 #include <doctest/doctest.h>
 
 using namespace waggle::cli;
@@ -130,5 +132,34 @@ TEST_SUITE("cli/containerd_config") {
     const auto broken = parse_hosts_toml("[host]\n[host.]\n[host.x]\n");
     CHECK(broken.hosts.empty());
     CHECK(broken.problem.starts_with("line 2: "));
+  }
+
+  // The expected values are those of `containerd config dump` in 1.6.20 and 2.4.2.
+  TEST_CASE("every encoding gives config_path, and one that the release refuses is named") {
+    const auto forms =
+        waggle::test::saved_forms("[plugins.cri.registry]\nconfig_path = '/a//b/./'\n");
+    std::string loads_in_1;
+    std::string loads_in_2;
+    for (const std::string& saved : forms) {
+      CHECK(parse_containerd_config(saved).config_paths == Strings{"/a/b"});
+      loads_in_1 += config_file_problem(saved, {1, 6}).empty() ? 'y' : 'n';
+      loads_in_2 += config_file_problem(saved, {2, 4}).empty() ? 'y' : 'n';
+    }
+    CHECK(loads_in_1 == "yyyynn");
+    CHECK(loads_in_2 == "ynynnn");
+    CHECK(config_file_problem("version = '2'", {}).starts_with("line 1: version is not"));
+    CHECK(config_file_problem("\nimports = 'a.toml'", {}).starts_with("line 2: imports is not"));
+  }
+
+  TEST_CASE("without a version, 1.x reads only the section named cri") {
+    const std::string text = "[plugins.'io.containerd.grpc.v1.cri'.registry]\nconfig_path = '/a'";
+    const auto to_do = [](const std::string& toml, ContainerdRelease release) {
+      const auto faults = config_faults(parse_containerd_config(toml, {}, release), "c.toml", "/a");
+      return faults.empty() ? "" : faults.front().to_do;
+    };
+    CHECK(to_do(text, {2, 0}) == "");
+    CHECK(to_do(text, {1, 6}).find("`version = 2`") != std::string::npos);
+    CHECK(to_do("", {1, 6}).find("[plugins.\"cri\".registry]") != std::string::npos);
+    CHECK(to_do(text + "\nmirrors.'docker.io' = {}", {2, 0}).starts_with("move the `mirrors`"));
   }
 }

@@ -1,6 +1,9 @@
 // Files as people write them, with all that must survive.
 #include "cli/runtimes/hosts_toml.hpp"
 #include "cli/runtimes/containerd_config.hpp"
+#include "cli/runtimes/host_route.hpp"
+
+#include "unit/http/files/saved_forms.hpp"
 
 #include <doctest/doctest.h>
 
@@ -99,5 +102,26 @@ TEST_SUITE("cli/hosts_toml") {
       CHECK(!edit.problem.empty());
       CHECK(edit.text == bad);
     }
+  }
+
+  TEST_CASE("a byte order mark stays first, and a file with CRLF gets CRLF") {
+    for (const std::string text : {"", "[host.'a']\n", "# a\n[host.'a']", "server = 'a'\n# end"}) {
+      const std::string crlf = waggle::test::with_line_ends(text, "\r\n");
+      check_round_trip("\xEF\xBB\xBF" + text);
+      check_round_trip("\xEF\xBB\xBF" + crlf);
+      if (text.empty()) continue;
+      CHECK(add_mirror(crlf, ours).text ==
+            waggle::test::with_line_ends(add_mirror(text, ours).text, "\r\n"));
+    }
+  }
+
+  TEST_CASE("a value that containerd rejects is named with its line") {
+    for (const std::string line : {"server = 1", "host = 'a'", "ca = [1]", "header = 'a'",
+                                   "client = [[['a']]]", "capabilities = 'pull'"}) {
+      CAPTURE(line);
+      CHECK(invalid_setting("\n" + line, {})
+                .starts_with("line 2: " + line.substr(0, line.find('='))));
+    }
+    CHECK(invalid_setting("[host.a]\n[host.b]\nskip_verify = 'true'", {}).starts_with("line 3: "));
   }
 }

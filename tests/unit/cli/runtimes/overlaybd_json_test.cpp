@@ -1,6 +1,8 @@
 // overlaybd.json as its package ships it, compact, and odd.
 #include "cli/runtimes/overlaybd_json.hpp"
 
+#include "unit/http/files/saved_forms.hpp"
+
 #include <doctest/doctest.h>
 #include <nlohmann/json.hpp>
 
@@ -56,5 +58,21 @@ TEST_SUITE("cli/overlaybd_json") {
     CHECK(!problem.empty());
     CHECK(set_p2p_address("{", address).text == "{");
     CHECK(!set_p2p_address("{", address).problem.empty());
+  }
+
+  TEST_CASE("overlaybd gets UTF-8 without a byte order mark, and revert gives the encoding back") {
+    for (const std::string& saved : waggle::test::saved_forms("{\n  \"a\": 1\n}\n")) {
+      CAPTURE(saved);
+      const std::string edited = set_p2p_address(saved, address).text;
+      CHECK(edited.starts_with('{'));
+      CHECK(Json::parse(edited)["p2pConfig"]["address"] == address);
+      CHECK(restore_p2p(edited, saved).text == saved);
+    }
+  }
+
+  TEST_CASE("of two p2pConfig members the first counts, as in RapidJSON") {
+    std::string problem;
+    CHECK(p2p_address(R"({"p2pConfig": 1, "p2pConfig": {"enable": true, "address": "a"}})",
+                      problem) == "");
   }
 }

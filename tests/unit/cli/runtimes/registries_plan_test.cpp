@@ -144,4 +144,15 @@ TEST_SUITE("cli/registries_plan") {
     CHECK(!is_current(files));
     CHECK(!parse_drop_in("[[registry]]\n"));
   }
+
+  TEST_CASE("a value of the wrong type is named with its line") {
+    const auto problem = [](const char* text) { return RegistriesConf().add("f", text); };
+    CHECK(
+        problem("\n[registry]\nlocation = 'a.test'").starts_with("line 2: registry is not a list"));
+    CHECK(problem("[[registry]]\nlocation = 'a.test'\nblocked = 'true'")
+              .starts_with("line 3: blocked"));
+    CHECK(problem("[[registry]]\nprefix = 'a.test'\n[[registry.mirror]]\nlocation = 1")
+              .starts_with("line 4: location"));
+    CHECK(problem("\n[[registry]]").starts_with("line 2: a [[registry]] has neither"));
+  }
 }

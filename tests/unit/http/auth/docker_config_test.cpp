@@ -89,4 +89,37 @@ TEST_SUITE("mirror/docker_config") {
     for (const char* value : {"", "Bearer ", "Basic !", "Negotiate abc"})
       CHECK_FALSE(parse_authorization(value));
   }
+
+  TEST_CASE("every spelling of an entry gives the same credential") {
+    // `printf 'u:p?>>?' | base64` prints dTpwPz4+Pw==, and with a line end dTpwPz4+Pwo=.
+    for (const char* text :
+         {R"({"Auths": {"HTTPS://R.Test/v2/": {"AUTH": "dTpwPz4+Pw=="}}})",
+          R"({"auths": {" r.test/": {"Username": "u", "Password": "p?>>?"}}})",
+          R"({"auths": {"docker://r.test": {"auth": "dTpw\r\nPz4+ Pw\n"}}})",
+          R"({"auths": {"r.test": {"auth": "dTpwPz4+Pwo=", "email": null}}})",
+          R"({"auths": {"r.test": {"auth": "dTpwPz4-Pw"}}, "auths": {"b": {}}})",
+          "\xEF\xBB\xBF{\"r.test\": {\"auth\": \"dTpwPz4+Pw==\"}, \"x\": 1}\r\n"}) {
+      CAPTURE(text);
+      std::string problem;
+      CHECK(DockerConfig::parse(text, &problem).value().find("r.test", "x") ==
+            Credential{"u", "p?>>?", "", ""});
+      CHECK(problem == "");
+    }
+  }
+
+  TEST_CASE("an entry that cannot be used is named without its secret, and the others stay") {
+    for (const auto& entry : std::vector<std::pair<std::string, std::string>>{
+             {R"("a": {"auth": "secret!"})", R"("a"."auth" is not the base64 of USER:PASSWORD)"},
+             {R"("a": {"username": "u", "password": 1234})",
+              R"("a"."password" is not a string in quotes)"},
+             {R"("a": {"password": "secret"})", R"("a" has a password but no user name)"},
+             {R"("https://u:secret@a": "secret", "z": [])",
+              R"("a" is not an object in { } (and 1 more))"}}) {
+      std::string problem;
+      const auto config = DockerConfig::parse(
+          "{\"auths\": {\"r.test\": {\"auth\": \"dTpw\"},\n" + entry.first + "}}", &problem);
+      CHECK(config.value().size() == 1);
+      CHECK(problem == "line 2: \"auths\"." + entry.second);
+    }
+  }
 }

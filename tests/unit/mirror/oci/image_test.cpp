@@ -90,4 +90,35 @@ TEST_SUITE("mirror/image") {
     for (const char* bad : {"", "[]", "{}", R"({"manifests": []})", R"({"layers": [1, {}]})"})
       CHECK_FALSE(read_manifest(bad, "amd64"));
   }
+
+  TEST_CASE("a pasted name means the same as a clean one") {
+    for (const char* text :
+         {"docker://r.test/team/app:v1", "OCI://R.Test/team/app:v1/",
+          " https://r.test/team/app:v1\r\n", "http://r.test/v2/team/app:v1",
+          "https://r.test/v2/team/app/manifests/v1", "\xEF\xBB\xBFr.test/team/app:v1"})
+      check_name(text, "r.test", "team/app", "v1");
+    for (const char* text :
+         {"docker://nginx", "Index.Docker.io/nginx", "registry-1.docker.io/nginx/"})
+      check_name(text, "docker.io", "library/nginx", "latest");
+    check_name("https://registry/app:V1", "registry", "app", "V1");
+    check_name("r.test/v2/app", "r.test", "v2/app", "latest");
+    check_name("[::1]:5000/app:v1@SHA256:AB", "[::1]:5000", "app", "sha256:ab");
+    check_name(("org/app@" + std::string(64, 'A')).c_str(), "docker.io", "org/app",
+               ("sha256:" + std::string(64, 'a')).c_str());
+  }
+
+  TEST_CASE("a refusal names the part that is wrong") {
+    for (const auto& wrong : std::vector<std::pair<std::string, std::string>>{
+             {"r.test/Team/app", "lower case"},
+             {"r.test//app", "a repository is"},
+             {"https://r.test", "no repository"},
+             {"r.test:port/app", "its registry"},
+             {"ftp://r.test/app", "its prefix"},
+             {"app:-v1", "a tag is"},
+             {"sha256:" + std::string(64, 'a'), "before the digest"}}) {
+      std::string problem;
+      CHECK_FALSE(ImageName::parse(wrong.first, &problem));
+      CHECK_MESSAGE(problem.find(wrong.second) != std::string::npos, problem);
+    }
+  }
 }
