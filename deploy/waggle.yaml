@@ -4,9 +4,9 @@
 #
 # Each key is also an environment variable: cluster.bind is WAGGLE_CLUSTER_BIND, upstream.connect_timeout is
 # WAGGLE_UPSTREAM_CONNECT_TIMEOUT. Values are YAML flow values ('["a", "b"]', '{ x: 1 }'); lists of plain values may be
-# comma-separated. A variable wins over the file. An unknown key or variable is an error with a suggestion.
+# comma-separated. A variable wins over the file. An unknown key is an error, an unknown variable a warning.
 #
-# Sizes: 64MiB (1024), 2GB (1000), plain bytes. Durations: 250ms, 10s, 5m, 7d. A plain value may stand where a list does.
+# Sizes: 64MiB, 10Gi (1024), 2GB (1000), plain bytes. Durations: 250ms, 1m30s, 7d. A plain value may stand where a list does.
 # "[not in this build]": the key is checked and accepted with a warning, and has no effect.
 
 node:

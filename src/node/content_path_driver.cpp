@@ -81,7 +81,6 @@ void ContentPath::open_upstream() {
     if (is_normal) return spdlog::info("{}", failure.description());
     spdlog::warn("{}; {}", failure.description(), failure.remedy());
   });
-  for (const auto& problem : upstream_->settings_problems()) spdlog::warn("{}", problem);
   upstream_->on_pause([this](const std::string& origin, std::uint64_t credential, Duration left) {
     core_.input([&](TimePoint at, transfer::Exchange& exchange) {
       exchange.host_paused(at, origin, credential, left);

@@ -1,55 +1,24 @@
 // The daemon's command line: configuration, log, run.
-#include "base/io/read_file_driver.hpp"
 #include "base/limits.hpp"
-#include "node/config/config.hpp"
+#include "node/config/loader_driver.hpp"
 #include "node/daemon_driver.hpp"
 #include "node/error.hpp"
 #include "node/system/log_driver.hpp"
-#include "node/system/state_files_driver.hpp"
 
 #include <fmt/format.h>
 #include <sodium.h>
-#include <spdlog/spdlog.h>
 #include <CLI/CLI.hpp>
 
 #include <csignal>
+#include <cstdio>
 #include <exception>
 
 #include <malloc.h>
 #include <sys/resource.h>
 
-extern "C" char** environ;  // NOLINT: POSIX declares it nowhere
-
 namespace {
 
 using namespace waggle::node;
-
-constexpr std::size_t config_bytes_max = std::size_t{1} << 20U;
-
-std::map<std::string, std::string> environment() {
-  std::map<std::string, std::string> variables;
-  for (char** entry = environ; *entry != nullptr; ++entry) {
-    const std::string text = *entry;
-    const auto equals = text.find('=');
-    if (equals != std::string::npos) variables[text.substr(0, equals)] = text.substr(equals + 1);
-  }
-  return variables;
-}
-
-ConfigResult load_config(const std::string& path) {
-  const auto text = waggle::read_file(path, config_bytes_max);
-  if (!text) {
-    ConfigResult failed;
-    failed.errors.push_back({path, "--config", "cannot read it: " + text.error().message()});
-    return failed;
-  }
-  return parse_config(*text, path, environment());
-}
-
-int print_errors(const ConfigResult& config) {
-  for (const auto& error : config.errors) fmt::print(stderr, "waggled: {}\n", error.to_string());
-  return 2;
-}
 
 /// As many descriptors as the system grants: sessions, clients and files together need more than
 /// the usual 1,024, and a process without one can't even refuse a connection.
@@ -69,26 +38,24 @@ void keep_buffers_mapped() {
 }
 
 int run(const std::string& path, bool check) {
-  ConfigResult config = load_config(path);
-  if (!config.errors.empty()) return print_errors(config);
-  if (check) {
-    for (const auto& warning : config.warnings)
+  ConfigResult config = load_configuration(path);
+  if (check || !config.errors.empty()) {
+    for (const auto& warning : config.all_warnings())
       fmt::print(stderr, "waggled: warning: {}\n", warning.to_string());
-    (void)load_keys(config.config.cluster.key_files, config.place_of("cluster.key_files"));
+    for (const auto& error : config.errors) fmt::print(stderr, "waggled: {}\n", error.to_string());
+    if (!config.errors.empty()) return 2;
     fmt::print("{}: ok\n", path);
     return 0;
   }
   set_up_log(config.config.log.level, config.config.log.format);
-  for (const auto& warning : config.warnings) spdlog::warn("{}", warning.to_string());
+  log_warnings(config);
   raise_descriptor_limit();
   keep_buffers_mapped();
-  Daemon daemon(std::move(config), [path] { return load_config(path); });
+  Daemon daemon(std::move(config), [path] { return load_configuration(path); });
   return daemon.run();
 }
 
-}  // namespace
-
-int main(int argc, char** argv) {
+int run_command_line(int argc, char** argv) {
   CLI::App app("waggled: makes a cluster download each byte once", "waggled");
   std::string path = "/etc/waggle/waggle.yaml";
   bool check = false;
@@ -105,13 +72,23 @@ int main(int argc, char** argv) {
     return 1;
   }
   std::signal(SIGPIPE, SIG_IGN);
+  return run(path, check);
+}
+
+}  // namespace
+
+int main(int argc, char** argv) {
+  // fprintf, because fmt::print throws if standard error is closed.
   try {
-    return run(path, check);
+    return run_command_line(argc, argv);
   } catch (const StartError& error) {
-    fmt::print(stderr, "waggled: {}\n", error.what());
+    std::fprintf(stderr, "waggled: %s\n", error.what());
     return error.exit_code();
   } catch (const std::exception& error) {
-    fmt::print(stderr, "waggled: {}\n", error.what());
+    std::fprintf(stderr, "waggled: %s\n", error.what());
+    return 1;
+  } catch (...) {
+    std::fprintf(stderr, "waggled: unknown internal error\n");
     return 1;
   }
 }

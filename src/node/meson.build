@@ -6,16 +6,25 @@ node_core_lib = static_library('waggle_node_core',
   'blobs/read_activity.cpp',
   'blobs/read_cursor.cpp',
   'blobs/swarm_progress.cpp',
+  'config/address_text.cpp',
+  'config/address_validation.cpp',
   'config/config.cpp',
+  'config/config_note.cpp',
+  'config/config_reader.cpp',
   'config/config_value.cpp',
+  'config/environment.cpp',
+  'config/key_spec.cpp',
+  'config/registry_validation.cpp',
+  'config/validation.cpp',
+  'config/yaml_document.cpp',
   'join/hint_book.cpp',
   'join/join_hint.cpp',
   'system/log_limiter.cpp',
   'system/told_log.cpp',
   override_options: core_options, implicit_include_directories: false,
-  dependencies: [base_dep, gossip_core_dep, transfer_core_dep, cache_core_dep, yaml_dep, xxhash_dep])
+  dependencies: [base_dep, http_core_dep, gossip_core_dep, transfer_core_dep, cache_core_dep, yaml_dep, xxhash_dep])
 node_core_dep = declare_dependency(link_with: node_core_lib,
-  dependencies: [base_dep, gossip_core_dep, transfer_core_dep, cache_core_dep, xxhash_dep])
+  dependencies: [base_dep, http_core_dep, gossip_core_dep, transfer_core_dep, cache_core_dep, xxhash_dep])
 # gRPC for one question of containerd's: its library is as large as waggled.
 names_deps = []
 names_sources = files('names/no_image_names_driver.cpp')
@@ -58,7 +67,10 @@ node_lib = static_library('waggle_node', names_sources,
   'blobs/swarm_reader_driver.cpp',
   'blobs/swarm_table_driver.cpp',
   'config/core_config.cpp',
+  'config/loader_driver.cpp',
+  'config/machine_check_driver.cpp',
   'config/settings_driver.cpp',
+  'config/user_file_driver.cpp',
   'jobs/cache_jobs_driver.cpp',
   'jobs/pins_driver.cpp',
   'jobs/verify_driver.cpp',

@@ -35,8 +35,7 @@ std::string counted(std::size_t count, const std::string& noun) {
 
 void check_config(const DoctorFacts& facts, Findings& out) {
   for (const auto& warning : facts.config_warnings) {
-    out.push_back(
-        {Level::warn, "config", warning, "remove the key, or know that it has no effect"});
+    out.push_back({Level::warn, "config", warning, "correct or remove it; see waggle.yaml(5)"});
   }
   if (facts.config_warnings.empty())
     out.push_back({Level::ok, "config", "every key that is set has its effect", ""});

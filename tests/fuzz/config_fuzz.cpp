@@ -21,6 +21,9 @@ void run(ByteView bytes) {
   for (const auto& note : result.errors) {
     expect(!note.place.empty() && !note.message.empty(), "an error says what and where");
   }
+  for (const auto& note : result.warnings) {
+    expect(note.to_string().find('\n') == std::string::npos, "a warning is one line");
+  }
   for (const auto& [key, place] : result.places) {
     expect(result.place_of(key) == place && !place.empty(), "what was set has a place");
   }
@@ -34,6 +37,8 @@ std::vector<Bytes> seeds() {
        "upstream:\n  registries:\n    docker.io: { endpoint: \"https://r\", insecure: true }\n"},
       {"MIRROR_ALLOW=10.0.0.0/8,::1", "mirror: { bind: 127.0.0.1:1, prefetch: { workers: 3 } }\n"},
       {"X=1", "cluster: &a { packet_bytes: 1400 }\nops: *a\n"},
+      {"PORT_1_TCP=x", "x-a: &a { Max-Bytes: 10Gi }\rcache: { <<: *a }\r---\rlog: {}\r"},
+      {"CLUSTER_JOIN=[::1]:1,a", "cluster: { advertise: '::1' }\ntransfer.multicast: 239.1.1.1\n"},
       {"TRANSFER=[1", "? {a: b}\n: !!int \"3\"\n--- \n- 1\n"},
   };
   std::vector<Bytes> out;

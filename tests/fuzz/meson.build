@@ -5,10 +5,13 @@ fuzz_targets = {
   'exchange': transfer_core_dep, 'gossip_session': gossip_core_dep, 'gossip_wire': gossip_core_dep, 'handshake': transfer_core_dep,
   'http_server': mirror_dep, 'journal': cache_core_dep, 'range': mirror_core_dep, 'repeat_request': mirror_core_dep, 'router': mirror_core_dep,
   'session_frames': transfer_core_dep, 'session_message': transfer_core_dep, 'sidecar': cache_core_dep,
-  'state_files': base_dep, 'text': node_core_dep, 'url': mirror_core_dep,
+  'state_files': node_core_dep, 'text': node_core_dep, 'url': mirror_core_dep,
 }
-# One file of the daemon's, without its other drivers.
-state_files_source = files('../../src/node/system/state_files_driver.cpp')
+# Two files of the daemon's, without its other drivers.
+state_files_source = files(
+  '../../src/node/config/user_file_driver.cpp',
+  '../../src/node/system/state_files_driver.cpp',
+)
 fuzz_sources = [state_files_source]
 fuzz_include = include_directories('..')  # for the samples in tests/unit
 fuzz_deps = []

@@ -5,6 +5,8 @@
 #include "base/endpoint.hpp"
 #include "base/ids.hpp"
 #include "base/msg.hpp"
+#include "base/user_text.hpp"
+#include "node/config/address_text.hpp"
 #include "node/config/config_value.hpp"
 #include "target.hpp"
 
@@ -29,6 +31,11 @@ void check_texts(std::string_view text) {
   (void)node::parse_size(text);
   if (const auto size = node::parse_size_or_percent(text)) (void)size->resolve(1ULL << 40U);
   (void)node::parse_duration(text);
+  (void)node::parse_rate(text);
+  (void)node::parse_count(text);
+  if (const auto entry = node::plain_bind_entry(text, Endpoint::v4(127, 0, 0, 1, 1)))
+    expect(entry->find(':') != std::string::npos, "a plain bind entry has a port");
+  expect(decode_user_text(text).find('\r') == std::string::npos, "decoded text has LF line ends");
   (void)node::edit_distance(text.substr(0, 100), "cluster.key_files");
 }
 
@@ -78,7 +85,7 @@ std::vector<Bytes> seeds() {
   for (const char* text :
        {"sha256:ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad",
         "00112233445566778899aabbccddeeff", "AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=\n",
-        "64MiB", "1.5GiB", "20%", "250ms", "7d", "cluster.key_file"}) {
+        "64MiB", "1.5GiB", "20%", "250ms", "1m30s", "1Gbit/s", "[::1]:1", "cluster.key_file"}) {
     out.push_back(bytes_of(text));
   }
   out.push_back(sha256_of(as_bytes("abc")).to_wire());

@@ -4,6 +4,7 @@
 #include "node/admin/doctor_driver.hpp"
 #include "node/admin/key_views.hpp"
 #include "node/admin/status_views.hpp"
+#include "node/config/machine_check_driver.hpp"
 #include "node/content_path_driver.hpp"
 #include "node/core_loop_driver.hpp"
 #include "node/jobs/cache_jobs_driver.hpp"
@@ -27,8 +28,8 @@ AdminService::AdminService(const Deps& deps, const NodeId& self, ConfigLoader lo
       jobs_(deps.jobs),
       metrics_(deps.metrics),
       self_(self),
-      reloader_(std::move(loader), config_.config.cluster.key_files, core_.distributor().gossip(),
-                network_, content_.upstream()),
+      reloader_(std::move(loader), config_, core_.distributor().gossip(), network_,
+                content_.upstream()),
       drain_(std::move(drain)) {}
 
 bool AdminService::ready() const { return core_.is_ready(); }
@@ -38,7 +39,7 @@ ops::StatusInfo AdminService::status() {
   status.version = WAGGLE_VERSION;
   status.name = config_.config.node.name;
   status.zone = config_.config.node.zone;
-  status.cluster = config_.config.cluster.name;
+  status.cluster = valid_utf8(config_.config.cluster.name);
   status.ready = ready();
   status.draining = core_.is_draining();
   status.disk_free_bytes = store_.free_bytes();
@@ -104,8 +105,12 @@ DoctorQuestions AdminService::prepare_doctor() {
   const TimePoint now = core_.now();
   const std::vector<gossip::Member> members = distributor.gossip().members();
   DoctorQuestions questions = doctor_questions(config_, members);
-  questions.key_files = reloader_.key_files();
+  const ConfigResult& last = reloader_.last();
+  questions.key_files = last.config.cluster.key_files;
   ops::DoctorFacts& facts = questions.facts;
+  for (const auto& notes : {last.warnings, named_file_problems(last)}) {
+    for (const ConfigNote& note : notes) facts.config_warnings.push_back(note.to_string());
+  }
   facts.rotation = rotation_view(network_.key_names(), members, now - network_.keys_changed_at());
   for (const auto& clone : clone_views(now, distributor.gossip(), self_)) {
     facts.clones.push_back(

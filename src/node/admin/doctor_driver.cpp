@@ -1,10 +1,8 @@
 // Probes run side by side; the examination ends when all have, or after its deadline.
 #include "node/admin/doctor_driver.hpp"
 
-#include "base/crypto/keys.hpp"
 #include "base/io/async_driver.hpp"
 #include "base/io/descriptor_driver.hpp"
-#include "base/io/read_file_driver.hpp"
 #include "base/io/socket_address_driver.hpp"
 #include "mirror/oci/api_paths.hpp"
 #include "node/join/address_driver.hpp"
@@ -58,12 +56,7 @@ void look_at_keys(Examination& examination) {
     ops::DoctorFacts::KeyFile key{file, {}, 0};
     struct stat status {};
     if (::stat(file.c_str(), &status) == 0) key.mode = status.st_mode & 07777U;
-    const auto text = read_file(file, 256);
-    if (!text) {
-      key.problem = text.error().message();
-    } else if (!ClusterKey::parse(*text)) {
-      key.problem = "is not base64 of 32 bytes";
-    }
+    if (const auto read = read_key_file(file); !read) key.problem = read.error().reason;
     examination.facts.keys.push_back(std::move(key));
   }
 }

@@ -12,8 +12,6 @@ DoctorQuestions doctor_questions(const ConfigResult& config,
                                  const std::vector<gossip::Member>& members) {
   const Config& settings = config.config;
   DoctorQuestions questions;
-  for (const auto& warning : config.warnings)
-    questions.facts.config_warnings.push_back(warning.to_string());
   questions.facts.packet_bytes = settings.cluster.packet_bytes;
   questions.facts.data_dir = settings.node.data_dir;
   for (const JoinHint& hint : join_hints(settings)) {

@@ -26,7 +26,7 @@ struct DoctorQuestions {
   std::vector<std::string> registries;  ///< as in `ns`
 };
 
-/// The caller adds the key files, and the facts on keys, clones, readiness, disk and cache.
+/// The caller adds the key files, warnings, and the facts on keys, clones, readiness and disk.
 [[nodiscard]] DoctorQuestions doctor_questions(const ConfigResult& config,
                                                const std::vector<gossip::Member>& members);
 

@@ -2,13 +2,16 @@
 #include "node/admin/reload_driver.hpp"
 
 #include "node/admin/key_views.hpp"
+#include "node/config/loader_driver.hpp"
 #include "node/config/settings_driver.hpp"
 #include "node/error.hpp"
 #include "node/network/peer_network_driver.hpp"
 #include "node/system/log_driver.hpp"
-#include "node/system/state_files_driver.hpp"
 
 #include <spdlog/spdlog.h>
+
+#include <algorithm>
+#include <vector>
 
 namespace waggle::node {
 
@@ -21,7 +24,7 @@ ops::ReloadResult Reloader::reload(bool force) {
   KeyRing keys;
   try {
     upstream = upstream_settings(fresh);
-    keys = load_keys(fresh.config.cluster.key_files, fresh.place_of("cluster.key_files"));
+    keys = cluster_keys(fresh);
   } catch (const StartError& error) {
     return {Outcome::invalid, error.what(), {}};
   }
@@ -29,12 +32,20 @@ ops::ReloadResult Reloader::reload(bool force) {
       judge_key_change(network_.key_names(), names_of(keys), gossip_.members(), force);
   if (result.outcome != Outcome::done) return result;
   for (const std::string& warning : result.warnings) spdlog::warn("{}", warning);
+  log_warnings(fresh);
+  const std::vector<ConfigNote> known = last_.all_warnings();
+  for (const ConfigNote& note : fresh.all_warnings()) {
+    const auto is_same = [&](const ConfigNote& old) {
+      return old.key == note.key && old.message == note.message;
+    };
+    if (std::ranges::none_of(known, is_same)) result.warnings.push_back(note.to_string());
+  }
 
   upstream_.reconfigure(std::move(upstream));
   network_.set_keys(keys);
-  key_files_ = fresh.config.cluster.key_files;
   set_log_level(fresh.config.log.level);
   network_.links().set_rates(fresh.config);
+  last_ = fresh;
   spdlog::info(
       "reloaded: log level, transfer rates, upstream registries and cluster keys; the rest needs a "
       "restart");

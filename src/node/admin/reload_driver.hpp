@@ -6,9 +6,7 @@
 #include "ops/http_api.hpp"
 
 #include <functional>
-#include <string>
 #include <utility>
-#include <vector>
 
 namespace waggle::gossip {
 class Gossip;
@@ -21,17 +19,17 @@ namespace waggle::node {
 
 class PeerNetwork;
 
-/// Reads the configuration again.
+/// Reads and validates the configuration again.
 using ConfigLoader = std::function<ConfigResult()>;
 
 class Reloader {
  public:
-  /// @param key_files  those of the running configuration
+  /// @param running  the configuration of the start
   /// @param gossip, network, upstream  must outlive the object
-  Reloader(ConfigLoader loader, std::vector<std::string> key_files, const gossip::Gossip& gossip,
+  Reloader(ConfigLoader loader, ConfigResult running, const gossip::Gossip& gossip,
            PeerNetwork& network, mirror::UpstreamDriver& upstream)
       : loader_(std::move(loader)),
-        key_files_(std::move(key_files)),
+        last_(std::move(running)),
         gossip_(gossip),
         network_(network),
         upstream_(upstream) {}
@@ -39,12 +37,12 @@ class Reloader {
   /// Applies all of the new settings or none.
   /// @param force  apply them even if the new keys cut off live members
   [[nodiscard]] ops::ReloadResult reload(bool force);
-  /// The files from which the keys in use were read.
-  [[nodiscard]] const std::vector<std::string>& key_files() const { return key_files_; }
+  /// The configuration that was applied last; only its reloadable settings are in effect.
+  [[nodiscard]] const ConfigResult& last() const { return last_; }
 
  private:
   ConfigLoader loader_;
-  std::vector<std::string> key_files_;
+  ConfigResult last_;
   const gossip::Gossip& gossip_;
   PeerNetwork& network_;
   mirror::UpstreamDriver& upstream_;

@@ -2,6 +2,7 @@
 // text in, values out; reading files and the environment is the caller's.
 #pragma once
 
+#include "base/crypto/keys.hpp"
 #include "base/limits.hpp"
 #include "base/time.hpp"
 #include "node/config/config_value.hpp"
@@ -118,10 +119,12 @@ struct Config {
 
 /// One thing wrong (or worth a warning) with where and what to do.
 struct ConfigNote {
-  std::string place;  ///< "file:line" or "env WAGGLE_..."
-  std::string key;    ///< dotted path
+  std::string place;  ///< "file:line" or "env WAGGLE_..."; empty if the message has it
+  std::string key;    ///< dotted path; may be empty
   std::string message;
-  [[nodiscard]] std::string to_string() const { return place + ": " + key + ": " + message; }
+  /// One line of UTF-8: control characters are escaped, and the user and password of a URL are left
+  /// out.
+  [[nodiscard]] std::string to_string() const;
 };
 
 struct ConfigResult {
@@ -129,13 +132,28 @@ struct ConfigResult {
   std::vector<ConfigNote> errors;
   std::vector<ConfigNote> warnings;
   std::map<std::string, std::string> places;  ///< dotted path -> where it was set
+  /// For paths that lost blanks or quotes: the text as it was typed, which may name a file too.
+  std::map<std::string, std::string> typed_paths;
+  // Set by load_configuration(), which looks at the machine.
+  std::vector<ConfigNote> file_warnings;  ///< the doctor looks for these anew
+  KeyRing keys;                           ///< of cluster.key_files, which may be pipes
+
   /// Where `key` was set, or "default".
   [[nodiscard]] std::string place_of(const std::string& key) const;
+  [[nodiscard]] std::vector<ConfigNote> all_warnings() const;
+  /// Adds an error at the place of `key`.
+  void fail(const std::string& key, std::string message);
+  /// Adds a warning at the place of `key`.
+  void warn(const std::string& key, std::string message);
 };
 
+/// The dotted path of a registry's entry, or of one of its fields.
+[[nodiscard]] std::string registry_key(const std::string& name, const std::string& field = {});
+
+/// Reads the file's bytes and the environment, brings the values into their plain form and checks
+/// all that does not depend on the machine. Never throws.
 /// @param file_name    for messages
-/// @param environment  names and values; those not starting with WAGGLE_ are ignored, and
-/// WAGGLE_API, which is the CLI's Cost: microseconds per key. Never throws.
+/// @param environment  names and values; see read_environment()
 [[nodiscard]] ConfigResult parse_config(std::string_view yaml, const std::string& file_name,
                                         const std::map<std::string, std::string>& environment);
 

@@ -1,85 +1,282 @@
-// Parsing of sizes and durations.
+// Every quantity is a number followed by a unit; the parsers differ in the units that they know.
 #include "node/config/config_value.hpp"
+
+#include "http/text.hpp"
+
+#include <boost/locale/utf.hpp>
 
 #include <algorithm>
 #include <array>
 #include <charconv>
 #include <cmath>
 #include <utility>
-#include <vector>
 
 namespace waggle::node {
 namespace {
 
-struct Quantity {
-  double number = 0;
-  std::string_view unit;
-};
+constexpr double quantity_max = 9.0e18;     ///< fits a signed 64-bit number
+constexpr double duration_ns_max = 9.0e17;  ///< ten times this still fits a Duration
+constexpr std::size_t quoted_bytes_max = 120;
 
-std::optional<Quantity> split_quantity(std::string_view text) {
-  Quantity quantity;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), quantity.number,
-                                            std::chars_format::fixed);
-  if (error != std::errc{} || quantity.number < 0) return std::nullopt;
-  quantity.unit = text.substr(static_cast<std::size_t>(end - text.data()));
-  while (!quantity.unit.empty() && quantity.unit.front() == ' ') quantity.unit.remove_prefix(1);
-  return quantity;
+/// Drops blanks, which only separate a number from its unit, and '_' between digits. A blank
+/// between digits stays, so that the text is refused.
+std::string compacted(std::string_view text) {
+  const auto is_decimal = [](char c) { return (c >= '0' && c <= '9') || c == '.'; };
+  std::string out;
+  while (!text.empty()) {
+    std::size_t skip = text.starts_with('_') ? 1 : 0;
+    for (const std::string_view blank : {" ", "\t", "\xc2\xa0", "\xe2\x80\xaf"}) {
+      if (text.starts_with(blank)) skip = blank.size();
+    }
+    const bool in_number =
+        !out.empty() && is_decimal(out.back()) && text.size() > skip && is_decimal(text[skip]);
+    if (skip == 0 || text.starts_with('_') != in_number) out += text.front();
+    text.remove_prefix(std::max<std::size_t>(skip, 1));
+  }
+  return out.starts_with('+') ? out.substr(1) : out;
+}
+
+/// Removes the number at the start of `text`, which must be finite and not negative.
+std::optional<double> take_number(std::string_view& text) {
+  double number = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
+  if (error != std::errc{} || !std::isfinite(number) || number < 0) return std::nullopt;
+  text.remove_prefix(static_cast<std::size_t>(end - text.data()));
+  return number;
+}
+
+bool is_one_of(std::string_view word, std::string_view words) {
+  return word.find(' ') == std::string_view::npos &&
+         (" " + std::string(words) + " ").find(" " + mirror::to_lower(word) + " ") !=
+             std::string::npos;
+}
+
+/// Removes "k", "Mi" or the like from the start of `unit` and returns its factor; 1 without one.
+double take_prefix(std::string_view& unit) {
+  const auto power = unit.empty() ? std::string_view::npos
+                                  : std::string_view("kmgtpe").find(mirror::ascii_lower(unit[0]));
+  if (power == std::string_view::npos) return 1;
+  const bool is_binary = unit.size() > 1 && mirror::ascii_lower(unit[1]) == 'i';
+  unit.remove_prefix(is_binary ? 2 : 1);
+  return std::pow(is_binary ? 1024.0 : 1000.0, static_cast<double>(power + 1));
+}
+
+Refusal not_a_quantity(std::string_view text, const std::string& expected) {
+  const char* cause = "";
+  if (text.starts_with('-')) cause = ": it is negative";
+  if (text.find(',') != std::string_view::npos) cause = ": a comma is ambiguous; write 1.5 or 1500";
+  return refuse("is not " + expected + cause);
+}
+
+Parsed<std::uint64_t> whole_bytes(double bytes) {
+  if (bytes >= quantity_max) return refuse("is too large: the limit is 9 EB");
+  const double nearest = std::round(bytes);  // 1.1 * 1e9 is not exact in binary
+  const bool is_whole = std::abs(bytes - nearest) <= bytes * 1e-15;
+  return static_cast<std::uint64_t>(is_whole ? nearest : std::ceil(bytes));
+}
+
+Parsed<std::uint64_t> size_of(std::string_view text, const std::string& expected) {
+  std::string_view unit = text;
+  const auto number = take_number(unit);
+  if (!number) return not_a_quantity(text, expected);
+  if (unit == "m")
+    return refuse("is ambiguous: m is a thousandth in Kubernetes; write M or Mi for megabytes");
+  const double factor = take_prefix(unit);
+  if (!unit.empty() && !is_one_of(unit, "b byte bytes")) return not_a_quantity(text, expected);
+  if (factor == 1 && *number != std::floor(*number))
+    return refuse("is a fraction of a byte: it needs a unit, such as GiB");
+  return whole_bytes(*number * factor);
+}
+
+std::optional<double> nanoseconds_in(std::string_view unit) {
+  constexpr std::array<std::pair<std::string_view, double>, 8> units = {{
+      {"ns nsec", 1},
+      {"us usec \xc2\xb5s \xce\xbcs", 1e3},
+      {"ms msec millisecond milliseconds", 1e6},
+      {"s sec secs second seconds", 1e9},
+      {"m min mins minute minutes", 60e9},
+      {"h hr hrs hour hours", 3600e9},
+      {"d day days", 86'400e9},
+      {"w week weeks", 604'800e9},
+  }};
+  for (const auto& [names, factor] : units) {
+    if (is_one_of(unit, names)) return factor;
+  }
+  return std::nullopt;
 }
 
 }  // namespace
+
+Refusal refuse(std::string reason) {
+  Refusal refusal;
+  refusal.reason = std::move(reason);
+  return refusal;
+}
 
 std::uint64_t SizeOrPercent::resolve(std::uint64_t whole) const {
   if (!is_percent) return bytes;
   return static_cast<std::uint64_t>(static_cast<double>(whole) * percent / 100.0);
 }
 
-std::optional<std::uint64_t> parse_size(std::string_view text) {
-  constexpr std::array<std::pair<std::string_view, double>, 11> units = {{{"", 1},
-                                                                          {"B", 1},
-                                                                          {"KB", 1e3},
-                                                                          {"MB", 1e6},
-                                                                          {"GB", 1e9},
-                                                                          {"TB", 1e12},
-                                                                          {"KiB", 1024.0},
-                                                                          {"MiB", 1048576.0},
-                                                                          {"GiB", 1073741824.0},
-                                                                          {"TiB", 1099511627776.0},
-                                                                          {"kB", 1e3}}};
-  const auto quantity = split_quantity(text);
-  if (!quantity) return std::nullopt;
-  for (const auto& [name, factor] : units) {
-    if (quantity->unit != name) continue;
-    const double bytes = quantity->number * factor;
-    if (bytes >= 9.0e18 || bytes != std::floor(bytes)) return std::nullopt;
-    return static_cast<std::uint64_t>(bytes);
-  }
-  return std::nullopt;
+Parsed<std::uint64_t> parse_size(std::string_view text) {
+  return size_of(compacted(text), "a size such as 64MiB or 2GB");
 }
 
-std::optional<SizeOrPercent> parse_size_or_percent(std::string_view text) {
-  if (!text.empty() && text.back() == '%') {
-    const auto quantity = split_quantity(text.substr(0, text.size() - 1));
-    if (!quantity || !quantity->unit.empty() || quantity->number > 100) return std::nullopt;
-    return SizeOrPercent{.bytes = 0, .percent = quantity->number, .is_percent = true};
-  }
-  const auto bytes = parse_size(text);
-  if (!bytes) return std::nullopt;
+Parsed<SizeOrPercent> parse_size_or_percent(std::string_view text) {
+  const std::string expected = "a size such as 50GB, or a share such as 20%";
+  const std::string compact = compacted(text);
+  std::string_view unit = compact;
+  if (const auto number = take_number(unit); number && unit == "%" && *number <= 100)
+    return SizeOrPercent{.bytes = 0, .percent = *number, .is_percent = true};
+  const auto bytes = size_of(compact, expected);
+  if (!bytes) return bytes.error();
   return SizeOrPercent{.bytes = *bytes, .percent = 0, .is_percent = false};
 }
 
-std::optional<Duration> parse_duration(std::string_view text) {
-  constexpr std::array<std::pair<std::string_view, double>, 7> units = {
-      {{"ns", 1e-9}, {"us", 1e-6}, {"ms", 1e-3}, {"s", 1}, {"m", 60}, {"h", 3600}, {"d", 86400}}};
-  const auto quantity = split_quantity(text);
-  if (!quantity) return std::nullopt;
-  if (quantity->unit.empty() && quantity->number == 0) return Duration{0};
-  for (const auto& [name, factor] : units) {
-    if (quantity->unit != name) continue;
-    const double seconds = quantity->number * factor;
-    if (seconds > 9.0e8) return std::nullopt;
-    return from_seconds(seconds);
+Parsed<std::uint64_t> parse_rate(std::string_view text) {
+  if (is_one_of(text, "unlimited none off false")) return std::uint64_t{0};
+  std::string rate = compacted(text);
+  for (const std::string_view per_second : {"/s", "/sec"}) {
+    if (mirror::to_lower(rate).ends_with(per_second)) rate.resize(rate.size() - per_second.size());
   }
-  return std::nullopt;
+  if (rate.ends_with("Bps")) rate.resize(rate.size() - 2);
+  std::string_view unit = rate;
+  if (const auto number = take_number(unit)) {
+    const bool has_capital = unit != mirror::to_lower(unit);
+    const double factor = take_prefix(unit);
+    if ((unit == "b" && has_capital) || unit == "BPS")
+      return refuse("is ambiguous: write MB/s for bytes or Mbit/s for bits");
+    if (is_one_of(unit, "bit bits bps")) return whole_bytes(*number * factor / 8);
+  }
+  return size_of(rate, "a rate such as 100MB/s or 1Gbit/s");
+}
+
+Parsed<Duration> parse_duration(std::string_view text) {
+  const std::string expected = "a duration such as 250ms, 10s or 7d";
+  if (is_one_of(text, "never off false")) return Duration{0};
+  const std::string compact = compacted(text);
+  std::string_view rest = compact;
+  double total = 0;
+  do {
+    const bool is_first = rest.size() == compact.size();
+    const auto number = take_number(rest);
+    if (!number) return not_a_quantity(compact, expected);
+    if (rest.empty() && is_first && *number == 0) break;
+    if (rest.empty()) return refuse("needs a unit: ms, s, m, h or d");
+    if (rest == "M" && is_first) return refuse("is ambiguous: write m for minutes or d for days");
+    const std::string_view unit = rest.substr(0, rest.find_first_of("0123456789."));
+    const auto factor = nanoseconds_in(unit);
+    if (!factor) return not_a_quantity(compact, expected);
+    total += *number * *factor;
+    rest.remove_prefix(unit.size());
+  } while (!rest.empty());
+  if (total > duration_ns_max) return refuse("is too long: the limit is 250000h");
+  return Duration{std::llround(total)};
+}
+
+Parsed<std::uint64_t> parse_count(std::string_view text) {
+  const std::string compact = mirror::to_lower(compacted(text));
+  const bool is_hex = compact.starts_with("0x");
+  const char* const last = compact.data() + compact.size();
+  std::uint64_t count = 0;
+  const auto [end, error] =
+      std::from_chars(compact.data() + (is_hex ? 2 : 0), last, count, is_hex ? 16 : 10);
+  if (error == std::errc{} && end == last) return count;
+  // "4.0" and "1e+06" are how templates print numbers; "1.000" may mean a thousand.
+  std::string_view rest = compact;
+  const auto number = take_number(rest);
+  if (!number || !rest.empty() || *number != std::floor(*number) || *number >= quantity_max ||
+      compact.ends_with(".000")) {
+    return not_a_quantity(compact, "a whole number");
+  }
+  return static_cast<std::uint64_t>(*number);
+}
+
+Parsed<bool> parse_bool(std::string_view text) {
+  if (is_one_of(text, "true yes y on 1")) return true;
+  if (is_one_of(text, "false no n off 0")) return false;
+  return refuse("is not true or false");
+}
+
+Parsed<std::string> parse_choice(std::string_view text, const std::vector<std::string>& allowed) {
+  std::string wanted = folded(text);
+  if (is_one_of(text, "true yes")) wanted = "on";
+  if (is_one_of(text, "false no")) wanted = "off";
+  if (wanted == "warning") wanted = "warn";
+  std::string all;
+  for (const std::string& word : allowed) {
+    if (folded(word) == wanted) return word;
+    all += (all.empty() ? "" : " | ") + word;
+  }
+  return refuse("is not one of " + all);
+}
+
+std::string_view unwrapped(std::string_view text) {
+  // Straight quotes, then U+201C, U+201D, U+201E, U+2018 and U+2019.
+  constexpr std::array<std::string_view, 7> quotes = {
+      "\"", "'", "\xe2\x80\x9c", "\xe2\x80\x9d", "\xe2\x80\x9e", "\xe2\x80\x98", "\xe2\x80\x99"};
+  text = mirror::trim_pasted(text);
+  for (const std::string_view opening : quotes) {
+    if (!text.starts_with(opening)) continue;
+    const std::string_view rest = text.substr(opening.size());
+    for (const std::string_view closing : quotes) {
+      const std::string_view inner = rest.substr(0, rest.size() - closing.size());
+      if (rest.ends_with(closing) && inner.find(closing) == std::string_view::npos)
+        return mirror::trim_pasted(inner);
+    }
+  }
+  return text;
+}
+
+std::vector<std::string> split_items(std::string_view text) {
+  std::vector<std::string> items;
+  for (text = unwrapped(text); !text.empty();) {
+    const std::size_t end = std::min(text.find_first_of(",; \t\r\n"), text.size());
+    if (const auto item = unwrapped(text.substr(0, end)); !item.empty()) items.emplace_back(item);
+    text.remove_prefix(std::min(end + 1, text.size()));
+  }
+  return items;
+}
+
+std::string folded(std::string_view name) {
+  std::string out = mirror::to_lower(name);
+  std::erase_if(out, [](char c) { return c == '_' || c == '-'; });
+  return out;
+}
+
+std::string valid_utf8(std::string text) {
+  namespace utf = boost::locale::utf;
+  for (auto at = text.begin(); at != text.end();) {
+    const auto first = at;
+    if (utf::is_valid_codepoint(utf::utf_traits<char>::decode(at, text.end()))) continue;
+    *first = '?';
+    at = first + 1;
+  }
+  return text;
+}
+
+std::string in_quotes(std::string_view text) {
+  if (text.size() <= quoted_bytes_max) return "'" + std::string(text) + "'";
+  // The end is kept, so that a cut never leaves a URL's password without its '@'.
+  const std::size_t at = text.rfind('@');
+  const std::size_t from =
+      std::max(text.size() - quoted_bytes_max, at == std::string_view::npos ? 0 : at);
+  return "'..." + std::string(text.substr(from)) + "'";
+}
+
+std::optional<std::string> closest(std::string_view text,
+                                   const std::vector<std::string>& candidates) {
+  std::optional<std::string> best;
+  std::size_t best_distance = 4;
+  for (const std::string& candidate : candidates) {
+    if (text.size() >= candidate.size() + best_distance) continue;
+    const std::size_t distance = edit_distance(mirror::to_lower(text), mirror::to_lower(candidate));
+    if (distance < best_distance) {
+      best_distance = distance;
+      best = candidate;
+    }
+  }
+  return best;
 }
 
 std::size_t edit_distance(std::string_view a, std::string_view b) {

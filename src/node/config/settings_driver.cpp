@@ -1,14 +1,16 @@
 // Files are read anew at every reload.
 #include "node/config/settings_driver.hpp"
 
-#include "base/io/read_file_driver.hpp"
+#include "base/user_text.hpp"
+#include "node/config/user_file_driver.hpp"
 #include "node/error.hpp"
 #include "node/join/address_driver.hpp"
+#include "node/system/state_files_driver.hpp"
 
 namespace waggle::node {
 
-void fail_key(const ConfigResult& config, const char* key, const std::string& message) {
-  throw StartError(2, config.place_of(key) + ": " + key + ": " + message);
+void fail_key(const ConfigResult& config, const std::string& key, const std::string& message) {
+  throw StartError(2, ConfigNote{config.place_of(key), key, message}.to_string());
 }
 
 std::vector<Endpoint> bind_endpoints(const ConfigResult& config, const char* key,
@@ -22,7 +24,20 @@ std::vector<Endpoint> bind_endpoints(const ConfigResult& config, const char* key
       fail_key(config, key, "'" + entry + "' matches no address of this machine");
     endpoints.insert(endpoints.end(), resolved->begin(), resolved->end());
   }
-  return endpoints;
+  return without_covered(endpoints);
+}
+
+KeyRing cluster_keys(const ConfigResult& config) {
+  if (!config.keys.empty()) return config.keys;
+  return load_keys(config.config.cluster.key_files, config.place_of("cluster.key_files"));
+}
+
+Parsed<std::string> read_password(const std::string& file) {
+  const auto bytes = read_user_file(file, mirror::password_file_bytes_max);
+  if (!bytes) return refuse("cannot read " + file + ": " + bytes.error().reason);
+  std::string password = decode_user_text(*bytes);
+  while (password.ends_with('\n')) password.pop_back();
+  return password;
 }
 
 mirror::UpstreamConfig upstream_settings(const ConfigResult& result) {
@@ -31,15 +46,9 @@ mirror::UpstreamConfig upstream_settings(const ConfigResult& result) {
   for (const auto& [name, registry] : config.upstream.registries) {
     std::string password;
     if (!registry.password_file.empty()) {
-      const auto text = read_file(registry.password_file, mirror::password_file_bytes_max);
-      if (!text) {
-        fail_key(result, "upstream.registries",
-                 "'" + name + "': cannot read " + registry.password_file + ": " +
-                     text.error().message());
-      }
+      const auto text = read_password(registry.password_file);
+      if (!text) fail_key(result, registry_key(name, "password_file"), text.error().reason);
       password = *text;
-      while (!password.empty() && (password.back() == '\n' || password.back() == '\r'))
-        password.pop_back();
     }
     upstream.registries[name] = {registry.endpoint, registry.username, password,
                                  registry.ca_file,  registry.insecure, registry.password_file};

@@ -98,6 +98,25 @@ Result<std::vector<Endpoint>> resolve_bind(const std::string& entry) {
   return std::vector<Endpoint>{*endpoint};
 }
 
+bool covers(const Endpoint& wide, const Endpoint& narrow) {
+  if (wide.port == 0 || wide.port != narrow.port) return false;
+  return wide == narrow || (wide.is_unspecified() && (!wide.is_v4() || narrow.is_v4()));
+}
+
+std::vector<Endpoint> without_covered(const std::vector<Endpoint>& endpoints) {
+  const auto includes = [](const Endpoint& wide, const Endpoint& narrow) {
+    return wide.is_v4() == narrow.is_v4() && covers(wide, narrow);
+  };
+  std::vector<Endpoint> kept;
+  for (const Endpoint& added : endpoints) {
+    if (std::ranges::any_of(kept, [&](const Endpoint& old) { return includes(old, added); }))
+      continue;
+    std::erase_if(kept, [&](const Endpoint& old) { return includes(added, old); });
+    kept.push_back(added);
+  }
+  return kept;
+}
+
 std::optional<Endpoint> local_address_towards(const Endpoint& target, std::uint16_t port) {
   const Descriptor socket(
       ::socket(target.is_v4() ? AF_INET : AF_INET6, SOCK_DGRAM | SOCK_CLOEXEC, 0));

@@ -16,6 +16,13 @@ namespace waggle::node {
 /// nothing on this machine matches.
 [[nodiscard]] Result<std::vector<Endpoint>> resolve_bind(const std::string& entry);
 
+/// True if a listener on `wide` also takes the port of `narrow`: it has the same address, or a
+/// wildcard that includes it. Port 0 is a new port each time.
+[[nodiscard]] bool covers(const Endpoint& wide, const Endpoint& narrow);
+
+/// Without the endpoints that another one of the same IP family covers; binding both would fail.
+[[nodiscard]] std::vector<Endpoint> without_covered(const std::vector<Endpoint>& endpoints);
+
 /// The local address that the kernel would use to reach `target`, with `port`; nullopt without a
 /// route.
 [[nodiscard]] std::optional<Endpoint> local_address_towards(const Endpoint& target,

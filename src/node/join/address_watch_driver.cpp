@@ -26,7 +26,7 @@ std::optional<AddressWatch::Change> AddressWatch::poll() const {
       bound.insert(bound.end(), resolved->begin(), resolved->end());
   }
   if (bound.empty()) return std::nullopt;
-  Change change{addresses_for(std::move(bound))};
+  Change change{addresses_for(without_covered(bound))};
   const auto is_local_only = [](const ClusterAddresses& addresses) {
     return std::ranges::all_of(addresses.advertised, &Endpoint::is_loopback);
   };

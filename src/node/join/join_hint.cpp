@@ -1,9 +1,10 @@
 // The forms of a hint. Names as in RFC 1123, with '_' as in the wild.
 #include "node/join/join_hint.hpp"
 
+#include "http/text.hpp"
+#include "node/config/address_text.hpp"
+
 #include <algorithm>
-#include <charconv>
-#include <optional>
 
 namespace waggle::node {
 namespace {
@@ -11,7 +12,7 @@ namespace {
 constexpr std::string_view dns_prefix = "dns:";
 constexpr std::string_view multicast_prefix = "multicast:";
 constexpr std::string_view service_prefix = "k8s:";
-constexpr std::uint16_t cluster_port = 7947;  ///< of services that name no port
+constexpr std::uint16_t cluster_port = 7947;  ///< of hints that name no port
 constexpr std::size_t name_bytes_max = 253;
 constexpr std::size_t label_bytes_max = 63;
 
@@ -40,12 +41,13 @@ bool is_host_name(std::string_view name) {
   return !std::all_of(last.begin(), last.end(), is_digit);
 }
 
-std::optional<std::uint16_t> parse_port(std::string_view digits) {
-  std::uint16_t port = 0;
-  const auto [end, error] = std::from_chars(digits.data(), digits.data() + digits.size(), port);
-  if (error != std::errc{} || end != digits.data() + digits.size() || port == 0)
-    return std::nullopt;
-  return port;
+/// Removes `prefix`, in any letter case, unless it is a host name before a port.
+bool take_hint_prefix(std::string_view& text, std::string_view prefix) {
+  if (!mirror::iequals(text.substr(0, prefix.size()), prefix)) return false;
+  const std::string_view rest = text.substr(prefix.size());
+  if (!rest.empty() && std::all_of(rest.begin(), rest.end(), is_digit)) return false;
+  text = rest;
+  return true;
 }
 
 std::variant<JoinHint, std::string> parse_service(JoinHint hint, std::string_view rest) {
@@ -61,7 +63,9 @@ std::variant<JoinHint, std::string> parse_service(JoinHint hint, std::string_vie
 }
 
 std::variant<JoinHint, std::string> parse_group(JoinHint hint, std::string_view rest) {
-  const auto group = Endpoint::parse(rest);
+  const auto typed = split_address(rest);
+  if (!typed) return typed.error().reason;
+  const auto group = Endpoint::parse_address(typed->host, typed->port.value_or(cluster_port));
   if (!group || group->port == 0) {
     return "is not multicast:group:port, such as multicast:239.255.79.47:7947";
   }
@@ -89,31 +93,26 @@ bool is_link_local(const Endpoint& endpoint) {
 std::variant<JoinHint, std::string> parse_join_hint(std::string_view text) {
   JoinHint hint;
   hint.text = std::string(text);
-  if (text.starts_with(service_prefix))
-    return parse_service(std::move(hint), text.substr(service_prefix.size()));
-  if (text.starts_with(multicast_prefix))
-    return parse_group(std::move(hint), text.substr(multicast_prefix.size()));
-  const bool is_dns = text.starts_with(dns_prefix);
-  const std::string_view rest = is_dns ? text.substr(dns_prefix.size()) : text;
-  const auto colon = rest.rfind(':');
-  const auto port =
-      colon == std::string_view::npos ? std::nullopt : parse_port(rest.substr(colon + 1));
-  if (!port)
-    return "is not host:port, dns:name:port, k8s:namespace/service or multicast:group:port";
-  if (const auto endpoint = Endpoint::parse(rest)) {
+  std::string_view rest = text;
+  if (take_hint_prefix(rest, service_prefix)) return parse_service(std::move(hint), rest);
+  if (take_hint_prefix(rest, multicast_prefix)) return parse_group(std::move(hint), rest);
+  (void)take_hint_prefix(rest, dns_prefix);
+  const auto typed = split_address(rest);
+  if (!typed) return typed.error().reason;
+  const std::uint16_t port = typed->port.value_or(cluster_port);
+  if (port == 0) return "has no port of 1 to 65535 after its colon";
+  if (const auto endpoint = Endpoint::parse_address(typed->host, port)) {
     if (endpoint->is_unspecified()) return "names no host";
     if (is_multicast(*endpoint)) return "is a group: write multicast:" + std::string(rest);
     if (is_link_local(*endpoint)) return "is a link-local address: it leads nowhere by itself";
     hint.endpoint = *endpoint;
     return hint;
   }
-  const std::string_view host = rest.substr(0, colon);
-  if (host.find(':') != std::string_view::npos && !host.starts_with('['))
-    return "needs brackets around an IPv6 address, such as [2001:db8::1]:7947";
-  if (!is_host_name(host)) return "has neither an address nor a host name before the port";
+  if (!is_host_name(typed->host))
+    return "is not host:port, dns:name:port, k8s:namespace/service or multicast:group:port";
   hint.kind = JoinHint::Kind::name;
-  hint.host = std::string(host);
-  hint.endpoint.port = *port;
+  hint.host = typed->host;
+  hint.endpoint.port = port;
   return hint;
 }
 

@@ -23,7 +23,7 @@ struct JoinHint {
   Endpoint endpoint;  ///< of an address or a group; its port is a name's or service's too
 };
 
-/// The hint, or what is wrong with it.
+/// The hint, or what is wrong with it. A missing port is 7947.
 [[nodiscard]] std::variant<JoinHint, std::string> parse_join_hint(std::string_view text);
 
 /// 224.0.0.0/4 and ff00::/8.

@@ -4,7 +4,6 @@
 #include "node/config/core_config.hpp"
 #include "node/config/settings_driver.hpp"
 #include "node/join/address_driver.hpp"
-#include "node/system/state_files_driver.hpp"
 
 #include <utility>
 
@@ -12,7 +11,7 @@ namespace waggle::node {
 
 ClusterSetup resolve_cluster_setup(const ConfigResult& config) {
   const Config::Cluster& cluster = config.config.cluster;
-  KeyRing keys = load_keys(cluster.key_files, config.place_of("cluster.key_files"));
+  KeyRing keys = cluster_keys(config);
   const std::vector<Endpoint> bound = bind_endpoints(config, "cluster.bind", cluster.bind);
   const std::vector<JoinHint> hints = join_hints(config.config);
   std::vector<Endpoint> groups = multicast_groups(hints, cluster.broadcast == "multicast", bound);

@@ -5,12 +5,14 @@
 #include "http/server/http_server_driver.hpp"
 #include "node/config/settings_driver.hpp"
 #include "node/error.hpp"
+#include "node/join/address_driver.hpp"
 
 #include <spdlog/spdlog.h>
 #include <boost/asio/co_spawn.hpp>
 #include <boost/asio/detached.hpp>
 #include <boost/asio/steady_timer.hpp>
 
+#include <algorithm>
 #include <chrono>
 #include <utility>
 
@@ -26,11 +28,22 @@ constexpr Duration ready_poll_interval = std::chrono::milliseconds(10);
 
 void Listeners::listen(mirror::HttpServer& server, const ConfigResult& config, const char* key,
                        const std::vector<std::string>& entries) {
+  std::vector<Endpoint> own;
   for (const auto& endpoint : bind_endpoints(config, key, entries)) {
     if (const auto inherited = inherited_.take(endpoint)) {
       held_.push_back({&server, Descriptor(*inherited)});
       is_socket_activated_ = true;
-    } else if (const auto bound = server.listen(endpoint); !bound) {
+    } else {
+      own.push_back(endpoint);
+    }
+  }
+  for (const Endpoint& endpoint : own) {
+    // The server's "[::]" takes IPv4 too.
+    const auto takes_it = [&](const Endpoint& other) {
+      return other != endpoint && covers(other, endpoint);
+    };
+    if (std::ranges::any_of(own, takes_it)) continue;
+    if (const auto bound = server.listen(endpoint); !bound) {
       throw StartError(1, std::string("cannot bind ") + key + " " + endpoint.to_string() + ": " +
                               bound.error().message());
     }

@@ -3,6 +3,8 @@
 
 #include "base/io/descriptor_driver.hpp"
 #include "base/io/read_file_driver.hpp"
+#include "base/user_text.hpp"
+#include "node/config/user_file_driver.hpp"
 #include "node/error.hpp"
 
 #include <algorithm>
@@ -96,18 +98,26 @@ Result<void> save_incarnation(const std::string& data_dir, std::uint64_t incarna
   return write_file_atomically(data_dir + "/incarnation", std::to_string(incarnation) + "\n", 0644);
 }
 
+Parsed<ClusterKey> read_key_file(const std::string& file) {
+  const auto bytes = read_user_file(file, key_file_bytes_max);
+  if (!bytes) return bytes.error();
+  if (const auto key = ClusterKey::parse(unwrapped(decode_user_text(*bytes)))) return *key;
+  return refuse("is not base64 of 32 bytes");
+}
+
 KeyRing load_keys(const std::vector<std::string>& files, const std::string& place) {
   KeyRing keys;
   for (const auto& file : files) {
     const std::string where = place + ": cluster.key_files: " + file;
-    const auto text = read_file(file, 256);
-    if (!text) {
-      throw StartError(2, where + ": " + text.error().message() +
-                              " (make one with: waggle keygen " + file + ")");
+    const auto key = read_key_file(file);
+    if (!key) {
+      // deploy/first-start.sh takes the file's name from the first form.
+      const std::string advice =
+          ::access(file.c_str(), F_OK) != 0 && errno == ENOENT
+              ? " (make one with: waggle keygen " + file + ")"
+              : " (copy the cluster's key there, or make one with `waggle keygen`)";
+      throw StartError(2, where + ": " + key.error().reason + advice);
     }
-    const auto key = ClusterKey::parse(*text);
-    if (!key)
-      throw StartError(2, where + ": is not base64 of 32 bytes (make one with `waggle keygen`)");
     if (!keys.empty() && keys.front().name() == key->name()) {
       const bool same = keys.front().to_base64() == key->to_base64();
       throw StartError(2, where +

@@ -5,6 +5,7 @@
 #include "base/crypto/keys.hpp"
 #include "base/crypto/random_source.hpp"
 #include "base/error.hpp"
+#include "node/config/config_value.hpp"
 
 #include <cstdint>
 #include <string>
@@ -28,6 +29,9 @@ void make_parent_directory(const std::string& path);
 /// max(persisted + 1, wall_ms), persisted before it is returned. Throws StartError.
 [[nodiscard]] std::uint64_t next_incarnation(const std::string& data_dir, std::uint64_t wall_ms);
 [[nodiscard]] Result<void> save_incarnation(const std::string& data_dir, std::uint64_t incarnation);
+
+/// The key in a file; a byte order mark, and blanks or quotes around the key, are ignored.
+[[nodiscard]] Parsed<ClusterKey> read_key_file(const std::string& file);
 
 /// Reads 1 or 2 key files. Throws StartError naming the file and what to do: it cannot be read,
 /// holds no key, or a key of the same name as the other file's.

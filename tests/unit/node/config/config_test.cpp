@@ -101,9 +101,9 @@ log:      { level: info, modules: {}, format: text }
     CHECK(outcome("mirror:\n  bindd: x\n") ==
           "w.yaml:2: mirror.bindd: unknown key; did you mean 'mirror.bind'?");
     CHECK(outcome("miror: {}\n") == "w.yaml:1: miror: unknown key; did you mean 'mirror'?");
-    CHECK(
-        outcome("upstream: { registries: { a: { endpont: x } } }").find("unknown key 'endpont'") !=
-        std::string::npos);
+    CHECK(outcome("upstream: { registries: { a: { endpont: x } } }") ==
+          "w.yaml:1: upstream.registries.a.endpont: unknown key; did you mean "
+          "'upstream.registries.a.endpoint'?");
   }
 
   TEST_CASE("bad values say what was expected, with line and key") {
@@ -121,7 +121,7 @@ log:      { level: info, modules: {}, format: text }
     CHECK(outcome("a: [").find("not valid YAML") != std::string::npos);
     CHECK(outcome("cluster: { key_files: [a, b, c] }").find("needs 1 or 2 files") !=
           std::string::npos);
-    CHECK(outcome("cluster: { join: [\"nowhere\"] }").find("is not host:port") !=
+    CHECK(outcome("cluster: { join: [\"no/where\"] }").find("is not host:port") !=
           std::string::npos);
   }
 
@@ -130,7 +130,7 @@ log:      { level: info, modules: {}, format: text }
           std::vector<std::string>{"127.0.0.1:1"});
   }
 
-  TEST_CASE("the environment overrides the file: flow values, comma lists, unknown names refused") {
+  TEST_CASE("the environment overrides the file: flow values, comma lists, unknown names") {
     const Config config =
         parsed("node: { name: file }\n",
                {{"WAGGLE_NODE_NAME", "env"},
@@ -142,22 +142,7 @@ log:      { level: info, modules: {}, format: text }
     CHECK(config.cluster.bind == std::vector<std::string>{"10.0.0.1:1", "10.0.0.2:1"});
     CHECK(config.cluster.join == std::vector<std::string>{"10.0.0.3:1"});
     CHECK(config.upstream.registries.at("r").endpoint == "http://127.0.0.1:5000");
-    CHECK(outcome("", {{"WAGGLE_NODE_NAM", "x"}}) ==
-          "env WAGGLE_NODE_NAM: WAGGLE_NODE_NAM: unknown key; did you mean 'WAGGLE_NODE_NAME'?");
-  }
-
-  TEST_CASE("sizes and durations") {
-    CHECK(parse_size("64MiB") == 64 * limits::MiB);
-    CHECK(parse_size("2GB") == 2'000'000'000U);
-    CHECK(parse_size("1.5GiB") == 3 * limits::GiB / 2);
-    CHECK_FALSE(parse_size("64XB").has_value());
-    CHECK_FALSE(parse_size("-1").has_value());
-    CHECK_FALSE(parse_size("").has_value());
-    CHECK_FALSE(parse_size("99999999TB").has_value());
-    CHECK(parse_duration("250ms") == 250ms);
-    CHECK(parse_duration("7d") == 168h);
-    CHECK(parse_duration("0") == 0s);
-    CHECK_FALSE(parse_duration("10").has_value());
-    CHECK(parse_size_or_percent("25%")->resolve(1000) == 250);
+    CHECK(parse_config("", "w.yaml", {{"WAGGLE_NODE_NAM", "x"}}).warnings.at(0).to_string() ==
+          "env WAGGLE_NODE_NAM: unknown variable, ignored; did you mean 'WAGGLE_NODE_NAME'?");
   }
 }

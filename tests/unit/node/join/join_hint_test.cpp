@@ -36,11 +36,20 @@ TEST_SUITE("node/join_hint") {
     CHECK(good("k8s:waggle/peers").kind == JoinHint::Kind::service);
   }
 
+  TEST_CASE("a missing port is the default one") {
+    for (const char* text : {"10.0.0.1", "tcp://10.0.0.1", "multicast:239.1.1.1", "2001:db8::1",
+                             "[2001:db8::1]", "node1", "DNS:node1", "http://node1/"}) {
+      CHECK(good(text).endpoint.port == 7947);
+    }
+    CHECK(good("2001:db8::1").endpoint == Endpoint::parse("[2001:db8::1]:7947").value());
+    CHECK(good("DNS:node1").host == "node1");
+    CHECK(good("dns:1").host == "dns");
+  }
+
   TEST_CASE("anything else is refused with a reason") {
     for (const char* text : {"",
                              ":",
                              ":7947",
-                             "nowhere",
                              "nowhere:",
                              "nowhere:0",
                              "nowhere:65536",
@@ -54,13 +63,11 @@ TEST_SUITE("node/join_hint") {
                              "0.0.0.0:7947",
                              "[::]:7947",
                              "239.255.79.47:7947",
-                             "dns:peers",
                              "dns::7947",
                              "dns:-x.test:7947",
                              "dns:a..b:7947",
                              "dns:a b:7947",
                              "multicast:10.0.0.1:1",
-                             "multicast:239.255.79.47",
                              "multicast:239.255.79.47:0",
                              "k8s:",
                              "k8s:a",

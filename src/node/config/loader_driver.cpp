@@ -1,0 +1,44 @@
+// File, environment, parse_config(), check_machine().
+#include "node/config/loader_driver.hpp"
+
+#include "node/config/machine_check_driver.hpp"
+#include "node/config/user_file_driver.hpp"
+
+#include <spdlog/spdlog.h>
+
+#include <map>
+
+#include <unistd.h>
+
+namespace waggle::node {
+namespace {
+
+std::map<std::string, std::string> process_environment() {
+  std::map<std::string, std::string> variables;
+  for (char** entry = environ; *entry != nullptr; ++entry) {
+    const std::string text = *entry;
+    const auto equals = text.find('=');
+    if (equals != std::string::npos) variables[text.substr(0, equals)] = text.substr(equals + 1);
+  }
+  return variables;
+}
+
+}  // namespace
+
+ConfigResult load_configuration(const std::string& path) {
+  const auto bytes = read_user_file(path, config_file_bytes_max);
+  if (!bytes) {
+    ConfigResult failed;
+    failed.errors.push_back({path, "--config", "cannot read it: " + bytes.error().reason});
+    return failed;
+  }
+  ConfigResult result = parse_config(*bytes, path, process_environment());
+  if (result.errors.empty()) check_machine(result);
+  return result;
+}
+
+void log_warnings(const ConfigResult& config) {
+  for (const ConfigNote& warning : config.all_warnings()) spdlog::warn("{}", warning.to_string());
+}
+
+}  // namespace waggle::node

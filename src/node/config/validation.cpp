@@ -1,0 +1,125 @@
+// Ranges of names, counts, sizes and durations.
+#include "node/config/validation.hpp"
+
+#include <string>
+#include <utility>
+
+namespace waggle::node {
+namespace {
+
+/// Below, one frame takes longer than a second: the node would count as one that stands still.
+constexpr std::uint64_t rate_min = 64 * limits::KiB;
+/// No registry answers reliably in less.
+constexpr Duration timeout_min = std::chrono::milliseconds(10);
+constexpr Duration timeout_usual_max = std::chrono::hours(1);
+/// Below, the scrub would keep a processor busy.
+constexpr Duration scrub_period_min = std::chrono::seconds(1);
+/// A smaller quota has most likely lost its unit.
+constexpr std::uint64_t quota_usual_min = limits::MiB;
+
+/// The API's JSON shows these names, and JSON must be UTF-8.
+void validate_encoding(ConfigResult& result, const char* key, std::string& name) {
+  if (valid_utf8(name) == name) return;
+  name = valid_utf8(name);
+  result.warn(key, "is not UTF-8, using " + in_quotes(name) + "; save the file as UTF-8");
+}
+
+void validate_names(ConfigResult& result) {
+  Config& config = result.config;
+  validate_encoding(result, "node.name", config.node.name);
+  validate_encoding(result, "node.zone", config.node.zone);
+  if (config.cluster.key_files.empty() || config.cluster.key_files.size() > 2)
+    result.fail("cluster.key_files", "needs 1 or 2 files (make one with `waggle keygen`)");
+  const std::string& name = config.cluster.name;
+  if (name.empty() || name.size() > 64) {
+    result.fail("cluster.name", "needs 1 to 64 characters");
+  } else if (valid_utf8(name) != name) {
+    result.warn("cluster.name", "is not UTF-8; save the file as UTF-8 on all members");
+  } else if (unwrapped(name) != name) {
+    // Removing them would separate this node from members that keep them.
+    result.warn("cluster.name", "the blanks or quotes in " + in_quotes(name) +
+                                    " are part of the name; all members need the same ones");
+  }
+  if (config.node.data_dir.empty()) result.fail("node.data_dir", "must not be empty");
+  if (config.node.name.size() > limits::node_name_bytes_max)
+    result.fail("node.name", "is longer than 64 bytes");
+  if (config.node.zone.size() > limits::zone_bytes_max)
+    result.fail("node.zone", "is longer than 32 bytes");
+}
+
+void validate_numbers(ConfigResult& result) {
+  const Config& config = result.config;
+  if (config.cluster.packet_bytes < 576 ||
+      config.cluster.packet_bytes > limits::datagram_bytes_max) {
+    result.fail("cluster.packet_bytes",
+                "must lie between 576 and " + std::to_string(limits::datagram_bytes_max));
+  }
+  if (config.transfer.threads > 256) result.fail("transfer.threads", "must be at most 256");
+  for (const auto& [key, rate] :
+       {std::pair("transfer.max_upload", config.transfer.max_upload),
+        std::pair("transfer.max_download", config.transfer.max_download)}) {
+    if (rate != 0 && rate < rate_min)
+      result.fail(key, "must be 0 (no limit) or at least 64KiB, per second");
+  }
+  if (config.transfer.dscp > 63) result.fail("transfer.dscp", "must be a code point of 0 to 63");
+  if (config.transfer.mesh_members > limits::sessions_max / 2)
+    result.fail("transfer.mesh_members", "must be 0 to 128: a node has 256 sessions at most");
+  const auto in_flight = config.upstream.in_flight_per_host;
+  if (in_flight == 0 || in_flight > limits::host_entries_max)
+    result.fail("upstream.in_flight_per_host", "must be 1 to 4096");
+  if (config.mirror.prefetch_chunk == 0) result.fail("mirror.prefetch.chunk", "must be above 0");
+}
+
+void validate_timeout(ConfigResult& result, const char* key, Duration& timeout, Duration usual) {
+  if (timeout < timeout_min) {
+    timeout = usual;
+    result.warn(key, "a timeout below 10ms would fail every pull; using the default, " +
+                         std::to_string(usual / std::chrono::seconds(1)) + "s");
+  } else if (timeout > timeout_usual_max) {
+    result.warn(key, "is over 1h: a stalled registry can hold a client that long");
+  }
+}
+
+void validate_timeouts(ConfigResult& result) {
+  Config& config = result.config;
+  const Config defaults;
+  if (config.mirror.first_byte <= Duration{0}) {
+    result.fail("mirror.first_byte", "must be longer than 0");
+  } else {
+    validate_timeout(result, "mirror.first_byte", config.mirror.first_byte,
+                     defaults.mirror.first_byte);
+  }
+  validate_timeout(result, "upstream.connect_timeout", config.upstream.connect_timeout,
+                   defaults.upstream.connect_timeout);
+  validate_timeout(result, "upstream.idle_timeout", config.upstream.idle_timeout,
+                   defaults.upstream.idle_timeout);
+}
+
+void validate_cache(ConfigResult& result) {
+  Config::Cache& cache = result.config.cache;
+  if (cache.scrub > Duration{0} && cache.scrub < scrub_period_min) {
+    cache.scrub = Config::Cache().scrub;
+    result.warn("cache.scrub", "a period below 1s would keep the node busy; using the default, 7d");
+  }
+  const SizeOrPercent& quota = cache.max_bytes;
+  if (quota.is_percent ? quota.percent == 0 : quota.bytes < quota_usual_min) {
+    result.warn("cache.max_bytes",
+                "is below 1MiB, so no layer is cached or shared; 0 does not mean unlimited, and a "
+                "number without a unit is bytes");
+  }
+  if (cache.min_free.is_percent && cache.min_free.percent == 100)
+    result.warn("cache.min_free", "is the whole file system, so nothing is cached or shared");
+}
+
+}  // namespace
+
+void validate_config(ConfigResult& result) {
+  validate_names(result);
+  validate_numbers(result);
+  validate_timeouts(result);
+  validate_cache(result);
+  validate_addresses(result);
+  validate_registries(result);
+}
+
+}  // namespace waggle::node
