@@ -4,6 +4,10 @@
 #include "base/user_text.hpp"
 #include "http/text.hpp"
 
+// toml++ 3.3 asserts on input such as "[=", which it reports as a syntax error a few lines later.
+// With NDEBUG it would turn those assertions into assumptions.
+#undef NDEBUG
+#define TOML_ASSERT(expression) static_assert(true)  // NOLINT(cppcoreguidelines-macro-usage)
 #include <toml++/toml.h>
 
 #include <algorithm>
@@ -54,6 +58,8 @@ std::string format_key(const std::string& key) {
   return is_bare ? key : format_toml(key);
 }
 
+bool is_ascii_byte(char c) { return static_cast<unsigned char>(c) < 0x80; }
+
 /// The offset of the last character of the string that starts at `at`.
 std::size_t string_end(std::string_view text, std::size_t at) {
   const char quote = text[at];
@@ -65,12 +71,16 @@ std::size_t string_end(std::string_view text, std::size_t at) {
   return std::min(text.find_first_not_of(quote, at), text.size()) - 1;
 }
 
-/// The offset at which the text nests deeper than toml_depth_max, or npos.
-std::size_t find_deep_nesting(std::string_view text) {
+/// The offset of the first character outside strings and comments that is not ASCII, or that nests
+/// deeper than toml_depth_max; else npos.
+std::size_t find_refused_character(std::string_view text) {
   std::size_t brackets = 0;
   std::size_t dots = 0;
-  for (std::size_t at = 0; at < text.size(); ++at) {
+  const std::size_t first =
+      text.starts_with(utf8_byte_order_mark) ? utf8_byte_order_mark.size() : 0;
+  for (std::size_t at = first; at < text.size(); ++at) {
     const char c = text[at];
+    if (!is_ascii_byte(c)) return at;
     if (c == '#') at = std::min(text.find('\n', at), text.size()) - 1;
     if (c == '"' || c == '\'') at = string_end(text, at);
     if (c == '[' || c == '{') ++brackets;
@@ -96,11 +106,12 @@ std::string form_problem(std::string_view text) {
     if (!text.substr(at).starts_with("\r\n"))
       return problem_at(at, "the line ends with CR alone; save the file with LF line ends");
   }
-  if (const auto at = find_deep_nesting(text); at != std::string_view::npos) {
-    return problem_at(
-        at, "nested deeper than the limit of " + std::to_string(toml_depth_max) + " levels");
-  }
-  return {};
+  const auto at = find_refused_character(text);
+  if (at == std::string_view::npos) return {};
+  if (!is_ascii_byte(text[at]))
+    return problem_at(at, "a character outside ASCII, such as a curly quote or a no-break space");
+  return problem_at(
+      at, "nested deeper than the limit of " + std::to_string(toml_depth_max) + " levels");
 }
 
 /// What a value of this type would be, if `value` is none; else "".

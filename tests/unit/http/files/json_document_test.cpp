@@ -1,7 +1,7 @@
 // JSON files as editors save them, and the mistakes that people make in them.
 #include "http/files/json_document.hpp"
 
-#include "saved_forms.hpp"
+#include "unit/http/files/saved_forms.hpp"
 
 #include <doctest/doctest.h>
 

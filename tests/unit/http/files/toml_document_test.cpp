@@ -1,7 +1,7 @@
 // TOML files as editors save them, and those that are too deep to parse.
 #include "http/files/toml_document.hpp"
 
-#include "saved_forms.hpp"
+#include "unit/http/files/saved_forms.hpp"
 
 #include <doctest/doctest.h>
 
@@ -32,6 +32,11 @@ TEST_SUITE("mirror/toml_document") {
     CHECK(parse_toml("a = \"\\\"" + noise + "\" # " + noise + "\nb = '''\n'" + noise +
                      "''''\nc = '\\'")
               .problem.empty());
+  }
+
+  TEST_CASE("a table's name that starts with a wrong character is a syntax error") {
+    for (const std::string line : {"[=", "[[.a]]", "[\\a]", "[\xE2\x80\x9Chost\xE2\x80\x9D]"})
+      CHECK_MESSAGE(parse_toml("a = '\xC3\xA9'\n" + line).problem.starts_with("line 2: "), line);
   }
 
   TEST_CASE("a value of the wrong type is named with its line") {
