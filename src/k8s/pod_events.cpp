@@ -108,7 +108,8 @@ PodEventRequest PodEvents::request_for(PodEventKind kind, const Event& event) co
   if (event.told > 0) {
     const json change = {
         {"count", event.count}, {"lastTimestamp", event.last}, {"message", event.message}};
-    return {"PATCH", events + "/" + name, change.dump()};
+    return {"PATCH", events + "/" + name,
+            change.dump(-1, ' ', false, json::error_handler_t::replace)};
   }
   json object = {{"apiVersion", "v1"},
                  {"kind", "Pod"},
@@ -129,7 +130,7 @@ PodEventRequest PodEvents::request_for(PodEventKind kind, const Event& event) co
                       {"firstTimestamp", event.first},
                       {"lastTimestamp", event.last},
                       {"count", event.count}};
-  return {"POST", events, whole.dump()};
+  return {"POST", events, whole.dump(-1, ' ', false, json::error_handler_t::replace)};
 }
 
 }  // namespace waggle::k8s

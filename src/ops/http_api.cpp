@@ -13,7 +13,11 @@ namespace {
 using Json = nlohmann::ordered_json;
 using Access = ApiRequest::Access;
 
-ApiResponse json(const Json& body) { return {200, "application/json", body.dump() + "\n"}; }
+/// Names from other nodes and from files need not be valid UTF-8.
+ApiResponse json(const Json& body) {
+  return {200, "application/json",
+          body.dump(-1, ' ', false, Json::error_handler_t::replace) + "\n"};
+}
 
 ApiResponse fail(unsigned status, std::string_view code, std::string_view message,
                  std::string_view hint) {

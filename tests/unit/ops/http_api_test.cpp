@@ -133,6 +133,12 @@ TEST_SUITE("ops/http_api") {
     CHECK(nlohmann::json::parse(forced.body)["warnings"] == nlohmann::json::array({"cut off: n4"}));
   }
 
+  TEST_CASE("a byte that is not UTF-8 is answered as U+FFFD") {
+    Source source;
+    source.report = {{{Finding::Level::warn, "disk", "caf\xe9", ""}}, {}, {}};
+    CHECK(ask(source, "GET", "/api/v1/doctor").body.find("caf\xef\xbf\xbd") != std::string::npos);
+  }
+
   TEST_CASE("the doctor's findings, for those who may read") {
     Source source;
     source.report = {{{Finding::Level::warn, "disk", "full", "free some"}}, {"127.0.0.1:1"}, {}};
