@@ -37,7 +37,7 @@ void put_size(MsgWriter& out, const std::optional<std::uint64_t>& size) {
   }
 }
 
-std::optional<std::uint64_t> get_size(MsgReader& in) {
+std::optional<std::uint64_t> get_wanted_size(MsgReader& in) {
   if (in.next_is_nil()) return std::nullopt;
   return in.uint(limits::blob_bytes_max);
 }
@@ -255,7 +255,7 @@ ClaimBody get_body(MsgReader& in, ClaimKind kind) {
     case ClaimKind::permit_hold:
       return get_hold(in);
     case ClaimKind::want: {
-      WantMessage m{in.uint(), in.uint(), in.uint(), get_size(in), get_done(in), {}};
+      WantMessage m{in.uint(), in.uint(), in.uint(), get_wanted_size(in), get_done(in), {}};
       m.claims = get_items<ExtentClaim>(in, get_claim);
       m.received = in.uint();
       m.banned = static_cast<HopName>(in.uint(UINT32_MAX));
@@ -275,7 +275,7 @@ ClaimBody get_body(MsgReader& in, ClaimKind kind) {
       return m;
     }
     case ClaimKind::progress: {
-      ProgressMessage m{in.uint(), get_size(in), in.boolean(), {}};
+      ProgressMessage m{in.uint(), get_wanted_size(in), in.boolean(), {}};
       m.items = get_items<ProgressMessage::Item>(in, [](MsgReader& entry) {
         const ExtentClaim claim = get_claim(entry);
         return ProgressMessage::Item{claim, entry.uint(limits::blob_bytes_max)};
@@ -293,7 +293,7 @@ ClaimBody get_body(MsgReader& in, ClaimKind kind) {
     case ClaimKind::unwant:
       return UnwantMessage{in.uint(), in.boolean()};
     case ClaimKind::news: {
-      NewsMessage m{in.uint(), get_size(in), get_names(in, news_wanters_max),
+      NewsMessage m{in.uint(), get_wanted_size(in), get_names(in, news_wanters_max),
                     get_nodes(in, news_holders_max)};
       m.slow = static_cast<std::uint32_t>(in.uint(m.wanters.size()));
       return m;
