@@ -8,6 +8,7 @@
 #include "transfer/session/handshake.hpp"
 #include "transfer/session/key_rotation.hpp"
 #include "transfer/session/seen_handshakes.hpp"
+#include "transfer/session/session_crypt.hpp"
 
 #include <boost/asio/awaitable.hpp>
 #include <boost/asio/buffer.hpp>
@@ -79,8 +80,9 @@ class TcpDriver::Core : public std::enable_shared_from_this<TcpDriver::Core> {
         random_(random),
         rotation_(keys, config.move_window, random) {
     const bool aes = config.allow_aes && crypto_aead_aes256gcm_is_available() == 1;
+    const std::uint32_t aegis = is_built_in(PayloadCipher::aegis_128l) ? capability::aegis : 0;
     handshake_ = HandshakeConfig::make(config.cluster_name, std::move(keys), identity,
-                                       aes ? capability::aes_gcm | capability::aegis : 0);
+                                       aes ? capability::aes_gcm | aegis : 0);
     shared_ = std::make_shared<TcpShared>();
     shared_->config = std::move(config);
     shared_->poll = std::make_shared<SocketPoll>(executor_, shared_->config.tuning.reads);

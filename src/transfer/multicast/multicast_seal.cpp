@@ -1,4 +1,4 @@
-// AEGIS-128L under a key for each run of each sender.
+// AEGIS-128L or AES-256-GCM under a key for each run of each sender.
 #include "transfer/multicast/multicast_seal.hpp"
 
 #include "base/assert.hpp"
@@ -13,7 +13,8 @@
 namespace waggle::transfer {
 namespace {
 
-constexpr std::uint8_t datagram_version = 1;
+constexpr std::byte format_aegis{1};
+constexpr std::byte format_aes_gcm{2};
 constexpr std::size_t key_id_at = 1;
 constexpr std::size_t sender_at = 4;
 constexpr std::size_t run_at = 20;
@@ -23,13 +24,23 @@ constexpr std::size_t message_length_bytes = 4;
 constexpr std::size_t openers_kept = 64;  // whose keys are kept: few fetch one blob at a time
 
 SecretKey run_key(const ClusterKey& key, std::string_view cluster_name, const NodeId& sender,
-                  std::uint64_t run) {
+                  std::uint64_t run, PayloadCipher cipher) {
   Bytes who(sender.bytes.begin(), sender.bytes.end());
   append_le(who, run);
   append(who, as_bytes(cluster_name));
   SecretKey derived;
-  blake2b(derived.mutable_view(), who, key.derive("multicast").view());
+  const char* label = cipher == PayloadCipher::aegis_128l ? "multicast" : "multicast AESGCM";
+  blake2b(derived.mutable_view(), who, key.derive(label).view());
   return derived;
+}
+
+/// The cipher that a datagram's first byte names, if this build has it.
+std::optional<PayloadCipher> cipher_of_format(std::byte format) {
+  if (format == format_aes_gcm) return PayloadCipher::aes_256_gcm;
+  if (format == format_aegis && is_built_in(PayloadCipher::aegis_128l)) {
+    return PayloadCipher::aegis_128l;
+  }
+  return std::nullopt;
 }
 
 /// The part that the messages take.
@@ -72,9 +83,22 @@ Result<GroupDatagram> parse_group_text(const NodeId& sender, ByteView text) {
 
 }  // namespace
 
+PayloadCipher group_cipher() {
+  return cipher_of_format(format_aegis).value_or(PayloadCipher::aes_256_gcm);
+}
+
 GroupSealer::GroupSealer(const ClusterKey& key, std::string_view cluster_name, const NodeId& self,
-                         std::uint64_t run)
-    : key_id_(key.key_id()), self_(self), run_(run), key_(run_key(key, cluster_name, self, run)) {}
+                         std::uint64_t run, PayloadCipher cipher, std::uint64_t rekey_after)
+    : cluster_key_(key),
+      key_id_(key.key_id()),
+      cluster_name_(cluster_name),
+      self_(self),
+      run_(run),
+      cipher_(cipher),
+      key_(run_key(key, cluster_name, self, run, cipher)),
+      rekey_after_(rekey_after) {
+  WAGGLE_ASSERT(cipher != PayloadCipher::chacha20_poly1305);
+}
 
 Bytes GroupSealer::seal(std::span<const Bytes> messages, const PayloadHeader* header,
                         ByteView data) {
@@ -87,16 +111,22 @@ Bytes GroupSealer::seal(std::span<const Bytes> messages, const PayloadHeader* he
     header->to_wire(wire);
     append(head, wire);
   }
-  Bytes datagram{std::byte{datagram_version}, static_cast<std::byte>(key_id_), std::byte{0},
-                 std::byte{0}};
+  const std::byte format = cipher_ == PayloadCipher::aegis_128l ? format_aegis : format_aes_gcm;
+  Bytes datagram{format, static_cast<std::byte>(key_id_), std::byte{0}, std::byte{0}};
   append(datagram, self_.bytes);
   append_le(datagram, run_);
   append_le(datagram, counter_);
   datagram.resize(multicast_header_bytes + head.size() + data.size() + record_tag_bytes);
   const MutableByteView whole(datagram);
-  PayloadCipherState cipher(PayloadCipher::aegis_128l, CipherDirection::seal, key_, counter_++);
+  PayloadCipherState cipher(cipher_, CipherDirection::seal, key_, counter_++);
   cipher.seal(whole.first(multicast_header_bytes), head, data,
               whole.subspan(multicast_header_bytes));
+  run_bytes_ += datagram.size();
+  if (run_bytes_ >= rekey_after_) {  // AES-GCM limits the data under one key
+    key_ = run_key(cluster_key_, cluster_name_, self_, ++run_, cipher_);
+    run_bytes_ = 0;
+    counter_ = 0;
+  }
   return datagram;
 }
 
@@ -113,10 +143,11 @@ void GroupOpener::set_keys(const KeyRing& keys) {
 
 Result<GroupDatagram> GroupOpener::open(MutableByteView datagram) {
   if (datagram.size() < multicast_header_bytes + 1 + record_tag_bytes ||
-      datagram.size() > multicast_datagram_bytes_max ||
-      datagram.front() != std::byte{datagram_version}) {
+      datagram.size() > multicast_datagram_bytes_max) {
     return make_error_code(TransferError::bad_record);
   }
+  const auto cipher = cipher_of_format(datagram.front());
+  if (!cipher) return make_error_code(TransferError::bad_record);
   const ByteView header = datagram.first(multicast_header_bytes);
   NodeId node;
   std::ranges::copy(header.subspan(sender_at, node.bytes.size()), node.bytes.begin());
@@ -135,11 +166,13 @@ Result<GroupDatagram> GroupOpener::open(MutableByteView datagram) {
     if (!is_named(keys_[i])) continue;
     if (has_key) std::ranges::copy(copy, sealed.begin());
     has_key = true;
-    const bool is_known = known.key == i && known.node == node && known.run == run;
-    const SecretKey key = is_known ? known.subkey : run_key(keys_[i], cluster_name_, node, run);
-    PayloadCipherState cipher(PayloadCipher::aegis_128l, CipherDirection::open, key, counter);
-    if (!cipher.open(header, sealed)) continue;
-    if (!is_known) known = {node, run, i, key};
+    const bool is_known =
+        known.key == i && known.node == node && known.run == run && known.cipher == *cipher;
+    const SecretKey key =
+        is_known ? known.subkey : run_key(keys_[i], cluster_name_, node, run, *cipher);
+    PayloadCipherState state(*cipher, CipherDirection::open, key, counter);
+    if (!state.open(header, sealed)) continue;
+    if (!is_known) known = {node, run, *cipher, i, key};
     return parse_group_text(node, sealed.first(sealed.size() - record_tag_bytes));
   }
   return make_error_code(has_key ? TransferError::record_forged : TransferError::unknown_key);

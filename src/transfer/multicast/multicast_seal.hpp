@@ -9,6 +9,7 @@
 #include "base/ids.hpp"
 #include "base/limits.hpp"
 #include "transfer/session/frame.hpp"
+#include "transfer/session/handshake.hpp"
 
 #include <cstdint>
 #include <optional>
@@ -36,12 +37,19 @@ struct GroupDatagram {
   ByteView data;
 };
 
+/// AEGIS-128L, or AES-256-GCM in a build without it. A member that cannot open a sender's datagrams
+/// does not acknowledge them, and is served over its session.
+[[nodiscard]] PayloadCipher group_cipher();
+
 /// Seals under a key of its own: of this node and this run. The counter only rises.
 class GroupSealer {
  public:
   /// @param run  fresh from a RandomSource: no two of one node are alike
+  /// @param rekey_after  sealed bytes after which the next run, and so a new key, begins
+  /// @pre `cipher` is AES-256-GCM, or AEGIS-128L and built in
   GroupSealer(const ClusterKey& key, std::string_view cluster_name, const NodeId& self,
-              std::uint64_t run);
+              std::uint64_t run, PayloadCipher cipher = group_cipher(),
+              std::uint64_t rekey_after = limits::rekey_bytes);
 
   /// One datagram. @pre at most multicast_messages_max messages, together with their lengths within
   /// multicast_control_bytes_max; data.size() == header->length, or none of both
@@ -49,10 +57,15 @@ class GroupSealer {
                            ByteView data);
 
  private:
+  ClusterKey cluster_key_;
   std::uint8_t key_id_;
+  std::string cluster_name_;
   NodeId self_;
   std::uint64_t run_;
+  PayloadCipher cipher_;
   SecretKey key_;
+  std::uint64_t rekey_after_;
+  std::uint64_t run_bytes_ = 0;
   std::uint64_t counter_ = 0;
 };
 
@@ -64,8 +77,9 @@ class GroupOpener {
   GroupOpener(const KeyRing& keys, std::string cluster_name);
   void set_keys(const KeyRing& keys);
 
-  /// In place. Errors: bad_record, unknown_key, record_forged, bad_payload.
-  /// Cost as PayloadCipherState, and a key's derivation for a sender not heard lately.
+  /// In place. Errors: bad_record (also for a cipher that is not built in), unknown_key,
+  /// record_forged, bad_payload. Cost as PayloadCipherState, and a key's derivation for a sender
+  /// not heard lately.
   [[nodiscard]] Result<GroupDatagram> open(MutableByteView datagram);
 
  private:
@@ -73,6 +87,7 @@ class GroupOpener {
   struct Sender {
     NodeId node;
     std::uint64_t run = 0;
+    PayloadCipher cipher{};
     std::size_t key = SIZE_MAX;  ///< number in keys_
     SecretKey subkey;
   };

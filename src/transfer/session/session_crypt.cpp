@@ -7,10 +7,13 @@
 #include <algorithm>
 #include <array>
 
-#include <aegis.h>
-#include <aegis128l.h>
 #include <openssl/err.h>
 #include <openssl/evp.h>
+
+#ifndef WAGGLE_WITHOUT_AEGIS
+#include <aegis.h>
+#include <aegis128l.h>
+#endif
 
 namespace waggle::transfer {
 namespace {
@@ -50,6 +53,7 @@ class EvpRecord {
   EVP_CIPHER_CTX* context_;
 };
 
+#ifndef WAGGLE_WITHOUT_AEGIS
 /// One record by AEGIS-128L. The second half of the key is the nonce of record 0.
 class AegisRecord {
  public:
@@ -84,6 +88,7 @@ class AegisRecord {
   static void check(int done) { WAGGLE_ASSERT(done == 0); }
   aegis128l_state state_{};
 };
+#endif
 
 template <class RecordOf>
 void seal_parts(RecordOf&& one, ByteView head, ByteView data, MutableByteView record) {
@@ -115,6 +120,14 @@ bool key_is_spent(std::uint64_t& bytes, std::size_t more, std::uint64_t rekey_af
 
 }  // namespace
 
+bool is_built_in([[maybe_unused]] PayloadCipher cipher) {
+#ifdef WAGGLE_WITHOUT_AEGIS
+  return cipher != PayloadCipher::aegis_128l;
+#else
+  return true;
+#endif
+}
+
 void PayloadCipherState::FreeContext::operator()(evp_cipher_ctx_st* context) const {
   EVP_CIPHER_CTX_free(context);
 }
@@ -122,6 +135,7 @@ void PayloadCipherState::FreeContext::operator()(evp_cipher_ctx_st* context) con
 PayloadCipherState::PayloadCipherState(PayloadCipher cipher, CipherDirection direction,
                                        const SecretKey& key, std::uint64_t counter)
     : cipher_(cipher), direction_(direction), counter_(counter) {
+  WAGGLE_ASSERT(is_built_in(cipher));
   if (cipher != PayloadCipher::aegis_128l) {
     context_.reset(EVP_CIPHER_CTX_new());
     WAGGLE_ASSERT(context_ != nullptr);
@@ -159,7 +173,9 @@ void PayloadCipherState::seal_at(std::uint64_t counter, ByteView aad, ByteView h
                                  MutableByteView record) {
   WAGGLE_ASSERT(direction_ == CipherDirection::seal);
   WAGGLE_ASSERT(record.size() == head.size() + data.size() + record_tag_bytes);
+#ifndef WAGGLE_WITHOUT_AEGIS
   if (context_ == nullptr) return seal_parts(AegisRecord(key_, counter, aad), head, data, record);
+#endif
   set_nonce(counter);
   seal_parts(EvpRecord(context_.get(), aad), head, data, record);
 }
@@ -169,9 +185,12 @@ bool PayloadCipherState::open(ByteView aad, MutableByteView record, std::size_t 
   WAGGLE_ASSERT(direction_ == CipherDirection::open);
   if (record.size() < record_tag_bytes || counter_ == counter_last) return false;
   bool is_true = false;
+#ifndef WAGGLE_WITHOUT_AEGIS
   if (context_ == nullptr) {
     is_true = open_parts(AegisRecord(key_, counter_, aad), record, head_bytes, place);
-  } else {
+  }
+#endif
+  if (context_ != nullptr) {
     set_nonce(counter_);
     is_true = open_parts(EvpRecord(context_.get(), aad), record, head_bytes, place);
   }

@@ -1,6 +1,6 @@
 // Sealing and opening the records of one session: control by the Noise transport cipher
 // (libsodium), payload by keys of its own through libaegis, or through OpenSSL where one side has
-// no AES in hardware or is older. Page: docs/reference/wire-transfer.md, "Records"; decision D-172.
+// no AES in hardware or no AEGIS. Page: docs/reference/wire-transfer.md, "Records".
 #pragma once
 
 #include "base/bytes.hpp"
@@ -20,6 +20,9 @@ namespace waggle::transfer {
 
 enum class CipherDirection : std::uint8_t { seal, open };
 
+/// False for AEGIS-128L in a build without libaegis.
+[[nodiscard]] bool is_built_in(PayloadCipher cipher);
+
 /// Where the data of a frame that is being opened shall go: exactly `length` bytes, or empty for
 /// where they lie. Its header is not authenticated yet: when the record turns out to be forged,
 /// what was written there is garbage.
@@ -31,6 +34,7 @@ using PayloadPlace = std::function<MutableByteView(const PayloadHeader&)>;
 class PayloadCipherState {
  public:
   /// @param counter  of its first record: a datagram names its own
+  /// @pre is_built_in(cipher)
   PayloadCipherState(PayloadCipher cipher, CipherDirection direction, const SecretKey& key,
                      std::uint64_t counter = 0);
   PayloadCipherState(PayloadCipherState&&) = default;

@@ -2,6 +2,7 @@
 #include "transfer/multicast/multicast_seal.hpp"
 
 #include "transfer/error.hpp"
+#include "transfer/session/session_crypt.hpp"
 
 #include <doctest/doctest.h>
 
@@ -66,6 +67,37 @@ TEST_SUITE("transfer/multicast_seal") {
     const Bytes first = sealed_part(sealer.seal({}, &header, as_bytes("bytes")));
     CHECK(sealed_part(sealer.seal({}, &header, as_bytes("bytes"))) != first);
     CHECK(sealed_part(next_run.seal({}, &header, as_bytes("bytes"))) != first);
+  }
+
+  // Both were sealed by the description in docs/reference/wire-transfer.md, with Python's hashlib
+  // and the packages cryptography and aeg.
+  TEST_CASE("every build opens AES-256-GCM, and AEGIS-128L only with libaegis") {
+    const ClusterKey zeros{SecretKey{}};
+    const std::vector<Bytes> messages{of("hi")};
+    Bytes aes = *from_hex(
+        "02ff00000707070707070707070707070707070763000000000000000000000000000000"
+        "4d8856fc353168c6a43b4fe47c15171f688df3a9dea322");
+    Bytes aegis = *from_hex(
+        "01ff00000707070707070707070707070707070763000000000000000000000000000000"
+        "9dab13de054992b40552b9b4dbb2648d284c7874e379ea");
+    const bool has_aegis = is_built_in(PayloadCipher::aegis_128l);
+    CHECK(GroupSealer(zeros, "c", node(7), 99).seal(messages, nullptr, {}) ==
+          (has_aegis ? aegis : aes));
+    GroupOpener opener({zeros}, "c");
+    CHECK(opener.open(aegis).has_value() == has_aegis);
+    const auto opened = opener.open(aes);
+    REQUIRE(opened.has_value());
+    CHECK(std::ranges::equal(opened->messages.at(0), messages[0]));
+  }
+
+  TEST_CASE("a run ends when its key has sealed enough, and receivers follow") {
+    GroupSealer sealer(key(1), "c", node(7), 99, PayloadCipher::aes_256_gcm, 100);
+    GroupOpener opener({key(1)}, "c");
+    for (const std::uint64_t run : {99U, 99U, 100U, 100U, 101U}) {
+      Bytes datagram = sealer.seal({}, nullptr, {});  // 53 bytes
+      CHECK(load_le<std::uint64_t>(ByteView(datagram).subspan(20)) == run);
+      CHECK(opener.open(datagram).has_value());
+    }
   }
 
   TEST_CASE("whatever byte was changed, it does not open") {

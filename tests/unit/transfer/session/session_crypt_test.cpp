@@ -56,14 +56,17 @@ Record view_of(Bytes& bytes) {
           MutableByteView(bytes).subspan(record_header_bytes)};
 }
 
-constexpr auto all_ciphers = {PayloadCipher::chacha20_poly1305, PayloadCipher::aes_256_gcm,
-                              PayloadCipher::aegis_128l};
+std::vector<PayloadCipher> all_ciphers() {
+  std::vector ciphers{PayloadCipher::chacha20_poly1305, PayloadCipher::aes_256_gcm};
+  if (is_built_in(PayloadCipher::aegis_128l)) ciphers.push_back(PayloadCipher::aegis_128l);
+  return ciphers;
+}
 
 }  // namespace
 
 TEST_SUITE("transfer/session_crypt") {
   TEST_CASE("payload of any length opens at the other end, in place") {
-    for (const PayloadCipher cipher : all_ciphers) {
+    for (const PayloadCipher cipher : all_ciphers()) {
       const Ends ends = ends_of(cipher);
       SessionSealer sealer(ends.left);
       SessionOpener opener(ends.right);
@@ -80,7 +83,7 @@ TEST_SUITE("transfer/session_crypt") {
   }
 
   TEST_CASE("data that lie elsewhere seal as those in their place do, and stay as they are") {
-    for (const PayloadCipher cipher : all_ciphers) {
+    for (const PayloadCipher cipher : all_ciphers()) {
       const Ends ends = ends_of(cipher);
       for (const std::uint32_t length : {0U, 3U, 16U, 65'536U}) {
         CAPTURE(length);
@@ -97,7 +100,7 @@ TEST_SUITE("transfer/session_crypt") {
   }
 
   TEST_CASE("the same bytes never seal the same, and records open once and in order only") {
-    for (const PayloadCipher cipher : all_ciphers) {
+    for (const PayloadCipher cipher : all_ciphers()) {
       const Ends ends = ends_of(cipher);
       SessionSealer sealer(ends.left);
       const Bytes first = sealed_payload(sealer, 100, std::byte{1});
@@ -116,7 +119,7 @@ TEST_SUITE("transfer/session_crypt") {
 
   TEST_CASE(
       "payload opens into the place that its header names, and stays where it is without one") {
-    for (const PayloadCipher cipher : all_ciphers) {
+    for (const PayloadCipher cipher : all_ciphers()) {
       const Ends ends = ends_of(cipher);
       SessionSealer sealer(ends.left);
       SessionOpener opener(ends.right);
@@ -173,7 +176,7 @@ TEST_SUITE("transfer/session_crypt") {
   }
 
   TEST_CASE("a flipped bit anywhere in a record is found") {
-    for (const PayloadCipher cipher : all_ciphers) {
+    for (const PayloadCipher cipher : all_ciphers()) {
       const Ends ends = ends_of(cipher);
       SessionSealer sealer(ends.left);
       const Bytes record = sealed_payload(sealer, 20, std::byte{9});
@@ -219,7 +222,7 @@ TEST_SUITE("transfer/session_crypt") {
   }
 
   TEST_CASE("both sides rekey at the same record, control and payload apart") {
-    for (const PayloadCipher cipher : all_ciphers) {
+    for (const PayloadCipher cipher : all_ciphers()) {
       const Ends ends = ends_of(cipher);
       SessionSealer sealer(ends.left, 1000);
       SessionOpener opener(ends.right, 1000);
@@ -266,7 +269,8 @@ TEST_SUITE("transfer/session_crypt") {
 
   // draft-irtf-cfrg-aegis-aead, appendix A.2: key, nonce, associated data, text, sealed text and
   // tag.
-  TEST_CASE("AEGIS-128L: the published vectors; the second half of a key is its first nonce") {
+  TEST_CASE("AEGIS-128L: the published vectors; the second half of a key is its first nonce" *
+            doctest::skip(!is_built_in(PayloadCipher::aegis_128l))) {
     struct Published {
       const char *key, *nonce, *aad, *text, *sealed;
     };
