@@ -4,6 +4,7 @@
 Prints `PASS name` or `FAIL name` for each check, the findings below a failure, and `N passed, N failed` last.
 """
 
+import json
 import os
 import re
 import sys
@@ -14,6 +15,7 @@ from urllib.parse import unquote
 README_BYTES_LIMIT = 7000
 CONFIGURATION_PAGE = "docs/reference/configuration.md"
 METRICS_PAGE = "docs/reference/metrics.md"
+CHART = "deploy/helm/waggle"
 # Pages of containerd and distribution that comments cite, and the file that the linter's self-test invents.
 FOREIGN_PAGES = {"docs/hosts.md", "docs/cri/registry.md", "docs/spec/auth/token.md", "docs/planted.md"}
 
@@ -156,6 +158,27 @@ def check_metrics_exist(root):
     return [f"{METRICS_PAGE}: waggled does not export {name}" for name in sorted(unknown)]
 
 
+def chart_values(root):
+    """Returns the dotted names of the chart's values. Helm rejects any value that the schema lacks."""
+    schema = json.loads(source(root, f"{CHART}/values.schema.json"))
+
+    def names(node, path):
+        if "$ref" in node:
+            node = schema["definitions"][node["$ref"].rpartition("/")[2]]
+        if "properties" not in node:
+            yield ".".join(path)
+        for name, child in node.get("properties", {}).items():
+            yield from names(child, [*path, name])
+
+    return set(names(schema, []))
+
+
+def check_chart_values(root):
+    values, documented = chart_values(root), documented_names(root, f"{CHART}/README.md")
+    yield from (f"{CHART}/README.md lacks {name}" for name in sorted(values - documented))
+    yield from (f"{CHART}/README.md: the chart has no value {name}" for name in sorted(documented - values))
+
+
 def check_readme_size(root):
     size = (root / "README.md").stat().st_size
     return [f"README.md has {size} bytes"] if size >= README_BYTES_LIMIT else []
@@ -168,6 +191,7 @@ CHECKS = {
     "every documented configuration key is accepted": check_keys_exist,
     "every metric is documented": check_metrics_documented,
     "every documented metric is exported": check_metrics_exist,
+    "the chart's README lists exactly the chart's values": check_chart_values,
     f"the README is under {README_BYTES_LIMIT} bytes": check_readme_size,
 }
 
