@@ -10,7 +10,7 @@ if [ -f /etc/waggle/made-at-install ]; then rm -f "$(cat /etc/waggle/made-at-ins
 rm -rf /etc/waggle /run/waggle
 rm -rf /var/lib/waggle 2>/dev/null || true
 userdel waggle 2>/dev/null || true
-files=$(cat /usr/lib/waggle/files)
+files=$(cat /usr/lib/waggle/files; cat /usr/lib/waggle/links 2>/dev/null || true)
 rm -rf $files /usr/lib/waggle
 for file in $files; do rmdir -p "$(dirname "$file")" 2>/dev/null || true; done
 if [ -d /run/systemd/system ]; then systemctl daemon-reload; fi
