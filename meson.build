@@ -1,7 +1,10 @@
+# The defaults give the quickest build of the two programs. A checkout that `./dev` has set up (it has .deps) is one to
+# work in, so there the tests are built too, and each file is compiled by itself.
 project('waggle', 'cpp',
   version: '0.1.0', license: 'Apache-2.0', meson_version: '>=1.0',
-  default_options: ['cpp_std=c++20', 'warning_level=3', 'werror=true', 'b_ndebug=false',
-                    'buildtype=debugoptimized', 'default_library=static'])
+  default_options: ['cpp_std=c++20', 'warning_level=3', 'b_ndebug=false', 'buildtype=debugoptimized',
+                    'default_library=static', 'unity_size=16'] +
+    (run_command('sh', '-c', 'test -d "$MESON_SOURCE_ROOT/.deps"', check: false).returncode() == 0 ? ['tests=true'] : ['unity=on']))
 
 # Programs that are there already, tested ones for instance, are installed as they are.
 if get_option('prebuilt') != ''
@@ -43,37 +46,84 @@ if not get_option('dereference_checks')
   add_project_arguments(test_check_args, language: 'cpp')
 endif
 
-# Every third-party dependency, named once. System packages first, pinned wraps (subprojects/) otherwise.
-boost_dep = dependency('boost', version: '>=1.81', modules: ['system', 'url'])
-sodium_dep = dependency('libsodium', version: '>=1.0.18')
-crypto_dep = dependency('libcrypto', version: '>=3.0')
-ssl_dep = dependency('openssl', version: '>=3.0')
-xxhash_dep = dependency('libxxhash')
-yaml_dep = dependency('yaml-cpp')
-prometheus_dep = dependency('prometheus-cpp-core')
-spdlog_dep = dependency('spdlog')
-fmt_dep = dependency('fmt')
-cli11_dep = dependency('CLI11')
-json_dep = dependency('nlohmann_json')
-# Header only: one file uses it, and `waggle` needs no library more.
-toml_dep = dependency('tomlplusplus').partial_dependency(includes: true)
-doctest_dep = dependency('doctest')
-threads_dep = dependency('threads')
+# Every third-party dependency, named once, with the packages that provide it.
+libraries = {
+  'libsodium': {'version': '>=1.0.18', 'apt': 'libsodium-dev', 'dnf': 'libsodium-devel', 'conda': 'libsodium'},
+  'openssl': {'version': '>=3.0', 'apt': 'libssl-dev', 'dnf': 'openssl-devel', 'conda': 'openssl'},
+  'libxxhash': {'apt': 'libxxhash-dev', 'dnf': 'xxhash-devel', 'conda': 'xxhash', 'wrap': 'xxhash'},
+  'yaml-cpp': {'apt': 'libyaml-cpp-dev', 'dnf': 'yaml-cpp-devel', 'conda': 'yaml-cpp'},
+  'prometheus-cpp-core': {'apt': 'prometheus-cpp-dev', 'conda': 'prometheus-cpp'},
+  'spdlog': {'apt': 'libspdlog-dev', 'dnf': 'spdlog-devel', 'conda': 'spdlog'},
+  'fmt': {'apt': 'libfmt-dev', 'dnf': 'fmt-devel', 'conda': 'fmt'},
+  'CLI11': {'apt': 'libcli11-dev', 'dnf': 'cli11-devel', 'conda': 'cli11', 'wrap': 'cli11'},
+  'nlohmann_json': {'apt': 'nlohmann-json3-dev', 'dnf': 'json-devel', 'conda': 'nlohmann_json', 'wrap': 'nlohmann_json'},
+  'tomlplusplus': {'apt': 'libtomlplusplus-dev', 'dnf': 'tomlplusplus-devel', 'conda': 'tomlplusplus'},
+}
+if get_option('tests')
+  libraries += {'doctest': {'apt': 'doctest-dev', 'dnf': 'doctest-devel', 'conda': 'doctest', 'wrap': 'doctest'}}
+endif
+found = {}
+missing = {}
+if not find_program('pkg-config', 'pkgconf', required: false).found()
+  missing += {'pkg-config': {'apt': 'pkg-config', 'dnf': 'pkgconf-pkg-config', 'conda': 'pkg-config'}}
+endif
+foreach name, library : libraries
+  found += {name: dependency(name, version: library.get('version', []), required: false)}
+  if not found[name].found()
+    missing += {name: library}
+  endif
+endforeach
 
-# Debian's msgpack-c headers come from the package unpacked beside the tree: installed, it would pull in Boost 1.74.
-msgpack_args = ['-DMSGPACK_NO_BOOST']
-msgpack_root = meson.project_source_root() / get_option('msgpack_prefix') / 'include'
-if import('fs').is_dir(msgpack_root)
-  msgpack_dep = declare_dependency(compile_args: msgpack_args + ['-isystem' + msgpack_root])
-else
-  msgpack_dep = declare_dependency(compile_args: msgpack_args, dependencies: dependency('msgpack-cxx'))
+boost_dep = dependency('boost', version: '>=1.81', modules: ['system', 'url'], required: false)
+if not boost_dep.found()  # from 1.89 on, Boost.System has headers only
+  boost_dep = dependency('boost', version: '>=1.81', modules: ['url'], required: false)
+endif
+if not boost_dep.found()
+  missing += {'Boost with Boost.URL': {'version': '>=1.81', 'dnf': 'boost-devel', 'conda': 'libboost-devel',
+    'apt': 'libboost-url-dev (Debian 12: libboost1.81-dev libboost-url1.81-dev)'}}
 endif
 
-# BLAKE3 is no package of Debian 12, but its C sources come with the one for Rust, unpacked beside the tree in the same way.
+# Debian 12 and Ubuntu 24.04 have BLAKE3's C sources only inside the package of its Rust crate, which needs no Rust.
+fs = import('fs')
 blake3_dep = dependency('libblake3', required: false)
+blake3_root = meson.project_source_root() / get_option('blake3_sources')
+if not blake3_dep.found() and not fs.exists(blake3_root / 'blake3.c')
+  blake3_root = run_command('sh', '-c', 'ls -dv /usr/share/cargo/registry/blake3-1.*/c | tail -n 1', check: false).stdout().strip()
+  if blake3_root == ''
+    missing += {'BLAKE3': {'apt': 'libblake3-dev (Debian 12, Ubuntu 24.04: librust-blake3-dev)', 'dnf': 'blake3-devel',
+      'other': '-Dblake3_sources=DIR with the folder c of its sources'}}
+  endif
+endif
+
+complaint = ''
+foreach name, library : missing
+  complaint += '\n  ' + ' '.join(name, library.get('version', '')).strip()
+  foreach key, system : {'apt': 'Debian, Ubuntu', 'dnf': 'Fedora, RHEL', 'conda': 'conda-forge', 'other': 'elsewhere'}
+    complaint += key in library ? '\n    @0@: @1@'.format(system, library[key]) : ''
+  endforeach
+  complaint += 'wrap' in library ? '\n    or let Meson download it: --force-fallback-for=' + library['wrap'] : ''
+endforeach
+if complaint != ''
+  error('Install these missing dependencies:' + complaint)
+endif
+
+sodium_dep = found['libsodium']
+ssl_dep = found['openssl']
+crypto_dep = dependency('libcrypto')
+xxhash_dep = found['libxxhash']
+yaml_dep = found['yaml-cpp']
+prometheus_dep = found['prometheus-cpp-core']
+spdlog_dep = found['spdlog']
+fmt_dep = found['fmt']
+cli11_dep = found['CLI11']
+json_dep = found['nlohmann_json']
+# Header only: one file uses it, and `waggle` needs no library more.
+toml_dep = found['tomlplusplus'].partial_dependency(includes: true)
+doctest_dep = found.get('doctest', [])
+threads_dep = dependency('threads')
+
 if not blake3_dep.found()
   add_languages('c', native: false)
-  blake3_root = meson.project_source_root() / get_option('blake3_sources')
   blake3_stem = blake3_root / 'blake3'
   blake3_files = [blake3_stem + '.c', blake3_stem + '_dispatch.c', blake3_stem + '_portable.c']
   if host_machine.cpu_family() == 'x86_64'
@@ -89,11 +139,16 @@ if not blake3_dep.found()
   blake3_dep = declare_dependency(compile_args: '-isystem' + blake3_root, link_with: blake3_library)
 endif
 
-# AEGIS is in no package of Debian 12; its author's C sources come with his package for Rust, unpacked beside the tree, too.
-aegis_dep = dependency('libaegis', required: false)
-if not aegis_dep.found()
+# AEGIS is optional: the system's libaegis, or the sources that dev.d/aegis.sh fetches with cargo.
+aegis_option = get_option('aegis')
+aegis_root = meson.project_source_root() / get_option('aegis_sources')
+aegis_dep = dependency('libaegis', required: aegis_option.disabled() ? aegis_option : false)
+# Older releases have another signature.
+has_aegis = aegis_dep.found() and cpp.compiles('''#include <aegis.h>
+  int f(aegis128l_state* state) { return aegis128l_state_encrypt_update(state, nullptr, nullptr, 0); }''',
+  dependencies: aegis_dep, name: 'libaegis is recent')
+if not has_aegis and aegis_option.allowed() and fs.is_dir(aegis_root)
   add_languages('c', native: false)
-  aegis_root = meson.project_source_root() / get_option('aegis_sources')
   aegis_files = ['src/transfer/session/aegis_variants.c', aegis_root / 'common/common.c', aegis_root / 'common/cpu.c', aegis_root / 'common/softaes.c']
   foreach part : ['', '_aesni', '_altivec', '_neon_aes', '_neon_sha3', '_soft']
     aegis_files += aegis_root / 'aegis128l/aegis128l@0@.c'.format(part)
@@ -102,7 +157,16 @@ if not aegis_dep.found()
   aegis_library = static_library('aegis', aegis_files, c_args: ['-O3', '-I' + aegis_include],
     override_options: ['warning_level=0', 'werror=false', 'unity=off', 'b_sanitize=none'])
   aegis_dep = declare_dependency(compile_args: '-isystem' + aegis_include, link_with: aegis_library)
+  has_aegis = true
 endif
+aegis_option.require(has_aegis, error_message: 'install a recent libaegis, or install cargo and run dev.d/aegis.sh')
+if not has_aegis
+  aegis_dep = declare_dependency(compile_args: '-DWAGGLE_WITHOUT_AEGIS')
+endif
+summary({
+  'AEGIS': has_aegis ? 'yes' : 'no, AES-GCM instead; dev.d/aegis.sh fetches it with cargo',
+  'tests': get_option('tests') ? 'yes' : 'no; -Dtests=true builds them',
+})
 
 subdir('src')
 

@@ -1,7 +1,7 @@
 # What a machine needs beside the two programs: units, kernel settings, a first configuration, manual, completions.
 prefix = get_option('prefix')
 sed = find_program('sed')
-python = import('python').find_installation()
+python = find_program('python3')
 
 # Units name the program by its full path.
 unit_dir = get_option('systemd_unit_dir') != '' ? get_option('systemd_unit_dir') : prefix / 'lib/systemd/system'
@@ -13,11 +13,16 @@ install_data('systemd/waggle.sysctl', rename: '50-waggle.conf', install_dir: pre
 install_data('systemd/waggle.sysusers', rename: 'waggle.conf', install_dir: prefix / 'lib/sysusers.d')
 install_data('first-start.sh', rename: 'first-start', install_dir: prefix / 'lib/waggle', install_mode: 'rwxr-xr-x')
 
-# The daemon looks for its configuration in one place, whatever the prefix; one that is there stays.
 install_data('waggle.yaml', install_dir: get_option('datadir') / 'doc/waggle/examples')
-meson.add_install_script('sh', '-c',
-  'test -e "$DESTDIR/etc/waggle/waggle.yaml" || install -D -m 644 "$0" "$DESTDIR/etc/waggle/waggle.yaml"',
-  meson.current_source_dir() / 'etc/waggle.yaml')
+# The daemon reads /etc/waggle/waggle.yaml whatever the prefix; one that is there stays. Where /etc is not this
+# installation's sysconfdir, first-start copies the file there.
+if prefix / get_option('sysconfdir') == '/etc'
+  meson.add_install_script('sh', '-c',
+    'test -e "$DESTDIR/etc/waggle/waggle.yaml" || install -D -m 644 "$0" "$DESTDIR/etc/waggle/waggle.yaml"',
+    meson.current_source_dir() / 'etc/waggle.yaml')
+else
+  install_data('etc/waggle.yaml', install_dir: prefix / 'lib/waggle')
+endif
 
 # Made from what the programs say of themselves, and from docs/.
 manual_sources = files(

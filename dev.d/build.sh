@@ -11,12 +11,12 @@ usage_error() {
   exit 2
 }
 
-# configure DIR OPTIONS...: runs once; afterwards ninja notices changed Meson files itself.
+# configure DIR OPTIONS...: with warnings as errors. Runs once; afterwards ninja notices changed Meson files itself.
 configure() {
   local dir=$1 log=build/setup-${1##*/}.log
   if [ -e "$dir/build.ninja" ]; then return; fi
   mkdir -p build
-  if ! meson setup "$@" >"$log" 2>&1; then
+  if ! meson setup "$dir" -Dwerror=true "${@:2}" >"$log" 2>&1; then
     tail -40 "$log" >&2
     exit 1
   fi
@@ -34,7 +34,9 @@ compile() {
 
 configure_main() {
   dev.d/setup.sh || exit 1
-  configure build "${unity_options[@]}"
+  # A plain `meson setup build` may have come first, and leaves the tests out.
+  if [ -e build/build.ninja ] && [ ! -d build/tests ]; then meson setup --reconfigure build -Dtests=true >/dev/null; fi
+  configure build "${unity_options[@]}" -Dtests=true
 }
 
 # build TARGETS...: optimised, in build/.

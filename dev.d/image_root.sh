@@ -21,17 +21,21 @@ if ! command -v "$strip" >/dev/null; then
 fi
 work=$(mktemp -d "$PWD/.deps/image/root-XXXXXX")
 trap 'rm -rf "$work"' EXIT
-mirror=${WAGGLE_DEBIAN_MIRROR:-http://deb.debian.org}
 
-# An apt of its own: what this machine has installed, or from where, does not matter.
+# An apt of its own: what this machine has installed does not matter. It uses the machine's Debian 12 mirrors, or
+# the one in WAGGLE_DEBIAN_MIRROR.
 state=$PWD/.deps/image/apt-$arch
 mkdir -p "$state"/{etc/preferences.d,etc/apt.conf.d,lists/partial,cache/archives/partial}
 signed='[signed-by=/usr/share/keyrings/debian-archive-keyring.gpg]'
-cat >"$state/sources.list" <<TEXT
-deb $signed $mirror/debian bookworm main
-deb $signed $mirror/debian bookworm-updates main
-deb $signed $mirror/debian-security bookworm-security main
-TEXT
+if [ -n "${WAGGLE_DEBIAN_MIRROR:-}" ]; then
+  printf '%s\n' "$WAGGLE_DEBIAN_MIRROR"/{debian\ bookworm{,-updates},debian-security\ bookworm-security}
+else
+  apt-get indextargets --no-release-info --format '$(REPO_URI) $(RELEASE)' 'Created-By: Packages' 'Component: main'
+fi | sed -En "s,^.* bookworm(-updates|-security)?$,deb $signed & main,p" | sort -u >"$state/sources.list"
+if [ ! -s "$state/sources.list" ]; then
+  echo "image: apt has no source for Debian 12 here; set WAGGLE_DEBIAN_MIRROR=http://HOST" >&2
+  exit 1
+fi
 : >"$state/status"
 apt=(apt-get -qq -o "APT::Architecture=$arch" -o "APT::Architectures=$arch" -o "Dir::State=$state"
   -o "Dir::State::lists=$state/lists" -o "Dir::State::status=$state/status" -o "Dir::Cache=$state/cache"

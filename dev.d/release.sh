@@ -1,6 +1,6 @@
 #!/bin/bash
 # Prints a directory with the waggled and waggle of the last release, for WAGGLE_RELEASE_BUILD. The first call builds
-# them from git history into .deps/release, with the dependencies of `./dev setup`; that takes some minutes.
+# them from git history into .deps/release, with the dependencies of `./dev setup` and with cargo; that takes minutes.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 commit=8e7604b programs=$PWD/.deps/release
@@ -11,11 +11,15 @@ if [ ! -x "$programs/waggled" ] || [ ! -x "$programs/waggle" ]; then
   fi
   echo "release: building $commit; .deps/release/build.log shows the progress" >&2
   mkdir -p "$programs"
-  # Outside the tree: the sources link to .deps, which would otherwise contain itself.
   work=$(mktemp -d)
   trap 'rm -rf "$work"' EXIT
   git archive "$commit" | tar -x -C "$work"
-  ln -s "$(realpath .deps)" "$work/.deps"
+  # That commit takes three libraries from its .deps. Installed, msgpack's package would replace Boost with 1.74.
+  dev.d/aegis.sh >&2
+  mkdir "$work/.deps"
+  ln -s "$(realpath .deps/aegis)" "$work/.deps/aegis"
+  ln -s /usr/share/cargo/registry/blake3-1.*/c "$work/.deps/blake3"
+  (cd "$work/.deps" && apt-get -o APT::Sandbox::User=root download -qq libmsgpack-cxx-dev && dpkg-deb -x ./*.deb msgpack) >&2
   if ! (cd "$work" &&
     meson setup build --unity=on --unity-size=6 -Dcontainerd_images=disabled -Dtests=false -Ddebug=false &&
     ninja -C build -j "$(nproc)" waggled waggle) >"$programs/build.log" 2>&1; then
