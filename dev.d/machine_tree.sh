@@ -3,7 +3,7 @@
 # nothing to build with. Tests boot copies of it.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-dev.d/setup.sh build deb deb-test
+dev.d/setup.sh machine
 
 depends=$(dpkg-deb -f "$1" Depends)
 if [ "$(cat .deps/machine.depends 2>/dev/null)" = "$depends" ]; then exit; fi
@@ -13,7 +13,7 @@ if ! mmdebstrap --variant=minbase --include=systemd-sysv,dbus,openssh-server,pyt
   --aptopt='Acquire::Check-Valid-Until "false"' --dpkgopt=force-unsafe-io --skip=cleanup/apt \
   --customize-hook="chroot \"\$1\" apt-get satisfy -y --no-install-recommends '$depends'" \
   --customize-hook='chroot "$1" apt-get clean' \
-  bookworm .deps/machine http://deb.debian.org/debian >.deps/machine.log 2>&1; then
+  bookworm .deps/machine >.deps/machine.log 2>&1; then
   tail -20 .deps/machine.log >&2
   exit 1
 fi
