@@ -53,16 +53,33 @@ def _entries(lines):
     return [_entry(head, text) for head, text in found]
 
 
-def read(program, *words):
+def _in_older_layout(text):
+    """Rewrites the help of CLI11 2.5 and later, which wraps text and aligns long options, as 2.1 prints it."""
+    if "\nUsage: " in text:
+        return text
+    about, usage, sections = re.split(r"\n\s*\n", text.strip(), maxsplit=2)
+    for pattern, older in ((r"^[A-Z]+:$", lambda heading: heading.group().capitalize()),
+                           (r"^  (-\w), +--", r"  \1,--"),
+                           (r"^ {3,20}--", "  --"),
+                           (r"^(  \S+ [A-Z]\S*(?: \S+)*?) \[(\S+)\] ", r"\1=\2"),
+                           (r" +$", "")):
+        sections = re.sub(pattern, older, sections, flags=re.M)
+    return f"{' '.join(about.split())}\n{usage}\n{sections}"
+
+
+def read(program, *words, inherited=()):
     """The Command of `program words...`, and of all verbs below it."""
     text = subprocess.run([program, *words, "--help"], capture_output=True, text=True, check=True, timeout=30).stdout
-    about, usage, *rest = text.strip().splitlines()
+    about, usage, *rest = _in_older_layout(text).strip().splitlines()
     sections, lines = {}, []
     for line in rest:
         if line.endswith(":") and not line.startswith(" "):
             lines = sections.setdefault(line[:-1], [])
         else:
             lines.append(line)
-    verbs = [read(program, *words, entry.names[0]) for entry in _entries(sections.get("Subcommands", []))]
+    options = _entries(sections.get("Options", []))
+    # A recent CLI11 repeats the options of the commands above.
+    own = [option for option in options if option not in inherited or "--help" in option.names]
+    verbs = [read(program, *words, entry.names[0], inherited=options) for entry in _entries(sections.get("Subcommands", []))]
     return Command([program.rsplit("/", 1)[-1], *words], about, usage.removeprefix("Usage: "),
-                   _entries(sections.get("Options", [])), _entries(sections.get("Positionals", [])), verbs)
+                   own, _entries(sections.get("Positionals", [])), verbs)
