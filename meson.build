@@ -83,8 +83,18 @@ if not boost_dep.found()
     'apt': 'libboost-url-dev (Debian 12: libboost1.81-dev libboost-url1.81-dev)'}}
 endif
 
-# Debian 12 and Ubuntu 24.04 have BLAKE3's C sources only inside the package of its Rust crate, which needs no Rust.
 fs = import('fs')
+msgpack_args = ['-DMSGPACK_NO_BOOST']
+msgpack_include = meson.project_source_root() / get_option('msgpack_prefix') / 'include'
+if fs.exists(msgpack_include / 'msgpack.hpp')
+  msgpack_args += '-isystem' + msgpack_include
+elif not cpp.has_header('msgpack.hpp')
+  missing += {'msgpack-cxx': {'apt': 'libmsgpack-cxx-dev (Debian 12, where it would replace Boost: run dev.d/msgpack.sh)',
+    'dnf': 'msgpack-devel', 'conda': 'msgpack-cxx'}}
+endif
+msgpack_dep = declare_dependency(compile_args: msgpack_args)
+
+# Debian 12 and Ubuntu 24.04 have BLAKE3's C sources only inside the package of its Rust crate, which needs no Rust.
 blake3_dep = dependency('libblake3', required: false)
 blake3_root = meson.project_source_root() / get_option('blake3_sources')
 if not blake3_dep.found() and not fs.exists(blake3_root / 'blake3.c')

@@ -14,12 +14,12 @@ if [ ! -x "$programs/waggled" ] || [ ! -x "$programs/waggle" ]; then
   work=$(mktemp -d)
   trap 'rm -rf "$work"' EXIT
   git archive "$commit" | tar -x -C "$work"
-  # That commit takes three libraries from its .deps. Installed, msgpack's package would replace Boost with 1.74.
+  # That commit takes three libraries from its .deps.
   dev.d/aegis.sh >&2
   mkdir "$work/.deps"
   ln -s "$(realpath .deps/aegis)" "$work/.deps/aegis"
   ln -s /usr/share/cargo/registry/blake3-1.*/c "$work/.deps/blake3"
-  (cd "$work/.deps" && apt-get -o APT::Sandbox::User=root download -qq libmsgpack-cxx-dev && dpkg-deb -x ./*.deb msgpack) >&2
+  dev.d/msgpack.sh "$work/.deps/msgpack/usr" >&2
   if ! (cd "$work" &&
     meson setup build --unity=on --unity-size=6 -Dcontainerd_images=disabled -Dtests=false -Ddebug=false &&
     ninja -C build -j "$(nproc)" waggled waggle) >"$programs/build.log" 2>&1; then

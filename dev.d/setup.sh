@@ -1,5 +1,5 @@
 #!/bin/bash
-# Brings a Debian 12 machine to where waggle builds: missing packages and, with cargo, libaegis.
+# Brings a Debian 12 machine to where waggle builds: missing packages, msgpack-cxx and, with cargo, libaegis.
 # Idempotent: looks at what is there, and is done in under a second when nothing is missing.
 #   setup.sh [LIST...]    names of package lists in dev.d/packages; default: build
 set -euo pipefail
@@ -52,6 +52,10 @@ install_packages() {
 
 mkdir -p .deps
 install_packages
+if [ ! -e /usr/include/msgpack.hpp ] && [ ! -e /usr/local/include/msgpack.hpp ]; then
+  as_root apt-get update -qq
+  as_root dev.d/msgpack.sh
+fi
 # AEGIS is optional, so it is tried once.
 if [ ! -e .deps/aegis ] && [ ! -e .deps/aegis.log ] && ! dev.d/aegis.sh >.deps/aegis.log 2>&1; then
   say "building without AEGIS; .deps/aegis.log says why, and dev.d/aegis.sh tries again"

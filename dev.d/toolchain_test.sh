@@ -7,13 +7,14 @@ cd "$(dirname "$0")/.."
 
 python=$(command -v python3)
 bin=$(dev.d/conda.sh toolchain gcc gxx meson ninja pkg-config cmake 'libboost-devel>=1.89' 'fmt>=11' 'spdlog>=1.15' openssl \
-  libsodium xxhash yaml-cpp prometheus-cpp cli11 nlohmann_json tomlplusplus doctest)
+  libsodium xxhash yaml-cpp prometheus-cpp cli11 nlohmann_json tomlplusplus doctest msgpack-cxx)
 prefix=$(dirname "$bin")
 export PATH=$bin:$PATH CC='ccache gcc' CXX='ccache g++' BOOST_ROOT=$prefix LDFLAGS=-Wl,-rpath,$prefix/lib
 export PKG_CONFIG_LIBDIR=$prefix/lib/pkgconfig:$prefix/share/pkgconfig
 
 # Unoptimised, it compiles in half the time.
-configure build-toolchain "${unity_options[@]}" --buildtype=plain -Dwerror=false -Dtests=true -Daegis=disabled
+configure build-toolchain "${unity_options[@]}" --buildtype=plain -Dwerror=false -Dtests=true -Daegis=disabled \
+  -Dmsgpack_prefix="$prefix"
 grep -E '^(The Meson|Version:|C\+\+ compiler for the host|Run-time dependency.*YES)' build/setup-build-toolchain.log
 compile build-toolchain -k 0 waggled waggle unit_tests deploy/waggle deploy/waggle.1
 # The manual and the completions are made from --help, whose layout is CLI11's.

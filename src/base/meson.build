@@ -18,7 +18,7 @@ base_lib = static_library('waggle_base',
   'crypto/siphash.cpp',
   cpp_args: '-DOPENSSL_SUPPRESS_DEPRECATED',  # for crypto/sha256.cpp, which may not come first in a unity file
   include_directories: src_include, override_options: core_options, implicit_include_directories: false,
-  dependencies: [boost_dep.partial_dependency(includes: true, compile_args: true), sodium_dep, crypto_dep])
+  dependencies: [boost_dep.partial_dependency(includes: true, compile_args: true), sodium_dep, crypto_dep, msgpack_dep])
 base_dep = declare_dependency(link_with: base_lib, include_directories: src_include,
   dependencies: [boost_dep.partial_dependency(includes: true, compile_args: true), sodium_dep, crypto_dep])
 

@@ -1,5 +1,6 @@
-// Strict msgpack for our wire formats: a writer, and a reader with limits and a sticky error.
-// We write arrays of uint, bool, nil, str, bin and array only; anything else is malformed on input.
+// Strict msgpack for our wire formats: a writer, and a reader with limits and a sticky error. Wraps
+// msgpack-c. We write arrays of uint, bool, nil, str, bin and array only; anything else is
+// malformed on input.
 #pragma once
 
 #include "base/bytes.hpp"
@@ -7,6 +8,7 @@
 
 #include <array>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -40,7 +42,7 @@ class MsgWriter {
 /// value and ok() is false, so decoders read straight through and check once.
 ///   MsgReader in = MsgReader::parse(bytes, limits); auto a = in.uint(); auto b = in.bin<16>(); if
 ///   (!in.done()) ...
-/// The reader and the views returned by str() and bin() point into the input bytes.
+/// Views returned by str() and bin() live as long as the input bytes do.
 class MsgReader {
  public:
   /// The whole input must be exactly one array.
@@ -72,7 +74,7 @@ class MsgReader {
     if (child.error_) fail(*child.error_);
   }
 
-  [[nodiscard]] std::size_t remaining() const { return remaining_; }
+  [[nodiscard]] std::size_t remaining() const { return size_ - next_; }
   [[nodiscard]] bool ok() const { return !error_.has_value(); }
   /// True when nothing failed and every element was read.
   [[nodiscard]] bool done() const { return ok() && remaining() == 0; }
@@ -84,11 +86,13 @@ class MsgReader {
   [[nodiscard]] BaseError error() const { return error_.value_or(BaseError::malformed); }
 
  private:
-  /// Counts one element as read; false after an error or at the end.
-  bool begin_element();
+  struct Document;
+  const void* element();
 
-  ByteView rest_;  ///< begins at the next element; parse() has checked all of it
-  std::size_t remaining_ = 0;
+  std::shared_ptr<Document> document_;
+  const void* elements_ = nullptr;
+  std::size_t size_ = 0;
+  std::size_t next_ = 0;
   std::optional<BaseError> error_;
 };
 
