@@ -3,7 +3,7 @@
 project('waggle', 'cpp',
   version: '0.1.0', license: 'Apache-2.0', meson_version: '>=1.0',
   default_options: ['cpp_std=c++20', 'warning_level=3', 'b_ndebug=false', 'buildtype=debugoptimized',
-                    'default_library=static', 'unity_size=16'] +
+                    'default_library=static', 'b_staticpic=false', 'unity_size=16'] +
     (run_command('sh', '-c', 'test -d "$MESON_SOURCE_ROOT/.deps"', check: false).returncode() == 0 ? ['tests=true'] : ['unity=on']))
 
 # Programs that are there already, tested ones for instance, are installed as they are.
