@@ -1,4 +1,4 @@
-# Every key of waggled's configuration with its default. Copy what you change; the rest may stay away.
+# The keys of waggled's configuration with their defaults. Copy what you change; the rest may stay away.
 #
 #   waggled --config /etc/waggle/waggle.yaml --check     validates: exit 0, or 2 with file:line and key
 #
@@ -7,13 +7,11 @@
 # comma-separated. A variable wins over the file. An unknown key is an error, an unknown variable a warning.
 #
 # Sizes: 64MiB, 10Gi (1024), 2GB (1000), plain bytes. Durations: 250ms, 1m30s, 7d. A plain value may stand where a list does.
-# "[not in this build]": the key is checked and accepted with a warning, and has no effect.
 
 node:
   name: ""                      # shown in lists and holders; "" = the host name; at most 64 bytes
   data_dir: /var/lib/waggle     # identity, incarnation, the cache; one daemon per directory (locked)
   zone: ""                      # rack or zone: most bytes stay within it
-  labels: {}                    # for `--nodes label=X` [not in this build]
 
 cluster:
   name: waggle                  # 1-64 characters; another name is another cluster, even with the same key
@@ -25,7 +23,6 @@ cluster:
                                 # "multicast:239.255.79.47:7947", "k8s:NAMESPACE/SERVICE"
   broadcast: auto               # auto | relay | unicast | multicast
   packet_bytes: 1400            # largest UDP packet with IP and UDP headers, 576..1400; below 1280 counts as 1280
-  accept: [warm, rm, pause]     # cluster-wide commands this node obeys [not in this build]
 
 transfer:
   max_upload: 0                 # bytes per second to peers, 0 = no limit
@@ -35,7 +32,6 @@ transfer:
   mesh_members: 64              # in a cluster of up to so many, all keep a session with each other; 0: dial when needed
   multicast: ""                 # group:port, as 239.255.79.48:7948: fresh chunks leave once for all nodes; their switch must carry it
   dscp: 0                       # traffic class of transfer packets
-  early_bytes: members          # members | own: whose word is enough before a blob is proven [not in this build: members]
 
 upstream:
   allow: ["*"]                  # globs of hosts that clients may name in ns= and /blobs/, and that redirects may lead to
@@ -61,21 +57,6 @@ mirror:
   first_byte: 8s                # the longest a reader waits for its first byte, and for any later one
   prefetch: { chunk: 1MiB, workers: 50 }   # read-ahead of /blobs (overlaybd)
   lazy_reads: peers             # peers | upstream: where ranges of a blob that is not proven yet may come from (/blobs)
-  share_unproven: true          # URL content without a digest may be shared [not in this build: never shared]
-
-huggingface:                    # the whole section is [not in this build]: nothing listens on its port
-  bind: ["127.0.0.1:30002"]
-  access: open                  # open | challenge
-  endpoint: https://huggingface.co
-  token_file: ""
-
-objects:                        # the whole section is [not in this build]: nothing listens on its port
-  bind: ["127.0.0.1:30006"]
-  access: open                  # open | challenge
-  access_keys_file: ""
-  tls_cert: ""
-  tls_key: ""
-  replicas: 2
 
 ops:
   bind: ["0.0.0.0:30004"]       # health and metrics for everyone, the API for loopback
@@ -97,5 +78,4 @@ kubernetes:                     # events on the own pod; names by default from t
 
 log:
   level: info                   # trace | debug | info | warn | error | critical | off; SIGHUP re-reads it
-  modules: {}                   # levels by module [not in this build]
   format: text                  # text | json, to standard error

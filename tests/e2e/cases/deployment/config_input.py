@@ -7,7 +7,7 @@ import time
 
 from harness.cases import case, expect, expect_equal
 from harness.clients import HOST, http_get, http_pull
-from harness.cluster import merged, program, to_yaml
+from harness.cluster import ROOT, make_key, merged, program, to_yaml
 from harness.mock_pulls import ask, log_lines, mock_with_image
 from harness.mock_registry import Authority, BasicAuth
 from harness.process import clean_environment, free_port
@@ -183,3 +183,12 @@ def _(context):
         expect_equal([http_get(f"{node.mirror}/v2/{image.repo}/manifests/{reference}").status
                       for reference in ("v1", image.manifest.digest)], [404, 200], f"{name}: by tag and by digest")
         node.kill9()
+
+
+@case("the shipped configuration files give no warning")
+def _(context):
+    key = os.path.join(context.scratch.path, "cluster.key")
+    make_key(key)
+    for name in ("waggle.yaml", "etc/waggle.yaml"):
+        path = os.path.join(ROOT, "deploy", name)
+        expect_equal(waggled(path, "--check", env={"WAGGLE_CLUSTER_KEY_FILES": key}), (0, ""), name)
