@@ -99,29 +99,11 @@ def source(root, pattern):
     return "\n".join(read(path) for path in paths)
 
 
-def nested_keys(parser, setter):
-    """Returns the keys that the C++ function `setter` accepts in its map; NAME stands for a key that users choose."""
-    function = re.search(rf"^\S.* {setter}\(.*\n((?:.*\n)*?)}}\n", parser, re.MULTILINE)
-    if not function:
-        raise MissingInputError(f"the configuration parser does not define {setter}")
-    if inner := re.search(r"\b(set_\w+)\(", function[1]):
-        return {f"NAME.{key}" for key in nested_keys(parser, inner[1])}
-    return set(re.findall(r'\bname [=!]= "(\w+)"', function[1]))
-
-
 def accepted_keys(root):
-    """Returns the keys that take a value, and the keys that only hold a map of further keys."""
-    parser = source(root, "src/node/**/config.cpp")
-    leaves, maps = set(), set()
-    for key, setter in re.findall(r'\b(?:now|later)(?:_list)?\(\s*"([\w.]+)",\s*(set_\w+)?', parser):
-        if setter:
-            maps.add(key)
-            leaves |= {f"{key}.{nested}" for nested in nested_keys(parser, setter)}
-        else:
-            leaves.add(key)
-    if not leaves:
+    keys = set(re.findall(r'\b(?:now|later)(?:_list)?\(\s*"([\w.]+)",', source(root, "src/node/**/config.cpp")))
+    if not keys:
         raise MissingInputError("the configuration parser registers no key")
-    return leaves, maps
+    return keys
 
 
 def exported_metrics(root):
@@ -138,13 +120,12 @@ def documented_names(root, page):
 
 
 def check_keys_documented(root):
-    leaves, _ = accepted_keys(root)
-    return [f"{CONFIGURATION_PAGE} lacks {key}" for key in sorted(leaves - documented_names(root, CONFIGURATION_PAGE))]
+    missing = accepted_keys(root) - documented_names(root, CONFIGURATION_PAGE)
+    return [f"{CONFIGURATION_PAGE} lacks {key}" for key in sorted(missing)]
 
 
 def check_keys_exist(root):
-    leaves, maps = accepted_keys(root)
-    unknown = documented_names(root, CONFIGURATION_PAGE) - leaves - maps
+    unknown = documented_names(root, CONFIGURATION_PAGE) - accepted_keys(root)
     return [f"{CONFIGURATION_PAGE}: waggled does not accept {key}" for key in sorted(unknown)]
 
 

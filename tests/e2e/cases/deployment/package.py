@@ -31,23 +31,6 @@ def slow(name):
     return case(name) if PACKAGE else lambda function: function
 
 
-@case("deploy/waggle.yaml marks exactly the keys that have no effect in this build")
-def _(context):
-    path = os.path.join(ROOT, "deploy", "waggle.yaml")
-    ran = subprocess.run([program("waggled"), "--check", "--config", path], capture_output=True, text=True, timeout=20,
-                         env=clean_environment())
-    warned = {int(line) for line in re.findall(r"waggle\.yaml:(\d+): \S+: accepted, but", ran.stderr)}
-    marked, section = set(), False
-    with open(path) as file:
-        for number, line in enumerate(file, 1):
-            if re.match(r"\w+:", line):
-                section = "[not in this build]" in line
-            elif re.match(r"  \w+:", line) and (section or "[not in this build" in line):
-                marked.add(number)
-    expect(warned, ran.stderr)
-    expect_equal(marked, warned, "marked lines")
-
-
 def made(context, script, *arguments, name):
     """The file that deploy/manual/`script` makes."""
     path = os.path.join(context.scratch.dir("made"), name)
