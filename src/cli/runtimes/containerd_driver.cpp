@@ -9,6 +9,7 @@
 #include "http/auth/registry_name.hpp"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <optional>

@@ -6,6 +6,7 @@
 #include "http/files/toml_document.hpp"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 
