@@ -8,6 +8,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <stdexcept>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -20,6 +21,11 @@ struct Refusal {
   std::string reason;
 };
 [[nodiscard]] Refusal refuse(std::string reason);
+/// Boost.System calls this when the value of a refusal is read, which is a bug in the caller.
+[[noreturn]] inline void throw_exception_from_error(const Refusal& refusal,
+                                                    const boost::source_location& /*where*/) {
+  throw std::logic_error(refusal.reason);
+}
 template <typename Value>
 using Parsed = boost::system::result<Value, Refusal>;
 

@@ -258,8 +258,14 @@ YamlDocument read_yaml(std::string_view bytes) {
   // UTF-32, or UTF-16 without a byte order mark: yaml-cpp recognises these itself.
   if (text.find('\0') != std::string::npos) return read_yaml_documents(std::string(bytes));
   YamlDocument document = read_yaml_documents(with_plain_spaces(text));
-  if (bytes.find('\r') != std::string_view::npos)
-    document.looks_empty = read_yaml_documents(std::string(bytes)).looks_empty;
+  if (bytes.find('\r') != std::string_view::npos) {
+    // To yaml-cpp 0.7 a CR alone is an ordinary character; 0.8 ends the line there.
+    std::string as_older(bytes);
+    for (std::size_t i = 0; i < as_older.size(); ++i) {
+      if (as_older[i] == '\r' && bytes.substr(i + 1, 1) != "\n") as_older[i] = '_';
+    }
+    document.looks_empty = read_yaml_documents(as_older).looks_empty;
+  }
   return document;
 }
 
