@@ -1,22 +1,24 @@
 #!/bin/bash
 # Builds waggle in build-toolchain with conda-forge's newest compiler, Meson and libraries, and runs the unit tests.
-# Only BLAKE3, which conda-forge lacks, comes from the system. AEGIS is left out, so that its fallback is tested too.
+# Only BLAKE3 and msgpack-cxx come from Debian. AEGIS is left out, so that its fallback is tested too.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 . dev.d/build.sh
 
 python=$(command -v python3)
 bin=$(dev.d/conda.sh toolchain gcc gxx meson ninja pkg-config cmake 'libboost-devel>=1.89' 'fmt>=11' 'spdlog>=1.15' openssl \
-  libsodium xxhash yaml-cpp prometheus-cpp cli11 nlohmann_json tomlplusplus doctest msgpack-cxx)
+  libsodium xxhash yaml-cpp prometheus-cpp cli11 nlohmann_json tomlplusplus doctest)
+# conda-forge's msgpack-cxx would hold Boost at an older version.
+if [ ! -e .deps/msgpack/usr/include/msgpack.hpp ]; then dev.d/msgpack.sh .deps/msgpack/usr; fi
 prefix=$(dirname "$bin")
 export PATH=$bin:$PATH CC='ccache gcc' CXX='ccache g++' BOOST_ROOT=$prefix LDFLAGS=-Wl,-rpath,$prefix/lib
 export PKG_CONFIG_LIBDIR=$prefix/lib/pkgconfig:$prefix/share/pkgconfig
 
 # Unoptimised, it compiles in half the time.
-configure build-toolchain "${unity_options[@]}" --buildtype=plain -Dwerror=false -Dtests=true -Daegis=disabled \
-  -Dmsgpack_prefix="$prefix"
+configure build-toolchain "${unity_options[@]}" --buildtype=plain -Dwerror=false -Dtests=true -Daegis=disabled
 grep -E '^(The Meson|Version:|C\+\+ compiler for the host|Run-time dependency.*YES)' build/setup-build-toolchain.log
 compile build-toolchain -k 0 waggled waggle unit_tests deploy/waggle deploy/waggle.1
 # The manual and the completions are made from --help, whose layout is CLI11's.
 for file in waggle waggle.1; do grep -q 'containerd.*apply' "build-toolchain/deploy/$file"; done
-exec "$python" dev.d/run_tests.py --build build-toolchain --no-e2e --without-program scenario --jobs "$jobs" "$@"
+exec "$python" dev.d/run_tests.py --build build-toolchain --no-e2e --without-program scenario --program-seconds 3600 \
+  --jobs "$jobs" "$@"
