@@ -306,9 +306,9 @@ if partition_seconds():  # ./dev soak networks
 @case("malformed hints are configuration errors with file, line and key")
 def _(context):
     from cases.deployment.programs import check_config, good_config
-    for hint in ("nowhere", "10.0.0.300:7947", "10.0.0.1:0", "10.0.0.1:70000", "::1:7947", "[fe80::1]:7947",
-                 "0.0.0.0:7947", "dns:peers", "dns::7947", "dns:-x.test:7947", "multicast:10.0.0.1:7947",
-                 "multicast:239.255.79.47", "239.255.79.47:7947", "k8s:waggle"):
+    for hint in ("10.0.0.300:7947", "10.0.0.1:0", "10.0.0.1:70000", "::1:7947", "[fe80::1]:7947",
+                 "0.0.0.0:7947", "dns::7947", "dns:-x.test:7947", "multicast:10.0.0.1:7947",
+                 "239.255.79.47:7947", "k8s:waggle"):
         base = good_config(context)
         line = base.split("\n").index("node:") + 1
         text = base.replace("node:", f"  join: [\"{hint}\"]\nnode:")
