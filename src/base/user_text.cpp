@@ -1,8 +1,11 @@
 // Byte order marks, UTF-16 (RFC 2781) and line ends.
 #include "base/user_text.hpp"
 
+#include <boost/locale/utf.hpp>
+
 #include <cstddef>
 #include <cstdint>
+#include <iterator>
 
 namespace waggle {
 namespace {
@@ -10,15 +13,7 @@ namespace {
 constexpr std::uint32_t replacement_character = 0xfffd;
 
 void append_utf8(std::string& out, std::uint32_t code_point) {
-  if (code_point < 0x80) {
-    out += static_cast<char>(code_point);
-    return;
-  }
-  const unsigned trailing = code_point < 0x800 ? 1 : code_point < 0x10000 ? 2 : 3;
-  const std::uint32_t lead = (0xff80U >> trailing) & 0xffU;
-  out += static_cast<char>(lead | (code_point >> (6 * trailing)));
-  for (unsigned left = trailing; left > 0; --left)
-    out += static_cast<char>(0x80U | ((code_point >> (6 * (left - 1))) & 0x3fU));
+  boost::locale::utf::utf_traits<char>::encode(code_point, std::back_inserter(out));
 }
 
 std::string utf16_to_utf8(std::string_view bytes, bool big_endian) {
