@@ -101,15 +101,15 @@ int run_verify(const Options& options, const std::string& digest) {
   const auto pass = wait_for(options, "/api/v1/verify",
                              [](const Json& reply) { return !reply.value("running", false); });
   if (!pass) return exit_failed;
-  const auto& rotten = pass->at("rotten");
+  const auto& corrupt = pass->at("rotten");
   if (options.json) {
     fmt::print("{}\n", pass->dump(2));
   } else {
     fmt::print("{} blobs read, {}; {} rotten\n", pass->value("checked_blobs", std::uint64_t{0}),
-               format_bytes(pass->value("checked_bytes", std::uint64_t{0})), rotten.size());
-    for (const auto& blob : rotten) fmt::print("{} deleted\n", blob.get<std::string>());
+               format_bytes(pass->value("checked_bytes", std::uint64_t{0})), corrupt.size());
+    for (const auto& blob : corrupt) fmt::print("{} deleted\n", blob.get<std::string>());
   }
-  return rotten.empty() ? exit_ok : exit_failed;
+  return corrupt.empty() ? exit_ok : exit_failed;
 }
 
 int run_warm(const Options& options, const std::string& image, bool pin) {

@@ -7,7 +7,7 @@
 namespace waggle::node {
 namespace {
 
-/// Below, one frame takes longer than a second: the node would count as one that stands still.
+/// At a lower rate one 64 KiB block takes over a second, and peers would treat the node as stalled.
 constexpr std::uint64_t rate_min = 64 * limits::KiB;
 /// No registry answers reliably in less.
 constexpr Duration timeout_min = std::chrono::milliseconds(10);
