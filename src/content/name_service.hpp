@@ -14,6 +14,7 @@ struct NamedBlob {
   Digest digest;
   std::uint64_t size = 0;  ///< bytes
   std::string media_type;  ///< empty if unknown
+  bool operator==(const NamedBlob&) const = default;
 };
 
 /// All protocols share one name space, so each starts its names with a prefix of its own, such as

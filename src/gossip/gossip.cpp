@@ -459,6 +459,10 @@ std::optional<NameRecord> Gossip::find_name(std::uint64_t key64) const {
   return impl_->announcements.find_name(key64);
 }
 
+std::uint64_t Gossip::name_clock_ms(std::uint64_t key64) const {
+  return impl_->announcements.name_clock_ms(key64);
+}
+
 bool Gossip::expects_members() const {
   return !impl_->membership.without_hints() || impl_->hints_expected;
 }

@@ -27,7 +27,7 @@ namespace waggle::gossip {
 /// The protocol versions that this build speaks; what each brought is in
 /// docs/reference/wire-gossip.md.
 inline constexpr std::uint8_t protocol_version_min = 1;
-inline constexpr std::uint8_t protocol_version_max = 2;
+inline constexpr std::uint8_t protocol_version_max = 3;
 
 enum class MemberState : std::uint8_t { alive = 0, suspect = 1, faulty = 2, left = 3 };
 /// A suspect counts as there until it is declared faulty.
@@ -202,6 +202,8 @@ class Gossip {
   /// Size when the index knows it: somebody (self included) announced the digest.
   [[nodiscard]] std::optional<std::uint64_t> content_size(const Digest& digest) const;
   [[nodiscard]] std::optional<NameRecord> find_name(std::uint64_t key64) const;
+  /// When that record was observed, in ms since 1970; 0 if there is none.
+  [[nodiscard]] std::uint64_t name_clock_ms(std::uint64_t key64) const;
   /// True when a join hint names another node or a multicast group, or is not resolved yet.
   [[nodiscard]] bool expects_members() const;
   /// True once a root matched one peer, or 10 s passed since the start, or there is nobody to ask.

@@ -1,12 +1,15 @@
 // The wiring of the content path.
 #include "node/content_path_driver.hpp"
 
+#include "base/io/async_driver.hpp"
 #include "cache/io/content_store_driver.hpp"
 #include "node/blobs/content_driver.hpp"
 #include "node/config/settings_driver.hpp"
 #include "node/content_commands_driver.hpp"
 #include "node/core_loop_driver.hpp"
+#include "node/hub_server_driver.hpp"
 #include "node/mirror_server_driver.hpp"
+#include "node/names/cluster_lookups_driver.hpp"
 #include "node/names/cluster_names.hpp"
 #include "node/system/state_files_driver.hpp"
 
@@ -72,6 +75,11 @@ void ContentPath::open(std::shared_ptr<RateLimit> download_limit, mirror::HttpHa
   mirror_ = std::make_unique<MirrorServer>(
       executor_, config.mirror, MirrorServer::Deps{*content_, *names_, *upstream_, metrics_},
       std::move(livez));
+  const ClusterLookups::Settings lookups{config.cluster.name, config.node.data_dir + "/names",
+                                         config.mirror.share_unproven};
+  lookups_ = std::make_unique<ClusterLookups>(executor_, core_, lookups);
+  hub_ = std::make_unique<HubServer>(executor_, config.huggingface,
+                                     HubServer::Deps{*content_, *lookups_, *upstream_, metrics_});
 }
 
 void ContentPath::open_upstream() {
@@ -125,7 +133,9 @@ void ContentPath::refuse_new_downloads() { content_->set_draining(); }
 std::size_t ContentPath::open_readers() const { return content_->open_readers(); }
 
 asio::awaitable<void> ContentPath::stop(Duration grace) {
+  const TimePoint deadline = steady_now() + grace;
   co_await server().stop(grace);
+  co_await hub_->server().stop(std::max(deadline - steady_now(), Duration::zero()));
   fetches_->stop();
 }
 

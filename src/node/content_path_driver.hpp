@@ -26,6 +26,7 @@ class StoreDriver;
 namespace waggle::content {
 class BlobStore;
 class NameService;
+class SharedLookups;
 }  // namespace waggle::content
 namespace waggle::mirror {
 class Registries;
@@ -39,6 +40,7 @@ class ContentCommands;
 class ContentDriver;
 class CoreLoop;
 class FetchDriver;
+class HubServer;
 class LocalBlobs;
 class MirrorServer;
 class PayloadDriver;
@@ -69,6 +71,7 @@ class ContentPath {
   [[nodiscard]] mirror::Registries& registries();
   [[nodiscard]] mirror::UpstreamDriver& upstream() { return *upstream_; }
   [[nodiscard]] mirror::HttpServer& server();
+  [[nodiscard]] HubServer& hub() { return *hub_; }
 
   /// Relayed bytes were sent, so a fetch that waits for the relay may continue.
   void relay_moved();
@@ -102,6 +105,8 @@ class ContentPath {
   std::unique_ptr<ContentCommands> commands_;
   std::unique_ptr<content::NameService> names_;
   std::unique_ptr<MirrorServer> mirror_;
+  std::unique_ptr<content::SharedLookups> lookups_;
+  std::unique_ptr<HubServer> hub_;
 };
 
 }  // namespace waggle::node

@@ -36,6 +36,11 @@ void CoreLoop::input(const std::function<void(TimePoint, transfer::Exchange&)>& 
   pump();
 }
 
+void CoreLoop::send_app(const NodeId& to, AppKind kind, ByteView payload) {
+  distributor_.send_app(now(), to, kind, payload);
+  pump();
+}
+
 void CoreLoop::pump() {
   if (is_pumping_ || is_stopped_) return;
   is_pumping_ = true;
@@ -47,6 +52,11 @@ void CoreLoop::pump() {
     }
     while (auto command = distributor_.poll_command()) {
       outputs_.execute(*std::move(command));
+      moved = true;
+    }
+    while (const auto message = distributor_.poll_app_message()) {
+      const auto handler = app_handlers_.find(static_cast<AppKind>(message->kind));
+      if (handler != app_handlers_.end()) handler->second(message->from, message->payload);
       moved = true;
     }
   }

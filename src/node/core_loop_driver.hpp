@@ -11,6 +11,7 @@
 
 #include <chrono>
 #include <functional>
+#include <map>
 
 namespace waggle::node {
 
@@ -42,6 +43,13 @@ class CoreLoop {
   /// Applies an input to the exchange, then settles the distributor and pumps.
   void input(const std::function<void(TimePoint, transfer::Exchange&)>& apply);
 
+  using AppHandler = std::function<void(const NodeId& from, ByteView payload)>;
+  /// Names the receiver of one kind of APP datagram. It may feed further inputs into the loop.
+  void on_app(AppKind kind, AppHandler handler) { app_handlers_[kind] = std::move(handler); }
+  /// Sends one datagram to another live member, and pumps. It may be lost.
+  /// @pre payload.size() <= Gossip::app_payload_bytes_max()
+  void send_app(const NodeId& to, AppKind kind, ByteView payload);
+
   [[nodiscard]] TimePoint now() const;
   [[nodiscard]] Distributor& distributor() { return distributor_; }
   [[nodiscard]] const Distributor& distributor() const { return distributor_; }
@@ -58,6 +66,7 @@ class CoreLoop {
   std::chrono::steady_clock::time_point started_;
   Distributor distributor_;
   Outputs outputs_;
+  std::map<AppKind, AppHandler> app_handlers_;
   boost::asio::steady_timer timer_;
   bool is_pumping_ = false;
   bool is_draining_ = false;

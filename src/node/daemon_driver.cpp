@@ -9,6 +9,8 @@
 #include "node/content_commands_driver.hpp"
 #include "node/content_path_driver.hpp"
 #include "node/core_loop_driver.hpp"
+#include "node/error.hpp"
+#include "node/hub_server_driver.hpp"
 #include "node/jobs/cache_jobs_driver.hpp"
 #include "node/join/discovery_driver.hpp"
 #include "node/network/peer_network_driver.hpp"
@@ -132,6 +134,13 @@ void Daemon::open_mirror() {
     return admin_server_->serve_livez(exchange);
   });
   listeners_->listen(content_->server(), config_, "mirror.bind", config_.config.mirror.bind);
+  try {
+    listeners_->listen(content_->hub().server(), config_, "huggingface.bind",
+                       config_.config.huggingface.bind);
+  } catch (const StartError& error) {
+    // Release 0.1 does not use this address, so it may be another program's.
+    spdlog::warn("{}; running without the Hugging Face mirror", error.what());
+  }
 }
 
 void Daemon::open_admin(ConfigLoader loader) {

@@ -22,6 +22,7 @@ enum class Channel : std::uint8_t { exchange = 1, gossip = 2 };
 
 /// Kinds of sealed app payloads.
 constexpr std::uint8_t app_kind_claims = 1;
+constexpr std::size_t app_messages_max = 64;
 
 constexpr Duration bulk_wait_max = std::chrono::seconds(3);
 
@@ -335,6 +336,19 @@ void Distributor::settle(TimePoint now) {
   }
 }
 
+bool Distributor::send_app(TimePoint now, const NodeId& to, AppKind kind, ByteView payload) {
+  const bool is_sent = gossip_.send_app(now, to, static_cast<std::uint8_t>(kind), payload);
+  settle(now);
+  return is_sent;
+}
+
+std::optional<gossip::AppMessage> Distributor::poll_app_message() {
+  if (app_messages_.empty()) return std::nullopt;
+  gossip::AppMessage message = std::move(app_messages_.front());
+  app_messages_.pop_front();
+  return message;
+}
+
 bool Distributor::route_gossip() {
   bool routed = false;
   std::vector<NodeId>
@@ -356,7 +370,11 @@ bool Distributor::route_gossip() {
             close_session_if_moved(item.id);
           } else if constexpr (std::is_same_v<T, gossip::AppMessage>) {
             pass_changes();
-            if (item.kind == app_kind_claims) exchange_.handle_claim(now_, item.from, item.payload);
+            if (item.kind == app_kind_claims) {
+              exchange_.handle_claim(now_, item.from, item.payload);
+            } else if (app_messages_.size() < app_messages_max) {
+              app_messages_.push_back(std::move(item));
+            }
           } else if constexpr (std::is_same_v<T, gossip::BulkSend>) {
             send_bulk(std::move(item));
           } else if constexpr (std::is_same_v<T, gossip::LogTold>) {

@@ -60,6 +60,11 @@ struct PersistTold {
 struct ReportClone {
   gossip::CloneSeen seen;
 };
+/// The kinds of APP datagrams that the daemon's services exchange; the exchange has kind 1.
+enum class AppKind : std::uint8_t { lookups = 2, commands = 3 };
+/// Members with an older protocol version drop those kinds.
+inline constexpr std::uint8_t app_services_version = 3;
+
 using Command =
     std::variant<Dial, RemoveBlob, RemovePartial, PersistIncarnation, PersistTold, ReportClone,
                  transfer::SendControl, transfer::SendBlock, transfer::RecallBlocks,
@@ -139,6 +144,8 @@ class Distributor final : private transfer::ClusterView {
   void release(TimePoint now, const Digest& digest) { catalog_.release(now, digest); }
   /// Remember a name (a tag's digest) for the cluster.
   void announce_name(TimePoint now, const gossip::NameRecord& name, std::uint64_t hlc_ms);
+  /// As Gossip::send_app.
+  bool send_app(TimePoint now, const NodeId& to, AppKind kind, ByteView payload);
   /// Upkeep: what the file system has left. Evicts when quota or minimum free space are not kept.
   void disk_free(TimePoint now, std::uint64_t bytes);
 
@@ -156,6 +163,8 @@ class Distributor final : private transfer::ClusterView {
   // Outputs.
   [[nodiscard]] std::optional<gossip::Transmit> poll_transmit() { return gossip_.poll_transmit(); }
   [[nodiscard]] std::optional<Command> poll_command();
+  /// APP datagrams other than the exchange's. Those beyond app_messages_max unread are dropped.
+  [[nodiscard]] std::optional<gossip::AppMessage> poll_app_message();
   [[nodiscard]] std::optional<TimePoint> poll_timeout() const;
 
   // Memory reads.
@@ -209,6 +218,7 @@ class Distributor final : private transfer::ClusterView {
   std::uint64_t evictions_ = 0;
   Duration double_copy_max_;
   std::deque<Command> commands_;
+  std::deque<gossip::AppMessage> app_messages_;
   std::map<SessionId, NodeId> sessions_;
   std::map<NodeId, SessionId> nodes_;   ///< the reverse of sessions_
   std::map<NodeId, Endpoint> remotes_;  ///< of the sessions that lead to an advertised address

@@ -322,6 +322,11 @@ std::optional<NameRecord> Announcements::find_name(std::uint64_t key64) const {
   return name->record;
 }
 
+std::uint64_t Announcements::name_clock_ms(std::uint64_t key64) const {
+  const SignedName* const name = replicas_.names().find(key64);
+  return name == nullptr ? 0 : name->hlc_ms;
+}
+
 void Announcements::check_invariants() const {
   replicas_.check_invariants(snapshots_.running());
   broadcaster_.check_invariants();

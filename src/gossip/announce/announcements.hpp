@@ -121,6 +121,7 @@ class Announcements {
   /// The size, if some node (this one included) announced the blob with its definition.
   [[nodiscard]] std::optional<std::uint64_t> content_size(const Digest& digest) const;
   [[nodiscard]] std::optional<NameRecord> find_name(std::uint64_t key64) const;
+  [[nodiscard]] std::uint64_t name_clock_ms(std::uint64_t key64) const;
   /// True once this node's root has equalled a peer's.
   [[nodiscard]] bool matched_root() const { return reconciler_.matched_root(); }
   /// The hash over the logs of the live nodes, this one included, that have records (RootTable).

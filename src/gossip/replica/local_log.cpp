@@ -55,8 +55,9 @@ bool LocalLog::announce_name(TimePoint now, ReplicaSet& replicas, const NameReco
   // Hybrid logical clock: this observation follows the known one, even if the wall clocks disagree.
   const SignedName* const known = replicas.names().find(record.key64);
   if (known != nullptr && hlc_ms > 0) {
-    const bool is_current =
-        known->record.digest == record.digest && known->hlc_ms + name_refresh_ms > hlc_ms;
+    const bool is_current = known->record.digest == record.digest &&
+                            known->record.media_type == record.media_type &&
+                            known->hlc_ms + name_refresh_ms > hlc_ms;
     if (is_current) return false;
     name->hlc_ms = std::clamp(known->hlc_ms + 1, hlc_ms, limits::hlc_ms_max);
   }

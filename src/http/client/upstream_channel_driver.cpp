@@ -21,7 +21,7 @@ std::string request_text(const UpstreamMessage& message, const ConnectionLease& 
                      "\r\nUser-Agent: " + user_agent + "\r\nAccept-Encoding: identity\r\n";
   if (absolute && !lease->proxy()->authorization.empty())
     text += "Proxy-Authorization: " + lease->proxy()->authorization + "\r\n";
-  if (message.method == "POST")
+  if (message.method != "GET" && message.method != "HEAD")
     text += "Content-Length: " + std::to_string(message.body.size()) + "\r\n";
   return text + message.headers + "\r\n" + message.body;
 }

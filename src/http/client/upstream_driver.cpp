@@ -3,6 +3,7 @@
 
 #include "base/io/async_driver.hpp"
 #include "http/client/upstream_request_driver.hpp"
+#include "http/text.hpp"
 
 #include <cstdlib>
 
@@ -24,6 +25,13 @@ void read_proxy_environment(UpstreamConfig& config) {
   config.https_proxy = environment("https_proxy", "HTTPS_PROXY");
   config.http_proxy = environment("http_proxy", "HTTP_PROXY");
   config.no_proxy = environment("no_proxy", "NO_PROXY");
+}
+
+std::string_view UpstreamHead::header(std::string_view name) const {
+  for (const auto& [key, value] : headers) {
+    if (iequals(key, name)) return value;
+  }
+  return {};
 }
 
 boost::system::error_code error_of(const Result<UpstreamHead>& head) {
@@ -117,6 +125,11 @@ std::unique_ptr<UpstreamRequest> UpstreamDriver::get(UpstreamTarget target) {
 
 std::unique_ptr<UpstreamRequest> UpstreamDriver::head(UpstreamTarget target) {
   return make_upstream_request(*services_, "HEAD", std::move(target));
+}
+
+std::unique_ptr<UpstreamRequest> UpstreamDriver::request(std::string method,
+                                                         UpstreamTarget target) {
+  return make_upstream_request(*services_, std::move(method), std::move(target));
 }
 
 UpstreamDriver::DeferredRequest UpstreamDriver::deferred_head(UpstreamTarget target) {

@@ -20,6 +20,8 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
+#include <utility>
 #include <vector>
 
 namespace waggle::mirror {
@@ -47,6 +49,7 @@ struct UpstreamConfig {
                                                        ///< most
   std::vector<std::string> allow = {"*"};              ///< host globs
   std::vector<std::string> allow_local;                ///< `host[:port]` globs
+  std::vector<std::string> other_endpoints;  ///< URLs that are allowed as registries' endpoints are
   std::string https_proxy;  ///< "http://[user:password@]host:port", used for https origins
   std::string http_proxy;   ///< the same for http origins
   std::string no_proxy;     ///< as in NO_PROXY
@@ -70,6 +73,11 @@ struct UpstreamTarget {
   bool as_client = false;
   /// `authorization` is used only if the registry accepts no credential of this node.
   bool node_credentials_first = false;
+  /// With `url`: the first response is final, whatever it is, and UpstreamHead::headers is set.
+  bool is_raw = false;
+  /// Further request headers. Names must be tokens.
+  std::vector<std::pair<std::string, std::string>> headers;
+  std::string body;
 };
 
 /// Head of the final answer, whatever its status (see error_of_status()).
@@ -93,6 +101,11 @@ struct UpstreamHead {
   bool paused = false;         ///< a 429 of our own: the host asked for a pause, nothing was sent
   bool login_refused = false;  ///< a 401 or 403 of the registry after every login was tried
   bool credential_refused = false;  ///< and it rejected a credential of this node
+  bool is_from_memory = false;      ///< nothing was sent, because this node had the bytes
+  std::vector<std::pair<std::string, std::string>> headers;  ///< all, of a raw request
+
+  /// The first of `headers` with that name, in any letter case; empty if there is none.
+  [[nodiscard]] std::string_view header(std::string_view name) const;
 };
 /// The request's error, or that of its status (see error_of_status()); success for 2xx.
 [[nodiscard]] boost::system::error_code error_of(const Result<UpstreamHead>& head);
@@ -175,6 +188,8 @@ class UpstreamDriver {
   void connect_ahead(std::string_view registry);
   [[nodiscard]] std::unique_ptr<UpstreamRequest> get(UpstreamTarget target);
   [[nodiscard]] std::unique_ptr<UpstreamRequest> head(UpstreamTarget target);
+  /// Any method, for raw targets.
+  [[nodiscard]] std::unique_ptr<UpstreamRequest> request(std::string method, UpstreamTarget target);
   /// Creates head(target) on demand, under the present settings. May outlive the driver.
   using DeferredRequest = std::function<std::unique_ptr<UpstreamRequest>()>;
   [[nodiscard]] DeferredRequest deferred_head(UpstreamTarget target);

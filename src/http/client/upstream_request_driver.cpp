@@ -19,8 +19,20 @@ namespace asio = boost::asio;
 constexpr unsigned quick_retries_max = 4;
 constexpr Duration quick_retry_delay = std::chrono::milliseconds(20);  ///< doubles each time
 
+/// The seconds in `RateLimit: "api";r=0;t=55`, which Hugging Face sends instead of Retry-After.
+/// @source draft-ietf-httpapi-ratelimit-headers
+std::string rate_limit_reset(const ResponseHead& head) {
+  std::string text = head.status == 429 ? head.header("RateLimit") : "";
+  std::erase(text, ' ');
+  const auto at = text.find(";t=");
+  if (at == std::string::npos) return {};
+  text.erase(0, at + 3);
+  return text.substr(0, text.find_first_not_of("0123456789"));
+}
+
 std::optional<Duration> retry_after(const ResponseHead& head) {
-  const auto text = head.header("Retry-After");
+  auto text = head.header("Retry-After");
+  if (text.empty()) text = rate_limit_reset(head);
   if (text.empty()) return std::nullopt;
   unsigned long long seconds = 0;
   if (parse_decimal(trim(text), seconds))
@@ -78,6 +90,7 @@ class RunningRequest {
         co_return head.error();
       }
       self->note_pause(who, *head);
+      if (self->target_.is_raw) co_return self->finish(*head);
       const auto again = co_await self->prepare_next(*head);
       if (!again) co_return again.error();
       if (*again == NextStep::finish) co_return self->finish(*head);
@@ -113,6 +126,9 @@ class RunningRequest {
   Result<void> prepare() {
     if (!is_header_value(target_.accept) || !is_header_value(target_.authorization))
       return MirrorError::malformed;
+    for (const auto& [name, value] : target_.headers) {
+      if (!is_header_value(value)) return MirrorError::malformed;
+    }
     const auto routed = target_.url.empty() ? route_to_registry() : route_to_url();
     if (!routed) return routed;
     redirects_ = 0;
@@ -165,7 +181,8 @@ class RunningRequest {
     if (!target_.accept.empty()) headers += "Accept: " + target_.accept + "\r\n";
     if (target_.range) headers += "Range: " + target_.range->to_string() + "\r\n";
     if (!authorization().empty()) headers += "Authorization: " + authorization() + "\r\n";
-    return {method_, url_, std::move(headers), {}};
+    for (const auto& [name, value] : target_.headers) headers += name + ": " + value + "\r\n";
+    return {method_, url_, std::move(headers), target_.body};
   }
 
   /// Unless the response is final, makes the next request ready to be sent.
@@ -238,6 +255,7 @@ class RunningRequest {
     const bool is_refusal = head.status == 401 || head.status == 403;
     if (logins_ && !is_refusal && head.status < 500) note_accepted();
     head.link = route_.endpoint.spec_link(std::move(head.link));
+    if (target_.is_raw) head.headers = response.headers;
     head.redirected = redirects_ > 0;
     head.url = url_.to_string();
     head.authorization = authorization();

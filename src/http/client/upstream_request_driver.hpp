@@ -41,7 +41,7 @@ struct UpstreamServices {
   return registry + "/" + repository;
 }
 
-/// @param method  "GET" or "HEAD"
+/// @param method  "GET" or "HEAD", unless the target is raw
 [[nodiscard]] std::unique_ptr<UpstreamRequest> make_upstream_request(UpstreamServices services,
                                                                      std::string method,
                                                                      UpstreamTarget target);

@@ -27,6 +27,9 @@ UpstreamRules::UpstreamRules(UpstreamConfig config_in, std::uint64_t generation_
       configured.push_back(endpoint->origin);
     }
   }
+  for (const std::string& text : config.other_endpoints) {
+    if (const auto url = Url::parse(text)) configured.push_back(url->origin);
+  }
   policy = HostPolicy(config.allow, config.allow_local, std::move(configured));
 }
 

@@ -81,7 +81,8 @@ FetchDriver::FetchDriver(asio::any_io_executor strand, PayloadDriver& payload,
       prng_(static_cast<std::uint64_t>(steady_now().time_since_epoch().count())) {}
 
 void count_answer(ops::Metrics& metrics, const Result<mirror::UpstreamHead>& head) {
-  if (!head || !head->paused) metrics.count_upstream_request(head ? head->status : 0);
+  if (head && (head->paused || head->is_from_memory)) return;
+  metrics.count_upstream_request(head ? head->status : 0);
 }
 
 bool FetchDriver::add_target(SwarmId swarm, FetchTarget target) {

@@ -1,6 +1,7 @@
 // The keys that hold network addresses.
 #include "http/cidr.hpp"
 #include "http/text.hpp"
+#include "http/url.hpp"
 #include "node/config/address_text.hpp"
 #include "node/config/validation.hpp"
 #include "node/join/join_hint.hpp"
@@ -97,18 +98,40 @@ void validate_multicast(ConfigResult& result) {
   }
 }
 
-void validate_clients(ConfigResult& result) {
-  const char* const key = "mirror.allow";
-  Config::Mirror& settings = result.config.mirror;
-  for (std::string& entry : settings.allow) {
+void validate_clients(ConfigResult& result, const char* key, std::vector<std::string>& allow,
+                      const std::vector<std::string>& bind) {
+  for (std::string& entry : allow) {
     std::string block = mirror::iequals(entry, "localhost") ? "127.0.0.1" : entry;
     std::erase_if(block, [](char c) { return c == '[' || c == ']'; });
     if (mirror::Cidr::parse(block)) {
       entry = block;
-    } else if (!settings.bind.empty()) {
+    } else if (!bind.empty()) {
       result.fail(key, in_quotes(entry) + " is not an address or a CIDR such as 10.0.0.0/8");
     }
   }
+}
+
+/// Release 0.1 starts with any text in these keys, so a wrong one only turns the mirror off.
+void validate_huggingface(ConfigResult& result) {
+  Config::HuggingFace& hub = result.config.huggingface;
+  const Config::HuggingFace defaults;
+  const std::size_t earlier_errors = result.errors.size();
+  validate_bind(result, "huggingface.bind", hub.bind, defaults.bind);
+  if (hub.endpoint.empty()) hub.endpoint = defaults.endpoint;
+  if (hub.endpoint.find("://") == std::string::npos) hub.endpoint.insert(0, "https://");
+  const auto url = mirror::Url::parse(hub.endpoint);
+  if (url && url->userinfo.empty() && url->target.find('?') == std::string::npos) {
+    while (hub.endpoint.ends_with('/')) hub.endpoint.pop_back();
+  } else {
+    result.fail("huggingface.endpoint", "is not a URL such as https://huggingface.co");
+    hub.endpoint.clear();
+  }
+  for (; result.errors.size() > earlier_errors; result.errors.pop_back()) {
+    result.warnings.push_back(result.errors.back());
+    result.warnings.back().message += "; the Hugging Face mirror is off";
+    hub.bind.clear();
+  }
+  validate_clients(result, "huggingface.allow", hub.allow, hub.bind);
 }
 
 }  // namespace
@@ -126,7 +149,8 @@ void validate_addresses(ConfigResult& result) {
   validate_advertise(result);
   validate_join(result);
   validate_multicast(result);
-  validate_clients(result);
+  validate_clients(result, "mirror.allow", config.mirror.allow, config.mirror.bind);
+  validate_huggingface(result);
 }
 
 }  // namespace waggle::node

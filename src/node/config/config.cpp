@@ -21,7 +21,8 @@ class KeyBinder {
     add_transfer(result.config.transfer);
     add_upstream(result.config.upstream, table.registry);
     add_mirror(result.config.mirror);
-    add_reserved_services(result.config.huggingface, result.config.objects);
+    add_huggingface(result.config.huggingface);
+    add_objects(result.config.objects);
     add_operations(result.config);
   }
 
@@ -37,7 +38,7 @@ class KeyBinder {
     now("node.name", text(node.name));
     now("node.data_dir", path(node.data_dir, typed_));
     now("node.zone", text(node.zone));
-    later("node.labels", text_map(node.labels));
+    now("node.labels", text_map(node.labels));
 
     now("cluster.name", exact_text(cluster.name));
     now("cluster.key_files", paths(cluster.key_files, typed_));
@@ -46,7 +47,8 @@ class KeyBinder {
     now("cluster.join", words(cluster.join));
     now("cluster.broadcast", choice(cluster.broadcast, {"auto", "relay", "unicast", "multicast"}));
     now("cluster.packet_bytes", size(cluster.packet_bytes));
-    later("cluster.accept", words(cluster.accept));
+    now("cluster.accept", words(cluster.accept));
+    now("cluster.warm_directories", paths(cluster.warm_directories, typed_));
   }
 
   void add_transfer(Config::Transfer& transfer) {
@@ -87,15 +89,19 @@ class KeyBinder {
     now("mirror.prefetch.chunk", size(mirror.prefetch_chunk));
     now("mirror.prefetch.workers", count(mirror.prefetch_workers));
     now("mirror.lazy_reads", choice(mirror.lazy_reads, {"peers", "upstream"}));
-    later("mirror.share_unproven", flag(mirror.share_unproven));
+    now("mirror.share_unproven", flag(mirror.share_unproven));
   }
 
-  void add_reserved_services(Config::HuggingFace& huggingface, Config::Objects& objects) {
-    later("huggingface.bind", words(huggingface.bind));
-    later("huggingface.access", choice(huggingface.access, {"open", "challenge"}));
-    later("huggingface.endpoint", text(huggingface.endpoint));
-    later("huggingface.token_file", text(huggingface.token_file));
+  void add_huggingface(Config::HuggingFace& huggingface) {
+    now("huggingface.bind", words(huggingface.bind));
+    now("huggingface.allow", words(huggingface.allow));
+    now("huggingface.access", choice(huggingface.access, {"open", "challenge"}));
+    now("huggingface.endpoint", text(huggingface.endpoint));
+    now("huggingface.token_file", path(huggingface.token_file, typed_));
+    now("huggingface.revalidate", duration(huggingface.revalidate));
+  }
 
+  void add_objects(Config::Objects& objects) {
     later("objects.bind", words(objects.bind));
     later("objects.access", choice(objects.access, {"open", "challenge"}));
     later("objects.access_keys_file", text(objects.access_keys_file));

@@ -41,6 +41,7 @@ struct Config {
     std::string broadcast = "auto";
     std::uint64_t packet_bytes = limits::datagram_bytes_max;
     std::vector<std::string> accept = {"warm", "rm", "pause"};
+    std::vector<std::string> warm_directories;
   } cluster;
   struct Transfer {
     std::uint64_t max_upload = 0;
@@ -81,6 +82,8 @@ struct Config {
     std::string access = "open";
     std::string endpoint = "https://huggingface.co";
     std::string token_file;
+    std::vector<std::string> allow;
+    Duration revalidate = std::chrono::seconds(5);
   } huggingface;
   struct Objects {
     std::vector<std::string> bind = {"127.0.0.1:30006"};

@@ -147,6 +147,7 @@ void ignore_pipes(ConfigResult& result) {
       result.warn(key, std::exchange(path, {}) + " is ignored: it is a pipe, not a file");
   };
   ignore("upstream.docker_config", result.config.upstream.docker_config);
+  ignore("huggingface.token_file", result.config.huggingface.token_file);
   for (auto& [name, registry] : result.config.upstream.registries)
     ignore(registry_key(name, "ca_file"), registry.ca_file);
 }
@@ -198,6 +199,10 @@ std::vector<ConfigNote> named_file_problems(const ConfigResult& result) {
     } else if (unwrapped(*password) != *password) {
       note(key, "the blanks or quotes around the password in " + file + " are sent with it");
     }
+  }
+  if (const std::string& file = result.config.huggingface.token_file; !file.empty()) {
+    if (const auto token = read_password(file); !token)
+      note("huggingface.token_file", token.error().reason);
   }
   // Most machines lack some of the default directories.
   const std::vector<std::string> usual = Config::Upstream().certs_dirs;

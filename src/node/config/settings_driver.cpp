@@ -53,6 +53,7 @@ mirror::UpstreamConfig upstream_settings(const ConfigResult& result) {
     upstream.registries[name] = {registry.endpoint, registry.username, password,
                                  registry.ca_file,  registry.insecure, registry.password_file};
   }
+  upstream.other_endpoints = {config.huggingface.endpoint};
   upstream.docker_config = config.upstream.docker_config;
   upstream.certs_dirs = config.upstream.certs_dirs;
   upstream.connect_timeout = config.upstream.connect_timeout;

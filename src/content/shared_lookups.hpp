@@ -1,0 +1,47 @@
+// Questions to an origin that one node asks for the whole cluster, such as what a branch names. The
+// node implements it. Everything runs on the node's one thread.
+#pragma once
+
+#include "base/time.hpp"
+#include "content/name_service.hpp"
+
+#include <functional>
+#include <optional>
+#include <string_view>
+
+namespace waggle::content {
+
+/// The protocol decides what the fields of `value` mean. Its media type has at most
+/// limits::media_type_bytes_max bytes and its size is at most limits::blob_bytes_max.
+struct SharedAnswer {
+  NamedBlob value;
+  Duration valid_for{};   ///< how much longer it answers the same question
+  bool is_local = false;  ///< this node had it already
+};
+
+/// Names are those of the NameService, and only their hashes leave the node.
+class SharedLookups {
+ public:
+  /// nullopt: the caller asks the origin, and must then call finish().
+  using Turn = std::function<void(std::optional<SharedAnswer>)>;
+
+  virtual ~SharedLookups() = default;
+
+  /// Waits until a valid answer exists or it is this node's turn, for some seconds at most. `turn`
+  /// runs once, inside the call or later. @pre no other lookup of the name is open on this node
+  virtual void begin(std::string_view name, Turn turn) = 0;
+  /// Gives the origin's answer to all who wait. With nullopt, each of them asks the origin itself.
+  /// May also be called without begin(), to replace a valid answer.
+  virtual void finish(std::string_view name, const std::optional<SharedAnswer>& answer) = 0;
+
+  enum class Reach : std::uint8_t {
+    node,     ///< on disk only: another node has announced it
+    cluster,  ///< also in the cluster's index
+  };
+  /// Records the value for last().
+  virtual void keep(std::string_view name, const NamedBlob& value, Reach reach) = 0;
+  /// The value that a node kept last, however long ago. Does no I/O.
+  [[nodiscard]] virtual std::optional<NamedBlob> last(std::string_view name) const = 0;
+};
+
+}  // namespace waggle::content

@@ -1,0 +1,244 @@
+// The names of the Hub's answers, how long each holds, and what stands in for it during an outage.
+#include "mirror/huggingface/hub_client_driver.hpp"
+
+#include "base/io/async_driver.hpp"
+#include "http/client/bounded_body_driver.hpp"
+#include "mirror/huggingface/hub_document.hpp"
+#include "mirror/huggingface/hub_origin_driver.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace waggle::mirror {
+namespace {
+
+namespace asio = boost::asio;
+using Reach = content::SharedLookups::Reach;
+
+asio::awaitable<Result<HubAnswer>> fetch_description(HubEndpoint* endpoint, std::string target,
+                                                     HubCaller caller) {
+  const auto response = co_await endpoint->ask("HEAD", std::move(target), std::move(caller));
+  if (!response) co_return response.error();
+  co_return HubAnswer{response->record, nullptr, content::Source::upstream};
+}
+
+HubAnswer answer_with_body(std::string bytes, std::string commit) {
+  HubAnswer answer;
+  answer.record.commit = std::move(commit);
+  answer.record.digest = sha256_of(as_bytes(bytes));
+  answer.record.size = bytes.size();
+  answer.body = std::make_shared<const std::string>(std::move(bytes));
+  return answer;
+}
+
+asio::awaitable<Result<HubAnswer>> fetch_git_file(HubEndpoint* endpoint, std::string target,
+                                                  HubCaller caller, HubRecord described) {
+  const auto response = co_await endpoint->ask("GET", std::move(target), std::move(caller));
+  if (!response) co_return response.error();
+  if (response->record.status != 200)
+    co_return HubAnswer{response->record, nullptr, content::Source::upstream};
+  std::string bytes;
+  const auto error = co_await append_body(response->request.get(), &bytes, described.size);
+  if (error) co_return error;
+  if (git_sha1_of(bytes) != described.git_sha1) co_return MirrorError::rejected;
+  co_return answer_with_body(std::move(bytes), "");
+}
+
+/// Names the commit that the route's branch or tag had last.
+std::string branch_name(const HubEndpoint& hub, const HubRoute& route, const std::string& scope) {
+  return "hf-branch:" + scope + " " + hub.url() + " " + route.typed_repository() + " " +
+         (route.revision.empty() ? "main" : route.revision);
+}
+
+/// Names a scope whose answers about the repository are for everybody, because it is public.
+std::string public_name(const HubEndpoint& hub, const HubRoute& route) {
+  return "hf-public:" + hub.url() + " " + route.typed_repository();
+}
+
+/// True if no push can change the answer. Other documents also hold counters and scan results.
+bool is_immutable(const HubRoute& route) {
+  const bool is_plain_tree =
+      route.kind == HubRoute::Kind::tree && route.query.find("expand") == std::string::npos;
+  return is_commit(route.revision) && (route.kind == HubRoute::Kind::file || is_plain_tree);
+}
+
+}  // namespace
+
+HubClient::HubClient(HubEndpoint& endpoint, content::SharedLookups& shared,
+                     content::BlobStore& store, Settings settings)
+    : endpoint_(endpoint),
+      shared_(shared),
+      store_(store),
+      settings_(std::move(settings)),
+      lookups_(endpoint, shared, store, settings_.revalidate) {}
+
+asio::awaitable<Result<HubAnswer>> HubClient::describe(HubRoute file, HubCaller caller,
+                                                       Duration patience) {
+  HubQuestion question = question_about(file, caller);
+  question.fetch = [endpoint = &endpoint_, target = file.target(), caller] {
+    return fetch_description(endpoint, target, caller);
+  };
+  return ask(std::move(file), std::move(caller), std::move(question), patience);
+}
+
+asio::awaitable<Result<HubAnswer>> HubClient::document(HubRoute route, HubCaller caller,
+                                                       Duration patience) {
+  HubQuestion question = question_about(route, caller);
+  question.fetch = [this, route, caller] { return fetch_document(route, caller); };
+  auto answer = co_await ask(route, caller, question, patience);
+  co_return co_await with_body(std::move(answer), std::move(question), patience);
+}
+
+asio::awaitable<Result<HubAnswer>> HubClient::git_file(HubRoute file, HubCaller caller,
+                                                       HubRecord described, Duration patience) {
+  HubQuestion question;
+  question.name = "hf-git:" + described.git_sha1 + " " + std::to_string(described.size);
+  question.scope = caller.scope();
+  question.valid_for = token_valid_for;
+  question.is_for_all_scopes = true;
+  question.fetch = [endpoint = &endpoint_, target = file.at(described.commit).target(), caller,
+                    described] { return fetch_git_file(endpoint, target, caller, described); };
+  Result<HubAnswer> answer = HubAnswer{};
+  if (described.size == 0) {
+    answer = answer_with_body("", "");
+  } else if (const auto known = kept(question.name)) {
+    shared_.keep(question.name, known->to_name(), Reach::node);
+    answer = HubAnswer{*known, nullptr, content::Source::local};
+  } else {
+    answer = co_await lookups_.ask(question, patience);
+  }
+  answer = co_await with_body(std::move(answer), question, patience);
+  if (!answer || !answer->body || git_sha1_of(*answer->body) == described.git_sha1)
+    co_return answer;
+  question.is_forced = true;  // a member has named other bytes
+  co_return co_await lookups_.ask(std::move(question), patience);
+}
+
+content::BlobRef HubClient::lfs_file(const HubRoute& file, const HubCaller& caller,
+                                     const HubRecord& described) const {
+  content::BlobRef blob{described.digest.value(),
+                        described.size,
+                        make_hub_origin(endpoint_, file.at(described.commit), caller),
+                        {}};
+  blob.policy.protocol = content::Protocol::huggingface;
+  return blob;
+}
+
+std::string HubClient::name_of(const HubRoute& route, const std::string& scope) const {
+  return "hf:" + scope + " " + endpoint_.url() + route.target();
+}
+
+HubQuestion HubClient::question_about(const HubRoute& route, const HubCaller& caller) const {
+  HubQuestion question;
+  question.scope = caller.scope();
+  question.name = name_of(route, question.scope);
+  question.valid_for = is_commit(route.revision) ? token_valid_for : settings_.revalidate;
+  return question;
+}
+
+std::optional<HubRecord> HubClient::kept(const std::string& name) const {
+  const auto value = shared_.last(name);
+  return value ? HubRecord::from_name(*value) : std::nullopt;
+}
+
+std::optional<HubRecord> HubClient::last_known(const HubRoute& route,
+                                               const HubCaller& caller) const {
+  if (auto own = last_known_in(route, caller.scope())) return own;
+  const auto anonymous = last_known_in(route, HubCaller().scope());
+  if (anonymous && anonymous->is_about_content()) return anonymous;
+  // A public repository that was fetched with a token.
+  const auto open_scope = shared_.last(public_name(endpoint_, route));
+  if (!open_scope || open_scope->media_type.empty()) return std::nullopt;
+  const auto other = last_known_in(route, open_scope->media_type);
+  return other && other->is_about_content() ? other : std::nullopt;
+}
+
+std::optional<HubRecord> HubClient::last_known_in(const HubRoute& route,
+                                                  const std::string& scope) const {
+  const auto exact = kept(name_of(route, scope));
+  if (is_commit(route.revision) || (exact && !exact->is_about_content())) return exact;
+  // The branch's last commit first, so that all files are of one commit.
+  const auto head = kept(branch_name(endpoint_, route, scope));
+  const auto at_head = head ? kept(name_of(route.at(head->commit), scope)) : std::nullopt;
+  return at_head ? at_head : exact;
+}
+
+void HubClient::keep_implied(const HubRoute& route, const HubCaller& caller,
+                             const HubAnswer& answer) {
+  const HubRecord& record = answer.record;
+  if (record.commit.empty() || is_commit(route.revision) || !record.is_about_content()) return;
+  const Reach reach = answer.source == content::Source::upstream ? Reach::cluster : Reach::node;
+  HubRecord head;
+  head.commit = record.commit;
+  const std::string scope = caller.scope();
+  shared_.keep(branch_name(endpoint_, route, scope), head.to_name(), reach);
+  shared_.keep(name_of(route.at(record.commit), scope), record.to_name(), reach);
+}
+
+asio::awaitable<Result<HubAnswer>> HubClient::ask(HubRoute route, HubCaller caller,
+                                                  HubQuestion question, Duration patience) {
+  const auto exact = kept(question.name);
+  if (exact && exact->is_about_content() && is_immutable(route) && !caller.is_clients) {
+    shared_.keep(question.name, exact->to_name(), Reach::node);
+    co_return HubAnswer{*exact, nullptr, content::Source::local};
+  }
+  // A slow Hub is still right, so it gets most of a client's 10 s, unless it has just failed.
+  const Duration hub_time = std::chrono::seconds(lookups_.is_hub_failing() ? 1 : 6);
+  if (last_known(route, caller)) patience = std::min(patience, hub_time);
+  auto answer = co_await lookups_.ask(std::move(question), patience);
+  if (answer && answer->record.status != 429) {
+    keep_implied(route, caller, *answer);
+    co_return answer;
+  }
+  const bool is_unusable = !answer && (answer.error() == MirrorError::too_large ||
+                                       answer.error() == MirrorError::rejected);
+  const auto known = is_unusable ? std::nullopt : last_known(route, caller);
+  if (!known) co_return answer;
+  if (!warned_at_ || steady_now() - *warned_at_ >= std::chrono::minutes(1)) {
+    warned_at_ = steady_now();
+    settings_.warn(endpoint_.url() + ": " + (answer ? "rate limited" : answer.error().message()) +
+                   "; serving what the cluster last knew of " + route.typed_repository() +
+                   ", whose branches may have moved since");
+  }
+  co_return HubAnswer{*known, nullptr, content::Source::local};
+}
+
+asio::awaitable<Result<HubAnswer>> HubClient::with_body(Result<HubAnswer> answer,
+                                                        HubQuestion question, Duration patience) {
+  if (!answer || answer->body || answer->record.status != 200) co_return answer;
+  if (answer->record.digest && answer->record.size <= hub_document_bytes_max) {
+    const content::NamedBlob name = answer->record.to_name();
+    const bool is_new = answer->source == content::Source::peer;
+    const auto blob =
+        co_await read_small_blob(&store_, content::Protocol::huggingface, name, is_new);
+    if (blob) co_return HubAnswer{answer->record, blob->bytes, blob->source};
+  }
+  question.is_forced = true;
+  co_return co_await lookups_.ask(std::move(question), patience);
+}
+
+asio::awaitable<Result<HubAnswer>> HubClient::fetch_document(HubRoute route, HubCaller caller) {
+  const auto response = co_await endpoint_.ask("GET", route.target(), caller);
+  if (!response) co_return response.error();
+  if (response->record.status != 200)
+    co_return HubAnswer{response->record, nullptr, content::Source::upstream};
+  std::string text;
+  const auto error = co_await append_body(response->request.get(), &text, hub_document_bytes_max);
+  if (error) co_return error;
+  auto json = clean_hub_json(text);
+  if (!json) co_return MirrorError::rejected;
+  if (json->is_public && !caller.authorization.empty()) {
+    const content::NamedBlob open_scope{Digest(), 0, *json->is_public ? caller.scope() : ""};
+    shared_.keep(public_name(endpoint_, route), open_scope, Reach::cluster);
+  }
+  HubDocument document{std::move(json->text), {}};
+  if (const std::string next = next_link(response->head.link); !next.empty()) {
+    // A mirror before the Hub may pass on the Hub's own host name.
+    const auto foreign = Url::parse(next);
+    document.next_page = endpoint_.own_path(next).value_or(foreign ? foreign->target : "");
+    if (document.next_page.empty()) co_return MirrorError::rejected;
+  }
+  co_return answer_with_body(document.to_blob(), std::move(json->commit));
+}
+
+}  // namespace waggle::mirror

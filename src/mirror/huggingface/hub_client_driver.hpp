@@ -1,0 +1,84 @@
+// The Hugging Face Hub as the cluster sees it: metadata and files, each fetched once, and served
+// from what the cluster holds while the Hub is down. Design: docs/design/huggingface.md.
+#pragma once
+
+#include "content/blob_store.hpp"
+#include "content/shared_lookups.hpp"
+#include "mirror/huggingface/hub_endpoint_driver.hpp"
+#include "mirror/huggingface/hub_lookups_driver.hpp"
+#include "mirror/huggingface/hub_route.hpp"
+
+#include <boost/asio/awaitable.hpp>
+
+#include <chrono>
+#include <functional>
+#include <string>
+
+namespace waggle::mirror {
+
+/// Larger files that are stored in git itself are proxied. The Hub takes none above 10 MiB.
+inline constexpr std::uint64_t hub_git_file_bytes_max = 32 * 1024 * 1024;
+
+/// Every call ends with the Hub's answer, whatever its status, or with the error that kept the Hub
+/// from answering. An answer is given only to callers with the token that it was given to.
+/// All calls on the node's thread. The object must outlive its coroutines.
+class HubClient {
+ public:
+  /// How long an answer about a commit holds for a client's token.
+  static constexpr Duration token_valid_for = std::chrono::seconds(60);
+
+  struct Settings {
+    Duration revalidate{};  ///< how long an answer about a branch, or a refusal, holds
+    std::function<void(const std::string&)> warn;  ///< writes a line to the log; required
+  };
+
+  /// @param endpoint, shared, store  must outlive the object
+  HubClient(HubEndpoint& endpoint, content::SharedLookups& shared, content::BlobStore& store,
+            Settings settings);
+
+  /// What a HEAD says: commit, hash and size. A 200 without a hash can only be proxied.
+  /// @param patience  how long the caller waits, also for the end of a pause
+  [[nodiscard]] boost::asio::awaitable<Result<HubAnswer>> describe(HubRoute file, HubCaller caller,
+                                                                   Duration patience);
+  /// A 200 has a body: see HubDocument::from_blob. Fails with too_large or rejected for an answer
+  /// that can only be proxied. @param route  `info` or `tree`
+  [[nodiscard]] boost::asio::awaitable<Result<HubAnswer>> document(HubRoute route, HubCaller caller,
+                                                                   Duration patience);
+  /// A 200 has the file's bytes, verified, and their sha256.
+  /// @param described  what describe() said to this caller: a git sha1, and a size within the limit
+  [[nodiscard]] boost::asio::awaitable<Result<HubAnswer>> git_file(HubRoute file, HubCaller caller,
+                                                                   HubRecord described,
+                                                                   Duration patience);
+  /// For BlobStore::open. @param described  what describe() said to this caller: a digest
+  [[nodiscard]] content::BlobRef lfs_file(const HubRoute& file, const HubCaller& caller,
+                                          const HubRecord& described) const;
+
+  [[nodiscard]] HubEndpoint& endpoint() const { return endpoint_; }
+
+ private:
+  [[nodiscard]] std::string name_of(const HubRoute& route, const std::string& scope) const;
+  [[nodiscard]] HubQuestion question_about(const HubRoute& route, const HubCaller& caller) const;
+  [[nodiscard]] std::optional<HubRecord> kept(const std::string& name) const;
+  /// What the cluster last knew that this caller may see.
+  [[nodiscard]] std::optional<HubRecord> last_known(const HubRoute& route,
+                                                    const HubCaller& caller) const;
+  [[nodiscard]] std::optional<HubRecord> last_known_in(const HubRoute& route,
+                                                       const std::string& scope) const;
+  /// Keeps what an answer about a branch also says about its commit.
+  void keep_implied(const HubRoute& route, const HubCaller& caller, const HubAnswer& answer);
+  boost::asio::awaitable<Result<HubAnswer>> ask(HubRoute route, HubCaller caller,
+                                                HubQuestion question, Duration patience);
+  /// Loads the body that a 200 names; if the cluster has lost it, asks the Hub again.
+  boost::asio::awaitable<Result<HubAnswer>> with_body(Result<HubAnswer> answer,
+                                                      HubQuestion question, Duration patience);
+  boost::asio::awaitable<Result<HubAnswer>> fetch_document(HubRoute route, HubCaller caller);
+
+  HubEndpoint& endpoint_;
+  content::SharedLookups& shared_;
+  content::BlobStore& store_;
+  Settings settings_;
+  HubLookups lookups_;
+  std::optional<TimePoint> warned_at_;
+};
+
+}  // namespace waggle::mirror

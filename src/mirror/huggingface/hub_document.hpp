@@ -1,0 +1,35 @@
+// A JSON answer of the Hub's API as the cluster stores it, without the xet hints that would send
+// clients past the mirror.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace waggle::mirror {
+
+/// Larger answers of the API are proxied.
+inline constexpr std::uint64_t hub_document_bytes_max = 32 * 1024 * 1024;
+
+struct HubDocument {
+  std::string json;
+  std::string next_page;  ///< path and query below the endpoint; empty on the last page
+
+  /// The next page, a line feed, and the JSON.
+  [[nodiscard]] std::string to_blob() const { return next_page + "\n" + json; }
+  [[nodiscard]] static HubDocument from_blob(std::string_view blob);
+};
+
+struct HubJson {
+  std::string text;               ///< without any member named xetHash
+  std::string commit;             ///< the top-level "sha", if it is one
+  std::optional<bool> is_public;  ///< set if the text says whether it is private and gated
+};
+/// nullopt for text that is not JSON, or is nested deeper than 128 levels.
+[[nodiscard]] std::optional<HubJson> clean_hub_json(std::string_view text);
+
+/// The URL that a Link header names as rel="next"; empty if there is none.
+[[nodiscard]] std::string next_link(std::string_view header);
+
+}  // namespace waggle::mirror

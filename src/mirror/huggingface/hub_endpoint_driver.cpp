@@ -1,0 +1,131 @@
+// A pause is a name whose size is its length in milliseconds and whose media type is its end.
+#include "mirror/huggingface/hub_endpoint_driver.hpp"
+
+#include "base/limits.hpp"
+#include "http/client/bounded_body_driver.hpp"
+#include "http/client/upstream_channel_driver.hpp"
+#include "http/text.hpp"
+#include "mirror/huggingface/hub_route.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+namespace waggle::mirror {
+namespace {
+
+namespace asio = boost::asio;
+
+std::uint64_t unix_time_ms() {
+  const auto now = std::chrono::system_clock::now().time_since_epoch();
+  return static_cast<std::uint64_t>(now / std::chrono::milliseconds(1));
+}
+
+/// Collects what the responses of a chain of redirects say about a file. The first to say it
+/// counts, because a CDN's ETag is not the file's hash.
+class FileDescription {
+ public:
+  void add(const UpstreamHead& head) {
+    record_.status = head.status;
+    record_.set_error_code(head.header("X-Error-Code"));
+    if (const auto commit = head.header("X-Repo-Commit"); is_commit(commit))
+      record_.commit = commit;
+    const bool is_content = head.status == 200;
+    auto tag = head.header("X-Linked-Etag");
+    if (tag.empty() && is_content) tag = head.etag;
+    if (record_.entity_tag().empty()) record_.set_entity_tag(tag);
+    unsigned long long linked = 0;
+    if (!size_ && parse_decimal(head.header("X-Linked-Size"), linked)) size_ = linked;
+    if (!size_ && is_content && head.content_encoding.empty()) size_ = head.content_length;
+  }
+  [[nodiscard]] bool is_complete() const {
+    return !record_.commit.empty() && !record_.entity_tag().empty() && size_ &&
+           *size_ <= limits::blob_bytes_max;
+  }
+  /// Without a hash unless the description is complete.
+  [[nodiscard]] HubRecord record() const {
+    HubRecord record = record_;
+    if (is_complete() && record.status < 400) {
+      record.status = 200;
+      record.size = *size_;
+    } else {
+      record.set_entity_tag("");
+    }
+    return record;
+  }
+
+ private:
+  HubRecord record_;
+  std::optional<std::uint64_t> size_;
+};
+
+}  // namespace
+
+std::string HubCaller::scope() const {
+  if (authorization.empty()) return "anonymous";
+  return sha256_of(as_bytes("waggle-hub-scope " + authorization)).hex().substr(0, 32);
+}
+
+HubEndpoint::HubEndpoint(std::string url, UpstreamDriver& upstream, content::SharedLookups& lookups,
+                         HeadCounter count)
+    : url_(std::move(url)), upstream_(upstream), lookups_(lookups), count_(std::move(count)) {}
+
+std::optional<std::string> HubEndpoint::own_path(std::string_view text) const {
+  const auto base = Url::parse(url_ + "/");
+  const auto url = base ? base->resolve(text) : base;
+  if (!url || url->origin != base->origin || !url->target.starts_with(base->target))
+    return std::nullopt;
+  return url->target.substr(base->target.size() - 1);
+}
+
+asio::awaitable<Result<HubResponse>> HubEndpoint::ask(std::string method, std::string target,
+                                                      HubCaller caller) {
+  auto url = Url::parse(url_ + target);
+  if (!url) co_return MirrorError::malformed;
+  const Origin hub = url->origin;
+  FileDescription file;
+  for (std::size_t redirects = 0; redirects <= limits::upstream_redirects_max; ++redirects) {
+    UpstreamTarget raw;
+    raw.url = url->to_string();
+    raw.is_raw = true;
+    if (url->origin == hub) raw.authorization = caller.authorization;
+    auto request = upstream_.request(method, std::move(raw));
+    auto head = co_await request->start();
+    count_(head);
+    if (!head) co_return head.error();
+    if (head->status == 408 || head->status >= 500) co_return MirrorError::unavailable;
+    if (head->status == 429) pause(caller.scope(), head->retry_after);
+    file.add(*head);
+    if (!is_redirect(head->status) || (method == "HEAD" && file.is_complete()))
+      co_return HubResponse{file.record(), *std::move(head), std::move(request)};
+    url = url->resolve(head->header("Location"));
+    if (!url) co_return MirrorError::protocol;
+    std::string unwanted;  // read, so that the connection can be used again
+    co_await append_body(request.get(), &unwanted, 64 * limits::KiB);
+  }
+  co_return MirrorError::too_many_redirects;
+}
+
+void HubEndpoint::pause(const std::string& scope, std::optional<Duration> retry_after) {
+  constexpr Duration shortest = std::chrono::milliseconds(500);
+  const Duration length =
+      std::clamp<Duration>(retry_after.value_or(shortest), shortest, limits::upstream_pause_max);
+  if (length < pause_left(scope) + shortest) return;
+  const auto ms = static_cast<std::uint64_t>(length / std::chrono::milliseconds(1));
+  lookups_.keep("hf-pause:" + url_ + " " + scope,
+                {Digest(), ms, std::to_string(unix_time_ms() + ms)},
+                content::SharedLookups::Reach::cluster);
+}
+
+Duration HubEndpoint::pause_left(const std::string& scope) const {
+  const auto pause = lookups_.last("hf-pause:" + url_ + " " + scope);
+  const std::uint64_t now = unix_time_ms();
+  unsigned long long end = 0;
+  if (!pause || !parse_decimal(pause->media_type, end) || end <= now) return {};
+  // An end far beyond the pause's length comes from a clock that is ahead.
+  constexpr std::uint64_t skew_ms_max = 2000;
+  if (end - now > pause->size + skew_ms_max) return {};
+  return std::chrono::milliseconds(end - now);
+}
+
+}  // namespace waggle::mirror

@@ -1,0 +1,254 @@
+// From a request to its answer.
+#include "mirror/huggingface/hub_handler_driver.hpp"
+
+#include "base/limits.hpp"
+#include "mirror/huggingface/hub_document.hpp"
+#include "mirror/huggingface/hub_proxy_driver.hpp"
+#include "mirror/huggingface/hub_text.hpp"
+
+#include <nlohmann/json.hpp>
+
+#include <chrono>
+#include <utility>
+
+namespace waggle::mirror {
+namespace {
+
+namespace asio = boost::asio;
+
+/// huggingface_hub waits 10 s for a HEAD, and then uses its own cache or asks again.
+constexpr Duration hub_head_patience = std::chrono::seconds(9);
+/// It neither times API calls out nor repeats them. A download that stalls it resumes by itself,
+/// whereas version 0.36 fails for good if the connection is closed.
+constexpr Duration hub_patience = std::chrono::seconds(70);
+/// A closed range up to this size is fetched before the rest of its file.
+constexpr std::uint64_t lazy_range_bytes_max = 16 * limits::MiB;
+/// The end of a larger file would be proven too late for a client that reads only the end.
+constexpr std::uint64_t quick_proof_bytes_max = 128 * limits::MiB;
+
+class HubExchange final : private BlobAnswer {
+ public:
+  HubExchange(content::BlobStore& store, HubClient& hub, const HubHandlerConfig& config,
+              HttpExchange& exchange)
+      : BlobAnswer(exchange, hub_patience, config.on_served),
+        store_(store),
+        hub_(hub),
+        route_(parse_hub_route(exchange.request().method, exchange.request().target)),
+        caller_{std::string(exchange.request().header("Authorization")), true} {
+    if (!caller_.authorization.empty()) return;
+    caller_.is_clients = false;
+    const auto& client = exchange.request().client;
+    // The node's token only reads repositories.
+    if (route_.kind != HubRoute::Kind::other && client && client->is_loopback())
+      caller_.authorization = config.node_authorization();
+  }
+
+  asio::awaitable<void> run() {
+    // Until its index is ready, the node would fetch again what the cluster has.
+    for (int i = 0; i < 300 && !store_.ready() && !store_.draining(); ++i)
+      co_await sleep_for(std::chrono::milliseconds(10));
+    const std::string& target = exchange_.request().target;
+    if (route_.kind == HubRoute::Kind::file) {
+      co_await serve_file();
+    } else if (route_.kind == HubRoute::Kind::info || route_.kind == HubRoute::Kind::tree) {
+      co_await serve_document();
+    } else if (!target.starts_with('/') || target == "/api/agent-harnesses") {
+      // Each run of the `hf` command asks for the latter first, and does not need it.
+      co_await refuse(404, {}, "not found");
+    } else {
+      co_await proxy(false);
+    }
+    report();
+  }
+
+ private:
+  asio::awaitable<void> serve_document() {
+    const auto answer = co_await hub_.document(route_, caller_, hub_patience);
+    if (!answer &&
+        (answer.error() == MirrorError::too_large || answer.error() == MirrorError::rejected))
+      co_return co_await proxy(false);
+    if (!answer || !answer->body) co_return co_await pass_on_refusal(answer);
+    HubDocument document = HubDocument::from_blob(*answer->body);
+    served_.source = answer->source;
+    HeaderList headers;
+    headers.emplace_back("Content-Type", "application/json; charset=utf-8");
+    headers.emplace_back("X-Waggle-Source", to_text(answer->source));
+    if (!document.next_page.empty())
+      headers.emplace_back("Link", "<" + mirror_url() + document.next_page + ">; rel=\"next\"");
+    co_await respond(200, std::move(headers), std::move(document.json));
+  }
+
+  asio::awaitable<void> serve_file() {
+    const HttpRequest& request = exchange_.request();
+    const auto described = co_await hub_.describe(
+        route_, caller_, request.is_head() ? hub_head_patience : hub_patience);
+    if (!described || described->record.status != 200)
+      co_return co_await pass_on_refusal(described);
+    file_ = described->record;
+    served_.source = described->source;
+    const auto size_rule = hub_size_rule(request.header("User-Agent"), file_.size);
+    if (file_.entity_tag().empty() || (!file_.digest && file_.size > hub_git_file_bytes_max) ||
+        size_rule == HubSizeRule::needs_xet)
+      co_return co_await proxy(size_rule == HubSizeRule::needs_xet);
+    if (request.header("If-None-Match").find(file_.entity_tag()) != std::string_view::npos)
+      co_return begin_without_body(304, file_.size);
+    if (request.is_head()) {
+      const bool hides_size = size_rule == HubSizeRule::hidden;
+      co_return begin_without_body(200, hides_size ? std::nullopt : std::optional(file_.size));
+    }
+    const auto condition = request.header("If-Range");
+    const bool is_same = condition.empty() || condition == '"' + file_.entity_tag() + '"';
+    const auto spec = is_same ? parse_range(request.header("Range")) : std::nullopt;
+    const auto range = spec ? resolve_range(*spec, file_.size) : std::nullopt;
+    if (spec && !range) {
+      HeaderList headers = content_headers();
+      headers.emplace_back("Content-Range", unsatisfied_range_text(file_.size));
+      co_return co_await respond(416, std::move(headers), "");
+    }
+    if (file_.size == 0) co_return begin(0, std::nullopt);
+    co_await (file_.digest ? send_lfs_file(spec, range) : send_git_file(range));
+  }
+
+  asio::awaitable<void> send_git_file(std::optional<ByteRange> range) {
+    const auto answer = co_await hub_.git_file(route_, caller_, file_, hub_patience);
+    if (!answer || !answer->body) co_return co_await pass_on_refusal(answer);
+    served_.source = answer->source;
+    note_first_byte();
+    begin(file_.size, range);
+    const ByteView bytes = as_bytes(*answer->body);
+    co_await send(range ? bytes.subspan(range->first, range->size()) : bytes);
+  }
+
+  asio::awaitable<void> send_lfs_file(std::optional<RangeSpec> spec,
+                                      std::optional<ByteRange> range) {
+    Bytes buffer;  // outlives the reader, which may be writing into it until it is destroyed
+    for (;;) {
+      const auto reader = open_lfs_file(spec, range);
+      const auto info = co_await call<content::BlobInfo>(
+          first_byte_deadline(), [&](auto done) { reader->async_open(std::move(done)); });
+      if (info && info->size == file_.size) {
+        served_.source = info->source;
+        co_return co_await send_blob(*reader, file_.size, range, buffer);
+      }
+      const Duration pause = hub_.endpoint().pause_left(caller_.scope());
+      if (info || pause == Duration::zero() || exchange_.client_gone() ||
+          std::chrono::steady_clock::now() + pause >= first_byte_deadline())
+        co_return co_await fail(info ? make_error_code(MirrorError::rejected) : info.error());
+      co_await sleep_for(pause);
+    }
+  }
+
+  std::unique_ptr<content::BlobReader> open_lfs_file(const std::optional<RangeSpec>& spec,
+                                                     const std::optional<ByteRange>& range) {
+    content::BlobRef blob = hub_.lfs_file(route_, caller_, file_);
+    blob.policy.lazy =
+        range && spec->kind != RangeSpec::Kind::open && range->size() <= lazy_range_bytes_max;
+    const bool reads_footer = blob.policy.lazy && file_.size > quick_proof_bytes_max &&
+                              range->last >= file_.size - limits::held_tail_bytes;
+    const auto known = store_.known(blob.digest);
+    if (reads_footer && !known && !store_.still_serves(blob.digest))
+      return store_.pass_through(blob.origin, blob.policy.protocol, spec);
+    return store_.open(blob, spec);
+  }
+
+  void begin_without_body(unsigned status, std::optional<std::uint64_t> size) {
+    HttpResponseHead head{status, content_headers(), status == 304 ? 0 : size};
+    head.headers.emplace_back("Accept-Ranges", "bytes");
+    if (size) head.headers.emplace_back("X-Linked-Size", std::to_string(*size));
+    served_.status = status;
+    exchange_.begin(std::move(head));
+  }
+
+  asio::awaitable<void> proxy(bool keeps_xet) {
+    const HubProxyOptions options{caller_, mirror_url(), keeps_xet};
+    const auto status = co_await proxy_to_hub(&exchange_, &hub_.endpoint(), options);
+    if (status) {
+      served_.status = *status;
+    } else if (status.error() == MirrorError::too_large) {
+      co_await refuse(413, {}, "the request is larger than the limit of 64 MiB; unset HF_ENDPOINT");
+    } else {
+      co_await fail(status.error());
+    }
+  }
+
+  /// @pre `answer` is no 200 with a body
+  asio::awaitable<void> pass_on_refusal(const Result<HubAnswer>& answer) {
+    if (!answer) return fail(answer.error());
+    const HubRecord& record = answer->record;
+    HeaderList headers;
+    if (!record.error_code.empty()) headers.emplace_back("X-Error-Code", record.error_code);
+    if (!record.commit.empty()) headers.emplace_back("X-Repo-Commit", record.commit);
+    if (record.status == 429) {
+      const auto left = hub_.endpoint().pause_left(caller_.scope());
+      const std::string seconds = std::to_string(left / std::chrono::seconds(1) + 1);
+      headers.emplace_back("Retry-After", seconds);
+      headers.emplace_back("RateLimit", "\"api\";r=0;t=" + seconds);
+    }
+    served_.source = answer->source;
+    return refuse(record.status, std::move(headers), hub_refusal_message(record, route_));
+  }
+
+  /// Never 404: clients take that as final, but after a 504 they try their own cache.
+  asio::awaitable<void> fail(error_code error) override {
+    served_.source.reset();
+    const std::string& hub = hub_.endpoint().url();
+    const auto refusal = refusal_of(error, "", "the address that " + hub + " redirects to");
+    if (refusal) return refuse(502, {}, "waggle: " + refusal->message + "; " + refusal->hint);
+    if (error == MirrorError::rejected)
+      return refuse(502, {}, "waggle: the bytes from " + hub + " do not match the file's hash");
+    return refuse(504, {}, "waggle: no node has this, and " + hub + " failed: " + error.message());
+  }
+
+  asio::awaitable<void> refuse(unsigned status, HeaderList headers, const std::string& message) {
+    headers.emplace_back("Content-Type", "application/json; charset=utf-8");
+    headers.emplace_back("X-Error-Message", message);
+    headers.emplace_back("X-Waggle-Source",
+                         to_text(served_.source.value_or(content::Source::local)));
+    return respond(status, std::move(headers), HubHandler::error_body(status, message));
+  }
+
+  [[nodiscard]] std::string mirror_url() const {
+    const auto host = exchange_.request().header("Host");
+    return HostPort::parse(host) ? "http://" + std::string(host) : "";
+  }
+
+  [[nodiscard]] std::string shown_target() const override {
+    const std::string& target = exchange_.request().target;
+    return target.substr(0, target.find('?'));
+  }
+
+  [[nodiscard]] HeaderList content_headers() const override {
+    const std::string tag = '"' + file_.entity_tag() + '"';
+    return {
+        {"X-Waggle-Source", std::string(to_text(served_.source.value_or(content::Source::local)))},
+        {"Content-Type", "application/octet-stream"},
+        {"X-Repo-Commit", file_.commit},
+        {"ETag", tag},
+        {"X-Linked-Etag", tag}};
+  }
+
+  content::BlobStore& store_;
+  HubClient& hub_;
+  HubRoute route_;
+  HubCaller caller_;
+  HubRecord file_;  ///< once it is described
+};
+
+}  // namespace
+
+HubHandler::HubHandler(content::BlobStore& store, HubClient& hub, HubHandlerConfig config)
+    : store_(store), hub_(hub), config_(std::move(config)) {}
+
+// The server owns the exchange for as long as this coroutine runs.
+// NOLINTNEXTLINE(cppcoreguidelines-avoid-reference-coroutine-parameters)
+asio::awaitable<void> HubHandler::handle(HttpExchange& exchange) {
+  HubExchange answer(store_, hub_, config_, exchange);
+  co_await answer.run();
+}
+
+std::string HubHandler::error_body(unsigned /*status*/, std::string_view message) {
+  const nlohmann::json body = {{"error", message}};
+  return body.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+}
+
+}  // namespace waggle::mirror

@@ -1,0 +1,39 @@
+// The Hugging Face mirror's HTTP side: what clients with HF_ENDPOINT get. It answers files with 200
+// and never redirects, because that is the only form that all versions of the clients treat alike.
+#pragma once
+
+#include "content/blob_store.hpp"
+#include "http/server/http_server_driver.hpp"
+#include "mirror/blob_answer_driver.hpp"
+#include "mirror/huggingface/hub_client_driver.hpp"
+
+#include <boost/asio/awaitable.hpp>
+
+#include <functional>
+#include <string>
+
+namespace waggle::mirror {
+
+struct HubHandlerConfig {
+  /// The Authorization header for loopback callers that send none; may return nothing. Required.
+  std::function<std::string()> node_authorization;
+  ServedCallback on_served;
+};
+
+class HubHandler {
+ public:
+  /// @param store, hub  must outlive the object
+  HubHandler(content::BlobStore& store, HubClient& hub, HubHandlerConfig config);
+
+  boost::asio::awaitable<void> handle(HttpExchange& exchange);
+
+  /// The Hub's form of an error.
+  [[nodiscard]] static std::string error_body(unsigned status, std::string_view message);
+
+ private:
+  content::BlobStore& store_;
+  HubClient& hub_;
+  HubHandlerConfig config_;
+};
+
+}  // namespace waggle::mirror

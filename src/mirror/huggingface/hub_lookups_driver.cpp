@@ -1,0 +1,154 @@
+// One coroutine for each open question; callers wait for it with deadlines of their own.
+#include "mirror/huggingface/hub_lookups_driver.hpp"
+
+#include "http/callback_gate_driver.hpp"
+
+#include <boost/asio/co_spawn.hpp>
+#include <boost/asio/this_coro.hpp>
+
+#include <chrono>
+#include <utility>
+#include <vector>
+
+namespace waggle::mirror {
+
+namespace asio = boost::asio;
+
+struct HubLookups::Flight {
+  struct Waiter {
+    TimePoint deadline;
+    content::Callback<HubAnswer> done;
+  };
+
+  void answer(const Result<HubAnswer>& value) {
+    result = value;
+    for (const Waiter& waiter : std::exchange(waiting, {})) waiter.done(value);
+  }
+  /// Answers 429 to those who cannot wait until `end`.
+  void turn_away(TimePoint end) {
+    HubAnswer throttled;
+    throttled.record.status = 429;
+    std::erase_if(waiting, [&](const Waiter& waiter) {
+      if (waiter.deadline <= end) waiter.done(throttled);
+      return waiter.deadline <= end;
+    });
+  }
+
+  HubQuestion question;
+  std::vector<Waiter> waiting;
+  std::optional<Result<HubAnswer>> result;  ///< set while its body is being stored
+};
+
+asio::awaitable<Result<HubAnswer>> HubLookups::ask(HubQuestion question, Duration patience) {
+  const auto executor = co_await asio::this_coro::executor;
+  const TimePoint deadline = steady_now() + patience;
+  const std::string key = question.name + (question.is_forced ? " forced" : "");
+  std::shared_ptr<Flight> flight = flights_[key];
+  if (flight && flight->result) co_return *flight->result;
+  const bool is_new = !flight;
+  if (is_new) flight = flights_[key] = std::make_shared<Flight>(Flight{question, {}, {}});
+  CallbackGate<HubAnswer> gate(executor);
+  flight->waiting.push_back({deadline, gate.callback()});
+  if (is_new) asio::co_spawn(executor, run(flight), rethrow);
+  auto answer = co_await gate.wait(std::chrono::steady_clock::now() + patience);
+  if (!answer && answer.error() == MirrorError::timeout) failed_at_ = steady_now();
+  // Another scope's failure says nothing about this caller.
+  const bool is_refused = answer && answer->record.status != 200;
+  if (is_refused && flight->question.scope != question.scope) {
+    const auto own = std::make_shared<Flight>(Flight{std::move(question), {}, {}});
+    co_return co_await fetch_with_retries(own);
+  }
+  co_return answer;
+}
+
+bool HubLookups::is_hub_failing() const {
+  return failed_at_ && steady_now() - *failed_at_ < std::chrono::seconds(30);
+}
+
+asio::awaitable<void> HubLookups::run(std::shared_ptr<Flight> flight) {
+  const HubQuestion& question = flight->question;
+  while (!flight->waiting.empty()) {
+    const auto answer = co_await attempt(flight);
+    if (answer) {
+      flight->answer(*answer);
+      break;
+    }
+    for (Duration left; (left = endpoint_.pause_left(question.scope)) > Duration::zero();) {
+      flight->turn_away(steady_now() + left);
+      if (flight->waiting.empty()) break;
+      co_await sleep_for(std::min<Duration>(left, std::chrono::milliseconds(100)));
+    }
+    flight->turn_away(steady_now());
+  }
+  flights_.erase(question.name + (question.is_forced ? " forced" : ""));
+}
+
+asio::awaitable<std::optional<Result<HubAnswer>>> HubLookups::attempt(
+    std::shared_ptr<Flight> flight) {
+  using Shared = std::optional<content::SharedAnswer>;
+  const HubQuestion& question = flight->question;
+  Shared known;
+  if (!question.is_forced) {
+    CallbackGate<Shared> turn(co_await asio::this_coro::executor);
+    shared_.begin(question.name,
+                  [done = turn.callback()](Shared answer) { done(std::move(answer)); });
+    known = (co_await turn.wait(std::chrono::steady_clock::time_point::max())).value();
+  }
+  if (const auto record = known ? HubRecord::from_name(known->value) : std::nullopt) {
+    if (record->status == 429) {
+      // The pause itself arrives by gossip.
+      co_await sleep_for(std::min<Duration>(known->valid_for, std::chrono::milliseconds(100)));
+      co_return std::nullopt;
+    }
+    if (record->is_about_content())
+      shared_.keep(question.name, known->value, content::SharedLookups::Reach::node);
+    const auto source = known->is_local ? content::Source::local : content::Source::peer;
+    co_return Result<HubAnswer>(HubAnswer{*record, nullptr, source});
+  }
+  const auto answer = co_await fetch_with_retries(flight);
+  const bool is_throttled = answer && answer->record.status == 429;
+  if (answer && answer->body) {
+    flight->answer(answer);  // this node's callers need not wait for the disk
+    co_await store_small_blob(&store_, content::Protocol::huggingface, answer->body);
+  }
+  share(question, answer);
+  if (is_throttled) co_return std::nullopt;
+  co_return answer;
+}
+
+asio::awaitable<Result<HubAnswer>> HubLookups::fetch_with_retries(std::shared_ptr<Flight> flight) {
+  constexpr unsigned retries_max = 3;
+  for (unsigned retry = 0;; ++retry) {
+    if (endpoint_.pause_left(flight->question.scope) > Duration::zero()) {
+      HubAnswer paused;
+      paused.record.status = 429;
+      co_return paused;
+    }
+    auto answer = co_await flight->question.fetch();
+    const auto error = answer ? boost::system::error_code() : answer.error();
+    const bool may_pass = error == MirrorError::unavailable || error == MirrorError::short_body ||
+                          error == MirrorError::protocol;
+    if (!may_pass || retry == retries_max) {
+      failed_at_ = error ? std::optional(steady_now()) : std::nullopt;
+      co_return answer;
+    }
+    co_await sleep_for(std::chrono::milliseconds(50U << retry));
+  }
+}
+
+void HubLookups::share(const HubQuestion& question, const Result<HubAnswer>& answer) {
+  if (!answer || (question.is_for_all_scopes && answer->record.status != 200))
+    return shared_.finish(question.name, std::nullopt);
+  const HubRecord& record = answer->record;
+  content::SharedAnswer shared{record.to_name(), refusals_valid_for_};
+  if (record.status == 429) {
+    shared.valid_for = endpoint_.pause_left(question.scope);
+  } else if (record.is_about_content() || shared_.last(question.name)) {
+    // A refusal replaces what was kept, so that it also holds while the Hub is down.
+    shared_.keep(question.name, shared.value, content::SharedLookups::Reach::cluster);
+  }
+  if (record.is_about_content()) shared.valid_for = question.valid_for;
+  shared_.finish(question.name, shared);
+}
+
+}  // namespace waggle::mirror

@@ -1,0 +1,105 @@
+// Which headers pass in each direction, and the body.
+#include "mirror/huggingface/hub_proxy_driver.hpp"
+
+#include "base/limits.hpp"
+#include "http/client/bounded_body_driver.hpp"
+#include "http/text.hpp"
+#include "mirror/huggingface/hub_document.hpp"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+namespace waggle::mirror {
+namespace {
+
+namespace asio = boost::asio;
+
+/// True for headers that concern one connection, or that this node writes itself.
+bool is_own_header(std::string_view name) {
+  constexpr std::array names = {"connection",
+                                "keep-alive",
+                                "proxy-authorization",
+                                "te",
+                                "trailer",
+                                "transfer-encoding",
+                                "upgrade",
+                                "host",
+                                "content-length",
+                                "expect",
+                                "accept-encoding",
+                                "user-agent",
+                                "authorization",
+                                "x-request-id"};
+  return std::ranges::any_of(names, [name](const char* own) { return iequals(name, own); });
+}
+
+HttpResponseHead proxied_head(const UpstreamHead& hub, const HubEndpoint& endpoint,
+                              const HubProxyOptions& options) {
+  const auto at_mirror = [&](const std::string& url) {
+    const bool is_absolute = url.starts_with('/') || url.find("://") != std::string::npos;
+    const auto path = is_absolute ? endpoint.own_path(url) : std::nullopt;
+    return path ? (url.starts_with('/') ? "" : options.mirror_url) + *path : url;
+  };
+  HttpResponseHead head{hub.status, {{"X-Waggle-Source", "upstream"}}, hub.content_length};
+  for (auto [name, value] : hub.headers) {
+    const std::string lower = to_lower(name);
+    if (is_own_header(lower) || (lower == "x-xet-hash" && !options.keeps_xet)) continue;
+    if (lower == "location") value = at_mirror(value);
+    if (lower == "link" && !options.keeps_xet) {
+      const std::string next = next_link(value);
+      if (next.empty()) continue;
+      value = "<" + at_mirror(next) + ">; rel=\"next\"";
+    }
+    head.headers.emplace_back(std::move(name), std::move(value));
+  }
+  if (hub.status == 204) head.content_length = 0;
+  return head;
+}
+
+}  // namespace
+
+asio::awaitable<Result<unsigned>> proxy_to_hub(HttpExchange* exchange, HubEndpoint* endpoint,
+                                               HubProxyOptions options) {
+  const HttpRequest& asked = exchange->request();
+  auto body = co_await exchange->read_body(hub_request_bytes_max);
+  if (!body) co_return body.error();
+  UpstreamTarget target;
+  target.url = endpoint->url() + asked.target;
+  target.is_raw = true;
+  target.authorization = options.caller.authorization;
+  if (asked.method != "GET" && !asked.is_head()) target.body = *std::move(body);
+  for (const auto& header : asked.headers) {
+    if (!is_own_header(header.first)) target.headers.push_back(header);
+  }
+  const std::shared_ptr<UpstreamRequest> request =
+      endpoint->upstream().request(asked.method, std::move(target));
+  exchange->on_client_gone([request] { request->cancel(); });
+  const auto answer = co_await request->start();
+  if (!answer) co_return answer.error();
+  if (answer->status == 429) endpoint->pause(options.caller.scope(), answer->retry_after);
+  HttpResponseHead head = proxied_head(*answer, *endpoint, options);
+
+  std::string text;
+  if (asked.target.starts_with("/api/") && answer->content_type.starts_with("application/json") &&
+      !asked.is_head()) {
+    const auto error = co_await append_body(request.get(), &text, hub_document_bytes_max);
+    if (error && error != MirrorError::too_large) co_return error;
+    if (auto json = error ? std::nullopt : clean_hub_json(text)) {
+      text = std::move(json->text);
+      head.content_length = text.size();
+    }
+  }
+  exchange->begin(std::move(head));
+  Bytes piece(64 * limits::KiB);
+  for (ByteView bytes = as_bytes(text);;) {
+    if (!bytes.empty() && !(co_await exchange->write(bytes))) break;
+    const auto count = co_await request->read_some(piece);
+    if (!count) exchange->cut();
+    if (!count || *count == 0) break;
+    bytes = ByteView(piece).first(*count);
+  }
+  co_return answer->status;
+}
+
+}  // namespace waggle::mirror

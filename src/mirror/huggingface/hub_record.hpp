@@ -1,0 +1,43 @@
+// What the Hub answered, in a form that fits a NAME record: docs/reference/wire-claims.md.
+#pragma once
+
+#include "base/digest.hpp"
+#include "content/name_service.hpp"
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace waggle::mirror {
+
+struct HubRecord {
+  unsigned status = 200;
+  std::string commit;      ///< empty if the answer names none
+  std::string error_code;  ///< X-Error-Code of a refusal
+  std::string git_sha1;    ///< of a file that is stored in git itself
+  /// The sha256 of an LFS file or of a stored body. Not set for a file with a git_sha1, nor for one
+  /// whose ETag is no hash.
+  std::optional<Digest> digest;
+  std::uint64_t size = 0;  ///< bytes
+  bool operator==(const HubRecord&) const = default;
+
+  /// Takes an ETag or X-Linked-Etag: 64 hex digits are a sha256, 40 a git sha1.
+  void set_entity_tag(std::string_view header);
+  /// Ignores text that is not a word of up to 40 letters.
+  void set_error_code(std::string_view header);
+  /// The hash that clients know the file by; empty if there is none.
+  [[nodiscard]] std::string entity_tag() const;
+  /// True if it says what a commit holds or lacks, and so nothing about the caller.
+  [[nodiscard]] bool is_about_content() const {
+    return status == 200 || (status == 404 && error_code == "EntryNotFound");
+  }
+
+  [[nodiscard]] content::NamedBlob to_name() const;
+  [[nodiscard]] static std::optional<HubRecord> from_name(const content::NamedBlob& name);
+};
+
+/// The id of a git blob with this content, in hex. @source git's gitformat-pack, "Object types"
+[[nodiscard]] std::string git_sha1_of(std::string_view content);
+
+}  // namespace waggle::mirror

@@ -1,0 +1,159 @@
+// A repository has one or two segments, so the word after it is looked for in both places.
+#include "mirror/huggingface/hub_route.hpp"
+
+#include "base/bytes.hpp"
+#include "http/text.hpp"
+#include "http/url.hpp"
+
+#include <algorithm>
+#include <span>
+#include <vector>
+
+namespace waggle::mirror {
+namespace {
+
+using HubSegments = std::span<const std::string>;
+
+std::vector<std::string> split_hub_text(std::string_view text, char separator) {
+  std::vector<std::string> parts;
+  for (std::size_t begin = 0; begin <= text.size();) {
+    const std::size_t end = std::min(text.find(separator, begin), text.size());
+    parts.emplace_back(text.substr(begin, end - begin));
+    begin = end + 1;
+  }
+  return parts;
+}
+
+std::string join_hub_text(HubSegments parts, std::string_view separator) {
+  std::string text;
+  for (const std::string& part : parts) text.append(text.empty() ? "" : separator).append(part);
+  return text;
+}
+
+std::string percent_decoded(std::string_view text) {
+  std::string plain;
+  for (std::size_t i = 0; i < text.size(); ++i) {
+    const auto escaped = text[i] == '%' ? from_hex(text.substr(i + 1, 2)) : std::nullopt;
+    const bool is_escape = escaped && escaped->size() == 1;
+    plain += is_escape ? static_cast<char>(escaped->front()) : text[i];
+    if (is_escape) i += 2;
+  }
+  return plain;
+}
+
+bool is_repository_type(std::string_view text) {
+  return text == "models" || text == "datasets" || text == "spaces" || text == "kernels";
+}
+
+/// Python clients differ in how they write flags, and in whether they send those that are off.
+std::string canonical_hub_query(std::string_view query) {
+  std::vector<std::string> kept;
+  for (const std::string& parameter : split_hub_text(query, '&')) {
+    const std::string lower = to_lower(parameter);
+    if (lower == "recursive=false" || lower == "expand=false" || lower.empty()) continue;
+    kept.push_back(lower == "recursive=true" || lower == "expand=true" ? lower : parameter);
+  }
+  return join_hub_text(kept, "&");
+}
+
+/// Takes the revision and the path. "refs/pr/1" is one revision, encoded or not.
+void take_revision_and_path(HubRoute& route, HubSegments rest) {
+  const std::size_t length = rest.front() == "refs" && rest.size() >= 3 ? 3 : 1;
+  route.revision = join_hub_text(rest.first(length), "%2F");
+  route.path = join_hub_text(rest.subspan(length), "/");
+}
+
+HubRoute parse_hub_api(HubRoute route, bool is_read, HubSegments rest) {
+  using Kind = HubRoute::Kind;
+  if (is_read && rest.size() <= 2) {
+    route.kind = Kind::info;
+    route.repository = join_hub_text(rest, "/");
+    // The second of two segments may be a call about a repository of one segment.
+    const bool is_call = rest.size() == 2 && (rest[1] == "refs" || rest[1] == "auth-check");
+    if (is_call) route.kind = Kind::read;
+    return route;
+  }
+  for (const std::size_t length : {std::size_t{2}, std::size_t{1}}) {
+    if (rest.size() <= length) continue;
+    const std::string& call = rest[length];
+    const HubSegments after = rest.subspan(length + 1);
+    route.repository = join_hub_text(rest.first(length), "/");
+    if (is_read && (call == "revision" || call == "tree") && !after.empty()) {
+      take_revision_and_path(route, after);
+      if (call == "tree" || route.path.empty())
+        route.kind = call == "tree" ? Kind::tree : Kind::info;
+      return route;
+    }
+    // In "NAME/commit/paths-info/x" the word would be a branch, so its place must be certain.
+    const bool is_paths_info =
+        call == "paths-info" && after.size() == 1 &&
+        (length == 1 || (rest[1] != "commit" && rest[1] != "branch" && rest[1] != "tag"));
+    if (is_paths_info ||
+        (is_read && (call == "refs" || call == "commits" || call == "auth-check"))) {
+      route.kind = Kind::read;
+      return route;
+    }
+  }
+  return route;
+}
+
+HubRoute parse_hub_file(HubSegments rest) {
+  HubRoute route;
+  if (is_repository_type(rest.front()) && rest.front() != "models") {
+    route.type = rest.front();
+    rest = rest.subspan(1);
+  }
+  for (const std::size_t length : {std::size_t{2}, std::size_t{1}}) {
+    if (rest.size() < length + 3 || rest[length] != "resolve") continue;
+    route.repository = join_hub_text(rest.first(length), "/");
+    take_revision_and_path(route, rest.subspan(length + 1));
+    if (!route.path.empty()) route.kind = HubRoute::Kind::file;
+    break;
+  }
+  return route;
+}
+
+}  // namespace
+
+std::string HubRoute::target() const {
+  if (kind == Kind::file) {
+    return "/" + (type == "models" ? repository : typed_repository()) + "/resolve/" + revision +
+           "/" + path;
+  }
+  std::string text = "/api/" + typed_repository();
+  if (!revision.empty()) text += (kind == Kind::tree ? "/tree/" : "/revision/") + revision;
+  if (!path.empty()) text += "/" + path;
+  return query.empty() ? text : text + "?" + query;
+}
+
+HubRoute HubRoute::at(std::string_view other_revision) const {
+  HubRoute route = *this;
+  route.revision = other_revision;
+  return route;
+}
+
+HubRoute parse_hub_route(std::string_view method, std::string_view target) {
+  const std::size_t query_at = std::min(target.find('?'), target.size());
+  if (!target.starts_with('/')) return {};
+  std::vector<std::string> segments = split_hub_text(target.substr(1, query_at - 1), '/');
+  for (std::string& segment : segments) {
+    const std::string plain = percent_decoded(segment);
+    for (const std::string& part : split_hub_text(plain, '/')) {
+      if (part.empty() || part == "." || part == "..") return {};
+    }
+    segment = encode_component(plain);
+  }
+  const bool is_read = method == "GET" || method == "HEAD";
+  if (segments.front() != "api") return is_read ? parse_hub_file(segments) : HubRoute{};
+  if (segments.size() < 3 || !is_repository_type(segments[1])) return {};
+  HubRoute route;
+  route.type = segments[1];
+  route.query = canonical_hub_query(target.substr(std::min(query_at + 1, target.size())));
+  return parse_hub_api(std::move(route), is_read, HubSegments(segments).subspan(2));
+}
+
+bool is_lower_hex(std::string_view text, std::size_t digits) {
+  return text.size() == digits && text.find_first_not_of("0123456789abcdef") == std::string::npos;
+}
+
+}  // namespace waggle::mirror

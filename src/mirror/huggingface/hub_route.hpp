@@ -1,0 +1,43 @@
+// What a request target of the Hugging Face Hub means. All parts stay percent-encoded, in one
+// spelling, so that equal requests get equal names on all nodes.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+namespace waggle::mirror {
+
+struct HubRoute {
+  enum class Kind : std::uint8_t {
+    file,   ///< /REPO/resolve/REVISION/PATH
+    info,   ///< /api/TYPE/REPO[/revision/REVISION]
+    tree,   ///< /api/TYPE/REPO/tree/REVISION[/PATH]
+    read,   ///< another call that only reads a repository; proxied
+    other,  ///< proxied
+  };
+  Kind kind = Kind::other;
+  std::string type = "models";  ///< or "datasets", "spaces", "kernels"
+  std::string repository;       ///< "owner/name", or a name alone
+  std::string revision;         ///< empty in an `info` about the default branch
+  std::string path;
+  std::string query;  ///< of `info` and `tree`, without "?"
+
+  /// The path and query to send to the Hub. @pre kind is file, info or tree
+  [[nodiscard]] std::string target() const;
+  /// The same route at another revision.
+  [[nodiscard]] HubRoute at(std::string_view other_revision) const;
+  /// "TYPE/REPO", for names and logs.
+  [[nodiscard]] std::string typed_repository() const { return type + "/" + repository; }
+};
+
+/// A target with a dot segment or an empty one is `other`.
+[[nodiscard]] HubRoute parse_hub_route(std::string_view method, std::string_view target);
+
+/// True for exactly `digits` lower-case hex digits.
+[[nodiscard]] bool is_lower_hex(std::string_view text, std::size_t digits);
+[[nodiscard]] inline bool is_commit(std::string_view revision) {
+  return is_lower_hex(revision, 40);
+}
+
+}  // namespace waggle::mirror

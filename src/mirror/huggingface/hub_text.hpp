@@ -1,0 +1,24 @@
+// What the mirror says to Hugging Face clients where it cannot pass the Hub's own words on.
+#pragma once
+
+#include "mirror/huggingface/hub_record.hpp"
+#include "mirror/huggingface/hub_route.hpp"
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+namespace waggle::mirror {
+
+/// huggingface_hub refuses to download a file of more than 50 GB over plain HTTP.
+enum class HubSizeRule : std::uint8_t {
+  shown,
+  hidden,     ///< from version 1.31 on, it accepts a HEAD without a size
+  needs_xet,  ///< older versions can only fetch it from the xet store
+};
+[[nodiscard]] HubSizeRule hub_size_rule(std::string_view user_agent, std::uint64_t size);
+
+/// The text of a refusal. Nodes share its status and code, but not the Hub's message.
+[[nodiscard]] std::string hub_refusal_message(const HubRecord& record, const HubRoute& route);
+
+}  // namespace waggle::mirror

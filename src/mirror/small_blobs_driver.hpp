@@ -1,0 +1,36 @@
+// Blobs that a handler holds in memory whole, such as a JSON document: writing one into the store,
+// from where the cluster gets it, and reading one back.
+#pragma once
+
+#include "content/blob_store.hpp"
+#include "content/name_service.hpp"
+
+#include <boost/asio/awaitable.hpp>
+
+#include <memory>
+#include <string>
+
+namespace waggle::mirror {
+
+using SharedText = std::shared_ptr<const std::string>;
+
+struct SmallBlob {
+  SharedText bytes;
+  content::Source source = content::Source::local;
+};
+
+/// Stores the bytes under their sha256. Returns when they are announced, or after 2 s.
+/// @param store  must outlive the coroutine
+boost::asio::awaitable<void> store_small_blob(content::BlobStore* store, content::Protocol protocol,
+                                              SharedText bytes);
+
+/// Reads a blob from the cache or from its holders, in 3 s at most; no origin is asked.
+/// @param is_new  a node has just stored it, so its announcement may still be under way
+boost::asio::awaitable<Result<SmallBlob>> read_small_blob(content::BlobStore* store,
+                                                          content::Protocol protocol,
+                                                          content::NamedBlob blob, bool is_new);
+
+/// Suspends the calling coroutine.
+boost::asio::awaitable<void> sleep_for(Duration time);
+
+}  // namespace waggle::mirror

@@ -1,0 +1,61 @@
+// Builds the Hugging Face mirror from its configuration, and records its requests.
+#include "node/hub_server_driver.hpp"
+
+#include "base/io/async_driver.hpp"
+#include "http/text.hpp"
+#include "node/blobs/fetch_driver.hpp"
+#include "node/config/settings_driver.hpp"
+#include "node/system/log_limiter.hpp"
+
+#include <spdlog/spdlog.h>
+
+namespace waggle::node {
+namespace {
+
+mirror::HttpServerConfig hub_http_config(const Config::HuggingFace& config) {
+  mirror::HttpServerConfig server;
+  server.allow = config.allow;
+  server.error_body = mirror::HubHandler::error_body;
+  return server;
+}
+
+mirror::ServedCallback hub_request_recorder(ops::Metrics& metrics) {
+  return [&metrics](const mirror::ServedRequest& request) {
+    metrics.count_request(ops::Protocol::huggingface, request.status,
+                          request.first_byte.value_or(request.duration), request.duration,
+                          request.times);
+    spdlog::debug("{} {} -> {} {} bytes{} in {:.3f} s", request.method, loggable(request.target),
+                  request.status, request.body_bytes, request.cut ? " (cut)" : "",
+                  to_seconds(request.duration));
+  };
+}
+
+}  // namespace
+
+HubServer::HubServer(const boost::asio::any_io_executor& executor,
+                     const Config::HuggingFace& config, const Deps& deps)
+    : token_file_(config.token_file),
+      endpoint_(config.endpoint, deps.upstream, deps.lookups,
+                [&metrics = deps.metrics](const auto& head) { count_answer(metrics, head); }),
+      client_(endpoint_, deps.lookups, deps.store,
+              {config.revalidate, [](const std::string& line) { spdlog::warn("{}", line); }}),
+      handler_(deps.store, client_,
+               {[this, is_open = config.access == "open"] {
+                  return is_open ? node_caller().authorization : std::string();
+                },
+                hub_request_recorder(deps.metrics)}),
+      server_(executor, hub_http_config(config),
+              [this](mirror::HttpExchange& exchange) { return handler_.handle(exchange); }) {}
+
+mirror::HubCaller HubServer::node_caller() {
+  const bool is_recent = token_read_at_ && steady_now() - *token_read_at_ < std::chrono::seconds(1);
+  if (!token_file_.empty() && !is_recent) {
+    token_read_at_ = steady_now();
+    const auto text = read_password(token_file_);
+    const std::string token(text ? mirror::trim_pasted(*text) : "");
+    authorization_ = token.empty() ? "" : "Bearer " + token;
+  }
+  return {authorization_, false};
+}
+
+}  // namespace waggle::node

@@ -1,0 +1,47 @@
+// The Hugging Face mirror: its HTTP server, its handler and the cluster's client of the Hub.
+#pragma once
+
+#include "http/server/http_server_driver.hpp"
+#include "mirror/huggingface/hub_client_driver.hpp"
+#include "mirror/huggingface/hub_handler_driver.hpp"
+#include "node/config/config.hpp"
+#include "ops/metrics.hpp"
+
+#include <boost/asio/any_io_executor.hpp>
+
+#include <optional>
+#include <string>
+
+namespace waggle::node {
+
+/// All calls on the executor's thread.
+class HubServer {
+ public:
+  /// All must outlive the object.
+  struct Deps {
+    content::BlobStore& store;
+    content::SharedLookups& lookups;
+    mirror::UpstreamDriver& upstream;
+    ops::Metrics& metrics;
+  };
+
+  /// The server does not listen yet.
+  HubServer(const boost::asio::any_io_executor& executor, const Config::HuggingFace& config,
+            const Deps& deps);
+
+  [[nodiscard]] mirror::HttpServer& server() { return server_; }
+  [[nodiscard]] mirror::HubClient& client() { return client_; }
+  /// The node with its own token, if it has one. A changed token file counts within a second.
+  [[nodiscard]] mirror::HubCaller node_caller();
+
+ private:
+  std::string token_file_;
+  std::string authorization_;
+  std::optional<TimePoint> token_read_at_;
+  mirror::HubEndpoint endpoint_;
+  mirror::HubClient client_;
+  mirror::HubHandler handler_;
+  mirror::HttpServer server_;
+};
+
+}  // namespace waggle::node

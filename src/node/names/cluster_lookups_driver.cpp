@@ -1,0 +1,149 @@
+// Registrars are ranked by rendezvous hashing among the members that speak the protocol.
+#include "node/names/cluster_lookups_driver.hpp"
+
+#include "base/io/async_driver.hpp"
+#include "node/core_loop_driver.hpp"
+#include "node/system/state_files_driver.hpp"
+
+#include <boost/asio/co_spawn.hpp>
+
+#include <algorithm>
+#include <random>
+#include <utility>
+
+namespace waggle::node {
+
+namespace asio = boost::asio;
+
+ClusterLookups::ClusterLookups(const asio::any_io_executor& executor, CoreLoop& core,
+                               const Settings& settings)
+    : core_(core),
+      id_key_(IdKey::for_cluster(settings.cluster_name)),
+      is_shared_(settings.is_shared),
+      kept_(settings.journal_path),
+      timer_(executor, asio::steady_timer::time_point::max()) {
+  core_.on_app(AppKind::lookups, [this](const NodeId& from, ByteView payload) {
+    if (const auto message = LookupMessage::decode(payload)) receive(from, *message);
+    drain();
+  });
+  asio::co_spawn(executor, deliver_timeouts(), rethrow);
+  if (is_shared_) asio::co_spawn(executor, announce_kept_names(), rethrow);
+}
+
+void ClusterLookups::begin(std::string_view name, Turn turn) {
+  const std::uint64_t key = key_of(name);
+  if (auto answer = valid_.find(steady_now(), key)) {
+    answer->is_local = true;
+    return turn(std::move(answer));
+  }
+  turns_[key] = std::move(turn);
+  asker_.begin(steady_now(), key, registrars_of(key));
+  drain();
+}
+
+void ClusterLookups::finish(std::string_view name,
+                            const std::optional<content::SharedAnswer>& answer) {
+  const std::uint64_t key = key_of(name);
+  if (answer) valid_.insert(steady_now(), key, *answer);
+  asker_.finish(steady_now(), key, registrars_of(key), answer);
+  drain();
+}
+
+void ClusterLookups::keep(std::string_view name, const content::NamedBlob& value, Reach reach) {
+  const KeptName kept{key_of(name), wall_ms(), value};
+  const auto known = kept_.all().find(kept.key);
+  if (known == kept_.all().end() || known->second.value != value) kept_.insert(kept);
+  if (is_shared_ && reach == Reach::cluster && indexed(kept.key) != value) announce(kept);
+}
+
+std::optional<content::NamedBlob> ClusterLookups::last(std::string_view name) const {
+  const std::uint64_t key = key_of(name);
+  if (auto value = is_shared_ ? indexed(key) : std::nullopt) return value;
+  const auto known = kept_.all().find(key);
+  if (known == kept_.all().end()) return std::nullopt;
+  return known->second.value;
+}
+
+std::uint64_t ClusterLookups::key_of(std::string_view name) const {
+  return siphash(id_key_, as_bytes(name));
+}
+
+std::vector<NodeId> ClusterLookups::registrars_of(std::uint64_t key) const {
+  if (!is_shared_) return {};
+  const gossip::Gossip& gossip = core_.distributor().gossip();
+  std::vector<NodeId> able;
+  for (const NodeId& node : gossip.registrar_candidates()) {
+    if (gossip.find(node)->version_max >= app_services_version) able.push_back(node);
+  }
+  Bytes subject;
+  append_le(subject, key);
+  return hrw_top(id_key_, able, "lookup:", subject, 3);
+}
+
+std::optional<content::NamedBlob> ClusterLookups::indexed(std::uint64_t key) const {
+  auto record = core_.distributor().gossip().find_name(key);
+  if (!record) return std::nullopt;
+  return content::NamedBlob{record->digest, record->size, std::move(record->media_type)};
+}
+
+void ClusterLookups::announce(const KeptName& name) {
+  const gossip::NameRecord record{name.key, name.value.digest, name.value.size,
+                                  name.value.media_type};
+  core_.distributor().announce_name(core_.now(), record, name.observed_ms);
+  core_.pump();
+}
+
+void ClusterLookups::receive(const NodeId& from, const LookupMessage& message) {
+  if (!message.is_for_registrar()) return asker_.handle(steady_now(), from, message);
+  for (const LookupSend& reply : registrar_.handle(steady_now(), from, message)) send(reply);
+}
+
+void ClusterLookups::send(const LookupSend& send) {
+  const gossip::Member* member = core_.distributor().gossip().find(send.to);
+  if (member != nullptr && member->is_self) return receive(send.to, send.message);
+  core_.send_app(send.to, AppKind::lookups, send.message.encode());
+}
+
+void ClusterLookups::drain() {
+  while (const auto next = asker_.poll_send()) send(*next);
+  while (const auto turn = asker_.poll_turn()) {
+    if (turn->answer) valid_.insert(steady_now(), turn->key, *turn->answer);
+    if (const auto waiting = turns_.extract(turn->key)) waiting.mapped()(turn->answer);
+  }
+  const auto next = asker_.poll_timeout();
+  const auto wake = next ? asio::steady_timer::time_point(next->time_since_epoch())
+                         : asio::steady_timer::time_point::max();
+  if (timer_.expiry() != wake) timer_.expires_at(wake);
+}
+
+asio::awaitable<void> ClusterLookups::deliver_timeouts() {
+  for (;;) {
+    co_await timer_.async_wait(no_throw);
+    asker_.handle_timeout(steady_now());
+    drain();
+  }
+}
+
+asio::awaitable<void> ClusterLookups::announce_kept_names() {
+  constexpr std::size_t names_per_round = 128;
+  std::vector<std::uint64_t> keys;
+  for (const auto& [key, name] : kept_.all()) keys.push_back(key);
+  std::shuffle(keys.begin(), keys.end(), std::minstd_rand(std::random_device()()));
+  asio::steady_timer timer(timer_.get_executor());
+  while (!keys.empty()) {
+    timer.expires_after(std::chrono::milliseconds(100));
+    co_await timer.async_wait(no_throw);
+    for (std::size_t count = 0; core_.is_ready() && count < names_per_round && !keys.empty();) {
+      const auto name = kept_.all().find(keys.back());
+      keys.pop_back();
+      if (name == kept_.all().end() || indexed(name->first) == name->second.value) continue;
+      // An announcement always wins, so an older observation must not be made one.
+      if (core_.distributor().gossip().name_clock_ms(name->first) >= name->second.observed_ms)
+        continue;
+      announce(name->second);
+      ++count;
+    }
+  }
+}
+
+}  // namespace waggle::node

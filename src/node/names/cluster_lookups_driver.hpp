@@ -1,0 +1,65 @@
+// The SharedLookups of a node: runs its asker and its registrar over APP datagrams, and keeps names
+// in the gossip index and on disk.
+#pragma once
+
+#include "base/crypto/siphash.hpp"
+#include "content/shared_lookups.hpp"
+#include "node/names/kept_names_driver.hpp"
+#include "node/names/lookup_asker.hpp"
+#include "node/names/lookup_registrar.hpp"
+
+#include <boost/asio/any_io_executor.hpp>
+#include <boost/asio/awaitable.hpp>
+#include <boost/asio/steady_timer.hpp>
+
+#include <map>
+#include <string>
+#include <vector>
+
+namespace waggle::node {
+
+class CoreLoop;
+
+/// All calls on the executor's thread.
+class ClusterLookups final : public content::SharedLookups {
+ public:
+  struct Settings {
+    std::string cluster_name;
+    std::string journal_path;
+    bool is_shared = true;  ///< false: this node takes no answer from others, and gives none
+  };
+
+  /// @param core  must outlive the object
+  ClusterLookups(const boost::asio::any_io_executor& executor, CoreLoop& core,
+                 const Settings& settings);
+
+  void begin(std::string_view name, Turn turn) override;
+  void finish(std::string_view name, const std::optional<content::SharedAnswer>& answer) override;
+  void keep(std::string_view name, const content::NamedBlob& value, Reach reach) override;
+  [[nodiscard]] std::optional<content::NamedBlob> last(std::string_view name) const override;
+
+ private:
+  [[nodiscard]] std::uint64_t key_of(std::string_view name) const;
+  [[nodiscard]] std::vector<NodeId> registrars_of(std::uint64_t key) const;
+  [[nodiscard]] std::optional<content::NamedBlob> indexed(std::uint64_t key) const;
+  void announce(const KeptName& name);
+  void receive(const NodeId& from, const LookupMessage& message);
+  void send(const LookupSend& send);
+  /// Delivers the asker's outputs and sets its timer.
+  void drain();
+  boost::asio::awaitable<void> deliver_timeouts();
+  /// Puts the journal's names back into the index, slowly, so that few nodes announce the same.
+  boost::asio::awaitable<void> announce_kept_names();
+
+  CoreLoop& core_;
+  IdKey id_key_;
+  bool is_shared_;
+  KeptNames kept_;
+  ValidAnswers valid_;
+  LookupRegistrar registrar_;
+  LookupAsker asker_;
+  std::map<std::uint64_t, Turn> turns_;
+  boost::asio::steady_timer timer_;
+};
+
+}  // namespace waggle::node

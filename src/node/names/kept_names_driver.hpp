@@ -1,0 +1,39 @@
+// The names that this node has kept, in memory and in a journal, so that they outlive a restart of
+// the whole cluster.
+#pragma once
+
+#include "base/io/descriptor_driver.hpp"
+#include "node/names/name_journal.hpp"
+
+#include <cstddef>
+#include <map>
+#include <string>
+
+namespace waggle::node {
+
+/// Records are appended without fsync: a crash may lose the latest, which the origin still has. If
+/// the file cannot be written, that is logged once and the names stay in memory.
+class KeptNames {
+ public:
+  /// When the journal is rewritten, only so many of the latest names stay.
+  static constexpr std::size_t names_max = 16'384;
+
+  /// Reads the journal if there is one; the file is created with the first name.
+  explicit KeptNames(std::string path);
+
+  void insert(const KeptName& name);
+  [[nodiscard]] const std::map<std::uint64_t, KeptName>& all() const { return names_; }
+
+ private:
+  void rewrite();
+  void report(boost::system::error_code error);
+
+  std::string path_;
+  std::map<std::uint64_t, KeptName> names_;
+  Descriptor file_;            ///< closed until the first rewrite, which removes a torn end
+  std::size_t appended_ = 0;   ///< since the last rewrite
+  bool is_rewritten_ = false;  ///< in this run
+  bool has_failed_ = false;
+};
+
+}  // namespace waggle::node
