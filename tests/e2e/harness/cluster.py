@@ -10,6 +10,7 @@ from .metrics import Metrics
 
 ROOT = os.path.abspath(os.path.join(os.path.dirname(__file__), "..", "..", ".."))
 GOSSIP_PORT, MIRROR_PORT, OPS_PORT = 7947, 30000, 30004
+HUGGINGFACE_PORT, CLOSED_PORT = 30002, 30009
 
 
 def program(name):
@@ -48,6 +49,7 @@ class Node:
         self._scratch, self.name, self.address = scratch, name, address
         self.home = scratch.dir(name)
         self.mirror = f"http://{address}:{MIRROR_PORT}"
+        self.huggingface = f"http://{address}:{HUGGINGFACE_PORT}"
         self.ops = f"http://{address}:{OPS_PORT}"
         self.socket = os.path.join(self.home, "waggle.sock")
         self.config_path = os.path.join(self.home, "config.yaml")
@@ -168,7 +170,8 @@ class Cluster:
                         [:self._count]},
             "upstream": {"registries": {"registry.test": {"endpoint": self._registry.endpoint}}},
             "mirror": {"bind": [f"{address}:{MIRROR_PORT}"], "default_registry": "registry.test"},
-            "huggingface": {"bind": [f"{address}:30002"]},
+            "huggingface": {"bind": [f"{address}:{HUGGINGFACE_PORT}"],  # no test reaches the real Hub by accident
+                            "endpoint": f"http://{self.net}.254:{CLOSED_PORT}"},
             "objects": {"bind": [f"{address}:30006"]},
             "ops": {"bind": [f"{address}:{OPS_PORT}"], "socket": os.path.join(home, "waggle.sock")},
             "cache": {"max_bytes": "8GiB", "min_free": "1GiB", "containerd": {"content_store": ""}},
