@@ -1,5 +1,6 @@
 // The `waggle` command: options, verbs, exit codes.
 #include "cli/arguments.hpp"
+#include "cli/get/get_verb.hpp"
 #include "cli/runtimes/containerd_config.hpp"
 #include "cli/verb.hpp"
 #include "http/text.hpp"
@@ -22,8 +23,8 @@ using namespace waggle::cli;
 
 /// Verbs of the contract whose feature this build lacks: known words, so that scripts get a clear
 /// answer.
-constexpr std::array<const char*, 8> later_verbs = {"explain", "get",    "put",     "pause",
-                                                    "top",     "events", "objects", "completion"};
+constexpr std::array<const char*, 7> later_verbs = {"explain", "put",     "pause",     "top",
+                                                    "events",  "objects", "completion"};
 
 constexpr std::size_t bench_reads_max = 1'000'000;
 constexpr double bench_read_bytes_max = 0x1p62;
@@ -265,6 +266,7 @@ int run(int argc, char** argv) {
   keygen->callback([&] { code = run_keygen(file); });
   CacheOptions cache;
   add_cache(app, options, cache, code);
+  add_get(app, options, code);
   ContainerdOptions containerd;
   add_containerd(app, options, containerd, code);
   RegistriesOptions registries;

@@ -1,0 +1,92 @@
+// A git sha1 covers a header with the size, then the content.
+#include "mirror/huggingface/file_hasher_driver.hpp"
+
+#include "base/io/descriptor_driver.hpp"
+#include "base/limits.hpp"
+
+#include <openssl/evp.h>
+#include <sys/stat.h>
+#include <sys/xattr.h>
+#include <unistd.h>
+
+#include <array>
+#include <cerrno>
+
+namespace waggle::mirror {
+namespace {
+
+/// Smaller files are quick to read, so they are always read.
+constexpr std::uint64_t marked_file_bytes_min = 64 * limits::MiB;
+constexpr std::size_t file_piece_bytes = 256 * limits::KiB;
+constexpr const char* verified_attribute = "user.waggle.verified";
+
+std::string verified_mark(const ModelFile& file, const struct stat& status) {
+  return file.hash + " " + std::to_string(status.st_ino) + " " +
+         std::to_string(status.st_mtim.tv_sec) + "." + std::to_string(status.st_mtim.tv_nsec);
+}
+
+}  // namespace
+
+FileHasher::FileHasher(const ModelFile& file)
+    : expected_(file.hash), context_(EVP_MD_CTX_new(), &EVP_MD_CTX_free) {
+  const bool is_git = expected_.size() == 40;
+  const EVP_MD* plain = expected_.size() == 128 ? EVP_sha512() : EVP_sha256();
+  if (context_ && EVP_DigestInit_ex(context_.get(), is_git ? EVP_sha1() : plain, nullptr) != 1)
+    context_.reset();
+  if (is_git) update(as_bytes("blob " + std::to_string(file.size) + '\0'));
+}
+
+void FileHasher::update(ByteView bytes) {
+  if (context_ && EVP_DigestUpdate(context_.get(), bytes.data(), bytes.size()) != 1)
+    context_.reset();
+}
+
+bool FileHasher::matches() {
+  std::array<std::byte, EVP_MAX_MD_SIZE> hash{};
+  unsigned size = 0;
+  return context_ &&
+         EVP_DigestFinal_ex(context_.get(), as_uchar(MutableByteView(hash)), &size) == 1 &&
+         to_hex(ByteView(hash).first(size)) == expected_;
+}
+
+Result<void> read_pieces(int descriptor, const std::function<bool()>& is_cancelled,
+                         const std::function<bool(ByteView)>& take) {
+  Bytes piece(file_piece_bytes);
+  for (off_t offset = 0; !is_cancelled || !is_cancelled();) {
+    const ssize_t count = ::pread(descriptor, piece.data(), piece.size(), offset);
+    if (count < 0 && errno == EINTR) continue;
+    if (count < 0) return last_system_error();
+    if (count == 0 || !take(ByteView(piece).first(static_cast<std::size_t>(count)))) return {};
+    offset += count;
+  }
+  return make_error_code(boost::system::errc::operation_canceled);
+}
+
+bool has_content(int descriptor, const ModelFile& file, const std::function<bool()>& is_cancelled) {
+  struct stat status {};
+  if (::fstat(descriptor, &status) != 0 || !S_ISREG(status.st_mode) ||
+      static_cast<std::uint64_t>(status.st_size) != file.size)
+    return false;
+  std::array<char, 256> mark{};
+  const ssize_t size = ::fgetxattr(descriptor, verified_attribute, mark.data(), mark.size() - 1);
+  if (size > 0 && mark.data() == verified_mark(file, status)) return true;
+  FileHasher hasher(file);
+  const auto take = [&hasher](ByteView piece) {
+    hasher.update(piece);
+    return true;
+  };
+  return read_pieces(descriptor, is_cancelled, take) && hasher.matches();
+}
+
+void mark_verified(int descriptor, const ModelFile& file) {
+  struct stat status {};
+  if (file.size < marked_file_bytes_min || ::fstat(descriptor, &status) != 0) return;
+  // File times are coarse. Set back, this one differs from that of an edit in the same tick.
+  status.st_mtim.tv_sec -= 2;
+  const std::array<timespec, 2> times = {status.st_atim, status.st_mtim};
+  if (::futimens(descriptor, times.data()) != 0) return;
+  const std::string mark = verified_mark(file, status);
+  static_cast<void>(::fsetxattr(descriptor, verified_attribute, mark.data(), mark.size(), 0));
+}
+
+}  // namespace waggle::mirror

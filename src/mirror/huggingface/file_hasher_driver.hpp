@@ -1,0 +1,44 @@
+// Checks bytes and files against the hash of a ModelFile.
+#pragma once
+
+#include "base/bytes.hpp"
+#include "base/error.hpp"
+#include "mirror/huggingface/model_listing.hpp"
+
+#include <openssl/types.h>
+
+#include <functional>
+#include <memory>
+#include <string>
+
+namespace waggle::mirror {
+
+class FileHasher {
+ public:
+  /// The length of the file's hash chooses git's sha1, sha256 or sha512.
+  explicit FileHasher(const ModelFile& file);
+
+  void update(ByteView bytes);
+  /// True if the bytes so far have the file's hash. Call it once.
+  [[nodiscard]] bool matches();
+
+ private:
+  std::string expected_;
+  std::unique_ptr<EVP_MD_CTX, void (*)(EVP_MD_CTX*)> context_;
+};
+
+/// Hands the whole file to `take`, piece by piece, until that returns false. The descriptor's
+/// position is left alone. Errors: the system's; operation_canceled.
+[[nodiscard]] Result<void> read_pieces(int descriptor, const std::function<bool()>& is_cancelled,
+                                       const std::function<bool(ByteView)>& take);
+
+/// True for a regular file with the right content. A large one is read only if mark_verified() has
+/// not seen it since it was last modified.
+[[nodiscard]] bool has_content(int descriptor, const ModelFile& file,
+                               const std::function<bool()>& is_cancelled);
+
+/// Notes hash and modification time in an extended attribute, where the file system has those.
+/// @pre this process has just written the file
+void mark_verified(int descriptor, const ModelFile& file);
+
+}  // namespace waggle::mirror

@@ -1,0 +1,91 @@
+// An entry of a tree is {"type", "path", "size", "oid"}, and for an LFS file "lfs": {"oid",
+// "size"}.
+#include "mirror/huggingface/model_listing.hpp"
+
+#include <nlohmann/json.hpp>
+
+#include <utility>
+
+namespace waggle::mirror {
+namespace {
+
+std::string listed_text(const nlohmann::json& object, const char* key) {
+  const auto member = object.find(key);
+  return member != object.end() && member->is_string() ? member->get<std::string>() : "";
+}
+
+ModelResult<ModelFile> listed_file(const nlohmann::json& entry, const std::string& path) {
+  if (!is_safe_path(path)) {
+    return ModelError{"the repository has a file named " + quote_name(path) +
+                      ", which is not a safe relative path; exclude it to get the others"};
+  }
+  const auto lfs = entry.find("lfs");
+  const bool is_lfs = lfs != entry.end() && lfs->is_object();
+  const nlohmann::json& sized = is_lfs && lfs->contains("size") ? *lfs : entry;
+  const auto size = sized.find("size");
+  if (size == sized.end() || !size->is_number_unsigned())
+    return ModelError{"the Hub lists " + quote_name(path) + " without a size"};
+  const std::string hash = listed_text(is_lfs ? *lfs : entry, "oid");
+  return ModelFile{path, size->get<std::uint64_t>(),
+                   is_lower_hex(hash, is_lfs ? 64 : 40) ? hash : ""};
+}
+
+}  // namespace
+
+std::optional<Digest> ModelFile::digest() const {
+  const auto parsed = Digest::parse("sha256:" + hash);
+  return parsed ? std::optional(*parsed) : std::nullopt;
+}
+
+ModelResult<std::string> parse_model_commit(std::string_view info_json) {
+  std::string commit = listed_text(nlohmann::json::parse(info_json, nullptr, false), "sha");
+  if (!is_commit(commit)) return ModelError{"the Hub's answer about the revision names no commit"};
+  return {boost::system::in_place_value, std::move(commit)};
+}
+
+ModelListing::ModelListing(ModelFilter filter, std::string path)
+    : filter_(std::move(filter)), path_(std::move(path)) {}
+
+bool ModelListing::selects(const std::string& path) const {
+  return (path_.empty() || path == path_ || path.starts_with(path_ + "/")) && filter_.accepts(path);
+}
+
+ModelResult<void> ModelListing::add_page(std::string_view tree_json) {
+  if (++page_count_ > model_pages_max)
+    return ModelError{"the list of files has more than the limit of 100000 pages"};
+  const auto page = nlohmann::json::parse(tree_json, nullptr, false);
+  if (!page.is_array()) return ModelError{"the Hub's answer is not a list of files"};
+  for (const nlohmann::json& entry : page) {
+    const std::string type = listed_text(entry, "type");
+    if (type.empty()) return ModelError{"the Hub's list of files has an entry without a type"};
+    if (type != "file") continue;
+    ++listed_count_;
+    const std::string path = listed_text(entry, "path");
+    if (!selects(path)) continue;
+    const auto file = listed_file(entry, path);
+    if (!file) return file.error();
+    if (files_.emplace(path, *file).first->second != *file)
+      return ModelError{"the Hub lists " + quote_name(path) + " twice, with different content"};
+    if (files_.size() > model_files_max)
+      return ModelError{"more than the limit of 1000000 files are selected; include fewer"};
+  }
+  return {};
+}
+
+ModelResult<std::vector<ModelFile>> ModelListing::files() const {
+  if (listed_count_ == 0) return ModelError{"the repository has no files at this revision"};
+  if (files_.empty()) {
+    return ModelError{"none of the repository's " + std::to_string(listed_count_) +
+                      " files matches; a pattern must match the whole path, as '*.json' does"};
+  }
+  std::vector<ModelFile> files;
+  for (const auto& [path, file] : files_) {
+    const auto below = files_.lower_bound(path + "/");
+    if (below != files_.end() && below->first.starts_with(path + "/"))
+      return ModelError{"the Hub lists " + quote_name(path) + " as a file and as a directory"};
+    files.push_back(file);
+  }
+  return files;
+}
+
+}  // namespace waggle::mirror

@@ -1,0 +1,58 @@
+// The files of one commit, read from the Hub's JSON. The Hub's names are not trusted: this is the
+// one place that lets them become paths.
+#pragma once
+
+#include "base/digest.hpp"
+#include "mirror/huggingface/model_reference.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace waggle::mirror {
+
+inline constexpr std::size_t model_files_max = 1'000'000;
+inline constexpr std::size_t model_pages_max = 100'000;
+
+struct ModelFile {
+  std::string path;        ///< is_safe_path
+  std::uint64_t size = 0;  ///< bytes
+  /// In hex: the sha256 of an LFS file, else its git sha1. Empty if the Hub hides it, as it does in
+  /// a gated repository from callers without access; a HEAD of the file then tells more.
+  std::string hash;
+  bool operator==(const ModelFile&) const = default;
+
+  /// Set for an LFS file.
+  [[nodiscard]] std::optional<Digest> digest() const;
+};
+
+/// The commit that the answer to ModelReference::info_route names.
+[[nodiscard]] ModelResult<std::string> parse_model_commit(std::string_view info_json);
+
+/// Collects the pages of ModelReference::tree_route. Files that are not selected are not checked.
+class ModelListing {
+ public:
+  /// @param path  ModelReference::path: only this file, or the files below this directory
+  explicit ModelListing(ModelFilter filter = {}, std::string path = {});
+
+  /// Fails for text that is no listing, for a path that is not safe or is listed with two contents,
+  /// and beyond model_files_max and model_pages_max.
+  [[nodiscard]] ModelResult<void> add_page(std::string_view tree_json);
+  /// The selected files by path. Fails if there is none, or if one is also another's directory.
+  [[nodiscard]] ModelResult<std::vector<ModelFile>> files() const;
+
+ private:
+  [[nodiscard]] bool selects(const std::string& path) const;
+
+  ModelFilter filter_;
+  std::string path_;
+  std::map<std::string, ModelFile> files_;
+  std::size_t page_count_ = 0;
+  std::size_t listed_count_ = 0;
+};
+
+}  // namespace waggle::mirror
