@@ -58,6 +58,14 @@ mirror:
   prefetch: { chunk: 1MiB, workers: 50 }   # read-ahead of /blobs (overlaybd)
   lazy_reads: peers             # peers | upstream: where ranges of a blob that is not proven yet may come from (/blobs)
 
+huggingface:
+  bind: ["127.0.0.1:30002"]     # for clients with HF_ENDPOINT=http://127.0.0.1:30002
+  allow: []                     # CIDRs that may ask, beside loopback and the node's own addresses
+  endpoint: https://huggingface.co
+  token_file: ""                # the node's token
+  access: open                  # open: loopback callers without a token use the node's | challenge: never
+  revalidate: 5s                # how long the cluster trusts what a branch names
+
 ops:
   bind: ["0.0.0.0:30004"]       # health and metrics for everyone, the API for loopback
   expose: health                # health | all: the reading API for everyone who reaches ops.bind, too

@@ -65,19 +65,19 @@ void ContentPath::open(std::shared_ptr<RateLimit> download_limit, mirror::HttpHa
   const CoreInput input = [this](const auto& apply) { core_.input(apply); };
   fetches_ = std::make_unique<FetchDriver>(executor_, *payload_, metrics_,
                                            std::move(download_limit), input);
+  const ClusterLookups::Settings lookups{config.cluster.name, config.node.data_dir + "/names",
+                                         config.mirror.share_unproven};
+  lookups_ = std::make_unique<ClusterLookups>(executor_, core_, lookups);
   content_ = std::make_unique<ContentDriver>(
       executor_, config.mirror,
       ContentDeps{core_.distributor(), *payload_, *local_, *fetches_, metrics_, input,
-                  [this] { return core_.now(); }});
+                  [this] { return core_.now(); }, *lookups_});
   commands_ = std::make_unique<ContentCommands>(core_, *payload_, *local_, *upstream_, *fetches_,
                                                 *content_);
   open_names();
   mirror_ = std::make_unique<MirrorServer>(
       executor_, config.mirror, MirrorServer::Deps{*content_, *names_, *upstream_, metrics_},
       std::move(livez));
-  const ClusterLookups::Settings lookups{config.cluster.name, config.node.data_dir + "/names",
-                                         config.mirror.share_unproven};
-  lookups_ = std::make_unique<ClusterLookups>(executor_, core_, lookups);
   hub_ = std::make_unique<HubServer>(executor_, config.huggingface,
                                      HubServer::Deps{*content_, *lookups_, *upstream_, metrics_});
 }

@@ -101,11 +101,11 @@ class ContentPath {
   std::unique_ptr<LocalBlobs> local_;
   std::unique_ptr<mirror::UpstreamDriver> upstream_;
   std::unique_ptr<FetchDriver> fetches_;
+  std::unique_ptr<content::SharedLookups> lookups_;
   std::unique_ptr<ContentDriver> content_;
   std::unique_ptr<ContentCommands> commands_;
   std::unique_ptr<content::NameService> names_;
   std::unique_ptr<MirrorServer> mirror_;
-  std::unique_ptr<content::SharedLookups> lookups_;
   std::unique_ptr<HubServer> hub_;
 };
 

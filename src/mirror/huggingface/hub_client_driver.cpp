@@ -108,6 +108,7 @@ asio::awaitable<Result<HubAnswer>> HubClient::git_file(HubRoute file, HubCaller 
     answer = co_await lookups_.ask(question, patience);
   }
   answer = co_await with_body(std::move(answer), question, patience);
+  restrict(file, caller, answer);
   if (!answer || !answer->body || git_sha1_of(*answer->body) == described.git_sha1)
     co_return answer;
   question.is_forced = true;  // a member has named other bytes
@@ -163,6 +164,17 @@ std::optional<HubRecord> HubClient::last_known_in(const HubRoute& route,
   return at_head ? at_head : exact;
 }
 
+void HubClient::restrict(const HubRoute& route, const HubCaller& caller,
+                         const Result<HubAnswer>& answer) {
+  if (!caller.is_clients || !answer || !answer->record.digest) return;
+  const auto open_scope = shared_.last(public_name(endpoint_, route));
+  if (open_scope && !open_scope->media_type.empty()) return;
+  const content::NamedBlob only{Digest(),
+                                static_cast<std::uint64_t>(content::Protocol::huggingface), ""};
+  const Reach reach = answer->source == content::Source::upstream ? Reach::cluster : Reach::node;
+  shared_.keep(content::restriction_name(*answer->record.digest), only, reach);
+}
+
 void HubClient::keep_implied(const HubRoute& route, const HubCaller& caller,
                              const HubAnswer& answer) {
   const HubRecord& record = answer.record;
@@ -188,6 +200,7 @@ asio::awaitable<Result<HubAnswer>> HubClient::ask(HubRoute route, HubCaller call
   auto answer = co_await lookups_.ask(std::move(question), patience);
   if (answer && answer->record.status != 429) {
     keep_implied(route, caller, *answer);
+    restrict(route, caller, answer);
     co_return answer;
   }
   const bool is_unusable = !answer && (answer.error() == MirrorError::too_large ||

@@ -64,6 +64,8 @@ class HubClient {
                                                     const HubCaller& caller) const;
   [[nodiscard]] std::optional<HubRecord> last_known_in(const HubRoute& route,
                                                        const std::string& scope) const;
+  /// Keeps other protocols from serving the blob if only a client's token may have opened it.
+  void restrict(const HubRoute& route, const HubCaller& caller, const Result<HubAnswer>& answer);
   /// Keeps what an answer about a branch also says about its commit.
   void keep_implied(const HubRoute& route, const HubCaller& caller, const HubAnswer& answer);
   boost::asio::awaitable<Result<HubAnswer>> ask(HubRoute route, HubCaller caller,

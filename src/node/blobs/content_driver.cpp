@@ -135,6 +135,9 @@ std::optional<content::BlobInfo> ContentDriver::known(const Digest& digest) cons
 
 ContentDriver::Reader ContentDriver::open(const content::BlobRef& blob, const Range& range) {
   if (blob.digest == empty_digest()) return std::make_unique<EmptyReader>();
+  const auto restriction = deps_.lookups.last(content::restriction_name(blob.digest));
+  if (restriction && restriction->size != static_cast<std::uint64_t>(blob.policy.protocol))
+    return open_unshared(blob, range);
   return std::make_unique<MendingReader>(
       open_once(blob, range), [this, blob, range](const boost::system::error_code& error) {
         return error == MirrorError::rotten ? open_once(blob, range) : open_unshared(blob, range);

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "content/blob_store.hpp"
+#include "content/shared_lookups.hpp"
 #include "node/blobs/fetch_driver.hpp"
 #include "node/blobs/local_blobs_driver.hpp"
 #include "node/blobs/payload_driver.hpp"
@@ -35,6 +36,7 @@ struct ContentDeps {
   ops::Metrics& metrics;
   CoreInput input;
   std::function<TimePoint()> now;
+  const content::SharedLookups& lookups;
 };
 
 /// All calls on the strand.

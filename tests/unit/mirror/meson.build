@@ -1,5 +1,7 @@
 unit_programs += {'mirror': {'sources': files(
   'access_table_test.cpp',
+  'huggingface/hub_formats_test.cpp',
+  'huggingface/hub_route_test.cpp',
   'oci/client_challenge_test.cpp',
   'oci/image_test.cpp',
   'oci/oci_test.cpp',

@@ -21,6 +21,8 @@ unit_programs += {'node': {'sources': files(
   'join/hint_book_test.cpp',
   'join/join_hint_test.cpp',
   'names/cluster_names_test.cpp',
+  'names/name_journal_test.cpp',
+  'names/shared_lookup_test.cpp',
   'store/recovery_test.cpp',
   'system/drain_plan_test.cpp',
   'system/log_limiter_test.cpp',

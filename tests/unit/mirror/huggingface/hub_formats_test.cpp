@@ -1,0 +1,73 @@
+// The Hub's answers as names and documents, and what the mirror says to each client version.
+#include "mirror/huggingface/hub_document.hpp"
+#include "mirror/huggingface/hub_record.hpp"
+#include "mirror/huggingface/hub_text.hpp"
+
+#include <doctest/doctest.h>
+
+#include <string>
+
+using namespace waggle::mirror;
+
+TEST_SUITE("mirror/hub_formats") {
+  // From `git hash-object --stdin`.
+  TEST_CASE("the git sha1 is that of git") {
+    CHECK(git_sha1_of("") == "e69de29bb2d1d6434b8b29ae775ad8c2e48c5391");
+    CHECK(git_sha1_of("hello\n") == "ce013625030ba8dba906f756967f9e9ca394464a");
+  }
+
+  TEST_CASE("an ETag is a sha256, a git sha1 or no hash, and survives as a name") {
+    HubRecord record;
+    record.commit = std::string(40, 'c');
+    record.size = 7;
+    record.set_entity_tag('"' + std::string(64, 'a') + '"');
+    CHECK(record.digest.value().to_string() == "sha256:" + std::string(64, 'a'));
+    CHECK(HubRecord::from_name(record.to_name()) == record);
+    record.set_entity_tag("W/\"" + std::string(40, 'b') + '"');
+    CHECK(record.entity_tag() == std::string(40, 'b'));
+    CHECK(record.to_name().media_type == "200," + record.commit + ",," + record.git_sha1);
+    CHECK(HubRecord::from_name(record.to_name()) == record);
+    record.set_entity_tag("\"abc-12\"");
+    CHECK(record.entity_tag().empty());
+  }
+
+  TEST_CASE("a member's name cannot put other text into a header") {
+    const auto record = HubRecord::from_name({{}, 0, "404,x\r\ny: z,Entry\r\nNotFound,\r\n"});
+    CHECK(record.value().commit.empty());
+    CHECK(record.value().error_code.empty());
+    CHECK(record.value().git_sha1.empty());
+    CHECK_FALSE(HubRecord::from_name({{}, 0, "application/json"}));
+    CHECK_FALSE(HubRecord::from_name({{}, 0, "99,,,"}));
+  }
+
+  TEST_CASE("xet hashes are removed at any depth, and other text stays as it is") {
+    CHECK(clean_hub_json(R"([{"path":"a","xetHash":"1","lfs":{"xetHash":"2","size":3}}])")
+              .value()
+              .text == R"([{"path":"a","lfs":{"size":3}}])");
+    CHECK(clean_hub_json(R"({ "b": 1.0e3 })").value().text == R"({ "b": 1.0e3 })");
+    CHECK_FALSE(clean_hub_json("<html>"));
+    CHECK_FALSE(clean_hub_json(std::string(200, '[') + std::string(200, ']')));
+  }
+
+  TEST_CASE("a repository is public only if it is neither private nor gated") {
+    CHECK(clean_hub_json(R"({"private":false,"gated":false})").value().is_public == true);
+    CHECK(clean_hub_json(R"({"private":false,"gated":"manual"})").value().is_public == false);
+    CHECK_FALSE(clean_hub_json(R"({"private":false})").value().is_public.has_value());
+  }
+
+  TEST_CASE("the next page is found among other links") {
+    CHECK(next_link(R"(<https://h/t>; rel="xet-auth", <https://h/p?cursor=a,b>; rel="next")") ==
+          "https://h/p?cursor=a,b");
+    CHECK(next_link(R"(<https://h/t>; rel="xet-auth")").empty());
+  }
+
+  TEST_CASE("above 50 GB the size is hidden from clients that accept that") {
+    constexpr std::uint64_t large = 50'000'000'001;
+    CHECK(hub_size_rule("unknown/None; hf_hub/0.36.2; python/3.11", large - 1) ==
+          HubSizeRule::shown);
+    CHECK(hub_size_rule("unknown/None; hf_hub/1.30.0", large) == HubSizeRule::needs_xet);
+    CHECK(hub_size_rule("unknown/None; hf_hub/1.31.0", large) == HubSizeRule::hidden);
+    CHECK(hub_size_rule("unknown/None; hf_hub/2.4.0", large) == HubSizeRule::hidden);
+    CHECK(hub_size_rule("curl/8", large) == HubSizeRule::shown);
+  }
+}
