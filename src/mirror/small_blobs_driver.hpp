@@ -2,6 +2,7 @@
 // from where the cluster gets it, and reading one back.
 #pragma once
 
+#include "base/time.hpp"
 #include "content/blob_store.hpp"
 #include "content/name_service.hpp"
 
