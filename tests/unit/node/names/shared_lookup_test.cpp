@@ -123,8 +123,8 @@ TEST_SUITE("node/shared_lookup") {
         LookupMessage{LookupMessage::Kind::report, 1, {{Digest(), 2, "x"}, 3ms}}.encode();
     CHECK(to_hex(report) == "960201c42101" + std::string(64, '0') + "02a17803");
     for (std::size_t size = 0; size < report.size(); ++size)
-      CHECK_FALSE(LookupMessage::decode(ByteView(report).first(size)));
+      CHECK(LookupMessage::decode(ByteView(report).first(size)).has_error());
     for (const char* hex : {"920001", "920701", "920201", "93010101"})
-      CHECK_FALSE(LookupMessage::decode(from_hex(hex).value()));
+      CHECK(LookupMessage::decode(from_hex(hex).value()).has_error());
   }
 }
