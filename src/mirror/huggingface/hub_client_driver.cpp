@@ -145,7 +145,7 @@ std::optional<HubRecord> HubClient::kept(const std::string& name) const {
 std::optional<HubRecord> HubClient::last_known(const HubRoute& route,
                                                const HubCaller& caller) const {
   if (auto own = last_known_in(route, caller.scope())) return own;
-  const auto anonymous = last_known_in(route, HubCaller().scope());
+  auto anonymous = last_known_in(route, HubCaller().scope());
   if (anonymous && anonymous->is_about_content()) return anonymous;
   // A public repository that was fetched with a token.
   const auto open_scope = shared_.last(public_name(endpoint_, route));
@@ -156,7 +156,7 @@ std::optional<HubRecord> HubClient::last_known(const HubRoute& route,
 
 std::optional<HubRecord> HubClient::last_known_in(const HubRoute& route,
                                                   const std::string& scope) const {
-  const auto exact = kept(name_of(route, scope));
+  auto exact = kept(name_of(route, scope));
   if (is_commit(route.revision) || (exact && !exact->is_about_content())) return exact;
   // The branch's last commit first, so that all files are of one commit.
   const auto head = kept(branch_name(endpoint_, route, scope));

@@ -46,6 +46,8 @@ void ClusterLookups::finish(std::string_view name,
   const std::uint64_t key = key_of(name);
   if (answer) valid_.insert(steady_now(), key, *answer);
   asker_.finish(steady_now(), key, registrars_of(key), answer);
+  // A call without begin() has also ended another caller's lookup of the name.
+  if (const auto waiting = turns_.extract(key)) waiting.mapped()(answer);
   drain();
 }
 
