@@ -232,7 +232,8 @@ HubRoute ModelReference::file_route(std::string_view commit, std::string_view fi
 
 bool ModelFilter::accepts(std::string_view path) const {
   const std::u32string text = characters_of(path);
-  const auto matches = [&text](const std::string& pattern) {
+  const auto matches = [&text](std::string pattern) {
+    std::ranges::replace(pattern, '\\', '/');
     return fnmatch_matches(characters_of(pattern.ends_with('/') ? pattern + "*" : pattern), text);
   };
   return (include.empty() || std::ranges::any_of(include, matches)) &&

@@ -219,11 +219,14 @@ ModelResult<SnapshotDirectory::State> SnapshotDirectory::has(const ModelFile& fi
     const std::string path = shown_ + "/" + file.path;
     const Descriptor directory = open_directory_of(target_.get(), file.path, nullptr);
     if (!directory.is_open() && errno != ENOENT) return file_error("write", path);
-    const Descriptor existing(
-        ::openat(directory.get(), last_segment(file.path).c_str(), existing_file_flags));
+    const std::string name = last_segment(file.path);
     struct stat status {};
-    if (::fstat(existing.get(), &status) == 0 && S_ISDIR(status.st_mode))
-      return file_error("write", path, EISDIR);
+    if (::fstatat(directory.get(), name.c_str(), &status, AT_SYMLINK_NOFOLLOW) == 0 &&
+        !S_ISREG(status.st_mode) && !S_ISLNK(status.st_mode))
+      return ModelError{quote_name(path) +
+                        " is a directory or special file, so it is not replaced"};
+    const int flags = existing_file_flags & ~(options_.keeps_right_links ? O_NOFOLLOW : 0);
+    const Descriptor existing(::openat(directory.get(), name.c_str(), flags));
     if (has_content(existing.get(), file, options_.is_cancelled)) {
       ::unlinkat(staging_.get(), key.c_str(), 0);
       return State::present;
@@ -285,6 +288,15 @@ ModelResult<SnapshotDirectory::Method> SnapshotDirectory::copy(const ModelFile& 
   if (written) written = writer->finish();
   if (!written) return written.error();
   return method;
+}
+
+ModelResult<void> SnapshotDirectory::link(const ModelFile& file,
+                                          const std::string& destination) const {
+  const std::string key = staged_key(file);
+  ::unlinkat(staging_.get(), key.c_str(), 0);
+  if (::symlinkat(destination.c_str(), staging_.get(), key.c_str()) != 0)
+    return file_error("make the symbolic link", shown_ + "/" + file.path);
+  return {};
 }
 
 ModelResult<void> SnapshotDirectory::move_files(std::span<const ModelFile> files, int root) const {

@@ -3,7 +3,7 @@
 // Files wait in a hidden staging directory, which outlives a failed run so that the next one
 // resumes. A new target is staged beside itself and appears with one rename. An existing one may be
 // a mount point or hold other files, so it is staged inside itself, and each file is renamed into
-// place once all are complete. No symbolic link below the target is followed.
+// place once all are complete. Nothing is written through a symbolic link below the target.
 #pragma once
 
 #include "base/bytes.hpp"
@@ -23,6 +23,8 @@ class FileHasher;
 struct SnapshotOptions {
   /// Files get mode 0644 and new directories 0755, whatever the umask is.
   bool is_world_readable = false;
+  /// A symbolic link to a file with the right content is kept, not replaced. It is only read.
+  bool keeps_right_links = false;
   /// Asked during long reads and waits, from the calling thread; true fails the call.
   std::function<bool()> is_cancelled;
   /// Called once if another writer has the target and this one starts to wait for it.
@@ -85,8 +87,10 @@ class SnapshotDirectory {
   [[nodiscard]] ModelResult<SnapshotFile> begin(const ModelFile& file) const;
   /// Stages and verifies the whole of a regular file. The result shares no inode with `source`.
   [[nodiscard]] ModelResult<Method> copy(const ModelFile& file, int source) const;
+  /// Stages a symbolic link in the file's place.
+  [[nodiscard]] ModelResult<void> link(const ModelFile& file, const std::string& destination) const;
   /// Moves the files into the target and removes the staging directory. Other files in the target
-  /// stay. @pre each file was present, finished or copied
+  /// stay. @pre each file was present, finished, copied or linked
   [[nodiscard]] ModelResult<void> publish(std::span<const ModelFile> files);
 
  private:

@@ -2,6 +2,8 @@ unit_programs += {'mirror': {'sources': files(
   'access_table_test.cpp',
   'huggingface/hub_formats_test.cpp',
   'huggingface/hub_route_test.cpp',
+  'huggingface/model_listing_test.cpp',
+  'huggingface/model_reference_test.cpp',
   'oci/client_challenge_test.cpp',
   'oci/image_test.cpp',
   'oci/oci_test.cpp',
@@ -10,6 +12,7 @@ unit_programs += {'mirror': {'sources': files(
 ), 'dependencies': [mirror_core_dep]}}
 unit_programs += {'mirror_driver': {'sources': files(
   'access_driver_test.cpp',
+  'huggingface/snapshot_directory_driver_test.cpp',
   'oci/image_walk_driver_test.cpp',
   'oci/oci_driver_test.cpp',
   'oci/oci_origin_driver_test.cpp',

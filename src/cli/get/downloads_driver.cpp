@@ -1,0 +1,166 @@
+// Each worker thread has its own connection, and takes the largest file that is left.
+#include "cli/get/downloads_driver.hpp"
+
+#include "cli/get/mirror_client_driver.hpp"
+
+#include <fcntl.h>
+#include <sys/stat.h>
+
+#include <algorithm>
+#include <array>
+#include <atomic>
+#include <future>
+#include <mutex>
+#include <optional>
+#include <utility>
+
+namespace waggle::cli {
+namespace {
+
+using mirror::ModelResult;
+using mirror::SnapshotDirectory;
+
+/// waggled's complete copy, if this user may read it. Layout: docs/reference/cache-format.md
+Descriptor open_cached_blob(const std::string& data_dir, const mirror::ModelFile& file) {
+  if (file.hash.size() < 64) return Descriptor();
+  const std::string path = data_dir +
+                           (file.hash.size() == 64 ? "/blobs/sha256/" : "/blobs/sha512/") +
+                           file.hash.substr(0, 2) + "/" + file.hash;
+  Descriptor blob(::open(path.c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC));
+  struct stat status {};
+  const bool is_usable = ::fstat(blob.get(), &status) == 0 && S_ISREG(status.st_mode) &&
+                         static_cast<std::uint64_t>(status.st_size) == file.size;
+  return is_usable ? std::move(blob) : Descriptor();
+}
+
+class DownloadQueue {
+ public:
+  explicit DownloadQueue(std::vector<Download>& downloads) {
+    for (Download& download : downloads) left_.push_back(&download);
+    std::ranges::sort(left_, {}, [](const Download* item) { return item->file.size; });
+  }
+
+  /// nullptr once none is left or one has failed.
+  Download* take() {
+    const std::scoped_lock lock(mutex_);
+    if (left_.empty() || has_failed_) return nullptr;
+    Download* next = left_.back();
+    left_.pop_back();
+    return next;
+  }
+
+  void fail(const Download& download, const mirror::ModelError& error) {
+    if (has_failed_.exchange(true)) return;
+    const bool is_named = error.message.find(download.name + "'") != std::string::npos;
+    failure_ = {is_named ? error.message
+                         : mirror::quote_name(download.name) + ": " + error.message};
+  }
+
+  [[nodiscard]] bool has_failed() const { return has_failed_; }
+  /// @pre the workers have ended
+  [[nodiscard]] const mirror::ModelError& failure() const { return failure_; }
+
+ private:
+  std::mutex mutex_;
+  std::vector<Download*> left_;
+  std::atomic<bool> has_failed_ = false;
+  mirror::ModelError failure_;
+};
+
+class DownloadWorker {
+ public:
+  DownloadWorker(DownloadQueue& queue, const SnapshotDirectory& directory,
+                 const DownloadSettings& settings, Progress& progress)
+      : queue_(queue),
+        directory_(directory),
+        data_dir_(settings.data_dir),
+        progress_(progress),
+        client_(settings.access, progress, [&queue] { return queue.has_failed(); }) {}
+
+  void run() {
+    while (Download* download = queue_.take()) {
+      const auto source = stage(*download);
+      if (!source) return queue_.fail(*download, source.error());
+      download->source = *source;
+      if (*source != FileSource::mirror) progress_.add_found(download->file.size);
+      progress_.add_file();
+    }
+  }
+
+ private:
+  ModelResult<FileSource> stage(const Download& download) {
+    const auto state = directory_.has(download.file);
+    if (!state) return state.error();
+    if (*state == SnapshotDirectory::State::present) return FileSource::present;
+    if (const Descriptor blob = open_cached_blob(data_dir_, download.file); blob.is_open()) {
+      // The mirror decides who may have a file, even if the caller could read the cache.
+      if (const auto allowed = client_.head(download.target); !allowed) return allowed.error();
+      // After a failure the mirror is asked, which repairs a corrupt copy.
+      if (const auto method = directory_.copy(download.file, blob.get()))
+        return *method == SnapshotDirectory::Method::copy ? FileSource::copy : FileSource::reflink;
+    }
+    // The first attempt may continue wrong bytes from an earlier run or a broken body.
+    auto fetched = fetch(download);
+    if (!fetched && fetched.error().is_corrupt) fetched = fetch(download);
+    if (!fetched) return fetched.error();
+    return FileSource::mirror;
+  }
+
+  ModelResult<void> fetch(const Download& download) {
+    auto file = directory_.begin(download.file);
+    if (!file) return file.error();
+    progress_.add_found(file->size());
+    if (auto done = client_.download(download.target, download.file.size, *file); !done)
+      return done;
+    auto finished = file->finish();
+    if (!finished) progress_.drop(download.file.size);
+    return finished;
+  }
+
+  DownloadQueue& queue_;
+  const SnapshotDirectory& directory_;
+  std::string data_dir_;
+  Progress& progress_;
+  MirrorClient client_;
+};
+
+}  // namespace
+
+std::string_view to_text(FileSource source) {
+  constexpr std::array<std::string_view, 4> names = {"present", "reflink", "copy", "mirror"};
+  return names.at(static_cast<std::size_t>(source));
+}
+
+ModelResult<void> download_all(std::vector<Download>& downloads, const std::string& directory,
+                               mirror::SnapshotOptions options, const DownloadSettings& settings,
+                               Progress& progress) {
+  DownloadQueue queue(downloads);
+  options.is_cancelled = [&queue] { return queue.has_failed(); };
+  options.on_wait = [&] {
+    progress.say("waiting for another download into " + mirror::quote_name(directory));
+  };
+  auto snapshot = SnapshotDirectory::open(directory, std::move(options));
+  if (!snapshot) return snapshot.error();
+
+  std::vector<mirror::ModelFile> files;
+  std::uint64_t total_bytes = 0;
+  for (const Download& download : downloads) {
+    files.push_back(download.file);
+    total_bytes += download.file.size;
+  }
+  std::vector<std::future<void>> workers;
+  while (workers.size() < std::min<std::size_t>(settings.jobs, downloads.size())) {
+    workers.push_back(std::async(
+        std::launch::async, [&] { DownloadWorker(queue, *snapshot, settings, progress).run(); }));
+  }
+  for (std::future<void>& worker : workers) {
+    while (worker.wait_for(std::chrono::milliseconds(200)) != std::future_status::ready)
+      progress.draw(files.size(), total_bytes);
+    worker.get();
+  }
+  progress.clear();
+  if (queue.has_failed()) return queue.failure();
+  return snapshot->publish(files);
+}
+
+}  // namespace waggle::cli

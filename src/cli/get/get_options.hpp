@@ -1,0 +1,27 @@
+// The options of `waggle get`, and one function for each kind of argument.
+#pragma once
+
+#include "base/digest.hpp"
+#include "cli/verb.hpp"
+#include "mirror/huggingface/model_reference.hpp"
+
+#include <string>
+
+namespace waggle::cli {
+
+struct GetOptions {
+  std::string what;
+  std::string output;  ///< empty: the Hugging Face cache, or for a digest its hex digits
+  mirror::ModelFilter filter;
+  std::string endpoint;  ///< of the mirror; empty: found by find_local_node
+  std::string data_dir;  ///< of waggled; empty: found by find_local_node
+  unsigned jobs = 8;     ///< files at once
+};
+
+/// Each prints the path of the result, or JSON, and leaves the reason of a failure to the caller.
+[[nodiscard]] mirror::ModelResult<void> get_model(const Options& options, const GetOptions& get,
+                                                  const mirror::ModelReference& model);
+[[nodiscard]] mirror::ModelResult<void> get_blob(const Options& options, const GetOptions& get,
+                                                 const Digest& digest);
+
+}  // namespace waggle::cli

@@ -1,0 +1,127 @@
+// A variable that is set but empty counts as unset.
+#include "cli/get/hub_home_driver.hpp"
+
+#include "base/io/read_file_driver.hpp"
+#include "base/limits.hpp"
+#include "base/user_text.hpp"
+#include "http/text.hpp"
+#include "mirror/huggingface/snapshot_directory_driver.hpp"
+
+#include <pwd.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cctype>
+#include <cstdlib>
+#include <filesystem>
+#include <initializer_list>
+
+namespace waggle::cli {
+namespace {
+
+using mirror::ModelError;
+using mirror::ModelResult;
+
+constexpr std::size_t token_file_bytes_max = 64 * limits::KiB;
+
+std::string first_variable(std::initializer_list<const char*> names) {
+  for (const char* name : names) {
+    const char* value = std::getenv(name);
+    if (value != nullptr && *value != '\0') return value;
+  }
+  return {};
+}
+
+/// Expands "~", $NAME and ${NAME} as huggingface_hub does, since a pod's `env` has no shell.
+std::string expanded_path(std::string path) {
+  if (path == "~" || path.starts_with("~/")) {
+    std::string home = first_variable({"HOME"});
+    if (const passwd* user = home.empty() ? ::getpwuid(::getuid()) : nullptr) home = user->pw_dir;
+    if (!home.empty()) path.replace(0, 1, home);
+  }
+  for (std::size_t at = path.find('$'); at != std::string::npos; at = path.find('$', at)) {
+    const std::size_t braces = path.compare(at, 2, "${") == 0 ? 1 : 0;
+    const std::size_t begin = at + 1 + braces;
+    std::size_t end = begin;
+    while (std::isalnum(static_cast<unsigned char>(path[end])) != 0 || path[end] == '_') ++end;
+    const char* value = std::getenv(path.substr(begin, end - begin).c_str());
+    const bool is_known = value != nullptr && (braces == 0 || path[end] == '}');
+    if (is_known) path.replace(at, end + braces - at, value);
+    at += is_known ? std::string_view(value).size() : 1;
+  }
+  return path;
+}
+
+/// The path in one of the variables, else `name` in HF_HOME.
+std::string hub_path(std::initializer_list<const char*> variables, const std::string& name) {
+  if (const std::string path = first_variable(variables); !path.empty()) return expanded_path(path);
+  std::string home = first_variable({"HF_HOME"});
+  const std::string caches = first_variable({"XDG_CACHE_HOME"});
+  if (home.empty()) home = (caches.empty() ? "~/.cache" : caches) + "/huggingface";
+  return (std::filesystem::path(expanded_path(home)) / name).string();
+}
+
+}  // namespace
+
+ModelResult<std::string> read_hub_token() {
+  const std::string is_off = mirror::to_lower(first_variable({"HF_HUB_DISABLE_IMPLICIT_TOKEN"}));
+  if (is_off == "1" || is_off == "on" || is_off == "yes" || is_off == "true") return {};
+  std::string place = "HF_TOKEN";
+  std::string token(mirror::trim_pasted(first_variable({"HF_TOKEN", "HUGGING_FACE_HUB_TOKEN"})));
+  if (token.empty()) {
+    place = hub_path({"HF_TOKEN_PATH"}, "token");
+    // In a shared HF_HOME the file may be another user's; public repositories work without it.
+    const auto text = read_file(place, token_file_bytes_max);
+    token = mirror::trim_pasted(decode_user_text(text ? *text : ""));
+  }
+  if (!std::ranges::all_of(token, [](char c) { return c > ' ' && c <= '~'; }))
+    return ModelError{"the token in " + place + " has a space or a character that no token has"};
+  return {boost::system::in_place_value, std::move(token)};
+}
+
+ModelResult<HubCacheFolder> HubCacheFolder::create(const mirror::ModelReference& model) {
+  std::string name = model.type + "--" + model.repository;
+  if (name.find('/') != std::string::npos) name.replace(name.find('/'), 1, "--");
+  std::error_code error;
+  const auto cache = hub_path({"HF_HUB_CACHE", "HUGGINGFACE_HUB_CACHE"}, "hub");
+  HubCacheFolder folder;
+  folder.path_ = (std::filesystem::absolute(cache, error) / name).string();
+  for (const char* part : {"/blobs", "/snapshots"}) {
+    if (!error) std::filesystem::create_directories(folder.path_ + part, error);
+  }
+  if (error) {
+    return ModelError{"cannot create " + mirror::quote_name(folder.path_) + ": " + error.message() +
+                      "\n  set HF_HOME, or name a directory with -o"};
+  }
+  return folder;
+}
+
+ModelResult<void> HubCacheFolder::link(const std::string& revision, const std::string& commit,
+                                       std::span<const mirror::ModelFile> files) const {
+  auto directory = mirror::SnapshotDirectory::open_below(path_ + "/snapshots", commit);
+  if (!directory) return directory.error();
+  for (const mirror::ModelFile& file : files) {
+    std::string destination = "../../blobs/" + file.hash;
+    for (auto depth = std::ranges::count(file.path, '/'); depth > 0; --depth)
+      destination.insert(0, "../");
+    if (auto linked = directory->link(file, destination); !linked) return linked;
+  }
+  if (auto published = directory->publish(files); !published || revision == commit)
+    return published;
+  return write_ref(revision, commit);
+}
+
+ModelResult<void> HubCacheFolder::write_ref(const std::string& revision,
+                                            const std::string& commit) const {
+  const mirror::ModelFile ref{"refs/" + revision, commit.size(), sha256_of(as_bytes(commit)).hex()};
+  auto directory = mirror::SnapshotDirectory::open(path_);
+  if (!directory) return directory.error();
+  auto file = directory->begin(ref);
+  if (!file) return file.error();
+  ModelResult<void> written = file->restart();
+  if (written) written = file->append(as_bytes(commit));
+  if (written) written = file->finish();
+  return written ? directory->publish({&ref, 1}) : written;
+}
+
+}  // namespace waggle::cli

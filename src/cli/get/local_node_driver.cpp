@@ -1,0 +1,102 @@
+// The daemon's socket is closed to most users, so the default socket's silence is no error.
+#include "cli/get/local_node_driver.hpp"
+
+#include "base/endpoint.hpp"
+#include "cli/api_client_driver.hpp"
+#include "cli/arguments.hpp"
+
+#include <fmt/format.h>
+
+#include <cstdlib>
+#include <optional>
+
+namespace waggle::cli {
+namespace {
+
+using mirror::ModelError;
+using mirror::ModelResult;
+
+struct MirrorFacts {
+  const char* section;  ///< of the configuration, and the name in the status
+  const char* default_url;
+  const char* probe;  ///< a target that the mirror answers without asking upstream
+};
+
+MirrorFacts facts_of(MirrorKind kind) {
+  if (kind == MirrorKind::registry) return {"mirror", "http://127.0.0.1:30000", "/v2/"};
+  return {"huggingface", "http://127.0.0.1:30002", "/api/agent-harnesses"};
+}
+
+bool is_on_this_machine(const std::string& api) {
+  const auto url = mirror::Url::parse(api);
+  if (!url) return true;
+  const auto address = Endpoint::parse_address(url->origin.host, 0);
+  return address ? address->is_loopback() : url->origin.host == "localhost";
+}
+
+ModelResult<mirror::Url> plain_url(const std::string& text) {
+  const auto url = mirror::Url::parse(parse_listener_url(text).value_or(""));
+  if (!url || url->origin.tls) return ModelError{quote_argument(text) + " is not an http:// URL"};
+  return *url;
+}
+
+/// Prefers loopback, where the node's own token applies.
+ModelResult<mirror::Url> listener_url_of(const nlohmann::json& listeners, const char* section) {
+  std::optional<Endpoint> chosen;
+  for (const nlohmann::json& listener : listeners) {
+    auto endpoint = Endpoint::parse(listener.get<std::string>());
+    if (!endpoint) continue;
+    if (endpoint->is_unspecified())
+      endpoint = Endpoint::parse_address(endpoint->is_v4() ? "127.0.0.1" : "::1", endpoint->port);
+    if (!chosen || (endpoint->is_loopback() && !chosen->is_loopback())) chosen = *endpoint;
+  }
+  if (!chosen)
+    return ModelError{fmt::format("waggled runs without this mirror; set {}.bind", section)};
+  return plain_url(chosen->to_string());
+}
+
+ModelResult<mirror::Url> probed_url(MirrorKind kind) {
+  const MirrorFacts facts = facts_of(kind);
+  const char* named = kind == MirrorKind::huggingface ? std::getenv("HF_ENDPOINT") : nullptr;
+  std::string tried;
+  for (const char* text : {named, facts.default_url}) {
+    const auto url = plain_url(text != nullptr ? text : "");
+    if (!url) continue;
+    const MirrorAccess access{*url, "", std::chrono::seconds(10)};
+    const auto head = MirrorConnection(access).request("GET", facts.probe);
+    if (head && !head->header("x-waggle-source").empty()) return *url;
+    tried += fmt::format("\n  {}: {}", access.shown(),
+                         head ? "something else answers" : head.error().message());
+  }
+  return ModelError{fmt::format(
+      "cannot find waggled's mirror{}\n  Is it running? Give its {}.bind with --endpoint", tried,
+      facts.section)};
+}
+
+}  // namespace
+
+ModelResult<DownloadSettings> find_local_node(const Options& options, const GetOptions& get,
+                                              MirrorKind kind) {
+  const char* section = facts_of(kind).section;
+  nlohmann::json status = nlohmann::json::object();
+  if (is_on_this_machine(options.api)) {
+    const auto reply = call_api(options.api, "GET", "/api/v1/status");
+    if (reply && reply->status == 200) status = nlohmann::json::parse(reply->body);
+    if (!reply && get.endpoint.empty() && options.api != Options().api) {
+      return ModelError{fmt::format("cannot reach waggled at {}: {}\n  Is it running?", options.api,
+                                    reply.error().message())};
+    }
+  } else if (get.endpoint.empty()) {
+    return ModelError{fmt::format(
+        "--api names another machine; give that node's {}.bind with --endpoint", section)};
+  }
+  const nlohmann::json listeners = status.value("listeners", nlohmann::json::object());
+  const auto url = !get.endpoint.empty()         ? plain_url(get.endpoint)
+                   : listeners.contains(section) ? listener_url_of(listeners[section], section)
+                                                 : probed_url(kind);
+  if (!url) return url.error();
+  const std::string data_dir = status.value("data_dir", "/var/lib/waggle");
+  return DownloadSettings{{*url, ""}, get.data_dir.empty() ? data_dir : get.data_dir, get.jobs};
+}
+
+}  // namespace waggle::cli

@@ -1,0 +1,168 @@
+// The pause after a failure starts at 0.1 s and doubles.
+#include "cli/get/mirror_client_driver.hpp"
+
+#include "http/range.hpp"
+#include "http/text.hpp"
+#include "mirror/huggingface/hub_document.hpp"
+
+#include <fmt/format.h>
+#include <nlohmann/json.hpp>
+
+#include <algorithm>
+#include <thread>
+
+namespace waggle::cli {
+namespace {
+
+/// 25 s in all, enough for waggled to restart.
+constexpr unsigned connect_failures_max = 8;
+/// The mirror has already retried whatever made it answer 5xx or break a body.
+constexpr unsigned server_failures_max = 4;
+/// Three of the Hub's rate-limit windows.
+constexpr std::chrono::seconds rate_limit_wait_max{900};
+
+/// The message of a Hub error, {"error": TEXT}, or of a registry's, {"errors": [{"message":
+/// TEXT}]}.
+std::string server_message(const MirrorHead& head, const std::string& body) {
+  const auto json = nlohmann::json::parse(body, nullptr, false);
+  for (const char* place : {"/error", "/errors/0/message"}) {
+    const nlohmann::json::json_pointer pointer(place);
+    if (json.contains(pointer) && json[pointer].is_string()) return json[pointer];
+  }
+  return head.header("x-error-message");
+}
+
+std::chrono::seconds retry_after_of(const MirrorHead& head) {
+  unsigned long long seconds = 0;
+  if (!mirror::parse_decimal(head.header("retry-after"), seconds)) seconds = 2;
+  return std::chrono::seconds(std::clamp(seconds, 1ULL, 86'400ULL));
+}
+
+}  // namespace
+
+MirrorClient::MirrorClient(const MirrorAccess& access, Progress& progress,
+                           const std::function<bool()>& is_cancelled)
+    : access_(access),
+      progress_(progress),
+      is_cancelled_(is_cancelled),
+      connection_(access, is_cancelled) {}
+
+bool MirrorClient::sleeps(std::chrono::milliseconds duration) const {
+  const auto end = std::chrono::steady_clock::now() + duration;
+  while (!is_cancelled_ || !is_cancelled_()) {
+    if (std::chrono::steady_clock::now() >= end) return true;
+    std::this_thread::sleep_for(std::chrono::milliseconds(50));
+  }
+  return false;
+}
+
+bool MirrorClient::backs_off(unsigned failures_max) {
+  return failure_count_ < failures_max &&
+         sleeps(std::chrono::milliseconds(100 << failure_count_++));
+}
+
+Result<void> MirrorClient::read_body(std::string& body) {
+  while (body.size() <= mirror::hub_document_bytes_max) {
+    const auto piece = connection_.read();
+    if (!piece) return piece.error();
+    if (piece->empty()) return {};
+    body += as_text(*piece);
+  }
+  return BaseError::limit_exceeded;
+}
+
+mirror::ModelError MirrorClient::refusal(const MirrorHead& head) {
+  std::string body;
+  static_cast<void>(read_body(body));
+  std::string message = server_message(head, body);
+  if (message.starts_with("waggle: ")) message.erase(0, 8);
+  message = mirror::quote_name(message);
+  message = message.substr(1, message.size() - 2);
+  if (message.empty()) message = "the mirror at " + access_.shown() + " refuses";
+  message += fmt::format(" (HTTP {})", head.status);
+  if (head.status / 100 == 3)
+    message += "\n  redirects are not followed; is that waggled's address?";
+  if (head.status == 401 && access_.token.empty() && head.header("www-authenticate").empty())
+    message += "\n  no token was sent; set HF_TOKEN or run `hf auth login`";
+  return {message};
+}
+
+mirror::ModelResult<MirrorHead> MirrorClient::start(const std::string& method,
+                                                    const std::string& target,
+                                                    std::uint64_t offset) {
+  for (std::chrono::seconds waited{0};;) {
+    const auto head = connection_.request(method, target, offset);
+    if (!head) {
+      const bool may_return =
+          access_.has_answered && head.error() != boost::system::errc::timed_out;
+      if (may_return && backs_off(connect_failures_max)) continue;
+      return mirror::ModelError{fmt::format("cannot reach the mirror at {}: {}", access_.shown(),
+                                            head.error().message())};
+    }
+    access_.has_answered = true;
+    if (head->status == 200 || head->status == 206) return *head;
+    const mirror::ModelError error = refusal(*head);
+    if (head->status == 429) {
+      const std::chrono::seconds pause = retry_after_of(*head);
+      waited += pause;
+      if (waited > rate_limit_wait_max) return error;
+      progress_.say(fmt::format("the Hub limits the rate; waiting {} s", pause.count()));
+      if (!sleeps(pause)) return error;
+    } else if ((head->status != 503 && head->status != 504) || !backs_off(server_failures_max)) {
+      return error;
+    }
+  }
+}
+
+mirror::ModelResult<MirrorHead> MirrorClient::head(const std::string& target) {
+  failure_count_ = 0;
+  return start("HEAD", target, 0);
+}
+
+mirror::ModelResult<MirrorDocument> MirrorClient::document(const std::string& target) {
+  for (failure_count_ = 0;;) {
+    const auto head = start("GET", target, 0);
+    if (!head) return head.error();
+    MirrorDocument document{*head, {}};
+    const auto read = read_body(document.body);
+    if (read) return document;
+    if (read.error() == BaseError::limit_exceeded)
+      return mirror::ModelError{"the Hub's answer is larger than the limit of 32 MiB"};
+    if (!backs_off(server_failures_max))
+      return mirror::ModelError{"the mirror's answer breaks off: " + read.error().message()};
+  }
+}
+
+mirror::ModelResult<void> MirrorClient::download(const std::string& target, std::uint64_t size,
+                                                 mirror::SnapshotFile& file) {
+  failure_count_ = 0;
+  for (std::uint64_t furthest = file.size(); file.size() < size;) {
+    const auto head = start("GET", target, file.size());
+    if (!head) return head.error();
+    const auto range = mirror::parse_content_range(head->header("content-range"));
+    if (head->status == 206 && (!range || !range->range || range->range->first != file.size()))
+      return mirror::ModelError{"the mirror answers with other bytes than were asked for"};
+    if (head->status == 200) {
+      progress_.drop(file.size());
+      if (const auto restarted = file.restart(); !restarted) return restarted;
+    }
+    auto piece = connection_.read();
+    for (; piece && !piece->empty(); piece = connection_.read()) {
+      const std::uint64_t before = file.size();
+      const auto appended = file.append(*piece);
+      if (!appended && appended.error().is_corrupt) progress_.drop(before);
+      if (!appended) return appended;
+      progress_.add_fetched(piece->size());
+    }
+    if (file.size() > furthest) failure_count_ = 0;
+    furthest = std::max(furthest, file.size());
+    if (file.size() < size && !backs_off(server_failures_max)) {
+      return mirror::ModelError{fmt::format(
+          "the mirror keeps ending the file after {} of {} bytes; waggled's log says why",
+          file.size(), size)};
+    }
+  }
+  return {};
+}
+
+}  // namespace waggle::cli
