@@ -36,6 +36,22 @@ containerd:
 registryCredentials:
   existingSecret: ""
 
+# The Hugging Face mirror always listens on 127.0.0.1. With the Service, a pod reaches the mirror of its own node at
+# HF_ENDPOINT=http://waggle-huggingface.waggle, and sends its own token for gated and private repositories.
+huggingface:
+  service:
+    enabled: false
+    port: 80
+    allow: []                    # CIDRs of the pods, needed with hostNetwork: [10.244.0.0/16]
+  token:                         # the nodes' token, for `preload`, `waggle warm` and clients on 127.0.0.1
+    existingSecret: ""
+    key: token
+
+# Models or images that each node fetches and pins when its pod starts. For example:
+#   - hf:Qwen/Qwen3-8B
+#   - { name: "hf:openai/gpt-oss-20b@main", exclude: ["original/*", "metal/*"] }
+preload: []
+
 cache:
   type: hostPath                 # hostPath | claim | emptyDir; the last two end with their pod
   hostPath: /var/lib/waggle
@@ -46,12 +62,12 @@ cache:
 # Nodes with a label get settings of their own: a DaemonSet per role. For example, with `kubectl label node N waggle/role=store`:
 #   store: { cache: { hostPath: /mnt/nvme/waggle, maxBytes: 80%, minFree: 5% } }
 #   cache-only: { cache: { maxBytes: 10GiB } }
-# Of each role: cache, config, resources, nodeSelector.
+# Of each role: cache, config, resources, nodeSelector, preload.
 roles: {}
 roleLabel: waggle/role
 
 hostNetwork: true                # false: pods on the pod network; the mirror is published to its node alone (hostPort on 127.0.0.1)
-ports: { mirror: 30000, ops: 30004, cluster: 7947 }
+ports: { mirror: 30000, huggingface: 30002, ops: 30004, cluster: 7947 }
 
 tolerations: [{ operator: Exists }]
 nodeSelector: { kubernetes.io/os: linux }

@@ -95,7 +95,7 @@ config.toml lies beside certs.d in containerd's own layout and in that of k3s an
 
 {{/* What a role may change, its values laid over the chart's: (dict "root" $ "role" NAME), "" for all other nodes. */}}
 {{- define "waggle.roleValues" -}}
-{{- $common := pick .root.Values "cache" "config" "resources" "nodeSelector" | deepCopy -}}
+{{- $common := pick .root.Values "cache" "config" "resources" "nodeSelector" "preload" | deepCopy -}}
 {{- mustMergeOverwrite $common (get .root.Values.roles .role | default dict | deepCopy) | toYaml -}}
 {{- end -}}
 
@@ -135,5 +135,6 @@ config.toml lies beside certs.d in containerd's own layout and in that of k3s an
 {{- $_ := set $config.mirror "access" "challenge" -}}
 {{- $_ := set $config.mirror "allow" (ternary $v.clientService.allow (list "0.0.0.0/0" "::/0") $v.hostNetwork) -}}
 {{- end -}}
+{{- with include "waggle.huggingfaceConfig" .root | fromYaml }}{{ $_ := set $config "huggingface" . }}{{ end -}}
 {{- mustMergeOverwrite $config (deepCopy .values.config) | toYaml -}}
 {{- end -}}

@@ -1,4 +1,5 @@
 {{- $v := .Values }}
+{{- $hub := include "waggle.huggingface" . | fromYaml }}
 {{- $roles := keys $v.roles | sortAlpha }}
 {{- range $role := prepend $roles "" }}
 {{- $at := dict "root" $ "role" $role }}
@@ -139,6 +140,9 @@ spec:
             # From the node itself only.
             - { name: mirror, containerPort: {{ $v.ports.mirror }}, hostPort: {{ $v.ports.mirror }}, hostIP: 127.0.0.1 }
             {{- end }}
+            {{- if $hub.service.enabled }}
+            - { name: huggingface, containerPort: {{ $hub.port }} }
+            {{- end }}
           startupProbe:
             httpGet: { path: /livez, port: ops }
             periodSeconds: 1
@@ -163,6 +167,9 @@ spec:
             - { name: run, mountPath: /run/waggle }
             {{- if $v.registryCredentials.existingSecret }}
             - { name: registry, mountPath: /etc/waggle/registry, readOnly: true }
+            {{- end }}
+            {{- if $hub.token.existingSecret }}
+            - { name: huggingface, mountPath: /etc/waggle/huggingface, readOnly: true }
             {{- end }}
             {{- if $v.containerd.contentStore }}
             - { name: containerd-content, mountPath: {{ $v.containerd.contentStore }}, readOnly: true }
@@ -190,6 +197,24 @@ spec:
             {{- include "waggle.nodeFiles" $ | nindent 12 }}
           volumeMounts:
             {{- include "waggle.containerdMounts" (dict "root" $ "writable" true) | trim | nindent 12 }}
+        {{- end }}
+        {{- with $values.preload }}
+        # Not an init container: it needs waggled, and image pulls must not wait for a model.
+        - name: preload
+          image: {{ include "waggle.image" $ | quote }}
+          imagePullPolicy: {{ $v.image.pullPolicy }}
+          command:
+            - sh
+            - -c
+            - |
+              {{- include "waggle.preloadScript" . | nindent 14 }}
+          resources:
+            requests: { cpu: 1m, memory: 4Mi }
+            limits: { memory: {{ add 32 (mul 4 (len .)) }}Mi }
+          securityContext:
+            {{- include "waggle.locked" $ | nindent 12 }}
+          volumeMounts:
+            - { name: run, mountPath: /run/waggle }
         {{- end }}
       volumes:
         - name: config
@@ -233,6 +258,10 @@ spec:
         {{- with $v.registryCredentials.existingSecret }}
         - name: registry
           secret: { secretName: {{ . }}, defaultMode: 0400 }
+        {{- end }}
+        {{- with $hub.token.existingSecret }}
+        - name: huggingface
+          secret: { secretName: {{ quote . }}, defaultMode: 0400, items: [{ key: {{ quote $hub.token.key }}, path: token }] }
         {{- end }}
       {{- end }}
 {{- end }}

@@ -25,7 +25,7 @@ spec:
         {{- toYaml . | nindent 8 }}
       {{- end }}
     {{- with .Values.networkPolicy.clients }}
-    - ports: [{ port: mirror }]
+    - ports: [{ port: mirror }{{ if (include "waggle.huggingface" $ | fromYaml).service.enabled }}, { port: huggingface }{{ end }}]
       from:
         {{- toYaml . | nindent 8 }}
     {{- end }}

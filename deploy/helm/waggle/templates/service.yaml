@@ -17,6 +17,25 @@ spec:
   ports:
     - { name: cluster, port: {{ .Values.ports.cluster }}, targetPort: cluster }
     - { name: cluster-udp, port: {{ .Values.ports.cluster }}, targetPort: cluster-udp, protocol: UDP }
+{{- with (include "waggle.huggingface" . | fromYaml).service }}
+{{- if .enabled }}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ $name }}-huggingface
+  namespace: {{ $.Release.Namespace }}
+  labels:
+    {{- include "waggle.labels" $ | nindent 4 }}
+spec:
+  internalTrafficPolicy: Local
+  selector:
+    {{- include "waggle.selector" $ | nindent 4 }}
+    app.kubernetes.io/component: node
+  ports:
+    - { name: huggingface, port: {{ .port }}, targetPort: huggingface }
+{{- end }}
+{{- end }}
 {{- with .Values.clientService }}
 {{- if .enabled }}
 {{- if and $.Values.hostNetwork (not .allow) }}

@@ -3,25 +3,40 @@
 import os
 import re
 import subprocess
+import textwrap
 
 from harness.cases import case, expect, expect_equal
 from harness.chart import BAD, CHART, GOOD, configurations, helm, render
 from harness.cluster import ROOT, make_key, program
-from harness.process import clean_environment
+from harness.process import clean_environment, wait_for
+
+MODELS = {
+    "huggingface": {"service": {"enabled": True, "allow": ["10.244.0.0/16"]},
+                    "token": {"existingSecret": "hf", "key": "HF_TOKEN"}},
+    "preload": ["hf:org/small"],
+    "roles": {"gpu": {"preload": ["hf:org/gated@v1", {"name": "hf:org/big", "include": ["*.json", "it's `a` $HOME/"],
+                                                      "exclude": ["-old/*"]}]},
+              "plain": {"preload": []}}}
+DEPLOYMENTS = {
+    **GOOD, "models": MODELS, "another port for models": {"ports": {"huggingface": 31002}},
+    "models on the pod network": {**GOOD["pod network with policies"], "huggingface": {"service": {"enabled": True}}}}
+REFUSED = [
+    *BAD, ({"huggingface": {"service": {"enabled": True}}}, "huggingface.service.allow"),
+    ({"preload": [{"include": ["*.json"]}]}, "name"), ({"preload": "hf:org/model"}, "preload")]
 
 
 @case("the chart renders every kind of deployment without a privileged container, and names what is wrong with values")
 def _(context):
     lint = subprocess.run([helm(), "lint", "--strict", CHART], capture_output=True, text=True, timeout=60)
     expect_equal(lint.returncode, 0, f"helm lint: {lint.stdout}{lint.stderr}")
-    for name, values in GOOD.items():
+    for name, values in DEPLOYMENTS.items():
         code, manifests, complaint = render(values)
         expect_equal(code, 0, f"{name}: {complaint}")
         restarts_services = values.get("overlaybd", {}).get("enabled") and values["overlaybd"].get("restart", True)
         expect_equal(manifests.count("privileged: true"), 1 if restarts_services else 0, f"{name}: privileged containers")
         containers = len(re.findall(r"^ +image: ", manifests, re.M))
         expect_equal(manifests.count("readOnlyRootFilesystem: true"), containers, f"{name}: read-only roots")
-    for values, word in BAD:
+    for values, word in REFUSED:
         code, _, complaint = render(values)
         expect(code != 0 and word in complaint, f"{values} gave {code}: {complaint}")
 
@@ -34,7 +49,7 @@ def _(context):
                    "WAGGLE_UPSTREAM_DOCKER_CONFIG": "", "WAGGLE_NODE_NAME": "n1", "WAGGLE_KUBERNETES_NODE": "n1",
                    "WAGGLE_KUBERNETES_NAMESPACE": "waggle", "WAGGLE_KUBERNETES_POD": "waggle-abcde"}
     count = 0
-    for name, values in GOOD.items():
+    for name, values in DEPLOYMENTS.items():
         for text in configurations(render(values)[1]):
             with open(f"{home}/waggle.yaml", "w") as file:
                 file.write(text)
@@ -42,7 +57,7 @@ def _(context):
                                   text=True, timeout=20, env=environment)
             expect_equal(done.returncode, 0, f"{name}: {done.stdout}{done.stderr}\n{text}")
             count += 1
-    expect(count >= len(GOOD) + 2, f"only {count} configurations were found")
+    expect(count >= len(DEPLOYMENTS) + 2, f"only {count} configurations were found")
 
 
 @case("the chart mounts containerd's configuration and certificates read-only, and only where the node has that layout")
@@ -62,6 +77,49 @@ def _(_context):
     expect_equal(mounts({"hostsDir": "/etc/hosts.d", "otherCertsDirs": ["/opt/certs"]}),
                  {"/etc/hosts.d": 2, "/opt/certs": 0}, "directories of the user's own")
     expect_equal(mounts({"configure": False}), {}, "without configuration")
+
+
+@case("the chart leads pods to their node's Hugging Face mirror only when asked, and mounts the token", needs_daemon=False)
+def _(_context):
+    fixed_key = {"key": {"existingSecret": "mine"}}
+    plain = render(fixed_key)[1]
+    expect("kind: DaemonSet" in plain and "huggingface" not in plain and "preload" not in plain, "the defaults add nothing")
+    # `helm upgrade --reuse-values` from chart 0.1 has none of these values.
+    reused = render({**fixed_key, "huggingface": None, "preload": None, "ports": {"huggingface": None}})
+    expect_equal(reused[1], plain, f"values of chart 0.1 {reused[2]}")
+
+    manifests = render(MODELS)[1]
+    expect("huggingface:\n  allow:\n  - 10.244.0.0/16\n  bind:\n  - 0.0.0.0:30002\n"
+           "  token_file: /etc/waggle/huggingface/token\n" in configurations(manifests)[0], configurations(manifests)[0])
+    service = next(text for text in manifests.split("\n---\n") if "name: waggle-huggingface\n" in text)
+    expect("internalTrafficPolicy: Local" in service and "targetPort: huggingface" in service, service)
+    for text in ("name: huggingface, containerPort: 30002", "mountPath: /etc/waggle/huggingface, readOnly: true",
+                 'secretName: "hf", defaultMode: 0400, items: [{ key: "HF_TOKEN", path: token }]'):
+        expect_equal(manifests.count(text), 3, f"DaemonSets with {text}")
+    expect("- 127.0.0.1:31002\n" in configurations(render(DEPLOYMENTS["another port for models"])[1])[0], "another port")
+    expect("{ port: huggingface }" in render(DEPLOYMENTS["models on the pod network"])[1], "the network policy")
+
+
+@case("the chart preloads each role's models, and one that fails holds up no other", needs_daemon=False)
+def _(context):
+    scripts = re.findall(r"name: preload\n.*?- \|\n(.*?)\n +resources:", render(MODELS)[1], re.S)
+    expect(len(scripts) == 2 and "hf:org/small" in scripts[0], f"one for all nodes and one for gpu: {scripts}")
+    tools = context.scratch.dir("bin")
+    with open(f"{tools}/waggle", "w") as file:
+        file.write(f'#!/bin/sh\nIFS="|"; echo "$*" >>{tools}/calls\ntest "$3" = hf:org/big\n')
+    os.chmod(f"{tools}/waggle", 0o755)
+    container = context.scratch.start("preload", ["sh", "-c", textwrap.dedent(scripts[1])],
+                                      env={"PATH": f"{tools}:{os.environ['PATH']}"})
+
+    def calls():
+        with open(f"{tools}/calls", "a+") as file:
+            file.seek(0)
+            return file.read().splitlines()
+
+    wait_for(lambda: calls().count("warm|--pin|hf:org/gated@v1") > 1, 30, "the failed model is tried again")
+    expect_equal([call for call in calls() if "gated" not in call],
+                 ["warm|--pin|hf:org/big|--include=*.json|--include=it's `a` $HOME/|--exclude=-old/*"], "the other")
+    expect_equal(container.stop(), 0, "exit code after SIGTERM")
 
 
 @case("the plain manifests are those of the chart as it is", needs_daemon=False)
