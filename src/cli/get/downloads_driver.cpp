@@ -159,8 +159,10 @@ ModelResult<void> download_all(std::vector<Download>& downloads, const std::stri
     worker.get();
   }
   progress.clear();
-  if (queue.has_failed()) return queue.failure();
-  return snapshot->publish(files);
+  if (!queue.has_failed()) return snapshot->publish(files);
+  if (progress.fetched_bytes() == 0) return queue.failure();
+  return mirror::ModelError{queue.failure().message + "\n  the next run resumes from " +
+                            mirror::quote_name(snapshot->staging_path())};
 }
 
 }  // namespace waggle::cli

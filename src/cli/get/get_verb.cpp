@@ -69,7 +69,8 @@ void add_get(CLI::App& app, const Options& options, int& code) {
       ->type_name("GLOB");
   verb->add_option("--endpoint", get->endpoint,
                    "waggled's huggingface.bind as a URL, or its mirror.bind for a blob")
-      ->transform(plain_http_url);
+      ->transform(plain_http_url)
+      ->type_name("URL");
   verb->add_option("--data-dir", get->data_dir, "waggled's node.data_dir, to reflink or copy from");
   verb->add_option("-j,--jobs", get->jobs, "files at once")
       ->check(CLI::Range(1U, get_jobs_max).description(""))

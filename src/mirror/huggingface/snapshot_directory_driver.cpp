@@ -182,6 +182,11 @@ std::string SnapshotDirectory::staging_name() const {
   return "." + (is_long ? sha256_of(as_bytes(name_)).hex() : name_) + options_.staging_name;
 }
 
+std::string SnapshotDirectory::staging_path() const {
+  const std::filesystem::path target = shown_;
+  return ((target_.is_open() ? target : target.parent_path()) / staging_name()).string();
+}
+
 ModelResult<void> SnapshotDirectory::lock_staging() {
   // Each attempt starts afresh: the other writer creates the target and removes its staging.
   for (bool has_waited = false; !options_.is_cancelled || !options_.is_cancelled();) {

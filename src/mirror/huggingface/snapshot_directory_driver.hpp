@@ -80,6 +80,9 @@ class SnapshotDirectory {
   /// Removes the staging directory if it is empty.
   ~SnapshotDirectory();
 
+  /// For messages.
+  [[nodiscard]] std::string staging_path() const;
+
   /// Whether an earlier run staged the file or the target has it. Reads the file, unless it is
   /// large and unchanged since it was verified. Fails if something else is in the file's way.
   [[nodiscard]] ModelResult<State> has(const ModelFile& file) const;
