@@ -1,10 +1,13 @@
 #!/usr/bin/env python3
-"""`./dev demo`: five nodes pull one image at one moment; then the registry goes, and a sixth pulls from peers.
+"""`./dev demo`: five nodes pull one image at one moment; then the registry goes, and a sixth pulls from peers;
+then all six get one model.
 
-Everything it starts is its own: a registry on loopback, six waggled on 127.0.0.11 to .16, one client each.
-It ends all of it and removes its files, also when interrupted. Exit code 0 = every promise below was kept."""
+Everything it starts is its own: a registry and a Hugging Face Hub on loopback, six waggled on 127.0.0.11 to .16,
+one client each. It ends all of it and removes its files, also when interrupted.
+Exit code 0 = every promise below was kept."""
 
 import argparse
+import hashlib
 import os
 import sys
 import time
@@ -12,9 +15,10 @@ import time
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 
 from harness.clients import Containerd, Skopeo  # noqa: E402
-from harness.cluster import ROOT, Cluster  # noqa: E402
+from harness.cluster import ROOT, Cluster, program  # noqa: E402
 from harness.flash_crowd import checks, flash_crowd, make_clients, release  # noqa: E402
 from harness.image import MIB, make_image  # noqa: E402
+from harness.mock_hub import Lfs, MockHub  # noqa: E402
 from harness.process import Scratch, end_in_order  # noqa: E402
 from harness.registry import Registry  # noqa: E402
 
@@ -77,6 +81,31 @@ def late_node(scratch, cluster, kind, image, registry, promises):
     promises.judge("no byte came from upstream", count["upstream"] == 0)
 
 
+def model(scratch, cluster, hub, promises):
+    """Part three: `waggle get` on every node."""
+    shards = {f"model-0000{number}-of-00002.safetensors": Lfs(os.urandom(24 * MIB)) for number in (1, 2)}
+    repo = hub.add("team/model", {"config.json": b'{"model_type": "demo"}\n', **shards})
+    hub.rate = RATE
+    print(f"\n3. All six nodes run `waggle get hf:{repo.name}` at one moment, from a mock Hugging Face Hub")
+    began = time.monotonic()
+    runs = [scratch.start(f"get-{node.name}", [
+        program("waggle"), "--api", node.socket, "get", f"hf:{repo.name}", "--endpoint", node.huggingface,
+        "-o", os.path.join(node.home, "model")], env={"HF_HUB_DISABLE_IMPLICIT_TOKEN": "1"}) for node in cluster.nodes]
+    for run in runs:
+        if run.wait(60) != 0:
+            raise AssertionError(f"{run.name} failed: {run.tail()}")
+    print(f"   the Hub sent {hub.file_bytes() / MIB:.1f} MiB for six downloads of {repo.size() / MIB:.1f} MiB, "
+          f"which took {time.monotonic() - began:.1f} s")
+
+    def is_right(node, name, wanted):
+        with open(os.path.join(node.home, "model", name), "rb") as file:
+            return hashlib.sha256(file.read()).hexdigest() == wanted.sha256
+
+    promises.judge(f"each of the {len(repo.files())} files is right on each of the six nodes",
+                   all(is_right(node, *entry) for node in cluster.nodes for entry in repo.files().items()))
+    promises.judge("the Hub sent at most 1.1 times the model", hub.file_bytes() <= 1.1 * repo.size())
+
+
 def main():
     parser = argparse.ArgumentParser(description="five nodes, one image, one moment")
     parser.add_argument("--client", choices=("containerd", "skopeo"), help="default: containerd where it runs")
@@ -95,10 +124,12 @@ def main():
                   f"{image.biggest.size / MIB:.0f} MiB), made of random bytes just now;\n"
                   f"a registry on {registry.endpoint} that gives {RATE / 1e6:.0f} MB/s to all its clients together;\n"
                   f"five waggled on {options.net}.11 to .15 with one new key.")
-            cluster = Cluster(scratch, registry, 5, net=options.net).start()
+            hub = MockHub(scratch)
+            cluster = Cluster(scratch, registry, 5, net=options.net, config=hub.config()).start()
             clients = make_clients(scratch, cluster.nodes, kind)
             crowd(cluster, clients, image, registry, promises)
             late_node(scratch, cluster, type(clients[0]), image, registry, promises)
+            model(scratch, cluster, hub, promises)
             scratch.failed = promises.failed > 0
     except AssertionError as error:
         promises.judge(str(error), False)
