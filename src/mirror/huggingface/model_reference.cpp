@@ -97,7 +97,7 @@ void read_hf_name(ModelReference& reference, std::string_view text, bool has_sla
 }
 
 /// @source huggingface_hub's validate_repo_id
-bool is_repository_name(std::string_view name) {
+bool is_hub_repository_id(std::string_view name) {
   const auto is_allowed = [](char c) {
     const char lower = ascii_lower(c);
     return (lower >= 'a' && lower <= 'z') || (c >= '0' && c <= '9') || c == '_' || c == '-' ||
@@ -195,7 +195,7 @@ ModelResult<ModelReference> ModelReference::parse(std::string_view typed) {
   }
   if (site_path && reference.repository.ends_with(".git"))
     reference.repository.resize(reference.repository.size() - 4);
-  if (!is_repository_name(reference.repository)) {
+  if (!is_hub_repository_id(reference.repository)) {
     return ModelError{
         "a repository is written hf:OWNER/NAME[@REVISION], each name with up to 96 letters, digits "
         "and single '-', '_' or '.'"};
