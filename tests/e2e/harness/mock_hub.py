@@ -10,9 +10,9 @@ Content    Lfs("/a/path") serves a large file from disk. repo.commit(files, bran
            repo.files(rev). Names are not validated: "../x", "/etc/x" and "a\\nb" are listed and served.
 Access     hub.add(..., type="datasets", gated=True, private=True, readers={"hf_a"}); hub.tokens.add("hf_b") makes a
            token valid without opening anything.
-Faults     hub.throttle(seconds), hub.truncate(file, at), hub.corrupt(file, at), hub.hold_after(bytes) and release(),
-           hub.stop() and start(), hub.rate, hub.page_size, hub.link_lifetime. hub.filters takes functions
-           `(request, proceed) -> Response`, as in mock_registry.
+Faults     hub.throttle(seconds), hub.truncate(file, at), hub.corrupt(file, at), hub.hold_after(bytes) or
+           hold_beyond(offset) and release(), hub.stop() and start(), hub.rate, hub.page_size, hub.link_lifetime.
+           hub.filters takes functions `(request, proceed) -> Response`, as in mock_registry.
 Counts     hub.requests, hub.count(kind="tree"), hub.file_bytes(), hub.xet_used().
 """
 
@@ -183,7 +183,7 @@ class MockHub:
         self.link_lifetime = 3600  # seconds for which a CDN URL holds
         self.rate = None
         self._repositories, self._cuts, self._flips = {}, {}, {}
-        self._throttled_until, self._allowance = 0, math.inf
+        self._throttled_until, self._allowance, self._held_offset = 0, math.inf, math.inf
         self._changed = threading.Condition()
         self._key = os.urandom(16)
         self._address, self._ports, self._servers = address, {"hub": 0, "cdn": 0, "xet": 0}, []
@@ -235,13 +235,17 @@ class MockHub:
         """Bodies of LFS files stall once `size` more bytes are sent, until release(). See `holding`."""
         self._allowance = size
 
+    def hold_beyond(self, offset):
+        """Bodies of LFS files stall at this offset in the file, until release()."""
+        self._held_offset = offset
+
     @property
     def holding(self):
         return self._allowance <= 0
 
     def release(self):
         with self._changed:
-            self._allowance = math.inf
+            self._allowance = self._held_offset = math.inf
             self._changed.notify_all()
 
     def count(self, **fields):
@@ -263,7 +267,8 @@ class MockHub:
             block = range(start, min(start + BLOCK, span.stop))
             with self._changed:
                 if isinstance(file, Lfs):
-                    self._changed.wait_for(lambda: not self.holding)
+                    while self.holding or start >= self._held_offset:
+                        self._changed.wait()
                     self._allowance -= len(block)
                 cut, flip = (self._take_fault(faults, file, block) for faults in (self._cuts, self._flips))
             piece = file.read(start, len(block))

@@ -1,0 +1,34 @@
+#!/bin/bash
+# Hugging Face's own clients for the end-to-end cases, each in a virtual environment below .deps/hub, and a small real
+# model (90 MB) in .deps/hub/model. Does nothing when they are there.
+#   hub_clients.sh [transformers]    with the argument, also that library (without PyTorch)
+set -euo pipefail
+cd "$(dirname "$0")/.."
+root=$PWD/.deps/hub
+
+# environment NAME REQUIREMENT...
+environment() {
+  local home=$root/$1
+  if [ "$(cat "$home/ready" 2>/dev/null)" = "${*:2}" ]; then return; fi
+  rm -rf "$home"
+  python3 -m venv --without-pip "$home"
+  "$root/pip/bin/pip" --python "$home/bin/python" install --quiet --disable-pip-version-check --no-compile "${@:2}"
+  echo "${*:2}" >"$home/ready"
+}
+
+if [ ! -x "$root/pip/bin/pip" ]; then python3 -m venv "$root/pip"; fi
+environment 0.36 'huggingface_hub==0.36.*'
+environment 1 'huggingface_hub==1.*'
+environment 2 'huggingface_hub==2.*' safetensors numpy
+if [ "${1:-}" = transformers ]; then environment transformers 'transformers==5.*'; fi
+
+if [ ! -e "$root/model.ready" ]; then
+  HF_HOME=$root/home "$root/2/bin/python" - "$root/model" <<'PYTHON'
+import sys
+import huggingface_hub
+huggingface_hub.utils.disable_progress_bars()
+huggingface_hub.snapshot_download("sentence-transformers/all-MiniLM-L6-v2", local_dir=sys.argv[1],
+                                  allow_patterns=["*.json", "*.txt", "model.safetensors"])
+PYTHON
+  touch "$root/model.ready"
+fi
