@@ -23,10 +23,9 @@ environment 2 'huggingface_hub==2.*' safetensors numpy
 if [ "${1:-}" = transformers ]; then environment transformers 'transformers==5.*'; fi
 
 if [ ! -e "$root/model.ready" ]; then
-  HF_HOME=$root/home "$root/2/bin/python" - "$root/model" <<'PYTHON'
+  HF_HUB_DISABLE_PROGRESS_BARS=1 HF_HOME=$root/home "$root/2/bin/python" - "$root/model" <<'PYTHON'
 import sys
 import huggingface_hub
-huggingface_hub.utils.disable_progress_bars()
 huggingface_hub.snapshot_download("sentence-transformers/all-MiniLM-L6-v2", local_dir=sys.argv[1],
                                   allow_patterns=["*.json", "*.txt", "model.safetensors"])
 PYTHON
