@@ -6,6 +6,7 @@
 #include "http/client/upstream_channel_driver.hpp"
 #include "http/text.hpp"
 #include "mirror/huggingface/hub_route.hpp"
+#include "mirror/huggingface/hub_text.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -27,7 +28,9 @@ class FileDescription {
  public:
   void add(const UpstreamHead& head) {
     record_.status = head.status;
-    record_.set_error_code(head.header("X-Error-Code"));
+    const auto code = head.header("X-Error-Code");
+    record_.set_error_code(
+        code.empty() ? implied_hub_error_code(head.status, head.header("X-Error-Message")) : code);
     if (const auto commit = head.header("X-Repo-Commit"); is_commit(commit))
       record_.commit = commit;
     const bool is_content = head.status == 200;

@@ -160,7 +160,8 @@ class HubExchange final : private BlobAnswer {
   }
 
   asio::awaitable<void> proxy(bool keeps_xet) {
-    const HubProxyOptions options{caller_, mirror_url(), keeps_xet};
+    const HubProxyOptions options{caller_, mirror_url(), keeps_xet,
+                                  route_.kind != HubRoute::Kind::other};
     const auto status = co_await proxy_to_hub(&exchange_, &hub_.endpoint(), options);
     if (status) {
       served_.status = *status;

@@ -5,6 +5,7 @@
 #include "http/client/bounded_body_driver.hpp"
 #include "http/text.hpp"
 #include "mirror/huggingface/hub_document.hpp"
+#include "mirror/huggingface/hub_text.hpp"
 
 #include <algorithm>
 #include <array>
@@ -53,6 +54,9 @@ HttpResponseHead proxied_head(const UpstreamHead& hub, const HubEndpoint& endpoi
     }
     head.headers.emplace_back(std::move(name), std::move(value));
   }
+  const auto code = implied_hub_error_code(hub.status, hub.header("X-Error-Message"));
+  if (options.is_about_repository && !code.empty() && hub.header("X-Error-Code").empty())
+    head.headers.emplace_back("X-Error-Code", code);
   if (hub.status == 204) head.content_length = 0;
   return head;
 }

@@ -18,6 +18,7 @@ struct HubProxyOptions {
   HubCaller caller;
   std::string mirror_url;  ///< replaces the Hub's in Location and Link
   bool keeps_xet = false;  ///< lets the client fetch from the xet store, past the mirror
+  bool is_about_repository = false;
 };
 
 /// Returns the Hub's status. After an error nothing has been sent; a body that breaks off cuts the

@@ -18,6 +18,11 @@ HubSizeRule hub_size_rule(std::string_view user_agent, std::uint64_t size) {
   return version >= std::pair(1U, 31U) ? HubSizeRule::hidden : HubSizeRule::needs_xet;
 }
 
+std::string_view implied_hub_error_code(unsigned status, std::string_view message) {
+  const bool is_bad_token = message == "Invalid credentials in Authorization header";
+  return status == 401 && !is_bad_token ? "RepoNotFound" : "";
+}
+
 std::string hub_refusal_message(const HubRecord& record, const HubRoute& route) {
   const std::string& code = record.error_code;
   const std::string& repository = route.repository;
@@ -26,8 +31,9 @@ std::string hub_refusal_message(const HubRecord& record, const HubRoute& route) 
   if (code == "GatedRepo")
     return repository + " is gated: accept its terms on the Hub, and send that account's token";
   if (record.status == 429) return "the Hub limits the rate of requests; wait, or send a token";
-  if (code == "RepoNotFound" || record.status == 401)
+  if (code == "RepoNotFound")
     return repository + " does not exist, or it needs a token with access to it";
+  if (record.status == 401) return "the Hub does not accept the token; it may have expired";
   return "the Hub answers " + std::to_string(record.status) + " for " + repository;
 }
 

@@ -18,6 +18,11 @@ enum class HubSizeRule : std::uint8_t {
 };
 [[nodiscard]] HubSizeRule hub_size_rule(std::string_view user_agent, std::uint64_t size);
 
+/// The X-Error-Code for a response about a repository that has none; may be empty. The Hub answers
+/// 401 for a missing or private repository, which huggingface_hub knows only of https:// URLs.
+/// @param message  the response's X-Error-Message
+[[nodiscard]] std::string_view implied_hub_error_code(unsigned status, std::string_view message);
+
 /// The text of a refusal. Nodes share its status and code, but not the Hub's message.
 [[nodiscard]] std::string hub_refusal_message(const HubRecord& record, const HubRoute& route);
 
