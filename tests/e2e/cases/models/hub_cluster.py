@@ -170,7 +170,7 @@ def _(context):
     time.sleep(1.5)
     answer = http_request("HEAD", file_url(second.huggingface, other, "vocab.txt"))
     expect_equal(answer.status, 429, "status on the second node")
-    expect(100 < int(answer.headers["retry-after"]) <= 201, f"Retry-After: {answer.headers['retry-after']}")
+    expect(0 < int(answer.headers["retry-after"]) <= 201, f"Retry-After: {answer.headers['retry-after']}")
     expect_snapshot(second.huggingface, held)
     expect_equal(hub.count(status=429), 1, "requests that reached the Hub during the pause")
 

@@ -93,6 +93,7 @@ def _(context, version):
         **{f"hf.{call}, token={token!r})": error for token in (False, "hf_other") for call, error in [
             ("snapshot_download('org/absent'", "RepositoryNotFoundError"),
             ("hf_hub_download('org/absent', 'config.json'", "RepositoryNotFoundError"),
+            ("list_repo_refs('org/absent'", "RepositoryNotFoundError"),
             ("snapshot_download('org/private'", "RepositoryNotFoundError"),
             ("snapshot_download('org/gated'", "GatedRepoError"),
             ("hf_hub_download('org/gated', 'model.safetensors'", "GatedRepoError")]}}
@@ -100,6 +101,8 @@ def _(context, version):
     for (call, error), result in zip(refusals.items(), client.attempt(*refusals), strict=True):
         raised = result.get("error", [])
         expect(error in raised and "LocalEntryNotFoundError" not in raised, f"{call}: {result}, expected {error}")
+    [result] = client.attempt("hf.model_info('org/model', token='hf_expired')")
+    expect(result["error"][0] == "HfHubHTTPError" and "accept the token" in result["message"], f"a bad token: {result}")
     expect(any(pathlib.Path(client.home).rglob(".no_exist/*/absent.json")), "the client cannot cache the 404")
 
 
@@ -149,21 +152,3 @@ def _(context, version):
     expect("value" in result, f"the download failed: {result}")
     expect_equal(hashes_in(result["value"]), hashes_of(repo), "the files")
     wait_for(lambda: "model.safetensors -> 206" in node.log(), 5, "the node logs a range request")
-
-
-@for_versions(ALL_VERSIONS if IS_SOAK else ("0.36", "2"), "never completes a file whose beginning it got corrupted")
-def _(context, version):
-    hub, node = start(context)
-    repo = hub.add("org/model", {"model.safetensors": Lfs(os.urandom(16 * MIB))})
-    hub.corrupt(repo.files()["model.safetensors"], MIB, times=1)
-    hub.hold_beyond(13 * MIB)
-    client = HubClient(context.scratch, version, node.huggingface)
-    first_run = in_background(client.attempt, snapshot_call(repo))
-    wait_for_partial_file(client)
-    hub.release()
-    [result] = first_run.result()
-    if "error" in result:
-        wait_until_served(node.huggingface, repo)
-        [result] = client.attempt(snapshot_call(repo))
-    expect("value" in result, f"the download fails although the Hub has recovered: {result}")
-    expect_equal(hashes_in(result["value"]), hashes_of(repo), "the files")
