@@ -101,7 +101,7 @@ mirror::ModelResult<MirrorHead> MirrorClient::start(const std::string& method,
     }
     access_.has_answered = true;
     if (head->status == 200 || head->status == 206) return *head;
-    const mirror::ModelError error = refusal(*head);
+    mirror::ModelError error = refusal(*head);
     if (head->status == 429) {
       const std::chrono::seconds pause = retry_after_of(*head);
       waited += pause;
