@@ -136,7 +136,7 @@ paths:
         "403": { $ref: "#/components/responses/Error" }
   /api/v1/warm:
     get:
-      summary: Images that are, or lately were, brought here.
+      summary: Images and models that are, or lately were, brought here.
       operationId: warming
       responses:
         "200":
@@ -158,13 +158,16 @@ paths:
                         problem: { type: string }
                         size: { type: integer }
                         have_bytes: { type: integer }
+                        bytes_per_second: { type: integer, description: "of the last 5 s; the average once it has ended" }
+                        seconds_left: { type: integer, nullable: true }
+                        commit: { type: string, description: of a model }
                         not_cached: { type: array, items: { type: string }, description: digests of the image that the cache cannot or need not hold }
         "403": { $ref: "#/components/responses/Error" }
     post:
       summary: Bring an image here before somebody asks for it. Unix socket only.
       operationId: warm
       parameters:
-        - { name: what, in: query, required: true, schema: { type: string }, description: "registry/repository:tag or @digest" }
+        - { name: what, in: query, required: true, schema: { type: string }, description: "registry/repository:tag or @digest, or hf:REPO[@REV]" }
         - { name: pin, in: query, required: false, schema: { type: boolean }, description: never evict it }
       responses:
         "200": { $ref: "#/components/responses/Started" }
@@ -180,6 +183,64 @@ paths:
         "200": { $ref: "#/components/responses/Started" }
         "400": { $ref: "#/components/responses/Error" }
         "403": { $ref: "#/components/responses/Error" }
+  /api/v1/commands:
+    post:
+      summary: Begin warm, rm or unpin on this node or on selected nodes. Unix socket only.
+      description: >
+        An unknown parameter is an error. Without `nodes`, an Authorization header is used for the Hugging Face Hub in place
+        of the node's token. No token is sent to another node.
+      operationId: startCommand
+      parameters:
+        - { name: verb, in: query, required: true, schema: { type: string, enum: [warm, rm, unpin] } }
+        - { name: what, in: query, required: true, schema: { type: string }, description: "hf:REPO[@REV], an image (warm, unpin) or a digest (rm, unpin)" }
+        - { name: nodes, in: query, required: false, schema: { type: string }, description: "name globs, zone=X and label=K=V, joined by commas; * is all" }
+        - { name: pin, in: query, required: false, schema: { type: boolean } }
+        - { name: to, in: query, required: false, schema: { type: string }, description: "for a model: an absolute path within cluster.warm_directories" }
+        - { name: include, in: query, required: false, schema: { type: array, items: { type: string } }, description: globs of a model's files }
+        - { name: exclude, in: query, required: false, schema: { type: array, items: { type: string } } }
+      responses:
+        "200":
+          description: begun
+          content: { application/json: { schema: { type: object, required: [id], properties: { id: { type: string } } } } }
+        "400": { $ref: "#/components/responses/Error" }
+        "403": { $ref: "#/components/responses/Error" }
+  /api/v1/commands/{id}:
+    get:
+      summary: How far each node is with one of the last 128 commands that were begun here.
+      operationId: command
+      parameters:
+        - { name: id, in: path, required: true, schema: { type: string } }
+      responses:
+        "200":
+          description: the command
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [id, verb, what, ended, succeeded, nodes]
+                properties:
+                  id: { type: string }
+                  verb: { type: string }
+                  what: { type: string }
+                  ended: { type: boolean }
+                  succeeded: { type: boolean, description: there is a node and all are done }
+                  nodes:
+                    type: array
+                    items:
+                      type: object
+                      required: [name, id, state, problem, size, have_bytes, bytes_per_second, seconds_left]
+                      properties:
+                        name: { type: string }
+                        id: { type: string, description: empty for a name that no live member has }
+                        state: { type: string, enum: [waiting, resolving, fetching, done, failed, refused, too_old, unreachable] }
+                        problem: { type: string }
+                        size: { type: integer, description: "bytes; of rm and unpin, those that were freed or released" }
+                        have_bytes: { type: integer }
+                        bytes_per_second: { type: integer, description: "of the last 5 s; the average once it has ended" }
+                        seconds_left: { type: integer, nullable: true }
+                        commit: { type: string, description: of a model }
+        "403": { $ref: "#/components/responses/Error" }
+        "404": { $ref: "#/components/responses/Error" }
   /api/v1/swarms:
     get:
       summary: Downloads under way.

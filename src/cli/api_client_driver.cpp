@@ -29,12 +29,13 @@ constexpr std::size_t reply_bytes_max = std::size_t{256} * 1024 * 1024;
 
 template <typename Stream>
 asio::awaitable<Result<ApiReply>> exchange(Stream stream, std::string host, std::string method,
-                                           std::string path) {
+                                           std::string path, std::string authorization) {
   Error error;
   auto token = asio::redirect_error(asio::use_awaitable, error);
   http::request<http::empty_body> request(http::string_to_verb(method), path, 11);
   request.set(http::field::host, host);
   request.set(http::field::user_agent, "waggle/" WAGGLE_VERSION);
+  if (!authorization.empty()) request.set(http::field::authorization, authorization);
   request.prepare_payload();
   stream.expires_after(call_timeout);
   co_await http::async_write(stream, request, token);
@@ -48,7 +49,7 @@ asio::awaitable<Result<ApiReply>> exchange(Stream stream, std::string host, std:
 }
 
 asio::awaitable<Result<ApiReply>> over_unix(std::string socket_path, std::string method,
-                                            std::string path) {
+                                            std::string path, std::string authorization) {
   using Protocol = asio::local::stream_protocol;
   beast::basic_stream<Protocol> stream(co_await asio::this_coro::executor);
   Error error;
@@ -56,7 +57,7 @@ asio::awaitable<Result<ApiReply>> over_unix(std::string socket_path, std::string
   co_await stream.async_connect(Protocol::endpoint(socket_path),
                                 asio::redirect_error(asio::use_awaitable, error));
   if (error) co_return error;
-  co_return co_await exchange(std::move(stream), "localhost", method, path);
+  co_return co_await exchange(std::move(stream), "localhost", method, path, authorization);
 }
 
 asio::awaitable<Result<ApiReply>> over_tcp(std::string host, std::string port, std::string method,
@@ -71,13 +72,13 @@ asio::awaitable<Result<ApiReply>> over_tcp(std::string host, std::string port, s
   stream.expires_after(call_timeout);
   co_await stream.async_connect(endpoints, token);
   if (error) co_return error;
-  co_return co_await exchange(std::move(stream), host, method, path);
+  co_return co_await exchange(std::move(stream), host, method, path, "");
 }
 
 }  // namespace
 
 Result<ApiReply> call_api(const std::string& api, const std::string& method,
-                          const std::string& path) {
+                          const std::string& path, const std::string& authorization) {
   asio::io_context context;
   std::optional<Result<ApiReply>> reply;
   const auto keep = [&reply](std::exception_ptr, Result<ApiReply> result) {
@@ -91,7 +92,7 @@ Result<ApiReply> call_api(const std::string& api, const std::string& method,
   } else if (api.starts_with("/") || api.starts_with("./") || api.starts_with("unix:")) {
     const std::string socket_path = api.starts_with("unix:") ? api.substr(5) : api;
     if (socket_path.size() > 107) return BaseError::limit_exceeded;
-    asio::co_spawn(context, over_unix(socket_path, method, path), keep);
+    asio::co_spawn(context, over_unix(socket_path, method, path, authorization), keep);
   } else {
     return BaseError::malformed;
   }

@@ -4,6 +4,7 @@
 #include "http/auth/registry_name.hpp"
 #include "http/text.hpp"
 #include "http/url.hpp"
+#include "mirror/huggingface/model_reference.hpp"
 #include "mirror/oci/image.hpp"
 
 #include <fmt/format.h>
@@ -47,6 +48,20 @@ std::optional<Digest> parse_digest_argument(std::string_view typed) {
   text.erase(0, text.rfind('@') + 1);
   const auto digest = Digest::parse(text.find(':') == std::string::npos ? "sha256:" + text : text);
   return digest ? std::optional(*digest) : std::nullopt;
+}
+
+bool names_blob(std::string_view typed) {
+  const std::string text = mirror::to_lower(mirror::trim_pasted(typed));
+  return text.starts_with("sha256:") ||
+         (text.find('@') == std::string::npos && parse_digest_argument(text));
+}
+
+bool names_model(std::string_view typed) {
+  if (!mirror::ModelReference::is_meant(typed)) return false;
+  if (!mirror::ImageName::parse(typed)) return true;
+  const auto model = mirror::ModelReference::parse(typed);
+  const bool has_prefix = mirror::iequals(mirror::trim_pasted(typed).substr(0, 3), "hf:");
+  return model && (has_prefix ? model->path.empty() : has_http_scheme(typed));
 }
 
 std::optional<std::string> parse_listener_url(std::string_view typed) {

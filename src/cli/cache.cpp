@@ -1,9 +1,9 @@
 // waggle rm, gc, verify, warm, unpin: what an operator does with this node's cache.
 #include "cli/arguments.hpp"
+#include "cli/commands/progress_display_driver.hpp"
 #include "cli/table.hpp"
 #include "cli/verb.hpp"
 #include "http/text.hpp"
-#include "mirror/oci/image.hpp"
 
 #include <fmt/format.h>
 #include <boost/url/encode.hpp>
@@ -53,22 +53,22 @@ Json newest_of(const Json& reply, const std::string& image) {
 /// Starts a job and waits for its end. @param query  more parameters, each with its "&"
 int run_image_job(const Options& options, const std::string& path, const std::string& typed,
                   const char* query, const char* done_word) {
-  std::string problem;
-  const auto name = mirror::ImageName::parse(typed, &problem);
-  if (!name) {
-    fmt::print(stderr, "waggle: {} is no image name: {}\n", quote_argument(typed), problem);
-    return exit_failed;
-  }
+  const auto name = resolve_image(options, typed);
+  if (!name) return exit_failed;
   const std::string image(mirror::trim_pasted(typed));
-  note_resolved(options, image, name->to_string());
   if (!post(options, with(path, image) + query)) return exit_failed;
+  ProgressDisplay display(ProgressDisplay::Where::terminal_only);
   const auto reply = wait_for(options, "/api/v1/warm", [&](const Json& jobs) {
-    const std::string state = newest_of(jobs, image).value("state", "done");
+    Json job = newest_of(jobs, image);
+    job["name"] = "this node";
+    display.show(Json::array({job}));
+    const std::string state = job.value("state", "done");
     return state == "done" || state == "failed";
   });
   if (!reply) return exit_failed;
+  display.erase();
   Json job = newest_of(*reply, image);
-  job["resolved"] = name->to_string();
+  job["resolved"] = *name;
   const bool failed = job.value("state", "") == "failed";
   if (options.json) {
     fmt::print("{}\n", job.dump(2));
@@ -118,10 +118,7 @@ int run_warm(const Options& options, const std::string& image, bool pin) {
 }
 
 int run_unpin(const Options& options, const std::string& image_or_digest) {
-  const std::string text = mirror::to_lower(mirror::trim_pasted(image_or_digest));
-  const bool names_blob = text.starts_with("sha256:") ||
-                          (text.find('@') == std::string::npos && parse_digest_argument(text));
-  if (!names_blob)
+  if (!names_blob(image_or_digest))
     return run_image_job(options, "/api/v1/unpin", image_or_digest, "", "may be evicted again");
   const auto digest = resolve_digest(options, image_or_digest);
   return digest && post(options, with("/api/v1/unpin", *digest)) ? exit_ok : exit_failed;

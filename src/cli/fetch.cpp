@@ -2,6 +2,8 @@
 #include "cli/api_client_driver.hpp"
 #include "cli/arguments.hpp"
 #include "cli/verb.hpp"
+#include "http/text.hpp"
+#include "mirror/oci/image.hpp"
 
 #include <fmt/format.h>
 
@@ -11,8 +13,8 @@ namespace waggle::cli {
 namespace {
 
 std::optional<ApiReply> call(const Options& options, const std::string& method,
-                             const std::string& path) {
-  auto reply = call_api(options.api, method, path);
+                             const std::string& path, const std::string& authorization) {
+  auto reply = call_api(options.api, method, path, authorization);
   if (reply) return *std::move(reply);
   if (reply.error() == BaseError::malformed || reply.error() == BaseError::limit_exceeded) {
     fmt::print(stderr, "waggle: --api '{}' is neither a socket path nor an http:// URL\n",
@@ -39,8 +41,9 @@ void print_error(const ApiReply& reply) {
 }
 
 std::optional<nlohmann::ordered_json> ask(const Options& options, const std::string& method,
-                                          const std::string& path) {
-  const auto reply = call(options, method, path);
+                                          const std::string& path,
+                                          const std::string& authorization = {}) {
+  const auto reply = call(options, method, path, authorization);
   if (!reply) return std::nullopt;
   if (reply->status != 200) {
     print_error(*reply);
@@ -61,8 +64,9 @@ std::optional<nlohmann::ordered_json> fetch(const Options& options, const std::s
   return ask(options, "GET", path);
 }
 
-std::optional<nlohmann::ordered_json> post(const Options& options, const std::string& path) {
-  return ask(options, "POST", path);
+std::optional<nlohmann::ordered_json> post(const Options& options, const std::string& path,
+                                           const std::string& authorization) {
+  return ask(options, "POST", path, authorization);
 }
 
 std::optional<nlohmann::ordered_json> remove(const Options& options, const std::string& path) {
@@ -78,6 +82,17 @@ std::optional<std::string> resolve_digest(const Options& options, const std::str
   }
   note_resolved(options, typed, digest->to_string());
   return digest->to_string();
+}
+
+std::optional<std::string> resolve_image(const Options& options, const std::string& typed) {
+  std::string problem;
+  const auto name = mirror::ImageName::parse(typed, &problem);
+  if (!name) {
+    fmt::print(stderr, "waggle: {} is no image name: {}\n", quote_argument(typed), problem);
+    return std::nullopt;
+  }
+  note_resolved(options, std::string(mirror::trim_pasted(typed)), name->to_string());
+  return name->to_string();
 }
 
 void note_resolved(const Options& options, const std::string& typed, const std::string& resolved) {

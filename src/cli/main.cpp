@@ -1,5 +1,6 @@
 // The `waggle` command: options, verbs, exit codes.
 #include "cli/arguments.hpp"
+#include "cli/commands/node_command.hpp"
 #include "cli/get/get_verb.hpp"
 #include "cli/runtimes/containerd_config.hpp"
 #include "cli/verb.hpp"
@@ -67,28 +68,48 @@ void add_mirror_url(CLI::App& verb, std::string& url) {
       ->capture_default_str();
 }
 
-/// What an operator does with the cache.
-struct CacheOptions {
-  std::string what;
-  bool pin = false;
-};
+/// An unset shell variable must not turn a command into one for other nodes or places.
+std::string empty_value_problem(const std::string& text) { return text.empty() ? "is empty" : ""; }
 
-void add_cache(CLI::App& app, const Options& options, CacheOptions& cache, int& code) {
-  auto* rm = app.add_subcommand("rm", "delete this node's copies of a blob");
-  rm->add_option("DIGEST", cache.what, "sha256:...")->required();
-  rm->callback([&] { code = run_rm(options, cache.what); });
+/// What an operator does with the cache.
+void add_cache(CLI::App& app, const Options& options, NodeCommandOptions& cache, int& code) {
+  const auto add = [&](const char* name, const char* text) {
+    auto* verb = app.add_subcommand(name, text);
+    auto* nodes =
+        verb->add_option("--nodes", cache.nodes,
+                         "on these nodes: name globs, zone=X, label=K=V, joined by commas")
+            ->allow_extra_args(false)
+            ->check(empty_value_problem);
+    verb->add_flag("--all", cache.all, "on all nodes")->excludes(nodes);
+    verb->callback(
+        [&options, &cache, &code, name] { code = run_node_command(options, name, cache); });
+    return verb;
+  };
+  add("rm", "delete the cached copies of a blob or a model")
+      ->add_option("DIGEST|MODEL", cache.what, "sha256:... or hf:REPO[@REV]")
+      ->required();
   app.add_subcommand("gc", "delete unfinished downloads and what containerd has too")
       ->callback([&] { code = run_gc(options); });
   auto* verify = app.add_subcommand("verify", "read the blobs again and delete rotten ones");
   verify->add_option("DIGEST", cache.what, "sha256:... (default: all)");
   verify->callback([&] { code = run_verify(options, cache.what); });
-  auto* warm = app.add_subcommand("warm", "bring an image here before somebody asks for it");
-  warm->add_option("IMAGE", cache.what, "registry/repository:tag or @digest")->required();
+  auto* warm = add("warm", "fetch an image or a model before somebody asks for it");
+  warm->add_option("IMAGE|MODEL", cache.what,
+                   "registry/repository:tag or @digest, or hf:REPO[@REV]")
+      ->required();
   warm->add_flag("--pin", cache.pin, "and keep it until unpin");
-  warm->callback([&] { code = run_warm(options, cache.what, cache.pin); });
-  auto* unpin = app.add_subcommand("unpin", "let a pinned image be evicted again");
-  unpin->add_option("IMAGE|DIGEST", cache.what, "as given to warm, or one blob")->required();
-  unpin->callback([&] { code = run_unpin(options, cache.what); });
+  warm->add_option("--to", cache.to,
+                   "and write the model to this directory, within cluster.warm_directories")
+      ->check(empty_value_problem);
+  warm->add_option("--include", cache.include,
+                   "only the model's files that match this glob; may be repeated")
+      ->allow_extra_args(false);
+  warm->add_option("--exclude", cache.exclude,
+                   "not the files that match this glob; may be repeated")
+      ->allow_extra_args(false);
+  add("unpin", "let a pinned image or model be evicted again")
+      ->add_option("IMAGE|MODEL|DIGEST", cache.what, "as given to warm, or one blob")
+      ->required();
 }
 
 void add_containerd_version(CLI::App& verb, std::string& release) {
@@ -264,7 +285,7 @@ int run(int argc, char** argv) {
   auto* keygen = app.add_subcommand("keygen", "make a cluster key");
   keygen->add_option("FILE,-o,--output", file, "file to create (0600); - or none: standard output");
   keygen->callback([&] { code = run_keygen(file); });
-  CacheOptions cache;
+  NodeCommandOptions cache;
   add_cache(app, options, cache, code);
   add_get(app, options, code);
   ContainerdOptions containerd;

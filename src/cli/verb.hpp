@@ -76,8 +76,10 @@ struct BenchOptions {
 [[nodiscard]] std::optional<nlohmann::ordered_json> fetch(const Options& options,
                                                           const std::string& path);
 /// POST `path`; the parsed reply, or nullopt after the user was told.
+/// @param authorization  the header's value, if not empty
 [[nodiscard]] std::optional<nlohmann::ordered_json> post(const Options& options,
-                                                         const std::string& path);
+                                                         const std::string& path,
+                                                         const std::string& authorization = {});
 
 /// DELETE `path`; as post.
 [[nodiscard]] std::optional<nlohmann::ordered_json> remove(const Options& options,
@@ -86,6 +88,9 @@ struct BenchOptions {
 /// The digest that an argument names, or nullopt after the user was told that it names none.
 [[nodiscard]] std::optional<std::string> resolve_digest(const Options& options,
                                                         const std::string& typed);
+/// The same for the full name of an image.
+[[nodiscard]] std::optional<std::string> resolve_image(const Options& options,
+                                                       const std::string& typed);
 /// Says on stderr what an argument means, unless it is written that way or JSON is asked for.
 void note_resolved(const Options& options, const std::string& typed, const std::string& resolved);
 

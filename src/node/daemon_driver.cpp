@@ -5,6 +5,7 @@
 #include "base/io/async_driver.hpp"
 #include "node/admin/admin_server_driver.hpp"
 #include "node/admin/admin_service_driver.hpp"
+#include "node/commands/cluster_commands_driver.hpp"
 #include "node/config/core_config.hpp"
 #include "node/content_commands_driver.hpp"
 #include "node/content_path_driver.hpp"
@@ -12,6 +13,7 @@
 #include "node/error.hpp"
 #include "node/hub_server_driver.hpp"
 #include "node/jobs/cache_jobs_driver.hpp"
+#include "node/jobs/content_jobs_driver.hpp"
 #include "node/join/discovery_driver.hpp"
 #include "node/network/peer_network_driver.hpp"
 #include "node/store/containerd_watch_driver.hpp"
@@ -89,7 +91,7 @@ Daemon::Daemon(ConfigResult config, ConfigLoader loader)
   content_ = std::make_unique<ContentPath>(executor, config_, *core_, store_->files(), metrics_);
   open_network(std::move(cluster));
   open_mirror();
-  jobs_ = std::make_unique<CacheJobs>(executor, *core_, *store_, *content_);
+  open_jobs();
   open_admin(std::move(loader));
   listeners_->close_unused();
   jobs_->recover();
@@ -143,8 +145,19 @@ void Daemon::open_mirror() {
   }
 }
 
+void Daemon::open_jobs() {
+  const auto executor = context_.get_executor();
+  jobs_ = std::make_unique<CacheJobs>(executor, *core_, *store_, *content_);
+  content_jobs_ = std::make_unique<ContentJobs>(executor, *core_, *content_, *jobs_,
+                                                config_.config.cluster.warm_directories);
+  const ClusterCommands::Deps deps{config_.config, state_->identity(), random_, *core_,
+                                   *content_jobs_};
+  commands_ = std::make_unique<ClusterCommands>(executor, deps);
+}
+
 void Daemon::open_admin(ConfigLoader loader) {
-  const AdminService::Deps deps{config_, *core_, *store_, *content_, *network_, *jobs_, metrics_};
+  const AdminService::Deps deps{config_, *core_,         *store_,    *content_, *network_,
+                                *jobs_,  *content_jobs_, *commands_, metrics_};
   admin_ = std::make_unique<AdminService>(deps, state_->identity().node_id(), std::move(loader),
                                           [this] { drain(); });
   admin_server_ =

@@ -19,6 +19,8 @@ namespace waggle::node {
 class AdminServer;
 class AdminService;
 class CacheJobs;
+class ClusterCommands;
+class ContentJobs;
 class ContentPath;
 class CoreLoop;
 class DataStore;
@@ -56,6 +58,7 @@ class Daemon {
   void open_core(std::chrono::steady_clock::time_point started, const ClusterSetup& cluster);
   void open_network(ClusterSetup cluster);
   void open_mirror();
+  void open_jobs();
   void open_admin(ConfigLoader loader);
   void open_lifecycle();
   boost::asio::awaitable<void> upkeep();
@@ -74,6 +77,8 @@ class Daemon {
   std::unique_ptr<PeerNetwork> network_;
   std::unique_ptr<Discovery> discovery_;
   std::unique_ptr<CacheJobs> jobs_;
+  std::unique_ptr<ContentJobs> content_jobs_;
+  std::unique_ptr<ClusterCommands> commands_;
   std::unique_ptr<AdminService> admin_;
   std::unique_ptr<AdminServer> admin_server_;
   std::unique_ptr<Lifecycle> lifecycle_;

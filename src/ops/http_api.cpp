@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 
 #include <array>
+#include <charconv>
 
 namespace waggle::ops {
 namespace {
@@ -90,10 +91,28 @@ Json to_json(const VerifyInfo& pass) {
           {"rotten", pass.rotten}};
 }
 
+void add_progress(Json& out, const CommandProgress& progress) {
+  out["state"] = to_text(progress.state);
+  out["problem"] = progress.problem;
+  out["size"] = progress.size;
+  out["have_bytes"] = progress.have_bytes;
+  out["bytes_per_second"] = progress.bytes_per_second;
+  const auto left = progress.seconds_left();
+  out["seconds_left"] = left ? Json(*left) : Json(nullptr);
+  if (!progress.commit.empty()) out["commit"] = progress.commit;
+}
+
 Json to_json(const WarmInfo& image) {
-  return {{"image", image.image},           {"state", image.state},
-          {"problem", image.problem},       {"size", image.size},
-          {"have_bytes", image.have_bytes}, {"not_cached", image.not_cached}};
+  Json out = {{"image", image.image}};
+  add_progress(out, image.progress);
+  out["not_cached"] = image.not_cached;
+  return out;
+}
+
+Json to_json(const NodeProgress& node) {
+  Json out = {{"name", node.name}, {"id", node.id}};
+  add_progress(out, node.progress);
+  return out;
 }
 
 template <typename Items>
@@ -176,8 +195,33 @@ ApiResponse blob(std::string_view text, ApiSource& source) {
   return json(to_json(*found));
 }
 
+ApiResponse command_progress(std::string_view text, ApiSource& source) {
+  std::uint64_t id = 0;
+  std::from_chars(text.data(), text.data() + text.size(), id, 16);
+  const auto info = hex(id) == text ? source.command(id) : std::nullopt;
+  if (!info) {
+    return fail(404, "COMMAND_UNKNOWN", "this node knows no command " + std::string(text),
+                "waggled forgets commands when it restarts; give the command again");
+  }
+  return json({{"id", text},
+               {"verb", info->command.verb},
+               {"what", info->command.what},
+               {"ended", info->has_ended()},
+               {"succeeded", info->has_succeeded()},
+               {"nodes", array_of(info->nodes)}});
+}
+
+ApiResponse start_command(const ApiRequest& request, ApiSource& source) {
+  CommandStart start;
+  if (const auto command = NodeCommand::parse(request.parameters, start.problem))
+    start = source.start_command(*command, request.authorization);
+  if (!start.problem.empty()) return fail(400, "NOT_BEGUN", start.problem, "");
+  return json({{"id", hex(start.id)}});
+}
+
 ApiResponse read(const ApiRequest& request, ApiSource& source) {
   constexpr std::string_view blobs = "/api/v1/blobs/";
+  constexpr std::string_view commands = "/api/v1/commands/";
   if (request.path == "/api/v1/status") return json(to_json(source.status()));
   if (request.path == "/api/v1/doctor") return json(to_json(source.doctor()));
   if (request.path == "/api/v1/members") return list("members", source.members());
@@ -186,6 +230,8 @@ ApiResponse read(const ApiRequest& request, ApiSource& source) {
   if (request.path == "/api/v1/verify") return json(to_json(source.verify()));
   if (request.path == "/api/v1/warm") return list("images", source.warm());
   if (request.path.starts_with(blobs)) return blob(request.path.substr(blobs.size()), source);
+  if (request.path.starts_with(commands))
+    return command_progress(request.path.substr(commands.size()), source);
   if (request.path == "/api/v1/events") {
     return fail(501, "NOT_IN_THIS_BUILD", "the event stream is not in this build",
                 "poll /api/v1/swarms");
@@ -243,6 +289,7 @@ ApiResponse admin(const ApiRequest& request, ApiSource& source) {
   }
   if (request.path == "/api/v1/warm") return begun(source.start_warm(request.what, request.pin));
   if (request.path == "/api/v1/unpin") return begun(source.unpin(request.what));
+  if (request.path == "/api/v1/commands") return start_command(request, source);
   if (request.path == "/api/v1/pause")
     return fail(501, "NOT_IN_THIS_BUILD", "pause is not in this build", "");
   return fail(404, "NOT_FOUND", "no such path: " + std::string(request.path),

@@ -3,6 +3,7 @@
 // server's. Description: api/openapi.yaml.
 #pragma once
 
+#include "ops/commands.hpp"
 #include "ops/doctor.hpp"
 
 #include <cstdint>
@@ -105,12 +106,10 @@ struct VerifyInfo {
   std::uint64_t checked_bytes = 0;
   std::vector<std::string> rotten;  ///< digests; deleted, to be fetched anew
 };
-/// An image that is brought here.
+/// An image or a model that is brought here.
 struct WarmInfo {
   std::string image;
-  std::string state;    ///< resolving, fetching, done, failed
-  std::string problem;  ///< of a failed one
-  std::uint64_t size = 0, have_bytes = 0;
+  CommandProgress progress;
   std::vector<std::string> not_cached{};  ///< digests that clients get from elsewhere
 };
 /// What a change of the cache came to; `problem` empty: done.
@@ -152,6 +151,12 @@ class ApiSource {
   /// Lets an image, or a digest, be evicted again. @return as above
   [[nodiscard]] virtual std::string unpin(std::string_view image) = 0;
   [[nodiscard]] virtual std::vector<WarmInfo> warm() = 0;
+  /// Begins a command on this node, or on the nodes that it selects.
+  /// @param authorization  the caller's for the Hugging Face Hub; may be empty
+  [[nodiscard]] virtual CommandStart start_command(const NodeCommand& command,
+                                                   std::string_view authorization) = 0;
+  /// nullopt: this run of the node has not begun it, or has forgotten it.
+  [[nodiscard]] virtual std::optional<CommandInfo> command(std::uint64_t id) = 0;
 };
 
 struct ApiRequest {
@@ -160,9 +165,11 @@ struct ApiRequest {
   std::string_view nonce;  ///< value of the query parameter "nonce", for /livez
   /// How far the caller is trusted, decided by the listener it came through.
   enum class Access : std::uint8_t { health, read, admin } access = Access::health;
-  bool force = false;     ///< query parameter "force" is "true", for reload
-  std::string_view what;  ///< query parameter "what": a digest or an image
-  bool pin = false;       ///< query parameter "pin" is "true", for warm
+  bool force = false;                ///< query parameter "force" is "true", for reload
+  std::string_view what;             ///< query parameter "what": a digest or an image
+  bool pin = false;                  ///< query parameter "pin" is "true", for warm
+  Parameters parameters{};           ///< the whole query, decoded
+  std::string_view authorization{};  ///< the header
 };
 struct ApiResponse {
   unsigned status = 200;

@@ -1,5 +1,6 @@
 # What an operator sees: metrics and the API, without sockets.
 ops_core_lib = static_library('waggle_ops_core',
+  'commands.cpp',
   'doctor.cpp',
   'http_api.cpp',
   'metrics.cpp',

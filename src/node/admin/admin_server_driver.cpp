@@ -38,6 +38,15 @@ std::string query_parameter(const std::string& target, std::string_view name) {
   return found == parameters.end() ? std::string() : std::string((*found).value);
 }
 
+ops::Parameters query_parameters(const std::string& target) {
+  ops::Parameters parameters;
+  const auto url = boost::urls::parse_origin_form(target);
+  if (!url) return parameters;
+  for (const auto& parameter : url->params())
+    parameters.emplace_back(parameter.key, parameter.value);
+  return parameters;
+}
+
 mirror::HttpResponseHead api_response_head(const ops::ApiResponse& response) {
   mirror::HttpResponseHead head;
   head.status = response.status;
@@ -80,6 +89,8 @@ asio::awaitable<void> AdminServer::serve(mirror::HttpExchange& exchange) {
   api.what = what;
   api.pin = query_parameter(request.target, "pin") == "true";
   api.force = query_parameter(request.target, "force") == "true";
+  api.parameters = query_parameters(request.target);
+  api.authorization = request.header("Authorization");
   api.access = api_access(request.client, expose_);
   // handle_api cannot wait, so the doctor's checks run before it.
   if (path == "/api/v1/doctor" && request.method == "GET" &&

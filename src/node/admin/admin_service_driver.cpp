@@ -4,10 +4,12 @@
 #include "node/admin/doctor_driver.hpp"
 #include "node/admin/key_views.hpp"
 #include "node/admin/status_views.hpp"
+#include "node/commands/cluster_commands_driver.hpp"
 #include "node/config/machine_check_driver.hpp"
 #include "node/content_path_driver.hpp"
 #include "node/core_loop_driver.hpp"
 #include "node/jobs/cache_jobs_driver.hpp"
+#include "node/jobs/content_jobs_driver.hpp"
 #include "node/network/peer_network_driver.hpp"
 #include "node/store/data_store_driver.hpp"
 
@@ -26,6 +28,8 @@ AdminService::AdminService(const Deps& deps, const NodeId& self, ConfigLoader lo
       content_(deps.content),
       network_(deps.network),
       jobs_(deps.jobs),
+      content_jobs_(deps.content_jobs),
+      commands_(deps.commands),
       metrics_(deps.metrics),
       self_(self),
       reloader_(std::move(loader), config_, core_.distributor().gossip(), network_,
@@ -154,11 +158,22 @@ std::string AdminService::start_verify(std::string_view digest) {
 ops::VerifyInfo AdminService::verify() { return jobs_.verify_info(); }
 
 std::string AdminService::start_warm(std::string_view image, bool pin) {
-  return jobs_.start_warm(image, pin);
+  return content_jobs_.start({"warm", std::string(image), pin}, {}).refusal;
 }
 
-std::string AdminService::unpin(std::string_view image) { return jobs_.unpin(image); }
+std::string AdminService::unpin(std::string_view image) {
+  return content_jobs_.start({"unpin", std::string(image)}, {}).refusal;
+}
 
-std::vector<ops::WarmInfo> AdminService::warm() { return jobs_.warm_infos(); }
+std::vector<ops::WarmInfo> AdminService::warm() { return content_jobs_.warm_infos(); }
+
+ops::CommandStart AdminService::start_command(const ops::NodeCommand& command,
+                                              std::string_view authorization) {
+  return commands_.start(command, authorization);
+}
+
+std::optional<ops::CommandInfo> AdminService::command(std::uint64_t id) {
+  return commands_.find(id);
+}
 
 }  // namespace waggle::node

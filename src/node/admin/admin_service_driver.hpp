@@ -24,6 +24,8 @@ class Metrics;
 namespace waggle::node {
 
 class CacheJobs;
+class ClusterCommands;
+class ContentJobs;
 class ContentPath;
 class CoreLoop;
 class DataStore;
@@ -39,6 +41,8 @@ class AdminService final : public ops::ApiSource {
     ContentPath& content;
     PeerNetwork& network;
     CacheJobs& jobs;
+    ContentJobs& content_jobs;
+    ClusterCommands& commands;
     ops::Metrics& metrics;
   };
 
@@ -69,6 +73,9 @@ class AdminService final : public ops::ApiSource {
   [[nodiscard]] std::string start_warm(std::string_view image, bool pin) override;
   [[nodiscard]] std::string unpin(std::string_view image) override;
   [[nodiscard]] std::vector<ops::WarmInfo> warm() override;
+  [[nodiscard]] ops::CommandStart start_command(const ops::NodeCommand& command,
+                                                std::string_view authorization) override;
+  [[nodiscard]] std::optional<ops::CommandInfo> command(std::uint64_t id) override;
 
  private:
   [[nodiscard]] ops::BlobInfo describe_blob(const Digest& digest);
@@ -80,6 +87,8 @@ class AdminService final : public ops::ApiSource {
   ContentPath& content_;
   PeerNetwork& network_;
   CacheJobs& jobs_;
+  ContentJobs& content_jobs_;
+  ClusterCommands& commands_;
   ops::Metrics& metrics_;
   NodeId self_;
   Reloader reloader_;

@@ -111,6 +111,24 @@ void validate_cache(ConfigResult& result) {
     result.warn("cache.min_free", "is the whole file system, so nothing is cached or shared");
 }
 
+void validate_commands(ConfigResult& result) {
+  const Config& config = result.config;
+  for (const std::string& verb : config.cluster.accept) {
+    if (verb != "warm" && verb != "rm" && verb != "unpin" && verb != "pause")
+      result.warn("cluster.accept",
+                  in_quotes(verb) + " is no command; use warm, rm, unpin or pause");
+  }
+  for (const std::string& directory : config.cluster.warm_directories) {
+    if (!directory.starts_with('/'))
+      result.fail("cluster.warm_directories", in_quotes(directory) + " is not an absolute path");
+  }
+  for (const auto& [key, value] : config.node.labels) {
+    if (key.find_first_of(",=") != std::string::npos || value.find(',') != std::string::npos)
+      result.warn("node.labels", "--nodes cannot select " + in_quotes(key) +
+                                     "; use no comma in a label, and no = in its key");
+  }
+}
+
 }  // namespace
 
 void validate_config(ConfigResult& result) {
@@ -118,6 +136,7 @@ void validate_config(ConfigResult& result) {
   validate_numbers(result);
   validate_timeouts(result);
   validate_cache(result);
+  validate_commands(result);
   validate_addresses(result);
   validate_registries(result);
 }

@@ -1,8 +1,7 @@
-// Connects the pin, verify and warm drivers to the core's catalog.
+// Connects the pin and verify drivers to the core's catalog.
 #include "node/jobs/cache_jobs_driver.hpp"
 
 #include "base/io/async_driver.hpp"
-#include "mirror/oci/image.hpp"
 #include "node/blobs/local_blobs_driver.hpp"
 #include "node/content_path_driver.hpp"
 #include "node/core_loop_driver.hpp"
@@ -22,16 +21,6 @@ namespace waggle::node {
 namespace {
 
 namespace asio = boost::asio;
-
-WarmDriver::Storage storage_of(const Distributor& distributor, const Digest& digest) {
-  if (distributor.size_here(digest)) return WarmDriver::Storage::complete;
-  const auto& copies = distributor.catalog().copies();
-  for (auto copy = copies.lower_bound({digest, std::nullopt});
-       copy != copies.end() && copy->first.digest == digest; ++copy) {
-    if (copy->second.users > 0 && copy->second.held.all()) return WarmDriver::Storage::committing;
-  }
-  return WarmDriver::Storage::absent;
-}
 
 VerifyDriver::Callbacks verify_callbacks(const cache::Catalog& catalog, LocalBlobs& local) {
   VerifyDriver::Callbacks callbacks;
@@ -65,9 +54,8 @@ CacheJobs::CacheJobs(const asio::any_io_executor& executor, CoreLoop& core, Data
             [&core](const Digest& digest, bool pinned) {
               core.distributor().set_pinned(digest, pinned);
             }),
-      verify_(executor, content.payload(), verify_callbacks(core.distributor().catalog(), local_)),
-      warm_(executor, content.store(), content.registries(), pins_,
-            [&core](const Digest& digest) { return storage_of(core.distributor(), digest); }) {}
+      verify_(executor, content.payload(), verify_callbacks(core.distributor().catalog(), local_)) {
+}
 
 void CacheJobs::recover() {
   auto recovered = store_.files().recover();
@@ -137,25 +125,6 @@ std::string CacheJobs::start_verify(std::string_view digest) {
       return "no complete copy of it is in waggle's store";
   }
   return verify_.start(std::move(blobs), Duration::zero()) ? "" : "another check is under way";
-}
-
-std::string CacheJobs::start_warm(std::string_view image, bool pin) {
-  return start_image_job(image, pin ? WarmDriver::Mode::fetch_and_pin : WarmDriver::Mode::fetch);
-}
-
-std::string CacheJobs::unpin(std::string_view image_or_digest) {
-  if (const auto digest = Digest::parse(image_or_digest)) {
-    drop_pins(*digest);
-    return {};
-  }
-  return start_image_job(image_or_digest, WarmDriver::Mode::unpin);
-}
-
-std::string CacheJobs::start_image_job(std::string_view image, WarmDriver::Mode mode) {
-  std::string problem;
-  const auto name = mirror::ImageName::parse(image, &problem);
-  if (!name) return "not an image name: " + problem;
-  return warm_.start(std::string(image), *name, mode) ? "" : "too many images are being fetched";
 }
 
 void CacheJobs::drop_pins(const Digest& digest) {

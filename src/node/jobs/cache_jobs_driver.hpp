@@ -1,10 +1,9 @@
 // Maintenance of the cache: recovery at start-up, the periodic scrub, and the operator's commands
-// rm, gc, verify, warm, pin and unpin.
+// rm, gc and verify.
 #pragma once
 
 #include "node/jobs/pins_driver.hpp"
 #include "node/jobs/verify_driver.hpp"
-#include "node/jobs/warm_driver.hpp"
 #include "node/store/recovery_driver.hpp"
 #include "ops/http_api.hpp"
 
@@ -41,17 +40,15 @@ class CacheJobs {
   [[nodiscard]] ops::CacheChange remove_blob(const Digest& digest);
   [[nodiscard]] ops::CacheChange collect_garbage();
   [[nodiscard]] std::string start_verify(std::string_view digest);
-  [[nodiscard]] std::string start_warm(std::string_view image, bool pin);
-  [[nodiscard]] std::string unpin(std::string_view image_or_digest);
+  /// Releases the blob from all pins.
+  void drop_pins(const Digest& digest);
 
   [[nodiscard]] ops::VerifyInfo verify_info() const { return verify_.info(); }
-  [[nodiscard]] std::vector<ops::WarmInfo> warm_infos() const { return warm_.jobs(); }
   [[nodiscard]] const cache::PinTable& pins() const { return pins_.table(); }
+  [[nodiscard]] PinsDriver& pins_driver() { return pins_; }
 
  private:
   boost::asio::awaitable<void> scrub(Duration period);
-  [[nodiscard]] std::string start_image_job(std::string_view image, WarmDriver::Mode mode);
-  void drop_pins(const Digest& digest);
 
   boost::asio::any_io_executor executor_;
   CoreLoop& core_;
@@ -60,7 +57,6 @@ class CacheJobs {
   RecoveryWork recovery_;  ///< from recover() until start()
   PinsDriver pins_;
   VerifyDriver verify_;
-  WarmDriver warm_;
 };
 
 }  // namespace waggle::node

@@ -61,7 +61,19 @@ class Source final : public ApiSource {
     return image.empty() ? "no image is named" : "";
   }
   std::string unpin(std::string_view) override { return {}; }
-  std::vector<WarmInfo> warm() override { return {{"nginx", "fetching", "", 10, 4}}; }
+  std::vector<WarmInfo> warm() override { return {{"nginx", {CommandState::fetching, "", 10, 4}}}; }
+  CommandStart start_command(const NodeCommand& command, std::string_view authorization) override {
+    commanded = command;
+    token = authorization;
+    return {0xab};
+  }
+  std::optional<CommandInfo> command(std::uint64_t id) override {
+    if (id != 0xab) return std::nullopt;
+    return CommandInfo{commanded, nodes};
+  }
+  NodeCommand commanded;
+  std::string token;
+  std::vector<NodeProgress> nodes;
   std::string verified = "nothing";
   std::string warmed;
   ReloadResult outcome{ReloadResult::Outcome::invalid, "w.yaml:1: bad", {}};
@@ -223,5 +235,47 @@ TEST_SUITE("ops/metrics") {
     verify.what = "sha256:x";
     CHECK(handle_api(verify, source).status == 400);
     CHECK(source.verified == "nothing");
+  }
+
+  TEST_CASE("a command needs the admin socket, and no part of it is ignored") {
+    Source source;
+    ApiRequest request{"POST", "/api/v1/commands", "", Access::read};
+    request.parameters = {{"verb", "warm"},     {"what", "hf:a/b"}, {"include", "*.json"},
+                          {"include", "*.bin"}, {"nodes", "n*"},    {"nodes", "zone=a"}};
+    request.authorization = "Bearer t";
+    CHECK(handle_api(request, source).status == 403);
+    request.access = Access::admin;
+    for (const auto& bad :
+         Parameters{{"node", "n1"}, {"nodes", ""}, {"pin", "yes"}, {"to", "/a\nb"}}) {
+      request.parameters.push_back(bad);
+      CHECK(handle_api(request, source).status == 400);
+      request.parameters.pop_back();
+    }
+    CHECK(source.commanded == NodeCommand{});
+    CHECK(handle_api(request, source).body == "{\"id\":\"00000000000000ab\"}\n");
+    CHECK(source.commanded ==
+          NodeCommand{"warm", "hf:a/b", false, "", {"*.json", "*.bin"}, {}, "n*,zone=a"});
+    CHECK(source.token == "Bearer t");
+  }
+
+  TEST_CASE("a command has succeeded when there is a node and all nodes are done") {
+    Source source;
+    const auto answer = [&] {
+      return nlohmann::json::parse(ask(source, "GET", "/api/v1/commands/00000000000000ab").body);
+    };
+    CHECK(answer()["ended"] == true);
+    CHECK(answer()["succeeded"] == false);
+    source.nodes = {{"n1", "", {CommandState::done}},
+                    {"n2", "", {CommandState::fetching, "", 1000, 100, 200}}};
+    CHECK(answer()["ended"] == false);
+    CHECK(answer()["nodes"][0]["seconds_left"].is_null());
+    CHECK(answer()["nodes"][1]["seconds_left"] == 5);
+    source.nodes[1].progress.state = CommandState::too_old;
+    CHECK(answer()["ended"] == true);
+    CHECK(answer()["succeeded"] == false);
+    source.nodes[1].progress.state = CommandState::done;
+    CHECK(answer()["succeeded"] == true);
+    CHECK(ask(source, "GET", "/api/v1/commands/00000000000000ac").status == 404);
+    CHECK(ask(source, "GET", "/api/v1/commands/").status == 404);
   }
 }

@@ -407,6 +407,23 @@ def _(context):
     expect_no_blame(old + new)
 
 
+@case("warm --all names old nodes as too old and leaves them undisturbed")
+def _(context):
+    registry = MockRegistry(context.scratch)
+    old, new = mixed_cluster(context, registry)
+    image = context.image(registry, MIB)
+    done = new[0].waggle("--json", "warm", "--all", f"{HOST}/team/app:v1")
+    expect_equal(done.returncode, 1, f"exit code: {done.stderr}")
+    expect_equal({node["name"]: node["state"] for node in json.loads(done.stdout)["nodes"]},
+                 {node.name: "done" if node in new else "too_old" for node in old + new}, "states")
+    wait_complete(new[1], image.digests)
+    for node in old:
+        expect_equal((node.api("warm")["images"], node.metrics().total("waggle_gossip_dropped_total", reason="malformed")),
+                     ([], 0), f"{node.name}: jobs and malformed datagrams")
+        http_pull(node.mirror, image)
+    expect_no_blame(old + new)
+
+
 class OldCache:
     """A node that the release filled: two pinned images, a complete one, and 16 MiB of a 40 MiB blob."""
 

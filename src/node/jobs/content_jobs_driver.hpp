@@ -1,0 +1,68 @@
+// Runs the commands warm, unpin and rm on this node: tells which kind of content a command names,
+// and starts the job for that kind. A new kind is one more alternative of its subject.
+#pragma once
+
+#include "node/jobs/job_driver.hpp"
+#include "ops/commands.hpp"
+#include "ops/http_api.hpp"
+
+#include <deque>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace waggle::node {
+
+class CacheJobs;
+class ContentPath;
+class CoreLoop;
+
+/// What is wrong with a command on any node; empty if nothing is.
+[[nodiscard]] std::string command_problem(const ops::NodeCommand& command);
+
+struct JobStart {
+  std::shared_ptr<const JobProgress> progress;  ///< null if this node refuses
+  std::string refusal{};
+};
+
+/// All jobs run at once. At most jobs_max are remembered; the oldest finished one is dropped first.
+/// All calls on the executor's thread.
+class ContentJobs {
+ public:
+  static constexpr std::size_t jobs_max = 64;
+
+  /// @param core, content, cache  must outlive the object
+  /// @param warm_directories  cluster.warm_directories
+  ContentJobs(const boost::asio::any_io_executor& executor, CoreLoop& core, ContentPath& content,
+              CacheJobs& cache, std::vector<std::string> warm_directories);
+  ~ContentJobs();
+  ContentJobs(const ContentJobs&) = delete;
+  ContentJobs& operator=(const ContentJobs&) = delete;
+
+  /// Ignores `command.nodes`. @param authorization  for the Hub; empty: the node's own token
+  [[nodiscard]] JobStart start(const ops::NodeCommand& command, std::string_view authorization);
+  /// The warm and unpin jobs of images and models, newest last.
+  [[nodiscard]] std::vector<ops::WarmInfo> warm_infos() const;
+
+ private:
+  struct Entry {
+    std::shared_ptr<JobProgress> progress;
+    std::shared_ptr<CacheJob> job;  ///< null if the work took no coroutine
+    bool is_listed = false;
+  };
+
+  [[nodiscard]] bool make_room();
+  /// @return why this node refuses, or empty
+  [[nodiscard]] std::string make_model_job(const ops::NodeCommand& command,
+                                           std::string_view authorization, Entry& entry);
+
+  CoreLoop& core_;
+  ContentPath& content_;
+  CacheJobs& cache_;
+  std::vector<std::string> warm_directories_;
+  JobDeps deps_;
+  std::deque<Entry> jobs_;
+};
+
+}  // namespace waggle::node

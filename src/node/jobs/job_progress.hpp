@@ -1,0 +1,54 @@
+// How far a warm, unpin or rm is on this node. The job writes it; the API and other nodes read it,
+// also after the job is gone.
+#pragma once
+
+#include "base/time.hpp"
+#include "ops/commands.hpp"
+
+#include <chrono>
+#include <cstdint>
+#include <deque>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace waggle::node {
+
+class JobProgress {
+ public:
+  /// The rate of a running job is that of about so long a time.
+  static constexpr Duration rate_window = std::chrono::seconds(5);
+
+  /// @param what  as the operator wrote it
+  JobProgress(TimePoint now, std::string what) : what_(std::move(what)), began_(now) {}
+
+  void begin_fetching() { progress_.state = ops::CommandState::fetching; }
+  void set_commit(std::string commit) { progress_.commit = std::move(commit); }
+  void add_size(std::uint64_t bytes) { progress_.size += bytes; }
+  /// Bytes that took no download. They do not count for the rate.
+  void add_present(std::uint64_t bytes) { progress_.have_bytes += bytes; }
+  void add_fetched(TimePoint now, std::uint64_t bytes);
+  /// Takes back bytes that will be counted again.
+  void take_back(std::uint64_t bytes) { progress_.have_bytes -= bytes; }
+  void note_not_cached(std::string digest) { not_cached_.push_back(std::move(digest)); }
+  /// The first problem is kept. The job goes on until end(). @param subject  may be empty
+  void fail(const std::string& subject, const std::string& problem);
+  void end(TimePoint now);
+
+  [[nodiscard]] bool has_failed() const { return !progress_.problem.empty(); }
+  [[nodiscard]] bool has_ended() const { return progress_.has_ended(); }
+  [[nodiscard]] const std::string& what() const { return what_; }
+  [[nodiscard]] const std::vector<std::string>& not_cached() const { return not_cached_; }
+  [[nodiscard]] ops::CommandProgress at(TimePoint now) const;
+
+ private:
+  std::string what_;
+  TimePoint began_;
+  ops::CommandProgress progress_{ops::CommandState::resolving};
+  std::vector<std::string> not_cached_;
+  std::uint64_t fetched_bytes_ = 0;
+  /// fetched_bytes_ just before these times, oldest first.
+  std::deque<std::pair<TimePoint, std::uint64_t>> samples_;
+};
+
+}  // namespace waggle::node

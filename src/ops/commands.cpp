@@ -1,0 +1,90 @@
+// A command's parameters and words.
+#include "ops/commands.hpp"
+
+#include <algorithm>
+#include <array>
+
+namespace waggle::ops {
+namespace {
+
+/// @return what is wrong with the parameter, or empty
+std::string take_command_parameter(NodeCommand& command, const std::string& name,
+                                   const std::string& value) {
+  if (value.empty()) return "the parameter '" + name + "' is empty";
+  if (std::ranges::any_of(value, [](unsigned char c) { return c < ' ' || c == 0x7f; }))
+    return "the parameter '" + name + "' has a control character";
+  if (name == "verb") {
+    command.verb = value;
+  } else if (name == "what") {
+    command.what = value;
+  } else if (name == "pin") {
+    if (value != "true" && value != "false") return "the parameter 'pin' must be true or false";
+    command.pin = value == "true";
+  } else if (name == "to") {
+    command.to = value;
+  } else if (name == "include") {
+    command.include.push_back(value);
+  } else if (name == "exclude") {
+    command.exclude.push_back(value);
+  } else if (name == "nodes") {
+    command.nodes += (command.nodes.empty() ? "" : ",") + value;
+  } else {
+    return "this version of waggled does not know the parameter '" + name + "'";
+  }
+  return {};
+}
+
+}  // namespace
+
+std::optional<NodeCommand> NodeCommand::parse(const Parameters& parameters, std::string& problem) {
+  NodeCommand command;
+  for (const auto& [name, value] : parameters) {
+    problem = take_command_parameter(command, name, value);
+    if (!problem.empty()) return std::nullopt;
+  }
+  if (!command.verb.empty()) return command;
+  problem = "the parameter 'verb' is missing";
+  return std::nullopt;
+}
+
+Parameters NodeCommand::to_parameters() const {
+  Parameters parameters{{"verb", verb}};
+  if (!what.empty()) parameters.emplace_back("what", what);
+  if (pin) parameters.emplace_back("pin", "true");
+  if (!to.empty()) parameters.emplace_back("to", to);
+  for (const std::string& glob : include) parameters.emplace_back("include", glob);
+  for (const std::string& glob : exclude) parameters.emplace_back("exclude", glob);
+  if (!nodes.empty()) parameters.emplace_back("nodes", nodes);
+  return parameters;
+}
+
+std::string NodeCommand::to_string() const {
+  std::string text = verb + " " + what + (pin ? " --pin" : "") + (to.empty() ? "" : " --to " + to);
+  for (const std::string& glob : include) text += " --include " + glob;
+  for (const std::string& glob : exclude) text += " --exclude " + glob;
+  return text;
+}
+
+std::string_view to_text(CommandState state) {
+  constexpr std::array<std::string_view, 9> words = {"resolving", "fetching", "done",
+                                                     "failed",    "refused",  "skipped",
+                                                     "waiting",   "too_old",  "unreachable"};
+  return words.at(static_cast<std::size_t>(state));
+}
+
+std::optional<std::uint64_t> CommandProgress::seconds_left() const {
+  if (state != CommandState::fetching || bytes_per_second == 0) return std::nullopt;
+  return have_bytes < size ? ((size - have_bytes - 1) / bytes_per_second) + 1 : 0;
+}
+
+bool CommandInfo::has_ended() const {
+  return std::ranges::all_of(nodes, [](const auto& node) { return node.progress.has_ended(); });
+}
+
+bool CommandInfo::has_succeeded() const {
+  return !nodes.empty() && std::ranges::all_of(nodes, [](const auto& node) {
+    return node.progress.state == CommandState::done;
+  });
+}
+
+}  // namespace waggle::ops

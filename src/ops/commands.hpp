@@ -1,0 +1,87 @@
+// An operator's command for one or many nodes, and how far each node is with it. The ops API and
+// the cluster protocol (docs/reference/wire-commands.md) both carry a command as named parameters.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+namespace waggle::ops {
+
+using Parameters = std::vector<std::pair<std::string, std::string>>;
+
+struct NodeCommand {
+  std::string verb;  ///< warm, rm or unpin
+  std::string what;  ///< an image, a digest or hf:REPO[@REV]
+  bool pin = false;
+  std::string to{};  ///< a directory that gets the files
+  std::vector<std::string> include{};
+  std::vector<std::string> exclude{};
+  std::string nodes{};  ///< a selector; empty: only the node that is asked
+  bool operator==(const NodeCommand&) const = default;
+
+  /// A parameter that this version does not know is an error, so that no part of a newer command
+  /// is ignored. @param problem  set if the result is nullopt
+  [[nodiscard]] static std::optional<NodeCommand> parse(const Parameters& parameters,
+                                                        std::string& problem);
+  [[nodiscard]] Parameters to_parameters() const;
+  /// As on a command line, without the selector.
+  [[nodiscard]] std::string to_string() const;
+};
+
+/// The numbers up to `skipped` are part of the cluster protocol.
+enum class CommandState : std::uint8_t {
+  resolving = 0,
+  fetching = 1,
+  done = 2,
+  failed = 3,
+  refused = 4,
+  skipped = 5,  ///< the node lacks a label that the selector asks for
+  waiting,      ///< the node has not answered yet
+  too_old,
+  unreachable,
+};
+[[nodiscard]] std::string_view to_text(CommandState state);
+
+/// How far one node is with a command.
+struct CommandProgress {
+  CommandState state = CommandState::waiting;
+  std::string problem{};
+  std::uint64_t size = 0;  ///< bytes; of rm and unpin, those that were freed or released
+  std::uint64_t have_bytes = 0;
+  std::uint64_t bytes_per_second = 0;  ///< of the last seconds; the average once it has ended
+  std::string commit{};                ///< that a model's revision resolved to
+  bool operator==(const CommandProgress&) const = default;
+
+  [[nodiscard]] bool has_ended() const {
+    return state >= CommandState::done && state != CommandState::waiting;
+  }
+  /// At the present rate, rounded up. nullopt unless bytes are being fetched.
+  [[nodiscard]] std::optional<std::uint64_t> seconds_left() const;
+};
+
+struct NodeProgress {
+  std::string name;
+  std::string id;  ///< empty for a name that no live member has
+  CommandProgress progress;
+};
+
+struct CommandInfo {
+  NodeCommand command;
+  std::vector<NodeProgress> nodes;  ///< by name, without the skipped ones
+
+  [[nodiscard]] bool has_ended() const;
+  /// True if there is a node and all nodes are done.
+  [[nodiscard]] bool has_succeeded() const;
+};
+
+/// Either the id of a command that has begun, or what is wrong with it.
+struct CommandStart {
+  std::uint64_t id = 0;
+  std::string problem{};
+};
+
+}  // namespace waggle::ops
