@@ -85,7 +85,8 @@ class ModelRemoval final : public CacheJob, public std::enable_shared_from_this<
       blobs_.insert(document.first);
     }
     // The cache knows git files by their sha256, which the listing lacks.
-    for (const auto& cached : deps_.cached_blobs()) {
+    const auto cached_blobs = deps_.cached_blobs();
+    for (const auto& cached : cached_blobs) {
       if (is_canceled_ || !git_sizes.contains(cached.first)) continue;
       const content::NamedBlob name{cached.second, cached.first, ""};
       const auto blob = co_await mirror::read_small_blob(

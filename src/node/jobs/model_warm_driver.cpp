@@ -71,7 +71,8 @@ class ModelWarm final : public CacheJob, public std::enable_shared_from_this<Mod
       const auto failure = co_await writer_->open(*request_.to);
       if (failure) progress_->fail({}, failure->message);
     }
-    for (const auto& document : std::exchange(snapshot_.documents, {})) {
+    const auto documents = std::exchange(snapshot_.documents, {});
+    for (const auto& document : documents) {
       const std::string problem = co_await keep_small_blob(document.first, document.second);
       if (!problem.empty()) progress_->fail("the list of files", problem);
     }

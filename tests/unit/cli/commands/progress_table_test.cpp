@@ -5,6 +5,9 @@
 
 #include <doctest/doctest.h>
 
+#include <ostream>
+#include <string_view>
+
 using namespace waggle::cli;
 
 TEST_SUITE("cli/commands") {
