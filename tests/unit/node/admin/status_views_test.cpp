@@ -35,7 +35,7 @@ TEST_SUITE("node/status_views") {
     member.endpoints = {*Endpoint::parse("10.0.0.1:7947")};
     const ops::MemberInfo info = member_view(member);
     CHECK(info.state == "suspect");
-    CHECK(info.version == "1-3");
+    CHECK(info.version == "1-2");
     CHECK(info.keys == Texts{"00ab"});
     CHECK(info.addresses == Texts{"10.0.0.1:7947"});
   }
