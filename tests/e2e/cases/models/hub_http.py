@@ -94,4 +94,5 @@ def _(context):
     with socket.create_server((node.address, HUGGINGFACE_PORT)):
         node.start().wait_ready()
         expect_equal(http_get(node.mirror + "/v2/").status, 200, "the registry mirror")
-        expect("huggingface.bind" in node.log(), f"no warning names the key:\n{node.log()}")
+        expect(any("huggingface.bind" in line and "without the Hugging Face mirror" in line
+                   for line in node.log().splitlines()), f"no warning names the key:\n{node.log()}")

@@ -7,7 +7,6 @@ import pathlib
 from harness.cases import case, expect, expect_equal
 from harness.hub_clients import (
     ALL_VERSIONS,
-    IS_SOAK,
     VERSIONS,
     HubClient,
     hashes_in,
