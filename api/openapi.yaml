@@ -329,6 +329,8 @@ components:
         ready: { type: boolean }
         draining: { type: boolean }
         uptime_seconds: { type: number }
+        data_dir: { type: string }
+        listeners: { type: object, additionalProperties: { type: array, items: { type: string } }, description: "the addresses of mirror and huggingface" }
         members:
           type: object
           properties: { alive: { type: integer }, suspect: { type: integer }, faulty: { type: integer }, left: { type: integer }, incompatible: { type: integer, description: "live members that share no protocol version with this node; only probed" } }

@@ -160,7 +160,9 @@ Json to_json(const StatusInfo& status) {
       {"tainted", status.tainted},
       {"banned", status.banned},
       {"keys", array_of(status.keys)},
-      {"clones", array_of(status.clones)}};
+      {"clones", array_of(status.clones)},
+      {"data_dir", status.data_dir},
+      {"listeners", status.listeners}};
 }
 
 Json to_json(const DoctorReport& report) {

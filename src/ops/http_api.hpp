@@ -79,6 +79,9 @@ struct StatusInfo {
   std::vector<std::string> banned;   ///< names of members that this node deals with no more
   std::vector<KeyInfo> keys;
   std::vector<CloneInfo> clones;  ///< proven within the last 10 minutes
+  std::string data_dir{};
+  /// "ADDRESS:PORT" by the configuration's section
+  std::map<std::string, std::vector<std::string>> listeners{};
 };
 
 /// What the node can say of its own health; `waggle doctor` adds what only it can see.

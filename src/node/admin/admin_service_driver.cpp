@@ -8,6 +8,7 @@
 #include "node/config/machine_check_driver.hpp"
 #include "node/content_path_driver.hpp"
 #include "node/core_loop_driver.hpp"
+#include "node/hub_server_driver.hpp"
 #include "node/jobs/cache_jobs_driver.hpp"
 #include "node/jobs/content_jobs_driver.hpp"
 #include "node/network/peer_network_driver.hpp"
@@ -44,6 +45,12 @@ ops::StatusInfo AdminService::status() {
   status.name = config_.config.node.name;
   status.zone = config_.config.node.zone;
   status.cluster = valid_utf8(config_.config.cluster.name);
+  status.data_dir = config_.config.node.data_dir;
+  status.listeners = {{"mirror", {}}, {"huggingface", {}}};
+  for (const Endpoint& endpoint : content_.server().endpoints())
+    status.listeners["mirror"].push_back(endpoint.to_string());
+  for (const Endpoint& endpoint : content_.hub().server().endpoints())
+    status.listeners["huggingface"].push_back(endpoint.to_string());
   status.ready = ready();
   status.draining = core_.is_draining();
   status.disk_free_bytes = store_.free_bytes();

@@ -122,7 +122,8 @@ def json_facts(where, value):
         yield f"{where} is {'number' if type(value) in (int, float) else type(value).__name__}"
     if isinstance(value, dict):
         for key, item in value.items():
-            yield from json_facts(f"{where}.{key}", item)
+            # The keys of this map are the members' version ranges: data, not fields.
+            yield from json_facts(f"{where}.{'RANGE' if where.endswith('.protocol.members') else key}", item)
     elif isinstance(value, list):
         for item in value:
             yield from json_facts(where + "[]", item)

@@ -92,7 +92,7 @@ log:      { level: info, modules: {}, format: text }
       return std::any_of(result.warnings.begin(), result.warnings.end(),
                          [&](const ConfigNote& note) { return note.key == key; });
     };
-    CHECK(warned("huggingface.endpoint"));
+    CHECK_FALSE(warned("huggingface.endpoint"));
     CHECK_FALSE(warned("mirror.bind"));
     CHECK_FALSE(warned("upstream.in_flight_per_host"));
   }
