@@ -55,6 +55,8 @@ class BlobStore {
   /// store is not ready(), because a client that reads in pieces asks for the later pieces only
   /// where it got the first.
   [[nodiscard]] virtual bool still_serves(const Digest& digest) const = 0;
+  /// True if clients may have received wrong bytes of the blob from this node, before its proof.
+  [[nodiscard]] virtual bool is_tainted(const Digest& /*digest*/) const { return false; }
   /// The blob's size and source if this node or the content index knows them. Does no I/O.
   [[nodiscard]] virtual std::optional<BlobInfo> known(const Digest& digest) const = 0;
 

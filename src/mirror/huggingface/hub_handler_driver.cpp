@@ -96,9 +96,7 @@ class HubExchange final : private BlobAnswer {
       const bool hides_size = size_rule == HubSizeRule::hidden;
       co_return begin_without_body(200, hides_size ? std::nullopt : std::optional(file_.size));
     }
-    const auto condition = request.header("If-Range");
-    const bool is_same = condition.empty() || condition == '"' + file_.entity_tag() + '"';
-    const auto spec = is_same ? parse_range(request.header("Range")) : std::nullopt;
+    const auto spec = range_to_serve();
     const auto range = spec ? resolve_range(*spec, file_.size) : std::nullopt;
     if (spec && !range) {
       HeaderList headers = content_headers();
@@ -107,6 +105,16 @@ class HubExchange final : private BlobAnswer {
     }
     if (file_.size == 0) co_return begin(0, std::nullopt);
     co_await (file_.digest ? send_lfs_file(spec, range) : send_git_file(range));
+  }
+
+  /// Nothing if the client gets the whole file.
+  [[nodiscard]] std::optional<RangeSpec> range_to_serve() const {
+    const auto condition = exchange_.request().header("If-Range");
+    if (!condition.empty() && condition != '"' + file_.entity_tag() + '"') return std::nullopt;
+    const auto spec = parse_range(exchange_.request().header("Range"));
+    // A client that resumes may hold wrong bytes, and verifies nothing. After a 200 it starts over.
+    const bool resumes = spec && spec->kind == RangeSpec::Kind::open && spec->first > 0;
+    return resumes && file_.digest && store_.is_tainted(*file_.digest) ? std::nullopt : spec;
   }
 
   asio::awaitable<void> send_git_file(std::optional<ByteRange> range) {
@@ -126,6 +134,11 @@ class HubExchange final : private BlobAnswer {
       const auto reader = open_lfs_file(spec, range);
       const auto info = co_await call<content::BlobInfo>(
           first_byte_deadline(), [&](auto done) { reader->async_open(std::move(done)); });
+      if (range && !range_to_serve()) {  // the blob became tainted during the wait
+        spec.reset();
+        range.reset();
+        continue;
+      }
       if (info && info->size == file_.size) {
         served_.source = info->source;
         co_return co_await send_blob(*reader, file_.size, range, buffer);

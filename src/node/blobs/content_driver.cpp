@@ -121,6 +121,10 @@ bool ContentDriver::still_serves(const Digest& digest) const {
   return deps_.distributor.size_here(digest) || activity_.is_active(digest);
 }
 
+bool ContentDriver::is_tainted(const Digest& digest) const {
+  return deps_.distributor.exchange().is_tainted(deps_.now(), digest);
+}
+
 std::optional<content::BlobInfo> ContentDriver::known(const Digest& digest) const {
   if (digest == empty_digest()) return content::BlobInfo{0, content::Source::local};
   if (const auto here = deps_.distributor.size_here(digest)) {

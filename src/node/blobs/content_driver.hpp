@@ -50,6 +50,7 @@ class ContentDriver final : public content::BlobStore {
   [[nodiscard]] bool ready() const override;
   [[nodiscard]] bool draining() const override { return is_draining_; }
   [[nodiscard]] bool still_serves(const Digest& digest) const override;
+  [[nodiscard]] bool is_tainted(const Digest& digest) const override;
   [[nodiscard]] std::optional<content::BlobInfo> known(const Digest& digest) const override;
   [[nodiscard]] std::unique_ptr<content::BlobReader> open(
       const content::BlobRef& blob, const std::optional<mirror::RangeSpec>& range) override;

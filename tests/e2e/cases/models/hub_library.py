@@ -151,3 +151,21 @@ def _(context, version):
     expect("value" in result, f"the download failed: {result}")
     expect_equal(hashes_in(result["value"]), hashes_of(repo), "the files")
     wait_for(lambda: "model.safetensors -> 206" in node.log(), 5, "the node logs a range request")
+
+
+@for_versions(ALL_VERSIONS, "never completes a file whose beginning it got corrupted")
+def _(context, version):
+    hub, node = start(context)
+    repo = hub.add("org/model", {"model.safetensors": Lfs(os.urandom(16 * MIB))})
+    hub.corrupt(repo.files()["model.safetensors"], MIB, times=1)
+    hub.hold_beyond(13 * MIB)
+    client = HubClient(context.scratch, version, node.huggingface)
+    first_run = in_background(client.attempt, snapshot_call(repo))
+    wait_for_partial_file(client)
+    hub.release()
+    [result] = first_run.result()
+    if "error" in result:
+        wait_until_served(node.huggingface, repo)
+        [result] = client.attempt(snapshot_call(repo))
+    expect("value" in result, f"the download fails although the Hub has recovered: {result}")
+    expect_equal(hashes_in(result["value"]), hashes_of(repo), "the files")
