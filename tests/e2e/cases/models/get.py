@@ -85,7 +85,7 @@ def _(context):
     result = user.get("hf:org/model", "-o", target)
     expect_equal([path for path, source in sources(result).items() if source != "present"],
                  ["onnx/model.onnx", "vocab.txt"], "fetched again")
-    expect_equal(result["fetched_bytes"], 170_001, "bytes from the mirror")
+    expect_equal(result["fetched_bytes"], 100_000, "bytes from the mirror; the LFS file is in the daemon's cache")
     expect_equal((target / "notes").read_text(), "mine", "the user's file")
     (target / "notes").unlink()
     expect_equal((hashes_in(target), os.listdir(target.parent)), (hashes_of(repo), ["model"]), "nothing else is left")
