@@ -120,7 +120,7 @@ void ContentCommands::execute(const transfer::SwarmTainted& tainted) {
         "of it is given out before proof. `waggle doctor` names what containerd may keep of it{}",
         tainted.digest.to_string(), suppressed_note(*more));
   }
-  content_.swarm_tainted(tainted.swarm);
+  content_.swarm_tainted(tainted.swarm, tainted.digest);
 }
 
 }  // namespace waggle::node

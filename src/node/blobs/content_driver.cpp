@@ -50,6 +50,10 @@ MirrorError reader_error_of(transfer::SwarmError error) {
   return MirrorError::unavailable;
 }
 
+/// A client keeps wrong bytes in its partial file for longer than this daemon runs, so the mark is
+/// a name on disk.
+std::string taint_name(const Digest& digest) { return "tainted:" + digest.to_string(); }
+
 /// Fails every operation with one error.
 class FailedReader final : public content::BlobReader {
  public:
@@ -122,7 +126,12 @@ bool ContentDriver::still_serves(const Digest& digest) const {
 }
 
 bool ContentDriver::is_tainted(const Digest& digest) const {
-  return deps_.distributor.exchange().is_tainted(deps_.now(), digest);
+  return deps_.lookups.last(taint_name(digest)).has_value();
+}
+
+void ContentDriver::swarm_tainted(SwarmId swarm, const Digest& digest) {
+  deps_.lookups.keep(taint_name(digest), {digest, 0, {}}, content::SharedLookups::Reach::node);
+  swarms_.set_tainted(swarm);
 }
 
 std::optional<content::BlobInfo> ContentDriver::known(const Digest& digest) const {

@@ -36,7 +36,7 @@ struct ContentDeps {
   ops::Metrics& metrics;
   CoreInput input;
   std::function<TimePoint()> now;
-  const content::SharedLookups& lookups;
+  content::SharedLookups& lookups;
 };
 
 /// All calls on the strand.
@@ -63,7 +63,7 @@ class ContentDriver final : public content::BlobStore {
   void chunk_ready(SwarmId swarm, ChunkIndex chunk, transfer::ChunkSource from);
   void head_ready(SwarmId swarm, Bytes head) { swarms_.set_head(swarm, std::move(head)); }
   void swarm_proven(SwarmId swarm) { swarms_.set_proven(swarm); }
-  void swarm_tainted(SwarmId swarm) { swarms_.set_tainted(swarm); }
+  void swarm_tainted(SwarmId swarm, const Digest& digest);
   void swarm_failed(SwarmId swarm, transfer::SwarmError error);
   /// @param discard  the bytes were wrong: readers that have served some fail, the others wait
   void swarm_closed(SwarmId swarm, bool discard) { swarms_.close(swarm, discard); }

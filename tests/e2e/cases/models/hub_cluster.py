@@ -114,6 +114,22 @@ def _(context):
         wait_until_served(node.huggingface, repo)
 
 
+@case("a client that may hold corrupted bytes cannot resume after them, also once the daemon has restarted")
+def _(context):
+    hub = MockHub(context.scratch)
+    content = os.urandom(4 * MIB)
+    repo = hub.add("org/model", {"bad.bin": Lfs(content), "good.bin": Lfs(content[::-1])})
+    [node] = context.cluster(hub, 1, hub.config()).nodes
+    hub.corrupt(repo.files()["bad.bin"], 5000, times=1)
+    wait_until_served(node.huggingface, repo)
+    node.kill9()
+    node.start().wait_ready()
+    resumed = http_get(file_url(node.huggingface, repo, "bad.bin"), {"Range": "bytes=10000-"})
+    expect(resumed.status == 200 and resumed.body == content, f"status {resumed.status}, not the whole file")
+    expect_equal(http_get(file_url(node.huggingface, repo, "good.bin"), {"Range": "bytes=10000-"}).status, 206,
+                 "a file that was never corrupted")
+
+
 @case("without the Hub, a model is served after all nodes have restarted, also by a node that never asked for it")
 def _(context):
     hub = MockHub(context.scratch)
