@@ -1,16 +1,21 @@
 """The chart on three real nodes: controllers make its pods, the scheduler places them, kubelets run them."""
 
+import hashlib
+import json
 import os
 import threading
 
 from flow import NODES, start_cluster, values
 from harness.cases import case, expect, expect_equal
 from harness.chart import CHART
-from harness.clients import HOST
+from harness.clients import HOST, http_get
+from harness.hub_clients import file_url
+from harness.hub_content import Lfs
 from harness.image import MIB, make_image
+from harness.mock_hub import MockHub
 from harness.process import wait_for
 from harness.trees import snapshot
-from lab import pull
+from lab import NET, pull
 
 
 def rolled_out(control):
@@ -91,3 +96,45 @@ def _(context):
     for node, was in zip(nodes, before):
         expect_equal(snapshot(node.path("/etc/containerd")), was, f"containerd's configuration on {node.name}")
         expect(not os.path.exists(node.path("/var/lib/waggle")), f"{node.name} has no cache any more")
+
+
+@case("the chart preloads a model on three nodes, offers it to their pods, and writes it to each node")
+def _(context):
+    lab, control, nodes = start_cluster(context)
+    with lab.host("hub", f"{NET}.3").inside():
+        hub = MockHub(context.scratch, f"{NET}.3")
+    weights = os.urandom(8 * MIB)
+    repo = hub.add("org/model", {"config.json": b'{"layers": 3}', "model.safetensors": Lfs(weights)})
+    for node in nodes:
+        os.makedirs(node.path("/var/lib/models"))
+        os.chown(node.path("/var/lib/models"), 65532, 65532)
+    chart = {"config": hub.config(), "preload": ["hf:org/model"], "warmDirectories": ["/var/lib/models"],
+             "huggingface": {"service": {"enabled": True, "allow": [f"{NET}.0/24"]}}}
+    with open(f"{context.scratch.path}/models.json", "w") as file:
+        json.dump(chart, file)
+    control.helm("install", "waggle", CHART, "-n", "waggle", "--create-namespace", "--values", "-",
+                 "--values", file.name, input=values())
+    rolled_out(control)
+    pods = control.kubectl("-n", "waggle", "get", "pods", "-o", "name").split()
+
+    def waggle(pod, *arguments):
+        return control.kubectl("-n", "waggle", "exec", pod, "--", "waggle", *arguments)
+
+    weights_hash = hashlib.sha256(weights).hexdigest()
+    for pod in pods:
+        wait_for(lambda pod=pod: weights_hash in waggle(pod, "ls", "--json"), 90, f"{pod} has the model", every=0.5)
+        wait_for(lambda pod=pod: waggle(pod, "members").count(" alive") == NODES, 60, f"{pod} sees all", every=0.5)
+    waggle(pods[0], "warm", "hf:org/model", "--all", "--to", "/var/lib/models/one")
+    for node in nodes:
+        with open(node.path("/var/lib/models/one/model.safetensors"), "rb") as file:
+            expect(file.read() == weights, f"the weights on {node.name}")
+    print(f"  the Hub sent {hub.file_bytes() / repo.size():.3f} times the model")
+
+    # The lab has no kube-proxy, so the Service's endpoints are asked directly, from another host.
+    [endpoints] = json.loads(control.kubectl("-n", "waggle", "get", "endpointslices", "-o", "json", "-l",
+                                             "kubernetes.io/service-name=waggle-huggingface"))["items"]
+    expect_equal(len(endpoints["endpoints"]), NODES, "endpoints of the Service")
+    for endpoint in endpoints["endpoints"]:
+        mirror = f"http://{endpoint['addresses'][0]}:{endpoints['ports'][0]['port']}"
+        with lab.control_host.inside():
+            expect(http_get(file_url(mirror, repo, "model.safetensors")).body == weights, f"the weights at {mirror}")

@@ -52,6 +52,9 @@ huggingface:
 #   - { name: "hf:openai/gpt-oss-20b@main", exclude: ["original/*", "metal/*"] }
 preload: []
 
+# Directories of the node below which `waggle warm --to` may write. User 65532 needs write access to them.
+warmDirectories: []
+
 cache:
   type: hostPath                 # hostPath | claim | emptyDir; the last two end with their pod
   hostPath: /var/lib/waggle

@@ -122,6 +122,7 @@ config.toml lies beside certs.d in containerd's own layout and in that of k3s an
 {{- $keys := list -}}
 {{- range $v.key.files }}{{ $keys = append $keys (printf "/etc/waggle/keys/%s" .) }}{{ end -}}
 {{- $_ := set $config.cluster "key_files" $keys -}}
+{{- with $v.warmDirectories }}{{ $_ := set $config.cluster "warm_directories" . }}{{ end -}}
 {{- if $v.registryCredentials.existingSecret -}}
 {{- $_ := set $config "upstream" (dict "docker_config" "/etc/waggle/registry/.dockerconfigjson") -}}
 {{- end -}}

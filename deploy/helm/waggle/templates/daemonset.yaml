@@ -171,6 +171,9 @@ spec:
             {{- if $hub.token.existingSecret }}
             - { name: huggingface, mountPath: /etc/waggle/huggingface, readOnly: true }
             {{- end }}
+            {{- range $index, $dir := $v.warmDirectories }}
+            - { name: warm-{{ $index }}, mountPath: {{ quote $dir }} }
+            {{- end }}
             {{- if $v.containerd.contentStore }}
             - { name: containerd-content, mountPath: {{ $v.containerd.contentStore }}, readOnly: true }
             {{- end }}
@@ -258,6 +261,10 @@ spec:
         {{- with $v.registryCredentials.existingSecret }}
         - name: registry
           secret: { secretName: {{ . }}, defaultMode: 0400 }
+        {{- end }}
+        {{- range $index, $dir := $v.warmDirectories }}
+        - name: warm-{{ $index }}
+          hostPath: { path: {{ quote $dir }}, type: DirectoryOrCreate }
         {{- end }}
         {{- with $hub.token.existingSecret }}
         - name: huggingface

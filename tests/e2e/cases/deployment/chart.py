@@ -14,6 +14,7 @@ MODELS = {
     "huggingface": {"service": {"enabled": True, "allow": ["10.244.0.0/16"]},
                     "token": {"existingSecret": "hf", "key": "HF_TOKEN"}},
     "preload": ["hf:org/small"],
+    "warmDirectories": ["/mnt/models"],
     "roles": {"gpu": {"preload": ["hf:org/gated@v1", {"name": "hf:org/big", "include": ["*.json", "it's `a` $HOME/"],
                                                       "exclude": ["-old/*"]}]},
               "plain": {"preload": []}}}
@@ -85,15 +86,18 @@ def _(_context):
     plain = render(fixed_key)[1]
     expect("kind: DaemonSet" in plain and "huggingface" not in plain and "preload" not in plain, "the defaults add nothing")
     # `helm upgrade --reuse-values` from chart 0.1 has none of these values.
-    reused = render({**fixed_key, "huggingface": None, "preload": None, "ports": {"huggingface": None}})
+    reused = render({**fixed_key, "huggingface": None, "preload": None, "warmDirectories": None,
+                     "ports": {"huggingface": None}})
     expect_equal(reused[1], plain, f"values of chart 0.1 {reused[2]}")
 
     manifests = render(MODELS)[1]
     expect("huggingface:\n  allow:\n  - 10.244.0.0/16\n  bind:\n  - 0.0.0.0:30002\n"
            "  token_file: /etc/waggle/huggingface/token\n" in configurations(manifests)[0], configurations(manifests)[0])
+    expect("  warm_directories:\n  - /mnt/models\n" in configurations(manifests)[0], "cluster.warm_directories")
     service = next(text for text in manifests.split("\n---\n") if "name: waggle-huggingface\n" in text)
     expect("internalTrafficPolicy: Local" in service and "targetPort: huggingface" in service, service)
     for text in ("name: huggingface, containerPort: 30002", "mountPath: /etc/waggle/huggingface, readOnly: true",
+                 'mountPath: "/mnt/models" }', 'hostPath: { path: "/mnt/models",',
                  'secretName: "hf", defaultMode: 0400, items: [{ key: "HF_TOKEN", path: token }]'):
         expect_equal(manifests.count(text), 3, f"DaemonSets with {text}")
     expect("- 127.0.0.1:31002\n" in configurations(render(DEPLOYMENTS["another port for models"])[1])[0], "another port")
