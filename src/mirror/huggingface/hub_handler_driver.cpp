@@ -104,7 +104,9 @@ class HubExchange final : private BlobAnswer {
       co_return co_await respond(416, std::move(headers), "");
     }
     if (file_.size == 0) co_return begin(0, std::nullopt);
-    co_await (file_.digest ? send_lfs_file(spec, range) : send_git_file(range));
+    // No conditional operator in a co_await expression: GCC 12 miscompiles it.
+    if (file_.digest) co_return co_await send_lfs_file(spec, range);
+    co_await send_git_file(range);
   }
 
   /// Nothing if the client gets the whole file.
@@ -124,7 +126,8 @@ class HubExchange final : private BlobAnswer {
     note_first_byte();
     begin(file_.size, range);
     const ByteView bytes = as_bytes(*answer->body);
-    co_await send(range ? bytes.subspan(range->first, range->size()) : bytes);
+    const ByteView part = range ? bytes.subspan(range->first, range->size()) : bytes;
+    co_await send(part);
   }
 
   asio::awaitable<void> send_lfs_file(std::optional<RangeSpec> spec,
@@ -144,9 +147,10 @@ class HubExchange final : private BlobAnswer {
         co_return co_await send_blob(*reader, file_.size, range, buffer);
       }
       const Duration pause = hub_.endpoint().pause_left(caller_.scope());
+      const auto error = info ? make_error_code(MirrorError::rejected) : info.error();
       if (info || pause == Duration::zero() || exchange_.client_gone() ||
           std::chrono::steady_clock::now() + pause >= first_byte_deadline())
-        co_return co_await fail(info ? make_error_code(MirrorError::rejected) : info.error());
+        co_return co_await fail(error);
       co_await sleep_for(pause);
     }
   }

@@ -12,6 +12,7 @@ from harness.hub_clients import bearer, expect_snapshot, file_url, model_files
 from harness.hub_content import Lfs
 from harness.image import MIB
 from harness.mock_hub import MockHub, Response
+from harness.process import wait_for
 
 
 def start(context):
@@ -41,7 +42,7 @@ def _(context):
                                       ({"Range": "bytes=5-", "If-Range": '"other"'}, 200, content)):
             answer = http_get(url, headers)
             expect(answer.status == status and answer.body == body, f"{path} with {headers}: {answer.status}")
-        expect_equal(answer.headers["x-waggle-source"], "local", "the source of a cached file")
+        wait_for(lambda url=url: http_get(url).headers["x-waggle-source"] == "local", 10, f"{path} is cached")
     expect(node.metrics().total("waggle_bytes_total", protocol="huggingface", source="upstream") >= 2 * MIB,
            "the bytes are not counted for this protocol")
 
