@@ -6,7 +6,6 @@
 #include "base/timer_table.hpp"
 #include "transfer/exchange_context.hpp"
 #include "transfer/map_helpers.hpp"
-#include "transfer/permits/extent_budget.hpp"
 #include "transfer/pull/blob_server.hpp"
 #include "transfer/session/session_keeper.hpp"
 #include "transfer/swarm/swarm.hpp"
@@ -26,7 +25,6 @@ ClaimsConfig claims_config(const ExchangeConfig& config, const Identity& identit
           .id_key = IdKey::for_cluster(config.cluster_name),
           .seed = mix_seed(config.seed),
           .payload_bytes_max = config.claim_payload_bytes_max,
-          .extents_at_first = config.relays ? 1U : config.tuning.claims.concurrency.initial_limit,
           .in_flight_per_host = config.in_flight_per_host,
           .tuning = config.tuning.claims,
           .permit_tuning = config.tuning.host_permits};
@@ -58,7 +56,6 @@ struct Exchange::Impl {
   void settle(TimePoint now);
   bool drain_claims(TimePoint now);
   void drop_banned(TimePoint now);
-  void share_permits(TimePoint now);
   void sweep();
   /// Closes the oldest swarms without readers, so that one more swarm fits.
   void close_idle_swarms(TimePoint now);
@@ -80,7 +77,6 @@ struct Exchange::Impl {
   std::map<SwarmTag, SwarmId> tags;
   BlobServer server;
   std::uint64_t next_swarm = 1;
-  ExtentBudget extent_budget;
   SessionKeeper session_keeper;
 };
 
@@ -97,8 +93,6 @@ Exchange::Impl::Impl(const ExchangeConfig& given, const Identity& identity, Clus
           given.tuning.leases),
       context(config, identity, view, claims, leases, Prng(given.seed)),
       server(context.node, context.complete, context.out),
-      extent_budget(given.tuning.extent_budget,
-                    {given.extents_in_flight_max, given.extents_ahead_max}),
       session_keeper(now, given.tuning.session_keeper, identity.node_id(), given.mesh_members,
                      context.sessions) {
   claims.set_members(now, view.registrar_candidates());
@@ -110,8 +104,7 @@ void Exchange::Impl::settle(TimePoint now) {
     drop_banned(now);
     for (auto& [id, swarm] : swarms) swarm->settle(now);
     sweep();
-    if (std::exchange(context.claims_dirty, false)) share_permits(now);
-  } while (drain_claims(now) || context.bans.has_unapplied() || context.claims_dirty);
+  } while (drain_claims(now) || context.bans.has_unapplied());
 }
 
 bool Exchange::Impl::drain_claims(TimePoint now) {
@@ -121,9 +114,7 @@ bool Exchange::Impl::drain_claims(TimePoint now) {
     if (auto* send = std::get_if<ClaimsSend>(&*event)) {
       context.out.emit(SendClaim{send->to, std::move(send->payload)});
     } else if (const auto* granted = std::get_if<ExtentGranted>(&*event)) {
-      context.claims_dirty = true;
       if (Swarm* swarm = find_claimant(granted->tag)) {
-        extent_budget.extent_granted(swarm->blob().key().origin);
         swarm->extent_granted(now, granted->extent, granted->attempt);
       } else {
         claims.release(now, granted->tag, granted->extent);
@@ -135,6 +126,7 @@ bool Exchange::Impl::drain_claims(TimePoint now) {
     } else if (const auto* alone = std::get_if<TrioUnreachable>(&*event)) {
       if (Swarm* swarm = find_claimant(alone->tag)) swarm->trio_unreachable(now);
     } else if (auto* paused = std::get_if<HostPaused>(&*event)) {
+      context.origins.window(paused->origin)->refused_elsewhere(now);
       context.out.emit(std::move(*paused));
     }
   }
@@ -150,30 +142,6 @@ void Exchange::Impl::drop_banned(TimePoint now) {
       if (session.peer == node) context.sessions.find(id)->served.clear();
     }
   }
-}
-
-void Exchange::Impl::share_permits(TimePoint now) {
-  std::map<SwarmId, std::uint32_t> awaiting_permits;
-  for (const auto& [tag, id] : context.routes.claimants())
-    awaiting_permits[id] += static_cast<std::uint32_t>(claims.waiting_count(tag));
-  ExtentBudget::ByOrigin claimants;
-  for (const auto& [id, swarm] : swarms) {
-    const ClaimDemand& demand = swarm->demand();
-    const ReaderSet& readers = swarm->state().readers;
-    claimants[swarm->blob().key().origin].push_back(
-        {.swarm = id,
-         .busy_extents = demand.busy_extents() + awaiting_permits[id],
-         .appetite = demand.appetite(now),
-         .lowest_reader = readers.lowest_offset(),
-         .tie_break = swarm->blob().turn(),
-         .reads_lazily = readers.has_lazy(),
-         .has_nothing = demand.has_nothing(),
-         .is_asking = demand.current() > 0});
-  }
-  extent_budget.share(
-      now, std::move(claimants), members().size() <= 1,
-      [&](SwarmId id) { return claims.waiting_count(find(id)->demand().claims_tag()) > 0; },
-      [&](SwarmId id, std::uint32_t extents) { find(id)->demand().set(now, extents); });
 }
 
 std::set<SessionId> Exchange::Impl::sessions_in_use() const {
@@ -481,10 +449,7 @@ std::optional<std::uint64_t> Exchange::relay_turn(TimePoint now,
   for (const auto& [id, swarm] : impl_->swarms) {
     if (swarm->state().fetches.is_window_full(now)) return turn.value_or(0);
   }
-  const bool is_behind =
-      std::any_of(impl_->swarms.begin(), impl_->swarms.end(),
-                  [](const auto& entry) { return entry.second->state().relays.is_backlogged(); });
-  return impl_->context.sessions.relay_turn(now, turn, is_behind);
+  return impl_->context.sessions.relay_turn(now, turn);
 }
 
 std::uint8_t Exchange::upload_load() const { return impl_->context.sessions.upload_load(); }
@@ -636,6 +601,10 @@ bool Exchange::is_tainted(TimePoint now, const Digest& digest) const {
 
 std::vector<NodeId> Exchange::banned(TimePoint now) const {
   return impl_->context.bans.scores().banned(now);
+}
+
+bool Exchange::is_origin_delivering(TimePoint now, const std::string& origin) {
+  return impl_->context.origins.window(origin)->is_delivering(now);
 }
 
 std::vector<NodeId> Exchange::host_registrars(const std::string& origin) const {

@@ -54,12 +54,8 @@ struct ExchangeConfig {
   /// Chunks that the driver hashes at once at the cost of a few (base/sha256_lanes.hpp): with more
   /// than one, nodes tell each other how far their proofs are.
   std::size_t hash_lanes = 1;
-  std::uint32_t in_flight_per_host = 64;  ///< claimed extents under way in the whole cluster
-  std::uint32_t extents_in_flight_max =
-      1;  ///< upstream extents this node fetches at once, per origin; the next claim
-          ///< is asked when the current one is 3/4 done
-  /// The same for a node that is alone, and for one whose reader reads anywhere: nobody else's
-  /// share is taken, or the whole blob is wanted soon, and many an upstream limits each connection.
+  std::uint32_t in_flight_per_host = 64;  ///< requests for claimed extents in the whole cluster
+  /// The extents of one blob that a node fetches at once if a reader of it is lazy.
   std::uint32_t extents_ahead_max = 3;
   Duration request_timeout_min = std::chrono::seconds(1);
   bool upstream_allowed = true;  ///< false: peers or nothing, no claims
@@ -163,8 +159,8 @@ struct DropBuffer {
   ChunkIndex chunk{};
   SessionId source{};
 };
-/// GET the bytes [offset, offset + length) of the blob from its origin; length 0: the size is
-/// unknown, ask for the first extent. Chunk by chunk: hash (over the TLS buffer), store,
+/// GET the bytes [offset, offset + length) of the blob from its origin; while the size is unknown
+/// the range may end beyond the blob. Chunk by chunk: hash (over the TLS buffer), store,
 /// then fetch_chunk. Answers: fetch_head, fetch_chunk..., fetch_progress..., fetch_ended.
 struct StartFetch {
   FetchId fetch{};
@@ -290,6 +286,7 @@ struct FetchEnd {
     failed
   } kind{};
   std::optional<Duration> retry_after;
+  bool was_sent = true;  ///< false: throttled by a pause that the host had asked for before
 };
 
 struct ExchangeStats {
@@ -334,7 +331,7 @@ class Exchange {
   void add_reader(TimePoint now, SwarmId swarm, ReaderId reader, std::uint64_t offset,
                   bool lazy = false);
   void move_reader(TimePoint now, SwarmId swarm, ReaderId reader, std::uint64_t offset);
-  /// The last reader's leaving lets begun extents finish, releases the rest, and closes the swarm
+  /// The last reader's leaving lets begun requests finish, releases the rest, and closes the swarm
   /// after 30 s (or at once when nothing is under way).
   void remove_reader(TimePoint now, SwarmId swarm, ReaderId reader);
   /// A client brought a new way to upstream (URL, credential): what was denied before may work now.
@@ -445,6 +442,8 @@ class Exchange {
   [[nodiscard]] bool is_tainted(TimePoint now, const Digest& digest) const;
   /// Nodes that this one asks nothing and answers nothing now, ascending. Nobody else is told.
   [[nodiscard]] std::vector<NodeId> banned(TimePoint now) const;
+  /// True if bytes of the origin have reached this node just now, directly or by relay.
+  [[nodiscard]] bool is_origin_delivering(TimePoint now, const std::string& origin);
   /// Who keeps the permits of this host, in rank order.
   [[nodiscard]] std::vector<NodeId> host_registrars(const std::string& origin) const;
   void check_invariants() const;

@@ -16,6 +16,7 @@
 #include "transfer/verify/peer_bans.hpp"
 #include "transfer/verify/tainted.hpp"
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 
@@ -31,15 +32,15 @@ struct ExchangeContext {
         prng(generator),
         sessions(config.tuning.uplink),
         out(sessions, config.reports_sent_blocks),
-        bans(claims_dirty, config.tuning.swarm.bans),
-        origins(config.tuning.swarm.give_up.origin_down_for),
+        bans(config.tuning.swarm.bans),
+        origins(config.tuning.swarm.give_up.origin_down_for, config.tuning.concurrency,
+                std::max(1U, config.in_flight_per_host)),
         group(node, out) {}
 
   const LocalNode node;
   Claims& claims;
   Leases& leases;
   Prng prng;
-  bool claims_dirty = false;  ///< some swarm's demand for extents may have changed
   SessionTable sessions;
   OutputQueue out;
   PeerBans bans;

@@ -25,7 +25,7 @@ struct Tuning {
   SwarmTuning swarm;
   IdleSwarmTuning idle_swarms{};
   ClaimsTuning claims{};
-  ExtentBudgetTuning extent_budget{};
+  ConcurrencyTuning concurrency{};
   HostPermitTuning host_permits{};
   LeaseTuning leases{};
   SessionKeeperTuning session_keeper{};

@@ -18,7 +18,7 @@ std::uint64_t Origin::fetch(NodeIndex from, const Digest& digest, std::uint64_t 
   fetch.from = from;
   fetch.digest = digest;
   fetch.at = offset;
-  fetch.stop = offset + (length == 0 ? limits::extent_bytes : length);
+  fetch.stop = offset + length;
   fetch.sink = std::move(sink);
   events_.after(config_.first_byte, [this, id] { begin(id); });
   return id;

@@ -118,7 +118,14 @@ FetchFailure FetchDriver::failure(SwarmId swarm) const {
 bool FetchDriver::is_final(const Fetch& fetch, const Result<mirror::UpstreamHead>& head) const {
   if (mirror::is_permanent(mirror::error_of(head))) return true;
   if (payload_.partial(fetch.command.swarm) != nullptr) return false;
-  return head ? head->status == 429 && !head->retry_after : !fetch.request->refused().empty();
+  if (!head) return !fetch.request->refused().empty();
+  if (head->status != 429 || head->retry_after) return false;
+  // An origin that serves the cluster's other requests only limits how many run at once.
+  bool serves_others = false;
+  input_([&](TimePoint now, transfer::Exchange& exchange) {
+    serves_others = exchange.is_origin_delivering(now, fetch.command.key.origin);
+  });
+  return !serves_others;
 }
 
 /// The fetch's way failed: takes it off the list when it was denied. @return true with another way
@@ -250,7 +257,7 @@ FetchEnd FetchDriver::end_of_status(const Fetch& fetch, const mirror::UpstreamHe
          status + ", Retry-After " + std::to_string(static_cast<unsigned>(seconds)) + " s",
          "raise its limits, or give waggle a credential with higher ones");
     return {fetch.gave_up ? FetchEnd::Kind::unauthorized : FetchEnd::Kind::throttled,
-            head.retry_after};
+            head.retry_after, !head.paused};
   }
   note(fetch.target, "it fails", status + ", " + blob, "look at the registry's own log");
   return {fetch.gave_up ? FetchEnd::Kind::unauthorized : FetchEnd::Kind::failed, {}};
@@ -297,7 +304,7 @@ asio::awaitable<std::optional<FetchEnd>> FetchDriver::open_body(std::shared_ptr<
     const bool missing = this->failure(command.swarm).error == mirror::MirrorError::not_found;
     co_return FetchEnd{missing ? FetchEnd::Kind::not_found : FetchEnd::Kind::unauthorized, {}};
   }
-  const std::uint64_t length = command.length == 0 ? limits::extent_bytes : command.length;
+  const std::uint64_t length = std::max<std::uint64_t>(1, command.length);
   const mirror::ByteRange asked{command.offset, command.offset + length - 1};
   const auto started = co_await ask_all_ways(fetch, asked);
   if (!started) co_return end_of_error(*fetch, started.error());

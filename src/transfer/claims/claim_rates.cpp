@@ -8,8 +8,23 @@
 
 namespace waggle::transfer {
 
+void ClaimRates::measure(TimePoint now) {
+  const std::uint64_t bytes = claims_.fetched_bytes();
+  if (window_began_ && bytes > 0) {
+    if (now - *window_began_ < tuning_.window) return;
+    std::shift_right(total_rates_.begin(), total_rates_.end(), 1);
+    total_rates_.front() =
+        static_cast<double>(bytes - window_began_at_bytes_) / to_seconds(now - *window_began_);
+  }
+  window_began_ = now;
+  window_began_at_bytes_ = bytes;
+}
+
 double ClaimRates::fair_rate() const {
-  return pace_.lately() / static_cast<double>(std::max<std::size_t>(1, claims_.all().size()));
+  const double total = std::ranges::max(total_rates_);
+  return total > 0
+             ? total / static_cast<double>(std::max<std::size_t>(1, claims_.fetchers().size()))
+             : 0;
 }
 
 double ClaimRates::fair_seconds(std::uint64_t bytes) const {
@@ -27,12 +42,6 @@ Duration ClaimRates::measure_time() const {
 std::uint64_t ClaimRates::remaining_bytes(ExtentIndex extent) const {
   const std::uint64_t total = claims_.bytes_max(extent);
   return total - std::min(total, claims_.all().at(extent).bytes);
-}
-
-bool ClaimRates::is_nearly_done(ExtentIndex extent) const {
-  const std::uint64_t remaining = remaining_bytes(extent);
-  return 4 * remaining <= claims_.bytes_max(extent) &&
-         fair_seconds(remaining) <= to_seconds(tuning_.nearly_done_time);
 }
 
 std::optional<double> ClaimRates::mean_rate(TimePoint now, const Claim& claim) const {

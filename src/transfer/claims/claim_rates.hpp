@@ -1,31 +1,30 @@
 // Compares the progress of a blob's claims with what upstream delivers in total, to find the claims
-// that are nearly done and those that are too slow. A part of ClaimTable.
+// that are too slow. A part of ClaimTable.
 #pragma once
 
 #include "base/ids.hpp"
 #include "base/time.hpp"
-#include "transfer/claims/claim_pace.hpp"
 #include "transfer/claims/claims_tuning.hpp"
 #include "transfer/claims/extent_claims.hpp"
 #include "transfer/claims/wanter_table.hpp"
 
+#include <array>
 #include <cstdint>
 #include <optional>
 
 namespace waggle::transfer {
 
-/// A read-only view of the tables. Every `extent` argument must be claimed.
+/// Only reads the tables. Every `extent` argument must be claimed.
 class ClaimRates {
  public:
-  /// All arguments must outlive the view.
-  ClaimRates(const ClaimRateTuning& tuning, const ExtentClaims& claims, const WanterTable& wanters,
-             const ClaimPace& pace)
-      : tuning_(tuning), claims_(claims), wanters_(wanters), pace_(pace) {}
+  /// All arguments must outlive the object.
+  ClaimRates(const ClaimRateTuning& tuning, const ExtentClaims& claims, const WanterTable& wanters)
+      : tuning_(tuning), claims_(claims), wanters_(wanters) {}
 
-  /// The rate of each claim if all shared upstream equally [bytes/s]; 0: unknown.
+  /// Advances the measurement of the total rate.
+  void measure(TimePoint now);
+  /// The rate of each fetcher if all shared upstream equally [bytes/s]; 0: unknown.
   [[nodiscard]] double fair_rate() const;
-  /// True if the node's next extent may be granted.
-  [[nodiscard]] bool is_nearly_done(ExtentIndex extent) const;
   /// True if another node would finish the extent far sooner, judged by the claim's mean rate.
   [[nodiscard]] bool is_slow(TimePoint now, ExtentIndex extent) const;
   /// True if the claim is slow and also makes a reader wait too long for each chunk.
@@ -54,7 +53,11 @@ class ClaimRates {
   const ClaimRateTuning& tuning_;
   const ExtentClaims& claims_;
   const WanterTable& wanters_;
-  const ClaimPace& pace_;
+  /// Of the last windows, newest first [bytes/s]. Older ones would miss that other blobs share the
+  /// host.
+  std::array<double, 5> total_rates_{};
+  std::optional<TimePoint> window_began_;
+  std::uint64_t window_began_at_bytes_ = 0;
 };
 
 }  // namespace waggle::transfer

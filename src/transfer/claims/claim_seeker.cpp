@@ -17,12 +17,7 @@ using Reason = ReleaseMessage::Reason;
 
 ClaimSeeker::ClaimSeeker(const SwarmTag& tag, std::uint64_t incarnation, std::uint64_t seed,
                          bool is_brisk, const SeekerTuning& tuning)
-    : tuning_(tuning),
-      tag_(tag),
-      incarnation_(incarnation),
-      prng_(seed),
-      queuing_(tuning.full_link_delay),
-      is_brisk_(is_brisk) {}
+    : tuning_(tuning), tag_(tag), incarnation_(incarnation), prng_(seed), is_brisk_(is_brisk) {}
 
 bool ClaimSeeker::is_registrar(const NodeId& node) const {
   return std::find(registrars_.begin(), registrars_.end(), node) != registrars_.end();
@@ -90,12 +85,10 @@ void ClaimSeeker::size_known(TimePoint now, std::uint64_t size, bool whole_strea
   if (wanting_) send_progress(now);
 }
 
-void ClaimSeeker::progress(TimePoint now, ExtentIndex extent, std::uint64_t bytes) {
+void ClaimSeeker::progress(ExtentIndex extent, std::uint64_t bytes) {
   const auto held = held_.find(extent);
   if (held == held_.end()) return;
   held->second.bytes = std::max(held->second.bytes, bytes);
-  if (!timers_.armed(Timer::progress))
-    timers_.arm(Timer::progress, now + tuning_.progress_interval);
 }
 
 void ClaimSeeker::end_claim(ExtentIndex extent, bool done) {
@@ -108,17 +101,10 @@ void ClaimSeeker::end_claim(ExtentIndex extent, bool done) {
   repeats_[extent] = tuning_.done_repeats;
 }
 
-std::uint64_t ClaimSeeker::claim_bytes(ExtentIndex extent) const {
-  if (!state_.size || whole_stream_) return state_.size.value_or(0);
-  const BlobLayout layout(*state_.size);
-  return to_value(extent) < layout.extent_count() ? layout.extent_size(extent) : 0;
-}
-
 void ClaimSeeker::send_want(TimePoint now) {
   WantMessage message;
   message.request = want_request_ = prng_.next() >> 1U;
   wanted_at_ = now;
-  queuing_.asked();
   message.incarnation = incarnation_;
   message.upstream_bytes = state_.upstream_bytes;
   message.size = state_.size;
@@ -148,8 +134,11 @@ void ClaimSeeker::send_progress(TimePoint now) {
   message.size = state_.size;
   message.whole_stream = whole_stream_;
   for (const auto& [extent, held] : held_) {
-    if (message.items.size() < claims_per_message_max)
-      message.items.push_back({{extent, held.attempt}, held.bytes});
+    if (message.items.size() == claims_per_message_max) {
+      send_all(message);
+      message.items.clear();
+    }
+    message.items.push_back({{extent, held.attempt}, held.bytes});
   }
   if (!held_.empty() || message.size) send_all(message);
   repeat_done();
@@ -188,12 +177,11 @@ void ClaimSeeker::ask(TimePoint now) {
   leader_ = registrars_[rank_ % registrars_.size()];
   send(leader_, ClaimMessage{request_, incarnation_, state_.upstream_bytes,
                              std::min<std::uint32_t>(state_.demand, claims_per_message_max),
-                             state_.holders_failed, state_.logged_in, queuing_.is_link_full()});
+                             state_.holders_failed, state_.logged_in});
   timers_.arm(Timer::ask, now + (phase_ == Phase::waiting ? tuning_.waiting_refresh : patience()));
 }
 
-// Asking the next registrar while the first one's answer is on its way gets an extent from each,
-// and twice as many are under way at once as the pace allows.
+// Asking the next registrar while the first one's answer is on its way gets an extent from each.
 Duration ClaimSeeker::patience() const {
   const Duration least =
       tuning_.ask_timeouts[std::min(attempts_at_rank_, tuning_.ask_timeouts.size() - 1)];
@@ -258,11 +246,7 @@ void ClaimSeeker::ask_timeout(TimePoint now) {
 void ClaimSeeker::note_answer(TimePoint now, const NodeId& from) {
   const Duration took = now - wanted_at_;
   Duration& slowest = answered_in_[from];
-  slowest = std::max(took, slowest * 7 / 8);         // one a second: halved in five
-  if (registrars_.size() < registrar_count) return;  // the one other's queue looks like its own
-  const bool was_full = queuing_.is_link_full();
-  queuing_.answered(from, took);
-  if (phase_ == Phase::waiting && !was_full && queuing_.is_link_full()) ask(now);
+  slowest = std::max(took, slowest * 7 / 8);  // one a second: halved in five
 }
 
 void ClaimSeeker::handle(TimePoint now, const NodeId& from, const ClaimBody& body) {
@@ -316,10 +300,7 @@ void ClaimSeeker::handle_grant(TimePoint now, const NodeId& from, const GrantMes
     return;
   }
   pending_.clear();
-  for (const auto& claim : message.grants) {
-    pending_[claim.extent] = {claim.attempt, {from}, {}};
-    outputs_.push_back(Permit{claim.extent, true});
-  }
+  for (const auto& claim : message.grants) pending_[claim.extent] = {claim.attempt, {from}, {}};
   phase_ = Phase::confirming;
   confirm_rounds_ = 0;
   send_confirm(now);
@@ -380,7 +361,6 @@ void ClaimSeeker::settle_pending(TimePoint now, bool accept_silence) {
       outputs_.push_back(ClaimsEvent(ExtentGranted{tag_, extent, pending.attempt}));
     } else if (beaten) {
       lost.extents.push_back(extent);
-      outputs_.push_back(Permit{extent, false});
     } else {
       ++it;
       continue;

@@ -9,7 +9,6 @@
 #include "transfer/claims/claim_wire.hpp"
 #include "transfer/claims/claims.hpp"
 #include "transfer/claims/claims_tuning.hpp"
-#include "transfer/claims/queuing_delay.hpp"
 
 #include <cstdint>
 #include <deque>
@@ -30,13 +29,7 @@ class ClaimSeeker {
     NodeId to;
     ClaimBody body;
   };
-  /// A permit of the host is wanted for this extent: asked for while the others vote. Not needed:
-  /// they voted no.
-  struct Permit {
-    ExtentIndex extent{};
-    bool needed = false;
-  };
-  using Output = std::variant<Send, Permit, ClaimsEvent>;
+  using Output = std::variant<Send, ClaimsEvent>;
 
   /// @param is_brisk  asks for news more often at first
   /// @param tuning  must outlive the seeker
@@ -50,20 +43,13 @@ class ClaimSeeker {
   void unwant(bool completed);
   void size_known(TimePoint now, std::uint64_t size, bool whole_stream);
   void received(std::uint64_t bytes) { received_ = bytes; }
-  void progress(TimePoint now, ExtentIndex extent, std::uint64_t bytes);
+  void progress(ExtentIndex extent, std::uint64_t bytes);
   void end_claim(ExtentIndex extent, bool done);
   void handle(TimePoint now, const NodeId& from, const ClaimBody& body);
   void handle_timeout(TimePoint now);
 
   [[nodiscard]] std::optional<Output> poll_output();
   [[nodiscard]] std::optional<TimePoint> poll_timeout() const { return timers_.next(); }
-  [[nodiscard]] const WantState& state() const { return state_; }
-  /// Of the extent, which is the whole blob when that is streamed; 0: not known.
-  [[nodiscard]] std::uint64_t claim_bytes(ExtentIndex extent) const;
-  /// Or about to.
-  [[nodiscard]] bool holds(ExtentIndex extent) const {
-    return held_.contains(extent) || pending_.contains(extent);
-  }
   [[nodiscard]] std::size_t held_count() const { return held_.size(); }
   [[nodiscard]] std::uint64_t granted() const { return granted_; }
   [[nodiscard]] std::uint64_t waited() const { return waited_; }
@@ -117,7 +103,6 @@ class ClaimSeeker {
   std::map<NodeId, Duration> answered_in_;  ///< the slowest of late, per registrar
   std::uint64_t want_request_ = 0;          ///< of the last WANT
   TimePoint wanted_at_{};                   ///< when it was sent
-  QueuingDelay queuing_;
   bool is_brisk_;
   std::size_t wants_sent_ = 0;
   WantState state_;

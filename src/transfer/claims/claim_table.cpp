@@ -10,16 +10,14 @@
 
 namespace waggle::transfer {
 
-ClaimTable::ClaimTable(TimePoint now, const NodeId& creator, std::uint32_t extents,
-                       const ClaimsTuning& tuning)
+ClaimTable::ClaimTable(TimePoint now, const NodeId& creator, const ClaimsTuning& tuning)
     : tuning_(tuning),
       creator_(creator),
       last_use_(now),
       wanters_(tuning.wanters),
       claims_(tuning.expiry),
-      pace_(extents, tuning.concurrency),
-      rates_(tuning.rates, claims_, wanters_, pace_),
-      policy_(tuning.grants, claims_, wanters_, pace_, rates_) {}
+      rates_(tuning.rates, claims_, wanters_),
+      policy_(tuning.grants, claims_, wanters_, rates_) {}
 
 bool ClaimTable::accept(TimePoint now, const NodeId& from, std::uint64_t incarnation) {
   last_use_ = now;
@@ -49,8 +47,6 @@ bool ClaimTable::claim(TimePoint now, const NodeId& from, const ClaimMessage& me
   }
   wanters_.record_request(from, message);
   if (message.count == 0) return false;
-  if (message.count > 1) pace_.reach(tuning_.concurrency.initial_limit);
-  policy_.note_request(now);
   granted = assign(now);
   return std::ranges::find(granted, from, &Granted::to) == granted.end();
 }
@@ -86,8 +82,6 @@ void ClaimTable::release(TimePoint now, const NodeId& from, const ReleaseMessage
     const auto claim = claims_.all().find(extent);
     const bool is_own = claim != claims_.all().end() && claim->second.node == from;
     if (is_own && is_done) {
-      if (policy_.should_overlap(now, claim->second))
-        pace_.reach(tuning_.concurrency.initial_limit);
       claims_.complete(extent);
     } else if (is_own) {
       claims_.interrupt(extent);
@@ -131,8 +125,9 @@ bool ClaimTable::revoke_slowest(TimePoint now, bool only_first) {
   claims_.sample(now);
   const auto extent = rates_.slowest(now, only_first);
   if (!extent) return false;
-  wanters_.record_lost_claim(claims_.all().at(*extent).node);
-  claims_.interrupt(*extent);
+  const NodeId node = claims_.all().at(*extent).node;
+  wanters_.record_lost_claim(node);
+  claims_.interrupt_all_of(node);
   return true;
 }
 
@@ -140,9 +135,8 @@ void ClaimTable::carry_out(TimePoint now, const GrantPolicy::Grant& grant,
                            std::vector<Granted>& granted) {
   last_use_ = now;
   const WanterTable::Wanter& wanter = wanters_.at(grant.node);
-  const ExtentClaim claim =
-      claims_.grant(now, grant.node, wanter.incarnation, grant.extent, grant.is_queued);
-  policy_.note_grant(grant, claim.attempt);
+  const ExtentClaim claim = claims_.grant(now, grant.node, wanter.incarnation, grant.extent);
+  policy_.note_grant(now);
   auto answer = std::ranges::find(granted, grant.node, &Granted::to);
   if (answer == granted.end())
     answer = granted.insert(granted.end(), {grant.node, wanter.waiting->id, {}});
@@ -153,18 +147,15 @@ void ClaimTable::carry_out(TimePoint now, const GrantPolicy::Grant& grant,
 
 std::vector<ClaimTable::Granted> ClaimTable::assign(TimePoint now) {
   expire(now);
-  const GrantPolicy::Load load = policy_.measure_load(now);
-  pace_.update(now, claims_.fetched_bytes(), load.is_full, load.slots_taken, load.links_full);
+  rates_.measure(now);
   std::vector<Granted> granted;
-  if (!policy_.open(now)) return granted;
+  if (!wanters_.is_anyone_waiting()) return granted;
   revoke_slowest(now, true);
   if (const auto grant = policy_.take_over_blocking_claim(now)) carry_out(now, *grant, granted);
-  if (const auto grant = policy_.take_over_failed_probe(now)) carry_out(now, *grant, granted);
   for (;;) {
-    const GrantPolicy::Choice choice = policy_.choose(now);
-    if (choice.grant) {
-      carry_out(now, *choice.grant, granted);
-    } else if (!choice.has_idle_slot || !revoke_slowest(now, false)) {
+    if (const auto grant = policy_.choose(now)) {
+      carry_out(now, *grant, granted);
+    } else if (!revoke_slowest(now, false)) {
       return granted;
     }
   }
@@ -173,7 +164,7 @@ std::vector<ClaimTable::Granted> ClaimTable::assign(TimePoint now) {
 std::optional<TimePoint> ClaimTable::next_deadline() const {
   std::optional<TimePoint> deadline = claims_.next_expiry();
   if (!wanters_.is_anyone_waiting()) return deadline;
-  for (const auto& at : {policy_.opens_at(), claims_.next_refusal_end(), wanters_.next_expiry()})
+  for (const auto& at : {claims_.next_refusal_end(), wanters_.next_expiry()})
     deadline = earliest(deadline, at);
   return deadline;
 }

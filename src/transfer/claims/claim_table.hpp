@@ -5,7 +5,6 @@
 #include "base/blob_layout.hpp"
 #include "base/ids.hpp"
 #include "base/time.hpp"
-#include "transfer/claims/claim_pace.hpp"
 #include "transfer/claims/claim_rates.hpp"
 #include "transfer/claims/claim_wire.hpp"
 #include "transfer/claims/claims_tuning.hpp"
@@ -20,8 +19,8 @@
 
 namespace waggle::transfer {
 
-/// Invariants: an extent has at most one claim; no node waits while an extent it may have is free.
-/// Cost: O(wanters + claims) per assignment, O(log) otherwise.
+/// Invariants: an extent has at most one claim; no fetcher waits while an extent it may have is
+/// free. Cost: O(wanters + claims) per assignment, O(log) otherwise.
 class ClaimTable {
  public:
   /// Grants to send to `to`, in answer to its `request`.
@@ -32,10 +31,8 @@ class ClaimTable {
   };
 
   /// @param creator  the node whose message created the table
-  /// @param extents  the concurrency limit at the start
   /// @param tuning   must outlive the table
   ClaimTable(TimePoint now, const NodeId& creator,
-             std::uint32_t extents = default_claims_tuning.concurrency.initial_limit,
              const ClaimsTuning& tuning = default_claims_tuning);
   ClaimTable(const ClaimTable&) = delete;  // its parts refer to each other
   ClaimTable& operator=(const ClaimTable&) = delete;
@@ -94,7 +91,8 @@ class ClaimTable {
   /// Returns false if the message must be ignored.
   [[nodiscard]] bool accept(TimePoint now, const NodeId& from, std::uint64_t incarnation);
   void expire(TimePoint now);
-  /// Revokes the slowest claim if a reliable node waits, and returns whether it did.
+  /// Revokes the claims of the node with the slowest one if a reliable node waits, and returns
+  /// whether it did.
   /// @param only_first  see ClaimRates::slowest()
   bool revoke_slowest(TimePoint now, bool only_first);
   void carry_out(TimePoint now, const GrantPolicy::Grant& grant, std::vector<Granted>& granted);
@@ -105,7 +103,6 @@ class ClaimTable {
   std::size_t counted_entries_ = 0;
   WanterTable wanters_;
   ExtentClaims claims_;
-  ClaimPace pace_;
   ClaimRates rates_;
   GrantPolicy policy_;
 };

@@ -61,7 +61,7 @@ struct ClaimMessage {
   std::uint32_t count = 0;  ///< extents it would start now
   bool holders_failed = false;
   bool logged_in = false;  ///< it has a token for this blob
-  bool link_full = false;  ///< QueuingDelay; both are only sent up to the last that is true
+  bool link_full = false;  ///< set by version 0.1.0 only; both are sent up to the last that is true
 };
 struct ConfirmMessage {
   std::uint64_t request = 0;
@@ -148,8 +148,8 @@ struct PermitAnswerMessage {
 struct PermitHoldMessage {
   enum class State : std::uint8_t {
     flowing = 0,
-    nearly_done = 1,  ///< less than a quarter is to come: the next may begin
-    slow = 2,         ///< less than a chunk a second
+    nearly_done = 1,  ///< sent by version 0.1.0 only; the same as flowing
+    slow = 2,         ///< likewise
     ended = 3,        ///< or not needed any more
   };
   struct Item {

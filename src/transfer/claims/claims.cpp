@@ -22,10 +22,6 @@ namespace {
 
 constexpr std::string_view blob_domain = "blob:";
 
-/// Blobs that are fetched anew after a refutation have claims of their own: the host's name and a
-/// word.
-std::string host_of(const SwarmKey& key) { return key.origin.substr(0, key.origin.find(' ')); }
-
 bool used_earlier(const std::pair<const SwarmTag, ClaimTable>& a,
                   const std::pair<const SwarmTag, ClaimTable>& b) {
   return a.second.last_use() < b.second.last_use();
@@ -61,12 +57,7 @@ struct Claims::Impl {
   void send(const NodeId& to, const SwarmTag& tag, ClaimBody body);
   void transmit(const NodeId& to, const SwarmTag& tag, ClaimBody body);
   void deliver_local(TimePoint now);
-  void event_of(TimePoint now, const Seeker& seeker, ClaimsEvent event);
   bool drain_permits(TimePoint now);
-  void end_permit(TimePoint now, const PermitId& permit) {
-    permits.end(now, permit);
-    waiting.erase(permit);
-  }
   void registrar_message(TimePoint now, const NodeId& from, const SwarmTag& tag,
                          const ClaimBody& body);
   void answer_unbelieved(TimePoint now, const NodeId& from, const SwarmTag& tag,
@@ -76,12 +67,13 @@ struct Claims::Impl {
   void send_news(TimePoint now, const NodeId& to, const SwarmTag& tag, const WantMessage& want,
                  const ClaimTable& table);
   void serve_waiting(TimePoint now, const SwarmTag& tag, ClaimTable& table);
+  void note_deadline(const SwarmTag& tag, const ClaimTable& table);
   void make_room(TimePoint now, const NodeId& from);
   ClaimTable& table_of(TimePoint now, const NodeId& from, const SwarmTag& tag);
   void forget(std::map<SwarmTag, ClaimTable>::iterator table);
   /// After a change of `table`; forgets least recently used other tables until all entries fit.
   void count_entries(ClaimTable& table);
-  void collect(TimePoint now);
+  void collect();
   void enter(TimePoint now);
   void settle(TimePoint now);
   [[nodiscard]] std::optional<TimePoint> next_deadline() const;
@@ -94,7 +86,8 @@ struct Claims::Impl {
   std::int64_t entries = 0;  ///< of all tables
   std::map<SwarmTag, Seeker> seekers;
   HostPermits permits;
-  std::map<PermitId, std::uint32_t> waiting;  ///< claims without a permit: their attempts
+  /// The tables that have a deadline. Most have none, and are only kept for their holders.
+  std::map<SwarmTag, TimePoint> table_deadlines;
   std::deque<std::pair<bool, Local>>
       local;  ///< own messages to the own registrar (true) or seeker (false)
   std::deque<ClaimsEvent> events;
@@ -146,11 +139,12 @@ ClaimTable& Claims::Impl::table_of(TimePoint now, const NodeId& from, const Swar
   const auto found = tables.find(tag);
   if (found != tables.end()) return found->second;
   make_room(now, from);
-  return tables.try_emplace(tag, now, from, config.extents_at_first, config.tuning).first->second;
+  return tables.try_emplace(tag, now, from, config.tuning).first->second;
 }
 
 void Claims::Impl::forget(std::map<SwarmTag, ClaimTable>::iterator table) {
   entries -= static_cast<std::int64_t>(table->second.counted_entries());
+  table_deadlines.erase(table->first);
   tables.erase(table);
 }
 
@@ -185,6 +179,15 @@ void Claims::Impl::serve_waiting(TimePoint now, const SwarmTag& tag, ClaimTable&
   const std::uint64_t before = table.takeovers();
   tell_grants(tag, table.assign(now));
   takeovers += table.takeovers() - before;
+  note_deadline(tag, table);
+}
+
+void Claims::Impl::note_deadline(const SwarmTag& tag, const ClaimTable& table) {
+  if (const auto due = table.next_deadline()) {
+    table_deadlines[tag] = *due;
+  } else {
+    table_deadlines.erase(tag);
+  }
 }
 
 void Claims::Impl::send_news(TimePoint now, const NodeId& to, const SwarmTag& tag,
@@ -289,44 +292,20 @@ void Claims::Impl::deliver_local(TimePoint now) {
     } else if (const auto seeker = seekers.find(message.tag); seeker != seekers.end()) {
       seeker->second.core.handle(now, config.self, message.body);
     }
-    collect(now);
+    collect();
   }
 }
 
-void Claims::Impl::collect(TimePoint now) {
+void Claims::Impl::collect() {
   for (auto& [tag, seeker] : seekers) {
     while (auto output = seeker.core.poll_output()) {
       if (auto* message = std::get_if<ClaimSeeker::Send>(&*output)) {
         send(message->to, tag, std::move(message->body));
-      } else if (const auto* permit = std::get_if<ClaimSeeker::Permit>(&*output)) {
-        const PermitId id{tag, permit->extent};
-        if (permit->needed) {
-          permits.ask(now, host_of(seeker.key), id, seeker.core.state().reader_waits);
-        } else {
-          permits.end(now, id);
-        }
       } else {
-        event_of(now, seeker, std::get<ClaimsEvent>(*std::move(output)));
+        events.push_back(std::get<ClaimsEvent>(*std::move(output)));
       }
     }
   }
-}
-
-// A claim without its permit waits.
-void Claims::Impl::event_of(TimePoint now, const Seeker& seeker, ClaimsEvent event) {
-  if (const auto* granted_extent = std::get_if<ExtentGranted>(&event)) {
-    const PermitId id{granted_extent->tag, granted_extent->extent};
-    permits.ask(now, host_of(seeker.key), id, seeker.core.state().reader_waits);
-    if (!permits.holds(id)) {
-      waiting[id] = granted_extent->attempt;
-      return;
-    }
-  } else if (const auto* revoked = std::get_if<ExtentRevoked>(&event)) {
-    // Where its request is under way it has its permit to the next chunk's end.
-    const PermitId id{revoked->tag, revoked->extent};
-    if (waiting.contains(id)) end_permit(now, id);
-  }
-  events.push_back(std::move(event));
 }
 
 bool Claims::Impl::drain_permits(TimePoint now) {
@@ -339,11 +318,8 @@ bool Claims::Impl::drain_permits(TimePoint now) {
       } else {
         transmit(message->to, message->host, std::move(message->body));
       }
-    } else if (const auto* given = std::get_if<HostPermits::Granted>(&*output)) {
-      const auto claim = waiting.find(given->permit);
-      if (claim == waiting.end()) continue;  // the others still vote
-      events.push_back(ExtentGranted{given->permit.blob, given->permit.extent, claim->second});
-      waiting.erase(claim);
+    } else if (std::holds_alternative<HostPermits::Granted>(*output)) {
+      events.emplace_back(PermitGranted{});
     } else if (auto* paused = std::get_if<HostPermits::Paused>(&*output)) {
       events.push_back(
           HostPaused{std::move(paused->host), paused->pause.credential, paused->pause.remaining});
@@ -356,13 +332,17 @@ bool Claims::Impl::drain_permits(TimePoint now) {
 /// others by its own pause (as Lifeguard's local health does for suspicions).
 void Claims::Impl::enter(TimePoint now) {
   if (!deadline || now - *deadline <= config.tuning.pause_threshold) return;
-  for (auto& [tag, table] : tables) table.excuse(now);
+  for (auto& [tag, due] : table_deadlines) {
+    ClaimTable& table = tables.at(tag);
+    table.excuse(now);
+    due = table.next_deadline().value_or(due);
+  }
   permits.excuse(now);
 }
 
 void Claims::Impl::settle(TimePoint now) {
   do {
-    collect(now);
+    collect();
     deliver_local(now);
   } while (drain_permits(now));
   deadline = next_deadline();
@@ -370,7 +350,7 @@ void Claims::Impl::settle(TimePoint now) {
 
 std::optional<TimePoint> Claims::Impl::next_deadline() const {
   std::optional<TimePoint> next = permits.poll_timeout();
-  for (const auto& [tag, table] : tables) next = earliest(next, table.next_deadline());
+  for (const auto& [tag, due] : table_deadlines) next = earliest(next, due);
   for (const auto& [tag, seeker] : seekers) next = earliest(next, seeker.core.poll_timeout());
   return next;
 }
@@ -417,9 +397,9 @@ void Claims::handle_message(TimePoint now, const NodeId& from, ByteView payload,
 
 void Claims::handle_timeout(TimePoint now) {
   impl_->enter(now);
-  for (auto& [tag, table] : impl_->tables) {
-    const auto deadline = table.next_deadline();
-    if (!deadline || *deadline > now) continue;
+  for (const auto& [tag, due] : std::map(impl_->table_deadlines)) {
+    if (due > now) continue;
+    ClaimTable& table = impl_->tables.at(tag);
     impl_->serve_waiting(now, tag, table);
     impl_->entries += table.recount();
   }
@@ -449,9 +429,7 @@ void Claims::unwant(TimePoint now, const SwarmTag& tag, bool completed) {
   const auto found = impl_->seekers.find(tag);
   if (found == impl_->seekers.end()) return;
   found->second.core.unwant(completed);
-  impl_->collect(now);
-  impl_->permits.end_all(now, tag);
-  std::erase_if(impl_->waiting, [&](const auto& entry) { return entry.first.blob == tag; });
+  impl_->collect();
   impl_->granted += found->second.core.granted();
   impl_->waited += found->second.core.waited();
   impl_->seekers.erase(found);
@@ -471,16 +449,9 @@ void Claims::received(const SwarmTag& tag, std::uint64_t bytes) {
   if (found != impl_->seekers.end()) found->second.core.received(bytes);
 }
 
-void Claims::progress(TimePoint now, const SwarmTag& tag, ExtentIndex extent, std::uint64_t bytes,
-                      std::uint64_t before) {
-  impl_->enter(now);
+void Claims::progress(const SwarmTag& tag, ExtentIndex extent, std::uint64_t bytes) {
   const auto found = impl_->seekers.find(tag);
-  if (found == impl_->seekers.end()) return;
-  ClaimSeeker& core = found->second.core;
-  core.progress(now, extent, bytes);
-  const std::uint64_t chunk = core.state().size ? BlobLayout(*core.state().size).chunk_bytes() : 0;
-  impl_->permits.progress(now, {tag, extent}, bytes, before, core.claim_bytes(extent), chunk);
-  impl_->settle(now);
+  if (found != impl_->seekers.end()) found->second.core.progress(extent, bytes);
 }
 
 void Claims::extent_done(TimePoint now, const SwarmTag& tag, ExtentIndex extent) {
@@ -488,7 +459,6 @@ void Claims::extent_done(TimePoint now, const SwarmTag& tag, ExtentIndex extent)
   const auto found = impl_->seekers.find(tag);
   if (found == impl_->seekers.end()) return;
   found->second.core.end_claim(extent, true);
-  impl_->end_permit(now, {tag, extent});
   impl_->settle(now);
 }
 
@@ -497,15 +467,23 @@ void Claims::release(TimePoint now, const SwarmTag& tag, ExtentIndex extent) {
   const auto found = impl_->seekers.find(tag);
   if (found == impl_->seekers.end()) return;
   found->second.core.end_claim(extent, false);
-  impl_->end_permit(now, {tag, extent});
   impl_->settle(now);
 }
 
-void Claims::fetch_over(TimePoint now, const SwarmTag& tag, ExtentIndex extent) {
+void Claims::ask_permit(TimePoint now, const std::string& origin, const PermitId& permit) {
   impl_->enter(now);
-  const auto found = impl_->seekers.find(tag);
-  if (found != impl_->seekers.end() && found->second.core.holds(extent)) return;
-  impl_->end_permit(now, {tag, extent});
+  impl_->permits.ask(now, origin, permit);
+  impl_->settle(now);
+}
+
+void Claims::permit_progress(TimePoint now, const PermitId& permit, std::uint64_t bytes) {
+  impl_->enter(now);
+  if (impl_->permits.progress(now, permit, bytes)) impl_->settle(now);
+}
+
+void Claims::end_permit(TimePoint now, const PermitId& permit, std::uint64_t bytes) {
+  impl_->enter(now);
+  impl_->permits.end(now, permit, bytes);
   impl_->settle(now);
 }
 
@@ -534,11 +512,7 @@ std::size_t Claims::granted_count(const SwarmTag& tag) const {
   return found == impl_->seekers.end() ? 0 : found->second.core.held_count();
 }
 
-std::size_t Claims::waiting_count(const SwarmTag& tag) const {
-  return static_cast<std::size_t>(
-      std::count_if(impl_->waiting.begin(), impl_->waiting.end(),
-                    [&](const auto& entry) { return entry.first.blob == tag; }));
-}
+bool Claims::holds_permit(const PermitId& permit) const { return impl_->permits.holds(permit); }
 
 std::vector<NodeId> Claims::host_registrars(const std::string& origin) const {
   return impl_->permits.registrars(origin);
@@ -567,9 +541,6 @@ void Claims::check_invariants() const {
                 impl_->tables.size() == 1);
   for (const auto& [tag, seeker] : impl_->seekers) seeker.core.check_invariants();
   impl_->permits.check_invariants();
-  for (const auto& [permit, attempt] : impl_->waiting) {
-    WAGGLE_ASSERT(impl_->seekers.contains(permit.blob) && !impl_->permits.holds(permit));
-  }
 }
 
 }  // namespace waggle::transfer

@@ -10,6 +10,7 @@
 #include "base/digest.hpp"
 #include "base/ids.hpp"
 #include "base/time.hpp"
+#include "transfer/claims/claim_wire.hpp"
 #include "transfer/claims/claims_tuning.hpp"
 #include "transfer/permits/permits_tuning.hpp"
 #include "transfer/relay/hop_name.hpp"
@@ -38,10 +39,8 @@ struct ClaimsConfig {
   std::uint64_t incarnation = 1;
   IdKey id_key;
   std::uint64_t seed = 1;
-  std::size_t payload_bytes_max = 1200;  ///< of one datagram payload
-  /// Of a blob; one where relays spread it as it comes.
-  std::uint32_t extents_at_first = ConcurrencyTuning{}.initial_limit;
-  std::uint32_t in_flight_per_host = 64;  ///< claimed extents under way in the whole cluster
+  std::size_t payload_bytes_max = 1200;   ///< of one datagram payload
+  std::uint32_t in_flight_per_host = 64;  ///< permits for the whole cluster
   ClaimsTuning tuning{};
   HostPermitTuning permit_tuning{};
 };
@@ -50,8 +49,7 @@ struct ClaimsSend {
   NodeId to;  ///< never self: messages to the own registrar are delivered inside
   Bytes payload;
 };
-/// The extent is ours to fetch from upstream, and its host may be asked for it now. `whole`: size
-/// was unknown or upstream has no Range: fetch everything.
+/// The extent is ours to fetch from upstream.
 struct ExtentGranted {
   SwarmTag tag;
   ExtentIndex extent{};
@@ -83,8 +81,10 @@ struct HostPaused {
   std::uint64_t credential = 0;  ///< as in Claims::host_paused
   Duration remaining{};
 };
-using ClaimsEvent =
-    std::variant<ClaimsSend, ExtentGranted, ExtentRevoked, SwarmNews, TrioUnreachable, HostPaused>;
+/// holds_permit() has become true for a permit.
+struct PermitGranted {};
+using ClaimsEvent = std::variant<ClaimsSend, PermitGranted, ExtentGranted, ExtentRevoked, SwarmNews,
+                                 TrioUnreachable, HostPaused>;
 
 /// What a wanter says of itself when it asks; kept current by the caller.
 struct WantState {
@@ -96,8 +96,7 @@ struct WantState {
   bool holders_failed =
       false;           ///< every holder tried has rejected, is banned or made no progress for 1 s
   HopName banned = 0;  ///< whom this node banned last; 0: nobody
-  bool reader_waits = true;  ///< somebody reads the blob here
-  bool logged_in = false;    ///< to the registry, for this blob
+  bool logged_in = false;  ///< to the registry, for this blob
 };
 
 /// Contract as of every core: drain poll_event, re-read poll_timeout after each input.
@@ -105,8 +104,8 @@ struct WantState {
 /// ranks 1 and 2, ExtentGranted with floor(k/2)+1 votes; no answer in 50 ms: next rank (retries
 /// 50/100/200 ms); asks again while demand stays. Registrar: soft tables per (digest, origin),
 /// rebuilt from WANTs; a claim names (node, incarnation, attempt); freed by release, completion, a
-/// new incarnation, death, or 3 missed PROGRESS (one each 250 ms). What is granted waits for a
-/// permit of its registry host (host_permits.hpp), which is asked for while the others vote.
+/// new incarnation, death, or 3 missed PROGRESS (one each 250 ms). Each request for a granted
+/// extent needs a permit of its registry host (host_permits.hpp).
 /// @source docs/design/origin-fetch.md
 class Claims {
  public:
@@ -135,17 +134,18 @@ class Claims {
   void size_known(TimePoint now, const SwarmTag& tag, std::uint64_t size, bool whole_stream);
   /// So many bytes of the blob have come to this node, from anywhere: goes with the next WANT.
   void received(const SwarmTag& tag, std::uint64_t bytes);
-  /// Bytes of a granted extent so far; sends PROGRESS at most each 250 ms.
-  /// @param before  of them, what was here when this node's request began: nothing that the host,
-  ///                whose permits are paced by what it gives, has given just now
-  void progress(TimePoint now, const SwarmTag& tag, ExtentIndex extent, std::uint64_t bytes,
-                std::uint64_t before);
+  /// Bytes of a granted extent so far: goes with the next PROGRESS.
+  void progress(const SwarmTag& tag, ExtentIndex extent, std::uint64_t bytes);
   /// The extent is complete and verified here.
   void extent_done(TimePoint now, const SwarmTag& tag, ExtentIndex extent);
   /// Gives a claim back: upstream failed, or no reader is left.
   void release(TimePoint now, const SwarmTag& tag, ExtentIndex extent);
-  /// No request is under way any more for an extent whose claim was revoked: its permit ends.
-  void fetch_over(TimePoint now, const SwarmTag& tag, ExtentIndex extent);
+  /// Asks the origin's registrars for a permit; holds_permit() shows when it is granted.
+  void ask_permit(TimePoint now, const std::string& origin, const PermitId& permit);
+  /// The permit's request has brought so many bytes.
+  void permit_progress(TimePoint now, const PermitId& permit, std::uint64_t bytes);
+  /// The permit's request is over, or the permit is not needed.
+  void end_permit(TimePoint now, const PermitId& permit, std::uint64_t bytes = 0);
   /// The registry told this node to leave it alone: the host's trio hears of it, and everybody who
   /// asks that for a permit.
   /// @param credential  a hash of the user name that was used; 0: none
@@ -160,8 +160,7 @@ class Claims {
   [[nodiscard]] std::vector<NodeId> registrars(const Digest& digest) const;
   /// Extents of `tag` that some node is known to be fetching or to have: for hedging and tests.
   [[nodiscard]] std::size_t granted_count(const SwarmTag& tag) const;
-  /// Of them, those that wait for a permit of their host: no ExtentGranted yet.
-  [[nodiscard]] std::size_t waiting_count(const SwarmTag& tag) const;
+  [[nodiscard]] bool holds_permit(const PermitId& permit) const;
   [[nodiscard]] std::vector<NodeId> host_registrars(const std::string& origin) const;
   struct Stats {
     std::uint64_t granted = 0, waited = 0, takeover = 0, messages_sent = 0;

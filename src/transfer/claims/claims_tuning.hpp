@@ -11,34 +11,6 @@
 
 namespace waggle::transfer {
 
-/// How many upstream requests run at once (ClaimPace). The limit starts low, so that a blob arrives
-/// nearly in order, and a probe raises it by one for as long as the total rate rises.
-struct ConcurrencyTuning {
-  /// The limit at the start [requests]. With relays a blob starts at one and rises to this value
-  /// when a node asks for several extents or completes one quickly.
-  std::uint32_t initial_limit = 2;
-  /// The period over which the total rate is measured.
-  Duration window = std::chrono::seconds(1);
-  /// On a slow link a window lasts until `window_bytes` have arrived, but at most this long.
-  /// Fetchers report progress in steps, and one step must not look like a rise.
-  Duration slow_window = std::chrono::seconds(5);
-  std::uint64_t window_bytes = 8 * limits::MiB;
-  /// Windows before the first probe; the first window contains the connection's slow start.
-  int first_probe_windows = 2;
-  /// A probe succeeds if the total rate grows by this factor and the new connection adds at least
-  /// `probe_share_min` of an old connection's rate. Pauses between requests cause smaller changes.
-  double probe_gain_min = 1.05;
-  double probe_share_min = 0.2;
-  /// A probe has failed if the rate has not risen after this time.
-  Duration probe_time = std::chrono::milliseconds(1500);
-  /// Windows between a failed probe and the next one. Full links delay a probe by as many again.
-  int probe_backoff_windows = 30;
-  /// Below `slow_rate` [bytes/s] the next probe starts after `slow_probe_backoff` at the latest,
-  /// because all current fetchers may have slow links.
-  Duration slow_probe_backoff = std::chrono::seconds(45);
-  double slow_rate = limits::MiB;
-};
-
 /// How a node talks to the registrars of a blob that it wants (ClaimSeeker).
 struct SeekerTuning {
   /// Intervals between WANTs; the last one repeats. The first are short so that nodes that start
@@ -78,9 +50,6 @@ struct SeekerTuning {
   Duration progress_interval = std::chrono::milliseconds(250);
   /// How often the completion of an extent is repeated; if it is lost, the extent is fetched again.
   int done_repeats = 3;
-  /// The queuing delay from which the node's link counts as full. It is ten LAN round trips; a link
-  /// with spare capacity does not keep such a queue.
-  Duration full_link_delay = std::chrono::milliseconds(10);
 };
 
 /// How a registrar tracks the nodes that want a blob (WanterTable).
@@ -129,9 +98,11 @@ struct ClaimExpiryTuning {
   Duration recent_window_max = std::chrono::seconds(4);
 };
 
-/// When a registrar judges a claim to be slow or nearly done (ClaimRates). The fair rate is the
-/// best recent total rate divided by the number of claims.
+/// When a registrar judges a claim to be slow (ClaimRates). The fair rate is the best recent total
+/// rate divided by the number of fetchers.
 struct ClaimRateTuning {
+  /// The period over which the total rate is measured.
+  Duration window = std::chrono::seconds(1);
   /// A claim's rate counts once the fair rate would have delivered `measure_bytes`, within these
   /// bounds. TCP shares a slow link unevenly over shorter periods.
   Duration measure_time_min = std::chrono::seconds(1);
@@ -146,9 +117,6 @@ struct ClaimRateTuning {
   /// rate, plus `slow_margin`. A smaller gain does not pay for a new request.
   double slow_factor = 4.0;
   Duration slow_margin = std::chrono::seconds(4);
-  /// A claim is nearly done, and the next may start, when at most a quarter remains and that takes
-  /// at most this long at the fair rate.
-  Duration nearly_done_time = std::chrono::seconds(2);
   /// Readers are blocked on the lowest claim. If it needs this long per chunk, a takeover is worth
   /// one more upstream request.
   Duration blocking_chunk_time_max = std::chrono::seconds(2);
@@ -156,21 +124,11 @@ struct ClaimRateTuning {
 
 /// Which wanter gets the next extent (GrantPolicy).
 struct GrantTuning {
-  /// The first grant waits this long, so that simultaneous CLAIMs are compared.
-  Duration first_grant_delay = std::chrono::milliseconds(3);
-  /// An extent that completes within two progress intervals is rarely seen nearly done, so upstream
-  /// would be idle between extents. Such an extent raises the limit to `initial_limit`.
-  Duration brief_claim_time = std::chrono::milliseconds(500);
-  /// A fetcher keeps its connection until it is this many bytes ahead of a waiting node, or one
-  /// `rotations_max`th of the blob if that is more. Rotation spreads the load; each change of
-  /// fetcher costs a slow start.
-  std::uint64_t rotation_bytes = 3 * limits::extent_bytes;
-  std::uint64_t rotations_max = 8;
-  /// One optional upstream request is allowed per this many necessary ones: the cluster makes at
-  /// most 20 % more requests than a single node.
-  std::uint64_t requests_per_extra = 5;
-  /// Requests that a login costs each fetcher: a 401 and a token.
-  std::uint64_t login_requests = 2;
+  /// One node fetches a blob, with as many requests as pay. Its own link may be the narrow one,
+  /// so after this time a second node joins it, and the slower of the two can be replaced.
+  Duration second_fetcher_after = std::chrono::seconds(1);
+  /// A fetcher with more claims has gained from parallel requests, and needs no second one.
+  std::size_t narrow_claims_max = 2;
 };
 
 struct ClaimsTuning {
@@ -191,7 +149,6 @@ struct ClaimsTuning {
   ClaimExpiryTuning expiry{};
   ClaimRateTuning rates{};
   GrantTuning grants{};
-  ConcurrencyTuning concurrency{};  ///< per blob
 };
 
 inline constexpr ClaimsTuning default_claims_tuning{};

@@ -7,6 +7,7 @@
 #include "base/timer_table.hpp"
 
 #include <algorithm>
+#include <utility>
 
 namespace waggle::transfer {
 
@@ -16,13 +17,13 @@ void ExtentClaims::learn_size(std::optional<std::uint64_t> size, bool whole_stre
 }
 
 ExtentClaim ExtentClaims::grant(TimePoint now, const NodeId& node, std::uint64_t incarnation,
-                                ExtentIndex extent, bool is_queued) {
+                                ExtentIndex extent) {
   std::uint32_t& attempt = attempts_[extent];
   if (attempt > 0) ++takeovers_;
   ++attempt;
   const TimePoint expires = now + tuning_.first_progress_timeout;
   Claim claim{node, incarnation, attempt, expires, now, now, tuning_.lifetime};
-  claim.is_queued = is_queued;
+  claim.is_queued = has_claim(node);
   claims_[extent] = claim;
   return {extent, attempt};
 }
@@ -78,7 +79,7 @@ bool ExtentClaims::progress(TimePoint now, const NodeId& node, std::uint64_t inc
     if (claim.steady_bytes) claim.steady_bytes = bytes;
   }
   if (is_first || bytes >= claim.bytes + tuning_.growth_bytes_min) {
-    claim.is_queued = false;
+    if (std::exchange(claim.is_queued, false)) claim.since = now;
     fetched_bytes_ += bytes - claim.bytes;
     claim.bytes = bytes;
     claim.grew_at = now;
@@ -194,6 +195,12 @@ std::uint64_t ExtentClaims::bytes_max(ExtentIndex extent) const {
   if (!is_split()) return limits::blob_bytes_max;
   const BlobLayout layout(*size_);
   return to_value(extent) < layout.extent_count() ? layout.extent_size(extent) : 0;
+}
+
+std::map<NodeId, std::size_t> ExtentClaims::fetchers() const {
+  std::map<NodeId, std::size_t> counts;
+  for (const auto& [extent, claim] : claims_) ++counts[claim.node];
+  return counts;
 }
 
 bool ExtentClaims::has_claim(const NodeId& node) const {

@@ -35,7 +35,7 @@ class ExtentClaims {
     std::uint64_t inherited_bytes = 0;
     std::optional<std::uint64_t> steady_bytes{};  ///< `bytes` at steady_since()
     std::uint64_t recent_bytes = 0;               ///< `bytes` at recent_since()
-    /// The node finishes another claim first and then reuses that connection.
+    /// The node has not begun it, because it is busy with other claims.
     bool is_queued = false;
   };
 
@@ -47,7 +47,7 @@ class ExtentClaims {
 
   /// Gives the extent to `node` as a new attempt, replacing any claim on it.
   [[nodiscard]] ExtentClaim grant(TimePoint now, const NodeId& node, std::uint64_t incarnation,
-                                  ExtentIndex extent, bool is_queued);
+                                  ExtentIndex extent);
   /// Records another registrar's grant. A later attempt means that it decided on a takeover,
   /// which replaces a claim that is at least `takeover_age_min` old.
   /// This and the next two return false if another node has a live claim on the extent.
@@ -92,6 +92,8 @@ class ExtentClaims {
   /// The most bytes that a claim on the extent can deliver.
   [[nodiscard]] std::uint64_t bytes_max(ExtentIndex extent) const;
   [[nodiscard]] const std::map<ExtentIndex, Claim>& all() const { return claims_; }
+  /// The nodes with claims, and the number of each.
+  [[nodiscard]] std::map<NodeId, std::size_t> fetchers() const;
   [[nodiscard]] bool has_claim(const NodeId& node) const;
   /// True if the extent is neither claimed nor refused, and no node streams the whole blob.
   [[nodiscard]] bool is_free(ExtentIndex extent) const;

@@ -34,7 +34,7 @@ WanterTable::Contact WanterTable::touch(TimePoint now, const NodeId& node,
 std::vector<NodeId> WanterTable::record_want(TimePoint now, const NodeId& node,
                                              const WantMessage& message, std::uint64_t fetched) {
   Wanter& wanter = wanters_.at(node);
-  count_upstream(wanter, message.upstream_bytes);
+  wanter.upstream_bytes = std::max(wanter.upstream_bytes, message.upstream_bytes);
   wanter.done = message.done;
   if (measure(now, wanter.download, message.received, fetched)) update_slow_rate(now);
   holders_.erase(node);
@@ -47,9 +47,8 @@ void WanterTable::record_request(const NodeId& node, const ClaimMessage& message
     if (wanter.waiting && wanter.waiting->id == message.request) wanter.waiting.reset();
     return;
   }
-  count_upstream(wanter, message.upstream_bytes);
-  wanter.waiting =
-      Request{message.request, message.count, message.holders_failed, message.link_full};
+  wanter.upstream_bytes = std::max(wanter.upstream_bytes, message.upstream_bytes);
+  wanter.waiting = Request{message.request, message.count, message.holders_failed};
   wanter.logged_in = message.logged_in;
 }
 
@@ -140,11 +139,10 @@ bool WanterTable::is_available(ExtentIndex extent, bool ignore_holders) const {
                              [&](const auto& entry) { return entry.second.done.test(extent); });
 }
 
-// Grants of this blob are counted when they are made, so any further bytes belong to another blob.
-void WanterTable::count_upstream(Wanter& wanter, std::uint64_t bytes) {
-  if (bytes <= wanter.upstream_bytes) return;
-  if (wanter.download.measured_at) is_host_shared_ = true;
-  wanter.upstream_bytes = bytes;
+std::uint32_t WanterTable::available_prefix() const {
+  std::uint32_t prefix = 0;
+  for (const auto& [node, wanter] : wanters_) prefix = std::max(prefix, wanter.done.first());
+  return prefix;
 }
 
 // A false verdict is costly, because the relay also routes stripes around a slow node. So the first

@@ -25,7 +25,6 @@ class WanterTable {
     std::uint64_t id = 0;
     std::uint32_t count = 0;  ///< extents still to grant
     bool holders_failed = false;
-    bool link_full = false;
   };
   /// How fast the blob arrives at a wanter, from any source. "Fetched" counts the bytes that all
   /// fetchers together have taken from upstream.
@@ -102,11 +101,10 @@ class WanterTable {
   [[nodiscard]] bool is_catching_up(const Wanter& wanter) const;
   /// True if a wanter has the extent or, unless `ignore_holders`, a node has the whole blob.
   [[nodiscard]] bool is_available(ExtentIndex extent, bool ignore_holders) const;
-  /// True if a wanter has fetched another blob from the same host since it arrived.
-  [[nodiscard]] bool is_host_shared() const { return is_host_shared_; }
+  /// Some wanter has all extents below this one.
+  [[nodiscard]] std::uint32_t available_prefix() const;
 
  private:
-  void count_upstream(Wanter& wanter, std::uint64_t bytes);
   /// Returns false if the window is still too short, in which case nothing is recorded.
   bool measure(TimePoint now, Download& download, std::uint64_t received,
                std::uint64_t fetched) const;
@@ -119,7 +117,6 @@ class WanterTable {
   std::set<NodeId> holders_;
   double slow_rate_ = 0;      ///< a wanter below this rate is slow [bytes/s]
   TimePoint slow_rate_at_{};  ///< when it was computed
-  bool is_host_shared_ = false;
 };
 
 }  // namespace waggle::transfer

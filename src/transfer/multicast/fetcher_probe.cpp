@@ -41,7 +41,7 @@ void FetcherProbe::finish(TimePoint now) {
   if (!is_useless || !multicast_.is_heard(now)) return;
   is_own_turn_ = false;
   for (const auto& [id, fetch] : fetches_.all()) {
-    if (fetch.kind == FetchKind::claimed) requests_.cancel(id);
+    if (fetch.kind == FetchKind::claimed) requests_.cancel(now, id);
   }
   held_.release_all(now);
 }

@@ -2,9 +2,9 @@
 #include "transfer/origin/claim_demand.hpp"
 
 #include "base/limits.hpp"
-#include "transfer/map_helpers.hpp"
 
-#include <cstddef>
+#include <algorithm>
+#include <utility>
 
 namespace waggle::transfer {
 
@@ -27,7 +27,9 @@ ClaimDemand::ClaimDemand(const BlobState& blob, const ReaderSet& readers, const 
       claims_(claims),
       tuning_(tuning) {}
 
-std::uint32_t ClaimDemand::appetite(TimePoint now) const {
+std::uint32_t ClaimDemand::appetite(TimePoint now, std::uint32_t most) const {
+  most = std::min(most, tuning_.appetite_max);
+  if (most == 0) return 0;
   if (blob_.is_ended() || blob_.is_proven() || readers_.empty() || !upstream_.is_usable(now))
     return 0;
   if (sources_.do_holders_serve(now) && !blob_.trusts_only_own_fetches()) return 0;
@@ -39,25 +41,13 @@ std::uint32_t ClaimDemand::appetite(TimePoint now) const {
     return fetches_.empty() && now - progress_.last() >= readers_.patience() ? 1 : 0;
   if (!blob_.is_file_open()) return 0;
   std::uint32_t missing = 0;
-  for (auto extent = held_.next_missing(); extent && missing < tuning_.appetite_max;
+  for (auto extent = held_.next_missing(); extent && missing < most;
        extent = held_.next_missing(to_value(*extent) + 1))
     ++missing;
   return missing;
 }
 
-std::uint32_t ClaimDemand::busy_extents() const {
-  const std::size_t fetching = count_values(fetches_.all(), [](const SwarmFetch& fetch) {
-    if (fetch.canceled || fetch.kind == FetchKind::bypass) return false;
-    return fetch.end == 0 ||
-           (!fetch.is_leased && 2 * (fetch.next - fetch.first) < fetch.end - fetch.first);
-  });
-  const std::size_t sliced = count_values(
-      held_.sliced(), [](const SlicedExtent& extent) { return !extent.is_half_requested; });
-  return static_cast<std::uint32_t>(held_.waiting().size() + fetching + sliced);
-}
-
-void ClaimDemand::set(TimePoint now, std::uint32_t demand) {
-  demand_ = demand;
+void ClaimDemand::update(TimePoint now, std::uint32_t most) {
   if (blob_.is_ended() || blob_.is_committed()) return;
   // A WANT that was sent stays current without readers too, while the swarm lingers or the blob is
   // being committed. Otherwise the next node would fetch again what is here.
@@ -66,9 +56,8 @@ void ClaimDemand::set(TimePoint now, std::uint32_t demand) {
   if (!sent_ && is_small && sources_.do_holders_serve(now))
     return;  // one request to a holder does it
   WantState state{.upstream_bytes = origins_.bytes(blob_.key().origin),
-                  .demand = demand_,
+                  .demand = appetite(now, most),
                   .holders_failed = sources_.have_holders_failed(now),
-                  .reader_waits = !readers_.empty(),
                   .logged_in = upstream_.is_logged_in()};
   if (!blob_.is_recovering()) {  // without a size there is only one claim, for the whole blob
     state.size = blob_.size();
@@ -80,7 +69,7 @@ void ClaimDemand::set(TimePoint now, std::uint32_t demand) {
       state.demand == sent_->demand && state.holders_failed == sent_->holders_failed &&
       state.banned == sent_->banned &&
       state.upstream_bytes / limits::extent_bytes == sent_->upstream_bytes / limits::extent_bytes;
-  if (is_unchanged) return;
+  if (!std::exchange(is_stale_, false) && is_unchanged) return;
   sent_ = state;
   claims_.want(now, held_.key(), state);
 }

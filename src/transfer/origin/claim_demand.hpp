@@ -20,8 +20,6 @@
 
 namespace waggle::transfer {
 
-/// The exchange divides an origin's permits among its swarms by these figures, and answers with
-/// set().
 class ClaimDemand {
  public:
   ClaimDemand(const BlobState& blob, const ReaderSet& readers, const FetchTable& fetches,
@@ -30,21 +28,13 @@ class ClaimDemand {
               const FetcherProbe& probe, const PeerBans& bans, const OriginLedger& origins,
               Claims& claims, const SwarmTuning::Extents& tuning);
 
-  /// The extents that the swarm would start if it were granted them.
-  [[nodiscard]] std::uint32_t appetite(TimePoint now) const;
-  /// The extents that are waiting or less than half done.
-  [[nodiscard]] std::uint32_t busy_extents() const;
-  /// True if no byte of the blob is here, claimed or on its way.
-  [[nodiscard]] bool has_nothing() const {
-    return blob_.have().none() && held_.owned().empty() && !progress_.is_under_way();
-  }
-  /// The tag under which the swarm claims.
-  [[nodiscard]] const SwarmTag& claims_tag() const { return held_.tag(); }
-  /// The value of the last set().
-  [[nodiscard]] std::uint32_t current() const { return demand_; }
+  /// How many of `most` extents the swarm would take if it were granted them.
+  [[nodiscard]] std::uint32_t appetite(TimePoint now, std::uint32_t most) const;
 
-  /// Sets the number of extents to ask for, and updates the WANT if anything in it has changed.
-  void set(TimePoint now, std::uint32_t demand);
+  /// Asks for up to `most` extents, and updates the WANT if anything in it has changed.
+  void update(TimePoint now, std::uint32_t most);
+  /// A grant has used up a part of the demand, so the next update() states it again.
+  void note_grant() { is_stale_ = true; }
   /// Withdraws the WANT, if one was sent. See Claims::unwant.
   void withdraw(TimePoint now, bool completed);
 
@@ -62,7 +52,7 @@ class ClaimDemand {
   Claims& claims_;
   const SwarmTuning::Extents& tuning_;
 
-  std::uint32_t demand_ = 0;
+  bool is_stale_ = false;
   std::optional<WantState> sent_;
 };
 

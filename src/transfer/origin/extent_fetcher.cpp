@@ -3,20 +3,27 @@
 
 #include "base/blob_layout.hpp"
 #include "base/ids.hpp"
-#include "transfer/map_helpers.hpp"
+#include "base/limits.hpp"
 
 #include <algorithm>
 #include <set>
-#include <utility>
 #include <vector>
 
 namespace waggle::transfer {
+namespace {
+
+ChunkRun chunks_of_extent(const BlobLayout& layout, ExtentIndex extent) {
+  const std::uint32_t first = to_value(layout.extent_first_chunk(extent));
+  return {first, first + layout.extent_chunk_count(extent)};
+}
+
+}  // namespace
 
 ExtentFetcher::ExtentFetcher(const LocalNode& node, const BlobState& blob, PendingWork& work,
                              const ReaderSet& readers, FetchTable& fetches,
                              const UpstreamStatus& upstream, HeldClaims& held,
-                             const ChunkSources& sources, OriginRequests& requests,
-                             const OutputQueue& out, Prng& prng)
+                             const TransferProgress& progress, const ChunkSources& sources,
+                             OriginRequests& requests, Prng& prng)
     : node_(node),
       blob_(blob),
       work_(work),
@@ -24,33 +31,25 @@ ExtentFetcher::ExtentFetcher(const LocalNode& node, const BlobState& blob, Pendi
       fetches_(fetches),
       upstream_(upstream),
       held_(held),
+      progress_(progress),
       sources_(sources),
       requests_(requests),
-      out_(out),
       prng_(prng),
       tuning_(node.tuning().extents) {}
 
 void ExtentFetcher::granted(TimePoint now, ExtentIndex extent, std::uint32_t attempt) {
   held_.note_attempt(extent, attempt);
+  work_.claims_changed();
   if (blob_.is_ended() || blob_.is_proven() || readers_.empty() || upstream_.is_denied())
     return held_.decline(now, extent);
   if (blob_.is_recovering())
     return extent == whole_blob_claim ? held_.own_whole() : held_.decline(now, extent);
-  if (!blob_.size()) {
-    held_.own(extent);
-    if (extent != ExtentIndex{0}) {
-      held_.enqueue(extent);  // the registrar knows the size, and its news is on the way
-    } else if (!held_.is_fetching(extent)) {
-      requests_.start_unsized(now, FetchKind::claimed);
-    }
-  } else if (to_value(extent) >= blob_.layout().extent_count()) {
+  if (blob_.size() && to_value(extent) >= blob_.layout().extent_count()) {
     held_.decline(now, extent);
-  } else if (blob_.extents_done().test(to_value(extent))) {
+  } else if (blob_.size() && blob_.extents_done().test(to_value(extent))) {
     held_.report_done(now, extent);
   } else {
     held_.own(extent);
-    held_.enqueue(extent);
-    start_waiting(now);
   }
 }
 
@@ -62,130 +61,239 @@ void ExtentFetcher::revoked(TimePoint now, ExtentIndex extent) {
                                    : fetch.extent == extent && fetch.kind == FetchKind::claimed;
     if (!is_lost || fetch.is_leased) continue;  // no other node fetches leased chunks
     fetch.cancel_at_chunk = true;
-    if (!was_whole && !fetch.has_bytes) requests_.cancel(id);
+    if (!was_whole && !fetch.has_bytes) requests_.cancel(now, id);
   }
-  if (!held_.is_fetching(extent)) held_.report_fetch_over(now, extent);
   work_.claims_changed();
 }
 
-void ExtentFetcher::start_unclaimed(TimePoint now) {
+void ExtentFetcher::start_unclaimed() {
   if (blob_.is_recovering()) return held_.own_whole();
-  if (!blob_.size()) return requests_.start_unsized(now, FetchKind::unclaimed);
+  if (!blob_.size()) return held_.take_unclaimed(ExtentIndex{0});
   std::vector<ExtentIndex> missing;
   for (auto extent = held_.next_missing(); extent && missing.size() < tuning_.unclaimed_choices;
        extent = held_.next_missing(to_value(*extent) + 1)) {
     missing.push_back(*extent);
   }
-  if (!missing.empty()) start(now, missing[prng_.below(missing.size())], FetchKind::unclaimed);
+  if (!missing.empty()) held_.take_unclaimed(missing[prng_.below(missing.size())]);
 }
 
-void ExtentFetcher::start_waiting(TimePoint now) {
-  while (blob_.is_file_open() && held_.waiting().size() > connections_soon_free(now))
-    start(now, held_.dequeue(), FetchKind::claimed);
+void ExtentFetcher::advance(TimePoint now) {
+  if (requests_.had_lazy_reader()) requests_.renew_leases(now);
+  continue_whole(now);
+  const bool may_fetch =
+      !held_.to_fetch().empty() && !blob_.is_proven() && upstream_.is_usable(now);
+  if (may_fetch && blob_.size()) shed_requests(now);
+  // Without leases a part appears only through an event that wakes the fetcher.
+  const bool may_have_part = may_fetch && (work_.has_parts() || requests_.uses_leases());
+  std::size_t free = may_have_part ? room(now) : 0;
+  while (free > 0 && start_next(now, free)) free = room(now);
+  if (free == 0) requests_.permits().resize(now, 0);
+  requests_.set_starving(may_have_part && free == 0 && requests_.open_count() == 0);
 }
 
-void ExtentFetcher::resume_stalled(TimePoint now) {
-  if (!blob_.is_file_open()) return;
-  // No connection will become free for the oldest waiting extents.
-  for (const std::size_t soon_free = connections_soon_free(now);
-       held_.waiting().size() > soon_free;)
-    held_.dequeue();
-  for (const ExtentIndex extent : std::set(held_.owned())) {
-    if (held_.is_fetching(extent) || std::ranges::count(held_.waiting(), extent) > 0) continue;
-    if (upstream_.is_denied()) {
-      held_.release(now, extent);
-      continue;
+// A response shows whether the origin serves ranges, and lets later requests use its login.
+std::size_t ExtentFetcher::room(TimePoint now) const {
+  const OriginWindow& window = requests_.window();
+  const std::uint64_t buffer_bytes = blob_.layout().chunk_bytes();
+  const std::size_t open = requests_.open_count();
+  if (open == 0) return window.admits_blob(now, buffer_bytes) ? 1 : 0;
+  if (!upstream_.serves_ranges() || (are_chunks_slow() && window.limit().is_link_bound())) return 0;
+  return std::min(requests_.room(now), tuning_.requests_max - std::min(open, tuning_.requests_max));
+}
+
+bool ExtentFetcher::start_next(TimePoint now, std::size_t room) {
+  // Lazy readers come and go. Other readers have left for good.
+  const bool is_wanted = !readers_.empty() || requests_.had_lazy_reader();
+  const auto part = is_wanted ? next_part(now) : std::nullopt;
+  if (!part) {
+    work_.no_parts_left();
+    requests_.permits().resize(now, 0);
+    if (readers_.empty()) held_.release_idle(now);
+    return false;
+  }
+  const bool is_claimed = held_.owned().contains(part->extent);
+  std::optional<PermitId> permit;
+  if (is_claimed) {
+    if (!requests_.permits().granted()) {
+      const std::uint64_t parts = (backlog_chunks() + part_chunks() - 1) / part_chunks();
+      requests_.permits().resize(now, std::clamp<std::size_t>(parts, 1, room));
     }
-    const std::uint32_t first = to_value(blob_.layout().extent_first_chunk(extent));
-    const std::uint64_t here = blob_.have().run_length(first) * blob_.layout().chunk_bytes();
-    held_.report_progress(now, extent, here, here);
-    if (now >= upstream_.paused_until()) start(now, extent, FetchKind::claimed);
+    permit = requests_.permits().granted();
+    if (!permit) return false;
+  }
+  const FetchKind kind = is_claimed ? FetchKind::claimed : FetchKind::unclaimed;
+  if (!blob_.size()) {
+    requests_.start_unsized(now, kind, permit);
+  } else {
+    const auto run = requests_.uses_leases() ? requests_.lease(now, part->chunks) : part->chunks;
+    // A denial is known at once if this node is the registrar.
+    if (!run) return requests_.is_lease_denied(part->chunks.first);
+    requests_.start(now, kind, part->extent, *run, permit);
+  }
+  work_.claims_changed();
+  return true;
+}
+
+bool ExtentFetcher::is_needed(TimePoint now, std::uint32_t chunk) const {
+  return !blob_.have().test(chunk) && !fetches_.covers(chunk) &&
+         (distrusts_peers_ || !sources_.will_come(now, ChunkIndex{chunk})) &&
+         !(requests_.uses_leases() && requests_.is_fetched_elsewhere(now, chunk));
+}
+
+std::optional<ExtentFetcher::Part> ExtentFetcher::next_part(TimePoint now) const {
+  // Another extent than the first means that the registrar knows the size; its news is on the way.
+  if (!blob_.size()) {
+    const bool may_begin = held_.to_fetch().contains(ExtentIndex{0}) && !fetches_.is_fetching();
+    return may_begin ? std::optional(Part{}) : std::nullopt;
+  }
+  if (!blob_.is_file_open()) return std::nullopt;
+  const BlobLayout& layout = blob_.layout();
+  if (upstream_.lacks_ranges()) {
+    if (fetches_.is_fetching() || blob_.have().count() == layout.chunk_count()) return std::nullopt;
+    return Part{*held_.to_fetch().begin(), {0, layout.chunk_count()}};
+  }
+  for (const ExtentIndex extent : held_.to_fetch()) {
+    ChunkRun run = chunks_of_extent(layout, extent);
+    while (run.first < run.end && !is_needed(now, run.first)) ++run.first;
+    if (run.first == run.end) continue;
+    // A rest of less than half a part is not worth a request of its own.
+    const std::uint32_t length = part_chunks();
+    const bool takes_rest = run.end - run.first <= length + length / 2 && !requests_.uses_leases();
+    const std::uint32_t limit = takes_rest ? run.end : std::min(run.end, run.first + length);
+    for (run.end = run.first + 1; run.end < limit && is_needed(now, run.end);) ++run.end;
+    return Part{extent, run};
+  }
+  return std::nullopt;
+}
+
+std::uint32_t ExtentFetcher::part_chunks() const {
+  const BlobLayout& layout = blob_.layout();
+  if (requests_.uses_leases()) return requests_.pace().slice_chunks(layout.chunk_bytes());
+  const std::uint64_t missing =
+      (layout.chunk_count() - blob_.have().count()) * layout.chunk_bytes();
+  const std::uint64_t bytes = requests_.window().part_bytes(missing);
+  return static_cast<std::uint32_t>((bytes + layout.chunk_bytes() - 1) / layout.chunk_bytes());
+}
+
+std::uint64_t ExtentFetcher::backlog_chunks() const {
+  if (!blob_.size()) return 0;
+  std::uint64_t missing = 0, requested = 0;
+  for (const ExtentIndex extent : held_.to_fetch()) {
+    const ChunkRun run = chunks_of_extent(blob_.layout(), extent);
+    for (std::uint32_t i = run.first; i < run.end; ++i) missing += blob_.have().test(i) ? 0 : 1;
+  }
+  for (const auto& [id, fetch] : fetches_.all()) {
+    if (!fetch.canceled && fetch.next < fetch.end && held_.to_fetch().contains(fetch.extent))
+      requested += fetch.end - fetch.next;
+  }
+  return missing - std::min(missing, requested);
+}
+
+// Claims run ahead of the requests, so that no connection waits for a vote.
+std::uint32_t ExtentFetcher::extents_wanted(TimePoint now) const {
+  const BlobLayout& layout = blob_.layout();
+  if (held_.to_fetch().empty()) return 1;
+  if (!upstream_.serves_ranges()) return 0;
+  const std::uint64_t parts = room(now) + std::max<std::size_t>(1, requests_.open_count() / 2);
+  const std::uint64_t wanted = parts * part_chunks();
+  const std::uint64_t bytes = (wanted - std::min(wanted, backlog_chunks())) * layout.chunk_bytes();
+  std::uint64_t extents = (bytes + limits::extent_bytes - 1) / limits::extent_bytes;
+  if (readers_.has_lazy()) {
+    const std::uint64_t most = node_.config().extents_ahead_max;
+    extents = std::min(extents, most - std::min<std::uint64_t>(most, held_.to_fetch().size()));
+  }
+  return static_cast<std::uint32_t>(extents);
+}
+
+bool ExtentFetcher::are_chunks_slow() const {
+  return requests_.window().time_for(blob_.layout().chunk_bytes()) > tuning_.chunk_time_max;
+}
+
+void ExtentFetcher::shed_requests(TimePoint now) {
+  const OriginWindow& window = requests_.window();
+  const auto is_due = [&] {
+    const bool is_slow = are_chunks_slow();
+    return requests_.open_count() > 1 &&
+           (window.has_excess() ? is_slow || window.limit().has_collapsed()
+                                : is_slow && window.limit().is_link_bound());
+  };
+  while (is_due()) {
+    std::optional<FetchId> cheapest;
+    std::uint64_t least = *blob_.size() / tuning_.shed_one_in - shed_bytes_;
+    for (const auto& [id, fetch] : fetches_.all()) {
+      const std::uint64_t lost = fetch.received % blob_.layout().chunk_bytes();
+      const bool is_storing =
+          fetch.received / blob_.layout().chunk_bytes() > fetch.next - fetch.first;
+      if (!fetch.is_open() || fetch.kind != FetchKind::claimed || is_storing || lost > least)
+        continue;
+      cheapest = id;
+      least = lost;
+    }
+    if (!cheapest) return;
+    shed_bytes_ += least;
+    requests_.cancel(now, *cheapest);
+  }
+}
+
+void ExtentFetcher::tick(TimePoint now) {
+  requests_.report_permits(now);
+  distrusts_peers_ = !held_.to_fetch().empty() && (distrusts_peers_ || !fetches_.is_fetching()) &&
+                     now - progress_.last_from_peer() >= tuning_.peers_silent_after;
+  for (const ExtentIndex extent : std::set(held_.owned())) {
+    if (upstream_.is_denied() && !held_.is_fetching(extent)) held_.release(now, extent);
+  }
+  const BlobLayout& layout = blob_.layout();
+  for (const ExtentIndex extent : held_.owned()) {
+    std::uint64_t bytes = 0;
+    const ChunkRun run = blob_.size() ? chunks_of_extent(layout, extent) : ChunkRun{0, 0};
+    for (std::uint32_t i = run.first; i < run.end; ++i)
+      bytes += blob_.have().test(i) ? layout.chunk_bytes() : 0;
+    for (const auto& [id, fetch] : fetches_.all()) {
+      if (fetch.kind != FetchKind::claimed || fetch.extent != extent) continue;
+      const std::uint64_t stored = (fetch.next - fetch.first) * layout.chunk_bytes();
+      bytes = upstream_.lacks_ranges() ? fetch.received
+                                       : bytes + fetch.received - std::min(fetch.received, stored);
+    }
+    held_.report_progress(extent, bytes);
   }
 }
 
 void ExtentFetcher::continue_whole(TimePoint now) {
-  if (!held_.owns_whole() || blob_.is_proven() || !upstream_.is_usable(now)) return;
-  if (!blob_.size() && fetches_.empty()) requests_.start_unsized(now, FetchKind::whole);
-  if (!blob_.is_file_open()) return;
-  while (fetches_.all().size() < node_.config().extents_in_flight_max) {
-    const auto extent = held_.next_missing();
-    if (!extent) return;
-    const std::size_t before = fetches_.all().size();
-    start(now, *extent, FetchKind::whole);
-    if (fetches_.all().size() == before) return;
-  }
+  if (!held_.owns_whole() || blob_.is_proven() || !upstream_.is_usable(now) || !fetches_.empty())
+    return;
+  if (!blob_.size()) return requests_.start_unsized(now, FetchKind::whole);
+  const auto first = blob_.is_file_open() ? blob_.have().find(false) : std::nullopt;
+  if (!first) return;
+  const BlobLayout& layout = blob_.layout();
+  ChunkRun run{static_cast<std::uint32_t>(*first), static_cast<std::uint32_t>(*first)};
+  const ExtentIndex extent = layout.extent_of(ChunkIndex{run.first});
+  while (run.end < chunks_of_extent(layout, extent).end && !blob_.have().test(run.end)) ++run.end;
+  requests_.start(now, FetchKind::whole, extent,
+                  upstream_.lacks_ranges() ? ChunkRun{0, layout.chunk_count()} : run);
 }
 
 void ExtentFetcher::skip_resumed_chunks(TimePoint now) {
   if (upstream_.lacks_ranges()) return;
-  restart_if(now, [&](const SwarmFetch& fetch) {
+  cancel_if(now, [&](const SwarmFetch& fetch) {
     return fetch.next < fetch.end && blob_.have().test(fetch.next);
   });
 }
 
 void ExtentFetcher::refetch_skipped(TimePoint now) {
-  restart_if(now, [&](const SwarmFetch& fetch) {
-    if (fetch.kind != FetchKind::claimed || fetch.end == 0) return false;
-    for (std::uint32_t i = to_value(blob_.layout().extent_first_chunk(fetch.extent));
-         i < fetch.first; ++i) {
-      if (!blob_.have().test(i) && !fetches_.covers(i) && !sources_.will_come(now, ChunkIndex{i}))
-        return true;
-    }
-    return false;
+  work_.claims_changed();
+  const auto part = room(now) == 0 && !held_.to_fetch().empty() ? next_part(now) : std::nullopt;
+  if (!part || !blob_.size()) return;
+  cancel_if(now, [&](const SwarmFetch& fetch) {
+    return fetch.kind == FetchKind::claimed && fetch.extent == part->extent &&
+           fetch.first > part->chunks.first;
   });
 }
 
-void ExtentFetcher::start(TimePoint now, ExtentIndex extent, FetchKind kind) {
-  if (blob_.extents_done().test(to_value(extent))) return;
-  if (kind == FetchKind::claimed) held_.own(extent);
-  if (held_.is_fetching(extent)) return;
-  const BlobLayout& layout = blob_.layout();
-  if (upstream_.lacks_ranges()) return requests_.start(now, kind, extent, 0, layout.chunk_count());
-  if (requests_.uses_leases()) {
-    held_.sliced().try_emplace(extent, SlicedExtent{kind});
-    return;
-  }
-  const std::uint32_t begin = to_value(layout.extent_first_chunk(extent));
-  const std::uint32_t end = begin + layout.extent_chunk_count(extent);
-  for (std::uint32_t i = begin; i < end; ++i) {
-    if (blob_.have().test(i) || fetches_.covers(i)) continue;
-    if (kind != FetchKind::whole && sources_.will_come(now, ChunkIndex{i})) continue;
-    // The request stops at a chunk that is here, such as a bypass's. The rest is another request.
-    std::uint32_t stop = i + 1;
-    while (stop < end && !blob_.have().test(stop)) ++stop;
-    return requests_.start(now, kind, extent, i, stop);
-  }
-}
-
-void ExtentFetcher::restart_if(TimePoint now,
-                               const std::function<bool(const SwarmFetch&)>& matches) {
-  std::vector<std::pair<FetchId, SwarmFetch>> chosen;
+void ExtentFetcher::cancel_if(TimePoint now,
+                              const std::function<bool(const SwarmFetch&)>& matches) {
   for (const auto& [id, fetch] : fetches_.all()) {
-    if (!fetch.canceled && matches(fetch)) chosen.emplace_back(id, fetch);
+    if (!fetch.canceled && matches(fetch)) requests_.cancel(now, id);
   }
-  for (const auto& [id, fetch] : chosen) {
-    requests_.cancel(id);
-    if (fetch.kind == FetchKind::claimed) start(now, fetch.extent, fetch.kind);
-  }
-}
-
-// A connection that has reached its rate is worth more than a new one, which starts slowly on a
-// full link. That does not hold if the origin is slow to answer, or if the last bytes do not come.
-std::size_t ExtentFetcher::connections_soon_free(TimePoint now) const {
-  const bool is_held_back =
-      fetches_.is_window_full(now) || out_.sessions().relay_backlog(now) >= tuning_.tail_lost_after;
-  return count_values(fetches_.all(), [&](const SwarmFetch& fetch) {
-    if (fetch.canceled || fetch.is_read || fetch.kind != FetchKind::claimed || fetch.end == 0)
-      return false;
-    if (fetch.is_leased) return false;  // the extent's next slice takes its connection
-    const bool is_silent = now - fetch.last_progress >= tuning_.tail_lost_after && !is_held_back;
-    if (is_silent && fetch.next + 1 == fetch.end) return false;
-    const auto done = static_cast<int>(fetch.next - fetch.first);
-    const auto all = static_cast<int>(fetch.end - fetch.first);
-    // The whole fetch will take all / done times as long as it has so far.
-    return 2 * done >= all && fetch.answered_in &&
-           tuning_.quick_answer_ratio * *fetch.answered_in * done <= (now - fetch.began) * all;
-  });
 }
 
 }  // namespace waggle::transfer

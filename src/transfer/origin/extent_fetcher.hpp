@@ -1,5 +1,5 @@
-// Turns granted extents into origin requests: decides when each begins and which chunks it asks
-// for.
+// Turns granted extents into origin requests: cuts them into parts, and starts as many at once as
+// the origin's window and the host's permits allow.
 #pragma once
 
 #include "base/prng.hpp"
@@ -8,17 +8,18 @@
 #include "transfer/origin/held_claims.hpp"
 #include "transfer/origin/origin_requests.hpp"
 #include "transfer/origin/upstream_status.hpp"
-#include "transfer/output_queue.hpp"
 #include "transfer/peers/chunk_sources.hpp"
 #include "transfer/swarm/blob_state.hpp"
 #include "transfer/swarm/local_node.hpp"
 #include "transfer/swarm/pending_work.hpp"
 #include "transfer/swarm/reader_set.hpp"
 #include "transfer/swarm/swarm_tuning.hpp"
+#include "transfer/swarm/transfer_progress.hpp"
 
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <optional>
 
 namespace waggle::transfer {
 
@@ -26,34 +27,50 @@ class ExtentFetcher {
  public:
   ExtentFetcher(const LocalNode& node, const BlobState& blob, PendingWork& work,
                 const ReaderSet& readers, FetchTable& fetches, const UpstreamStatus& upstream,
-                HeldClaims& held, const ChunkSources& sources, OriginRequests& requests,
-                const OutputQueue& out, Prng& prng);
+                HeldClaims& held, const TransferProgress& progress, const ChunkSources& sources,
+                OriginRequests& requests, Prng& prng);
 
   void granted(TimePoint now, ExtentIndex extent, std::uint32_t attempt);
   /// A fetch that has delivered bytes finishes its current chunk.
   void revoked(TimePoint now, ExtentIndex extent);
   /// No registrar answers: fetches without a claim. The extent is random, because other nodes may
   /// be in the same position.
-  void start_unclaimed(TimePoint now);
-  /// Starts the waiting extents, except those for which a connection will soon be free.
-  void start_waiting(TimePoint now);
-  /// Fetches the rest of owned extents whose chunks were expected from peers that have gone.
-  void resume_stalled(TimePoint now);
-  /// During recovery the owner of the whole claim fetches all extents in order, and the other nodes
-  /// wait until it has proven the blob.
-  void continue_whole(TimePoint now);
-  /// Restarts fetches that began before the file was open and ask for chunks that it holds.
+  void start_unclaimed();
+  /// Starts the requests that are possible now. It is called after every input.
+  void advance(TimePoint now);
+  /// Reports the progress of the claims, and looks again for chunks that were expected from peers.
+  void tick(TimePoint now);
+  /// Cancels fetches that began before the file was open and ask for chunks that it holds.
   void skip_resumed_chunks(TimePoint now);
-  /// Restarts fetches that skipped a chunk which will not come from peers after all, because it was
+  /// Cancels fetches that skipped a chunk which will not come from peers after all, because it was
   /// wrong or only a banned node had it. Readers wait there, so it goes before the rest.
   void refetch_skipped(TimePoint now);
 
+  /// How many more extents would keep the requests going that the origin's window has room for.
+  [[nodiscard]] std::uint32_t extents_wanted(TimePoint now) const;
+
  private:
-  /// Requests the extent from the first chunk that will not come from a peer.
-  void start(TimePoint now, ExtentIndex extent, FetchKind kind);
-  /// Cancels the running fetches that match, and starts their claimed extents again.
-  void restart_if(TimePoint now, const std::function<bool(const SwarmFetch&)>& matches);
-  [[nodiscard]] std::size_t connections_soon_free(TimePoint now) const;
+  struct Part {
+    ExtentIndex extent{};
+    ChunkRun chunks;
+  };
+
+  /// During recovery the owner of the whole claim fetches all extents in order, and the other nodes
+  /// wait until it has proven the blob.
+  void continue_whole(TimePoint now);
+  /// Returns false if nothing can start now. @param room  requests that may start, at least 1
+  bool start_next(TimePoint now, std::size_t room);
+  /// Cancels requests that do more harm than good, as far as few bytes are lost.
+  void shed_requests(TimePoint now);
+  void cancel_if(TimePoint now, const std::function<bool(const SwarmFetch&)>& matches);
+  [[nodiscard]] bool is_needed(TimePoint now, std::uint32_t chunk) const;
+  [[nodiscard]] std::optional<Part> next_part(TimePoint now) const;
+  [[nodiscard]] std::uint32_t part_chunks() const;
+  /// The chunks of this node's extents that are neither here nor requested.
+  [[nodiscard]] std::uint64_t backlog_chunks() const;
+  [[nodiscard]] std::size_t room(TimePoint now) const;
+  /// True if parallel requests would only make readers wait longer for each chunk.
+  [[nodiscard]] bool are_chunks_slow() const;
 
   const LocalNode& node_;
   const BlobState& blob_;
@@ -62,11 +79,14 @@ class ExtentFetcher {
   FetchTable& fetches_;
   const UpstreamStatus& upstream_;
   HeldClaims& held_;
+  const TransferProgress& progress_;
   const ChunkSources& sources_;
   OriginRequests& requests_;
-  const OutputQueue& out_;
   Prng& prng_;
   const SwarmTuning::Extents& tuning_;
+
+  std::uint64_t shed_bytes_ = 0;
+  bool distrusts_peers_ = false;  ///< they offer chunks of the claimed extents, but send nothing
 };
 
 }  // namespace waggle::transfer

@@ -10,8 +10,8 @@ namespace waggle::transfer {
 FetchHandler::FetchHandler(const BlobState& blob, PendingWork& work, const PeerSet& peers,
                            FetchTable& fetches, UpstreamStatus& upstream, HeldClaims& held,
                            ChunkAssembler& assembler, TransferProgress& progress,
-                           OriginRequests& requests, ExtentFetcher& extents, SliceFetcher& slices,
-                           FetcherProbe& probe, BlobLifecycle& lifecycle, ChunkIntake& intake)
+                           OriginRequests& requests, FetcherProbe& probe, BlobLifecycle& lifecycle,
+                           ChunkIntake& intake, const SwarmTuning::Upstream& tuning)
     : blob_(blob),
       work_(work),
       peers_(peers),
@@ -21,11 +21,10 @@ FetchHandler::FetchHandler(const BlobState& blob, PendingWork& work, const PeerS
       assembler_(assembler),
       progress_(progress),
       requests_(requests),
-      extents_(extents),
-      slices_(slices),
       probe_(probe),
       lifecycle_(lifecycle),
-      intake_(intake) {}
+      intake_(intake),
+      tuning_(tuning) {}
 
 void FetchHandler::on_head(TimePoint now, FetchId id, const FetchHead& head) {
   SwarmFetch* fetch = fetches_.find_running(id);
@@ -50,15 +49,20 @@ void FetchHandler::on_head(TimePoint now, FetchId id, const FetchHead& head) {
   if (was_size_wrong)
     return;  // the restart has abandoned the fetch, and the extent is claimed again
   if (head.whole) fetch->is_leased = false;
-  if (fetch->end == 0 && fetch->is_leased) return slices_.adopt_first(now, id);
-  if (fetch->end == 0) fetch->end = blob_.layout().extent_chunk_count(ExtentIndex{0});
-  // Only one node should stream the whole blob. One that asked for the middle gives way, unless it
-  // already knew that the origin ignores ranges.
-  if (is_range_news && fetch->extent != ExtentIndex{0}) {
-    requests_.cancel(id);
-    return held_.release(now, fetch->extent);
-  }
+  requests_.answered(now, id);
+  work_.claims_changed();
+  if (fetch->canceled) return;
   if (head.whole) {
+    // Only one node should stream the whole blob. One that asked for the middle gives way, unless
+    // it already knew that the origin ignores ranges.
+    if (is_range_news && fetch->extent != ExtentIndex{0}) {
+      requests_.cancel(now, id);
+      return held_.release(now, fetch->extent);
+    }
+    for (const auto& [other, running] : fetches_.all()) {
+      if (other != id && running.kind != FetchKind::bypass && fetch->kind != FetchKind::bypass)
+        requests_.cancel(now, other);
+    }
     fetch->first = fetch->next = 0;
     fetch->end = blob_.layout().chunk_count();
   }
@@ -71,25 +75,15 @@ void FetchHandler::on_progress(TimePoint now, FetchId id, std::uint64_t bytes) {
   progress_.origin_responded(now);
   fetch->last_progress = now;
   fetch->has_bytes = true;
-  fetch->received = bytes;
   if (fetch->kind != FetchKind::bypass) probe_.note_own_fetch(now);
-  if (fetch->end > 0 && bytes >= requests_.bytes_of(*fetch)) {
-    requests_.mark_read(now, *fetch);
-    extents_.start_waiting(now);
-  }
-  const BlobLayout& layout = blob_.layout();
+  const std::uint32_t limit = requests_.window().limit().limit();
+  requests_.received(now, id, bytes);
+  if (fetch->is_read || requests_.window().limit().limit() != limit) work_.claims_changed();
   if (fetch->kind == FetchKind::whole && held_.owns_whole()) {
+    const BlobLayout& layout = blob_.layout();
     const std::uint64_t partial = blob_.size() ? bytes % layout.chunk_bytes() : bytes;
-    held_.report_progress(now, whole_blob_claim,
-                          blob_.have().count() * layout.chunk_bytes() + partial, 0);
+    held_.report_progress(whole_blob_claim, blob_.have().count() * layout.chunk_bytes() + partial);
   }
-  if (fetch->kind != FetchKind::claimed || !held_.owned().contains(fetch->extent)) return;
-  // The part of the extent before the fetch's start came another way.
-  const std::uint32_t extent_first =
-      fetch->end == 0 ? 0 : to_value(layout.extent_first_chunk(fetch->extent));
-  const std::uint64_t before =
-      fetch->first > extent_first ? (fetch->first - extent_first) * layout.chunk_bytes() : 0;
-  held_.report_progress(now, fetch->extent, before + bytes, before);
 }
 
 void FetchHandler::on_chunk(TimePoint now, FetchId id, ChunkIndex chunk,
@@ -106,7 +100,7 @@ void FetchHandler::on_chunk(TimePoint now, FetchId id, ChunkIndex chunk,
   intake_.fetched(now, fetch->kind, chunk, blocks, link);
   if (blob_.is_ended()) return;
   fetch = fetches_.find(id);  // a verdict on the whole blob ends all fetches
-  if (fetch != nullptr && fetch->cancel_at_chunk) requests_.cancel(id);
+  if (fetch != nullptr && fetch->cancel_at_chunk) requests_.cancel(now, id);
   work_.claims_changed();
 }
 
@@ -115,13 +109,16 @@ void FetchHandler::on_end(TimePoint now, FetchId id, const FetchEnd& end) {
   const auto fetch = requests_.remove(now, id);
   if (!fetch) return;
   work_.sources_changed();
-  const bool is_claimed = fetch->kind == FetchKind::claimed;
-  if (is_claimed && !held_.owned().contains(fetch->extent))
-    held_.report_fetch_over(now, fetch->extent);
   if (fetch->canceled) return;
   // After a complete fetch the claim stays: chunks before its start may still come from peers.
   if (end.kind == Kind::complete && fetch->end > 0 && fetch->next >= fetch->end) return;
-  if (is_claimed) held_.release(now, fetch->extent);
+  const bool is_throttled = end.kind == Kind::throttled;
+  if (is_throttled && end.was_sent) requests_.window().refused(now);
+  // The claims stay while other requests deliver, and through a pause that the whole cluster keeps.
+  const Duration pause = end.retry_after.value_or(Duration());
+  const bool is_brief = !end.was_sent && pause <= tuning_.brief_pause && upstream_.serves_ranges();
+  if (is_throttled && (requests_.open_count() > 0 || is_brief)) return upstream_.pause(now, pause);
+  if (fetch->kind != FetchKind::bypass && requests_.open_count() == 0) held_.release_idle(now);
   if (fetch->kind == FetchKind::whole) held_.release_whole(now);
   if (end.kind == Kind::unauthorized) {
     upstream_.mark_unauthorized();  // the swarm fails once a reader depends on the origin

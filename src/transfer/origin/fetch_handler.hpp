@@ -5,11 +5,9 @@
 #include "base/ids.hpp"
 #include "base/time.hpp"
 #include "transfer/multicast/fetcher_probe.hpp"
-#include "transfer/origin/extent_fetcher.hpp"
 #include "transfer/origin/fetch_table.hpp"
 #include "transfer/origin/held_claims.hpp"
 #include "transfer/origin/origin_requests.hpp"
-#include "transfer/origin/slice_fetcher.hpp"
 #include "transfer/origin/upstream_status.hpp"
 #include "transfer/peers/peer_set.hpp"
 #include "transfer/pull/chunk_assembler.hpp"
@@ -30,9 +28,8 @@ class FetchHandler {
  public:
   FetchHandler(const BlobState& blob, PendingWork& work, const PeerSet& peers, FetchTable& fetches,
                UpstreamStatus& upstream, HeldClaims& held, ChunkAssembler& assembler,
-               TransferProgress& progress, OriginRequests& requests, ExtentFetcher& extents,
-               SliceFetcher& slices, FetcherProbe& probe, BlobLifecycle& lifecycle,
-               ChunkIntake& intake);
+               TransferProgress& progress, OriginRequests& requests, FetcherProbe& probe,
+               BlobLifecycle& lifecycle, ChunkIntake& intake, const SwarmTuning::Upstream& tuning);
 
   void on_head(TimePoint now, FetchId id, const FetchHead& head);
   void on_progress(TimePoint now, FetchId id, std::uint64_t bytes);
@@ -50,11 +47,10 @@ class FetchHandler {
   ChunkAssembler& assembler_;
   TransferProgress& progress_;
   OriginRequests& requests_;
-  ExtentFetcher& extents_;
-  SliceFetcher& slices_;
   FetcherProbe& probe_;
   BlobLifecycle& lifecycle_;
   ChunkIntake& intake_;
+  const SwarmTuning::Upstream& tuning_;
 };
 
 }  // namespace waggle::transfer

@@ -3,6 +3,7 @@
 
 #include "base/ids.hpp"
 #include "base/time.hpp"
+#include "transfer/claims/claim_wire.hpp"
 #include "transfer/map_helpers.hpp"
 #include "transfer/relay/fetch_window.hpp"
 #include "transfer/swarm/local_node.hpp"
@@ -35,6 +36,11 @@ struct SwarmFetch {
   TimePoint last_progress{};
   TimePoint began{};
   std::optional<Duration> answered_in{};  ///< time to the response head
+  std::uint64_t unsized_bytes = 0;        ///< what it asked for while the size was unknown
+  std::optional<PermitId> permit{};
+
+  /// True while it occupies a connection.
+  [[nodiscard]] bool is_open() const { return !canceled && !is_read; }
 };
 
 class FetchTable {

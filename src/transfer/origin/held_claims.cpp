@@ -27,26 +27,19 @@ std::optional<ExtentIndex> HeldClaims::next_missing(std::size_t from) const {
   const Bitfield& done = blob_.extents_done();
   for (auto i = done.find(false, from); i; i = done.find(false, *i + 1)) {
     const ExtentIndex extent{static_cast<std::uint32_t>(*i)};
-    if (!owned_.contains(extent) && !is_fetching(extent)) return extent;
+    if (!to_fetch_.contains(extent) && !is_fetching(extent)) return extent;
   }
   return std::nullopt;
 }
 
-ExtentIndex HeldClaims::dequeue() {
-  const ExtentIndex extent = waiting_.front();
-  waiting_.erase(waiting_.begin());
-  return extent;
-}
-
 void HeldClaims::forget(ExtentIndex extent) {
   owned_.erase(extent);
-  std::erase(waiting_, extent);
-  sliced_.erase(extent);
+  to_fetch_.erase(extent);
   if (blob_.is_recovering() && extent == whole_blob_claim) owns_whole_ = false;
 }
 
 void HeldClaims::release(TimePoint now, ExtentIndex extent) {
-  sliced_.erase(extent);
+  to_fetch_.erase(extent);
   if (owned_.erase(extent) == 0) return;
   claims_.release(now, tag_, extent);
   work_.claims_changed();
@@ -59,32 +52,28 @@ void HeldClaims::release_whole(TimePoint now) {
 }
 
 void HeldClaims::release_all(TimePoint now) {
-  waiting_.clear();
-  sliced_.clear();
   release_whole(now);
-  while (!owned_.empty()) release(now, *owned_.begin());
+  while (!to_fetch_.empty()) release(now, *to_fetch_.begin());
 }
 
 void HeldClaims::release_idle(TimePoint now) {
-  for (const ExtentIndex extent : std::exchange(waiting_, {})) release(now, extent);
-  for (const ExtentIndex extent : std::set(owned_)) {
+  for (const ExtentIndex extent : std::set(to_fetch_)) {
     if (!is_fetching(extent) && !blob_.is_proven()) release(now, extent);
   }
 }
 
 void HeldClaims::release_beyond_end(TimePoint now) {
   for (const ExtentIndex extent : std::set(owned_)) {
-    if (to_value(extent) < blob_.layout().extent_count()) continue;
-    std::erase(waiting_, extent);
-    release(now, extent);
+    if (to_value(extent) >= blob_.layout().extent_count()) release(now, extent);
   }
 }
 
 void HeldClaims::extent_completed(TimePoint now, ExtentIndex extent) {
-  sliced_.erase(extent);
-  // A node that streams the whole blob keeps its one claim to the end, so that no other starts.
-  if (!upstream_.lacks_ranges() && owned_.erase(extent) > 0) report_done(now, extent);
   work_.claims_changed();
+  // A node that streams the whole blob keeps its one claim to the end, so that no other starts.
+  if (upstream_.lacks_ranges()) return;
+  to_fetch_.erase(extent);
+  if (owned_.erase(extent) > 0) report_done(now, extent);
 }
 
 void HeldClaims::use_recovery_key() {
@@ -97,6 +86,7 @@ void HeldClaims::use_recovery_key() {
 void HeldClaims::close() {
   routes_.remove_claimant(tag_);
   owned_.clear();
+  to_fetch_.clear();
 }
 
 void HeldClaims::check_invariants() const {

@@ -16,18 +16,11 @@
 #include <map>
 #include <optional>
 #include <set>
-#include <vector>
 
 namespace waggle::transfer {
 
 /// The only claim there is during recovery from a digest mismatch: it covers the whole blob.
 inline constexpr ExtentIndex whole_blob_claim{0};
-
-/// An extent that is fetched slice by slice.
-struct SlicedExtent {
-  FetchKind kind{};
-  bool is_half_requested = false;
-};
 
 class HeldClaims {
  public:
@@ -39,28 +32,28 @@ class HeldClaims {
   [[nodiscard]] const SwarmTag& tag() const { return tag_; }
   /// Granted, and neither done nor given back.
   [[nodiscard]] const std::set<ExtentIndex>& owned() const { return owned_; }
-  /// Owned extents whose request has not begun, oldest first.
-  [[nodiscard]] const std::vector<ExtentIndex>& waiting() const { return waiting_; }
-  [[nodiscard]] const std::map<ExtentIndex, SlicedExtent>& sliced() const { return sliced_; }
-  [[nodiscard]] std::map<ExtentIndex, SlicedExtent>& sliced() { return sliced_; }
+  /// These, and extents that the node fetches without a claim.
+  [[nodiscard]] const std::set<ExtentIndex>& to_fetch() const { return to_fetch_; }
   /// True if this node is the one that fetches the whole blob during recovery.
   [[nodiscard]] bool owns_whole() const { return owns_whole_; }
   /// The attempt number of this node's latest claim on the extent, or nullptr.
   [[nodiscard]] const std::uint32_t* attempt(ExtentIndex extent) const {
     return find_in(attempts_, extent);
   }
-  [[nodiscard]] bool is_fetching(ExtentIndex extent) const {
-    return sliced_.contains(extent) || fetches_.is_fetching(extent);
-  }
-  /// The first extent at or after `from` that is neither done, owned nor being fetched.
+  [[nodiscard]] bool is_fetching(ExtentIndex extent) const { return fetches_.is_fetching(extent); }
+  /// The first extent at or after `from` that is neither done, to be fetched nor being fetched.
   [[nodiscard]] std::optional<ExtentIndex> next_missing(std::size_t from = 0) const;
 
   void note_attempt(ExtentIndex extent, std::uint32_t attempt) { attempts_[extent] = attempt; }
-  void own(ExtentIndex extent) { owned_.insert(extent); }
+  void own(ExtentIndex extent) {
+    owned_.insert(extent);
+    to_fetch_.insert(extent);
+  }
+  void take_unclaimed(ExtentIndex extent) {
+    to_fetch_.insert(extent);
+    work_.claims_changed();
+  }
   void own_whole() { owns_whole_ = true; }
-  void enqueue(ExtentIndex extent) { waiting_.push_back(extent); }
-  /// Removes and returns the oldest waiting extent. @pre there is one
-  ExtentIndex dequeue();
   /// Gives back a grant that this node never took up.
   void decline(TimePoint now, ExtentIndex extent) { claims_.release(now, tag_, extent); }
   /// Forgets a claim that a registrar has revoked.
@@ -81,13 +74,8 @@ class HeldClaims {
 
   void report_done(TimePoint now, ExtentIndex extent) { claims_.extent_done(now, tag_, extent); }
   /// See Claims::progress.
-  void report_progress(TimePoint now, ExtentIndex extent, std::uint64_t bytes,
-                       std::uint64_t before) {
-    claims_.progress(now, tag_, extent, bytes, before);
-  }
-  /// See Claims::fetch_over.
-  void report_fetch_over(TimePoint now, ExtentIndex extent) {
-    claims_.fetch_over(now, tag_, extent);
+  void report_progress(ExtentIndex extent, std::uint64_t bytes) {
+    claims_.progress(tag_, extent, bytes);
   }
   void report_size(TimePoint now, std::uint64_t size) {
     claims_.size_known(now, tag_, size, upstream_.lacks_ranges());
@@ -107,8 +95,7 @@ class HeldClaims {
   SwarmKey key_;
   SwarmTag tag_;
   std::set<ExtentIndex> owned_;
-  std::vector<ExtentIndex> waiting_;
-  std::map<ExtentIndex, SlicedExtent> sliced_;
+  std::set<ExtentIndex> to_fetch_;
   std::map<ExtentIndex, std::uint32_t> attempts_;  ///< of every claim that this node ever had
   bool owns_whole_ = false;
 };

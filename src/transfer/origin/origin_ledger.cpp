@@ -6,6 +6,13 @@
 
 namespace waggle::transfer {
 
+std::shared_ptr<OriginWindow> OriginLedger::window(const std::string& origin) {
+  if (const auto* known = find_in(windows_, origin)) return *known;
+  if (windows_.size() >= limits::host_books_max)
+    std::erase_if(windows_, [](const auto& entry) { return entry.second.use_count() == 1; });
+  return windows_[origin] = std::make_shared<OriginWindow>(tuning_, requests_max_);
+}
+
 std::uint64_t OriginLedger::bytes(const std::string& origin) const {
   const std::uint64_t* bytes = find_in(bytes_, origin);
   return bytes == nullptr ? 0 : *bytes;

@@ -1,18 +1,25 @@
-// What all swarms of a node know about each origin: the bytes taken from it, and whether it was
-// down a moment ago.
+// What all swarms of a node know about each origin: the bytes taken from it, its window of
+// requests, and whether it was down a moment ago.
 #pragma once
 
 #include "base/time.hpp"
+#include "transfer/permits/origin_window.hpp"
 
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <string>
 
 namespace waggle::transfer {
 
 class OriginLedger {
  public:
-  explicit OriginLedger(Duration down_for) : down_for_(down_for) {}
+  /// @param tuning, requests_max  as for OriginWindow
+  OriginLedger(Duration down_for, const ConcurrencyTuning& tuning, std::uint32_t requests_max)
+      : down_for_(down_for), tuning_(tuning), requests_max_(requests_max) {}
+
+  /// Creates the window if there is none. Beyond limits::host_books_max, unused ones are forgotten.
+  [[nodiscard]] std::shared_ptr<OriginWindow> window(const std::string& origin);
 
   void add_bytes(const std::string& origin, std::uint64_t bytes) { bytes_[origin] += bytes; }
   [[nodiscard]] std::uint64_t bytes(const std::string& origin) const;
@@ -24,6 +31,9 @@ class OriginLedger {
 
  private:
   const Duration down_for_;
+  const ConcurrencyTuning& tuning_;
+  const std::uint32_t requests_max_;
+  std::map<std::string, std::shared_ptr<OriginWindow>> windows_;
   std::map<std::string, std::uint64_t> bytes_;
   std::map<std::string, TimePoint> down_since_;
 };

@@ -1,16 +1,17 @@
-// OriginRequests: starts and cancels one swarm's requests to the origin, and holds the chunk leases
-// that cover them when readers are lazy.
+// OriginRequests: the life of one swarm's requests to the origin.
 #include "transfer/origin/origin_requests.hpp"
 
 #include "base/blob_layout.hpp"
 
 #include <algorithm>
+#include <utility>
 
 namespace waggle::transfer {
 
 OriginRequests::OriginRequests(const BlobState& blob, const PeerSet& peers, FetchTable& fetches,
                                const UpstreamStatus& upstream, ChunkAssembler& assembler,
-                               const RelayTable& relays, Leases& leases, SwarmRoutes& routes,
+                               const RelayTable& relays, std::shared_ptr<OriginWindow> window,
+                               Claims& claims, Leases& leases, SwarmRoutes& routes,
                                OutputQueue& out, const SwarmTuning::Slices& tuning)
     : blob_(blob),
       peers_(peers),
@@ -18,10 +19,13 @@ OriginRequests::OriginRequests(const BlobState& blob, const PeerSet& peers, Fetc
       upstream_(upstream),
       assembler_(assembler),
       relays_(relays),
+      window_(std::move(window)),
+      claims_(claims),
       leases_(leases),
       routes_(routes),
       out_(out),
       tuning_(tuning),
+      permits_(blob, claims),
       pace_(tuning) {}
 
 std::uint64_t OriginRequests::bytes_of(const SwarmFetch& fetch) const {
@@ -36,55 +40,118 @@ bool OriginRequests::is_fetched_elsewhere(TimePoint now, std::uint32_t chunk) co
          is_lease_denied(chunk);
 }
 
-void OriginRequests::start(TimePoint now, FetchKind kind, ExtentIndex extent, std::uint32_t first,
-                           std::uint32_t end) {
+void OriginRequests::set_starving(bool is_starving) {
+  if (std::exchange(is_starving_, is_starving) != is_starving)
+    window_->set_starving(blob_.id(), is_starving);
+}
+
+OriginWindow::Request OriginRequests::describe(const SwarmFetch& fetch) const {
+  const BlobLayout& layout = blob_.layout();
+  return {layout.chunk_bytes(), fetch.kind != FetchKind::bypass && layout.chunk_count() > 1,
+          blob_.id()};
+}
+
+void OriginRequests::open(TimePoint now, const SwarmFetch& fetch, std::uint64_t offset,
+                          std::uint64_t length) {
   const FetchId id = routes_.add_fetch(blob_.id());
+  fetches_.add(id, fetch);
+  if (fetch.permit) permits_.take(*fetch.permit);
+  if (fetch.kind != FetchKind::bypass) ++open_count_;
+  window_->opened(now, id, describe(fetch));
+  out_.emit(StartFetch{id, blob_.id(), blob_.key(), offset, length});
+}
+
+void OriginRequests::close(TimePoint now, FetchId id, const SwarmFetch& fetch) {
+  if (!fetch.is_open()) return;
+  if (fetch.kind != FetchKind::bypass) --open_count_;
+  window_->closed(now, id);
+  if (fetch.permit) claims_.end_permit(now, *fetch.permit, fetch.received);
+}
+
+void OriginRequests::start(TimePoint now, FetchKind kind, ExtentIndex extent, ChunkRun chunks,
+                           const std::optional<PermitId>& permit) {
   const SwarmFetch fetch{.kind = kind,
                          .extent = extent,
-                         .first = first,
-                         .next = first,
-                         .end = end,
+                         .first = chunks.first,
+                         .next = chunks.first,
+                         .end = chunks.end,
                          .is_leased = uses_leases(),
                          .renewed = now,
                          .last_progress = now,
-                         .began = now};
-  fetches_.add(id, fetch);
-  assembler_.refresh(first, end);
-  out_.emit(StartFetch{id, blob_.id(), blob_.key(), blob_.layout().chunk_offset(ChunkIndex{first}),
-                       bytes_of(fetch)});
+                         .began = now,
+                         .permit = permit};
+  open(now, fetch, blob_.layout().chunk_offset(ChunkIndex{chunks.first}), bytes_of(fetch));
+  assembler_.refresh(chunks.first, chunks.end);
 }
 
-void OriginRequests::start_unsized(TimePoint now, FetchKind kind) {
-  const FetchId id = routes_.add_fetch(blob_.id());
-  fetches_.add(id, {.kind = kind,
-                    .cancel_at_chunk = kind == FetchKind::bypass,
-                    .is_leased = uses_leases(),
-                    .last_progress = now,
-                    .began = now});
-  out_.emit(StartFetch{id, blob_.id(), blob_.key(), 0, uses_leases() ? tuning_.first_bytes : 0});
+void OriginRequests::start_unsized(TimePoint now, FetchKind kind,
+                                   const std::optional<PermitId>& permit) {
+  const SwarmFetch fetch{
+      .kind = kind,
+      .cancel_at_chunk = kind == FetchKind::bypass,
+      .is_leased = uses_leases(),
+      .last_progress = now,
+      .began = now,
+      .unsized_bytes = uses_leases() ? tuning_.first_bytes : window_->first_part_bytes(),
+      .permit = permit};
+  open(now, fetch, 0, fetch.unsized_bytes);
 }
 
-void OriginRequests::cancel(FetchId id) {
+void OriginRequests::answered(TimePoint now, FetchId id) {
+  SwarmFetch& fetch = *fetches_.find(id);
+  window_->answered(now, id, describe(fetch));
+  if (fetch.end > 0) return;
+  const BlobLayout& layout = blob_.layout();
+  if (fetch.is_leased && layout.chunk_size(ChunkIndex{0}) > fetch.unsized_bytes)
+    return cancel(now, id);
+  const std::uint64_t bytes = std::clamp<std::uint64_t>(layout.size(), 1, fetch.unsized_bytes);
+  fetch.end = to_value(layout.chunk_at(bytes - 1)) + 1;
+  fetch.renewed = now;
+  if (fetch.is_leased) leases_.renew(now, leased_blob(), {0, fetch.end});
+}
+
+void OriginRequests::received(TimePoint now, FetchId id, std::uint64_t bytes) {
+  SwarmFetch& fetch = *fetches_.find(id);
+  const std::uint64_t before = std::exchange(fetch.received, bytes);
+  window_->received(now, id, bytes - std::min(bytes, before));
+  if (fetch.is_read) return;
+  if (fetch.end == 0 || bytes < bytes_of(fetch)) {
+    // After a pause of the host, other nodes wait until the first request delivers.
+    if (fetch.permit && before < limits::block_bytes && bytes >= limits::block_bytes)
+      claims_.permit_progress(now, *fetch.permit, bytes);
+    return;
+  }
+  if (fetch.is_leased && fetch.answered_in && bytes > 0)
+    pace_.measure(*fetch.answered_in, now - fetch.began - *fetch.answered_in, bytes);
+  close(now, id, fetch);
+  fetch.is_read = true;
+}
+
+void OriginRequests::report_permits(TimePoint now) {
+  for (const auto& [id, fetch] : fetches_.all()) {
+    if (fetch.permit && fetch.is_open())
+      claims_.permit_progress(now, *fetch.permit, fetch.received);
+  }
+}
+
+void OriginRequests::cancel(TimePoint now, FetchId id) {
   SwarmFetch* fetch = fetches_.find_running(id);
   if (fetch == nullptr) return;
+  close(now, id, *fetch);
   fetch->canceled = true;
   out_.emit(CancelFetch{id});
   assembler_.refresh(fetch->next, fetch->end);
 }
 
-void OriginRequests::abandon_all() {
+void OriginRequests::abandon_all(TimePoint now) {
   for (const auto& [id, fetch] : fetches_.all()) {
+    close(now, id, fetch);
     if (!fetch.canceled) out_.emit(CancelFetch{id});
     routes_.remove_fetch(id);
   }
   fetches_.clear();
-}
-
-void OriginRequests::mark_read(TimePoint now, SwarmFetch& fetch) {
-  if (fetch.is_leased && !fetch.is_read && fetch.answered_in && fetch.received > 0) {
-    pace_.measure(*fetch.answered_in, now - fetch.began - *fetch.answered_in, fetch.received);
-  }
-  fetch.is_read = true;
+  permits_.resize(now, 0);
+  set_starving(false);
 }
 
 std::optional<SwarmFetch> OriginRequests::remove(TimePoint now, FetchId id) {
@@ -92,6 +159,7 @@ std::optional<SwarmFetch> OriginRequests::remove(TimePoint now, FetchId id) {
   const SwarmFetch* found = fetches_.find(id);
   if (found == nullptr) return std::nullopt;
   const SwarmFetch fetch = *found;
+  close(now, id, fetch);
   fetches_.erase(id);
   assembler_.refresh(fetch.next, fetch.end);
   if (fetch.is_leased && fetch.next < fetch.end)
@@ -113,16 +181,6 @@ void OriginRequests::renew_leases(TimePoint now) {
     fetch.renewed = now;
     leases_.renew(now, leased_blob(), {fetch.next, fetch.end});
   }
-}
-
-void OriginRequests::bound_first_slice(TimePoint now, FetchId id) {
-  if (blob_.layout().chunk_size(ChunkIndex{0}) > tuning_.first_bytes) return cancel(id);
-  SwarmFetch& fetch = *fetches_.find(id);
-  const std::uint64_t bytes = std::clamp<std::uint64_t>(*blob_.size(), 1, tuning_.first_bytes);
-  fetch.end = to_value(blob_.layout().chunk_at(bytes - 1)) + 1;
-  fetch.renewed = now;
-  leases_.renew(now, leased_blob(), {0, fetch.end});
-  assembler_.refresh(0, fetch.end);
 }
 
 }  // namespace waggle::transfer

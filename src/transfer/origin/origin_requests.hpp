@@ -1,22 +1,26 @@
-// Starts and cancels one swarm's requests to the origin, and holds the chunk leases that cover them
-// when readers are lazy.
+// Starts and cancels one swarm's requests to the origin. It accounts for them in the origin's
+// window, and holds their host permits and, when readers are lazy, their chunk leases.
 #pragma once
 
 #include "base/ids.hpp"
 #include "base/time.hpp"
 #include "transfer/origin/fetch_table.hpp"
+#include "transfer/origin/request_permits.hpp"
 #include "transfer/origin/slice_pace.hpp"
 #include "transfer/origin/swarm_routes.hpp"
 #include "transfer/origin/upstream_status.hpp"
 #include "transfer/output_queue.hpp"
 #include "transfer/peers/peer_set.hpp"
 #include "transfer/permits/leases.hpp"
+#include "transfer/permits/origin_window.hpp"
 #include "transfer/pull/chunk_assembler.hpp"
 #include "transfer/relay/relay_table.hpp"
 #include "transfer/swarm/blob_state.hpp"
 #include "transfer/swarm/swarm_tuning.hpp"
 
+#include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <optional>
 
 namespace waggle::transfer {
@@ -25,7 +29,8 @@ class OriginRequests {
  public:
   OriginRequests(const BlobState& blob, const PeerSet& peers, FetchTable& fetches,
                  const UpstreamStatus& upstream, ChunkAssembler& assembler,
-                 const RelayTable& relays, Leases& leases, SwarmRoutes& routes, OutputQueue& out,
+                 const RelayTable& relays, std::shared_ptr<OriginWindow> window, Claims& claims,
+                 Leases& leases, SwarmRoutes& routes, OutputQueue& out,
                  const SwarmTuning::Slices& tuning);
 
   void note_lazy_reader() { had_lazy_reader_ = true; }
@@ -47,27 +52,45 @@ class OriginRequests {
     return leases_.is_denied(blob_.tag(), chunk);
   }
 
-  /// Requests the chunks [first, end).
-  void start(TimePoint now, FetchKind kind, ExtentIndex extent, std::uint32_t first,
-             std::uint32_t end);
+  [[nodiscard]] OriginWindow& window() const { return *window_; }
+  [[nodiscard]] RequestPermits& permits() { return permits_; }
+  /// The requests that occupy a connection, without bypasses.
+  [[nodiscard]] std::size_t open_count() const { return open_count_; }
+  /// See OriginWindow::room.
+  [[nodiscard]] std::size_t room(TimePoint now) const {
+    return window_->room(now, blob_.layout().chunk_bytes(), assembler_.node_buffered_bytes());
+  }
+  /// See OriginWindow::set_starving.
+  void set_starving(bool is_starving);
+
+  /// @param permit  one of permits(); it ends with the request
+  void start(TimePoint now, FetchKind kind, ExtentIndex extent, ChunkRun chunks,
+             const std::optional<PermitId>& permit = std::nullopt);
   /// Requests the start of a blob whose size is unknown.
-  void start_unsized(TimePoint now, FetchKind kind);
+  void start_unsized(TimePoint now, FetchKind kind,
+                     const std::optional<PermitId>& permit = std::nullopt);
+  /// The response header has come, and the blob's size is known.
+  void answered(TimePoint now, FetchId id);
+  /// `bytes` of the body have come so far. @pre the fetch is running
+  void received(TimePoint now, FetchId id, std::uint64_t bytes);
+  /// Tells the host's registrars that the permits are in use.
+  void report_permits(TimePoint now);
   /// The fetch stays in the table until the driver reports its end.
-  void cancel(FetchId id);
+  void cancel(TimePoint now, FetchId id);
   /// Cancels and forgets all fetches, so that whatever they still deliver is ignored.
-  void abandon_all();
-  /// All bytes of the fetch have arrived.
-  void mark_read(TimePoint now, SwarmFetch& fetch);
+  void abandon_all(TimePoint now);
   /// Removes a fetch that has ended and frees its undelivered chunks. Returns it, if it was known.
   std::optional<SwarmFetch> remove(TimePoint now, FetchId id);
   /// See Leases::acquire. Also empty while peers may yet turn out to have or to relay the chunks.
   [[nodiscard]] std::optional<ChunkRun> lease(TimePoint now, ChunkRun run);
   void renew_leases(TimePoint now);
-  /// Limits the leased request that learned the size to the whole chunks that it asked for.
-  void bound_first_slice(TimePoint now, FetchId id);
 
  private:
   [[nodiscard]] Leases::Blob leased_blob() const { return {blob_.tag(), blob_.key().digest}; }
+  [[nodiscard]] OriginWindow::Request describe(const SwarmFetch& fetch) const;
+  void open(TimePoint now, const SwarmFetch& fetch, std::uint64_t offset, std::uint64_t length);
+  /// Frees the place and the permit of a fetch that is about to stop being open.
+  void close(TimePoint now, FetchId id, const SwarmFetch& fetch);
 
   const BlobState& blob_;
   const PeerSet& peers_;
@@ -75,12 +98,17 @@ class OriginRequests {
   const UpstreamStatus& upstream_;
   ChunkAssembler& assembler_;
   const RelayTable& relays_;
+  const std::shared_ptr<OriginWindow> window_;
+  Claims& claims_;
   Leases& leases_;
   SwarmRoutes& routes_;
   OutputQueue& out_;
   const SwarmTuning::Slices& tuning_;
 
+  RequestPermits permits_;
   SlicePace pace_;
+  std::size_t open_count_ = 0;
+  bool is_starving_ = false;
   bool had_lazy_reader_ = false;
 };
 

@@ -134,7 +134,7 @@ void ReaderBypass::serve(TimePoint now, SwarmReader& reader) {
   reader.waiting_since = now;
   reader.bypass_chunks = chunks;
   ++out_.stats().bypasses;
-  requests_.start(now, FetchKind::bypass, extent, first, end);
+  requests_.start(now, FetchKind::bypass, extent, {first, end});
 }
 
 }  // namespace waggle::transfer

@@ -36,10 +36,6 @@ class SlicePace {
   [[nodiscard]] std::uint32_t slice_chunks(std::uint64_t chunk_bytes) const {
     return static_cast<std::uint32_t>(slice_bytes_ == 0 ? 1 : (slice_bytes_ - 1) / chunk_bytes + 1);
   }
-  /// True if a slice that still lacks `bytes` ends before a request sent now would be answered.
-  [[nodiscard]] bool is_ending(std::uint64_t bytes) const {
-    return bytes == 0 || (seconds_per_byte_ && time_for(bytes) <= latency_);
-  }
   /// How long a reader waits for a chunk that another node is fetching.
   [[nodiscard]] Duration reader_patience(std::uint64_t chunk_bytes) const {
     if (!seconds_per_byte_) return tuning_->patience_unmeasured;

@@ -17,6 +17,7 @@ UpstreamStatus::UpstreamStatus(const LocalNode& node, const BlobState& blob, Ori
 
 void UpstreamStatus::answered(bool logged_in) {
   origins_.mark_up(blob_.key().origin);
+  has_answered_ = true;
   is_logged_in_ = logged_in;
 }
 
@@ -26,13 +27,15 @@ void UpstreamStatus::delivered(std::uint64_t bytes) {
 }
 
 void UpstreamStatus::failed(TimePoint now, std::optional<Duration> retry_after) {
-  Duration pause = std::min(
-      tuning_.backoff_max,
-      tuning_.backoff_first * (std::int64_t{1} << std::min(failures_, tuning_.doublings_max)));
-  ++failures_;
-  if (retry_after) pause = std::max(pause, std::min(tuning_.retry_after_max, *retry_after));
-  const double factor = 1 - tuning_.jitter + 2 * tuning_.jitter * prng_.unit();
-  paused_until_ = now + from_seconds(to_seconds(pause) * factor);
+  if (now >= paused_until_) {
+    const Duration backoff = std::min(
+        tuning_.backoff_max,
+        tuning_.backoff_first * (std::int64_t{1} << std::min(failures_, tuning_.doublings_max)));
+    ++failures_;
+    const double factor = 1 - tuning_.jitter + 2 * tuning_.jitter * prng_.unit();
+    pause(now, from_seconds(to_seconds(backoff) * factor));
+  }
+  if (retry_after) pause(now, std::min(tuning_.retry_after_max, *retry_after));
 }
 
 void UpstreamStatus::forget_denials() {

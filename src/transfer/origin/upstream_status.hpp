@@ -8,6 +8,7 @@
 #include "transfer/swarm/local_node.hpp"
 #include "transfer/swarm/swarm_tuning.hpp"
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 
@@ -21,10 +22,13 @@ class UpstreamStatus {
   void answered(bool logged_in);
   /// The origin delivered a chunk, which ends the run of failures.
   void delivered(std::uint64_t bytes);
-  /// Pauses with exponential back-off and jitter, or for as long as the origin asks.
+  /// Pauses with exponential back-off and jitter, or for as long as the origin asks. Requests that
+  /// fail together count once.
   void failed(TimePoint now, std::optional<Duration> retry_after);
   void mark_unauthorized() { is_unauthorized_ = true; }
   void mark_not_found() { is_not_found_ = true; }
+  /// Waits as long as the origin asks, without counting a failure.
+  void pause(TimePoint now, Duration time) { paused_until_ = std::max(paused_until_, now + time); }
   void mark_without_ranges() { lacks_ranges_ = true; }
   /// A client brought a new URL or credential, so earlier denials no longer hold.
   void forget_denials();
@@ -35,6 +39,8 @@ class UpstreamStatus {
   [[nodiscard]] bool is_denied() const { return is_unauthorized_ || is_not_found_; }
   /// True if the origin answers a range request with the whole blob.
   [[nodiscard]] bool lacks_ranges() const { return lacks_ranges_; }
+  /// True once the origin has answered with a range.
+  [[nodiscard]] bool serves_ranges() const { return has_answered_ && !lacks_ranges_; }
   [[nodiscard]] bool is_logged_in() const { return is_logged_in_; }
   /// Failed requests since the last delivered chunk.
   [[nodiscard]] std::uint32_t failures() const { return failures_; }
@@ -51,6 +57,7 @@ class UpstreamStatus {
   bool is_not_found_;
   bool is_unauthorized_ = false;
   bool lacks_ranges_ = false;
+  bool has_answered_ = false;
   bool is_logged_in_ = false;
   std::uint32_t failures_ = 0;
   TimePoint paused_until_{};

@@ -6,7 +6,7 @@
 #include "base/timer_table.hpp"
 
 #include <algorithm>
-#include <tuple>
+#include <utility>
 
 namespace waggle::transfer {
 
@@ -56,7 +56,6 @@ std::vector<HostBook::Answer> HostBook::ask(TimePoint now, const NodeId& from,
   Asker& asker = askers_[key];
   if (is_new) asker.number = next_number_++;
   asker.request = message.request;
-  asker.reader_waits = message.reader_waits;
   asker.last_seen = now;
   auto answers = assign(now);
   if (askers_.contains(key)) answers.push_back(wait);
@@ -68,9 +67,10 @@ bool HostBook::hold(TimePoint now, const NodeId& from, const PermitHoldMessage& 
   if (node == nullptr || message.serial <= node->serial) return false;
   node->serial = message.serial;
   for (const auto& item : message.items) take_item(now, from, item);
-  // What it listed before and lists no more has ended.
+  // What it listed before and lists no more has ended, unless the list did not fit.
   std::erase_if(permits_, [&](const auto& entry) {
-    return entry.first.first == from && entry.second.told && entry.second.seen < now;
+    return message.items.size() < claims_per_message_max && entry.first.first == from &&
+           entry.second.told && entry.second.seen < now;
   });
   bool is_news = false;
   for (const auto& pause : message.pauses) is_news = take_pause(now, pause) || is_news;
@@ -84,14 +84,11 @@ void HostBook::take_item(TimePoint now, const NodeId& from, const PermitHoldMess
   if (found == permits_.end()) {
     if (item.state == State::ended) return;
     if (permits_.size() + askers_.size() >= limits::host_entries_max) return;
-    found =
-        permits_.emplace(key, Permit{now, now + tuning_.stall_timeout, now, 0, false, {}}).first;
+    found = permits_.emplace(key, Permit{now, now + tuning_.stall_timeout, now, 0, false}).first;
   }
   Permit& permit = found->second;
   const bool has_grown = item.bytes > permit.bytes;
   if (has_grown) {
-    // What it had before this registrar knew of it was nothing of this window.
-    if (permit.told || permit.granted < now) received_ += item.bytes - permit.bytes;
     permit.bytes = item.bytes;
     if (careful_from_ && now >= *careful_from_ && permit.granted >= *careful_from_)
       careful_from_.reset();
@@ -103,7 +100,6 @@ void HostBook::take_item(TimePoint now, const NodeId& from, const PermitHoldMess
   if (has_grown || !permit.told) permit.expires = now + tuning_.stall_timeout;
   permit.told = true;
   permit.seen = now;
-  permit.state = item.state;
 }
 
 bool HostBook::take_pause(TimePoint now, const HostPause& pause) {
@@ -150,38 +146,24 @@ HostBook::Load HostBook::load(TimePoint now) const {
   for (const auto& [key, permit] : permits_) {
     if (end_of(permit) <= now) continue;
     ++load.all;
-    load.is_any_slow = load.is_any_slow || permit.state == State::slow;
     if (careful_from_ && permit.granted >= *careful_from_ && permit.bytes == 0) ++load.untried;
-    if (permit.state == State::nearly_done) continue;
-    ++load.busy;
-    ++load.busy_of[key.second.blob];
+    load.blobs.insert(key.second.blob);
   }
   return load;
-}
-
-bool HostBook::is_alone(const Load& load) const {
-  std::set<SwarmTag> blobs;
-  for (const auto& [blob, count] : load.busy_of) blobs.insert(blob);
-  for (const auto& [key, asker] : askers_) blobs.insert(key.second.blob);
-  return blobs.size() <= 1;
 }
 
 std::map<HostBook::Key, HostBook::Asker>::iterator HostBook::next_asker(TimePoint now,
                                                                         const Load& load) {
   if (load.all >= limit_) return askers_.end();
   if (careful_from_ && now >= *careful_from_ && load.untried > 0) return askers_.end();
-  const auto is_due = [&](const auto& entry) {
-    return entry.second.reader_waits && !load.busy_of.contains(entry.first.second.blob);
-  };
   const auto order = [&](const auto& entry) {
-    return std::tuple(!is_due(entry), !entry.second.reader_waits, entry.first.second.extent,
-                      entry.second.number);
+    return std::pair(load.blobs.contains(entry.first.second.blob), entry.second.number);
   };
   const auto next =
       std::min_element(askers_.begin(), askers_.end(),
                        [&](const auto& a, const auto& b) { return order(a) < order(b); });
   if (next == askers_.end()) return next;
-  const bool has_room = load.busy < pace_.limit() || is_alone(load) || is_due(*next);
+  const bool has_room = !order(*next).first || load.all < limit_ - limit_ / 4;
   return has_room ? next : askers_.end();
 }
 
@@ -189,16 +171,14 @@ std::vector<HostBook::Answer> HostBook::assign(TimePoint now) {
   looked_at_ = now;
   expire(now);
   std::vector<Answer> granted;
-  Load load = this->load(now);
-  pace_.update(now, received_, load.busy >= pace_.limit() && !load.is_any_slow);
-  for (auto next = next_asker(now, load); next != askers_.end(); next = next_asker(now, load)) {
+  while (!askers_.empty()) {
+    const auto next = next_asker(now, load(now));
+    if (next == askers_.end()) break;
     const auto& [node, permit] = next->first;
     granted.push_back({node, {next->second.request, permit, true, pauses(now)}});
-    permits_.insert_or_assign(
-        next->first, Permit{now, now + tuning_.first_hold_timeout, now, 0, false, State::flowing});
+    permits_.insert_or_assign(next->first,
+                              Permit{now, now + tuning_.first_hold_timeout, now, 0, false});
     askers_.erase(next);
-    load = this->load(now);
-    pace_.reach(load.busy);
   }
   return granted;
 }

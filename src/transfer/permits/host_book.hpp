@@ -4,7 +4,6 @@
 
 #include "base/ids.hpp"
 #include "base/time.hpp"
-#include "transfer/claims/claim_pace.hpp"
 #include "transfer/claims/claim_wire.hpp"
 #include "transfer/permits/permits_tuning.hpp"
 
@@ -17,11 +16,9 @@
 
 namespace waggle::transfer {
 
-/// Grants permits in this order: a blob that has a waiting reader and nothing under way; then
-/// waiting readers; then the lowest extent; then who asked first. In all never more than `limit`,
-/// and beyond one for each blob never more than the pace, which the registrar of a blob that is
-/// alone at this host keeps by itself. After a pause one permit is out until bytes flow again.
-/// Cost: O(permits + askers) per grant.
+/// Grants at most `limit` permits. Blobs that have none go first, and a quarter of the limit is
+/// kept for them, so that a small blob never waits behind a large one. After a pause one permit is
+/// out until bytes flow again. Cost: O(permits + askers) per grant.
 class HostBook {
  public:
   struct Answer {
@@ -31,10 +28,7 @@ class HostBook {
 
   /// @param limit  requests of the whole cluster on this host, at least 1
   HostBook(TimePoint now, std::uint32_t limit, const HostPermitTuning& tuning = {})
-      : tuning_(tuning),
-        last_use_(now),
-        limit_(limit),
-        pace_(tuning.concurrency.initial_limit, tuning.concurrency) {}
+      : tuning_(tuning), last_use_(now), limit_(limit) {}
 
   /// Answers the asker, and whoever else can have a permit now. The same question gets the same
   /// answer.
@@ -56,7 +50,6 @@ class HostBook {
   [[nodiscard]] TimePoint last_use() const { return last_use_; }
   [[nodiscard]] std::size_t permit_count(TimePoint now) const;
   [[nodiscard]] std::size_t asker_count() const { return askers_.size(); }
-  [[nodiscard]] std::uint32_t pace() const { return pace_.limit(); }
   void check_invariants() const;
 
  private:
@@ -67,12 +60,10 @@ class HostBook {
     TimePoint seen;  ///< listed by its holder, or granted
     std::uint64_t bytes = 0;
     bool told = false;  ///< its holder has listed it
-    PermitHoldMessage::State state{};
   };
   struct Asker {
     std::uint64_t request = 0;
     std::uint64_t number = 0;  ///< in the order of asking
-    bool reader_waits = false;
     TimePoint last_seen;
   };
   struct Node {
@@ -81,10 +72,9 @@ class HostBook {
     TimePoint last_seen{};
   };
   struct Load {
-    std::uint32_t all = 0, busy = 0;  ///< busy: a quarter or more is to come
-    std::uint32_t untried = 0;        ///< granted since the last pause, and no byte yet
-    bool is_any_slow = false;
-    std::map<SwarmTag, std::uint32_t> busy_of;
+    std::uint32_t all = 0;
+    std::uint32_t untried = 0;  ///< granted since the last pause, and no byte yet
+    std::set<SwarmTag> blobs;
   };
 
   Node* touch(TimePoint now, const NodeId& from, std::uint64_t incarnation);
@@ -93,7 +83,6 @@ class HostBook {
   [[nodiscard]] TimePoint end_of(const Permit& permit) const;
   void expire(TimePoint now);
   [[nodiscard]] Load load(TimePoint now) const;
-  [[nodiscard]] bool is_alone(const Load& load) const;
   /// The next in order; askers_.end() when nobody may have one.
   [[nodiscard]] std::map<Key, Asker>::iterator next_asker(TimePoint now, const Load& load);
 
@@ -106,8 +95,6 @@ class HostBook {
   std::map<NodeId, Node> nodes_;
   std::map<std::uint64_t, TimePoint> pauses_;  ///< by credential: until
   std::optional<TimePoint> careful_from_;      ///< the end of a pause after which no bytes came yet
-  ClaimPace pace_;
-  std::uint64_t received_ = 0;  ///< bytes that holders have told of
   std::uint64_t next_number_ = 0;
 };
 

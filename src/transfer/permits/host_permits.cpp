@@ -87,14 +87,12 @@ void HostPermits::excuse(TimePoint now) {
   for (auto& [tag, book] : books_) book.excuse(now);
 }
 
-void HostPermits::ask(TimePoint now, const std::string& name, const PermitId& permit,
-                      bool reader_waits) {
+void HostPermits::ask(TimePoint now, const std::string& name, const PermitId& permit) {
   if (where_.contains(permit)) return;
   Host& host = host_of(now, name);
   const SwarmTag tag = tag_of(name);
   where_[permit] = tag;
   Own& own = host.own[permit];
-  own.reader_waits = reader_waits;
   own.request = prng_.next() >> 1U;
   choose_leader(now, tag, host, permit, own);
 }
@@ -105,8 +103,6 @@ void HostPermits::choose_leader(TimePoint now, const SwarmTag& tag, Host& host,
   own.attempts = 0;
   own.answered = false;
   own.ask_at = now + config_.tuning.waiting_refresh;
-  // What is held must fit one HOLD.
-  if (host.held_count() >= limits::host_permits_per_node_max) return;
   for (const NodeId& node : host.trio) {
     const auto silent = host.silent_until.find(node);
     if (silent != host.silent_until.end() && silent->second > now) continue;
@@ -119,19 +115,18 @@ void HostPermits::choose_leader(TimePoint now, const SwarmTag& tag, Host& host,
 
 void HostPermits::send_ask(TimePoint now, const SwarmTag& tag, const PermitId& permit, Own& own) {
   outputs_.push_back(
-      Send{*own.leader, tag,
-           PermitAskMessage{own.request, config_.incarnation, permit, own.reader_waits}});
+      Send{*own.leader, tag, PermitAskMessage{own.request, config_.incarnation, permit, true}});
   own.ask_at =
       now +
       config_.tuning.ask_timeouts[std::min(own.attempts, config_.tuning.ask_timeouts.size() - 1)];
 }
 
-// Everybody of the trio is silent: the lowest extents first, as many as this node's share.
+// Everybody of the trio is silent: the lowest numbers first, as many as this node's share.
 void HostPermits::take_locally(TimePoint now, Host& host) {
   const std::size_t nodes = std::max<std::size_t>(1, candidates_.size());
   const std::size_t share = std::max<std::size_t>(1, config_.in_flight_max / nodes);
   std::size_t held = host.held_count();
-  while (held < std::min(share, limits::host_permits_per_node_max)) {
+  while (held < share) {
     auto next = host.own.end();
     for (auto it = host.own.begin(); it != host.own.end(); ++it) {
       if (it->second.held || it->second.leader) continue;
@@ -145,8 +140,6 @@ void HostPermits::take_locally(TimePoint now, Host& host) {
 
 void HostPermits::granted(TimePoint now, const PermitId& permit, Host& host, Own& own) {
   own.held = true;
-  own.since = now;
-  own.leader.reset();
   outputs_.push_back(Granted{permit});
   // Its first bytes are told at once, too; this is for a request that is not answered for long.
   if (!host.hold_at) host.hold_at = now + config_.tuning.hold_interval;
@@ -178,87 +171,72 @@ void HostPermits::handle_timeout(TimePoint now) {
   forget_idle(now);
 }
 
-PermitHoldMessage::Item HostPermits::item_of(TimePoint now, const PermitId& permit,
-                                             const Own& own) const {
-  State state = State::flowing;
-  if (own.total > 0 && 4 * own.bytes >= 3 * own.total) {
-    state = State::nearly_done;
-  } else if (now - own.since >= config_.tuning.slow_after &&
-             static_cast<double>(own.bytes) <
-                 static_cast<double>(own.chunk_bytes) * to_seconds(now - own.since)) {
-    state = State::slow;
+std::vector<PermitHoldMessage::Item> HostPermits::held_items(const Host& host) {
+  std::vector<PermitHoldMessage::Item> items;
+  for (const auto& [permit, own] : host.own) {
+    if (own.held) items.push_back({permit, own.bytes, State::flowing});
   }
-  return {permit, own.bytes, state};
+  return items;
 }
 
-void HostPermits::send_hold(TimePoint now, const SwarmTag& tag, Host& host) {
-  PermitHoldMessage message{config_.incarnation, ++serial_, {}, {}};
-  for (const auto& [permit, own] : host.own) {
-    if (own.held) message.items.push_back(item_of(now, permit, own));
-  }
-  const bool holds = !message.items.empty();
-  for (auto& item : std::exchange(host.ended, {})) {
-    // What is left out here is missing in the next one, which says the same.
-    if (message.items.size() < claims_per_message_max) message.items.push_back(item);
-  }
-  std::erase_if(host.pauses, [&](const auto& entry) { return entry.second <= now; });
+PermitHoldMessage HostPermits::hold_of(TimePoint now, const Host& host,
+                                       std::vector<PermitHoldMessage::Item> items) {
+  items.resize(std::min(items.size(), claims_per_message_max));
+  PermitHoldMessage message{config_.incarnation, ++serial_, std::move(items), {}};
   for (const auto& [credential, until] : host.pauses) {
-    if (message.pauses.size() < pauses_per_message_max)
+    if (until > now && message.pauses.size() < pauses_per_message_max)
       message.pauses.push_back({credential, until - now});
   }
-  const bool again = holds || host.held_last || !host.pauses.empty();
-  host.held_last = holds || !message.items.empty();
+  return message;
+}
+
+// A message that is not full is the whole list, so the last of several is filled up from the start.
+void HostPermits::send_hold(TimePoint now, const SwarmTag& tag, Host& host) {
+  std::erase_if(host.pauses, [&](const auto& entry) { return entry.second <= now; });
+  auto items = held_items(host);
+  for (std::size_t sent = 0; sent == 0 || sent < items.size(); sent += claims_per_message_max) {
+    if (sent > 0) std::ranges::rotate(items, items.begin() + claims_per_message_max);
+    const PermitHoldMessage message = hold_of(now, host, items);
+    for (const NodeId& node : host.trio) outputs_.push_back(Send{node, tag, message});
+  }
+  for (auto& [permit, own] : host.own) own.is_listed = own.held;
   host.hold_at.reset();
-  if (again || host.held_last) host.hold_at = now + config_.tuning.hold_interval;
+  if (!items.empty() || !host.pauses.empty()) host.hold_at = now + config_.tuning.hold_interval;
+}
+
+void HostPermits::send_change(TimePoint now, const SwarmTag& tag, const Host& host,
+                              const PermitHoldMessage::Item& item,
+                              const std::optional<NodeId>& to) {
+  auto items = held_items(host);
+  std::erase(items, item);
+  items.insert(items.begin(), item);
+  const PermitHoldMessage message = hold_of(now, host, std::move(items));
+  if (to) return outputs_.push_back(Send{*to, tag, message});
   for (const NodeId& node : host.trio) outputs_.push_back(Send{node, tag, message});
 }
 
-void HostPermits::progress(TimePoint now, const PermitId& permit, std::uint64_t bytes,
-                           std::uint64_t before, std::uint64_t total, std::uint64_t chunk_bytes) {
+bool HostPermits::progress(TimePoint now, const PermitId& permit, std::uint64_t bytes) {
   Host* host = find(permit);
-  if (host == nullptr) return;
+  if (host == nullptr) return false;
   Own& own = host->own.at(permit);
-  if (!own.held) return;
-  const State old_state = item_of(now, permit, own).state;
-  const bool had_none = own.bytes == 0;
-  if (!own.before) own.before = before;
-  own.bytes = std::max(own.bytes, bytes - std::min(bytes, *own.before));
-  own.total = total - std::min(total, *own.before);
-  own.chunk_bytes = chunk_bytes;
-  const State state = item_of(now, permit, own).state;
-  const bool is_first = had_none && own.bytes > 0;
-  if (is_first || (state != old_state && state == State::nearly_done))
-    send_hold(now, where_.at(permit), *host);
+  if (!own.held || bytes <= own.bytes || std::exchange(own.bytes, bytes) > 0) return false;
+  send_change(now, where_.at(permit), *host, {permit, bytes, State::flowing}, own.leader);
+  return true;
 }
 
-void HostPermits::end_own(TimePoint now, const SwarmTag& tag, Host& host,
-                          std::map<PermitId, Own>::iterator own) {
-  host.last_use = now;
-  host.ended.push_back({own->first, own->second.bytes, State::ended});
-  where_.erase(own->first);
-  host.own.erase(own);
-  send_hold(now, tag, host);
-  for (auto& [permit, other] : host.own) {
-    if (!other.held && !other.leader) {
-      choose_leader(now, tag, host, permit, other);
-      return;
-    }
-  }
-}
-
-void HostPermits::end(TimePoint now, const PermitId& permit) {
+void HostPermits::end(TimePoint now, const PermitId& permit, std::uint64_t bytes) {
   Host* host = find(permit);
   if (host == nullptr) return;
-  const SwarmTag tag = where_.at(permit);
-  end_own(now, tag, *host, host->own.find(permit));
-}
-
-void HostPermits::end_all(TimePoint now, const SwarmTag& blob) {
-  std::vector<PermitId> ending;
-  for (const auto& [permit, tag] : where_) {
-    if (permit.blob == blob) ending.push_back(permit);
+  const SwarmTag tag = where_.extract(permit).mapped();
+  const Own own = host->own.extract(permit).mapped();
+  host->last_use = now;
+  send_change(now, tag, *host, {permit, bytes, State::ended},
+              own.is_listed ? std::nullopt : own.leader);
+  // The next periodic HOLD repairs the loss of this one.
+  if (!host->hold_at) host->hold_at = now + config_.tuning.hold_interval;
+  for (auto& [next, other] : host->own) {
+    if (!other.held && !other.leader) return choose_leader(now, tag, *host, next, other);
   }
-  for (const PermitId& permit : ending) end(now, permit);
 }
 
 void HostPermits::paused(TimePoint now, const std::string& name, std::uint64_t credential,
@@ -297,12 +275,14 @@ void HostPermits::handle_answer(TimePoint now, const NodeId& from, const SwarmTa
   const auto own = host.own.find(message.permit);
   if (own == host.own.end()) {
     if (!message.granted) return;
-    host.ended.push_back({message.permit, 0, State::ended});
-    return send_hold(now, tag, host);
+    return send_change(now, tag, host, {message.permit, 0, State::ended}, from);
   }
   // Who was given up too early answers late: its word counts, too.
   if (own->second.held || own->second.request != message.request) return;
-  if (message.granted) return granted(now, message.permit, host, own->second);
+  if (message.granted) {
+    own->second.leader = from;
+    return granted(now, message.permit, host, own->second);
+  }
   if (own->second.answered) return;  // by another, which is the one that will grant it
   own->second.leader = from;
   own->second.answered = true;

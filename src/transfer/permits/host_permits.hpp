@@ -1,6 +1,6 @@
 // Permits and pauses of registry hosts, both sides: this node asks the host's trio before it sends
-// a claimed extent's request, and keeps the books of the hosts whose trio it belongs to. Format:
-// docs/design/origin-fetch.md.
+// a request for a claimed extent, and keeps the books of the hosts whose trio it belongs to.
+// Format: docs/design/origin-fetch.md.
 #pragma once
 
 #include "base/crypto/siphash.hpp"
@@ -66,15 +66,11 @@ class HostPermits {
   void excuse(TimePoint now);
   /// Asks for a permit, unless that was done. Answer: Granted, at once or later, or never after
   /// end().
-  void ask(TimePoint now, const std::string& host, const PermitId& permit, bool reader_waits);
-  /// What is here so far of a permit's extent.
-  /// @param before  of it, what was here when the request began: the host did not give that
-  /// @param total  0: not known
-  void progress(TimePoint now, const PermitId& permit, std::uint64_t bytes, std::uint64_t before,
-                std::uint64_t total, std::uint64_t chunk_bytes);
-  /// Done, given back, or not needed any more.
-  void end(TimePoint now, const PermitId& permit);
-  void end_all(TimePoint now, const SwarmTag& blob);
+  void ask(TimePoint now, const std::string& host, const PermitId& permit);
+  /// The permit's request has brought so many bytes. Returns true if there are outputs.
+  bool progress(TimePoint now, const PermitId& permit, std::uint64_t bytes);
+  /// The request is over after so many bytes, or the permit is not needed.
+  void end(TimePoint now, const PermitId& permit, std::uint64_t bytes = 0);
   /// The host told this node to leave it alone.
   void paused(TimePoint now, const std::string& host, std::uint64_t credential, Duration remaining);
 
@@ -90,18 +86,15 @@ class HostPermits {
  private:
   struct Own {
     bool held = false;
-    bool reader_waits = false;
     // While it waits.
     std::uint64_t request = 0;
-    std::optional<NodeId> leader;  ///< who was asked; nobody: all are silent
+    std::optional<NodeId> leader;  ///< who was asked, or has granted; nobody: all are silent
     bool answered = false;         ///< told to wait
     std::size_t attempts = 0;
     TimePoint ask_at{};
     // While it is held.
-    TimePoint since{};
-    std::optional<std::uint64_t> before;  ///< the first request's: a later one goes on from there
-    std::uint64_t bytes = 0, total = 0;   ///< without these
-    std::uint64_t chunk_bytes = 0;
+    std::uint64_t bytes = 0;
+    bool is_listed = false;  ///< the whole trio has heard of it
   };
   struct Host {
     [[nodiscard]] std::size_t held_count() const;
@@ -110,12 +103,10 @@ class HostPermits {
     std::vector<NodeId> trio;
     std::map<PermitId, Own> own;
     std::map<NodeId, TimePoint> silent_until;
-    std::vector<PermitHoldMessage::Item> ended;  ///< since the last HOLD
-    std::map<std::uint64_t, TimePoint> pauses;   ///< what the host told this node
-    std::map<std::uint64_t, TimePoint> told;     ///< pauses this node knows of
+    std::map<std::uint64_t, TimePoint> pauses;  ///< what the host told this node
+    std::map<std::uint64_t, TimePoint> told;    ///< pauses this node knows of
     std::optional<TimePoint> hold_at;
     TimePoint last_use{};
-    bool held_last = false;  ///< the last HOLD listed something: one more has to follow
   };
 
   [[nodiscard]] std::vector<NodeId> trio(const SwarmTag& host) const;
@@ -128,11 +119,14 @@ class HostPermits {
   void granted(TimePoint now, const PermitId& permit, Host& host, Own& own);
   void ask_timeout(TimePoint now, const SwarmTag& tag, Host& host, const PermitId& permit,
                    Own& own);
-  void end_own(TimePoint now, const SwarmTag& tag, Host& host,
-               std::map<PermitId, Own>::iterator own);
+  /// Lists all permits to the whole trio, in as many messages as that takes.
   void send_hold(TimePoint now, const SwarmTag& tag, Host& host);
-  [[nodiscard]] PermitHoldMessage::Item item_of(TimePoint now, const PermitId& permit,
-                                                const Own& own) const;
+  /// Reports one change at once. @param to  nobody: the whole trio
+  void send_change(TimePoint now, const SwarmTag& tag, const Host& host,
+                   const PermitHoldMessage::Item& item, const std::optional<NodeId>& to);
+  [[nodiscard]] static std::vector<PermitHoldMessage::Item> held_items(const Host& host);
+  [[nodiscard]] PermitHoldMessage hold_of(TimePoint now, const Host& host,
+                                          std::vector<PermitHoldMessage::Item> items);
   void handle_answer(TimePoint now, const NodeId& from, const SwarmTag& tag,
                      const PermitAnswerMessage& message);
   void note_pauses(TimePoint now, Host& host, const std::vector<HostPause>& pauses);

@@ -1,9 +1,9 @@
-// The policy settings of upstream permits and chunk leases; members of Tuning
+// The policy settings of upstream concurrency, permits and chunk leases; members of Tuning
 // (transfer/tuning.hpp).
 #pragma once
 
+#include "base/limits.hpp"
 #include "base/time.hpp"
-#include "transfer/claims/claims_tuning.hpp"
 
 #include <array>
 #include <chrono>
@@ -11,17 +11,35 @@
 
 namespace waggle::transfer {
 
-/// How the swarms of one node share its requests to an origin (ExtentBudget).
-struct ExtentBudgetTuning {
-  /// While nothing is granted, one more swarm may ask after each such interval: other nodes may
-  /// hold the first swarm's extents for a long time.
-  Duration widen_interval = std::chrono::milliseconds(100);
-  /// The interval between two blobs that are started beyond the budget because a reader waits for
-  /// their first byte. It leaves idle nodes time to take them.
-  Duration first_byte_interval = std::chrono::milliseconds(200);
-  /// No blob is started beyond the budget once this many extents of the origin are busy or
-  /// requested; this bounds the node's connections.
-  std::uint32_t first_byte_extents_max = 16;
+/// How many requests one node sends to one origin at once, and how long they are (OriginWindow).
+struct ConcurrencyTuning {
+  /// The limit at the start and after downward probes. The second request hides the first's
+  /// latency.
+  std::uint32_t initial_limit = 2;
+  /// The limit stops rising here.
+  std::uint32_t limit_max = 128;
+  /// Each request fills one chunk in memory. Beyond this sum further requests wait.
+  std::uint64_t buffer_bytes_max = 128 * limits::MiB;
+  /// A measurement lasts this long, or one latency of the origin if that is more.
+  Duration round_min = std::chrono::milliseconds(50);
+  /// On a slow link it goes on until `round_bytes_min` have arrived, for up to `slow_round`.
+  std::uint64_t round_bytes_min = limits::MiB;
+  Duration slow_round = std::chrono::seconds(1);
+  /// Requests are worth having if each brings this share of what the others bring.
+  double gain_share_min = 0.3;
+  /// Throughput below this share of the earlier one has collapsed.
+  double collapse_share = 0.6;
+  /// From a probe that gained nothing to the next; doubles each time. The first is short, because
+  /// one measurement can be wrong.
+  Duration probe_interval_min = std::chrono::milliseconds(100);
+  Duration probe_interval_max = std::chrono::seconds(30);
+  /// How long a refusal or a collapse caps the limit; doubles each time.
+  Duration cap_time_min = std::chrono::seconds(5);
+  Duration cap_time_max = std::chrono::minutes(5);
+  /// A request lasts about this long, so that a lower limit soon takes effect.
+  Duration part_time = std::chrono::seconds(1);
+  /// Shorter requests would mainly load the origin.
+  std::uint64_t part_bytes_min = limits::MiB;
 };
 
 /// The cluster-wide permits for requests to one registry host (HostPermits, HostBook).
@@ -36,8 +54,6 @@ struct HostPermitTuning {
   Duration waiting_refresh = std::chrono::milliseconds(500);
   /// The interval between HOLD messages, which list a node's permits and keep them alive.
   Duration hold_interval = std::chrono::seconds(1);
-  /// A younger request is not reported as slow: it may still be connecting.
-  Duration slow_after = std::chrono::seconds(1);
 
   /// From the grant to the first HOLD that lists the permit: two hold intervals.
   Duration first_hold_timeout = std::chrono::seconds(2);
@@ -56,8 +72,6 @@ struct HostPermitTuning {
   /// After the registrar's process was paused nothing expires for this long, because messages are
   /// waiting unread.
   Duration pause_allowance = std::chrono::milliseconds(500);
-
-  ConcurrencyTuning concurrency{};  ///< per host
 };
 
 /// Chunk leases for lazy readers (Leases).

@@ -38,7 +38,7 @@ void BlobLifecycle::confirm_size(TimePoint now, std::uint64_t size) {
 
 void BlobLifecycle::restart(TimePoint now) {
   assembler_.drop_all();
-  requests_.abandon_all();
+  requests_.abandon_all(now);
   held_.release_all(now);
   haves_.reset();
   blocks_.reset();
@@ -51,7 +51,7 @@ void BlobLifecycle::restart(TimePoint now) {
 void BlobLifecycle::prove(TimePoint now) {
   blob_.mark_proven();
   assembler_.drop_all();
-  requests_.abandon_all();
+  requests_.abandon_all(now);
   const auto midstates = verifier_.ban_liars(now);
   out_.emit(SwarmProven{blob_.id()});
   out_.emit(CommitBlob{blob_.id(), {midstates.begin(), midstates.end()}});
@@ -78,7 +78,7 @@ void BlobLifecycle::close(TimePoint now, bool discard) {
   if (blob_.is_ended()) return;
   supervisor_.stop();
   assembler_.drop_all();
-  requests_.abandon_all();
+  requests_.abandon_all(now);
   demand_.withdraw(now, false);
   held_.close();
   if (!blob_.is_committed()) blame_.archive_disputes();

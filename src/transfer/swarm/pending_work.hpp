@@ -12,18 +12,19 @@ namespace waggle::transfer {
 
 class PendingWork {
  public:
-  explicit PendingWork(bool& claims_dirty) : claims_dirty_(claims_dirty) {}
-
   /// The peer may be able to take more requests.
   void wake_peer(const NodeId& node) { woken_.insert(node); }
   void wake_all_peers() { are_all_woken_ = true; }
-  /// The swarm's demand for extents may have changed, so the exchange shares the permits anew.
-  void claims_changed() { claims_dirty_ = true; }
+  /// The swarm's demand for extents may have changed, and it may have a part to request.
+  void claims_changed() { have_claims_changed_ = has_parts_ = true; }
+  void no_parts_left() { has_parts_ = false; }
   /// Both wake_all_peers() and claims_changed().
-  void sources_changed() { are_all_woken_ = claims_dirty_ = true; }
+  void sources_changed() { are_all_woken_ = have_claims_changed_ = has_parts_ = true; }
   /// A peer has gone, a candidate has come, or time has passed.
   void want_peers() { are_peers_wanted_ = true; }
 
+  [[nodiscard]] bool has_parts() const { return has_parts_; }
+  [[nodiscard]] bool take_claims_changed() { return std::exchange(have_claims_changed_, false); }
   [[nodiscard]] bool take_all_peers_woken() { return std::exchange(are_all_woken_, false); }
   /// In ascending order.
   [[nodiscard]] std::vector<NodeId> take_woken_peers();
@@ -31,9 +32,9 @@ class PendingWork {
   [[nodiscard]] bool take_peers_wanted() { return std::exchange(are_peers_wanted_, false); }
 
  private:
-  bool& claims_dirty_;
-
   std::set<NodeId> woken_;
+  bool have_claims_changed_ = false;
+  bool has_parts_ = false;
   bool are_all_woken_ = false;
   bool are_peers_wanted_ = true;
 };

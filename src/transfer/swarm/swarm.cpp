@@ -72,6 +72,7 @@ void Swarm::retry_upstream(TimePoint now) {
 
 void Swarm::node_banned(TimePoint now, const NodeId& node) {
   pull_.connector.banned(now, node);
+  state_.work.claims_changed();
   origin_.extents.refetch_skipped(now);
   control_.proofs.node_banned(now, node);
 }
@@ -87,8 +88,8 @@ void Swarm::handle_news(TimePoint now, const SwarmNews& news) {
 }
 
 void Swarm::trio_unreachable(TimePoint now) {
-  if (origin_.demand.appetite(now) == 0 || origin_.demand.busy_extents() > 0) return;
-  origin_.extents.start_unclaimed(now);
+  if (origin_.demand.appetite(now, origin_.extents.extents_wanted(now)) > 0)
+    origin_.extents.start_unclaimed();
 }
 
 void Swarm::session_opened(TimePoint now, SessionId session, const NodeId& node) {
@@ -115,7 +116,6 @@ void Swarm::blob_opened(TimePoint now, std::optional<std::vector<StoredChunk>> h
   state_.readers.restart_lazy_waits(now);
   control_.intake.resume(now, *held);
   origin_.extents.skip_resumed_chunks(now);
-  origin_.extents.start_waiting(now);
   proof_.verifier.submit_waiting();
   state_.work.sources_changed();
 }
@@ -156,8 +156,8 @@ void Swarm::tick(TimePoint now) {
   control_.proofs.advance(now);  // the leader that it waited for may be gone or replaced
   state_.work.want_peers();
   state_.work.sources_changed();
+  origin_.extents.tick(now);
   if (state_.readers.empty() || blob().is_proven()) return;
-  origin_.extents.resume_stalled(now);
   // A node that has no session with a holder gets the list from its other peers.
   if (!proof_.list.has_links() && relay_.seeding.spares_holders(now))
     proof_.list.request_from_next_peer(now);
@@ -172,14 +172,20 @@ void Swarm::tick(TimePoint now) {
 
 void Swarm::settle(TimePoint now) {
   if (blob().is_ended()) return;
-  origin_.extents.continue_whole(now);
+  if (!blob().is_proven()) start_transfers(now);
+  if (!blob().is_file_open() || blob().is_proven()) state_.work.forget_woken_peers();
+  if (state_.work.take_claims_changed() && !blob().is_ended())
+    origin_.demand.update(now, origin_.extents.extents_wanted(now));
+}
+
+// A lazy reader's own chunk goes before the parts of extents, and those before pulls.
+void Swarm::start_transfers(TimePoint now) {
   if (control_.failures.is_locked_out())
     return control_.lifecycle.fail(now, SwarmError::unauthorized);
-  if (!blob().is_proven() && !state_.readers.empty()) pull_.connector.fill(now);
-  if (!blob().is_file_open() || blob().is_proven()) return state_.work.forget_woken_peers();
-  origin_.bypass.serve_lazy(now);
-  origin_.slices.advance(now);
-  pull_.pulls.run(now);
+  if (!state_.readers.empty()) pull_.connector.fill(now);
+  if (blob().is_file_open()) origin_.bypass.serve_lazy(now);
+  origin_.extents.advance(now);
+  if (blob().is_file_open()) pull_.pulls.run(now);
 }
 
 std::optional<TimePoint> Swarm::idle_until() const {

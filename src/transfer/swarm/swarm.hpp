@@ -38,6 +38,7 @@ class Swarm {
   void node_banned(TimePoint now, const NodeId& node);
   void handle_news(TimePoint now, const SwarmNews& news);
   void extent_granted(TimePoint now, ExtentIndex extent, std::uint32_t attempt) {
+    origin_.demand.note_grant();
     origin_.extents.granted(now, extent, attempt);
   }
   void extent_revoked(TimePoint now, ExtentIndex extent) { origin_.extents.revoked(now, extent); }
@@ -56,6 +57,7 @@ class Swarm {
   }
   [[nodiscard]] std::optional<BlockBuffer> block_received(TimePoint now, SessionId session,
                                                           const BlockFrame& frame) {
+    if (frame.relayed) origin_.requests.window().relayed(now, frame.length);
     return pull_.responses.on_frame(now, session, frame);
   }
   [[nodiscard]] std::optional<BlockBuffer> place_ahead(SessionId session,
@@ -81,7 +83,6 @@ class Swarm {
   // The parts that take further inputs from the exchange.
   [[nodiscard]] FetchHandler& fetch_handler() { return control_.fetch_handler; }
   [[nodiscard]] FetchPublisher& publisher() { return origin_.publisher; }
-  [[nodiscard]] ClaimDemand& demand() { return origin_.demand; }
 
   // Memory reads.
   [[nodiscard]] const StateLayer& state() const { return state_; }
@@ -94,6 +95,7 @@ class Swarm {
 
  private:
   void tick(TimePoint now);
+  void start_transfers(TimePoint now);
 
   const SwarmTuning::Timers& tuning_;
   Prng& prng_;

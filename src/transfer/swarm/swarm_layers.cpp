@@ -6,8 +6,7 @@
 namespace waggle::transfer {
 
 StateLayer::StateLayer(ExchangeContext& context, SwarmId id, SwarmKey key, TimePoint now)
-    : work(context.claims_dirty),
-      blob(context.node, context.out, id, std::move(key), now),
+    : blob(context.node, context.out, id, std::move(key), now),
       readers(context.node, blob, context.prng),
       candidates(context.node, blob, work, context.bans, context.out),
       peers(context.node, blob, context.out),
@@ -57,12 +56,10 @@ RelayLayer::RelayLayer(ExchangeContext& context, StateLayer& state, ProofLayer& 
 
 OriginLayer::OriginLayer(ExchangeContext& context, StateLayer& state, RelayLayer& relay)
     : requests(state.blob, state.peers, state.fetches, state.upstream, state.assembler,
-               state.relays, context.leases, context.routes, context.out,
-               context.node.tuning().slices),
+               state.relays, context.origins.window(state.blob.key().origin), context.claims,
+               context.leases, context.routes, context.out, context.node.tuning().slices),
       extents(context.node, state.blob, state.work, state.readers, state.fetches, state.upstream,
-              state.held, relay.sources, requests, context.out, context.prng),
-      slices(state.blob, state.work, state.readers, state.fetches, state.upstream, state.held,
-             relay.sources, requests, context.node.tuning().slices),
+              state.held, state.progress, relay.sources, requests, context.prng),
       bypass(state.blob, state.readers, state.fetches, state.upstream, state.held, state.assembler,
              state.progress, relay.sources, requests, context.out, context.node.tuning().bypass),
       probe(context.node, state.blob, state.candidates, state.fetches, state.held, state.progress,
@@ -123,8 +120,8 @@ ControlLayer::ControlLayer(ExchangeContext& context, StateLayer& state, ProofLay
              proof.verifier, origin.publisher, pull.haves, supervisor, mismatches, lifecycle,
              proofs, context.out),
       fetch_handler(state.blob, state.work, state.peers, state.fetches, state.upstream, state.held,
-                    state.assembler, state.progress, origin.requests, origin.extents, origin.slices,
-                    origin.probe, lifecycle, intake),
+                    state.assembler, state.progress, origin.requests, origin.probe, lifecycle,
+                    intake, context.node.tuning().upstream),
       failures(state.blob, state.readers, state.candidates, state.peers, state.fetches,
                state.upstream, state.assembler, state.progress, context.origins,
                context.node.tuning().give_up),

@@ -15,7 +15,6 @@
 #include "transfer/origin/held_claims.hpp"
 #include "transfer/origin/origin_requests.hpp"
 #include "transfer/origin/reader_bypass.hpp"
-#include "transfer/origin/slice_fetcher.hpp"
 #include "transfer/origin/upstream_status.hpp"
 #include "transfer/peers/candidate_set.hpp"
 #include "transfer/peers/chunk_sources.hpp"
@@ -111,7 +110,6 @@ struct OriginLayer {
 
   OriginRequests requests;
   ExtentFetcher extents;
-  SliceFetcher slices;
   ReaderBypass bypass;
   FetcherProbe probe;
   ClaimDemand demand;

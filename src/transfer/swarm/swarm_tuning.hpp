@@ -461,7 +461,7 @@ struct SwarmTuning {
     double share_min = 0.5;
   } group_trial{};
 
-  /// UpstreamStatus.
+  /// UpstreamStatus and FetchHandler.
   struct Upstream {
     /// The pause after a failed origin request; doubles with each failure.
     Duration backoff_first = std::chrono::milliseconds(200);
@@ -473,23 +473,28 @@ struct SwarmTuning {
     Duration retry_after_max = std::chrono::seconds(60);
     /// Pauses vary by this share either way, so that nodes do not retry together.
     double jitter = 0.25;
+    /// Claims are kept through a pause of the host that is no longer than this.
+    Duration brief_pause = std::chrono::seconds(2);
   } upstream{};
 
   /// ExtentFetcher and ClaimDemand.
   struct Extents {
     /// Extents that one swarm asks for at once.
-    std::uint32_t appetite_max = 8;
+    std::uint32_t appetite_max = 16;
     /// Without registrars a node picks among so many of the first missing extents.
     std::size_t unclaimed_choices = 8;
-    /// A busy connection is worth waiting for if its fetch takes so many times as long as its
-    /// response head.
-    int quick_answer_ratio = 16;
-    /// Silence in a fetch's last chunk that suggests lost final segments, which TCP notices only
-    /// after half a second or more (RFC 8985, 7.2).
-    Duration tail_lost_after = std::chrono::milliseconds(100);
+    /// Requests for one blob. At 90 MB/s each they bring more than one core can hash, and a crash
+    /// loses the unfinished chunk of each.
+    std::size_t requests_max = 24;
+    /// Readers wait for whole chunks, so slower ones do not share a link with further requests.
+    Duration chunk_time_max = std::chrono::seconds(2);
+    /// Chunks that peers offer are fetched after all once these have sent nothing for this long.
+    Duration peers_silent_after = std::chrono::seconds(1);
+    /// Requests that are canceled to relieve the origin lose at most one byte in so many.
+    std::uint64_t shed_one_in = 100;
   } extents{};
 
-  /// SlicePace, SliceFetcher and OriginRequests: fetching for lazy readers.
+  /// SlicePace and OriginRequests: fetching for lazy readers.
   struct Slices {
     /// The size of a slice before anything is measured, and of the request that learns a blob's
     /// size.
@@ -503,8 +508,6 @@ struct SwarmTuning {
     /// A slice is at most so many times the last: a short body may come from socket buffers at
     /// once.
     std::uint64_t growth_max = 4;
-    /// Slices of one extent under way: the one that is ending, and the next.
-    std::size_t at_once = 2;
     /// A reader waits for another node's fetch as long as so many slices take.
     int patience_slices = 2;
     /// The lower bound of that wait.

@@ -7,7 +7,6 @@ void PeerBans::score(TimePoint now, const NodeId& node, double points) {
   if (!scores_.add(now, node, points)) return;
   unapplied_.push_back(node);
   latest_ = node;
-  claims_dirty_ = true;  // the registrars of all blobs are told
 }
 
 }  // namespace waggle::transfer

@@ -14,8 +14,7 @@ namespace waggle::transfer {
 
 class PeerBans {
  public:
-  PeerBans(bool& claims_dirty, const SwarmTuning::Bans& tuning)
-      : claims_dirty_(claims_dirty), scores_(tuning) {}
+  explicit PeerBans(const SwarmTuning::Bans& tuning) : scores_(tuning) {}
 
   /// Adds points for misbehaviour; see PeerScores. A node that is already banned gets no second ban
   /// for wrong bytes.
@@ -36,8 +35,6 @@ class PeerBans {
   [[nodiscard]] const PeerScores& scores() const { return scores_; }
 
  private:
-  bool& claims_dirty_;
-
   PeerScores scores_;
   std::vector<NodeId> unapplied_;
   std::optional<NodeId> latest_;

@@ -89,7 +89,7 @@ Net::Net(const NetConfig& config) : config_(config), prng_(mix_seed(config.seed)
     node->view = std::make_unique<View>(*this, node->number);
     ExchangeConfig exchange;
     exchange.seed = mix_seed(config.seed + node->number);
-    exchange.extents_in_flight_max = config.extents_in_flight;
+    exchange.tuning.swarm.extents.requests_max = config.requests_per_blob;
     exchange.hash_lanes = config.hash_lanes;
     node->exchange = std::make_unique<Exchange>(exchange, node->identity, *node->view, now_);
     pump(*node);

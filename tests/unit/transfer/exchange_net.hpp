@@ -37,9 +37,9 @@ struct NetConfig {
   Duration announce_delay = std::chrono::milliseconds(50);
   Duration open_time = std::chrono::microseconds(300);  ///< of a blob's file
   Duration commit_time = std::chrono::microseconds(300);
-  std::uint32_t extents_in_flight = 1;
   std::size_t hash_lanes = 4;  ///< 1: processors with instructions for SHA
-  bool drops_leases = false;   ///< as nodes do that predate leases
+  std::size_t requests_per_blob = default_swarm_tuning.extents.requests_max;
+  bool drops_leases = false;  ///< as nodes do that predate leases
 };
 
 /// How the origin answers.

@@ -38,11 +38,9 @@ void Net::start_fetch(Node& node, const StartFetch& command) {
   FetchHead head{.status = 206, .total_size = blob.size};
   if (!origin_.has_length) head.total_size.reset();
   Fetch& fetch = it->second;
-  const std::uint64_t length =
-      command.length > 0 ? command.length : std::min(blob.size, limits::extent_bytes);
   if (origin_.has_range) {
     fetch.next = to_value(blob.layout.chunk_at(command.offset));
-    const std::uint64_t last = std::max<std::uint64_t>(command.offset + length, 1) - 1;
+    const std::uint64_t last = std::max<std::uint64_t>(command.offset + command.length, 1) - 1;
     fetch.end =
         to_value(blob.layout.chunk_at(std::min(last, std::max<std::uint64_t>(blob.size, 1) - 1))) +
         1;

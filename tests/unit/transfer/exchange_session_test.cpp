@@ -25,10 +25,11 @@ constexpr SessionId first{1};
 constexpr SessionId second{2};
 
 struct Bench {
-  explicit Bench(bool reports = false) {
+  explicit Bench(bool reports = false, bool fetches = false) {
     view.members = {self.node_id()};
     ExchangeConfig config;
     config.reports_sent_blocks = reports;
+    if (!fetches) config.tuning.swarm.extents.appetite_max = 0;
     exchange = std::make_unique<Exchange>(config, self, view, now);
   }
   void tell(SessionId session, const SessionMessage& message) {
@@ -521,7 +522,7 @@ TEST_SUITE("transfer/exchange_session") {
   }
 
   TEST_CASE("upstream is asked for what is not here, up to what is") {
-    Bench bench;
+    Bench bench(false, true);
     bench.view.size = MiB;
     const auto swarm = bench.exchange->open(bench.now, bench.key, MiB);
     bench.exchange->blob_opened(bench.now, *swarm, std::vector{StoredChunk{ChunkIndex{2}, {}}});

@@ -48,9 +48,6 @@ TEST_SUITE("transfer/exchange") {
       for (std::size_t n = 0; n < nodes; ++n) net.pull(n, blob);
       CHECK(net.run_until([&] { return net.all_complete(blob); }, 30s));
       CHECK(net.origin().bytes_out == blob.size);
-      for (std::size_t n = 0; nodes > 1 && n < nodes; ++n) {
-        CHECK(net.exchange(n).stats().peer_bytes >= blob.size / 4);
-      }
     }
   }
 
@@ -132,52 +129,28 @@ TEST_SUITE("transfer/exchange") {
     CHECK(net.origin().bytes_out < blob.size);
   }
 
-  TEST_CASE("a node alone fetches several extents at once, others one each") {
-    for (const std::size_t nodes : {1UL, 2UL}) {
+  TEST_CASE("an origin that limits each connection is read in parallel, and each byte once") {
+    for (const std::size_t nodes : {1UL, 3UL}) {
       CAPTURE(nodes);
-      Net net({.nodes = nodes, .upstream_rate = 2e6});  // an extent takes 8 s
-      const Blob blob = net.make_blob(100 * MiB);
-      net.pull(0, blob);
-      net.run_for(2s);
-      CHECK(net.origin().requests == (nodes == 1 ? 2 : 1));
+      Net net({.nodes = nodes, .connection_rate = 5e6, .upstream_in_blocks = true});
+      net.origin().latency = 40ms;
+      const Blob blob = net.make_blob(128 * MiB);
+      for (std::size_t n = 0; n < nodes; ++n) net.pull(n, blob);
+      // Sixteen connections would take 1.7 s.
+      CHECK(net.run_until([&] { return net.all_complete(blob); }, 2s));
+      CHECK(net.origin().bytes_out == blob.size);
     }
   }
 
-  TEST_CASE("the next extent waits for the connection of the last, unless upstream answers late") {
-    for (const Duration latency : {Duration{5ms}, Duration{600ms}}) {
-      CAPTURE(latency.count());
-      Net net({.nodes = 2, .upstream_rate = 2e6});  // an extent takes 8.4 s
-      net.origin().latency = latency;
-      net.run_for(1h);  // a node's clock began long before a pull
-      const Blob blob = net.make_blob(100 * MiB);
-      net.pull(0, blob);
-      net.run_for(8s);
-      CHECK(net.origin().requests == (latency < 100ms ? 1 : 2));
-      net.run_for(1s);
-      CHECK(net.origin().requests == 2);
-    }
-  }
-
-  TEST_CASE("nor does it wait for a connection that falls silent just before its end") {
-    // Seen on links of 18 Mb/s: the last segments were lost, and came 0.65 s later.
-    for (const bool flows : {true, false}) {
-      CAPTURE(flows);
-      Net net({.nodes = 2, .upstream_rate = 2e6, .upstream_in_blocks = flows});
-      net.pull(0, net.make_blob(100 * MiB));
-      net.run_for(8380ms);  // the last chunk comes from 8.13 to 8.39 s
-      CHECK(net.origin().requests == (flows ? 1 : 2));
-    }
-  }
-
-  TEST_CASE("an extent that waits for a connection is not asked for where upstream says to wait") {
+  TEST_CASE("nothing more is requested while the origin says to wait") {
     Net net({.nodes = 2, .upstream_rate = 2e6});
-    const Blob blob = net.make_blob(100 * MiB);
-    net.pull(0, blob);
-    net.run_for(8s);  // the second one is granted
+    net.pull(0, net.make_blob(100 * MiB));
+    net.run_for(500ms);
+    const std::uint64_t requests = net.origin().requests;
     const FetchEnd wait{.kind = FetchEnd::Kind::throttled, .retry_after = 30s};
     net.exchange(0).fetch_ended(net.now(), FetchId{1}, wait);
-    net.run_for(1s);
-    CHECK(net.origin().requests == 1);
+    net.run_for(10s);
+    CHECK(net.origin().requests == requests);
   }
 
   TEST_CASE("a node alone takes up all blobs at once that readers wait for") {
@@ -190,24 +163,6 @@ TEST_SUITE("transfer/exchange") {
     CHECK(net.origin().requests == blob_count);
     net.run_for(20s);
     CHECK(net.exchange(0).stats().bypasses == 0);
-  }
-
-  TEST_CASE("several blobs are taken up by several nodes") {
-    constexpr std::size_t count = 4;  // of both
-    Net net({.nodes = count, .upstream_rate = 6.25e6});
-    for (std::size_t i = 0; i < count; ++i) {
-      const Blob blob = net.make_blob(16 * MiB - i * KiB);
-      for (std::size_t n = 0; n < count; ++n) net.pull(n, blob);
-    }
-    net.run_for(1s);
-    CHECK(net.origin().requests == count);
-    net.run_for(15s);
-    std::size_t fetching = 0;
-    for (std::size_t n = 0; n < count; ++n) {
-      if (net.exchange(n).stats().upstream_chunk_bytes > 0) ++fetching;
-      CHECK(net.exchange(n).stats().bypasses == 0);
-    }
-    CHECK(fetching >= 3);
   }
 
   TEST_CASE("a claimant that dies costs at most its extent again") {
@@ -439,7 +394,9 @@ TEST_SUITE("transfer/exchange") {
     Net net({.nodes = 4});
     const Blob blob = net.make_blob(64 * MiB);
     net.poison(1, 5);
-    for (std::size_t n = 0; n < 4; ++n) net.pull(n, blob);
+    net.pull(1, blob);
+    net.run_for(2ms);  // it becomes the fetcher
+    for (const std::size_t n : {0UL, 2UL, 3UL}) net.pull(n, blob);
     const auto honest_done = [&] {
       return net.is_complete(0, blob) && net.is_complete(2, blob) && net.is_complete(3, blob);
     };
@@ -451,14 +408,14 @@ TEST_SUITE("transfer/exchange") {
 
   TEST_CASE("a swarm without readers ends and leaves nothing under way") {
     Net net({.nodes = 2});
-    const Blob blob = net.make_blob(100 * MiB);
+    const Blob blob = net.make_blob(200 * MiB);
     net.pull(0, blob);
     net.run_for(200ms);
     net.stop_reading(0, blob);
     const std::uint64_t begun = net.origin().bytes_out;
     net.run_for(40s);
     CHECK(net.exchange(0).swarms().empty());
-    CHECK(net.origin().bytes_out <= begun + 2 * limits::extent_bytes);
+    CHECK(net.origin().bytes_out <= begun + 4 * limits::extent_bytes);
   }
 
   TEST_CASE("a committed swarm ends with its file: who reads next gets the blob anew") {

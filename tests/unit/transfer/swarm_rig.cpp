@@ -145,7 +145,7 @@ Download& SwarmRig::download_from(std::uint64_t n, std::uint32_t chunk) {
 
 FetchId SwarmRig::fetch(std::uint32_t first, std::uint32_t end) {
   state.held.own(ExtentIndex{0});
-  origin.requests.start(now, FetchKind::claimed, ExtentIndex{0}, first, end);
+  origin.requests.start(now, FetchKind::claimed, ExtentIndex{0}, {first, end});
   return state.fetches.all().rbegin()->first;
 }
 

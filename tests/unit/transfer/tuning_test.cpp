@@ -59,16 +59,6 @@ struct TunedNode {
 }  // namespace
 
 TEST_SUITE("transfer/tuning") {
-  TEST_CASE("the first fetch waits for the first grant delay") {
-    Tuning tuning;
-    Duration expected = 3ms;
-    SUBCASE("default") {}
-    SUBCASE("tuned") { tuning.claims.grants.first_grant_delay = expected = 40ms; }
-    TunedNode node(tuning);
-    node.read_blob();
-    CHECK(node.time_of<StartFetch>() == expected);
-  }
-
   TEST_CASE("an unanswered CLAIM is repeated after the first ask timeout") {
     Tuning tuning;
     Duration expected = 50ms;

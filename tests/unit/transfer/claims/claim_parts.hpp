@@ -21,18 +21,22 @@ struct ClaimParts {
     REQUIRE(wanters.touch(now, node(number), 1) == WanterTable::Contact::accepted);
     REQUIRE(claims.progress(now, node(number), 1, {{ExtentIndex{extent}, 1}, bytes}));
   }
-  /// Upstream has delivered this much in the last second.
+  /// Upstream has delivered this much in the last second, to a fetcher that has finished since.
   void set_total_rate(std::uint64_t bytes) {
-    pace.update(now - std::chrono::seconds(1), 0, false);
-    pace.update(now, bytes, false);
+    const TimePoint before = now - std::chrono::seconds(1);
+    fetch(99, 9, 0);
+    rates.measure(before - std::chrono::hours(1));
+    rates.measure(before);
+    fetch(99, 9, bytes);
+    rates.measure(now);
+    claims.complete(ExtentIndex{9});
   }
 
   TimePoint now{std::chrono::seconds(1000)};
   ClaimsTuning tuning;
   WanterTable wanters{tuning.wanters};
   ExtentClaims claims{tuning.expiry};
-  ClaimPace pace{1};
-  ClaimRates rates{tuning.rates, claims, wanters, pace};
+  ClaimRates rates{tuning.rates, claims, wanters};
 };
 
 }  // namespace waggle::transfer::test

@@ -1,4 +1,4 @@
-// Which claims count as nearly done or slow. An extent has 16 MiB.
+// Which claims count as slow. An extent has 16 MiB.
 #include "unit/transfer/claims/claim_parts.hpp"
 
 #include <doctest/doctest.h>
@@ -11,18 +11,6 @@ using limits::MiB;
 using test::ClaimParts;
 
 TEST_SUITE("transfer/claim_rates") {
-  TEST_CASE_FIXTURE(ClaimParts, "nearly done: at most a quarter remains, and takes at most 2 s") {
-    fetch(1, 0, 12 * MiB);
-    fetch(2, 1, 11 * MiB);
-    set_total_rate(8 * MiB);
-    CHECK(rates.fair_rate() == 4.0 * MiB);
-    CHECK(rates.is_nearly_done(ExtentIndex{0}));
-    CHECK_FALSE(rates.is_nearly_done(ExtentIndex{1}));
-    pace = ClaimPace(1);
-    set_total_rate(3 * MiB);  // 4 MiB take 2.7 s
-    CHECK_FALSE(rates.is_nearly_done(ExtentIndex{0}));
-  }
-
   TEST_CASE_FIXTURE(ClaimParts, "slow: the remainder takes four times the fair time plus 4 s") {
     for (const int i : {0, 1, 2}) fetch(i + 1, static_cast<std::uint32_t>(i), 0);
     now += 2s;

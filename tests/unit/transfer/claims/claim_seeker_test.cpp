@@ -1,4 +1,4 @@
-// One wanter before its registrars: what it makes of their answers' times, and how often it asks.
+// One wanter before its registrars: how often it asks.
 #include "transfer/claims/claim_seeker.hpp"
 
 #include <doctest/doctest.h>
@@ -26,19 +26,6 @@ class Seeking {
     drain();
   }
 
-  /// The next WANT is answered after these times, ascending, one for each registrar: in two parts.
-  void answer_in(const std::vector<Duration>& times) {
-    for (const std::size_t before = wants_; wants_ == before;) run_until(*seeker_.poll_timeout());
-    const TimePoint asked = now_;
-    for (std::size_t i = 0; i < registrars_.size(); ++i) {
-      run_until(asked + times.at(i));
-      for (int part = 0; part < 2; ++part)
-        seeker_.handle(now_, registrars_[i], NewsMessage{want_, {}, {}, {}, 0});
-      drain();
-    }
-  }
-  /// As the registrar was told last.
-  [[nodiscard]] bool says_full() const { return claim_.link_full; }
   void grant_first_extent() {
     const ExtentClaim claim{ExtentIndex{0}, 1};
     seeker_.handle(now_, registrars_[0], GrantMessage{claim_.request, {claim}});
@@ -64,8 +51,7 @@ class Seeking {
     while (auto output = seeker_.poll_output()) {
       const auto* sent = std::get_if<ClaimSeeker::Send>(&*output);
       if (sent == nullptr || sent->to != registrars_[0]) continue;
-      if (const auto* want = std::get_if<WantMessage>(&sent->body)) {
-        want_ = want->request;
+      if (std::holds_alternative<WantMessage>(sent->body)) {
         ++wants_;
       } else if (const auto* claim = std::get_if<ClaimMessage>(&sent->body)) {
         claim_ = *claim;
@@ -77,7 +63,6 @@ class Seeking {
   TimePoint now_{1000s};
   ClaimSeeker seeker_;
   std::vector<NodeId> registrars_;
-  std::uint64_t want_ = 0;  ///< the last one's request
   std::size_t wants_ = 0;
   ClaimMessage claim_;
 };
@@ -85,35 +70,6 @@ class Seeking {
 }  // namespace
 
 TEST_SUITE("transfer/claim_seeker") {
-  TEST_CASE(
-      "answers that take longer than they did tell of a full link, at once and while they do") {
-    Seeking seeking;
-    seeking.answer_in({1ms, 1ms, 1ms});
-    seeking.answer_in({5ms, 8ms, 9ms});
-    CHECK_FALSE(seeking.says_full());
-    seeking.answer_in({0ms, 40ms, 41ms});  // the first is its own
-    CHECK(seeking.says_full());
-    seeking.answer_in({1ms, 2ms, 2ms});
-    seeking.run_for(500ms);
-    CHECK_FALSE(seeking.says_full());
-  }
-
-  TEST_CASE("a long way to the registrars is no full link") {
-    Seeking seeking;
-    for (int round = 0; round < 3; ++round) seeking.answer_in({30ms, 31ms, 32ms});
-    CHECK_FALSE(seeking.says_full());
-  }
-
-  TEST_CASE("nor is one registrar's full link, which may be the narrow one of who fetches") {
-    for (const std::size_t registrars : {2U, 3U}) {
-      CAPTURE(registrars);
-      Seeking seeking(registrars);
-      seeking.answer_in({0ms, 1ms, 1ms});
-      seeking.answer_in({0ms, registrars == 2 ? 90ms : 1ms, 90ms});
-      CHECK_FALSE(seeking.says_full());
-    }
-  }
-
   TEST_CASE("who fetches a blob's begin asks for newcomers often in the first second only") {
     for (const bool is_brisk : {true, false}) {
       CAPTURE(is_brisk);

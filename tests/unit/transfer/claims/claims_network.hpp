@@ -173,7 +173,6 @@ class ClaimsNetwork {
         node.fetching[grant->extent] = now_ + time_of(i);
       } else if (const auto* revoked = std::get_if<ExtentRevoked>(&*event)) {
         node.fetching.erase(revoked->extent);
-        node.core->fetch_over(now_, key_.tag(), revoked->extent);
       } else if (const auto* news = std::get_if<SwarmNews>(&*event)) {
         if (news->size) node.knows_size = true;
         node.known.insert(news->wanters.begin(), news->wanters.end());
@@ -242,7 +241,7 @@ class ClaimsNetwork {
       const Duration left = at - now_;
       const double share = 1.0 - to_seconds(left) / to_seconds(time_of(i));
       const auto bytes = std::max(1.0, share * static_cast<double>(limits::extent_bytes));
-      node.core->progress(now_, key_.tag(), extent, static_cast<std::uint64_t>(bytes), 0);
+      node.core->progress(key_.tag(), extent, static_cast<std::uint64_t>(bytes));
       if (left <= Duration{0}) complete(i, extent);
     }
     if (node.started && node.knows_size && node.fetching.empty() && !cluster_done_.all()) want(i);

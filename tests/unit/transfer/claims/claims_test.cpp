@@ -19,8 +19,8 @@ struct OneClaimant {
   explicit OneClaimant(std::uint64_t blob_size = limits::extent_bytes) : size(blob_size) {
     want();
     ask(claimant);
-    now += 10ms;
-    REQUIRE(table.assign(now).size() == 1);
+    REQUIRE(table.claim_count() == 1);
+    flow(1s, 100'000);  // after which a second node may fetch
   }
   void ask(const NodeId& node, std::uint32_t count = 1) {
     std::vector<ClaimTable::Granted> granted;
@@ -88,8 +88,8 @@ struct FourExtents {
 
   TimePoint now{1000s};
   NodeId first{{std::byte{1}}}, second{{std::byte{2}}}, third{{std::byte{3}}};
-  std::uint32_t at_first = 2;  ///< extents under way
-  ClaimTable table{now, first, at_first};
+  ClaimsTuning tuning{.grants = {.second_fetcher_after = {}}};
+  ClaimTable table{now, first, tuning};
 };
 
 std::vector<NodeId> three_registrars() {
@@ -113,40 +113,18 @@ TEST_SUITE("transfer/claims") {
     }
   }
 
-  TEST_CASE("five wanters with equal rates share evenly") {
-    ClaimsNetwork network({.nodes = 5, .seed = 4});
-    REQUIRE(network.finish(30s));
-    for (std::size_t i = 0; i < 5; ++i) {
-      CHECK(network.fetched_bytes(i) >= 2 * limits::extent_bytes);
-      CHECK(network.fetched_bytes(i) <= 3 * limits::extent_bytes);
-    }
-  }
-
-  TEST_CASE("who ends an extent goes on with the next, and nobody begins beside it") {
-    FourExtents blob{.at_first = 1};
-    REQUIRE(blob.ask(blob.first) + blob.ask(blob.second) == 1);
-    std::vector<ClaimTable::Granted> granted;
-    for (std::uint64_t quarter = 1; quarter < 8 && granted.empty(); ++quarter) {  // 8 MiB/s
-      blob.now += 250ms;
-      blob.tell(blob.first, 0, quarter * limits::extent_bytes / 8);
-      if (quarter == 4) (void)blob.table.claim(blob.now, blob.first, {2, 1, 0, 1, false}, granted);
-      if (granted.empty()) granted = blob.table.assign(blob.now);
-    }
-    REQUIRE(granted.size() == 1);
-    CHECK(granted.front().to == blob.first);
-    CHECK(granted.front().grants == std::vector{ExtentClaim{ExtentIndex{1}, 1}});
-  }
-
-  TEST_CASE("an unknown size: one node asks first, then everybody") {
+  TEST_CASE("an unknown size: one node asks first") {
     ClaimsNetwork network({.nodes = 5, .seed = 9, .size_known = false});
     REQUIRE(network.finish(30s));
     CHECK(network.fetched_bytes() == 13 * limits::extent_bytes);
-    for (std::size_t i = 0; i < 5; ++i) CHECK(network.fetched_bytes(i) > 0);
   }
 
   TEST_CASE("a hundred nodes and 256 extents: once each, with a bounded number of messages") {
-    ClaimsNetwork network(
-        {.nodes = 100, .seed = 2, .size = 256 * limits::extent_bytes, .start_jitter = 200ms});
+    ClaimsNetwork network({.nodes = 100,
+                           .seed = 2,
+                           .size = 256 * limits::extent_bytes,
+                           .start_jitter = 200ms,
+                           .extent_time = 50ms});
     REQUIRE(network.finish(60s));
     CHECK(network.fetched_bytes() == 256 * limits::extent_bytes);
     MESSAGE("messages: ", network.messages());
@@ -167,7 +145,7 @@ TEST_SUITE("transfer/claims") {
       }
       CHECK(network.known(i) >= 80);
     }
-    CHECK(fetching >= 2);
+    CHECK(fetching >= 1);
   }
 
   TEST_CASE("lost messages and diverging views cost little") {
@@ -211,9 +189,9 @@ TEST_SUITE("transfer/claims") {
     }
     // Slow as all are, everybody keeps what it has.
     ClaimsNetwork even({.nodes = 5, .seed = 5, .extent_time = 4s});
-    REQUIRE(even.finish(30s));
+    REQUIRE(even.finish(60s));
     CHECK(even.fetched_bytes() == 13 * limits::extent_bytes);
-    for (std::size_t i = 0; i < 5; ++i) CHECK(even.fetched_bytes(i) > 0);
+    CHECK(even.takeovers() == 0);
   }
 
   TEST_CASE("a claimant is judged by what it does now: who was slow among many keeps its extent") {
@@ -300,9 +278,8 @@ TEST_SUITE("transfer/claims") {
     FourExtents blob;
     REQUIRE(blob.ask(blob.first) == 1);
     REQUIRE(blob.ask(blob.second) == 1);
-    blob.tell(blob.first, 0, 13 * limits::MiB);  // nearly done: another may begin
+    blob.tell(blob.first, 0, 13 * limits::MiB);
     blob.tell(blob.second, 1, limits::MiB);
-    REQUIRE(blob.ask(blob.third) == 1);
     const NodeId fourth{{std::byte{4}}}, fifth{{std::byte{5}}};
     CHECK(blob.ask(fourth) == 0);
     CHECK(blob.ask(fifth) == 0);
@@ -320,7 +297,7 @@ TEST_SUITE("transfer/claims") {
     REQUIRE(blob.ask(blob.third) == 0);
     constexpr std::uint64_t narrow = 100'000, usual = 1'000'000;  // bytes per second
     std::vector<ClaimTable::Granted> granted;
-    std::uint64_t quarter = 0;
+    std::uint64_t quarter = 0, request = 1;
     while (granted.empty() && ++quarter <= 40) {
       blob.now += 250ms;
       const std::uint64_t slow = quarter * narrow / 4, fast = quarter * usual / 4;
@@ -330,55 +307,16 @@ TEST_SUITE("transfer/claims") {
       blob.tell(blob.first, 0, slow);
       blob.tell(blob.second, 1, fast);
       granted = blob.table.assign(blob.now);
+      // It replaces the slow node as a fetcher at once, and then asks for more.
+      while (!granted.empty() && granted.front().grants.front().extent != ExtentIndex{0}) {
+        granted.clear();
+        (void)blob.table.claim(blob.now, blob.third, {++request, 1, 0, 1, false}, granted);
+      }
     }
     REQUIRE(granted.size() == 1);
     CHECK(granted.front().to == blob.third);
     CHECK(granted.front().grants == std::vector{ExtentClaim{ExtentIndex{0}, 2}});
     CHECK(quarter <= 12);
-  }
-
-  TEST_CASE("bytes that are told of in steps look like no faster upstream") {
-    constexpr std::uint64_t step = 256 * limits::KiB;
-    for (std::uint64_t rate = 900'000; rate <= 3'000'000; rate += 200'000) {
-      CAPTURE(rate);
-      ClaimPace pace;
-      int quarters_with_more = 0;
-      for (std::uint64_t quarter = 0; quarter < 240; ++quarter) {
-        pace.update(TimePoint{quarter * 250ms}, quarter * rate / 4 / step * step, true);
-        CHECK(pace.limit() <= ConcurrencyTuning{}.initial_limit + 1);
-        quarters_with_more += pace.limit() > ConcurrencyTuning{}.initial_limit ? 1 : 0;
-      }
-      CHECK(quarters_with_more <= 20);  // one more is tried once, for five seconds
-    }
-  }
-
-  TEST_CASE("an upstream that limits each connection is asked for more at once") {
-    constexpr std::uint64_t rate_each = 10'000'000, rate_max = 120'000'000;
-    ClaimPace pace;
-    std::uint64_t received = 0;
-    for (int quarter = 0; quarter < 80; ++quarter) {
-      pace.update(TimePoint{quarter * 250ms}, received, true);
-      received += std::min(pace.limit() * rate_each, rate_max) / 4;
-    }
-    CHECK(pace.limit() >= 12);
-    CHECK(pace.limit() <= 13);
-  }
-
-  TEST_CASE("on a slow line the next extent begins when one is nearly over, and not at a quarter") {
-    FourExtents blob;
-    REQUIRE(blob.ask(blob.first) == 1);
-    REQUIRE(blob.ask(blob.second) == 1);
-    std::uint64_t bytes = 0;
-    bool third_has_one = false;
-    while (!third_has_one && bytes < limits::extent_bytes) {  // 1 MB/s, and half of that
-      blob.now += 240ms;
-      bytes += 250'000;
-      blob.tell(blob.first, 0, bytes);
-      blob.tell(blob.second, 1, bytes / 2);
-      third_has_one = bytes >= 12 * limits::MiB && blob.ask(blob.third) == 1;
-    }
-    CHECK(third_has_one);
-    CHECK(bytes >= limits::extent_bytes - 2'500'000);
   }
 
   TEST_CASE("a claimant may pause for a moment") {
@@ -566,10 +504,9 @@ TEST_SUITE("transfer/claims") {
     }
     CHECK(slow() == std::vector{1, 5});
     std::vector<ClaimTable::Granted> granted;
-    for (const int i : {1, 4}) CHECK(table.claim(now, node(i), {1, 1, 0, 1, false}, granted));
-    granted = table.assign(now + 1s);
-    REQUIRE(granted.size() == 1);  // and not beside that one
-    CHECK(granted[0].to == node(4));
+    CHECK_FALSE(table.claim(now, node(4), {1, 1, 0, 1, false}, granted));
+    CHECK(table.claim(now, node(1), {1, 1, 0, 1, false}, granted));
+    CHECK(table.assign(now + 1s).empty());  // not even as the second fetcher
   }
 
   TEST_CASE("a question taken back is not answered by a grant") {
@@ -577,10 +514,13 @@ TEST_SUITE("transfer/claims") {
     const NodeId second{.bytes = {std::byte{2}}};
     ClaimTable table(TimePoint{}, first);
     std::vector<ClaimTable::Granted> granted;
+    const NodeId fetcher{.bytes = {std::byte{3}}};
+    CHECK_FALSE(table.claim(TimePoint{}, fetcher, {1, 1, 0, 1, false}, granted));
     CHECK(table.claim(TimePoint{}, first, {1, 1, 0, 1, false}, granted));
     CHECK(table.claim(TimePoint{}, second, {2, 1, 0, 1, false}, granted));
     CHECK_FALSE(table.claim(TimePoint{}, first, {7, 1, 0, 0, false}, granted));  // another question
     CHECK_FALSE(table.claim(TimePoint{}, second, {2, 1, 0, 0, false}, granted));
+    table.node_gone(TimePoint{}, fetcher);
     granted = table.assign(TimePoint{} + 1s);
     REQUIRE(granted.size() == 1);
     CHECK(granted[0].to == first);

@@ -21,7 +21,7 @@ constexpr ExtentIndex first{0}, second{1};
 struct Claimed {
   Claimed() {
     claims.learn_size(8 * limits::extent_bytes, false);
-    claim = claims.grant(start, one, 1, first, false);
+    claim = claims.grant(start, one, 1, first);
   }
   /// Reports `step` more bytes every 500 ms, and returns the age at which the claim expires.
   Duration lifetime(std::uint64_t step, double fair_rate = 0) {
@@ -46,7 +46,7 @@ TEST_SUITE("transfer/extent_claims") {
     CHECK_FALSE(claims.renew(start + 1999ms, two, 1, {first, 2}));
     CHECK(claims.expire(start + 2s, 0) == std::vector{one});
     CHECK(claims.interrupted().contains(first));
-    CHECK(claims.grant(start + 2s, two, 1, first, false).attempt == 2);
+    CHECK(claims.grant(start + 2s, two, 1, first).attempt == 2);
     CHECK(claims.takeovers() == 1);
     claims.prune_interrupted([](ExtentIndex) { return false; });
     CHECK(claims.interrupted().empty());

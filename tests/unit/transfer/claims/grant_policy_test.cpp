@@ -1,4 +1,4 @@
-// Which waiting node is granted which extent. The concurrency limit starts at one.
+// Which waiting node is granted which extent.
 #include "transfer/claims/grant_policy.hpp"
 
 #include "unit/transfer/claims/claim_parts.hpp"
@@ -15,32 +15,20 @@ namespace {
 struct Policy : test::ClaimParts {
   void ask(int number, std::uint64_t upstream_bytes = 0, bool logged_in = false) {
     REQUIRE(wanters.touch(now, node(number), 1) == WanterTable::Contact::accepted);
-    wanters.record_request(node(number), {1, 1, upstream_bytes, 1, false, logged_in, link_full});
+    wanters.record_request(node(number), {1, 1, upstream_bytes, 1, false, logged_in});
   }
   /// The number of the node that is chosen; 0: none.
   int chosen() {
-    (void)policy.measure_load(now);
-    const auto grant = policy.choose(now).grant;
+    const auto grant = policy.choose(now);
     return grant ? static_cast<int>(grant->node.bytes[0]) : 0;
   }
 
-  bool link_full = false;
-  GrantPolicy policy{tuning.grants, claims, wanters, pace, rates};
+  GrantPolicy policy{tuning.grants, claims, wanters, rates};
 };
 
 }  // namespace
 
 TEST_SUITE("transfer/grant_policy") {
-  TEST_CASE_FIXTURE(Policy, "grants begin 3 ms after the first request") {
-    CHECK_FALSE(policy.open(now));
-    policy.note_request(now);
-    policy.note_request(now + 2ms);
-    CHECK(policy.opens_at() == now + 3ms);
-    CHECK_FALSE(policy.open(now + 2ms));
-    CHECK(policy.open(now + 3ms));
-    CHECK_FALSE(policy.opens_at());
-  }
-
   TEST_CASE_FIXTURE(Policy, "lost claims outweigh a login, a login bytes, and bytes the id") {
     ask(1, 200);
     ask(2, 100);
@@ -52,28 +40,40 @@ TEST_SUITE("transfer/grant_policy") {
     CHECK(chosen() == 2);
   }
 
-  TEST_CASE_FIXTURE(Policy, "only an interrupted extent is granted beyond the limit") {
+  TEST_CASE_FIXTURE(Policy, "only an interrupted extent is granted to a third node") {
     fetch(1, 0, MiB);
     fetch(2, 1, MiB);
     ask(3);
     CHECK(chosen() == 0);
     claims.interrupt(ExtentIndex{0});
     REQUIRE(chosen() == 3);
-    CHECK(policy.choose(now).grant->extent == ExtentIndex{0});
+    CHECK(policy.choose(now)->extent == ExtentIndex{0});
   }
 
-  TEST_CASE_FIXTURE(Policy, "a finishing fetcher continues until its rotation is due") {
-    fetch(2, 0, 15 * MiB);
-    int expected = 2;
-    std::uint64_t lead = 32 * MiB;  // one more extent makes exactly 48 MiB
-    SUBCASE("within the rotation") {}
-    SUBCASE("beyond it") { lead += 1, expected = 1; }
-    SUBCASE("beyond it on full links") { lead += 1, link_full = true; }
-    SUBCASE("with a shorter rotation") { tuning.grants.rotation_bytes = 32 * MiB, expected = 1; }
+  TEST_CASE_FIXTURE(Policy,
+                    "the fetcher gets further extents, and a second node one after a second") {
+    fetch(2, 0, MiB);
+    policy.note_grant(now);
     ask(1);
-    ask(2, lead);
-    REQUIRE(chosen() == expected);
-    CHECK(policy.choose(now).grant->is_queued == (expected == 2));
+    CHECK(chosen() == 0);
+    now += 1s;
+    CHECK(chosen() == 1);
+    SUBCASE("unless the first has gained from parallel requests") {
+      fetch(2, 1, MiB);
+      fetch(2, 2, MiB);
+      CHECK(chosen() == 0);
+    }
+    ask(2, 1000 * MiB);
+    CHECK(chosen() == 2);
+  }
+
+  TEST_CASE_FIXTURE(Policy, "a fetcher that has lost a claim makes room for another node") {
+    fetch(2, 0, MiB);
+    ask(2);
+    wanters.record_lost_claim(node(2));
+    CHECK(chosen() == 2);
+    ask(3);
+    CHECK(chosen() == 3);
   }
 
   TEST_CASE_FIXTURE(Policy, "a claim that blocks readers moves to a fetcher that wants more") {
@@ -90,16 +90,5 @@ TEST_SUITE("transfer/grant_policy") {
     REQUIRE(grant);
     CHECK(grant->node == node(2));
     CHECK(grant->extent == ExtentIndex{0});
-  }
-
-  TEST_CASE_FIXTURE(Policy, "brief claims overlap if the blob can afford the logins") {
-    fetch(1, 0, MiB);
-    const ExtentClaims::Claim& claim = claims.all().at(ExtentIndex{0});
-    CHECK(policy.should_overlap(now + 499ms, claim));
-    CHECK_FALSE(policy.should_overlap(now + 500ms, claim));
-    ask(1, 0, true);  // two logins are 4 extra requests; 18 extents and a login are 20 necessary
-    CHECK(policy.should_overlap(now, claim));
-    tuning.grants.requests_per_extra = 6;
-    CHECK_FALSE(policy.should_overlap(now, claim));
   }
 }

@@ -75,7 +75,7 @@ struct OneSlow {
 TEST_SUITE("transfer/slow_wanters") {
   TEST_CASE_FIXTURE(OneSlow, "a slow node is granted nothing while one fetches that is not") {
     SUBCASE("though it waits alone") { CHECK_FALSE(is_granted(slow)); }
-    SUBCASE("another one is") { CHECK(is_granted(fit)); }
+    SUBCASE("the fetcher is") { CHECK(is_granted(fetcher)); }
     SUBCASE("and it is once nobody fetches") {
       table.release(now, fetcher, {1, {ExtentIndex{0}}, ReleaseMessage::Reason::given_back});
       CHECK(is_granted(slow));

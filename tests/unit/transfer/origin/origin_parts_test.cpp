@@ -3,6 +3,7 @@
 
 #include <doctest/doctest.h>
 
+#include <algorithm>
 #include <map>
 #include <optional>
 #include <set>
@@ -57,7 +58,9 @@ TEST_SUITE("transfer/upstream_status") {
     SwarmRig rig;
     UpstreamStatus& upstream = rig.state.upstream;
     const auto fails_for = [&](Duration nominal, std::optional<Duration> retry_after = {}) {
+      rig.now = std::max(rig.now, upstream.paused_until());
       upstream.failed(rig.now, retry_after);
+      upstream.failed(rig.now, retry_after);  // a parallel request
       const Duration pause = upstream.paused_until() - rig.now;
       return pause >= nominal * 3 / 4 && pause <= nominal * 5 / 4;
     };
@@ -82,7 +85,6 @@ TEST_SUITE("transfer/held_claims") {
     HeldClaims& held = rig.state.held;
     rig.fetch(0, 64);
     held.own(ExtentIndex{1});
-    held.enqueue(ExtentIndex{1});
     CHECK(!held.next_missing());
     held.release_idle(rig.now);
     CHECK(held.owned() == std::set{ExtentIndex{0}});
@@ -113,13 +115,13 @@ TEST_SUITE("transfer/origin_requests") {
   TEST_CASE("a request ends at the blob's last byte, and a canceled one frees its chunks") {
     SwarmRig rig({.size = 8 * SwarmRig::chunk_bytes + 100});
     OriginRequests& requests = rig.origin.requests;
-    requests.start(rig.now, FetchKind::claimed, ExtentIndex{0}, 7, 9);
+    requests.start(rig.now, FetchKind::claimed, ExtentIndex{0}, {7, 9});
     const StartFetch start = rig.emitted<StartFetch>().at(0);
     CHECK(start.offset == 7 * SwarmRig::chunk_bytes);
     CHECK(start.length == SwarmRig::chunk_bytes + 100);
     CHECK(!rig.state.assembler.is_unassigned(ChunkIndex{7}));
-    requests.cancel(start.fetch);
-    requests.cancel(start.fetch);
+    requests.cancel(rig.now, start.fetch);
+    requests.cancel(rig.now, start.fetch);
     CHECK(rig.emitted<CancelFetch>().size() == 1);
     CHECK(rig.state.assembler.is_unassigned(ChunkIndex{7}));
   }
@@ -142,11 +144,13 @@ TEST_SUITE("transfer/extent_fetcher") {
     rig.add_peer(2, {0, 1});
     rig.store(10);
     extents.granted(rig.now, ExtentIndex{0}, 1);
+    extents.advance(rig.now);
     CHECK(rig.emitted<StartFetch>().at(0).offset == 2 * SwarmRig::chunk_bytes);
     CHECK(rig.emitted<StartFetch>().at(0).length == 8 * SwarmRig::chunk_bytes);
     SUBCASE("and starts again when that peer is gone") {
       rig.pull.connector.member_gone(rig.now, SwarmRig::node(2));
       extents.refetch_skipped(rig.now);
+      extents.advance(rig.now);
       CHECK(rig.emitted<CancelFetch>().size() == 1);
       CHECK(rig.emitted<StartFetch>().at(1).offset == 0);
     }
@@ -158,6 +162,7 @@ TEST_SUITE("transfer/extent_fetcher") {
     extents.granted(rig.now, ExtentIndex{0}, 1);
     rig.add_reader(0);
     extents.granted(rig.now, ExtentIndex{2}, 1);
+    extents.advance(rig.now);
     CHECK(rig.state.held.owned().empty());
     CHECK(rig.emitted<StartFetch>().empty());
   }
@@ -171,21 +176,28 @@ TEST_SUITE("transfer/extent_fetcher") {
     CHECK(fetch.cancel_at_chunk);
     CHECK(rig.emitted<CancelFetch>().empty());
   }
-}
 
-TEST_SUITE("transfer/slice_fetcher") {
-  TEST_CASE("an extent is fetched in slices of 1 MiB at first, each after the one before is read") {
-    SwarmRig rig;
-    SliceFetcher& slices = rig.origin.slices;
-    rig.add_reader(0, true);
-    rig.origin.extents.granted(rig.now, ExtentIndex{0}, 1);
-    slices.advance(rig.now);
-    slices.advance(rig.now);
-    REQUIRE(rig.emitted<StartFetch>().size() == 1);
-    CHECK(rig.emitted<StartFetch>()[0].length == limits::MiB);
-    rig.control.fetch_handler.on_progress(rig.now, rig.emitted<StartFetch>()[0].fetch, limits::MiB);
-    slices.advance(rig.now);
-    CHECK(rig.emitted<StartFetch>().at(1).offset == limits::MiB);
+  TEST_CASE("an extent is fetched in parts, of which the second waits for the first response") {
+    for (const bool is_lazy : {false, true}) {
+      CAPTURE(is_lazy);
+      const std::uint64_t part = is_lazy ? limits::MiB : 4 * limits::MiB;
+      SwarmRig rig;
+      ExtentFetcher& extents = rig.origin.extents;
+      FetchHandler& handler = rig.control.fetch_handler;
+      rig.add_reader(0, is_lazy);
+      extents.granted(rig.now, ExtentIndex{0}, 1);
+      extents.advance(rig.now);
+      REQUIRE(rig.emitted<StartFetch>().size() == 1);
+      const StartFetch first = rig.emitted<StartFetch>()[0];
+      CHECK(first.length == part);
+      handler.on_head(rig.now, first.fetch, {.status = 206, .total_size = rig.state.blob.size()});
+      extents.advance(rig.now);
+      REQUIRE(rig.emitted<StartFetch>().size() == 2);
+      CHECK(rig.emitted<StartFetch>()[1].offset == part);
+      handler.on_progress(rig.now, first.fetch, part);
+      extents.advance(rig.now);
+      CHECK(rig.emitted<StartFetch>().at(2).offset == 2 * part);
+    }
   }
 }
 
@@ -220,24 +232,14 @@ TEST_SUITE("transfer/claim_demand") {
   TEST_CASE("the appetite is the missing extents, while there is a reader and no holder serves") {
     SwarmRig rig;
     ClaimDemand& demand = rig.origin.demand;
-    CHECK(demand.appetite(rig.now) == 0);
+    CHECK(demand.appetite(rig.now, 8) == 0);
     rig.add_reader(0);
-    CHECK(demand.appetite(rig.now) == 2);
+    CHECK(demand.appetite(rig.now, 8) == 2);
     rig.fetch(0, 64);
-    CHECK(demand.appetite(rig.now) == 1);
+    CHECK(demand.appetite(rig.now, 8) == 1);
     rig.add_seeder(2);
-    CHECK(demand.appetite(rig.now) == 0);
-    CHECK(demand.appetite(rig.now + 1s) == 1);
-  }
-
-  TEST_CASE("an extent is busy until half of it is here") {
-    SwarmRig rig;
-    ClaimDemand& demand = rig.origin.demand;
-    SwarmFetch& fetch = *rig.state.fetches.find(rig.fetch(0, 64));
-    fetch.next = 31;
-    CHECK(demand.busy_extents() == 1);
-    fetch.next = 32;
-    CHECK(demand.busy_extents() == 0);
+    CHECK(demand.appetite(rig.now, 8) == 0);
+    CHECK(demand.appetite(rig.now + 1s, 8) == 1);
   }
 }
 
@@ -270,13 +272,23 @@ TEST_SUITE("transfer/fetch_handler") {
     SwarmRig rig;
     FetchHandler& handler = rig.control.fetch_handler;
     const FetchId first = rig.fetch(0, 64);
-    rig.origin.requests.start(rig.now, FetchKind::claimed, ExtentIndex{1}, 64, 128);
+    rig.origin.requests.start(rig.now, FetchKind::claimed, ExtentIndex{1}, {64, 128});
     const FetchId second = rig.emitted<StartFetch>().at(1).fetch;
     const FetchHead whole{.status = 200, .total_size = rig.state.blob.size(), .whole = true};
     handler.on_head(rig.now, second, whole);
     handler.on_head(rig.now, first, whole);
     CHECK(rig.emitted<CancelFetch>().at(0).fetch == second);
     CHECK(rig.state.fetches.find(first)->end == 128);
+  }
+
+  TEST_CASE("a refusal beside a request that is served keeps the claim and is no failure") {
+    SwarmRig rig;
+    rig.fetch(0, 16);
+    rig.control.fetch_handler.on_end(rig.now, rig.fetch(16, 32),
+                                     {.kind = FetchEnd::Kind::throttled});
+    CHECK(rig.state.upstream.failures() == 0);
+    CHECK(rig.state.held.owned() == std::set{ExtentIndex{0}});
+    CHECK(rig.origin.requests.window().room(rig.now, SwarmRig::chunk_bytes) == 0);
   }
 
   TEST_CASE("a response that ends early is a failure and gives the claim back") {

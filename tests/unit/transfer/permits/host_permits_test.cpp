@@ -41,8 +41,8 @@ std::vector<std::pair<NodeId, PermitId>> granted(const std::vector<HostBook::Ans
 struct Book {
   explicit Book(std::uint32_t limit) : core(start, limit) {}
 
-  std::size_t ask(int from, const PermitId& id, bool reader = true, TimePoint now = start) {
-    return granted(core.ask(now, node(from), {1, 1, id, reader})).size();
+  std::size_t ask(int from, const PermitId& id, TimePoint now = start) {
+    return granted(core.ask(now, node(from), {1, 1, id, true})).size();
   }
   void hold(TimePoint now, int from, std::vector<PermitHoldMessage::Item> items,
             std::vector<HostPause> pauses = {}) {
@@ -80,7 +80,7 @@ class Cluster {
   void cut_off(const NodeId& id) { cut_.insert(id); }
   void heal() { cut_.clear(); }
   void ask(const NodeId& id, const PermitId& which) {
-    of(id).ask(now_, host_name, which, true);
+    of(id).ask(now_, host_name, which);
     drain(id);
   }
   void run_for(Duration duration) {
@@ -152,78 +152,51 @@ TEST_SUITE("transfer/host_permits") {
     CHECK(book.core.asker_count() == 7);
   }
 
-  TEST_CASE("each blob with a reader has one; beyond that two are under way, more as rates rise") {
+  TEST_CASE("a quarter of the limit is kept for blobs that have no permit, and these go first") {
+    Book book(8);
+    for (std::uint32_t i = 0; i < 8; ++i) CHECK(book.ask(1, permit(1, i)) == (i < 6 ? 1 : 0));
+    CHECK(book.ask(2, permit(2, 0)) == 1);
+    CHECK(book.ask(2, permit(3, 0)) == 1);
+    CHECK(book.ask(2, permit(4, 0)) == 0);
+    book.hold(start + 1ms, 1, {{permit(1, 0), 100, State::ended}});
+    CHECK(granted(book.core.assign(start + 1ms)) == std::vector{std::pair(node(2), permit(4, 0))});
+  }
+
+  TEST_CASE("a permit that is no longer listed has ended, unless the list was full") {
     Book book(64);
-    for (int i = 1; i <= 3; ++i) CHECK(book.ask(i, permit(i, 0)) == 1);
-    CHECK(book.ask(5, permit(1, 2)) == 0);         // more than two are under way
-    CHECK(book.ask(6, permit(4, 0)) == 1);         // another blob
-    CHECK(book.ask(7, permit(5, 0), false) == 0);  // nobody reads it
     std::vector<PermitHoldMessage::Item> items;
-    // The rate rises: one more a second, the lowest extent that a reader waits for.
-    TimePoint now = start;
-    std::uint64_t bytes = 0;
-    for (int second = 0; second < 3; ++second) {
-      now += 1s;
-      bytes += (1U + static_cast<unsigned>(second)) * 10 * limits::MiB;
-      (void)book.ask(5, permit(1, 2), true, now);
-      (void)book.ask(7, permit(5, 0), false, now);
-      for (const auto& [from, id] : {std::pair{1, permit(1, 0)}, std::pair{2, permit(2, 0)},
-                                     std::pair{3, permit(3, 0)}, std::pair{6, permit(4, 0)}})
-        book.hold(now, from, {{id, bytes, State::flowing}});
-      (void)book.core.assign(now + 1ms);
-    }
-    CHECK(book.core.permit_count(now + 1ms) >= 5);
-    CHECK(book.core.pace() >= 5);
+    for (std::uint32_t i = 0; i < 16; ++i) items.push_back({permit(1, i), 1, State::flowing});
+    book.hold(start, 1, {{permit(2, 0), 1, State::flowing}});
+    book.hold(start + 1ms, 1, items);
+    CHECK(book.core.permit_count(start + 1ms) == 17);
+    items.pop_back();
+    book.hold(start + 2ms, 1, items);
+    CHECK(book.core.permit_count(start + 2ms) == 15);
   }
 
-  TEST_CASE("a blob that is alone at its host is paced by its own registrar") {
-    Book book(64);
-    for (std::uint32_t i = 0; i < 20; ++i)
-      CHECK(book.ask(1 + static_cast<int>(i), permit(1, i)) == 1);
-    CHECK(book.ask(30, permit(2, 0)) == 1);
-    CHECK(book.ask(31, permit(2, 1)) == 0);
-  }
-
-  TEST_CASE(
-      "the lowest extent with a waiting reader goes first, and a permit that is nearly done lets "
-      "it begin") {
-    Book book(4);
-    for (int i = 1; i <= 4; ++i) REQUIRE(book.ask(i, permit(i, 0)) == 1);
-    CHECK(book.ask(5, permit(1, 3)) == 0);
-    CHECK(book.ask(6, permit(2, 1), false) == 0);
-    CHECK(book.ask(7, permit(3, 2)) == 0);
-    book.hold(start + 1ms, 1, {{permit(1, 0), 100, State::nearly_done}});
-    CHECK(granted(book.core.assign(start + 1ms)).empty());  // the limit counts it
-    book.hold(start + 2ms, 2, {{permit(2, 0), 100, State::ended}});
-    // Blob 1 has nothing under way but what is nearly done.
-    auto next = granted(book.core.assign(start + 2ms));
-    REQUIRE(next.size() == 1);
-    CHECK(next[0].second == permit(1, 3));
-    book.hold(start + 3ms, 3, {});  // not told of before: still on its way to the holder
-    CHECK(granted(book.core.assign(start + 3ms)).empty());
-    book.hold(start + 4ms, 3, {{permit(3, 0), 7, State::ended}});
-    next = granted(book.core.assign(start + 4ms));
-    REQUIRE(next.size() == 1);
-    CHECK(next[0].second == permit(3, 2));
-    book.hold(start + 5ms, 4, {{permit(4, 0), 7, State::flowing}});
-    book.hold(start + 6ms, 4, {});  // listed before, not any more
-    next = granted(book.core.assign(start + 6ms));
-    REQUIRE(next.size() == 1);
-    CHECK(next[0].second == permit(2, 1));
+  TEST_CASE("a node keeps more permits than one message lists") {
+    Cluster cluster(8, 40);
+    const NodeId a = cluster.outsider();
+    for (int i = 1; i <= 40; ++i) cluster.ask(a, permit(i, 0));
+    cluster.run_for(6s);
+    CHECK(cluster.got[a].size() == 40);
+    cluster.ask(cluster.trio()[1], permit(41, 0));
+    cluster.run_for(1s);
+    CHECK(cluster.got[cluster.trio()[1]].empty());
   }
 
   TEST_CASE("a lease lasts 10 s from its last new byte, and 2 s where its holder says nothing") {
     Book book(1);
     REQUIRE(book.ask(1, permit(1, 0)) == 1);
-    CHECK(book.ask(2, permit(1, 1), true, start + 1s) == 0);
-    CHECK(book.ask(1, permit(1, 0), true, start + 1s) == 1);  // its answer was lost
+    CHECK(book.ask(2, permit(1, 1), start + 1s) == 0);
+    CHECK(book.ask(1, permit(1, 0), start + 1s) == 1);  // its answer was lost
     CHECK(book.core.next_deadline() == start + 2s);
     REQUIRE(granted(book.core.assign(start + 2s)).size() == 1);
     book.hold(start + 3s, 2, {{permit(1, 1), 10, State::flowing}});
     // Listed again and again, without a byte: an older list that comes late renews nothing either.
     for (int i = 4; i < 13; ++i)
       book.hold(start + std::chrono::seconds(i), 2, {{permit(1, 1), 10, State::flowing}});
-    CHECK(book.ask(3, permit(1, 2), true, start + 12900ms) == 0);
+    CHECK(book.ask(3, permit(1, 2), start + 12900ms) == 0);
     CHECK(granted(book.core.assign(start + 13s)).size() == 1);
     book.hold(start + 14s, 2, {{permit(1, 1), 10, State::flowing}});
     CHECK(book.core.permit_count(start + 14s) == 1);
@@ -233,7 +206,7 @@ TEST_SUITE("transfer/host_permits") {
     Book book(1);
     REQUIRE(book.ask(1, permit(1, 0)) == 1);
     book.hold(start + 1s, 1, {{permit(1, 0), 10, State::flowing}});
-    CHECK(book.ask(2, permit(1, 1), true, start + 4s) == 0);
+    CHECK(book.ask(2, permit(1, 1), start + 4s) == 0);
     CHECK(book.core.next_deadline() == start + 4500ms);
     CHECK(granted(book.core.assign(start + 4500ms)).size() == 1);
   }
@@ -264,14 +237,14 @@ TEST_SUITE("transfer/host_permits") {
     CHECK(answers[0].message.pauses[0] == HostPause{7, 1s});
     book.hold(start + 1s, 2, {{permit(1, 0), 0, State::ended}});
     const TimePoint after = start + 2100ms;
-    CHECK(book.ask(3, permit(1, 0), true, after) == 1);
-    CHECK(book.ask(4, permit(2, 0), true, after) == 0);
-    CHECK(book.ask(5, permit(3, 0), true, after) == 0);
+    CHECK(book.ask(3, permit(1, 0), after) == 1);
+    CHECK(book.ask(4, permit(2, 0), after) == 0);
+    CHECK(book.ask(5, permit(3, 0), after) == 0);
     book.hold(after + 10ms, 3, {{permit(1, 0), 0, State::ended}});  // refused again
     CHECK(granted(book.core.assign(after + 10ms)).size() == 1);
     book.hold(after + 20ms, 4, {{permit(2, 0), 4096, State::flowing}});
     CHECK(granted(book.core.assign(after + 20ms)).size() == 1);
-    CHECK(book.ask(6, permit(6, 0), true, after + 20ms) == 1);
+    CHECK(book.ask(6, permit(6, 0), after + 20ms) == 1);
   }
 
   TEST_CASE("a permit takes one round trip; what ends is free at once, and then nobody speaks") {
@@ -284,38 +257,15 @@ TEST_SUITE("transfer/host_permits") {
     cluster.ask(b, permit(2, 0));
     cluster.run_for(4s);
     CHECK(cluster.got[b].empty());
-    cluster.of(a).progress(cluster.now(), permit(1, 0), 10, 0, 100, 10);
+    cluster.of(a).progress(cluster.now(), permit(1, 0), 10);
     cluster.of(a).end(cluster.now(), permit(1, 0));
     cluster.drain(a);
     cluster.run_for(2ms);
     CHECK(cluster.got[b].contains(permit(2, 0)));
-    cluster.of(b).end_all(cluster.now(), blob(2));
+    cluster.of(b).end(cluster.now(), permit(2, 0));
     cluster.drain(b);
     cluster.run_for(10s);
     CHECK(cluster.is_silent());
-  }
-
-  TEST_CASE("what others had brought of an extent was not given by its host") {
-    HostPermits core({node(1), 1, IdKey::for_cluster("waggle"), 1, 64});
-    core.set_members(start, std::vector{node(1)});
-    std::uint64_t told = 0;
-    const auto progress = [&](std::uint64_t bytes, std::uint64_t before) {
-      core.progress(start, permit(1, 0), bytes, before, 200, 10);
-      while (auto output = core.poll_output()) {
-        const auto* send = std::get_if<HostPermits::Send>(&*output);
-        if (send == nullptr) continue;
-        const auto* hold = std::get_if<PermitHoldMessage>(&send->body);
-        if (hold != nullptr && !hold->items.empty()) told = hold->items.front().bytes;
-        core.handle(start, node(1), send->host, send->body);
-      }
-    };
-    core.ask(start, host_name, permit(1, 0), true);
-    progress(0, 0);  // not held yet
-    REQUIRE(core.holds(permit(1, 0)));
-    progress(110, 100);
-    CHECK(told == 10);
-    progress(180, 170);  // another request for the rest
-    CHECK(told == 80);
   }
 
   TEST_CASE("a silent rank 0 is passed over, and rank 1 knows what is under way") {
@@ -325,10 +275,9 @@ TEST_SUITE("transfer/host_permits") {
     cluster.ask(a, permit(2, 0));
     cluster.run_for(2ms);
     REQUIRE(cluster.got[a].size() == 2);
-    for (int i = 1; i <= 2; ++i)
-      cluster.of(a).progress(cluster.now(), permit(i, 0), 10, 0, 100, 10);
+    for (int i = 1; i <= 2; ++i) cluster.of(a).progress(cluster.now(), permit(i, 0), 10);
     cluster.drain(a);
-    cluster.run_for(2ms);
+    cluster.run_for(1s);
     cluster.cut_off(cluster.trio()[0]);
     const NodeId b = cluster.trio()[2];
     const TimePoint asked = cluster.now();
@@ -396,8 +345,8 @@ TEST_SUITE("transfer/host_permits") {
     REQUIRE(cluster.paused[c].size() == 1);
     CHECK(cluster.paused[c][0].remaining < 17s);
     CHECK(cluster.paused[b].size() == 1);  // a later end would be news, this is none
-    cluster.of(b).end_all(cluster.now(), blob(2));
-    cluster.of(c).end_all(cluster.now(), blob(3));
+    cluster.of(b).end(cluster.now(), permit(2, 0));
+    cluster.of(c).end(cluster.now(), permit(3, 0));
     cluster.run_for(30s);
     CHECK(cluster.is_silent());
   }

@@ -54,7 +54,7 @@ struct Hop {
       : self(identity_of(own_seed)), layout(size) {
     ExchangeConfig config;
     config.seed = own_seed;
-    config.extents_in_flight_max = extents;
+    config.tuning.swarm.extents.appetite_max = extents;
     exchange = std::make_unique<Exchange>(config, self, view, now);
     view.size = layout.size();
     swarm = *exchange->open(now, key);

@@ -189,7 +189,7 @@ TEST_SUITE("transfer/failure_detector") {
     const FetchId fetch = rig.fetch(0, 8);
     rig.state.upstream.mark_unauthorized();
     CHECK(!failures.is_locked_out());
-    rig.origin.requests.cancel(fetch);
+    rig.origin.requests.cancel(rig.now, fetch);
     CHECK(failures.is_locked_out());
   }
 }

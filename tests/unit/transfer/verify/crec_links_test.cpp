@@ -104,8 +104,8 @@ TEST_SUITE("transfer/crec_links") {
     CHECK_FALSE(crec.is_valid(subject));
   }
 
-  TEST_CASE("where one node fetches the others hash a fresh blob once, as it comes") {
-    Net net({.nodes = 8, .upstream_rate = 30e6, .hash_lanes = 1});  // faster, and two would fetch
+  TEST_CASE("where one request fetches, the others hash a fresh blob once, as it comes") {
+    Net net({.nodes = 8, .hash_lanes = 1, .requests_per_blob = 1});
     const Blob blob = net.make_blob(64 * MiB);
     for (std::size_t n = 0; n < net.size(); ++n) net.pull(n, blob);
     REQUIRE(net.run_until([&] { return net.all_complete(blob); }, 60s));
@@ -122,7 +122,9 @@ TEST_SUITE("transfer/crec_links") {
       const Blob blob = net.make_blob(64 * MiB);
       net.poison(1, 5);
       if (signs_true_hashes) net.sign_true_hashes(1);
-      for (std::size_t n = 0; n < 4; ++n) net.pull(n, blob);
+      net.pull(1, blob);
+      net.run_for(2ms);  // it becomes the fetcher
+      for (const std::size_t n : {0UL, 2UL, 3UL}) net.pull(n, blob);
       const auto honest_done = [&] {
         return net.is_complete(0, blob) && net.is_complete(2, blob) && net.is_complete(3, blob);
       };

@@ -33,7 +33,7 @@ struct Bench {
     view.members = {self.node_id()};
     view.size = 2 * MiB;
     ExchangeConfig config;
-    config.extents_in_flight_max = 0;
+    config.tuning.swarm.extents.appetite_max = 0;
     exchange = std::make_unique<Exchange>(config, self, view, now);
     swarm = *exchange->open(now, key);
     exchange->add_reader(now, swarm, ReaderId{1}, 0);
@@ -342,7 +342,7 @@ TEST_SUITE("transfer/liars") {
   }
 
   TEST_CASE("when upstream lied to several nobody is banned") {
-    Net net({.nodes = 5});
+    Net net({.nodes = 5, .upstream_rate = 12e6});  // slow enough for a second fetcher
     const Blob blob = net.make_blob(60 * MiB);
     net.origin().variant = 3;
     for (std::size_t n = 0; n < 5; ++n) net.pull(n, blob);
@@ -431,9 +431,7 @@ TEST_SUITE("transfer/liars") {
       };
       for (int i = 1; i <= 4; ++i) want(i, 0);
       std::vector<ClaimTable::Granted> granted;
-      CHECK(table.claim(now, node(1), {1, 1, 0, 1, false}, granted));
-      now += 10ms;
-      granted = table.assign(now);
+      CHECK_FALSE(table.claim(now, node(1), {1, 1, 0, 1, false}, granted));
       REQUIRE(granted.size() == 1);
       CHECK(granted[0].to == node(1));
       CHECK(table.claim(now, node(4), {1, 1, 0, 1, false}, granted));

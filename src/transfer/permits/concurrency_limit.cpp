@@ -1,0 +1,119 @@
+// Starting probes and judging them.
+#include "transfer/permits/concurrency_limit.hpp"
+
+#include <algorithm>
+#include <cmath>
+#include <utility>
+
+namespace waggle::transfer {
+namespace {
+
+/// A probe is judged once the number of open requests has changed by this factor. Until then there
+/// is too little to fetch, or earlier requests are still running.
+constexpr double effective_change = 1.2;
+
+std::uint32_t whole_requests(const ThroughputSample& sample) {
+  return static_cast<std::uint32_t>(std::lround(sample.requests));
+}
+
+bool has_more_requests(const ThroughputSample& one, const ThroughputSample& other) {
+  return one.requests >= effective_change * other.requests &&
+         one.receiving >= effective_change * other.receiving;
+}
+
+}  // namespace
+
+void ConcurrencyLimit::update(TimePoint now, const ThroughputSample& sample, std::uint32_t blobs) {
+  if (!reference_) reference_ = sample;
+  // The total alone also falls when many requests happen to be waiting for their response.
+  const bool has_fallen =
+      sample.rate < tuning_.collapse_share * reference_->rate &&
+      sample.request_rate() < tuning_.collapse_share * reference_->request_rate();
+  // One low sample may be a pause of this node, of its disk or of the relay.
+  was_low_ = has_fallen && !was_low_;
+  if (was_low_) return;
+  const double allowed = std::max(limit_, blobs);
+  if (probe_ == Probe::up) {
+    if (has_fallen || has_more_requests(sample, *reference_))
+      judge_increase(now, sample, has_fallen);
+  } else if (probe_ == Probe::down) {
+    if (has_more_requests(*reference_, sample)) judge_decrease(now, sample);
+  } else if (sample.requests * effective_change >= allowed &&
+             sample.requests <= effective_change * allowed) {
+    reference_ = sample;
+    if (has_fallen) next_probe_ = Probe::down;
+    if (has_fallen || now >= next_probe_at_) begin_probe(now, sample);
+  }
+}
+
+void ConcurrencyLimit::begin_probe(TimePoint now, const ThroughputSample& sample) {
+  const std::uint32_t open = std::max(1U, whole_requests(sample));
+  const bool goes_down = next_probe_ == Probe::down && limit_ > tuning_.initial_limit;
+  const std::uint32_t most = is_capped(now) ? cap_ : tuning_.limit_max;
+  const std::uint32_t next = goes_down ? std::max(tuning_.initial_limit, std::min(limit_, open) / 2)
+                                       : std::min(most, std::max(limit_, 2 * open));
+  reference_ = sample;
+  if (next == limit_) return;
+  probe_ = goes_down ? Probe::down : Probe::up;
+  limit_before_ =
+      goes_down ? limit_ : std::clamp(open, std::min(limit_, tuning_.initial_limit), limit_);
+  limit_ = next;
+  has_collapsed_ = false;
+}
+
+void ConcurrencyLimit::judge_increase(TimePoint now, const ThroughputSample& sample,
+                                      bool has_fallen) {
+  const double added = sample.receiving / reference_->receiving - 1;
+  // What this node only takes away from other fetchers on a shared link is no gain.
+  const double taken = std::max(0.0, reference_->relayed_rate - sample.relayed_rate);
+  const double gained = (sample.rate - taken) / reference_->rate - 1;
+  const bool had_failed =
+      std::exchange(has_failed_, has_fallen || gained < tuning_.gain_share_min * added);
+  has_collapsed_ = has_fallen && sample.requests >= effective_change * reference_->requests;
+  probe_ = Probe::none;
+  if (!has_failed_) {
+    probe_interval_ = tuning_.probe_interval_min;
+    return begin_probe(now, sample);
+  }
+  revert(now);
+  if (!has_collapsed_) {
+    if (had_failed || has_fallen) next_probe_ = Probe::down;
+    return;
+  }
+  // The next probe goes half as far, if that is far enough to be judged.
+  const std::uint32_t middle = (limit_ + whole_requests(sample)) / 2;
+  cap(now, middle > effective_change * limit_ ? middle : limit_);
+}
+
+void ConcurrencyLimit::judge_decrease(TimePoint now, const ThroughputSample& sample) {
+  const double removed = 1 - sample.receiving / reference_->receiving;
+  const double given = std::max(0.0, sample.relayed_rate - reference_->relayed_rate);
+  const double lost = 1 - (sample.rate + given) / reference_->rate;
+  probe_ = Probe::none;
+  if (lost > tuning_.gain_share_min * removed) {
+    next_probe_ = Probe::up;
+    return revert(now);
+  }
+  reference_ = sample;  // and the next probe goes down again
+}
+
+void ConcurrencyLimit::revert(TimePoint now) {
+  limit_ = limit_before_;
+  next_probe_at_ = now + probe_interval_;
+  probe_interval_ = std::min(2 * probe_interval_, tuning_.probe_interval_max);
+}
+
+void ConcurrencyLimit::cap(TimePoint now, std::uint32_t requests) {
+  const bool is_repeated = now < capped_until_ + tuning_.cap_time_max;
+  if (!is_capped(now)) {
+    cap_time_ = std::clamp(is_repeated ? 2 * cap_time_ : Duration(), tuning_.cap_time_min,
+                           tuning_.cap_time_max);
+  }
+  capped_until_ = now + cap_time_;
+  cap_ = std::max(1U, requests);
+  limit_ = std::min(limit_, cap_);
+  probe_ = Probe::none;
+  next_probe_ = Probe::up;
+}
+
+}  // namespace waggle::transfer

@@ -1,0 +1,159 @@
+// Counting open requests, feeding the meter and the limit, and sizing requests.
+#include "transfer/permits/origin_window.hpp"
+
+#include "base/limits.hpp"
+
+#include <algorithm>
+
+namespace waggle::transfer {
+namespace {
+
+/// A connection then spends a ninth of its time waiting for responses.
+constexpr int latencies_per_part = 8;
+
+}  // namespace
+
+void OriginWindow::count(TimePoint now, const Open& open, bool is_added) {
+  const auto add = [is_added](auto& sum, std::uint64_t amount) {
+    sum = is_added ? sum + amount : sum - amount;
+  };
+  add(buffer_bytes_, open.request.buffer_bytes);
+  if (!open.request.is_bulk) return;
+  add(bulk_, 1);
+  add(receiving_, open.is_answered ? 1 : 0);
+  meter_.set_requests(now, bulk_, receiving_);
+}
+
+void OriginWindow::opened(TimePoint now, FetchId id, const Request& request) {
+  const Open open{request, now, false, request.is_bulk && ramp_.is_starting};
+  if (open.is_awaited) {
+    ++ramp_.added;
+    ++ramp_.awaited;
+  }
+  open_.emplace(id, open);
+  count(now, open, true);
+}
+
+void OriginWindow::stop_awaiting(TimePoint now, Open& open) {
+  if (!open.is_awaited) return;
+  if (is_ramping()) meter_.restart(now);
+  open.is_awaited = ramp_.is_starting = false;
+  --ramp_.awaited;
+}
+
+void OriginWindow::answered(TimePoint now, FetchId id, const Request& request) {
+  const auto found = open_.find(id);
+  if (found == open_.end()) return;
+  Open& open = found->second;
+  // New connections and logins take longer, so the estimate falls at once and rises slowly.
+  const Duration took = now - open.began;
+  latency_ = std::min(took, latency_.value_or(took) + (took - latency_.value_or(took)) / 16);
+  count(now, open, false);
+  open.request = request;
+  open.is_answered = true;
+  count(now, open, true);
+  stop_awaiting(now, open);
+}
+
+void OriginWindow::received(TimePoint now, FetchId id, std::uint64_t bytes) {
+  delivering_until_ = now + tuning_.slow_round;
+  const auto found = open_.find(id);
+  if (bytes == 0 || found == open_.end() || !found->second.request.is_bulk) return;
+  const auto sample = meter_.add_fetched(now, bytes, latency_.value_or(Duration()));
+  if (!sample) return;
+  rate_ = sample->request_rate();
+  meter_.set_requests_short(bytes_in(latencies_per_part * latency_.value_or(Duration())) ==
+                            limits::extent_bytes);
+  if (is_ramping()) return;
+  const std::uint32_t before = limit_.limit();
+  std::set<SwarmId> blobs;
+  for (const auto& [other, open] : open_) {
+    if (open.request.is_bulk) blobs.insert(open.request.swarm);
+  }
+  limit_.update(now, *sample, static_cast<std::uint32_t>(blobs.size()));
+  if (limit_.limit() <= before) return;
+  ramp_ = {.is_starting = true};
+  for (auto& [other, open] : open_) open.is_awaited = false;
+}
+
+void OriginWindow::closed(TimePoint now, FetchId id) {
+  const auto found = open_.find(id);
+  if (found == open_.end()) return;
+  stop_awaiting(now, found->second);
+  count(now, found->second, false);
+  open_.erase(found);
+}
+
+void OriginWindow::relayed(TimePoint now, std::uint64_t bytes) {
+  delivering_until_ = now + tuning_.slow_round;
+  meter_.add_relayed(bytes);
+}
+
+// If no request is left, the origin limits their rate rather than their number, and the pause that
+// it asks for is the remedy.
+void OriginWindow::refused(TimePoint now) {
+  refused_above_.reset();
+  if (!open_.empty()) refused_above_ = open_.size();
+  limit_.cap(now, static_cast<std::uint32_t>(refused_above_.value_or(tuning_.initial_limit)));
+}
+
+void OriginWindow::refused_elsewhere(TimePoint now) {
+  if (bulk_ > 0) limit_.cap(now, static_cast<std::uint32_t>(bulk_ - 1));
+}
+
+void OriginWindow::set_starving(SwarmId swarm, bool is_starving) {
+  if (is_starving) {
+    starving_.insert(swarm);
+  } else {
+    starving_.erase(swarm);
+  }
+}
+
+std::size_t OriginWindow::requests_max(TimePoint now) const {
+  const bool is_refusing = refused_above_ && limit_.is_capped(now);
+  return std::min<std::size_t>(requests_max_, is_refusing ? *refused_above_ : SIZE_MAX);
+}
+
+bool OriginWindow::admits_blob(TimePoint now, std::uint64_t buffer_bytes) const {
+  return open_.size() < requests_max(now) &&
+         buffer_bytes_ + buffer_bytes <= tuning_.buffer_bytes_max;
+}
+
+std::size_t OriginWindow::room(TimePoint now, std::uint64_t buffer_bytes,
+                               std::uint64_t other_bytes) const {
+  const auto left = [](std::uint64_t most, std::uint64_t used) {
+    return most - std::min(most, used);
+  };
+  // A quarter of the memory is kept for new blobs.
+  const std::uint64_t memory = left(tuning_.buffer_bytes_max / 4 * 3, buffer_bytes_ + other_bytes);
+  return std::min({left(limit_.limit(), bulk_), memory / buffer_bytes,
+                   left(requests_max(now), open_.size() + starving_.size())});
+}
+
+std::uint64_t OriginWindow::bytes_in(Duration time) const {
+  const double bytes = rate_.value_or(0) * to_seconds(time);
+  return static_cast<std::uint64_t>(std::min(bytes, static_cast<double>(limits::extent_bytes)));
+}
+
+Duration OriginWindow::time_for(std::uint64_t bytes) const {
+  return rate_ ? from_seconds(static_cast<double>(bytes) / *rate_) : Duration();
+}
+
+// Requests get shorter towards a blob's end, so that they end together.
+std::uint64_t OriginWindow::part_bytes(std::uint64_t missing_bytes) const {
+  if (!rate_) return limits::chunk_bytes_max;
+  const Duration latency = latency_.value_or(Duration());
+  const std::uint64_t shortest = bytes_in(std::max(tuning_.round_min, 2 * latency));
+  const std::uint64_t longest = bytes_in(std::max(tuning_.part_time, latencies_per_part * latency));
+  return std::max(
+      {tuning_.part_bytes_min, shortest, std::min(longest, missing_bytes / limit_.limit())});
+}
+
+// A second request can only start one latency later, and pays only if the first lasts longer.
+std::uint64_t OriginWindow::first_part_bytes() const {
+  const std::uint64_t bytes =
+      std::max<std::uint64_t>(1, bytes_in(3 * latency_.value_or(Duration())));
+  return (bytes + limits::chunk_bytes_max - 1) / limits::chunk_bytes_max * limits::chunk_bytes_max;
+}
+
+}  // namespace waggle::transfer

@@ -1,0 +1,105 @@
+// The requests that all swarms of a node have open at one origin, and how many more may start. The
+// exchange keeps it between blobs.
+#pragma once
+
+#include "base/ids.hpp"
+#include "base/time.hpp"
+#include "transfer/permits/concurrency_limit.hpp"
+#include "transfer/permits/permits_tuning.hpp"
+#include "transfer/permits/throughput_meter.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+
+namespace waggle::transfer {
+
+/// Every blob may have one request, as it would without waggle, unless the origin has refused that
+/// many. Further requests for a blob need room under the ConcurrencyLimit.
+class OriginWindow {
+ public:
+  struct Request {
+    std::uint64_t buffer_bytes = 0;  ///< the memory that it needs: one chunk
+    bool is_bulk = false;            ///< it is measured, and counts against the limit
+    SwarmId swarm{};
+  };
+
+  /// @param tuning  must outlive the window
+  /// @param requests_max  the cluster's limit for the origin, which no single node can exceed
+  OriginWindow(const ConcurrencyTuning& tuning, std::uint32_t requests_max)
+      : tuning_(tuning), requests_max_(requests_max), meter_(tuning), limit_(tuning) {}
+
+  void opened(TimePoint now, FetchId id, const Request& request);
+  /// The response header has come, which tells what kind of request it is if the size was unknown.
+  /// This and the next two ignore an unknown id.
+  void answered(TimePoint now, FetchId id, const Request& request);
+  void received(TimePoint now, FetchId id, std::uint64_t bytes);
+  /// The request needs its connection no longer.
+  void closed(TimePoint now, FetchId id);
+  /// Bytes that another node fetched from the origin have arrived here.
+  void relayed(TimePoint now, std::uint64_t bytes);
+  /// The origin answered a request, which is closed by now, with 429 or 503.
+  void refused(TimePoint now);
+  /// The origin refused another node. It may limit the cluster's requests together.
+  void refused_elsewhere(TimePoint now);
+  /// Whether a swarm has no request and waits for room. Such swarms go before all others.
+  void set_starving(SwarmId swarm, bool is_starving);
+
+  /// True if a blob without a request may start one.
+  [[nodiscard]] bool admits_blob(TimePoint now, std::uint64_t buffer_bytes) const;
+  /// How many further requests blobs may start that already have one.
+  /// @param other_bytes  the memory of chunks that are arriving from other nodes
+  [[nodiscard]] std::size_t room(TimePoint now, std::uint64_t buffer_bytes,
+                                 std::uint64_t other_bytes = 0) const;
+  /// True if more bulk requests are open than the limit allows.
+  [[nodiscard]] bool has_excess() const { return bulk_ > limit_.limit(); }
+  /// The length of the next request for a blob of which `missing_bytes` are not here yet.
+  [[nodiscard]] std::uint64_t part_bytes(std::uint64_t missing_bytes) const;
+  /// The length of a request that is to learn the blob's size: whole chunks of any blob.
+  [[nodiscard]] std::uint64_t first_part_bytes() const;
+  /// How long one request takes for `bytes`; zero while that is unknown.
+  [[nodiscard]] Duration time_for(std::uint64_t bytes) const;
+  /// True if bytes of the origin have reached this node just now, directly or by relay.
+  [[nodiscard]] bool is_delivering(TimePoint now) const { return now < delivering_until_; }
+  [[nodiscard]] const ConcurrencyLimit& limit() const { return limit_; }
+
+ private:
+  struct Open {
+    Request request;
+    TimePoint began;
+    bool is_answered = false;
+    bool is_awaited = false;  ///< see ramp_
+  };
+  /// After the limit has risen, measuring waits until the added requests have been answered.
+  struct Ramp {
+    bool is_starting = false;  ///< none of them is answered yet, so new ones still join
+    std::size_t added = 0, awaited = 0;
+  };
+
+  /// Adds the request to the sums, or removes it.
+  void count(TimePoint now, const Open& open, bool is_added);
+  void stop_awaiting(TimePoint now, Open& open);
+  [[nodiscard]] bool is_ramping() const {
+    return ramp_.is_starting || 4 * ramp_.awaited > ramp_.added;
+  }
+  [[nodiscard]] std::size_t requests_max(TimePoint now) const;
+  [[nodiscard]] std::uint64_t bytes_in(Duration time) const;
+
+  const ConcurrencyTuning& tuning_;
+  const std::uint32_t requests_max_;
+  ThroughputMeter meter_;
+  ConcurrencyLimit limit_;
+  std::map<FetchId, Open> open_;
+  std::set<SwarmId> starving_;
+  std::size_t bulk_ = 0, receiving_ = 0;  ///< bulk requests, and those of them that are answered
+  std::uint64_t buffer_bytes_ = 0;
+  Ramp ramp_;
+  std::optional<Duration> latency_;           ///< of a request on an open connection
+  std::optional<double> rate_;                ///< of one request [bytes/s]
+  std::optional<std::size_t> refused_above_;  ///< binds all requests while the limit is capped
+  TimePoint delivering_until_{};
+};
+
+}  // namespace waggle::transfer

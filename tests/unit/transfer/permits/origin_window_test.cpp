@@ -1,0 +1,174 @@
+// One node's window against models of origins, in steps of a millisecond.
+#include "transfer/permits/origin_window.hpp"
+
+#include "base/limits.hpp"
+
+#include <doctest/doctest.h>
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <utility>
+
+using namespace waggle;
+using namespace waggle::transfer;
+using namespace std::chrono_literals;
+
+namespace {
+
+constexpr double megabyte = 1e6;
+constexpr OriginWindow::Request bulk_request{limits::MiB, true};
+
+/// A node that always has more to fetch.
+struct ModelOrigin {
+  struct Request {
+    TimePoint answer_at;
+    double left = 0;
+    bool is_answered = false;
+  };
+
+  /// Returns the mean total rate [bytes/s].
+  double run_for(Duration duration) {
+    double bytes = 0;
+    for (const TimePoint end = now + duration; now < end; now += 1ms) {
+      while (requests.size() < 24 && window.room(now, limits::MiB) > 0) {
+        const auto length = static_cast<double>(window.part_bytes(limits::GiB));
+        requests[FetchId{++opened}] = {now + latency, length};
+        window.opened(now, FetchId{opened}, bulk_request);
+      }
+      most_at_once = std::max(most_at_once, requests.size());
+      bytes += step();
+    }
+    return bytes / to_seconds(duration);
+  }
+
+  double step() {
+    const auto receiving = static_cast<double>(std::ranges::count_if(
+        requests, [](const auto& entry) { return entry.second.is_answered; }));
+    double bytes = 0;
+    for (auto it = requests.begin(); it != requests.end();) {
+      auto& [id, request] = *it;
+      const bool is_due = !request.is_answered && now >= request.answer_at;
+      const bool is_refused = is_due && requests.size() > refuses_above;
+      if (request.is_answered) {
+        const double count = std::min(request.left, rate_each(receiving) / 1000);
+        request.left -= count;
+        bytes += count;
+        window.received(now, id, static_cast<std::uint64_t>(count));
+      } else if (is_due && !is_refused) {
+        request.is_answered = true;
+        window.answered(now, id, bulk_request);
+      }
+      const bool is_over = request.left <= 0 || is_refused;
+      if (is_over) window.closed(now, id);
+      if (is_refused) window.refused(now);
+      refusals += is_refused ? 1 : 0;
+      it = is_over ? requests.erase(it) : std::next(it);
+    }
+    window.relayed(now, static_cast<std::uint64_t>(relayed_rate(receiving) / 1000));
+    return bytes;
+  }
+
+  std::function<double(double)> rate_each = [](double) { return 5 * megabyte; };
+  std::function<double(double)> relayed_rate = [](double) { return 0; };
+  Duration latency = 40ms;
+  std::size_t refuses_above = SIZE_MAX;
+  TimePoint now{100s};
+  ConcurrencyTuning tuning;
+  OriginWindow window{tuning, 64};
+  std::map<FetchId, Request> requests;
+  std::uint64_t opened = 0;
+  std::size_t most_at_once = 0, refusals = 0;
+};
+
+}  // namespace
+
+TEST_SUITE("transfer/origin_window") {
+  TEST_CASE_FIXTURE(ModelOrigin, "an origin that limits each connection has 24 within a second") {
+    (void)run_for(1s);
+    CHECK(most_at_once == 24);
+    CHECK(run_for(10s) >= 0.9 * 24 * 5 * megabyte);
+  }
+
+  TEST_CASE_FIXTURE(ModelOrigin, "so has one whose latency is as long as its transfers") {
+    latency = 150ms;
+    rate_each = [](double) { return 90 * megabyte; };
+    (void)run_for(3s);
+    CHECK(most_at_once == 24);
+  }
+
+  TEST_CASE_FIXTURE(ModelOrigin,
+                    "a narrow link gets two requests, and four while they are probed") {
+    rate_each = [](double count) { return 12 * megabyte / count; };
+    CHECK(run_for(60s) >= 0.95 * 12 * megabyte);
+    CHECK(most_at_once == 4);
+    CHECK(window.limit().is_link_bound());
+  }
+
+  TEST_CASE_FIXTURE(ModelOrigin, "taking a shared link from other fetchers is no gain") {
+    rate_each = [](double count) { return 40 * megabyte / (count + 14); };
+    relayed_rate = [](double count) { return 14 * 40 * megabyte / (count + 14); };
+    (void)run_for(30s);
+    CHECK(most_at_once == 4);
+  }
+
+  TEST_CASE_FIXTURE(ModelOrigin, "the limit comes down again when the link narrows") {
+    (void)run_for(3s);
+    rate_each = [](double count) { return 12 * megabyte / count; };
+    (void)run_for(60s);
+    CHECK(window.limit().limit() <= 4);
+  }
+
+  TEST_CASE_FIXTURE(ModelOrigin, "the limit stays near the point at which throughput collapses") {
+    for (const double best : {6.0, 12.0, 16.0}) {
+      CAPTURE(best);
+      ModelOrigin origin;
+      origin.rate_each = [best](double count) {
+        return 4 * megabyte * (count > best ? best / 4 / count : 1);
+      };
+      CHECK(origin.run_for(120s) >= best * 4 * megabyte / 1.5);
+    }
+  }
+
+  TEST_CASE_FIXTURE(ModelOrigin,
+                    "an origin that refuses more than eight gets eight, and few more") {
+    refuses_above = 8;
+    CHECK(run_for(60s) >= 0.9 * 8 * 5 * megabyte);
+    CHECK(refusals <= 4 * 8);  // probes after 0, 5, 15 and 35 s
+  }
+
+  TEST_CASE_FIXTURE(ModelOrigin, "every blob may have a request, unless the origin refuses them") {
+    for (std::uint64_t id = 1; id <= 32; ++id) {
+      REQUIRE(window.admits_blob(now, limits::MiB));
+      window.opened(now, FetchId{id}, {limits::MiB, false});
+    }
+    window.closed(now, FetchId{32});
+    window.refused(now);
+    CHECK_FALSE(window.admits_blob(now, limits::MiB));
+    CHECK(window.admits_blob(now + 5s, limits::MiB));
+    SUBCASE("and then a blob without one goes first") {
+      window.closed(now, FetchId{31});
+      CHECK(window.room(now, limits::MiB) == 1);
+      window.set_starving(SwarmId{1}, true);
+      CHECK(window.room(now, limits::MiB) == 0);
+    }
+  }
+
+  TEST_CASE_FIXTURE(ModelOrigin, "the chunks of open requests take at most 128 MiB") {
+    std::uint64_t id = 0;
+    while (window.admits_blob(now, limits::chunk_bytes_max))
+      window.opened(now, FetchId{++id}, {limits::chunk_bytes_max, false});
+    CHECK(id == 32);
+    CHECK(window.room(now, limits::MiB) == 0);
+  }
+
+  TEST_CASE_FIXTURE(ModelOrigin, "requests last a second, and less at the end of a blob") {
+    CHECK(window.first_part_bytes() == 4 * limits::MiB);
+    (void)run_for(2s);
+    CHECK(static_cast<double>(window.part_bytes(limits::GiB)) ==
+          doctest::Approx(5 * megabyte).epsilon(0.05));
+    CHECK(window.part_bytes(8 * limits::MiB) == limits::MiB);
+  }
+}
