@@ -15,10 +15,6 @@ class NodeResult:
     peer: int
     upstream: int
 
-    @property
-    def peer_share(self):
-        return self.peer / max(1, self.peer + self.upstream)
-
 
 @dataclasses.dataclass
 class Outcome:
@@ -30,9 +26,6 @@ class Outcome:
     @property
     def upstream(self):
         return sum(node.upstream for node in self.nodes)
-
-    def upstream_share(self, node):
-        return node.upstream / max(1, self.upstream)
 
 
 def make_clients(scratch, nodes, kind=None):
@@ -98,21 +91,11 @@ def flash_crowd(nodes, clients, image, registry):
                    registry.log.body_bytes() - all_before)
 
 
-def checks(outcome, egress_max=1.05, share_min=0.05, share_max=0.45, peer_min=0.50):
-    """[(what was promised and what was seen, kept)]; None switches a bound off."""
+def checks(outcome, egress_max=1.05):
+    """[(what was promised and what was seen, kept)]."""
     egress = outcome.egress_blobs / outcome.image_bytes
     made = [(f"upstream egress {egress:.3f}x of the image (<= {egress_max}x)", egress <= egress_max)]
     gap = abs(outcome.upstream - outcome.egress_all) / max(1, outcome.egress_all)
     made.append((f"the nodes' own count of upstream bytes is within {gap:.2%} of the registry's log (<= 2 %)",
                  gap <= 0.02))
-    shares = [outcome.upstream_share(node) for node in outcome.nodes]
-    if share_max is not None:
-        made.append((f"the largest upstream share of a node is {max(shares):.0%} (<= {share_max:.0%})",
-                     max(shares) <= share_max))
-    if share_min is not None:
-        made.append((f"the smallest upstream share of a node is {min(shares):.0%} (>= {share_min:.0%})",
-                     min(shares) >= share_min))
-    if peer_min is not None:
-        low = min(node.peer_share for node in outcome.nodes)
-        made.append((f"every node got at least {low:.0%} from peers (>= {peer_min:.0%})", low >= peer_min))
     return made

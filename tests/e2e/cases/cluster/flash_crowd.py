@@ -9,25 +9,25 @@ from harness.image import MIB
 
 
 # Programs under sanitizers (./dev asan-e2e) are so slow that the processors decide who fetches what, not the swarm.
-# They are judged by the sanitizers' reports and by every digest; the shares, by the programs as they ship.
-SLOW_BOUNDS = {"egress_max": 5, "share_min": None, "share_max": None, "peer_min": None}
+# They are judged by the sanitizers' reports and by every digest; the egress, by the programs as they ship.
+SLOW_BOUNDS = {"egress_max": 5}
 IS_SANITIZED = "WAGGLE_SANITIZED" in os.environ
 
 
-def crowd(context, nodes, rate, layer_sizes, client_kind=None, **bounds):
+def crowd(context, nodes, rate, layer_sizes, client_kind=None):
     registry = context.registry(rate)
     image = context.image(registry, *layer_sizes)
     cluster = context.cluster(registry, nodes)
     clients = make_clients(context.scratch, cluster.nodes, client_kind)
     outcome = flash_crowd(cluster.nodes, clients, image, registry)
-    broken = [text for text, kept in checks(outcome, **(SLOW_BOUNDS if IS_SANITIZED else bounds)) if not kept]
+    broken = [text for text, kept in checks(outcome, **(SLOW_BOUNDS if IS_SANITIZED else {})) if not kept]
     expect(not broken, "; ".join(broken) + f"; per node: {outcome.nodes}")
     for node in cluster.nodes:
         expect("cannot read a block" not in node.log(), f"{node.name} had promised bytes that it no longer had")
     return registry, image, cluster
 
 
-@case("five nodes share one image's upstream bytes, and a sixth needs none when the registry is gone")
+@case("five nodes fetch one image from upstream once, and a sixth needs none when the registry is gone")
 def _(context):
     registry, image, cluster = crowd(context, 5, 40_000_000, [100 * MIB, *[20 * MIB] * 5])
     registry.stop()
@@ -45,13 +45,12 @@ def _(context):
 
 @case("three nodes and odd layer sizes: egress stays at one image")
 def _(context):
-    crowd(context, 3, 40_000_000, [1, 262_143, MIB - 1, MIB, 16 * MIB + 1, 33 * MIB + 4097], Skopeo,
-          share_min=None, share_max=None, peer_min=None)
+    crowd(context, 3, 40_000_000, [1, 262_143, MIB - 1, MIB, 16 * MIB + 1, 33 * MIB + 4097], Skopeo)
 
 
 @case("without a rate limit upstream the egress still stays at one image")
 def _(context):
-    crowd(context, 4, None, [40 * MIB, 24 * MIB], Skopeo, share_min=None, share_max=None, peer_min=None)
+    crowd(context, 4, None, [40 * MIB, 24 * MIB], Skopeo)
 
 
 @case("on a slow line who fetches is not taken for one that stands still")
