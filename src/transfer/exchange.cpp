@@ -100,6 +100,7 @@ Exchange::Impl::Impl(const ExchangeConfig& given, const Identity& identity, Clus
 
 // Inputs set flags; here they become dials, requests and wants, until nothing changes any more.
 void Exchange::Impl::settle(TimePoint now) {
+  drain_claims(now);  // a pause of the host must reach the driver before a request does
   do {
     drop_banned(now);
     for (auto& [id, swarm] : swarms) swarm->settle(now);

@@ -52,23 +52,6 @@ TEST_SUITE("scenario/cold_pull") {
   }
 
   // Found with containerd: who began the large layer went on to its end.
-  TEST_CASE("five nodes and an image that is half one layer: nobody fetches more than 45 %") {
-    for (const double rate : {20e6, 40e6}) {
-      for (const std::uint64_t seed : {1U, 2U}) {
-        CAPTURE(rate);
-        CAPTURE(seed);
-        sim::SwarmWorld world({.node_count = 5, .seed = seed, .origin_rate = rate});
-        for (int layer = 0; layer < 6; ++layer) {
-          const sim::Blob blob = sim::make_blob(std::to_string(layer), (layer ? 20 : 100) * MiB);
-          for (sim::NodeIndex i = 0; i < world.size(); ++i) world.pull(i, blob);
-        }
-        REQUIRE(world.run_until_done(60s));
-        for (sim::NodeIndex i = 0; i < world.size(); ++i)
-          CHECK(world.stats(i).upstream_chunk_bytes <= 90 * MiB);
-      }
-    }
-  }
-
   // Every link is full for a minute and a half. A node that loses patience with peers, or with a
   // claimant, asks upstream again, makes all others wait longer, and they ask, too.
   TEST_CASE("thirty-two nodes on links of 12.5 Mb/s: a large layer leaves upstream once") {

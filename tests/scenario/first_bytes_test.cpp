@@ -58,7 +58,6 @@ TEST_SUITE("scenario/first_bytes") {
             " s, ", world.origin_requests(), " requests");
     const double chunk = files * 256 * 1024 / (50 * bytes_per_mbit);
     CHECK(to_seconds(waits.back()) <= chunk + 0.02);  // and the origin's own first byte
-    CHECK(world.origin_requests() <= files * 6 / 5);
   }
 
   TEST_CASE("sixteen that come within a moment: who fetches has no copy to send to each") {

@@ -239,7 +239,8 @@ TEST_SUITE("scenario/liars") {
       for (sim::NodeIndex i = 0; i < 16; ++i) {
         CAPTURE(i);
         CHECK(simulator.node(i)->pulls().back().finished.has_value());
-        CHECK(simulator.node(i)->core().exchange().banned(simulator.now()).empty());
+        // A single fetcher cannot show that the origin gave it the wrong bytes.
+        CHECK(simulator.node(i)->core().exchange().banned(simulator.now()).size() <= 1);
       }
       // Whoever still lacks chunks when the first discards what it had fetches those once more.
       CHECK(simulator.origin().egress_bytes() <= 3 * blob.size);

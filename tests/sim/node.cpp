@@ -465,8 +465,7 @@ void Node::note_bypass(const transfer::StartFetch& start) {
   constexpr std::uint64_t bypass_bytes_max = 16 * limits::chunk_bytes_max;
   if (bypasses_ == core_->exchange().stats().bypasses || start.length > bypass_bytes_max) return;
   ++bypasses_;
-  sim_.memory().bypass_bytes[start.key.digest] +=
-      start.length == 0 ? 2 * limits::chunk_bytes_max : start.length;
+  sim_.memory().bypass_bytes[start.key.digest] += start.length;
 }
 
 void Node::fetched(FetchId id, ChunkIndex chunk, Variant variant) {

@@ -1,8 +1,6 @@
 // Rates of claims, and the thresholds that they are compared with.
 #include "transfer/claims/claim_rates.hpp"
 
-#include "base/blob_layout.hpp"
-
 #include <algorithm>
 #include <cstddef>
 
@@ -21,7 +19,7 @@ void ClaimRates::measure(TimePoint now) {
 }
 
 double ClaimRates::fair_rate() const {
-  const double total = std::ranges::max(total_rates_);
+  const double total = total_rate();
   return total > 0
              ? total / static_cast<double>(std::max<std::size_t>(1, claims_.fetchers().size()))
              : 0;
@@ -42,11 +40,6 @@ Duration ClaimRates::measure_time() const {
 std::uint64_t ClaimRates::remaining_bytes(ExtentIndex extent) const {
   const std::uint64_t total = claims_.bytes_max(extent);
   return total - std::min(total, claims_.all().at(extent).bytes);
-}
-
-std::optional<double> ClaimRates::mean_rate(TimePoint now, const Claim& claim) const {
-  if (claim.bytes == 0 || now - claim.since < measure_time()) return std::nullopt;
-  return static_cast<double>(claim.bytes - claim.inherited_bytes) / to_seconds(now - claim.since);
 }
 
 std::optional<double> ClaimRates::best_rate(TimePoint now, const Claim& claim) const {
@@ -78,20 +71,6 @@ std::optional<double> ClaimRates::slow_seconds(ExtentIndex extent, double rate) 
   if (seconds <= tuning_.slow_factor * remaining / fair + to_seconds(tuning_.slow_margin))
     return std::nullopt;
   return seconds;
-}
-
-bool ClaimRates::is_slow(TimePoint now, ExtentIndex extent) const {
-  const auto rate = mean_rate(now, claims_.all().at(extent));
-  return rate && slow_seconds(extent, *rate);
-}
-
-bool ClaimRates::blocks_readers(TimePoint now, ExtentIndex extent) const {
-  const Claim& claim = claims_.all().at(extent);
-  if (now - claim.since < tuning_.blocking_chunk_time_max) return false;
-  const auto rate = mean_rate(now, claim);
-  const auto chunk_bytes = static_cast<double>(BlobLayout(*claims_.size()).chunk_bytes());
-  return rate && *rate * to_seconds(tuning_.blocking_chunk_time_max) < chunk_bytes &&
-         slow_seconds(extent, *rate);
 }
 
 std::optional<ExtentIndex> ClaimRates::slowest(TimePoint now, bool only_first) const {

@@ -8,6 +8,7 @@
 #include "transfer/claims/extent_claims.hpp"
 #include "transfer/claims/wanter_table.hpp"
 
+#include <algorithm>
 #include <array>
 #include <cstdint>
 #include <optional>
@@ -23,13 +24,10 @@ class ClaimRates {
 
   /// Advances the measurement of the total rate.
   void measure(TimePoint now);
+  /// The best recent rate of all fetchers together [bytes/s]; 0: unknown.
+  [[nodiscard]] double total_rate() const { return std::ranges::max(total_rates_); }
   /// The rate of each fetcher if all shared upstream equally [bytes/s]; 0: unknown.
   [[nodiscard]] double fair_rate() const;
-  /// True if another node would finish the extent far sooner, judged by the claim's mean rate.
-  [[nodiscard]] bool is_slow(TimePoint now, ExtentIndex extent) const;
-  /// True if the claim is slow and also makes a reader wait too long for each chunk.
-  /// @pre the blob's size is known
-  [[nodiscard]] bool blocks_readers(TimePoint now, ExtentIndex extent) const;
   /// Returns the slow claim that would take longest. This verdict revokes the claim, so it rests on
   /// the best of several measurements. @pre ExtentClaims::sample() was just called
   /// @param only_first  considers only the lowest claim, on which readers are blocked, and only if
@@ -44,8 +42,7 @@ class ClaimRates {
   /// How long a claim must be observed before its rate counts.
   [[nodiscard]] Duration measure_time() const;
   [[nodiscard]] std::uint64_t remaining_bytes(ExtentIndex extent) const;
-  /// Both rates are in bytes per second, and unset while it is too early to tell.
-  [[nodiscard]] std::optional<double> mean_rate(TimePoint now, const Claim& claim) const;
+  /// In bytes per second; unset while it is too early to tell.
   [[nodiscard]] std::optional<double> best_rate(TimePoint now, const Claim& claim) const;
   /// The time for the extent's remainder at `rate` [s], if that is far above the fair time.
   [[nodiscard]] std::optional<double> slow_seconds(ExtentIndex extent, double rate) const;

@@ -82,6 +82,10 @@ void ClaimTable::release(TimePoint now, const NodeId& from, const ReleaseMessage
     const auto claim = claims_.all().find(extent);
     const bool is_own = claim != claims_.all().end() && claim->second.node == from;
     if (is_own && is_done) {
+      if (const auto replaced = policy_.outrun_by(now, extent)) {
+        wanters_.record_lost_claim(*replaced);
+        claims_.interrupt_all_of(*replaced);
+      }
       claims_.complete(extent);
     } else if (is_own) {
       claims_.interrupt(extent);
@@ -136,7 +140,7 @@ void ClaimTable::carry_out(TimePoint now, const GrantPolicy::Grant& grant,
   last_use_ = now;
   const WanterTable::Wanter& wanter = wanters_.at(grant.node);
   const ExtentClaim claim = claims_.grant(now, grant.node, wanter.incarnation, grant.extent);
-  policy_.note_grant(now);
+  policy_.note_grant(now, grant);
   auto answer = std::ranges::find(granted, grant.node, &Granted::to);
   if (answer == granted.end())
     answer = granted.insert(granted.end(), {grant.node, wanter.waiting->id, {}});
@@ -151,7 +155,6 @@ std::vector<ClaimTable::Granted> ClaimTable::assign(TimePoint now) {
   std::vector<Granted> granted;
   if (!wanters_.is_anyone_waiting()) return granted;
   revoke_slowest(now, true);
-  if (const auto grant = policy_.take_over_blocking_claim(now)) carry_out(now, *grant, granted);
   for (;;) {
     if (const auto grant = policy_.choose(now)) {
       carry_out(now, *grant, granted);

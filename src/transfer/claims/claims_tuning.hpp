@@ -117,18 +117,18 @@ struct ClaimRateTuning {
   /// rate, plus `slow_margin`. A smaller gain does not pay for a new request.
   double slow_factor = 4.0;
   Duration slow_margin = std::chrono::seconds(4);
-  /// Readers are blocked on the lowest claim. If it needs this long per chunk, a takeover is worth
-  /// one more upstream request.
-  Duration blocking_chunk_time_max = std::chrono::seconds(2);
 };
 
 /// Which wanter gets the next extent (GrantPolicy).
 struct GrantTuning {
-  /// One node fetches a blob, with as many requests as pay. Its own link may be the narrow one,
-  /// so after this time a second node joins it, and the slower of the two can be replaced.
-  Duration second_fetcher_after = std::chrono::seconds(1);
-  /// A fetcher with more claims has gained from parallel requests, and needs no second one.
+  /// One node fetches a blob, with as many requests as pay. Its own link may be the narrow one, so
+  /// after this time another node fetches one extent for comparison, and again after each interval.
+  Duration first_comparison_after = std::chrono::milliseconds(1500);
+  Duration comparison_interval = std::chrono::seconds(30);
+  /// A fetcher with more claims has gained from parallel requests, and is not compared.
   std::size_t narrow_claims_max = 2;
+  /// The other node replaces the fetcher if it is so many times as fast.
+  double replacement_factor = 2;
 };
 
 struct ClaimsTuning {

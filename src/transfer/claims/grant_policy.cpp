@@ -15,15 +15,44 @@ bool GrantPolicy::is_fit(TimePoint now, const NodeId& node) const {
 
 GrantPolicy::Fetchers GrantPolicy::fit_fetchers(TimePoint now) const {
   Fetchers fetchers = claims_.fetchers();
-  std::erase_if(fetchers, [&](const auto& entry) { return !is_fit(now, entry.first); });
+  const auto* compared = comparison_ ? find_in(claims_.all(), comparison_->grant.extent) : nullptr;
+  if (compared != nullptr && compared->node == comparison_->grant.node)
+    --fetchers.at(compared->node);
+  std::erase_if(fetchers,
+                [&](const auto& entry) { return entry.second == 0 || !is_fit(now, entry.first); });
   return fetchers;
 }
 
-// A registrar that has only confirmed claims leaves this to the one that granted them.
-bool GrantPolicy::needs_another(TimePoint now, const Fetchers& fetchers) const {
-  if (fetchers.empty()) return true;
-  return fetchers.size() == 1 && fetchers.begin()->second <= tuning_.narrow_claims_max &&
-         first_grant_at_ && now - *first_grant_at_ >= tuning_.second_fetcher_after;
+void GrantPolicy::note_grant(TimePoint now, const Grant& grant) {
+  if (!next_comparison_at_) next_comparison_at_ = now + tuning_.first_comparison_after;
+  if (!grant.is_comparison) return;
+  comparison_ = {grant, rates_.total_rate()};
+  next_comparison_at_ = now + tuning_.comparison_interval;
+}
+
+std::optional<ExtentIndex> GrantPolicy::comparison_extent(TimePoint now,
+                                                          const Fetchers& fetchers) const {
+  if (!next_comparison_at_ || now < *next_comparison_at_ || rates_.total_rate() == 0 ||
+      fetchers.size() != 1 || claims_.all().size() > tuning_.narrow_claims_max ||
+      claims_.fetchers().size() > 1)
+    return std::nullopt;
+  for (std::uint32_t i = claims_.extent_count(); i-- > 0;) {
+    const ExtentIndex extent{i};
+    if (claims_.is_free(extent) && !wanters_.is_available(extent, false)) return extent;
+  }
+  return std::nullopt;
+}
+
+std::optional<NodeId> GrantPolicy::outrun_by(TimePoint now, ExtentIndex extent) const {
+  const ExtentClaims::Claim& claim = claims_.all().at(extent);
+  if (!comparison_ || comparison_->grant.extent != extent || comparison_->grant.node != claim.node)
+    return std::nullopt;
+  const double expected = comparison_->fetcher_rate * to_seconds(now - claim.since);
+  const Fetchers fetchers = fit_fetchers(now);
+  if (static_cast<double>(claims_.bytes_max(extent)) < tuning_.replacement_factor * expected ||
+      fetchers.size() != 1 || fetchers.contains(claim.node))
+    return std::nullopt;
+  return fetchers.begin()->first;
 }
 
 // An interrupted extent goes to any node, because readers are blocked on it. The order of nodes:
@@ -34,17 +63,19 @@ bool GrantPolicy::needs_another(TimePoint now, const Fetchers& fetchers) const {
 // 5. The node that has taken the fewest bytes from the origin goes first, and then the lowest id.
 std::optional<GrantPolicy::Grant> GrantPolicy::choose(TimePoint now) const {
   const Fetchers fit = fit_fetchers(now);
-  const bool has_room = needs_another(now, fit);
   const std::optional<ExtentIndex> missing = lowest_free(false);
   const std::optional<ExtentIndex> if_holders_failed =
       wanters_.holders().empty() ? missing : lowest_free(!do_holders_serve());
+  const std::optional<ExtentIndex> compared = missing ? comparison_extent(now, fit) : std::nullopt;
   std::optional<Grant> best;
   std::tuple<std::uint32_t, bool, bool, bool, std::uint64_t> best_rank;
   for (const auto& [node, wanter] : wanters_.all()) {
     if (!wanter.waiting) continue;
     const auto& extent = wanter.waiting->holders_failed ? if_holders_failed : missing;
-    if (!extent || !(has_room || fit.contains(node) || claims_.interrupted().contains(*extent)))
-      continue;
+    if (!extent) continue;
+    const bool is_comparison =
+        !fit.empty() && !fit.contains(node) && !claims_.interrupted().contains(*extent);
+    if (is_comparison && !compared) continue;
     const std::uint32_t faults = wanter.lost_claims + (wanters_.is_slow(now, wanter) ? 1U : 0U);
     // While no node is fit, a new one has its turn only when the others have no claim left.
     if (faults > 0 && !(fit.empty() && (claims_.all().empty() || claims_.has_claim(node) ||
@@ -53,20 +84,10 @@ std::optional<GrantPolicy::Grant> GrantPolicy::choose(TimePoint now) const {
     const std::tuple rank(faults, !claims_.has_claim(node), !wanter.logged_in,
                           wanters_.is_catching_up(wanter), wanter.upstream_bytes);
     if (best && best_rank <= rank) continue;
-    best = Grant{node, *extent};
+    best = Grant{node, is_comparison ? *compared : *extent, is_comparison};
     best_rank = rank;
   }
   return best;
-}
-
-std::optional<GrantPolicy::Grant> GrantPolicy::take_over_blocking_claim(TimePoint now) const {
-  if (!claims_.is_split() || claims_.all().empty()) return std::nullopt;
-  const auto& [extent, claim] = *claims_.all().begin();
-  if (!rates_.blocks_readers(now, extent)) return std::nullopt;
-  for (const auto& [node, count] : fit_fetchers(now)) {
-    if (node != claim.node && wanters_.is_waiting(node)) return Grant{node, extent};
-  }
-  return std::nullopt;
 }
 
 // Ranking a slow node last is not enough: answers reach it late, so it asks the other registrars,

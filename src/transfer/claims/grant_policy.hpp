@@ -16,13 +16,14 @@
 
 namespace waggle::transfer {
 
-/// A node that fetches gets as many extents as it asks for. The policy limits the number of such
-/// nodes, because each has its own ConcurrencyLimit.
+/// One node fetches, and gets as many extents as it asks for. Now and then another node fetches the
+/// last free extent, on which no reader waits, to show whether it would be faster.
 class GrantPolicy {
  public:
   struct Grant {
     NodeId node;
     ExtentIndex extent{};
+    bool is_comparison = false;
   };
 
   /// All arguments must outlive the policy.
@@ -30,13 +31,12 @@ class GrantPolicy {
               const ClaimRates& rates)
       : tuning_(tuning), claims_(claims), wanters_(wanters), rates_(rates) {}
 
-  void note_grant(TimePoint now) { first_grant_at_ = first_grant_at_.value_or(now); }
+  void note_grant(TimePoint now, const Grant& grant);
+  /// The claim on the extent is about to complete. Returns the fetcher that its node is to replace.
+  [[nodiscard]] std::optional<NodeId> outrun_by(TimePoint now, ExtentIndex extent) const;
 
   /// Returns the best waiting node, with the lowest extent that it may fetch. O(wanters + claims).
   [[nodiscard]] std::optional<Grant> choose(TimePoint now) const;
-  /// Moves the lowest claim to another fetcher if it blocks readers. A connection that started on a
-  /// full link may never get a fair share of it.
-  [[nodiscard]] std::optional<Grant> take_over_blocking_claim(TimePoint now) const;
   /// True if the node is slow and a fit node holds a claim; the node then gets no claim.
   [[nodiscard]] bool must_yield(TimePoint now, const NodeId& node) const;
 
@@ -45,9 +45,11 @@ class GrantPolicy {
 
   /// False if the node is slow or has lost a claim.
   [[nodiscard]] bool is_fit(TimePoint now, const NodeId& node) const;
-  /// The fit nodes with claims, and the number of each.
+  /// The fit nodes with claims, and the number of each, without that of a comparison.
   [[nodiscard]] Fetchers fit_fetchers(TimePoint now) const;
-  [[nodiscard]] bool needs_another(TimePoint now, const Fetchers& fetchers) const;
+  /// The extent for a comparison, if one is due.
+  [[nodiscard]] std::optional<ExtentIndex> comparison_extent(TimePoint now,
+                                                             const Fetchers& fetchers) const;
   [[nodiscard]] std::optional<ExtentIndex> lowest_free(bool ignore_holders) const;
   /// True if more wanters receive the blob from holders than report that the holders failed them.
   [[nodiscard]] bool do_holders_serve() const;
@@ -56,7 +58,13 @@ class GrantPolicy {
   const ExtentClaims& claims_;
   const WanterTable& wanters_;
   const ClaimRates& rates_;
-  std::optional<TimePoint> first_grant_at_;
+  struct Comparison {
+    Grant grant;
+    double fetcher_rate = 0;  ///< before it began [bytes/s]
+  };
+  std::optional<Comparison> comparison_;  ///< the latest
+  std::optional<TimePoint>
+      next_comparison_at_;  ///< unset if this registrar has only confirmed claims
 };
 
 }  // namespace waggle::transfer

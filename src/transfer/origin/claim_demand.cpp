@@ -47,7 +47,7 @@ std::uint32_t ClaimDemand::appetite(TimePoint now, std::uint32_t most) const {
   return missing;
 }
 
-void ClaimDemand::update(TimePoint now, std::uint32_t most) {
+void ClaimDemand::update(TimePoint now, std::uint32_t extents) {
   if (blob_.is_ended() || blob_.is_committed()) return;
   // A WANT that was sent stays current without readers too, while the swarm lingers or the blob is
   // being committed. Otherwise the next node would fetch again what is here.
@@ -56,7 +56,7 @@ void ClaimDemand::update(TimePoint now, std::uint32_t most) {
   if (!sent_ && is_small && sources_.do_holders_serve(now))
     return;  // one request to a holder does it
   WantState state{.upstream_bytes = origins_.bytes(blob_.key().origin),
-                  .demand = appetite(now, most),
+                  .demand = extents,
                   .holders_failed = sources_.have_holders_failed(now),
                   .logged_in = upstream_.is_logged_in()};
   if (!blob_.is_recovering()) {  // without a size there is only one claim, for the whole blob

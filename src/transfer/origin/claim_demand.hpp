@@ -31,8 +31,8 @@ class ClaimDemand {
   /// How many of `most` extents the swarm would take if it were granted them.
   [[nodiscard]] std::uint32_t appetite(TimePoint now, std::uint32_t most) const;
 
-  /// Asks for up to `most` extents, and updates the WANT if anything in it has changed.
-  void update(TimePoint now, std::uint32_t most);
+  /// Asks for so many extents, and updates the WANT if anything in it has changed.
+  void update(TimePoint now, std::uint32_t extents);
   /// A grant has used up a part of the demand, so the next update() states it again.
   void note_grant() { is_stale_ = true; }
   /// Withdraws the WANT, if one was sent. See Claims::unwant.

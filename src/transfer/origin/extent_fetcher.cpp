@@ -97,7 +97,7 @@ std::size_t ExtentFetcher::room(TimePoint now) const {
   const std::uint64_t buffer_bytes = blob_.layout().chunk_bytes();
   const std::size_t open = requests_.open_count();
   if (open == 0) return window.admits_blob(now, buffer_bytes) ? 1 : 0;
-  if (!upstream_.serves_ranges() || (are_chunks_slow() && window.limit().is_link_bound())) return 0;
+  if (!upstream_.serves_ranges()) return 0;
   return std::min(requests_.room(now), tuning_.requests_max - std::min(open, tuning_.requests_max));
 }
 
@@ -195,7 +195,9 @@ std::uint32_t ExtentFetcher::extents_wanted(TimePoint now) const {
   if (held_.to_fetch().empty()) return 1;
   if (!upstream_.serves_ranges()) return 0;
   const std::uint64_t parts = room(now) + std::max<std::size_t>(1, requests_.open_count() / 2);
-  const std::uint64_t wanted = parts * part_chunks();
+  // A single request needs its successor only when it ends.
+  const bool is_single = requests_.window().limit().is_link_bound();
+  const std::uint64_t wanted = is_single ? 1 : parts * part_chunks();
   const std::uint64_t bytes = (wanted - std::min(wanted, backlog_chunks())) * layout.chunk_bytes();
   std::uint64_t extents = (bytes + limits::extent_bytes - 1) / limits::extent_bytes;
   if (readers_.has_lazy()) {
@@ -211,13 +213,8 @@ bool ExtentFetcher::are_chunks_slow() const {
 
 void ExtentFetcher::shed_requests(TimePoint now) {
   const OriginWindow& window = requests_.window();
-  const auto is_due = [&] {
-    const bool is_slow = are_chunks_slow();
-    return requests_.open_count() > 1 &&
-           (window.has_excess() ? is_slow || window.limit().has_collapsed()
-                                : is_slow && window.limit().is_link_bound());
-  };
-  while (is_due()) {
+  const bool may_shed = window.limit().has_collapsed() || are_chunks_slow();
+  while (may_shed && window.has_excess() && requests_.open_count() > 1) {
     std::optional<FetchId> cheapest;
     std::uint64_t least = *blob_.size() / tuning_.shed_one_in - shed_bytes_;
     for (const auto& [id, fetch] : fetches_.all()) {

@@ -76,9 +76,7 @@ void FetchHandler::on_progress(TimePoint now, FetchId id, std::uint64_t bytes) {
   fetch->last_progress = now;
   fetch->has_bytes = true;
   if (fetch->kind != FetchKind::bypass) probe_.note_own_fetch(now);
-  const std::uint32_t limit = requests_.window().limit().limit();
-  requests_.received(now, id, bytes);
-  if (fetch->is_read || requests_.window().limit().limit() != limit) work_.claims_changed();
+  if (requests_.received(now, id, bytes)) work_.claims_changed();
   if (fetch->kind == FetchKind::whole && held_.owns_whole()) {
     const BlobLayout& layout = blob_.layout();
     const std::uint64_t partial = blob_.size() ? bytes % layout.chunk_bytes() : bytes;

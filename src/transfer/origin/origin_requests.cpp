@@ -48,7 +48,7 @@ void OriginRequests::set_starving(bool is_starving) {
 OriginWindow::Request OriginRequests::describe(const SwarmFetch& fetch) const {
   const BlobLayout& layout = blob_.layout();
   return {layout.chunk_bytes(), fetch.kind != FetchKind::bypass && layout.chunk_count() > 1,
-          blob_.id()};
+          blob_.id(), fetch.end > 0 ? bytes_of(fetch) : fetch.unsized_bytes};
 }
 
 void OriginRequests::open(TimePoint now, const SwarmFetch& fetch, std::uint64_t offset,
@@ -110,21 +110,22 @@ void OriginRequests::answered(TimePoint now, FetchId id) {
   if (fetch.is_leased) leases_.renew(now, leased_blob(), {0, fetch.end});
 }
 
-void OriginRequests::received(TimePoint now, FetchId id, std::uint64_t bytes) {
+bool OriginRequests::received(TimePoint now, FetchId id, std::uint64_t bytes) {
   SwarmFetch& fetch = *fetches_.find(id);
   const std::uint64_t before = std::exchange(fetch.received, bytes);
-  window_->received(now, id, bytes - std::min(bytes, before));
-  if (fetch.is_read) return;
+  const bool has_room = window_->received(now, id, bytes - std::min(bytes, before));
+  if (fetch.is_read) return has_room;
   if (fetch.end == 0 || bytes < bytes_of(fetch)) {
     // After a pause of the host, other nodes wait until the first request delivers.
     if (fetch.permit && before < limits::block_bytes && bytes >= limits::block_bytes)
       claims_.permit_progress(now, *fetch.permit, bytes);
-    return;
+    return has_room;
   }
   if (fetch.is_leased && fetch.answered_in && bytes > 0)
     pace_.measure(*fetch.answered_in, now - fetch.began - *fetch.answered_in, bytes);
   close(now, id, fetch);
   fetch.is_read = true;
+  return true;
 }
 
 void OriginRequests::report_permits(TimePoint now) {
@@ -152,6 +153,7 @@ void OriginRequests::abandon_all(TimePoint now) {
   fetches_.clear();
   permits_.resize(now, 0);
   set_starving(false);
+  window_->set_claiming(blob_.id(), false);
 }
 
 std::optional<SwarmFetch> OriginRequests::remove(TimePoint now, FetchId id) {

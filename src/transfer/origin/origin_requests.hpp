@@ -71,8 +71,9 @@ class OriginRequests {
                      const std::optional<PermitId>& permit = std::nullopt);
   /// The response header has come, and the blob's size is known.
   void answered(TimePoint now, FetchId id);
-  /// `bytes` of the body have come so far. @pre the fetch is running
-  void received(TimePoint now, FetchId id, std::uint64_t bytes);
+  /// `bytes` of the body have come so far. Returns true if there is room for another request now.
+  /// @pre the fetch is running
+  bool received(TimePoint now, FetchId id, std::uint64_t bytes);
   /// Tells the host's registrars that the permits are in use.
   void report_permits(TimePoint now);
   /// The fetch stays in the table until the driver reports its end.

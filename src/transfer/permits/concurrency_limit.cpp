@@ -48,15 +48,15 @@ void ConcurrencyLimit::update(TimePoint now, const ThroughputSample& sample, std
 
 void ConcurrencyLimit::begin_probe(TimePoint now, const ThroughputSample& sample) {
   const std::uint32_t open = std::max(1U, whole_requests(sample));
-  const bool goes_down = next_probe_ == Probe::down && limit_ > tuning_.initial_limit;
+  const bool goes_down = next_probe_ == Probe::down && limit_ > 1;
+  const bool skips = open == 1 && !has_failed_ && sample.rate >= tuning_.fast_rate;
   const std::uint32_t most = is_capped(now) ? cap_ : tuning_.limit_max;
-  const std::uint32_t next = goes_down ? std::max(tuning_.initial_limit, std::min(limit_, open) / 2)
-                                       : std::min(most, std::max(limit_, 2 * open));
+  const std::uint32_t next = goes_down ? std::max(1U, std::min(limit_, open) / 2)
+                                       : std::min(most, std::max(limit_, skips ? 4 : 2 * open));
   reference_ = sample;
   if (next == limit_) return;
   probe_ = goes_down ? Probe::down : Probe::up;
-  limit_before_ =
-      goes_down ? limit_ : std::clamp(open, std::min(limit_, tuning_.initial_limit), limit_);
+  limit_before_ = goes_down ? limit_ : std::min(open, limit_);
   limit_ = next;
   has_collapsed_ = false;
 }
@@ -73,6 +73,7 @@ void ConcurrencyLimit::judge_increase(TimePoint now, const ThroughputSample& sam
   probe_ = Probe::none;
   if (!has_failed_) {
     probe_interval_ = tuning_.probe_interval_min;
+    next_probe_ = Probe::up;
     return begin_probe(now, sample);
   }
   revert(now);
@@ -100,7 +101,7 @@ void ConcurrencyLimit::judge_decrease(TimePoint now, const ThroughputSample& sam
 void ConcurrencyLimit::revert(TimePoint now) {
   limit_ = limit_before_;
   next_probe_at_ = now + probe_interval_;
-  probe_interval_ = std::min(2 * probe_interval_, tuning_.probe_interval_max);
+  probe_interval_ = std::min(4 * probe_interval_, tuning_.probe_interval_max);
 }
 
 void ConcurrencyLimit::cap(TimePoint now, std::uint32_t requests) {

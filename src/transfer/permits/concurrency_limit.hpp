@@ -17,7 +17,7 @@ class ConcurrencyLimit {
  public:
   /// @param tuning  must outlive the object
   explicit ConcurrencyLimit(const ConcurrencyTuning& tuning)
-      : tuning_(tuning), limit_(tuning.initial_limit), probe_interval_(tuning.probe_interval_min) {}
+      : tuning_(tuning), probe_interval_(tuning.probe_interval_min) {}
 
   /// @param sample  of a round in which the latest change had taken effect
   /// @param blobs  each has one request whatever the limit is
@@ -31,10 +31,8 @@ class ConcurrencyLimit {
   [[nodiscard]] bool is_capped(TimePoint now) const { return now < capped_until_; }
   /// True if the last probe lowered the throughput, so the requests that it added do harm.
   [[nodiscard]] bool has_collapsed() const { return has_collapsed_; }
-  /// True if even the first doubling gained nothing: a link is the bottleneck.
-  [[nodiscard]] bool is_link_bound() const {
-    return has_failed_ && limit_ <= tuning_.initial_limit;
-  }
+  /// True if even a second request gained nothing: a link is the bottleneck.
+  [[nodiscard]] bool is_link_bound() const { return has_failed_ && limit_ == 1; }
 
  private:
   enum class Probe : std::uint8_t { none, up, down };
@@ -45,7 +43,7 @@ class ConcurrencyLimit {
   void revert(TimePoint now);
 
   const ConcurrencyTuning& tuning_;
-  std::uint32_t limit_;
+  std::uint32_t limit_ = 1;
   std::uint32_t limit_before_ = 0;             ///< of the running probe
   std::optional<ThroughputSample> reference_;  ///< the latest sample outside a probe
   Probe probe_ = Probe::none;

@@ -55,25 +55,30 @@ void OriginWindow::answered(TimePoint now, FetchId id, const Request& request) {
   stop_awaiting(now, open);
 }
 
-void OriginWindow::received(TimePoint now, FetchId id, std::uint64_t bytes) {
+bool OriginWindow::received(TimePoint now, FetchId id, std::uint64_t bytes) {
   delivering_until_ = now + tuning_.slow_round;
   const auto found = open_.find(id);
-  if (bytes == 0 || found == open_.end() || !found->second.request.is_bulk) return;
+  if (bytes == 0 || found == open_.end() || !found->second.request.is_bulk) return false;
+  const bool was_ending = is_sole_request_ending();
+  std::uint64_t& left = found->second.request.bytes;
+  left -= std::min(left, bytes);
+  const bool has_room = !was_ending && is_sole_request_ending();
   const auto sample = meter_.add_fetched(now, bytes, latency_.value_or(Duration()));
-  if (!sample) return;
+  if (!sample) return has_room;
   rate_ = sample->request_rate();
   meter_.set_requests_short(bytes_in(latencies_per_part * latency_.value_or(Duration())) ==
                             limits::extent_bytes);
-  if (is_ramping()) return;
+  if (is_ramping()) return has_room;
   const std::uint32_t before = limit_.limit();
   std::set<SwarmId> blobs;
   for (const auto& [other, open] : open_) {
     if (open.request.is_bulk) blobs.insert(open.request.swarm);
   }
   limit_.update(now, *sample, static_cast<std::uint32_t>(blobs.size()));
-  if (limit_.limit() <= before) return;
+  if (limit_.limit() <= before) return has_room;
   ramp_ = {.is_starting = true};
   for (auto& [other, open] : open_) open.is_awaited = false;
+  return true;
 }
 
 void OriginWindow::closed(TimePoint now, FetchId id) {
@@ -94,7 +99,7 @@ void OriginWindow::relayed(TimePoint now, std::uint64_t bytes) {
 void OriginWindow::refused(TimePoint now) {
   refused_above_.reset();
   if (!open_.empty()) refused_above_ = open_.size();
-  limit_.cap(now, static_cast<std::uint32_t>(refused_above_.value_or(tuning_.initial_limit)));
+  limit_.cap(now, static_cast<std::uint32_t>(refused_above_.value_or(1)));
 }
 
 void OriginWindow::refused_elsewhere(TimePoint now) {
@@ -107,6 +112,22 @@ void OriginWindow::set_starving(SwarmId swarm, bool is_starving) {
   } else {
     starving_.erase(swarm);
   }
+}
+
+bool OriginWindow::set_claiming(SwarmId swarm, bool is_claiming) {
+  if (!is_claiming) {
+    claiming_.erase(swarm);
+  } else if (claiming_.size() < std::max(requests_max_, tuning_.claiming_blobs_min)) {
+    claiming_.insert(swarm);
+  }
+  return claiming_.contains(swarm);
+}
+
+bool OriginWindow::is_sole_request_ending() const {
+  if (bulk_ != 1 || receiving_ != 1 || limit_.limit() != 1) return false;
+  const auto sole =
+      std::ranges::find_if(open_, [](const auto& entry) { return entry.second.request.is_bulk; });
+  return sole->second.request.bytes <= bytes_in(latency_.value_or(Duration()));
 }
 
 std::size_t OriginWindow::requests_max(TimePoint now) const {
@@ -126,7 +147,8 @@ std::size_t OriginWindow::room(TimePoint now, std::uint64_t buffer_bytes,
   };
   // A quarter of the memory is kept for new blobs.
   const std::uint64_t memory = left(tuning_.buffer_bytes_max / 4 * 3, buffer_bytes_ + other_bytes);
-  return std::min({left(limit_.limit(), bulk_), memory / buffer_bytes,
+  return std::min({left(limit_.limit(), is_sole_request_ending() ? 0 : bulk_),
+                   memory / buffer_bytes,
                    left(requests_max(now), open_.size() + starving_.size())});
 }
 
@@ -142,6 +164,7 @@ Duration OriginWindow::time_for(std::uint64_t bytes) const {
 // Requests get shorter towards a blob's end, so that they end together.
 std::uint64_t OriginWindow::part_bytes(std::uint64_t missing_bytes) const {
   if (!rate_) return limits::chunk_bytes_max;
+  if (limit_.is_link_bound()) return limits::extent_bytes;
   const Duration latency = latency_.value_or(Duration());
   const std::uint64_t shortest = bytes_in(std::max(tuning_.round_min, 2 * latency));
   const std::uint64_t longest = bytes_in(std::max(tuning_.part_time, latencies_per_part * latency));

@@ -24,6 +24,7 @@ class OriginWindow {
     std::uint64_t buffer_bytes = 0;  ///< the memory that it needs: one chunk
     bool is_bulk = false;            ///< it is measured, and counts against the limit
     SwarmId swarm{};
+    std::uint64_t bytes = 0;  ///< what is still to come, once that is known
   };
 
   /// @param tuning  must outlive the window
@@ -35,7 +36,8 @@ class OriginWindow {
   /// The response header has come, which tells what kind of request it is if the size was unknown.
   /// This and the next two ignore an unknown id.
   void answered(TimePoint now, FetchId id, const Request& request);
-  void received(TimePoint now, FetchId id, std::uint64_t bytes);
+  /// Returns true if room() has grown.
+  bool received(TimePoint now, FetchId id, std::uint64_t bytes);
   /// The request needs its connection no longer.
   void closed(TimePoint now, FetchId id);
   /// Bytes that another node fetched from the origin have arrived here.
@@ -46,6 +48,10 @@ class OriginWindow {
   void refused_elsewhere(TimePoint now);
   /// Whether a swarm has no request and waits for room. Such swarms go before all others.
   void set_starving(SwarmId swarm, bool is_starving);
+
+  /// Whether a swarm asks for claims or holds some. Returns false if too many swarms do so already:
+  /// their claims would only wait for room, and cost messages meanwhile.
+  bool set_claiming(SwarmId swarm, bool is_claiming);
 
   /// True if a blob without a request may start one.
   [[nodiscard]] bool admits_blob(TimePoint now, std::uint64_t buffer_bytes) const;
@@ -84,6 +90,8 @@ class OriginWindow {
   [[nodiscard]] bool is_ramping() const {
     return ramp_.is_starting || 4 * ramp_.awaited > ramp_.added;
   }
+  /// True if the only request ends before a new one would be answered.
+  [[nodiscard]] bool is_sole_request_ending() const;
   [[nodiscard]] std::size_t requests_max(TimePoint now) const;
   [[nodiscard]] std::uint64_t bytes_in(Duration time) const;
 
@@ -92,7 +100,7 @@ class OriginWindow {
   ThroughputMeter meter_;
   ConcurrencyLimit limit_;
   std::map<FetchId, Open> open_;
-  std::set<SwarmId> starving_;
+  std::set<SwarmId> starving_, claiming_;
   std::size_t bulk_ = 0, receiving_ = 0;  ///< bulk requests, and those of them that are answered
   std::uint64_t buffer_bytes_ = 0;
   Ramp ramp_;

@@ -13,24 +13,26 @@ namespace waggle::transfer {
 
 /// How many requests one node sends to one origin at once, and how long they are (OriginWindow).
 struct ConcurrencyTuning {
-  /// The limit at the start and after downward probes. The second request hides the first's
-  /// latency.
-  std::uint32_t initial_limit = 2;
+  /// The limit starts at one, so that a blob on a slow link arrives in order. If that request
+  /// brings `fast_rate` [bytes/s], the first probe skips a doubling.
+  double fast_rate = 4e6;
   /// The limit stops rising here.
   std::uint32_t limit_max = 128;
+  /// So many blobs of a node may claim at once, or as many as the cluster has permits.
+  std::uint32_t claiming_blobs_min = 32;
   /// Each request fills one chunk in memory. Beyond this sum further requests wait.
   std::uint64_t buffer_bytes_max = 128 * limits::MiB;
   /// A measurement lasts this long, or one latency of the origin if that is more.
   Duration round_min = std::chrono::milliseconds(50);
   /// On a slow link it goes on until `round_bytes_min` have arrived, for up to `slow_round`.
-  std::uint64_t round_bytes_min = limits::MiB;
+  std::uint64_t round_bytes_min = 512 * limits::KiB;
   Duration slow_round = std::chrono::seconds(1);
   /// Requests are worth having if each brings this share of what the others bring.
   double gain_share_min = 0.3;
   /// Throughput below this share of the earlier one has collapsed.
   double collapse_share = 0.6;
-  /// From a probe that gained nothing to the next; doubles each time. The first is short, because
-  /// one measurement can be wrong.
+  /// From a probe that gained nothing to the next; grows fourfold each time. The first is short,
+  /// because one measurement can be wrong.
   Duration probe_interval_min = std::chrono::milliseconds(100);
   Duration probe_interval_max = std::chrono::seconds(30);
   /// How long a refusal or a collapse caps the limit; doubles each time.

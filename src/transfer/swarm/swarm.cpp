@@ -174,8 +174,14 @@ void Swarm::settle(TimePoint now) {
   if (blob().is_ended()) return;
   if (!blob().is_proven()) start_transfers(now);
   if (!blob().is_file_open() || blob().is_proven()) state_.work.forget_woken_peers();
-  if (state_.work.take_claims_changed() && !blob().is_ended())
-    origin_.demand.update(now, origin_.extents.extents_wanted(now));
+  if (state_.work.take_claims_changed() && !blob().is_ended()) update_demand(now);
+}
+
+void Swarm::update_demand(TimePoint now) {
+  const std::uint32_t extents = origin_.demand.appetite(now, origin_.extents.extents_wanted(now));
+  const bool is_claiming = !blob().is_proven() && (extents > 0 || !state_.held.to_fetch().empty());
+  const bool is_admitted = origin_.requests.window().set_claiming(blob().id(), is_claiming);
+  origin_.demand.update(now, is_admitted ? extents : 0);
 }
 
 // A lazy reader's own chunk goes before the parts of extents, and those before pulls.

@@ -96,6 +96,7 @@ class Swarm {
  private:
   void tick(TimePoint now);
   void start_transfers(TimePoint now);
+  void update_demand(TimePoint now);
 
   const SwarmTuning::Timers& tuning_;
   Prng& prng_;

@@ -11,6 +11,7 @@ namespace waggle::sim {
 namespace {
 
 constexpr std::uint64_t gossip_bytes_per_second_max = 256 * 1024;
+constexpr std::uint64_t claim_bytes_per_pull_max = 4096;  ///< in one second
 constexpr std::size_t buffers_max = limits::download_buffer_bytes_max / limits::chunk_bytes_min;
 constexpr std::size_t events_per_node_max = 64;
 
@@ -19,15 +20,20 @@ void check_gossip_rate(Simulator& simulator) {
   const Duration since = simulator.now() - memory.limits_last;
   memory.limits_last = simulator.now();
   memory.gossip_bytes.resize(simulator.size());
+  std::size_t pulls_max = 0;
+  for (NodeIndex i = 0; i < simulator.size(); ++i) {
+    if (simulator.node(i) != nullptr)
+      pulls_max = std::max(pulls_max, simulator.node(i)->pulls().size());
+  }
+  const auto rate_max =
+      static_cast<double>(gossip_bytes_per_second_max + pulls_max * claim_bytes_per_pull_max);
   for (NodeIndex i = 0; i < simulator.size(); ++i) {
     const std::uint64_t total =
         simulator.node(i) == nullptr ? 0 : simulator.node(i)->gossip_bytes();
     const std::uint64_t sent = total - std::min(total, memory.gossip_bytes[i]);
     memory.gossip_bytes[i] = total;
-    expect(
-        simulator,
-        static_cast<double>(sent) <= gossip_bytes_per_second_max * std::max(1.0, to_seconds(since)),
-        "gossip stays within its budget");
+    expect(simulator, static_cast<double>(sent) <= rate_max * std::max(1.0, to_seconds(since)),
+           "gossip stays within its budget");
   }
 }
 

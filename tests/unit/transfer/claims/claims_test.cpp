@@ -20,11 +20,15 @@ struct OneClaimant {
     want();
     ask(claimant);
     REQUIRE(table.claim_count() == 1);
-    flow(1s, 100'000);  // after which a second node may fetch
   }
   void ask(const NodeId& node, std::uint32_t count = 1) {
     std::vector<ClaimTable::Granted> granted;
     (void)table.claim(now, node, {count == 0 ? request : ++request, 1, 0, count, false}, granted);
+  }
+  /// `other` gets the extent from another registrar.
+  void grant_beside(ExtentIndex granted) {
+    beside = granted;
+    REQUIRE(table.confirm(now, other, {1, 1, {{granted, beside_attempt}}}).at(0).yes);
   }
   void want() {
     std::vector<ExtentClaim> denied;
@@ -88,8 +92,7 @@ struct FourExtents {
 
   TimePoint now{1000s};
   NodeId first{{std::byte{1}}}, second{{std::byte{2}}}, third{{std::byte{3}}};
-  ClaimsTuning tuning{.grants = {.second_fetcher_after = {}}};
-  ClaimTable table{now, first, tuning};
+  ClaimTable table{now, first};
 };
 
 std::vector<NodeId> three_registrars() {
@@ -237,9 +240,7 @@ TEST_SUITE("transfer/claims") {
   TEST_CASE("who had little of upstream beside others may end its extent alone") {
     OneClaimant one(3 * limits::extent_bytes);
     for (const ExtentIndex extent : {ExtentIndex{1}, ExtentIndex{2}}) {
-      one.ask(one.other);
-      REQUIRE(one.table.claim_count() == 2);
-      one.beside = extent;
+      one.grant_beside(extent);
       one.beside_bytes = 0;
       one.flow(33s, 200'000);
       one.done(one.other, extent);
@@ -251,8 +252,7 @@ TEST_SUITE("transfer/claims") {
 
   TEST_CASE("who got little of a slow link beside another has time to take it over") {
     OneClaimant one(2 * limits::extent_bytes);
-    one.ask(one.other);
-    one.beside = ExtentIndex{1};
+    one.grant_beside(ExtentIndex{1});
     one.flow(33s, 60'000);
     one.done(one.other, ExtentIndex{1});
     one.beside.reset();
@@ -263,8 +263,7 @@ TEST_SUITE("transfer/claims") {
 
   TEST_CASE("what a claimant finds of an extent that it takes over makes nobody else slow") {
     OneClaimant one(2 * limits::extent_bytes);
-    one.ask(one.other);
-    one.beside = ExtentIndex{1};
+    one.grant_beside(ExtentIndex{1});
     one.flow(12s, 100'000);
     one.table.node_gone(one.now, one.other);
     one.ask(one.other);
@@ -277,7 +276,7 @@ TEST_SUITE("transfer/claims") {
   TEST_CASE("an extent whose claimant is gone goes on at once, whatever has begun since") {
     FourExtents blob;
     REQUIRE(blob.ask(blob.first) == 1);
-    REQUIRE(blob.ask(blob.second) == 1);
+    blob.tell(blob.second, 1, 1);  // granted by another registrar
     blob.tell(blob.first, 0, 13 * limits::MiB);
     blob.tell(blob.second, 1, limits::MiB);
     const NodeId fourth{{std::byte{4}}}, fifth{{std::byte{5}}};
@@ -293,7 +292,7 @@ TEST_SUITE("transfer/claims") {
   TEST_CASE("readers do not wait for a narrow link: its node soon loses the first extent") {
     FourExtents blob;
     REQUIRE(blob.ask(blob.first) == 1);
-    REQUIRE(blob.ask(blob.second) == 1);
+    blob.tell(blob.second, 1, 1);  // granted by another registrar
     REQUIRE(blob.ask(blob.third) == 0);
     constexpr std::uint64_t narrow = 100'000, usual = 1'000'000;  // bytes per second
     std::vector<ClaimTable::Granted> granted;
@@ -321,8 +320,7 @@ TEST_SUITE("transfer/claims") {
 
   TEST_CASE("a claimant may pause for a moment") {
     OneClaimant one(limits::extent_bytes + limits::block_bytes);
-    one.ask(one.other);
-    CHECK(one.table.claim_count() == 2);
+    REQUIRE(one.table.confirm(one.now, one.other, {1, 1, {{ExtentIndex{1}, 1}}}).at(0).yes);
     one.ask(one.idle);
     one.flow(1500ms, 3'000'000);  // before a silent claim ends
     one.done(one.other, ExtentIndex{1});

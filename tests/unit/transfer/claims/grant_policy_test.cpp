@@ -51,17 +51,27 @@ TEST_SUITE("transfer/grant_policy") {
   }
 
   TEST_CASE_FIXTURE(Policy,
-                    "the fetcher gets further extents, and a second node one after a second") {
+                    "the fetcher gets further extents, and after 1.5 s another node the last one") {
     fetch(2, 0, MiB);
-    policy.note_grant(now);
+    policy.note_grant(now, {node(2), ExtentIndex{0}});
+    set_total_rate(MiB);
     ask(1);
     CHECK(chosen() == 0);
-    now += 1s;
-    CHECK(chosen() == 1);
-    SUBCASE("unless the first has gained from parallel requests") {
+    now += 1500ms;
+    REQUIRE(chosen() == 1);
+    const GrantPolicy::Grant grant = *policy.choose(now);
+    CHECK(grant.extent == ExtentIndex{17});  // of 4 MiB
+    SUBCASE("unless the fetcher has gained from parallel requests") {
       fetch(2, 1, MiB);
       fetch(2, 2, MiB);
       CHECK(chosen() == 0);
+    }
+    SUBCASE("and replaces the fetcher if it is twice as fast") {
+      policy.note_grant(now, grant);
+      fetch(1, 17, MiB);
+      CHECK(chosen() == 0);
+      CHECK(policy.outrun_by(now + 2s, grant.extent) == node(2));
+      CHECK_FALSE(policy.outrun_by(now + 2100ms, grant.extent));
     }
     ask(2, 1000 * MiB);
     CHECK(chosen() == 2);
@@ -74,21 +84,5 @@ TEST_SUITE("transfer/grant_policy") {
     CHECK(chosen() == 2);
     ask(3);
     CHECK(chosen() == 3);
-  }
-
-  TEST_CASE_FIXTURE(Policy, "a claim that blocks readers moves to a fetcher that wants more") {
-    fetch(1, 0, 0);
-    fetch(2, 1, 0);
-    now += 2s;
-    fetch(1, 0, 1000);
-    fetch(2, 1, 8 * MiB);
-    set_total_rate(8 * MiB);
-    ask(3);
-    CHECK_FALSE(policy.take_over_blocking_claim(now));  // node 3 has no warm connection
-    ask(2);
-    const auto grant = policy.take_over_blocking_claim(now);
-    REQUIRE(grant);
-    CHECK(grant->node == node(2));
-    CHECK(grant->extent == ExtentIndex{0});
   }
 }

@@ -177,7 +177,7 @@ TEST_SUITE("transfer/extent_fetcher") {
     CHECK(rig.emitted<CancelFetch>().empty());
   }
 
-  TEST_CASE("an extent is fetched in parts, of which the second waits for the first response") {
+  TEST_CASE("an extent is fetched in parts, at first one at a time") {
     for (const bool is_lazy : {false, true}) {
       CAPTURE(is_lazy);
       const std::uint64_t part = is_lazy ? limits::MiB : 4 * limits::MiB;
@@ -192,11 +192,10 @@ TEST_SUITE("transfer/extent_fetcher") {
       CHECK(first.length == part);
       handler.on_head(rig.now, first.fetch, {.status = 206, .total_size = rig.state.blob.size()});
       extents.advance(rig.now);
-      REQUIRE(rig.emitted<StartFetch>().size() == 2);
-      CHECK(rig.emitted<StartFetch>()[1].offset == part);
+      CHECK(rig.emitted<StartFetch>().size() == 1);
       handler.on_progress(rig.now, first.fetch, part);
       extents.advance(rig.now);
-      CHECK(rig.emitted<StartFetch>().at(2).offset == 2 * part);
+      CHECK(rig.emitted<StartFetch>().at(1).offset == part);
     }
   }
 }
