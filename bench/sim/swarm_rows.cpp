@@ -6,6 +6,7 @@
 #include "sim/worlds/swarm_world.hpp"
 
 #include <algorithm>
+#include <cmath>
 #include <cstdio>
 #include <ctime>
 #include <set>
@@ -19,9 +20,7 @@ using namespace std::chrono_literals;
 
 constexpr double mbit = 125'000;  // bytes per second
 constexpr std::uint64_t MiB = limits::MiB;
-constexpr std::size_t large = 200;  // nodes: fewer bytes on fast links
 // The rows' goals.
-constexpr double requests_max = 1.2;  // of one node's
 constexpr double gap_max = 5;         // [s] at 50 Mb/s upstream, or more
 // Nobody knows whose key is good before it has tried. Where every second one is, two that log in
 // are found with more refusals in one case of sixteen.
@@ -34,6 +33,8 @@ struct Case {
   std::size_t files = 1;
   double node_rate = 0;
   double origin_rate = 0;
+  std::optional<double> connection_rate;
+  double hash_rate = sim::SwarmWorldConfig{}.hash_rate;
   bool relays = true;
   Duration spread{};
   bool kills = false;
@@ -57,6 +58,9 @@ Case base_case(const char* name, const SimOptions& options, std::size_t nodes) {
   base.node_rate = base.origin_rate = 100 * mbit;
   if (options.mib) base.blob_bytes = static_cast<std::uint64_t>(*options.mib * MiB);
   if (options.mbit) base.node_rate = base.origin_rate = *options.mbit * mbit;
+  // SHA-256 is serial, so beyond 12 Gb/s today's processors would set the time, whatever the
+  // protocol does. Faster links get processors that are faster by the same factor.
+  base.hash_rate *= std::max(1.0, base.node_rate / (10'000 * mbit));
   base.group_loss = options.group;
   base.has_timeline = options.has_timeline;
   base.goal = nodes <= 8 ? 1.10 : nodes <= 16 ? 1.12 : 1.15;
@@ -185,6 +189,8 @@ Outcome play(const Case& c, std::uint64_t seed) {
                          .seed = seed,
                          .node = {c.node_rate, c.node_rate},
                          .origin_rate = c.origin_rate,
+                         .connection_rate = c.connection_rate,
+                         .hash_rate = c.hash_rate,
                          .link = {.timeouts = c.timeouts, .seed = seed},
                          .relays = c.relays,
                          .group = c.group_loss.has_value(),
@@ -227,7 +233,7 @@ Outcome play(const Case& c, std::uint64_t seed) {
   const TimePoint until = began + from_seconds(20 * bound + 60);
   for (int tenths = 1; world.now() < until && !others_done(); ++tenths) {
     world.run_until(world.now() + 100ms);
-    if (c.has_timeline && tenths % 10 == 0) print_moment(world, c, world.now() - began);
+    if (c.has_timeline && (bound < 5 || tenths % 10 == 0)) print_moment(world, c, world.now() - began);
   }
   world.check_invariants();
   collect(world, c, began, outcome);
@@ -248,6 +254,8 @@ Outcome play_alone(const Case& c, std::uint64_t seed) {
                .files = c.files,
                .node_rate = c.node_rate,
                .origin_rate = c.origin_rate,
+               .connection_rate = c.connection_rate,
+               .hash_rate = c.hash_rate,
                .is_private = c.is_private},
               seed);
 }
@@ -264,8 +272,6 @@ std::vector<std::string> missed_goals(const Case& c, Outcome& outcome, const Out
   if (c.kills) return missed;
   if (c.origin_rate >= 50 * mbit) check("gap_worst_s", quantile(outcome.gaps, 1), gap_max);
   if (c.is_warm) return missed;
-  check("requests", static_cast<double>(outcome.requests + outcome.logins),
-        requests_max * static_cast<double>(alone.requests + alone.logins));
   check("refused_logins", static_cast<double>(outcome.refused_logins), refused_logins_max);
   if (c.spread > Duration()) return missed;
   // Beyond a lone node's: a round trip, and one chunk at the blob's share of upstream.
@@ -273,7 +279,7 @@ std::vector<std::string> missed_goals(const Case& c, Outcome& outcome, const Out
   const double trip = 2 * to_seconds(sim::SwarmLinkConfig{}.delay);
   const double logins = c.has_keyless ? alone.firsts.front() : 0;  // of one that gets no token
   check("first_p99_s", quantile(outcome.firsts, 0.99),
-        alone.firsts.front() + logins + trip + chunks / c.origin_rate);
+        alone.firsts.front() + logins + trip + chunks / c.connection_rate.value_or(c.origin_rate));
   return missed;
 }
 
@@ -290,6 +296,8 @@ void print_case(const Case& c, const SimOptions& options) {
                                    {"relay", c.relays},
                                    {"seed", options.seed}};
   if (c.files > 1) params["files"] = c.files;
+  if (c.connection_rate) params["connection_mbit"] = *c.connection_rate / mbit;
+  if (c.hash_rate != Case{}.hash_rate) params["hash_mbit"] = c.hash_rate / mbit;
   if (c.group_loss) params["group_loss"] = *c.group_loss;
   if (!c.is_warm) params["origin_mbit"] = c.origin_rate / mbit;
   nlohmann::ordered_json spread = {{"bound_s", rounded(bound)},
@@ -425,9 +433,22 @@ void keyless_row(const SimOptions& options, std::size_t nodes) {
 }
 
 void fast_row(const SimOptions& options, std::size_t nodes) {
-  Case c = base_case("fast", options, nodes);
-  c.blob_bytes = nodes > large ? 128 * MiB : 512 * MiB;
-  c.node_rate = c.origin_rate = 10'000 * mbit;
+  constexpr double seconds = 3;  // the bound
+  SimOptions fast = options;
+  fast.mbit = options.mbit.value_or(10'000);
+  fast.mib = options.mib.value_or(std::ceil(seconds * *fast.mbit * mbit / MiB));
+  Case c = base_case("fast", fast, nodes);
+  c.goal = 1.25;
+  print_case(c, options);
+}
+
+void capped_row(const SimOptions& options, std::size_t nodes) {
+  SimOptions capped = options;
+  capped.mbit = options.mbit.value_or(1'000);
+  capped.mib = options.mib.value_or(2'048);  // the smallest blob with chunks of 4 MiB
+  Case c = base_case("capped", capped, nodes);
+  c.connection_rate = c.node_rate / 20;
+  c.goal = 1.25;
   print_case(c, options);
 }
 

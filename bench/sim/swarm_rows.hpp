@@ -38,8 +38,10 @@ void files_row(const SimOptions& options, std::size_t nodes);
 void private_row(const SimOptions& options, std::size_t nodes);
 /// The same, and every second node gets none.
 void keyless_row(const SimOptions& options, std::size_t nodes);
-/// Links of 10 Gb/s: what takes a fixed time counts more.
+/// Links of 10 Gb/s, or --mbit, and a blob whose bound is 3 s.
 void fast_row(const SimOptions& options, std::size_t nodes);
+/// Links of 1 Gb/s, and an origin that gives each request a twentieth of that.
+void capped_row(const SimOptions& options, std::size_t nodes);
 /// A model of several files, all at once, scaled down.
 void model_row(const SimOptions& options, std::size_t nodes);
 

@@ -79,6 +79,12 @@ std::uint64_t SwarmLinks::queued_bytes(PipeIndex index) const {
   return bytes;
 }
 
+std::uint64_t SwarmLinks::segment_bytes(Port port) const {
+  constexpr std::uint64_t frame = limits::relay_frame_bytes;
+  const auto in_millisecond = static_cast<std::uint64_t>(ports_[port].rates.up / 1000);
+  return std::clamp(in_millisecond / frame * frame, frame, 64 * limits::KiB);
+}
+
 // As the session's driver writes: all control messages, then a batch of payload.
 void SwarmLinks::fill_socket(Pipe& pipe) {
   const auto take = [&](std::deque<Message>& queue) {
@@ -160,13 +166,14 @@ void SwarmLinks::transmit(PipeIndex index) {
     return from_seconds(static_cast<double>(bytes) / rate);
   };
   pipe.turned_away.reset();
-  // Small messages share a turn.
+  // Small messages share a turn, which has room for a frame's seal and announcement.
+  const std::uint64_t turn_bytes = segment_bytes(pipe.from) + 256;
   std::uint64_t bytes = 0;
   std::vector<std::function<void()>> whole;
-  while (!pipe.socket.empty() && bytes < config_.segment_bytes) {
+  while (!pipe.socket.empty() && bytes < turn_bytes) {
     Message& front = pipe.socket.front();
     const std::uint64_t part =
-        std::min<std::uint64_t>(front.bytes - pipe.front_sent, config_.segment_bytes - bytes);
+        std::min<std::uint64_t>(front.bytes - pipe.front_sent, turn_bytes - bytes);
     bytes += part;
     pipe.front_sent += static_cast<std::uint32_t>(part);
     if (pipe.front_sent < front.bytes) break;

@@ -33,8 +33,6 @@ struct SwarmLinkConfig {
   Duration turned_away_max = std::chrono::milliseconds(200);
   std::uint64_t socket_bytes = 128 * limits::KiB;  ///< unsent in a socket (TCP_NOTSENT_LOWAT)
   std::uint64_t batch_bytes = limits::session_write_batch_bytes;  ///< written at once
-  std::uint64_t segment_bytes =
-      limits::relay_frame_bytes + 256;  ///< a link's turn for one pipe: a sealed relay frame
   /// So likely a pipe that shares its uplink stands still after a turn, as when TCP waits for a
   /// lost segment: for turned_away_max, twice that in half of the cases, and so on up to
   /// timeout_max.
@@ -83,6 +81,9 @@ class SwarmLinks {
   [[nodiscard]] TimePoint last_sent(Port port) const { return ports_[port].up_free; }
   /// Waiting in sockets and before them.
   [[nodiscard]] std::uint64_t queued_bytes(PipeIndex pipe) const;
+  /// The payload that a port sends to one pipe in one turn: a millisecond of its link, like Linux's
+  /// segmentation offload, in whole relay frames and at most 64 KiB.
+  [[nodiscard]] std::uint64_t segment_bytes(Port port) const;
 
  private:
   struct Pipe {

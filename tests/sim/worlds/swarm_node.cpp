@@ -66,6 +66,12 @@ SwarmNode::~SwarmNode() {
 
 TimePoint SwarmNode::now() const { return world_.now(); }
 
+Duration SwarmNode::hash_time(SwarmId swarm) const {
+  const BlobLayout layout = swarms_.at(swarm).layout();
+  const auto bytes = static_cast<double>(layout.chunk_size(ChunkIndex{0}));
+  return from_seconds(bytes / world_.config_.hash_rate);
+}
+
 std::optional<SessionId> SwarmNode::session_with(NodeIndex peer) const {
   const auto found = by_peer_.find(peer);
   if (found == by_peer_.end()) return std::nullopt;
@@ -350,7 +356,7 @@ void SwarmNode::run(const transfer::CreateBlob& create) {
 }
 
 void SwarmNode::run(const transfer::VerifyChunk& verify) {
-  after(hash_time, [verify](SwarmNode& node) {
+  after(hash_time(verify.swarm), [verify](SwarmNode& node) {
     const Blob& blob = node.swarms_.at(verify.swarm);
     const BufferKey key{verify.swarm, verify.chunk, verify.source};
     const WrongFrames wrong = node.wrong_[key];
@@ -366,7 +372,7 @@ void SwarmNode::run(const transfer::VerifyChunk& verify) {
 }
 
 void SwarmNode::run(const transfer::HashLink& hash) {
-  after(hash_time, [hash](SwarmNode& node) {
+  after(hash_time(hash.swarm), [hash](SwarmNode& node) {
     const Blob& blob = node.swarms_.at(hash.swarm);
     const transfer::LinkHash end =
         hash_link(blob.digest, blob.layout(), hash.chunk, true_bytes, hash.begin);

@@ -51,8 +51,6 @@ class SwarmNode final : public transfer::ClusterView {
   [[nodiscard]] bool index_ready() const override { return true; }
 
  private:
-  static constexpr Duration hash_time = std::chrono::microseconds(700);  ///< of a chunk
-
   struct Fetch {
     SwarmId swarm{};
     Blob blob;
@@ -65,6 +63,7 @@ class SwarmNode final : public transfer::ClusterView {
     std::uint64_t look = 0;                   ///< number of the timer that counts
     std::optional<std::uint64_t> relay_turn;  ///< it waits for the relay until then
     std::optional<PipeIndex> pipe;
+    bool is_paced = false;  ///< the origin's limit for a request holds back the next bytes
   };
   using Later = std::function<void(SwarmNode&)>;
   using BufferKey = std::tuple<SwarmId, ChunkIndex, SessionId>;
@@ -72,6 +71,8 @@ class SwarmNode final : public transfer::ClusterView {
   using WrongFrames = std::set<std::uint32_t>;
 
   [[nodiscard]] TimePoint now() const;
+  /// Of one chunk.
+  [[nodiscard]] Duration hash_time(SwarmId swarm) const;
   /// Runs `apply` here after `delay`, unless this node has died, and pumps.
   void after(Duration delay, Later apply);
   void pump();

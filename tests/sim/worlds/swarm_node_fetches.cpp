@@ -10,9 +10,15 @@ using namespace std::chrono_literals;
 using Kind = transfer::FetchEnd::Kind;
 
 constexpr Duration relay_look = 50ms;
-constexpr std::uint64_t read_bytes = 16 * limits::KiB;
-constexpr std::uint64_t window_bytes = 256 * limits::KiB;  ///< of one upstream connection
+constexpr std::uint64_t read_bytes = 256 * limits::KiB;  ///< at most, as in FetchDriver
 constexpr std::uint32_t chunks_in_store_max = 4;
+
+/// Linux tunes a receive window to twice what arrives in a round trip, up to half of tcp_rmem.
+std::uint64_t window_bytes(const SwarmWorldConfig& config) {
+  const double in_round_trip = config.node.down * to_seconds(2 * config.link.delay);
+  return std::clamp(static_cast<std::uint64_t>(2 * in_round_trip), 256 * limits::KiB,
+                    3 * limits::MiB);
+}
 
 }  // namespace
 
@@ -43,8 +49,10 @@ void SwarmNode::run(const transfer::StartFetch& start) {
 }
 
 void SwarmNode::fill_pipe(FetchId id, Fetch& fetch) {
-  while (fetch.at < fetch.stop && fetch.at - fetch.read_at < window_bytes) {
-    const std::uint64_t bytes = std::min(read_bytes, fetch.stop - fetch.at);
+  const std::uint64_t window = window_bytes(world_.config_);
+  const std::uint64_t segment = world_.links_.segment_bytes(world_.origin_port());
+  while (!fetch.is_paced && fetch.at < fetch.stop && fetch.at - fetch.read_at < window) {
+    const std::uint64_t bytes = std::min(segment, fetch.stop - fetch.at);
     fetch.at += bytes;
     world_.links_.send(*fetch.pipe, {.bytes = static_cast<std::uint32_t>(bytes),
                                      .is_control = false,
@@ -54,6 +62,15 @@ void SwarmNode::fill_pipe(FetchId id, Fetch& fetch) {
                                              world.nodes_[index]->arrived(id, bytes);
                                          },
                                      .taken = nullptr});
+    const std::optional<double>& rate = world_.config_.connection_rate;
+    if (!rate) continue;
+    fetch.is_paced = true;
+    after(from_seconds(static_cast<double>(bytes) / *rate), [id](SwarmNode& node) {
+      const auto paced = node.fetches_.find(id);
+      if (paced == node.fetches_.end()) return;
+      paced->second.is_paced = false;
+      node.fill_pipe(id, paced->second);
+    });
   }
 }
 
@@ -105,7 +122,7 @@ void SwarmNode::read_on(FetchId id) {
 
 void SwarmNode::chunk_read(FetchId id, Fetch& fetch, ChunkIndex chunk) {
   ++fetch.hashing;
-  after(hash_time, [id, chunk](SwarmNode& node) {
+  after(hash_time(fetch.swarm), [id, chunk](SwarmNode& node) {
     const auto found = node.fetches_.find(id);
     if (found == node.fetches_.end()) return;
     Fetch& hashed = found->second;
