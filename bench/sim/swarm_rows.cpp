@@ -21,7 +21,7 @@ using namespace std::chrono_literals;
 constexpr double mbit = 125'000;  // bytes per second
 constexpr std::uint64_t MiB = limits::MiB;
 // The rows' goals.
-constexpr double gap_max = 5;         // [s] at 50 Mb/s upstream, or more
+constexpr double gap_max = 5;  // [s] at 50 Mb/s upstream, or more
 // Nobody knows whose key is good before it has tried. Where every second one is, two that log in
 // are found with more refusals in one case of sixteen.
 constexpr double refused_logins_max = 5;
@@ -233,7 +233,8 @@ Outcome play(const Case& c, std::uint64_t seed) {
   const TimePoint until = began + from_seconds(20 * bound + 60);
   for (int tenths = 1; world.now() < until && !others_done(); ++tenths) {
     world.run_until(world.now() + 100ms);
-    if (c.has_timeline && (bound < 5 || tenths % 10 == 0)) print_moment(world, c, world.now() - began);
+    if (c.has_timeline && (bound < 5 || tenths % 10 == 0))
+      print_moment(world, c, world.now() - began);
   }
   world.check_invariants();
   collect(world, c, began, outcome);

@@ -18,9 +18,8 @@ struct IdleSwarmTuning {
   std::size_t unfinished_max = 256;
 };
 
-/// The defaults were measured with real sockets on shaped links of 6.5 to 120 Mb/s, with up to 32
-/// nodes. Larger clusters and links of 10 Gb/s were only simulated. The settings of the sockets are
-/// in TcpConfig::tuning, because the exchange does not own the driver.
+/// Waits and queues follow measured rates (SwarmTuning::Beat, UplinkTuning). The settings of the
+/// sockets are in TcpConfig::tuning, because the exchange does not own the driver.
 struct Tuning {
   SwarmTuning swarm;
   IdleSwarmTuning idle_swarms{};

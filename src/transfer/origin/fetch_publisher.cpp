@@ -46,11 +46,12 @@ void FetchPublisher::bytes_fetched(TimePoint now, FetchId id, ChunkIndex chunk,
   if (candidates_.row().size() == 0) return;
   RelayedChunk& relayed = relays_.departing().at(chunk);
   for (std::size_t i = 0; i < relayed.stripes.size() && i * block_bytes < filled; ++i) {
+    if (relayed.stripes[i].received == block_bytes) continue;
     RelayStripe& stripe = relayed.stripes[i];
     const auto received = std::min(stripe_length(blob_.layout(), chunk, i),
                                    filled - static_cast<std::uint32_t>(i) * block_bytes);
     if (received == stripe.received) continue;
-    progress_.add_received(received - stripe.received);
+    progress_.add_received(now, received - stripe.received);
     stripe.received = received;
     if (stripe.branches.empty())
       topology_.start(now, stripe, stripe_number(blob_.layout(), chunk, i));
@@ -70,10 +71,11 @@ bool FetchPublisher::is_published(TimePoint now, FetchKind kind, ChunkIndex chun
 void FetchPublisher::chunk_stored(TimePoint now, ChunkIndex chunk, SessionId source,
                                   std::span<const ChunkHash> blocks) {
   auto departed = relays_.departing().extract(chunk);
-  if (blob_.is_ended() || blob_.is_proven() || !blob_.may_relay()) return;
+  // The chunk that proves the blob is published too, or its receivers would wait for the commit.
+  if (blob_.is_ended() || !blob_.may_relay()) return;
   // There is no entry if the chunk came before the file was open.
   RelayedChunk relayed = departed ? std::move(departed.mapped()) : relays_.new_entry(chunk);
-  fetches_.window().departed(now, chunk);
+  fetches_.window().departed(now, chunk, blob_.layout().chunk_bytes());
   relayed.blocks.assign(blocks.begin(), blocks.end());
   const bool sent_verified_bytes = relayed.source == source;
   forwarder_.finish_own(now, chunk, std::move(relayed), sent_verified_bytes);

@@ -74,16 +74,15 @@ std::vector<NodeId> CandidateSet::apply_news(TimePoint now, const SwarmNews& new
 }
 
 const NodeId* CandidateSet::resolve(HopName name) {
-  if (!by_name_.contains(name)) {
-    if (const auto node = node_named(node_.view().registrar_candidates(), name)) add(*node, false);
-  }
+  if (const NodeId* known = named(name)) return known;
+  if (const auto node = node_named(node_.view().registrar_candidates(), name)) add(*node, false);
   return named(name);
 }
 
 void CandidateSet::mark_banned(const NodeId& node, bool is_refused) {
   PeerCandidate* candidate = find(node);
   if (candidate == nullptr) return;
-  candidate->slow = true;
+  candidate->slow = had_slow_ = true;
   candidate->dead_end = candidate->dead_end || is_refused;
   is_row_stale_ = true;
 }
@@ -120,7 +119,7 @@ const RelayRow& CandidateSet::refresh_row() {
 }
 
 bool CandidateSet::is_slow(HopName name) const {
-  const NodeId* node = named(name);
+  const NodeId* node = had_slow_ ? named(name) : nullptr;
   return node != nullptr && candidates_.at(*node).slow;
 }
 
@@ -140,6 +139,7 @@ bool CandidateSet::update_slow(TimePoint now, const NodeId& node, bool is_called
       candidate.called_slow && now - *candidate.called_slow < tuning_.slow_for;
   const bool was_slow =
       std::exchange(candidate.slow, was_called_slow || bans_.is_banned(now, node));
+  had_slow_ = had_slow_ || candidate.slow;
   return candidate.slow && !was_slow;
 }
 

@@ -103,6 +103,7 @@ class CandidateSet {
   std::unordered_map<HopName, NodeId> by_name_;
   std::size_t indexed_holders_ = 0;  ///< live holders in the index; most are not peers
   bool has_news_ = false;
+  bool had_slow_ = false;  ///< saves look-ups for every hop of every stripe
 };
 
 }  // namespace waggle::transfer

@@ -10,11 +10,10 @@
 
 namespace waggle::transfer {
 
-HaveBatcher::HaveBatcher(const BlobState& blob, const CandidateSet& candidates, PeerSet& peers,
-                         const RelayTable& relays, const ChunkVerifier& verifier, OutputQueue& out,
-                         Prng& prng, const SwarmTuning::Haves& tuning)
+HaveBatcher::HaveBatcher(const BlobState& blob, PeerSet& peers, const RelayTable& relays,
+                         const ChunkVerifier& verifier, OutputQueue& out, Prng& prng,
+                         const SwarmTuning::Haves& tuning)
     : blob_(blob),
-      candidates_(candidates),
       peers_(peers),
       relays_(relays),
       verifier_(verifier),
@@ -31,14 +30,11 @@ ChunkSpread HaveBatcher::spread_of(ChunkIndex chunk, ChunkSource source) const {
   return source == ChunkSource::upstream ? ChunkSpread::only_here : ChunkSpread::partial;
 }
 
-void HaveBatcher::queue(TimePoint now, ChunkIndex chunk, ChunkSpread spread) {
+void HaveBatcher::queue(TimePoint now, ChunkIndex chunk, ChunkSpread spread, Duration beat) {
   (spread == ChunkSpread::only_here ? exclusive_ : pending_).push_back(chunk);
-  const bool can_wait = spread == ChunkSpread::everywhere && !blob_.have().all();
-  const bool is_for_many =
-      relays_.departing().contains(chunk) && candidates_.row().size() >= tuning_.many_wanters;
-  const TimePoint due = now + (!can_wait     ? tuning_.delay
-                               : is_for_many ? tuning_.fetcher_delay
-                                             : tuning_.relayed_delay);
+  const bool is_batch_full = pending_.size() * blob_.layout().chunk_bytes() >= tuning_.batch_bytes;
+  const Duration delay = spread == ChunkSpread::everywhere ? beat / 5 : tuning_.delay;
+  const TimePoint due = is_batch_full || blob_.have().all() ? now : now + delay;
   flush_at_ = std::min(flush_at_.value_or(due), due);
 }
 

@@ -5,7 +5,6 @@
 #include "base/prng.hpp"
 #include "base/time.hpp"
 #include "transfer/output_queue.hpp"
-#include "transfer/peers/candidate_set.hpp"
 #include "transfer/peers/peer_set.hpp"
 #include "transfer/relay/relay_table.hpp"
 #include "transfer/swarm/blob_state.hpp"
@@ -29,8 +28,8 @@ enum class ChunkSpread : std::uint8_t {
 /// the whole swarm does not wait for the fetcher's uplink.
 class HaveBatcher {
  public:
-  HaveBatcher(const BlobState& blob, const CandidateSet& candidates, PeerSet& peers,
-              const RelayTable& relays, const ChunkVerifier& verifier, OutputQueue& out, Prng& prng,
+  HaveBatcher(const BlobState& blob, PeerSet& peers, const RelayTable& relays,
+              const ChunkVerifier& verifier, OutputQueue& out, Prng& prng,
               const SwarmTuning::Haves& tuning);
 
   /// When flush() is due.
@@ -38,7 +37,7 @@ class HaveBatcher {
   /// How far a new chunk has spread. Must be asked while the chunk is still in the relay table.
   [[nodiscard]] ChunkSpread spread_of(ChunkIndex chunk, ChunkSource source) const;
   /// Queues the announcement of a new chunk.
-  void queue(TimePoint now, ChunkIndex chunk, ChunkSpread spread);
+  void queue(TimePoint now, ChunkIndex chunk, ChunkSpread spread, Duration beat);
   void flush(TimePoint now);
   /// Queues for everybody the chunks that their first recipients have, or have not taken in time.
   void broadcast_due(TimePoint now);
@@ -50,7 +49,6 @@ class HaveBatcher {
   void announce(TimePoint now, const NodeId& node, const std::vector<ChunkIndex>& chunks);
 
   const BlobState& blob_;
-  const CandidateSet& candidates_;
   PeerSet& peers_;
   const RelayTable& relays_;
   const ChunkVerifier& verifier_;

@@ -2,6 +2,7 @@
 #include "transfer/peers/peer_tracker.hpp"
 
 #include "base/bitfield.hpp"
+#include "transfer/map_helpers.hpp"
 
 namespace waggle::transfer {
 
@@ -76,15 +77,15 @@ void PeerTracker::on_have(TimePoint now, SessionId session, const NodeId& node,
   if (peer == nullptr || !peer->counted || peer->all) return;
   for (const ChunkIndex chunk : chunks) {
     if (!blob_.contains(chunk)) continue;
+    const RelayedChunk* arriving = find_in(relays_.arriving(), chunk);
+    if (arriving != nullptr ? arriving->is_gathered : !blob_.has(chunk)) work_.wake_peer(node);
     // A chunk that other peers had before this node joined is not on its way here.
-    const bool is_fresh =
-        !peers_.availability().is_spreading(chunk) || relays_.arriving().contains(chunk);
+    const bool is_fresh = !peers_.availability().is_spreading(chunk) || arriving != nullptr;
     if (!peers_.add_chunk(*peer, chunk)) continue;
     fetches_.window().arrived(now, node, chunk);
     if (is_fresh && !blob_.has(chunk)) timer_.chunk_announced(now, chunk);
   }
   haves_.broadcast_due(now);
-  work_.wake_peer(node);
 }
 
 void PeerTracker::assume_has(TimePoint now, const NodeId& node, ChunkIndex chunk) {

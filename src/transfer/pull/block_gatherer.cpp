@@ -28,11 +28,11 @@ BlockGatherer::BlockGatherer(const LocalNode& node, const BlobState& blob, const
       tuning_(node.tuning().pulls) {}
 
 bool BlockGatherer::gather(TimePoint now, const NodeId& node, SwarmPeer& peer) {
-  const bool is_link_full = timer_.saw_stripe_within(now, tuning_.stripe_pause_max) &&
-                            timer_.pull_window() < node_.tuning().catch_up.fills_link;
+  const bool is_link_full = timer_.saw_stripe_within(now, timer_.beat() / 2);
   // While many nodes pull a blob that nobody holds yet, every peer's uplink is full.
   const bool are_uplinks_full = !candidates_.has_holders() && !readers_.has_lazy();
-  return (is_link_full || are_uplinks_full) && request_block(now, node, peer) && is_link_full;
+  if (!is_link_full && !are_uplinks_full) return false;
+  return request_block(now, node, peer) && is_link_full && readers_.has_waited(now, timer_.beat());
 }
 
 bool BlockGatherer::request_block(TimePoint now, const NodeId& node, SwarmPeer& peer) {
@@ -48,9 +48,8 @@ bool BlockGatherer::request_block(TimePoint now, const NodeId& node, SwarmPeer& 
       // An overdue one got a few stripes long ago, when this node began to want the blob.
       if (!arriving->is_gathered && !timer_.is_overdue(now, relays_.download(chunk)->started))
         continue;
-    } else {
-      if (!assembler_.is_unassigned(chunk) && !is_lagging) continue;
-      if (timer_.pull_window() == 0 && !readers_.is_due(now, reader)) continue;
+    } else if (!assembler_.is_unassigned(chunk) && !is_lagging) {
+      continue;
     }
     if (!sources_.may_request(now, node, peer, chunk)) continue;
     if (!peers_.availability().is_spreading(chunk)) return false;

@@ -34,17 +34,17 @@ bool BlockRequests::is_requested(ChunkIndex chunk, std::size_t block, TimePoint 
 
 bool BlockRequests::request(TimePoint now, SwarmPeer& peer, ChunkIndex chunk, std::size_t block) {
   const Session& session = *out_.sessions().find(peer.session);
-  if (session.asked_blocks + block_bytes / frame_bytes > limits::requests_per_peer_max)
-    return false;
+  const std::uint32_t step = out_.sessions().relay_frame_bytes();
+  if (session.asked_blocks + block_bytes / step > limits::requests_per_peer_max) return false;
   if (!relays_.arriving().contains(chunk) && !relays_.begin_arriving(now, chunk)) return false;
   if (peer.all && !list_.has_links()) list_.request(now, peer);
   Request& added = requests_.emplace_back(Request{peer.session, chunk, block, now});
   const auto begin = static_cast<std::uint32_t>(block) * block_bytes;
   const std::uint32_t length = stripe_length(blob_.layout(), chunk, block);
-  for (std::uint32_t at = 0; at < length; at += frame_bytes) {
+  for (std::uint32_t at = 0; at < length; at += step) {
     ++added.waiting;
     out_.send_request(now, peer.session,
-                      {blob_.tag(), chunk, begin + at, std::min(frame_bytes, length - at), false});
+                      {blob_.tag(), chunk, begin + at, std::min(step, length - at), false});
   }
   return true;
 }

@@ -15,7 +15,7 @@ std::optional<ChunkIndex> rarest(const Bitfield& open, std::size_t from, std::si
   for (auto i = open.find(true, from); i && *i < end; i = open.find(true, *i + 1)) {
     const ChunkIndex chunk{static_cast<std::uint32_t>(*i)};
     const std::uint32_t count = availability.count(chunk);
-    if (best && count > best_count) continue;
+    if (count == 0 || (best && count > best_count)) continue;
     if (!allowed(chunk)) continue;
     if (!best || count < best_count) {
       best = chunk;

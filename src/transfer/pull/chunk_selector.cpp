@@ -7,19 +7,17 @@
 #include "transfer/pull/downloads.hpp"
 
 #include <algorithm>
+#include <cstddef>
 #include <cstdint>
 
 namespace waggle::transfer {
 
 ChunkSelector::ChunkSelector(const LocalNode& node, const BlobState& blob, const ReaderSet& readers,
-                             const CandidateSet& candidates, const PeerSet& peers,
-                             const FetchTable& fetches, const ChunkAssembler& assembler,
-                             const RelayTable& relays, const RelayTimer& timer,
-                             const ChunkSources& sources, Prng& prng)
-    : node_(node),
-      blob_(blob),
+                             const PeerSet& peers, const FetchTable& fetches,
+                             const ChunkAssembler& assembler, const RelayTable& relays,
+                             const RelayTimer& timer, const ChunkSources& sources, Prng& prng)
+    : blob_(blob),
       readers_(readers),
-      candidates_(candidates),
       peers_(peers),
       fetches_(fetches),
       assembler_(assembler),
@@ -37,7 +35,7 @@ bool ChunkSelector::has_room(TimePoint now, const SwarmPeer& peer) const {
   const std::uint64_t chunk_bytes = blob_.layout().chunk_bytes();
   // A sole seeder is asked for one chunk at a time at first, until the other wanters are known.
   const bool is_early = peer.all && peers_.availability().complete() == 1 &&
-                        now - *pulling_since_ < tuning_.slow_start;
+                        now - *pulling_since_ < timer_.beat() / 3;
   const auto by_rate =
       static_cast<std::size_t>(peer.rate.rate().value_or(0) * to_seconds(tuning_.pipeline_time)) /
       chunk_bytes;
@@ -51,11 +49,6 @@ bool ChunkSelector::has_room(TimePoint now, const SwarmPeer& peer) const {
 
 std::optional<ChunkIndex> ChunkSelector::pick(TimePoint now, const NodeId& node,
                                               const SwarmPeer& peer) {
-  if (const auto most = pull_limit(now)) {
-    const auto awaited = pick_awaited(now, node, peer);
-    const std::size_t pulls = assembler_.downloads().all().size() - relays_.arriving().size();
-    if (awaited || pulls >= *most) return awaited;
-  }
   const auto allowed = [&](ChunkIndex chunk) {
     return sources_.may_request(now, node, peer, chunk);
   };
@@ -78,32 +71,6 @@ std::optional<ChunkIndex> ChunkSelector::pick_pull_only(TimePoint now, const Nod
     if (relays_.is_pull_only(chunk) && !peers_.availability().is_spreading(chunk) &&
         assembler_.is_unassigned(chunk) && sources_.may_request(now, node, peer, chunk))
       return chunk;
-  }
-  return std::nullopt;
-}
-
-std::optional<std::size_t> ChunkSelector::pull_limit(TimePoint now) const {
-  const std::size_t window = timer_.pull_window();
-  if (timer_.last_stripe()) {
-    const bool is_link_shared = timer_.are_stripes_flowing(now) || !relays_.departing().empty();
-    return is_link_shared ? window : std::max(window, node_.tuning().catch_up.fills_link);
-  }
-  const bool are_stripes_near = blob_.may_relay() && candidates_.row().size() > 0 &&
-                                peers_.availability().complete() == 0 &&
-                                now - *pulling_since_ < tuning_.stripes_expected_within;
-  if (!are_stripes_near) return std::nullopt;
-  return std::max(window, tuning_.pulls_before_stripes);
-}
-
-std::optional<ChunkIndex> ChunkSelector::pick_awaited(TimePoint now, const NodeId& node,
-                                                      const SwarmPeer& peer) const {
-  for (const auto& [id, reader] : readers_.all()) {
-    const auto chunk = readers_.next_chunk(reader);
-    if (!chunk) continue;
-    const bool needs_source = assembler_.is_unassigned(*chunk)
-                                  ? readers_.is_due(now, reader)
-                                  : assembler_.is_lagging(now, *chunk, tuning_.lagging_after);
-    if (needs_source && sources_.may_request(now, node, peer, *chunk)) return chunk;
   }
   return std::nullopt;
 }

@@ -5,7 +5,6 @@
 #include "base/prng.hpp"
 #include "base/time.hpp"
 #include "transfer/origin/fetch_table.hpp"
-#include "transfer/peers/candidate_set.hpp"
 #include "transfer/peers/chunk_sources.hpp"
 #include "transfer/peers/peer_set.hpp"
 #include "transfer/pull/chunk_assembler.hpp"
@@ -16,7 +15,6 @@
 #include "transfer/swarm/reader_set.hpp"
 #include "transfer/swarm/swarm_tuning.hpp"
 
-#include <cstddef>
 #include <optional>
 
 namespace waggle::transfer {
@@ -24,11 +22,11 @@ namespace waggle::transfer {
 class ChunkSelector {
  public:
   ChunkSelector(const LocalNode& node, const BlobState& blob, const ReaderSet& readers,
-                const CandidateSet& candidates, const PeerSet& peers, const FetchTable& fetches,
-                const ChunkAssembler& assembler, const RelayTable& relays, const RelayTimer& timer,
-                const ChunkSources& sources, Prng& prng);
+                const PeerSet& peers, const FetchTable& fetches, const ChunkAssembler& assembler,
+                const RelayTable& relays, const RelayTimer& timer, const ChunkSources& sources,
+                Prng& prng);
 
-  /// Marks the moment at which the first peer could be asked. Must precede has_room() and pick().
+  /// Marks the moment at which the first peer could be asked. Must precede has_room().
   void begin(TimePoint now);
   /// True if the peer's pipeline and the buffers have room for another chunk.
   [[nodiscard]] bool has_room(TimePoint now, const SwarmPeer& peer) const;
@@ -40,19 +38,12 @@ class ChunkSelector {
                                                          const SwarmPeer& peer) const;
 
  private:
-  /// The chunks that may be pulled at once from all peers, if stripes come or are expected.
-  [[nodiscard]] std::optional<std::size_t> pull_limit(TimePoint now) const;
-  /// A chunk that blocks a reader: it is pulled however full the link is.
-  [[nodiscard]] std::optional<ChunkIndex> pick_awaited(TimePoint now, const NodeId& node,
-                                                       const SwarmPeer& peer) const;
   /// Once all chunks are assigned: a chunk whose only source, a peer or the own fetch, is slow.
   [[nodiscard]] std::optional<ChunkIndex> pick_endgame(TimePoint now, const NodeId& node,
                                                        const SwarmPeer& peer) const;
 
-  const LocalNode& node_;
   const BlobState& blob_;
   const ReaderSet& readers_;
-  const CandidateSet& candidates_;
   const PeerSet& peers_;
   const FetchTable& fetches_;
   const ChunkAssembler& assembler_;

@@ -49,6 +49,11 @@ void PullScheduler::fill_pipeline(TimePoint now, const NodeId& node, SwarmPeer& 
   if (!peer.counted || peer.busy_until > now || peer.late_until > now) return;
   const Session* session = out_.sessions().find(peer.session);
   WAGGLE_ASSERT(session != nullptr);
+  // Requests leave in batches, which costs both ends fewer packets and wake-ups. The free slots are
+  // also the chance of a blob that has nothing under way on this session.
+  if (session->asked_blocks > limits::requests_per_peer_max / 4 * 3 &&
+      assembler_.downloads().active_of(peer.session) > 0)
+    return work_.wake_peer(node);
   while (session->asked_blocks < limits::requests_per_peer_max) {
     if (const auto block = assembler_.next_request(peer.session)) {
       out_.send_request(

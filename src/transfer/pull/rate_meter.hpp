@@ -1,5 +1,5 @@
-// Learned rates: one peer's, an exponentially weighted mean over its finished chunks, and that at
-// which bytes come from everybody.
+// Learned rates: one peer's, an exponentially weighted mean over its finished chunks, and that of a
+// whole flow of bytes.
 #pragma once
 
 #include "base/time.hpp"
@@ -47,30 +47,38 @@ class RateMeter {
   Duration elapsed_{};
 };
 
-/// How fast bytes come from all peers and upstream together, over the seconds in which some did.
-class ArrivalMeter {
+/// The rate of a flow of bytes, without its long pauses. The faster the flow, the sooner it is
+/// known.
+class FlowMeter {
  public:
-  ArrivalMeter() = default;
-  explicit ArrivalMeter(const SwarmTuning::Rates& tuning)
-      : window_(tuning.arrival_window), rate_(tuning) {}
+  FlowMeter() = default;
+  explicit FlowMeter(const SwarmTuning::Rates& tuning) : tuning_(&tuning), rate_(tuning) {}
 
-  /// @param total  all that have come so far
-  void measure(TimePoint now, std::uint64_t total) {
-    const Duration measured = now - since_;
-    if (measured < window_) return;
-    // A longer one began before the first bytes, or nobody wanted any meanwhile.
-    if (total > total_ && measured <= 2 * window_) rate_.add(total - total_, measured);
+  void add(TimePoint now, std::uint64_t bytes) {
+    total_ += bytes;
+    if (since_) {
+      const Duration measured = now - *since_;
+      const bool is_full = total_ - total_then_ >= tuning_->sample_bytes;
+      if (measured < (is_full ? tuning_->sample_min : tuning_->sample_max)) return;
+      if (measured <= 2 * tuning_->sample_max) rate_.add(total_ - total_then_, measured);
+    }
     since_ = now;
-    total_ = total;
+    total_then_ = total_;
   }
+  /// All bytes so far.
+  [[nodiscard]] std::uint64_t total() const { return total_; }
   /// As RateMeter::expected.
   [[nodiscard]] Duration expected(std::uint64_t bytes) const { return rate_.expected(bytes); }
+  /// The bytes that flow in this time; zero before anything is known.
+  [[nodiscard]] std::uint64_t bytes_in(Duration time) const {
+    return static_cast<std::uint64_t>(rate_.rate().value_or(0) * to_seconds(time));
+  }
 
  private:
-  Duration window_ = default_swarm_tuning.rates.arrival_window;
+  const SwarmTuning::Rates* tuning_ = &default_swarm_tuning.rates;
   RateMeter rate_;
-  TimePoint since_{};
-  std::uint64_t total_ = 0;
+  std::optional<TimePoint> since_;  ///< the start of the current sample
+  std::uint64_t total_ = 0, total_then_ = 0;
 };
 
 }  // namespace waggle::transfer

@@ -83,7 +83,7 @@ bool RequestServer::is_busy_fetching(TimePoint now, ChunkIndex chunk, const Node
   if (is_slow && blob_.may_relay() && candidates_.row().size() > tuning_.other_sources_min)
     return true;
   return peers_.availability().count(chunk) >= tuning_.other_sources_min &&
-         out_.sessions().relay_backlog(now) >= tuning_.backlog_max;
+         out_.sessions().has_relay_backlog(now, tuning_.backlog_max);
 }
 
 }  // namespace waggle::transfer

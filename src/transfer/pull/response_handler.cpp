@@ -47,7 +47,7 @@ std::optional<BlockBuffer> ResponseHandler::on_frame(TimePoint now, SessionId se
     place = stripes_.on_repair(now, session, frame);
   }
   if (!place) return std::nullopt;
-  progress_.add_received(frame.length);
+  progress_.add_received(now, frame.length);
   place->is_near_end = blob_.have().size() - blob_.have().count() <= tuning_.last_chunks;
   return place;
 }

@@ -11,6 +11,8 @@
 #include "transfer/relay/hop_name.hpp"
 #include "transfer/swarm/swarm_tuning.hpp"
 
+#include <boost/container/flat_set.hpp>
+
 #include <algorithm>
 #include <array>
 #include <cstdint>
@@ -26,7 +28,8 @@ namespace waggle::transfer {
 
 /// The unit of a pull request and a stripe of a relay, in the width that messages carry.
 inline constexpr std::uint32_t block_bytes = static_cast<std::uint32_t>(limits::block_bytes);
-/// A stripe travels in frames of this size, each passed on as soon as it is here.
+/// By multicast and on slow links a stripe travels in frames of this size, each passed on as soon
+/// as it is here.
 inline constexpr std::uint32_t frame_bytes = static_cast<std::uint32_t>(limits::relay_frame_bytes);
 
 /// How often a node whose turn it is sends a stripe on, and how many turns there are. On full links
@@ -93,9 +96,9 @@ struct RelayStripe {
   std::vector<Feeder> feeders;   ///< who announced it, at most two: a later one takes the place
                                  ///< of one that is gone
   std::vector<RelayBranch> branches;
-  std::optional<TimePoint> cast_at;  ///< it began here, and left for all at once
-  std::set<HopName> told;            ///< where it begins: all that stood in its chains
-  std::uint64_t told_row = 0;        ///< RelayRow::version() of which they are all
+  std::optional<TimePoint> cast_at;          ///< it began here, and left for all at once
+  boost::container::flat_set<HopName> told;  ///< where it begins: all that stood in its chains
+  std::uint64_t told_row = 0;                ///< RelayRow::version() of which they are all
   /// Who sent all of it, and its serial.
   std::optional<NodeId> sender;
   std::uint32_t serial = 0;

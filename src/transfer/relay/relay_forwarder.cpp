@@ -51,7 +51,9 @@ void RelayForwarder::forward(TimePoint now, ChunkIndex chunk, std::size_t index,
   const auto source =
       relayed.source == stored_source ? std::nullopt : std::optional(relayed.source);
   for (RelayBranch& branch : stripe.branches) {
+    const std::uint32_t step = branch.by_group ? frame_bytes : out_.sessions().relay_frame_bytes();
     if (!branch.to) {
+      if (branch.rest.empty() && !branch.by_group) continue;
       if (!branch.rest.empty() && topology_.awaits_session(now, branch.rest.front())) continue;
       branch.to = topology_.next_session(now, branch);
       if (!branch.to) continue;
@@ -63,12 +65,12 @@ void RelayForwarder::forward(TimePoint now, ChunkIndex chunk, std::size_t index,
     }
     if (out_.sessions().find(*branch.to) == nullptr) continue;  // rerouted later
     while (branch.sent < stripe.received) {
-      const std::uint32_t length = std::min(frame_bytes, stripe.received - branch.sent);
-      if (length < frame_bytes && !is_complete) break;
+      const std::uint32_t length = std::min(step, stripe.received - branch.sent);
+      if (length < step && !is_complete) break;
       send_frame(now, {.session = *branch.to,
                        .tag = blob_.tag(),
                        .digest = blob_.key().digest,
-                       .swarm = blob_.id(),
+                       .swarm = source ? blob_.id() : blob_.partial_file(),
                        .chunk = chunk,
                        .offset = begin + branch.sent,
                        .length = length,
@@ -82,20 +84,21 @@ void RelayForwarder::forward(TimePoint now, ChunkIndex chunk, std::size_t index,
 void RelayForwarder::forward_from_store(TimePoint now, const RelayMessage& message) {
   const std::size_t index = message.offset / block_bytes;
   const std::uint32_t length = stripe_length(blob_.layout(), message.chunk, index);
+  const std::uint32_t step = out_.sessions().relay_frame_bytes();
   for (RelayBranch& branch : topology_.split(now, message.next)) {
     const auto to = topology_.next_hop(now, branch.rest);
     if (!to) continue;
     const std::uint32_t serial = relays_.new_serial();
     out_.send(*to, RelayMessage{blob_.tag(), message.chunk, message.offset, *blob_.size(), serial,
                                 branch.rest, message.attempt});
-    for (std::uint32_t sent = 0; sent < length; sent += frame_bytes) {
+    for (std::uint32_t sent = 0; sent < length; sent += step) {
       send_frame(now, {.session = *to,
                        .tag = blob_.tag(),
                        .digest = blob_.key().digest,
                        .swarm = blob_.partial_file(),
                        .chunk = message.chunk,
                        .offset = message.offset + sent,
-                       .length = std::min(frame_bytes, length - sent),
+                       .length = std::min(step, length - sent),
                        .relayed = true});
     }
     if (const OwnCrec* own = verifier_.crec(message.chunk)) {
@@ -169,6 +172,16 @@ void RelayForwarder::resume(TimePoint now) {
   }
   forward_head(now);
   retry_stored(now);
+}
+
+void RelayForwarder::resume_if_drained(TimePoint now) {
+  const std::uint64_t drains = out_.sessions().relay_drains();
+  if (std::exchange(drains_seen_, drains) != drains) resume(now);
+}
+
+void RelayForwarder::serve_joiners(TimePoint now) {
+  cover_late_joiners(now);
+  resume(now);
 }
 
 void RelayForwarder::cover_late_joiners(TimePoint now) {

@@ -18,6 +18,7 @@
 #include "transfer/verify/chunk_verifier.hpp"
 
 #include <cstddef>
+#include <cstdint>
 #include <optional>
 
 namespace waggle::transfer {
@@ -29,7 +30,8 @@ class RelayForwarder {
                  RelayTopology& topology, HeadAttestation& head, VouchQueue& vouches,
                  OutputQueue& out, const SwarmTuning::Relay& tuning);
 
-  /// Sends what has arrived of a stripe down each of its branches, in whole frames.
+  /// Sends what has arrived of a stripe down each of its branches, in whole frames. On a fast link
+  /// a frame is the whole stripe.
   void forward(TimePoint now, ChunkIndex chunk, std::size_t index, RelayedChunk& relayed);
   /// The announced stripe belongs to a chunk that is already here: it leaves whole, from the store.
   void forward_from_store(TimePoint now, const RelayMessage& message);
@@ -47,9 +49,11 @@ class RelayForwarder {
   void retry_stored(TimePoint now);
   /// Retries everything that has found no hop so far.
   void resume(TimePoint now);
-  /// Routes the unfinished stripes that start here to late joiners. From a slow origin or a scarce
-  /// seeder a chunk takes many seconds, and they need not wait until it is complete.
-  void cover_late_joiners(TimePoint now);
+  /// The same, only if a session that had no room has drained since the last call.
+  void resume_if_drained(TimePoint now);
+  /// Routes the unfinished stripes that start here to late joiners, and resumes. From a slow origin
+  /// or a scarce seeder a chunk takes many seconds, and they need not wait until it is complete.
+  void serve_joiners(TimePoint now);
   /// Gives the stripes of a hop that is gone or stalled to the next in line, from their beginning.
   /// @param closed_hop  set if the session ended, and empty if it only stalls
   void reroute(TimePoint now, SessionId session, std::optional<HopName> closed_hop);
@@ -58,6 +62,7 @@ class RelayForwarder {
   void reset();
 
  private:
+  void cover_late_joiners(TimePoint now);
   void send_frame(TimePoint now, SendBlock block);
   /// Sends the chunk's attestation down its own branches.
   void forward_crec(TimePoint now, ChunkIndex chunk, RelayedChunk& relayed);
@@ -77,6 +82,7 @@ class RelayForwarder {
   const SwarmTuning::Relay& tuning_;
 
   std::optional<TimePoint> first_departed_;
+  std::uint64_t drains_seen_ = 0;
 };
 
 }  // namespace waggle::transfer

@@ -49,7 +49,7 @@ void RelayHandler::on_relay(TimePoint now, SessionId session, const NodeId& node
   relays_.drop_earlier_attempt(chunk, message.attempt);
   if (!relays_.arriving().contains(chunk)) {
     if (!relays_.begin_arriving(now, chunk)) return;
-    if (fetches_.is_fetching()) fetches_.window().passes(now);
+    if (fetches_.is_fetching()) fetches_.window().passes(now, blob_.layout().chunk_bytes());
   }
   const bool is_verifying = relays_.download(chunk)->submitted;
   if (has_bytes && is_verifying) return;

@@ -11,7 +11,7 @@
 
 namespace waggle::transfer {
 
-RelaySupervisor::RelaySupervisor(const BlobState& blob, PendingWork& work, FetchTable& fetches,
+RelaySupervisor::RelaySupervisor(const BlobState& blob, FetchTable& fetches,
                                  ChunkAssembler& assembler, RelayTable& relays,
                                  StripeEvidence& evidence, ChunkVerifier& verifier,
                                  RelayTimer& timer, const ChunkSources& sources,
@@ -19,7 +19,6 @@ RelaySupervisor::RelaySupervisor(const BlobState& blob, PendingWork& work, Fetch
                                  RepairScheduler& repairs, OutputQueue& out,
                                  const SwarmTuning::Relay& tuning)
     : blob_(blob),
-      work_(work),
       fetches_(fetches),
       assembler_(assembler),
       relays_(relays),
@@ -38,12 +37,8 @@ void RelaySupervisor::chunk_verified(TimePoint now, ChunkIndex chunk, SessionId 
   RelayedChunk* relayed = find_in(relays_.arriving(), chunk);
   if (relayed != nullptr && !blocks.empty()) relayed->blocks.assign(blocks.begin(), blocks.end());
   if (source == relay_source) vouches_.add(chunk, relays_.arriving().at(chunk));
-  if (source == relay_source && !relays_.arriving().at(chunk).is_gathered) {
+  if (source == relay_source && !relays_.arriving().at(chunk).is_gathered)
     out_.stats().relayed_bytes += download.size;
-  } else {
-    timer_.chunk_pulled(now - download.started);
-    if (timer_.last_stripe()) work_.wake_all_peers();  // any peer may take its place in the window
-  }
   evidence_.set_truth(now, chunk, blocks, proven_link(download.proof));
 }
 
@@ -63,8 +58,7 @@ void RelaySupervisor::retire(TimePoint now, ChunkIndex chunk) {
 void RelaySupervisor::tick(TimePoint now) {
   std::erase_if(relays_.departing(),
                 [&](const auto& entry) { return !fetches_.covers(to_value(entry.first)); });
-  forwarder_.cover_late_joiners(now);
-  forwarder_.resume(now);
+  forwarder_.serve_joiners(now);
   if (!relays_.arriving().empty() || !relays_.departing().empty()) {
     for (const SessionId session : out_.sessions().rest_stalled(now))
       forwarder_.reroute(now, session, std::nullopt);

@@ -14,7 +14,6 @@
 #include "transfer/relay/repair_scheduler.hpp"
 #include "transfer/relay/vouch_queue.hpp"
 #include "transfer/swarm/blob_state.hpp"
-#include "transfer/swarm/pending_work.hpp"
 #include "transfer/swarm/swarm_tuning.hpp"
 #include "transfer/verify/chunk_verifier.hpp"
 #include "transfer/verify/stripe_evidence.hpp"
@@ -25,11 +24,11 @@ namespace waggle::transfer {
 
 class RelaySupervisor {
  public:
-  RelaySupervisor(const BlobState& blob, PendingWork& work, FetchTable& fetches,
-                  ChunkAssembler& assembler, RelayTable& relays, StripeEvidence& evidence,
-                  ChunkVerifier& verifier, RelayTimer& timer, const ChunkSources& sources,
-                  VouchQueue& vouches, RelayForwarder& forwarder, RepairScheduler& repairs,
-                  OutputQueue& out, const SwarmTuning::Relay& tuning);
+  RelaySupervisor(const BlobState& blob, FetchTable& fetches, ChunkAssembler& assembler,
+                  RelayTable& relays, StripeEvidence& evidence, ChunkVerifier& verifier,
+                  RelayTimer& timer, const ChunkSources& sources, VouchQueue& vouches,
+                  RelayForwarder& forwarder, RepairScheduler& repairs, OutputQueue& out,
+                  const SwarmTuning::Relay& tuning);
 
   /// A download from any source has passed its proof, and the chunk is about to be marked as here.
   void chunk_verified(TimePoint now, ChunkIndex chunk, SessionId source, const Download& download,
@@ -48,7 +47,6 @@ class RelaySupervisor {
   void expire(TimePoint now);
 
   const BlobState& blob_;
-  PendingWork& work_;
   FetchTable& fetches_;
   ChunkAssembler& assembler_;
   RelayTable& relays_;

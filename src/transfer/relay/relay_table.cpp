@@ -34,13 +34,6 @@ bool RelayTable::is_fed_by(SessionId session) const {
   });
 }
 
-bool RelayTable::is_backlogged() const {
-  if (arriving_.size() <= tuning_.arriving_usual) return false;
-  const std::uint64_t excess =
-      (arriving_.size() - tuning_.arriving_usual) * blob_.layout().chunk_bytes();
-  return out_.sessions().relay_time(excess) > tuning_.backlog_max;
-}
-
 bool RelayTable::is_pull_only(ChunkIndex chunk) const {
   const unsigned* failures = find_in(failures_, chunk);
   return failures != nullptr && *failures >= tuning_.failures_max;
@@ -80,9 +73,9 @@ RelayedChunk RelayTable::new_entry(ChunkIndex chunk) {
 
 bool RelayTable::begin_arriving(TimePoint now, ChunkIndex chunk) {
   if (is_pull_only(chunk)) return false;
-  // Half of the buffers are reserved for what this node requests itself.
+  // Some buffers are reserved for what this node requests itself.
   const std::uint64_t needed = assembler_.node_buffered_bytes() + blob_.layout().chunk_size(chunk);
-  if (needed > limits::download_buffer_bytes_max / 2) return false;
+  if (needed > tuning_.buffer_bytes_max) return false;
   RelayedChunk& relayed = arriving_.emplace(chunk, new_entry(chunk)).first->second;
   relayed.source = relay_source;
   Download& started = start_download(now, chunk);

@@ -54,9 +54,6 @@ class RelayTable {
   [[nodiscard]] bool is_flowing(TimePoint now, ChunkIndex chunk, Duration gap) const;
   /// True if the session has announced a stripe of an arriving chunk.
   [[nodiscard]] bool is_fed_by(SessionId session) const;
-  /// True if many chunks stay half finished: the wanters receive more than they can forward. Other
-  /// nodes get this node's chunks as late as it gets theirs, so no message is needed to find out.
-  [[nodiscard]] bool is_backlogged() const;
   /// How often each chunk failed verification after it came in stripes.
   [[nodiscard]] const std::map<ChunkIndex, unsigned>& failures() const { return failures_; }
   /// True if the chunk failed too often: it is only accepted whole and by request.

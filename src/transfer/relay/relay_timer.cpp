@@ -11,7 +11,7 @@ namespace waggle::transfer {
 RelayTimer::RelayTimer(const LocalNode& node, const BlobState& blob, const ReaderSet& readers,
                        const CandidateSet& candidates, const PeerSet& peers,
                        const TransferProgress& progress, const RelayTable& relays,
-                       const ChunkVerifier& verifier, const OutputQueue& out)
+                       const ChunkVerifier& verifier)
     : node_(node),
       blob_(blob),
       readers_(readers),
@@ -19,21 +19,16 @@ RelayTimer::RelayTimer(const LocalNode& node, const BlobState& blob, const Reade
       peers_(peers),
       progress_(progress),
       relays_(relays),
-      verifier_(verifier),
-      out_(out),
-      catch_up_(node.tuning().catch_up) {}
+      verifier_(verifier) {}
 
-void RelayTimer::session_closed(TimePoint now, SessionId session) {
-  if (relays_.is_fed_by(session)) hop_lost_ = now;
+void RelayTimer::session_closed(SessionId session) {
+  if (relays_.is_fed_by(session)) lag_ = Duration();
 }
 
 void RelayTimer::chunk_finished(TimePoint now, ChunkIndex chunk) {
   const auto announced = announced_.extract(chunk);
-  const RelayedChunk* relayed = find_in(relays_.arriving(), chunk);
-  if (relayed == nullptr) return;
-  const Duration lag = announced ? now - announced.mapped() : Duration();
-  if (announced) lag_ = std::max(lag, lag_ * (tuning().lag_memory - 1) / tuning().lag_memory);
-  if (!relayed->is_gathered) catch_up_.relayed(lag);
+  if (!announced || !relays_.arriving().contains(chunk)) return;
+  lag_ = std::max(now - announced.mapped(), lag_ * (tuning().lag_memory - 1) / tuning().lag_memory);
 }
 
 bool RelayTimer::was_announced_within(TimePoint now, ChunkIndex chunk, Duration span) const {
@@ -42,15 +37,14 @@ bool RelayTimer::was_announced_within(TimePoint now, ChunkIndex chunk, Duration 
 }
 
 Duration RelayTimer::slow_link_grace() const {
-  return out_.sessions().relay_time(tuning().grace_chunks * blob_.layout().chunk_bytes());
+  return progress_.time_for(tuning().grace_chunks * blob_.layout().chunk_bytes());
 }
 
 Duration RelayTimer::grace(TimePoint now) const {
   if (!last_stripe_ && candidates_.row().size() == 0) return Duration();  // nobody would relay
   if (!are_stripes_flowing(now)) return quiet_time();
-  if (hop_lost_ && now - *hop_lost_ < tuning().lost_hop_matters) return tuning().grace_min;
-  return std::clamp(tuning().grace_lags * lag_, tuning().grace_min,
-                    std::max(tuning().grace_max, slow_link_grace()));
+  return std::clamp(tuning().grace_lags * lag_, beat(),
+                    std::max(tuning().grace_lags * beat(), slow_link_grace()));
 }
 
 bool RelayTimer::expects_stripes(TimePoint now, ChunkIndex chunk) const {
@@ -64,9 +58,9 @@ bool RelayTimer::expects_stripes(TimePoint now, ChunkIndex chunk) const {
     return false;
   const TimePoint* announced = find_in(announced_, chunk);
   if (announced == nullptr || starves_reader(now, chunk)) return false;
-  // If the chunk is merely late, at least one stripe comes within the minimal grace period.
+  // If the chunk is merely late, at least one stripe comes within a beat.
   const Duration allowed = grace(now);
-  return now - *announced < (relayed == nullptr ? std::min(allowed, tuning().grace_min) : allowed);
+  return now - *announced < (relayed == nullptr ? std::min(allowed, beat()) : allowed);
 }
 
 bool RelayTimer::is_multicast_over(TimePoint now, const RelayedChunk& relayed) const {
@@ -79,12 +73,7 @@ bool RelayTimer::is_overdue(TimePoint now, TimePoint since) const {
   if (candidates_.has_holders() && !verifier_.is_cold_pull() &&
       candidates_.wanters_outnumber_holders(peers_.availability().complete()))
     return false;
-  // In a large swarm a late joiner forwards little, so its uplink rate says nothing about its link.
-  const Duration slow =
-      node_.is_cluster_large()
-          ? progress_.time_for(tuning().large_grace_chunks * blob_.layout().chunk_bytes())
-          : slow_link_grace();
-  return now - since >= std::max(tuning().starves_after, slow);
+  return now - since >= std::max(tuning().starves_after, slow_link_grace());
 }
 
 bool RelayTimer::starves_reader(TimePoint now, ChunkIndex chunk) const {
@@ -95,11 +84,6 @@ bool RelayTimer::starves_reader(TimePoint now, ChunkIndex chunk) const {
                               now - reader.verified_since >= tuning().lazy_starves_after;
     return is_lazy_late || is_overdue(now, reader.verified_since);
   });
-}
-
-Duration RelayTimer::quiet_time() const {
-  return std::clamp(progress_.time_for(tuning().quiet_bytes), tuning().quiet_min,
-                    tuning().quiet_max);
 }
 
 bool RelayTimer::was_missed(ChunkIndex chunk) const {

@@ -4,10 +4,8 @@
 
 #include "base/ids.hpp"
 #include "base/time.hpp"
-#include "transfer/output_queue.hpp"
 #include "transfer/peers/candidate_set.hpp"
 #include "transfer/peers/peer_set.hpp"
-#include "transfer/pull/catch_up.hpp"
 #include "transfer/relay/relay.hpp"
 #include "transfer/relay/relay_table.hpp"
 #include "transfer/swarm/blob_state.hpp"
@@ -17,7 +15,6 @@
 #include "transfer/swarm/transfer_progress.hpp"
 #include "transfer/verify/chunk_verifier.hpp"
 
-#include <cstddef>
 #include <map>
 #include <optional>
 
@@ -29,17 +26,16 @@ class RelayTimer {
  public:
   RelayTimer(const LocalNode& node, const BlobState& blob, const ReaderSet& readers,
              const CandidateSet& candidates, const PeerSet& peers, const TransferProgress& progress,
-             const RelayTable& relays, const ChunkVerifier& verifier, const OutputQueue& out);
+             const RelayTable& relays, const ChunkVerifier& verifier);
 
   /// A stripe was announced, or a frame of one arrived.
   void stripe_seen(TimePoint now) { last_stripe_ = now; }
-  void session_closed(TimePoint now, SessionId session);
+  /// What a lost predecessor had not forwarded will not come, however long the lag has been.
+  void session_closed(SessionId session);
   /// A peer has a fresh chunk that is missing here, so its stripes should be on their way.
   void chunk_announced(TimePoint now, ChunkIndex chunk) { announced_.try_emplace(chunk, now); }
   /// The chunk is here or given up. If it was arriving, its lag is measured.
   void chunk_finished(TimePoint now, ChunkIndex chunk);
-  /// A chunk came by request.
-  void chunk_pulled(Duration took) { catch_up_.pulled(took); }
   void reset() { announced_.clear(); }
 
   [[nodiscard]] const std::optional<TimePoint>& last_stripe() const { return last_stripe_; }
@@ -50,12 +46,9 @@ class RelayTimer {
     return saw_stripe_within(now, quiet_time());
   }
   [[nodiscard]] bool was_announced_within(TimePoint now, ChunkIndex chunk, Duration span) const;
+  [[nodiscard]] Duration beat() const { return progress_.beat(); }
   /// The recent maximum of the time from a peer's HAVE until the chunk is here.
   [[nodiscard]] Duration lag() const { return lag_; }
-  /// How many chunks may be pulled at once beside the stripes.
-  [[nodiscard]] std::size_t pull_window() const { return catch_up_.window(); }
-  /// The grace period that this node's uplink rate calls for.
-  [[nodiscard]] Duration slow_link_grace() const;
   /// How long a missing stripe is waited for.
   [[nodiscard]] Duration grace(TimePoint now) const;
   /// True if a peer has the chunk and its stripes are still expected down a longer chain.
@@ -71,8 +64,10 @@ class RelayTimer {
   [[nodiscard]] const SwarmTuning::RelayTiming& tuning() const {
     return node_.tuning().relay_timing;
   }
+  /// The grace period that a slow link calls for.
+  [[nodiscard]] Duration slow_link_grace() const;
   /// The silence after which no more stripes are expected.
-  [[nodiscard]] Duration quiet_time() const;
+  [[nodiscard]] Duration quiet_time() const { return beat() / 5; }
   /// True if the chunk left before its fetcher knew of this node: a later one is already here.
   [[nodiscard]] bool was_missed(ChunkIndex chunk) const;
 
@@ -84,12 +79,9 @@ class RelayTimer {
   const TransferProgress& progress_;
   const RelayTable& relays_;
   const ChunkVerifier& verifier_;
-  const OutputQueue& out_;
 
-  CatchUp catch_up_;
   std::map<ChunkIndex, TimePoint> announced_;  ///< missing chunks: when a peer first had each
   std::optional<TimePoint> last_stripe_;
-  std::optional<TimePoint> hop_lost_;  ///< when a node that sent stripes last went away
   Duration lag_{};
 };
 

@@ -93,9 +93,8 @@ std::optional<SessionId> RelayTopology::next_session(TimePoint now, RelayBranch&
 // it feeds. Such a node sends the stripe once, to a leaf that does its work.
 std::vector<RelayBranch> RelayTopology::split(TimePoint now, std::vector<HopName> hops) {
   move_slow_to_leaves(hops);
-  const Duration usual =
-      std::max(tuning_.backlog_usual, out_.sessions().relay_time(relay_fan * block_bytes));
-  if (hops.size() < 2 || out_.sessions().relay_backlog(now) < leeway() * usual)
+  if (hops.size() < 2 || !out_.sessions().has_relay_backlog(now, leeway() * tuning_.backlog_usual,
+                                                            leeway() * relay_fan * block_bytes))
     return split_hops(hops);
   const auto heir =
       hops.begin() + static_cast<std::ptrdiff_t>(least_backlogged(hops, inner_hops(hops.size())));

@@ -40,7 +40,7 @@ void RepairScheduler::schedule(TimePoint now) {
       arriving, [](const RelayedChunk& relayed) { return relayed.repair.has_value(); });
   const bool is_striped = peers_.availability().complete() > 0 && seeding_.is_striped();
   for (auto& [chunk, relayed] : arriving) {
-    if (relayed.is_gathered && now - relayed.touched < tuning_.hurried_timeout) continue;
+    if (relayed.is_gathered && now - relayed.touched < timer_.beat() / 2) continue;
     const bool is_starved = timer_.starves_reader(now, chunk);
     const std::size_t most =
         relayed.is_from_group() ? tuning_.multicast_chunks_max : tuning_.chunks_max;
@@ -48,7 +48,7 @@ void RepairScheduler::schedule(TimePoint now) {
     // The blocks of a chunk that is striped from a seeder begin at different moments.
     const bool is_urgent = readers_.awaits(chunk) && !is_striped;
     const Duration grace =
-        is_urgent ? std::min(tuning_.grace_when_awaited, timer_.grace(now)) : timer_.grace(now);
+        is_urgent ? std::min(timer_.beat(), timer_.grace(now)) : timer_.grace(now);
     const bool request_all_missing =
         is_starved || now - relayed.touched >= grace || timer_.is_multicast_over(now, relayed);
     if (relayed.repair || (!request_all_missing && !relayed.is_overdue())) continue;
@@ -74,7 +74,7 @@ bool RepairScheduler::block_received(TimePoint now, SessionId session, RelayedCh
 void RepairScheduler::expire(TimePoint now, ChunkIndex chunk, RelayedChunk& relayed) {
   if (!relayed.repair || relayed.repair->deadline > now) return;
   for (auto& [node, peer] : peers_.all()) {
-    if (peer.session == relayed.repair->session) peer.late_until = now + limits::relay_rest;
+    if (peer.session == relayed.repair->session) peer.late_until = now + tuning_.late_for;
   }
   out_.send(relayed.repair->session, CancelMessage{blob_.tag(), chunk});
   ++relayed.late_repairs;
@@ -83,7 +83,7 @@ void RepairScheduler::expire(TimePoint now, ChunkIndex chunk, RelayedChunk& rela
 
 // What is requested again too soon comes twice, and delays all other answers on the same links.
 Duration RepairScheduler::timeout(const RelayedChunk& relayed) const {
-  return std::clamp(timer_.lag(), tuning_.timeout_min, tuning_.timeout_max) *
+  return std::max(node_.config().request_timeout_min, std::min(timer_.lag(), tuning_.timeout_max)) *
          (1U << std::min(relayed.late_repairs, tuning_.doublings_max));
 }
 
@@ -105,17 +105,6 @@ std::vector<const SwarmPeer*> RepairScheduler::find_sources(TimePoint now, Chunk
   return scarce;
 }
 
-bool RepairScheduler::is_own_turn(TimePoint now, ChunkIndex chunk,
-                                  const RelayedChunk& relayed) const {
-  const std::size_t others = candidates_.row().size();
-  const bool is_busy = others >= tuning_.turns_of_few && timer_.are_stripes_flowing(now);
-  const std::uint64_t turns = others >= tuning_.turns ? tuning_.turns
-                              : is_busy               ? tuning_.turns_of_few
-                                                      : 1;
-  const auto elapsed = static_cast<std::uint64_t>((now - relayed.touched) / tuning_.turn_lasts);
-  return (blob_.turn() + to_value(chunk) + elapsed) % turns == 0;
-}
-
 void RepairScheduler::start(TimePoint now, ChunkIndex chunk, RelayedChunk& relayed,
                             bool request_all_missing) {
   std::vector<const SwarmPeer*> able = find_sources(now, chunk);
@@ -123,12 +112,6 @@ void RepairScheduler::start(TimePoint now, ChunkIndex chunk, RelayedChunk& relay
   const bool by_multicast = relayed.is_from_group();  // what the group lost may be lost for all
   const auto& crec = relays_.download(chunk)->crec;
   const SwarmPeer* signer = crec ? peers_.find(crec->signer.node_id()) : nullptr;
-  const bool is_starved = timer_.starves_reader(now, chunk);
-  // In a large cluster few of the nodes that lack the chunk know the same peer.
-  const bool may_hurry = node_.is_cluster_large() && signer == nullptr && is_starved;
-  const bool must_take_turns =
-      (request_all_missing || by_multicast) && !may_hurry && able.size() < tuning_.sources_min;
-  if (must_take_turns && !is_own_turn(now, chunk, relayed)) return;
   if (signer != nullptr && !by_multicast && able.size() > 1) {
     // The signer supplies only the blocks that a few nodes get on behalf of all others. Everything
     // that it fetches next waits for its uplink.
@@ -136,10 +119,6 @@ void RepairScheduler::start(TimePoint now, ChunkIndex chunk, RelayedChunk& relay
   }
   const SessionId session = able[prng_.below(able.size())]->session;
   RelayedChunk::Repair repair{session, 0, now + timeout(relayed)};
-  // A peer that has the start of a blob may be a second behind with its answers; another may not.
-  if (is_starved && able.size() > 1 && relayed.late_repairs < tuning_.hurried_repairs_max) {
-    repair.deadline = now + std::max(tuning_.hurried_timeout, timer_.slow_link_grace() / 2);
-  }
   repair.waiting = send_requests(now, session, chunk, relayed, request_all_missing);
   if (repair.waiting == 0) return;
   out_.stats().relay_repairs += repair.waiting;

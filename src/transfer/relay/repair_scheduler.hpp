@@ -47,10 +47,6 @@ class RepairScheduler {
   [[nodiscard]] Duration timeout(const RelayedChunk& relayed) const;
   /// The best non-empty class of peers that can be asked: prompt ones, late ones, scarce seeders.
   [[nodiscard]] std::vector<const SwarmPeer*> find_sources(TimePoint now, ChunkIndex chunk);
-  /// If one or two peers have a chunk that all others lack, the others ask in turns, and later ones
-  /// can ask the earlier ones. A handful of nodes need no turns unless stripes fill the uplinks.
-  [[nodiscard]] bool is_own_turn(TimePoint now, ChunkIndex chunk,
-                                 const RelayedChunk& relayed) const;
   /// @param request_all_missing  else only the stripes that nobody will send unasked
   void start(TimePoint now, ChunkIndex chunk, RelayedChunk& relayed, bool request_all_missing);
   /// Returns how many requests were sent.

@@ -1,4 +1,4 @@
-// Two maps kept in step.
+// The maps of sessions, and the accounts of what waits to be sent on them.
 #include "transfer/session/session_table.hpp"
 
 #include "base/assert.hpp"
@@ -9,8 +9,9 @@
 namespace waggle::transfer {
 
 void SessionTable::add(TimePoint now, SessionId id, const NodeId& peer) {
-  const bool added = sessions_.emplace(id, Session{.peer = peer, .last_used = now}).second;
+  const auto [entry, added] = sessions_.emplace(id, Session{.peer = peer, .last_used = now});
   WAGGLE_ASSERT(added);
+  by_id_.emplace(id, &entry->second);
   by_peer_[peer].insert(id);
 }
 
@@ -21,12 +22,13 @@ void SessionTable::remove(SessionId id) {
   peer->second.erase(id);
   if (peer->second.empty()) by_peer_.erase(peer);
   end_relaying(it->second);
+  by_id_.erase(id);
   sessions_.erase(it);
 }
 
 Session* SessionTable::find(SessionId id) {
-  const auto it = sessions_.find(id);
-  return it == sessions_.end() ? nullptr : &it->second;
+  const auto it = by_id_.find(id);
+  return it == by_id_.end() ? nullptr : it->second;
 }
 
 std::optional<SessionId> SessionTable::newest(const NodeId& peer) const {
@@ -78,25 +80,24 @@ void SessionTable::relay_queued(TimePoint now, Session& session, std::uint32_t l
   session.last_used = now;
   if (session.relay_unsent == 0) {
     session.relay_moved = now;
-    session.relay_moved_at = relay_sent_;
+    session.relay_moved_at = relayed_.total();
     if (length > 0) relaying_.emplace_back(session);
   }
   session.relay_unsent += length;
+  session.relay_unsent_max = queue_bytes();
+  session.was_relay_full = session.was_relay_full || !session.has_relay_room();
 }
 
 void SessionTable::relay_sent(TimePoint now, Session& session, std::uint32_t length) {
-  relay_sent_ += length;
-  const Duration measured = now - rate_since_;
-  if (measured >= tuning_.rate_window) {
-    if (measured <= tuning_.rate_window_max)
-      relay_rate_ = static_cast<double>(relay_sent_ - rate_since_at_) / to_seconds(measured);
-    rate_since_ = now;
-    rate_since_at_ = relay_sent_;
-  }
+  relayed_.add(now, length);
   session.last_used = session.relay_moved = now;
-  session.relay_moved_at = relay_sent_;
+  session.relay_moved_at = relayed_.total();
   session.relay_unsent -= std::min<std::uint64_t>(session.relay_unsent, length);
   if (session.relay_unsent == 0) end_relaying(session);
+  if (session.was_relay_full && session.relay_unsent <= session.relay_unsent_max / 2) {
+    session.was_relay_full = false;
+    ++relay_drains_;
+  }
 }
 
 std::uint64_t SessionTable::relay_waiting(TimePoint now, std::uint64_t each_max) const {
@@ -108,25 +109,43 @@ std::uint64_t SessionTable::relay_waiting(TimePoint now, std::uint64_t each_max)
   return bytes;
 }
 
+std::uint64_t SessionTable::queue_bytes() const {
+  return std::clamp(relayed_.bytes_in(tuning_.queue_time), tuning_.queue_bytes_min,
+                    tuning_.queue_bytes_max);
+}
+
 std::uint64_t SessionTable::unsent_max() const {
-  if (relay_rate_ <= 0) return limits::relay_unsent_total_max;
-  return static_cast<std::uint64_t>(std::clamp(
-      to_seconds(tuning_.backlog_max) * relay_rate_, static_cast<double>(tuning_.backlog_bytes_min),
-      static_cast<double>(limits::relay_unsent_total_max)));
+  const std::uint64_t in_time = relayed_.bytes_in(tuning_.backlog_max);
+  const std::uint64_t most = std::max(2 * tuning_.queue_bytes_min, queue_bytes() / 2);
+  return in_time == 0 ? most : std::clamp(in_time, most / 4, most);
 }
 
-// Not until they are few: what other nodes send to be passed on would take all the room.
+std::uint32_t SessionTable::relay_frame_bytes() const {
+  const bool is_fast = relayed_.bytes_in(tuning_.whole_stripe_time) >= limits::block_bytes;
+  return static_cast<std::uint32_t>(is_fast ? limits::block_bytes : limits::relay_frame_bytes);
+}
+
+// A fetch does not wait until few bytes are queued: what other nodes send to be forwarded would
+// take all the room. One session alone never stops it.
 std::optional<std::uint64_t> SessionTable::relay_turn(TimePoint now,
-                                                      std::optional<std::uint64_t> turn,
-                                                      bool is_behind) const {
-  if (relay_waiting(now, UINT64_MAX) < (is_behind ? 1 : unsent_max())) return std::nullopt;
-  if (!turn) return relay_sent_ + relay_waiting(now, tuning_.fetch_wait_bytes);
-  return relay_sent_ < *turn ? turn : std::nullopt;
+                                                      std::optional<std::uint64_t> turn) {
+  const std::uint64_t most = unsent_max();
+  if (relay_waiting(now, std::max(tuning_.queue_bytes_min, most / 2)) < most) {
+    last_turn_ = 0;
+    return std::nullopt;
+  }
+  if (!turn) {
+    last_turn_ =
+        std::max(last_turn_, relayed_.total()) + relay_waiting(now, tuning_.fetch_wait_bytes);
+    return last_turn_;
+  }
+  return relayed_.total() < *turn ? turn : std::nullopt;
 }
 
-Duration SessionTable::relay_backlog(TimePoint now) const {
-  const auto waiting = static_cast<double>(relay_waiting(now, UINT64_MAX));
-  return from_seconds(waiting / std::max(relay_rate_, tuning_.relay_rate_min));
+bool SessionTable::has_relay_backlog(TimePoint now, Duration time, std::uint64_t bytes_min) const {
+  const std::uint64_t usual = relayed_.bytes_in(time);
+  const std::uint64_t most = usual == 0 ? unsent_max() : std::max(usual, bytes_min);
+  return relay_waiting(now, UINT64_MAX) >= most;
 }
 
 std::vector<SessionId> SessionTable::rest_stalled(TimePoint now) {
@@ -134,10 +153,16 @@ std::vector<SessionId> SessionTable::rest_stalled(TimePoint now) {
   const Duration longest = std::max(tuning_.stall_timeout, relay_time(tuning_.stall_bytes));
   for (auto& [id, session] : sessions_) {
     const Duration still = now - session.relay_moved;
-    const bool others_moved = relay_sent_ - session.relay_moved_at >= tuning_.stall_bytes;
-    const bool stands_still = session.relay_unsent > 0 &&
-                              (still >= longest || (still >= limits::relay_stall && others_moved));
-    if (stands_still && now >= session.relay_rests_until) session.rest(now);
+    const bool others_moved = relayed_.total() - session.relay_moved_at >= tuning_.stall_bytes;
+    const bool stands_still =
+        session.relay_unsent > 0 &&
+        (still >= longest || (still >= tuning_.stall_timeout / 2 && others_moved));
+    if (stands_still && now >= session.relay_rests_until) {
+      const bool is_again = now - session.relay_rests_until < session.relay_rest;
+      session.relay_rest =
+          is_again ? std::min(2 * session.relay_rest, tuning_.rest_max) : tuning_.rest_first;
+      session.relay_rests_until = now + session.relay_rest;
+    }
     if (now < session.relay_rests_until) resting.push_back(id);
   }
   return resting;
@@ -149,7 +174,7 @@ void SessionTable::check_invariants() const {
     count += ids.size();
     for (const SessionId id : ids) WAGGLE_ASSERT(sessions_.at(id).peer == peer);
   }
-  WAGGLE_ASSERT(count == sessions_.size());
+  WAGGLE_ASSERT(count == sessions_.size() && by_id_.size() == count);
   for (const auto& [id, session] : sessions_) {
     WAGGLE_ASSERT(session.served.size() <= limits::swarms_max);
   }

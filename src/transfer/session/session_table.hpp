@@ -6,6 +6,7 @@
 #include "base/ids.hpp"
 #include "base/limits.hpp"
 #include "base/time.hpp"
+#include "transfer/pull/rate_meter.hpp"
 #include "transfer/pull/served_blobs.hpp"
 #include "transfer/session/hop_memory.hpp"
 #include "transfer/session/session_tuning.hpp"
@@ -18,6 +19,7 @@
 #include <optional>
 #include <set>
 #include <span>
+#include <unordered_map>
 #include <vector>
 
 namespace waggle::transfer {
@@ -38,27 +40,21 @@ struct Session {
     bool is_whole = false;    ///< all were; of a share or a repair nothing is said
   };
   std::optional<Pull> pull;
-  std::uint64_t relay_unsent = 0;    ///< relayed bytes that it has not reported as sent
-  TimePoint relay_moved{};           ///< when it last did, or had nothing to
-  std::uint64_t relay_moved_at = 0;  ///< and how much all sessions had sent by then
-  TimePoint relay_rests_until{};     ///< it stood still: no stripe before
-  Duration relay_rest{};             ///< how long the last time
-  TimePoint slow_until{};            ///< others say that its node gets things slowly
+  std::uint64_t relay_unsent = 0;               ///< relayed bytes that it has not reported as sent
+  std::uint64_t relay_unsent_max = UINT64_MAX;  ///< from here on it takes no stripe
+  bool was_relay_full = false;                  ///< and has not drained to half of that since
+  TimePoint relay_moved{};                      ///< when it last did, or had nothing to
+  std::uint64_t relay_moved_at = 0;             ///< and how much all sessions had sent by then
+  TimePoint relay_rests_until{};                ///< it stood still: no stripe before
+  Duration relay_rest{};                        ///< how long the last time
+  TimePoint slow_until{};                       ///< others say that its node gets things slowly
   HopMemory hops_sent{}, hops_received{};
 
   /// Something of what it asked for has not come there yet.
   [[nodiscard]] bool is_served() const { return unsent_blocks > 0 || (pull && pull->is_whole); }
-  [[nodiscard]] bool has_relay_room() const {
-    return relay_unsent < limits::relay_unsent_bytes_max;
-  }
+  [[nodiscard]] bool has_relay_room() const { return relay_unsent < relay_unsent_max; }
   [[nodiscard]] bool takes_stripes(TimePoint now) const {
     return now >= relay_rests_until && has_relay_room();
-  }
-  /// No stripe for a while: for longer, if the last rest is not long ago.
-  void rest(TimePoint now) {
-    const bool is_again = relay_rest > Duration() && now - relay_rests_until < relay_rest;
-    relay_rest = is_again ? std::min(2 * relay_rest, limits::relay_rest_max) : limits::relay_rest;
-    relay_rests_until = now + relay_rest;
   }
 };
 
@@ -104,22 +100,22 @@ class SessionTable {
   void relay_queued(TimePoint now, Session& session, std::uint32_t length);
   /// It has left for it.
   void relay_sent(TimePoint now, Session& session, std::uint32_t length);
-  /// See Exchange::relay_turn().
-  /// @param is_behind  all nodes have more to pass on than they can: this one's part goes first
+  /// See Exchange::relay_turn(). Waiting fetches get successive turns, so that many together read
+  /// no faster than one.
   [[nodiscard]] std::optional<std::uint64_t> relay_turn(TimePoint now,
-                                                        std::optional<std::uint64_t> turn,
-                                                        bool is_behind = false) const;
-  /// How long the relayed bytes that wait will take to leave, at the rate of late. Without those of
-  /// sessions that stand still.
-  [[nodiscard]] Duration relay_backlog(TimePoint now) const;
+                                                        std::optional<std::uint64_t> turn);
+  /// True if the relayed bytes that wait need this long to leave at the recent rate, and are at
+  /// least `bytes_min`. Sessions that stand still do not count. While the rate is unknown, the
+  /// limit is that of a fetch.
+  [[nodiscard]] bool has_relay_backlog(TimePoint now, Duration time,
+                                       std::uint64_t bytes_min = 1) const;
   /// How long so many relayed bytes took to leave of late; 0 while that is not known.
-  [[nodiscard]] Duration relay_time(std::uint64_t bytes) const {
-    return relay_rate_ > 0 ? from_seconds(static_cast<double>(bytes) / relay_rate_) : Duration();
-  }
-  /// Sessions that stand still get no stripe for limits::relay_rest or longer: nothing of their
-  /// relayed bytes left for limits::relay_stall, in which 6 MiB left for others, or for 4 s: on a
-  /// narrow uplink each waits long for its turn, and TCP for what was lost. What is taken from it
-  /// too soon leaves twice. All that rest now, ascending.
+  [[nodiscard]] Duration relay_time(std::uint64_t bytes) const { return relayed_.expected(bytes); }
+  /// The size of the frames in which stripes leave on sessions.
+  [[nodiscard]] std::uint32_t relay_frame_bytes() const;
+  /// How often a session without room for stripes has drained.
+  [[nodiscard]] std::uint64_t relay_drains() const { return relay_drains_; }
+  /// Lets stalled sessions rest (UplinkTuning::stall_timeout). Returns all that rest, ascending.
   [[nodiscard]] std::vector<SessionId> rest_stalled(TimePoint now);
   void check_invariants() const;
 
@@ -130,18 +126,20 @@ class SessionTable {
   /// Relayed bytes not sent yet, of each session at most `each_max`; none of those that stand
   /// still or are slow: what waits for them does not wait for this node's link.
   [[nodiscard]] std::uint64_t relay_waiting(TimePoint now, std::uint64_t each_max) const;
+  /// Of one session's relayed bytes, before it takes no further stripe.
+  [[nodiscard]] std::uint64_t queue_bytes() const;
   /// Of all relayed bytes together, before a fetch waits for its turn.
   [[nodiscard]] std::uint64_t unsent_max() const;
 
   UplinkTuning tuning_;
   std::map<SessionId, Session> sessions_;
-  std::map<NodeId, std::set<SessionId>> by_peer_;
+  std::unordered_map<SessionId, Session*> by_id_;  ///< for find(), which every frame calls often
+  std::unordered_map<NodeId, std::set<SessionId>> by_peer_;
   std::vector<std::reference_wrapper<const Session>>
-      relaying_;                  ///< those with relay_unsent: few of hundreds
-  std::uint64_t relay_sent_ = 0;  ///< bytes, of all sessions
-  double relay_rate_ = 0;         ///< bytes per second lately; 0: not known
-  TimePoint rate_since_{};        ///< when its next measurement began
-  std::uint64_t rate_since_at_ = 0;
+      relaying_;       ///< those with relay_unsent: few of hundreds
+  FlowMeter relayed_;  ///< what all sessions have sent
+  std::uint64_t relay_drains_ = 0;
+  std::uint64_t last_turn_ = 0;
 };
 
 }  // namespace waggle::transfer

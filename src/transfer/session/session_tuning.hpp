@@ -40,26 +40,29 @@ struct UplinkTuning {
   /// A peer that has taken no block for this long may be dead, and is not counted.
   Duration upload_dead_after = std::chrono::seconds(5);
 
-  /// A session is stalled if none of its relayed bytes left while `stall_bytes` left on others, or
-  /// for `stall_timeout`. Both are generous: on a narrow uplink each session waits long for its
-  /// share, and stripes that are rerouted too early are sent twice.
+  /// A session is stalled if none of its relayed bytes left for `stall_timeout`, or for half of
+  /// that while `stall_bytes` left on others. Both are generous: on a narrow uplink each session
+  /// waits long for its share, and stripes that are rerouted too early are sent twice.
   std::uint64_t stall_bytes = 6 * limits::MiB;
   Duration stall_timeout = std::chrono::seconds(4);
+  /// It then gets no stripe for this time, which doubles if it stalls again soon.
+  Duration rest_first = std::chrono::seconds(5);
+  Duration rest_max = std::chrono::seconds(60);
 
-  /// Upstream reads pause while the relay queues hold more than `backlog_max` at the recent rate
-  /// and more than `backlog_bytes_min`. Whatever waits here is late at every later hop.
+  /// A session takes stripes until it holds what the uplink sends in this time, within these
+  /// bounds. Upstream reads pause while all sessions hold half of that, or twice the lower bound.
+  Duration queue_time = std::chrono::milliseconds(50);
+  std::uint64_t queue_bytes_min = limits::MiB;
+  std::uint64_t queue_bytes_max = 16 * limits::MiB;
+  /// On a slow link they pause sooner, because whatever waits here is late at every later hop.
   Duration backlog_max = std::chrono::milliseconds(250);
-  std::uint64_t backlog_bytes_min = 512 * limits::KiB;
   /// A paused read waits for at most this many queued bytes per session, which is the size of one
   /// read: when N nodes fetch and relay, a node's own data is one of N - 1 parts of what it sends.
   std::uint64_t fetch_wait_bytes = 256 * limits::KiB;
 
-  /// The relay rate that is assumed while the measured one is lower or unknown [bytes/s].
-  double relay_rate_min = 1.0 * limits::MiB;
-  /// The period over which the relay rate is measured. A measurement longer than `rate_window_max`
-  /// contains idle time and is discarded.
-  Duration rate_window = std::chrono::seconds(1);
-  Duration rate_window_max = std::chrono::seconds(2);
+  /// A stripe that leaves within this time is sent as one frame. Smaller frames cost CPU time, and
+  /// only save each hop a part of this time.
+  Duration whole_stripe_time = std::chrono::milliseconds(2);
 };
 
 }  // namespace waggle::transfer

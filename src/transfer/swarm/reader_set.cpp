@@ -110,10 +110,9 @@ bool ReaderSet::awaits(ChunkIndex chunk) const {
                              [&](const auto& entry) { return next_chunk(entry.second) == chunk; });
 }
 
-// Blocks that trickle in after their request has timed out do not count as progress here.
-bool ReaderSet::is_due(TimePoint now, const SwarmReader& reader) const {
-  return reader.lazy || reader.offset < blob_.layout().chunk_bytes() ||
-         now - reader.verified_since >= tuning_.yields_to_stripes;
+bool ReaderSet::has_waited(TimePoint now, Duration time) const {
+  return std::ranges::any_of(
+      readers_, [&](const auto& entry) { return now - entry.second.verified_since >= time; });
 }
 
 std::uint64_t ReaderSet::lowest_offset() const {

@@ -63,8 +63,8 @@ class ReaderSet {
   [[nodiscard]] std::optional<ChunkIndex> next_chunk(const SwarmReader& reader) const;
   /// True if the chunk is the next one of some reader.
   [[nodiscard]] bool awaits(ChunkIndex chunk) const;
-  /// True if the reader's next chunk is to be pulled even though stripes fill the link.
-  [[nodiscard]] bool is_due(TimePoint now, const SwarmReader& reader) const;
+  /// True if some reader has had no verified chunk for this long.
+  [[nodiscard]] bool has_waited(TimePoint now, Duration time) const;
   /// UINT64_MAX without readers.
   [[nodiscard]] std::uint64_t lowest_offset() const;
   [[nodiscard]] bool has_lazy() const;

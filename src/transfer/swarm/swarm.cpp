@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <utility>
+#include <variant>
 
 namespace waggle::transfer {
 namespace {
@@ -98,11 +99,18 @@ void Swarm::session_opened(TimePoint now, SessionId session, const NodeId& node)
 }
 
 void Swarm::session_closed(TimePoint now, SessionId session, const NodeId& node) {
-  relay_.timer.session_closed(now, session);
+  relay_.timer.session_closed(session);
   const bool is_candidate = state_.candidates.stop_awaiting(now, node);
   relay_.forwarder.reroute(now, session, hop_name(node));
   const bool needs_peers = !state_.readers.empty() && !blob().is_proven();
   pull_.connector.session_closed(now, session, node, is_candidate, needs_peers);
+}
+
+void Swarm::handle(TimePoint now, SessionId session, const NodeId& node,
+                   const SessionMessage& message) {
+  control_.router.dispatch(now, session, node, message);
+  // A small blob would be complete before the next tick.
+  if (std::holds_alternative<OpenMessage>(message)) relay_.forwarder.serve_joiners(now);
 }
 
 std::optional<BlockBuffer> Swarm::place_ahead(SessionId session, const BlockFrame& frame) const {
@@ -131,7 +139,7 @@ void Swarm::handle_timeout(TimePoint now) {
     close_at_ = now + tuning_.linger;  // the commit is still running
   }
   if (tick_at_ <= now && state_.progress.is_active()) {
-    tick_at_ = now + tuning_.tick_period;
+    tick_at_ = now + std::min(tuning_.tick_period, state_.progress.beat() / 2);
     tick(now);
   }
 }
@@ -144,7 +152,6 @@ std::optional<TimePoint> Swarm::poll_timeout() const {
 
 void Swarm::tick(TimePoint now) {
   state_.held.report_received(state_.progress.received_bytes());
-  state_.progress.measure(now);
   pull_.haves.broadcast_due(now);
   if (holders_at_ <= now) {
     holders_at_ = now + tuning_.holders_period;
@@ -172,6 +179,7 @@ void Swarm::tick(TimePoint now) {
 
 void Swarm::settle(TimePoint now) {
   if (blob().is_ended()) return;
+  relay_.forwarder.resume_if_drained(now);
   if (!blob().is_proven()) start_transfers(now);
   if (!blob().is_file_open() || blob().is_proven()) state_.work.forget_woken_peers();
   if (state_.work.take_claims_changed() && !blob().is_ended()) update_demand(now);

@@ -52,9 +52,7 @@ class Swarm {
   void wake_peer(const NodeId& node) { state_.work.wake_peer(node); }
   /// Retries the stripes that no hop could take.
   void resume_relays(TimePoint now) { relay_.forwarder.resume(now); }
-  void handle(TimePoint now, SessionId session, const NodeId& node, const SessionMessage& message) {
-    control_.router.dispatch(now, session, node, message);
-  }
+  void handle(TimePoint now, SessionId session, const NodeId& node, const SessionMessage& message);
   [[nodiscard]] std::optional<BlockBuffer> block_received(TimePoint now, SessionId session,
                                                           const BlockFrame& frame) {
     if (frame.relayed) origin_.requests.window().relayed(now, frame.length);

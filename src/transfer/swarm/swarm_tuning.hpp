@@ -15,13 +15,24 @@ namespace waggle::transfer {
 struct SwarmTuning {
   /// Swarm's own timers.
   struct Timers {
-    /// Between rounds of timeouts and repairs while a swarm is active.
+    /// Between rounds of timeouts and repairs while a swarm is active; at most half a beat.
     Duration tick_period = std::chrono::milliseconds(100);
     /// Between look-ups in the index, which may have learned of more holders.
     Duration holders_period = std::chrono::milliseconds(200);
     /// A swarm without readers stays open this long and serves its chunks.
     Duration linger = std::chrono::seconds(30);
   } timers{};
+
+  /// TransferProgress. The beat is the unit of the relay's and the puller's waits: the time in
+  /// which `bytes` of the blob arrive.
+  struct Beat {
+    /// More than the queues on a stripe's way hold.
+    std::uint64_t bytes = 12 * limits::MiB;
+    /// A busy machine may not run a thread for a good part of this time.
+    Duration min = std::chrono::milliseconds(50);
+    /// The beat up to 100 Mb/s, and before the rate is known.
+    Duration max = std::chrono::seconds(1);
+  } beat{};
 
   /// FailureDetector.
   struct GiveUp {
@@ -47,8 +58,6 @@ struct SwarmTuning {
     Duration lazy_jitter_per_peer = std::chrono::milliseconds(20);
     /// The bound of that delay: a container is blocked meanwhile.
     Duration lazy_jitter_max = std::chrono::milliseconds(500);
-    /// How long a reader's pull yields to stripes. Less than `bypass_after`.
-    Duration yields_to_stripes = std::chrono::seconds(1);
     /// Playback windows that the picker considers; each costs a scan.
     std::size_t windows_max = 16;
   } readers{};
@@ -108,15 +117,11 @@ struct SwarmTuning {
 
   /// HaveBatcher.
   struct Haves {
-    /// HAVEs are collected this long into one message.
+    /// HAVEs are collected this long into one message; those of relayed chunks, which all wanters
+    /// get anyway, for a fifth of a beat.
     Duration delay = std::chrono::milliseconds(10);
-    /// The same for relayed chunks, which all wanters get anyway.
-    Duration relayed_delay = std::chrono::milliseconds(200);
-    /// The same for a node that fetches for many: its uplink sets the pace, and others announce the
-    /// same chunks.
-    Duration fetcher_delay = std::chrono::seconds(1);
-    /// Other wanters from which `fetcher_delay` applies.
-    std::size_t many_wanters = 8;
+    /// They leave sooner if their chunks hold this much, because they move the fetch window.
+    std::uint64_t batch_bytes = 16 * limits::MiB;
     /// Peers that hear at once of a chunk which only this node has.
     std::size_t first_recipients = 2;
     /// All other peers hear of it by then. On a slow link a chunk takes a second.
@@ -145,17 +150,9 @@ struct SwarmTuning {
   struct Pulls {
     /// The least depth for a complete peer. A partial peer's is 1: more peers will have its chunks.
     std::size_t seeder_pipeline_chunks = 2;
-    /// A peer's pipeline holds this much at its rate: several round trips of a LAN.
-    Duration pipeline_time = std::chrono::milliseconds(4);
-    /// A sole seeder gets one request at a time for this long, until other wanters are known.
-    Duration slow_start = std::chrono::milliseconds(300);
-    /// A fetcher has heard of a new wanter by then.
-    Duration stripes_expected_within = std::chrono::seconds(1);
-    /// Chunks pulled at once until then, to leave room for the stripes.
-    std::size_t pulls_before_stripes = 2;
-    /// The longest gap between stripes while they share the link.
-    Duration stripe_pause_max = std::chrono::milliseconds(500);
-    /// A download that a reader waits for and that is not half done by then gets a second source.
+    /// A peer's pipeline holds this much at its rate: several round trips between busy machines.
+    Duration pipeline_time = std::chrono::milliseconds(20);
+    /// A download that a reader waits for and that is not half done by then is gathered instead.
     Duration lagging_after = std::chrono::milliseconds(1500);
     /// Smaller chunks come fast enough from one peer.
     std::uint64_t gathered_chunk_bytes_min = 512 * limits::KiB;
@@ -181,27 +178,16 @@ struct SwarmTuning {
     std::size_t last_chunks = 3;
   } downloads{};
 
-  /// RateMeter and ArrivalMeter.
+  /// RateMeter and FlowMeter.
   struct Rates {
     /// Of a new sample in the moving average.
     double weight = 0.3;
-    /// Sockets are read in turns, so shorter samples are merged.
-    Duration sample_min = std::chrono::milliseconds(1);
-    /// The length of one sample of the overall arrival rate.
-    Duration arrival_window = std::chrono::seconds(1);
+    /// Sockets are read and written in turns, so shorter samples are merged.
+    Duration sample_min = std::chrono::milliseconds(5);
+    /// A sample of a flow ends after this time or after `sample_bytes`, whichever comes first.
+    Duration sample_max = std::chrono::seconds(1);
+    std::uint64_t sample_bytes = 4 * limits::MiB;
   } rates{};
-
-  /// CatchUp: the window of pulls beside relayed stripes.
-  struct CatchUp {
-    /// A relayed chunk that is complete later than this after a peer's HAVE halves the window.
-    Duration lag_max = std::chrono::milliseconds(150);
-    /// A pull that is verified sooner than this shows room on the link, and widens the window.
-    Duration at_once = std::chrono::milliseconds(50);
-    /// Chunks at once that fill a link. More end together, and some come twice.
-    std::size_t fills_link = 4;
-    /// The widest window, in chunks.
-    std::size_t window_max = 64;
-  } catch_up{};
 
   /// RequestServer.
   struct Serving {
@@ -252,10 +238,9 @@ struct SwarmTuning {
     std::uint64_t stored_bytes_max = 8 * limits::MiB;
     /// Stored chunks in all, if a stripe still waits for its hop.
     std::size_t stored_chunks_max = 64;
-    /// Chunks that normally arrive at once, whatever their size.
-    std::size_t arriving_usual = 8;
-    /// Link time in further arriving chunks from which the relay counts as backlogged.
-    Duration backlog_max = std::chrono::milliseconds(500);
+    /// No further chunk begins to arrive while all swarms buffer this much; it is pulled later.
+    /// This holds the fetch window and one unfinished chunk for each of a fetcher's requests.
+    std::uint64_t buffer_bytes_max = 160 * limits::MiB;
     /// Failed verifications of a relayed chunk after which it is only pulled whole.
     unsigned failures_max = 4;
   } relay{};
@@ -293,27 +278,12 @@ struct SwarmTuning {
   struct RelayTiming {
     /// More stripes are expected until this long after the last one.
     Duration relay_lasts = std::chrono::seconds(2);
-    /// The least wait for a missing stripe while others come.
-    Duration grace_min = std::chrono::seconds(1);
-    /// The longest, except on slow links.
-    Duration grace_max = std::chrono::seconds(3);
-    /// Between these bounds the wait is so many times the recent lag.
+    /// The wait is one beat, or so many times the recent lag.
     int grace_lags = 3;
     /// The recent lag decays by one part in so many per chunk.
     int lag_memory = 8;
-    /// On a slow link the wait may last as long as so many chunks take to leave.
-    std::uint64_t grace_chunks = 16;
-    /// In a large cluster a reader waits as long as so many chunks take to arrive.
-    std::uint64_t large_grace_chunks = 8;
-    /// For this long after a predecessor is lost the wait is `grace_min`: what it had not forwarded
-    /// will not come.
-    Duration lost_hop_matters = std::chrono::seconds(5);
-    /// No more stripes are expected after a silence in which so much would have come.
-    std::uint64_t quiet_bytes = 512 * limits::KiB;
-    /// The lower bound of that silence, for fast links.
-    Duration quiet_min = std::chrono::milliseconds(100);
-    /// Its upper bound, for slow links.
-    Duration quiet_max = std::chrono::milliseconds(250);
+    /// The wait is at most `grace_lags` beats, or the time in which so many chunks arrive.
+    std::uint64_t grace_chunks = 12;
     /// A chunk that a reader has awaited this long is pulled whatever may be on its way.
     Duration starves_after = std::chrono::seconds(2);
     /// The same for a lazy reader, which blocks a container.
@@ -331,32 +301,20 @@ struct SwarmTuning {
     std::size_t chunks_max = 2;
     /// The same for multicast chunks, which lack only a frame or two each.
     std::size_t multicast_chunks_max = 8;
-    /// The longest wait for a stripe of a chunk that blocks a reader.
-    Duration grace_when_awaited = std::chrono::seconds(1);
-    /// A repair's timeout follows the recent lag from this bound on.
-    Duration timeout_min = std::chrono::seconds(1);
-    /// Its upper bound, before doubling.
+    /// A repair's timeout follows the recent lag up to this bound, before doubling.
     Duration timeout_max = std::chrono::seconds(3);
     /// The timeout doubles with each late answer, so many times.
     unsigned doublings_max = 4;
-    /// The timeout for a starving reader's first repairs, if another peer could answer.
-    Duration hurried_timeout = std::chrono::milliseconds(500);
-    /// How many repairs of a chunk are hurried.
-    unsigned hurried_repairs_max = 3;
-    /// With fewer sources the nodes ask in turns, so that these do not send the chunk to each.
-    std::size_t sources_min = 3;
-    /// The number of turns, with at least so many other wanters.
-    std::uint64_t turns = 8;
-    /// The same for fewer wanters, while stripes flow.
-    std::uint64_t turns_of_few = 5;
-    /// Time for one turn's nodes to get the chunk and become sources.
-    Duration turn_lasts = std::chrono::milliseconds(250);
+    /// A peer that missed a repair's timeout is asked last for this long.
+    Duration late_for = std::chrono::seconds(5);
   } repair{};
 
   /// FetchWindow: how far a fetcher may be ahead of its peers.
   struct FetchWindow {
     /// The window is the most chunks that have ever left in this time.
     Duration span = std::chrono::seconds(1);
+    /// The widest window. With a fetcher's unfinished chunks it fits into a receiver's buffers.
+    std::uint64_t bytes_max = 64 * limits::MiB;
     /// The least window, in chunks.
     std::size_t chunks_min = 4;
     /// Fewer peers do not represent the swarm, and never close the window.
@@ -364,8 +322,6 @@ struct SwarmTuning {
     /// After one wait this long the chunks under way are written off: peers can slow a fetch but
     /// not stop it.
     Duration wait_max = std::chrono::seconds(2);
-    /// How long a departure can be acknowledged.
-    Duration remembered = std::chrono::seconds(8);
   } fetch_window{};
 
   /// MulticastGroup, MulticastChannel and MulticastReceiver.

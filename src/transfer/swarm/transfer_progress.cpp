@@ -39,6 +39,12 @@ void TransferProgress::roll_back() {
   readers_.roll_back();
 }
 
+Duration TransferProgress::beat() const {
+  const SwarmTuning::Beat& tuning = node_.tuning().beat;
+  const Duration time = time_for(tuning.bytes);
+  return time == Duration() ? tuning.max : std::clamp(time, tuning.min, tuning.max);
+}
+
 Duration TransferProgress::request_timeout(const RateMeter& rate, std::uint64_t bytes) const {
   const Duration expected =
       std::max(rate.expected(bytes), time_for(assembler_.downloads().bytes()));

@@ -37,9 +37,7 @@ class TransferProgress {
   void chunk_stored(TimePoint now, ChunkIndex chunk, ChunkSource source);
   /// A chunk was wrong: as if nothing had come since the last verified one.
   void roll_back();
-  void add_received(std::uint64_t bytes) { received_bytes_ += bytes; }
-  /// Updates the arrival rate; due at every tick.
-  void measure(TimePoint now) { arrival_.measure(now, received_bytes_); }
+  void add_received(TimePoint now, std::uint64_t bytes) { arrival_.add(now, bytes); }
 
   /// The last sign of life from any source.
   [[nodiscard]] TimePoint last() const { return any_.latest; }
@@ -50,9 +48,11 @@ class TransferProgress {
     return std::max(recovery_since_, peer_.verified);
   }
   /// Bytes of the blob that have come from anywhere since the swarm began.
-  [[nodiscard]] std::uint64_t received_bytes() const { return received_bytes_; }
+  [[nodiscard]] std::uint64_t received_bytes() const { return arrival_.total(); }
   /// How long `bytes` take at the recent arrival rate; zero while that is unknown.
   [[nodiscard]] Duration time_for(std::uint64_t bytes) const { return arrival_.expected(bytes); }
+  /// The unit of the waits that shrink on faster links: see SwarmTuning::Beat.
+  [[nodiscard]] Duration beat() const;
   /// The timeout for `bytes` from a peer with this rate. It also covers everything requested from
   /// anybody at the overall arrival rate, because this node's own link may be the bottleneck.
   [[nodiscard]] Duration request_timeout(const RateMeter& rate, std::uint64_t bytes) const;
@@ -79,9 +79,8 @@ class TransferProgress {
 
   Times any_;
   Times peer_;
-  ArrivalMeter arrival_;
+  FlowMeter arrival_;
   TimePoint recovery_since_{};
-  std::uint64_t received_bytes_ = 0;
 };
 
 }  // namespace waggle::transfer

@@ -33,7 +33,7 @@ struct SwarmWorldConfig {
   std::size_t node_count = 8;
   std::uint64_t seed = 1;
   PortRates node;
-  double origin_rate = 125e6;  ///< bytes per second
+  double origin_rate = 125e6;               ///< bytes per second
   std::optional<double> connection_rate{};  ///< the origin's limit for each request
   double hash_rate = 1.5e9;                 ///< of one hashing job: a core with SHA instructions
   SwarmLinkConfig link;

@@ -26,7 +26,6 @@ unit_programs += {'transfer': {'sources': files(
   'permits/host_permits_test.cpp',
   'permits/leases_test.cpp',
   'permits/origin_window_test.cpp',
-  'pull/catch_up_test.cpp',
   'pull/chunk_picker_test.cpp',
   'pull/downloads_test.cpp',
   'pull/pull_parts_test.cpp',

@@ -93,7 +93,7 @@ TEST_SUITE("transfer/fetcher_probe") {
     probe.note_fetcher(rig.now, SwarmRig::node(2));
     const FetchId fetch = rig.fetch(0, 64);
     CHECK(probe.holds_back(rig.now, *rig.state.fetches.find(fetch), ChunkIndex{0}, 1000));
-    rig.state.progress.add_received(limits::MiB);
+    rig.state.progress.add_received(rig.now, limits::MiB);
     probe.tick(rig.now + 150ms);
     CHECK(rig.emitted<CancelFetch>().size() == 1);
     CHECK(rig.state.held.owned().empty());
@@ -106,7 +106,7 @@ TEST_SUITE("transfer/fetcher_probe") {
     probe.note_fetcher(rig.now, SwarmRig::node(2));
     const SwarmFetch& fetch = *rig.state.fetches.find(rig.fetch(0, 64));
     CHECK(probe.holds_back(rig.now, fetch, ChunkIndex{0}, 1000));
-    rig.state.progress.add_received(SwarmRig::chunk_bytes);
+    rig.state.progress.add_received(rig.now, SwarmRig::chunk_bytes);
     CHECK(!probe.holds_back(rig.now + 100ms, fetch, ChunkIndex{0}, SwarmRig::chunk_bytes));
     CHECK(rig.emitted<CancelFetch>().empty());
   }

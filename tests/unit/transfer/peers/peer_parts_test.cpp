@@ -96,15 +96,32 @@ TEST_SUITE("transfer/chunk_sources") {
 }
 
 TEST_SUITE("transfer/have_batcher") {
+  TEST_CASE("a batch of 16 MiB is announced at once") {
+    SwarmRig rig;
+    HaveBatcher& haves = rig.pull.haves;
+    for (std::uint32_t chunk = 0; chunk < 63; ++chunk)
+      haves.queue(rig.now, ChunkIndex{chunk}, ChunkSpread::everywhere, 100ms);
+    CHECK(haves.deadline() == rig.now + 20ms);
+    haves.queue(rig.now, ChunkIndex{63}, ChunkSpread::everywhere, 100ms);
+    CHECK(haves.deadline() == rig.now);
+  }
+
+  TEST_CASE("a blob's last chunk is announced at once") {
+    SwarmRig rig({.size = 20'000});
+    rig.store(0);
+    rig.pull.haves.queue(rig.now, ChunkIndex{0}, ChunkSpread::only_here, 1s);
+    CHECK(rig.pull.haves.deadline() == rig.now);
+  }
+
   TEST_CASE(
       "the earliest deadline of the queued chunks counts, and peers that have a chunk are not "
       "told") {
     SwarmRig rig;
     HaveBatcher& haves = rig.pull.haves;
     rig.add_peer(2, {1});
-    haves.queue(rig.now, ChunkIndex{1}, ChunkSpread::everywhere);
+    haves.queue(rig.now, ChunkIndex{1}, ChunkSpread::everywhere, 1s);
     CHECK(haves.deadline() == rig.now + 200ms);
-    haves.queue(rig.now, ChunkIndex{2}, ChunkSpread::partial);
+    haves.queue(rig.now, ChunkIndex{2}, ChunkSpread::partial, 1s);
     CHECK(haves.deadline() == rig.now + 10ms);
     haves.flush(rig.now + 10ms);
     CHECK(rig.sent<HaveMessage>(2).at(0).chunks == std::vector{ChunkIndex{2}});
@@ -115,7 +132,7 @@ TEST_SUITE("transfer/have_batcher") {
     SwarmRig rig;
     HaveBatcher& haves = rig.pull.haves;
     for (std::uint64_t n = 2; n <= 7; ++n) rig.add_peer(n);
-    haves.queue(rig.now, ChunkIndex{1}, ChunkSpread::only_here);
+    haves.queue(rig.now, ChunkIndex{1}, ChunkSpread::only_here, 1s);
     haves.flush(rig.now);
     CHECK(!rig.sent<HaveMessage>().empty());
     CHECK(rig.sent<HaveMessage>().size() <= 2);

@@ -151,18 +151,18 @@ TEST_SUITE("transfer/block_gatherer") {
 }
 
 TEST_SUITE("transfer/chunk_selector") {
-  TEST_CASE("a sole seeder gets one chunk at a time for 300 ms, and two afterwards") {
+  TEST_CASE("a sole seeder gets one chunk at a time for a third of a beat, and two afterwards") {
     SwarmRig rig;
     ChunkSelector& selector = rig.pull.selector;
     const SwarmPeer& seeder = rig.add_seeder(2);
     selector.begin(rig.now);
     rig.state.assembler.start(rig.now, SessionId{2}, SwarmRig::node(2), ChunkIndex{0},
                               rig.now + 1s);
-    CHECK(!selector.has_room(rig.now + 299ms, seeder));
-    CHECK(selector.has_room(rig.now + 300ms, seeder));
+    CHECK(!selector.has_room(rig.now + 333ms, seeder));
+    CHECK(selector.has_room(rig.now + 334ms, seeder));
     rig.state.assembler.start(rig.now, SessionId{2}, SwarmRig::node(2), ChunkIndex{1},
                               rig.now + 1s);
-    CHECK(!selector.has_room(rig.now + 300ms, seeder));
+    CHECK(!selector.has_room(rig.now + 334ms, seeder));
   }
 
   TEST_CASE("in the endgame a chunk gets a second source after 200 ms") {
@@ -178,6 +178,22 @@ TEST_SUITE("transfer/chunk_selector") {
 }
 
 TEST_SUITE("transfer/pull_scheduler") {
+  TEST_CASE("a full pipeline is refilled eight requests at a time") {
+    SwarmRig rig({.size = 2 * limits::GiB});
+    rig.add_peer(2, {0});
+    rig.add_reader(0);
+    rig.now += 1s;  // no stripe has come
+    rig.state.work.wake_peer(SwarmRig::node(2));
+    rig.pull.pulls.run(rig.now);
+    REQUIRE(rig.sent<RequestMessage>(2).size() == 32);
+    for (std::uint32_t block = 0; block < 8; ++block) {
+      REQUIRE(rig.pull.responses.on_frame(
+          rig.now, SessionId{2}, {rig.tag, ChunkIndex{0}, block * block_bytes, block_bytes}));
+      rig.pull.pulls.run(rig.now);
+      CHECK(rig.sent<RequestMessage>(2).size() == (block < 7 ? 32 : 40));
+    }
+  }
+
   TEST_CASE(
       "a woken peer is asked for all blocks of the reader's chunk, but only if there is a reader") {
     SwarmRig rig({.size = 2 * limits::MiB});

@@ -18,13 +18,23 @@ TEST_SUITE("transfer/rate_meter") {
   }
 
   TEST_CASE("neither the time before the first bytes nor a pause makes a link look slow") {
-    ArrivalMeter arrival;
+    FlowMeter arrival;
     TimePoint now{1000s};
-    arrival.measure(now, 1'000);
+    arrival.add(now, 1'000);
     CHECK(arrival.expected(1'000'000) == 0s);  // not known yet
-    arrival.measure(now += 1s, 1'001'000);
+    arrival.add(now += 1s, 1'000'000);
     CHECK(arrival.expected(1'000'000) == 1s);
-    arrival.measure(now += 60s, 2'001'000);
+    arrival.add(now += 60s, 1'000'000);
     CHECK(arrival.expected(1'000'000) == 1s);
+  }
+
+  TEST_CASE("a fast flow is known after 4 MiB, but not from one turn of the sockets") {
+    FlowMeter flow;
+    const TimePoint now{1000s};
+    flow.add(now, 0);
+    flow.add(now + 1ms, 5'000'000);
+    CHECK(flow.bytes_in(1s) == 0);
+    flow.add(now + 10ms, 5'000'000);
+    CHECK(static_cast<double>(flow.bytes_in(1s)) == doctest::Approx(1e9));
   }
 }

@@ -24,7 +24,7 @@ std::uint32_t fetched_in_a_minute(std::size_t peers, std::size_t late, Duration 
   TimePoint next_arrival{};
   for (TimePoint now{}; now < TimePoint{60s}; now += 100ms) {
     if (!window.is_full(now)) {
-      window.departed(now, ChunkIndex{departed++});
+      window.departed(now, ChunkIndex{departed++}, MiB);
       for (std::size_t i = late; i < peers; ++i)
         window.arrived(now, peer(i), ChunkIndex{departed - 1});
     }
@@ -54,28 +54,26 @@ TEST_SUITE("transfer/fetch_window") {
   TEST_CASE("what another node fetches counts, too") {
     FetchWindow window;  // a chunk a second: four may be under way
     TimePoint now{};
-    for (std::uint32_t chunk = 0; chunk < 4; ++chunk) window.departed(now += 1s, ChunkIndex{chunk});
+    for (std::uint32_t chunk = 0; chunk < 4; ++chunk)
+      window.departed(now += 1s, ChunkIndex{chunk}, MiB);
     for (std::size_t i = 0; i < 9; ++i) window.arrived(now, peer(i), ChunkIndex{0});
-    window.passes(now += 1s);
+    window.passes(now += 1s, MiB);
     CHECK_FALSE(window.is_full(now));
-    window.passes(now += 1s);
+    window.passes(now += 1s, MiB);
     CHECK(window.is_full(now));
     for (std::size_t i = 0; i < 9; ++i) window.arrived(now, peer(i), ChunkIndex{1});
     CHECK_FALSE(window.is_full(now));
   }
 
-  TEST_CASE("who fetches for a crowd tells of its chunks once a second") {
-    Hop hop;
-    (void)hop.open_four_more();
-    for (std::uint64_t more = 8; more <= 12; ++more)
-      hop.open(SessionId{more}, identity_of(more + 6));
-    const FetchId fetch = hop.wait_for_own_fetch();
-    hop.exchange->fetch_bytes(hop.now, fetch, ChunkIndex{0}, 256 * KiB);
-    hop.exchange->fetch_chunk(hop.now, fetch, ChunkIndex{0}, Hop::stripes(0), ChunkVerdict::ok);
-    hop.sleep(900ms);
-    CHECK(hop.told<HaveMessage>().empty());
-    hop.sleep(200ms);
-    CHECK(hop.told<HaveMessage>().size() == 12);
+  TEST_CASE("on a fast link at most 64 MiB are under way") {
+    FetchWindow window;
+    const TimePoint now{};
+    window.departed(now, ChunkIndex{0}, 4 * MiB);
+    for (std::size_t i = 0; i < 9; ++i) window.arrived(now, peer(i), ChunkIndex{0});
+    for (std::uint32_t chunk = 1; chunk <= 17; ++chunk) {
+      window.departed(now, ChunkIndex{chunk}, 4 * MiB);
+      CHECK(window.is_full(now) == (chunk > 16));
+    }
   }
 
   TEST_CASE("peers that fall silent cost one wait") {

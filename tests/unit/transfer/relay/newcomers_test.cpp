@@ -98,13 +98,12 @@ TEST_SUITE("transfer/newcomers") {
     CHECK(hop.left() == Left{"3 R", "3 B0"});
   }
 
-  TEST_CASE("what has left of a chunk is sent to a newcomer before the chunk is whole") {
+  TEST_CASE("what has left of a chunk is sent to a newcomer at once") {
     Hop hop;
     const FetchId fetch = hop.wait_for_own_fetch();
     hop.exchange->fetch_bytes(hop.now, fetch, ChunkIndex{0}, 64 * KiB);
     (void)hop.passing();
     hop.open(SessionId{4}, hop.dave);
-    hop.sleep(500ms);
     CHECK(hop.passing().size() == 1);
   }
 

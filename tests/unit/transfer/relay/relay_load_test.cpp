@@ -251,26 +251,6 @@ TEST_SUITE("transfer/relay_load") {
     CHECK(hop.told<RequestMessage>() == std::vector{from_ann});
   }
 
-  TEST_CASE("of many that lack a block, few ask the only one that has it at first") {
-    constexpr std::uint64_t nodes = 24;
-    std::vector<Duration> asked;
-    for (std::uint64_t own = 0; own < nodes; ++own) {
-      Hop hop(100 + own);
-      (void)hop.open_four_more();
-      for (std::uint64_t more = 8; more <= 12; ++more)
-        hop.open(SessionId{more}, identity_of(more + 6));
-      hop.announce();
-      CHECK(hop.frame(0).has_value());  // the rest of the chunk does not come
-      hop.tell(to_bob, HaveMessage{hop.key.tag(), {ChunkIndex{0}}});
-      (void)hop.left();
-      while (hop.asked(ChunkIndex{0}) == 0 && hop.now < TimePoint{20s}) hop.sleep(50ms);
-      asked.push_back(hop.now.time_since_epoch());
-    }
-    std::ranges::sort(asked);
-    CHECK(asked[nodes / 3] - asked.front() >= 250ms);
-    CHECK(asked.back() - asked.front() <= 2500ms);
-  }
-
   TEST_CASE("what waits for room in the multicast group is told of afterwards") {
     Hop hop;
     hop.exchange->group_opened(hop.now);
@@ -295,7 +275,7 @@ TEST_SUITE("transfer/relay_load") {
       hop.exchange->fetch_chunk(hop.now, fetch, ChunkIndex{chunk}, {}, ChunkVerdict::ok);
     }
     run();
-    CHECK(by_group == limits::relay_unsent_bytes_max);
+    CHECK(by_group == UplinkTuning{}.queue_bytes_min);
     hop.sleep(500ms);
     run();
     CHECK(std::ranges::count(told, ChunkIndex{0}) > 0);

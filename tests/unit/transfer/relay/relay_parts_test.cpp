@@ -34,10 +34,10 @@ TEST_SUITE("transfer/relay_table") {
     CHECK(!relays.begin_arriving(rig.now, ChunkIndex{6}));
   }
 
-  TEST_CASE("relayed chunks take at most half of the node's buffers") {
+  TEST_CASE("relayed chunks leave some of the node's buffers to pulls") {
     SwarmRig rig;
     RelayTable& relays = rig.state.relays;
-    rig.context.buffered_bytes = limits::download_buffer_bytes_max / 2 - SwarmRig::chunk_bytes;
+    rig.context.buffered_bytes = 160 * limits::MiB - SwarmRig::chunk_bytes;
     CHECK(relays.begin_arriving(rig.now, ChunkIndex{5}));
     CHECK(!relays.begin_arriving(rig.now, ChunkIndex{6}));
   }
@@ -45,13 +45,13 @@ TEST_SUITE("transfer/relay_table") {
 
 TEST_SUITE("transfer/relay_timer") {
   TEST_CASE(
-      "an announced chunk is awaited for a second while stripes flow, and 100 ms when none do") {
+      "an announced chunk is awaited for a beat while stripes flow, and a fifth when none do") {
     SwarmRig rig;
     RelayTimer& timer = rig.relay.timer;
     rig.add_wanter(2);
     timer.chunk_announced(rig.now, ChunkIndex{5});
-    CHECK(timer.expects_stripes(rig.now + 99ms, ChunkIndex{5}));
-    CHECK(!timer.expects_stripes(rig.now + 100ms, ChunkIndex{5}));
+    CHECK(timer.expects_stripes(rig.now + 199ms, ChunkIndex{5}));
+    CHECK(!timer.expects_stripes(rig.now + 200ms, ChunkIndex{5}));
     timer.stripe_seen(rig.now + 950ms);
     CHECK(timer.expects_stripes(rig.now + 999ms, ChunkIndex{5}));
     CHECK(!timer.expects_stripes(rig.now + 1s, ChunkIndex{5}));
@@ -66,7 +66,6 @@ TEST_SUITE("transfer/relay_timer") {
     timer.chunk_finished(rig.now + 600ms, ChunkIndex{5});
     timer.stripe_seen(rig.now + 600ms);
     CHECK(timer.grace(rig.now + 600ms) == 1800ms);
-    CHECK(timer.pull_window() == 0);
   }
 
   TEST_CASE("in a cold pull a lazy reader starves after 250 ms and another after two seconds") {
@@ -178,6 +177,30 @@ TEST_SUITE("transfer/relay_forwarder") {
     CHECK(rig.emitted<SendBlock>().size() == 4);
   }
 
+  TEST_CASE("on a fast link a stripe leaves as one frame") {
+    SwarmRig rig;
+    for (const std::uint64_t n : {2, 3}) rig.add_wanter(n);
+    Session& next = *rig.context.sessions.find(SessionId{3});
+    rig.context.sessions.relay_sent(rig.now - 100ms, next, 0);
+    rig.context.sessions.relay_sent(rig.now, next, 12 * limits::MiB);
+    rig.relay_from(2, 5, 1, {SwarmRig::hop(3)});
+    REQUIRE(rig.emitted<SendBlock>().size() == 1);
+    CHECK(rig.emitted<SendBlock>()[0].length == block_bytes);
+  }
+
+  TEST_CASE("a stripe that found no room leaves as soon as the session has drained") {
+    SwarmRig rig;
+    for (const std::uint64_t n : {2, 3}) rig.add_wanter(n);
+    Session& next = *rig.context.sessions.find(SessionId{3});
+    rig.context.sessions.relay_queued(rig.now, next, limits::MiB);
+    rig.relay_from(2, 5, 1, {SwarmRig::hop(3)});
+    for (const std::size_t frames : {0, 4}) {
+      rig.context.sessions.relay_sent(rig.now, next, limits::MiB / 4);
+      rig.relay.forwarder.resume_if_drained(rig.now);
+      CHECK(rig.emitted<SendBlock>().size() == frames);
+    }
+  }
+
   TEST_CASE("the successor of a stalled hop gets the stripe from its beginning") {
     SwarmRig rig;
     RelayForwarder& forwarder = rig.relay.forwarder;
@@ -201,14 +224,14 @@ TEST_SUITE("transfer/repair_scheduler") {
     rig.adopt_list(2);
     rig.add_wanter(3);
     rig.relay_from(3, 5, 3);
-    repairs.schedule(rig.now + 99ms);
+    repairs.schedule(rig.now + 199ms);
     CHECK(rig.sent<RequestMessage>().empty());
-    repairs.schedule(rig.now + 100ms);
+    repairs.schedule(rig.now + 200ms);
     REQUIRE(rig.sent<RequestMessage>(2).size() == 1);
     CHECK(rig.sent<RequestMessage>(2)[0].offset == 3 * block_bytes);
     SUBCASE("and after a timeout the next repair has twice as long") {
       RelayedChunk& relayed = rig.state.relays.arriving().at(ChunkIndex{5});
-      repairs.expire(rig.now + 1100ms, ChunkIndex{5}, relayed);
+      repairs.expire(rig.now + 1200ms, ChunkIndex{5}, relayed);
       CHECK(rig.sent<CancelMessage>(2).size() == 1);
       repairs.schedule(rig.now + 2s);
       CHECK(relayed.repair.value().deadline == rig.now + 4s);

@@ -374,7 +374,9 @@ TEST_SUITE("transfer/relay") {
       return std::count_if(left.begin(), left.end(),
                            [](const std::string& what) { return what.ends_with("R"); });
     };
-    CHECK(ways(0) == 3);  // 192 KiB wait now, and how fast they leave is not known
+    hop.exchange->relay_sent(hop.now, to_bob, 0);
+    hop.exchange->relay_sent(hop.now += 1s, to_bob, MiB);
+    CHECK(ways(0) == 3);  // 192 KiB wait now, on an uplink of 1 MiB/s
     CHECK(ways(1) == 1);
     for (std::uint64_t session = 2; session <= 7; ++session)
       hop.exchange->relay_sent(hop.now, SessionId{session}, 128 * KiB);

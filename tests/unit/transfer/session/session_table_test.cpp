@@ -8,6 +8,7 @@
 
 #include <array>
 #include <optional>
+#include <utility>
 #include <vector>
 
 using namespace waggle;
@@ -69,26 +70,43 @@ TEST_SUITE("transfer/session_table") {
     table.add(now, to_bob, identity_of(3).node_id());
     Session& bob = *table.find(to_bob);
     table.relay_queued(now, bob, 4 * MiB);
+    CHECK_FALSE(table.relay_turn(now, std::nullopt));  // nor does one session alone
+    table.add(now, to_carol, identity_of(4).node_id());
+    table.relay_queued(now, *table.find(to_carol), MiB);
     CHECK(table.relay_turn(now, std::nullopt));
     bob.slow_until = now + 1s;
     CHECK_FALSE(table.relay_turn(now, std::nullopt));
     CHECK(table.relay_turn(now + 1s, std::nullopt));
   }
 
-  TEST_CASE("when all are behind, upstream is read once what waited before has left") {
+  TEST_CASE("fetches that wait together get their turns one after the other") {
     SessionTable table;
     const TimePoint now{};
-    table.add(now, to_bob, identity_of(3).node_id());
-    Session& bob = *table.find(to_bob);
-    constexpr bool is_behind = true;
-    CHECK_FALSE(table.relay_turn(now, std::nullopt, is_behind));
-    table.relay_queued(now, bob, 16 * KiB);
-    CHECK_FALSE(table.relay_turn(now, std::nullopt));
-    const auto turn = table.relay_turn(now, std::nullopt, is_behind);
-    REQUIRE(turn);
-    table.relay_sent(now, bob, 16 * KiB);
-    table.relay_queued(now, bob, 16 * KiB);
-    CHECK_FALSE(table.relay_turn(now, turn, is_behind));
+    for (const SessionId id : {to_bob, to_carol}) {
+      table.add(now, id, identity_of(to_value(id)).node_id());
+      table.relay_queued(now, *table.find(id), 2 * MiB);
+    }
+    const auto first = table.relay_turn(now, std::nullopt);
+    const auto second = table.relay_turn(now, std::nullopt);
+    REQUIRE(first);
+    table.relay_sent(now, *table.find(to_bob), 512 * KiB);
+    CHECK_FALSE(table.relay_turn(now, first));
+    CHECK(table.relay_turn(now, second));
+  }
+
+  TEST_CASE("a session holds 50 ms of the uplink, between 1 and 16 MiB") {
+    for (const auto& [per_second, most] : {std::pair(3, 1), {120, 6}, {1200, 16}}) {
+      SessionTable table;
+      const TimePoint now{1s};
+      table.add(now, to_bob, identity_of(3).node_id());
+      Session& bob = *table.find(to_bob);
+      table.relay_sent(now - 1s, bob, 0);
+      table.relay_sent(now, bob, static_cast<std::uint32_t>(per_second * MiB));
+      table.relay_queued(now, bob, static_cast<std::uint32_t>(most * MiB - KiB));
+      CHECK(bob.takes_stripes(now));
+      table.relay_queued(now, bob, KiB);
+      CHECK_FALSE(bob.takes_stripes(now));
+    }
   }
 
   TEST_CASE(
@@ -201,13 +219,14 @@ TEST_SUITE("transfer/session_table") {
     table.add(now, to_carol, identity_of(4).node_id());
     Session &bob = *table.find(to_bob), &carol = *table.find(to_carol);
     table.relay_queued(now, carol, 1 * MiB);
-    CHECK(table.relay_backlog(now) == 1s);  // how fast it goes is not known
+    CHECK_FALSE(table.has_relay_backlog(now, 1ms));  // how fast it goes is not known
     for (int second = 0; second < 3; ++second, now += 1s) {
       table.relay_queued(now, bob, 8 * MiB);
       table.relay_sent(now, bob, 8 * MiB);
     }
-    CHECK(table.relay_backlog(now) == 125ms);
+    CHECK(table.has_relay_backlog(now, 125ms));
+    CHECK_FALSE(table.has_relay_backlog(now, 126ms));
     CHECK(table.rest_stalled(now) == std::vector{to_carol});
-    CHECK(table.relay_backlog(now) == 0s);
+    CHECK_FALSE(table.has_relay_backlog(now, 1ms));
   }
 }

@@ -60,19 +60,30 @@ TEST_SUITE("transfer/reader_set") {
     CHECK(readers.lowest_offset() == 3 * SwarmRig::chunk_bytes);
   }
 
-  TEST_CASE(
-      "a reader beyond the first chunk yields to stripes for a second, whatever trickles in") {
+  TEST_CASE("unverified blocks do not end a reader's wait") {
     SwarmRig rig;
     ReaderSet& readers = rig.state.readers;
     rig.add_reader(3);
-    const SwarmReader& reader = readers.all().begin()->second;
     readers.note_progress(rig.now + 900ms, ChunkIndex{3}, false);
-    CHECK(!readers.is_due(rig.now + 999ms, reader));
-    CHECK(readers.is_due(rig.now + 1s, reader));
+    CHECK(!readers.has_waited(rig.now + 999ms, 1s));
+    CHECK(readers.has_waited(rig.now + 1s, 1s));
   }
 }
 
 TEST_SUITE("transfer/transfer_progress") {
+  TEST_CASE("the beat is the time of 12 MiB, between 50 ms and a second") {
+    const auto beat_at = [](std::uint64_t mib_per_second) {
+      SwarmRig rig;
+      rig.state.progress.add_received(rig.now, 0);
+      rig.state.progress.add_received(rig.now + 1s, mib_per_second * limits::MiB);
+      return to_seconds(rig.state.progress.beat());
+    };
+    CHECK(beat_at(0) == 1);
+    CHECK(beat_at(3) == 1);
+    CHECK(beat_at(120) == doctest::Approx(0.1));
+    CHECK(beat_at(1200) == doctest::Approx(0.05));
+  }
+
   TEST_CASE("a wrong chunk takes back the progress of its blocks") {
     SwarmRig rig;
     TransferProgress& progress = rig.state.progress;
