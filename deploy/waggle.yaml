@@ -27,7 +27,7 @@ cluster:
 transfer:
   max_upload: 0                 # bytes per second to peers, 0 = no limit
   max_download: 0               # bytes per second from peers, 0 = no limit
-  threads: 0                    # workers for hashing and disk, at most 256; 0 = one per CPU, at most 4
+  threads: 0                    # workers for hashing and disk, at most 256; 0 = one per usable CPU, 2 to 16
   relay: true                   # pass on chunks while they arrive from upstream; false: whole proven chunks, on request
   mesh_members: 64              # in a cluster of up to so many, all keep a session with each other; 0: dial when needed
   multicast: ""                 # group:port, as 239.255.79.48:7948: fresh chunks leave once for all nodes; their switch must carry it

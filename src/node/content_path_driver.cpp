@@ -2,6 +2,7 @@
 #include "node/content_path_driver.hpp"
 
 #include "base/io/async_driver.hpp"
+#include "base/io/cpu_count_driver.hpp"
 #include "cache/io/content_store_driver.hpp"
 #include "node/blobs/content_driver.hpp"
 #include "node/config/settings_driver.hpp"
@@ -17,7 +18,6 @@
 
 #include <algorithm>
 #include <functional>
-#include <thread>
 #include <utility>
 
 namespace waggle::node {
@@ -25,7 +25,10 @@ namespace {
 
 namespace asio = boost::asio;
 
-constexpr std::size_t default_workers_max = 4;
+/// Workers also wait for the disk, so even one CPU has work for two.
+constexpr std::size_t default_workers_min = 2;
+/// Enough to hash 100 Gb/s; each further one costs memory.
+constexpr std::size_t default_workers_max = 16;
 
 /// Opens blobs in containerd's content store; empty if none is configured.
 PayloadDriver::BlobOpener containerd_opener(const std::string& root) {
@@ -55,8 +58,9 @@ ContentPath::~ContentPath() = default;
 
 std::size_t ContentPath::worker_count() const {
   const std::size_t configured = config_.config.transfer.threads;
-  const std::size_t cpus = std::max(1U, std::thread::hardware_concurrency());
-  return configured != 0 ? configured : std::min(cpus, default_workers_max);
+  if (configured != 0) return configured;
+  static const std::size_t cpus = usable_cpu_count();  // once, so that all pools agree
+  return std::clamp(cpus, default_workers_min, default_workers_max);
 }
 
 void ContentPath::open(std::shared_ptr<RateLimit> download_limit, mirror::HttpHandler livez) {

@@ -36,6 +36,18 @@ void CoreLoop::input(const std::function<void(TimePoint, transfer::Exchange&)>& 
   pump();
 }
 
+void CoreLoop::batch(const std::function<void()>& inputs) {
+  is_in_batch_ = true;
+  distributor_.exchange().begin_batch();
+  inputs();
+  is_in_batch_ = false;
+  const TimePoint at = now();
+  distributor_.exchange().end_batch(at);
+  if (!is_timer_stale_) return;  // the inputs only counted
+  distributor_.settle(at);
+  pump();
+}
+
 void CoreLoop::send_app(const NodeId& to, AppKind kind, ByteView payload) {
   distributor_.send_app(now(), to, kind, payload);
   pump();
@@ -61,6 +73,8 @@ void CoreLoop::pump() {
     }
   }
   is_pumping_ = false;
+  is_timer_stale_ = is_in_batch_;
+  if (is_in_batch_) return;
   const auto deadline = distributor_.poll_timeout();
   const auto wake =
       deadline ? started_ + deadline->time_since_epoch() : asio::steady_timer::time_point::max();

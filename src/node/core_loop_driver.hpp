@@ -42,6 +42,9 @@ class CoreLoop {
   void pump();
   /// Applies an input to the exchange, then settles the distributor and pumps.
   void input(const std::function<void(TimePoint, transfer::Exchange&)>& apply);
+  /// Runs `inputs`, which feed the loop as usual, as one batch of the exchange
+  /// (Exchange::begin_batch). The timer is set once, at the end. @pre no batch or pump is running
+  void batch(const std::function<void()>& inputs);
 
   using AppHandler = std::function<void(const NodeId& from, ByteView payload)>;
   /// Names the receiver of one kind of APP datagram. It may feed further inputs into the loop.
@@ -69,6 +72,8 @@ class CoreLoop {
   std::map<AppKind, AppHandler> app_handlers_;
   boost::asio::steady_timer timer_;
   bool is_pumping_ = false;
+  bool is_in_batch_ = false;
+  bool is_timer_stale_ = false;  ///< a pump in this batch left the timer as it was
   bool is_draining_ = false;
   bool is_stopped_ = false;
 };

@@ -26,6 +26,7 @@
 #include <spdlog/spdlog.h>
 #include <boost/asio/co_spawn.hpp>
 #include <boost/asio/detached.hpp>
+#include <boost/asio/post.hpp>
 #include <boost/asio/steady_timer.hpp>
 
 #include <array>
@@ -171,7 +172,8 @@ void Daemon::open_lifecycle() {
     if (result.outcome != ops::ReloadResult::Outcome::done)
       spdlog::error("reload: {}; the running configuration stays", result.problem);
   };
-  callbacks.drained = [this] { context_.stop(); };
+  // Posted, so that the sessions that were just closed release their sockets first.
+  callbacks.drained = [this] { asio::post(context_, [this] { context_.stop(); }); };
   callbacks.exit_at_once = [this] { exit_at_once(config_.config, 0); };
   lifecycle_ = std::make_unique<Lifecycle>(context_.get_executor(),
                                            drain_plan(listeners_->is_socket_activated()), *core_,

@@ -1,5 +1,5 @@
 // The daemon: builds its parts, routes the core's commands to them, and runs the event loop. One
-// thread runs the core and every socket; worker pools do the hashing and the disk I/O.
+// thread runs the core; payload is moved, hashed and stored on other threads.
 #pragma once
 
 #include "base/crypto/random_source.hpp"

@@ -68,6 +68,8 @@ struct Exchange::Impl {
   void maintain_sessions(TimePoint now);
   void make_room_for_sessions(TimePoint now);
   void dispatch(TimePoint now, SessionId id, const SessionMessage& message);
+  /// settle() after an input about this swarm, unless that can wait for the end of a batch.
+  void settle_soon(TimePoint now, const SwarmTag& tag);
 
   const ExchangeConfig config;
   Claims claims;
@@ -78,6 +80,8 @@ struct Exchange::Impl {
   BlobServer server;
   std::uint64_t next_swarm = 1;
   SessionKeeper session_keeper;
+  bool is_in_batch = false;
+  bool is_settle_due = false;  ///< at the end of the batch
 };
 
 Exchange::Impl::Impl(const ExchangeConfig& given, const Identity& identity, ClusterView& view,
@@ -256,6 +260,14 @@ void Exchange::Impl::dispatch(TimePoint now, SessionId id, const SessionMessage&
       message);
 }
 
+// The next input must find neither a swarm that has ended nor a ban that is not applied.
+void Exchange::Impl::settle_soon(TimePoint now, const SwarmTag& tag) {
+  const Swarm* swarm = find(tag);
+  const bool has_ended = swarm != nullptr && swarm->blob().is_ended();
+  is_settle_due = is_in_batch && !has_ended && !context.bans.has_unapplied();
+  if (!is_settle_due) settle(now);
+}
+
 Exchange::Exchange(const ExchangeConfig& config, const Identity& identity, ClusterView& view,
                    TimePoint now)
     : impl_(std::make_unique<Impl>(config, identity, view, now)) {}
@@ -367,11 +379,23 @@ void Exchange::handle_control(TimePoint now, SessionId session, ByteView message
   if (decoded) {
     if (auto* relay = std::get_if<RelayMessage>(&*decoded)) found->hops_received.restore(*relay);
     impl_->dispatch(now, session, *decoded);
-  } else {
-    impl_->context.bans.score(now, found->peer, PeerScores::malformed_frame);
-    impl_->context.out.emit(CloseSession{session, "malformed message"});
+    return impl_->settle_soon(now, std::visit([](const auto& m) { return m.tag; }, *decoded));
   }
+  impl_->context.bans.score(now, found->peer, PeerScores::malformed_frame);
+  impl_->context.out.emit(CloseSession{session, "malformed message"});
   impl_->settle(now);
+}
+
+void Exchange::begin_batch() { impl_->is_in_batch = true; }
+
+void Exchange::end_batch(TimePoint now) {
+  impl_->is_in_batch = false;
+  if (std::exchange(impl_->is_settle_due, false)) impl_->settle(now);
+}
+
+std::size_t Exchange::awaited_frames(SessionId session) const {
+  const Session* found = impl_->context.sessions.find(session);
+  return found == nullptr ? 0 : found->asked_blocks;
 }
 
 void Exchange::group_opened(TimePoint now) {
@@ -420,7 +444,7 @@ std::optional<BlockBuffer> Exchange::block_received(TimePoint now, SessionId ses
   if (was_full) {
     for (auto& [id, other] : impl_->swarms) other->wake_peer(peer);
   }
-  impl_->settle(now);
+  impl_->settle_soon(now, frame.tag);
   return place;
 }
 

@@ -351,6 +351,13 @@ class Exchange {
   void dial_failed(TimePoint now, const NodeId& peer);
   void session_closed(TimePoint now, SessionId session);
   void handle_control(TimePoint now, SessionId session, ByteView message);
+  /// Between these two calls, handle_control and block_received leave the choice of new requests,
+  /// dials and claims to end_batch, which makes it once for all. Outputs are still drained after
+  /// each input; poll_timeout is read only after end_batch.
+  void begin_batch();
+  void end_batch(TimePoint now);
+  /// The frames that were requested on the session and have not come.
+  [[nodiscard]] std::size_t awaited_frames(SessionId session) const;
   /// The cluster's multicast group can be used: fresh chunks leave by it for all that want them, on
   /// group_session.
   void group_opened(TimePoint now);

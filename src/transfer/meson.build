@@ -102,7 +102,11 @@ transfer_core_lib = static_library('waggle_transfer_core',
 transfer_core_dep = declare_dependency(link_with: transfer_core_lib, dependencies: base_dep)
 
 transfer_lib = static_library('waggle_transfer',
+  'io/chunk_pieces.cpp',
   'io/multicast_driver.cpp',
+  'io/send_queue_driver.cpp',
+  'io/session_inbox_driver.cpp',
+  'io/session_loop_driver.cpp',
   'io/socket_poll_driver.cpp',
   'io/tcp_driver.cpp',
   'io/tcp_session_driver.cpp',

@@ -10,6 +10,7 @@
 #include <boost/asio/post.hpp>
 
 #include <algorithm>
+#include <mutex>
 #include <thread>
 #include <type_traits>
 #include <utility>
@@ -117,11 +118,37 @@ ChunkCheck check_chunk(cache::StoreDriver& store, const Digest& digest, const ca
 
 }  // namespace
 
+/// Memory in which workers join the pieces of a chunk. The buffer that was used last is used next,
+/// so there are only as many as ever were in use at once. Thread-safe.
+class PayloadDriver::JoinBuffers {
+ public:
+  using Buffer = std::unique_ptr<std::byte[]>;  ///< not zeroed, so unused pages cost nothing
+  static constexpr std::size_t buffer_bytes =
+      std::max(limits::chunk_bytes_max, limits::single_chunk_below);
+
+  [[nodiscard]] Buffer take() {
+    const std::lock_guard lock(mutex_);
+    if (spares_.empty()) return std::make_unique_for_overwrite<std::byte[]>(buffer_bytes);
+    Buffer buffer = std::move(spares_.back());
+    spares_.pop_back();
+    return buffer;
+  }
+  void give(Buffer buffer) {
+    const std::lock_guard lock(mutex_);
+    spares_.push_back(std::move(buffer));
+  }
+
+ private:
+  std::mutex mutex_;
+  std::vector<Buffer> spares_;
+};
+
 PayloadDriver::PayloadDriver(asio::any_io_executor strand, cache::StoreDriver& store,
                              std::size_t threads, BlobOpener other_store)
     : strand_(std::move(strand)),
       store_(store),
       other_store_(std::move(other_store)),
+      join_buffers_(std::make_unique<JoinBuffers>()),
       pool_(std::max<std::size_t>(1, threads)),
       committers_(std::max<std::size_t>(1, threads)),
       lifecycle_(asio::make_strand(pool_)) {}
@@ -188,17 +215,14 @@ void PayloadDriver::create_blob(
 }
 
 void PayloadDriver::receive_block(SwarmId swarm, ChunkIndex chunk, SessionId source,
-                                  std::uint32_t offset, ByteView data) {
+                                  std::uint32_t offset, transfer::SharedBytes data) {
   const auto open = open_.find(swarm);
   if (open == open_.end()) return;
   const BlobLayout& layout = open->second->layout;
   if (to_value(chunk) >= layout.chunk_count()) return;
   const std::uint64_t chunk_size = layout.chunk_size(chunk);
-  if (offset > chunk_size || data.size() > chunk_size - offset) return;
-  auto& buffer = buffers_[{swarm, chunk, source}];
-  if (!buffer) buffer = std::make_shared<Buffer>(chunk_size);
-  const MutableByteView place = buffer->view().subspan(offset, data.size());
-  if (place.data() != data.data()) std::copy(data.begin(), data.end(), place.begin());
+  if (offset > chunk_size || data.view.size() > chunk_size - offset) return;
+  buffers_[{swarm, chunk, source}].put(offset, std::move(data));
 }
 
 void PayloadDriver::lend_buffer(SwarmId swarm, ChunkIndex chunk,
@@ -212,19 +236,11 @@ void PayloadDriver::take_back_buffer(SwarmId swarm, ChunkIndex chunk,
   if (lent != lent_.end() && lent->second == bytes) lent_.erase(lent);
 }
 
-MutableByteView PayloadDriver::block_place(SwarmId swarm, ChunkIndex chunk, SessionId source,
-                                           std::uint32_t offset, std::uint32_t length) {
-  const auto found = buffers_.find({swarm, chunk, source});
-  if (found == buffers_.end()) return {};
-  const Buffer& buffer = *found->second;
-  if (offset > buffer.size || length > buffer.size - offset) return {};
-  return buffer.view().subspan(offset, length);
-}
-
 std::optional<Bytes> PayloadDriver::head_of(const transfer::HeadReady& event) const {
   const auto found = buffers_.find({event.swarm, ChunkIndex{0}, transfer::relay_source});
-  if (found == buffers_.end() || found->second->size < transfer::head_bytes) return std::nullopt;
-  const ByteView head = found->second->view().first(transfer::head_bytes);
+  if (found == buffers_.end()) return std::nullopt;
+  Bytes room(transfer::head_bytes);
+  const ByteView head = found->second.join(room);
   if (transfer::block_hash(head) != event.hash) return std::nullopt;
   return Bytes(head.begin(), head.end());
 }
@@ -244,28 +260,34 @@ void PayloadDriver::verify_chunk(
     });
     return;
   }
-  std::shared_ptr<Buffer> taken;  // nobody writes to what is checked
+  const auto taken = std::make_shared<transfer::ChunkPieces>();
   if (buffer != buffers_.end()) {
-    taken = std::move(buffer->second);
+    *taken = std::move(buffer->second);
     buffers_.erase(buffer);
   }
   run_for(
       command.swarm,
-      [partial, command, taken]() -> transfer::CheckedChunk {
-        const ByteView bytes = taken ? taken->view() : MutableByteView{};
-        auto result = transfer::check_chunk(command.proof, partial->digest(), partial->layout(),
-                                            command.chunk, bytes, command.want_hashes);
-        if (result.verdict != ChunkVerdict::ok) return result;
-        const bool by_crec = std::holds_alternative<transfer::CrecProof>(command.proof);
-        const auto kind = by_crec ? cache::ProofKind::crec : cache::ProofKind::linked;
-        result.verdict = store(*partial, command.chunk, bytes, kind, command.record);
+      [&joins = *join_buffers_, partial, command, taken] {
+        const BlobLayout& layout = partial->layout();
+        JoinBuffers::Buffer memory = joins.take();
+        const ByteView bytes =
+            taken->join({memory.get(), layout.size() == 0 ? 0 : layout.chunk_size(command.chunk)});
+        auto result = transfer::check_chunk(command.proof, partial->digest(), layout, command.chunk,
+                                            bytes, command.want_hashes);
+        if (result.verdict == ChunkVerdict::ok) {
+          const bool by_crec = std::holds_alternative<transfer::CrecProof>(command.proof);
+          const auto kind = by_crec ? cache::ProofKind::crec : cache::ProofKind::linked;
+          result.verdict = store(*partial, command.chunk, bytes, kind, command.record);
+          *taken = {};  // freed here, not on the strand
+        }
+        joins.give(std::move(memory));
         return result;
       },
       [this, key = BufferKey{command.swarm, command.chunk, command.source}, taken,
        done = std::move(done)](transfer::CheckedChunk verified) {
         const bool may_be_mended = std::get<SessionId>(key) == transfer::relay_source;
         if (verified.verdict == ChunkVerdict::mismatch && may_be_mended) {
-          buffers_.try_emplace(key, taken);
+          buffers_.try_emplace(key, std::move(*taken));
         }
         done(verified.verdict, std::move(verified.blocks));
       });
@@ -411,9 +433,12 @@ transfer::PayloadSource PayloadDriver::block_source(const transfer::SendBlock& c
     if (const auto lent = lent_.find(key); lent != lent_.end()) {
       return transfer::payload_of(lent->second, command.offset);
     }
-    if (const auto own = buffers_.find(key); own != buffers_.end()) {
-      return [buffer = own->second, at = command.offset](MutableByteView out) -> Result<ByteView> {
-        return buffer->view().subspan(at, out.size());
+    const auto own = buffers_.find(key);
+    auto slice =
+        own == buffers_.end() ? std::nullopt : own->second.slice(command.offset, command.length);
+    if (slice) {
+      return [pieces = *std::move(slice)](MutableByteView out) -> Result<ByteView> {
+        return pieces.join(out);
       };
     }
     const auto gone =

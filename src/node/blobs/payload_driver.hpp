@@ -1,7 +1,7 @@
-// Bytes of blobs between network, memory and disk, for the exchange's commands: reassembly buffers
-// on the strand, hashing and files on a worker pool. Results come back on the strand. Commits have
-// threads of their own: they wait for the disk, and who reads or checks chunks does not wait behind
-// them.
+// Bytes of blobs between network, memory and disk, for the exchange's commands: lists of received
+// frames on the strand; copying, hashing and files on a worker pool. Results come back on the
+// strand. Commits have threads of their own: they wait for the disk, and who reads or checks chunks
+// does not wait behind them.
 #pragma once
 
 #include "base/blob_layout.hpp"
@@ -10,6 +10,7 @@
 #include "cache/checked_chunks.hpp"
 #include "cache/io/store_driver.hpp"
 #include "transfer/exchange.hpp"
+#include "transfer/io/chunk_pieces.hpp"
 #include "transfer/io/tcp_driver.hpp"
 #include "transfer/verify/proof.hpp"
 
@@ -49,14 +50,10 @@ class PayloadDriver {
 
   void create_blob(const transfer::CreateBlob& command,
                    std::function<void(std::optional<std::vector<transfer::StoredChunk>>)> done);
-  /// Where a block of a chunk whose buffer there is already lies in it; empty when there is none.
-  /// Valid until the chunk is verified or dropped.
-  [[nodiscard]] MutableByteView block_place(SwarmId swarm, ChunkIndex chunk, SessionId source,
-                                            std::uint32_t offset, std::uint32_t length);
-  /// Copies a block into the buffer of (swarm, chunk, source), unless it lies in its place there.
-  /// Blocks beyond the chunk are ignored.
+  /// Adds a block to the buffer of (swarm, chunk, source), without copying it. Blocks beyond the
+  /// chunk are ignored.
   void receive_block(SwarmId swarm, ChunkIndex chunk, SessionId source, std::uint32_t offset,
-                     ByteView data);
+                     transfer::SharedBytes data);
   /// The buffer of a chunk that comes from upstream: block_source() reads it while it fills, and
   /// until it is taken back. Another fetch of the same chunk may have lent its own since.
   void lend_buffer(SwarmId swarm, ChunkIndex chunk, std::shared_ptr<const Bytes> bytes);
@@ -129,14 +126,7 @@ class PayloadDriver {
 
  private:
   using BufferKey = std::tuple<SwarmId, ChunkIndex, SessionId>;
-  /// A chunk on its way in: every byte of it is written before any is read, so it is not zeroed.
-  struct Buffer {
-    explicit Buffer(std::size_t bytes_in_it)
-        : bytes(std::make_unique_for_overwrite<std::byte[]>(bytes_in_it)), size(bytes_in_it) {}
-    std::unique_ptr<std::byte[]> bytes;
-    std::size_t size = 0;
-    [[nodiscard]] MutableByteView view() const { return {bytes.get(), size}; }
-  };
+  class JoinBuffers;
   /// A partial from create_blob to close_blob.
   struct Open {
     BlobLayout layout;             ///< blocks may come before the file is there
@@ -161,7 +151,8 @@ class PayloadDriver {
   cache::StoreDriver& store_;
   const BlobOpener other_store_;
   std::map<SwarmId, std::shared_ptr<Open>> open_;
-  std::map<BufferKey, std::shared_ptr<Buffer>> buffers_;
+  std::map<BufferKey, transfer::ChunkPieces> buffers_;
+  std::unique_ptr<JoinBuffers> join_buffers_;
   std::map<BufferKey, std::shared_ptr<const Bytes>> lent_;
   struct Served {
     cache::BlobHandle blob;

@@ -1,6 +1,7 @@
 // The callbacks of the TCP and multicast drivers, and the commands that send through them.
 #include "node/network/transfer_links_driver.hpp"
 
+#include "base/io/async_driver.hpp"
 #include "node/blobs/local_blobs_driver.hpp"
 #include "node/blobs/payload_driver.hpp"
 #include "node/config/config.hpp"
@@ -12,6 +13,7 @@
 
 #include <spdlog/spdlog.h>
 
+#include <algorithm>
 #include <string>
 #include <utility>
 #include <variant>
@@ -19,9 +21,13 @@
 namespace waggle::node {
 namespace {
 
-/// With at most this many workers, sessions encrypt and decrypt on the main thread: handing a batch
-/// to a worker and back costs a quarter of encrypting it, and hashing keeps the workers busy.
+/// With at most this many workers, sessions run on the main thread: hashing keeps the CPUs busy, so
+/// further threads would only add wake-ups.
 constexpr std::size_t workers_for_hashing = 2;
+/// Moving and encrypting a byte costs about half as much as hashing and storing it.
+constexpr std::size_t workers_per_socket_thread = 2;
+/// Each moves 10 Gb/s or more.
+constexpr std::size_t socket_threads_max = 8;
 
 /// A metric label from a bounded set: all system errors share one value.
 std::string reason_label(const boost::system::error_code& error) {
@@ -63,13 +69,17 @@ Result<void> TransferLinks::listen(const std::vector<Endpoint>& bound, const Key
   transfer::TcpConfig tcp;
   tcp.bind = bound;
   tcp.cluster_name = config_.cluster.name;
-  if (content_.worker_count() > workers_for_hashing) tcp.workers = content_.payload().workers();
+  if (const std::size_t workers = content_.worker_count(); workers > workers_for_hashing) {
+    tcp.socket_threads = std::min(workers / workers_per_socket_thread, socket_threads_max);
+    tcp.workers = content_.payload().workers();
+  }
   tcp.upload = upload_;
-  tcp.download = download_;
+  tcp.download = session_download_;
   tcp.dscp = static_cast<std::uint8_t>(config_.transfer.dscp);
   transfer::TcpCallbacks callbacks = session_callbacks();
   add_payload_callbacks(callbacks);
   if (tcp_) tcp_->stop();
+  charged_bytes_ = 0;
   tcp_ = std::make_unique<transfer::TcpDriver>(executor_, tcp, keys, identity_, random_,
                                                std::move(callbacks));
   return tcp_->start();
@@ -118,12 +128,24 @@ void TransferLinks::execute(transfer::SendControl& send) {
 void TransferLinks::execute(const transfer::SendBlock& send) {
   if (send.swarm || send.source) return send_block(send);
   // A block of a complete blob is sent only after its chunk has been checked on disk.
-  content_.local_blobs().check_chunk(send.digest, send.chunk, [this, send](bool is_sound) {
-    if (is_sound) return send_block(send);
-    payload_left(send.session, payload_header_of(send));
-    core_.distributor().reject_requests(send.session, send.tag);
-    core_.pump();
+  if (last_check_ && last_check_->digest == send.digest && last_check_->chunk == send.chunk) {
+    if (last_check_->is_sound) return send_checked_block(send, *last_check_->is_sound);
+    return last_check_->waiting.push_back(send);
+  }
+  const auto check =
+      std::make_shared<ChunkCheck>(ChunkCheck{send.digest, send.chunk, std::nullopt, {send}});
+  if (is_in_batch_) last_check_ = check;
+  content_.local_blobs().check_chunk(send.digest, send.chunk, [this, check](bool is_sound) {
+    check->is_sound = is_sound;
+    for (const transfer::SendBlock& waiting : check->waiting) send_checked_block(waiting, is_sound);
   });
+}
+
+void TransferLinks::send_checked_block(const transfer::SendBlock& send, bool is_sound) {
+  if (is_sound) return send_block(send);
+  payload_left(send.session, payload_header_of(send));
+  core_.distributor().reject_requests(send.session, send.tag);
+  core_.pump();
 }
 
 void TransferLinks::execute(const transfer::RecallBlocks& recall) {
@@ -145,6 +167,7 @@ void TransferLinks::set_keys(const KeyRing& keys) {
 void TransferLinks::set_rates(const Config& config) {
   upload_->set(config.transfer.max_upload);
   download_->set(config.transfer.max_download);
+  session_download_->set(config.transfer.max_download);
 }
 
 void TransferLinks::expire_early_frames() { early_frames_.expire(core_.now()); }
@@ -190,14 +213,13 @@ transfer::TcpCallbacks TransferLinks::session_callbacks() {
 }
 
 void TransferLinks::add_payload_callbacks(transfer::TcpCallbacks& callbacks) {
-  callbacks.payload_place = [this](SessionId session, const transfer::PayloadHeader& header) {
-    const auto place = core_.distributor().exchange().place_ahead(session, frame_of(header));
-    if (!place) return MutableByteView{};
-    return content_.payload().block_place(place->swarm, header.chunk, place->source, header.offset,
-                                          header.length);
-  };
+  callbacks.on_batch = [this](const std::function<void()>& deliver) { run_batch(deliver); };
   callbacks.on_payload = [this](SessionId session, const transfer::PayloadHeader& header,
-                                ByteView data) { receive_payload(session, header, data); };
+                                transfer::SharedBytes data) {
+    if (!header.relayed && std::ranges::find(answering_, session) == answering_.end())
+      answering_.push_back(session);
+    receive_payload(session, header, std::move(data));
+  };
   callbacks.on_payload_sent = [this](SessionId session, const transfer::PayloadHeader& header) {
     payload_left(session, header);
   };
@@ -212,6 +234,19 @@ void TransferLinks::add_payload_callbacks(transfer::TcpCallbacks& callbacks) {
   };
 }
 
+void TransferLinks::run_batch(const std::function<void()>& deliver) {
+  is_in_batch_ = true;
+  core_.batch(deliver);
+  is_in_batch_ = false;
+  last_check_.reset();
+  for (const SessionId session : answering_)
+    tcp_->expect_payload(session, core_.distributor().exchange().awaited_frames(session));
+  answering_.clear();
+  const std::uint64_t received = tcp_->received_bytes();
+  const std::uint64_t bytes = received - std::exchange(charged_bytes_, received);
+  session_download_->defer(download_->spend(steady_now(), bytes));
+}
+
 void TransferLinks::send_block(const transfer::SendBlock& send) {
   const transfer::PayloadHeader header = payload_header_of(send);
   transfer::PayloadSource source = content_.payload().block_source(send);
@@ -221,7 +256,7 @@ void TransferLinks::send_block(const transfer::SendBlock& send) {
 }
 
 bool TransferLinks::receive_payload(SessionId session, const transfer::PayloadHeader& header,
-                                    ByteView data) {
+                                    transfer::SharedBytes data) {
   const transfer::BlockFrame frame = frame_of(header);
   bool is_wanted = false;
   core_.input([&](TimePoint at, transfer::Exchange& exchange) {
@@ -229,8 +264,10 @@ bool TransferLinks::receive_payload(SessionId session, const transfer::PayloadHe
     is_wanted = buffer.has_value();
     if (!is_wanted) return;
     if (buffer->is_near_end) tcp_->read_at_once();
+    // A copy, so that a few new bytes do not keep a whole frame in memory.
+    if (buffer->skip > 0) data = transfer::SharedBytes::copy_of(data.view.subspan(buffer->skip));
     content_.payload().receive_block(buffer->swarm, header.chunk, buffer->source,
-                                     header.offset + buffer->skip, data.subspan(buffer->skip));
+                                     header.offset + buffer->skip, std::move(data));
   });
   return is_wanted;
 }
@@ -238,10 +275,11 @@ bool TransferLinks::receive_payload(SessionId session, const transfer::PayloadHe
 void TransferLinks::receive_multicast(const NodeId& sender, const transfer::PayloadHeader& header,
                                       ByteView data) {
   if (!core_.distributor().exchange().hears(core_.now(), sender)) return;
-  if (!receive_payload(transfer::group_session, header, data))
+  if (!receive_payload(transfer::group_session, header, transfer::SharedBytes::copy_of(data)))
     return early_frames_.keep(core_.now(), header, data);
   for (const auto& early : early_frames_.begin(core_.now(), header.tag))
-    receive_payload(transfer::group_session, early.header, early.data);
+    receive_payload(transfer::group_session, early.header,
+                    transfer::SharedBytes::copy_of(early.data));
 }
 
 void TransferLinks::payload_left(SessionId session, const transfer::PayloadHeader& header) {

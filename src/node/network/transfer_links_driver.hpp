@@ -2,6 +2,7 @@
 // Executes the core's send commands and feeds received frames back into it.
 #pragma once
 
+#include "base/io/shared_rate_limit_driver.hpp"
 #include "base/rate_limit.hpp"
 #include "node/distributor.hpp"
 #include "node/system/log_limiter.hpp"
@@ -11,7 +12,10 @@
 #include <boost/asio/any_io_executor.hpp>
 
 #include <cstddef>
+#include <cstdint>
+#include <functional>
 #include <memory>
+#include <optional>
 #include <vector>
 
 namespace waggle::ops {
@@ -67,11 +71,23 @@ class TransferLinks {
   [[nodiscard]] const std::shared_ptr<RateLimit>& download_limit() const { return download_; }
 
  private:
+  /// One check of a chunk of a complete blob, for all requests of a batch in a row.
+  struct ChunkCheck {
+    Digest digest;
+    ChunkIndex chunk{};
+    std::optional<bool> is_sound;  ///< once it is over
+    std::vector<transfer::SendBlock> waiting;
+  };
+
   [[nodiscard]] transfer::TcpCallbacks session_callbacks();
   void add_payload_callbacks(transfer::TcpCallbacks& callbacks);
+  /// Feeds one batch of the sessions' events into the core.
+  void run_batch(const std::function<void()>& deliver);
   void send_block(const transfer::SendBlock& send);
+  void send_checked_block(const transfer::SendBlock& send, bool is_sound);
   /// Returns false if no download wants the frame.
-  bool receive_payload(SessionId session, const transfer::PayloadHeader& header, ByteView data);
+  bool receive_payload(SessionId session, const transfer::PayloadHeader& header,
+                       transfer::SharedBytes data);
   void receive_multicast(const NodeId& sender, const transfer::PayloadHeader& header,
                          ByteView data);
   /// Tells the core that a frame left the send queue: handed to the kernel, or dropped.
@@ -86,8 +102,15 @@ class TransferLinks {
   ops::Metrics& metrics_;
   LogLimiter log_limiter_;
   /// Shared with sessions and fetches, which may outlive this object for a moment.
-  std::shared_ptr<RateLimit> upload_ = std::make_shared<RateLimit>();
+  std::shared_ptr<SharedRateLimit> upload_ = std::make_shared<SharedRateLimit>();
   std::shared_ptr<RateLimit> download_ = std::make_shared<RateLimit>();
+  /// Paces the sessions on their threads. run_batch() charges their bytes to download_ too.
+  std::shared_ptr<SharedRateLimit> session_download_ = std::make_shared<SharedRateLimit>();
+  std::uint64_t charged_bytes_ = 0;  ///< of TcpDriver::received_bytes()
+  // Of the running batch.
+  bool is_in_batch_ = false;
+  std::shared_ptr<ChunkCheck> last_check_;
+  std::vector<SessionId> answering_;  ///< the sessions that brought requested frames
   transfer::EarlyFrames early_frames_;
   std::unique_ptr<transfer::MulticastDriver> multicast_;  ///< null unless the group was joined
   std::unique_ptr<transfer::TcpDriver> tcp_;

@@ -9,8 +9,8 @@
 #include "base/endpoint.hpp"
 #include "base/error.hpp"
 #include "base/ids.hpp"
+#include "base/io/shared_rate_limit_driver.hpp"
 #include "base/io/udp_socket_driver.hpp"
-#include "base/rate_limit.hpp"
 #include "transfer/io/tcp_driver.hpp"
 #include "transfer/multicast/link_pace.hpp"
 #include "transfer/multicast/multicast_seal.hpp"
@@ -33,7 +33,8 @@ struct MulticastConfig {
   Endpoint group;
   MulticastInterface interface;  ///< of the group's family
   std::string cluster_name = "waggle";
-  std::shared_ptr<RateLimit> upload = std::make_shared<RateLimit>();  ///< as TcpConfig::upload
+  /// As TcpConfig::upload.
+  std::shared_ptr<SharedRateLimit> upload = std::make_shared<SharedRateLimit>();
 };
 
 /// Called on the executor, from the event loop. Views are valid during the call only.

@@ -4,7 +4,8 @@
 #include "base/assert.hpp"
 #include "base/io/async_driver.hpp"
 #include "base/io/congestion_driver.hpp"
-#include "transfer/io/tcp_session_driver.hpp"
+#include "transfer/io/session_inbox_driver.hpp"
+#include "transfer/io/session_loop_driver.hpp"
 #include "transfer/session/handshake.hpp"
 #include "transfer/session/key_rotation.hpp"
 #include "transfer/session/seen_handshakes.hpp"
@@ -18,21 +19,25 @@
 #include <boost/asio/post.hpp>
 #include <boost/asio/read.hpp>
 #include <boost/asio/steady_timer.hpp>
+#include <boost/asio/thread_pool.hpp>
 #include <boost/asio/write.hpp>
 
 #include <algorithm>
 #include <array>
 #include <chrono>
 #include <cstring>
+#include <deque>
 #include <map>
 #include <memory>
 #include <optional>
 #include <set>
 #include <utility>
+#include <variant>
 #include <vector>
 
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <pthread.h>
 #include <sodium.h>
 #include <sys/socket.h>
 
@@ -71,6 +76,11 @@ struct HalfOpen {
   bool proven = false;  ///< it has shown that it holds a cluster key
 };
 
+/// One event loop each, so that a socket stays on its thread.
+struct TcpDriver::Threads {
+  std::deque<asio::thread_pool> loops;
+};
+
 class TcpDriver::Core : public std::enable_shared_from_this<TcpDriver::Core> {
  public:
   Core(asio::any_io_executor executor, TcpConfig config, KeyRing keys, const Identity& identity,
@@ -78,6 +88,7 @@ class TcpDriver::Core : public std::enable_shared_from_this<TcpDriver::Core> {
       : executor_(std::move(executor)),
         self_(identity.node_id()),
         random_(random),
+        callbacks_(std::move(callbacks)),
         rotation_(keys, config.move_window, random) {
     const bool aes = config.allow_aes && crypto_aead_aes256gcm_is_available() == 1;
     const std::uint32_t aegis = is_built_in(PayloadCipher::aegis_128l) ? capability::aegis : 0;
@@ -85,21 +96,21 @@ class TcpDriver::Core : public std::enable_shared_from_this<TcpDriver::Core> {
                                        aes ? capability::aes_gcm | aegis : 0);
     shared_ = std::make_shared<TcpShared>();
     shared_->config = std::move(config);
-    shared_->poll = std::make_shared<SocketPoll>(executor_, shared_->config.tuning.reads);
-    shared_->callbacks = std::move(callbacks);
   }
 
+  /// Once, before any other call. Open sessions run on `threads`, or on the strand if it is empty.
+  void make_loops(Threads& threads);
   boost::system::result<void> start();
   void stop();
   [[nodiscard]] std::vector<Endpoint> local_endpoints() const;
   void dial(const NodeId& expected, std::vector<Endpoint> endpoints);
   void set_keys(KeyRing keys);
   [[nodiscard]] std::vector<std::size_t> sessions_by_key() const;
-  [[nodiscard]] TcpSession* find(SessionId id) const {
+  [[nodiscard]] SessionHandle* find(SessionId id) const {
     const auto found = sessions_.find(id);
     return found == sessions_.end() ? nullptr : found->second.get();
   }
-  [[nodiscard]] const TcpShared& shared() const { return *shared_; }
+  [[nodiscard]] TcpShared& shared() const { return *shared_; }
   [[nodiscard]] std::size_t session_count() const { return sessions_.size(); }
   [[nodiscard]] std::size_t half_open_count() const { return half_open_.size(); }
 
@@ -126,18 +137,18 @@ class TcpDriver::Core : public std::enable_shared_from_this<TcpDriver::Core> {
   /// Dials again what is_movable(), until nothing is.
   asio::awaitable<void> move_sessions(Self self);
   void start_moving();
-  asio::awaitable<void> linger(Self self, std::shared_ptr<TcpSession> session);
+  asio::awaitable<void> linger(Self self, std::shared_ptr<SessionHandle> session);
   error_code open(ConnectionPtr connection, const SessionSecrets& secrets, bool outgoing,
                   const Endpoint& remote);
-  [[nodiscard]] bool replaces(const TcpSession& old, bool outgoing) const;
-  void supersede(const std::shared_ptr<TcpSession>& old, const SecretKey& psk);
+  [[nodiscard]] bool replaces(const SessionHandle& old, bool outgoing) const;
+  void supersede(const std::shared_ptr<SessionHandle>& old, const SecretKey& psk);
   /// False for a session that is closed and only waits to be reported.
   [[nodiscard]] bool has_session(const NodeId& peer) const {
     const auto found = by_peer_.find(peer);
     return found != by_peer_.end() && !sessions_.at(found->second)->closed();
   }
   /// This side dialled it under a key that is no longer the one that seals.
-  [[nodiscard]] bool is_movable(const TcpSession& session) const {
+  [[nodiscard]] bool is_movable(const SessionHandle& session) const {
     return session.outgoing() && !session.closed() && !rotation_.is_primary(session.psk());
   }
   [[nodiscard]] bool is_movable(const NodeId& peer) const {
@@ -145,14 +156,21 @@ class TcpDriver::Core : public std::enable_shared_from_this<TcpDriver::Core> {
     return found != by_peer_.end() && is_movable(*sessions_.at(found->second));
   }
   [[nodiscard]] std::vector<NodeId> movable_peers() const;
+  /// Calls ended() from the event loop.
+  void end_soon(SessionId id, error_code reason);
   void ended(SessionId id, error_code reason);
+  void deliver(std::vector<SessionEvent>& events);
+  void deliver(SessionEvent& event);
   void report_handshake(error_code error, bool outgoing);
 
   asio::any_io_executor executor_;
   NodeId self_;
   RandomSource& random_;
+  TcpCallbacks callbacks_;
+  bool stopped_ = false;  ///< after it no callback is made
   HandshakeConfig handshake_;
   std::shared_ptr<TcpShared> shared_;
+  std::vector<std::shared_ptr<SessionLoop>> loops_;  ///< until stop()
   std::vector<tcp::acceptor> acceptors_;
   std::set<ConnectionPtr> connections_;          // handshakes under way, both directions
   std::map<std::uint64_t, HalfOpen> half_open_;  // by number: oldest first
@@ -160,11 +178,11 @@ class TcpDriver::Core : public std::enable_shared_from_this<TcpDriver::Core> {
   SeenHandshakes seen_;
   std::set<NodeId> dialling_;
   std::size_t dial_count_ = 0;
-  std::map<SessionId, std::shared_ptr<TcpSession>> sessions_;
+  std::map<SessionId, std::shared_ptr<SessionHandle>> sessions_;
   std::map<NodeId, SessionId> by_peer_;
   std::uint64_t last_session_ = 0;
   KeyRotation rotation_;
-  std::set<std::shared_ptr<TcpSession>> lingering_;
+  std::set<std::shared_ptr<SessionHandle>> lingering_;
 };
 
 namespace {
@@ -228,8 +246,24 @@ void arm(const ConnectionPtr& connection, Duration timeout) {
 
 }  // namespace
 
+void TcpDriver::Core::make_loops(Threads& threads) {
+  shared_->inbox =
+      std::make_shared<SessionInbox>(executor_, shared_->config.tuning.inbox,
+                                     [weak = weak_from_this()](std::vector<SessionEvent>& events) {
+                                       if (const auto self = weak.lock()) self->deliver(events);
+                                     });
+  for (std::size_t i = 0; i < shared_->config.socket_threads; ++i) {
+    asio::thread_pool& thread = threads.loops.emplace_back(1);
+    asio::post(thread,
+               [] { static_cast<void>(::pthread_setname_np(::pthread_self(), "sessions")); });
+    loops_.push_back(std::make_shared<SessionLoop>(executor_, thread.get_executor(), shared_));
+  }
+  if (loops_.empty())
+    loops_.push_back(std::make_shared<SessionLoop>(executor_, executor_, shared_));
+}
+
 boost::system::result<void> TcpDriver::Core::start() {
-  WAGGLE_ASSERT(acceptors_.empty() && !shared_->stopped);
+  WAGGLE_ASSERT(acceptors_.empty() && !stopped_);
   for (const Endpoint& endpoint : shared_->config.bind) {
     if (const error_code error = listen(endpoint)) {
       acceptors_.clear();
@@ -265,8 +299,8 @@ error_code TcpDriver::Core::listen_at(const tcp::endpoint& local, bool dual_stac
 }
 
 void TcpDriver::Core::stop() {
-  if (shared_->stopped) return;
-  shared_->stopped = true;
+  if (stopped_) return;
+  stopped_ = true;
   for (auto& acceptor : acceptors_) {
     error_code ignored;
     acceptor.close(ignored);
@@ -276,6 +310,8 @@ void TcpDriver::Core::stop() {
   for (const auto& session : lingering_) session->close_silently();
   sessions_.clear();
   by_peer_.clear();
+  loops_.clear();
+  shared_->inbox->close();
 }
 
 std::vector<Endpoint> TcpDriver::Core::local_endpoints() const {
@@ -290,9 +326,9 @@ std::vector<Endpoint> TcpDriver::Core::local_endpoints() const {
 
 asio::awaitable<void> TcpDriver::Core::accept([[maybe_unused]] Self self, std::size_t listener) {
   asio::steady_timer pause(executor_);
-  while (!shared_->stopped) {
+  while (!stopped_) {
     auto [error, socket] = co_await acceptors_[listener].async_accept(no_throw);
-    if (shared_->stopped) break;
+    if (stopped_) break;
     if (!error) {
       admit(std::move(socket));
     } else if (error != asio::error::connection_aborted) {
@@ -358,19 +394,19 @@ asio::awaitable<void> TcpDriver::Core::answer([[maybe_unused]] Self self, Connec
   disarm(*connection);
   connections_.erase(connection);
   half_open_.erase(number);
-  if (shared_->stopped) co_return;
+  if (stopped_) co_return;
   if (!error) error = open(connection, handshake->finish(), false, remote);
   if (error) report_handshake(error, false);
 }
 
 void TcpDriver::Core::dial(const NodeId& expected, std::vector<Endpoint> endpoints) {
-  if (shared_->stopped || has_session(expected) || dialling_.contains(expected)) return;
+  if (stopped_ || has_session(expected) || dialling_.contains(expected)) return;
   if (dial_count_ >= limits::dials_max || endpoints.empty()) {
     const auto reason =
         endpoints.empty() ? TransferError::unreachable : TransferError::too_many_dials;
     asio::post(executor_, [self = shared_from_this(), expected, reason] {
-      const auto& failed = self->shared_->callbacks.on_dial_failed;
-      if (!self->shared_->stopped && failed) failed(expected, reason);
+      const auto& failed = self->callbacks_.on_dial_failed;
+      if (!self->stopped_ && failed) failed(expected, reason);
     });
     return;
   }
@@ -387,13 +423,13 @@ asio::awaitable<void> TcpDriver::Core::run_dial([[maybe_unused]] Self self, Node
   error_code error = TransferError::unreachable;
   for (const Endpoint& endpoint : endpoints) {
     error = co_await try_endpoint(expected, endpoint, timeout, reason);
-    if (shared_->stopped) co_return;
+    if (stopped_) co_return;
     if (!error || has_session(expected)) break;  // the peer's own dial may have won meanwhile
   }
   dialling_.erase(expected);
   --dial_count_;
-  if (error && !has_session(expected) && shared_->callbacks.on_dial_failed) {
-    shared_->callbacks.on_dial_failed(expected, error);
+  if (error && !has_session(expected) && callbacks_.on_dial_failed) {
+    callbacks_.on_dial_failed(expected, error);
   }
 }
 
@@ -407,17 +443,17 @@ asio::awaitable<error_code> TcpDriver::Core::try_endpoint(NodeId expected, Endpo
   if (connection->closed_for || error == asio::error::operation_aborted) {
     error = TransferError::unreachable;
   }
-  if (!error && !shared_->stopped) {
+  if (!error && !stopped_) {
     tune(connection->socket, shared_->config);
     arm(connection, shared_->config.handshake_timeout);
     const auto who = expected.is_zero() ? std::nullopt : std::optional<NodeId>(expected);
     auto handshake = std::make_shared<Handshake>(Handshake::initiator(handshake_, random_, who));
     error = co_await shake(connection, handshake, 0, reason);
     disarm(*connection);
-    if (!error && !shared_->stopped) {
+    if (!error && !stopped_) {
       error = open(connection, handshake->finish(), true, endpoint);
     }
-    if (error && !shared_->stopped) report_handshake(error, true);
+    if (error && !stopped_) report_handshake(error, true);
     if (error == TransferError::duplicate_session) error = {};  // the other session serves as well
   }
   disarm(*connection);
@@ -456,7 +492,7 @@ asio::awaitable<error_code> TcpDriver::Core::shake(ConnectionPtr connection,
   }
 }
 
-bool TcpDriver::Core::replaces(const TcpSession& old, bool outgoing) const {
+bool TcpDriver::Core::replaces(const SessionHandle& old, bool outgoing) const {
   if (old.outgoing() == outgoing)
     return true;  // the dialler had no session left: the old one is dead
   const bool mine_survives = self_ < old.peer();
@@ -466,12 +502,12 @@ bool TcpDriver::Core::replaces(const TcpSession& old, bool outgoing) const {
 error_code TcpDriver::Core::open(ConnectionPtr connection, const SessionSecrets& secrets,
                                  bool outgoing, const Endpoint& remote) {
   if (!rotation_.is_valid(secrets.psk)) return TransferError::key_retired;
-  std::shared_ptr<TcpSession> replaced;
+  std::shared_ptr<SessionHandle> replaced;
   if (const auto found = by_peer_.find(secrets.peer); found != by_peer_.end()) {
-    const std::shared_ptr<TcpSession> old = sessions_.at(found->second);
+    const std::shared_ptr<SessionHandle> old = sessions_.at(found->second);
     if (old->closed()) {
       ended(old->id(), old->reason());
-      if (shared_->stopped) return {};
+      if (stopped_) return {};
     } else if (!replaces(*old, outgoing)) {
       return TransferError::duplicate_session;
     } else {
@@ -482,25 +518,25 @@ error_code TcpDriver::Core::open(ConnectionPtr connection, const SessionSecrets&
     return TransferError::too_many_sessions;
   }
   const SessionId id{++last_session_};
-  const auto session = std::make_shared<TcpSession>(
-      id, std::move(connection->socket), secrets, outgoing, remote, shared_,
+  const auto& loop = *std::ranges::min_element(loops_, {}, &SessionLoop::session_count);
+  const auto session = std::make_shared<SessionHandle>(
+      id, Descriptor(connection->socket.release()), secrets, outgoing, remote, loop, shared_,
       [weak = weak_from_this()](SessionId which, error_code reason) {
-        if (const auto self = weak.lock()) self->ended(which, reason);
+        if (const auto self = weak.lock()) self->end_soon(which, reason);
       });
   sessions_.emplace(id, session);
   by_peer_[secrets.peer] = id;
-  session->start();
-  if (shared_->callbacks.on_session_open) {
-    shared_->callbacks.on_session_open(id, secrets.peer, outgoing, remote);
+  if (callbacks_.on_session_open) {
+    callbacks_.on_session_open(id, secrets.peer, outgoing, remote);
   }
-  if (replaced && !shared_->stopped) supersede(replaced, secrets.psk);
+  if (replaced && !stopped_) supersede(replaced, secrets.psk);
   if (outgoing && !rotation_.is_primary(secrets.psk)) start_moving();
   return {};
 }
 
 // The dialler leaves the old socket to the other side: would it close it now, its end could be seen
 // there before the last message of the handshake.
-void TcpDriver::Core::supersede(const std::shared_ptr<TcpSession>& old, const SecretKey& psk) {
+void TcpDriver::Core::supersede(const std::shared_ptr<SessionHandle>& old, const SecretKey& psk) {
   if (old->closed()) return;  // a callback closed it: its report is on its way
   const bool moved = old->psk() != psk;
   if (moved && old->outgoing()) {
@@ -514,7 +550,7 @@ void TcpDriver::Core::supersede(const std::shared_ptr<TcpSession>& old, const Se
 }
 
 asio::awaitable<void> TcpDriver::Core::linger([[maybe_unused]] Self self,
-                                              std::shared_ptr<TcpSession> session) {
+                                              std::shared_ptr<SessionHandle> session) {
   asio::steady_timer timer(executor_, limits::session_linger);
   co_await timer.async_wait(no_throw);
   session->close_silently();
@@ -548,14 +584,14 @@ std::vector<NodeId> TcpDriver::Core::movable_peers() const {
 }
 
 void TcpDriver::Core::start_moving() {
-  if (shared_->stopped || rotation_.is_running() || !rotation_.begin_round(movable_peers())) return;
+  if (stopped_ || rotation_.is_running() || !rotation_.begin_round(movable_peers())) return;
   asio::co_spawn(executor_, move_sessions(shared_from_this()), rethrow);
 }
 
 // A peer that is skipped or cannot be reached is tried again in the next round.
 asio::awaitable<void> TcpDriver::Core::move_sessions(Self self) {
   asio::steady_timer pause(executor_);
-  while (!shared_->stopped) {
+  while (!stopped_) {
     const std::optional<KeyRotation::Move> move = rotation_.next_move();
     if (!move) {
       if (rotation_.begin_round(movable_peers())) continue;
@@ -564,7 +600,7 @@ asio::awaitable<void> TcpDriver::Core::move_sessions(Self self) {
     const NodeId peer = move->peer;
     pause.expires_after(move->delay);
     co_await pause.async_wait(no_throw);
-    if (shared_->stopped) break;
+    if (stopped_) break;
     if (!is_movable(peer) || dialling_.contains(peer) || dial_count_ >= limits::dials_max) continue;
     dialling_.insert(peer);
     ++dial_count_;
@@ -573,30 +609,66 @@ asio::awaitable<void> TcpDriver::Core::move_sessions(Self self) {
   }
 }
 
+void TcpDriver::Core::deliver(std::vector<SessionEvent>& events) {
+  const auto all = [&] {
+    for (SessionEvent& event : events) deliver(event);
+  };
+  if (!callbacks_.on_batch) return all();
+  callbacks_.on_batch(all);
+}
+
+void TcpDriver::Core::deliver(SessionEvent& event) {
+  const SessionId id = event.session;
+  SessionHandle* const session = find(id);
+  if (session == nullptr || session->closed()) return;  // also when a callback has closed it
+  if (auto* control = std::get_if<ControlReceived>(&event.what)) {
+    if (callbacks_.on_control) callbacks_.on_control(id, std::move(control->message));
+  } else if (auto* payload = std::get_if<PayloadReceived>(&event.what)) {
+    if (callbacks_.on_payload) callbacks_.on_payload(id, payload->header, std::move(payload->data));
+  } else if (const auto* left = std::get_if<PayloadLeft>(&event.what)) {
+    if (left->failed && callbacks_.on_payload_unavailable)
+      callbacks_.on_payload_unavailable(id, left->header, left->failed);
+    if (!left->failed && callbacks_.on_payload_sent) callbacks_.on_payload_sent(id, left->header);
+  } else {
+    session->close(std::get<SessionEnded>(event.what).reason);
+  }
+}
+
+void TcpDriver::Core::end_soon(SessionId id, error_code reason) {
+  asio::post(executor_, [self = shared_from_this(), id, reason] { self->ended(id, reason); });
+}
+
 void TcpDriver::Core::ended(SessionId id, error_code reason) {
   const auto found = sessions_.find(id);
   if (found == sessions_.end()) return;
-  const std::shared_ptr<TcpSession> session = found->second;
+  const std::shared_ptr<SessionHandle> session = found->second;
   sessions_.erase(found);
+  shared_->inbox->expect(id, 0);
   const auto peer = by_peer_.find(session->peer());
   if (peer != by_peer_.end() && peer->second == id) by_peer_.erase(peer);
-  if (shared_->callbacks.on_session_closed) {
-    shared_->callbacks.on_session_closed(id, session->peer(), reason);
+  if (callbacks_.on_session_closed) {
+    callbacks_.on_session_closed(id, session->peer(), reason);
   }
 }
 
 void TcpDriver::Core::report_handshake(error_code error, bool outgoing) {
-  if (shared_->callbacks.on_handshake_failed) {
-    shared_->callbacks.on_handshake_failed(error, outgoing);
+  if (callbacks_.on_handshake_failed) {
+    callbacks_.on_handshake_failed(error, outgoing);
   }
 }
 
 TcpDriver::TcpDriver(asio::any_io_executor executor, TcpConfig config, KeyRing keys,
                      const Identity& identity, RandomSource& random, TcpCallbacks callbacks)
-    : core_(std::make_shared<Core>(std::move(executor), std::move(config), std::move(keys),
-                                   identity, random, std::move(callbacks))) {}
+    : threads_(std::make_unique<Threads>()),
+      core_(std::make_shared<Core>(std::move(executor), std::move(config), std::move(keys),
+                                   identity, random, std::move(callbacks))) {
+  core_->make_loops(*threads_);
+}
 
-TcpDriver::~TcpDriver() { core_->stop(); }
+TcpDriver::~TcpDriver() {
+  core_->stop();
+  for (asio::thread_pool& thread : threads_->loops) thread.join();
+}
 
 boost::system::result<void> TcpDriver::start() { return core_->start(); }
 void TcpDriver::stop() { core_->stop(); }
@@ -619,11 +691,15 @@ std::size_t TcpDriver::recall_payload(SessionId session, const SwarmTag& tag, Ch
   return found == nullptr ? 0 : found->recall_payload(tag, chunk);
 }
 
+void TcpDriver::expect_payload(SessionId session, std::size_t frames) {
+  if (core_->find(session) != nullptr) core_->shared().inbox->expect(session, frames);
+}
+
 void TcpDriver::close(SessionId session) {
   if (auto* const found = core_->find(session)) found->close(TransferError::closed_locally);
 }
 
-void TcpDriver::read_at_once() { core_->shared().poll->pace().hurry(steady_now()); }
+void TcpDriver::read_at_once() { ++core_->shared().hurries; }
 
 std::size_t TcpDriver::queued_bytes(SessionId session) const {
   const auto* const found = core_->find(session);

@@ -1,5 +1,6 @@
 // TcpDriver: the sockets of the transfer spoke. It listens, dials, shakes hands, and moves frames;
-// what they mean is the core's business. Asio coroutines on one strand. Page:
+// what they mean is the core's business. Handshakes and callbacks run on one strand, open
+// sessions on that or on threads of their own. Page:
 // docs/reference/wire-transfer.md.
 #pragma once
 
@@ -10,9 +11,10 @@
 #include "base/endpoint.hpp"
 #include "base/error.hpp"
 #include "base/ids.hpp"
+#include "base/io/shared_rate_limit_driver.hpp"
 #include "base/limits.hpp"
-#include "base/rate_limit.hpp"
 #include "transfer/error.hpp"
+#include "transfer/io/shared_bytes.hpp"
 #include "transfer/io/tcp_tuning.hpp"
 #include "transfer/session/frame.hpp"
 
@@ -39,14 +41,16 @@ struct TcpConfig {
   Duration handshake_timeout = limits::handshake_timeout;
   Duration dial_timeout = limits::dial_timeout;
   Duration move_window = limits::session_move_window;
-  /// Threads that read and seal, or open, runs of payload frames while the strand goes on; frames
-  /// of a session keep their order. Unset: all on the strand. To be joined before the strand's
-  /// context ends.
+  /// Threads that share the open sessions' sockets and ciphers. 0: the strand runs them.
+  std::size_t socket_threads = 0;
+  /// Threads that read and seal the next run of payload frames while the last one is written.
+  /// Unset: the socket's thread does that. They must run until the driver is destroyed, and be
+  /// joined before the strand's context ends.
   boost::asio::any_io_executor workers;
   /// Payload sent; control messages do not wait.
-  std::shared_ptr<RateLimit> upload = std::make_shared<RateLimit>();
+  std::shared_ptr<SharedRateLimit> upload = std::make_shared<SharedRateLimit>();
   /// All that is read: the peer's TCP is slowed by a window that stays full.
-  std::shared_ptr<RateLimit> download = std::make_shared<RateLimit>();
+  std::shared_ptr<SharedRateLimit> download = std::make_shared<SharedRateLimit>();
   std::uint8_t dscp = 0;  ///< RFC 2474 code point of every session's packets, 0 to 63
   bool allow_aes = true;  ///< offer AEGIS-128L and AES-256-GCM for payload where this CPU has AES
   TcpTuning tuning{};
@@ -54,9 +58,9 @@ struct TcpConfig {
 
 /// Answers the frame's data, exactly PayloadHeader::length bytes, when its turn has come; so a
 /// queued block costs no memory. They lie in `out`, which has room for them, or where they stay as
-/// they are while the source lives. Called once, on one of TcpConfig::workers or on the driver's
-/// strand, or never when the session ends first; destroyed on the strand. It may block for a page
-/// cache read. On an error the frame is dropped and on_payload_unavailable told.
+/// they are while the source lives. Called once, or never when the session ends first; it is called
+/// and destroyed on any thread. It may block for a file read. On an error the frame is dropped and
+/// on_payload_unavailable told.
 using PayloadSource = std::function<boost::system::result<ByteView>(MutableByteView out)>;
 
 /// A source whose data lie in `bytes` from `begin` on; keeps `bytes` alive until sent. Nothing
@@ -77,16 +81,15 @@ struct TcpCallbacks {
   /// Once per on_session_open, also after close(). What was queued or under way on it is lost.
   std::function<void(SessionId, const NodeId& peer, boost::system::error_code)> on_session_closed;
   std::function<void(SessionId, Bytes message)> on_control;
-  /// Where the data of a frame shall be opened to, see PayloadPlace; in the receive buffer when
-  /// unset or empty. The place must stay until on_payload, which follows at once unless the record
-  /// is forged.
-  std::function<MutableByteView(SessionId, const PayloadHeader&)> payload_place;
-  /// `data` lies in its place or in the receive buffer, valid during the call only.
-  std::function<void(SessionId, const PayloadHeader&, ByteView data)> on_payload;
-  /// It is sealed and leaves for the socket, before any byte of it can have reached the peer.
+  /// `data` has a buffer of its own, which the callee may keep.
+  std::function<void(SessionId, const PayloadHeader&, SharedBytes data)> on_payload;
+  /// It is sealed and leaves for the socket. This comes before any answer of the peer to it; for a
+  /// frame that is not relayed, up to InboxTuning::delay_max late.
   std::function<void(SessionId, const PayloadHeader&)> on_payload_sent;
   std::function<void(SessionId, const PayloadHeader&, boost::system::error_code)>
       on_payload_unavailable;
+  /// Encloses each batch of on_control and on_payload* calls, which it makes by calling `deliver`.
+  std::function<void(const std::function<void()>& deliver)> on_batch;
   /// For handshakes_total{result}; `outgoing` tells who dialled.
   std::function<void(boost::system::error_code, bool outgoing)> on_handshake_failed;
 };
@@ -107,6 +110,7 @@ class TcpDriver {
   /// process may open no further descriptor. @pre sodium_init() was called; 1 <= keys.size() <= 2
   TcpDriver(boost::asio::any_io_executor executor, TcpConfig config, KeyRing keys,
             const Identity& identity, RandomSource& random, TcpCallbacks callbacks);
+  /// Stops, and joins the socket threads.
   ~TcpDriver();
   TcpDriver(const TcpDriver&) = delete;
   TcpDriver& operator=(const TcpDriver&) = delete;
@@ -132,6 +136,9 @@ class TcpDriver {
   /// Takes back the queued payload frames of a chunk that are not relayed ones. O(queue).
   /// @return how many; those sealed already leave
   std::size_t recall_payload(SessionId session, const SwarmTag& tag, ChunkIndex chunk);
+  /// So many requested payload frames are still to come from the session. Up to half of them may
+  /// then wait for each other, to be reported in one batch. Until this call, none waits.
+  void expect_payload(SessionId session, std::size_t frames);
   void close(SessionId session);
   /// While stripes come the sockets are looked at now and then only. What comes now is waited for:
   /// they are looked at as soon as something is there, for some 100 ms.
@@ -155,6 +162,8 @@ class TcpDriver {
 
  private:
   class Core;
+  struct Threads;
+  std::unique_ptr<Threads> threads_;
   std::shared_ptr<Core> core_;
 };
 

@@ -1,12 +1,13 @@
 // What one session reads and writes.
 #include "transfer/io/tcp_session_driver.hpp"
 
-#include "base/assert.hpp"
 #include "base/io/async_driver.hpp"
 #include "transfer/error.hpp"
 
 #include <boost/asio/error.hpp>
+#include <boost/asio/execution/outstanding_work.hpp>
 #include <boost/asio/post.hpp>
+#include <boost/asio/prefer.hpp>
 
 #include <algorithm>
 #include <array>
@@ -26,138 +27,79 @@ using Clock = std::chrono::steady_clock;
 /// For a timer.
 Clock::time_point steady(TimePoint at) { return Clock::time_point(at.time_since_epoch()); }
 
+/// After so many writes in a row, the other sockets of the thread get their turn.
+constexpr int writes_per_turn = 4;
+
 static_assert(limits::session_write_batch_bytes >= record_bytes_max);
 
 }  // namespace
 
-TcpSession::TcpSession(SessionId id, asio::ip::tcp::socket socket, const SessionSecrets& secrets,
-                       bool outgoing, const Endpoint& remote, std::shared_ptr<TcpShared> shared,
-                       Ended ended)
+TcpSession::TcpSession(SessionId id, Descriptor socket, const SessionSecrets& secrets,
+                       std::shared_ptr<SendQueue> queue, std::shared_ptr<LoopResources> loop)
     : id_(id),
-      executor_(socket.get_executor()),
-      socket_(socket.release()),
-      turn_(executor_),
-      outgoing_(outgoing),
-      remote_(remote),
-      peer_(secrets.peer),
-      psk_(secrets.psk),
-      shared_(std::move(shared)),
-      ended_(std::move(ended)),
-      sealer_(secrets),
+      loop_(std::move(loop)),
+      shared_(*loop_->shared),
+      queue_(std::move(queue)),
+      socket_(std::move(socket)),
       opener_(secrets),
-      read_more_(executor_),
-      batch_(shared_->config.tuning.write_time_max) {
-  if (shared_->callbacks.payload_place) {
-    place_ = [this](const PayloadHeader& header) {
-      return shared_->callbacks.payload_place(id_, header);
-    };
-  }
-}
+      read_more_(loop_->executor),
+      sealer_(secrets),
+      turn_(loop_->executor),
+      batch_(shared_.config.tuning.write_time_max) {}
 
 void TcpSession::start() {
-  if (const auto error = shared_->poll->add(id_, socket_.get(), weak_from_this())) close(error);
+  if (const auto error = loop_->poll->add(id_, socket_.get(), weak_from_this())) fail(error);
 }
 
-void TcpSession::send_control(Bytes message) {
+void TcpSession::fail(boost::system::error_code reason) {
   if (closed_) return;
-  WAGGLE_ASSERT(message.size() <= limits::control_frame_bytes_max);
-  const std::size_t bytes = control_wire_bytes(message.size());
-  controls_.push_back(std::move(message));
-  control_bytes_ += bytes;
-  shared_->control_bytes += bytes;
-  const TcpConfig& config = shared_->config;
-  // When all together wait for too much, whoever holds more than a fair share goes.
-  const bool crowded = shared_->control_bytes > config.control_queues_bytes_max;
-  const std::size_t room =
-      crowded ? config.control_queues_bytes_max / std::max<std::size_t>(1, config.sessions_max)
-              : config.control_queue_bytes_max;
-  if (control_bytes_ > std::min(room, config.control_queue_bytes_max)) {
-    return close(TransferError::queue_full);
-  }
-  enqueue(bytes);
+  close();
+  received_.push_back({id_, SessionEnded{reason}});
+  shared_.inbox->add(received_, loop_->executor);
 }
 
-void TcpSession::uncount_control(std::size_t bytes) {
-  control_bytes_ -= bytes;
-  shared_->control_bytes -= bytes;
-}
-
-void TcpSession::send_payload(const PayloadHeader& header, PayloadSource source) {
-  if (closed_) return;
-  WAGGLE_ASSERT(header.length <= limits::payload_bytes_max);
-  payloads_.push_back({header, std::move(source)});
-  enqueue(payload_record_bytes(header.length));
-}
-
-void TcpSession::enqueue(std::size_t bytes) {
-  queued_bytes_ += bytes;
-  if (queued_bytes_ > shared_->config.send_queue_bytes_max) {
-    close(TransferError::queue_full);
-  } else {
-    write_soon();
-  }
-}
-
-std::size_t TcpSession::recall_payload(const SwarmTag& tag, ChunkIndex chunk) {
-  return std::erase_if(payloads_, [&](const QueuedPayload& queued) {
-    const PayloadHeader& header = queued.header;
-    const bool is_meant = header.tag == tag && header.chunk == chunk && !header.relayed;
-    if (is_meant) queued_bytes_ -= payload_record_bytes(header.length);
-    return is_meant;
-  });
-}
-
-void TcpSession::close(boost::system::error_code reason) {
-  if (closed_) return;
-  reason_ = reason;
-  close_silently();
-  asio::post(executor_, [self = shared_from_this(), reason] {
-    if (!self->shared_->stopped) self->ended_(self->id_, reason);
-  });
-}
-
-void TcpSession::close_silently() {
+void TcpSession::close() {
   abandon();
   socket_.reset();
 }
 
 void TcpSession::abandon() {
   closed_ = true;
-  shared_->poll->remove(id_);
-  controls_.clear();
-  uncount_control(control_bytes_);
-  payloads_.clear();
-  queued_bytes_ = 0;
+  loop_->poll->remove(id_);
   turn_.cancel();
   read_more_.cancel();
 }
 
 void TcpSession::on_readable() {
-  if (!reader_) reader_ = spare_reader();
+  if (shared_.inbox->is_full()) return read_when_room();
+  if (!reader_) reader_ = loop_->readers.take([] { return FrameReader(); });
   MutableByteView space = reader_->prepare();
-  if (space.empty()) return want_read(false);  // until a worker has opened what is here
   // Not more at a time than the download rate is for.
-  space = space.first(std::min(space.size(), shared_->config.download->step()));
+  space = space.first(std::min(space.size(), shared_.config.download->step()));
   const auto size = ::recv(socket_.get(), space.data(), space.size(), MSG_DONTWAIT);
   if (size < 0) {
     const auto error = last_system_error();
-    if (error != asio::error::would_block && error != asio::error::interrupted) close(error);
+    if (error != asio::error::would_block && error != asio::error::interrupted) fail(error);
     return;
   }
-  if (size == 0) return close(TransferError::closed_by_peer);
+  if (size == 0) return fail(TransferError::closed_by_peer);
   const auto bytes = static_cast<std::size_t>(size);
-  shared_->received_bytes += bytes;
+  shared_.received_bytes += bytes;
   reader_->commit(bytes);
-  deliver();
-  if (closed_) return;
+  if (const auto opened = open_records(); !opened) return fail(opened.error());
+  shared_.inbox->add(received_, loop_->executor);
   wait_for_whole_record();
   const TimePoint at = steady_now();
-  if (const TimePoint due = shared_->config.download->spend(at, bytes); due > at) read_later(due);
+  if (const std::uint64_t hurries = shared_.hurries;
+      std::exchange(loop_->hurries, hurries) != hurries) {
+    loop_->poll->pace().hurry(at);
+  }
+  if (const TimePoint due = shared_.config.download->spend(at, bytes); due > at) read_later(due);
 }
 
 void TcpSession::want_read(bool wanted) {
   if (closed_ || (wanted && Clock::now() < read_more_.expiry())) return;
-  if (const auto error = shared_->poll->want_read(id_, wanted)) close(error);
+  if (const auto error = loop_->poll->want_read(id_, wanted)) fail(error);
 }
 
 void TcpSession::read_later(TimePoint due) {
@@ -168,11 +110,20 @@ void TcpSession::read_later(TimePoint due) {
   });
 }
 
+void TcpSession::read_when_room() {
+  want_read(false);
+  shared_.inbox->wait_for_room([executor = loop_->executor, weak = weak_from_this()] {
+    asio::post(executor, [weak] {
+      if (const auto self = weak.lock()) self->want_read(true);
+    });
+  });
+}
+
 void TcpSession::wait_for_whole_record() {
-  const int worth_a_call = shared_->config.tuning.low_water_bytes_min;
+  const int worth_a_call = shared_.config.tuning.low_water_bytes_min;
   const int lacking = static_cast<int>(reader_->lacking());
-  const int wanted = lacking >= worth_a_call && !shared_->poll->is_paced() ? lacking : 1;
-  if (reader_->buffered() == 0) shared_->readers.give(*std::exchange(reader_, std::nullopt));
+  const int wanted = lacking >= worth_a_call && !loop_->poll->is_paced() ? lacking : 1;
+  if (reader_->buffered() == 0) loop_->readers.give(*std::exchange(reader_, std::nullopt));
   if (wanted == low_water_) return;
   low_water_ = wanted;
   // Advice: without it the loop wakes up more often.
@@ -180,130 +131,69 @@ void TcpSession::wait_for_whole_record() {
       ::setsockopt(socket_.get(), SOL_SOCKET, SO_RCVLOWAT, &low_water_, sizeof(low_water_)));
 }
 
-FrameReader TcpSession::spare_reader() {
-  return shared_->readers.take([] { return FrameReader(); });
-}
-
-void TcpSession::deliver() {
-  while (!closed_ && !opening_) {  // a callback may close the session
-    if (shared_->config.workers &&
-        reader_->buffered() >= shared_->config.tuning.offload_bytes_min + record_bytes_max) {
-      open_on_worker();
-      break;
-    }
-    const auto record = reader_->next();
-    if (!record) return close(record.error());
-    if (!record->has_value()) break;
-    if (const auto delivered = deliver(**record); !delivered) return close(delivered.error());
-  }
-}
-
-void TcpSession::open_on_worker() {
-  Run run;
+boost::system::result<void> TcpSession::open_records() {
   for (;;) {
     const auto record = reader_->next();
-    if (!record) run.error = record.error();
-    if (!record || !record->has_value()) break;
-    run.records.push_back(**record);
-  }
-  FrameReader next = spare_reader();
-  next.take_rest(*reader_);
-  run.memory = std::exchange(reader_, std::move(next));
-  opening_ = true;
-  asio::post(shared_->config.workers,
-             [self = shared_from_this(), executor = executor_, run = std::move(run)]() mutable {
-               self->open(run);
-               asio::post(executor, [self = std::move(self), run = std::move(run)]() mutable {
-                 self->opened(std::move(run));
-               });
-             });
-}
-
-void TcpSession::open(Run& run) {
-  for (const Record& record : run.records) {
-    if (record.kind == RecordKind::payload) {
-      const auto frame = opener_.open_payload(record);
-      if (!frame) return void(run.error = frame.error());
-      run.opened.emplace_back(*frame);
-      continue;
-    }
-    const auto plaintext = opener_.open_control(record);
-    if (!plaintext) return void(run.error = plaintext.error());
-    auto message = joiner_.add(*plaintext);
-    if (!message) return void(run.error = message.error());
-    if (message->has_value()) run.opened.emplace_back(std::move(**message));
+    if (!record) return record.error();
+    if (!record->has_value()) return {};
+    if (const auto opened = open(**record); !opened) return opened;
   }
 }
 
-void TcpSession::opened(Run run) {
-  opening_ = false;
-  for (auto& item : run.opened) {
-    if (closed_) return;
-    if (const auto* frame = std::get_if<PayloadFrame>(&item)) {
-      hand_up(*frame);
-    } else if (shared_->callbacks.on_control) {
-      shared_->callbacks.on_control(id_, std::move(std::get<Bytes>(item)));
-    }
-  }
-  if (closed_) return;
-  if (run.error) return close(run.error);
-  shared_->readers.give(*std::move(run.memory));
-  want_read(true);
-  if (reader_) deliver();
-}
-
-void TcpSession::hand_up(const PayloadFrame& frame) {
-  if (frame.header.relayed) shared_->poll->pace().received(id_, frame.header.length);
-  if (shared_->callbacks.on_payload) shared_->callbacks.on_payload(id_, frame.header, frame.data);
-}
-
-boost::system::result<void> TcpSession::deliver(const Record& record) {
+boost::system::result<void> TcpSession::open(const Record& record) {
   if (record.kind == RecordKind::payload) {
-    const auto frame = opener_.open_payload(record, place_);
+    auto made = shared_.frames->allocate(record.body.size() - payload_sealed_bytes(0));
+    const auto frame =
+        opener_.open_payload(record, [&made](const PayloadHeader&) { return made.second; });
     if (!frame) return frame.error();
-    hand_up(*frame);
+    if (frame->header.relayed) loop_->poll->pace().received(id_, frame->header.length);
+    received_.push_back({id_, PayloadReceived{frame->header, std::move(made.first)}});
     return {};
   }
   const auto plaintext = opener_.open_control(record);
   if (!plaintext) return plaintext.error();
   auto message = joiner_.add(*plaintext);
   if (!message) return message.error();
-  if (message->has_value() && shared_->callbacks.on_control) {
-    shared_->callbacks.on_control(id_, std::move(**message));
-  }
+  if (message->has_value()) received_.push_back({id_, ControlReceived{std::move(**message)}});
   return {};
 }
 
-void TcpSession::write_soon() {
-  if (write_posted_ || write_) return;
-  write_posted_ = true;
-  asio::post(executor_, [self = shared_from_this()] {
-    self->write_posted_ = false;
-    self->write();
-  });
+void TcpSession::wake() {
+  if (!write_) write();
 }
 
 void TcpSession::on_writable() { write(); }
 
 void TcpSession::write() {
-  while (!closed_) {
-    if (!write_) {
-      seal_ahead();
-      if (controls_.empty() && !sealed_) return wait_for_turn();
-      seal_controls();
-      Batch batch = std::exchange(sealed_, std::nullopt).value_or(Batch{});
-      report_sent(batch);
-      if (closed_) return;
-      if (shared_->config.workers) seal_ahead();  // the next one, while this one is written
-      write_ = Write{.batch = std::move(batch), .begin = steady_now()};
+  for (int writes = 0; !closed_; ++writes) {
+    if (!write_ && !begin_write()) {
+      if (rest()) return;
+      continue;
     }
+    if (writes >= writes_per_turn)
+      return asio::post(loop_->executor, [self = shared_from_this()] { self->write(); });
     if (!push(*write_)) return;
     Batch written = std::move(write_->batch);
     const Duration took = steady_now() - write_->begin;
     write_.reset();
     if (written.size > 0) batch_.written(took, batch_.is_short(took) ? 0 : unsent_bytes());
-    if (written.memory) shared_->batches.give(std::move(written.memory));
+    if (written.memory) loop_->batches.give(std::move(written.memory));
   }
+}
+
+bool TcpSession::begin_write() {
+  seal_ahead();
+  const std::vector<Bytes> controls = queue_->take_controls(limits::session_write_batch_bytes);
+  if (controls.empty() && !sealed_) return false;
+  control_batch_.clear();
+  for (const Bytes& message : controls) sealer_.seal_control(message, control_batch_);
+  Batch batch = std::exchange(sealed_, std::nullopt).value_or(Batch{});
+  // Before the write: the peer may answer the first of these frames with its next request, and
+  // would seem to ask for more than it may if the core still counted them as queued.
+  shared_.inbox->add(batch.reports, loop_->executor);
+  if (shared_.config.workers) seal_ahead();  // the next one, while this one is written
+  write_ = Write{.batch = std::move(batch), .begin = steady_now()};
+  return true;
 }
 
 bool TcpSession::push(Write& write) {
@@ -321,22 +211,26 @@ bool TcpSession::push(Write& write) {
     if (sent < 0) {
       auto error = last_system_error();
       if (error == asio::error::interrupted) continue;
-      if (error == asio::error::would_block) error = shared_->poll->wait_writable(id_);
-      if (error) close(error);
+      if (error == asio::error::would_block) error = loop_->poll->wait_writable(id_);
+      if (error) fail(error);
       return false;
     }
     write.done += static_cast<std::size_t>(sent);
-    shared_->sent_bytes += static_cast<std::size_t>(sent);
+    shared_.sent_bytes += static_cast<std::size_t>(sent);
   }
   return true;
 }
 
-void TcpSession::wait_for_turn() {
-  if (payloads_.empty() || sealing_) return;
-  turn_.expires_at(steady(payload_at_));
-  turn_.async_wait([self = shared_from_this()](boost::system::error_code error) {
-    if (!error) self->write_soon();
-  });
+bool TcpSession::rest() {
+  const bool waits_for_turn = !sealing_ && steady_now() < payload_at_;
+  if (!queue_->rest(!sealing_ && !waits_for_turn)) return false;
+  if (waits_for_turn && turn_.expiry() != steady(payload_at_)) {
+    turn_.expires_at(steady(payload_at_));
+    turn_.async_wait([self = shared_from_this()](boost::system::error_code error) {
+      if (!error) self->wake();
+    });
+  }
+  return true;
 }
 
 std::size_t TcpSession::unsent_bytes() {
@@ -345,86 +239,50 @@ std::size_t TcpSession::unsent_bytes() {
   return known ? static_cast<std::size_t>(bytes) : limits::session_write_batch_bytes;
 }
 
-// Before the write: the peer may answer the first of these frames with its next request before this
-// side learns that the last of them is gone, and would look as if it asked for more than it may.
-void TcpSession::report_sent(const Batch& batch) {
-  const TcpCallbacks& callbacks = shared_->callbacks;
-  for (const QueuedPayload& frame : batch.frames) {
-    if (closed_) return;
-    if (frame.failed) {
-      if (callbacks.on_payload_unavailable) {
-        callbacks.on_payload_unavailable(id_, frame.header, frame.failed);
-      }
-    } else if (callbacks.on_payload_sent) {
-      callbacks.on_payload_sent(id_, frame.header);
-    }
-  }
-}
-
-void TcpSession::seal_controls() {
-  control_batch_.clear();
-  while (!controls_.empty() && control_batch_.size() < limits::session_write_batch_bytes) {
-    sealer_.seal_control(controls_.front(), control_batch_);
-    const std::size_t bytes = control_wire_bytes(controls_.front().size());
-    queued_bytes_ -= bytes;
-    uncount_control(bytes);
-    controls_.pop_front();
-  }
-}
-
 void TcpSession::seal_ahead() {
-  if (sealing_ || sealed_ || payloads_.empty() || steady_now() < payload_at_) return;
-  RateLimit& upload = *shared_->config.upload;
-  const std::size_t bytes_max = std::min(batch_.bytes_max(), upload.step());
+  if (sealing_ || sealed_ || steady_now() < payload_at_) return;
+  SharedRateLimit& upload = *shared_.config.upload;
   Batch batch;
+  batch.frames = queue_->take_payloads(std::min(batch_.bytes_max(), upload.step()));
+  if (batch.frames.empty()) return;
   std::size_t bytes = 0;
-  while (!payloads_.empty()) {
-    const std::size_t more = payload_record_bytes(payloads_.front().header.length);
-    if (bytes > 0 && bytes + more > bytes_max) break;
-    bytes += more;
-    batch.frames.push_back(std::move(payloads_.front()));
-    payloads_.pop_front();
-  }
-  queued_bytes_ -= bytes;
+  for (const QueuedPayload& frame : batch.frames)
+    bytes += payload_record_bytes(frame.header.length);
   payload_at_ = upload.spend(steady_now(), bytes);
-  batch.memory = shared_->batches.take([] {
+  batch.memory = loop_->batches.take([] {
     return std::make_unique_for_overwrite<std::byte[]>(limits::session_write_batch_bytes);
   });
-  if (!shared_->config.workers || bytes < shared_->config.tuning.offload_bytes_min) {
+  if (!shared_.config.workers || bytes < shared_.config.tuning.offload_bytes_min) {
     seal(batch);
     sealed_ = std::move(batch);
     return;
   }
   sealing_ = true;
-  asio::post(shared_->config.workers,
-             [self = shared_from_this(), executor = executor_, batch = std::move(batch)]() mutable {
-               self->seal(batch);
-               asio::post(executor, [self = std::move(self), batch = std::move(batch)]() mutable {
-                 self->sealed(std::move(batch));
-               });
-             });
+  // The socket's thread must not end before the batch has returned to it.
+  auto executor = asio::prefer(loop_->executor, asio::execution::outstanding_work_t::tracked);
+  asio::post(shared_.config.workers, [self = shared_from_this(), executor = std::move(executor),
+                                      batch = std::move(batch)]() mutable {
+    self->seal(batch);
+    asio::post(executor, [self = std::move(self), batch = std::move(batch)]() mutable {
+      self->sealing_ = false;
+      self->sealed_ = std::move(batch);
+      self->wake();
+    });
+  });
 }
 
-void TcpSession::sealed(Batch batch) {
-  sealing_ = false;
-  if (closed_) return;
-  sealed_ = std::move(batch);
-  write_soon();
-}
-
-// Payload has keys of its own: the strand may seal control messages meanwhile.
+// Payload has keys of its own: the socket's thread may seal control messages meanwhile.
 void TcpSession::seal(Batch& batch) {
-  for (QueuedPayload& frame : batch.frames) {
+  for (const QueuedPayload& frame : batch.frames) {
     const MutableByteView record(batch.memory.get() + batch.size,
                                  payload_record_bytes(frame.header.length));
     const auto data = frame.source(SessionSealer::payload_data(record));
-    if (!data) {
-      frame.failed = data.error();
-      continue;
-    }
+    batch.reports.push_back({id_, PayloadLeft{frame.header, data.error()}});
+    if (!data) continue;
     sealer_.seal_payload(frame.header, *data, record);
     batch.size += record.size();
   }
+  batch.frames.clear();
 }
 
 }  // namespace waggle::transfer

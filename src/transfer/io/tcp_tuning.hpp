@@ -26,6 +26,16 @@ struct ReadCoalescingTuning {
   Duration window = std::chrono::milliseconds(100);
 };
 
+/// How events are batched on their way to the driver's thread (SessionInbox).
+struct InboxTuning {
+  /// The requested blocks of one session that make a batch.
+  std::size_t blocks_max = 16;
+  /// How long an event that is not urgent may wait for others.
+  Duration delay_max = std::chrono::milliseconds(4);
+  /// While this much is undelivered no socket is read, and TCP slows the senders.
+  std::size_t bytes_max = 8 * limits::MiB;
+};
+
 struct TcpTuning {
   /// What the kernel may hold unsent (TCP_NOTSENT_LOWAT); control messages wait behind it.
   int unsent_bytes_max = 32 * 1024;
@@ -37,7 +47,7 @@ struct TcpTuning {
   std::chrono::milliseconds unacknowledged_timeout{20'000};
   /// The pause after a failed accept, which means that the process is out of descriptors.
   Duration accept_backoff = std::chrono::milliseconds(100);
-  /// Fewer bytes are encrypted or decrypted in place: that is faster than waking a worker.
+  /// Fewer bytes are encrypted in place: that is faster than waking a worker.
   std::size_t offload_bytes_min = 128 * limits::KiB;
   /// SO_RCVLOWAT is raised only if a record lacks this many bytes; below that, one more wake-up is
   /// cheaper than the system call.
@@ -47,6 +57,7 @@ struct TcpTuning {
   Duration write_time_max = std::chrono::milliseconds(50);
 
   ReadCoalescingTuning reads{};
+  InboxTuning inbox{};
 };
 
 }  // namespace waggle::transfer

@@ -14,3 +14,6 @@ unit_programs += {'base': {'sources': files(
   'crypto/sha256_test.cpp',
   'crypto/siphash_test.cpp',
 ), 'dependencies': [base_dep]}}
+unit_programs += {'base_driver': {'sources': files(
+  'io/cpu_count_test.cpp',
+), 'dependencies': [base_dep, asio_dep]}}

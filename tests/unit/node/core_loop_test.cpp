@@ -79,6 +79,17 @@ TEST_SUITE("node/core_loop") {
     CHECK(rig.removed == std::vector{a});
   }
 
+  TEST_CASE("inside a batch, the commands of one input run before the next input") {
+    LoopRig rig;
+    rig.loop.batch([&] {
+      rig.remove(a);
+      rig.loop.pump();
+      CHECK(rig.removed == std::vector{a});
+      rig.remove(b);
+    });
+    CHECK(rig.removed == std::vector{a, b});
+  }
+
   TEST_CASE("a draining node is not ready") {
     LoopRig rig;
     rig.loop.distributor().set_hints(rig.loop.now(), {});

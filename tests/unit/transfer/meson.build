@@ -61,6 +61,9 @@ unit_programs += {'transfer': {'sources': files(
 ), 'dependencies': [transfer_core_dep,
   declare_dependency(compile_args: '-DWAGGLE_WIRE_DIR="@0@"'.format(meson.project_source_root() / 'tests' / 'wire'))]}}
 unit_programs += {'transfer_driver': {'sources': files(
+  'io/chunk_pieces_test.cpp',
+  'io/frame_pool_test.cpp',
+  'io/session_inbox_test.cpp',
   'io/tcp_driver_hostile_test.cpp',
   'io/tcp_driver_test.cpp',
 ), 'dependencies': [transfer_dep]}}

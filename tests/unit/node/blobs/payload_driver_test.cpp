@@ -123,6 +123,19 @@ class Fixture {
   PayloadDriver payload_;
 };
 
+/// What a relayed frame would carry from the buffer of swarm 1's first chunk; empty on an error.
+Bytes buffered(PayloadDriver& payload, SessionId source, std::uint32_t offset,
+               std::uint32_t length) {
+  transfer::SendBlock send;
+  send.swarm = SwarmId{1};
+  send.source = source;
+  send.offset = offset;
+  send.length = length;
+  Bytes room(length);
+  const auto data = payload.block_source(send)(room);
+  return data ? to_bytes(*data) : Bytes{};
+}
+
 }  // namespace
 
 TEST_SUITE("node/payload_driver") {
@@ -158,7 +171,8 @@ TEST_SUITE("node/payload_driver") {
     const transfer::CrecProof proof{transfer::chunk_hash(transfer::block_hashes(chunk))};
     REQUIRE(fixture.create_and_wait(swarm) == 0U);
     for (int i = 0; i < rounds; ++i) {
-      fixture.payload().receive_block(swarm, ChunkIndex{0}, SessionId{1}, 0, chunk);
+      fixture.payload().receive_block(swarm, ChunkIndex{0}, SessionId{1}, 0,
+                                      transfer::SharedBytes::copy_of(chunk));
       int answers = 0;
       fixture.payload().verify_chunk({swarm, ChunkIndex{0}, SessionId{1}, proof, {}, false},
                                      [&](auto /*verdict*/, auto /*blocks*/) { ++answers; });
@@ -174,7 +188,7 @@ TEST_SUITE("node/payload_driver") {
     }
   }
 
-  TEST_CASE("blocks written to their places make a chunk, no block makes a place") {
+  TEST_CASE("blocks make a chunk in any order, and can be sent on while they are there") {
     Fixture fixture;
     const SwarmId swarm{1};
     const auto size = static_cast<std::uint32_t>(BlobLayout(blob_bytes).chunk_bytes());
@@ -185,21 +199,20 @@ TEST_SUITE("node/payload_driver") {
     REQUIRE(fixture.create_and_wait(swarm) == 0U);
     PayloadDriver& payload = fixture.payload();
     const ChunkIndex index{0};
-    CHECK(payload.block_place(swarm, index, SessionId{1}, 0, half).empty());
-    payload.receive_block(swarm, index, SessionId{1}, 0, ByteView(chunk).first(half));
-    CHECK(payload.block_place(swarm, index, SessionId{2}, 0, half).empty());
-    CHECK(payload.block_place(swarm, ChunkIndex{1}, SessionId{1}, 0, half).empty());
-    CHECK(payload.block_place(swarm, index, SessionId{1}, size, 1).empty());
-    CHECK(payload.block_place(swarm, index, SessionId{1}, half + 1, half).empty());
-    CHECK(payload.block_place(swarm, index, SessionId{1}, UINT32_MAX, UINT32_MAX).empty());
-    const MutableByteView place = payload.block_place(swarm, index, SessionId{1}, half, half);
-    REQUIRE(place.size() == half);
-    std::copy(chunk.begin() + half, chunk.end(), place.begin());
-    payload.receive_block(swarm, index, SessionId{1}, half, place);
+    payload.receive_block(swarm, index, SessionId{1}, half,
+                          transfer::SharedBytes::copy_of(ByteView(chunk).last(half)));
+    payload.receive_block(swarm, index, SessionId{1}, half + 1,
+                          transfer::SharedBytes::copy_of(ByteView(chunk).first(half)));
+    CHECK(buffered(payload, SessionId{1}, half - 1, 2).empty());
+    payload.receive_block(swarm, index, SessionId{1}, 0,
+                          transfer::SharedBytes::copy_of(ByteView(chunk).first(half)));
+    CHECK(buffered(payload, SessionId{1}, half - 1, 2) == Bytes{std::byte{7}, std::byte{8}});
+    CHECK(buffered(payload, SessionId{2}, 0, 1).empty());
+    CHECK(buffered(payload, SessionId{1}, size, 1).empty());
     std::optional<transfer::ChunkVerdict> verdict;
     payload.verify_chunk({swarm, index, SessionId{1}, proof, {}, false},
                          [&](auto found, auto /*blocks*/) { verdict = found; });
-    CHECK(payload.block_place(swarm, index, SessionId{1}, half, half).empty());
+    CHECK(buffered(payload, SessionId{1}, half, half).empty());
     fixture.run_until([&] { return verdict.has_value(); });
     CHECK(verdict == transfer::ChunkVerdict::ok);
     const auto partial = payload.partial(swarm);
@@ -229,18 +242,19 @@ TEST_SUITE("node/payload_driver") {
         fixture.run_until([&] { return answer.has_value(); });
         return *answer;
       };
-      payload.receive_block(swarm, index, source, 0, wrong);
+      payload.receive_block(swarm, index, source, 0, transfer::SharedBytes::copy_of(wrong));
       const auto [verdict, blocks] = verify();
       CHECK(verdict == transfer::ChunkVerdict::mismatch);
       REQUIRE(blocks.size() == right.size());
       for (std::size_t i = 0; i < right.size(); ++i) CHECK((blocks[i] == right[i]) == (i != 1));
-      const bool is_kept = !payload.block_place(swarm, index, source, 0, 1).empty();
+      const bool is_kept = !buffered(payload, source, 0, 1).empty();
       CHECK(is_kept == (source == transfer::relay_source));
       if (!is_kept) continue;
-      payload.receive_block(swarm, index, source, second,
-                            ByteView(chunk).subspan(second, limits::block_bytes));
+      payload.receive_block(
+          swarm, index, source, second,
+          transfer::SharedBytes::copy_of(ByteView(chunk).subspan(second, limits::block_bytes)));
       CHECK(verify().first == transfer::ChunkVerdict::ok);
-      CHECK(payload.block_place(swarm, index, source, 0, 1).empty());
+      CHECK(buffered(payload, source, 0, 1).empty());
     }
   }
 
@@ -285,8 +299,9 @@ TEST_SUITE("node/payload_driver") {
     const transfer::CrecProof proof{transfer::chunk_hash(transfer::block_hashes(chunk))};
     bool is_open = false;
     fixture.create(swarm, [&](auto held) { is_open = held.has_value(); });
-    fixture.payload().receive_block(swarm, ChunkIndex{0}, SessionId{1}, 0, chunk);
-    CHECK(fixture.payload().block_place(swarm, ChunkIndex{0}, SessionId{1}, 0, 1).size() == 1);
+    fixture.payload().receive_block(swarm, ChunkIndex{0}, SessionId{1}, 0,
+                                    transfer::SharedBytes::copy_of(chunk));
+    CHECK(buffered(fixture.payload(), SessionId{1}, 0, 1).size() == 1);
     REQUIRE(!is_open);
     fixture.run_until([&] { return is_open; });
     std::optional<transfer::ChunkVerdict> verdict;

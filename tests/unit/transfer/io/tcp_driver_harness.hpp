@@ -62,6 +62,14 @@ inline TcpConfig loopback_config() {
   return config;
 }
 
+/// Runs the calling test case twice: with the sockets on the driver's thread, and on two others.
+inline TcpConfig config_of_each_mode() {
+  TcpConfig config = loopback_config();
+  SUBCASE("sockets on the driver's thread") {}
+  SUBCASE("sockets on their own threads") { config.socket_threads = 2; }
+  return config;
+}
+
 struct Opened {
   SessionId id{};
   NodeId peer;
@@ -103,7 +111,8 @@ struct Node {
       handshakes_failed.push_back(reason);
     };
     out.on_control = [this](SessionId, Bytes message) { controls.push_back(std::move(message)); };
-    out.on_payload = [this](SessionId, const PayloadHeader& header, ByteView data) {
+    out.on_payload = [this](SessionId, const PayloadHeader& header, const SharedBytes& frame) {
+      const ByteView data = frame.view;
       payload_bytes += data.size();
       payloads.push_back(header);
       if (!data.empty()) last_byte = data.back();

@@ -197,11 +197,12 @@ TEST_SUITE("transfer/tcp_driver_hostile") {
   }
 
   TEST_CASE("records of the largest size pass, one byte more ends the session at its header") {
+    const TcpConfig mode = config_of_each_mode();
     for (const std::uint32_t excess : {0U, 1U}) {
       for (const RecordKind kind : {RecordKind::control, RecordKind::payload}) {
         CAPTURE(excess);
         asio::io_context context;
-        Node node(context);
+        Node node(context, mode);
         SystemRandomSource random;
         const Identity identity = Identity::generate(random);
         RawPeer peer(context, node.endpoint);
@@ -442,9 +443,10 @@ TEST_SUITE("transfer/tcp_driver_hostile") {
   }
 
   TEST_CASE("a peer that vanishes while frames are queued to it") {
+    const TcpConfig mode = config_of_each_mode();
     asio::io_context context;
-    Node a(context);
-    auto b = std::make_unique<Node>(context);
+    Node a(context, mode);
+    auto b = std::make_unique<Node>(context, mode);
     connect(context, a, *b);
     for (std::uint32_t i = 0; i < 500; ++i) {
       a.driver.send_payload(a.opened[0].id, header_of(i, 65'536), payload_of(block(65'536)));
@@ -457,8 +459,9 @@ TEST_SUITE("transfer/tcp_driver_hostile") {
   }
 
   TEST_CASE("a restarted peer's new session replaces its old one") {
+    const TcpConfig mode = config_of_each_mode();
     asio::io_context context;
-    Node node(context);
+    Node node(context, mode);
     SystemRandomSource random;
     const Identity identity = Identity::generate(random);
     RawPeer before(context, node.endpoint);

@@ -10,9 +10,10 @@ using namespace waggle::transfer::test;
 
 TEST_SUITE("transfer/tcp_driver") {
   TEST_CASE("control and payload cross in both directions") {
+    const TcpConfig mode = config_of_each_mode();
     asio::io_context context;
-    Node a(context);
-    Node b(context);
+    Node a(context, mode);
+    Node b(context, mode);
     connect(context, a, b);
     CHECK(a.opened.at(0).peer == b.identity.node_id());
     CHECK(a.opened.at(0).outgoing);
@@ -47,8 +48,9 @@ TEST_SUITE("transfer/tcp_driver") {
   }
 
   TEST_CASE("a handshake and records that arrive byte by byte") {
+    const TcpConfig mode = config_of_each_mode();
     asio::io_context context;
-    Node node(context);
+    Node node(context, mode);
     SystemRandomSource random;
     const Identity identity = Identity::generate(random);
     RawPeer peer(context, node.endpoint);
@@ -82,10 +84,11 @@ TEST_SUITE("transfer/tcp_driver") {
   }
 
   TEST_CASE("of two simultaneous dials one session survives, the same on both sides") {
+    const TcpConfig mode = config_of_each_mode();
     for (int round = 0; round < 20; ++round) {
       asio::io_context context;
-      Node a(context);
-      Node b(context);
+      Node a(context, mode);
+      Node b(context, mode);
       a.dial(b);
       b.dial(a);
       const auto settled = [&] {
@@ -137,9 +140,10 @@ TEST_SUITE("transfer/tcp_driver") {
   }
 
   TEST_CASE("callbacks may close, dial and stop") {
+    const TcpConfig mode = config_of_each_mode();
     asio::io_context context;
-    Node a(context);
-    Node b(context);
+    Node a(context, mode);
+    Node b(context, mode);
     connect(context, a, b);
     b.on_received = [&] { b.driver.close(b.opened.back().id); };
     a.on_closed = [&] { a.dial(b); };
@@ -158,9 +162,10 @@ TEST_SUITE("transfer/tcp_driver") {
   }
 
   TEST_CASE("close while sending: one report, nothing after it") {
+    const TcpConfig mode = config_of_each_mode();
     asio::io_context context;
-    Node a(context);
-    Node b(context);
+    Node a(context, mode);
+    Node b(context, mode);
     connect(context, a, b);
     const SessionId id = a.opened[0].id;
     for (std::uint32_t i = 0; i < 500; ++i) {
@@ -224,9 +229,10 @@ TEST_SUITE("transfer/tcp_driver") {
   }
 
   TEST_CASE("stripes that come for a while are read now and then: all of them, and what follows") {
+    const TcpConfig mode = config_of_each_mode();
     asio::io_context context;
-    Node a(context);
-    Node b(context);
+    Node a(context, mode);
+    Node b(context, mode);
     connect(context, a, b);
     const SessionId id = a.opened[0].id;
     PayloadHeader header = header_of(0, limits::relay_frame_bytes);
@@ -253,9 +259,10 @@ TEST_SUITE("transfer/tcp_driver") {
   }
 
   TEST_CASE("a dial right after close opens a new session") {
+    const TcpConfig mode = config_of_each_mode();
     asio::io_context context;
-    Node a(context);
-    Node b(context);
+    Node a(context, mode);
+    Node b(context, mode);
     connect(context, a, b);
     a.driver.close(a.opened[0].id);
     a.dial(b);
@@ -266,9 +273,10 @@ TEST_SUITE("transfer/tcp_driver") {
   }
 
   TEST_CASE("a key that leaves the ring takes its sessions along, one that stays does not") {
+    const TcpConfig mode = config_of_each_mode();
     asio::io_context context;
-    Node a(context);
-    Node b(context);
+    Node a(context, mode);
+    Node b(context, mode);
     connect(context, a, b);
     SeededRandomSource random(77);
     const ClusterKey next = ClusterKey::generate(random);
@@ -284,7 +292,7 @@ TEST_SUITE("transfer/tcp_driver") {
 
   TEST_CASE("a promotion moves sessions to the new key before the old one goes") {
     asio::io_context context;
-    TcpConfig config = loopback_config();
+    TcpConfig config = config_of_each_mode();
     config.move_window = 50ms;
     Node a(context, config);
     Node b(context, config);
@@ -358,11 +366,12 @@ TEST_SUITE("transfer/tcp_driver") {
   }
 
   TEST_CASE("after stop nothing is reported and the ports are free") {
+    const TcpConfig mode = config_of_each_mode();
     asio::io_context context;
-    Node b(context);
+    Node b(context, mode);
     Endpoint freed;
     {
-      Node a(context);
+      Node a(context, mode);
       freed = a.endpoint;
       connect(context, b, a);
       a.driver.send_payload(a.opened[0].id, header_of(1, 65'536), payload_of(block(65'536)));
@@ -373,7 +382,7 @@ TEST_SUITE("transfer/tcp_driver") {
       CHECK(a.driver.session_count() == 0);
     }
     REQUIRE(run_until(context, [&] { return !b.closed.empty(); }));
-    TcpConfig config = loopback_config();
+    TcpConfig config = mode;
     config.bind = {freed};
     Node again(context, config);
     CHECK(again.endpoint == freed);
@@ -381,6 +390,51 @@ TEST_SUITE("transfer/tcp_driver") {
     const Identity identity = Identity::generate(random);
     TcpDriver taken(context.get_executor(), config, shared_keys(), identity, random, {});
     CHECK(taken.start().error() == asio::error::address_in_use);
+  }
+
+  TEST_CASE("a frame counts as sent before the answer to it arrives") {
+    TcpConfig config = config_of_each_mode();
+    config.tuning.inbox.delay_max = 100ms;
+    asio::io_context context;
+    Node a(context, config);
+    Node b(context, config);
+    connect(context, a, b);
+    b.on_received = [&] { b.driver.send_control(b.opened[0].id, Bytes(1)); };
+    for (std::uint32_t i = 0; i < 32; ++i) {
+      a.driver.send_payload(a.opened[0].id, header_of(i, 65'536), payload_of(block(65'536)));
+      REQUIRE(run_until(context, [&] { return a.controls.size() == i + 1; }));
+      CHECK(a.payloads_sent == i + 1);
+    }
+  }
+
+  TEST_CASE("socket threads stop reading for a busy receiver; control overtakes, recall works") {
+    asio::io_context sending;
+    asio::io_context receiving;
+    TcpConfig config = loopback_config();
+    config.socket_threads = 1;
+    config.tuning.inbox.bytes_max = 100'000;
+    Node a(sending, config);
+    Node b(receiving, config);
+    const auto with_both = [&](const auto& condition) {
+      return run_until(receiving, [&] { return sending.poll(), condition(); });
+    };
+    a.dial(b);
+    REQUIRE(with_both([&] { return !a.live.empty() && !b.live.empty(); }));
+    const SessionId id = a.opened[0].id;
+    const auto bytes = block(65'536);
+    constexpr std::uint32_t frames = 900;
+    for (std::uint32_t i = 0; i < frames; ++i)
+      a.driver.send_payload(id, header_of(1, 65'536), payload_of(bytes));
+    REQUIRE(run_until(sending, [&] { return b.driver.received_bytes() > 100'000; }));
+    const std::size_t bytes_max = 100'000 + 2 * limits::session_read_buffer_bytes;
+    CHECK_FALSE(run_for(sending, 50ms, [&] { return b.driver.received_bytes() > bytes_max; }));
+    a.driver.send_control(id, Bytes(10));
+    REQUIRE(with_both([&] { return !b.controls.empty(); }));
+    const std::size_t recalled = a.driver.recall_payload(id, {}, ChunkIndex{1});
+    CHECK(recalled > 0);
+    CHECK(with_both([&] {
+      return b.payloads.size() == frames - recalled && a.payloads_sent == frames - recalled;
+    }));
   }
 
   TEST_CASE("a frame counts as sent before it arrives") {
@@ -402,9 +456,11 @@ TEST_SUITE("transfer/tcp_driver") {
       "payload keeps to the rate of the sender, and to that of the receiver; control does not "
       "wait") {
     constexpr std::uint64_t rate = 4'000'000;
+    const std::size_t threads = config_of_each_mode().socket_threads;
     for (const bool of_sender : {true, false}) {
       asio::io_context context;
       TcpConfig slow = loopback_config();
+      slow.socket_threads = threads;
       (of_sender ? slow.upload : slow.download)->set(rate);
       Node a(context, of_sender ? slow : loopback_config());
       Node b(context, of_sender ? loopback_config() : slow);
@@ -416,7 +472,7 @@ TEST_SUITE("transfer/tcp_driver") {
       }
       REQUIRE(run_until(context, [&] { return b.payloads.size() == 2; }));
       a.driver.send_control(a.opened[0].id, Bytes(10));
-      if (of_sender) {
+      if (of_sender && threads == 0) {  // threads would send on while this one is held up
         REQUIRE(run_until(context, [&] { return !b.controls.empty(); }));
         CHECK(b.payloads.size() < 16);
       }
@@ -428,9 +484,10 @@ TEST_SUITE("transfer/tcp_driver") {
   }
 
   TEST_CASE("with workers frames and messages arrive whole, each kind in its order") {
+    const TcpConfig mode = config_of_each_mode();
     asio::io_context context;
     asio::thread_pool workers(3);
-    TcpConfig config = loopback_config();
+    TcpConfig config = mode;
     config.workers = workers.get_executor();
     Node a(context, config);
     Node b(context, config);
@@ -460,10 +517,11 @@ TEST_SUITE("transfer/tcp_driver") {
   }
 
   TEST_CASE("a session that ends while workers are at its frames reports once, and nothing else") {
+    const TcpConfig mode = config_of_each_mode();
     for (int round = 0; round < 20; ++round) {
       asio::io_context context;
       asio::thread_pool workers(3);
-      TcpConfig config = loopback_config();
+      TcpConfig config = mode;
       config.workers = workers.get_executor();
       Node a(context, config);
       Node b(context, config);

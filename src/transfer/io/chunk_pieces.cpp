@@ -1,0 +1,69 @@
+// A sorted list of immutable pieces.
+#include "transfer/io/chunk_pieces.hpp"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+namespace waggle::transfer {
+
+ChunkPieces::Piece ChunkPieces::Piece::part(std::size_t from, std::size_t to) const {
+  const std::size_t begin = std::max(from, offset);
+  return {begin, {data.owner, data.view.subspan(begin - offset, std::min(to, end()) - begin)}};
+}
+
+ChunkPieces::Iterator ChunkPieces::first_ending_after(std::size_t offset) const {
+  return std::ranges::upper_bound(pieces_, offset, {}, &Piece::end);
+}
+
+ChunkPieces::Iterator ChunkPieces::cut(std::size_t from, std::size_t to) {
+  auto at = first_ending_after(from);
+  while (at != pieces_.end() && at->offset < to) {
+    const Piece old = *at;
+    at = pieces_.erase(at);
+    if (old.offset < from) at = std::next(pieces_.insert(at, old.part(old.offset, from)));
+    if (old.end() > to) at = pieces_.insert(at, old.part(to, old.end()));
+  }
+  return at;
+}
+
+void ChunkPieces::put(std::size_t offset, SharedBytes data) {
+  if (data.view.empty()) return;
+  auto at = cut(offset, offset + data.view.size());
+  if (at != pieces_.begin() && data.view.size() < piece_bytes_min) {
+    const auto before = std::prev(at);
+    if (before->end() == offset && before->data.view.size() < piece_bytes_min) {
+      offset = before->offset;
+      data = SharedBytes::copy_of(before->data.view, data.view);
+      at = pieces_.erase(before);
+    }
+  }
+  pieces_.insert(at, Piece{offset, std::move(data)});
+}
+
+std::optional<ChunkPieces> ChunkPieces::slice(std::size_t offset, std::size_t size) const {
+  ChunkPieces sliced;
+  std::size_t next = offset;
+  for (auto piece = first_ending_after(offset); next < offset + size; ++piece) {
+    if (piece == pieces_.end() || piece->offset > next) return std::nullopt;
+    sliced.pieces_.push_back({next - offset, piece->part(next, offset + size).data});
+    next = piece->end();
+  }
+  return sliced;
+}
+
+ByteView ChunkPieces::join(MutableByteView out) const {
+  if (!pieces_.empty() && pieces_.front().offset == 0 && pieces_.front().end() >= out.size())
+    return pieces_.front().data.view.first(out.size());
+  std::size_t next = 0;
+  for (const Piece& piece : pieces_) {
+    if (piece.offset >= out.size()) break;
+    std::ranges::fill(out.subspan(next, piece.offset - next), std::byte{0});
+    next = std::min(piece.end(), out.size());
+    std::copy_n(piece.data.view.data(), next - piece.offset, out.data() + piece.offset);
+  }
+  std::ranges::fill(out.subspan(next), std::byte{0});
+  return out;
+}
+
+}  // namespace waggle::transfer
