@@ -123,6 +123,31 @@ TEST_SUITE("transfer/exchange_session") {
     bench.exchange->check_invariants();
   }
 
+  TEST_CASE("a batch makes its requests at its end, and counts them until they are answered") {
+    Bench bench;
+    wanting(bench);
+    OpenMessage open = open_message(bench.key);
+    open.size = MiB;
+    open.have.chunks = Bitfield(4);
+    open.have.chunks.set(0);
+    const auto requests = [&] {
+      return static_cast<std::size_t>(std::ranges::count_if(bench.sent(), [](const auto& message) {
+        return std::holds_alternative<RequestMessage>(message);
+      }));
+    };
+    bench.exchange->begin_batch();
+    bench.tell(first, open);
+    CHECK(requests() == 0);
+    bench.exchange->end_batch(bench.now);
+    CHECK(requests() == 4);
+    CHECK(bench.exchange->awaited_frames(first) == 4);
+    bench.exchange->begin_batch();
+    (void)verified_chunks(bench);
+    CHECK(bench.exchange->awaited_frames(first) == 0);
+    bench.exchange->end_batch(bench.now);
+    bench.exchange->check_invariants();
+  }
+
   TEST_CASE("one load of the midstates answers all who asked, signed by this node") {
     Bench bench;
     bench.exchange->blob_available(bench.now, bench.key.digest, MiB);

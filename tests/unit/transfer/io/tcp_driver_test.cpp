@@ -507,7 +507,7 @@ TEST_SUITE("transfer/tcp_driver") {
     };
     REQUIRE(run_until(context, [&] { return b.payloads.size() == frames; }));
     CHECK_FALSE(wrong);
-    CHECK(a.payloads_sent == frames);
+    CHECK(run_until(context, [&] { return a.payloads_sent == frames; }));
     REQUIRE(b.controls.size() == frames / 10);
     for (std::size_t i = 0; i < b.controls.size(); ++i) {
       CHECK(b.controls[i] == Bytes(1 + 10 * i, static_cast<std::byte>(10 * i)));
