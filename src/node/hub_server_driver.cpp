@@ -12,9 +12,11 @@
 namespace waggle::node {
 namespace {
 
-mirror::HttpServerConfig hub_http_config(const Config::HuggingFace& config) {
+mirror::HttpServerConfig hub_http_config(const Config::HuggingFace& config, std::size_t workers) {
   mirror::HttpServerConfig server;
   server.allow = config.allow;
+  if (!config.bind.empty()) add_sendfile_workers(server, workers);
+  server.lanes_answer_repeats = false;  // each request needs its access check and its revision
   server.error_body = mirror::HubHandler::error_body;
   return server;
 }
@@ -44,7 +46,7 @@ HubServer::HubServer(const boost::asio::any_io_executor& executor,
                   return is_open ? node_caller().authorization : std::string();
                 },
                 hub_request_recorder(deps.metrics)}),
-      server_(executor, hub_http_config(config),
+      server_(executor, hub_http_config(config, deps.workers),
               [this](mirror::HttpExchange& exchange) { return handler_.handle(exchange); }) {}
 
 mirror::HubCaller HubServer::node_caller() {

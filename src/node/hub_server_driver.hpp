@@ -23,6 +23,7 @@ class HubServer {
     content::SharedLookups& lookups;
     mirror::UpstreamDriver& upstream;
     ops::Metrics& metrics;
+    std::size_t workers = 1;  ///< transfer.threads in effect
   };
 
   /// The server does not listen yet.

@@ -4,19 +4,16 @@
 #include "base/io/async_driver.hpp"
 #include "mirror/overlaybd/blob_url.hpp"
 #include "node/blobs/fetch_driver.hpp"
+#include "node/config/settings_driver.hpp"
 
 #include <fmt/format.h>
 #include <spdlog/spdlog.h>
 
-#include <algorithm>
 #include <string>
-#include <thread>
 #include <utility>
 
 namespace waggle::node {
 namespace {
-
-constexpr unsigned sendfile_workers_max = 4;  ///< enough to fill a link of 100 Gb/s
 
 bool checks_each_caller(const Config::Mirror& config) { return config.access == "challenge"; }
 
@@ -35,15 +32,12 @@ mirror::RegistryClientConfig registry_client_config(const Config::Mirror& config
   return client;
 }
 
-mirror::HttpServerConfig mirror_http_config(const Config::Mirror& config) {
+mirror::HttpServerConfig mirror_http_config(const Config::Mirror& config, std::size_t workers) {
   mirror::HttpServerConfig server;
   server.allow = config.allow;
-  // Sendfile workers bypass the handlers, so they are off when each request needs an access check.
-  // They take at most half of the processors, because the clients run on this machine too.
-  if (!checks_each_caller(config)) {
-    server.file_lanes =
-        std::clamp(std::thread::hardware_concurrency() / 2, 1U, sendfile_workers_max);
-  }
+  add_sendfile_workers(server, workers);
+  // Their answers to repeated requests bypass the handlers, and so the access check.
+  server.lanes_answer_repeats = !checks_each_caller(config);
   server.error_body = mirror::OciHandler::error_body;
   return server;
 }
@@ -63,7 +57,7 @@ MirrorServer::MirrorServer(const boost::asio::any_io_executor& executor,
             &deps.upstream}),
       blobs_(deps.store, deps.upstream,
              {config.first_byte, recorder(ops::Protocol::overlaybd), access_.get()}),
-      server_(executor, mirror_http_config(config),
+      server_(executor, mirror_http_config(config, deps.workers),
               [this, livez = std::move(livez)](mirror::HttpExchange& exchange) {
                 const std::string& target = exchange.request().target;
                 if (mirror::is_blobs_target(target)) return blobs_.handle(exchange);

@@ -29,6 +29,7 @@ class MirrorServer {
     content::NameService& names;
     mirror::UpstreamDriver& upstream;
     ops::Metrics& metrics;
+    std::size_t workers = 1;  ///< transfer.threads in effect
   };
 
   /// The server does not listen yet. @param livez  answers /livez

@@ -42,6 +42,13 @@ void present_first_usable(asio::ssl::context& context,
 
 }  // namespace
 
+void TlsContext::load_system_authorities() {
+  std::call_once(loaded_, [this] {
+    boost::system::error_code ignored;
+    settings.set_default_verify_paths(ignored);
+  });
+}
+
 TlsTrust TrustStore::find(const std::string& registry, const Origin& origin,
                           const std::string& ca_file, bool as_node) {
   const std::string key = registry + " " + origin.to_string() + (as_node ? " + " : " - ") + ca_file;
@@ -56,14 +63,14 @@ TlsTrust TrustStore::find(const std::string& registry, const Origin& origin,
   return trust;
 }
 
-Result<std::shared_ptr<asio::ssl::context>> TrustStore::context(const TlsTrust& trust) {
+Result<std::shared_ptr<TlsContext>> TrustStore::context(const TlsTrust& trust) {
   if (const auto known = contexts_.find(trust.id); known != contexts_.end()) return known->second;
-  auto context = std::make_shared<asio::ssl::context>(asio::ssl::context::tls_client);
+  auto made = std::make_shared<TlsContext>();
+  asio::ssl::context* const context = &made->settings;
   boost::system::error_code error;
   context->set_options(asio::ssl::context::default_workarounds | asio::ssl::context::no_tlsv1 |
                            asio::ssl::context::no_tlsv1_1,
                        error);
-  context->set_default_verify_paths(error);
   // As in Go's TLS, a trusted certificate need not be a root: it may be an intermediate or a leaf.
   X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(context->native_handle()),
                               X509_V_FLAG_PARTIAL_CHAIN);
@@ -74,7 +81,7 @@ Result<std::shared_ptr<asio::ssl::context>> TrustStore::context(const TlsTrust& 
   present_first_usable(*context, trust.certificates.clients);
   ERR_clear_error();
   if (contexts_.size() >= entries_max) contexts_.clear();
-  return contexts_[trust.id] = std::move(context);
+  return contexts_[trust.id] = std::move(made);
 }
 
 }  // namespace waggle::mirror

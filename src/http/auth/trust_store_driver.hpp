@@ -8,6 +8,7 @@
 
 #include <map>
 #include <memory>
+#include <mutex>
 #include <string>
 #include <vector>
 
@@ -19,6 +20,19 @@ struct TlsTrust {
   RegistryCertificates certificates;
   /// Names and modification times of the files. Equal settings have equal ids; empty: no files.
   std::string id;
+};
+
+/// An OpenSSL context. The system's CAs take tens of milliseconds to read, so the first handshake
+/// reads them, on whichever thread it runs.
+class TlsContext {
+ public:
+  /// Any thread. Each handshake must call it first.
+  void load_system_authorities();
+
+  boost::asio::ssl::context settings{boost::asio::ssl::context::tls_client};
+
+ private:
+  std::once_flag loaded_;
 };
 
 /// Files are looked up again every `rescan_after`, so added and rotated ones need no reload.
@@ -33,7 +47,7 @@ class TrustStore {
   [[nodiscard]] TlsTrust find(const std::string& registry, const Origin& origin,
                               const std::string& ca_file, bool as_node);
   /// MirrorError::tls_failed when `ca_file` cannot be read. Unreadable certs.d files are skipped.
-  [[nodiscard]] Result<std::shared_ptr<boost::asio::ssl::context>> context(const TlsTrust& trust);
+  [[nodiscard]] Result<std::shared_ptr<TlsContext>> context(const TlsTrust& trust);
 
  private:
   struct Scan {
@@ -42,7 +56,7 @@ class TrustStore {
   };
   std::vector<std::string> certs_dirs_;
   std::map<std::string, Scan> scans_;
-  std::map<std::string, std::shared_ptr<boost::asio::ssl::context>> contexts_;  ///< by id
+  std::map<std::string, std::shared_ptr<TlsContext>> contexts_;  ///< by id
 };
 
 }  // namespace waggle::mirror

@@ -97,10 +97,11 @@ asio::awaitable<Result<ResponseHead>> UpstreamChannel::send(UpstreamRoute route,
   }
 }
 
-asio::awaitable<Result<std::size_t>> UpstreamChannel::read_some(MutableByteView buffer) {
+asio::awaitable<Result<std::size_t>> UpstreamChannel::read_some(MutableByteView buffer,
+                                                                std::size_t batch_bytes) {
   if (canceled_) co_return MirrorError::canceled;
   if (!lease_) co_return 0;
-  const auto count = co_await lease_->read_some(buffer);
+  const auto count = co_await lease_->read_some(buffer, batch_bytes);
   if (canceled_) co_return MirrorError::canceled;
   if (count && lease_->response_complete()) lease_.release();
   co_return count;

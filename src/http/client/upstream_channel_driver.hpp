@@ -33,7 +33,9 @@ class UpstreamChannel {
   /// A host that the policy refuses or that cannot be connected is recorded in the pool's failures.
   boost::asio::awaitable<Result<ResponseHead>> send(UpstreamRoute route, UpstreamMessage message);
   /// Body bytes; 0 when the body is complete.
-  boost::asio::awaitable<Result<std::size_t>> read_some(MutableByteView buffer);
+  /// @param batch_bytes  0, or see UpstreamRequest::read_batch()
+  boost::asio::awaitable<Result<std::size_t>> read_some(MutableByteView buffer,
+                                                        std::size_t batch_bytes = 0);
   /// The rest of the body; MirrorError::too_large beyond `bytes_max`.
   boost::asio::awaitable<Result<std::string>> read_all(std::uint64_t bytes_max);
   /// Reads a short unwanted body, so that its connection can be reused.

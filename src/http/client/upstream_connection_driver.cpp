@@ -8,14 +8,9 @@
 
 #include <boost/asio/buffer.hpp>
 #include <boost/asio/ssl/error.hpp>
-#include <boost/asio/write.hpp>
 #include <boost/beast/http/error.hpp>
 
-#include <sys/socket.h>
-
 #include <algorithm>
-#include <cerrno>
-#include <cstring>
 
 namespace waggle::mirror {
 namespace {
@@ -25,6 +20,10 @@ namespace http = boost::beast::http;
 using boost::system::error_code;
 
 constexpr std::size_t read_step = 16 * limits::KiB;
+/// A smaller body costs less than moving its socket to an I/O thread and back.
+constexpr std::uint64_t bulk_body_bytes_min = 128 * limits::KiB;
+constexpr Duration batch_wait_max = std::chrono::milliseconds(20);
+constexpr Duration authorities_load_max = std::chrono::minutes(1);
 
 ResponseHead head_of(const http::response<http::buffer_body>& message) {
   ResponseHead head;
@@ -50,31 +49,26 @@ std::string ResponseHead::header(std::string_view name) const {
   return joined;
 }
 
-UpstreamConnection::UpstreamConnection(const asio::any_io_executor& executor)
-    : socket_(executor),
+UpstreamConnection::UpstreamConnection(const std::shared_ptr<IoThreads>& threads)
+    : executor_(threads->home()),
       buffer_(limits::upstream_header_bytes_max + read_step),
-      watchdog_(executor,
-                [this] {
-                  timed_out_ = true;
-                  error_code ignored;
-                  socket_.close(ignored);
-                }),
-      race_(executor) {}
+      race_(executor_),
+      runner_(threads) {}
 
 void UpstreamConnection::close() {
   closed_ = true;
-  watchdog_.disarm();
-  error_code ignored;
-  socket_.close(ignored);
+  runner_.detach();
+  stream_.close();
 }
 
 std::uint64_t UpstreamConnection::unread() const {
-  if (closed_ || body_done_ || !parser_ || !parser_->is_header_done()) return unread_;
-  error_code ignored;
-  return buffer_.size() + socket_.available(ignored);
+  const auto paused = runner_.pause();
+  if (closed_ || !parser_ || !parser_->is_header_done()) return unread_;
+  return filled_ + (body_done_ ? 0 : buffer_.size() + stream_.unread());
 }
 
 void UpstreamConnection::cancel() {
+  runner_.detach();
   unread_ = unread();
   canceled_ = true;
   close();
@@ -84,10 +78,9 @@ void UpstreamConnection::cancel() {
 
 error_code UpstreamConnection::explain(error_code error, MirrorError otherwise) {
   if (canceled_) return MirrorError::canceled;
-  if (timed_out_) return MirrorError::timeout;
   // In TLS 1.3 a server refuses a client certificate only after the handshake has ended here.
-  if (tls_ && !has_responded_ && error.category() == asio::error::get_ssl_category()) {
-    const auto verdict = SSL_get_verify_result(tls_->native_handle());
+  if (stream_.tls() && !has_responded_ && error.category() == asio::error::get_ssl_category()) {
+    const auto verdict = SSL_get_verify_result(stream_.tls());
     const bool is_untrusted = options_.verify && verdict != X509_V_OK;
     failure_detail_ = is_untrusted ? X509_verify_cert_error_string(verdict) : error.message();
     return MirrorError::tls_failed;
@@ -119,7 +112,7 @@ asio::awaitable<Result<std::vector<Endpoint>>> UpstreamConnection::find_addresse
       co_return MirrorError::refused_address;
   }
   const Origin& next = options_.proxy ? options_.proxy->origin : origin;
-  CallbackGate<std::vector<Endpoint>> gate(socket_.get_executor());
+  CallbackGate<std::vector<Endpoint>> gate(executor_);
   cancel_lookup_ = gate.canceler();
   if (canceled_) co_return MirrorError::canceled;
   options_.resolver->async_resolve(next.host, next.port, gate.callback());
@@ -144,9 +137,12 @@ asio::awaitable<Result<void>> UpstreamConnection::connect_tcp(std::vector<Endpoi
     const Origin& next = options_.proxy ? options_.proxy->origin : options_.origin;
     options_.resolver->prefer(next.host, winner->address);
   }
-  socket_ = std::move(winner->socket);
-  error_code ignored;
-  socket_.set_option(Tcp::no_delay(true), ignored);
+  error_code error;
+  winner->socket.set_option(Tcp::no_delay(true), error);
+  const int descriptor = winner->socket.release(error);
+  if (error) co_return MirrorError::connect_failed;
+  stream_.open(Descriptor(descriptor));
+  runner_.attach(descriptor);
   co_return boost::system::in_place_value;
 }
 
@@ -174,109 +170,107 @@ asio::awaitable<Result<void>> UpstreamConnection::open_tunnel() {
 }
 
 asio::awaitable<Result<void>> UpstreamConnection::handshake() {
-  tls_.emplace(socket_, *options_.tls);
+  has_responded_ = false;  // only a proxy has
+  SSL* const tls = stream_.start_tls(options_.tls->settings.native_handle());
+  if (tls == nullptr) co_return MirrorError::connect_failed;
   const std::string& host = options_.origin.host;
   const bool literal = Endpoint::parse_address(host, 0).has_value();
-  if (!literal && SSL_set_tlsext_host_name(tls_->native_handle(), host.c_str()) != 1)
+  if (!literal && SSL_set_tlsext_host_name(tls, host.c_str()) != 1)
     co_return MirrorError::tls_failed;
   if (options_.verify) {
-    tls_->set_verify_mode(asio::ssl::verify_peer);
-    X509_VERIFY_PARAM* check = SSL_get0_param(tls_->native_handle());
+    SSL_set_verify(tls, SSL_VERIFY_PEER, nullptr);
+    X509_VERIFY_PARAM* check = SSL_get0_param(tls);
     const int named = literal ? X509_VERIFY_PARAM_set1_ip_asc(check, host.c_str())
                               : X509_VERIFY_PARAM_set1_host(check, host.c_str(), host.size());
     if (named != 1) co_return MirrorError::tls_failed;
   } else {
-    tls_->set_verify_mode(asio::ssl::verify_none);
+    SSL_set_verify(tls, SSL_VERIFY_NONE, nullptr);
   }
-  watchdog_.arm(options_.connect_timeout);
-  const auto [error] = co_await tls_->async_handshake(asio::ssl::stream_base::client, no_throw);
-  watchdog_.disarm();
+  offered_session_ = options_.session->offer(steady_now(), tls);
+  const auto load = [this] {
+    options_.tls->load_system_authorities();
+    return error_code();
+  };
+  const auto shake = [this] { return stream_.handshake(); };
+  error_code error = co_await complete(load, authorities_load_max, true);
+  if (!error) error = co_await complete(shake, options_.connect_timeout, true);
   if (error) co_return explain(error, MirrorError::connect_failed);
   co_return boost::system::in_place_value;
 }
 
-asio::awaitable<Result<void>> UpstreamConnection::write_all(std::string text) {
-  error_code failed;
-  watchdog_.arm(options_.idle_timeout);
-  if (tls_) {
-    const auto [error, size] = co_await asio::async_write(*tls_, asio::buffer(text), no_throw);
-    failed = error;
-  } else {
-    const auto [error, size] = co_await asio::async_write(socket_, asio::buffer(text), no_throw);
-    failed = error;
-  }
-  watchdog_.disarm();
-  if (failed || timed_out_ || canceled_) co_return explain(failed, MirrorError::connect_failed);
-  co_return boost::system::in_place_value;
+asio::awaitable<error_code> UpstreamConnection::complete(std::function<error_code()> attempt,
+                                                         Duration timeout, bool on_io_thread) {
+  error_code result;
+  const SocketRunner::Step step = [this, &attempt, &result](bool) {
+    stream_.expect_input();
+    result = attempt();
+    return result == asio::error::would_block ? stream_.wait_for(1) : SocketWait{};
+  };
+  const SocketRunner::Options how{timeout, on_io_thread};
+  const error_code error = co_await runner_.run(step, how);
+  co_return error ? error : result;
 }
 
-std::chrono::nanoseconds UpstreamConnection::read_patience() const {
-  const std::chrono::nanoseconds idle = options_.idle_timeout;
-  if (!head_deadline_) return std::min<std::chrono::nanoseconds>(idle, limits::upstream_body_gap);
-  return std::max(std::chrono::nanoseconds(1), *head_deadline_ - std::chrono::steady_clock::now());
+Result<std::size_t> UpstreamConnection::read_stream(MutableByteView buffer) {
+  const auto count = stream_.read(buffer);
+  if (count && *count > 0) got_bytes_ = has_responded_ = true;
+  return count;
 }
 
-/// At least one byte, or 0 at the end of the stream.
-asio::awaitable<Result<std::size_t>> UpstreamConnection::read_stream(MutableByteView buffer) {
-  error_code failed;
-  std::size_t count = 0;
-  const auto target = asio::buffer(buffer.data(), buffer.size());
-  watchdog_.arm(read_patience());
-  if (tls_) {
-    const auto [error, size] = co_await tls_->async_read_some(target, no_throw);
-    failed = error;
-    count = size;
-  } else {
-    const auto [error, size] = co_await socket_.async_read_some(target, no_throw);
-    failed = error;
-    count = size;
-  }
-  watchdog_.disarm();
-  if (count > 0) got_bytes_ = true;
-  if (count > 0 && tls_) has_responded_ = true;
-  if (count > 0 && !canceled_) co_return count;
-  // Many servers close without TLS's close_notify. Lengths and digests show what is incomplete.
-  const bool has_ended = failed == asio::error::eof || failed == asio::ssl::error::stream_truncated;
-  if (has_ended && !timed_out_ && !canceled_) co_return 0;
-  co_return explain(failed, MirrorError::short_body);
+Result<std::size_t> UpstreamConnection::fill_buffer() {
+  const auto space = buffer_.prepare(read_step);
+  const auto count = read_stream({static_cast<std::byte*>(space.data()), space.size()});
+  if (count) buffer_.commit(*count);
+  return count;
 }
 
 asio::awaitable<Result<ResponseHead>> UpstreamConnection::exchange(std::string text,
                                                                    bool head_method) {
   got_bytes_ = body_done_ = false;
-  const auto sent = co_await write_all(std::move(text));
-  // A new TLS connection that was reset may still hold the alert that says why.
-  const bool may_have_alert = tls_ && !has_responded_ && !timed_out_ && !canceled_;
-  if (!sent && !may_have_alert) co_return sent.error();
-  head_deadline_ = std::chrono::steady_clock::now() + options_.idle_timeout;
-  auto head = co_await read_head(head_method);
-  head_deadline_.reset();
-  if (!head) close();
-  co_return head;
+  parser_.reset();
+  const bool is_new_tls = stream_.tls() != nullptr && !has_responded_;
+  error_code unsent = stream_.write(text);
+  const auto attempt = [this, head_method, is_new_tls, &unsent] {
+    if (!unsent || unsent == asio::error::would_block) unsent = stream_.flush();
+    // A new TLS connection that was reset may still hold the alert that says why.
+    if (unsent && (!is_new_tls || unsent == asio::error::would_block)) return unsent;
+    return parse_head(head_method);
+  };
+  // One deadline for the whole head: a head that trickles ends, too.
+  const bool follows_batch = std::exchange(was_batch_, false);
+  const error_code error = co_await complete(attempt, options_.idle_timeout, follows_batch);
+  if (error) {
+    close();
+    co_return explain(error, error == unsent ? MirrorError::connect_failed : MirrorError::protocol);
+  }
+  if (is_new_tls) options_.session->keep(steady_now(), stream_.tls());
+  co_return begin_body(head_method);
 }
 
-asio::awaitable<Result<ResponseHead>> UpstreamConnection::read_head(bool head_method) {
+error_code UpstreamConnection::parse_head(bool head_method) {
   while (true) {
-    parser_.emplace();
-    parser_->header_limit(static_cast<std::uint32_t>(limits::upstream_header_bytes_max));
-    parser_->body_limit(boost::none);
-    parser_->skip(head_method);
-    while (!parser_->is_header_done()) {
-      error_code error = http::error::need_more;
-      if (buffer_.size() > 0) buffer_.consume(parser_->put(buffer_.data(), error));
-      if (error && error != http::error::need_more) co_return MirrorError::protocol;
-      if (parser_->is_header_done()) break;
-      if (buffer_.size() >= limits::upstream_header_bytes_max) co_return MirrorError::protocol;
-      const auto space = buffer_.prepare(read_step);
-      const auto read = co_await read_stream({static_cast<std::byte*>(space.data()), space.size()});
-      if (!read)
-        co_return read.error() == MirrorError::short_body ? make_error_code(MirrorError::protocol)
-                                                          : read.error();
-      if (*read == 0) co_return MirrorError::protocol;
-      buffer_.commit(*read);
+    if (!parser_) {
+      parser_.emplace();
+      parser_->header_limit(static_cast<std::uint32_t>(limits::upstream_header_bytes_max));
+      parser_->body_limit(boost::none);
+      parser_->skip(head_method);
     }
-    if (parser_->get().result_int() >= 200 || parser_->get().result_int() == 101) break;
+    error_code error = http::error::need_more;
+    if (buffer_.size() > 0) buffer_.consume(parser_->put(buffer_.data(), error));
+    if (error && error != http::error::need_more) return MirrorError::protocol;
+    if (parser_->is_header_done()) {
+      if (parser_->get().result_int() >= 200 || parser_->get().result_int() == 101) return {};
+      parser_.reset();
+      continue;
+    }
+    if (buffer_.size() >= limits::upstream_header_bytes_max) return MirrorError::protocol;
+    const auto read = fill_buffer();
+    if (!read) return read.error();
+    if (*read == 0) return MirrorError::protocol;
   }
+}
+
+ResponseHead UpstreamConnection::begin_body(bool head_method) {
   const auto& message = parser_->get();
   auto head = head_of(message);
   keep_alive_ = message.keep_alive() && head.status != 101;
@@ -290,27 +284,61 @@ asio::awaitable<Result<ResponseHead>> UpstreamConnection::read_head(bool head_me
   until_close_ = !bodiless && !parser_->chunked() && !head.content_length;
   if (until_close_) keep_alive_ = false;
   body_done_ = bodiless || (!parser_->chunked() && !until_close_ && remaining_ == 0);
-  co_return head;
+  is_bulk_ = head.content_length.value_or(bulk_body_bytes_min) >= bulk_body_bytes_min;
+  return head;
 }
 
-asio::awaitable<Result<std::size_t>> UpstreamConnection::read_some(MutableByteView buffer) {
+asio::awaitable<Result<std::size_t>> UpstreamConnection::read_some(MutableByteView buffer,
+                                                                   std::size_t batch_bytes) {
   if (canceled_) co_return MirrorError::canceled;
   if (body_done_ || buffer.empty()) co_return 0;
-  auto read = parser_->chunked() ? co_await read_chunked(buffer) : co_await read_plain(buffer);
-  if (!read) close();
-  co_return read;
+  if (!body_error_) {
+    const SocketRunner::Step step = [this, buffer, batch_bytes](bool is_late) {
+      return read_body(buffer, is_late ? 1 : std::max<std::size_t>(1, batch_bytes));
+    };
+    was_batch_ = is_bulk_ && batch_bytes > 0;
+    const SocketRunner::Options how{std::min(options_.idle_timeout, limits::upstream_body_gap),
+                                    was_batch_,
+                                    batch_bytes > 1 ? batch_wait_max : Duration::zero()};
+    const error_code error = co_await runner_.run(step, how);
+    if (error) body_error_ = error;
+  }
+  const std::size_t count = std::exchange(filled_, 0);
+  if (!canceled_ && (count > 0 || !body_error_)) co_return count;
+  close();
+  co_return explain(body_error_, MirrorError::short_body);
 }
 
-asio::awaitable<Result<std::size_t>> UpstreamConnection::read_plain(MutableByteView buffer) {
+SocketWait UpstreamConnection::read_body(MutableByteView buffer, std::size_t bytes_min) {
+  stream_.expect_input();
+  while (filled_ < buffer.size() && !body_done_ && !body_error_) {
+    const MutableByteView room = buffer.subspan(filled_);
+    const auto read = parser_->chunked() ? read_chunked(room) : read_plain(room);
+    if (read) {
+      filled_ += *read;
+    } else if (read.error() != asio::error::would_block) {
+      body_error_ = read.error();
+    } else if (filled_ < bytes_min) {
+      const std::size_t missing = std::min(bytes_min - filled_, room.size());
+      return stream_.wait_for(remaining_ > 0 ? std::min<std::uint64_t>(missing, remaining_)
+                                             : missing);
+    } else {
+      break;
+    }
+  }
+  return {};
+}
+
+Result<std::size_t> UpstreamConnection::read_plain(MutableByteView buffer) {
   if (!until_close_) buffer = buffer.first(std::min<std::uint64_t>(buffer.size(), remaining_));
   std::size_t count = 0;
   if (buffer_.size() > 0) {
     count = asio::buffer_copy(asio::buffer(buffer.data(), buffer.size()), buffer_.data());
     buffer_.consume(count);
   } else {
-    const auto read = co_await read_stream(buffer);
-    if (!read) co_return read;
-    if (*read == 0 && !until_close_) co_return MirrorError::short_body;
+    const auto read = read_stream(buffer);
+    if (!read) return read;
+    if (*read == 0 && !until_close_) return MirrorError::short_body;
     count = *read;
   }
   if (until_close_) {
@@ -319,10 +347,10 @@ asio::awaitable<Result<std::size_t>> UpstreamConnection::read_plain(MutableByteV
     remaining_ -= count;
     body_done_ = remaining_ == 0;
   }
-  co_return count;
+  return count;
 }
 
-asio::awaitable<Result<std::size_t>> UpstreamConnection::read_chunked(MutableByteView buffer) {
+Result<std::size_t> UpstreamConnection::read_chunked(MutableByteView buffer) {
   auto& body = parser_->get().body();
   body.data = buffer.data();
   body.size = buffer.size();
@@ -334,27 +362,16 @@ asio::awaitable<Result<std::size_t>> UpstreamConnection::read_chunked(MutableByt
     const auto count = buffer.size() - body.size;
     body_done_ = parser_->is_done();
     if (error && error != http::error::need_more && error != http::error::need_buffer)
-      co_return MirrorError::protocol;
-    if (count > 0 || body_done_) co_return count;
-    const auto space = buffer_.prepare(read_step);
-    const auto read = co_await read_stream({static_cast<std::byte*>(space.data()), space.size()});
-    if (!read) co_return read;
-    if (*read == 0) co_return MirrorError::short_body;
-    buffer_.commit(*read);
+      return MirrorError::protocol;
+    if (count > 0 || body_done_) return count;
+    const auto read = fill_buffer();
+    if (!read) return read;
+    if (*read == 0) return MirrorError::short_body;
   }
 }
 
 bool UpstreamConnection::is_quiet() {
-  if (closed_ || buffer_.size() > 0) return false;
-  // Bytes beyond a response's end may also wait inside TLS, where they would answer the next
-  // request.
-  if (tls_ && (SSL_has_pending(tls_->native_handle()) == 1 ||
-               BIO_ctrl_pending(SSL_get_rbio(tls_->native_handle())) > 0)) {
-    return false;
-  }
-  char byte = 0;
-  const auto size = ::recv(socket_.native_handle(), &byte, 1, MSG_PEEK | MSG_DONTWAIT);
-  return size < 0 && (errno == EAGAIN || errno == EWOULDBLOCK);
+  return !closed_ && buffer_.size() == 0 && stream_.is_quiet();
 }
 
 }  // namespace waggle::mirror

@@ -4,17 +4,18 @@
 
 #include "base/bytes.hpp"
 #include "base/time.hpp"
+#include "http/auth/trust_store_driver.hpp"
 #include "http/client/host_policy.hpp"
 #include "http/client/name_resolver_driver.hpp"
 #include "http/client/proxy.hpp"
 #include "http/client/tcp_race_driver.hpp"
 #include "http/error.hpp"
-#include "http/watchdog_driver.hpp"
+#include "http/socket/socket_runner_driver.hpp"
+#include "http/socket/socket_stream_driver.hpp"
+#include "http/socket/tls_session_driver.hpp"
 
 #include <boost/asio/awaitable.hpp>
 #include <boost/asio/ip/tcp.hpp>
-#include <boost/asio/ssl/context.hpp>
-#include <boost/asio/ssl/stream.hpp>
 #include <boost/beast/core/flat_buffer.hpp>
 #include <boost/beast/http/buffer_body.hpp>
 #include <boost/beast/http/parser.hpp>
@@ -31,7 +32,8 @@ namespace waggle::mirror {
 struct ConnectOptions {
   Origin origin;
   std::optional<Proxy> proxy;
-  std::shared_ptr<boost::asio::ssl::context> tls;  ///< for https origins
+  std::shared_ptr<TlsContext> tls;      ///< for https origins
+  std::shared_ptr<TlsSession> session;  ///< likewise
   bool verify = true;
   const HostPolicy* policy = nullptr;
   NameResolver* resolver = nullptr;
@@ -47,11 +49,12 @@ struct ResponseHead {
   [[nodiscard]] std::string header(std::string_view name) const;
 };
 
-/// Contract: connect() once; then send(), read_head() and read_some() to its 0, again and again
-/// while reusable(). One operation at a time; the object must outlive it.
+/// Contract: connect() once; then exchange() and read_some() to its 0, again and again
+/// while reusable(). One operation at a time; the object must outlive it. All calls on
+/// IoThreads::home(). The TLS handshake and batches of large bodies run on an I/O thread.
 class UpstreamConnection {
  public:
-  explicit UpstreamConnection(const boost::asio::any_io_executor& executor);
+  explicit UpstreamConnection(const std::shared_ptr<IoThreads>& threads);
 
   /// Resolves, checks each address against the policy, connects to the first that answers, and
   /// speaks TLS.
@@ -59,8 +62,9 @@ class UpstreamConnection {
   /// Sends one request and reads the head of its answer (1xx are passed over).
   /// @param text  the whole request, head and body
   boost::asio::awaitable<Result<ResponseHead>> exchange(std::string text, bool head_method);
-  /// Body bytes; 0 = complete.
-  boost::asio::awaitable<Result<std::size_t>> read_some(MutableByteView buffer);
+  /// Body bytes; 0 = complete. @param batch_bytes  0, or see UpstreamRequest::read_batch()
+  boost::asio::awaitable<Result<std::size_t>> read_some(MutableByteView buffer,
+                                                        std::size_t batch_bytes);
 
   /// The last response has been read to its end.
   [[nodiscard]] bool response_complete() const { return body_done_; }
@@ -71,6 +75,8 @@ class UpstreamConnection {
   /// True when the last exchange() failed before the server sent anything: on a reused connection,
   /// ask again.
   [[nodiscard]] bool got_nothing() const { return !got_bytes_; }
+  /// connect() offered the server an earlier TLS session.
+  [[nodiscard]] bool offered_session() const { return offered_session_; }
   /// Requests to a proxied http origin name the whole URL.
   [[nodiscard]] bool wants_absolute_target() const {
     return options_.proxy && !options_.origin.tls;
@@ -91,37 +97,45 @@ class UpstreamConnection {
   boost::asio::awaitable<Result<void>> connect_tcp(std::vector<Endpoint> addresses);
   boost::asio::awaitable<Result<void>> open_tunnel();
   boost::asio::awaitable<Result<void>> handshake();
-  boost::asio::awaitable<Result<void>> write_all(std::string text);
-  boost::asio::awaitable<Result<std::size_t>> read_stream(MutableByteView buffer);
-  [[nodiscard]] std::chrono::nanoseconds read_patience() const;
-  boost::asio::awaitable<Result<ResponseHead>> read_head(bool head_method);
-  boost::asio::awaitable<Result<std::size_t>> read_plain(MutableByteView buffer);
-  boost::asio::awaitable<Result<std::size_t>> read_chunked(MutableByteView buffer);
+  /// Repeats `attempt` while it fails with would_block. @return its last result, or the runner's
+  boost::asio::awaitable<boost::system::error_code> complete(
+      std::function<boost::system::error_code()> attempt, Duration timeout, bool on_io_thread);
+  [[nodiscard]] ResponseHead begin_body(bool head_method);
+  // These never block, and run as steps of runner_.
+  [[nodiscard]] Result<std::size_t> read_stream(MutableByteView buffer);
+  [[nodiscard]] Result<std::size_t> fill_buffer();
+  [[nodiscard]] boost::system::error_code parse_head(bool head_method);
+  [[nodiscard]] SocketWait read_body(MutableByteView buffer, std::size_t bytes_min);
+  [[nodiscard]] Result<std::size_t> read_plain(MutableByteView buffer);
+  [[nodiscard]] Result<std::size_t> read_chunked(MutableByteView buffer);
   [[nodiscard]] boost::system::error_code explain(boost::system::error_code error,
                                                   MirrorError otherwise);
   void close();
 
   ConnectOptions options_;
-  Tcp::socket socket_;
-  std::optional<boost::asio::ssl::stream<Tcp::socket&>> tls_;
+  boost::asio::any_io_executor executor_;
+  SocketStream stream_;
   boost::beast::flat_buffer buffer_;
   std::optional<Parser> parser_;
-  Watchdog watchdog_;
   TcpRace race_;
   std::string failure_detail_;
   std::function<void()> cancel_lookup_;
-  /// While a head is awaited: a head that trickles ends, too.
-  std::optional<std::chrono::steady_clock::time_point> head_deadline_;
-  bool timed_out_ = false;
   bool canceled_ = false;
   bool closed_ = false;
   bool keep_alive_ = false;
   bool body_done_ = false;
   bool got_bytes_ = false;
-  bool has_responded_ = false;  ///< the server has sent data through TLS
+  bool has_responded_ = false;  ///< the server has sent data, through TLS if that is used
+  bool offered_session_ = false;
   bool until_close_ = false;
+  bool is_bulk_ = false;  ///< the body may be large enough for an I/O thread
+  bool was_batch_ =
+      false;  ///< the last read ran there, so the next request likely belongs there too
+  std::size_t filled_ = 0;                ///< by the running read_some()
+  boost::system::error_code body_error_;  ///< reported after the bytes that came before it
   std::uint64_t remaining_ = 0;
   std::uint64_t unread_ = 0;  ///< once it is canceled
+  SocketRunner runner_;       ///< last: its steps use the rest
 };
 
 }  // namespace waggle::mirror

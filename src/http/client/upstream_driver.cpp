@@ -46,7 +46,7 @@ bool refuses_head_method(const UpstreamHead& head) {
 
 UpstreamDriver::UpstreamDriver(asio::any_io_executor executor, UpstreamConfig config)
     : services_(std::make_unique<UpstreamServices>()) {
-  services_->pool = std::make_shared<UpstreamPool>(executor);
+  services_->pool = std::make_shared<UpstreamPool>(executor, config.io_threads);
   services_->auth = std::make_shared<UpstreamAuth>(services_->pool);
   services_->pauses = std::make_shared<HostPauses>(
       static_cast<std::uint64_t>(steady_now().time_since_epoch().count()));
@@ -151,6 +151,7 @@ void UpstreamDriver::pause(const std::string& origin, std::uint64_t credential,
 void UpstreamDriver::reconfigure(UpstreamConfig config) {
   services_->rules =
       std::make_shared<UpstreamRules>(std::move(config), services_->pool->start_generation());
+  services_->redirects = std::make_shared<RedirectCache>();
   services_->auth->clear();
   services_->pool->failures.clear();
 }

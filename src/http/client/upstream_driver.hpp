@@ -54,6 +54,9 @@ struct UpstreamConfig {
   std::string http_proxy;   ///< the same for http origins
   std::string no_proxy;     ///< as in NO_PROXY
   std::string user_agent = "waggle/" WAGGLE_VERSION;
+  /// For TLS handshakes and UpstreamRequest::read_batch(); 0: the driver's executor does these too.
+  /// reconfigure() does not change it.
+  std::size_t io_threads = 0;
 };
 
 /// Fills https_proxy, http_proxy and no_proxy from the environment (either case).
@@ -78,6 +81,9 @@ struct UpstreamTarget {
   /// Further request headers. Names must be tokens.
   std::vector<std::pair<std::string, std::string>> headers;
   std::string body;
+  /// The content never changes, so this range may go straight to where the same request was lately
+  /// redirected. The registry then does not check the credential again.
+  bool reuses_redirect = false;
 };
 
 /// Head of the final answer, whatever its status (see error_of_status()).
@@ -128,6 +134,13 @@ class UpstreamRequest {
   /// Body bytes as they arrive; 0 = the body is complete. MirrorError::short_body when the other
   /// side ended early, timeout when it fell silent or trickles (RateFloor).
   virtual boost::asio::awaitable<Result<std::size_t>> read_some(MutableByteView buffer) = 0;
+  /// As read_some(), for a body that comes fast: an I/O thread reads it, and returns only with
+  /// `bytes_min` bytes, a full buffer or the body's end, or after 20 ms with what has come.
+  /// @pre bytes_min > 0
+  virtual boost::asio::awaitable<Result<std::size_t>> read_batch(MutableByteView buffer,
+                                                                 std::size_t /*bytes_min*/) {
+    return read_some(buffer);
+  }
   /// Ends the running operation with MirrorError::canceled; safe to call at any time on the
   /// executor's thread.
   virtual void cancel() = 0;

@@ -17,8 +17,11 @@ using boost::system::error_code;
 
 }  // namespace
 
-UpstreamPool::UpstreamPool(const asio::any_io_executor& executor_in)
-    : executor(executor_in), resolver(executor_in), sweep_timer_(executor_in) {}
+UpstreamPool::UpstreamPool(const asio::any_io_executor& executor_in, std::size_t io_threads)
+    : executor(executor_in),
+      resolver(executor_in),
+      threads_(std::make_shared<IoThreads>(executor_in, io_threads)),
+      sweep_timer_(executor_in) {}
 
 UpstreamPool::Key UpstreamPool::key_of(const UpstreamRoute& route, const Origin& origin) {
   return {origin, route.trust.id, route.insecure, route.rules->generation};
@@ -99,7 +102,7 @@ void UpstreamPool::begin_attempt(const UpstreamRoute& route, const Origin& origi
   }
   ++stats.connects;
   attempts_.push_front({key_of(route, origin), route.rules,
-                        std::make_unique<UpstreamConnection>(executor), std::move(waiter)});
+                        std::make_unique<UpstreamConnection>(threads_), std::move(waiter)});
   Attempt& attempt = attempts_.front();
   if (const Failure* failure = recent_failure(attempt.key)) {
     attempt.recheck = std::make_unique<Watchdog>(executor, [&attempt, error = failure->error] {
@@ -115,7 +118,16 @@ void UpstreamPool::begin_attempt(const UpstreamRoute& route, const Origin& origi
 asio::awaitable<void> UpstreamPool::connect(std::shared_ptr<UpstreamPool> self,
                                             Attempts::iterator attempt, ConnectOptions options) {
   const TimePoint began = steady_now();
-  const auto connected = co_await attempt->connection->connect(std::move(options));
+  auto connected = co_await attempt->connection->connect(options);
+  const bool was_refused = connected.error() == MirrorError::tls_failed ||
+                           connected.error() == MirrorError::connect_failed;
+  if (was_refused && attempt->connection->offered_session()) {
+    // Some servers fail a resumption instead of declining it.
+    options.session->disable();
+    ++self->stats.connects;
+    attempt->connection = std::make_unique<UpstreamConnection>(self->threads_);
+    connected = co_await attempt->connection->connect(options);
+  }
   Attempt ended = std::move(*attempt);
   self->attempts_.erase(attempt);
   if (connected) {
@@ -156,6 +168,10 @@ Result<ConnectOptions> UpstreamPool::options(const UpstreamRoute& route, const O
     auto context = route.rules->trust.context(route.trust);
     if (!context) return context.error();
     options.tls = *context;
+    if (sessions_.size() >= tls_sessions_max) sessions_.clear();
+    auto& session = sessions_[key_of(route, origin)];
+    if (!session) session = std::make_shared<TlsSession>();
+    options.session = session;
   }
   options.verify = !(route.insecure && origin == route.endpoint.origin);
   options.policy = &route.rules->policy;
@@ -198,6 +214,7 @@ void UpstreamPool::sweep() {
 
 std::uint64_t UpstreamPool::start_generation() {
   idle_.clear();
+  sessions_.clear();
   for (const Attempt& attempt : attempts_) {
     if (!attempt.waiter) attempt.connection->cancel();
   }

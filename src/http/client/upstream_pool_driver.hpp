@@ -6,6 +6,7 @@
 #include "http/client/name_resolver_driver.hpp"
 #include "http/client/upstream_failures.hpp"
 #include "http/client/upstream_rules_driver.hpp"
+#include "http/watchdog_driver.hpp"
 
 #include <boost/asio/steady_timer.hpp>
 
@@ -26,8 +27,9 @@ class UpstreamPool : public std::enable_shared_from_this<UpstreamPool> {
   static constexpr Duration slow_failure_for = std::chrono::minutes(10);
   static constexpr Duration recheck_wait = std::chrono::milliseconds(250);
   static constexpr std::size_t failed_origins_max = 256;  ///< beyond: all are forgotten
+  static constexpr std::size_t tls_sessions_max = 256;    ///< likewise
 
-  explicit UpstreamPool(const boost::asio::any_io_executor& executor);
+  UpstreamPool(const boost::asio::any_io_executor& executor, std::size_t io_threads);
 
   using Acquired = std::function<void(Result<ConnectionLease>)>;
   /// Leases an idle connection, or else a new one once it is connected. `done` runs once, inside
@@ -91,6 +93,8 @@ class UpstreamPool : public std::enable_shared_from_this<UpstreamPool> {
   void sweep();
   void wait_for_sweep();
 
+  std::shared_ptr<IoThreads> threads_;
+  std::map<Key, std::shared_ptr<TlsSession>> sessions_;
   std::map<Key, std::vector<Idle>> idle_;
   Attempts attempts_;
   std::map<Key, Failure> failed_;

@@ -80,11 +80,16 @@ class RunningRequest {
 
   static asio::awaitable<Result<UpstreamHead>> start(std::shared_ptr<RunningRequest> self) {
     if (const auto prepared = self->prepare(); !prepared) co_return prepared.error();
+    self->skip_known_redirect();
     while (true) {
       const std::string who = self->pause_key();
       if (auto paused = self->paused(who)) co_return *std::move(paused);
       UpstreamMessage message = self->message();
       const auto head = co_await self->channel_.send(self->route_, std::move(message));
+      if (self->has_known_redirect_failed(head)) {
+        if (const auto prepared = self->prepare(); !prepared) co_return prepared.error();
+        continue;
+      }
       if (!head) {
         self->blocked_at_ = self->channel_.blocked_at();
         co_return head.error();
@@ -98,13 +103,15 @@ class RunningRequest {
   }
 
   static asio::awaitable<Result<std::size_t>> read_some(std::shared_ptr<RunningRequest> self,
-                                                        MutableByteView buffer) {
+                                                        MutableByteView buffer,
+                                                        std::size_t batch_bytes) {
     const TimePoint asked = steady_now();
-    const auto read = co_await self->channel_.read_some(buffer);
+    auto read = co_await self->channel_.read_some(buffer, batch_bytes);
     if (read && *read > 0 && self->rate_.too_slow(steady_now() - asked, *read)) {
       self->channel_.cancel();
-      co_return MirrorError::timeout;
+      read = MirrorError::timeout;
     }
+    if (!read && read.error() != MirrorError::canceled) self->drop_redirect();
     co_return read;
   }
 
@@ -160,6 +167,46 @@ class RunningRequest {
     url_ = *std::move(mapped);
     route_ = UpstreamRoute::to_url(services_.rules, named->origin, url_.origin);
     return boost::system::in_place_value;
+  }
+
+  /// Goes to where this request was lately redirected, as follow() would.
+  void skip_known_redirect() {
+    if (!target_.reuses_redirect || !target_.range) return;
+    // No field can hold a line end.
+    redirect_key_ =
+        sha256_of(as_bytes(url_.to_string() + "\n" + route_.registry + "\n" + target_.accept +
+                           "\n" + target_.authorization + (logs_in() ? "\nnode" : "\ncaller")))
+            .hex();
+    auto known = services_.redirects->find(steady_now(), redirect_key_);
+    if (!known) return;
+    const bool leaves_origin = known->url.origin != url_.origin;
+    url_ = std::move(known->url);
+    logged_in_ = known->logged_in;
+    redirects_ = 1;
+    at_known_redirect_ = true;
+    if (leaves_origin) arrive(false);
+  }
+
+  /// True if the request has to start over at the registry. An overloaded storage is no reason.
+  bool has_known_redirect_failed(const Result<ResponseHead>& head) {
+    if (!std::exchange(at_known_redirect_, false) || head.error() == MirrorError::canceled)
+      return false;
+    if (head && (head->status == 206 || head->status == 429)) return false;
+    drop_redirect();
+    return !head || head->status != 503;
+  }
+
+  void remember_redirect(const UpstreamHead& head) {
+    if (redirect_key_.empty() || redirects_ == 0 || head.status != 206) return;
+    // Only a real redirect can prove that another origin is the registry behind a gateway.
+    if (at_registry_ && url_.origin != route_.endpoint.origin) return;
+    const auto& part = head.content_range;
+    const bool is_whole = part && part->range && part->total == part->range->size();
+    if (!is_whole) services_.redirects->remember(steady_now(), redirect_key_, {url_, logged_in_});
+  }
+
+  void drop_redirect() {
+    if (redirects_ > 0) services_.redirects->drop(redirect_key_);
   }
 
   /// The request has reached a new origin, which has been sent no credential yet.
@@ -262,6 +309,7 @@ class RunningRequest {
     head.logged_in = logged_in_;
     head.login_refused = is_refusal && logins_ && logins_->challenged() && at_registry_;
     head.credential_refused = head.login_refused && logins_->node_credential_refused();
+    remember_redirect(head);
     return head;
   }
 
@@ -357,6 +405,8 @@ class RunningRequest {
   bool sends_callers_ = false;           ///< without logins_: the caller's Authorization is sent
   bool logged_in_ = false;
   bool asked_again_ = false;
+  bool at_known_redirect_ = false;  ///< url_ is from the RedirectCache and has not answered yet
+  std::string redirect_key_;        ///< empty unless redirects are reused
   std::size_t redirects_ = 0;
   unsigned quick_retries_ = 0;
   RateFloor rate_;
@@ -369,7 +419,11 @@ class RequestHandle final : public UpstreamRequest {
   ~RequestHandle() override { request_->cancel(); }
   asio::awaitable<Result<UpstreamHead>> start() override { return RunningRequest::start(request_); }
   asio::awaitable<Result<std::size_t>> read_some(MutableByteView buffer) override {
-    return RunningRequest::read_some(request_, buffer);
+    return RunningRequest::read_some(request_, buffer, 0);
+  }
+  asio::awaitable<Result<std::size_t>> read_batch(MutableByteView buffer,
+                                                  std::size_t bytes_min) override {
+    return RunningRequest::read_some(request_, buffer, bytes_min);
   }
   void cancel() override { request_->cancel(); }
   [[nodiscard]] std::uint64_t unread() const override { return request_->unread(); }

@@ -2,6 +2,7 @@
 // Private to UpstreamDriver.
 #pragma once
 
+#include "http/auth/redirect_cache.hpp"
 #include "http/auth/upstream_auth_driver.hpp"
 #include "http/client/upstream_driver.hpp"
 #include "http/client/upstream_pauses.hpp"
@@ -29,6 +30,7 @@ struct UpstreamServices {
   std::shared_ptr<UpstreamAuth> auth;
   std::shared_ptr<UpstreamRules> rules;
   std::shared_ptr<HostPauses> pauses;
+  std::shared_ptr<RedirectCache> redirects;  ///< replaced with the rules
 
   /// UpstreamRoute::to_registry(), which also records a refusal by upstream.allow.
   [[nodiscard]] Result<UpstreamRoute> route(const std::string& registry,

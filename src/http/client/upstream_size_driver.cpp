@@ -54,6 +54,12 @@ class SizedRequest final : public UpstreamRequest {
     co_return count;
   }
 
+  asio::awaitable<Result<std::size_t>> read_batch(MutableByteView buffer,
+                                                  std::size_t bytes_min) override {
+    if (given_ < buffered_.size()) return read_some(buffer);
+    return get_->read_batch(buffer, bytes_min);
+  }
+
   void cancel() override {
     canceled_ = true;
     get_->cancel();

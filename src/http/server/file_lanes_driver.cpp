@@ -36,18 +36,7 @@ using LaneClock = std::chrono::steady_clock;
 
 constexpr std::uint64_t turn_bytes = 512 * limits::KiB;   ///< then the others have theirs
 constexpr std::uint64_t piece_bytes = 128 * limits::KiB;  ///< then the client has the socket's lock
-constexpr std::uint64_t much_bytes = 16 * limits::MiB;    ///< worth a look at the path they take
 constexpr auto look_period = std::chrono::milliseconds(50);
-
-/// BBR sends by timer; to a client on this machine that only costs time. Only loopback has packets
-/// larger than any network's.
-void send_unpaced_on_loopback(int socket) {
-  constexpr std::uint32_t network_packet_bytes_max = 65'000;
-  tcp_info info{};
-  socklen_t size = sizeof(info);
-  if (::getsockopt(socket, IPPROTO_TCP, TCP_INFO, &info, &size) != 0) return;
-  if (info.tcpi_pmtu >= network_packet_bytes_max) avoid_bbr(socket);
-}
 
 /// Sums by status and by the power of two of the microseconds taken.
 class Account {
@@ -82,7 +71,7 @@ class Client {
   Client(LaneLoan loan, std::function<void(LaneReturn)> done)
       : loan_(std::move(loan)),
         done_(std::move(done)),
-        input_(limits::http_target_bytes_max, '\0') {
+        input_(loan_.target.empty() ? 0 : limits::http_target_bytes_max, '\0') {
     if (!loan_.first) return;
     head_ = std::move(loan_.first->head);
     start(loan_.first->offset, loan_.first->size);
@@ -111,6 +100,7 @@ class Client {
   }
 
   void give_back() {
+    if (answering_) result_.broken = true;
     result_.input.assign(input_.data(), filled_);
     result_.answers = account_.rows();
     loan_.file = {};
@@ -157,7 +147,7 @@ class Client {
     left_ = body_bytes_ = size;
     answering_ = true;
     asked_bytes_ += size;
-    if (asked_bytes_ >= much_bytes && !std::exchange(is_unpaced_, true))
+    if (asked_bytes_ >= unpaced_bytes_min && !std::exchange(is_unpaced_, true))
       send_unpaced_on_loopback(loan_.descriptor);
   }
 
@@ -237,6 +227,15 @@ class Client {
 };
 
 }  // namespace
+
+// Only loopback has packets larger than any network's.
+void send_unpaced_on_loopback(int socket) {
+  constexpr std::uint32_t network_packet_bytes_max = 65'000;
+  tcp_info info{};
+  socklen_t size = sizeof(info);
+  if (::getsockopt(socket, IPPROTO_TCP, TCP_INFO, &info, &size) != 0) return;
+  if (info.tcpi_pmtu >= network_packet_bytes_max) avoid_bbr(socket);
+}
 
 class FileLanes::Lane {
  public:

@@ -1,7 +1,9 @@
 // Threads beside the node's own that give the same files again: connections which ask for one blob
 // over and over are lent to them. Lazy image formats read this way, thousands of small ranges each.
+// They also send the large pieces of any other response.
 #pragma once
 
+#include "base/limits.hpp"
 #include "base/time.hpp"
 #include "http/server/lasting_file.hpp"
 #include "http/server/repeat_request.hpp"
@@ -15,6 +17,10 @@
 #include <vector>
 
 namespace waggle::mirror {
+
+/// BBR sends by timer; to a client on this machine that only costs time.
+void send_unpaced_on_loopback(int socket);
+inline constexpr std::uint64_t unpaced_bytes_min = 16 * limits::MiB;  ///< fewer are not worth it
 
 /// An answer that is ready but for its sending.
 struct LaneAnswer {

@@ -33,8 +33,6 @@ using boost::system::error_code;
 
 constexpr Duration linger_timeout = std::chrono::seconds(1);
 constexpr std::uint64_t linger_bytes_max = limits::MiB;
-/// From here on a lane sends: a disk that is slow to read holds up nobody but this client.
-constexpr std::uint64_t lane_bytes_min = 8 * limits::MiB;
 
 bool is_plain_request_id(std::string_view id) {
   return !id.empty() && id.size() <= 64 && std::all_of(id.begin(), id.end(), is_token_char);
@@ -127,7 +125,8 @@ void HttpConnection::take_request() {
   const auto text = [](auto view) { return std::string(view.data(), view.size()); };
   request.method = text(message.method_string());
   const std::string before = std::exchange(request.target, text(message.target()));
-  repeats = shared_->lanes && request.method == "GET" && request.target == before;
+  repeats = shared_->lanes && shared_->config.lanes_answer_repeats && request.method == "GET" &&
+            request.target == before;
   request.headers.clear();
   for (const auto& field : message) {
     request.headers.emplace_back(text(field.name_string()), text(field.value()));
@@ -201,30 +200,23 @@ asio::awaitable<void> HttpConnection::linger() {
   }
 }
 
-/// The connection is the lane's until this returns; nullopt: it is closed.
-asio::awaitable<std::optional<LaneReturn>> HttpConnection::visit_lane(LaneLoan loan) {
+/// The connection is the lane's until this returns.
+asio::awaitable<LaneReturn> HttpConnection::visit_lane(LaneLoan loan) {
   loan.write_timeout = shared_->config.write_timeout;
-  int family = AF_INET;
-  socklen_t size = sizeof(family);
-  ::getsockopt(socket.native_handle(), SOL_SOCKET, SO_DOMAIN, &family, &size);
-  error_code error;
-  if (!socket.native_non_blocking()) socket.native_non_blocking(true, error);
-  lent_.reset(socket.release(error));
-  if (error) {
-    close();
-    co_return std::nullopt;
-  }
-  loan.descriptor = lent_.get();
+  lent_ = loan.descriptor;
   const auto executor = socket.get_executor();
   CallbackGate<LaneReturn> gate(executor);
-  shared_->lanes->lend(std::move(loan), [executor, done = gate.callback()](LaneReturn back) {
-    asio::post(executor, [done, back = std::move(back)]() mutable { done(std::move(back)); });
-  });
+  shared_->lanes->lend(
+      std::move(loan), [executor, done = gate.callback()](LaneReturn back) mutable {
+        asio::post(executor, [done = std::move(done), back = std::move(back)]() mutable {
+          done(std::move(back));
+        });
+      });
   auto back = co_await gate.wait(std::chrono::steady_clock::time_point::max());
-  if (!closed_) socket.assign(Socket::protocol_type(family, 0), lent_.release(), error);
-  lent_.reset();
-  if (error || back->broken) close();
-  buffer_.commit(asio::buffer_copy(buffer_.prepare(back->input.size()), asio::buffer(back->input)));
+  lent_ = -1;
+  error_code ignored;
+  if (closed_) socket.close(ignored);
+  if (back->broken) close();
   co_return *std::move(back);
 }
 
@@ -234,9 +226,20 @@ asio::awaitable<void> HttpConnection::lend(FileOffer offered) {
   loan.target = request.target;
   loan.request_id = request.request_id;
   loan.file = offered.file;
-  const auto back = co_await visit_lane(std::move(loan));
-  if (!back) co_return;
-  for (const RepeatedAnswers& answers : back->answers) {
+  int family = AF_INET;
+  socklen_t size = sizeof(family);
+  ::getsockopt(socket.native_handle(), SOL_SOCKET, SO_DOMAIN, &family, &size);
+  error_code error;
+  if (!socket.native_non_blocking()) socket.native_non_blocking(true, error);
+  // Released, so that the client's requests do not wake this thread.
+  Descriptor released(socket.release(error));
+  if (error) co_return close();
+  loan.descriptor = released.get();
+  const LaneReturn back = co_await visit_lane(std::move(loan));
+  if (!closed_) socket.assign(Socket::protocol_type(family, 0), released.release(), error);
+  if (error) close();
+  buffer_.commit(asio::buffer_copy(buffer_.prepare(back.input.size()), asio::buffer(back.input)));
+  for (const RepeatedAnswers& answers : back.answers) {
     offered.file.sent(answers.bytes);
     offered.account(answers);
   }
@@ -246,8 +249,11 @@ void HttpConnection::close() {
   if (closed_) return;
   closed_ = true;
   error_code ignored;
-  socket.close(ignored);
-  if (lent_.is_open()) ::shutdown(lent_.get(), SHUT_RDWR);  // the lane sees it and returns
+  if (lent_ < 0) {
+    socket.close(ignored);
+  } else {
+    ::shutdown(lent_, SHUT_RDWR);  // the lane sees it and returns
+  }
   note_client_gone();
 }
 
@@ -327,6 +333,8 @@ void HttpConnection::begin(HttpResponseHead head) {
   if (!keep_alive_) append_header(head_text_, "Connection", "close");
   head_text_ += "\r\n";
   if (bodiless_) chunked_ = false;
+  if (!bodiless_ && remaining_ >= unpaced_bytes_min)
+    send_unpaced_on_loopback(socket.native_handle());
 }
 
 asio::awaitable<Result<void>> HttpConnection::flush_head(bool more_follows) {
@@ -374,18 +382,19 @@ asio::awaitable<Result<void>> HttpConnection::write_file(int descriptor, std::ui
   if (closed_ || client_gone) co_return MirrorError::canceled;
   if (bodiless_) co_return boost::system::in_place_value;
   WAGGLE_ASSERT(size <= remaining_);
-  if (shared_->lanes && size >= lane_bytes_min) {
+  error_code ignored;
+  if (!socket.native_non_blocking()) socket.native_non_blocking(true, ignored);
+  if (shared_->lanes && size >= shared_->config.lane_bytes_min) {
     LaneLoan loan;
+    loan.descriptor = socket.native_handle();
     loan.first = LaneAnswer{std::exchange(head_text_, {}), offset, size};
     loan.file.descriptor = descriptor;
-    const auto back = co_await visit_lane(std::move(loan));
-    if (!back || back->broken || closed_) co_return MirrorError::canceled;
+    co_await visit_lane(std::move(loan));
+    if (closed_) co_return MirrorError::canceled;
     remaining_ -= size;
     co_return boost::system::in_place_value;
   }
   if (auto flushed = co_await flush_head(size > 0); !flushed) co_return flushed;
-  error_code ignored;
-  if (!socket.native_non_blocking()) socket.native_non_blocking(true, ignored);
   auto position = static_cast<off_t>(offset);
   while (size > 0) {
     if (closed_) co_return MirrorError::canceled;

@@ -72,7 +72,7 @@ struct HttpConnection : std::enable_shared_from_this<HttpConnection> {
   boost::asio::awaitable<void> refuse(unsigned status, std::string_view message);
   boost::asio::awaitable<void> linger();
   boost::asio::awaitable<Result<void>> flush_head(bool more_follows);
-  boost::asio::awaitable<std::optional<LaneReturn>> visit_lane(LaneLoan loan);
+  boost::asio::awaitable<LaneReturn> visit_lane(LaneLoan loan);
   /// Until something else is asked, a lane answers.
   boost::asio::awaitable<void> lend(FileOffer offer);
   void take_request();
@@ -88,7 +88,7 @@ struct HttpConnection : std::enable_shared_from_this<HttpConnection> {
   std::optional<Parser> parser_;
   Watchdog watchdog_;
   boost::asio::cancellation_signal client_watch_;
-  Descriptor lent_;  ///< the socket's, while a lane has it
+  int lent_ = -1;  ///< the socket's descriptor while a lane has it, which must stay open
 
   // The answer under way.
   bool http_1_0_ = false;

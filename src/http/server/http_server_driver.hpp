@@ -117,8 +117,12 @@ struct HttpServerConfig {
       limits::http_write_timeout;  ///< a client that takes no byte for so long is cut
   /// From stop() on, for the first request of who has just connected.
   Duration first_request = std::chrono::milliseconds(250);
-  /// Threads that give clients the same file again and again (file_lanes_driver.hpp); 0: none.
+  /// Threads that send files (file_lanes_driver.hpp); 0: none.
   std::size_t file_lanes = 0;
+  /// From here on a lane does a write_file(): a disk that is slow to read holds up nobody else.
+  std::uint64_t lane_bytes_min = 8 * limits::MiB;
+  /// Lanes answer repeated requests without the handler (see HttpExchange::offer()).
+  bool lanes_answer_repeats = true;
   /// The body (JSON) of answers the server gives by itself: 400, 403, 408, 431, 500, 503.
   std::function<std::string(unsigned status, std::string_view message)> error_body;
 };

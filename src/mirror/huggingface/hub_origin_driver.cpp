@@ -47,6 +47,10 @@ class HubFileRequest final : public UpstreamRequest {
   boost::asio::awaitable<Result<std::size_t>> read_some(MutableByteView buffer) override {
     return request_->read_some(buffer);
   }
+  boost::asio::awaitable<Result<std::size_t>> read_batch(MutableByteView buffer,
+                                                         std::size_t bytes_min) override {
+    return request_->read_batch(buffer, bytes_min);
+  }
   void cancel() override {
     is_canceled_ = true;
     if (request_) request_->cancel();

@@ -28,6 +28,7 @@ std::unique_ptr<UpstreamRequest> OciOrigin::get(const std::optional<RangeSpec>& 
                                                 std::optional<std::uint64_t> size) const {
   UpstreamTarget ranged = target();
   ranged.range = range;
+  ranged.reuses_redirect = true;
   return get_sized(upstream_, std::move(ranged), size);
 }
 

@@ -31,6 +31,7 @@ std::unique_ptr<UpstreamRequest> UrlOrigin::get(const std::optional<RangeSpec>& 
                                                 std::optional<std::uint64_t> size) const {
   UpstreamTarget ranged = target();
   ranged.range = range;
+  ranged.reuses_redirect = true;
   return get_sized(upstream_, std::move(ranged), size);
 }
 

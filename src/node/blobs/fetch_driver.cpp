@@ -25,8 +25,6 @@ using transfer::FetchEnd;
 using SteadyClock = std::chrono::steady_clock;
 
 constexpr std::size_t read_bytes = 256 * limits::KiB;
-/// Chunks hashed or written at once; beyond, the body waits, and TCP's window slows upstream.
-constexpr std::size_t chunks_in_store_max = 4;
 constexpr auto relay_look = std::chrono::milliseconds(50);
 constexpr Duration denied_for = std::chrono::seconds(10);  ///< a client's URL is not tried again
 constexpr std::size_t denied_max = 64;
@@ -60,6 +58,7 @@ struct FetchDriver::Fetch {
   bool gave_up = false;  ///< the last request failed in a way that this node does not retry
   std::optional<std::uint64_t> relay_turn;  ///< it waits for that: Exchange::relay_turn()
   std::size_t in_store = 0;
+  std::uint64_t awaited_bytes = 0;  ///< of the chunk for which it waits in FetchDriver::waiting_
   BlobLayout layout;
   std::uint64_t at = 0;        ///< next byte of the blob
   std::uint64_t stop = 0;      ///< where the body ends
@@ -78,6 +77,7 @@ FetchDriver::FetchDriver(asio::any_io_executor strand, PayloadDriver& payload,
       metrics_(metrics),
       download_(std::move(download)),
       input_(std::move(input)),
+      buffers_(strand_, payload.workers()),
       prng_(static_cast<std::uint64_t>(steady_now().time_since_epoch().count())) {}
 
 void count_answer(ops::Metrics& metrics, const Result<mirror::UpstreamHead>& head) {
@@ -346,10 +346,20 @@ asio::awaitable<void> FetchDriver::wait_until(std::shared_ptr<Fetch> fetch, Time
 
 asio::awaitable<Result<std::size_t>> FetchDriver::read(std::shared_ptr<Fetch> fetch,
                                                        MutableByteView room) {
-  const auto count =
-      co_await fetch->request->read_some(room.first(std::min(room.size(), download_->step())));
-  if (count && *count == 0) co_return mirror::MirrorError::short_body;
-  if (count) co_await wait_until(fetch, download_->spend(steady_now(), *count));
+  const std::size_t batch = batching_.batch_bytes(steady_now());
+  const std::size_t bytes_max = batch > 0 ? ReadBatching::batch_bytes_max : read_bytes;
+  room = room.first(std::min({room.size(), bytes_max, download_->step()}));
+  // A small rest of the chunk would be a batch of its own.
+  std::size_t bytes_min = room.size() <= 2 * batch ? room.size() : batch;
+  // Clients and peers wait for the first bytes, and the core times the origin by them.
+  if (fetch->received < transfer::head_bytes) bytes_min = 1;
+  auto reading =
+      batch > 0 ? fetch->request->read_batch(room, bytes_min) : fetch->request->read_some(room);
+  const auto count = co_await std::move(reading);
+  if (!count) co_return count;
+  if (*count == 0) co_return mirror::MirrorError::short_body;
+  batching_.add(steady_now(), *count);
+  co_await wait_until(fetch, download_->spend(steady_now(), *count));
   co_return count;
 }
 
@@ -391,39 +401,63 @@ asio::awaitable<FetchEnd> FetchDriver::transfer_body(std::shared_ptr<Fetch> fetc
   if (const auto end = co_await open_body(fetch)) co_return *end;
   do {
     const ChunkIndex chunk = fetch->layout.chunk_at(fetch->at);
+    const std::uint64_t size = fetch->layout.chunk_size(chunk);
+    if (!co_await reserve(fetch, size)) break;
     // Filled here while blocks of it leave for other nodes, from its begin on.
-    const auto bytes = std::make_shared<Bytes>(fetch->layout.chunk_size(chunk));
-    payload_.lend_buffer(fetch->command.swarm, chunk, bytes);
-    for (std::size_t filled = 0; filled < bytes->size();) {
-      const auto room =
-          MutableByteView(*bytes).subspan(filled, std::min(read_bytes, bytes->size() - filled));
-      const auto count = co_await read(fetch, room);
-      if (!count) {
-        const auto end = co_await resume(fetch, fetch->at + filled, count.error());
-        if (end) {
-          payload_.take_back_buffer(fetch->command.swarm, chunk, bytes);
-          co_return *end;
-        }
-        continue;
-      }
-      filled += *count;
-      if (fetch->at + filled == fetch->stop) {  // gives the connection back: the next may wait
-        std::array<std::byte, 1> rest{};
-        (void)co_await fetch->request->read_some(rest);
-      }
-      if (note_received(*fetch, chunk, ByteView(*bytes).first(filled), *count))
-        co_await wait_for_relay(fetch);
-      if (fetch->canceled || fetch->store_failed) break;
-    }
-    if (!fetch->canceled && !fetch->store_failed) fetch->at += bytes->size();
-    if (!co_await wait(fetch, [&fetch] { return fetch->in_store < chunks_in_store_max; })) {
+    const auto bytes = co_await buffers_.take(size);
+    if (!fetch->canceled) payload_.lend_buffer(fetch->command.swarm, chunk, bytes);
+    const auto end = co_await fill_chunk(fetch, chunk, *bytes);
+    if (end) {
       payload_.take_back_buffer(fetch->command.swarm, chunk, bytes);
-      break;
+      budget_.abandoned(size);
+      admit_waiting();
+      co_return *end;
     }
+    fetch->at += size;
     deliver_chunk(fetch, chunk, bytes);
   } while (fetch->at < fetch->stop);
   const bool stored = co_await wait(fetch, [&fetch] { return fetch->in_store == 0; });
   co_return FetchEnd{stored ? FetchEnd::Kind::complete : FetchEnd::Kind::failed, {}};
+}
+
+asio::awaitable<bool> FetchDriver::reserve(std::shared_ptr<Fetch> fetch, std::uint64_t bytes) {
+  // Those that wait do not fit, so no fetch overtakes one with a chunk of the same size.
+  if (budget_.try_begin(bytes)) co_return true;
+  fetch->awaited_bytes = bytes;
+  waiting_.push_back(fetch);
+  const auto is_admitted = [&fetch] { return fetch->awaited_bytes == 0; };
+  co_await wait(fetch, is_admitted);
+  std::erase(waiting_, fetch);
+  co_return is_admitted();
+}
+
+void FetchDriver::admit_waiting() {
+  for (const auto& fetch : waiting_) {
+    if (fetch->awaited_bytes == 0 || !budget_.try_begin(fetch->awaited_bytes)) continue;
+    fetch->awaited_bytes = 0;
+    fetch->wake.cancel();
+  }
+}
+
+asio::awaitable<std::optional<FetchEnd>> FetchDriver::fill_chunk(std::shared_ptr<Fetch> fetch,
+                                                                 ChunkIndex chunk,
+                                                                 MutableByteView bytes) {
+  for (std::size_t filled = 0; !fetch->canceled && !fetch->store_failed;) {
+    if (filled == bytes.size()) co_return std::nullopt;
+    const auto count = co_await read(fetch, bytes.subspan(filled));
+    if (!count) {
+      const auto end = co_await resume(fetch, fetch->at + filled, count.error());
+      if (end) co_return end;
+      continue;
+    }
+    filled += *count;
+    if (fetch->at + filled == fetch->stop) {  // gives the connection back: the next may wait
+      std::array<std::byte, 1> rest{};
+      (void)co_await fetch->request->read_some(rest);
+    }
+    if (note_received(*fetch, chunk, bytes.first(filled), *count)) co_await wait_for_relay(fetch);
+  }
+  co_return FetchEnd{FetchEnd::Kind::failed, {}};
 }
 
 // Not faster than it can be passed on: TCP's window slows upstream.
@@ -476,6 +510,7 @@ bool FetchDriver::note_received(Fetch& fetch, ChunkIndex chunk, ByteView bytes, 
 void FetchDriver::deliver_chunk(const std::shared_ptr<Fetch>& fetch, ChunkIndex chunk,
                                 std::shared_ptr<const Bytes> shared) {
   ++fetch->in_store;
+  budget_.filled(shared->size());
   const auto partial = payload_.partial(fetch->command.swarm);
   std::optional<Midstate> before;
   input_([&](TimePoint, transfer::Exchange& exchange) {
@@ -499,6 +534,8 @@ void FetchDriver::deliver_chunk(const std::shared_ptr<Fetch>& fetch, ChunkIndex 
                                });
                                // From now on relays read the store.
                                payload_.take_back_buffer(fetch->command.swarm, chunk, shared);
+                               budget_.stored(shared->size());
+                               admit_waiting();
                                fetch->wake.cancel();
                              });
       });

@@ -9,6 +9,9 @@
 #include "http/client/trouble_log.hpp"
 #include "http/client/upstream_driver.hpp"
 #include "http/error.hpp"
+#include "node/blobs/fetch/chunk_budget.hpp"
+#include "node/blobs/fetch/chunk_buffers_driver.hpp"
+#include "node/blobs/fetch/read_batching.hpp"
 #include "node/blobs/payload_driver.hpp"
 #include "ops/metrics.hpp"
 #include "transfer/exchange.hpp"
@@ -103,6 +106,13 @@ class FetchDriver {
                                                 const boost::system::error_code& error);
   void note(const FetchTarget& target, std::string what, std::string about, std::string remedy);
   boost::asio::awaitable<transfer::FetchEnd> transfer_body(std::shared_ptr<Fetch> fetch);
+  /// Waits until the budget has room for a chunk. @return false if the fetch has to end
+  boost::asio::awaitable<bool> reserve(std::shared_ptr<Fetch> fetch, std::uint64_t bytes);
+  void admit_waiting();
+  /// nullopt: the chunk is complete.
+  boost::asio::awaitable<std::optional<transfer::FetchEnd>> fill_chunk(std::shared_ptr<Fetch> fetch,
+                                                                       ChunkIndex chunk,
+                                                                       MutableByteView bytes);
   /// @param bytes  all that has come of the chunk; the last `count` bytes of it just now
   [[nodiscard]] bool note_received(Fetch& fetch, ChunkIndex chunk, ByteView bytes,
                                    std::size_t count);
@@ -119,6 +129,10 @@ class FetchDriver {
   std::shared_ptr<RateLimit> download_;
   CoreInput input_;
   FreshBytes fresh_;
+  ReadBatching batching_;
+  ChunkBuffers buffers_;
+  ChunkBudget budget_;
+  std::deque<std::shared_ptr<Fetch>> waiting_;  ///< for budget_, oldest first
   std::map<SwarmId, Ways> ways_;
   std::map<FetchId, std::shared_ptr<Fetch>> fetches_;
   struct Denied {

@@ -2,10 +2,13 @@
 #include "node/config/settings_driver.hpp"
 
 #include "base/user_text.hpp"
+#include "http/server/http_server_driver.hpp"
 #include "node/config/user_file_driver.hpp"
 #include "node/error.hpp"
 #include "node/join/address_driver.hpp"
 #include "node/system/state_files_driver.hpp"
+
+#include <thread>
 
 namespace waggle::node {
 
@@ -38,6 +41,13 @@ Parsed<std::string> read_password(const std::string& file) {
   std::string password = decode_user_text(*bytes);
   while (password.ends_with('\n')) password.pop_back();
   return password;
+}
+
+void add_sendfile_workers(mirror::HttpServerConfig& server, std::size_t workers) {
+  constexpr unsigned sendfile_workers_max = 4;  // enough to fill a link of 100 Gb/s
+  server.file_lanes = std::clamp(std::thread::hardware_concurrency() / 2, 1U, sendfile_workers_max);
+  // A running download is sent chunk by chunk.
+  if (http_io_threads(workers) > 0) server.lane_bytes_min = limits::chunk_bytes_min;
 }
 
 mirror::UpstreamConfig upstream_settings(const ConfigResult& result) {

@@ -6,8 +6,14 @@
 #include "http/client/upstream_driver.hpp"
 #include "node/config/config.hpp"
 
+#include <algorithm>
+#include <cstddef>
 #include <string>
 #include <vector>
+
+namespace waggle::mirror {
+struct HttpServerConfig;
+}
 
 namespace waggle::node {
 
@@ -24,6 +30,16 @@ namespace waggle::node {
 
 /// A password file's text without a byte order mark and final line ends.
 [[nodiscard]] Parsed<std::string> read_password(const std::string& file);
+
+/// The threads that read upstream bodies, for a node with so many `transfer.threads`. None for one
+/// or two: on so few processors, handing a socket to another thread only costs time.
+[[nodiscard]] constexpr std::size_t http_io_threads(std::size_t workers) {
+  return workers <= 2 ? 0 : std::min<std::size_t>((workers + 1) / 2, 16);
+}
+
+/// Gives `server` its sendfile workers. They take at most half of the processors, because the
+/// clients run on this machine too.
+void add_sendfile_workers(mirror::HttpServerConfig& server, std::size_t workers);
 
 /// What `upstream` and its password files say. Throws StartError for a file that cannot be read.
 [[nodiscard]] mirror::UpstreamConfig upstream_settings(const ConfigResult& result);

@@ -16,6 +16,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include <cstdlib>
 #include <cstring>
 
 namespace waggle::mirror::test {
@@ -167,9 +168,14 @@ std::string TestClient::read_exactly(std::size_t size) {
 }
 
 ScriptedServer::ScriptedServer(Script script, std::unique_ptr<Tls> tls)
-    : script_(std::move(script)),
-      tls_(std::move(tls)),
-      listener_(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0)) {
+    : script_(std::move(script)), listener_(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0)) {
+  if (tls) {
+    tls_ = std::make_shared<asio::ssl::context>(asio::ssl::context::tls_server);
+    tls_->use_certificate_chain_file(tls->certificate_file);
+    tls_->use_private_key_file(tls->key_file, asio::ssl::context::pem);
+    // Without a session id context, OpenSSL then issues tickets but fails their use.
+    if (tls->fails_resumption) tls_->set_verify_mode(asio::ssl::verify_peer);
+  }
   auto address = loopback_address(0);
   socklen_t size = sizeof(address);
   WAGGLE_ASSERT(::bind(listener_, reinterpret_cast<const sockaddr*>(&address), sizeof(address)) ==
@@ -217,11 +223,9 @@ void ScriptedServer::serve(int descriptor) {
   if (!tls_) {
     talk(socket);
   } else {
-    asio::ssl::context settings(asio::ssl::context::tls_server);
-    settings.use_certificate_chain_file(tls_->certificate_file);
-    settings.use_private_key_file(tls_->key_file, asio::ssl::context::pem);
-    asio::ssl::stream<asio::ip::tcp::socket&> stream(socket, settings);
+    asio::ssl::stream<asio::ip::tcp::socket&> stream(socket, *tls_);
     stream.handshake(asio::ssl::stream_base::server, error);
+    if (!error && SSL_session_reused(stream.native_handle()) == 1) ++resumed_;
     if (!error) talk(stream);
   }
   ::shutdown(descriptor, SHUT_RDWR);
@@ -264,6 +268,17 @@ void ScriptedServer::talk(Stream& stream) {
     }
     if (error || reply.close || reply.stall) return;
   }
+}
+
+ScriptedServer::Tls make_certificate(const std::string& base, const std::string& names) {
+  const std::string command =
+      "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -days 2 -subj "
+      "/CN=" +
+      base.substr(base.rfind('/') + 1) + " -addext subjectAltName=" + names + " -keyout " + base +
+      ".key -out " + base + ".pem 2>/dev/null";
+  const int status = std::system(command.c_str());
+  WAGGLE_ASSERT(status == 0);
+  return {base + ".pem", base + ".key"};
 }
 
 std::string http_text(std::string_view status, std::string_view headers, std::string_view body) {

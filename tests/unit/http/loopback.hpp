@@ -18,6 +18,10 @@
 #include <thread>
 #include <vector>
 
+namespace boost::asio::ssl {
+class context;  // NOLINT(readability-identifier-naming): Asio's name
+}
+
 namespace waggle::mirror::test {
 
 /// An io_context that runs on its own thread until the object goes.
@@ -84,6 +88,7 @@ class ScriptedServer {
   struct Tls {
     std::string certificate_file;
     std::string key_file;
+    bool fails_resumption = false;  ///< as servers do that ask for client certificates carelessly
   };
   explicit ScriptedServer(Script script, std::unique_ptr<Tls> tls = nullptr);
   ~ScriptedServer();
@@ -93,6 +98,7 @@ class ScriptedServer {
   [[nodiscard]] std::string host() const { return "127.0.0.1:" + std::to_string(port_); }
   [[nodiscard]] std::vector<std::string> requests() const;
   [[nodiscard]] std::size_t connection_count() const { return connections_; }
+  [[nodiscard]] std::size_t resumed_count() const { return resumed_; }
 
  private:
   void accept_loop();
@@ -101,10 +107,11 @@ class ScriptedServer {
   void talk(Stream& stream);
 
   Script script_;
-  std::unique_ptr<Tls> tls_;
+  std::shared_ptr<boost::asio::ssl::context> tls_;
   int listener_ = -1;
   std::uint16_t port_ = 0;
   std::atomic<std::size_t> connections_ = 0;
+  std::atomic<std::size_t> resumed_ = 0;
   std::atomic<bool> stopping_ = false;
   mutable std::mutex mutex_;
   std::vector<std::string> requests_;
@@ -112,6 +119,11 @@ class ScriptedServer {
   std::vector<int> descriptors_;
   std::thread acceptor_;
 };
+
+/// Writes a self-signed certificate to `base`.pem and its key to `base`.key.
+/// @param names  as in subjectAltName: "IP:127.0.0.1,DNS:localhost"
+[[nodiscard]] ScriptedServer::Tls make_certificate(const std::string& base,
+                                                   const std::string& names);
 
 /// "HTTP/1.1 200 OK" with a Content-Length and further header lines ("A: b\r\n").
 [[nodiscard]] std::string http_text(std::string_view status, std::string_view headers,

@@ -3,6 +3,7 @@ unit_programs += {'http': {'sources': files(
   'url_test.cpp',
   'auth/auth_challenge_test.cpp',
   'auth/docker_config_test.cpp',
+  'auth/redirect_cache_test.cpp',
   'auth/registry_endpoint_test.cpp',
   'auth/registry_name_test.cpp',
   'auth/token_cache_test.cpp',
@@ -21,6 +22,7 @@ loopback_lib = static_library('loopback', 'loopback.cpp', override_options: unit
 loopback_dep = declare_dependency(link_with: loopback_lib, dependencies: http_dep)
 unit_programs += {'http_driver': {'sources': files(
   'auth/credential_helper_driver_test.cpp',
+  'client/upstream_bulk_driver_test.cpp',
   'client/upstream_driver_test.cpp',
   'client/upstream_pause_driver_test.cpp',
   'client/upstream_property_test.cpp',

@@ -7,6 +7,7 @@ unit_programs += {'node': {'sources': files(
   'admin/status_views_test.cpp',
   'blobs/checked_reader_test.cpp',
   'blobs/early_bytes_test.cpp',
+  'blobs/fetch_parts_test.cpp',
   'blobs/origin_reader_driver_test.cpp',
   'blobs/payload_driver_test.cpp',
   'blobs/read_activity_test.cpp',

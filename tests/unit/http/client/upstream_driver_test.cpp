@@ -515,12 +515,7 @@ TEST_SUITE("mirror/upstream_driver") {
     std::filesystem::create_directories(directory);
     const auto make = [&](const std::string& name, const std::string& subject) {
       const auto base = (directory / name).string();
-      const auto command =
-          "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -days 2 -subj "
-          "/CN=" +
-          name + " -addext subjectAltName=" + subject + " -keyout " + base + ".key -out " + base +
-          ".pem 2>/dev/null";
-      REQUIRE(std::system(command.c_str()) == 0);
+      static_cast<void>(make_certificate(base, subject));
       return base;
     };
     const auto good = make("good", "IP:127.0.0.1,DNS:localhost");

@@ -13,8 +13,10 @@
 #include <unistd.h>
 
 #include <chrono>
+#include <functional>
 #include <optional>
 #include <thread>
+#include <utility>
 
 using namespace waggle;
 using namespace waggle::mirror;
@@ -25,8 +27,9 @@ namespace {
 
 /// A mirror with lanes, and one complete file.
 struct LaneNode {
+  using Adjust = std::function<void(HttpServerConfig&, MemoryBlob&)>;
   explicit LaneNode(std::uint64_t lasts_until = UINT64_MAX, Duration write_timeout = 5s,
-                    std::size_t size = 3'000'000)
+                    std::size_t size = 3'000'000, const Adjust& adjust = {})
       : body(pattern(size)) {
     OciConfig config;
     config.on_served = [this](const ServedRequest& request) {
@@ -47,6 +50,7 @@ struct LaneNode {
     REQUIRE(::write(blob.descriptor, body.data(), body.size()) ==
             static_cast<ssize_t>(body.size()));
     descriptor = blob.descriptor;
+    if (adjust) adjust(server_config, blob);
     const auto digest = sha256_of(as_bytes(body));
     target = "/v2/team/app/blobs/" + digest.to_string() + "?ns=r.test";
     loop.run([&] {
@@ -207,6 +211,36 @@ TEST_SUITE("mirror/file_lanes") {
       node.loop.run([&] { left = node.server->connection_count(); });
       return left == 0;
     }));
+  }
+
+  TEST_CASE(
+      "lanes send the pieces of a growing file, and a client that leaves between them is noticed") {
+    constexpr std::size_t size = 2 * limits::http_span_bytes + 1'000;
+    constexpr std::size_t present = limits::http_span_bytes + 500'000;
+    LaneNode node(0, 5s, size, [](HttpServerConfig& config, MemoryBlob& blob) {
+      config.lane_bytes_min = 100'000;
+      blob.growing_descriptor = std::exchange(blob.descriptor, -1);
+      blob.available = present;
+    });
+    TestClient client(node.endpoint);
+    const auto part =
+        client.get(node.target, "Range: bytes=7-" + std::to_string(present - 1) + "\r\n");
+    CHECK((part.body == node.body.substr(7, present - 7)));
+    client.send("GET " + node.target + " HTTP/1.1\r\n\r\n");
+    CHECK(client.read_response(true).status == 200);
+    CHECK((client.read_exactly(present) == node.body.substr(0, present)));
+    client.close();
+    CHECK(node.wait_until([&] { return node.source.readers_alive == 0; }));
+  }
+
+  TEST_CASE("lanes that may not answer repeats leave each request to the handler") {
+    LaneNode node(UINT64_MAX, 5s, 300'000, [](HttpServerConfig& config, MemoryBlob&) {
+      config.lane_bytes_min = 100'000;
+      config.lanes_answer_repeats = false;
+    });
+    TestClient client(node.endpoint);
+    for (int i = 0; i < 5; ++i) CHECK((client.get(node.target).body == node.body));
+    CHECK(node.source.readers_opened == 5);
   }
 
   TEST_CASE("a server that stops gets its connections back") {

@@ -1,0 +1,41 @@
+// Bounds the memory of the chunks that a node fetches from upstream, over all its requests.
+#pragma once
+
+#include "base/limits.hpp"
+
+#include <cstdint>
+
+namespace waggle::node {
+
+/// A chunk is *filling* while its bytes arrive, and then *storing* until it is hashed and written.
+/// A fetch that may not begin a chunk stops reading, and TCP's window slows the origin.
+class ChunkBudget {
+ public:
+  static constexpr std::uint64_t storing_bytes_max = 32 * limits::MiB;
+  /// Of filling and storing chunks together. It holds back only the large chunks of huge blobs, so
+  /// these cannot keep other blobs waiting; the number of requests bounds the smaller ones.
+  static constexpr std::uint64_t total_bytes_max = 112 * limits::MiB;
+  static constexpr std::uint64_t large_above = limits::MiB;
+  /// Smaller chunks are whole blobs or their ends, and never wait.
+  static constexpr std::uint64_t waiting_from = limits::chunk_bytes_min;
+
+  /// Counts the chunk as filling. @return false if it has to wait for abandoned() or stored()
+  [[nodiscard]] bool try_begin(std::uint64_t bytes) {
+    if (bytes >= waiting_from && storing_ >= storing_bytes_max) return false;
+    if (bytes > large_above && filling_ + storing_ + bytes > total_bytes_max) return false;
+    filling_ += bytes;
+    return true;
+  }
+  void abandoned(std::uint64_t bytes) { filling_ -= bytes; }
+  void filled(std::uint64_t bytes) {
+    filling_ -= bytes;
+    storing_ += bytes;
+  }
+  void stored(std::uint64_t bytes) { storing_ -= bytes; }
+
+ private:
+  std::uint64_t filling_ = 0;
+  std::uint64_t storing_ = 0;
+};
+
+}  // namespace waggle::node
