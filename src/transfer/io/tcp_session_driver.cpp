@@ -49,6 +49,7 @@ TcpSession::TcpSession(SessionId id, Descriptor socket, const SessionSecrets& se
 
 void TcpSession::start() {
   if (const auto error = loop_->poll->add(id_, socket_.get(), weak_from_this())) fail(error);
+  write();  // the wake-up for its first message may have come before the session existed
 }
 
 void TcpSession::fail(boost::system::error_code reason) {

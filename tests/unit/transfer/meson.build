@@ -64,6 +64,7 @@ unit_programs += {'transfer_driver': {'sources': files(
   'io/chunk_pieces_test.cpp',
   'io/frame_pool_test.cpp',
   'io/session_inbox_test.cpp',
+  'io/session_loop_test.cpp',
   'io/tcp_driver_hostile_test.cpp',
   'io/tcp_driver_test.cpp',
 ), 'dependencies': [transfer_dep]}}
