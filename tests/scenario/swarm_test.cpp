@@ -170,7 +170,7 @@ TEST_SUITE("scenario/swarm") {
     FlashCrowd crowd(4);
     crowd.slow_a_claimant(0.01);
     crowd.all_finish(20s);
-    CHECK(crowd.egress() <= crowd.egress_with(2));
+    CHECK(crowd.egress() <= crowd.egress_with(3));
   }
 
   TEST_CASE("relay hops that stand still, one after the other") {

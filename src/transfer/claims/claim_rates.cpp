@@ -63,6 +63,17 @@ std::optional<double> ClaimRates::best_rate(TimePoint now, const Claim& claim) c
                    rate_since(claim.recent_bytes, claims_.recent_since())});
 }
 
+double ClaimRates::rate_beside(TimePoint now, ExtentIndex extent) const {
+  const NodeId& node = claims_.all().at(extent).node;
+  double sum = 0;
+  for (const auto& [other, claim] : claims_.all()) {
+    if (other != extent && claim.node == node && now > claim.since)
+      sum +=
+          static_cast<double>(claim.bytes - claim.inherited_bytes) / to_seconds(now - claim.since);
+  }
+  return sum;
+}
+
 std::optional<double> ClaimRates::slow_seconds(ExtentIndex extent, double rate) const {
   const double fair = fair_rate();
   if (fair <= 0) return std::nullopt;
@@ -82,7 +93,7 @@ std::optional<ExtentIndex> ClaimRates::slowest(TimePoint now, bool only_first) c
     // A claim without bytes may be waiting for its host permit; the stall timeout covers it.
     const auto rate = best_rate(now, claim);
     if (!rate || claim.bytes == 0) continue;
-    const auto seconds = slow_seconds(extent, *rate);
+    const auto seconds = slow_seconds(extent, *rate + rate_beside(now, extent));
     if (!seconds || *seconds <= longest) continue;
     found = extent;
     longest = *seconds;

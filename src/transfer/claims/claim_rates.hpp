@@ -44,6 +44,8 @@ class ClaimRates {
   [[nodiscard]] std::uint64_t remaining_bytes(ExtentIndex extent) const;
   /// In bytes per second; unset while it is too early to tell.
   [[nodiscard]] std::optional<double> best_rate(TimePoint now, const Claim& claim) const;
+  /// What the claim's node fetches of its other claims [bytes/s].
+  [[nodiscard]] double rate_beside(TimePoint now, ExtentIndex extent) const;
   /// The time for the extent's remainder at `rate` [s], if that is far above the fair time.
   [[nodiscard]] std::optional<double> slow_seconds(ExtentIndex extent, double rate) const;
 

@@ -83,8 +83,16 @@ bool ExtentClaims::progress(TimePoint now, const NodeId& node, std::uint64_t inc
     fetched_bytes_ += bytes - claim.bytes;
     claim.bytes = bytes;
     claim.grew_at = now;
+    queue_idle_claims(now, node);
   }
   return true;
+}
+
+void ExtentClaims::queue_idle_claims(TimePoint now, const NodeId& node) {
+  for (auto& [extent, claim] : claims_) {
+    if (claim.node == node && now - claim.grew_at >= tuning_.stall_timeout / 2)
+      claim.is_queued = true;
+  }
 }
 
 void ExtentClaims::complete(ExtentIndex extent) {

@@ -111,6 +111,8 @@ class ExtentClaims {
   [[nodiscard]] TimePoint end_of(const Claim& claim) const;
   /// Starts one queued claim of each node that has no running claim.
   void start_queued(TimePoint now);
+  /// A node that grows one claim may leave its others for later: they are queued, not stalled.
+  void queue_idle_claims(TimePoint now, const NodeId& node);
 
   const ClaimExpiryTuning& tuning_;
   std::optional<std::uint64_t> size_;

@@ -13,28 +13,29 @@ bool GrantPolicy::is_fit(TimePoint now, const NodeId& node) const {
   return wanter == nullptr || (wanter->lost_claims == 0 && !wanters_.is_slow(now, *wanter));
 }
 
-GrantPolicy::Fetchers GrantPolicy::fit_fetchers(TimePoint now) const {
-  Fetchers fetchers = claims_.fetchers();
-  const auto* compared = comparison_ ? find_in(claims_.all(), comparison_->grant.extent) : nullptr;
-  if (compared != nullptr && compared->node == comparison_->grant.node)
-    --fetchers.at(compared->node);
-  std::erase_if(fetchers,
-                [&](const auto& entry) { return entry.second == 0 || !is_fit(now, entry.first); });
-  return fetchers;
+std::optional<NodeId> GrantPolicy::fetcher(TimePoint now) const {
+  if (last_granted_ && claims_.has_claim(*last_granted_) && is_fit(now, *last_granted_))
+    return last_granted_;
+  for (const auto& [extent, claim] : claims_.all()) {
+    const bool is_comparison = comparison_ && comparison_->grant.extent == extent;
+    if (!is_comparison && is_fit(now, claim.node)) return claim.node;
+  }
+  return std::nullopt;
 }
 
 void GrantPolicy::note_grant(TimePoint now, const Grant& grant) {
   if (!next_comparison_at_) next_comparison_at_ = now + tuning_.first_comparison_after;
-  if (!grant.is_comparison) return;
-  comparison_ = {grant, rates_.total_rate()};
-  next_comparison_at_ = now + tuning_.comparison_interval;
+  if (grant.is_comparison) {
+    comparison_ = {grant, rates_.total_rate()};
+    next_comparison_at_ = now + tuning_.comparison_interval;
+  } else {
+    last_granted_ = grant.node;
+  }
 }
 
-std::optional<ExtentIndex> GrantPolicy::comparison_extent(TimePoint now,
-                                                          const Fetchers& fetchers) const {
+std::optional<ExtentIndex> GrantPolicy::comparison_extent(TimePoint now) const {
   if (!next_comparison_at_ || now < *next_comparison_at_ || rates_.total_rate() == 0 ||
-      fetchers.size() != 1 || claims_.all().size() > tuning_.narrow_claims_max ||
-      claims_.fetchers().size() > 1)
+      claims_.all().size() > tuning_.narrow_claims_max || claims_.fetchers().size() > 1)
     return std::nullopt;
   for (std::uint32_t i = claims_.extent_count(); i-- > 0;) {
     const ExtentIndex extent{i};
@@ -48,43 +49,48 @@ std::optional<NodeId> GrantPolicy::outrun_by(TimePoint now, ExtentIndex extent) 
   if (!comparison_ || comparison_->grant.extent != extent || comparison_->grant.node != claim.node)
     return std::nullopt;
   const double expected = comparison_->fetcher_rate * to_seconds(now - claim.since);
-  const Fetchers fetchers = fit_fetchers(now);
-  if (static_cast<double>(claims_.bytes_max(extent)) < tuning_.replacement_factor * expected ||
-      fetchers.size() != 1 || fetchers.contains(claim.node))
-    return std::nullopt;
-  return fetchers.begin()->first;
+  const bool is_faster =
+      static_cast<double>(claims_.bytes_max(extent)) >= tuning_.replacement_factor * expected;
+  const auto current = fetcher(now);
+  return is_faster && current != claim.node ? current : std::nullopt;
 }
 
-// An interrupted extent goes to any node, because readers are blocked on it. The order of nodes:
+bool GrantPolicy::is_left_behind(ExtentIndex extent, const NodeId& fetcher) const {
+  return claims_.interrupted().contains(extent) &&
+         std::ranges::none_of(claims_.all(), [&](const auto& entry) {
+           return entry.second.node == fetcher && entry.first < extent;
+         });
+}
+
+// The order of nodes:
 // 1. Nodes that are slow or have lost claims go last.
-// 2. A fetcher goes first, because its connections are open and it knows the origin's limits.
+// 2. A node with claims goes first, because its connections are open.
 // 3. A node that is logged in goes first, because a login costs requests.
 // 4. Late joiners go last.
 // 5. The node that has taken the fewest bytes from the origin goes first, and then the lowest id.
 std::optional<GrantPolicy::Grant> GrantPolicy::choose(TimePoint now) const {
-  const Fetchers fit = fit_fetchers(now);
   const std::optional<ExtentIndex> missing = lowest_free(false);
   const std::optional<ExtentIndex> if_holders_failed =
       wanters_.holders().empty() ? missing : lowest_free(!do_holders_serve());
-  const std::optional<ExtentIndex> compared = missing ? comparison_extent(now, fit) : std::nullopt;
+  if (!if_holders_failed) return std::nullopt;
+  const std::optional<NodeId> current = fetcher(now);
+  const bool is_open_to_all = !current || is_left_behind(*if_holders_failed, *current);
+  const std::optional<ExtentIndex> compared = missing ? comparison_extent(now) : std::nullopt;
   std::optional<Grant> best;
   std::tuple<std::uint32_t, bool, bool, bool, std::uint64_t> best_rank;
   for (const auto& [node, wanter] : wanters_.all()) {
-    if (!wanter.waiting) continue;
-    const auto& extent = wanter.waiting->holders_failed ? if_holders_failed : missing;
-    if (!extent) continue;
-    const bool is_comparison =
-        !fit.empty() && !fit.contains(node) && !claims_.interrupted().contains(*extent);
+    if (!wanter.waiting || !(missing || wanter.waiting->holders_failed)) continue;
+    const bool is_comparison = !is_open_to_all && node != current;
     if (is_comparison && !compared) continue;
     const std::uint32_t faults = wanter.lost_claims + (wanters_.is_slow(now, wanter) ? 1U : 0U);
     // While no node is fit, a new one has its turn only when the others have no claim left.
-    if (faults > 0 && !(fit.empty() && (claims_.all().empty() || claims_.has_claim(node) ||
-                                        claims_.interrupted().contains(*extent))))
-      continue;
+    const bool has_turn = claims_.all().empty() || claims_.has_claim(node) ||
+                          claims_.interrupted().contains(*if_holders_failed);
+    if (faults > 0 && (current || !has_turn)) continue;
     const std::tuple rank(faults, !claims_.has_claim(node), !wanter.logged_in,
                           wanters_.is_catching_up(wanter), wanter.upstream_bytes);
     if (best && best_rank <= rank) continue;
-    best = Grant{node, is_comparison ? *compared : *extent, is_comparison};
+    best = Grant{node, is_comparison ? *compared : *if_holders_failed, is_comparison};
     best_rank = rank;
   }
   return best;
@@ -93,7 +99,7 @@ std::optional<GrantPolicy::Grant> GrantPolicy::choose(TimePoint now) const {
 // Ranking a slow node last is not enough: answers reach it late, so it asks the other registrars,
 // where it is the only node that waits.
 bool GrantPolicy::must_yield(TimePoint now, const NodeId& node) const {
-  return wanters_.is_slow(now, node) && !fit_fetchers(now).empty();
+  return wanters_.is_slow(now, node) && fetcher(now).has_value();
 }
 
 std::optional<ExtentIndex> GrantPolicy::lowest_free(bool ignore_holders) const {

@@ -9,9 +9,7 @@
 #include "transfer/claims/extent_claims.hpp"
 #include "transfer/claims/wanter_table.hpp"
 
-#include <cstddef>
 #include <cstdint>
-#include <map>
 #include <optional>
 
 namespace waggle::transfer {
@@ -41,15 +39,15 @@ class GrantPolicy {
   [[nodiscard]] bool must_yield(TimePoint now, const NodeId& node) const;
 
  private:
-  using Fetchers = std::map<NodeId, std::size_t>;
-
   /// False if the node is slow or has lost a claim.
   [[nodiscard]] bool is_fit(TimePoint now, const NodeId& node) const;
-  /// The fit nodes with claims, and the number of each, without that of a comparison.
-  [[nodiscard]] Fetchers fit_fetchers(TimePoint now) const;
+  /// The node that got the last regular grant while it is fit and has a claim. Otherwise the fit
+  /// node with the lowest claim, unless that claim is a comparison.
+  [[nodiscard]] std::optional<NodeId> fetcher(TimePoint now) const;
+  /// True if readers are blocked on the extent until the fetcher has finished a later one.
+  [[nodiscard]] bool is_left_behind(ExtentIndex extent, const NodeId& fetcher) const;
   /// The extent for a comparison, if one is due.
-  [[nodiscard]] std::optional<ExtentIndex> comparison_extent(TimePoint now,
-                                                             const Fetchers& fetchers) const;
+  [[nodiscard]] std::optional<ExtentIndex> comparison_extent(TimePoint now) const;
   [[nodiscard]] std::optional<ExtentIndex> lowest_free(bool ignore_holders) const;
   /// True if more wanters receive the blob from holders than report that the holders failed them.
   [[nodiscard]] bool do_holders_serve() const;
@@ -62,6 +60,7 @@ class GrantPolicy {
     Grant grant;
     double fetcher_rate = 0;  ///< before it began [bytes/s]
   };
+  std::optional<NodeId> last_granted_;
   std::optional<Comparison> comparison_;  ///< the latest
   std::optional<TimePoint>
       next_comparison_at_;  ///< unset if this registrar has only confirmed claims

@@ -32,6 +32,8 @@ class MulticastChannel {
   /// True while this node multicasts what it fetches. Anything that it pulls then shares the link
   /// by which everybody gets the blob.
   [[nodiscard]] bool is_sending(TimePoint now) const;
+  /// True if this node has sent to the group a moment ago.
+  [[nodiscard]] bool has_sent(TimePoint now) const { return cast_.is_flowing(now); }
   /// True if the group's send queue accepts a stripe.
   [[nodiscard]] bool takes_stripes(TimePoint now) const;
   /// True if a new stripe should leave by multicast and not down the trees.

@@ -22,8 +22,8 @@ ChunkRun chunks_of_extent(const BlobLayout& layout, ExtentIndex extent) {
 ExtentFetcher::ExtentFetcher(const LocalNode& node, const BlobState& blob, PendingWork& work,
                              const ReaderSet& readers, FetchTable& fetches,
                              const UpstreamStatus& upstream, HeldClaims& held,
-                             const TransferProgress& progress, const ChunkSources& sources,
-                             OriginRequests& requests, Prng& prng)
+                             const TransferProgress& progress, const MulticastChannel& multicast,
+                             const ChunkSources& sources, OriginRequests& requests, Prng& prng)
     : node_(node),
       blob_(blob),
       work_(work),
@@ -32,6 +32,7 @@ ExtentFetcher::ExtentFetcher(const LocalNode& node, const BlobState& blob, Pendi
       upstream_(upstream),
       held_(held),
       progress_(progress),
+      multicast_(multicast),
       sources_(sources),
       requests_(requests),
       prng_(prng),
@@ -152,7 +153,10 @@ std::optional<ExtentFetcher::Part> ExtentFetcher::next_part(TimePoint now) const
     if (fetches_.is_fetching() || blob_.have().count() == layout.chunk_count()) return std::nullopt;
     return Part{*held_.to_fetch().begin(), {0, layout.chunk_count()}};
   }
+  // Receivers of a multicast take a gap within an extent for a loss.
+  const bool is_ordered = multicast_.has_sent(now);
   for (const ExtentIndex extent : held_.to_fetch()) {
+    if (is_ordered && fetches_.is_open(extent)) continue;
     ChunkRun run = chunks_of_extent(layout, extent);
     while (run.first < run.end && !is_needed(now, run.first)) ++run.first;
     if (run.first == run.end) continue;
@@ -207,14 +211,9 @@ std::uint32_t ExtentFetcher::extents_wanted(TimePoint now) const {
   return static_cast<std::uint32_t>(extents);
 }
 
-bool ExtentFetcher::are_chunks_slow() const {
-  return requests_.window().time_for(blob_.layout().chunk_bytes()) > tuning_.chunk_time_max;
-}
-
 void ExtentFetcher::shed_requests(TimePoint now) {
   const OriginWindow& window = requests_.window();
-  const bool may_shed = window.limit().has_collapsed() || are_chunks_slow();
-  while (may_shed && window.has_excess() && requests_.open_count() > 1) {
+  while (window.limit().has_collapsed() && window.has_excess() && requests_.open_count() > 1) {
     std::optional<FetchId> cheapest;
     std::uint64_t least = *blob_.size() / tuning_.shed_one_in - shed_bytes_;
     for (const auto& [id, fetch] : fetches_.all()) {

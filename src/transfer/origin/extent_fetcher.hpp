@@ -4,6 +4,7 @@
 
 #include "base/prng.hpp"
 #include "base/time.hpp"
+#include "transfer/multicast/multicast_channel.hpp"
 #include "transfer/origin/fetch_table.hpp"
 #include "transfer/origin/held_claims.hpp"
 #include "transfer/origin/origin_requests.hpp"
@@ -27,7 +28,8 @@ class ExtentFetcher {
  public:
   ExtentFetcher(const LocalNode& node, const BlobState& blob, PendingWork& work,
                 const ReaderSet& readers, FetchTable& fetches, const UpstreamStatus& upstream,
-                HeldClaims& held, const TransferProgress& progress, const ChunkSources& sources,
+                HeldClaims& held, const TransferProgress& progress,
+                const MulticastChannel& multicast, const ChunkSources& sources,
                 OriginRequests& requests, Prng& prng);
 
   void granted(TimePoint now, ExtentIndex extent, std::uint32_t attempt);
@@ -69,8 +71,6 @@ class ExtentFetcher {
   /// The chunks of this node's extents that are neither here nor requested.
   [[nodiscard]] std::uint64_t backlog_chunks() const;
   [[nodiscard]] std::size_t room(TimePoint now) const;
-  /// True if parallel requests would only make readers wait longer for each chunk.
-  [[nodiscard]] bool are_chunks_slow() const;
 
   const LocalNode& node_;
   const BlobState& blob_;
@@ -80,6 +80,7 @@ class ExtentFetcher {
   const UpstreamStatus& upstream_;
   HeldClaims& held_;
   const TransferProgress& progress_;
+  const MulticastChannel& multicast_;
   const ChunkSources& sources_;
   OriginRequests& requests_;
   Prng& prng_;

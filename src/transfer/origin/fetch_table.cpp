@@ -22,6 +22,12 @@ bool FetchTable::is_fetching() const {
   return std::ranges::any_of(fetches_, [](const auto& entry) { return !entry.second.canceled; });
 }
 
+bool FetchTable::is_open(ExtentIndex extent) const {
+  return std::ranges::any_of(fetches_, [&](const auto& entry) {
+    return entry.second.is_open() && entry.second.extent == extent;
+  });
+}
+
 bool FetchTable::is_fetching(ExtentIndex extent) const {
   return std::ranges::any_of(fetches_, [&](const auto& entry) {
     const SwarmFetch& fetch = entry.second;

@@ -63,6 +63,8 @@ class FetchTable {
   /// True if a running fetch is still to deliver the chunk.
   [[nodiscard]] bool covers(std::uint32_t chunk) const;
   [[nodiscard]] bool is_fetching() const;
+  /// True if a request for the extent occupies a connection.
+  [[nodiscard]] bool is_open(ExtentIndex extent) const;
   /// Bypasses do not count.
   [[nodiscard]] bool is_fetching(ExtentIndex extent) const;
   /// True if this node fetches and its flow-control window is full.

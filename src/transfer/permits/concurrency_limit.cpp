@@ -16,9 +16,10 @@ std::uint32_t whole_requests(const ThroughputSample& sample) {
   return static_cast<std::uint32_t>(std::lround(sample.requests));
 }
 
-bool has_more_requests(const ThroughputSample& one, const ThroughputSample& other) {
-  return one.requests >= effective_change * other.requests &&
-         one.receiving >= effective_change * other.receiving;
+/// The factor by which the number of requests has grown. Bodies that arrive in bursts overlap more
+/// than in proportion, and requests that are not answered yet bring nothing, so the smaller counts.
+double growth(const ThroughputSample& from, const ThroughputSample& to) {
+  return std::min(to.requests / from.requests, to.receiving / from.receiving);
 }
 
 }  // namespace
@@ -34,10 +35,10 @@ void ConcurrencyLimit::update(TimePoint now, const ThroughputSample& sample, std
   if (was_low_) return;
   const double allowed = std::max(limit_, blobs);
   if (probe_ == Probe::up) {
-    if (has_fallen || has_more_requests(sample, *reference_))
+    if (has_fallen || growth(*reference_, sample) >= effective_change)
       judge_increase(now, sample, has_fallen);
   } else if (probe_ == Probe::down) {
-    if (has_more_requests(*reference_, sample)) judge_decrease(now, sample);
+    if (growth(sample, *reference_) >= effective_change) judge_decrease(now, sample);
   } else if (sample.requests * effective_change >= allowed &&
              sample.requests <= effective_change * allowed) {
     reference_ = sample;
@@ -63,7 +64,7 @@ void ConcurrencyLimit::begin_probe(TimePoint now, const ThroughputSample& sample
 
 void ConcurrencyLimit::judge_increase(TimePoint now, const ThroughputSample& sample,
                                       bool has_fallen) {
-  const double added = sample.receiving / reference_->receiving - 1;
+  const double added = growth(*reference_, sample) - 1;
   // What this node only takes away from other fetchers on a shared link is no gain.
   const double taken = std::max(0.0, reference_->relayed_rate - sample.relayed_rate);
   const double gained = (sample.rate - taken) / reference_->rate - 1;
@@ -87,7 +88,7 @@ void ConcurrencyLimit::judge_increase(TimePoint now, const ThroughputSample& sam
 }
 
 void ConcurrencyLimit::judge_decrease(TimePoint now, const ThroughputSample& sample) {
-  const double removed = 1 - sample.receiving / reference_->receiving;
+  const double removed = 1 - 1 / growth(sample, *reference_);
   const double given = std::max(0.0, sample.relayed_rate - reference_->relayed_rate);
   const double lost = 1 - (sample.rate + given) / reference_->rate;
   probe_ = Probe::none;
@@ -100,7 +101,9 @@ void ConcurrencyLimit::judge_decrease(TimePoint now, const ThroughputSample& sam
 
 void ConcurrencyLimit::revert(TimePoint now) {
   limit_ = limit_before_;
-  next_probe_at_ = now + probe_interval_;
+  const double spacing = static_cast<double>(tuning_.probe_spacing_bytes) / reference_->rate;
+  next_probe_at_ =
+      now + std::max(probe_interval_, std::min(from_seconds(spacing), tuning_.probe_interval_max));
   probe_interval_ = std::min(4 * probe_interval_, tuning_.probe_interval_max);
 }
 

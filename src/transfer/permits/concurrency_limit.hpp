@@ -31,6 +31,8 @@ class ConcurrencyLimit {
   [[nodiscard]] bool is_capped(TimePoint now) const { return now < capped_until_; }
   /// True if the last probe lowered the throughput, so the requests that it added do harm.
   [[nodiscard]] bool has_collapsed() const { return has_collapsed_; }
+  /// True while it is open whether the origin gives more to a second request at all.
+  [[nodiscard]] bool is_first_probe() const { return probe_ == Probe::up && limit_before_ == 1; }
   /// True if even a second request gained nothing: a link is the bottleneck.
   [[nodiscard]] bool is_link_bound() const { return has_failed_ && limit_ == 1; }
 

@@ -157,16 +157,14 @@ std::uint64_t OriginWindow::bytes_in(Duration time) const {
   return static_cast<std::uint64_t>(std::min(bytes, static_cast<double>(limits::extent_bytes)));
 }
 
-Duration OriginWindow::time_for(std::uint64_t bytes) const {
-  return rate_ ? from_seconds(static_cast<double>(bytes) / *rate_) : Duration();
-}
-
 // Requests get shorter towards a blob's end, so that they end together.
 std::uint64_t OriginWindow::part_bytes(std::uint64_t missing_bytes) const {
   if (!rate_) return limits::chunk_bytes_max;
   if (limit_.is_link_bound()) return limits::extent_bytes;
   const Duration latency = latency_.value_or(Duration());
   const std::uint64_t shortest = bytes_in(std::max(tuning_.round_min, 2 * latency));
+  // If a link is the bottleneck, the added requests hold up the one that readers wait for.
+  if (limit_.is_first_probe()) return std::max<std::uint64_t>(1, 2 * shortest);
   const std::uint64_t longest = bytes_in(std::max(tuning_.part_time, latencies_per_part * latency));
   return std::max(
       {tuning_.part_bytes_min, shortest, std::min(longest, missing_bytes / limit_.limit())});

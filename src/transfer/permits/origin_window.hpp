@@ -65,8 +65,6 @@ class OriginWindow {
   [[nodiscard]] std::uint64_t part_bytes(std::uint64_t missing_bytes) const;
   /// The length of a request that is to learn the blob's size: whole chunks of any blob.
   [[nodiscard]] std::uint64_t first_part_bytes() const;
-  /// How long one request takes for `bytes`; zero while that is unknown.
-  [[nodiscard]] Duration time_for(std::uint64_t bytes) const;
   /// True if bytes of the origin have reached this node just now, directly or by relay.
   [[nodiscard]] bool is_delivering(TimePoint now) const { return now < delivering_until_; }
   [[nodiscard]] const ConcurrencyLimit& limit() const { return limit_; }

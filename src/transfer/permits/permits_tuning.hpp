@@ -35,6 +35,9 @@ struct ConcurrencyTuning {
   /// because one measurement can be wrong.
   Duration probe_interval_min = std::chrono::milliseconds(100);
   Duration probe_interval_max = std::chrono::seconds(30);
+  /// A probe delays about one chunk, which is costly on a slow link. So the interval is also the
+  /// time that this many bytes take.
+  std::uint64_t probe_spacing_bytes = limits::extent_bytes;
   /// How long a refusal or a collapse caps the limit; doubles each time.
   Duration cap_time_min = std::chrono::seconds(5);
   Duration cap_time_max = std::chrono::minutes(5);

@@ -59,7 +59,7 @@ OriginLayer::OriginLayer(ExchangeContext& context, StateLayer& state, RelayLayer
                state.relays, context.origins.window(state.blob.key().origin), context.claims,
                context.leases, context.routes, context.out, context.node.tuning().slices),
       extents(context.node, state.blob, state.work, state.readers, state.fetches, state.upstream,
-              state.held, state.progress, relay.sources, requests, context.prng),
+              state.held, state.progress, relay.multicast, relay.sources, requests, context.prng),
       bypass(state.blob, state.readers, state.fetches, state.upstream, state.held, state.assembler,
              state.progress, relay.sources, requests, context.out, context.node.tuning().bypass),
       probe(context.node, state.blob, state.candidates, state.fetches, state.held, state.progress,

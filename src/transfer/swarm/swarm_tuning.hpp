@@ -442,8 +442,6 @@ struct SwarmTuning {
     /// Requests for one blob. At 90 MB/s each they bring more than one core can hash, and a crash
     /// loses the unfinished chunk of each.
     std::size_t requests_max = 24;
-    /// Readers wait for whole chunks, so slower ones do not share a link with further requests.
-    Duration chunk_time_max = std::chrono::seconds(2);
     /// Chunks that peers offer are fetched after all once these have sent nothing for this long.
     Duration peers_silent_after = std::chrono::seconds(1);
     /// Requests that are canceled to relieve the origin lose at most one byte in so many.
