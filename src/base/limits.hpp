@@ -224,8 +224,6 @@ inline constexpr std::size_t registrar_entries_max =
 inline constexpr std::size_t host_books_max = 256;  ///< of registry hosts: least recently used goes
 inline constexpr std::size_t host_entries_max =
     4096;  ///< permits and askers of one host; further askers are answered, not listed
-inline constexpr std::size_t host_permits_per_node_max =
-    16;  ///< of one host; further claims wait at the claimant
 inline constexpr std::size_t host_pauses_max = 8;  ///< of one host: the one that ends first goes
 inline constexpr std::size_t claim_bitmap_bits = 1024;  ///< window from the first unfinished extent
 inline constexpr std::uint64_t reassembly_bytes_per_peer_max =
@@ -270,8 +268,8 @@ inline constexpr std::size_t upstream_redirects_max = 10;  ///< as containerd
 inline constexpr std::size_t fetch_targets_max =
     4;  ///< ways to one blob (clients' URLs); beyond: the oldest is forgotten
 inline constexpr std::size_t upstream_header_bytes_max = 64 * KiB;
-inline constexpr std::size_t upstream_idle_per_origin_max = 16;
-inline constexpr std::size_t upstream_idle_max = 64;
+inline constexpr std::size_t upstream_idle_per_origin_max = 64;
+inline constexpr std::size_t upstream_idle_max = 256;
 inline constexpr Duration upstream_idle_kept = 60s;
 inline constexpr std::size_t upstream_tokens_max = 1024;  ///< earliest expiry goes first
 inline constexpr std::uint64_t token_body_bytes_max = 1 * MiB;

@@ -80,14 +80,18 @@ void ContentPath::open(std::shared_ptr<RateLimit> download_limit, mirror::HttpHa
                                                 *content_);
   open_names();
   mirror_ = std::make_unique<MirrorServer>(
-      executor_, config.mirror, MirrorServer::Deps{*content_, *names_, *upstream_, metrics_},
+      executor_, config.mirror,
+      MirrorServer::Deps{*content_, *names_, *upstream_, metrics_, worker_count()},
       std::move(livez));
-  hub_ = std::make_unique<HubServer>(executor_, config.huggingface,
-                                     HubServer::Deps{*content_, *lookups_, *upstream_, metrics_});
+  hub_ = std::make_unique<HubServer>(
+      executor_, config.huggingface,
+      HubServer::Deps{*content_, *lookups_, *upstream_, metrics_, worker_count()});
 }
 
 void ContentPath::open_upstream() {
-  upstream_ = std::make_unique<mirror::UpstreamDriver>(executor_, upstream_settings(config_));
+  mirror::UpstreamConfig settings = upstream_settings(config_);
+  settings.io_threads = http_io_threads(worker_count());
+  upstream_ = std::make_unique<mirror::UpstreamDriver>(executor_, std::move(settings));
   upstream_->on_failure([](const mirror::UpstreamFailure& failure) {
     const bool is_normal = failure.kind == mirror::UpstreamFailure::Kind::credential_needed;
     if (is_normal) return spdlog::info("{}", failure.description());

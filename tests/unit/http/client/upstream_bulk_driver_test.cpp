@@ -19,6 +19,7 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 using namespace waggle;
 using namespace waggle::mirror;
@@ -227,6 +228,15 @@ TEST_SUITE("mirror/upstream_bulk") {
     site.reset();
     CHECK_FALSE(read);
     CHECK(count_descriptors() < before);
+  }
+
+  TEST_CASE("the connections of 64 requests to one origin are all kept") {
+    BulkSite site({},
+                  [](const std::string&) -> Reply { return {http_text("200 OK", "", "blob")}; });
+    std::vector<std::unique_ptr<UpstreamRequest>> requests;
+    while (requests.size() < 64) requests.push_back(site.open("/blob"));
+    for (const auto& request : requests) CHECK(site.read_batches(*request).body == "blob");
+    CHECK(site.client.driver.stats().idle_connections == 64);
   }
 
   TEST_CASE("new connections resume the TLS session, unless the server fails that") {
