@@ -32,6 +32,8 @@ struct ReadPolicy {
   /// The client can ask the origin itself. With `mirror.on_miss: not_found` a miss then fails with
   /// not_found; for other clients the blob is passed through.
   bool can_fall_back = false;
+  /// The client is containerd, which writes the blob to its own store.
+  bool is_containerd = false;
 };
 
 struct BlobRef {

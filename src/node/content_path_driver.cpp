@@ -37,6 +37,12 @@ PayloadDriver::BlobOpener containerd_opener(const std::string& root) {
       [root](const Digest& digest) { return cache::ContentStoreDriver::open_blob(root, digest); };
 }
 
+/// An operator who has raised cache.containerd.own_copy wants the second copy.
+std::string sole_copy_store(const Config::Cache& cache) {
+  const bool wants_copy = cache.containerd_own_copy > Config::Cache().containerd_own_copy;
+  return wants_copy ? std::string() : cache.containerd_content_store;
+}
+
 }  // namespace
 
 ContentPath::ContentPath(asio::any_io_executor executor, const ConfigResult& config, CoreLoop& core,
@@ -75,7 +81,7 @@ void ContentPath::open(std::shared_ptr<RateLimit> download_limit, mirror::HttpHa
   content_ = std::make_unique<ContentDriver>(
       executor_, config.mirror,
       ContentDeps{core_.distributor(), *payload_, *local_, *fetches_, metrics_, input,
-                  [this] { return core_.now(); }, *lookups_});
+                  [this] { return core_.now(); }, *lookups_, sole_copy_store(config.cache)});
   commands_ = std::make_unique<ContentCommands>(core_, *payload_, *local_, *upstream_, *fetches_,
                                                 *content_);
   open_names();

@@ -6,6 +6,7 @@
 #include "base/timer_table.hpp"
 #include "cache/keepers.hpp"
 #include "transfer/session/session_message.hpp"
+#include "transfer/swarm/transient.hpp"
 
 #include <algorithm>
 #include <functional>
@@ -428,6 +429,7 @@ bool Distributor::route_exchange() {
 }
 
 void Distributor::create_blob(transfer::CreateBlob create) {
+  if (transfer::is_transient(create.key)) return commands_.push_back(std::move(create));
   const auto& [digest, origin] = create.key;
   const cache::CopyKey own{digest, origin};
   const cache::CopyEntry* held = catalog_.find_partial(digest, origin);

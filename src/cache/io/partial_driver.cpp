@@ -8,6 +8,9 @@
 #include <algorithm>
 #include <utility>
 
+#include <fcntl.h>
+#include <sys/mman.h>
+
 namespace waggle::cache {
 namespace {
 
@@ -43,6 +46,34 @@ Partial::Partial(FileOps& ops, std::string directory, JournalHeader header)
       layout_(header_.size),
       states_(layout_.chunk_count(), ChunkState::absent),
       checksums_(layout_.chunk_count(), 0) {}
+
+Result<PartialHandle> Partial::in_memory(const Digest& digest, std::uint64_t size,
+                                         std::uint64_t kept_bytes) {
+  const int descriptor = ::memfd_create("waggle-partial", MFD_CLOEXEC);
+  if (descriptor < 0) return CacheError::io;
+  PartialHandle partial(
+      new Partial(posix_file_ops(), {}, {.digest = digest, .origin = {}, .size = size}));
+  partial->data_ = File(posix_file_ops(), descriptor);
+  partial->kept_bytes_ = kept_bytes;
+  if (const auto sized = partial->data_.truncate(size); !sized) return sized.error();
+  partial->note_own_write();
+  return partial;
+}
+
+// A hole within a huge page zeroes it in place, also for a socket that is still sending it.
+void Partial::forget_before(std::uint64_t offset) {
+  constexpr std::uint64_t huge_page_bytes = 2 * limits::MiB;
+  const std::uint64_t step = std::max(huge_page_bytes, layout_.chunk_bytes());
+  const std::uint64_t end = (offset - std::min(offset, *kept_bytes_)) / step * step;
+  std::unique_lock lock(mutex_);
+  if (end <= forgotten_bytes_) return;
+  const std::uint64_t begin = std::exchange(forgotten_bytes_, end);
+  for (std::uint64_t at = begin; at < end; at += layout_.chunk_bytes())
+    states_[to_value(layout_.chunk_at(at))] = ChunkState::absent;
+  lock.unlock();
+  static_cast<void>(::fallocate(fd(), FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE,
+                                static_cast<off_t>(begin), static_cast<off_t>(end - begin)));
+}
 
 Result<void> Partial::open_files() {
   auto state = read_partial(ops_, directory_);
@@ -169,6 +200,7 @@ bool Partial::retire() {
 }
 
 Result<void> Partial::append(const Bytes& record, std::uint64_t chain_before) {
+  if (kept_bytes_) return {};
   Result<void> written = CacheError::limit_exceeded;
   if (journal_bytes_ + record.size() <= limits::journal_bytes_max) {
     written = journal_.pwrite(record, journal_bytes_);
@@ -208,6 +240,7 @@ Result<void> Partial::write_chunk(ChunkIndex chunk, ByteView bytes, ProofKind ki
     ++writers_;
   }
   JournalChunk record{.checksum = checksum(bytes), .kind = kind, .proof = to_bytes(proof)};
+  if (kept_bytes_) forget_before(layout_.chunk_offset(chunk));
   auto written = data_.pwrite(bytes, layout_.chunk_offset(chunk));
   const std::lock_guard lock(mutex_);
   if (--writers_ == 0) {

@@ -37,6 +37,12 @@ class Partial {
   Partial& operator=(const Partial&) = delete;
   ~Partial() = default;
 
+  /// A partial that lies in memory and can be neither resumed nor committed. Writing a chunk drops
+  /// those that lie more than `kept_bytes` before it. Errors: io.
+  [[nodiscard]] static Result<std::shared_ptr<Partial>> in_memory(const Digest& digest,
+                                                                  std::uint64_t size,
+                                                                  std::uint64_t kept_bytes);
+
   [[nodiscard]] const Digest& digest() const { return header_.digest; }
   [[nodiscard]] const std::string& origin() const { return header_.origin; }
   [[nodiscard]] const BlobLayout& layout() const { return layout_; }
@@ -93,6 +99,8 @@ class Partial {
   /// Writes the data to a new file at its path, if the open file is no longer there.
   Result<void> restore_data_file();
   void drop(ChunkIndex chunk);
+  /// Frees the memory before `offset`, less `kept_bytes_`.
+  void forget_before(std::uint64_t offset);
   void settle(ChunkIndex chunk, bool stored);
   /// Checks every chunk, then syncs the data; `commit_mutex_` is held.
   Result<void> seal();
@@ -107,11 +115,13 @@ class Partial {
   const BlobLayout layout_;
   File data_;
   File journal_;
-  std::mutex commit_mutex_;  // one commit or abandon at a time; taken before mutex_
+  std::optional<std::uint64_t> kept_bytes_;  // set: in memory, without a journal
+  std::mutex commit_mutex_;                  // one commit or abandon at a time; taken before mutex_
 
   mutable std::mutex mutex_;  // guards everything below
   Phase phase_ = Phase::open;
   std::size_t writers_ = 0;
+  std::uint64_t forgotten_bytes_ = 0;
   std::int64_t modified_ns_ = 0;     // of the data file, when writers_ last became 0
   std::condition_variable written_;  // writers_ became 0
   JournalWriter writer_;

@@ -211,6 +211,8 @@ class Answer final : private BlobAnswer {
     content::BlobRef blob = blob_ref(digest, kind);
     blob.size = size;
     blob.policy.size_only = size_only;
+    blob.policy.is_containerd = kind == OciLocation::Kind::blob &&
+                                exchange_.request().header("User-Agent").starts_with("containerd/");
     // A client that begins at the first byte may take what it gets for the whole blob.
     blob.policy.hold_tail = !spec || (spec->kind != RangeSpec::Kind::suffix && spec->first == 0);
     Bytes buffer;  // outlives the reader, which may be writing into it until it is destroyed

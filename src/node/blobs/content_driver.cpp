@@ -8,8 +8,12 @@
 #include "node/blobs/mending_reader.hpp"
 #include "node/blobs/origin_reader_driver.hpp"
 #include "node/blobs/swarm_reader_driver.hpp"
+#include "transfer/swarm/transient.hpp"
 
+#include <algorithm>
 #include <utility>
+
+#include <unistd.h>
 
 namespace waggle::node {
 namespace {
@@ -19,6 +23,9 @@ using mirror::MirrorError;
 constexpr std::size_t places_max = 16384;  ///< beyond this, the table is emptied
 /// In a larger cluster a node is unlikely to be the first fetcher, so it does not connect ahead.
 constexpr std::size_t ahead_members_max = 16;
+/// A transient swarm serves nobody, so it needs so many holders, and one in so many members.
+constexpr std::size_t transient_holders_min = 3;
+constexpr std::uint64_t transient_bytes_max = 192 * limits::MiB;  ///< further blobs go to the disk
 
 content::Source source_of(transfer::ChunkSource source) {
   switch (source) {
@@ -151,10 +158,49 @@ ContentDriver::Reader ContentDriver::open(const content::BlobRef& blob, const Ra
   const auto restriction = deps_.lookups.last(content::restriction_name(blob.digest));
   if (restriction && restriction->size != static_cast<std::uint64_t>(blob.policy.protocol))
     return open_unshared(blob, range);
+  Reader first = open_transient(blob, range);
+  const bool is_transient = first != nullptr;
+  if (!first) first = open_once(blob, range);
   return std::make_unique<MendingReader>(
-      open_once(blob, range), [this, blob, range](const boost::system::error_code& error) {
-        return error == MirrorError::rotten ? open_once(blob, range) : open_unshared(blob, range);
+      std::move(first), [this, blob, range, was_transient = is_transient](
+                            const boost::system::error_code& error) mutable {
+        const bool may_store = std::exchange(was_transient, false) || error == MirrorError::rotten;
+        return may_store ? open_once(blob, range) : open_unshared(blob, range);
       });
+}
+
+ContentDriver::Reader ContentDriver::open_transient(const content::BlobRef& blob,
+                                                    const Range& range) {
+  const bool is_whole =
+      !range || (range->kind == mirror::RangeSpec::Kind::open && range->first == 0);
+  if (!blob.policy.is_containerd || deps_.containerd_store.empty() || blob.policy.size_only ||
+      !is_whole || blob.digest.algorithm() != DigestAlgorithm::sha256 ||
+      still_serves(blob.digest) || is_tainted(blob.digest))
+    return nullptr;
+  const gossip::Gossip& gossip = deps_.distributor.gossip();
+  const std::size_t holders = deps_.distributor.holders_of(blob.digest).size();
+  const auto size = gossip.content_size(blob.digest);
+  const auto origin = blob.origin->id();
+  if (holders < transient_holders_min || holders * transient_holders_min < gossip.live().size() ||
+      !size || !origin ||
+      origin->size() + transfer::transient_suffix.size() > limits::origin_bytes_max ||
+      ::access(deps_.containerd_store.c_str(), F_OK) != 0)
+    return nullptr;
+  std::erase_if(transient_bytes_, [this](const auto& entry) {
+    return !deps_.distributor.exchange().status(entry.first);
+  });
+  const std::uint64_t bytes =
+      std::min(*size, transfer::transient_kept_bytes + limits::chunk_bytes_max);
+  std::uint64_t total = bytes;
+  for (const auto& [other, taken] : transient_bytes_) total += taken;
+  if (total > transient_bytes_max) return nullptr;
+  const auto swarm = join_swarm(blob, *origin + std::string(transfer::transient_suffix));
+  // The window follows one reader.
+  if (!swarm || !transient_bytes_.emplace(*swarm, bytes).second) return nullptr;
+  note_place(blob);
+  const SwarmReader::Deps deps{swarms_,       activity_,     deps_.payload,
+                               deps_.fetches, deps_.metrics, deps_.input};
+  return std::make_unique<SwarmReader>(deps, *swarm, blob, range);
 }
 
 ContentDriver::Reader ContentDriver::pass_through(std::shared_ptr<const content::Origin> origin,
@@ -249,6 +295,7 @@ void ContentDriver::chunk_ready(SwarmId swarm, ChunkIndex chunk, transfer::Chunk
 }
 
 void ContentDriver::swarm_failed(SwarmId swarm, transfer::SwarmError error) {
+  if (transient_bytes_.contains(swarm)) error = transfer::SwarmError::store_failed;  // is mended
   if (error == transfer::SwarmError::bad_upstream) {
     deps_.metrics.count_verify_failure_upstream();
     deps_.fetches.note_wrong_bytes(swarm);

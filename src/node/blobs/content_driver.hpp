@@ -37,6 +37,8 @@ struct ContentDeps {
   CoreInput input;
   std::function<TimePoint()> now;
   content::SharedLookups& lookups;
+  /// containerd's content store, if a blob in it needs no second copy; otherwise empty.
+  std::string containerd_store{};
 };
 
 /// All calls on the strand.
@@ -83,6 +85,9 @@ class ContentDriver final : public content::BlobStore {
   [[nodiscard]] Reader open_miss(const content::BlobRef& blob, const Range& range);
   [[nodiscard]] Reader open_shared(const content::BlobRef& blob, const Range& range,
                                    const std::string& origin_id);
+  /// Takes the blob from its holders without storing it. Null unless containerd will share it and
+  /// enough nodes hold it.
+  [[nodiscard]] Reader open_transient(const content::BlobRef& blob, const Range& range);
   /// Bypasses cache and cluster.
   [[nodiscard]] Reader open_unshared(const content::BlobRef& blob, const Range& range);
   /// nullopt when too many swarms are open.
@@ -98,6 +103,7 @@ class ContentDriver final : public content::BlobStore {
   ReadActivity activity_;
   SwarmTable swarms_;
   std::map<Digest, std::string> places_;
+  std::map<SwarmId, std::uint64_t> transient_bytes_;  ///< the memory of each transient swarm
   bool is_draining_ = false;
 };
 

@@ -5,6 +5,7 @@
 #include "base/crypto/sha256.hpp"
 #include "base/io/async_driver.hpp"
 #include "base/limits.hpp"
+#include "transfer/swarm/transient.hpp"
 #include "transfer/verify/link_hashes.hpp"
 
 #include <boost/asio/post.hpp>
@@ -194,6 +195,8 @@ void PayloadDriver::create_blob(
   run_on(
       lifecycle_,
       [&store = store_, open, key = command.key, size = command.size] {
+        if (transfer::is_transient(key))
+          return cache::Partial::in_memory(key.digest, size, transfer::transient_kept_bytes);
         // The catalog has no such blob, so a file at its path is a stray one.
         auto begun =
             store.begin(key.digest, key.origin, size, cache::StoreDriver::Existing::replace);

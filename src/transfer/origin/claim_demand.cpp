@@ -2,6 +2,7 @@
 #include "transfer/origin/claim_demand.hpp"
 
 #include "base/limits.hpp"
+#include "transfer/swarm/transient.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -48,7 +49,7 @@ std::uint32_t ClaimDemand::appetite(TimePoint now, std::uint32_t most) const {
 }
 
 void ClaimDemand::update(TimePoint now, std::uint32_t extents) {
-  if (blob_.is_ended() || blob_.is_committed()) return;
+  if (blob_.is_ended() || blob_.is_committed() || is_transient(blob_.key())) return;
   // A WANT that was sent stays current without readers too, while the swarm lingers or the blob is
   // being committed. Otherwise the next node would fetch again what is here.
   if (!sent_ && readers_.empty() && held_.owned().empty()) return;

@@ -2,6 +2,8 @@
 // failures.
 #include "transfer/origin/upstream_status.hpp"
 
+#include "transfer/swarm/transient.hpp"
+
 #include <algorithm>
 
 namespace waggle::transfer {
@@ -13,7 +15,11 @@ UpstreamStatus::UpstreamStatus(const LocalNode& node, const BlobState& blob, Ori
       origins_(origins),
       prng_(prng),
       tuning_(node.tuning().upstream),
-      is_not_found_(!node.config().upstream_allowed) {}
+      is_not_found_(is_forbidden()) {}
+
+bool UpstreamStatus::is_forbidden() const {
+  return !node_.config().upstream_allowed || is_transient(blob_.key());
+}
 
 void UpstreamStatus::answered(bool logged_in) {
   origins_.mark_up(blob_.key().origin);
@@ -40,7 +46,7 @@ void UpstreamStatus::failed(TimePoint now, std::optional<Duration> retry_after) 
 
 void UpstreamStatus::forget_denials() {
   is_unauthorized_ = false;
-  is_not_found_ = !node_.config().upstream_allowed;
+  is_not_found_ = is_forbidden();
 }
 
 }  // namespace waggle::transfer

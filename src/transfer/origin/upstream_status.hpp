@@ -48,6 +48,8 @@ class UpstreamStatus {
   [[nodiscard]] bool is_usable(TimePoint now) const { return !is_denied() && now >= paused_until_; }
 
  private:
+  [[nodiscard]] bool is_forbidden() const;
+
   const LocalNode& node_;
   const BlobState& blob_;
   OriginLedger& origins_;

@@ -5,6 +5,7 @@
 #include "base/limits.hpp"
 #include "transfer/pull/chunk_picker.hpp"
 #include "transfer/pull/downloads.hpp"
+#include "transfer/swarm/transient.hpp"
 
 #include <algorithm>
 #include <cstddef>
@@ -49,6 +50,7 @@ bool ChunkSelector::has_room(TimePoint now, const SwarmPeer& peer) const {
 
 std::optional<ChunkIndex> ChunkSelector::pick(TimePoint now, const NodeId& node,
                                               const SwarmPeer& peer) {
+  if (is_transient(blob_.key())) return pick_in_order(now, node, peer);
   const auto allowed = [&](ChunkIndex chunk) {
     return sources_.may_request(now, node, peer, chunk);
   };
@@ -63,6 +65,18 @@ std::optional<ChunkIndex> ChunkSelector::pick(TimePoint now, const NodeId& node,
     chunk = picker.pick(assembler_.unassigned(), allowed, peers_.availability(), prng_);
   }
   return chunk ? chunk : pick_endgame(now, node, peer);
+}
+
+std::optional<ChunkIndex> ChunkSelector::pick_in_order(TimePoint now, const NodeId& node,
+                                                       const SwarmPeer& peer) const {
+  const std::uint64_t end = readers_.lowest_offset() + transient_ahead_bytes;
+  const Bitfield& unassigned = assembler_.unassigned();
+  for (auto i = unassigned.find(true); i; i = unassigned.find(true, *i + 1)) {
+    const ChunkIndex chunk{static_cast<std::uint32_t>(*i)};
+    if (blob_.layout().chunk_offset(chunk) >= end) break;
+    if (sources_.may_request(now, node, peer, chunk)) return chunk;
+  }
+  return std::nullopt;
 }
 
 std::optional<ChunkIndex> ChunkSelector::pick_pull_only(TimePoint now, const NodeId& node,

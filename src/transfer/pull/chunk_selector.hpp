@@ -38,6 +38,9 @@ class ChunkSelector {
                                                          const SwarmPeer& peer) const;
 
  private:
+  /// For a transient swarm.
+  [[nodiscard]] std::optional<ChunkIndex> pick_in_order(TimePoint now, const NodeId& node,
+                                                        const SwarmPeer& peer) const;
   /// Once all chunks are assigned: a chunk whose only source, a peer or the own fetch, is slow.
   [[nodiscard]] std::optional<ChunkIndex> pick_endgame(TimePoint now, const NodeId& node,
                                                        const SwarmPeer& peer) const;

@@ -4,6 +4,7 @@
 
 #include "base/assert.hpp"
 #include "base/limits.hpp"
+#include "transfer/swarm/transient.hpp"
 
 #include <cstdint>
 #include <optional>
@@ -70,7 +71,8 @@ bool PullScheduler::assign_work(TimePoint now, const NodeId& node, SwarmPeer& pe
   const bool takes_share = peer.all && seeding_.takes_share();
   const auto pull_only = takes_share ? selector_.pick_pull_only(now, node, peer) : std::nullopt;
   const bool is_sole_seeder = peer.all && peers_.availability().complete() == 1;
-  if (is_sole_seeder && striper_.request_random_block(now, peer)) return false;
+  if (is_sole_seeder && !is_transient(blob_.key()) && striper_.request_random_block(now, peer))
+    return false;
   if (takes_share && !pull_only) return striper_.request_share(now, peer);
   if (!takes_share && striper_.has_requests(peer)) return false;
   selector_.begin(now);

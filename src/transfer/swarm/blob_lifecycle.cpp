@@ -3,6 +3,7 @@
 
 #include "base/ids.hpp"
 #include "base/limits.hpp"
+#include "transfer/swarm/transient.hpp"
 
 namespace waggle::transfer {
 
@@ -54,6 +55,7 @@ void BlobLifecycle::prove(TimePoint now) {
   requests_.abandon_all(now);
   const auto midstates = verifier_.ban_liars(now);
   out_.emit(SwarmProven{blob_.id()});
+  if (is_transient(blob_.key())) return;
   out_.emit(CommitBlob{blob_.id(), {midstates.begin(), midstates.end()}});
   work_.claims_changed();
 }

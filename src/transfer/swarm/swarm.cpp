@@ -2,6 +2,7 @@
 #include "transfer/swarm/swarm.hpp"
 
 #include "base/timer_table.hpp"
+#include "transfer/swarm/transient.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -52,11 +53,17 @@ void Swarm::add_reader(TimePoint now, ReaderId reader, std::uint64_t offset, boo
   state_.work.sources_changed();
 }
 
+void Swarm::move_reader(TimePoint now, ReaderId reader, std::uint64_t offset) {
+  state_.readers.move(now, reader, offset);
+  if (is_transient(blob().key())) state_.work.wake_all_peers();
+}
+
 void Swarm::remove_reader(TimePoint now, ReaderId reader) {
   const auto removed = state_.readers.remove(reader);
   if (!removed) return;
   state_.work.claims_changed();
   if (!state_.readers.empty()) return;
+  if (is_transient(blob().key())) return close(now);
   state_.held.release_idle(now);
   if (state_.progress.is_under_way() || blob().is_proven() || removed->lazy) {
     close_at_ = now + tuning_.linger;
@@ -165,6 +172,10 @@ void Swarm::tick(TimePoint now) {
   state_.work.sources_changed();
   origin_.extents.tick(now);
   if (state_.readers.empty() || blob().is_proven()) return;
+  // The reader goes on in an ordinary swarm, which can also turn to the origin.
+  if (is_transient(blob().key()) && !relay_.sources.do_holders_serve(now) &&
+      state_.readers.has_waited(now, tuning_.transient_patience))
+    return control_.lifecycle.fail(now, SwarmError::not_found);
   // A node that has no session with a holder gets the list from its other peers.
   if (!proof_.list.has_links() && relay_.seeding.spares_holders(now))
     proof_.list.request_from_next_peer(now);

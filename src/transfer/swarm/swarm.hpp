@@ -24,9 +24,7 @@ class Swarm {
   // Readers and life cycle.
   void hint_size(TimePoint now, std::uint64_t size) { control_.lifecycle.hint_size(now, size); }
   void add_reader(TimePoint now, ReaderId reader, std::uint64_t offset, bool lazy = false);
-  void move_reader(TimePoint now, ReaderId reader, std::uint64_t offset) {
-    state_.readers.move(now, reader, offset);
-  }
+  void move_reader(TimePoint now, ReaderId reader, std::uint64_t offset);
   void remove_reader(TimePoint now, ReaderId reader);
   void retry_upstream(TimePoint now);
   /// Ends the swarm and keeps its partial file for a resume.

@@ -21,6 +21,8 @@ struct SwarmTuning {
     Duration holders_period = std::chrono::milliseconds(200);
     /// A swarm without readers stays open this long and serves its chunks.
     Duration linger = std::chrono::seconds(30);
+    /// A transient swarm gives up when its holders have failed and its reader has waited this long.
+    Duration transient_patience = std::chrono::seconds(1);
   } timers{};
 
   /// TransferProgress. The beat is the unit of the relay's and the puller's waits: the time in

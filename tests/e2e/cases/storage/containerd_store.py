@@ -4,9 +4,10 @@ import glob
 import hashlib
 import os
 import shutil
+import urllib.request
 
 from harness.cases import case, expect, expect_equal
-from harness.clients import HOST, Containerd, http_get
+from harness.clients import HOST, Containerd, http_get, http_pull
 from harness.image import MIB
 from harness.process import wait_for
 
@@ -52,6 +53,66 @@ def _(context):
 
     client.forget_name(f"{HOST}/{image.repo}:v1")
     wait_for(lambda: not stores(one, image.biggest.digest), 20, "what containerd dropped is withdrawn")
+
+
+def written_bytes(node):
+    with open(f"/proc/{node.process.pid}/io") as file:
+        return int(dict(line.split(": ") for line in file)["write_bytes"])
+
+
+def three_holders(context, registry, image, store):
+    """(holders, a fourth node that watches `store`)."""
+    cluster = context.idle_cluster(registry, 4)
+    cluster.nodes[3].change_config({"cache": {"containerd": {"content_store": store}}})
+    *holders, node = cluster.start().nodes
+    for holder in holders:
+        http_pull(holder.mirror, image)
+    for digest in image.digests:
+        wait_for(lambda digest=digest: len((node.api(f"blobs/{digest}") or {}).get("holders", [])) == 3, 20,
+                 f"three nodes hold {digest}")
+    return holders, node
+
+
+@case("a layer that three nodes hold goes to containerd without being written by waggled, and is shared from there")
+def _(context):
+    registry = context.registry()
+    image = context.image(registry, max(SIZE, 40 * MIB), 2 * MIB)
+    client = Containerd(context.scratch, "shared").start()
+    _, node = three_holders(context, registry, image, store_of(client))
+    client.use_mirror(node.mirror, registry.endpoint)
+    before = written_bytes(node)
+    client.pull(None, image, reference=":v1")
+    client.verify(image)
+    written = written_bytes(node) - before
+    print(f"  waggled wrote {written / image.blob_bytes:.2%} of the image")
+    expect(written <= image.blob_bytes / 10, f"waggled wrote {written} of {image.blob_bytes} bytes")
+    expect(node.source_bytes()["peer"] >= image.blob_bytes - MIB, f"sources: {node.source_bytes()}")
+    wait_for(lambda: stores(node, image.biggest.digest) == ["containerd"], 20, "the layer is in containerd's store only")
+
+
+@case("such a layer is right although its holders' copies are corrupt, or they die half-way")
+def _(context):
+    registry = context.registry()
+    image = context.image(registry, 48 * MIB, 3 * MIB)
+    holders, node = three_holders(context, registry, image, context.scratch.dir("store"))
+    headers = {"User-Agent": "containerd/v1.7.0"}
+    small = next(blob for blob in image.layers if blob is not image.biggest)
+    for holder in holders:
+        [path] = glob.glob(f"{holder.config['node']['data_dir']}/blobs/**/{small.digest[7:]}", recursive=True)
+        with open(path, "r+b") as file:
+            file.seek(2 * MIB)
+            file.write(b"wrong")
+    body = http_get(f"{node.mirror}/v2/{image.repo}/blobs/{small.digest}?ns={HOST}", headers).body
+    expect_equal("sha256:" + hashlib.sha256(body).hexdigest(), small.digest, "the layer with corrupt copies")
+
+    direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+    with direct.open(urllib.request.Request(blob_url(node, image), headers=headers), timeout=30) as response:
+        hasher = hashlib.sha256(response.read(16 * MIB))
+        for holder in holders:
+            holder.kill9()
+        hasher.update(response.read())
+    expect_equal("sha256:" + hasher.hexdigest(), image.biggest.digest, "the layer whose holders died")
+    expect(node.source_bytes()["upstream"] >= 4 * MIB, f"the rest came from the registry: {node.source_bytes()}")
 
 
 @case("a content store that comes later, is wiped and comes back is followed")
