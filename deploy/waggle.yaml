@@ -36,7 +36,7 @@ transfer:
 upstream:
   allow: ["*"]                  # globs of hosts that clients may name in ns= and /blobs/, and that redirects may lead to
   allow_local: []               # host[:port] globs for which loopback, link-local, multicast and metadata addresses are not refused
-  in_flight_per_host: 64        # extents that the whole cluster fetches from one registry host at once, 1 to 4096; the same on all nodes
+  in_flight_per_host: 64        # requests that the whole cluster has open at one registry host, 1 to 4096; the same on all nodes
   connect_timeout: 3s           # each of: DNS, TCP, proxy, TLS
   idle_timeout: 10s             # until the response head, then between two reads
   docker_config: ""             # a docker config.json with credentials; read again whenever a registry refuses one
