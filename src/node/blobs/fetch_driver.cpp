@@ -405,8 +405,7 @@ asio::awaitable<FetchEnd> FetchDriver::transfer_body(std::shared_ptr<Fetch> fetc
     if (!co_await reserve(fetch, size)) break;
     // Filled here while blocks of it leave for other nodes, from its begin on.
     const auto bytes = co_await buffers_.take(size);
-    if (!fetch->canceled) payload_.lend_buffer(fetch->command.swarm, chunk, bytes);
-    const auto end = co_await fill_chunk(fetch, chunk, *bytes);
+    const auto end = co_await fill_chunk(fetch, chunk, bytes);
     if (end) {
       payload_.take_back_buffer(fetch->command.swarm, chunk, bytes);
       budget_.abandoned(size);
@@ -441,7 +440,8 @@ void FetchDriver::admit_waiting() {
 
 asio::awaitable<std::optional<FetchEnd>> FetchDriver::fill_chunk(std::shared_ptr<Fetch> fetch,
                                                                  ChunkIndex chunk,
-                                                                 MutableByteView bytes) {
+                                                                 std::shared_ptr<Bytes> buffer) {
+  const MutableByteView bytes = *buffer;
   for (std::size_t filled = 0; !fetch->canceled && !fetch->store_failed;) {
     if (filled == bytes.size()) co_return std::nullopt;
     const auto count = co_await read(fetch, bytes.subspan(filled));
@@ -455,6 +455,7 @@ asio::awaitable<std::optional<FetchEnd>> FetchDriver::fill_chunk(std::shared_ptr
       std::array<std::byte, 1> rest{};
       (void)co_await fetch->request->read_some(rest);
     }
+    if (!fetch->canceled) payload_.lend_buffer(fetch->command.swarm, chunk, buffer, filled);
     if (note_received(*fetch, chunk, bytes.first(filled), *count)) co_await wait_for_relay(fetch);
   }
   co_return FetchEnd{FetchEnd::Kind::failed, {}};

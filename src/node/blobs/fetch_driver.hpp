@@ -110,9 +110,8 @@ class FetchDriver {
   boost::asio::awaitable<bool> reserve(std::shared_ptr<Fetch> fetch, std::uint64_t bytes);
   void admit_waiting();
   /// nullopt: the chunk is complete.
-  boost::asio::awaitable<std::optional<transfer::FetchEnd>> fill_chunk(std::shared_ptr<Fetch> fetch,
-                                                                       ChunkIndex chunk,
-                                                                       MutableByteView bytes);
+  boost::asio::awaitable<std::optional<transfer::FetchEnd>> fill_chunk(
+      std::shared_ptr<Fetch> fetch, ChunkIndex chunk, std::shared_ptr<Bytes> buffer);
   /// @param bytes  all that has come of the chunk; the last `count` bytes of it just now
   [[nodiscard]] bool note_received(Fetch& fetch, ChunkIndex chunk, ByteView bytes,
                                    std::size_t count);

@@ -228,15 +228,16 @@ void PayloadDriver::receive_block(SwarmId swarm, ChunkIndex chunk, SessionId sou
   buffers_[{swarm, chunk, source}].put(offset, std::move(data));
 }
 
-void PayloadDriver::lend_buffer(SwarmId swarm, ChunkIndex chunk,
-                                std::shared_ptr<const Bytes> bytes) {
-  lent_[{swarm, chunk, transfer::fetch_source}] = std::move(bytes);
+void PayloadDriver::lend_buffer(SwarmId swarm, ChunkIndex chunk, std::shared_ptr<const Bytes> bytes,
+                                std::size_t filled) {
+  Lent& lent = lent_[{swarm, chunk, transfer::fetch_source}];
+  if (filled > lent.filled) lent = {std::move(bytes), filled};
 }
 
 void PayloadDriver::take_back_buffer(SwarmId swarm, ChunkIndex chunk,
                                      const std::shared_ptr<const Bytes>& bytes) {
   const auto lent = lent_.find({swarm, chunk, transfer::fetch_source});
-  if (lent != lent_.end() && lent->second == bytes) lent_.erase(lent);
+  if (lent != lent_.end() && lent->second.bytes == bytes) lent_.erase(lent);
 }
 
 std::optional<Bytes> PayloadDriver::head_of(const transfer::HeadReady& event) const {
@@ -433,9 +434,9 @@ void PayloadDriver::touch(const Digest& digest) {
 transfer::PayloadSource PayloadDriver::block_source(const transfer::SendBlock& command) {
   if (command.source) {
     const BufferKey key{command.swarm.value_or(SwarmId{}), command.chunk, *command.source};
-    if (const auto lent = lent_.find(key); lent != lent_.end()) {
-      return transfer::payload_of(lent->second, command.offset);
-    }
+    const auto lent = lent_.find(key);
+    if (lent != lent_.end() && command.offset + command.length <= lent->second.filled)
+      return transfer::payload_of(lent->second.bytes, command.offset);
     const auto own = buffers_.find(key);
     auto slice =
         own == buffers_.end() ? std::nullopt : own->second.slice(command.offset, command.length);

@@ -55,8 +55,9 @@ class PayloadDriver {
   void receive_block(SwarmId swarm, ChunkIndex chunk, SessionId source, std::uint32_t offset,
                      transfer::SharedBytes data);
   /// The buffer of a chunk that comes from upstream: block_source() reads it while it fills, and
-  /// until it is taken back. Another fetch of the same chunk may have lent its own since.
-  void lend_buffer(SwarmId swarm, ChunkIndex chunk, std::shared_ptr<const Bytes> bytes);
+  /// until it is taken back. Of two fetches of one chunk, the one that has filled more counts.
+  void lend_buffer(SwarmId swarm, ChunkIndex chunk, std::shared_ptr<const Bytes> bytes,
+                   std::size_t filled);
   void take_back_buffer(SwarmId swarm, ChunkIndex chunk, const std::shared_ptr<const Bytes>& bytes);
   /// The answer has the hashes of the chunk's blocks as Exchange::chunk_verified wants them. None
   /// once the blob was closed.
@@ -153,7 +154,11 @@ class PayloadDriver {
   std::map<SwarmId, std::shared_ptr<Open>> open_;
   std::map<BufferKey, transfer::ChunkPieces> buffers_;
   std::unique_ptr<JoinBuffers> join_buffers_;
-  std::map<BufferKey, std::shared_ptr<const Bytes>> lent_;
+  struct Lent {
+    std::shared_ptr<const Bytes> bytes;
+    std::size_t filled = 0;
+  };
+  std::map<BufferKey, Lent> lent_;
   struct Served {
     cache::BlobHandle blob;
     TimePoint touched{Duration::min()};
