@@ -22,6 +22,14 @@ double growth(const ThroughputSample& from, const ThroughputSample& to) {
   return std::min(to.requests / from.requests, to.receiving / from.receiving);
 }
 
+/// On a fast link requests fall into step, and the link idles while they all wait for responses.
+/// More of them then gain little each, but they are the only remedy.
+bool is_latency_bound(const ThroughputSample& sample, const ConcurrencyTuning& tuning) {
+  constexpr double receiving_share_min = 0.85;
+  return sample.rate * to_seconds(tuning.round_min) >= limits::extent_bytes &&
+         sample.receiving < receiving_share_min * sample.requests;
+}
+
 }  // namespace
 
 void ConcurrencyLimit::update(TimePoint now, const ThroughputSample& sample, std::uint32_t blobs) {
@@ -40,7 +48,7 @@ void ConcurrencyLimit::update(TimePoint now, const ThroughputSample& sample, std
   } else if (probe_ == Probe::down) {
     if (growth(sample, *reference_) >= effective_change) judge_decrease(now, sample);
   } else if (sample.requests * effective_change >= allowed &&
-             sample.requests <= effective_change * allowed) {
+             sample.receiving <= effective_change * allowed) {
     reference_ = sample;
     if (has_fallen) next_probe_ = Probe::down;
     if (has_fallen || now >= next_probe_at_) begin_probe(now, sample);
@@ -68,8 +76,9 @@ void ConcurrencyLimit::judge_increase(TimePoint now, const ThroughputSample& sam
   // What this node only takes away from other fetchers on a shared link is no gain.
   const double taken = std::max(0.0, reference_->relayed_rate - sample.relayed_rate);
   const double gained = (sample.rate - taken) / reference_->rate - 1;
-  const bool had_failed =
-      std::exchange(has_failed_, has_fallen || gained < tuning_.gain_share_min * added);
+  const bool pays =
+      gained >= tuning_.gain_share_min * added || is_latency_bound(*reference_, tuning_);
+  const bool had_failed = std::exchange(has_failed_, has_fallen || !pays);
   has_collapsed_ = has_fallen && sample.requests >= effective_change * reference_->requests;
   probe_ = Probe::none;
   if (!has_failed_) {
@@ -92,7 +101,7 @@ void ConcurrencyLimit::judge_decrease(TimePoint now, const ThroughputSample& sam
   const double given = std::max(0.0, sample.relayed_rate - reference_->relayed_rate);
   const double lost = 1 - (sample.rate + given) / reference_->rate;
   probe_ = Probe::none;
-  if (lost > tuning_.gain_share_min * removed) {
+  if (lost > tuning_.gain_share_min * removed || is_latency_bound(sample, tuning_)) {
     next_probe_ = Probe::up;
     return revert(now);
   }

@@ -63,12 +63,22 @@ bool OriginWindow::received(TimePoint now, FetchId id, std::uint64_t bytes) {
   std::uint64_t& left = found->second.request.bytes;
   left -= std::min(left, bytes);
   const bool has_room = !was_ending && is_sole_request_ending();
-  const auto sample = meter_.add_fetched(now, bytes, latency_.value_or(Duration()));
+  const Duration latency = latency_.value_or(Duration());
+  const auto are_short = [&] {
+    return bytes_in(latencies_per_part * latency) == limits::extent_bytes;
+  };
+  // Bodies that come in a fraction of the latency would take many requests to fill the first round.
+  if (!rate_ && left == 0 && now - found->second.began < latency + latency / 4) {
+    rate_ = static_cast<double>(limits::extent_bytes) / to_seconds(latency);
+    meter_.set_requests_short(true);
+  }
+  const auto sample = meter_.add_fetched(now, bytes, latency);
   if (!sample) return has_room;
+  const bool were_short = are_short();
   rate_ = sample->request_rate();
-  meter_.set_requests_short(bytes_in(latencies_per_part * latency_.value_or(Duration())) ==
-                            limits::extent_bytes);
-  if (is_ramping()) return has_room;
+  meter_.set_requests_short(are_short());
+  // A round without the waits for responses cannot be compared with the rounds that follow.
+  if (is_ramping() || (are_short() && !were_short)) return has_room;
   const std::uint32_t before = limit_.limit();
   std::set<SwarmId> blobs;
   for (const auto& [other, open] : open_) {
