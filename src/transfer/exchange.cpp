@@ -448,11 +448,6 @@ std::optional<BlockBuffer> Exchange::block_received(TimePoint now, SessionId ses
   return place;
 }
 
-std::optional<BlockBuffer> Exchange::place_ahead(SessionId session, const BlockFrame& frame) const {
-  Swarm* swarm = impl_->find(frame.tag);
-  return swarm == nullptr ? std::nullopt : swarm->place_ahead(session, frame);
-}
-
 void Exchange::block_sent(TimePoint now, SessionId session) {
   SessionTable& sessions = impl_->context.sessions;
   if (Session* found = sessions.find(session)) sessions.block_sent(now, *found);

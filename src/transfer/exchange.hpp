@@ -370,10 +370,6 @@ class Exchange {
   /// output is taken; nullopt: nobody asked for it, drop the bytes.
   [[nodiscard]] std::optional<BlockBuffer> block_received(TimePoint now, SessionId session,
                                                           const BlockFrame& frame);
-  /// Where the data of a frame may lie before that call, even if it turns out to be wrong: nothing
-  /// that counts is there. Nowhere: unknown, or there already.
-  [[nodiscard]] std::optional<BlockBuffer> place_ahead(SessionId session,
-                                                       const BlockFrame& frame) const;
   /// A SendBlock of this session has left for the socket (or was dropped). Only with
   /// config.reports_sent_blocks. These two only count; only after a frame of group_session may
   /// there be outputs to poll.

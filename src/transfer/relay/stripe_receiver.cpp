@@ -30,15 +30,6 @@ StripeReceiver::StripeReceiver(const BlobState& blob, CandidateSet& candidates,
       bans_(bans),
       out_(out) {}
 
-std::optional<BlockBuffer> StripeReceiver::place_ahead(SessionId session,
-                                                       const BlockFrame& frame) const {
-  const RelayedChunk* relayed = relays_.target_of(session, frame);
-  if (relayed == nullptr) return std::nullopt;
-  if (frame.offset % block_bytes != relayed->stripes[frame.offset / block_bytes].received)
-    return std::nullopt;
-  return BlockBuffer{blob_.id(), relay_source};
-}
-
 std::optional<BlockBuffer> StripeReceiver::on_relayed(TimePoint now, SessionId session,
                                                       const BlockFrame& frame) {
   const ChunkIndex chunk = frame.chunk;

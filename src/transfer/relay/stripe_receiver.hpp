@@ -34,9 +34,6 @@ class StripeReceiver {
                  HeadAttestation& head, RelayForwarder& forwarder, RepairScheduler& repairs,
                  const PeerBans& bans, OutputQueue& out);
 
-  /// See Exchange::place_ahead. @pre frame.relayed
-  [[nodiscard]] std::optional<BlockBuffer> place_ahead(SessionId session,
-                                                       const BlockFrame& frame) const;
   /// A frame that a predecessor or the multicast group sent unasked.
   [[nodiscard]] std::optional<BlockBuffer> on_relayed(TimePoint now, SessionId session,
                                                       const BlockFrame& frame);

@@ -120,11 +120,6 @@ void Swarm::handle(TimePoint now, SessionId session, const NodeId& node,
   if (std::holds_alternative<OpenMessage>(message)) relay_.forwarder.serve_joiners(now);
 }
 
-std::optional<BlockBuffer> Swarm::place_ahead(SessionId session, const BlockFrame& frame) const {
-  if (frame.relayed) return relay_.stripes.place_ahead(session, frame);
-  return BlockBuffer{blob().id(), session};
-}
-
 void Swarm::blob_opened(TimePoint now, std::optional<std::vector<StoredChunk>> held) {
   if (!state_.blob.file_answered(held.has_value())) return;
   if (!held) return control_.lifecycle.fail(now, SwarmError::store_failed);

@@ -56,8 +56,6 @@ class Swarm {
     if (frame.relayed) origin_.requests.window().relayed(now, frame.length);
     return pull_.responses.on_frame(now, session, frame);
   }
-  [[nodiscard]] std::optional<BlockBuffer> place_ahead(SessionId session,
-                                                       const BlockFrame& frame) const;
 
   // Results of commands.
   void blob_opened(TimePoint now, std::optional<std::vector<StoredChunk>> held);

@@ -344,22 +344,6 @@ TEST_SUITE("transfer/relay") {
     CHECK(hop.left() == Left{"9 R", "9 B0", "9 H"});
   }
 
-  TEST_CASE("a frame may lie in its place before it counts only where nothing that counts is") {
-    Hop hop;
-    const auto place = [&](std::uint32_t offset, SessionId session) {
-      return hop.exchange->place_ahead(session,
-                                       {hop.key.tag(), ChunkIndex{0}, offset, 16 * KiB, true});
-    };
-    CHECK(!place(0, from_ann));  // not announced
-    hop.announce();
-    CHECK(place(0, from_ann) == BlockBuffer{hop.swarm, relay_source});
-    CHECK(!place(0, to_bob));
-    CHECK(!place(16 * KiB, from_ann));
-    REQUIRE(hop.frame(0));
-    CHECK(!place(0, from_ann));  // a second one would spoil what is passed on
-    CHECK(place(16 * KiB, from_ann) == BlockBuffer{hop.swarm, relay_source});
-  }
-
   TEST_CASE("a hop that is behind sends a stripe once, and another one does the rest") {
     Hop hop;
     const std::vector<HopName> hops = hop.open_four_more();
