@@ -15,6 +15,8 @@
 #include <boost/asio/use_awaitable.hpp>
 
 #include <algorithm>
+#include <functional>
+#include <map>
 #include <utility>
 
 namespace waggle::node {
@@ -57,7 +59,9 @@ struct FetchDriver::Fetch {
   bool store_failed = false;
   bool gave_up = false;  ///< the last request failed in a way that this node does not retry
   std::optional<std::uint64_t> relay_turn;  ///< it waits for that: Exchange::relay_turn()
-  std::size_t in_store = 0;
+  /// The chunks at the workers, each with its report once it is stored. Reports go out in order,
+  /// because the exchange would take a gap for a skipped chunk and request that again.
+  std::map<ChunkIndex, std::function<void()>> in_store;
   std::uint64_t awaited_bytes = 0;  ///< of the chunk for which it waits in FetchDriver::waiting_
   BlobLayout layout;
   std::uint64_t at = 0;        ///< next byte of the blob
@@ -415,7 +419,7 @@ asio::awaitable<FetchEnd> FetchDriver::transfer_body(std::shared_ptr<Fetch> fetc
     fetch->at += size;
     deliver_chunk(fetch, chunk, bytes);
   } while (fetch->at < fetch->stop);
-  const bool stored = co_await wait(fetch, [&fetch] { return fetch->in_store == 0; });
+  const bool stored = co_await wait(fetch, [&fetch] { return fetch->in_store.empty(); });
   co_return FetchEnd{stored ? FetchEnd::Kind::complete : FetchEnd::Kind::failed, {}};
 }
 
@@ -510,7 +514,7 @@ bool FetchDriver::note_received(Fetch& fetch, ChunkIndex chunk, ByteView bytes, 
 
 void FetchDriver::deliver_chunk(const std::shared_ptr<Fetch>& fetch, ChunkIndex chunk,
                                 std::shared_ptr<const Bytes> shared) {
-  ++fetch->in_store;
+  fetch->in_store.try_emplace(chunk);
   budget_.filled(shared->size());
   const auto partial = payload_.partial(fetch->command.swarm);
   std::optional<Midstate> before;
@@ -526,20 +530,28 @@ void FetchDriver::deliver_chunk(const std::shared_ptr<Fetch>& fetch, ChunkIndex 
         });
         payload_.store_chunk(partial, chunk, shared, std::move(record),
                              [this, fetch, chunk, shared, hashes](transfer::ChunkVerdict verdict) {
-                               --fetch->in_store;
-                               if (verdict != transfer::ChunkVerdict::ok)
-                                 fetch->store_failed = true;
-                               input_([&](TimePoint now, transfer::Exchange& exchange) {
-                                 exchange.fetch_chunk(now, fetch->command.fetch, chunk,
-                                                      hashes.blocks, verdict, hashes.link);
-                               });
-                               // From now on relays read the store.
-                               payload_.take_back_buffer(fetch->command.swarm, chunk, shared);
-                               budget_.stored(shared->size());
-                               admit_waiting();
-                               fetch->wake.cancel();
+                               fetch->in_store.at(chunk) = [this, &own = *fetch, chunk, shared,
+                                                            hashes, verdict] {
+                                 report_chunk(own, chunk, shared, hashes, verdict);
+                               };
+                               while (!fetch->in_store.empty() && fetch->in_store.begin()->second)
+                                 fetch->in_store.extract(fetch->in_store.begin()).mapped()();
                              });
       });
+}
+
+void FetchDriver::report_chunk(Fetch& fetch, ChunkIndex chunk,
+                               const std::shared_ptr<const Bytes>& bytes,
+                               const PayloadDriver::ChunkHashes& hashes,
+                               transfer::ChunkVerdict verdict) {
+  if (verdict != transfer::ChunkVerdict::ok) fetch.store_failed = true;
+  input_([&](TimePoint now, transfer::Exchange& exchange) {
+    exchange.fetch_chunk(now, fetch.command.fetch, chunk, hashes.blocks, verdict, hashes.link);
+  });
+  payload_.take_back_buffer(fetch.command.swarm, chunk, bytes);  // relays now read the store
+  budget_.stored(bytes->size());
+  admit_waiting();
+  fetch.wake.cancel();
 }
 
 }  // namespace waggle::node

@@ -121,6 +121,8 @@ class FetchDriver {
   boost::asio::awaitable<bool> wait(std::shared_ptr<Fetch> fetch, std::function<bool()> ready);
   void deliver_chunk(const std::shared_ptr<Fetch>& fetch, ChunkIndex chunk,
                      std::shared_ptr<const Bytes> bytes);
+  void report_chunk(Fetch& fetch, ChunkIndex chunk, const std::shared_ptr<const Bytes>& bytes,
+                    const PayloadDriver::ChunkHashes& hashes, transfer::ChunkVerdict verdict);
 
   boost::asio::any_io_executor strand_;
   PayloadDriver& payload_;
