@@ -63,6 +63,16 @@ std::optional<double> ClaimRates::best_rate(TimePoint now, const Claim& claim) c
                    rate_since(claim.recent_bytes, claims_.recent_since())});
 }
 
+double ClaimRates::rate_of(TimePoint now, const NodeId& node) const {
+  for (const auto& [extent, claim] : claims_.all()) {
+    const Duration age = claim.grew_at - claim.since;
+    if (claim.node != node || claim.is_queued || 2 * age < tuning_.window) continue;
+    const auto bytes = static_cast<double>(claim.bytes - claim.inherited_bytes);
+    return bytes / to_seconds(age) + rate_beside(now, extent);
+  }
+  return total_rate();
+}
+
 double ClaimRates::rate_beside(TimePoint now, ExtentIndex extent) const {
   const NodeId& node = claims_.all().at(extent).node;
   double sum = 0;

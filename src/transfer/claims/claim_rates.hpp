@@ -26,6 +26,8 @@ class ClaimRates {
   void measure(TimePoint now);
   /// The best recent rate of all fetchers together [bytes/s]; 0: unknown.
   [[nodiscard]] double total_rate() const { return std::ranges::max(total_rates_); }
+  /// What the node fetches [bytes/s], or total_rate() while its claims are too young to tell.
+  [[nodiscard]] double rate_of(TimePoint now, const NodeId& node) const;
   /// The rate of each fetcher if all shared upstream equally [bytes/s]; 0: unknown.
   [[nodiscard]] double fair_rate() const;
   /// Returns the slow claim that would take longest. This verdict revokes the claim, so it rests on

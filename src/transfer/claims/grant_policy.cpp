@@ -26,7 +26,8 @@ std::optional<NodeId> GrantPolicy::fetcher(TimePoint now) const {
 void GrantPolicy::note_grant(TimePoint now, const Grant& grant) {
   if (!next_comparison_at_) next_comparison_at_ = now + tuning_.first_comparison_after;
   if (grant.is_comparison) {
-    comparison_ = {grant, rates_.total_rate()};
+    const auto current = fetcher(now);
+    comparison_ = {grant, current ? rates_.rate_of(now, *current) : rates_.total_rate(), now};
     next_comparison_at_ = now + tuning_.comparison_interval;
   } else {
     last_granted_ = grant.node;
@@ -48,7 +49,7 @@ std::optional<NodeId> GrantPolicy::outrun_by(TimePoint now, ExtentIndex extent) 
   const ExtentClaims::Claim& claim = claims_.all().at(extent);
   if (!comparison_ || comparison_->grant.extent != extent || comparison_->grant.node != claim.node)
     return std::nullopt;
-  const double expected = comparison_->fetcher_rate * to_seconds(now - claim.since);
+  const double expected = comparison_->fetcher_rate * to_seconds(now - comparison_->began);
   const bool is_faster =
       static_cast<double>(claims_.bytes_max(extent)) >= tuning_.replacement_factor * expected;
   const auto current = fetcher(now);

@@ -59,6 +59,7 @@ class GrantPolicy {
   struct Comparison {
     Grant grant;
     double fetcher_rate = 0;  ///< before it began [bytes/s]
+    TimePoint began{};        ///< not the claim's: a late PROGRESS can revive a finished claim
   };
   std::optional<NodeId> last_granted_;
   std::optional<Comparison> comparison_;  ///< the latest

@@ -83,6 +83,7 @@ void Net::fetch_step(Node& node, FetchId id) {
     origin_.bytes_out += bytes;
     const auto fetch = node.fetches.find(id);
     if (fetch == node.fetches.end() || fetch->second.canceled) return;
+    if (!node.partials.contains(fetch->second.swarm)) return;
     Partial& store = node.partials.at(fetch->second.swarm);
     const Variant variant = node.poisoned.value_or(origin_.variant);
     const SwarmId swarm = fetch->second.swarm;

@@ -159,7 +159,7 @@ TEST_SUITE("transfer/exchange") {
     for (std::size_t i = 0; i < blob_count; ++i) {
       net.pull(0, net.make_blob(16 * MiB - i * KiB));
     }
-    net.run_for(100ms);
+    net.run_for(40ms);  // before the first probe adds requests
     CHECK(net.origin().requests == blob_count);
     net.run_for(20s);
     CHECK(net.exchange(0).stats().bypasses == 0);
@@ -402,7 +402,10 @@ TEST_SUITE("transfer/exchange") {
     };
     CHECK(net.run_until(honest_done, 60s));
     for (const std::size_t n : {0UL, 2UL, 3UL}) CHECK(net.exchange(n).stats().bans == 1);
-    // Its upstream lies to it: from the others it gets the truth.
+    // Its upstream lies to it twice, so its pull fails. The next one gets the truth from the
+    // others.
+    CHECK(net.error(1, blob) == SwarmError::bad_upstream);
+    net.pull(1, blob);
     CHECK(net.run_until([&] { return net.is_complete(1, blob); }, 60s));
   }
 

@@ -170,7 +170,7 @@ class ClaimsNetwork {
           wire_.emplace(now_ + delay, Message{i, to, std::move(send->payload)});
       } else if (const auto* grant = std::get_if<ExtentGranted>(&*event)) {
         WAGGLE_ASSERT(!node.fetching.contains(grant->extent));
-        node.fetching[grant->extent] = now_ + time_of(i);
+        node.fetching[grant->extent] = now_ + time_of(i, grant->extent);
       } else if (const auto* revoked = std::get_if<ExtentRevoked>(&*event)) {
         node.fetching.erase(revoked->extent);
       } else if (const auto* news = std::get_if<SwarmNews>(&*event)) {
@@ -179,7 +179,8 @@ class ClaimsNetwork {
       } else if (std::holds_alternative<TrioUnreachable>(*event)) {
         const auto lowest = cluster_done_.find(false);
         if (lowest && node.fetching.empty()) {
-          node.fetching[ExtentIndex{static_cast<std::uint32_t>(*lowest)}] = now_ + time_of(i);
+          const ExtentIndex extent{static_cast<std::uint32_t>(*lowest)};
+          node.fetching[extent] = now_ + time_of(i, extent);
         }
       }
     }
@@ -239,17 +240,19 @@ class ClaimsNetwork {
     }
     for (const auto& [extent, at] : std::map<ExtentIndex, TimePoint>(node.fetching)) {
       const Duration left = at - now_;
-      const double share = 1.0 - to_seconds(left) / to_seconds(time_of(i));
-      const auto bytes = std::max(1.0, share * static_cast<double>(limits::extent_bytes));
+      const double share = 1.0 - to_seconds(left) / to_seconds(time_of(i, extent));
+      const auto bytes = std::max(1.0, share * static_cast<double>(layout_.extent_size(extent)));
       node.core->progress(key_.tag(), extent, static_cast<std::uint64_t>(bytes));
       if (left <= Duration{0}) complete(i, extent);
     }
     if (node.started && node.knows_size && node.fetching.empty() && !cluster_done_.all()) want(i);
   }
 
-  Duration time_of(std::size_t node) const {
+  Duration time_of(std::size_t node, ExtentIndex extent) const {
     const auto slow = slowness_.find(node);
-    return config_.extent_time * (slow == slowness_.end() ? 1 : slow->second);
+    const double share = static_cast<double>(layout_.extent_size(extent)) / limits::extent_bytes;
+    return from_seconds(share * to_seconds(config_.extent_time)) *
+           (slow == slowness_.end() ? 1 : slow->second);
   }
 
   ClaimsNetworkConfig config_;

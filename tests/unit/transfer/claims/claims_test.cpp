@@ -186,9 +186,9 @@ TEST_SUITE("transfer/claims") {
       const TimePoint began = network.now();
       REQUIRE(network.finish(30s));
       MESSAGE("took ", to_seconds(network.now() - began));
-      CHECK(network.now() - began <= 6s);
+      CHECK(network.now() - began <= 7s);  // 2.6 s for the blob, and 4 s until a claim is revoked
       CHECK(network.fetched_bytes() == 13 * limits::extent_bytes);
-      CHECK(network.fetched_bytes(seed) == 0);
+      CHECK(network.fetched_bytes(seed) <= 4 * limits::MiB);  // the last extent, for comparison
     }
     // Slow as all are, everybody keeps what it has.
     ClaimsNetwork even({.nodes = 5, .seed = 5, .extent_time = 4s});
