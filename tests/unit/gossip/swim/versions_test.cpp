@@ -123,7 +123,7 @@ TEST_SUITE("gossip/versions") {
 
   TEST_CASE("to a member without a common version only probes go, and it is nobody's false death") {
     Cluster cluster({.nodes = 5});
-    set_versions(cluster, 4, 3, 4);
+    set_versions(cluster, 4, protocol_version_max + 1, protocol_version_max + 2);
     cluster.start_all();
     REQUIRE(cluster.run_until([&] { return cluster.all_see_all(); }, 3s));
     const Content blob{sha256_of(as_bytes("blob")), 1234};
@@ -146,7 +146,7 @@ TEST_SUITE("gossip/versions") {
       CHECK(cluster.at(n).live().size() == 5);
       CHECK(cluster.at(n).stats().incompatible == 1);
       CHECK(cluster.at(n).registrar_candidates().size() == 4);
-      CHECK(cluster.at(n).cluster_version() == 2);
+      CHECK(cluster.at(n).cluster_version() == protocol_version_max);
       std::vector<NodeId> holders;
       cluster.at(n).holders(blob.digest, holders);
       CHECK(holders.size() == (n == 0 ? 0 : 1));
