@@ -12,6 +12,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include <atomic>
 #include <chrono>
 #include <functional>
 #include <optional>
@@ -142,7 +143,7 @@ TEST_SUITE("mirror/file_lanes") {
   TEST_CASE(
       "a large file is sent by a lane, also to a client that asks once; who leaves or sleeps "
       "meanwhile is let go") {
-    LaneNode node(0, 200ms, 40'000'000);
+    LaneNode node(0, 1s, 40'000'000);
     TestClient client(node.endpoint);
     CHECK((client.get(node.target).body == node.body));
     CHECK(
@@ -247,12 +248,12 @@ TEST_SUITE("mirror/file_lanes") {
     LaneNode node;
     TestClient client(node.endpoint);
     node.warm(client);
-    bool stopped = false;
+    std::atomic<bool> stopped = false;
     node.loop.run([&] {
       boost::asio::co_spawn(node.loop.context, node.server->stop(10s),
                             [&](const std::exception_ptr&) { stopped = true; });
     });
-    CHECK(node.wait_until([&] { return stopped; }));
+    CHECK(node.wait_until([&] { return stopped.load(); }));
     bool closed = false;
     CHECK(client.read_all(closed).empty());
     CHECK(closed);
