@@ -295,7 +295,8 @@ void ContentDriver::chunk_ready(SwarmId swarm, ChunkIndex chunk, transfer::Chunk
 }
 
 void ContentDriver::swarm_failed(SwarmId swarm, transfer::SwarmError error) {
-  if (transient_bytes_.contains(swarm)) error = transfer::SwarmError::store_failed;  // is mended
+  // After this error the reader of a transient swarm continues from an ordinary swarm.
+  if (transient_bytes_.contains(swarm)) error = transfer::SwarmError::store_failed;
   if (error == transfer::SwarmError::bad_upstream) {
     deps_.metrics.count_verify_failure_upstream();
     deps_.fetches.note_wrong_bytes(swarm);
