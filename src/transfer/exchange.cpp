@@ -517,10 +517,9 @@ std::optional<Midstate> Exchange::state_before(SwarmId swarm, ChunkIndex chunk) 
   return found == nullptr ? std::nullopt : found->verifier().state_before(chunk);
 }
 
-Bytes Exchange::make_crec(SwarmId swarm, ChunkIndex chunk, std::span<const ChunkHash> blocks,
-                          const std::optional<LinkProof>& link) const {
+std::optional<CrecSigner> Exchange::crec_signer(SwarmId swarm) const {
   const Swarm* found = impl_->find(swarm);
-  return found == nullptr ? Bytes{} : found->verifier().make_crec(chunk, blocks, link);
+  return found == nullptr ? std::nullopt : found->verifier().signer();
 }
 
 void Exchange::fetch_chunk(TimePoint now, FetchId fetch, ChunkIndex chunk,

@@ -26,6 +26,8 @@
 
 namespace waggle::transfer {
 
+struct CrecSigner;
+
 /// What the core asks about the cluster; the distributor answers from gossip's memory.
 class ClusterView {
  public:
@@ -404,10 +406,9 @@ class Exchange {
   /// What sha256 has reached where the chunk begins, for the link of one that came from upstream.
   /// nullopt: not known, or not worth the time on this processor.
   [[nodiscard]] std::optional<Midstate> state_before(SwarmId swarm, ChunkIndex chunk) const;
-  /// Of a chunk that came from upstream, whose blocks have these hashes: the serialized CREC to
-  /// journal with it.
-  [[nodiscard]] Bytes make_crec(SwarmId swarm, ChunkIndex chunk, std::span<const ChunkHash> blocks,
-                                const std::optional<LinkProof>& link = std::nullopt) const;
+  /// Makes the CRECs that are journalled with chunks from upstream. nullopt: the swarm has ended,
+  /// or its size is unknown.
+  [[nodiscard]] std::optional<CrecSigner> crec_signer(SwarmId swarm) const;
   /// The chunk is stored.
   void fetch_chunk(TimePoint now, FetchId fetch, ChunkIndex chunk,
                    std::span<const ChunkHash> blocks, ChunkVerdict verdict,

@@ -7,6 +7,7 @@
 #include "transfer/exchange.hpp"
 #include "transfer/permits/lease_wire.hpp"
 #include "transfer/session/session_message.hpp"
+#include "transfer/verify/proof.hpp"
 
 #include <algorithm>
 #include <deque>
@@ -310,7 +311,7 @@ class World {
     fetch.received += layout.chunk_size(chunk);
     exchange_.fetch_progress(now_, id, fetch.received);
     const auto verdict = outcome % 16 == 1 ? ChunkVerdict::store_failed : ChunkVerdict::ok;
-    (void)exchange_.make_crec(swarm, chunk, {});
+    if (const auto signer = exchange_.crec_signer(swarm)) (void)signer->record(chunk, {});
     exchange_.fetch_chunk(now_, id, chunk, {}, verdict);
     return true;
   }

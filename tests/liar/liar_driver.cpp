@@ -121,26 +121,20 @@ void LiarDriver::make_up_chunk(const transfer::StartFetch& start, ChunkIndex chu
     return;
   }
   auto bytes = std::make_shared<const Bytes>(layout.chunk_size(chunk), std::byte{0x42});
-  content().payload().hash_chunk(
-      nullptr, chunk, bytes, std::nullopt,
-      [this, start, chunk, bytes](const node::PayloadDriver::ChunkHashes& hashes) {
-        const auto& blocks = hashes.blocks;
-        Bytes crec;
-        core().input([&](TimePoint, transfer::Exchange& exchange) {
-          crec = exchange.make_crec(start.swarm, chunk, blocks);
+  std::optional<transfer::CrecSigner> signer;
+  core().input(
+      [&](TimePoint, transfer::Exchange& exchange) { signer = exchange.crec_signer(start.swarm); });
+  content().payload().store_fetched(
+      {content().payload().partial(start.swarm), chunk, bytes, std::nullopt, signer},
+      [this, start, chunk](const node::PayloadDriver::Stored& stored) {
+        core().input([&](TimePoint at, transfer::Exchange& exchange) {
+          exchange.fetch_chunk(at, start.fetch, chunk, stored.blocks, stored.verdict);
         });
-        content().payload().store_chunk(
-            content().payload().partial(start.swarm), chunk, bytes, crec,
-            [this, start, chunk, blocks](ChunkVerdict verdict) {
-              core().input([&](TimePoint at, transfer::Exchange& exchange) {
-                exchange.fetch_chunk(at, start.fetch, chunk, blocks, verdict);
-              });
-              const ChunkIndex next{to_value(chunk) + 1};
-              timer_.expires_after(50ms);  // as if it came from somewhere
-              timer_.async_wait([this, start, next](const auto& error) {
-                if (!error) make_up_chunk(start, next);
-              });
-            });
+        const ChunkIndex next{to_value(chunk) + 1};
+        timer_.expires_after(50ms);  // as if it came from somewhere
+        timer_.async_wait([this, start, next](const auto& error) {
+          if (!error) make_up_chunk(start, next);
+        });
       });
 }
 

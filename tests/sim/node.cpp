@@ -495,8 +495,9 @@ void Node::fetched(FetchId id, ChunkIndex chunk, Variant variant) {
               const auto blocks = block_hashes(swarms_.at(swarm).digest, layout, chunk, variant);
               ChunkVerdict verdict = ChunkVerdict::store_failed;
               if (stored != nullptr && !disk_.full) {
+                const auto signer = core_->exchange().crec_signer(swarm);
                 stored->chunks[chunk] = {variant,
-                                         core_->exchange().make_crec(swarm, chunk, blocks, link)};
+                                         signer ? signer->record(chunk, blocks, link) : Bytes{}};
                 verdict = ChunkVerdict::ok;
               }
               core_->exchange().fetch_chunk(now, id, chunk, blocks, verdict, link);

@@ -27,7 +27,9 @@ using transfer::FetchEnd;
 using SteadyClock = std::chrono::steady_clock;
 
 constexpr std::size_t read_bytes = 256 * limits::KiB;
-constexpr auto relay_look = std::chrono::milliseconds(50);
+/// Sent stripes wake a paused fetch. A fetch window that opens, or a session that stalls, is found
+/// by polling, and the link is idle until then.
+constexpr auto relay_look = std::chrono::milliseconds(5);
 constexpr Duration denied_for = std::chrono::seconds(10);  ///< a client's URL is not tried again
 constexpr std::size_t denied_max = 64;
 constexpr Duration resume_delay = std::chrono::milliseconds(100);  ///< doubled while in vain
@@ -469,7 +471,7 @@ asio::awaitable<std::optional<FetchEnd>> FetchDriver::fill_chunk(std::shared_ptr
 asio::awaitable<void> FetchDriver::wait_for_relay(std::shared_ptr<Fetch> fetch) {
   while (!fetch->canceled && !fetch->store_failed && waits_for_relay(*fetch)) {
     boost::system::error_code woken;
-    fetch->wake.expires_after(relay_look);  // sessions that stand still do not count for long
+    fetch->wake.expires_after(relay_look);
     co_await fetch->wake.async_wait(asio::redirect_error(asio::use_awaitable, woken));
   }
   fetch->relay_turn.reset();
@@ -516,37 +518,28 @@ void FetchDriver::deliver_chunk(const std::shared_ptr<Fetch>& fetch, ChunkIndex 
                                 std::shared_ptr<const Bytes> shared) {
   fetch->in_store.try_emplace(chunk);
   budget_.filled(shared->size());
-  const auto partial = payload_.partial(fetch->command.swarm);
-  std::optional<Midstate> before;
+  const SwarmId swarm = fetch->command.swarm;
+  PayloadDriver::Fetched fetched{payload_.partial(swarm), chunk, shared, {}, {}};
   input_([&](TimePoint, transfer::Exchange& exchange) {
-    before = exchange.state_before(fetch->command.swarm, chunk);
+    fetched.before = exchange.state_before(swarm, chunk);
+    fetched.signer = exchange.crec_signer(swarm);
   });
-  payload_.hash_chunk(
-      partial, chunk, shared, before,
-      [this, fetch, chunk, shared, partial](const PayloadDriver::ChunkHashes& hashes) {
-        Bytes record;
-        input_([&](TimePoint, transfer::Exchange& exchange) {
-          record = exchange.make_crec(fetch->command.swarm, chunk, hashes.blocks, hashes.link);
-        });
-        payload_.store_chunk(partial, chunk, shared, std::move(record),
-                             [this, fetch, chunk, shared, hashes](transfer::ChunkVerdict verdict) {
-                               fetch->in_store.at(chunk) = [this, &own = *fetch, chunk, shared,
-                                                            hashes, verdict] {
-                                 report_chunk(own, chunk, shared, hashes, verdict);
-                               };
-                               while (!fetch->in_store.empty() && fetch->in_store.begin()->second)
-                                 fetch->in_store.extract(fetch->in_store.begin()).mapped()();
-                             });
-      });
+  payload_.store_fetched(std::move(fetched), [this, fetch, chunk, shared](auto stored) {
+    fetch->in_store.at(chunk) = [this, &own = *fetch, chunk, shared, stored = std::move(stored)] {
+      report_chunk(own, chunk, shared, stored);
+    };
+    while (!fetch->in_store.empty() && fetch->in_store.begin()->second)
+      fetch->in_store.extract(fetch->in_store.begin()).mapped()();
+  });
 }
 
 void FetchDriver::report_chunk(Fetch& fetch, ChunkIndex chunk,
                                const std::shared_ptr<const Bytes>& bytes,
-                               const PayloadDriver::ChunkHashes& hashes,
-                               transfer::ChunkVerdict verdict) {
-  if (verdict != transfer::ChunkVerdict::ok) fetch.store_failed = true;
+                               const PayloadDriver::Stored& stored) {
+  if (stored.verdict != transfer::ChunkVerdict::ok) fetch.store_failed = true;
   input_([&](TimePoint now, transfer::Exchange& exchange) {
-    exchange.fetch_chunk(now, fetch.command.fetch, chunk, hashes.blocks, verdict, hashes.link);
+    exchange.fetch_chunk(now, fetch.command.fetch, chunk, stored.blocks, stored.verdict,
+                         stored.link);
   });
   payload_.take_back_buffer(fetch.command.swarm, chunk, bytes);  // relays now read the store
   budget_.stored(bytes->size());

@@ -122,7 +122,7 @@ class FetchDriver {
   void deliver_chunk(const std::shared_ptr<Fetch>& fetch, ChunkIndex chunk,
                      std::shared_ptr<const Bytes> bytes);
   void report_chunk(Fetch& fetch, ChunkIndex chunk, const std::shared_ptr<const Bytes>& bytes,
-                    const PayloadDriver::ChunkHashes& hashes, transfer::ChunkVerdict verdict);
+                    const PayloadDriver::Stored& stored);
 
   boost::asio::any_io_executor strand_;
   PayloadDriver& payload_;

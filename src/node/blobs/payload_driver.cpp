@@ -16,6 +16,7 @@
 #include <type_traits>
 #include <utility>
 
+#include <sys/resource.h>
 #include <sys/stat.h>
 
 namespace waggle::node {
@@ -31,6 +32,11 @@ constexpr std::uint64_t hashed_first_bytes_max = 128 * limits::MiB;
 constexpr auto write_wait = std::chrono::milliseconds(1);
 constexpr int write_waits_max = 5000;
 constexpr Duration touch_period = std::chrono::minutes(1);  ///< the order of evictions is no finer
+
+std::size_t open_files_max() {
+  rlimit limit{};
+  return ::getrlimit(RLIMIT_NOFILE, &limit) == 0 ? limit.rlim_cur : SIZE_MAX;
+}
 
 cache::FileStamp stamp_of(int descriptor) {
   struct stat info {};
@@ -149,6 +155,7 @@ PayloadDriver::PayloadDriver(asio::any_io_executor strand, cache::StoreDriver& s
     : strand_(std::move(strand)),
       store_(store),
       other_store_(std::move(other_store)),
+      backlog_(open_files_max),
       join_buffers_(std::make_unique<JoinBuffers>()),
       pool_(std::max<std::size_t>(1, threads)),
       committers_(std::max<std::size_t>(1, threads)),
@@ -186,12 +193,17 @@ void PayloadDriver::run_on(const Executor& executor, Job job, Done done) {
   });
 }
 
-void PayloadDriver::create_blob(
-    const transfer::CreateBlob& command,
-    std::function<void(std::optional<std::vector<transfer::StoredChunk>>)> done) {
+void PayloadDriver::create_blob(const transfer::CreateBlob& command, Created done) {
   const auto open = std::make_shared<Open>();
   open->layout = BlobLayout(command.size);
   open_[command.swarm] = open;
+  backlog_.admit(command.swarm, [this, command, open, done = std::move(done)] {
+    begin_partial(command, open, done);
+  });
+}
+
+void PayloadDriver::begin_partial(const transfer::CreateBlob& command,
+                                  const std::shared_ptr<Open>& open, Created done) {
   run_on(
       lifecycle_,
       [&store = store_, open, key = command.key, size = command.size] {
@@ -297,28 +309,19 @@ void PayloadDriver::verify_chunk(
       });
 }
 
-void PayloadDriver::hash_chunk(cache::PartialHandle partial, ChunkIndex chunk,
-                               std::shared_ptr<const Bytes> bytes, std::optional<Midstate> before,
-                               std::function<void(ChunkHashes)> done) {
+void PayloadDriver::store_fetched(Fetched fetched, std::function<void(Stored)> done) {
   run(
-      [partial = std::move(partial), chunk, bytes = std::move(bytes), before] {
-        ChunkHashes hashes{transfer::block_hashes(*bytes), std::nullopt};
-        if (before && partial) {
-          hashes.link =
+      [fetched = std::move(fetched)] {
+        const auto& [partial, chunk, bytes, before, signer] = fetched;
+        Stored stored{ChunkVerdict::store_failed, transfer::block_hashes(*bytes), std::nullopt};
+        if (!partial) return stored;
+        if (before) {
+          stored.link =
               transfer::make_link(*before, partial->digest(), partial->layout(), chunk, *bytes);
         }
-        return hashes;
-      },
-      std::move(done));
-}
-
-void PayloadDriver::store_chunk(cache::PartialHandle partial, ChunkIndex chunk,
-                                std::shared_ptr<const Bytes> bytes, Bytes record,
-                                std::function<void(ChunkVerdict)> done) {
-  run(
-      [partial = std::move(partial), chunk, bytes = std::move(bytes), record = std::move(record)] {
-        if (!partial) return ChunkVerdict::store_failed;
-        return store(*partial, chunk, *bytes, cache::ProofKind::own, record);
+        const Bytes record = signer ? signer->record(chunk, stored.blocks, stored.link) : Bytes{};
+        stored.verdict = store(*partial, chunk, *bytes, cache::ProofKind::own, record);
+        return stored;
       },
       std::move(done));
 }
@@ -340,6 +343,7 @@ void PayloadDriver::hash_links(const transfer::HashLink& command,
 void PayloadDriver::commit_blob(const transfer::CommitBlob& command,
                                 std::function<void(bool)> done) {
   const auto partial = this->partial(command.swarm);
+  backlog_.commit_began();
   run_on(
       committers_.get_executor(),
       [&store = store_, partial,
@@ -351,6 +355,7 @@ void PayloadDriver::commit_blob(const transfer::CommitBlob& command,
         if (committed)
           checked_.checked_all(steady_now(), partial->digest(), *committed,
                                partial->layout().chunk_count());
+        backlog_.commit_ended();
         done(committed.has_value());
       });
 }
@@ -363,6 +368,7 @@ void PayloadDriver::close_blob(const transfer::CloseBlob& command) {
   std::erase_if(lent_, is_of_swarm);
   const auto found = open_.find(command.swarm);
   if (found == open_.end()) return;
+  backlog_.release(command.swarm);
   run_on(
       lifecycle_,
       [&store = store_, open = found->second, discard = command.discard] {

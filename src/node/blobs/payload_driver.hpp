@@ -9,6 +9,7 @@
 #include "base/ids.hpp"
 #include "cache/checked_chunks.hpp"
 #include "cache/io/store_driver.hpp"
+#include "node/blobs/fetch/commit_backlog.hpp"
 #include "transfer/exchange.hpp"
 #include "transfer/io/chunk_pieces.hpp"
 #include "transfer/io/tcp_driver.hpp"
@@ -48,8 +49,9 @@ class PayloadDriver {
   /// The same for jobs that wait for the disk.
   [[nodiscard]] boost::asio::any_io_executor committers() { return committers_.get_executor(); }
 
-  void create_blob(const transfer::CreateBlob& command,
-                   std::function<void(std::optional<std::vector<transfer::StoredChunk>>)> done);
+  using Created = std::function<void(std::optional<std::vector<transfer::StoredChunk>>)>;
+  /// Waits while too many blobs are not committed yet.
+  void create_blob(const transfer::CreateBlob& command, Created done);
   /// Adds a block to the buffer of (swarm, chunk, source), without copying it. Blocks beyond the
   /// chunk are ignored.
   void receive_block(SwarmId swarm, ChunkIndex chunk, SessionId source, std::uint32_t offset,
@@ -67,19 +69,21 @@ class PayloadDriver {
   void drop_buffer(const transfer::DropBuffer& command);
   /// The blob's head out of its buffer; nullopt when it is not what was signed.
   [[nodiscard]] std::optional<Bytes> head_of(const transfer::HeadReady& event) const;
-  struct ChunkHashes {
+  /// A whole chunk that came from upstream.
+  struct Fetched {
+    cache::PartialHandle partial;  ///< for which it was fetched: the swarm may have another by now
+    ChunkIndex chunk{};
+    std::shared_ptr<const Bytes> bytes;
+    std::optional<Midstate> before;  ///< if known, the chunk's link is computed too
+    std::optional<transfer::CrecSigner> signer;
+  };
+  struct Stored {
+    transfer::ChunkVerdict verdict = transfer::ChunkVerdict::store_failed;
     std::vector<transfer::ChunkHash> blocks;
     std::optional<transfer::LinkProof> link;
   };
-  /// Of a whole chunk that came from upstream; its link when the state before it is given.
-  void hash_chunk(cache::PartialHandle partial, ChunkIndex chunk,
-                  std::shared_ptr<const Bytes> bytes, std::optional<Midstate> before,
-                  std::function<void(ChunkHashes)> done);
-  /// Stores a whole chunk that came from upstream, journalled with `record` (its CREC).
-  /// @param partial  the file for which it was fetched: the swarm may have another by now
-  void store_chunk(cache::PartialHandle partial, ChunkIndex chunk,
-                   std::shared_ptr<const Bytes> bytes, Bytes record,
-                   std::function<void(transfer::ChunkVerdict)> done);
+  /// Hashes the chunk, signs it, and stores it with that CREC in the journal.
+  void store_fetched(Fetched fetched, std::function<void(Stored)> done);
   /// One item for each chunk, in order; the last is empty when a chunk could not be read. No answer
   /// once the blob was closed.
   void hash_links(const transfer::HashLink& command,
@@ -144,6 +148,8 @@ class PayloadDriver {
   template <typename Executor, typename Job, typename Done>
   void run_on(const Executor& executor, Job job, Done done);
 
+  void begin_partial(const transfer::CreateBlob& command, const std::shared_ptr<Open>& open,
+                     Created done);
   void keep_open(const Digest& digest, const cache::BlobHandle& blob);
   /// Of whichever store. Thread-safe.
   [[nodiscard]] Result<cache::BlobHandle> open_anywhere(const Digest& digest) const;
@@ -152,6 +158,7 @@ class PayloadDriver {
   cache::StoreDriver& store_;
   const BlobOpener other_store_;
   std::map<SwarmId, std::shared_ptr<Open>> open_;
+  CommitBacklog backlog_;
   std::map<BufferKey, transfer::ChunkPieces> buffers_;
   std::unique_ptr<JoinBuffers> join_buffers_;
   struct Lent {

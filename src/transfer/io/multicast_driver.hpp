@@ -101,7 +101,7 @@ class MulticastDriver {
   GroupOpener opener_;
   std::shared_ptr<UdpSocket> socket_;
   boost::asio::steady_timer turn_;  ///< when the upload rate allows more
-  std::deque<Item> queue_;          ///< bounded by limits::relay_unsent_bytes_max in the core
+  std::deque<Item> queue_;          ///< bounded by UplinkTuning::queue_bytes_max in the core
   Bytes waiting_;                   ///< sealed, and the socket takes nothing
   bool is_gentle_ = false;          ///< so the last frame leaves, and what follows it
   bool is_writing_ = false;         ///< a write is due, or waits

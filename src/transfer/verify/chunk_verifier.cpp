@@ -35,10 +35,10 @@ CrecSubject ChunkVerifier::subject(ChunkIndex chunk) const {
           .chunk = chunk};
 }
 
-Bytes ChunkVerifier::make_crec(ChunkIndex chunk, std::span<const ChunkHash> blocks,
-                               const std::optional<LinkProof>& link) const {
-  if (!blob_.size()) return {};
-  return Crec::make(node_.identity(), subject(chunk), chunk_hash(blocks), link).to_record();
+std::optional<CrecSigner> ChunkVerifier::signer() const {
+  if (!blob_.size()) return std::nullopt;
+  return CrecSigner{node_.identity(), std::string(node_.config().cluster_name), blob_.key().origin,
+                    blob_.key().digest, *blob_.size()};
 }
 
 // Links that other nodes signed count if each follows from the one before, and the first from what

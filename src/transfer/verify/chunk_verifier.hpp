@@ -55,9 +55,8 @@ class ChunkVerifier {
   [[nodiscard]] bool is_cold_pull() const { return !crecs_.empty(); }
   /// What an attestation of the chunk signs. @pre the size is known
   [[nodiscard]] CrecSubject subject(ChunkIndex chunk) const;
-  /// See Exchange::make_crec.
-  [[nodiscard]] Bytes make_crec(ChunkIndex chunk, std::span<const ChunkHash> blocks,
-                                const std::optional<LinkProof>& link) const;
+  /// See Exchange::crec_signer.
+  [[nodiscard]] std::optional<CrecSigner> signer() const;
   /// See Exchange::state_before.
   [[nodiscard]] std::optional<Midstate> state_before(ChunkIndex chunk) const;
   /// True if this node may state that the chunk is a link of the current list.

@@ -159,6 +159,12 @@ Crec Crec::make(const Identity& identity, const CrecSubject& subject, const Chun
   return {hash, identity.public_key(), identity.sign(crec_message(subject, hash, link)), link};
 }
 
+Bytes CrecSigner::record(ChunkIndex chunk, std::span<const ChunkHash> blocks,
+                         const std::optional<LinkProof>& link) const {
+  return Crec::make(identity, {cluster, origin, digest, size, chunk}, chunk_hash(blocks), link)
+      .to_record();
+}
+
 bool Crec::is_valid(const CrecSubject& subject) const {
   return verify_signature(signer, crec_message(subject, hash, link), signature);
 }

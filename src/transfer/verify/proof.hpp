@@ -91,6 +91,19 @@ struct Crec {
   [[nodiscard]] static Result<Crec> from_record(ByteView record);
 };
 
+/// Signs the chunks of one blob. It owns what it needs, so any thread may use it.
+struct CrecSigner {
+  Identity identity;
+  std::string cluster;
+  std::string origin;
+  Digest digest;
+  std::uint64_t size = 0;
+
+  /// The serialized CREC of a chunk whose blocks have these hashes.
+  [[nodiscard]] Bytes record(ChunkIndex chunk, std::span<const ChunkHash> blocks,
+                             const std::optional<LinkProof>& link = std::nullopt) const;
+};
+
 /// A link in messages and records: 64 bytes, begin and end; 32, begin alone, of a blob's last
 /// chunk; 0 without a link.
 [[nodiscard]] Bytes link_to_wire(const std::optional<LinkProof>& link);

@@ -9,7 +9,7 @@ namespace {
 using namespace std::chrono_literals;
 using Kind = transfer::FetchEnd::Kind;
 
-constexpr Duration relay_look = 50ms;
+constexpr Duration relay_look = 5ms;
 constexpr std::uint64_t read_bytes = 256 * limits::KiB;  ///< at most, as in FetchDriver
 constexpr std::uint32_t chunks_in_store_max = 4;
 
@@ -131,7 +131,6 @@ void SwarmNode::chunk_read(FetchId id, Fetch& fetch, ChunkIndex chunk) {
     const auto blocks = block_hashes(hashed.blob.digest, hashed.blob.layout(), chunk, true_bytes);
     const auto link = link_of(hashed.blob.digest, hashed.blob.layout(), chunk, true_bytes,
                               node.exchange_.state_before(hashed.swarm, chunk));
-    (void)node.exchange_.make_crec(hashed.swarm, chunk, blocks, link);
     node.exchange_.fetch_chunk(node.now(), id, chunk, blocks, transfer::ChunkVerdict::ok, link);
     node.pump();
     if (!node.fetches_.contains(id)) return;

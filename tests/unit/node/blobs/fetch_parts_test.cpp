@@ -1,6 +1,7 @@
-// The parts of the fetch driver: batch sizes, the memory budget and the chunk buffers.
+// The parts of the fetch driver: batch sizes, the memory budget, chunk buffers and commit backlog.
 #include "node/blobs/fetch/chunk_budget.hpp"
 #include "node/blobs/fetch/chunk_buffers_driver.hpp"
+#include "node/blobs/fetch/commit_backlog.hpp"
 #include "node/blobs/fetch/read_batching.hpp"
 
 #include <doctest/doctest.h>
@@ -105,5 +106,23 @@ TEST_SUITE("node/fetch_parts") {
     while (held.size() < 9) held.push_back(take(4 * limits::MiB));
     held.clear();
     CHECK(buffers.spare_bytes() == ChunkBuffers::spare_bytes_max);
+  }
+}
+
+TEST_SUITE("node/commit_backlog") {
+  TEST_CASE("new blobs wait, in order, while commits hold a quarter of the descriptors") {
+    CommitBacklog backlog([] { return 16; });
+    std::vector<int> created;
+    backlog.commit_began();
+    backlog.admit(SwarmId{1}, [&] { created.push_back(1); });
+    backlog.commit_began();
+    backlog.admit(SwarmId{2}, [&] { created.push_back(2); });
+    backlog.admit(SwarmId{3}, [&] { created.push_back(3); });
+    backlog.admit(SwarmId{4}, [&] { created.push_back(4); });
+    CHECK(created == std::vector{1});
+    backlog.release(SwarmId{3});
+    CHECK(created == std::vector{1, 3});
+    backlog.commit_ended();
+    CHECK(created == std::vector{1, 3, 2, 4});
   }
 }

@@ -28,6 +28,11 @@ const Digest blob_digest = sha256_of(Bytes(8));  // any: nothing here is proven
 constexpr const char* origin = "https://registry.example:443";
 constexpr int rounds = 100;  // the workers' interleavings differ from round to round
 
+PayloadDriver::Fetched first_chunk_of(const cache::PartialHandle& partial) {
+  const auto bytes = std::make_shared<const Bytes>(BlobLayout(blob_bytes).chunk_bytes());
+  return {partial, ChunkIndex{0}, bytes, std::nullopt, std::nullopt};
+}
+
 /// Syncs no file before it is told to.
 class StuckDisk : public cache::PosixFileOps {
  public:
@@ -96,9 +101,8 @@ class Fixture {
   }
   transfer::ChunkVerdict store_first_chunk(const cache::PartialHandle& partial) {
     std::optional<transfer::ChunkVerdict> verdict;
-    payload_.store_chunk(partial, ChunkIndex{0},
-                         std::make_shared<const Bytes>(BlobLayout(blob_bytes).chunk_bytes()), {},
-                         [&](auto stored) { verdict = stored; });
+    payload_.store_fetched(first_chunk_of(partial),
+                           [&](const auto& stored) { verdict = stored.verdict; });
     run_until([&] { return verdict.has_value(); });
     return *verdict;
   }
@@ -279,12 +283,10 @@ TEST_SUITE("node/payload_driver") {
     bool is_read = false;
     Bytes read(10);
     payload.create_blob({third, {blob_digest, origin}, blob_bytes}, [&](auto /*held*/) {
-      payload.store_chunk(payload.partial(third), ChunkIndex{0},
-                          std::make_shared<const Bytes>(BlobLayout(blob_bytes).chunk_bytes()), {},
-                          [&](auto /*verdict*/) {
-                            payload.read(payload.partial(third), 0, read,
-                                         [&](auto result) { is_read = result.has_value(); });
-                          });
+      payload.store_fetched(first_chunk_of(payload.partial(third)), [&](const auto& /*stored*/) {
+        payload.read(payload.partial(third), 0, read,
+                     [&](auto result) { is_read = result.has_value(); });
+      });
     });
     CHECK(fixture.run_until_or_late([&] { return is_read; }));
     CHECK(committed == 0);
