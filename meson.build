@@ -57,6 +57,8 @@ libraries = {
   'fmt': {'apt': 'libfmt-dev', 'dnf': 'fmt-devel', 'conda': 'fmt'},
   'CLI11': {'apt': 'libcli11-dev', 'dnf': 'cli11-devel', 'conda': 'cli11', 'wrap': 'cli11'},
   'nlohmann_json': {'apt': 'nlohmann-json3-dev', 'dnf': 'json-devel', 'conda': 'nlohmann_json', 'wrap': 'nlohmann_json'},
+  'pugixml': {'apt': 'libpugixml-dev', 'dnf': 'pugixml-devel', 'conda': 'pugixml'},
+  'zlib': {'apt': 'zlib1g-dev', 'dnf': 'zlib-devel', 'conda': 'zlib'},
   'tomlplusplus': {'apt': 'libtomlplusplus-dev', 'dnf': 'tomlplusplus-devel', 'conda': 'tomlplusplus'},
 }
 if get_option('tests')
@@ -129,6 +131,8 @@ cli11_dep = found['CLI11']
 json_dep = found['nlohmann_json']
 # Header only: one file uses it, and `waggle` needs no library more.
 toml_dep = found['tomlplusplus'].partial_dependency(includes: true)
+xml_dep = found['pugixml']
+zlib_dep = found['zlib']
 doctest_dep = found.get('doctest', [])
 threads_dep = dependency('threads')
 

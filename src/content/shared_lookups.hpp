@@ -35,9 +35,12 @@ class SharedLookups {
 
   virtual ~SharedLookups() = default;
 
-  /// Waits until a valid answer exists or it is this node's turn, for some seconds at most. `turn`
+  /// Clients give up after 10 s.
+  static constexpr Duration usual_wait = std::chrono::seconds(6);
+
+  /// Waits until a valid answer exists or it is this node's turn, for `wait_max` at most. `turn`
   /// runs once, inside the call or later. @pre no other lookup of the name is open on this node
-  virtual void begin(std::string_view name, Turn turn) = 0;
+  virtual void begin(std::string_view name, Duration wait_max, Turn turn) = 0;
   /// Gives the origin's answer to all who wait. With nullopt, each of them asks the origin itself.
   /// May also be called without begin(), to replace a valid answer.
   virtual void finish(std::string_view name, const std::optional<SharedAnswer>& answer) = 0;
@@ -46,6 +49,8 @@ class SharedLookups {
     node,     ///< on disk only: another node has announced it
     cluster,  ///< also in the cluster's index
   };
+  /// Names with this prefix are many, so they are kept apart and displace no others from the disk.
+  static constexpr std::string_view segment_prefix = "segment:";
   /// Records the value for last().
   virtual void keep(std::string_view name, const NamedBlob& value, Reach reach) = 0;
   /// The value that a node kept last, however long ago. Does no I/O.

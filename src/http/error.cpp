@@ -61,6 +61,8 @@ class MirrorCategory final : public boost::system::error_category {
         return "credential refused by the registry";
       case MirrorError::rejected:
         return "upstream rejected the request or sent an unusable response";
+      case MirrorError::changed:
+        return "the object was overwritten or deleted while it was read";
     }
     return "unknown error";
   }

@@ -42,6 +42,7 @@ enum class MirrorError {
   short_body,          ///< the connection ended before the announced length; ask for the rest
   credential_refused,  ///< the registry refused this node's credential; not retried
   rejected,            ///< upstream is up, but its answer is of no use and would be the same again
+  changed,             ///< the object was overwritten or deleted while it was read; read it anew
 };
 
 [[nodiscard]] const boost::system::error_category& mirror_category() noexcept;

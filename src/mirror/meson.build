@@ -38,3 +38,13 @@ mirror_lib = static_library('waggle_mirror',
   'overlaybd/url_origin_driver.cpp',
   implicit_include_directories: false, dependencies: [mirror_core_dep, http_dep, json_dep])
 mirror_dep = declare_dependency(link_with: mirror_lib, dependencies: [mirror_core_dep, http_dep])
+
+# Objects: the S3 formats, then the drivers of the API, of backing stores and of shared reads.
+subdir('s3')
+bucket_sources = []
+foreach folder : ['buckets', 'segments', 'stores']
+  subdir(folder)
+endforeach
+buckets_lib = static_library('waggle_buckets', bucket_sources,
+  implicit_include_directories: false, dependencies: [s3_dep, mirror_dep, json_dep, fmt_dep])
+buckets_dep = declare_dependency(link_with: buckets_lib, dependencies: [s3_dep, mirror_dep])

@@ -53,6 +53,11 @@ void CoreLoop::send_app(const NodeId& to, AppKind kind, ByteView payload) {
   pump();
 }
 
+void CoreLoop::send_objects(const NodeId& to, ByteView payload) {
+  distributor_.send_objects(now(), to, payload);
+  pump();
+}
+
 void CoreLoop::pump() {
   if (is_pumping_ || is_stopped_) return;
   is_pumping_ = true;

@@ -52,6 +52,8 @@ class CoreLoop {
   /// Sends one datagram to another live member, and pumps. It may be lost.
   /// @pre payload.size() <= Gossip::app_payload_bytes_max()
   void send_app(const NodeId& to, AppKind kind, ByteView payload);
+  /// As Distributor::send_objects, and pumps. The receiver's handler is that of AppKind::objects.
+  void send_objects(const NodeId& to, ByteView payload);
 
   [[nodiscard]] TimePoint now() const;
   [[nodiscard]] Distributor& distributor() { return distributor_; }

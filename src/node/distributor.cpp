@@ -19,7 +19,7 @@ namespace waggle::node {
 namespace {
 
 /// The first byte of every control frame names who reads the rest.
-enum class Channel : std::uint8_t { exchange = 1, gossip = 2 };
+enum class Channel : std::uint8_t { exchange = 1, gossip = 2, objects = 3 };
 
 /// Kinds of sealed app payloads.
 constexpr std::uint8_t app_kind_claims = 1;
@@ -133,7 +133,7 @@ void Distributor::session_opened(TimePoint now, SessionId session, const NodeId&
   const auto waiting = waiting_bulk_.find(peer);
   if (waiting != waiting_bulk_.end()) {
     for (auto& bulk : waiting->second) {
-      commands_.push_back(transfer::SendControl{session, on_channel(Channel::gossip, bulk.frame)});
+      commands_.push_back(transfer::SendControl{session, std::move(bulk.frame)});
     }
     waiting_bulk_.erase(waiting);
   }
@@ -168,6 +168,11 @@ void Distributor::handle_control(TimePoint now, SessionId session, ByteView fram
     exchange_.handle_control(now, session, frame.subspan(1));
   } else if (channel == static_cast<std::uint8_t>(Channel::gossip)) {
     gossip_.handle_bulk(now, found->second, frame.subspan(1));
+  } else if (channel == static_cast<std::uint8_t>(Channel::objects)) {
+    if (app_messages_.size() < app_messages_max) {
+      app_messages_.push_back({found->second, static_cast<std::uint8_t>(AppKind::objects),
+                               Bytes(frame.begin() + 1, frame.end())});
+    }
   } else {
     commands_.push_back(transfer::CloseSession{session, "unknown channel"});
   }
@@ -191,9 +196,9 @@ void Distributor::store_scanned(TimePoint now) {
 void Distributor::content_found(TimePoint now, const Digest& digest, std::uint64_t size,
                                 TimePoint last_use, bool pinned) {
   now_ = now;
-  catalog_.add_blob(digest, size, last_use, pinned);
+  catalog_.add_blob(digest, size, last_use, pinned || pinned_.contains(digest) || is_held(digest));
   exchange_.blob_available(now, digest, size);
-  gossip_.announce(now, {digest, size});
+  announce(digest, size);
   settle(now);
 }
 
@@ -252,7 +257,9 @@ std::optional<std::uint64_t> Distributor::remove(TimePoint now, const Digest& di
   for (auto copy = copies.lower_bound({digest, std::nullopt});
        copy != copies.end() && copy->first.digest == digest; ++copy) {
     const bool under_way = copy->first.origin && copy->second.users > 0;
-    if (!under_way) victims.push_back({.copy = copy->first, .bytes = copy->second.bytes});
+    const bool is_replica = !copy->first.origin && is_held(digest);
+    if (!under_way && !is_replica)
+      victims.push_back({.copy = copy->first, .bytes = copy->second.bytes});
   }
   if (victims.empty()) return std::nullopt;
   const std::uint64_t freed = evict(victims);
@@ -273,12 +280,31 @@ std::uint64_t Distributor::collect_garbage(TimePoint now) {
 }
 
 void Distributor::set_pinned(const Digest& digest, bool pinned) {
-  catalog_.set_pinned(digest, pinned);
+  catalog_.set_pinned(digest, pinned || is_held(digest));
   if (pinned) {
     pinned_.insert(digest);
   } else {
     pinned_.erase(digest);
   }
+}
+
+void Distributor::hold(const Digest& digest) {
+  ++holds_[digest];
+  catalog_.set_pinned(digest, true);
+}
+
+void Distributor::release_hold(const Digest& digest) {
+  if (--holds_.at(digest) > 0) return;
+  holds_.erase(digest);
+  catalog_.set_pinned(digest, pinned_.contains(digest));
+}
+
+bool Distributor::make_room(TimePoint now, std::uint64_t bytes) {
+  now_ = now;
+  const auto room = eviction_.make_room(catalog_, bytes, disk_free_bytes_, keeper_test());
+  evict(room.victims);
+  settle(now);
+  return room.possible;
 }
 
 std::optional<std::uint64_t> Distributor::size_here(const Digest& digest) const {
@@ -343,6 +369,12 @@ bool Distributor::send_app(TimePoint now, const NodeId& to, AppKind kind, ByteVi
   return is_sent;
 }
 
+void Distributor::send_objects(TimePoint now, const NodeId& to, ByteView payload) {
+  now_ = now;
+  send_bulk(to, on_channel(Channel::objects, payload));
+  settle(now);
+}
+
 std::optional<gossip::AppMessage> Distributor::poll_app_message() {
   if (app_messages_.empty()) return std::nullopt;
   gossip::AppMessage message = std::move(app_messages_.front());
@@ -377,7 +409,7 @@ bool Distributor::route_gossip() {
               app_messages_.push_back(std::move(item));
             }
           } else if constexpr (std::is_same_v<T, gossip::BulkSend>) {
-            send_bulk(std::move(item));
+            send_bulk(item.to, on_channel(Channel::gossip, item.frame));
           } else if constexpr (std::is_same_v<T, gossip::LogTold>) {
             commands_.push_back(PersistTold{std::move(item)});
           } else if constexpr (std::is_same_v<T, gossip::CloneSeen>) {
@@ -455,10 +487,16 @@ void Distributor::committed(const transfer::SwarmCommitted& done) {
   const auto partial = partials_.find(done.swarm);
   WAGGLE_ASSERT(partial != partials_.end());
   catalog_.commit(now_, partial->second.digest, partial->second.origin,
-                  pinned_.contains(done.digest));
+                  pinned_.contains(done.digest) || is_held(done.digest));
   if (other_store_.contains(done.digest)) catalog_.set_redundant(done.digest, true);
   partials_.erase(partial);
-  gossip_.announce(now_, {done.digest, done.size});
+  announce(done.digest, done.size);
+}
+
+// Replicas can be more than the index takes of one node, and their object names its holders.
+void Distributor::announce(const Digest& digest, std::uint64_t size) {
+  if (!is_held(digest) || holds_.size() <= limits::ids_per_origin_max / 4)
+    gossip_.announce(now_, {digest, size});
 }
 
 void Distributor::close_blob(const transfer::CloseBlob& close) {
@@ -512,22 +550,21 @@ void Distributor::close_session_if_moved(const NodeId& node) {
   commands_.push_back(transfer::CloseSession{nodes_.at(node), "the peer's address changed"});
 }
 
-void Distributor::send_bulk(gossip::BulkSend bulk) {
-  const auto session = nodes_.find(bulk.to);
+void Distributor::send_bulk(const NodeId& to, Bytes frame) {
+  const auto session = nodes_.find(to);
   if (session != nodes_.end()) {
-    commands_.push_back(
-        transfer::SendControl{session->second, on_channel(Channel::gossip, bulk.frame)});
+    commands_.push_back(transfer::SendControl{session->second, std::move(frame)});
     return;
   }
-  std::size_t waiting = bulk.frame.size();
+  std::size_t waiting = frame.size();
   for (const auto& [node, frames] : waiting_bulk_) {
     for (const auto& held : frames) waiting += held.frame.size();
   }
   if (waiting > limits::waiting_bulk_bytes_max) return;
-  auto& queue = waiting_bulk_[bulk.to];
+  auto& queue = waiting_bulk_[to];
   if (queue.size() >= limits::waiting_bulk_frames_max) queue.pop_front();
-  queue.push_back({now_, std::move(bulk.frame)});
-  ensure_session(bulk.to);
+  queue.push_back({now_, std::move(frame)});
+  ensure_session(to);
 }
 
 void Distributor::expire_bulk() {
@@ -551,7 +588,14 @@ std::optional<TimePoint> Distributor::poll_timeout() const {
 std::vector<NodeId> Distributor::holders_of(const Digest& digest) {
   std::vector<NodeId> found;
   gossip_.holders(digest, found);
-  return found;
+  return found.empty() ? hinted_holders(digest) : found;
+}
+
+std::vector<NodeId> Distributor::hinted_holders(const Digest& digest) const {
+  const HolderHints::Hint* hint = hints_.find(digest);
+  std::vector<NodeId> nodes = hint == nullptr ? std::vector<NodeId>() : hint->nodes;
+  std::erase_if(nodes, [this](const NodeId& node) { return node == self_ || !is_live(node); });
+  return nodes;
 }
 
 std::span<const NodeId> Distributor::registrar_candidates() const {
@@ -564,11 +608,16 @@ bool Distributor::is_live(const NodeId& node) const {
 }
 
 std::size_t Distributor::holders(const Digest& digest, std::span<NodeId> out) {
-  return gossip_.lookup(now_, digest, out);
+  std::size_t count = gossip_.lookup(now_, digest, out);
+  for (const NodeId& node : hinted_holders(digest)) {
+    if (count < out.size() && std::ranges::count(out.first(count), node) == 0) out[count++] = node;
+  }
+  return count;
 }
 
 std::optional<std::uint64_t> Distributor::announced_size(const Digest& digest) const {
-  return gossip_.content_size(digest);
+  const HolderHints::Hint* hint = hints_.find(digest);
+  return hint != nullptr ? hint->size : gossip_.content_size(digest);
 }
 
 std::uint64_t Distributor::zone(const NodeId& node) const {

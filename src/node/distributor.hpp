@@ -11,6 +11,7 @@
 #include "cache/catalog.hpp"
 #include "cache/eviction.hpp"
 #include "gossip/gossip.hpp"
+#include "node/store/holder_hints.hpp"
 #include "transfer/exchange.hpp"
 
 #include <cstdint>
@@ -60,8 +61,8 @@ struct PersistTold {
 struct ReportClone {
   gossip::CloneSeen seen;
 };
-/// The kinds of APP datagrams that the daemon's services exchange; the exchange has kind 1.
-enum class AppKind : std::uint8_t { lookups = 2, commands = 3 };
+/// The kinds of APP messages that the daemon's services exchange; the exchange has kind 1.
+enum class AppKind : std::uint8_t { lookups = 2, commands = 3, objects = 4 };
 /// Members with an older protocol version drop those kinds.
 inline constexpr std::uint8_t app_services_version = 3;
 
@@ -131,6 +132,19 @@ class Distributor final : private transfer::ClusterView {
   std::uint64_t collect_garbage(TimePoint now);
   /// A pinned blob is never evicted. Also holds for a copy that is stored later.
   void set_pinned(const Digest& digest, bool pinned);
+  /// A blob that is held is neither evicted nor removed, also if it is stored later. Holds are
+  /// counted, and last until the process ends.
+  void hold(const Digest& digest);
+  /// @pre held
+  void release_hold(const Digest& digest);
+  [[nodiscard]] bool is_held(const Digest& digest) const { return holds_.contains(digest); }
+  /// Evicts until `bytes` more fit into the cache. False if they cannot; nothing is reserved.
+  [[nodiscard]] bool make_room(TimePoint now, std::uint64_t bytes);
+  /// These nodes have the blob, although they may not have announced it. Only the latest
+  /// HolderHints::entries_max hints are kept.
+  void hint_holders(const Digest& digest, std::uint64_t size, std::vector<NodeId> nodes) {
+    hints_.insert(digest, {size, std::move(nodes)});
+  }
   /// Size of a complete blob that is here, in whichever store.
   [[nodiscard]] std::optional<std::uint64_t> size_here(const Digest& digest) const;
   struct OtherCopy {
@@ -146,6 +160,10 @@ class Distributor final : private transfer::ClusterView {
   void announce_name(TimePoint now, const gossip::NameRecord& name, std::uint64_t hlc_ms);
   /// As Gossip::send_app.
   bool send_app(TimePoint now, const NodeId& to, AppKind kind, ByteView payload);
+  /// Sends a message of kind `objects` over the transfer session, which is dialled if there is
+  /// none. It is lost if the session ends or does not come about.
+  /// @pre the member speaks app_services_version; payload.size() < limits::control_frame_bytes_max
+  void send_objects(TimePoint now, const NodeId& to, ByteView payload);
   /// Upkeep: what the file system has left. Evicts when quota or minimum free space are not kept.
   void disk_free(TimePoint now, std::uint64_t bytes);
 
@@ -194,7 +212,10 @@ class Distributor final : private transfer::ClusterView {
   void ensure_session(const NodeId& node);
   [[nodiscard]] bool advertises(const NodeId& node, const Endpoint& remote) const;
   void close_session_if_moved(const NodeId& node);
-  void send_bulk(gossip::BulkSend bulk);
+  /// @param frame  with its channel
+  void send_bulk(const NodeId& to, Bytes frame);
+  void announce(const Digest& digest, std::uint64_t size);
+  [[nodiscard]] std::vector<NodeId> hinted_holders(const Digest& digest) const;
   void create_blob(transfer::CreateBlob create);
   void chunk_ready(const transfer::ChunkReady& ready);
   void committed(const transfer::SwarmCommitted& done);
@@ -227,6 +248,8 @@ class Distributor final : private transfer::ClusterView {
   std::map<SwarmId, transfer::SwarmKey> partials_;  ///< what each open swarm writes to
   std::map<Digest, OtherCopy> other_store_;         ///< containerd's
   std::set<Digest> pinned_;
+  std::map<Digest, std::size_t> holds_;
+  HolderHints hints_;
   std::uint64_t other_bytes_ = 0;
 };
 

@@ -48,7 +48,8 @@ if grpc_dep.found() and protobuf_dep.found() and protoc.found() and grpc_plugin.
     dependencies: [grpc_dep, protobuf_dep])
   names_sources = files('names/image_names_driver.cpp')
 endif
-node_lib = static_library('waggle_node', names_sources,
+subdir('objects')
+node_lib = static_library('waggle_node', names_sources, object_table_sources,
   'content_commands_driver.cpp',
   'content_path_driver.cpp',
   'core_loop_driver.cpp',
@@ -119,6 +120,6 @@ node_lib = static_library('waggle_node', names_sources,
   'system/state_files_driver.cpp',
   'system/told_log_driver.cpp',
   implicit_include_directories: false,
-  dependencies: [node_core_dep, gossip_dep, transfer_dep, cache_dep, watch_dep, mirror_dep, k8s_dep, ops_core_dep, asio_dep, spdlog_dep, fmt_dep, json_dep, names_deps])
+  dependencies: [node_core_dep, gossip_dep, transfer_dep, cache_dep, watch_dep, mirror_dep, buckets_dep, objects_dep, k8s_dep, ops_core_dep, asio_dep, spdlog_dep, fmt_dep, json_dep, names_deps])
 node_dep = declare_dependency(link_with: node_lib,
-  dependencies: [node_core_dep, gossip_dep, transfer_dep, cache_dep, watch_dep, mirror_dep, k8s_dep, ops_core_dep, asio_dep, spdlog_dep, fmt_dep, names_deps])
+  dependencies: [node_core_dep, gossip_dep, transfer_dep, cache_dep, watch_dep, mirror_dep, buckets_dep, objects_dep, k8s_dep, ops_core_dep, asio_dep, spdlog_dep, fmt_dep, names_deps])

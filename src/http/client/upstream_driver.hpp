@@ -81,6 +81,11 @@ struct UpstreamTarget {
   /// Further request headers. Names must be tokens.
   std::vector<std::pair<std::string, std::string>> headers;
   std::string body;
+  /// With `is_raw`, in place of `body`: fills the buffer with the next of `body_size` bytes, and
+  /// returns how many. An error ends the request with that error, and the server gets no whole
+  /// body.
+  std::function<boost::asio::awaitable<Result<std::size_t>>(MutableByteView)> body_source;
+  std::uint64_t body_size = 0;
   /// The content never changes, so this range may go straight to where the same request was lately
   /// redirected. The registry then does not check the credential again.
   bool reuses_redirect = false;

@@ -48,6 +48,7 @@ struct HttpResponseHead {
 };
 
 struct HttpConnection;
+class ServerCertificate;
 
 /// How the same request may be answered without its handler.
 struct FileOffer {
@@ -70,6 +71,9 @@ class HttpExchange {
   /// Reads the request's body; MirrorError::too_large beyond `bytes_max`. A body nobody reads
   /// closes the connection after the answer.
   boost::asio::awaitable<Result<std::string>> read_body(std::size_t bytes_max);
+  /// Reads the next bytes of the body, without its transfer coding; 0 at its end. The first call
+  /// answers `Expect: 100-continue`. Not to be mixed with read_body(). @pre the buffer is not empty
+  boost::asio::awaitable<Result<std::size_t>> read_some(MutableByteView buffer);
 
   /// Fixes status and headers; they leave with the first bytes of the body or when the handler
   /// returns.
@@ -123,6 +127,9 @@ struct HttpServerConfig {
   std::uint64_t lane_bytes_min = 8 * limits::MiB;
   /// Lanes answer repeated requests without the handler (see HttpExchange::offer()).
   bool lanes_answer_repeats = true;
+  /// If set, TCP clients must speak TLS; those on loopback may also send plain HTTP.
+  std::shared_ptr<ServerCertificate> certificate;
+  std::string error_content_type = "application/json";  ///< of error_body
   /// The body (JSON) of answers the server gives by itself: 400, 403, 408, 431, 500, 503.
   std::function<std::string(unsigned status, std::string_view message)> error_body;
 };

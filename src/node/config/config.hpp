@@ -9,6 +9,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -21,6 +22,16 @@ struct RegistryConfig {
   std::string password_file;
   std::string ca_file;
   bool insecure = false;
+};
+
+/// A backed bucket.
+struct BucketConfig {
+  std::string endpoint;
+  std::string bucket;  ///< at the store; empty: the name that clients use
+  std::string region = "us-east-1";
+  std::string credentials_file;
+  bool instance_role = false;
+  std::optional<Duration> revalidate = std::chrono::seconds(1);  ///< nullopt: never
 };
 
 /// Defaults are the member initialisers. Each key's meaning: deploy/waggle.yaml and
@@ -92,6 +103,8 @@ struct Config {
     std::string tls_cert;
     std::string tls_key;
     std::uint64_t replicas = 2;
+    Duration repair_after = std::chrono::seconds(10);
+    std::map<std::string, BucketConfig> buckets;
   } objects;
   struct Ops {
     std::vector<std::string> bind = {"0.0.0.0:30004"};

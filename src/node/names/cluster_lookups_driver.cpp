@@ -20,24 +20,27 @@ ClusterLookups::ClusterLookups(const asio::any_io_executor& executor, CoreLoop& 
     : core_(core),
       id_key_(IdKey::for_cluster(settings.cluster_name)),
       is_shared_(settings.is_shared),
-      kept_(settings.journal_path),
+      kept_(settings.journal_path, limits::names_per_origin_max),
+      kept_segments_(settings.journal_path + "-segments", limits::ids_per_origin_max),
       timer_(executor, asio::steady_timer::time_point::max()) {
   core_.on_app(AppKind::lookups, [this](const NodeId& from, ByteView payload) {
     if (const auto message = LookupMessage::decode(payload)) receive(from, *message);
     drain();
   });
   asio::co_spawn(executor, deliver_timeouts(), rethrow);
-  if (is_shared_) asio::co_spawn(executor, announce_kept_names(), rethrow);
+  if (!is_shared_) return;
+  asio::co_spawn(executor, announce_kept_names(&kept_), rethrow);
+  asio::co_spawn(executor, announce_kept_names(&kept_segments_), rethrow);
 }
 
-void ClusterLookups::begin(std::string_view name, Turn turn) {
+void ClusterLookups::begin(std::string_view name, Duration wait_max, Turn turn) {
   const std::uint64_t key = key_of(name);
   if (auto answer = valid_.find(steady_now(), key)) {
     answer->is_local = true;
     return turn(std::move(answer));
   }
   turns_[key] = std::move(turn);
-  asker_.begin(steady_now(), key, registrars_of(key));
+  asker_.begin(steady_now(), key, registrars_of(key), wait_max);
   drain();
 }
 
@@ -53,16 +56,18 @@ void ClusterLookups::finish(std::string_view name,
 
 void ClusterLookups::keep(std::string_view name, const content::NamedBlob& value, Reach reach) {
   const KeptName kept{key_of(name), wall_ms(), value};
-  const auto known = kept_.all().find(kept.key);
-  if (known == kept_.all().end() || known->second.value != value) kept_.insert(kept);
+  KeptNames& names = name.starts_with(segment_prefix) ? kept_segments_ : kept_;
+  const auto known = names.all().find(kept.key);
+  if (known == names.all().end() || known->second.value != value) names.insert(kept);
   if (is_shared_ && reach == Reach::cluster && indexed(kept.key) != value) announce(kept);
 }
 
 std::optional<content::NamedBlob> ClusterLookups::last(std::string_view name) const {
   const std::uint64_t key = key_of(name);
   if (auto value = is_shared_ ? indexed(key) : std::nullopt) return value;
-  const auto known = kept_.all().find(key);
-  if (known == kept_.all().end()) return std::nullopt;
+  const KeptNames& names = name.starts_with(segment_prefix) ? kept_segments_ : kept_;
+  const auto known = names.all().find(key);
+  if (known == names.all().end()) return std::nullopt;
   return known->second.value;
 }
 
@@ -126,19 +131,19 @@ asio::awaitable<void> ClusterLookups::deliver_timeouts() {
   }
 }
 
-asio::awaitable<void> ClusterLookups::announce_kept_names() {
+asio::awaitable<void> ClusterLookups::announce_kept_names(const KeptNames* kept) {
   constexpr std::size_t names_per_round = 128;
   std::vector<std::uint64_t> keys;
-  for (const auto& [key, name] : kept_.all()) keys.push_back(key);
+  for (const auto& [key, name] : kept->all()) keys.push_back(key);
   std::shuffle(keys.begin(), keys.end(), std::minstd_rand(std::random_device()()));
   asio::steady_timer timer(timer_.get_executor());
   while (!keys.empty()) {
     timer.expires_after(std::chrono::milliseconds(100));
     co_await timer.async_wait(no_throw);
     for (std::size_t count = 0; core_.is_ready() && count < names_per_round && !keys.empty();) {
-      const auto name = kept_.all().find(keys.back());
+      const auto name = kept->all().find(keys.back());
       keys.pop_back();
-      if (name == kept_.all().end() || indexed(name->first) == name->second.value) continue;
+      if (name == kept->all().end() || indexed(name->first) == name->second.value) continue;
       // An announcement always wins, so an older observation must not be made one.
       if (core_.distributor().gossip().name_clock_ms(name->first) >= name->second.observed_ms)
         continue;

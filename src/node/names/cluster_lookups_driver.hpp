@@ -33,7 +33,7 @@ class ClusterLookups final : public content::SharedLookups {
   ClusterLookups(const boost::asio::any_io_executor& executor, CoreLoop& core,
                  const Settings& settings);
 
-  void begin(std::string_view name, Turn turn) override;
+  void begin(std::string_view name, Duration wait_max, Turn turn) override;
   void finish(std::string_view name, const std::optional<content::SharedAnswer>& answer) override;
   void keep(std::string_view name, const content::NamedBlob& value, Reach reach) override;
   [[nodiscard]] std::optional<content::NamedBlob> last(std::string_view name) const override;
@@ -49,12 +49,13 @@ class ClusterLookups final : public content::SharedLookups {
   void drain();
   boost::asio::awaitable<void> deliver_timeouts();
   /// Puts the journal's names back into the index, slowly, so that few nodes announce the same.
-  boost::asio::awaitable<void> announce_kept_names();
+  boost::asio::awaitable<void> announce_kept_names(const KeptNames* kept);
 
   CoreLoop& core_;
   IdKey id_key_;
   bool is_shared_;
   KeptNames kept_;
+  KeptNames kept_segments_;
   ValidAnswers valid_;
   LookupRegistrar registrar_;
   LookupAsker asker_;

@@ -14,8 +14,9 @@
 
 namespace waggle::node {
 
-KeptNames::KeptNames(std::string path) : path_(std::move(path)) {
-  constexpr std::size_t file_bytes_max = 16 * limits::MiB;
+KeptNames::KeptNames(std::string path, std::size_t names_max)
+    : path_(std::move(path)), names_max_(names_max) {
+  constexpr std::size_t file_bytes_max = 32 * limits::MiB;
   const auto text = read_file(path_, file_bytes_max);
   if (!text) return;
   for (const KeptName& name : decode_name_journal(as_bytes(*text))) names_[name.key] = name;
@@ -23,7 +24,7 @@ KeptNames::KeptNames(std::string path) : path_(std::move(path)) {
 
 void KeptNames::insert(const KeptName& name) {
   names_[name.key] = name;
-  if (!std::exchange(is_rewritten_, true) || ++appended_ >= names_max) return rewrite();
+  if (!std::exchange(is_rewritten_, true) || ++appended_ >= names_max_) return rewrite();
   if (!file_.is_open()) return;
   const Bytes record = encode_kept_name(name);
   if (::write(file_.get(), record.data(), record.size()) != std::ssize(record))
@@ -35,7 +36,7 @@ void KeptNames::rewrite() {
   latest.reserve(names_.size());
   for (auto& [key, name] : std::exchange(names_, {})) latest.push_back(std::move(name));
   std::ranges::sort(latest, std::greater(), &KeptName::observed_ms);
-  latest.resize(std::min(latest.size(), names_max));
+  latest.resize(std::min(latest.size(), names_max_));
   std::string text(name_journal_header);
   for (const KeptName& name : latest) {
     text += as_text(encode_kept_name(name));

@@ -15,11 +15,9 @@ namespace waggle::node {
 /// the file cannot be written, that is logged once and the names stay in memory.
 class KeptNames {
  public:
-  /// When the journal is rewritten, only so many of the latest names stay.
-  static constexpr std::size_t names_max = 16'384;
-
   /// Reads the journal if there is one; the file is created with the first name.
-  explicit KeptNames(std::string path);
+  /// @param names_max  when the journal is rewritten, only so many of the latest names stay
+  KeptNames(std::string path, std::size_t names_max);
 
   void insert(const KeptName& name);
   [[nodiscard]] const std::map<std::uint64_t, KeptName>& all() const { return names_; }
@@ -29,6 +27,7 @@ class KeptNames {
   void report(boost::system::error_code error);
 
   std::string path_;
+  std::size_t names_max_;
   std::map<std::uint64_t, KeptName> names_;
   Descriptor file_;            ///< closed until the first rewrite, which removes a torn end
   std::size_t appended_ = 0;   ///< since the last rewrite

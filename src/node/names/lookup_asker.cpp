@@ -16,8 +16,9 @@ std::optional<T> take_front(std::deque<T>& queue) {
 
 }  // namespace
 
-void LookupAsker::begin(TimePoint now, std::uint64_t key, const std::vector<NodeId>& registrars) {
-  Lookup& lookup = lookups_[key] = {without_silent(now, registrars), now, now};
+void LookupAsker::begin(TimePoint now, std::uint64_t key, const std::vector<NodeId>& registrars,
+                        Duration wait_max) {
+  Lookup& lookup = lookups_[key] = {without_silent(now, registrars), now + wait_max, now};
   ask(now, key, lookup);
   if (!next_ask_) next_ask_ = now + ask_interval;
 }
@@ -76,7 +77,7 @@ void LookupAsker::ask(TimePoint now, std::uint64_t key, Lookup& lookup) {
     lookup.registrars.pop_front();
     lookup.heard = now;
   }
-  if (lookup.registrars.empty() || now - lookup.began >= wait_max) take_turn(key, lookup);
+  if (lookup.registrars.empty() || now >= lookup.deadline) take_turn(key, lookup);
   if (!lookup.registrars.empty())
     sends_.push_back({lookup.registrars.front(), {LookupMessage::Kind::ask, key}});
 }

@@ -20,8 +20,6 @@ class LookupAsker {
   static constexpr Duration silence_max = std::chrono::milliseconds(750);
   /// A silent registrar is passed over for this long.
   static constexpr Duration silent_for = std::chrono::seconds(5);
-  /// After so long the node asks the origin itself; clients give up after 10 s.
-  static constexpr Duration wait_max = std::chrono::seconds(6);
 
   struct Turn {
     std::uint64_t key = 0;
@@ -29,7 +27,9 @@ class LookupAsker {
   };
 
   /// @param registrars  in order of rank; may be empty
-  void begin(TimePoint now, std::uint64_t key, const std::vector<NodeId>& registrars);
+  /// @param wait_max  after so long the node asks the origin itself
+  void begin(TimePoint now, std::uint64_t key, const std::vector<NodeId>& registrars,
+             Duration wait_max);
   /// Ends the lookup, and tells its registrar; `registrars` serve if no lookup is open.
   void finish(TimePoint now, std::uint64_t key, const std::vector<NodeId>& registrars,
               const std::optional<content::SharedAnswer>& answer);
@@ -44,7 +44,7 @@ class LookupAsker {
  private:
   struct Lookup {
     std::deque<NodeId> registrars;  ///< the first one is being asked
-    TimePoint began;
+    TimePoint deadline;
     TimePoint heard;
     bool is_fetching = false;
   };

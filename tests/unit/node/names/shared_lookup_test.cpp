@@ -23,7 +23,7 @@ struct Lookups {
 
   void begin(std::size_t node) {
     turns.at(node) = '.';
-    askers.at(node).begin(now, key, registrar_ids);
+    askers.at(node).begin(now, key, registrar_ids, content::SharedLookups::usual_wait);
     deliver();
   }
   void finish(std::size_t node, bool has_answer) {
@@ -113,7 +113,7 @@ TEST_SUITE("node/shared_lookup") {
     Lookups lookups;
     lookups.begin(0);
     lookups.begin(1);
-    lookups.run_for(LookupAsker::wait_max + LookupAsker::ask_interval);
+    lookups.run_for(content::SharedLookups::usual_wait + LookupAsker::ask_interval);
     CHECK(lookups.turns == "FF.");
   }
 

@@ -1,0 +1,27 @@
+// Conditional requests, and the date formats of S3.
+#pragma once
+
+#include "mirror/s3/s3_request.hpp"
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace waggle::mirror::s3 {
+
+enum class ConditionResult : std::uint8_t { holds, not_modified, failed };
+
+/// Evaluates If-Match, If-None-Match, If-Modified-Since and If-Unmodified-Since.
+/// @param etag    with or without quotes
+/// @param prefix  before the headers' names: empty, or "x-amz-copy-source-"
+/// @source RFC 9110 section 13.2.2
+[[nodiscard]] ConditionResult check_conditions(const Fields& headers, std::string_view etag,
+                                               std::int64_t modified_seconds,
+                                               std::string_view prefix = {});
+
+/// "Sun, 06 Nov 1994 08:49:37 GMT".
+[[nodiscard]] std::string http_date(std::int64_t unix_seconds);
+[[nodiscard]] std::optional<std::int64_t> parse_http_date(std::string_view text);
+
+}  // namespace waggle::mirror::s3

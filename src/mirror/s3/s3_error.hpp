@@ -1,0 +1,19 @@
+// An error as the S3 API reports it.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+namespace waggle::mirror::s3 {
+
+struct Error {
+  unsigned status = 500;
+  std::string code;     ///< S3's: "NoSuchKey"
+  std::string message;  ///< what is wrong and what to do; any bytes
+};
+
+/// The response body. @param resource  the request's path, without its query
+[[nodiscard]] std::string error_xml(const Error& error, std::string_view resource,
+                                    std::string_view request_id);
+
+}  // namespace waggle::mirror::s3

@@ -1,0 +1,71 @@
+// What a path-style S3 request asks for.
+#pragma once
+
+#include "mirror/s3/s3_error.hpp"
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <variant>
+#include <vector>
+
+namespace waggle::mirror::s3 {
+
+/// Headers, or decoded query parameters, in the order in which they were sent.
+using Fields = std::vector<std::pair<std::string, std::string>>;
+
+/// The first header of that name, in any letter case; empty if there is none.
+[[nodiscard]] std::string_view header_of(const Fields& headers, std::string_view name);
+
+enum class Operation : std::uint8_t {
+  list_buckets,
+  create_bucket,
+  head_bucket,
+  delete_bucket,
+  get_bucket_location,
+  get_bucket_versioning,
+  list_objects,
+  list_objects_v2,
+  list_object_versions,
+  list_multipart_uploads,
+  delete_objects,
+  get_object,
+  head_object,
+  put_object,
+  copy_object,
+  delete_object,
+  create_multipart_upload,
+  upload_part,
+  upload_part_copy,
+  list_parts,
+  complete_multipart_upload,
+  abort_multipart_upload,
+};
+
+struct ObjectName {
+  std::string bucket;
+  std::string key;  ///< decoded, and otherwise as sent: `..` and `//` have no meaning
+};
+
+struct Request {
+  Operation operation = Operation::list_buckets;
+  ObjectName name;
+  Fields query;                           ///< without the parameters of a presigned URL
+  std::optional<ObjectName> copy_source;  ///< of x-amz-copy-source
+
+  /// nullopt if the query has no such parameter.
+  [[nodiscard]] std::optional<std::string_view> parameter(std::string_view parameter_name) const;
+};
+
+/// Any other operation of S3 is the error NotImplemented.
+/// @param target  as on the request line, also in absolute form
+[[nodiscard]] std::variant<Request, Error> parse_request(std::string_view method,
+                                                         std::string_view target,
+                                                         const Fields& headers);
+
+/// "/bucket/key?query", percent-encoded as Signature Version 4 prescribes.
+[[nodiscard]] std::string encode_target(const ObjectName& name, const Fields& query);
+
+}  // namespace waggle::mirror::s3

@@ -1,0 +1,2 @@
+bucket_sources += files(
+)

@@ -1,0 +1,2 @@
+object_table_sources = files(
+)
