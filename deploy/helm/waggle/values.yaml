@@ -47,6 +47,23 @@ huggingface:
     existingSecret: ""
     key: token
 
+# The S3 API always listens on 127.0.0.1. With the Service, a pod reaches that of its own node at
+# http://waggle-objects.waggle, and signs its requests with one of the access keys.
+objects:
+  service:
+    enabled: false
+    port: 80
+  accessKeys:                    # a Secret with ACCESS_KEY:SECRET lines; the Service needs it
+    existingSecret: ""
+    key: access-keys
+  tls:
+    existingSecret: ""           # of type kubernetes.io/tls; pods then use https
+  replicas: 2                    # copies of each object of a local bucket
+  # Backed buckets, by the name that clients use. Of each: endpoint, bucket, region, revalidate, instanceRole, and
+  # existingSecret with an AWS credentials file under `key` (credentials). For web identity, see serviceAccount.
+  #   weights: { endpoint: "https://s3.eu-west-1.amazonaws.com", region: eu-west-1, existingSecret: s3-weights }
+  buckets: {}
+
 # Models or images that each node fetches and pins when its pod starts. For example:
 #   - hf:Qwen/Qwen3-8B
 #   - { name: "hf:openai/gpt-oss-20b@main", exclude: ["original/*", "metal/*"] }
@@ -70,7 +87,7 @@ roles: {}
 roleLabel: waggle/role
 
 hostNetwork: true                # false: pods on the pod network; the mirror is published to its node alone (hostPort on 127.0.0.1)
-ports: { mirror: 30000, huggingface: 30002, ops: 30004, cluster: 7947 }
+ports: { mirror: 30000, huggingface: 30002, ops: 30004, objects: 30006, cluster: 7947 }
 
 tolerations: [{ operator: Exists }]
 nodeSelector: { kubernetes.io/os: linux }
@@ -86,6 +103,7 @@ podLabels: {}
 podSecurityContext: {}           # laid over the chart's; where SELinux enforces: { seLinuxOptions: { type: spc_t } }
 extraEnv: []                     # as [{ name: HTTPS_PROXY, value: "http://proxy:3128" }]
 
+# For web identity on EKS: annotations: { eks.amazonaws.com/role-arn: "arn:aws:iam::111122223333:role/waggle" }
 serviceAccount: { create: true, name: "", annotations: {} }
 rbac: { create: true }           # Events and EndpointSlices of this namespace, nothing else
 events: true                     # P2PConnected and others on the pods

@@ -137,5 +137,6 @@ config.toml lies beside certs.d in containerd's own layout and in that of k3s an
 {{- $_ := set $config.mirror "allow" (ternary $v.clientService.allow (list "0.0.0.0/0" "::/0") $v.hostNetwork) -}}
 {{- end -}}
 {{- with include "waggle.huggingfaceConfig" .root | fromYaml }}{{ $_ := set $config "huggingface" . }}{{ end -}}
+{{- with include "waggle.objectsConfig" .root | fromYaml }}{{ $_ := set $config "objects" . }}{{ end -}}
 {{- mustMergeOverwrite $config (deepCopy .values.config) | toYaml -}}
 {{- end -}}

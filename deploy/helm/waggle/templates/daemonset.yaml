@@ -1,5 +1,7 @@
 {{- $v := .Values }}
 {{- $hub := include "waggle.huggingface" . | fromYaml }}
+{{- $objects := include "waggle.objects" . | fromYaml }}
+{{- $objectsSecrets := include "waggle.objectsSecrets" . | trim }}
 {{- $roles := keys $v.roles | sortAlpha }}
 {{- range $role := prepend $roles "" }}
 {{- $at := dict "root" $ "role" $role }}
@@ -143,6 +145,9 @@ spec:
             {{- if $hub.service.enabled }}
             - { name: huggingface, containerPort: {{ $hub.port }} }
             {{- end }}
+            {{- if $objects.service.enabled }}
+            - { name: objects, containerPort: {{ $objects.port }} }
+            {{- end }}
           startupProbe:
             httpGet: { path: /livez, port: ops }
             periodSeconds: 1
@@ -170,6 +175,9 @@ spec:
             {{- end }}
             {{- if $hub.token.existingSecret }}
             - { name: huggingface, mountPath: /etc/waggle/huggingface, readOnly: true }
+            {{- end }}
+            {{- if $objectsSecrets }}
+            - { name: objects, mountPath: /etc/waggle/objects, readOnly: true }
             {{- end }}
             {{- range $index, $dir := $v.warmDirectories }}
             - { name: warm-{{ $index }}, mountPath: {{ quote $dir }} }
@@ -269,6 +277,13 @@ spec:
         {{- with $hub.token.existingSecret }}
         - name: huggingface
           secret: { secretName: {{ quote . }}, defaultMode: 0400, items: [{ key: {{ quote $hub.token.key }}, path: token }] }
+        {{- end }}
+        {{- with $objectsSecrets }}
+        - name: objects
+          projected:
+            defaultMode: 0400
+            sources:
+              {{- . | nindent 14 }}
         {{- end }}
       {{- end }}
 {{- end }}

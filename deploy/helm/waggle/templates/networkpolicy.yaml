@@ -25,7 +25,8 @@ spec:
         {{- toYaml . | nindent 8 }}
       {{- end }}
     {{- with .Values.networkPolicy.clients }}
-    - ports: [{ port: mirror }{{ if (include "waggle.huggingface" $ | fromYaml).service.enabled }}, { port: huggingface }{{ end }}]
+    - ports: [{ port: mirror }
+      {{- range list "huggingface" "objects" }}{{ if (include (print "waggle." .) $ | fromYaml).service.enabled }}, { port: {{ . }} }{{ end }}{{ end }}]
       from:
         {{- toYaml . | nindent 8 }}
     {{- end }}

@@ -17,13 +17,14 @@ spec:
   ports:
     - { name: cluster, port: {{ .Values.ports.cluster }}, targetPort: cluster }
     - { name: cluster-udp, port: {{ .Values.ports.cluster }}, targetPort: cluster-udp, protocol: UDP }
-{{- with (include "waggle.huggingface" . | fromYaml).service }}
+{{- range $port := list "huggingface" "objects" }}
+{{- with (include (print "waggle." $port) $ | fromYaml).service }}
 {{- if .enabled }}
 ---
 apiVersion: v1
 kind: Service
 metadata:
-  name: {{ $name }}-huggingface
+  name: {{ $name }}-{{ $port }}
   namespace: {{ $.Release.Namespace }}
   labels:
     {{- include "waggle.labels" $ | nindent 4 }}
@@ -33,7 +34,8 @@ spec:
     {{- include "waggle.selector" $ | nindent 4 }}
     app.kubernetes.io/component: node
   ports:
-    - { name: huggingface, port: {{ .port }}, targetPort: huggingface }
+    - { name: {{ $port }}, port: {{ .port }}, targetPort: {{ $port }} }
+{{- end }}
 {{- end }}
 {{- end }}
 {{- with .Values.clientService }}

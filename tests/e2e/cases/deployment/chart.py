@@ -18,12 +18,21 @@ MODELS = {
     "roles": {"gpu": {"preload": ["hf:org/gated@v1", {"name": "hf:org/big", "include": ["*.json", "it's `a` $HOME/"],
                                                       "exclude": ["-old/*"]}]},
               "plain": {"preload": []}}}
+OBJECTS = {
+    "objects": {"service": {"enabled": True, "port": 443}, "accessKeys": {"existingSecret": "s3-keys"}, "replicas": 3,
+                "tls": {"existingSecret": "s3-tls"},
+                "buckets": {"weights.v2": {"endpoint": "https://s3.example", "bucket": "team-weights", "region": "eu-west-1",
+                                           "revalidate": "never", "existingSecret": "store", "key": "aws"},
+                            "data": {"endpoint": "https://s3.example", "instanceRole": True}}},
+    "serviceAccount": {"annotations": {"eks.amazonaws.com/role-arn": "arn:aws:iam::111122223333:role/waggle"}}}
 DEPLOYMENTS = {
+    "objects": OBJECTS,
     **GOOD, "models": MODELS, "another port for models": {"ports": {"huggingface": 31002}},
     "models on the pod network": {**GOOD["pod network with policies"], "huggingface": {"service": {"enabled": True}}}}
 REFUSED = [
     *BAD, ({"huggingface": {"service": {"enabled": True}}}, "huggingface.service.allow"),
-    ({"preload": [{"include": ["*.json"]}]}, "name"), ({"preload": "hf:org/model"}, "preload")]
+    ({"preload": [{"include": ["*.json"]}]}, "name"), ({"preload": "hf:org/model"}, "preload"),
+    ({"objects": {"service": {"enabled": True}}}, "objects.accessKeys"), ({"objects": {"buckets": {"data": {}}}}, "endpoint")]
 
 
 @case("the chart renders every kind of deployment without a privileged container, and names what is wrong with values")
@@ -102,6 +111,45 @@ def _(_context):
         expect_equal(manifests.count(text), 3, f"DaemonSets with {text}")
     expect("- 127.0.0.1:31002\n" in configurations(render(DEPLOYMENTS["another port for models"])[1])[0], "another port")
     expect("{ port: huggingface }" in render(DEPLOYMENTS["models on the pod network"])[1], "the network policy")
+
+
+@case("the chart leads pods to their node's S3 API only when asked, and mounts each file that it names", needs_daemon=False)
+def _(_context):
+    fixed_key = {"key": {"existingSecret": "mine"}}
+    plain = render(fixed_key)[1]
+    expect("kind: DaemonSet" in plain and "objects" not in plain, "the defaults add nothing")
+    expect_equal(render({**fixed_key, "objects": None, "ports": {"objects": None}})[1], plain, "values of chart 0.1")
+
+    manifests = render({**OBJECTS, **GOOD["pod network with policies"], "ports": {"objects": 31006}})[1]
+    expect(textwrap.dedent("""
+        objects:
+          access_keys_file: /etc/waggle/objects/access-keys
+          bind:
+          - 0.0.0.0:31006
+          buckets:
+            data:
+              endpoint: https://s3.example
+              instance_role: true
+            weights.v2:
+              bucket: team-weights
+              credentials_file: /etc/waggle/objects/buckets/weights.v2
+              endpoint: https://s3.example
+              region: eu-west-1
+              revalidate: never
+          replicas: 3
+          tls_cert: /etc/waggle/objects/tls.crt
+          tls_key: /etc/waggle/objects/tls.key
+        """) in configurations(manifests)[0], configurations(manifests)[0])
+    service = next(text for text in manifests.split("\n---\n") if "name: waggle-objects\n" in text)
+    expect("internalTrafficPolicy: Local" in service and "port: 443, targetPort: objects" in service, service)
+    for text in ("name: objects, containerPort: 31006", "mountPath: /etc/waggle/objects, readOnly: true",
+                 "ports: [{ port: mirror }, { port: objects }]", "eks.amazonaws.com/role-arn: arn:aws:iam::",
+                 'name: "s3-keys", items: [{ key: "access-keys", path: access-keys }]',
+                 'name: "s3-tls", items: [{ key: tls.crt, path: tls.crt }, { key: tls.key, path: tls.key }]',
+                 'name: "store", items: [{ key: "aws", path: "buckets/weights.v2" }]'):
+        expect_equal(manifests.count(text), 1, f"places with {text}")
+    private = render({"objects": {"buckets": OBJECTS["objects"]["buckets"]}})[1]
+    expect("30006" not in private and "waggle-objects" not in private, "buckets alone open no port")
 
 
 @case("the chart preloads each role's models, and one that fails holds up no other", needs_daemon=False)
