@@ -20,8 +20,17 @@ enum class ConditionResult : std::uint8_t { holds, not_modified, failed };
                                                std::int64_t modified_seconds,
                                                std::string_view prefix = {});
 
+/// An ETag as headers and documents show it.
+[[nodiscard]] std::string quote_etag(std::string_view etag);
+[[nodiscard]] std::string_view unquote_etag(std::string_view etag);
+
 /// "Sun, 06 Nov 1994 08:49:37 GMT".
 [[nodiscard]] std::string http_date(std::int64_t unix_seconds);
 [[nodiscard]] std::optional<std::int64_t> parse_http_date(std::string_view text);
+/// "19941106T084937Z".
+[[nodiscard]] std::string amz_date(std::int64_t unix_seconds);
+[[nodiscard]] std::optional<std::int64_t> parse_amz_date(std::string_view text);
+/// "1994-11-06T08:49:37.000Z". Like Last-Modified, it has whole seconds.
+[[nodiscard]] std::string xml_date(std::uint64_t unix_ms);
 
 }  // namespace waggle::mirror::s3

@@ -1,3 +1,18 @@
 s3_lib = static_library('waggle_s3',
+  'access_keys.cpp',
+  'authentication.cpp',
+  'aws_chunked.cpp',
+  'body_checks.cpp',
+  'checksum.cpp',
+  'conditions.cpp',
+  'list_pages.cpp',
+  'listing.cpp',
+  'multipart.cpp',
+  'object_headers.cpp',
+  's3_error.cpp',
+  's3_request.cpp',
+  'signer.cpp',
+  'xml.cpp',
+  'xml_document.cpp',
   implicit_include_directories: false, dependencies: [content_dep, xml_dep, zlib_dep, crypto_dep, fmt_dep])
 s3_dep = declare_dependency(link_with: s3_lib, dependencies: [content_dep, xml_dep, zlib_dep, crypto_dep, fmt_dep])

@@ -12,6 +12,9 @@ struct Error {
   std::string message;  ///< what is wrong and what to do; any bytes
 };
 
+/// @param feature  a noun phrase: "Object tagging"
+[[nodiscard]] Error not_implemented(std::string_view feature);
+
 /// The response body. @param resource  the request's path, without its query
 [[nodiscard]] std::string error_xml(const Error& error, std::string_view resource,
                                     std::string_view request_id);

@@ -3,6 +3,7 @@
 
 #include "mirror/s3/s3_error.hpp"
 
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -18,6 +19,11 @@ using Fields = std::vector<std::pair<std::string, std::string>>;
 
 /// The first header of that name, in any letter case; empty if there is none.
 [[nodiscard]] std::string_view header_of(const Fields& headers, std::string_view name);
+
+/// The trimmed, non-empty items of a list such as "gzip, br".
+[[nodiscard]] std::vector<std::string_view> split_list(std::string_view text, char separator);
+
+inline constexpr std::size_t key_bytes_max = 1024;
 
 enum class Operation : std::uint8_t {
   list_buckets,
@@ -64,6 +70,26 @@ struct Request {
 [[nodiscard]] std::variant<Request, Error> parse_request(std::string_view method,
                                                          std::string_view target,
                                                          const Fields& headers);
+
+/// The two parts of a request target, still encoded.
+struct TargetParts {
+  std::string_view path;  ///< without the scheme and authority of the absolute form
+  std::string_view query;
+};
+[[nodiscard]] TargetParts split_target(std::string_view target);
+
+/// A `%` that begins no escape stands for itself.
+[[nodiscard]] std::string decode_path(std::string_view text);
+/// The same, and `+` is a space.
+[[nodiscard]] std::string decode_query_text(std::string_view text);
+[[nodiscard]] Fields decode_query(std::string_view query);
+/// Percent-encodes everything but unreserved characters and `/`.
+[[nodiscard]] std::string encode_path(std::string_view text);
+/// Sorted, and with `=` after every name.
+[[nodiscard]] std::string encode_query(const Fields& query);
+/// The first parameter of exactly that name.
+[[nodiscard]] std::optional<std::string_view> parameter_of(const Fields& query,
+                                                           std::string_view name);
 
 /// "/bucket/key?query", percent-encoded as Signature Version 4 prescribes.
 [[nodiscard]] std::string encode_target(const ObjectName& name, const Fields& query);

@@ -1,0 +1,95 @@
+// Preconditions and dates.
+#include "mirror/s3/conditions.hpp"
+
+#include "http/text.hpp"
+
+#include <array>
+#include <ctime>
+
+namespace waggle::mirror::s3 {
+namespace {
+
+constexpr const char* http_date_format = "%a, %d %b %Y %H:%M:%S GMT";
+constexpr const char* amz_date_format = "%Y%m%dT%H%M%SZ";
+
+std::string format_date(std::int64_t unix_seconds, const char* format) {
+  const auto time = static_cast<std::time_t>(unix_seconds);
+  std::tm date{};
+  if (::gmtime_r(&time, &date) == nullptr) return {};
+  std::array<char, 64> text{};
+  return {text.data(), std::strftime(text.data(), text.size(), format, &date)};
+}
+
+std::optional<std::int64_t> parse_date(std::string_view text, const char* format) {
+  const std::string terminated(text);
+  std::tm date{};
+  if (::strptime(terminated.c_str(), format, &date) != terminated.c_str() + terminated.size())
+    return std::nullopt;
+  return ::timegm(&date);
+}
+
+bool lists_etag(std::string_view list, std::string_view etag, bool accepts_weak) {
+  for (std::string_view item : split_list(list, ',')) {
+    if (accepts_weak && item.starts_with("W/")) item.remove_prefix(2);
+    if (item == "*" || unquote_etag(item) == unquote_etag(etag)) return true;
+  }
+  return false;
+}
+
+}  // namespace
+
+ConditionResult check_conditions(const Fields& headers, std::string_view etag,
+                                 std::int64_t modified_seconds, std::string_view prefix) {
+  const auto header = [&](const char* name) {
+    return header_of(headers, std::string(prefix) + name);
+  };
+  if (const auto list = header("if-match"); !list.empty()) {
+    if (!lists_etag(list, etag, false)) return ConditionResult::failed;
+  } else if (const auto date = parse_http_date(header("if-unmodified-since"))) {
+    if (modified_seconds > *date) return ConditionResult::failed;
+  }
+  if (const auto list = header("if-none-match"); !list.empty()) {
+    if (lists_etag(list, etag, true)) return ConditionResult::not_modified;
+  } else if (const auto date = parse_http_date(header("if-modified-since"))) {
+    if (modified_seconds <= *date) return ConditionResult::not_modified;
+  }
+  return ConditionResult::holds;
+}
+
+std::string quote_etag(std::string_view etag) { return std::string("\"").append(etag) + '"'; }
+
+std::string_view unquote_etag(std::string_view etag) {
+  if (etag.size() < 2 || !etag.starts_with('"') || !etag.ends_with('"')) return etag;
+  return etag.substr(1, etag.size() - 2);
+}
+
+std::string http_date(std::int64_t unix_seconds) {
+  return format_date(unix_seconds, http_date_format);
+}
+
+std::optional<std::int64_t> parse_http_date(std::string_view text) {
+  if (text.empty()) return std::nullopt;
+  // The three of RFC 9110 section 5.6.7, and other names of UTC that S3 clients send.
+  for (const char* format : {http_date_format, "%A, %d-%b-%y %H:%M:%S GMT", "%a %b %d %H:%M:%S %Y",
+                             "%a, %d %b %Y %H:%M:%S UTC", "%a, %d %b %Y %H:%M:%S +0000",
+                             "%a, %d %b %Y %H:%M:%S -0000"}) {
+    if (const auto date = parse_date(trim(text), format)) return date;
+  }
+  return std::nullopt;
+}
+
+std::string amz_date(std::int64_t unix_seconds) {
+  return format_date(unix_seconds, amz_date_format);
+}
+
+std::optional<std::int64_t> parse_amz_date(std::string_view text) {
+  const auto date = parse_date(text, amz_date_format);
+  if (!date || amz_date(*date) != text) return std::nullopt;
+  return date;
+}
+
+std::string xml_date(std::uint64_t unix_ms) {
+  return format_date(static_cast<std::int64_t>(unix_ms / 1000), "%Y-%m-%dT%H:%M:%S.000Z");
+}
+
+}  // namespace waggle::mirror::s3
