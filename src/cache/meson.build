@@ -13,6 +13,7 @@ cache_core_dep = declare_dependency(link_with: cache_core_lib, dependencies: bas
 
 cache_lib = static_library('waggle_cache',
   'io/file_ops_driver.cpp',
+  'io/new_blob_driver.cpp',
   'io/partial_driver.cpp',
   'io/store_driver.cpp',
   'io/store_files_driver.cpp',

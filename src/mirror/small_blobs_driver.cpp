@@ -112,6 +112,11 @@ constexpr Duration index_poll_interval = std::chrono::milliseconds(2);
 
 }  // namespace
 
+content::BlobRef blob_of_holders(const Digest& digest, std::uint64_t size,
+                                 content::Protocol protocol) {
+  return memory_blob(digest, size, protocol, nullptr);
+}
+
 asio::awaitable<void> store_small_blob(content::BlobStore* store, content::Protocol protocol,
                                        SharedText bytes) {
   constexpr Duration time_max = std::chrono::seconds(2);
@@ -133,7 +138,7 @@ asio::awaitable<Result<SmallBlob>> read_small_blob(content::BlobStore* store,
   const TimePoint announced_by = steady_now() + std::chrono::seconds(1);
   while (is_new && !store->known(blob.digest) && steady_now() < announced_by)
     co_await sleep_for(index_poll_interval);
-  const content::BlobRef held = memory_blob(blob.digest, blob.size, protocol, nullptr);
+  const content::BlobRef held = blob_of_holders(blob.digest, blob.size, protocol);
   co_return co_await read_whole_blob(store, held, std::chrono::seconds(3));
 }
 

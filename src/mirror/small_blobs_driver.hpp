@@ -20,6 +20,10 @@ struct SmallBlob {
   content::Source source = content::Source::local;
 };
 
+/// A blob that can come only from the cache or from its holders.
+[[nodiscard]] content::BlobRef blob_of_holders(const Digest& digest, std::uint64_t size,
+                                               content::Protocol protocol);
+
 /// Stores the bytes under their sha256. Returns when they are announced, or after 2 s.
 /// @param store  must outlive the coroutine
 boost::asio::awaitable<void> store_small_blob(content::BlobStore* store, content::Protocol protocol,

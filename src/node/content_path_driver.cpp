@@ -4,6 +4,8 @@
 #include "base/io/async_driver.hpp"
 #include "base/io/cpu_count_driver.hpp"
 #include "cache/io/content_store_driver.hpp"
+#include "mirror/segments/shared_objects_driver.hpp"
+#include "node/blobs/blob_writers_driver.hpp"
 #include "node/blobs/content_driver.hpp"
 #include "node/config/settings_driver.hpp"
 #include "node/content_commands_driver.hpp"
@@ -12,6 +14,7 @@
 #include "node/mirror_server_driver.hpp"
 #include "node/names/cluster_lookups_driver.hpp"
 #include "node/names/cluster_names.hpp"
+#include "node/objects/object_server_driver.hpp"
 #include "node/system/state_files_driver.hpp"
 
 #include <spdlog/spdlog.h>
@@ -58,6 +61,7 @@ ContentPath::ContentPath(asio::any_io_executor executor, const ConfigResult& con
   local_ = std::make_unique<LocalBlobs>(
       executor_,
       LocalBlobs::Deps{core.distributor(), *payload_, store, metrics, distributor_input});
+  writers_ = std::make_unique<CacheWriters>(executor_, core, *payload_, store);
 }
 
 ContentPath::~ContentPath() = default;
@@ -73,8 +77,7 @@ void ContentPath::open(std::shared_ptr<RateLimit> download_limit, mirror::HttpHa
   const Config& config = config_.config;
   open_upstream();
   const CoreInput input = [this](const auto& apply) { core_.input(apply); };
-  fetches_ = std::make_unique<FetchDriver>(executor_, *payload_, metrics_,
-                                           std::move(download_limit), input);
+  fetches_ = std::make_unique<FetchDriver>(executor_, *payload_, metrics_, download_limit, input);
   const ClusterLookups::Settings lookups{config.cluster.name, config.node.data_dir + "/names",
                                          config.mirror.share_unproven};
   lookups_ = std::make_unique<ClusterLookups>(executor_, core_, lookups);
@@ -85,13 +88,30 @@ void ContentPath::open(std::shared_ptr<RateLimit> download_limit, mirror::HttpHa
   commands_ = std::make_unique<ContentCommands>(core_, *payload_, *local_, *upstream_, *fetches_,
                                                 *content_);
   open_names();
+  open_shared_objects(std::move(download_limit));
+  mirror::SharedObjects* shared = config.mirror.share_unproven ? shared_.get() : nullptr;
   mirror_ = std::make_unique<MirrorServer>(
       executor_, config.mirror,
-      MirrorServer::Deps{*content_, *names_, *upstream_, metrics_, worker_count()},
+      MirrorServer::Deps{*content_, *names_, *upstream_, metrics_, worker_count(), shared},
       std::move(livez));
   hub_ = std::make_unique<HubServer>(
       executor_, config.huggingface,
       HubServer::Deps{*content_, *lookups_, *upstream_, metrics_, worker_count()});
+  objects_ = std::make_unique<ObjectServer>(
+      executor_, ObjectServer::Deps{config_, core_, *content_, *writers_, *payload_, *shared_,
+                                    *upstream_, metrics_, worker_count()});
+}
+
+void ContentPath::open_shared_objects(std::shared_ptr<RateLimit> download_limit) {
+  mirror::SharedObjects::Settings settings;
+  settings.is_shared = config_.config.mirror.share_unproven;
+  settings.on_response = [this](const auto& head) { count_answer(metrics_, head); };
+  settings.on_upstream_bytes = [this](content::Protocol protocol, std::uint64_t bytes) {
+    metrics_.add_bytes(protocol, content::Source::upstream, bytes);
+  };
+  const mirror::SegmentFetches::Deps deps{*content_, *writers_, *lookups_,
+                                          std::move(download_limit)};
+  shared_ = std::make_unique<mirror::SharedObjects>(executor_, deps, std::move(settings));
 }
 
 void ContentPath::open_upstream() {
@@ -150,6 +170,7 @@ asio::awaitable<void> ContentPath::stop(Duration grace) {
   const TimePoint deadline = steady_now() + grace;
   co_await server().stop(grace);
   co_await hub_->server().stop(std::max(deadline - steady_now(), Duration::zero()));
+  co_await objects_->server().stop(std::max(deadline - steady_now(), Duration::zero()));
   fetches_->stop();
 }
 

@@ -25,11 +25,13 @@ class StoreDriver;
 }
 namespace waggle::content {
 class BlobStore;
+class BlobWriters;
 class NameService;
 class SharedLookups;
 }  // namespace waggle::content
 namespace waggle::mirror {
 class Registries;
+class SharedObjects;
 class UpstreamDriver;
 struct NamedImage;
 }  // namespace waggle::mirror
@@ -43,6 +45,7 @@ class FetchDriver;
 class HubServer;
 class LocalBlobs;
 class MirrorServer;
+class ObjectServer;
 class PayloadDriver;
 struct ConfigResult;
 
@@ -72,6 +75,7 @@ class ContentPath {
   [[nodiscard]] mirror::UpstreamDriver& upstream() { return *upstream_; }
   [[nodiscard]] mirror::HttpServer& server();
   [[nodiscard]] HubServer& hub() { return *hub_; }
+  [[nodiscard]] ObjectServer& objects() { return *objects_; }
 
   /// Relayed bytes were sent, so a fetch that waits for the relay may continue.
   void relay_moved();
@@ -91,6 +95,7 @@ class ContentPath {
  private:
   void open_upstream();
   void open_names();
+  void open_shared_objects(std::shared_ptr<RateLimit> download_limit);
 
   boost::asio::any_io_executor executor_;
   const ConfigResult& config_;
@@ -99,14 +104,17 @@ class ContentPath {
   // Each member below uses only members above it, and is destroyed before them.
   std::unique_ptr<PayloadDriver> payload_;
   std::unique_ptr<LocalBlobs> local_;
+  std::unique_ptr<content::BlobWriters> writers_;
   std::unique_ptr<mirror::UpstreamDriver> upstream_;
   std::unique_ptr<FetchDriver> fetches_;
   std::unique_ptr<content::SharedLookups> lookups_;
   std::unique_ptr<ContentDriver> content_;
   std::unique_ptr<ContentCommands> commands_;
   std::unique_ptr<content::NameService> names_;
+  std::unique_ptr<mirror::SharedObjects> shared_;
   std::unique_ptr<MirrorServer> mirror_;
   std::unique_ptr<HubServer> hub_;
+  std::unique_ptr<ObjectServer> objects_;
 };
 
 }  // namespace waggle::node

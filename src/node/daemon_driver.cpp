@@ -16,6 +16,7 @@
 #include "node/jobs/content_jobs_driver.hpp"
 #include "node/join/discovery_driver.hpp"
 #include "node/network/peer_network_driver.hpp"
+#include "node/objects/object_server_driver.hpp"
 #include "node/store/containerd_watch_driver.hpp"
 #include "node/store/data_store_driver.hpp"
 #include "node/system/lifecycle_driver.hpp"
@@ -137,12 +138,20 @@ void Daemon::open_mirror() {
     return admin_server_->serve_livez(exchange);
   });
   listeners_->listen(content_->server(), config_, "mirror.bind", config_.config.mirror.bind);
-  try {
-    listeners_->listen(content_->hub().server(), config_, "huggingface.bind",
-                       config_.config.huggingface.bind);
-  } catch (const StartError& error) {
-    // Release 0.1 does not use this address, so it may be another program's.
-    spdlog::warn("{}; running without the Hugging Face mirror", error.what());
+  const auto listen_if_free = [this](mirror::HttpServer& server, const char* key,
+                                     const std::vector<std::string>& entries, const char* name) {
+    try {
+      listeners_->listen(server, config_, key, entries);
+    } catch (const StartError& error) {
+      // Release 0.1 does not use this address, so it may be another program's.
+      spdlog::warn("{}; running without {}", error.what(), name);
+    }
+  };
+  listen_if_free(content_->hub().server(), "huggingface.bind", config_.config.huggingface.bind,
+                 "the Hugging Face mirror");
+  if (content_->objects().may_listen()) {
+    listen_if_free(content_->objects().server(), "objects.bind", config_.config.objects.bind,
+                   "the S3 listener");
   }
 }
 

@@ -288,15 +288,15 @@ void Distributor::set_pinned(const Digest& digest, bool pinned) {
   }
 }
 
-void Distributor::hold(const Digest& digest) {
-  ++holds_[digest];
-  catalog_.set_pinned(digest, true);
+void Distributor::hold(const Digest& digest, Hold kind) {
+  ++(kind == Hold::replica ? replicas_ : written_)[digest];
+  if (catalog_.set_pinned(digest, true) && is_unlisted(digest)) gossip_.withdraw(now_, digest);
 }
 
-void Distributor::release_hold(const Digest& digest) {
-  if (--holds_.at(digest) > 0) return;
-  holds_.erase(digest);
-  catalog_.set_pinned(digest, pinned_.contains(digest));
+void Distributor::release_hold(const Digest& digest, Hold kind) {
+  auto& holds = kind == Hold::replica ? replicas_ : written_;
+  if (--holds.at(digest) == 0) holds.erase(digest);
+  catalog_.set_pinned(digest, pinned_.contains(digest) || is_held(digest));
 }
 
 bool Distributor::make_room(TimePoint now, std::uint64_t bytes) {
@@ -493,10 +493,13 @@ void Distributor::committed(const transfer::SwarmCommitted& done) {
   announce(done.digest, done.size);
 }
 
-// Replicas can be more than the index takes of one node, and their object names its holders.
 void Distributor::announce(const Digest& digest, std::uint64_t size) {
-  if (!is_held(digest) || holds_.size() <= limits::ids_per_origin_max / 4)
-    gossip_.announce(now_, {digest, size});
+  if (!is_unlisted(digest)) gossip_.announce(now_, {digest, size});
+}
+
+// Replicas can be more than the index takes of one node, and their objects name the holders.
+bool Distributor::is_unlisted(const Digest& digest) const {
+  return replicas_.size() > limits::ids_per_origin_max / 4 && replicas_.contains(digest);
 }
 
 void Distributor::close_blob(const transfer::CloseBlob& close) {

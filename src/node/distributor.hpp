@@ -132,12 +132,15 @@ class Distributor final : private transfer::ClusterView {
   std::uint64_t collect_garbage(TimePoint now);
   /// A pinned blob is never evicted. Also holds for a copy that is stored later.
   void set_pinned(const Digest& digest, bool pinned);
+  enum class Hold : std::uint8_t { replica, writer };
   /// A blob that is held is neither evicted nor removed, also if it is stored later. Holds are
   /// counted, and last until the process ends.
-  void hold(const Digest& digest);
+  void hold(const Digest& digest, Hold kind = Hold::replica);
   /// @pre held
-  void release_hold(const Digest& digest);
-  [[nodiscard]] bool is_held(const Digest& digest) const { return holds_.contains(digest); }
+  void release_hold(const Digest& digest, Hold kind = Hold::replica);
+  [[nodiscard]] bool is_held(const Digest& digest) const {
+    return replicas_.contains(digest) || written_.contains(digest);
+  }
   /// Evicts until `bytes` more fit into the cache. False if they cannot; nothing is reserved.
   [[nodiscard]] bool make_room(TimePoint now, std::uint64_t bytes);
   /// These nodes have the blob, although they may not have announced it. Only the latest
@@ -215,6 +218,7 @@ class Distributor final : private transfer::ClusterView {
   /// @param frame  with its channel
   void send_bulk(const NodeId& to, Bytes frame);
   void announce(const Digest& digest, std::uint64_t size);
+  [[nodiscard]] bool is_unlisted(const Digest& digest) const;
   [[nodiscard]] std::vector<NodeId> hinted_holders(const Digest& digest) const;
   void create_blob(transfer::CreateBlob create);
   void chunk_ready(const transfer::ChunkReady& ready);
@@ -248,7 +252,7 @@ class Distributor final : private transfer::ClusterView {
   std::map<SwarmId, transfer::SwarmKey> partials_;  ///< what each open swarm writes to
   std::map<Digest, OtherCopy> other_store_;         ///< containerd's
   std::set<Digest> pinned_;
-  std::map<Digest, std::size_t> holds_;
+  std::map<Digest, std::size_t> replicas_, written_;  ///< the holds of each kind
   HolderHints hints_;
   std::uint64_t other_bytes_ = 0;
 };

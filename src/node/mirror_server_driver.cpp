@@ -56,7 +56,7 @@ MirrorServer::MirrorServer(const boost::asio::any_io_executor& executor,
            {config.default_registry, config.first_byte, recorder(ops::Protocol::oci), access_.get(),
             &deps.upstream}),
       blobs_(deps.store, deps.upstream,
-             {config.first_byte, recorder(ops::Protocol::overlaybd), access_.get()}),
+             {config.first_byte, recorder(ops::Protocol::overlaybd), access_.get(), deps.shared}),
       server_(executor, mirror_http_config(config, deps.workers),
               [this, livez = std::move(livez)](mirror::HttpExchange& exchange) {
                 const std::string& target = exchange.request().target;

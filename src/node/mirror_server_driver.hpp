@@ -29,7 +29,8 @@ class MirrorServer {
     content::NameService& names;
     mirror::UpstreamDriver& upstream;
     ops::Metrics& metrics;
-    std::size_t workers = 1;  ///< transfer.threads in effect
+    std::size_t workers = 1;                  ///< transfer.threads in effect
+    mirror::SharedObjects* shared = nullptr;  ///< see mirror::BlobsConfig
   };
 
   /// The server does not listen yet. @param livez  answers /livez

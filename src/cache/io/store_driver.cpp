@@ -3,6 +3,7 @@
 
 #include "base/assert.hpp"
 #include "base/limits.hpp"
+#include "cache/io/new_blob_driver.hpp"
 #include "cache/io/store_files_driver.hpp"
 
 #include <algorithm>
@@ -210,6 +211,30 @@ Result<void> StoreDriver::publish(Partial& partial) {
     partial.data_.advise(0, partial.layout().size(), FileAdvice::drop);
   }
   return {};
+}
+
+// Its name is that of an unfinished sidecar, which every release deletes when it starts.
+Result<std::shared_ptr<NewBlob>> StoreDriver::begin_new() {
+  std::string path = paths_.sidecar(sha256_of({})) + ".tmp" + std::to_string(++temporary_count_);
+  auto file = File::open(ops_, path, OpenMode::truncate);
+  if (!file && file.error() == CacheError::not_found && restore_layout())
+    file = File::open(ops_, path, OpenMode::truncate);
+  if (!file) return file.error();
+  return std::make_shared<NewBlob>(*std::move(file), std::move(path));
+}
+
+Result<void> StoreDriver::commit_new(const NewBlob& blob) {
+  const MidstateList proof = blob.proof();
+  const std::string directory = paths_.blob_directory(proof.digest);
+  auto result = blob.file().sync();
+  if (result) result = restore_layout();
+  if (result) result = write_midstates(proof);
+  if (result) result = ops_.make_directory(directory);
+  if (result) result = rename_over(blob.path(), paths_.blob(proof.digest));
+  if (!result) return result;
+  static_cast<void>(blob.file().set_read_only());
+  if (const auto synced = ops_.sync_directory(directory); !synced) return synced;
+  return ops_.sync_directory(paths_.algorithm(proof.digest.algorithm()));
 }
 
 Result<void> StoreDriver::close(const PartialHandle& partial) {

@@ -24,6 +24,8 @@
 
 namespace waggle::cache {
 
+class NewBlob;
+
 /// A complete blob, open for reading; goes on working after remove(). Thread-safe.
 class BlobFile {
  public:
@@ -114,6 +116,11 @@ class StoreDriver {
   Result<void> abandon(const PartialHandle& partial);
   /// Deletes a partial that nobody has open. Errors: busy, not_found, io.
   Result<void> remove_partial(const Digest& digest, const std::string& origin);
+
+  /// A temporary file, which recover() deletes after a crash. Errors: disk_full, denied, io.
+  [[nodiscard]] Result<std::shared_ptr<NewBlob>> begin_new();
+  /// Makes the bytes a complete and durable blob, in place of any other file with that digest.
+  Result<void> commit_new(const NewBlob& blob);
 
   /// Errors: not_found, io, corrupt (not a plain file).
   [[nodiscard]] Result<BlobHandle> open_blob(const Digest& digest);

@@ -4,6 +4,7 @@
 #include "base/limits.hpp"
 #include "mirror/overlaybd/blob_url.hpp"
 #include "mirror/overlaybd/url_origin_driver.hpp"
+#include "mirror/segments/shared_objects_driver.hpp"
 
 #include <nlohmann/json.hpp>
 
@@ -86,6 +87,10 @@ class OverlaybdAnswer final : private BlobAnswer {
     const bool ranged = !head && !header.empty();  // RFC 9110 section 14.2: GET only
     const auto spec = ranged ? parse_range(header) : std::nullopt;
     if (ranged && !spec) co_return co_await refuse_range(std::nullopt);
+    if (!blob_.digest && config_.shared != nullptr) {
+      const bool is_answered = co_await serve_shared(spec);
+      if (is_answered) co_return;
+    }
     if (ranged && !condition_holds()) co_return co_await refuse_condition();
     if (head && blob_.digest) {
       if (const auto known = store_.known(*blob_.digest)) {
@@ -115,6 +120,60 @@ class OverlaybdAnswer final : private BlobAnswer {
     reader_ = nullptr;
   }
 
+  /// Returns false if the content has to be passed through.
+  asio::awaitable<bool> serve_shared(std::optional<RangeSpec> spec) {
+    const HttpRequest& request = exchange_.request();
+    ObjectVersions& versions = config_.shared->versions();
+    const auto source = config_.shared->url_source(upstream_, blob_.url,
+                                                   std::string(request.header("Authorization")),
+                                                   content::Protocol::overlaybd);
+    std::optional<RangeSpec> wanted;
+    if (!request.is_head()) wanted = spec.value_or(RangeSpec{});
+    const Resolution resolution = co_await versions.resolve(source, wanted);
+    if (!resolution.known) {
+      // Some servers refuse ranges but send the whole.
+      if (!resolution.error ||
+          (resolution.status != 0 && resolution.error == MirrorError::rejected))
+        co_return false;
+      if (resolution.status == 0) refused_host_ = resolution.detail;
+      co_await fail(resolution.error);
+      co_return true;
+    }
+    const std::uint64_t size = resolution.known->version.size;
+    const auto range = spec ? resolve_range(*spec, size) : std::nullopt;
+    etag_ = resolution.known->version.etag;
+    served_.source = resolution.source;
+    if (spec && !condition_holds()) {
+      co_await refuse_condition();
+    } else if (spec && !range) {
+      co_await refuse_range(size);
+    } else if (request.is_head() || size == 0) {
+      begin(size, {});
+    } else {
+      const SourcedVersion object{source, resolution.known};
+      const auto error = co_await send_shared(object, range);
+      // A server that gives each response another ETag would fail every attempt.
+      if (error == MirrorError::changed) versions.mark_unshareable(*source);
+      if (!exchange_.begun()) etag_.clear();
+    }
+    co_return exchange_.begun();
+  }
+
+  asio::awaitable<error_code> send_shared(SourcedVersion object, std::optional<ByteRange> range) {
+    const std::uint64_t size = object.known->version.size;
+    auto body = config_.shared->read(object, range.value_or(ByteRange{0, size - 1}), {});
+    std::function<void(content::Source)> on_first_bytes = [&](content::Source source) {
+      served_.source = source;
+      note_first_byte();
+      begin(size, range);
+    };
+    const SentBody sent =
+        co_await send_object_body(&exchange_, std::move(body), std::move(on_first_bytes));
+    served_.body_bytes = sent.bytes;
+    served_.cut = sent.error && exchange_.begun();
+    co_return sent.error;
+  }
+
   std::unique_ptr<content::BlobReader> open(const std::optional<RangeSpec>& range) {
     auto origin = std::make_shared<UrlOrigin>(
         upstream_, UrlSource{blob_.url, std::string(exchange_.request().header("Authorization"))});
@@ -142,7 +201,7 @@ class OverlaybdAnswer final : private BlobAnswer {
   }
 
   [[nodiscard]] std::string entity_tag() const {
-    return blob_.digest ? '"' + blob_.digest->to_string() + '"' : std::string();
+    return blob_.digest ? '"' + blob_.digest->to_string() + '"' : etag_;
   }
 
   [[nodiscard]] std::string shown_target() const override { return "/blobs/" + blob_.shown; }
@@ -151,7 +210,7 @@ class OverlaybdAnswer final : private BlobAnswer {
     HeaderList headers = {
         {"X-Waggle-Source", std::string(to_text(served_.source.value_or(content::Source::local)))},
         {"Content-Type", "application/octet-stream"}};
-    if (blob_.digest) headers.emplace_back("ETag", entity_tag());
+    if (!entity_tag().empty()) headers.emplace_back("ETag", entity_tag());
     return headers;
   }
 
@@ -163,8 +222,8 @@ class OverlaybdAnswer final : private BlobAnswer {
     served_.source.reset();
     HeaderList headers;
     if (answer.status == 405) headers.emplace_back("Allow", "GET, HEAD");
-    if (const auto refusal =
-            refusal_of(error, reader_ != nullptr ? reader_->refused() : "", blob_.host)) {
+    if (const auto refusal = refusal_of(
+            error, reader_ != nullptr ? reader_->refused() : refused_host_, blob_.host)) {
       return refuse(answer.status, std::move(headers),
                     error_body(answer.code, refusal->message, refusal->hint));
     }
@@ -196,6 +255,8 @@ class OverlaybdAnswer final : private BlobAnswer {
   UpstreamDriver& upstream_;
   const BlobsConfig& config_;
   BlobUrl blob_;
+  std::string etag_;  ///< the server's, of shared content without a digest
+  std::string refused_host_;
   const content::BlobReader* reader_ = nullptr;  ///< while one is open
 };
 

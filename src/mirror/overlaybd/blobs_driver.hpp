@@ -12,10 +12,13 @@
 
 namespace waggle::mirror {
 
+class SharedObjects;
+
 struct BlobsConfig {
   Duration first_byte = std::chrono::seconds(8);  ///< also the longest wait for any later byte
   ServedCallback on_served;                       ///< `target` comes without the URL's query
   AccessDriver* access = nullptr;                 ///< as in OciConfig
+  SharedObjects* shared = nullptr;  ///< for URLs without a digest; null: they are passed through
 };
 
 /// GET and HEAD. Statuses: 400 no URL, 403 refused host, or upstream's 401 and 403, 404 upstream's

@@ -5,6 +5,7 @@
 #include "base/crypto/sha256.hpp"
 #include "base/io/async_driver.hpp"
 #include "base/limits.hpp"
+#include "cache/io/new_blob_driver.hpp"
 #include "transfer/swarm/transient.hpp"
 #include "transfer/verify/link_hashes.hpp"
 
@@ -357,6 +358,28 @@ void PayloadDriver::commit_blob(const transfer::CommitBlob& command,
                                partial->layout().chunk_count());
         backlog_.commit_ended();
         done(committed.has_value());
+      });
+}
+
+void PayloadDriver::commit_new(std::shared_ptr<const cache::NewBlob> blob,
+                               std::function<void(bool)> done) {
+  auto commit = [&store = store_, blob]() -> std::optional<cache::FileStamp> {
+    if (!blob || !store.commit_new(*blob)) return std::nullopt;
+    return stamp_of(blob->file().descriptor());
+  };
+  auto committed = [this, blob = std::move(blob),
+                    done = std::move(done)](const std::optional<cache::FileStamp>& stamp) {
+    if (stamp) {
+      const Digest digest = blob->hash().finish();
+      served_.erase(digest);
+      checked_.checked_all(steady_now(), digest, *stamp, BlobLayout(stamp->size).chunk_count());
+    }
+    done(stamp.has_value());
+  };
+  run_on(
+      lifecycle_, [] { return true; },
+      [this, commit = std::move(commit), committed = std::move(committed)](bool /*is_next*/) {
+        run_on(committers_.get_executor(), commit, committed);
       });
 }
 

@@ -89,6 +89,8 @@ class PayloadDriver {
   void hash_links(const transfer::HashLink& command,
                   std::function<void(const std::vector<transfer::LinkHash>&)> done);
   void commit_blob(const transfer::CommitBlob& command, std::function<void(bool)> done);
+  /// Runs after all removals that were asked for before. Fails for null.
+  void commit_new(std::shared_ptr<const cache::NewBlob> blob, std::function<void(bool)> done);
   /// Also while create_blob is under way: the next create_blob of the same key finds it closed.
   void close_blob(const transfer::CloseBlob& command);
   void load_midstates(const Digest& digest,

@@ -1,0 +1,39 @@
+// A blob that is written from its first byte to its last, before its digest and size are known.
+#pragma once
+
+#include "base/crypto/sha256.hpp"
+#include "cache/io/file_ops_driver.hpp"
+#include "cache/journal.hpp"
+
+#include <string>
+#include <vector>
+
+namespace waggle::cache {
+
+/// Made by StoreDriver::begin_new. For one thread at a time. The file is deleted with the object,
+/// unless StoreDriver::commit_new has moved it.
+class NewBlob {
+ public:
+  NewBlob(File file, std::string path) : file_(std::move(file)), path_(std::move(path)) {}
+  ~NewBlob();
+  NewBlob(const NewBlob&) = delete;
+  NewBlob& operator=(const NewBlob&) = delete;
+
+  /// Errors: invalid (beyond limits::blob_bytes_max), disk_full, io.
+  Result<void> append(ByteView bytes);
+  /// Digest, size and midstates of the bytes so far.
+  [[nodiscard]] MidstateList proof() const;
+
+  [[nodiscard]] const Sha256& hash() const { return hash_; }
+  [[nodiscard]] const File& file() const { return file_; }
+  [[nodiscard]] const std::string& path() const { return path_; }
+
+ private:
+  File file_;
+  std::string path_;
+  Sha256 hash_;
+  /// After each limits::chunk_bytes_min, because the chunk size depends on the final size.
+  std::vector<Midstate> states_;
+};
+
+}  // namespace waggle::cache

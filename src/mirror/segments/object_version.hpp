@@ -1,0 +1,70 @@
+// One version of an object whose sha256 is unknown, and the segments in which it is shared. The
+// design is in docs/design/objects.md.
+#pragma once
+
+#include "base/limits.hpp"
+#include "content/name_service.hpp"
+#include "http/range.hpp"
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+namespace waggle::mirror {
+
+/// The range size of boto3 and of the AWS Common Runtime. All nodes must use the same.
+inline constexpr std::uint64_t segment_bytes = 8 * limits::MiB;
+
+struct ObjectVersion {
+  std::uint64_t size = 0;
+  std::string etag;  ///< as in the header
+  std::int64_t modified_seconds = 0;
+  std::vector<std::pair<std::string, std::string>> headers;  ///< sorted, names in lower case
+  bool operator==(const ObjectVersion&) const = default;
+
+  /// Adds the response header if it describes the object rather than the response.
+  void add_header(std::string_view name, std::string_view value);
+  /// Only a strong ETag promises that two responses have the same bytes.
+  [[nodiscard]] bool has_strong_etag() const;
+  /// @pre the segment begins inside the object
+  [[nodiscard]] ByteRange segment(std::uint64_t index) const;
+  /// Tells the segments of this version from those of others.
+  [[nodiscard]] std::string tag() const;
+
+  /// The answer of a shared lookup: a hash of the description, and the description if it fits.
+  [[nodiscard]] content::NamedBlob to_answer() const;
+  /// nullopt if the answer has only the hash.
+  [[nodiscard]] static std::optional<ObjectVersion> from_answer(const content::NamedBlob& answer);
+};
+
+/// The name of a segment's blob. It is the same for all versions, so a new one replaces the old.
+[[nodiscard]] std::string segment_name(std::string_view identity, std::uint64_t index);
+
+/// The URL without the query parameters that sign it for S3, CloudFront, Google Cloud Storage or
+/// Azure Blob Storage.
+[[nodiscard]] std::string url_identity(std::string_view url);
+
+/// Decides whether a read is worth a whole segment. Scattered small reads are not, which keeps the
+/// bytes fetched below ten times the bytes read.
+class ReadPattern {
+ public:
+  static constexpr std::uint64_t small_bytes = segment_bytes / 8;
+
+  /// Records a request. Returns true if all of its segments should be fetched.
+  bool is_bulk(const ByteRange& request, std::uint64_t object_size);
+  /// Records the part of another request that lies in one segment. Returns true once the parts of
+  /// that segment add up to small_bytes.
+  bool fills_segment(const ByteRange& part);
+
+ private:
+  static constexpr std::size_t segments_max = 256;  ///< beyond this the counts start over
+
+  std::optional<std::uint64_t> next_offset_;
+  std::map<std::uint64_t, std::uint64_t> read_bytes_;
+};
+
+}  // namespace waggle::mirror

@@ -1,0 +1,39 @@
+// The node's BlobWriters: temporary files in the cache that become blobs.
+#pragma once
+
+#include "content/blob_writer.hpp"
+
+#include <boost/asio/any_io_executor.hpp>
+
+#include <cstdint>
+#include <memory>
+
+namespace waggle::cache {
+class StoreDriver;
+}
+
+namespace waggle::node {
+
+class CoreLoop;
+class PayloadDriver;
+
+/// All calls on the executor's thread.
+class CacheWriters final : public content::BlobWriters {
+ public:
+  /// @param core, payload, store  must outlive the object
+  CacheWriters(boost::asio::any_io_executor executor, CoreLoop& core, PayloadDriver& payload,
+               cache::StoreDriver& store);
+
+  [[nodiscard]] std::unique_ptr<content::BlobWriter> create(Observer observer) override;
+
+ private:
+  class Writer;
+
+  boost::asio::any_io_executor executor_;
+  CoreLoop& core_;
+  PayloadDriver& payload_;
+  cache::StoreDriver& store_;
+  std::uint64_t uncommitted_bytes_ = 0;  ///< of all writers; the catalog does not count them
+};
+
+}  // namespace waggle::node

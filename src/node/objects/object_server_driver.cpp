@@ -1,0 +1,124 @@
+// Builds the S3 API from its configuration, and records its requests.
+#include "node/objects/object_server_driver.hpp"
+
+#include "base/io/async_driver.hpp"
+#include "base/io/read_file_driver.hpp"
+#include "http/server/server_certificate_driver.hpp"
+#include "mirror/buckets/s3_handler_driver.hpp"
+#include "mirror/s3/access_keys.hpp"
+#include "mirror/stores/backing_store_driver.hpp"
+#include "node/blobs/fetch_driver.hpp"
+#include "node/config/settings_driver.hpp"
+#include "node/system/log_limiter.hpp"
+#include "ops/metrics.hpp"
+
+#include <spdlog/spdlog.h>
+
+#include <utility>
+
+namespace waggle::node {
+
+/// `objects.access_keys_file`. A change counts within a second. A file that cannot be used is
+/// logged, and the keys that were read before stay.
+class AccessKeyFile {
+ public:
+  explicit AccessKeyFile(std::string path) : path_(std::move(path)) { refresh(); }
+
+  [[nodiscard]] std::optional<std::string> secret_of(std::string_view access_key) {
+    if (steady_now() - read_at_ >= std::chrono::seconds(1)) refresh();
+    const auto found = keys_.find(std::string(access_key));
+    return found == keys_.end() ? std::nullopt : std::optional(found->second);
+  }
+
+ private:
+  void refresh() {
+    read_at_ = steady_now();
+    if (path_.empty()) return;
+    const auto text = read_file(path_, limits::MiB);
+    if (!text) return report(text.error().message());
+    auto parsed = mirror::s3::parse_access_keys(*text);
+    if (const auto* problem = std::get_if<std::string>(&parsed)) return report(*problem);
+    keys_ = std::get<mirror::s3::AccessKeys>(std::move(parsed));
+    problem_.clear();
+  }
+  void report(const std::string& problem) {
+    if (std::exchange(problem_, problem) != problem)
+      spdlog::warn("objects.access_keys_file {}: {}; its keys are not updated", path_, problem);
+  }
+
+  std::string path_;
+  mirror::s3::AccessKeys keys_;
+  TimePoint read_at_{};
+  std::string problem_;
+};
+
+namespace {
+
+mirror::s3::BackingStores open_backing_stores(const boost::asio::any_io_executor& executor,
+                                              const ObjectServer::Deps& deps) {
+  const mirror::s3::StoreServices services{
+      executor, &deps.upstream, aws_environment(),
+      [&metrics = deps.metrics](const auto& head) { count_answer(metrics, head); },
+      [](const std::string& line) { spdlog::warn("{}", line); }};
+  mirror::s3::BackingStores stores;
+  for (const mirror::s3::StoreConfig& store : store_settings(deps.config.config))
+    stores[store.name] = mirror::s3::open_backing_store(store, services);
+  return stores;
+}
+
+mirror::ServedCallback object_request_recorder(ops::Metrics& metrics) {
+  return [&metrics](const mirror::ServedRequest& request) {
+    metrics.count_request(ops::Protocol::object, request.status,
+                          request.first_byte.value_or(request.duration), request.duration,
+                          request.times);
+    if (!spdlog::should_log(spdlog::level::debug)) return;
+    spdlog::debug("{} {} -> {} {} bytes{} in {:.3f} s", request.method, loggable(request.target),
+                  request.status, request.body_bytes, request.cut ? " (cut)" : "",
+                  to_seconds(request.duration));
+  };
+}
+
+mirror::HttpServerConfig object_http_config(const Config::Objects& config, std::size_t workers) {
+  mirror::HttpServerConfig server;
+  server.allow_all = true;  // off loopback the signature decides
+  if (!config.bind.empty()) add_sendfile_workers(server, workers);
+  server.lanes_answer_repeats = false;  // each request needs its signature and its version checked
+  server.error_content_type = "application/xml";
+  server.error_body = [](unsigned status, std::string_view message) {
+    const char* code = status >= 500 ? "ServiceUnavailable" : "InvalidRequest";
+    return mirror::s3::error_xml({status, code, std::string(message)}, "", "");
+  };
+  return server;
+}
+
+}  // namespace
+
+ObjectServer::ObjectServer(const boost::asio::any_io_executor& executor, const Deps& deps)
+    : table_(executor, {deps.config.config, deps.core, deps.store, deps.payload}),
+      stores_(open_backing_stores(executor, deps)),
+      reads_(deps.shared, table_, stores_, deps.upstream),
+      keys_(std::make_unique<AccessKeyFile>(deps.config.config.objects.access_keys_file)) {
+  const Config::Objects& config = deps.config.config.objects;
+  handler_ = std::make_unique<mirror::s3::Handler>(
+      mirror::s3::Handler::Deps{table_, deps.writers, stores_, reads_},
+      mirror::s3::HandlerConfig{config.access == "open",
+                                [this](std::string_view key) { return keys_->secret_of(key); },
+                                object_request_recorder(deps.metrics)});
+  mirror::HttpServerConfig http = object_http_config(config, deps.workers);
+  if (!config.tls_cert.empty() || !config.tls_key.empty()) {
+    auto loaded = mirror::ServerCertificate::load(config.tls_cert, config.tls_key);
+    if (const auto* problem = std::get_if<std::string>(&loaded)) {
+      spdlog::warn("objects.tls_cert: {}; running without the S3 listener", *problem);
+      may_listen_ = false;
+    } else {
+      http.certificate = std::get<0>(std::move(loaded));
+    }
+  }
+  server_ = std::make_unique<mirror::HttpServer>(
+      executor, std::move(http),
+      [this](mirror::HttpExchange& exchange) { return handler_->handle(&exchange); });
+}
+
+ObjectServer::~ObjectServer() = default;
+
+}  // namespace waggle::node

@@ -1,0 +1,61 @@
+// The S3 listener and what stands behind it: the object table, the backing stores and shared reads.
+#pragma once
+
+#include "http/server/http_server_driver.hpp"
+#include "mirror/buckets/object_reads_driver.hpp"
+#include "node/objects/object_table_driver.hpp"
+
+#include <boost/asio/any_io_executor.hpp>
+
+#include <memory>
+
+namespace waggle::ops {
+class Metrics;
+}
+namespace waggle::mirror::s3 {
+class Handler;
+}
+
+namespace waggle::node {
+
+struct ConfigResult;
+class AccessKeyFile;
+
+/// All calls on the executor's thread.
+class ObjectServer {
+ public:
+  /// All must outlive the object.
+  struct Deps {
+    const ConfigResult& config;
+    CoreLoop& core;
+    content::BlobStore& store;
+    content::BlobWriters& writers;
+    PayloadDriver& payload;
+    mirror::SharedObjects& shared;
+    mirror::UpstreamDriver& upstream;
+    ops::Metrics& metrics;
+    std::size_t workers = 1;  ///< transfer.threads in effect
+  };
+
+  /// The server does not listen yet. Throws StartError if the table's journal cannot be used.
+  ObjectServer(const boost::asio::any_io_executor& executor, const Deps& deps);
+  ~ObjectServer();
+
+  [[nodiscard]] mirror::HttpServer& server() { return *server_; }
+  /// False if the certificate cannot be used. That is logged, and the server must not listen.
+  [[nodiscard]] bool may_listen() const { return may_listen_; }
+  [[nodiscard]] ObjectTableDriver& table() { return table_; }
+  [[nodiscard]] const mirror::s3::BackingStores& stores() const { return stores_; }
+  [[nodiscard]] mirror::s3::ObjectReads& reads() { return reads_; }
+
+ private:
+  ObjectTableDriver table_;
+  mirror::s3::BackingStores stores_;
+  mirror::s3::ObjectReads reads_;
+  std::unique_ptr<AccessKeyFile> keys_;
+  std::unique_ptr<mirror::s3::Handler> handler_;
+  std::unique_ptr<mirror::HttpServer> server_;
+  bool may_listen_ = true;
+};
+
+}  // namespace waggle::node
