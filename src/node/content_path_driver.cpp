@@ -46,6 +46,10 @@ std::string sole_copy_store(const Config::Cache& cache) {
   return wants_copy ? std::string() : cache.containerd_content_store;
 }
 
+bool shares_plain_urls(const Config::Mirror& mirror) {
+  return mirror.share_unproven && mirror.lazy_reads != "upstream" && mirror.on_miss != "not_found";
+}
+
 }  // namespace
 
 ContentPath::ContentPath(asio::any_io_executor executor, const ConfigResult& config, CoreLoop& core,
@@ -89,7 +93,7 @@ void ContentPath::open(std::shared_ptr<RateLimit> download_limit, mirror::HttpHa
                                                 *content_);
   open_names();
   open_shared_objects(std::move(download_limit));
-  mirror::SharedObjects* shared = config.mirror.share_unproven ? shared_.get() : nullptr;
+  mirror::SharedObjects* shared = shares_plain_urls(config.mirror) ? shared_.get() : nullptr;
   mirror_ = std::make_unique<MirrorServer>(
       executor_, config.mirror,
       MirrorServer::Deps{*content_, *names_, *upstream_, metrics_, worker_count(), shared},
