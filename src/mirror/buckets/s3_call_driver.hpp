@@ -7,7 +7,9 @@
 
 #include <boost/asio/awaitable.hpp>
 
+#include <chrono>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <variant>
@@ -31,6 +33,12 @@ class RequestBody {
   [[nodiscard]] virtual const Fields& trailers() const = 0;
 };
 
+struct Payload;
+/// The body that the client sends. Its last bytes are returned only after its framing, length and
+/// chunk signatures have passed. The exchange must outlive it.
+[[nodiscard]] std::unique_ptr<RequestBody> open_request_body(HttpExchange& exchange,
+                                                             Payload payload);
+
 /// Lives until the request is answered.
 struct Call {
   HttpExchange* exchange = nullptr;
@@ -41,6 +49,8 @@ struct Call {
   unsigned status = 0;
   std::uint64_t body_bytes = 0;
   bool is_cut = false;
+  content::Source answer_source = content::Source::local;
+  std::optional<std::chrono::steady_clock::time_point> begun_at;
 
   /// Begins the response. Adds Date, x-amz-request-id and X-Waggle-Source.
   void begin(HttpResponseHead head, content::Source source = content::Source::local);
@@ -49,5 +59,7 @@ struct Call {
                                        std::string xml = {});
   boost::asio::awaitable<void> fail(Error error, HeaderList headers = {});
 };
+
+[[nodiscard]] std::uint64_t unix_now_ms();
 
 }  // namespace waggle::mirror::s3

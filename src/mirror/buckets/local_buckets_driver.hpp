@@ -1,0 +1,38 @@
+// The operations on local buckets, except reading an object.
+#pragma once
+
+#include "content/object_table.hpp"
+#include "mirror/buckets/object_reads_driver.hpp"
+#include "mirror/buckets/object_writes_driver.hpp"
+#include "mirror/buckets/s3_call_driver.hpp"
+
+#include <boost/asio/awaitable.hpp>
+
+#include <optional>
+#include <string>
+#include <string_view>
+#include <variant>
+
+namespace waggle::mirror::s3 {
+
+struct LocalReply {
+  unsigned status = 200;
+  Fields headers;
+  std::string xml;
+};
+
+struct LocalServices {
+  const content::ObjectTable& table;
+  ObjectReads& reads;
+  ObjectWrites& writes;
+};
+
+/// @pre the table is synced, and the bucket exists unless the request creates it
+boost::asio::awaitable<std::variant<LocalReply, Error>> run_local_operation(LocalServices services,
+                                                                            Call* call);
+
+[[nodiscard]] Error no_such_bucket(std::string_view bucket);
+/// Local buckets know only the version "null".
+[[nodiscard]] std::optional<Error> check_version_id(std::string_view version_id);
+
+}  // namespace waggle::mirror::s3
