@@ -21,6 +21,11 @@ std::string request_text(const UpstreamMessage& message, const ConnectionLease& 
                      "\r\nUser-Agent: " + user_agent + "\r\nAccept-Encoding: identity\r\n";
   if (absolute && !lease->proxy()->authorization.empty())
     text += "Proxy-Authorization: " + lease->proxy()->authorization + "\r\n";
+  if (message.streamed.size > 0) {
+    return text +
+           "Expect: 100-continue\r\nContent-Length: " + std::to_string(message.streamed.size) +
+           "\r\n" + message.headers + "\r\n";
+  }
   if (message.method != "GET" && message.method != "HEAD")
     text += "Content-Length: " + std::to_string(message.body.size()) + "\r\n";
   return text + message.headers + "\r\n" + message.body;
@@ -77,18 +82,23 @@ asio::awaitable<Result<ResponseHead>> UpstreamChannel::send(UpstreamRoute route,
     lease_ = std::move(*lease);
     ++pool_->stats.requests;
     std::string text = request_text(message, lease_, route.rules->config.user_agent);
-    auto head = co_await lease_->exchange(std::move(text), message.method == "HEAD");
+    lease_->allow_silence(message.silence_max);
+    auto response = message.streamed.size > 0
+                        ? lease_->upload(std::move(text), message.streamed, lease_.reused())
+                        : lease_->exchange(std::move(text), message.method == "HEAD");
+    auto head = co_await std::move(response);
     if (canceled_) co_return MirrorError::canceled;
     const bool died_idle =
         !head && lease_.reused() && lease_->got_nothing() && head.error() != MirrorError::timeout;
     if (died_idle) continue;
     std::string detail = lease_->failure_detail();
+    const bool is_source_error = !head && message.streamed.size > 0 && detail.empty();
     if (head && head->status == 407 && lease_->wants_absolute_target()) {
       head = MirrorError::proxy_failed;
       detail = "the proxy answers 407";
     }
     if (!head || lease_->response_complete()) lease_.release();
-    if (!head && is_permanent(head.error())) {
+    if (!head && is_permanent(head.error()) && !is_source_error) {
       pool_->note_failure(route, origin, head.error(), std::move(detail));
       co_return note_blocked(route, origin, head.error());
     }

@@ -16,6 +16,8 @@ struct UpstreamMessage {
   Url url;
   std::string headers;  ///< further header lines, each ended by CRLF
   std::string body;
+  StreamedBody streamed{};  ///< in place of `body` if its size is not 0
+  Duration silence_max{};   ///< see UpstreamTarget
 };
 
 [[nodiscard]] constexpr bool is_redirect(unsigned status) {

@@ -24,6 +24,9 @@ constexpr std::size_t read_step = 16 * limits::KiB;
 constexpr std::uint64_t bulk_body_bytes_min = 128 * limits::KiB;
 constexpr Duration batch_wait_max = std::chrono::milliseconds(20);
 constexpr Duration authorities_load_max = std::chrono::minutes(1);
+/// For 100 Continue, as curl and the AWS SDKs wait; and between two looks for an early response.
+constexpr Duration upload_wait = std::chrono::seconds(1);
+constexpr std::size_t upload_piece_bytes = 256 * limits::KiB;
 
 ResponseHead head_of(const http::response<http::buffer_body>& message) {
   ResponseHead head;
@@ -232,19 +235,88 @@ asio::awaitable<Result<ResponseHead>> UpstreamConnection::exchange(std::string t
   error_code unsent = stream_.write(text);
   const auto attempt = [this, head_method, is_new_tls, &unsent] {
     if (!unsent || unsent == asio::error::would_block) unsent = stream_.flush();
-    // A new TLS connection that was reset may still hold the alert that says why.
-    if (unsent && (!is_new_tls || unsent == asio::error::would_block)) return unsent;
-    return parse_head(head_method);
+    if (unsent == asio::error::would_block) return unsent;
+    // A connection that was reset may still hold a response, or the TLS alert that says why.
+    const error_code parsed = parse_head(head_method);
+    return parsed && unsent && !is_new_tls ? unsent : parsed;
   };
   // One deadline for the whole head: a head that trickles ends, too.
   const bool follows_batch = std::exchange(was_batch_, false);
-  const error_code error = co_await complete(attempt, options_.idle_timeout, follows_batch);
+  const error_code error = co_await complete(attempt, head_timeout(), follows_batch);
   if (error) {
     close();
     co_return explain(error, error == unsent ? MirrorError::connect_failed : MirrorError::protocol);
   }
   if (is_new_tls) options_.session->keep(steady_now(), stream_.tls());
-  co_return begin_body(head_method);
+  ResponseHead head = begin_body(head_method);
+  if (unsent) keep_alive_ = false;
+  co_return head;
+}
+
+asio::awaitable<error_code> UpstreamConnection::send_until_response(std::string_view text) {
+  const auto attempt = [this, &text] {
+    error_code unsent = text.empty() ? error_code() : stream_.write(std::exchange(text, {}));
+    if (!unsent) unsent = stream_.flush();
+    if (!unsent) return unsent;
+    const error_code parsed = parse_head(false);
+    return parsed && parsed.category() != asio::error::get_ssl_category() ? unsent : parsed;
+  };
+  // A server that has responded may neither read on nor close, and then no event arrives.
+  const TimePoint deadline = steady_now() + head_timeout();
+  const bool on_io_thread = stream_.tls() != nullptr;
+  error_code error = MirrorError::timeout;
+  while (error == MirrorError::timeout && steady_now() < deadline)
+    error = co_await complete(attempt, upload_wait, on_io_thread);
+  co_return error;
+}
+
+asio::awaitable<error_code> UpstreamConnection::send_body(StreamedBody body) {
+  Bytes piece(std::min<std::uint64_t>(body.size, upload_piece_bytes));
+  for (std::uint64_t left = body.size; left > 0 && !has_final_head();) {
+    const MutableByteView room =
+        MutableByteView(piece).first(std::min<std::uint64_t>(left, piece.size()));
+    const auto count = co_await body.source(room);
+    if (!count) co_return count.error();
+    if (*count == 0) co_return MirrorError::short_body;
+    left -= *count;
+    const error_code error = co_await send_until_response(as_text(room.first(*count)));
+    if (error) co_return explain(error, MirrorError::connect_failed);
+  }
+  co_return error_code();
+}
+
+asio::awaitable<Result<ResponseHead>> UpstreamConnection::upload(std::string text,
+                                                                 StreamedBody body,
+                                                                 bool is_reused) {
+  got_bytes_ = body_done_ = got_continue_ = false;
+  parser_.reset();
+  const auto await_continue = [this] {
+    const error_code parsed = parse_head(false);
+    return parsed == asio::error::would_block && got_continue_ ? error_code() : parsed;
+  };
+  const auto await_head = [this] { return parse_head(false); };
+  error_code error = co_await send_until_response(text);
+  if (!error && !has_final_head()) {
+    error = co_await complete(await_continue, upload_wait, false);
+    if (error == MirrorError::timeout)
+      error =
+          is_reused && !got_bytes_ ? make_error_code(MirrorError::connect_failed) : error_code();
+  }
+  if (error) error = explain(error, MirrorError::connect_failed);
+  if (!error) error = co_await send_body(std::move(body));
+  const bool is_early = has_final_head();
+  if (!error && !is_early) {
+    error = co_await complete(await_head, head_timeout(), false);
+    if (error) error = explain(error, MirrorError::protocol);
+  }
+  if (error) {
+    close();
+    co_return error;
+  }
+  stream_.drop_output();
+  ResponseHead head = begin_body(false);
+  if (is_early) keep_alive_ = false;
+  co_return head;
 }
 
 error_code UpstreamConnection::parse_head(bool head_method) {
@@ -260,6 +332,7 @@ error_code UpstreamConnection::parse_head(bool head_method) {
     if (error && error != http::error::need_more) return MirrorError::protocol;
     if (parser_->is_header_done()) {
       if (parser_->get().result_int() >= 200 || parser_->get().result_int() == 101) return {};
+      got_continue_ = true;
       parser_.reset();
       continue;
     }
@@ -297,8 +370,8 @@ asio::awaitable<Result<std::size_t>> UpstreamConnection::read_some(MutableByteVi
       return read_body(buffer, is_late ? 1 : std::max<std::size_t>(1, batch_bytes));
     };
     was_batch_ = is_bulk_ && batch_bytes > 0;
-    const SocketRunner::Options how{std::min(options_.idle_timeout, limits::upstream_body_gap),
-                                    was_batch_,
+    const Duration gap = std::min(options_.idle_timeout, limits::upstream_body_gap);
+    const SocketRunner::Options how{std::max(gap, silence_max_), was_batch_,
                                     batch_bytes > 1 ? batch_wait_max : Duration::zero()};
     const error_code error = co_await runner_.run(step, how);
     if (error) body_error_ = error;

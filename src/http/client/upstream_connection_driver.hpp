@@ -20,6 +20,7 @@
 #include <boost/beast/http/buffer_body.hpp>
 #include <boost/beast/http/parser.hpp>
 
+#include <algorithm>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -49,6 +50,12 @@ struct ResponseHead {
   [[nodiscard]] std::string header(std::string_view name) const;
 };
 
+/// A request body that is produced while it is sent; see UpstreamTarget::body_source.
+struct StreamedBody {
+  std::function<boost::asio::awaitable<Result<std::size_t>>(MutableByteView)> source;
+  std::uint64_t size = 0;
+};
+
 /// Contract: connect() once; then exchange() and read_some() to its 0, again and again
 /// while reusable(). One operation at a time; the object must outlive it. All calls on
 /// IoThreads::home(). The TLS handshake and batches of large bodies run on an I/O thread.
@@ -62,6 +69,14 @@ class UpstreamConnection {
   /// Sends one request and reads the head of its answer (1xx are passed over).
   /// @param text  the whole request, head and body
   boost::asio::awaitable<Result<ResponseHead>> exchange(std::string text, bool head_method);
+  /// As exchange(). The body is not touched before the server has had its chance to refuse it, and
+  /// a response that comes before the body's end is returned.
+  /// @param text       the head, with `Expect: 100-continue`
+  /// @param is_reused  silence means that the connection is dead, so got_nothing() is true
+  boost::asio::awaitable<Result<ResponseHead>> upload(std::string text, StreamedBody body,
+                                                      bool is_reused);
+  /// For the next request; see UpstreamTarget::silence_max.
+  void allow_silence(Duration silence_max) { silence_max_ = silence_max; }
   /// Body bytes; 0 = complete. @param batch_bytes  0, or see UpstreamRequest::read_batch()
   boost::asio::awaitable<Result<std::size_t>> read_some(MutableByteView buffer,
                                                         std::size_t batch_bytes);
@@ -100,6 +115,14 @@ class UpstreamConnection {
   /// Repeats `attempt` while it fails with would_block. @return its last result, or the runner's
   boost::asio::awaitable<boost::system::error_code> complete(
       std::function<boost::system::error_code()> attempt, Duration timeout, bool on_io_thread);
+  /// Sends `text`, unless the head of a final response arrives first.
+  boost::asio::awaitable<boost::system::error_code> send_until_response(std::string_view text);
+  /// Sends the body, or stops early at a response. Errors are ready for the caller.
+  boost::asio::awaitable<boost::system::error_code> send_body(StreamedBody body);
+  [[nodiscard]] bool has_final_head() const { return parser_ && parser_->is_header_done(); }
+  [[nodiscard]] Duration head_timeout() const {
+    return std::max(options_.idle_timeout, silence_max_);
+  }
   [[nodiscard]] ResponseHead begin_body(bool head_method);
   // These never block, and run as steps of runner_.
   [[nodiscard]] Result<std::size_t> read_stream(MutableByteView buffer);
@@ -127,6 +150,8 @@ class UpstreamConnection {
   bool got_bytes_ = false;
   bool has_responded_ = false;  ///< the server has sent data, through TLS if that is used
   bool offered_session_ = false;
+  bool got_continue_ = false;
+  Duration silence_max_{};
   bool until_close_ = false;
   bool is_bulk_ = false;  ///< the body may be large enough for an I/O thread
   bool was_batch_ =

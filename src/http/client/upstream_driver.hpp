@@ -86,6 +86,11 @@ struct UpstreamTarget {
   /// body.
   std::function<boost::asio::awaitable<Result<std::size_t>>(MutableByteView)> body_source;
   std::uint64_t body_size = 0;
+  /// Not zero: how long the server may be silent, before the head and within the body. For work
+  /// that takes the server long, such as a copy.
+  Duration silence_max{};
+  /// Retry-After neither holds this request back nor pauses others: the caller's client retries.
+  bool ignores_pauses = false;
   /// The content never changes, so this range may go straight to where the same request was lately
   /// redirected. The registry then does not check the credential again.
   bool reuses_redirect = false;

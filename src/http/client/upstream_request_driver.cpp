@@ -107,7 +107,8 @@ class RunningRequest {
                                                         std::size_t batch_bytes) {
     const TimePoint asked = steady_now();
     auto read = co_await self->channel_.read_some(buffer, batch_bytes);
-    if (read && *read > 0 && self->rate_.too_slow(steady_now() - asked, *read)) {
+    const bool may_trickle = self->target_.silence_max > Duration::zero();
+    if (read && *read > 0 && !may_trickle && self->rate_.too_slow(steady_now() - asked, *read)) {
       self->channel_.cancel();
       read = MirrorError::timeout;
     }
@@ -229,7 +230,11 @@ class RunningRequest {
     if (target_.range) headers += "Range: " + target_.range->to_string() + "\r\n";
     if (!authorization().empty()) headers += "Authorization: " + authorization() + "\r\n";
     for (const auto& [name, value] : target_.headers) headers += name + ": " + value + "\r\n";
-    return {method_, url_, std::move(headers), target_.body};
+    UpstreamMessage result{method_, url_, std::move(headers), target_.body};
+    if (target_.is_raw && target_.body_source)
+      result.streamed = {target_.body_source, target_.body_size};
+    result.silence_max = target_.silence_max;
+    return result;
   }
 
   /// Unless the response is final, makes the next request ready to be sent.
@@ -374,7 +379,7 @@ class RunningRequest {
 
   [[nodiscard]] std::optional<UpstreamHead> paused(const std::string& who) const {
     const auto left = services_.pauses->table.remaining(steady_now(), who);
-    if (!left) return std::nullopt;
+    if (!left || target_.ignores_pauses) return std::nullopt;
     UpstreamHead head;
     head.status = 429;
     head.retry_after = *left;
@@ -384,7 +389,7 @@ class RunningRequest {
 
   void note_pause(const std::string& who, const ResponseHead& head) const {
     const auto wait = head.status == 429 || head.status == 503 ? retry_after(head) : std::nullopt;
-    if (!wait) return;
+    if (!wait || target_.ignores_pauses) return;
     HostPauses& pauses = *services_.pauses;
     pauses.table.pause(steady_now(), who, *wait);
     const auto shared = shared_credential();

@@ -5,6 +5,7 @@
 #include "base/assert.hpp"
 #include "http/callback_gate_driver.hpp"
 #include "http/error.hpp"
+#include "http/server/server_certificate_driver.hpp"
 #include "http/text.hpp"
 
 #include <boost/asio/bind_cancellation_slot.hpp>
@@ -33,6 +34,10 @@ using boost::system::error_code;
 
 constexpr Duration linger_timeout = std::chrono::seconds(1);
 constexpr std::uint64_t linger_bytes_max = limits::MiB;
+/// Many clients read the response only after they have sent their whole body.
+constexpr Duration body_linger_max = std::chrono::seconds(30);
+constexpr std::size_t body_read_step = 64 * limits::KiB;
+constexpr std::string_view continue_response = "HTTP/1.1 100 Continue\r\n\r\n";
 
 bool is_plain_request_id(std::string_view id) {
   return !id.empty() && id.size() <= 64 && std::all_of(id.begin(), id.end(), is_token_char);
@@ -84,6 +89,7 @@ asio::awaitable<void> HttpConnection::run() {
       watchdog_.arm(shared_->stopping ? config.first_request : config.idle_timeout);
       const auto [error] = co_await socket.async_wait(Socket::wait_read, no_throw);
       if (error || closed_) break;
+      if (is_new_ && start_tls()) continue;
       idle_ = false;
     }
     is_new_ = false;
@@ -97,9 +103,30 @@ asio::awaitable<void> HttpConnection::run() {
   close();
 }
 
+bool HttpConnection::start_tls() {
+  constexpr char handshake_record = 0x16;
+  if (!shared_->tls || !request.client || is_tls_) return false;
+  char byte = 0;
+  const auto size = ::recv(socket.native_handle(), &byte, 1, MSG_PEEK | MSG_DONTWAIT);
+  if (size != 1 || byte != handshake_record) return false;
+  is_tls_ = true;
+  error_code error;
+  auto plain = shared_->tls->accept(Descriptor(socket.release(error)),
+                                    shared_->config.certificate->context());
+  if (plain) socket.assign(Socket::protocol_type(AF_UNIX, 0), plain->get(), error);
+  if (plain && !error) {
+    static_cast<void>(plain->release());
+  } else {
+    close();
+  }
+  return true;
+}
+
 /// False when there is no request to answer: the connection ended, or was refused here.
 asio::awaitable<bool> HttpConnection::read_head() {
   watchdog_.arm(shared_->config.header_timeout);
+  body_.reset();
+  expects_continue_ = false;
   parser_.emplace();
   parser_->header_limit(static_cast<std::uint32_t>(shared_->config.header_bytes_max));
   parser_->body_limit(boost::none);
@@ -134,6 +161,7 @@ void HttpConnection::take_request() {
   const auto id = request.header("X-Request-Id");
   request.request_id = is_plain_request_id(id) ? std::string(id) : shared_->next_request_id();
   http_1_0_ = message.version() < 11;
+  expects_continue_ = !http_1_0_ && iequals(request.header("Expect"), "100-continue");
   keep_alive_ = !http_1_0_ && message.keep_alive() && !shared_->stopping;
   begun = cut = chunked_ = bodiless_ = false;
   remaining_ = 0;
@@ -142,6 +170,8 @@ void HttpConnection::take_request() {
 
 asio::awaitable<void> HttpConnection::answer() {
   if (!allowed_) co_return co_await refuse(403, "this address may not ask");
+  if (shared_->config.certificate && !is_tls_ && request.client && !request.client->is_loopback())
+    co_return co_await refuse(400, "this port requires TLS; use https:// instead of http://");
   if (request.target.size() > limits::http_target_bytes_max) {
     co_return co_await refuse(414, "request target is too long");
   }
@@ -182,7 +212,8 @@ asio::awaitable<void> HttpConnection::refuse(unsigned status, std::string_view m
   begun = chunked_ = bodiless_ = false;
   HttpResponseHead head;
   head.status = status;
-  head.headers = {{"Content-Type", "application/json"}, {"X-Waggle-Source", "local"}};
+  head.headers = {{"Content-Type", shared_->config.error_content_type},
+                  {"X-Waggle-Source", "local"}};
   co_await respond(std::move(head), shared_->error_body(status, message));
   co_await flush_head(false);
 }
@@ -192,11 +223,17 @@ asio::awaitable<void> HttpConnection::linger() {
   error_code ignored;
   socket.shutdown(Socket::shutdown_send, ignored);
   watchdog_.arm(linger_timeout);
-  std::array<std::byte, 4096> scratch;
+  const bool drains_body = allowed_ && has_unread_body();
+  const TimePoint drain_until = steady_now() + body_linger_max;
+  Bytes scratch(drains_body ? body_read_step : 4096);
   for (std::uint64_t total = 0; total < linger_bytes_max && !closed_;) {
     const auto [error, size] = co_await socket.async_read_some(asio::buffer(scratch), no_throw);
     if (error) break;
-    total += size;
+    if (drains_body && !shared_->stopping && steady_now() < drain_until) {
+      watchdog_.arm(linger_timeout);
+    } else {
+      total += size;
+    }
   }
 }
 
@@ -291,17 +328,66 @@ void HttpConnection::note_client_gone() {
   if (const auto callback = std::exchange(client_gone_callback, nullptr)) callback();
 }
 
+bool HttpConnection::has_unread_body() const {
+  if (body_) return !body_->is_done();
+  return parser_ && parser_->is_header_done() && !parser_->is_done();
+}
+
+asio::awaitable<error_code> HttpConnection::invite_body() {
+  if (!std::exchange(expects_continue_, false)) co_return error_code();
+  watchdog_.arm(shared_->config.write_timeout);
+  const auto [error, size] =
+      co_await asio::async_write(socket, asio::buffer(continue_response), no_throw);
+  watchdog_.disarm();
+  co_return error;
+}
+
+asio::awaitable<Result<std::size_t>> HttpConnection::receive(asio::mutable_buffer room) {
+  if (room.size() == 0) co_return MirrorError::too_large;  // a chunk header fills the buffer
+  if (const error_code error = co_await invite_body()) co_return error;
+  watchdog_.arm(shared_->config.write_timeout);
+  const auto [error, size] = co_await socket.async_read_some(room, no_throw);
+  watchdog_.disarm();
+  if (error) co_return MirrorError::short_body;
+  co_return size;
+}
+
+asio::awaitable<Result<std::size_t>> HttpConnection::read_some(MutableByteView buffer) {
+  WAGGLE_ASSERT(!buffer.empty());
+  if (!body_) body_.emplace(*parser_);
+  std::size_t count = 0;
+  while (count == 0 && !body_->is_done()) {
+    const auto decoded = body_->decode(buffer_, buffer);
+    if (!decoded) co_return MirrorError::malformed;
+    count = *decoded;
+    if (count > 0 || body_->is_done()) break;
+    const std::uint64_t direct = body_->direct_bytes();
+    const asio::mutable_buffer room =
+        direct > 0 ? asio::buffer(buffer.data(), std::min<std::uint64_t>(buffer.size(), direct))
+                   : buffer_.prepare(std::min(body_read_step, buffer_.max_size() - buffer_.size()));
+    const auto received = co_await receive(room);
+    if (!received) co_return received;
+    if (direct > 0) {
+      count = *received;
+      body_->skip(count);
+    } else {
+      buffer_.commit(*received);
+    }
+  }
+  if (body_->is_done() && !closed_) {
+    client_watch_.emit(asio::cancellation_type::terminal);
+    watch_client();
+  }
+  co_return count;
+}
+
 asio::awaitable<Result<std::string>> HttpConnection::read_body(std::size_t bytes_max) {
   if (parser_->is_done()) co_return std::move(parser_->get().body());
   if (const auto length = parser_->content_length(); length && *length > bytes_max) {
     co_return MirrorError::too_large;
   }
+  if (const error_code error = co_await invite_body()) co_return error;
   watchdog_.arm(shared_->config.write_timeout);
-  if (iequals(request.header("Expect"), "100-continue")) {
-    constexpr std::string_view go_on = "HTTP/1.1 100 Continue\r\n\r\n";
-    const auto [error, size] = co_await asio::async_write(socket, asio::buffer(go_on), no_throw);
-    if (error) co_return error;
-  }
   parser_->body_limit(bytes_max);
   const auto [error, size] = co_await http::async_read(socket, buffer_, *parser_, no_throw);
   watchdog_.disarm();
@@ -318,11 +404,14 @@ void HttpConnection::begin(HttpResponseHead head) {
   bodiless_ = request.is_head() || empty_status;
   chunked_ = !head.content_length && !empty_status;
   remaining_ = head.content_length.value_or(0);
-  if (!parser_ || !parser_->is_done() || (chunked_ && http_1_0_)) keep_alive_ = false;
+  if (has_unread_body() || (chunked_ && http_1_0_)) keep_alive_ = false;
   if (shared_->stopping) keep_alive_ = false;
   const auto reason = http::obsolete_reason(static_cast<http::status>(head.status));
-  head_text_ = "HTTP/1.1 " + std::to_string(head.status) + " " +
-               std::string(reason.data(), reason.size()) + "\r\n";
+  // botocore misreads the next response on a connection if it got no 100 for an empty body.
+  const bool owes_continue = std::exchange(expects_continue_, false) && keep_alive_;
+  head_text_ = owes_continue ? continue_response : std::string_view();
+  head_text_ += "HTTP/1.1 " + std::to_string(head.status) + " " +
+                std::string(reason.data(), reason.size()) + "\r\n";
   for (const auto& [name, value] : head.headers) append_header(head_text_, name, value);
   append_header(head_text_, "X-Request-Id", request.request_id);
   if (chunked_ && !http_1_0_) {

@@ -5,13 +5,13 @@
 #include "base/io/descriptor_driver.hpp"
 #include "http/server/file_lanes_driver.hpp"
 #include "http/server/http_server_driver.hpp"
+#include "http/server/request_body_decoder.hpp"
+#include "http/server/tls_terminator_driver.hpp"
 #include "http/watchdog_driver.hpp"
 
 #include <boost/asio/cancellation_signal.hpp>
 #include <boost/asio/generic/stream_protocol.hpp>
 #include <boost/beast/core/flat_buffer.hpp>
-#include <boost/beast/http/parser.hpp>
-#include <boost/beast/http/string_body.hpp>
 
 #include <memory>
 
@@ -21,7 +21,8 @@ namespace waggle::mirror {
 struct HttpServerShared {
   HttpServerConfig config;
   HttpHandler handler;
-  std::unique_ptr<FileLanes> lanes;  ///< null: there are none
+  std::unique_ptr<FileLanes> lanes;    ///< null: there are none
+  std::unique_ptr<TlsTerminator> tls;  ///< null without a certificate
   bool stopping = false;
   std::uint64_t request_counter = 0;
   std::uint64_t request_salt = 0;  ///< so that ids of two processes differ
@@ -45,6 +46,7 @@ struct HttpConnection : std::enable_shared_from_this<HttpConnection> {
 
   // What HttpExchange offers.
   boost::asio::awaitable<Result<std::string>> read_body(std::size_t bytes_max);
+  boost::asio::awaitable<Result<std::size_t>> read_some(MutableByteView buffer);
   void begin(HttpResponseHead head);
   boost::asio::awaitable<Result<void>> write(ByteView bytes);
   boost::asio::awaitable<Result<void>> write_file(int descriptor, std::uint64_t offset,
@@ -61,10 +63,15 @@ struct HttpConnection : std::enable_shared_from_this<HttpConnection> {
   std::optional<FileOffer> offer;
 
  private:
-  using Parser = boost::beast::http::request_parser<boost::beast::http::string_body>;
-
   /// A request has come, or its begin.
   [[nodiscard]] bool is_asked();
+  /// If the first byte begins a TLS handshake, replaces the socket with that of the plain text.
+  [[nodiscard]] bool start_tls();
+  [[nodiscard]] bool has_unread_body() const;
+  /// Answers `Expect: 100-continue`, once.
+  boost::asio::awaitable<boost::system::error_code> invite_body();
+  /// Reads what the socket has, at least one byte.
+  boost::asio::awaitable<Result<std::size_t>> receive(boost::asio::mutable_buffer room);
   boost::asio::awaitable<bool> read_head();
   boost::asio::awaitable<void> answer();
   boost::asio::awaitable<void> run_handler();
@@ -85,7 +92,10 @@ struct HttpConnection : std::enable_shared_from_this<HttpConnection> {
   bool is_new_ = true;  ///< nothing has been asked on it
   bool closed_ = false;
   boost::beast::flat_buffer buffer_;
-  std::optional<Parser> parser_;
+  bool is_tls_ = false;
+  std::optional<RequestParser> parser_;
+  std::optional<RequestBodyDecoder> body_;  ///< once read_some() was called
+  bool expects_continue_ = false;
   Watchdog watchdog_;
   boost::asio::cancellation_signal client_watch_;
   int lent_ = -1;  ///< the socket's descriptor while a lane has it, which must stay open

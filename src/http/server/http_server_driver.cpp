@@ -22,6 +22,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <csignal>
 #include <cstring>
@@ -104,6 +105,9 @@ const HttpRequest& HttpExchange::request() const { return connection_.request; }
 asio::any_io_executor HttpExchange::executor() const { return connection_.socket.get_executor(); }
 asio::awaitable<Result<std::string>> HttpExchange::read_body(std::size_t bytes_max) {
   return connection_.read_body(bytes_max);
+}
+asio::awaitable<Result<std::size_t>> HttpExchange::read_some(MutableByteView buffer) {
+  return connection_.read_some(buffer);
 }
 void HttpExchange::begin(HttpResponseHead head) { connection_.begin(std::move(head)); }
 bool HttpExchange::begun() const { return connection_.begun; }
@@ -196,8 +200,9 @@ struct HttpServer::Impl : std::enable_shared_from_this<HttpServer::Impl> {
   void refuse_at_once(Protocol::socket socket) {
     const std::string body = shared->error_body(503, "too many connections");
     const std::string answer =
-        "HTTP/1.1 503 Service Unavailable\r\nContent-Type: application/json\r\nContent-Length: " +
-        std::to_string(body.size()) + "\r\nConnection: close\r\n\r\n" + body;
+        "HTTP/1.1 503 Service Unavailable\r\nContent-Type: " + shared->config.error_content_type +
+        "\r\nContent-Length: " + std::to_string(body.size()) + "\r\nConnection: close\r\n\r\n" +
+        body;
     static_cast<void>(
         ::send(socket.native_handle(), answer.data(), answer.size(), MSG_DONTWAIT | MSG_NOSIGNAL));
   }
@@ -243,6 +248,11 @@ HttpServer::HttpServer(asio::any_io_executor executor, HttpServerConfig config, 
   random.fill(salt);
   impl_->shared->request_salt = load_le<std::uint64_t>(salt);
   if (config.file_lanes > 0) impl_->shared->lanes = std::make_unique<FileLanes>(config.file_lanes);
+  if (config.certificate) {
+    const TlsTerminator::Timeouts timeouts{config.header_timeout, config.write_timeout};
+    impl_->shared->tls = std::make_unique<TlsTerminator>(
+        impl_->executor, std::max<std::size_t>(config.file_lanes, 1), timeouts);
+  }
   impl_->shared->config = std::move(config);
   impl_->shared->handler = std::move(handler);
 }
@@ -252,6 +262,7 @@ HttpServer::~HttpServer() {
   for (const auto& connection : impl_->snapshot()) connection->close();
   impl_->connections.clear();
   impl_->shared->lanes.reset();
+  impl_->shared->tls.reset();
 }
 
 Result<Endpoint> HttpServer::listen(const Endpoint& endpoint) {

@@ -41,6 +41,8 @@ class SocketStream {
   [[nodiscard]] boost::system::error_code write(std::string_view text);
   /// Sends what is queued. A failure drops it, and leaves the input readable.
   [[nodiscard]] boost::system::error_code flush();
+  /// Forgets what is queued. Nothing can be sent afterwards.
+  void drop_output() { output_.clear(); }
 
   /// At least one byte, or 0 at the end of the stream. After a recv() has emptied the socket, it
   /// saves the next one and reports would_block until expect_input(). @pre !buffer.empty()

@@ -1,0 +1,40 @@
+// Terminates TLS for the HTTP server on threads of its own. The server gets the plain text through
+// a socket pair, so its connections, sendfile included, work the same with and without TLS.
+#pragma once
+
+#include "base/error.hpp"
+#include "base/io/descriptor_driver.hpp"
+#include "base/time.hpp"
+#include "http/socket/io_threads_driver.hpp"
+
+#include <openssl/types.h>
+
+#include <cstddef>
+#include <memory>
+
+namespace waggle::mirror {
+
+/// Contract: created, used and destroyed on one thread. Its end closes all its connections.
+class TlsTerminator {
+ public:
+  struct Timeouts {
+    Duration handshake{};
+    Duration write{};  ///< a client that takes no byte for so long is disconnected
+  };
+
+  /// @pre thread_count > 0
+  TlsTerminator(const boost::asio::any_io_executor& home, std::size_t thread_count,
+                Timeouts timeouts)
+      : threads_(home, thread_count), timeouts_(timeouts) {}
+
+  /// Takes over a client's socket before its handshake.
+  /// @return a non-blocking Unix socket that stands for the client, or the system's error
+  [[nodiscard]] Result<Descriptor> accept(Descriptor client,
+                                          const std::shared_ptr<SSL_CTX>& context);
+
+ private:
+  IoThreads threads_;
+  Timeouts timeouts_;
+};
+
+}  // namespace waggle::mirror
