@@ -136,7 +136,7 @@ paths:
         "403": { $ref: "#/components/responses/Error" }
   /api/v1/warm:
     get:
-      summary: Images and models that are, or lately were, brought here.
+      summary: Images, models and objects that are, or lately were, brought here.
       operationId: warming
       responses:
         "200":
@@ -167,7 +167,7 @@ paths:
       summary: Bring an image here before somebody asks for it. Unix socket only.
       operationId: warm
       parameters:
-        - { name: what, in: query, required: true, schema: { type: string }, description: "registry/repository:tag or @digest, or hf:REPO[@REV]" }
+        - { name: what, in: query, required: true, schema: { type: string }, description: "registry/repository:tag or @digest, hf:REPO[@REV], s3://BUCKET/PREFIX or a URL" }
         - { name: pin, in: query, required: false, schema: { type: boolean }, description: never evict it }
       responses:
         "200": { $ref: "#/components/responses/Started" }
@@ -192,11 +192,11 @@ paths:
       operationId: startCommand
       parameters:
         - { name: verb, in: query, required: true, schema: { type: string, enum: [warm, rm, unpin] } }
-        - { name: what, in: query, required: true, schema: { type: string }, description: "hf:REPO[@REV], an image (warm, unpin) or a digest (rm, unpin)" }
+        - { name: what, in: query, required: true, schema: { type: string }, description: "hf:REPO[@REV]; an image, s3://BUCKET/PREFIX or a URL (warm, unpin); a digest (rm, unpin)" }
         - { name: nodes, in: query, required: false, schema: { type: string }, description: "name globs, zone=X and label=K=V, joined by commas; * is all" }
         - { name: pin, in: query, required: false, schema: { type: boolean } }
-        - { name: to, in: query, required: false, schema: { type: string }, description: "for a model: an absolute path within cluster.warm_directories" }
-        - { name: include, in: query, required: false, schema: { type: array, items: { type: string } }, description: globs of a model's files }
+        - { name: to, in: query, required: false, schema: { type: string }, description: "for a model or objects: an absolute path within cluster.warm_directories" }
+        - { name: include, in: query, required: false, schema: { type: array, items: { type: string } }, description: globs of a model's files or of objects }
         - { name: exclude, in: query, required: false, schema: { type: array, items: { type: string } } }
       responses:
         "200":
@@ -221,7 +221,7 @@ paths:
                 properties:
                   id: { type: string }
                   verb: { type: string }
-                  what: { type: string }
+                  what: { type: string, description: a URL without its query }
                   ended: { type: boolean }
                   succeeded: { type: boolean, description: there is a node and all are done }
                   nodes:
@@ -241,6 +241,13 @@ paths:
                         commit: { type: string, description: of a model }
         "403": { $ref: "#/components/responses/Error" }
         "404": { $ref: "#/components/responses/Error" }
+  /api/v1/objects:
+    get:
+      summary: The buckets, and this node's table of local objects.
+      operationId: objects
+      responses:
+        "200": { description: buckets, content: { application/json: { schema: { $ref: "#/components/schemas/Objects" } } } }
+        "403": { $ref: "#/components/responses/Error" }
   /api/v1/swarms:
     get:
       summary: Downloads under way.
@@ -330,7 +337,7 @@ components:
         draining: { type: boolean }
         uptime_seconds: { type: number }
         data_dir: { type: string }
-        listeners: { type: object, additionalProperties: { type: array, items: { type: string } }, description: "the addresses of mirror and huggingface" }
+        listeners: { type: object, additionalProperties: { type: array, items: { type: string } }, description: "the addresses of mirror, huggingface and objects" }
         members:
           type: object
           properties: { alive: { type: integer }, suspect: { type: integer }, faulty: { type: integer }, left: { type: integer }, incompatible: { type: integer, description: "live members that share no protocol version with this node; only probed" } }
@@ -377,6 +384,40 @@ components:
               other_address: { type: string }
               other_name: { type: string }
               self: { type: boolean, description: it is this node's identity }
+    Objects:
+      type: object
+      required: [listeners, buckets, table]
+      properties:
+        listeners: { type: array, items: { type: string }, description: the addresses of the S3 API }
+        buckets:
+          type: array
+          items:
+            type: object
+            required: [name, kind]
+            properties:
+              name: { type: string }
+              kind: { type: string, enum: [backed, local] }
+              endpoint: { type: string, description: of a backed bucket's store }
+              bucket: { type: string, description: its name there }
+              region: { type: string }
+              revalidate_seconds: { type: number, nullable: true, description: "null: never" }
+              objects: { type: integer, description: of a local bucket }
+              bytes: { type: integer, description: of one copy of each }
+        table:
+          type: object
+          properties:
+            synced: { type: boolean, description: "false after a start, until the table was compared with another node's" }
+            entries: { type: integer, description: "objects, buckets and unfinished uploads" }
+            entries_max: { type: integer }
+            tombstones: { type: integer }
+            bytes: { type: integer, description: of one copy of each entry }
+            memory_bytes: { type: integer, description: an estimate }
+            memory_bytes_max: { type: integer }
+            replicas: { type: integer, description: the setting objects.replicas }
+            replicas_here: { type: integer, description: objects that this node holds a replica of }
+            bytes_here: { type: integer }
+            under_replicated: { type: integer, description: objects with fewer live holders than replicas }
+            without_live_holder: { type: integer }
     Key:
       type: object
       required: [id, role, accepted_by, sealed_with_by, not_accepted_count, not_accepted_by, sessions]

@@ -2,6 +2,7 @@
 #include "cli/arguments.hpp"
 #include "cli/commands/node_command.hpp"
 #include "cli/get/get_verb.hpp"
+#include "cli/objects/object_verbs.hpp"
 #include "cli/runtimes/containerd_config.hpp"
 #include "cli/verb.hpp"
 #include "http/text.hpp"
@@ -17,6 +18,8 @@
 #include <cstdlib>
 #include <cstring>
 #include <exception>
+#include <map>
+#include <memory>
 
 namespace {
 
@@ -24,8 +27,8 @@ using namespace waggle::cli;
 
 /// Verbs of the contract whose feature this build lacks: known words, so that scripts get a clear
 /// answer.
-constexpr std::array<const char*, 7> later_verbs = {"explain", "put",     "pause",     "top",
-                                                    "events",  "objects", "completion"};
+constexpr std::array<const char*, 5> later_verbs = {"explain", "pause", "top", "events",
+                                                    "completion"};
 
 constexpr std::size_t bench_reads_max = 1'000'000;
 constexpr double bench_read_bytes_max = 0x1p62;
@@ -93,22 +96,22 @@ void add_cache(CLI::App& app, const Options& options, NodeCommandOptions& cache,
   auto* verify = app.add_subcommand("verify", "read the blobs again and delete rotten ones");
   verify->add_option("DIGEST", cache.what, "sha256:... (default: all)");
   verify->callback([&] { code = run_verify(options, cache.what); });
-  auto* warm = add("warm", "fetch an image or a model before somebody asks for it");
-  warm->add_option("IMAGE|MODEL", cache.what,
-                   "registry/repository:tag or @digest, or hf:REPO[@REV]")
+  auto* warm = add("warm", "fetch an image, a model or objects before somebody asks for them");
+  warm->add_option("WHAT", cache.what,
+                   "registry/repository:tag or @digest, hf:REPO[@REV], s3://BUCKET/PREFIX or a URL")
       ->required();
   warm->add_flag("--pin", cache.pin, "and keep it until unpin");
-  warm->add_option("--to", cache.to,
-                   "and write the model to this directory, within cluster.warm_directories")
+  warm->add_option(
+          "--to", cache.to,
+          "and write the model or the objects to this directory, within cluster.warm_directories")
       ->check(empty_value_problem);
   warm->add_option("--include", cache.include,
-                   "only the model's files that match this glob; may be repeated")
+                   "only the files or objects that match this glob; may be repeated")
       ->allow_extra_args(false);
-  warm->add_option("--exclude", cache.exclude,
-                   "not the files that match this glob; may be repeated")
+  warm->add_option("--exclude", cache.exclude, "not those that match this glob; may be repeated")
       ->allow_extra_args(false);
-  add("unpin", "let a pinned image or model be evicted again")
-      ->add_option("IMAGE|MODEL|DIGEST", cache.what, "as given to warm, or one blob")
+  add("unpin", "let what warm has pinned be evicted again")
+      ->add_option("WHAT", cache.what, "as given to warm, or the digest of one blob")
       ->required();
 }
 
@@ -194,7 +197,82 @@ void add_doctor(CLI::App& app, const Options& options, DoctorOptions& doctor, in
   verb->callback([&] { code = run_doctor(options, doctor); });
 }
 
-/// `waggle bench random|scan|pull`.
+CLI::Option* add_size(CLI::App& verb, const char* name, std::uint64_t& bytes, const char* text) {
+  return verb.add_option(name, bytes, text)
+      ->transform(CLI::AsSizeValue(false))
+      ->transform(without_fraction);  // the last transform runs first
+}
+
+/// `waggle put` and `waggle objects status`.
+void add_objects(CLI::App& app, const Options& options, int& code) {
+  const auto put = std::make_shared<PutOptions>();
+  auto* verb = app.add_subcommand("put", "upload a file to a bucket");
+  verb->add_option("FILE", put->file, "what to upload; - is standard input")->required();
+  verb->add_option("OBJECT", put->object,
+                   "s3://BUCKET/KEY; a KEY that ends in / gets the file's name")
+      ->required();
+  verb->add_option("--endpoint", put->endpoint, "waggled's objects.bind as a URL")
+      ->transform(listener_url)
+      ->type_name("URL");
+  add_size(*verb, "--part-size", put->part_bytes, "of a multipart upload, 5MiB to 5GiB")
+      ->check(CLI::Range(put_part_bytes_min, put_bytes_max).description(""))
+      ->capture_default_str();
+  verb->add_option("-j,--jobs", put->jobs, "parts at once")
+      ->check(CLI::Range(1U, put_jobs_max).description(""))
+      ->capture_default_str();
+  verb->callback([&options, &code, put] { code = run_put(options, *put); });
+
+  app.add_subcommand("objects", "the buckets of the S3 API")
+      ->require_subcommand(1)
+      ->add_subcommand("status", "buckets, and the replication of local ones")
+      ->callback([&] { code = run_objects_status(options); });
+}
+
+/// @param endpoint  the option of `waggle bench`, which may stand before the word "objects"
+void add_bench_objects(CLI::App& bench, const Options& options, const std::string& endpoint,
+                       int& code) {
+  const auto load = std::make_shared<ObjectLoadOptions>();
+  auto* verb = bench.add_subcommand("objects", "load an S3 server with GETs and PUTs");
+  verb->add_option("--endpoint", load->endpoint,
+                   "any S3 server, signed with the AWS_* variables (default: this node)")
+      ->transform(listener_url)
+      ->type_name("URL");
+  auto* bucket = verb->add_option("--bucket", load->bucket, "made if missing (default: a new one)");
+  auto* puts =
+      verb->add_option("--put-percent", load->put_percent, "share of PUTs; the rest are GETs")
+          ->check(CLI::Range(0U, 100U).description(""))
+          ->capture_default_str();
+  const auto sizes = CLI::Range(std::uint64_t{0}, put_bytes_max).description("");
+  auto* size =
+      add_size(*verb, "--size", load->bytes_min, "of each object: bytes, or with KiB, MiB");
+  size->check(sizes)->capture_default_str();
+  auto* size_max =
+      add_size(*verb, "--max-size", load->bytes_max, "sizes are uniform from --size to this");
+  size_max->check(sizes);
+  verb->add_option("--objects", load->objects, "how many (default: 100; with --existing, all)")
+      ->check(CLI::Range(std::size_t{1}, bench_objects_max).description(""));
+  verb->add_option("--workers", load->workers, "requests at once")
+      ->check(CLI::Range(1U, bench_workers_max).description(""))
+      ->capture_default_str();
+  verb->add_option("--duration", load->seconds, "seconds, or with ms, s, m, h")
+      ->transform(CLI::AsNumberWithUnit(std::map<std::string, double>{
+                                            {"ms", 0.001}, {"s", 1}, {"m", 60}, {"h", 3600}})
+                      .description(""))
+      ->check(CLI::Range(0.0, bench_seconds_max).description(""))
+      ->capture_default_str();
+  verb->add_option("--prefix", load->prefix, "of the keys");
+  verb->add_flag("--existing", load->reads_existing, "only GET the objects that the bucket has")
+      ->needs(bucket)
+      ->excludes(puts, size, size_max);
+  verb->add_flag("--warm-up", load->warms_up, "GET each object once before the measurement");
+  verb->add_flag("--keep", load->keeps, "leave the objects and the bucket afterwards");
+  verb->callback([&options, &endpoint, &code, load] {
+    if (load->endpoint.empty() && !endpoint.empty()) load->endpoint = listener_url(endpoint);
+    code = run_bench_objects(options, *load);
+  });
+}
+
+/// `waggle bench random|scan|pull|objects`.
 void add_bench(CLI::App& app, const Options& options, BenchOptions& bench, int& code) {
   auto* verb = app.add_subcommand("bench", "read from upstream and through waggle, and compare");
   verb->require_subcommand(1);
@@ -221,13 +299,12 @@ void add_bench(CLI::App& app, const Options& options, BenchOptions& bench, int& 
       ->capture_default_str();
   auto* scan = add("scan", "each layer from begin to end, by /blobs", "IMAGE|URL", run_bench_scan);
   for (auto* action : {random, scan}) {
-    action->add_option("--read-size", bench.read_bytes, "bytes, or with KiB, MiB")
-        ->transform(CLI::AsSizeValue(false))
-        ->transform(without_fraction)  // the last transform runs first
+    add_size(*action, "--read-size", bench.read_bytes, "bytes, or with KiB, MiB")
         ->check(CLI::PositiveNumber)
         ->capture_default_str();
   }
   add("pull", "a whole image, by /v2", "IMAGE", run_bench_pull);
+  add_bench_objects(*verb, options, bench.endpoint, code);
 }
 
 /// `waggle overlaybd apply|show|revert`.
@@ -288,6 +365,7 @@ int run(int argc, char** argv) {
   NodeCommandOptions cache;
   add_cache(app, options, cache, code);
   add_get(app, options, code);
+  add_objects(app, options, code);
   ContainerdOptions containerd;
   add_containerd(app, options, containerd, code);
   RegistriesOptions registries;

@@ -1,6 +1,8 @@
 // A command's parameters and words.
 #include "ops/commands.hpp"
 
+#include "http/text.hpp"
+
 #include <algorithm>
 #include <array>
 
@@ -58,8 +60,14 @@ Parameters NodeCommand::to_parameters() const {
   return parameters;
 }
 
+std::string NodeCommand::shown_what() const {
+  const bool is_url = mirror::iequals(mirror::trim_pasted(what).substr(0, 4), "http");
+  return is_url ? what.substr(0, what.find('?')) : what;
+}
+
 std::string NodeCommand::to_string() const {
-  std::string text = verb + " " + what + (pin ? " --pin" : "") + (to.empty() ? "" : " --to " + to);
+  std::string text =
+      verb + " " + shown_what() + (pin ? " --pin" : "") + (to.empty() ? "" : " --to " + to);
   for (const std::string& glob : include) text += " --include " + glob;
   for (const std::string& glob : exclude) text += " --exclude " + glob;
   return text;

@@ -15,7 +15,7 @@ using Parameters = std::vector<std::pair<std::string, std::string>>;
 
 struct NodeCommand {
   std::string verb;  ///< warm, rm or unpin
-  std::string what;  ///< an image, a digest or hf:REPO[@REV]
+  std::string what;  ///< an image, a digest, hf:REPO[@REV], s3://BUCKET/PREFIX or a URL
   bool pin = false;
   std::string to{};  ///< a directory that gets the files
   std::vector<std::string> include{};
@@ -28,7 +28,9 @@ struct NodeCommand {
   [[nodiscard]] static std::optional<NodeCommand> parse(const Parameters& parameters,
                                                         std::string& problem);
   [[nodiscard]] Parameters to_parameters() const;
-  /// As on a command line, without the selector.
+  /// `what` without the query of a URL, which may hold a signature.
+  [[nodiscard]] std::string shown_what() const;
+  /// As on a command line, with shown_what() and without the selector.
   [[nodiscard]] std::string to_string() const;
 };
 

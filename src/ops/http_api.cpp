@@ -165,6 +165,40 @@ Json to_json(const StatusInfo& status) {
       {"listeners", status.listeners}};
 }
 
+Json to_json(const ObjectsInfo& info) {
+  Json buckets = Json::array();
+  for (const BackedBucketInfo& bucket : info.backed) {
+    const auto& seconds = bucket.revalidate_seconds;
+    buckets.push_back({{"name", bucket.name},
+                       {"kind", "backed"},
+                       {"endpoint", bucket.endpoint},
+                       {"bucket", bucket.bucket},
+                       {"region", bucket.region},
+                       {"revalidate_seconds", seconds ? Json(*seconds) : Json(nullptr)}});
+  }
+  for (const LocalBucketInfo& bucket : info.local) {
+    buckets.push_back({{"name", bucket.name},
+                       {"kind", "local"},
+                       {"objects", bucket.objects},
+                       {"bytes", bucket.bytes}});
+  }
+  return {{"listeners", info.listeners},
+          {"buckets", buckets},
+          {"table",
+           {{"synced", info.synced},
+            {"entries", info.entries},
+            {"entries_max", info.entries_max},
+            {"tombstones", info.tombstones},
+            {"bytes", info.bytes},
+            {"memory_bytes", info.memory_bytes},
+            {"memory_bytes_max", info.memory_bytes_max},
+            {"replicas", info.replicas},
+            {"replicas_here", info.replicas_here},
+            {"bytes_here", info.bytes_here},
+            {"under_replicated", info.under_replicated},
+            {"without_live_holder", info.without_live_holder}}}};
+}
+
 Json to_json(const DoctorReport& report) {
   Json findings = Json::array();
   for (const auto& finding : report.findings) {
@@ -207,7 +241,7 @@ ApiResponse command_progress(std::string_view text, ApiSource& source) {
   }
   return json({{"id", text},
                {"verb", info->command.verb},
-               {"what", info->command.what},
+               {"what", info->command.shown_what()},
                {"ended", info->has_ended()},
                {"succeeded", info->has_succeeded()},
                {"nodes", array_of(info->nodes)}});
@@ -229,6 +263,7 @@ ApiResponse read(const ApiRequest& request, ApiSource& source) {
   if (request.path == "/api/v1/members") return list("members", source.members());
   if (request.path == "/api/v1/blobs") return list("blobs", source.blobs());
   if (request.path == "/api/v1/swarms") return list("swarms", source.swarms());
+  if (request.path == "/api/v1/objects") return json(to_json(source.objects()));
   if (request.path == "/api/v1/verify") return json(to_json(source.verify()));
   if (request.path == "/api/v1/warm") return list("images", source.warm());
   if (request.path.starts_with(blobs)) return blob(request.path.substr(blobs.size()), source);

@@ -84,6 +84,26 @@ struct StatusInfo {
   std::map<std::string, std::vector<std::string>> listeners{};
 };
 
+struct BackedBucketInfo {
+  std::string name, endpoint, bucket, region;
+  std::optional<double> revalidate_seconds;  ///< nullopt: never
+};
+struct LocalBucketInfo {
+  std::string name;
+  std::uint64_t objects = 0, bytes = 0;
+};
+/// The buckets, and this node's table of local objects. The fields: api/openapi.yaml.
+struct ObjectsInfo {
+  std::vector<std::string> listeners;
+  std::vector<BackedBucketInfo> backed;
+  std::vector<LocalBucketInfo> local;
+  bool synced = false;
+  std::uint64_t entries = 0, entries_max = 0, tombstones = 0, bytes = 0;
+  std::uint64_t memory_bytes = 0, memory_bytes_max = 0;
+  std::uint64_t replicas = 0, replicas_here = 0, bytes_here = 0;
+  std::uint64_t under_replicated = 0, without_live_holder = 0;
+};
+
 /// What the node can say of its own health; `waggle doctor` adds what only it can see.
 struct DoctorReport {
   std::vector<Finding> findings;
@@ -134,6 +154,7 @@ class ApiSource {
   /// nullopt: nobody holds it and no part of it is here. @pre `digest` parses
   [[nodiscard]] virtual std::optional<BlobInfo> blob(std::string_view digest) = 0;
   [[nodiscard]] virtual std::vector<SwarmInfo> swarms() = 0;
+  [[nodiscard]] virtual ObjectsInfo objects() = 0;
   [[nodiscard]] virtual std::string metrics() = 0;
   /// The latest examination; the node makes one before it passes this question on.
   [[nodiscard]] virtual DoctorReport doctor() { return {}; }

@@ -148,6 +148,9 @@ Metrics::Metrics() : impl_(std::make_unique<Impl>()) {
       impl_->bytes_of[i][j] =
           &impl_->bytes.Add({{"protocol", protocol_names[i]}, {"source", source_names[j]}});
     }
+    impl_->requests.Add({{"protocol", protocol_names[i]}, {"code", "200"}});
+    impl_->first_byte.Add({{"protocol", protocol_names[i]}}, seconds_buckets);
+    impl_->request_time.Add({{"protocol", protocol_names[i]}}, seconds_buckets);
   }
 }
 

@@ -10,6 +10,7 @@
 #include "http/text.hpp"
 #include "http/url.hpp"
 #include "mirror/huggingface/model_reference.hpp"
+#include "mirror/object_reference.hpp"
 
 #include <fmt/format.h>
 
@@ -27,9 +28,20 @@ using CommandJson = nlohmann::ordered_json;
 constexpr std::chrono::milliseconds command_poll_first{10};
 constexpr std::chrono::milliseconds command_poll_max{250};
 
+bool names_objects(const std::string& typed) {
+  return !names_model(typed) && mirror::ObjectReference::is_meant(typed);
+}
+
 /// The argument in the spelling that waggled reads; nullopt after the user was told its fault.
 std::optional<std::string> resolve_subject(const Options& options, const std::string& verb,
                                            const std::string& typed) {
+  if (names_objects(typed)) {
+    const auto objects = mirror::ObjectReference::parse(typed);
+    if (objects) return objects->to_string();
+    fmt::print(stderr, "waggle: {}: {}\n", quote_argument(typed.substr(0, typed.find('?'))),
+               objects.error().message);
+    return std::nullopt;
+  }
   if (!names_model(typed)) {
     const bool is_digest = verb == "rm" || (verb == "unpin" && names_blob(typed));
     return is_digest ? resolve_digest(options, typed) : resolve_image(options, typed);
@@ -92,18 +104,18 @@ int run_on_nodes(const Options& options, const std::string& target) {
   return reply->at("succeeded").get<bool>() ? exit_ok : exit_failed;
 }
 
-std::string model_outcome_text(const std::string& verb, const NodeCommandOptions& command) {
+std::string job_outcome_text(const std::string& verb, const NodeCommandOptions& command) {
   if (verb != "warm") return verb == "rm" ? "freed" : "may be evicted again";
   return std::string(command.pin ? "here and pinned" : "here") +
          (command.to.empty() ? "" : ", and written to " + command.to);
 }
 
-/// Prints what the same verb prints for an image or a digest.
-int run_for_model_here(const Options& options, const std::string& verb, const std::string& model,
-                       NodeCommandOptions command) {
+/// For a model or objects. Prints what the same verb prints for an image or a digest.
+int run_job_here(const Options& options, const std::string& verb, const std::string& subject,
+                 NodeCommandOptions command) {
   if (!command.to.empty()) command.to = std::filesystem::absolute(command.to).string();
   std::string authorization;
-  if (verb != "unpin") {
+  if (verb != "unpin" && names_model(command.what)) {
     const auto token = read_hub_token();
     if (!token) {
       fmt::print(stderr, "waggle: {}\n", token.error().message);
@@ -111,20 +123,23 @@ int run_for_model_here(const Options& options, const std::string& verb, const st
     }
     if (!token->empty()) authorization = "Bearer " + *token;
   }
-  const auto reply = run_to_end(options, command_target(verb, model, command), authorization);
+  const auto reply = run_to_end(options, command_target(verb, subject, command), authorization);
   if (!reply) return exit_failed;
   const bool has_succeeded = reply->at("succeeded").get<bool>();
   CommandJson job = reply->at("nodes").at(0);
   const auto size = job.at("size").get<std::uint64_t>();
+  // The daemon leaves out the query of a URL.
+  const std::string shown = reply->at("what");
   if (options.json) {
-    job.update(
-        {{"image", command.what}, {"resolved", model}, {"not_cached", CommandJson::array()}});
+    job.update({{"image", names_objects(command.what) ? shown : command.what},
+                {"resolved", shown},
+                {"not_cached", CommandJson::array()}});
     if (verb == "rm") job["freed_bytes"] = size;
     fmt::print("{}\n", job.dump(2, ' ', false, CommandJson::error_handler_t::replace));
   } else if (has_succeeded) {
-    fmt::print("{}: {} {}\n", model, format_bytes(size), model_outcome_text(verb, command));
+    fmt::print("{}: {} {}\n", shown, format_bytes(size), job_outcome_text(verb, command));
   } else {
-    fmt::print(stderr, "waggle: {}: {}\n", model, job.value("problem", ""));
+    fmt::print(stderr, "waggle: {}: {}\n", shown, job.value("problem", ""));
   }
   return has_succeeded ? exit_ok : exit_failed;
 }
@@ -133,8 +148,8 @@ int run_for_model_here(const Options& options, const std::string& verb, const st
 std::string_view command_usage_problem(const NodeCommandOptions& command, bool is_local) {
   const bool is_about_files =
       !command.to.empty() || !command.include.empty() || !command.exclude.empty();
-  if (is_about_files && !names_model(command.what))
-    return "--to, --include and --exclude need a model, written hf:REPO[@REV]";
+  if (is_about_files && !names_model(command.what) && !names_objects(command.what))
+    return "--to, --include and --exclude need a model, written hf:REPO[@REV], or objects";
   if (!is_local && !command.to.empty() && !command.to.starts_with('/'))
     return "with --nodes or --all, --to needs an absolute path";
   return {};
@@ -149,13 +164,13 @@ int run_node_command(const Options& options, const std::string& verb,
     fmt::print(stderr, "waggle: {}\n", problem);
     return exit_usage;
   }
-  if (is_local && !names_model(command.what)) {
+  if (is_local && !names_model(command.what) && !names_objects(command.what)) {
     if (verb == "warm") return run_warm(options, command.what, command.pin);
     return verb == "rm" ? run_rm(options, command.what) : run_unpin(options, command.what);
   }
   const auto subject = resolve_subject(options, verb, command.what);
   if (!subject) return exit_failed;
-  return is_local ? run_for_model_here(options, verb, *subject, command)
+  return is_local ? run_job_here(options, verb, *subject, command)
                   : run_on_nodes(options, command_target(verb, *subject, command));
 }
 

@@ -1,7 +1,7 @@
 // Each worker thread has its own connection, and takes the largest file that is left.
 #include "cli/get/downloads_driver.hpp"
 
-#include "cli/get/mirror_client_driver.hpp"
+#include "mirror/huggingface/file_hasher_driver.hpp"
 
 #include <fcntl.h>
 #include <sys/stat.h>
@@ -12,6 +12,7 @@
 #include <future>
 #include <mutex>
 #include <optional>
+#include <random>
 #include <utility>
 
 namespace waggle::cli {
@@ -19,6 +20,9 @@ namespace {
 
 using mirror::ModelResult;
 using mirror::SnapshotDirectory;
+
+/// How often one object may be overwritten while it is downloaded.
+constexpr int overwrites_max = 3;
 
 /// waggled's complete copy, if this user may read it. Layout: docs/reference/cache-format.md
 Descriptor open_cached_blob(const std::string& data_dir, const mirror::ModelFile& file) {
@@ -88,7 +92,7 @@ class DownloadWorker {
   }
 
  private:
-  ModelResult<FileSource> stage(const Download& download) {
+  ModelResult<FileSource> stage(Download& download) {
     const auto state = directory_.has(download.file);
     if (!state) return state.error();
     if (*state == SnapshotDirectory::State::present) return FileSource::present;
@@ -101,7 +105,14 @@ class DownloadWorker {
     }
     // The first attempt may continue wrong bytes from an earlier run or a broken body.
     auto fetched = fetch(download);
-    if (!fetched && fetched.error().is_corrupt) fetched = fetch(download);
+    if (!fetched && fetched.error().is_corrupt && !download.etag) fetched = fetch(download);
+    for (int again = 0; again < overwrites_max; ++again) {
+      if (fetched || !fetched.error().is_corrupt || !download.etag) break;
+      const auto version = client_.describe(download.target);
+      if (!version) return version.error();
+      download.set_version(*version);
+      fetched = fetch(download);
+    }
     if (!fetched) return fetched.error();
     return FileSource::mirror;
   }
@@ -110,8 +121,17 @@ class DownloadWorker {
     auto file = directory_.begin(download.file);
     if (!file) return file.error();
     progress_.add_found(file->size());
-    if (auto done = client_.download(download.target, download.file.size, *file); !done)
+    const DownloadSink sink{[&] { return file->size(); },
+                            [&](ByteView bytes) { return file->append(bytes); },
+                            [&] { return file->restart(); }};
+    if (auto done = client_.download(download.target, download.file.size, sink, download.etag);
+        !done) {
+      if (done.error().is_corrupt && download.etag) {
+        progress_.drop(file->size());
+        static_cast<void>(file->restart());
+      }
       return done;
+    }
     auto finished = file->finish();
     if (!finished) progress_.drop(download.file.size);
     return finished;
@@ -125,6 +145,15 @@ class DownloadWorker {
 };
 
 }  // namespace
+
+void Download::set_version(const ObjectVersion& version) {
+  etag = version.etag;
+  file.size = version.size;
+  // Without an ETag, nothing of an earlier run may be taken for this content.
+  std::random_device random;
+  const std::string nonce = std::to_string(random()) + " " + std::to_string(random());
+  file.hash = mirror::version_as_hash(origin, version.etag.empty() ? nonce : version.etag);
+}
 
 std::string_view to_text(FileSource source) {
   constexpr std::array<std::string_view, 4> names = {"present", "reflink", "copy", "mirror"};
@@ -142,12 +171,8 @@ ModelResult<void> download_all(std::vector<Download>& downloads, const std::stri
   auto snapshot = SnapshotDirectory::open(directory, std::move(options));
   if (!snapshot) return snapshot.error();
 
-  std::vector<mirror::ModelFile> files;
   std::uint64_t total_bytes = 0;
-  for (const Download& download : downloads) {
-    files.push_back(download.file);
-    total_bytes += download.file.size;
-  }
+  for (const Download& download : downloads) total_bytes += download.file.size;
   std::vector<std::future<void>> workers;
   while (workers.size() < std::min<std::size_t>(settings.jobs, downloads.size())) {
     workers.push_back(std::async(
@@ -155,14 +180,40 @@ ModelResult<void> download_all(std::vector<Download>& downloads, const std::stri
   }
   for (std::future<void>& worker : workers) {
     while (worker.wait_for(std::chrono::milliseconds(200)) != std::future_status::ready)
-      progress.draw(files.size(), total_bytes);
+      progress.draw(downloads.size(), total_bytes);
     worker.get();
   }
   progress.clear();
+  std::vector<mirror::ModelFile> files;
+  files.reserve(downloads.size());
+  for (const Download& download : downloads) files.push_back(download.file);
   if (!queue.has_failed()) return snapshot->publish(files);
   if (progress.fetched_bytes() == 0) return queue.failure();
   return mirror::ModelError{queue.failure().message + "\n  the next run resumes from " +
                             mirror::quote_name(snapshot->staging_path())};
+}
+
+std::filesystem::path file_destination(const std::string& output, const std::string& name) {
+  namespace fs = std::filesystem;
+  fs::path path = fs::absolute(output.empty() ? "." : output);
+  std::error_code error;
+  if (!path.has_filename() || fs::is_directory(path, error)) {
+    if (name.empty()) return {};
+    path /= name;
+  }
+  const fs::path resolved = fs::weakly_canonical(path, error);
+  return error ? path : resolved;
+}
+
+ModelResult<void> download_file(Download& download, const std::filesystem::path& path,
+                                const DownloadSettings& settings, Progress& progress) {
+  download.name = download.file.path = path.filename().string();
+  std::vector<Download> downloads{download};
+  mirror::SnapshotOptions staging;
+  staging.staging_name += "-" + sha256_of(as_bytes(download.name)).hex().substr(0, 16);
+  auto done = download_all(downloads, path.parent_path(), staging, settings, progress);
+  download = downloads.front();
+  return done;
 }
 
 }  // namespace waggle::cli

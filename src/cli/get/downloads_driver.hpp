@@ -1,11 +1,13 @@
 // Stages files in a SnapshotDirectory, several at once, each from the cheapest place that has it.
 #pragma once
 
-#include "cli/get/mirror_connection_driver.hpp"
+#include "cli/get/mirror_client_driver.hpp"
 #include "cli/get/progress_driver.hpp"
 #include "mirror/huggingface/snapshot_directory_driver.hpp"
 
 #include <cstdint>
+#include <filesystem>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -25,6 +27,12 @@ struct Download {
   std::string name;        ///< for messages
   std::string target;      ///< at the mirror
   FileSource source = FileSource::mirror;
+  /// Set for content without a hash, which is known by its version.
+  std::optional<std::string> etag{};
+  std::string origin{};  ///< of such content: s3://BUCKET/KEY, or the URL with its query
+
+  /// Sets `etag`, and the size and hash of `file`. @pre `origin` is set
+  void set_version(const ObjectVersion& version);
 };
 
 struct DownloadSettings {
@@ -40,5 +48,16 @@ struct DownloadSettings {
                                                      mirror::SnapshotOptions options,
                                                      const DownloadSettings& settings,
                                                      Progress& progress);
+
+/// The file that `-o` names. A link is followed, as `cp` does.
+/// @param name  of the file if `output` is a directory; empty: the result is then empty too
+[[nodiscard]] std::filesystem::path file_destination(const std::string& output,
+                                                     const std::string& name);
+
+/// download_all for one file, which gets its name from `path`.
+[[nodiscard]] mirror::ModelResult<void> download_file(Download& download,
+                                                      const std::filesystem::path& path,
+                                                      const DownloadSettings& settings,
+                                                      Progress& progress);
 
 }  // namespace waggle::cli

@@ -21,16 +21,6 @@ bool has_no_holder(const Options& options, const Digest& digest) {
   return reply && reply->status == 404;
 }
 
-/// A link that the user names is followed, as `cp` does.
-std::filesystem::path blob_destination(const std::string& output, const Digest& digest) {
-  namespace fs = std::filesystem;
-  fs::path path = fs::absolute(output.empty() ? "." : output);
-  std::error_code error;
-  if (!path.has_filename() || fs::is_directory(path, error)) path /= digest.hex();
-  const fs::path resolved = fs::weakly_canonical(path, error);
-  return error ? path : resolved;
-}
-
 }  // namespace
 
 mirror::ModelResult<void> get_blob(const Options& options, const GetOptions& get,
@@ -49,18 +39,14 @@ mirror::ModelResult<void> get_blob(const Options& options, const GetOptions& get
     return mirror::ModelError{"the mirror gives no size for " + digest.to_string()};
   settings->access = client.access();
 
-  const std::filesystem::path path = blob_destination(get.output, digest);
-  const std::string name = path.filename().string();
-  std::vector<Download> downloads{{{name, size, digest.hex()}, name, target}};
-  mirror::SnapshotOptions staging;
-  staging.staging_name += "-" + sha256_of(as_bytes(name)).hex().substr(0, 16);
-  if (auto done = download_all(downloads, path.parent_path(), staging, *settings, progress); !done)
-    return done;
+  const std::filesystem::path path = file_destination(get.output, digest.hex());
+  Download download{{"", size, digest.hex()}, "", target};
+  if (auto done = download_file(download, path, *settings, progress); !done) return done;
   const nlohmann::ordered_json result = {{"digest", digest.to_string()},
                                          {"path", path.string()},
                                          {"size", size},
                                          {"fetched_bytes", progress.fetched_bytes()},
-                                         {"source", to_text(downloads.front().source)}};
+                                         {"source", to_text(download.source)}};
   fmt::print("{}\n", options.json
                          ? result.dump(2, ' ', false, nlohmann::json::error_handler_t::replace)
                          : path.string());

@@ -4,6 +4,7 @@
 #include "base/digest.hpp"
 #include "cli/verb.hpp"
 #include "mirror/huggingface/model_reference.hpp"
+#include "mirror/object_reference.hpp"
 
 #include <string>
 
@@ -11,7 +12,7 @@ namespace waggle::cli {
 
 struct GetOptions {
   std::string what;
-  std::string output;  ///< empty: the Hugging Face cache, or for a digest its hex digits
+  std::string output;  ///< empty: the Hugging Face cache, or a name in this directory
   mirror::ModelFilter filter;
   std::string endpoint;  ///< of the mirror; empty: found by find_local_node
   std::string data_dir;  ///< of waggled; empty: found by find_local_node
@@ -23,5 +24,8 @@ struct GetOptions {
                                                   const mirror::ModelReference& model);
 [[nodiscard]] mirror::ModelResult<void> get_blob(const Options& options, const GetOptions& get,
                                                  const Digest& digest);
+/// With the output "-" it prints the object instead.
+[[nodiscard]] mirror::ModelResult<void> get_objects(const Options& options, const GetOptions& get,
+                                                    const mirror::ObjectReference& objects);
 
 }  // namespace waggle::cli

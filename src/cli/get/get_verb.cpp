@@ -3,6 +3,7 @@
 
 #include "cli/arguments.hpp"
 #include "cli/get/get_options.hpp"
+#include "http/text.hpp"
 
 #include <fmt/format.h>
 #include <CLI/CLI.hpp>
@@ -24,10 +25,26 @@ int get_exit_code(const mirror::ModelResult<void>& result) {
   return result ? exit_ok : exit_failed;
 }
 
+int run_get_objects(const Options& options, const GetOptions& get, const std::string& shown) {
+  const auto objects = mirror::ObjectReference::parse(get.what);
+  if (!objects) return get_usage_error(shown + ": " + objects.error().message);
+  if (!objects->is_directory() && (!get.filter.include.empty() || !get.filter.exclude.empty()))
+    return get_usage_error("--include and --exclude need a prefix, written s3://BUCKET/PREFIX/");
+  if (get.output == "-" && (objects->is_directory() || options.json))
+    return get_usage_error("-o - prints one object; it takes neither a prefix nor --json");
+  return get_exit_code(get_objects(options, get, *objects));
+}
+
 int run_get(const Options& options, const GetOptions& get) {
   // The query of a pasted URL may hold a token.
   const std::string shown = quote_argument(get.what.substr(0, get.what.find('?')));
-  if (get.output == "-") return get_usage_error("-o -: get writes files only; name a path");
+  if (get.endpoint.starts_with("https://") && !mirror::iequals(get.what.substr(0, 5), "s3://"))
+    return get_usage_error(quote_argument(get.endpoint) +
+                           " is not a URL such as http://127.0.0.1:30002");
+  if (!mirror::ModelReference::is_meant(get.what) && mirror::ObjectReference::has_scheme(get.what))
+    return run_get_objects(options, get, shown);
+  if (get.output == "-")
+    return get_usage_error("-o -: for a repository or a blob, get writes files only; name a path");
   if (mirror::ModelReference::is_meant(get.what)) {
     const auto model = mirror::ModelReference::parse(get.what);
     if (!model) return get_usage_error(shown + ": " + model.error().message);
@@ -39,13 +56,14 @@ int run_get(const Options& options, const GetOptions& get) {
     return get_exit_code(get_blob(options, get, *digest));
   }
   return get_usage_error(shown +
-                         " is neither a repository nor a digest\n"
-                         "  use hf:OWNER/NAME[@REVISION] or sha256:<64 hex digits>");
+                         " is neither a repository nor a digest, an object or a URL\n"
+                         "  use hf:OWNER/NAME[@REVISION], sha256:<64 hex digits>, s3://BUCKET/KEY "
+                         "or https://HOST/PATH");
 }
 
-std::string plain_http_url(const std::string& typed) {
+std::string endpoint_url(const std::string& typed) {
   const auto url = parse_listener_url(typed);
-  if (url && url->starts_with("http://")) return *url;
+  if (url) return *url;
   throw CLI::ValidationError(quote_argument(typed) +
                              " is not a URL such as http://127.0.0.1:30002");
 }
@@ -55,11 +73,15 @@ std::string plain_http_url(const std::string& typed) {
 void add_get(CLI::App& app, const Options& options, int& code) {
   const auto get = std::make_shared<GetOptions>();
   const auto not_empty = [](const std::string& text) { return text.empty() ? "is empty" : ""; };
-  auto* verb = app.add_subcommand("get", "download a Hugging Face repository or a blob");
-  verb->add_option("WHAT", get->what, "hf:[datasets/]OWNER/NAME[@REVISION] or sha256:...")
+  auto* verb =
+      app.add_subcommand("get", "download a Hugging Face repository, objects, a URL or a blob");
+  verb->add_option("WHAT", get->what,
+                   "hf:[datasets/]OWNER/NAME[@REVISION], s3://BUCKET/KEY, s3://BUCKET/PREFIX/, a "
+                   "URL or sha256:...")
       ->required();
   verb->add_option("-o,--output", get->output,
-                   "directory, or file for a blob (default: the Hugging Face cache)")
+                   "directory or file; - prints an object or URL (default: the Hugging Face cache "
+                   "for a repository, else here)")
       ->check(not_empty);
   verb->add_option("--include", get->filter.include, "only files that match; may be repeated")
       ->allow_extra_args(false)
@@ -68,8 +90,9 @@ void add_get(CLI::App& app, const Options& options, int& code) {
       ->allow_extra_args(false)
       ->type_name("GLOB");
   verb->add_option("--endpoint", get->endpoint,
-                   "waggled's huggingface.bind as a URL, or its mirror.bind for a blob")
-      ->transform(plain_http_url)
+                   "waggled's huggingface.bind as a URL; objects.bind for s3://, mirror.bind for a "
+                   "URL or a blob")
+      ->transform(endpoint_url)
       ->type_name("URL");
   verb->add_option("--data-dir", get->data_dir, "waggled's node.data_dir, to reflink or copy from");
   verb->add_option("-j,--jobs", get->jobs, "files at once")

@@ -4,9 +4,11 @@
 #include "base/endpoint.hpp"
 #include "cli/api_client_driver.hpp"
 #include "cli/arguments.hpp"
+#include "http/text.hpp"
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <cstdlib>
 #include <optional>
 
@@ -24,6 +26,7 @@ struct MirrorFacts {
 
 MirrorFacts facts_of(MirrorKind kind) {
   if (kind == MirrorKind::registry) return {"mirror", "http://127.0.0.1:30000", "/v2/"};
+  if (kind == MirrorKind::objects) return {"objects", "http://127.0.0.1:30006", "/"};
   return {"huggingface", "http://127.0.0.1:30002", "/api/agent-harnesses"};
 }
 
@@ -63,7 +66,7 @@ ModelResult<mirror::Url> probed_url(MirrorKind kind) {
     const auto url = plain_url(text != nullptr ? text : "");
     if (!url) continue;
     const MirrorAccess access{*url, "", std::chrono::seconds(10)};
-    const auto head = MirrorConnection(access).request("GET", facts.probe);
+    const auto head = MirrorConnection(access).request({"GET", facts.probe});
     if (head && !head->header("x-waggle-source").empty()) return *url;
     tried += fmt::format("\n  {}: {}", access.shown(),
                          head ? "something else answers" : head.error().message());
@@ -73,11 +76,41 @@ ModelResult<mirror::Url> probed_url(MirrorKind kind) {
       facts.section)};
 }
 
+std::string aws_variable(const char* name) {
+  const char* value = std::getenv(name);
+  return std::string(mirror::trim_pasted(value != nullptr ? value : ""));
+}
+
+ModelResult<void> add_aws_credentials(MirrorAccess& access) {
+  const mirror::s3::Credentials keys{aws_variable("AWS_ACCESS_KEY_ID"),
+                                     aws_variable("AWS_SECRET_ACCESS_KEY"),
+                                     aws_variable("AWS_SESSION_TOKEN")};
+  if (keys.access_key.empty() != keys.secret_key.empty())
+    return ModelError{"set both AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or neither"};
+  if (keys.access_key.empty()) return {};
+  access.credentials = keys;
+  access.region = aws_variable("AWS_REGION");
+  if (access.region.empty()) access.region = aws_variable("AWS_DEFAULT_REGION");
+  if (access.region.empty()) access.region = "us-east-1";
+  const std::string sent = keys.access_key + keys.session_token + access.region;
+  if (std::ranges::any_of(sent, [](unsigned char letter) { return letter < ' '; }))
+    return ModelError{"an AWS_* variable has a line break or another control character"};
+  return {};
+}
+
 }  // namespace
 
 ModelResult<DownloadSettings> find_local_node(const Options& options, const GetOptions& get,
                                               MirrorKind kind) {
   const char* section = facts_of(kind).section;
+  DownloadSettings settings{{}, "", get.jobs};
+  if (kind == MirrorKind::objects) {
+    if (const auto added = add_aws_credentials(settings.access); !added) return added.error();
+    if (const auto url = mirror::Url::parse(get.endpoint)) {
+      settings.access.url = *url;
+      return settings;
+    }
+  }
   nlohmann::json status = nlohmann::json::object();
   if (is_on_this_machine(options.api)) {
     const auto reply = call_api(options.api, "GET", "/api/v1/status");
@@ -96,7 +129,9 @@ ModelResult<DownloadSettings> find_local_node(const Options& options, const GetO
                                                  : probed_url(kind);
   if (!url) return url.error();
   const std::string data_dir = status.value("data_dir", "/var/lib/waggle");
-  return DownloadSettings{{*url, ""}, get.data_dir.empty() ? data_dir : get.data_dir, get.jobs};
+  settings.access.url = *url;
+  settings.data_dir = get.data_dir.empty() ? data_dir : get.data_dir;
+  return settings;
 }
 
 }  // namespace waggle::cli

@@ -4,6 +4,7 @@
 #include "http/range.hpp"
 #include "http/text.hpp"
 #include "mirror/huggingface/hub_document.hpp"
+#include "mirror/s3/listing.hpp"
 
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
@@ -21,15 +22,28 @@ constexpr unsigned server_failures_max = 4;
 /// Three of the Hub's rate-limit windows.
 constexpr std::chrono::seconds rate_limit_wait_max{900};
 
-/// The message of a Hub error, {"error": TEXT}, or of a registry's, {"errors": [{"message":
-/// TEXT}]}.
+/// The message of a Hub error, {"error": TEXT}, of a registry's, {"errors": [{"message": TEXT}]},
+/// of /blobs, {"error": {"message": TEXT, "hint": TEXT}}, or of S3.
 std::string server_message(const MirrorHead& head, const std::string& body) {
   const auto json = nlohmann::json::parse(body, nullptr, false);
   for (const char* place : {"/error", "/errors/0/message"}) {
     const nlohmann::json::json_pointer pointer(place);
     if (json.contains(pointer) && json[pointer].is_string()) return json[pointer];
   }
-  return head.header("x-error-message");
+  if (json.contains("error") && json["error"].is_object()) {
+    const std::string hint = json["error"].value("hint", "");
+    return json["error"].value("message", "") + (hint.empty() ? "" : "; " + hint);
+  }
+  const std::string s3_error = mirror::s3::describe_error_xml(body);
+  return s3_error.empty() ? head.header("x-error-message") : s3_error;
+}
+
+std::optional<ObjectVersion> version_in(const MirrorHead& head) {
+  const auto range = mirror::parse_content_range(head.header("content-range"));
+  unsigned long long size = range ? range->total.value_or(0) : 0;
+  if (!range && !mirror::parse_decimal(head.header("content-length"), size)) return std::nullopt;
+  const std::string etag = head.header("etag");
+  return ObjectVersion{size, etag.starts_with("W/") ? "" : etag};
 }
 
 std::chrono::seconds retry_after_of(const MirrorHead& head) {
@@ -87,11 +101,11 @@ mirror::ModelError MirrorClient::refusal(const MirrorHead& head) {
   return {message};
 }
 
-mirror::ModelResult<MirrorHead> MirrorClient::start(const std::string& method,
-                                                    const std::string& target,
-                                                    std::uint64_t offset) {
+mirror::ModelResult<MirrorHead> MirrorClient::start(const MirrorRequest& request) {
   for (std::chrono::seconds waited{0};;) {
-    const auto head = connection_.request(method, target, offset);
+    const auto head = connection_.request(request);
+    if (!head && head.error() == BaseError::truncated)
+      return mirror::ModelError{"the file cannot be read to its end; was it changed meanwhile?"};
     if (!head) {
       const bool may_return =
           access_.has_answered && head.error() != boost::system::errc::timed_out;
@@ -100,7 +114,7 @@ mirror::ModelResult<MirrorHead> MirrorClient::start(const std::string& method,
                                             head.error().message())};
     }
     access_.has_answered = true;
-    if (head->status == 200 || head->status == 206) return *head;
+    if (head->status / 100 == 2) return *head;
     mirror::ModelError error = refusal(*head);
     if (head->status == 429) {
       const std::chrono::seconds pause = retry_after_of(*head);
@@ -116,12 +130,26 @@ mirror::ModelResult<MirrorHead> MirrorClient::start(const std::string& method,
 
 mirror::ModelResult<MirrorHead> MirrorClient::head(const std::string& target) {
   failure_count_ = 0;
-  return start("HEAD", target, 0);
+  return start({"HEAD", target});
+}
+
+mirror::ModelResult<ObjectVersion> MirrorClient::describe(const std::string& target) {
+  auto answer = head(target);
+  // Only the refusal of a GET has a body that says why.
+  if (!answer && access_.has_answered) answer = start({"GET", target});
+  if (!answer) return answer.error();
+  const auto version = version_in(*answer);
+  if (!version) return mirror::ModelError{"the server does not tell its size"};
+  return *version;
 }
 
 mirror::ModelResult<MirrorDocument> MirrorClient::document(const std::string& target) {
+  return call({"GET", target});
+}
+
+mirror::ModelResult<MirrorDocument> MirrorClient::call(const MirrorRequest& request) {
   for (failure_count_ = 0;;) {
-    const auto head = start("GET", target, 0);
+    const auto head = start(request);
     if (!head) return head.error();
     MirrorDocument document{*head, {}};
     const auto read = read_body(document.body);
@@ -133,19 +161,35 @@ mirror::ModelResult<MirrorDocument> MirrorClient::document(const std::string& ta
   }
 }
 
+mirror::ModelResult<void> MirrorClient::resume(const std::string& target, std::uint64_t size,
+                                               const DownloadSink& file,
+                                               const std::optional<std::string>& etag) {
+  MirrorRequest request{"GET", target};
+  const std::uint64_t offset = etag && etag->empty() ? 0 : file.size();
+  if (offset > 0) request.headers.emplace_back("Range", fmt::format("bytes={}-", offset));
+  const auto head = start(request);
+  if (!head) return head.error();
+  if (etag) {
+    const auto version = version_in(*head);
+    if (!version || version->size != size || (!etag->empty() && version->etag != *etag))
+      return mirror::ModelError{"it was overwritten during the download", true};
+  }
+  if (head->status == 200) {
+    progress_.drop(file.size());
+    return file.restart();
+  }
+  const auto range = mirror::parse_content_range(head->header("content-range"));
+  if (!range || !range->range || range->range->first != file.size())
+    return mirror::ModelError{"the mirror answers with other bytes than were asked for"};
+  return {};
+}
+
 mirror::ModelResult<void> MirrorClient::download(const std::string& target, std::uint64_t size,
-                                                 mirror::SnapshotFile& file) {
+                                                 const DownloadSink& file,
+                                                 const std::optional<std::string>& etag) {
   failure_count_ = 0;
   for (std::uint64_t furthest = file.size(); file.size() < size;) {
-    const auto head = start("GET", target, file.size());
-    if (!head) return head.error();
-    const auto range = mirror::parse_content_range(head->header("content-range"));
-    if (head->status == 206 && (!range || !range->range || range->range->first != file.size()))
-      return mirror::ModelError{"the mirror answers with other bytes than were asked for"};
-    if (head->status == 200) {
-      progress_.drop(file.size());
-      if (const auto restarted = file.restart(); !restarted) return restarted;
-    }
+    if (auto resumed = resume(target, size, file, etag); !resumed) return resumed;
     auto piece = connection_.read();
     for (; piece && !piece->empty(); piece = connection_.read()) {
       const std::uint64_t before = file.size();

@@ -7,7 +7,9 @@
 #include "mirror/huggingface/snapshot_directory_driver.hpp"
 
 #include <chrono>
+#include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 
 namespace waggle::cli {
@@ -15,6 +17,20 @@ namespace waggle::cli {
 struct MirrorDocument {
   MirrorHead head;
   std::string body;
+};
+
+/// One version of an object or of a URL's content.
+struct ObjectVersion {
+  std::uint64_t size = 0;
+  std::string etag;  ///< with quotes; empty if there is no strong one
+  bool operator==(const ObjectVersion&) const = default;
+};
+
+/// Where a download goes; the members are those of SnapshotFile.
+struct DownloadSink {
+  std::function<std::uint64_t()> size;
+  std::function<mirror::ModelResult<void>(ByteView)> append;
+  std::function<mirror::ModelResult<void>()> restart;
 };
 
 class MirrorClient {
@@ -26,17 +42,25 @@ class MirrorClient {
   [[nodiscard]] const MirrorAccess& access() const { return access_; }
 
   [[nodiscard]] mirror::ModelResult<MirrorHead> head(const std::string& target);
+  [[nodiscard]] mirror::ModelResult<ObjectVersion> describe(const std::string& target);
   /// The whole of a body of at most hub_document_bytes_max.
   [[nodiscard]] mirror::ModelResult<MirrorDocument> document(const std::string& target);
+  /// The same for any request that may be repeated.
+  [[nodiscard]] mirror::ModelResult<MirrorDocument> call(const MirrorRequest& request);
   /// Appends the rest of a body of `size` bytes to `file`, and resumes by Range if it breaks.
+  /// @param etag  for content without a hash, as in ObjectVersion. An answer with another version
+  ///              fails with is_corrupt, and without an ETag a broken body begins again.
   [[nodiscard]] mirror::ModelResult<void> download(const std::string& target, std::uint64_t size,
-                                                   mirror::SnapshotFile& file);
+                                                   const DownloadSink& file,
+                                                   const std::optional<std::string>& etag = {});
 
  private:
-  /// Ends with a 200 or 206 whose body can be read.
-  [[nodiscard]] mirror::ModelResult<MirrorHead> start(const std::string& method,
-                                                      const std::string& target,
-                                                      std::uint64_t offset);
+  /// Ends with a 2xx whose body can be read.
+  [[nodiscard]] mirror::ModelResult<MirrorHead> start(const MirrorRequest& request);
+  /// The same for the rest of a download. Restarts `file` if the answer begins at the first byte.
+  [[nodiscard]] mirror::ModelResult<void> resume(const std::string& target, std::uint64_t size,
+                                                 const DownloadSink& file,
+                                                 const std::optional<std::string>& etag);
   [[nodiscard]] Result<void> read_body(std::string& body);
   [[nodiscard]] mirror::ModelError refusal(const MirrorHead& head);
   /// Counts a failure and waits before the next attempt; false if there is to be none.

@@ -4,15 +4,19 @@
 #include "base/limits.hpp"
 #include "http/text.hpp"
 
+#include <unistd.h>
 #include <boost/asio/connect.hpp>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/ip/tcp.hpp>
+#include <boost/asio/ssl/host_name_verification.hpp>
+#include <boost/asio/ssl/stream.hpp>
 #include <boost/asio/write.hpp>
 #include <boost/beast/core/flat_buffer.hpp>
 #include <boost/beast/http/buffer_body.hpp>
 #include <boost/beast/http/parser.hpp>
 
 #include <algorithm>
+#include <cstdlib>
 #include <limits>
 #include <optional>
 #include <utility>
@@ -24,22 +28,15 @@ class MirrorConnection::Stream {
   Stream(MirrorAccess access, std::function<bool()> is_cancelled)
       : access_(std::move(access)), is_cancelled_(std::move(is_cancelled)) {}
 
-  Result<MirrorHead> request(const std::string& method, const std::string& target,
-                             std::uint64_t offset) {
-    const std::string base = access_.url.target == "/" ? "" : access_.url.target;
-    std::string text = method + " " + base + target + " HTTP/1.1\r\n";
-    text += "Host: " + access_.url.origin.host_header() + "\r\n";
-    text += "User-Agent: waggle/" WAGGLE_VERSION "\r\n";
-    if (!access_.token.empty()) text += "Authorization: Bearer " + access_.token + "\r\n";
-    if (offset > 0) text += "Range: bytes=" + std::to_string(offset) + "-\r\n";
-    text += "\r\n";
-
-    const bool is_reused = socket_.is_open() && is_complete() && parser_->keep_alive();
-    Error error = is_reused ? exchange(text, method == "HEAD") : Error();
+  Result<MirrorHead> request(const MirrorRequest& request) {
+    const bool is_reused =
+        is_reusable_ && socket_.is_open() && is_complete() && parser_->keep_alive();
+    Error error = is_reused ? exchange(request) : Error();
     // The server may have closed an idle connection.
-    if (!is_reused || (error && error != boost::asio::error::timed_out)) {
+    if (!is_reused ||
+        (error && error != boost::asio::error::timed_out && error != BaseError::truncated)) {
       error = connect();
-      if (!error) error = exchange(text, method == "HEAD");
+      if (!error) error = exchange(request);
     }
     if (error) return error;
     MirrorHead head{parser_->get().result_int(), {}};
@@ -67,6 +64,9 @@ class MirrorConnection::Stream {
   using Error = boost::system::error_code;
   using Tcp = boost::asio::ip::tcp;
   static constexpr std::size_t head_bytes_max = 64 * limits::KiB;
+  static constexpr std::size_t write_bytes_max = limits::MiB;
+  /// A larger body is sent only once the server has accepted the head.
+  static constexpr std::uint64_t unannounced_body_bytes_max = limits::MiB;
 
   [[nodiscard]] bool is_complete() const {
     return parser_ && (parser_->is_done() || unread_ == 0U);
@@ -85,7 +85,7 @@ class MirrorConnection::Stream {
       if (reason) close();
     }
     const Error outcome = *std::exchange(outcome_, std::nullopt);
-    if (outcome) close();
+    if (outcome) is_reusable_ = false;
     return reason ? reason : outcome;
   }
 
@@ -102,14 +102,39 @@ class MirrorConnection::Stream {
     if (error) return error;
     boost::asio::async_connect(socket_, addresses,
                                [this](Error outcome, const Tcp::endpoint&) { outcome_ = outcome; });
+    error = wait();
+    if (!error) socket_.set_option(Tcp::no_delay(true), error);
+    return error || !origin.tls ? error : shake_hands();
+  }
+
+  Error shake_hands() {
+    namespace ssl = boost::asio::ssl;
+    Error error;
+    if (!trust_) {
+      trust_.emplace(ssl::context::tls_client).set_default_verify_paths(error);
+      if (const char* file = std::getenv("AWS_CA_BUNDLE")) trust_->load_verify_file(file, error);
+      if (error) trust_.reset();
+      if (error) return error;
+    }
+    const std::string& host = access_.url.origin.host;
+    tls_.emplace(socket_, *trust_);
+    tls_->set_verify_mode(ssl::verify_peer);
+    tls_->set_verify_callback(ssl::host_name_verification(host));
+    SSL_set_tlsext_host_name(tls_->native_handle(), host.c_str());
+    tls_->async_handshake(ssl::stream_base::client, [this](Error outcome) { outcome_ = outcome; });
     return wait();
   }
 
   Error receive(boost::asio::mutable_buffer room, std::size_t& count) {
-    socket_.async_read_some(room, [this, &count](Error outcome, std::size_t received) {
+    const auto done = [this, &count](Error outcome, std::size_t received) {
       outcome_ = outcome;
       count = received;
-    });
+    };
+    if (tls_) {
+      tls_->async_read_some(room, done);
+    } else {
+      socket_.async_read_some(room, done);
+    }
     return wait();
   }
 
@@ -127,19 +152,88 @@ class MirrorConnection::Stream {
     return error;
   }
 
-  Error exchange(const std::string& text, bool is_head) {
-    buffer_.clear();
+  [[nodiscard]] std::string head_text(const MirrorRequest& request, bool waits) const {
+    const std::string target =
+        (access_.url.target == "/" ? "" : access_.url.target) + request.target;
+    const std::string host = access_.url.origin.host_header();
+    mirror::s3::Fields headers = request.headers;
+    if (access_.credentials) {
+      const auto now = std::chrono::system_clock::to_time_t(std::chrono::system_clock::now());
+      mirror::s3::sign_request(
+          {request.method, host, target, mirror::s3::unsigned_payload, access_.region, now},
+          *access_.credentials, headers);
+    }
+    if (!access_.token.empty()) headers.emplace_back("Authorization", "Bearer " + access_.token);
+    if (request.method == "PUT" || request.method == "POST")
+      headers.emplace_back("Content-Length", std::to_string(request.body.size()));
+    if (waits) headers.emplace_back("Expect", "100-continue");
+    std::string text = request.method + " " + target + " HTTP/1.1\r\nHost: " + host +
+                       "\r\nUser-Agent: waggle/" WAGGLE_VERSION "\r\n";
+    for (const auto& [name, value] : headers)
+      text.append(name).append(": ").append(value) += "\r\n";
+    return text + "\r\n";
+  }
+
+  /// In pieces, because the timeout is for each write.
+  Error send(ByteView bytes) {
+    const auto done = [this](Error outcome, std::size_t) { outcome_ = outcome; };
+    while (!bytes.empty()) {
+      const std::size_t count = std::min(bytes.size(), write_bytes_max);
+      const auto piece = boost::asio::buffer(bytes.data(), count);
+      if (tls_) {
+        boost::asio::async_write(*tls_, piece, done);
+      } else {
+        boost::asio::async_write(socket_, piece, done);
+      }
+      if (const Error error = wait()) return error;
+      bytes = bytes.subspan(count);
+    }
+    return {};
+  }
+
+  Error send_body(const MirrorBody& body) {
+    for (const ByteView bytes : body.memory) {
+      if (const Error error = send(bytes)) return error;
+    }
+    for (std::uint64_t sent = 0; sent < body.file_bytes;) {
+      const ssize_t count = ::pread(body.file, piece_.data(),
+                                    std::min<std::uint64_t>(piece_.size(), body.file_bytes - sent),
+                                    static_cast<off_t>(body.file_offset + sent));
+      if (count <= 0) return BaseError::truncated;
+      if (const Error error = send(ByteView(piece_).first(static_cast<std::size_t>(count))))
+        return error;
+      sent += static_cast<std::uint64_t>(count);
+    }
+    return {};
+  }
+
+  Error read_head(bool is_head) {
     unread_.reset();
     parser_.emplace();
     parser_->header_limit(head_bytes_max);
     parser_->body_limit(std::numeric_limits<std::uint64_t>::max());
     parser_->skip(is_head);
-    boost::asio::async_write(socket_, boost::asio::buffer(text),
-                             [this](Error outcome, std::size_t) { outcome_ = outcome; });
-    Error error = wait();
+    Error error;
     while (!error && !parser_->is_header_done()) error = parse();
     if (!error && parser_->content_length()) unread_ = *parser_->content_length();
     return error;
+  }
+
+  Error exchange(const MirrorRequest& request) {
+    const bool waits = request.body.size() > unannounced_body_bytes_max;
+    buffer_.clear();
+    is_reusable_ = false;
+    if (const Error error = send(as_bytes(head_text(request, waits)))) return error;
+    if (waits) {
+      const Error error = read_head(false);
+      if (error || parser_->get().result_int() != 100) return error;
+    }
+    const Error unsent = send_body(request.body);
+    if (unsent == BaseError::truncated) return unsent;
+    // A server that stops reading the body may have said why.
+    if (const Error error = read_head(request.method == "HEAD")) return unsent ? unsent : error;
+    is_reusable_ = !unsent;
+    return {};
   }
 
   Result<ByteView> read_with_parser() {
@@ -156,12 +250,21 @@ class MirrorConnection::Stream {
   std::function<bool()> is_cancelled_;
   boost::asio::io_context context_{1};
   Tcp::socket socket_{context_};
+  std::optional<boost::asio::ssl::context> trust_;
+  std::optional<boost::asio::ssl::stream<Tcp::socket&>> tls_;
+  bool is_reusable_ = false;  ///< the last request was sent whole, and no read has failed since
   std::optional<Error> outcome_;
   boost::beast::flat_buffer buffer_;
   std::optional<boost::beast::http::response_parser<boost::beast::http::buffer_body>> parser_;
   std::optional<std::uint64_t> unread_;  ///< of a body with a Content-Length
   Bytes piece_ = Bytes(512 * limits::KiB);
 };
+
+std::uint64_t MirrorBody::size() const {
+  std::uint64_t bytes = file_bytes;
+  for (const ByteView part : memory) bytes += part.size();
+  return bytes;
+}
 
 std::string MirrorHead::header(const std::string& name) const {
   const auto found = headers.find(name);
@@ -173,9 +276,8 @@ MirrorConnection::MirrorConnection(MirrorAccess access, std::function<bool()> is
 
 MirrorConnection::~MirrorConnection() = default;
 
-Result<MirrorHead> MirrorConnection::request(const std::string& method, const std::string& target,
-                                             std::uint64_t offset) {
-  return stream_->request(method, target, offset);
+Result<MirrorHead> MirrorConnection::request(const MirrorRequest& request) {
+  return stream_->request(request);
 }
 
 Result<ByteView> MirrorConnection::read() { return stream_->read(); }

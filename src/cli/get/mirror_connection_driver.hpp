@@ -1,18 +1,21 @@
-// A blocking HTTP connection to one of waggled's mirrors. It uses no proxy and follows no redirect,
-// so a token goes nowhere else. Unlike UpstreamDriver it waits out a stalled body: the mirror
-// stalls while the cluster changes fetchers or proves a file.
+// A blocking HTTP connection to one of waggled's listeners, or to an S3 server. It uses no proxy
+// and follows no redirect, so a token goes nowhere else. Unlike UpstreamDriver it waits out a
+// stalled body: the mirror stalls while the cluster changes fetchers or proves a file.
 #pragma once
 
 #include "base/bytes.hpp"
 #include "base/error.hpp"
 #include "http/url.hpp"
+#include "mirror/s3/signer.hpp"
 
 #include <chrono>
 #include <cstdint>
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
+#include <vector>
 
 namespace waggle::cli {
 
@@ -23,9 +26,31 @@ struct MirrorAccess {
   std::chrono::seconds timeout{120};
   /// If so, a refused connection means a restart, and otherwise a wrong address.
   bool has_answered = false;
+  /// Set: requests are signed with Signature Version 4.
+  std::optional<mirror::s3::Credentials> credentials{};
+  std::string region{};
 
   /// "http://127.0.0.1:30002"
-  [[nodiscard]] std::string shown() const { return "http://" + url.origin.authority(); }
+  [[nodiscard]] std::string shown() const {
+    return (url.origin.tls ? "https://" : "http://") + url.origin.authority();
+  }
+};
+
+/// The bytes of `memory`, then `file_bytes` of a file. It owns neither.
+struct MirrorBody {
+  std::vector<ByteView> memory{};
+  int file = -1;
+  std::uint64_t file_offset = 0;
+  std::uint64_t file_bytes = 0;
+
+  [[nodiscard]] std::uint64_t size() const;
+};
+
+struct MirrorRequest {
+  std::string method;
+  std::string target;  ///< below the URL's path
+  mirror::s3::Fields headers{};
+  MirrorBody body{};
 };
 
 struct MirrorHead {
@@ -44,10 +69,9 @@ class MirrorConnection {
   MirrorConnection(const MirrorConnection&) = delete;
   MirrorConnection& operator=(const MirrorConnection&) = delete;
 
-  /// Sends a GET or HEAD and reads the head of the answer. Connects if it has to.
-  /// @param target  below the URL's path  @param offset  of the first byte wanted
-  [[nodiscard]] Result<MirrorHead> request(const std::string& method, const std::string& target,
-                                           std::uint64_t offset = 0);
+  /// Sends the request and reads the head of the answer. Connects if it has to.
+  /// Fails with BaseError::truncated if the body's file cannot be read.
+  [[nodiscard]] Result<MirrorHead> request(const MirrorRequest& request);
   /// The next bytes of the body, valid until the next call; empty at its end.
   [[nodiscard]] Result<ByteView> read();
 

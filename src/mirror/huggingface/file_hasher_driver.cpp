@@ -19,6 +19,9 @@ namespace {
 constexpr std::uint64_t marked_file_bytes_min = 64 * limits::MiB;
 constexpr std::size_t file_piece_bytes = 256 * limits::KiB;
 constexpr const char* verified_attribute = "user.waggle.verified";
+constexpr const char* version_hash_prefix = "version:";
+
+bool is_version(const std::string& hash) { return hash.starts_with(version_hash_prefix); }
 
 std::string verified_mark(const ModelFile& file, const struct stat& status) {
   return file.hash + " " + std::to_string(status.st_ino) + " " +
@@ -27,9 +30,14 @@ std::string verified_mark(const ModelFile& file, const struct stat& status) {
 
 }  // namespace
 
+std::string version_as_hash(const std::string& source, const std::string& version) {
+  return version_hash_prefix + sha256_of(as_bytes(source + "\n" + version)).hex().substr(0, 32);
+}
+
 FileHasher::FileHasher(const ModelFile& file)
     : expected_(file.hash), context_(EVP_MD_CTX_new(), &EVP_MD_CTX_free) {
-  const bool is_git = expected_.size() == 40;
+  if (is_version(expected_)) context_.reset();
+  const bool is_git = !is_version(expected_) && expected_.size() == 40;
   const EVP_MD* plain = expected_.size() == 128 ? EVP_sha512() : EVP_sha256();
   if (context_ && EVP_DigestInit_ex(context_.get(), is_git ? EVP_sha1() : plain, nullptr) != 1)
     context_.reset();
@@ -42,6 +50,7 @@ void FileHasher::update(ByteView bytes) {
 }
 
 bool FileHasher::matches() {
+  if (is_version(expected_)) return true;
   std::array<std::byte, EVP_MAX_MD_SIZE> hash{};
   unsigned size = 0;
   return context_ &&
@@ -70,6 +79,7 @@ bool has_content(int descriptor, const ModelFile& file, const std::function<bool
   std::array<char, 256> mark{};
   const ssize_t size = ::fgetxattr(descriptor, verified_attribute, mark.data(), mark.size() - 1);
   if (size > 0 && mark.data() == verified_mark(file, status)) return true;
+  if (is_version(file.hash)) return false;
   FileHasher hasher(file);
   const auto take = [&hasher](ByteView piece) {
     hasher.update(piece);
@@ -80,7 +90,8 @@ bool has_content(int descriptor, const ModelFile& file, const std::function<bool
 
 void mark_verified(int descriptor, const ModelFile& file) {
   struct stat status {};
-  if (file.size < marked_file_bytes_min || ::fstat(descriptor, &status) != 0) return;
+  if (file.size < marked_file_bytes_min && !is_version(file.hash)) return;
+  if (::fstat(descriptor, &status) != 0) return;
   // File times are coarse. Set back, this one differs from that of an edit in the same tick.
   status.st_mtim.tv_sec -= 2;
   const std::array<timespec, 2> times = {status.st_atim, status.st_mtim};

@@ -13,6 +13,11 @@
 
 namespace waggle::mirror {
 
+/// Stands in for the hash of a file whose source tells only an opaque version, such as an ETag. The
+/// bytes of such a file are not hashed; it is recognized only by the mark of mark_verified().
+/// @param source  names the file everywhere, since two files may have the same version
+[[nodiscard]] std::string version_as_hash(const std::string& source, const std::string& version);
+
 class FileHasher {
  public:
   /// The length of the file's hash chooses git's sha1, sha256 or sha512.

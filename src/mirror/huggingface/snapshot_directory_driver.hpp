@@ -61,7 +61,7 @@ class SnapshotFile {
 };
 
 /// has(), begin() and copy() may run on several threads at once, for different files. A file's hash
-/// is a git sha1, a sha256 or a sha512, told apart by length.
+/// is a git sha1, a sha256 or a sha512, told apart by length, or it comes from version_as_hash().
 class SnapshotDirectory {
  public:
   enum class State : std::uint8_t { missing, present };

@@ -1,6 +1,7 @@
 // Completes the views of the core with what the other parts know.
 #include "node/admin/admin_service_driver.hpp"
 
+#include "mirror/buckets/object_reads_driver.hpp"
 #include "node/admin/doctor_driver.hpp"
 #include "node/admin/key_views.hpp"
 #include "node/admin/status_views.hpp"
@@ -12,6 +13,8 @@
 #include "node/jobs/cache_jobs_driver.hpp"
 #include "node/jobs/content_jobs_driver.hpp"
 #include "node/network/peer_network_driver.hpp"
+#include "node/objects/object_server_driver.hpp"
+#include "node/objects/object_table_driver.hpp"
 #include "node/store/data_store_driver.hpp"
 
 #include <boost/asio/use_awaitable.hpp>
@@ -46,11 +49,13 @@ ops::StatusInfo AdminService::status() {
   status.zone = config_.config.node.zone;
   status.cluster = valid_utf8(config_.config.cluster.name);
   status.data_dir = config_.config.node.data_dir;
-  status.listeners = {{"mirror", {}}, {"huggingface", {}}};
+  status.listeners = {{"mirror", {}}, {"huggingface", {}}, {"objects", {}}};
   for (const Endpoint& endpoint : content_.server().endpoints())
     status.listeners["mirror"].push_back(endpoint.to_string());
   for (const Endpoint& endpoint : content_.hub().server().endpoints())
     status.listeners["huggingface"].push_back(endpoint.to_string());
+  for (const Endpoint& endpoint : content_.objects().server().endpoints())
+    status.listeners["objects"].push_back(endpoint.to_string());
   status.ready = ready();
   status.draining = core_.is_draining();
   status.disk_free_bytes = store_.free_bytes();
@@ -104,6 +109,20 @@ std::optional<ops::BlobInfo> AdminService::blob(std::string_view digest) {
 
 std::vector<ops::SwarmInfo> AdminService::swarms() {
   return swarm_views(core_.distributor().exchange());
+}
+
+ops::ObjectsInfo AdminService::objects() {
+  const ObjectTableDriver& table = content_.objects().table();
+  std::vector<std::string> local_buckets;
+  table.scan(mirror::s3::bucket_space, "", [&](std::string_view name, const auto&) {
+    local_buckets.emplace_back(name);
+    return true;
+  });
+  ops::ObjectsInfo info =
+      objects_view(config_.config.objects.buckets, local_buckets, table.status());
+  for (const Endpoint& endpoint : content_.objects().server().endpoints())
+    info.listeners.push_back(endpoint.to_string());
+  return info;
 }
 
 std::string AdminService::metrics() {

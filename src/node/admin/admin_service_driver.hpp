@@ -62,6 +62,7 @@ class AdminService final : public ops::ApiSource {
   [[nodiscard]] std::vector<ops::BlobInfo> blobs() override;
   [[nodiscard]] std::optional<ops::BlobInfo> blob(std::string_view digest) override;
   [[nodiscard]] std::vector<ops::SwarmInfo> swarms() override;
+  [[nodiscard]] ops::ObjectsInfo objects() override;
   [[nodiscard]] std::string metrics() override;
   [[nodiscard]] ops::DoctorReport doctor() override { return doctor_report_; }
   void drain() override { drain_(); }

@@ -144,6 +144,35 @@ ops::StatusInfo status_view(TimePoint now, const Distributor& distributor, const
   return status;
 }
 
+ops::ObjectsInfo objects_view(const std::map<std::string, BucketConfig>& backed,
+                              const std::vector<std::string>& local,
+                              const objects::TableStatus& table) {
+  ops::ObjectsInfo info;
+  for (const auto& [name, bucket] : backed) {
+    info.backed.push_back({name, bucket.endpoint, bucket.bucket.empty() ? name : bucket.bucket,
+                           bucket.region, std::nullopt});
+    if (bucket.revalidate) info.backed.back().revalidate_seconds = to_seconds(*bucket.revalidate);
+  }
+  for (const std::string& name : local) {
+    const auto found = table.spaces.find(name);
+    const auto usage = found == table.spaces.end() ? objects::SpaceUsage() : found->second;
+    info.local.push_back({name, usage.objects, usage.bytes});
+  }
+  info.synced = table.is_synced;
+  info.entries = table.objects;
+  info.entries_max = table.objects_max;
+  info.tombstones = table.tombstones;
+  info.bytes = table.bytes;
+  info.memory_bytes = table.memory_bytes;
+  info.memory_bytes_max = table.memory_bytes_max;
+  info.replicas = table.replicas;
+  info.replicas_here = table.replicas_here;
+  info.bytes_here = table.bytes_here;
+  info.under_replicated = table.under_replicated;
+  info.without_live_holder = table.without_live_holder;
+  return info;
+}
+
 std::set<Digest> local_digests(const Distributor& distributor) {
   std::set<Digest> digests;
   for (const auto& [key, copy] : distributor.catalog().copies()) digests.insert(key.digest);

@@ -2,11 +2,14 @@
 #pragma once
 
 #include "base/time.hpp"
+#include "node/config/config.hpp"
 #include "node/distributor.hpp"
+#include "objects/table_status.hpp"
 #include "ops/http_api.hpp"
 #include "ops/metrics.hpp"
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -26,6 +29,11 @@ namespace waggle::node {
 /// readiness, free disk space and keys.
 [[nodiscard]] ops::StatusInfo status_view(TimePoint now, const Distributor& distributor,
                                           const NodeId& self);
+
+/// The caller adds the listeners.
+[[nodiscard]] ops::ObjectsInfo objects_view(const std::map<std::string, BucketConfig>& backed,
+                                            const std::vector<std::string>& local,
+                                            const objects::TableStatus& table);
 
 /// The blobs of which this node has a complete or partial copy, in either store.
 [[nodiscard]] std::set<Digest> local_digests(const Distributor& distributor);

@@ -117,7 +117,7 @@ std::string ClusterCommands::start_on_selected(Started& started) {
   const std::size_t bytes_max = deps_.core.distributor().gossip().app_payload_bytes_max();
   if (bytes > bytes_max) {
     return "the command takes " + std::to_string(bytes) + " bytes and the limit is " +
-           std::to_string(bytes_max) + "; use fewer or shorter patterns";
+           std::to_string(bytes_max) + "; use fewer or shorter patterns, or a shorter URL";
   }
   spdlog::info("command for nodes {}: {}", loggable(started.command.nodes),
                loggable(sent.to_string()));

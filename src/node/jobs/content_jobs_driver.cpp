@@ -1,4 +1,4 @@
-// Connects the jobs for images, models and single blobs to the node's parts.
+// Connects the jobs for images, models, objects and single blobs to the node's parts.
 #include "node/jobs/content_jobs_driver.hpp"
 
 #include "base/io/async_driver.hpp"
@@ -9,7 +9,9 @@
 #include "node/hub_server_driver.hpp"
 #include "node/jobs/cache_jobs_driver.hpp"
 #include "node/jobs/model_job_driver.hpp"
+#include "node/jobs/object_job_driver.hpp"
 #include "node/jobs/warm_driver.hpp"
+#include "node/objects/object_server_driver.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -19,11 +21,28 @@ namespace waggle::node {
 namespace {
 
 /// What a command is about, or why its text names nothing.
-using CommandSubject = std::variant<std::string, Digest, mirror::ImageName, mirror::ModelReference>;
+using CommandSubject = std::variant<std::string, Digest, mirror::ImageName, mirror::ModelReference,
+                                    mirror::ObjectReference>;
+
+CommandSubject object_subject_of(const ops::NodeCommand& command) {
+  if (command.verb == "rm")
+    return std::string("rm takes no objects: use unpin, or delete them with an S3 client");
+  const auto objects = mirror::ObjectReference::parse(command.what);
+  if (!objects) return objects.error().message;
+  // A pin's name is one line of a file.
+  if (std::ranges::any_of(command.what, [](unsigned char letter) { return letter < ' '; }))
+    return std::string("the prefix has a control character; give the part before it");
+  if (objects->is_url() && (!command.include.empty() || !command.exclude.empty()))
+    return std::string("--include and --exclude do not apply to a URL");
+  if (objects->is_url() && !command.to.empty() && objects->file_name().empty())
+    return std::string("--to needs a URL that ends in a file's name");
+  return *objects;
+}
 
 CommandSubject subject_of(const ops::NodeCommand& command) {
   if (const auto digest = Digest::parse(command.what); digest && command.verb != "warm")
     return *digest;
+  if (mirror::ObjectReference::is_meant(command.what)) return object_subject_of(command);
   std::string problem;
   const auto image = mirror::ImageName::parse(command.what, &problem);
   if (mirror::iequals(command.what.substr(0, 3), "hf:")) {
@@ -105,8 +124,8 @@ std::string command_problem(const ops::NodeCommand& command) {
       !command.to.empty() || !command.include.empty() || !command.exclude.empty();
   if (command.verb != "warm" && (is_about_files || command.pin))
     return "--pin, --to, --include and --exclude are options of warm";
-  if (is_about_files && !std::holds_alternative<mirror::ModelReference>(subject))
-    return "--to, --include and --exclude need a model, written hf:REPO[@REV]";
+  if (is_about_files && std::holds_alternative<mirror::ImageName>(subject))
+    return "--to, --include and --exclude need a model, written hf:REPO[@REV], or objects";
   if (!command.to.empty() && !command.to.starts_with('/')) return "--to needs an absolute path";
   return {};
 }
@@ -130,7 +149,7 @@ ContentJobs::~ContentJobs() {
 JobStart ContentJobs::start(const ops::NodeCommand& command, std::string_view authorization) {
   std::string refusal = command_problem(command);
   if (!refusal.empty()) return {nullptr, refusal};
-  Entry entry{std::make_shared<JobProgress>(steady_now(), command.what), nullptr,
+  Entry entry{std::make_shared<JobProgress>(steady_now(), command.shown_what()), nullptr,
               command.verb != "rm"};
   const CommandSubject subject = subject_of(command);
   if (const auto* digest = std::get_if<Digest>(&subject)) {
@@ -142,13 +161,15 @@ JobStart ContentJobs::start(const ops::NodeCommand& command, std::string_view au
     entry.progress->end(steady_now());
     return {entry.progress};
   }
-  if (!make_room()) return {nullptr, "too many images and models are being fetched"};
+  if (!make_room()) return {nullptr, "too many images, models and objects are being fetched"};
   if (const auto* image = std::get_if<mirror::ImageName>(&subject)) {
     ImageJobMode mode = command.pin ? ImageJobMode::fetch_and_pin : ImageJobMode::fetch;
     if (command.verb == "unpin") mode = ImageJobMode::unpin;
     entry.job = make_image_job(deps_, content_.registries(), *image, mode, entry.progress);
   } else {
-    refusal = make_model_job(command, authorization, entry);
+    refusal = std::holds_alternative<mirror::ObjectReference>(subject)
+                  ? make_object_job(command, entry)
+                  : make_model_job(command, authorization, entry);
     if (!refusal.empty()) return {nullptr, refusal};
   }
   jobs_.push_back(entry);
@@ -192,6 +213,22 @@ std::string ContentJobs::make_model_job(const ops::NodeCommand& command,
     entry.job = make_model_removal(deps, std::move(request), entry.progress);
   } else {
     unpin_model(deps_, request.model, entry.progress);
+  }
+  return {};
+}
+
+std::string ContentJobs::make_object_job(const ops::NodeCommand& command, Entry& entry) {
+  ObjectWarmRequest request{std::get<mirror::ObjectReference>(subject_of(command)),
+                            {command.include, command.exclude},
+                            command.pin};
+  std::string refusal;
+  if (!command.to.empty()) request.to = find_warm_directory(command.to, warm_directories_, refusal);
+  if (!refusal.empty()) return refusal;
+  if (command.verb == "warm") {
+    entry.job =
+        make_object_warm(deps_, content_.objects().reads(), std::move(request), entry.progress);
+  } else {
+    unpin_objects(deps_, request.objects, entry.progress);
   }
   return {};
 }

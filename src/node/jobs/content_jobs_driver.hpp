@@ -42,7 +42,7 @@ class ContentJobs {
 
   /// Ignores `command.nodes`. @param authorization  for the Hub; empty: the node's own token
   [[nodiscard]] JobStart start(const ops::NodeCommand& command, std::string_view authorization);
-  /// The warm and unpin jobs of images and models, newest last.
+  /// The warm and unpin jobs of images, models and objects, newest last.
   [[nodiscard]] std::vector<ops::WarmInfo> warm_infos() const;
 
  private:
@@ -56,6 +56,7 @@ class ContentJobs {
   /// @return why this node refuses, or empty
   [[nodiscard]] std::string make_model_job(const ops::NodeCommand& command,
                                            std::string_view authorization, Entry& entry);
+  [[nodiscard]] std::string make_object_job(const ops::NodeCommand& command, Entry& entry);
 
   CoreLoop& core_;
   ContentPath& content_;

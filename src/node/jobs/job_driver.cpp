@@ -9,6 +9,7 @@
 #include <boost/asio/steady_timer.hpp>
 
 #include <utility>
+#include <vector>
 
 namespace waggle::node {
 namespace {
@@ -25,6 +26,28 @@ void end_when_pins_are_saved(PinsDriver& pins, std::shared_ptr<JobProgress> prog
     if (!saved) progress->fail("cannot write the pins to disk", saved.error().message());
     progress->end(steady_now());
   });
+}
+
+std::optional<std::set<Digest>> remove_pins(PinsDriver& pins,
+                                            const cache::PinTable::Filter& matches) {
+  const std::vector<Digest> before = pins.table().blobs();
+  bool found = false;
+  pins.change([&](cache::PinTable& table) { found = table.remove(matches); });
+  if (!found) return std::nullopt;
+  std::set<Digest> released(before.begin(), before.end());
+  std::erase_if(released, [&](const Digest& blob) { return pins.table().is_pinned(blob); });
+  return released;
+}
+
+void unpin_matching(const JobDeps& deps, const cache::PinTable::Filter& matches,
+                    std::shared_ptr<JobProgress> progress) {
+  for (const Digest& blob : remove_pins(deps.pins, matches).value_or(std::set<Digest>())) {
+    const auto known = deps.store.known(blob);
+    if (!known || deps.storage_of(blob) == BlobStorage::absent) continue;
+    progress->add_size(known->size);
+    progress->add_present(known->size);
+  }
+  end_when_pins_are_saved(deps.pins, std::move(progress));
 }
 
 template <typename T, typename Operation>

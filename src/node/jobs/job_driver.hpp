@@ -3,6 +3,7 @@
 #pragma once
 
 #include "base/digest.hpp"
+#include "cache/pin_table.hpp"
 #include "content/blob_store.hpp"
 #include "node/jobs/job_progress.hpp"
 
@@ -48,6 +49,14 @@ class CacheJob {
 
 /// Ends a job once its changes of pins are on disk.
 void end_when_pins_are_saved(PinsDriver& pins, std::shared_ptr<JobProgress> progress);
+
+/// @return the blobs that have lost their last pin; nullopt if no pin matches
+[[nodiscard]] std::optional<std::set<Digest>> remove_pins(PinsDriver& pins,
+                                                          const cache::PinTable::Filter& matches);
+
+/// Removes the pins and ends `progress`, whose size is that of the blobs that lost their last pin.
+void unpin_matching(const JobDeps& deps, const cache::PinTable::Filter& matches,
+                    std::shared_ptr<JobProgress> progress);
 
 /// Reads blobs from the BlobStore like any client, so they are shared, verified and counted as
 /// usual. Several reads may run at once.

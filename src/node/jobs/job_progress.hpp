@@ -25,6 +25,7 @@ class JobProgress {
   void begin_fetching() { progress_.state = ops::CommandState::fetching; }
   void set_commit(std::string commit) { progress_.commit = std::move(commit); }
   void add_size(std::uint64_t bytes) { progress_.size += bytes; }
+  void correct_size(std::uint64_t added, std::uint64_t right) { progress_.size += right - added; }
   /// Bytes that took no download. They do not count for the rate.
   void add_present(std::uint64_t bytes) { progress_.have_bytes += bytes; }
   void add_fetched(TimePoint now, std::uint64_t bytes);

@@ -16,18 +16,8 @@ namespace {
 
 namespace asio = boost::asio;
 
-/// @return the blobs that have lost their last pin; nullopt if the model has no pin
-std::optional<std::set<Digest>> remove_model_pins(PinsDriver& pins,
-                                                  const mirror::ModelReference& model) {
-  const std::vector<Digest> before = pins.table().blobs();
-  bool found = false;
-  pins.change([&](cache::PinTable& table) {
-    found = table.remove([&](const cache::ImagePin& pin) { return is_pin_of(pin, model); });
-  });
-  if (!found) return std::nullopt;
-  std::set<Digest> released(before.begin(), before.end());
-  std::erase_if(released, [&](const Digest& blob) { return pins.table().is_pinned(blob); });
-  return released;
+cache::PinTable::Filter pins_of_model(const mirror::ModelReference& model) {
+  return [model](const cache::ImagePin& pin) { return is_pin_of(pin, model); };
 }
 
 class ModelRemoval final : public CacheJob, public std::enable_shared_from_this<ModelRemoval> {
@@ -46,7 +36,7 @@ class ModelRemoval final : public CacheJob, public std::enable_shared_from_this<
   asio::awaitable<void> remove() {
     const std::string problem = co_await find_blobs();
     if (is_canceled_) co_return;
-    auto released = remove_model_pins(deps_.job.pins, request_.model);
+    auto released = remove_pins(deps_.job.pins, pins_of_model(request_.model));
     // A pin knows its blobs without the Hub.
     if (released) blobs_.merge(*released);
     if (!released && !problem.empty()) progress_->fail({}, problem);
@@ -113,13 +103,7 @@ std::shared_ptr<CacheJob> make_model_removal(const ModelJobDeps& deps, ModelRequ
 
 void unpin_model(const JobDeps& deps, const mirror::ModelReference& model,
                  std::shared_ptr<JobProgress> progress) {
-  for (const Digest& blob : remove_model_pins(deps.pins, model).value_or(std::set<Digest>())) {
-    const auto known = deps.store.known(blob);
-    if (!known || deps.storage_of(blob) == BlobStorage::absent) continue;
-    progress->add_size(known->size);
-    progress->add_present(known->size);
-  }
-  end_when_pins_are_saved(deps.pins, std::move(progress));
+  unpin_matching(deps, pins_of_model(model), std::move(progress));
 }
 
 }  // namespace waggle::node

@@ -4,6 +4,7 @@
 
 #include "cache/io/store_driver.hpp"
 #include "mirror/huggingface/snapshot_directory_driver.hpp"
+#include "mirror/segments/object_body_driver.hpp"
 #include "node/jobs/warm_directory.hpp"
 
 #include <boost/asio/awaitable.hpp>
@@ -20,6 +21,8 @@ class SnapshotWriter {
  public:
   /// nullopt: success.
   using Outcome = std::optional<mirror::ModelError>;
+  /// A file that is written part by part. Empty if the directory has it already.
+  using Stream = std::optional<mirror::SnapshotFile>;
 
   SnapshotWriter() = default;
   /// Stops the calls under way and waits for them.
@@ -31,6 +34,10 @@ class SnapshotWriter {
   [[nodiscard]] boost::asio::awaitable<Outcome> open(WarmDirectory directory);
   /// Stages a file unless the directory has it. @param blob  null for an empty file
   [[nodiscard]] boost::asio::awaitable<Outcome> add(mirror::ModelFile file, cache::BlobHandle blob);
+  /// The same in steps. What the pointers and `part` refer to must outlive each call.
+  [[nodiscard]] boost::asio::awaitable<Outcome> begin(mirror::ModelFile file, Stream* stream);
+  [[nodiscard]] boost::asio::awaitable<Outcome> append(Stream* stream, mirror::BodyPart part);
+  [[nodiscard]] boost::asio::awaitable<Outcome> finish(Stream* stream);
   /// The last call. @pre all of `files` were added
   [[nodiscard]] boost::asio::awaitable<Outcome> publish(std::vector<mirror::ModelFile> files);
 

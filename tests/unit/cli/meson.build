@@ -3,6 +3,7 @@ unit_programs += {'cli': {'sources': files(
   'bench_report_test.cpp',
   'table_test.cpp',
   'commands/progress_table_test.cpp',
+  'objects_test.cpp',
   'runtimes/containerd_config_test.cpp',
   'runtimes/hosts_plan_test.cpp',
   'runtimes/hosts_toml_test.cpp',

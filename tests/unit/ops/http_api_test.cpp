@@ -38,6 +38,7 @@ class Source final : public ApiSource {
     info.state = "alive";
     return {info};
   }
+  ObjectsInfo objects() override { return {}; }
   std::vector<BlobInfo> blobs() override { return {}; }
   std::optional<BlobInfo> blob(std::string_view text) override {
     if (text != digest) return std::nullopt;

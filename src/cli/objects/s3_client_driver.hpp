@@ -1,0 +1,33 @@
+// What the verbs for objects share: listing, parallel requests, and stopping in good order.
+#pragma once
+
+#include "cli/get/mirror_client_driver.hpp"
+#include "mirror/s3/listing.hpp"
+
+#include <functional>
+#include <string>
+
+namespace waggle::cli {
+
+/// Hands each key below the prefix to `take`, until that returns false.
+[[nodiscard]] mirror::ModelResult<void> list_objects(
+    MirrorClient& client, const mirror::s3::ObjectName& prefix,
+    const std::function<bool(const mirror::s3::ListedObject&)>& take);
+
+/// Is called until it returns Step::end or fails.
+enum class Step : std::uint8_t { more, end };
+using ClientStep = std::function<mirror::ModelResult<Step>(MirrorClient&)>;
+
+/// Runs `step` on several threads, each with its own client. The first failure, or an interruption,
+/// stops all. @param waiting  is called on this thread five times a second; may be empty
+[[nodiscard]] mirror::ModelResult<void> run_clients(const MirrorAccess& access, Progress& progress,
+                                                    unsigned count, const ClientStep& step,
+                                                    const std::function<void()>& waiting = {});
+
+/// From here on the first SIGINT or SIGTERM only makes is_interrupted() true.
+void catch_interruption();
+[[nodiscard]] bool is_interrupted();
+/// Lets run_clients work again, to clean up.
+void forget_interruption();
+
+}  // namespace waggle::cli

@@ -1,0 +1,67 @@
+// How users name an object, the objects below a prefix, or a URL, and which files those become.
+#pragma once
+
+#include "mirror/huggingface/model_reference.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace waggle::mirror {
+
+/// Of one `waggle get` or `waggle warm`.
+inline constexpr std::size_t selected_objects_max = 1'000'000;
+
+struct ObjectReference {
+  std::string bucket;  ///< empty for a URL
+  std::string key;     ///< or a prefix; plain text, not percent-encoded
+  std::string url;     ///< its query may be a secret
+
+  /// True if the text starts with s3://, http:// or https://.
+  [[nodiscard]] static bool has_scheme(std::string_view typed);
+  /// The same where an image may be meant: a URL with a tag, an @digest or /manifests/ is one.
+  [[nodiscard]] static bool is_meant(std::string_view typed);
+  /// Reads s3://BUCKET[/KEY] or an http(s) URL. The error does not repeat the text.
+  [[nodiscard]] static ModelResult<ObjectReference> parse(std::string_view typed);
+
+  [[nodiscard]] bool is_url() const { return bucket.empty(); }
+  /// True for a bucket alone, and for a key that ends in "/".
+  [[nodiscard]] bool is_directory() const;
+  /// What parse() reads.
+  [[nodiscard]] std::string to_string() const;
+  /// Without a URL's query: for messages, logs and pins.
+  [[nodiscard]] std::string shown() const;
+  /// The last segment, decoded; empty if that cannot be a file's name.
+  [[nodiscard]] std::string file_name() const;
+};
+
+struct SelectedObject {
+  std::string key;
+  std::string path;  ///< the key after the last "/" of the prefix
+  std::uint64_t size = 0;
+  std::string etag;  ///< without quotes
+};
+
+/// Collects the keys that are listed below a prefix. Directory markers are left out.
+class ObjectSelection {
+ public:
+  ObjectSelection(std::string prefix, ModelFilter filter);
+
+  /// Fails beyond selected_objects_max.
+  [[nodiscard]] ModelResult<void> add(const std::string& key, std::uint64_t size,
+                                      const std::string& etag);
+  /// Fails if there is no object. @param as_files  it also fails if a path could leave its
+  /// directory, or is another path's directory
+  [[nodiscard]] ModelResult<std::vector<SelectedObject>> take(bool as_files);
+
+ private:
+  std::string prefix_;
+  ModelFilter filter_;
+  std::vector<SelectedObject> objects_;
+  bool has_filtered_ = false;
+};
+
+}  // namespace waggle::mirror
