@@ -1,3 +1,16 @@
 objects_lib = static_library('waggle_objects',
+  'anti_entropy.cpp',
+  'broadcaster.cpp',
+  'coordinator.cpp',
+  'holder.cpp',
+  'journal_writer.cpp',
+  'record_store.cpp',
+  'record_table.cpp',
+  'repairer.cpp',
+  'roster.cpp',
+  'table_core.cpp',
+  'format/journal.cpp',
+  'format/message.cpp',
+  'format/record.cpp',
   override_options: core_options, implicit_include_directories: false, dependencies: [content_dep, xxhash_dep])
 objects_dep = declare_dependency(link_with: objects_lib, dependencies: [content_dep, xxhash_dep])

@@ -1,0 +1,128 @@
+// A copy is a reader of the whole blob that reads one byte in each MiB, which shows its progress.
+#include "node/objects/replica_copies_driver.hpp"
+
+#include "base/limits.hpp"
+#include "http/error.hpp"
+#include "mirror/small_blobs_driver.hpp"
+#include "node/core_loop_driver.hpp"
+
+#include <boost/asio/post.hpp>
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+namespace waggle::node {
+namespace {
+
+constexpr std::uint64_t copy_step_bytes = limits::MiB;
+constexpr Duration copy_stall_max = std::chrono::seconds(15);
+/// The proof and the sync at the end of a blob get further time, as for a disk of this rate.
+constexpr double copy_sync_bytes_per_second = 10e6;
+constexpr Duration copy_stall_check_interval = std::chrono::milliseconds(500);
+constexpr Duration copy_commit_check_interval = std::chrono::microseconds(500);
+
+}  // namespace
+
+ReplicaCopies::ReplicaCopies(const boost::asio::any_io_executor& executor, CoreLoop& core,
+                             content::BlobStore& store, Finished finished)
+    : core_(core),
+      store_(store),
+      finished_(std::move(finished)),
+      timer_(executor, boost::asio::steady_timer::time_point::max()) {}
+
+void ReplicaCopies::start(objects::CopyId id, const content::Piece& piece,
+                          std::vector<NodeId> sources) {
+  copies_.emplace(id, Copy{piece, std::move(sources)});
+  post(id, [this, id](Copy& copy) { open(id, copy); });
+}
+
+// A reader's destructor feeds the core loop.
+void ReplicaCopies::cancel(objects::CopyId id) {
+  post(id, [this, id](Copy&) { (void)copies_.extract(id); });
+}
+
+void ReplicaCopies::post(objects::CopyId id, Step step) {
+  boost::asio::post(timer_.get_executor(),
+                    [this, alive = std::weak_ptr(alive_), id, step = std::move(step)] {
+                      if (alive.expired()) return;
+                      const auto copy = copies_.find(id);
+                      if (copy != copies_.end()) step(copy->second);
+                    });
+}
+
+void ReplicaCopies::open(objects::CopyId id, Copy& copy) {
+  Distributor& distributor = core_.distributor();
+  const content::Piece& piece = copy.piece;
+  if (distributor.size_here(piece.digest) == piece.size)
+    return finish(id, objects::CopyResult::stored);
+  const bool has_room =
+      store_.still_serves(piece.digest) || distributor.make_room(core_.now(), piece.size);
+  core_.pump();
+  if (!has_room) return finish(id, objects::CopyResult::no_room);
+  distributor.hint_holders(piece.digest, piece.size, copy.sources);
+  copy.deadline = core_.now() + copy_stall_max;
+  copy.reader = store_.open(
+      mirror::blob_of_holders(piece.digest, piece.size, content::Protocol::object), std::nullopt);
+  copy.reader->async_open([this, id, size = piece.size](const Result<content::BlobInfo>& info) {
+    if (info && info->size != size) return proceed(id, mirror::MirrorError::rejected);
+    proceed(id, info.error());
+  });
+  check_within(copy_stall_check_interval);
+}
+
+void ReplicaCopies::proceed(objects::CopyId id, boost::system::error_code error) {
+  post(id, [this, id, error](Copy& copy) {
+    if (!error) return read_next(id, copy);
+    // After a store that failed, the reader reports the failure of its fallback instead.
+    const bool has_room = error != mirror::MirrorError::not_stored &&
+                          core_.distributor().make_room(core_.now(), copy.piece.size);
+    core_.pump();
+    finish(id, has_room ? objects::CopyResult::failed : objects::CopyResult::no_room);
+  });
+}
+
+void ReplicaCopies::read_next(objects::CopyId id, Copy& copy) {
+  const std::uint64_t size = copy.piece.size;
+  if (copy.arrived_bytes == size) return check();
+  copy.arrived_bytes = std::min(size, copy.arrived_bytes + copy_step_bytes);
+  copy.deadline = core_.now() + copy_stall_max;
+  if (copy.arrived_bytes == size)
+    copy.deadline += from_seconds(static_cast<double>(size) / copy_sync_bytes_per_second);
+  copy.reader->async_read(
+      copy.arrived_bytes - 1, copy.byte,
+      [this, id](const Result<std::size_t>& count) { proceed(id, count.error()); });
+}
+
+void ReplicaCopies::finish(objects::CopyId id, objects::CopyResult result) {
+  const auto copy = copies_.extract(id);
+  if (copy) finished_(id, result);
+}
+
+void ReplicaCopies::check() {
+  std::vector<std::pair<objects::CopyId, objects::CopyResult>> ended;
+  for (const auto& [id, copy] : copies_) {
+    if (core_.distributor().size_here(copy.piece.digest) == copy.piece.size) {
+      ended.emplace_back(id, objects::CopyResult::stored);
+    } else if (core_.now() >= copy.deadline) {
+      ended.emplace_back(id, objects::CopyResult::failed);
+    } else {
+      check_within(copy.arrived_bytes == copy.piece.size ? copy_commit_check_interval
+                                                         : copy_stall_check_interval);
+    }
+  }
+  for (const auto& [id, result] : ended) finish(id, result);
+}
+
+void ReplicaCopies::check_within(Duration delay) {
+  const auto wake = std::chrono::steady_clock::now() + delay;
+  if (timer_.expiry() <= wake) return;
+  timer_.expires_at(wake);
+  timer_.async_wait([this, alive = std::weak_ptr(alive_)](boost::system::error_code cancelled) {
+    if (cancelled || alive.expired()) return;
+    timer_.expires_at(boost::asio::steady_timer::time_point::max());
+    check();
+  });
+}
+
+}  // namespace waggle::node

@@ -1,0 +1,67 @@
+// Gets the pieces of objects into this node's cache from the nodes that have them.
+#pragma once
+
+#include "base/ids.hpp"
+#include "base/time.hpp"
+#include "content/blob_store.hpp"
+#include "content/blob_writer.hpp"
+#include "objects/host.hpp"
+
+#include <boost/asio/any_io_executor.hpp>
+#include <boost/asio/steady_timer.hpp>
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <vector>
+
+namespace waggle::node {
+
+class CoreLoop;
+
+class ReplicaCopies {
+ public:
+  using Finished = std::function<void(objects::CopyId, objects::CopyResult)>;
+
+  /// @param finished  runs from the executor, never inside a call
+  ReplicaCopies(const boost::asio::any_io_executor& executor, CoreLoop& core,
+                content::BlobStore& store, Finished finished);
+
+  /// Neither call feeds the core loop before it returns.
+  void start(objects::CopyId id, const content::Piece& piece, std::vector<NodeId> sources);
+  void cancel(objects::CopyId id);
+
+ private:
+  struct Copy {
+    content::Piece piece;
+    std::vector<NodeId> sources;
+    std::array<std::byte, 1> byte{};
+    std::unique_ptr<content::BlobReader> reader{};
+    std::uint64_t arrived_bytes = 0;
+    TimePoint deadline = TimePoint::max();  ///< of the next progress
+  };
+  using Step = std::function<void(Copy&)>;
+
+  /// Runs `step` from the executor, unless the copy has ended by then.
+  void post(objects::CopyId id, Step step);
+  void open(objects::CopyId id, Copy& copy);
+  /// Continues after an operation of the reader.
+  void proceed(objects::CopyId id, boost::system::error_code error);
+  void read_next(objects::CopyId id, Copy& copy);
+  void finish(objects::CopyId id, objects::CopyResult result);
+  /// Ends the copies that are stored or stalled, and sets the timer.
+  void check();
+  void check_within(Duration delay);
+
+  CoreLoop& core_;
+  content::BlobStore& store_;
+  Finished finished_;
+  boost::asio::steady_timer timer_;
+  std::map<objects::CopyId, Copy> copies_;
+  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+};
+
+}  // namespace waggle::node

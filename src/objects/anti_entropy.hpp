@@ -1,0 +1,66 @@
+// Compares the table with one member's at a time, and pulls the records that differ: root hash,
+// then range hashes, then bucket hashes. A member that sees a difference compares in return.
+#pragma once
+
+#include "base/ids.hpp"
+#include "base/time.hpp"
+#include "objects/context.hpp"
+#include "objects/record_store.hpp"
+#include "objects/roster.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <optional>
+#include <vector>
+
+namespace waggle::objects {
+
+class AntiEntropy {
+ public:
+  AntiEntropy(Context& context, const Roster& roster, RecordStore& store);
+
+  /// The member joined or answers again, so it may have missed records.
+  void member_returned(const NodeId& node);
+  /// No other member is configured. Unless the table names one, there is nobody to wait for.
+  void expect_no_members();
+  /// Takes summary, equal, ranges, pull and records.
+  void handle(const NodeId& from, const Message& message);
+  void advance();
+  [[nodiscard]] TimePoint deadline() const;
+
+  /// As content::ObjectTable::is_synced.
+  [[nodiscard]] bool is_synced() const { return is_synced_; }
+
+ private:
+  struct Partner {
+    NodeId node;
+    bool is_in_return = false;
+  };
+  struct Comparison {
+    Partner partner;
+    std::vector<std::uint64_t> their_ranges{};  ///< empty until the partner has sent them
+    std::size_t next_bucket = 0;
+    std::uint64_t request_id = 0;
+    std::uint32_t unanswered = 0;
+    TimePoint retry_at{};
+  };
+
+  void enqueue(Partner partner);
+  void answer_summary(const NodeId& from, const Message& message);
+  void answer_pull(const NodeId& from, const Message& message);
+  void take_reply(Comparison& comparison, const Message& message);
+  void ask(Comparison& comparison);
+
+  Context& context_;
+  const Roster& roster_;
+  RecordStore& store_;
+  std::deque<Partner> queue_;
+  std::optional<Comparison> comparison_;
+  TimePoint next_round_;
+  TimePoint give_up_at_;  ///< when a starting node stops waiting for answers
+  bool has_compared_ = false;
+  bool is_synced_ = false;
+};
+
+}  // namespace waggle::objects

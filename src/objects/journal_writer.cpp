@@ -1,0 +1,109 @@
+// While the table is rewritten, new entries go to both files. The reader keeps the winning record
+// of each name, so neither their order nor duplicates matter.
+#include "objects/journal_writer.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+namespace waggle::objects {
+namespace {
+
+constexpr Duration lazy_flush_delay = std::chrono::milliseconds(200);
+constexpr Duration rewrite_retry_delay = std::chrono::seconds(5);
+constexpr std::size_t rewrite_step_bytes = 256 * limits::KiB;
+/// Beyond this, lazy entries are left to a rewrite.
+constexpr std::size_t pending_bytes_max = 64 * limits::MiB;
+
+}  // namespace
+
+void JournalWriter::resume(const JournalSummary& summary) {
+  salt_ = summary.salt;
+  file_bytes_ = summary.valid_bytes;
+  is_complete_ = summary.damaged_bytes == 0;
+}
+
+void JournalWriter::append_lazily(const Record& record, bool is_held) {
+  if (pending_.size() > pending_bytes_max) {
+    is_complete_ = false;
+    if (rewrite_) rewrite_->is_complete = false;
+    return;
+  }
+  append_journal_entry(pending_, salt_, record, is_held);
+  flush_at_ = std::min(flush_at_, context_.now() + lazy_flush_delay);
+}
+
+void JournalWriter::append_and_sync(const std::vector<Record>& records, Synced done) {
+  for (const Record& record : records)
+    append_journal_entry(pending_, salt_, record, record.has_holder(context_.self()));
+  waiters_.push_back(std::move(done));
+  flush_at_ = context_.now();
+}
+
+void JournalWriter::advance() {
+  if (deadline() > context_.now()) return;
+  JournalWrite write;
+  write.header = journal_header(salt_);
+  if (!rewrite_ && wants_rewrite() && context_.now() >= rewrite_after_) {
+    rewrite_ = Rewrite();
+    write.begins_rewrite = true;
+  }
+  // The step that replaces the file takes no entries, so its failure leaves none in doubt.
+  writing_ = Writing();
+  if (rewrite_ && rewrite_->is_at_end) {
+    write.ends_rewrite = writing_->ends_rewrite = true;
+  } else {
+    write.entries = std::exchange(pending_, {});
+    writing_->entry_bytes = write.entries.size();
+    writing_->waiters = std::exchange(waiters_, {});
+    flush_at_ = never;
+    if (rewrite_) continue_rewrite(write);
+  }
+  context_.host().write_journal(std::move(write));
+}
+
+void JournalWriter::continue_rewrite(JournalWrite& write) {
+  write.rewritten = write.entries;
+  // At least as much as was added, so that the rewrite ends under any load.
+  const std::size_t bytes_max = 2 * write.entries.size() + rewrite_step_bytes;
+  auto next = table_.entries().lower_bound(rewrite_->next_name);
+  for (; next != table_.entries().end() && write.rewritten.size() < bytes_max; ++next)
+    append_journal_entry(write.rewritten, salt_, next->second->record, next->second->is_held);
+  rewrite_->is_at_end = next == table_.entries().end();
+  if (!rewrite_->is_at_end) rewrite_->next_name = next->first;
+  rewrite_->file_bytes += write.rewritten.size();
+}
+
+void JournalWriter::written(JournalResult result) {
+  const Writing finished = std::move(writing_.value());
+  writing_.reset();
+  if (result.is_appended) {
+    file_bytes_ += finished.entry_bytes;
+  } else {
+    is_complete_ = false;
+  }
+  // After a failed append the new file may have entries that were refused.
+  if (!result.is_appended || !result.is_rewritten) {
+    rewrite_.reset();
+    rewrite_after_ = context_.now() + rewrite_retry_delay;
+  } else if (finished.ends_rewrite && rewrite_) {
+    file_bytes_ = rewrite_->file_bytes;
+    is_complete_ = rewrite_->is_complete;
+    rewrite_.reset();
+  }
+  for (const Synced& waiter : finished.waiters) waiter(result.is_appended);
+}
+
+bool JournalWriter::wants_rewrite() const {
+  const std::uint64_t needed =
+      table_.totals().encoded_bytes + journal_entry_overhead_bytes * table_.entries().size();
+  return !is_complete_ || file_bytes_ > 2 * needed + context_.config().limits.journal_slack_bytes;
+}
+
+TimePoint JournalWriter::deadline() const {
+  if (writing_) return never;
+  if (rewrite_) return context_.now();
+  return wants_rewrite() ? std::min(flush_at_, rewrite_after_) : flush_at_;
+}
+
+}  // namespace waggle::objects
