@@ -6,6 +6,7 @@ fuzz_targets = {
   'http_server': mirror_dep, 'journal': cache_core_dep, 'range': mirror_core_dep, 'repeat_request': mirror_core_dep, 'router': mirror_core_dep,
   'session_frames': transfer_core_dep, 'session_message': transfer_core_dep, 'sidecar': cache_core_dep,
   'state_files': node_core_dep, 'text': node_core_dep, 'url': mirror_core_dep,
+  'aws_chunked': s3_dep, 's3_xml': s3_dep, 'sigv4': s3_dep,
 }
 # Two files of the daemon's, without its other drivers.
 state_files_source = files(
