@@ -4,6 +4,7 @@ fuzz_targets = {
   'config': node_core_dep, 'datagram': gossip_core_dep, 'docker_config': mirror_core_dep,
   'exchange': transfer_core_dep, 'gossip_session': gossip_core_dep, 'gossip_wire': gossip_core_dep, 'handshake': transfer_core_dep,
   'http_server': mirror_dep, 'journal': cache_core_dep, 'range': mirror_core_dep, 'repeat_request': mirror_core_dep, 'router': mirror_core_dep,
+  'object_table': objects_dep,
   'session_frames': transfer_core_dep, 'session_message': transfer_core_dep, 'sidecar': cache_core_dep,
   'state_files': node_core_dep, 'text': node_core_dep, 'url': mirror_core_dep,
   'aws_chunked': s3_dep, 's3_xml': s3_dep, 'sigv4': s3_dep,
