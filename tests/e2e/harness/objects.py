@@ -98,6 +98,15 @@ class Relay:
     def sent_bytes(self):
         return sum(request.sent_bytes for request in self.requests)
 
+    def requested_bytes(self, object_bytes):
+        """What the GET requests ask for, if all are about one object of that size."""
+        total = 0
+        for request in self.requests:
+            if request.method == "GET":
+                first, _, last = (request.range or "bytes=0-").removeprefix("bytes=").partition("-")
+                total += min(int(last or object_bytes) + 1, object_bytes) - int(first) if first else int(last)
+        return total
+
     def count(self, method):
         return sum(request.method == method for request in self.requests)
 
@@ -241,6 +250,12 @@ def create_local_bucket(nodes, bucket=LOCAL):
         process.wait_for(lambda node=node: s3(node).request("HEAD", path_of(bucket)).status == 200, 30,
                          f"{node.name} knows the bucket {bucket}")
     return bucket
+
+
+def wait_cached(node, size):
+    """Waits until the node's complete blobs have at least `size` bytes."""
+    process.wait_for(lambda: sum(blob["size"] for blob in node.api("blobs")["blobs"] if blob["complete"]) >= size, 30,
+                     f"{node.name} has cached {size} bytes")
 
 
 def peak_memory_bytes(node):

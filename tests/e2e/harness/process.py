@@ -50,8 +50,8 @@ def private_net():
 
 
 def clean_environment():
-    """Without WAGGLE_* variables: waggled takes each of them for a configuration key."""
-    return {name: value for name, value in os.environ.items() if not name.startswith("WAGGLE_")}
+    """Without WAGGLE_* variables: waggled takes each of them for a configuration key. Without AWS_*: real credentials."""
+    return {name: value for name, value in os.environ.items() if not name.startswith(("WAGGLE_", "AWS_"))}
 
 
 def _die_with_parent():

@@ -20,6 +20,7 @@ from harness.clients import HOST, http_get, http_pull, http_request
 from harness.cluster import ROOT, make_key, program
 from harness.image import MIB
 from harness.mock_registry import MockRegistry, digest_of, error
+from harness.objects import BACKED, LOCAL, Store, create_local_bucket, s3
 from harness.process import Scratch, clean_environment, wait_for
 
 COMMIT = "8e7604b"
@@ -422,6 +423,32 @@ def _(context):
         expect_equal((node.api("warm")["images"], node.metrics().total("waggle_gossip_dropped_total", reason="malformed")),
                      ([], 0), f"{node.name}: jobs and malformed datagrams")
         http_pull(node.mirror, image)
+    expect_no_blame(old + new)
+
+
+@case("new nodes share backed and local buckets beside old nodes, which stay undisturbed")
+def _(context):
+    registry, store = MockRegistry(context.scratch), Store(context.scratch)
+    cluster = context.idle_cluster(registry, 4)
+    old, new = cluster.nodes[0::2], cluster.nodes[1::2]
+    for node in new:
+        node.change_config({"objects": {"buckets": {BACKED: store.bucket_config()}}})
+    for node, build in zip(cluster.nodes, builds() * 2, strict=False):
+        build.start(context.scratch, node)
+    cluster.wait_joined()
+    content = store.put("key", os.urandom(48 * MIB))
+    at_once(lambda node: expect(s3(node).read(BACKED, "key") == content, f"{node.name}: wrong bytes"), new)
+    share = store.relay.sent_bytes() / len(content)
+    expect(share <= 1.05, f"the store sent {share:.3f} times the object")
+    create_local_bucket(new)
+    for number in range(10):
+        s3(new[0]).put(LOCAL, f"key-{number}", content[number:5000])
+        expect_equal(s3(new[1]).read(LOCAL, f"key-{number}"), content[number:5000], f"key-{number}")
+    image = context.image(registry, MIB)
+    for node in old:
+        expect_equal((node.api("blobs")["blobs"], node.metrics().total("waggle_gossip_dropped_total", reason="malformed")),
+                     ([], 0), f"{node.name}: blobs and malformed datagrams")
+    at_once(lambda node: http_pull(node.mirror, image), old + new)
     expect_no_blame(old + new)
 
 

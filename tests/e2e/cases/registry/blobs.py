@@ -109,7 +109,7 @@ def _(context):
     expect_range(ask(node, store.url(path), 7, 77), content, 7, 77, "with a fresh URL")
 
 
-@case("a URL without a digest is passed through and never shared")
+@case("a URL without a digest is passed through if its ranges have no ETag or it ignores ranges")
 def _(context):
     store, content = Store(context.scratch), os.urandom(2 * MIB + 99)
     path = store.add("/layers/without-a-name", content)
