@@ -32,6 +32,8 @@ constexpr std::uint64_t reread_bytes_max = 64 * limits::MiB;
 /// A piece that this node has fetched is absent from the cache until it is on disk.
 constexpr Duration piece_write_time_max = std::chrono::seconds(15);
 constexpr Duration piece_poll_period = std::chrono::milliseconds(5);
+constexpr std::string_view objects_evicted_problem =
+    "evicted again: the cache has no room for all of it";
 
 /// The root stands for what was asked; a URL's query enters only this hash.
 cache::ImagePin object_pin(const ObjectWarmRequest& request) {
@@ -68,7 +70,9 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
     mirror::ModelFile file;
     std::unique_ptr<mirror::ObjectBody> body;
     std::shared_ptr<Pieces> pieces = std::make_shared<Pieces>();
+    std::size_t seen_count = 0;  ///< of `pieces`: the first so many were seen in the cache
     std::uint64_t read_bytes = 0;
+    int attempt = 1;
     bool may_retry = false;
   };
 
@@ -145,6 +149,7 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
   asio::awaitable<std::string> warm_object(mirror::SelectedObject* object) {
     for (int attempt = 1;; ++attempt) {
       Reading reading;
+      reading.attempt = attempt;
       std::string problem = co_await open(object, &reading);
       if (problem.empty() && !is_over()) problem = co_await read(&reading);
       if (problem.empty() && !is_over() && needs_cache()) problem = co_await keep(&reading);
@@ -195,6 +200,7 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
       if (writer_) failure = co_await writer_->append(&stream, *part);
       if (failure) co_return failure->message;
       reading->read_bytes += part->size;
+      note_stored_pieces(*reading);
       if (part->source == content::Source::local) {
         progress_->add_present(part->size);
       } else {
@@ -203,6 +209,15 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
     }
     if (writer_ && !is_over()) failure = co_await writer_->finish(&stream);
     co_return failure ? failure->message : std::string();
+  }
+
+  /// Tells a piece that was evicted from one that is still being written.
+  void note_stored_pieces(Reading& reading) {
+    for (; !is_over() && reading.seen_count < reading.pieces->size(); ++reading.seen_count) {
+      const Digest& digest = (*reading.pieces)[reading.seen_count].digest;
+      if (deps_.storage_of(digest) != BlobStorage::complete) return;
+      stored_.insert(digest);
+    }
   }
 
   /// Pins each piece at once, so that later pieces do not evict it.
@@ -227,6 +242,9 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
     const TimePoint began = steady_now();
     std::uint64_t kept_bytes = 0;
     for (const content::Piece& piece : pieces) {
+      if (!is_over() && stored_.contains(piece.digest) &&
+          deps_.storage_of(piece.digest) == BlobStorage::absent)
+        co_return std::string(objects_evicted_problem);
       while (!is_over() && may_still_arrive(piece.digest, steady_now() - began))
         co_await mirror::sleep_for(piece_poll_period);
       if (is_over() || deps_.storage_of(piece.digest) != BlobStorage::complete) continue;
@@ -236,7 +254,8 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
     const bool is_in_table =
         pieces.empty() && reading->file.size <= content::StoredObject::inline_bytes_max;
     if (kept_bytes >= reading->file.size || is_in_table) co_return "";
-    reading->may_retry = reading->file.size - kept_bytes <= reread_bytes_max;
+    reading->may_retry =
+        reading->file.size - kept_bytes <= reread_bytes_max && reading->attempt == 1;
     co_return "read, but not kept: the cache has no room, the disk fails, or mirror.share_unproven is false";
   }
 
@@ -256,7 +275,7 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
     writer_.reset();
     for (const Digest& digest : stored_) {
       if (deps_.storage_of(digest) == BlobStorage::absent)
-        progress_->fail({}, "the cache has no room for all of it");
+        progress_->fail({}, std::string(objects_evicted_problem));
     }
     if (request_.pin) settle_pin();
     // The job is remembered for its progress, which needs none of these.
@@ -290,7 +309,7 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
   std::unique_ptr<SnapshotWriter> writer_;  ///< with a target directory
   std::vector<mirror::SelectedObject> objects_;
   std::vector<mirror::ModelFile> files_;  ///< that the writer has staged
-  std::set<Digest> stored_;               ///< the pieces of all objects that were read whole
+  std::set<Digest> stored_;               ///< the pieces that were seen in the cache
   std::set<Digest> newly_pinned_;         ///< not held by pin_ before this job
   std::size_t next_object_ = 0;
   std::size_t worker_count_ = 0;
