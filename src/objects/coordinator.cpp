@@ -77,8 +77,10 @@ void Coordinator::advance() {
 }
 
 void Coordinator::check_slots(Write& write) {
-  const std::uint32_t patience =
-      write.plan.candidates.empty() ? unanswered_last_max : unanswered_max;
+  const bool has_spare = std::ranges::any_of(write.plan.candidates, [this](const NodeId& node) {
+    return roster_.is_live(node) && !roster_.is_silent(node);
+  });
+  const std::uint32_t patience = has_spare ? unanswered_max : unanswered_last_max;
   const bool is_overdue =
       write.is_committing && context_.now() - write.commit_began > commit_time_max;
   std::vector<NodeId> silent;
