@@ -66,6 +66,24 @@ huggingface:
   access: open                  # open: loopback callers without a token use the node's | challenge: never
   revalidate: 5s                # how long the cluster trusts what a branch names
 
+objects:
+  bind: ["127.0.0.1:30006"]     # the S3 API, path style; [] turns it off
+  access: open                  # open: loopback callers need no key | challenge: every caller signs
+  access_keys_file: ""          # the keys that callers sign with, ACCESS:SECRET on each line
+  tls_cert: ""                  # PEM; with tls_key, callers off loopback must use https
+  tls_key: ""
+  replicas: 2                   # copies of each object of a local bucket
+  repair_after: 10s             # how long a holder may be away before its copies are replaced
+  buckets: {}                   # backed buckets, by the name that clients use
+  # buckets:
+  #   weights:
+  #     endpoint: https://s3.us-east-1.amazonaws.com
+  #     bucket: ""              # at the store; "": the same name
+  #     region: us-east-1
+  #     credentials_file: ""    # "": the AWS_* variables, or unsigned requests
+  #     instance_role: false    # true: the container's or the instance's role may be used
+  #     revalidate: 1s          # how long an object's version is trusted; 0, or never
+
 ops:
   bind: ["0.0.0.0:30004"]       # health and metrics for everyone, the API for loopback
   expose: health                # health | all: the reading API for everyone who reaches ops.bind, too

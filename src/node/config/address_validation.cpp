@@ -134,6 +134,15 @@ void validate_huggingface(ConfigResult& result) {
   validate_clients(result, "huggingface.allow", hub.allow, hub.bind);
 }
 
+/// Release 0.1 starts with any text in objects.bind too.
+void validate_objects_bind(ConfigResult& result) {
+  const char* const key = "objects.bind";
+  const std::size_t earlier_errors = result.errors.size();
+  validate_bind(result, key, result.config.objects.bind, Config::Objects().bind);
+  for (; result.errors.size() > earlier_errors; result.errors.pop_back())
+    turn_objects_off(result, key, result.errors.back().message);
+}
+
 }  // namespace
 
 void validate_addresses(ConfigResult& result) {
@@ -151,6 +160,7 @@ void validate_addresses(ConfigResult& result) {
   validate_multicast(result);
   validate_clients(result, "mirror.allow", config.mirror.allow, config.mirror.bind);
   validate_huggingface(result);
+  validate_objects_bind(result);
 }
 
 }  // namespace waggle::node

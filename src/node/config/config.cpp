@@ -22,7 +22,7 @@ class KeyBinder {
     add_upstream(result.config.upstream, table.registry);
     add_mirror(result.config.mirror);
     add_huggingface(result.config.huggingface);
-    add_objects(result.config.objects);
+    add_objects(result.config.objects, table.bucket);
     add_operations(result.config);
   }
 
@@ -70,7 +70,7 @@ class KeyBinder {
     now("upstream.idle_timeout", duration(upstream.idle_timeout));
     now("upstream.docker_config", path(upstream.docker_config, typed_));
     now("upstream.certs_dirs", paths(upstream.certs_dirs, typed_));
-    now("upstream.registries", {KeySpec::Shape::registries, {}});
+    now("upstream.registries", {KeySpec::Shape::entries, {}});
     now("upstream.registries.NAME.endpoint", url(registry.endpoint));
     now("upstream.registries.NAME.username", text(registry.username));
     now("upstream.registries.NAME.password_file", path(registry.password_file, typed_));
@@ -101,13 +101,21 @@ class KeyBinder {
     now("huggingface.revalidate", duration(huggingface.revalidate));
   }
 
-  void add_objects(Config::Objects& objects) {
-    later("objects.bind", words(objects.bind));
-    later("objects.access", choice(objects.access, {"open", "challenge"}));
-    later("objects.access_keys_file", text(objects.access_keys_file));
-    later("objects.tls_cert", text(objects.tls_cert));
-    later("objects.tls_key", text(objects.tls_key));
-    later("objects.replicas", count(objects.replicas));
+  void add_objects(Config::Objects& objects, BucketConfig& bucket) {
+    now("objects.bind", words(objects.bind));
+    now("objects.access", choice(objects.access, {"open", "challenge"}));
+    now("objects.access_keys_file", path(objects.access_keys_file, typed_));
+    now("objects.tls_cert", path(objects.tls_cert, typed_));
+    now("objects.tls_key", path(objects.tls_key, typed_));
+    now("objects.replicas", count(objects.replicas));
+    now("objects.repair_after", duration(objects.repair_after));
+    now("objects.buckets", {KeySpec::Shape::entries, {}});
+    now("objects.buckets.NAME.endpoint", url(bucket.endpoint));
+    now("objects.buckets.NAME.bucket", text(bucket.bucket));
+    now("objects.buckets.NAME.region", text(bucket.region));
+    now("objects.buckets.NAME.credentials_file", path(bucket.credentials_file, typed_));
+    now("objects.buckets.NAME.instance_role", flag(bucket.instance_role));
+    now("objects.buckets.NAME.revalidate", duration_or_never(bucket.revalidate));
   }
 
   void add_operations(Config& config) {

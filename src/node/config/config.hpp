@@ -165,6 +165,8 @@ struct ConfigResult {
 
 /// The dotted path of a registry's entry, or of one of its fields.
 [[nodiscard]] std::string registry_key(const std::string& name, const std::string& field = {});
+/// The same for a backed bucket.
+[[nodiscard]] std::string bucket_key(const std::string& name, const std::string& field = {});
 
 /// Reads the file's bytes and the environment, brings the values into their plain form and checks
 /// all that does not depend on the machine. Never throws.

@@ -57,6 +57,10 @@ void ConfigResult::warn(const std::string& key, std::string message) {
   warnings.push_back({place_of(key), key, std::move(message)});
 }
 
+std::string bucket_key(const std::string& name, const std::string& field) {
+  return "objects.buckets." + name + (field.empty() ? "" : "." + field);
+}
+
 std::string registry_key(const std::string& name, const std::string& field) {
   return "upstream.registries." + name + (field.empty() ? "" : "." + field);
 }

@@ -30,14 +30,18 @@ ConfigReader::ConfigReader(KeyTable& table, ConfigResult& result, std::string so
 void ConfigReader::read(const Path& path, int line, const YamlNode& value) {
   const auto found = table_.keys.find(path.key);
   const bool is_group = found == table_.keys.end();
-  if (!is_group && found->second.shape != KeySpec::Shape::registries)
+  if (!is_group && found->second.shape != KeySpec::Shape::entries)
     return read_value(path, line, value);
   result_.places[path.shown] = place(line);
   if (has_no_value(value)) return;
-  if (value.kind == YamlNode::Kind::map)
-    return is_group ? read_group(path, value) : read_registries(value);
+  if (value.kind == YamlNode::Kind::map) {
+    if (is_group) return read_group(path, value);
+    if (path.key + ".NAME" == KeyTable::bucket_fields)
+      return read_entries(path.key, value, result_.config.objects.buckets, table_.bucket);
+    return read_entries(path.key, value, result_.config.upstream.registries, table_.registry);
+  }
   std::string message = path.key.empty() ? "expected a map of sections" : "expected a map of keys";
-  if (path.key == KeyTable::registry_fields) {
+  if (KeyTable::is_in_entry(path.key)) {
     message += ", such as { endpoint: URL }";
   } else if (value.kind == YamlNode::Kind::scalar) {
     message += ": write 'key: value', with a colon and a space";
@@ -47,14 +51,13 @@ void ConfigReader::read(const Path& path, int line, const YamlNode& value) {
 }
 
 void ConfigReader::read_group(const Path& path, const YamlNode& map) {
-  const bool in_registry = path.key == KeyTable::registry_fields;
+  const bool in_entry = KeyTable::is_in_entry(path.key);
   for (const auto& entry : map.entries) {
     if (result_.errors.size() >= errors_max) return;
     // As in Compose files, a top-level x- key holds anchors.
     if (path.key.empty() && entry.key.starts_with("x-")) continue;
     const auto found = spellings_.find(folded(child_key(path.key, unwrapped(entry.key))));
-    if (found == spellings_.end() ||
-        found->second.starts_with(KeyTable::registry_fields) != in_registry) {
+    if (found == spellings_.end() || KeyTable::is_in_entry(found->second) != in_entry) {
       note_unknown(path, entry);
       continue;
     }
@@ -63,14 +66,15 @@ void ConfigReader::read_group(const Path& path, const YamlNode& map) {
   }
 }
 
-void ConfigReader::read_registries(const YamlNode& map) {
+template <typename Entry>
+void ConfigReader::read_entries(const std::string& key, const YamlNode& map,
+                                std::map<std::string, Entry>& entries, Entry& scratch) {
   for (const auto& entry : map.entries) {
     if (result_.errors.size() >= errors_max) return;
     const std::string name(unwrapped(entry.key));
-    RegistryConfig& registry = result_.config.upstream.registries[name];
-    table_.registry = registry;
-    read({KeyTable::registry_fields, registry_key(name)}, entry.line, *entry.value);
-    registry = table_.registry;
+    scratch = entries[name];
+    read({key + ".NAME", child_key(key, name)}, entry.line, *entry.value);
+    entries[name] = scratch;
   }
 }
 

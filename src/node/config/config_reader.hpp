@@ -30,12 +30,15 @@ class ConfigReader {
  private:
   struct Path {
     std::string key;    ///< in the table
-    std::string shown;  ///< the same with the registry's name in place of NAME
+    std::string shown;  ///< the same with the entry's name in place of NAME
   };
 
   void read(const Path& path, int line, const YamlNode& value);
   void read_group(const Path& path, const YamlNode& map);
-  void read_registries(const YamlNode& map);
+  /// Reads each entry of `map` into `entries`, by way of `scratch`, to which its keys write.
+  template <typename Entry>
+  void read_entries(const std::string& key, const YamlNode& map,
+                    std::map<std::string, Entry>& entries, Entry& scratch);
   void read_value(const Path& path, int line, const YamlNode& value);
   void note_unknown(const Path& parent, const YamlNode::Entry& entry);
   [[nodiscard]] std::string place(int line) const;

@@ -25,7 +25,7 @@ std::string variable_name(const std::string& key) {
 std::map<std::string, std::string> keys_by_variable(const KeyTable& table) {
   std::map<std::string, std::string> keys;
   for (const auto& [key, spec] : table.keys) {
-    if (key.starts_with(KeyTable::registry_fields)) continue;
+    if (KeyTable::is_in_entry(key)) continue;
     const std::string group = key.substr(0, key.find('.', key.find('.') + 1));
     keys[variable_name(key)] = key;
     keys[variable_name(group)] = group;

@@ -108,6 +108,17 @@ KeySpec duration(Duration& field) { return parsed_value(field, parse_duration); 
 KeySpec flag(bool& field) { return parsed_value(field, parse_bool); }
 KeySpec words(std::vector<std::string>& field) { return list_value(field, split_items); }
 
+KeySpec duration_or_never(std::optional<Duration>& field) {
+  return one_value(Shape::scalar, [&field](const std::string& typed) -> Problem {
+    const std::string_view given = unwrapped(typed);
+    const auto value = parse_duration(given);
+    if (!value) return in_quotes(typed) + " " + value.error().reason + "; or write never";
+    field = *value;
+    if (given.find_first_of("0123456789") == std::string_view::npos) field.reset();
+    return std::nullopt;
+  });
+}
+
 KeySpec paths(std::vector<std::string>& field, TypedPaths& typed) {
   return list_value(field, [&typed](const std::string& given) {
     std::vector<std::string> parts = split_items(given);

@@ -20,7 +20,7 @@ struct KeySpec {
     text,    ///< a scalar that may be empty
     list,
     map,
-    registries,  ///< a map whose entries have the keys below registry_fields
+    entries,  ///< a map whose entries have the keys below KEY.NAME
   };
   Shape shape = Shape::scalar;
   /// Returns what is wrong with the value.
@@ -28,11 +28,18 @@ struct KeySpec {
   bool in_this_build = true;
 };
 
-/// The keys by dotted path. Those below `registry_fields` write to `registry`.
+/// The keys by dotted path. Those below `registry_fields` write to `registry`, and those below
+/// `bucket_fields` to `bucket`.
 struct KeyTable {
   static constexpr const char* registry_fields = "upstream.registries.NAME";
+  static constexpr const char* bucket_fields = "objects.buckets.NAME";
+  /// Whether the key is, or lies below, one entry of such a map.
+  [[nodiscard]] static bool is_in_entry(const std::string& key) {
+    return key.starts_with(registry_fields) || key.starts_with(bucket_fields);
+  }
   std::map<std::string, KeySpec> keys;
   RegistryConfig registry;
+  BucketConfig bucket;
 };
 
 /// A field must outlive its KeySpec.
@@ -52,6 +59,8 @@ using TypedPaths = std::map<std::string, std::string>;  ///< see ConfigResult::t
 [[nodiscard]] KeySpec rate(std::uint64_t& field);
 [[nodiscard]] KeySpec count(std::uint64_t& field);
 [[nodiscard]] KeySpec duration(Duration& field);
+/// nullopt for "never".
+[[nodiscard]] KeySpec duration_or_never(std::optional<Duration>& field);
 [[nodiscard]] KeySpec flag(bool& field);
 /// A list or a scalar; each item is split further by split_items().
 [[nodiscard]] KeySpec words(std::vector<std::string>& field);

@@ -5,7 +5,12 @@
 #include "http/auth/ca_file_driver.hpp"
 #include "http/auth/credential_store_driver.hpp"
 #include "http/client/proxy.hpp"
+#include "http/files/text_file_driver.hpp"
+#include "http/server/server_certificate_driver.hpp"
+#include "mirror/s3/access_keys.hpp"
+#include "mirror/stores/credential_source_driver.hpp"
 #include "node/config/settings_driver.hpp"
+#include "node/config/validation.hpp"
 #include "node/error.hpp"
 #include "node/join/address_driver.hpp"
 
@@ -15,6 +20,7 @@
 #include <string>
 #include <system_error>
 #include <utility>
+#include <variant>
 
 #include <fcntl.h>
 #include <sys/un.h>
@@ -48,6 +54,10 @@ void restore_typed_paths(ConfigResult& result) {
   restore(config.node.data_dir);
   restore(config.upstream.docker_config);
   std::ranges::for_each(config.cluster.key_files, restore);
+  restore(config.objects.access_keys_file);
+  restore(config.objects.tls_cert);
+  restore(config.objects.tls_key);
+  for (auto& [name, bucket] : config.objects.buckets) restore(bucket.credentials_file);
   for (auto& [name, registry] : config.upstream.registries) {
     restore(registry.password_file);
     restore(registry.ca_file);
@@ -148,6 +158,7 @@ void ignore_pipes(ConfigResult& result) {
   };
   ignore("upstream.docker_config", result.config.upstream.docker_config);
   ignore("huggingface.token_file", result.config.huggingface.token_file);
+  ignore("objects.access_keys_file", result.config.objects.access_keys_file);
   for (auto& [name, registry] : result.config.upstream.registries)
     ignore(registry_key(name, "ca_file"), registry.ca_file);
 }
@@ -168,6 +179,31 @@ void check_upstream(ConfigResult& result) {
     result.file_warnings.push_back({{}, {}, problem});
 }
 
+std::string access_keys_problem(const std::string& file) {
+  const mirror::TextFile text = mirror::read_text_file(file);
+  if (!text.problem.empty()) return file + " " + text.problem;
+  const auto keys = mirror::s3::parse_access_keys(text.bytes);
+  if (const auto* problem = std::get_if<std::string>(&keys)) return file + ": " + *problem;
+  return std::get<0>(keys).empty() ? file + " has no key; write ACCESS:SECRET on each line" : "";
+}
+
+void check_objects(ConfigResult& result) {
+  const Config::Objects& objects = result.config.objects;
+  for (const auto& [name, bucket] : objects.buckets) {
+    if (bucket.credentials_file.empty()) continue;
+    const auto read = mirror::s3::read_credentials_file(bucket.credentials_file,
+                                                        aws_environment()["AWS_PROFILE"]);
+    if (const auto* problem = std::get_if<std::string>(&read))
+      result.fail(bucket_key(name, "credentials_file"), *problem);
+  }
+  if (objects.bind.empty() || objects.tls_cert.empty()) return;
+  const auto loaded = mirror::ServerCertificate::load(objects.tls_cert, objects.tls_key);
+  if (const auto* problem = std::get_if<std::string>(&loaded)) {
+    const bool is_key = problem->starts_with(objects.tls_key + " ");
+    turn_objects_off(result, is_key ? "objects.tls_key" : "objects.tls_cert", *problem);
+  }
+}
+
 }  // namespace
 
 void check_machine(ConfigResult& result) {
@@ -177,6 +213,7 @@ void check_machine(ConfigResult& result) {
   check_ops_socket(result);
   check_listeners(result);
   check_upstream(result);
+  check_objects(result);
 }
 
 std::vector<ConfigNote> named_file_problems(const ConfigResult& result) {
@@ -204,6 +241,8 @@ std::vector<ConfigNote> named_file_problems(const ConfigResult& result) {
     if (const auto token = read_password(file); !token)
       note("huggingface.token_file", token.error().reason);
   }
+  if (const std::string& file = result.config.objects.access_keys_file; !file.empty())
+    note("objects.access_keys_file", access_keys_problem(file));
   // Most machines lack some of the default directories.
   const std::vector<std::string> usual = Config::Upstream().certs_dirs;
   for (const std::string& directory : upstream.certs_dirs) {

@@ -3,12 +3,16 @@
 
 #include "base/user_text.hpp"
 #include "http/server/http_server_driver.hpp"
+#include "mirror/stores/backing_store_driver.hpp"
 #include "node/config/user_file_driver.hpp"
 #include "node/error.hpp"
 #include "node/join/address_driver.hpp"
 #include "node/system/state_files_driver.hpp"
 
+#include <string_view>
 #include <thread>
+
+#include <unistd.h>
 
 namespace waggle::node {
 
@@ -64,6 +68,8 @@ mirror::UpstreamConfig upstream_settings(const ConfigResult& result) {
                                  registry.ca_file,  registry.insecure, registry.password_file};
   }
   upstream.other_endpoints = {config.huggingface.endpoint};
+  for (const auto& [name, bucket] : config.objects.buckets)
+    upstream.other_endpoints.push_back(bucket.endpoint);
   upstream.docker_config = config.upstream.docker_config;
   upstream.certs_dirs = config.upstream.certs_dirs;
   upstream.connect_timeout = config.upstream.connect_timeout;
@@ -72,6 +78,27 @@ mirror::UpstreamConfig upstream_settings(const ConfigResult& result) {
   upstream.allow_local = config.upstream.allow_local;
   mirror::read_proxy_environment(upstream);
   return upstream;
+}
+
+std::vector<mirror::s3::StoreConfig> store_settings(const Config& config) {
+  std::vector<mirror::s3::StoreConfig> stores;
+  for (const auto& [name, bucket] : config.objects.buckets) {
+    stores.push_back({name, bucket.endpoint, bucket.bucket.empty() ? name : bucket.bucket,
+                      bucket.region, bucket.credentials_file, bucket.instance_role,
+                      bucket.revalidate});
+  }
+  return stores;
+}
+
+std::map<std::string, std::string> aws_environment() {
+  std::map<std::string, std::string> variables;
+  for (char** entry = environ; *entry != nullptr; ++entry) {
+    const std::string_view text = *entry;
+    const auto equals = text.find('=');
+    if (text.starts_with("AWS_") && equals != std::string_view::npos)
+      variables.emplace(text.substr(0, equals), text.substr(equals + 1));
+  }
+  return variables;
 }
 
 }  // namespace waggle::node

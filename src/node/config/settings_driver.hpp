@@ -8,12 +8,16 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <map>
 #include <string>
 #include <vector>
 
 namespace waggle::mirror {
 struct HttpServerConfig;
+namespace s3 {
+struct StoreConfig;
 }
+}  // namespace waggle::mirror
 
 namespace waggle::node {
 
@@ -43,5 +47,10 @@ void add_sendfile_workers(mirror::HttpServerConfig& server, std::size_t workers)
 
 /// What `upstream` and its password files say. Throws StartError for a file that cannot be read.
 [[nodiscard]] mirror::UpstreamConfig upstream_settings(const ConfigResult& result);
+
+/// The entries of objects.buckets.
+[[nodiscard]] std::vector<mirror::s3::StoreConfig> store_settings(const Config& config);
+/// The process's variables whose names begin with AWS_.
+[[nodiscard]] std::map<std::string, std::string> aws_environment();
 
 }  // namespace waggle::node

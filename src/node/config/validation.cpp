@@ -139,6 +139,7 @@ void validate_config(ConfigResult& result) {
   validate_commands(result);
   validate_addresses(result);
   validate_registries(result);
+  validate_objects(result);
 }
 
 }  // namespace waggle::node

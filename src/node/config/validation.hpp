@@ -4,6 +4,8 @@
 
 #include "node/config/config.hpp"
 
+#include <string>
+
 namespace waggle::node {
 
 /// Brings addresses and registry names into their plain form, and adds errors and warnings. What
@@ -15,5 +17,10 @@ void validate_config(ConfigResult& result);
 void validate_addresses(ConfigResult& result);
 /// upstream.registries, the allowed hosts and mirror.default_registry.
 void validate_registries(ConfigResult& result);
+/// The keys below `objects`, apart from objects.bind.
+void validate_objects(ConfigResult& result);
+
+/// Warns about `key` and removes the S3 listeners, for a problem that must not stop the daemon.
+void turn_objects_off(ConfigResult& result, const std::string& key, const std::string& problem);
 
 }  // namespace waggle::node

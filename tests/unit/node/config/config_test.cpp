@@ -97,6 +97,46 @@ log:      { level: info, modules: {}, format: text }
     CHECK_FALSE(warned("upstream.in_flight_per_host"));
   }
 
+  TEST_CASE("backed buckets are read from the file and from a variable") {
+    const auto buckets =
+        parsed(
+            "objects: { buckets: { one: { endpoint: s3.test/p/, bucket: 's3://Old_name/' },\n"
+            "  two: { endpoint: 'http://m:9000', revalidate: never, instance_role: yes } } }",
+            {{"WAGGLE_OBJECTS_BUCKETS", "{ one: { revalidate: 0 } }"}})
+            .objects.buckets;
+    CHECK(buckets.at("one").endpoint == "https://s3.test/p");
+    CHECK(buckets.at("one").bucket == "Old_name");
+    CHECK(buckets.at("one").revalidate == Duration{0});
+    CHECK_FALSE(buckets.at("one").instance_role);
+    CHECK(buckets.at("two").instance_role);
+    CHECK_FALSE(buckets.at("two").revalidate.has_value());
+  }
+
+  TEST_CASE("a wrong backed bucket is an error with its place") {
+    for (const auto& [entry, message] : std::map<std::string, std::string>{
+             {"abc: {}", "abc: needs an endpoint"},
+             {"My_Data: { endpoint: a }", "My_Data: a bucket's name has 3 to 63"},
+             {"abc: { endpoint: 's3://abc' }", "abc.endpoint: 's3://abc' does not start with http"},
+             {"abc: { endpoint: 'https://k:s@a' }", "abc.endpoint: has a user"},
+             {"abc: { endpoint: abc.s3.amazonaws.com }", "abc.endpoint: has a bucket in its host"},
+             {"abc: { endpoint: a, bucket: b/prefix }", "abc.bucket: 'b/prefix' is not a bucket"},
+             {"abc: { endpoint: a, region: eu/1 }", "abc.region: 'eu/1' is not a region"},
+             {"abc: { endpoint: a, revalidate: 5 }", "abc.revalidate: '5' needs a unit"},
+             {"abc: { endpont: a }", "abc.endpont: unknown key; did you mean"}}) {
+      const std::string wanted = "w.yaml:3: objects.buckets." + message;
+      CHECK(outcome("objects:\n  buckets:\n    " + entry).substr(0, wanted.size()) == wanted);
+    }
+  }
+
+  TEST_CASE("what release 0.1 accepts below objects is at most a warning") {
+    CHECK(parse_config("objects: { replicas: 3 }", "w.yaml", {}).warnings.empty());
+    CHECK(parsed("objects: { replicas: 0 }").objects.replicas == 2);
+    for (const char* yaml : {"objects: { bind: [no/where] }", "objects: { tls_cert: /c }"}) {
+      CHECK(parsed(yaml).objects.bind.empty());
+      CHECK(parse_config(yaml, "w.yaml", {}).warnings.at(0).message.ends_with("S3 API is off"));
+    }
+  }
+
   TEST_CASE("an unknown key names its place and the nearest known one") {
     CHECK(outcome("mirror:\n  bindd: x\n") ==
           "w.yaml:2: mirror.bindd: unknown key; did you mean 'mirror.bind'?");
