@@ -5,7 +5,7 @@
 #include "base/io/descriptor_driver.hpp"
 #include "http/server/file_lanes_driver.hpp"
 #include "http/server/http_server_driver.hpp"
-#include "http/server/request_body_decoder.hpp"
+#include "http/server/request_body_driver.hpp"
 #include "http/server/tls_terminator_driver.hpp"
 #include "http/watchdog_driver.hpp"
 

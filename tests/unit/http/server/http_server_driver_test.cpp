@@ -35,6 +35,20 @@ asio::awaitable<void> echo(HttpExchange& exchange) {
   co_await exchange.respond(std::move(head), text);
 }
 
+/// Reads three bytes at a time.
+asio::awaitable<void> echo_streamed(HttpExchange& exchange) {
+  std::string text;
+  Bytes piece(3);
+  auto count = co_await exchange.read_some(piece);
+  while (count && *count > 0) {
+    text += as_text(ByteView(piece).first(*count));
+    count = co_await exchange.read_some(piece);
+  }
+  HttpResponseHead head;
+  head.status = count ? 200 : 400;
+  co_await exchange.respond(std::move(head), text);
+}
+
 asio::awaitable<void> chunks(HttpExchange& exchange) {
   HttpResponseHead head;
   head.headers.emplace_back("X-Bad", "a\r\nInjected: 1");
@@ -89,6 +103,24 @@ TEST_SUITE("mirror/http_server") {
     const auto refused = client.read_response();
     CHECK(refused.status == 413);
     CHECK(refused.header("Connection") == "close");
+  }
+
+  TEST_CASE("a streamed body ends where its framing says") {
+    Server server(&echo_streamed);
+    TestClient client(server.endpoint);
+    client.send("PUT / HTTP/1.1\r\nExpect: 100-continue\r\nContent-Length: 7\r\n\r\n");
+    CHECK(client.read_exactly(25) == "HTTP/1.1 100 Continue\r\n\r\n");
+    client.send(
+        "1234567PUT / HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n"
+        "5;x=y\r\nabcde\r\n2\r\nfg\r\n0\r\nTrailer: t\r\n\r\n"
+        "PUT / HTTP/1.1\r\nContent-Length: 4\r\n\r\nwxyz"
+        "PUT / HTTP/1.1\r\nExpect: 100-continue\r\nContent-Length: 0\r\n\r\n"
+        "PUT / HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\nno size\r\n");
+    for (const char* body : {"1234567", "abcdefg", "wxyz"})
+      CHECK(client.read_response().body == body);
+    CHECK(client.read_exactly(25) == "HTTP/1.1 100 Continue\r\n\r\n");
+    CHECK(client.read_response().status == 200);
+    CHECK(client.read_response().status == 400);
   }
 
   TEST_CASE("a body without a length is chunked, to HTTP/1.0 it ends with the connection") {

@@ -1,4 +1,4 @@
-// Takes the body of a request out of its transfer coding, piece by piece. No I/O.
+// Takes the body of a request out of its transfer coding, piece by piece. Private to the server.
 #pragma once
 
 #include "base/bytes.hpp"

@@ -1,0 +1,178 @@
+"""A node's credentials for a backing store, against one loopback mock of the store, STS and the role endpoints.
+
+Every node that may use a role has its endpoint overridden, so no case reaches a real metadata service.
+"""
+
+import email.utils
+import http.server
+import json
+import os
+import re
+import threading
+import time
+import urllib.parse
+
+from harness import process
+from harness.cases import case, expect, expect_equal
+from harness.clients import http_get
+from harness.objects import BACKED, STORE_KEYS, Store, idle_nodes, s3, write_private
+from harness.s3_client import error_code, path_of
+
+ROLES = "/latest/meta-data/iam/security-credentials/"
+
+
+class MockHandler(http.server.BaseHTTPRequestHandler):
+    protocol_version = "HTTP/1.1"
+
+    def log_message(self, *_):
+        pass
+
+    def do_GET(self):
+        body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
+        status, text = self.server.answer(self.command, self.path, self.headers, body.decode())
+        self.send_response_only(status)
+        self.send_header("Date", email.utils.formatdate(time.time() + self.server.clock_offset, usegmt=True))
+        self.send_header("Content-Length", str(len(text)))
+        self.end_headers()
+        self.wfile.write(text.encode())
+
+    do_PUT = do_POST = do_GET
+
+
+class MockCloud(http.server.ThreadingHTTPServer):
+    """Issues KEY1, KEY2, ... with their tokens. Its store is below /s3 and accepts keys from `oldest_valid` on."""
+
+    def __init__(self, scratch):
+        super().__init__((f"{process.private_net()}.251", 0), MockHandler)
+        self.url = "http://{}:{}".format(*self.server_address)
+        self.issued, self.oldest_valid, self.lifetime, self.is_down = 0, 1, 3600, False
+        self.region, self.clock_offset = "us-east-1", 0
+        self.asked, self.forms = [], []
+        threading.Thread(target=self.serve_forever, args=(0.02,), daemon=True).start()
+        scratch.defer(self.server_close)
+        scratch.defer(self.shutdown)
+
+    def issue(self):
+        self.issued += 1
+        return {"AccessKeyId": f"KEY{self.issued}", "SecretAccessKey": "mock-secret", "Token": f"mock-token-{self.issued}",
+                "Expiration": time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(time.time() + self.lifetime))}
+
+    def answer(self, method, path, headers, body):
+        if path.startswith("/s3/"):
+            return self.answer_as_store(headers)
+        self.asked.append((method, path))
+        if (method, path) == ("POST", "/sts"):
+            return self.answer_as_sts(dict(urllib.parse.parse_qsl(body)))
+        if path == "/container" and headers["Authorization"] == "container-token":
+            return 200, json.dumps(self.issue())
+        if (method, path) == ("PUT", "/latest/api/token") and headers["X-aws-ec2-metadata-token-ttl-seconds"]:
+            return 200, "session"
+        if headers["X-aws-ec2-metadata-token"] == "session" and path in (ROLES, ROLES + "role"):
+            return 200, "role" if path == ROLES else json.dumps({"Code": "Success", **self.issue()})
+        return 401, ""
+
+    def answer_as_sts(self, form):
+        self.forms.append(form)
+        if self.is_down:
+            return 400, ("<ErrorResponse><Error><Code>InvalidIdentityToken</Code>"
+                         f"<Message>{form['WebIdentityToken']} is wrong</Message></Error></ErrorResponse>")
+        fields = "".join(f"<{name}>{value}</{name}>" for name, value in self.issue().items()).replace("Token>", "SessionToken>")
+        return 200, ("<AssumeRoleWithWebIdentityResponse><AssumeRoleWithWebIdentityResult><Credentials>"
+                     f"{fields}</Credentials></AssumeRoleWithWebIdentityResult></AssumeRoleWithWebIdentityResponse>")
+
+    def answer_as_store(self, headers):
+        signed = re.search(r"Credential=KEY(\d+)/\d+/([^/]+)/", headers.get("Authorization", ""))
+        if not signed:
+            return 200, "<Signer>nobody</Signer>"
+        if signed[2] != self.region:
+            return 400, f"<Error><Code>AuthorizationHeaderMalformed</Code><Region>{self.region}</Region></Error>"
+        if headers["x-amz-date"] < time.strftime("%Y%m%dT%H%M%SZ", time.gmtime(time.time() + self.clock_offset - 900)):
+            return 403, "<Error><Code>RequestTimeTooSkewed</Code></Error>"
+        if int(signed[1]) < self.oldest_valid or headers["x-amz-security-token"] != f"mock-token-{signed[1]}":
+            return 400, f"<Error><Code>ExpiredToken</Code><Token-0>{headers['x-amz-security-token']}</Token-0></Error>"
+        return 200, f"<Signer>KEY{signed[1]}</Signer>"
+
+
+def start_node(context, cloud, environment, buckets):
+    settings = {name: {"endpoint": cloud.url + "/s3/", **more} for name, more in buckets.items()}
+    node = idle_nodes(context, 1, config={"objects": {"buckets": settings}}).nodes[0]
+    return node.start({"AWS_EC2_METADATA_SERVICE_ENDPOINT": cloud.url, **environment}).wait_ready()
+
+
+def listing(node, bucket=BACKED):
+    return s3(node).request("GET", path_of(bucket), {"list-type": 2})
+
+
+def signer(node, bucket=BACKED):
+    """Whose signature the store saw on a request that it accepted."""
+    answer = listing(node, bucket)
+    expect_equal(answer.status, 200, f"the status of a listing ({answer.body!r})")
+    return re.search(r"<Signer>(\w+)", answer.body.decode())[1]
+
+
+@case("web identity is refreshed ahead of its end, and the old keys serve while STS fails")
+def web_identity(context):
+    cloud = MockCloud(context.scratch)
+    token = write_private(os.path.join(context.scratch.dir("keys"), "token"), "first+jwt\n")
+    node = start_node(context, cloud, {"AWS_WEB_IDENTITY_TOKEN_FILE": token, "AWS_ROLE_ARN": "arn:aws:iam::1:role/r",
+                                       "AWS_ENDPOINT_URL_STS": cloud.url + "/sts"}, {BACKED: {}})
+    expect_equal([signer(node), signer(node)], ["KEY1", "KEY1"], "the first keys")
+    expect_equal(cloud.forms, [{"Action": "AssumeRoleWithWebIdentity", "Version": "2011-06-15", "RoleSessionName": "waggle",
+                                "RoleArn": "arn:aws:iam::1:role/r", "WebIdentityToken": "first+jwt"}], "the requests to STS")
+    write_private(token, "second-jwt")
+    cloud.oldest_valid, cloud.lifetime = 2, 3
+    expect_equal(signer(node), "KEY2", "the key after the store called the first one expired")
+    expect_equal(cloud.forms[1]["WebIdentityToken"], "second-jwt", "the token after its rotation")
+    cloud.is_down, cloud.lifetime = True, 3600
+    process.wait_for(lambda: signer(node) and "InvalidIdentityToken" in node.log(), 20, "a refresh fails")
+    cloud.is_down = False
+    process.wait_for(lambda: signer(node) != "KEY2", 20, "new keys are used, though the store accepts the old ones")
+    cloud.oldest_valid = 1000
+    refused = listing(node)
+    expect_equal((refused.status, error_code(refused)), (400, "ExpiredToken"), "a refusal that no refresh cures")
+    for secret in ("mock-token", "mock-secret", "second-jwt"):
+        expect(secret not in node.log() + refused.body.decode(), f"{secret} is in the log or the response")
+
+
+@case("a role is used only with instance_role, and region and clock are learned from the store")
+def roles(context):
+    cloud = MockCloud(context.scratch)
+    node = start_node(context, cloud, {}, {BACKED: {"instance_role": True}, "public": {}})
+    expect_equal((signer(node, "public"), cloud.asked), ("nobody", []), "a bucket without instance_role")
+    cloud.region, cloud.clock_offset = "eu-north-1", 7200
+    expect_equal(signer(node), "KEY1", "the instance role's key")
+    expect_equal(cloud.asked, [("PUT", "/latest/api/token"), ("GET", ROLES), ("GET", ROLES + "role")], "IMDSv2's steps")
+    expect("region is eu-north-1" in node.log() and "clock differs" in node.log(), "the log names region and clock")
+
+
+@case("the container's role, whose endpoint stays closed to clients")
+def container_role(context):
+    cloud, endpoint = MockCloud(context.scratch), MockCloud(context.scratch)
+    token = write_private(os.path.join(context.scratch.dir("keys"), "token"), "container-token\n")
+    node = start_node(context, cloud, {"AWS_CONTAINER_CREDENTIALS_FULL_URI": endpoint.url + "/container",
+                                       "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE": token}, {BACKED: {"instance_role": True}})
+    expect_equal(signer(node), "KEY1", "the container's key")
+    expect_equal(http_get(f"{node.mirror}/blobs/{endpoint.url}/container").status, 403, "the same URL through /blobs")
+    expect_equal(endpoint.asked, [("GET", "/container")], "the requests to the endpoint")
+
+
+@case("a file is read again, a refusal is logged once, and an unreachable store is named")
+def rotated_file(context):
+    store = Store(context.scratch)
+    store.put("key", b"content")
+    write_private(store.credentials_file, "revoked-key:revoked-secret\n")
+    node = idle_nodes(context, 1, store).start().nodes[0]
+    for _ in range(2):
+        refused = listing(node)
+        expect_equal((refused.status, error_code(refused)), (403, "InvalidAccessKeyId"), "a listing with a revoked key")
+    expect_equal(node.log().count("InvalidAccessKeyId"), 1, "log lines about it")
+    expect("revoked" not in node.log() + refused.body.decode(), "the key is in the log or the response")
+    write_private(store.credentials_file,
+                  f"\ufeffAWS_ACCESS_KEY_ID={STORE_KEYS.access}\r\nAWS_SECRET_ACCESS_KEY='{STORE_KEYS.secret}'\r\n")
+    expect_equal(s3(node).read(BACKED, "key"), b"content", "the object, after the rotation")
+    write_private(store.credentials_file, "")
+    process.wait_for(lambda: s3(node).etags(BACKED) and "is empty" in node.log(), 20, "the emptied file is noticed")
+    store.relay.stop()
+    failed = listing(node)
+    expect(failed.status == 503 and store.endpoint.encode() in failed.body,
+           f"a store that is down: {failed.status} {failed.body!r}")
