@@ -8,7 +8,6 @@
 #include "mirror/s3/xml.hpp"
 #include "mirror/stores/backing_store_driver.hpp"
 
-#include <array>
 #include <chrono>
 #include <map>
 #include <utility>
@@ -183,12 +182,6 @@ Handler::~Handler() = default;
 
 asio::awaitable<void> Handler::handle(HttpExchange* exchange) {
   const auto start = std::chrono::steady_clock::now();
-  // botocore misreads the next response on a connection that stays open without `100 Continue`.
-  const HttpRequest& http = exchange->request();
-  if (!http.header("Expect").empty() && http.header("Content-Length") == "0") {
-    std::array<std::byte, 1> nothing{};
-    [[maybe_unused]] const auto end = co_await exchange->read_some(nothing);
-  }
   Call call;
   call.exchange = exchange;
   std::optional<Error> error = co_await parts_->answer(&call);

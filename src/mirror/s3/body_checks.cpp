@@ -51,7 +51,7 @@ std::optional<Error> BodyChecks::expect_checksums(const Fields& headers) {
     auto bytes = from_base64(value);
     if (!bytes || bytes->size() != checksum_size(*algorithm)) {
       return Error{
-          400, "InvalidRequest",
+          400, "BadDigest",
           name + " must be the base64 of " + std::to_string(checksum_size(*algorithm)) + " bytes."};
     }
     expectations_.push_back({*algorithm, std::move(bytes), false});

@@ -160,7 +160,7 @@ std::variant<ByteRange, Error> parse_copy_range(std::string_view text, std::uint
 }
 
 std::variant<std::vector<CompletedPart>, Error> parse_completed_parts(std::string_view xml) {
-  const Error malformed = malformed_xml(
+  Error malformed = malformed_xml(
       "a CompleteMultipartUpload element with Part elements, each with a PartNumber and an ETag.");
   pugi::xml_document document;
   const pugi::xml_node root = load_xml(document, xml);

@@ -5,6 +5,9 @@
 #include "http/url.hpp"
 #include "mirror/s3/xml_document.hpp"
 
+#include <boost/url/encode.hpp>
+#include <boost/url/rfc/unreserved_chars.hpp>
+
 #include <algorithm>
 #include <charconv>
 #include <span>
@@ -259,12 +262,8 @@ Fields decode_query(std::string_view query) {
 }
 
 std::string encode_path(std::string_view text) {
-  std::string encoded;
-  for (auto slash = text.find('/'); slash != std::string_view::npos; slash = text.find('/')) {
-    encoded.append(encode_component(text.substr(0, slash))).push_back('/');
-    text.remove_prefix(slash + 1);
-  }
-  return encoded + encode_component(text);
+  static constexpr auto kept = boost::urls::unreserved_chars + '/';
+  return boost::urls::encode({text.data(), text.size()}, kept);
 }
 
 std::string encode_query(const Fields& query) {
