@@ -3,6 +3,7 @@
 
 #include "http/error.hpp"
 #include "http/text.hpp"
+#include "mirror/buckets/local_buckets_driver.hpp"
 #include "mirror/s3/conditions.hpp"
 #include "mirror/segments/shared_objects_driver.hpp"
 #include "mirror/stores/backing_store_driver.hpp"
@@ -35,11 +36,6 @@ class InlineBody final : public ObjectBody {
 
 Error missing_key_error() { return {404, "NoSuchKey", "The specified key does not exist."}; }
 
-Error missing_bucket_error(const std::string& bucket) {
-  return {404, "NoSuchBucket",
-          "The bucket " + bucket + " is neither a local bucket nor listed in objects.buckets."};
-}
-
 std::shared_ptr<const ObjectSource> store_source(const SharedObjects& shared, BackingStore& store,
                                                  const std::string& key) {
   ObjectSource source;
@@ -68,6 +64,8 @@ Error resolution_error(const Resolution& resolution, const std::string& server) 
   if (status == 404) return missing_key_error();
   if (const auto refusal = refusal_of(resolution.error, resolution.detail, server))
     return {403, "AccessDenied", refusal->message + "; " + refusal->hint};
+  if (status == 0 && resolution.error == MirrorError::no_credential)
+    return {403, "AccessDenied", "This node has no credentials for " + server + "; see its log."};
   if (status == 0) return {503, "ServiceUnavailable", server + ": " + resolution.error.message()};
   // The server's own message may quote the node's access key.
   const std::string described = describe_error_xml(resolution.detail);
@@ -232,7 +230,7 @@ asio::awaitable<Opened> ObjectReads::open(ObjectName name, std::optional<RangeSp
     co_return co_await open_source(&shared_, std::move(source), first_byte,
                                    store->second->config().endpoint);
   }
-  if (!table_.find(bucket_space, name.bucket)) co_return missing_bucket_error(name.bucket);
+  if (!table_.find(bucket_space, name.bucket)) co_return no_such_bucket(name.bucket);
   const auto stored = table_.find(name.bucket, name.key);
   if (!stored) co_return missing_key_error();
   co_return open_stored(shared_, table_, name, stored);
@@ -250,7 +248,7 @@ asio::awaitable<std::variant<Listing, Error>> ObjectReads::list(ObjectName prefi
   constexpr std::size_t page_keys = 1000;
   if (const auto store = stores_.find(prefix.bucket); store != stores_.end())
     co_return co_await store->second->list(std::move(prefix.key), std::move(token));
-  if (!table_.find(bucket_space, prefix.bucket)) co_return missing_bucket_error(prefix.bucket);
+  if (!table_.find(bucket_space, prefix.bucket)) co_return no_such_bucket(prefix.bucket);
   Listing listing;
   table_.scan(prefix.bucket, std::max(prefix.key, token),
               [&](std::string_view key, const content::ObjectTable::Object& object) {

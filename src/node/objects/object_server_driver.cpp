@@ -112,6 +112,8 @@ ObjectServer::ObjectServer(const boost::asio::any_io_executor& executor, const D
       may_listen_ = false;
     } else {
       http.certificate = std::get<0>(std::move(loaded));
+      http.certificate->on_problem(
+          [](const std::string& message) { spdlog::warn("objects.tls_cert: {}", message); });
     }
   }
   server_ = std::make_unique<mirror::HttpServer>(
