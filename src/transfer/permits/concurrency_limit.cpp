@@ -57,7 +57,9 @@ void ConcurrencyLimit::update(TimePoint now, const ThroughputSample& sample, std
 
 void ConcurrencyLimit::begin_probe(TimePoint now, const ThroughputSample& sample) {
   const std::uint32_t open = std::max(1U, whole_requests(sample));
-  const bool goes_down = next_probe_ == Probe::down && limit_ > 1;
+  // An upward probe that cannot take effect would never be judged, and would end all probing.
+  const bool has_no_room = ceiling_ && *ceiling_ < effective_change * sample.requests;
+  const bool goes_down = (next_probe_ == Probe::down || (has_no_room && has_failed_)) && limit_ > 1;
   const bool skips = open == 1 && !has_failed_ && sample.rate >= tuning_.fast_rate;
   const std::uint32_t most = is_capped(now) ? cap_ : tuning_.limit_max;
   const std::uint32_t next = goes_down ? std::max(1U, std::min(limit_, open) / 2)

@@ -6,6 +6,7 @@
 #include "transfer/permits/permits_tuning.hpp"
 #include "transfer/permits/throughput_meter.hpp"
 
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 
@@ -22,6 +23,8 @@ class ConcurrencyLimit {
   /// @param sample  of a round in which the latest change had taken effect
   /// @param blobs  each has one request whatever the limit is
   void update(TimePoint now, const ThroughputSample& sample, std::uint32_t blobs);
+  /// Memory or the cluster's permits allow no more than `requests`, whatever the limit is.
+  void set_ceiling(std::size_t requests) { ceiling_ = static_cast<double>(requests); }
   /// The origin serves no more than `requests` at once. The limit stays at or below that for a
   /// while, and for longer each time.
   void cap(TimePoint now, std::uint32_t requests);
@@ -52,6 +55,7 @@ class ConcurrencyLimit {
   Probe next_probe_ = Probe::up;
   TimePoint next_probe_at_{};
   Duration probe_interval_;
+  std::optional<double> ceiling_;
   std::uint32_t cap_ = 0;
   TimePoint capped_until_{};
   Duration cap_time_{};

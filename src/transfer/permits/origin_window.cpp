@@ -84,6 +84,8 @@ bool OriginWindow::received(TimePoint now, FetchId id, std::uint64_t bytes) {
   for (const auto& [other, open] : open_) {
     if (open.request.is_bulk) blobs.insert(open.request.swarm);
   }
+  const std::uint64_t buffer_bytes = std::max<std::uint64_t>(1, found->second.request.buffer_bytes);
+  limit_.set_ceiling(std::min<std::uint64_t>(requests_max_, bulk_memory() / buffer_bytes));
   limit_.update(now, *sample, static_cast<std::uint32_t>(blobs.size()));
   if (limit_.limit() <= before) return has_room;
   ramp_ = {.is_starting = true};
@@ -155,8 +157,7 @@ std::size_t OriginWindow::room(TimePoint now, std::uint64_t buffer_bytes,
   const auto left = [](std::uint64_t most, std::uint64_t used) {
     return most - std::min(most, used);
   };
-  // A quarter of the memory is kept for new blobs.
-  const std::uint64_t memory = left(tuning_.buffer_bytes_max / 4 * 3, buffer_bytes_ + other_bytes);
+  const std::uint64_t memory = left(bulk_memory(), buffer_bytes_ + other_bytes);
   return std::min({left(limit_.limit(), is_sole_request_ending() ? 0 : bulk_),
                    memory / buffer_bytes,
                    left(requests_max(now), open_.size() + starving_.size())});

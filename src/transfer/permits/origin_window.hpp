@@ -90,6 +90,8 @@ class OriginWindow {
   }
   /// True if the only request ends before a new one would be answered.
   [[nodiscard]] bool is_sole_request_ending() const;
+  /// For further requests of a blob. A quarter of the memory is kept for new blobs.
+  [[nodiscard]] std::uint64_t bulk_memory() const { return tuning_.buffer_bytes_max / 4 * 3; }
   [[nodiscard]] std::size_t requests_max(TimePoint now) const;
   [[nodiscard]] std::uint64_t bytes_in(Duration time) const;
 
