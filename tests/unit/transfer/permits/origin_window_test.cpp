@@ -121,6 +121,22 @@ TEST_SUITE("transfer/origin_window") {
     CHECK(window.limit().limit() <= 4);
   }
 
+  TEST_CASE("after a useless increase, a limit that memory keeps from rising is probed downward") {
+    const ConcurrencyTuning tuning;
+    ConcurrencyLimit limit(tuning);
+    limit.set_ceiling(24);
+    TimePoint now{100s};
+    const auto measure = [&](double requests, double rate) {
+      limit.update(now += 1s, {requests, requests, rate * megabyte, 0}, 1);
+    };
+    for (const double requests : {1, 4, 9, 18}) measure(requests, 5 * requests);
+    REQUIRE(limit.limit() == 36);
+    measure(24, 90);
+    REQUIRE(limit.limit() == 18);
+    measure(21, 90);  // three of the probe's requests are still running
+    CHECK(limit.limit() == 9);
+  }
+
   TEST_CASE_FIXTURE(ModelOrigin, "the limit stays near the point at which throughput collapses") {
     for (const double best : {6.0, 12.0, 16.0}) {
       CAPTURE(best);
