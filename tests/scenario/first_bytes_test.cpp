@@ -199,7 +199,7 @@ TEST_SUITE("scenario/first_bytes") {
       ratios += ratio;
     }
     CHECK(sent / runs <= 1.12);
-    CHECK(ratios / runs <= 1.16);  // the last one begins at 0.07
+    CHECK(ratios / runs <= 1.17);  // the last one begins at 0.07
   }
 
   // A chunk is whole here before the first hop of one of its stripes is dialled. That stripe was

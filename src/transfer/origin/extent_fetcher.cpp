@@ -222,6 +222,7 @@ void ExtentFetcher::shed_requests(TimePoint now) {
           fetch.received / blob_.layout().chunk_bytes() > fetch.next - fetch.first;
       if (!fetch.is_open() || fetch.kind != FetchKind::claimed || is_storing || lost > least)
         continue;
+      if (fetch.began == now) continue;  // or starting and shedding could alternate without end
       cheapest = id;
       least = lost;
     }

@@ -136,7 +136,8 @@ bool OriginWindow::set_claiming(SwarmId swarm, bool is_claiming) {
 }
 
 bool OriginWindow::is_sole_request_ending() const {
-  if (bulk_ != 1 || receiving_ != 1 || limit_.limit() != 1) return false;
+  // After a collapse its successor would count as an excess, and be canceled.
+  if (bulk_ != 1 || receiving_ != 1 || limit_.limit() != 1 || limit_.has_collapsed()) return false;
   const auto sole =
       std::ranges::find_if(open_, [](const auto& entry) { return entry.second.request.is_bulk; });
   return sole->second.request.bytes <= bytes_in(latency_.value_or(Duration()));

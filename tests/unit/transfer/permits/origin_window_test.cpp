@@ -37,6 +37,7 @@ struct ModelOrigin {
         const auto length = static_cast<double>(window.part_bytes(limits::GiB));
         requests[FetchId{++opened}] = {now + latency, length};
         window.opened(now, FetchId{opened}, bulk_request);
+        opened_to_be_shed += window.limit().has_collapsed() && window.has_excess() ? 1 : 0;
       }
       most_at_once = std::max(most_at_once, requests.size());
       bytes += step();
@@ -80,7 +81,7 @@ struct ModelOrigin {
   OriginWindow window{tuning, 64};
   std::map<FetchId, Request> requests;
   std::uint64_t opened = 0;
-  std::size_t most_at_once = 0, refusals = 0;
+  std::size_t most_at_once = 0, refusals = 0, opened_to_be_shed = 0;
 };
 
 }  // namespace
@@ -135,6 +136,13 @@ TEST_SUITE("transfer/origin_window") {
     REQUIRE(limit.limit() == 18);
     measure(21, 90);  // three of the probe's requests are still running
     CHECK(limit.limit() == 9);
+  }
+
+  TEST_CASE_FIXTURE(ModelOrigin,
+                    "after a collapse there is no room for a request that is then shed") {
+    rate_each = [](double count) { return count > 1 ? megabyte / count : 20 * megabyte; };
+    (void)run_for(30s);
+    CHECK(opened_to_be_shed == 0);
   }
 
   TEST_CASE_FIXTURE(ModelOrigin, "the limit stays near the point at which throughput collapses") {
