@@ -26,6 +26,8 @@ struct ObjectSource {
   content::Protocol protocol = content::Protocol::object;
   /// An S3 server has HEAD and honours If-Match. A signed URL is good for GET only.
   bool is_s3 = false;
+  /// Other nodes ask with other signatures, so each of them gets its own answer from the server.
+  bool is_personal = false;
   /// Even the smallest read fetches its segment, because other nodes will read the same bytes.
   bool always_shares = false;
 

@@ -221,8 +221,8 @@ asio::awaitable<void> ObjectVersions::ask_server(std::shared_ptr<Flight> flight)
 }
 
 std::optional<std::uint64_t> ObjectVersions::opening_segment(const Flight& flight) const {
-  if (fetches_ == nullptr || !fetches_->has_room() || !flight.wanted ||
-      flight.wanted->kind == RangeSpec::Kind::suffix)
+  if (fetches_ == nullptr || !fetches_->has_room() || flight.source->is_personal ||
+      !flight.wanted || flight.wanted->kind == RangeSpec::Kind::suffix)
     return std::nullopt;
   const RangeSpec& wanted = *flight.wanted;
   const bool is_small = wanted.kind == RangeSpec::Kind::closed

@@ -134,6 +134,7 @@ std::shared_ptr<const ObjectSource> SharedObjects::url_source(UpstreamDriver& up
   source.question = url + " " + authorization;
   source.revalidate = url_revalidate;
   source.protocol = protocol;
+  source.is_personal = source.identity != url || !authorization.empty();
   source.always_shares = true;
   source.request = [&upstream, url, authorization](const std::optional<ByteRange>& range,
                                                    const std::string& /*etag*/) {
