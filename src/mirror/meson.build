@@ -35,14 +35,13 @@ mirror_lib = static_library('waggle_mirror',
   'oci/registry_client_driver.cpp',
   'oci/tag_lookup_driver.cpp',
   'oci/tag_resolver_driver.cpp',
-  'overlaybd/blobs_driver.cpp',
   'overlaybd/url_origin_driver.cpp',
   implicit_include_directories: false, dependencies: [mirror_core_dep, http_dep, json_dep])
 mirror_dep = declare_dependency(link_with: mirror_lib, dependencies: [mirror_core_dep, http_dep])
 
 # Objects: the S3 formats, then the drivers of the API, of backing stores and of shared reads.
 subdir('s3')
-bucket_sources = []
+bucket_sources = files('overlaybd/blobs_driver.cpp')  # it shares URLs in segments
 foreach folder : ['buckets', 'segments', 'stores']
   subdir(folder)
 endforeach
