@@ -72,7 +72,7 @@ def minio_address():
 @dataclasses.dataclass
 class Request:
     method: str
-    target: str
+    target: str = dataclasses.field(repr=False)
     range: str  # the header's value, or ""
     sent_bytes: int = 0  # of the response, with its header
 
@@ -221,6 +221,8 @@ def tls_config(scratch, addresses):
 
 def idle_nodes(context, count, store=None, config=None, tls=False):
     """A Cluster, not started, that accepts NODE_KEYS. With `store`, BACKED is its bucket and its URLs are allowed."""
+    # Draining takes each node half a second. Sanitizers need the orderly exit to report leaks.
+    context.scratch.kills_at_end = not IS_SOAK and "ASAN_OPTIONS" not in os.environ
     net = process.private_net()
     base = keys_config(context.scratch)
     if store:
@@ -256,6 +258,10 @@ def wait_cached(node, size):
     """Waits until the node's complete blobs have at least `size` bytes."""
     process.wait_for(lambda: sum(blob["size"] for blob in node.api("blobs")["blobs"] if blob["complete"]) >= size, 30,
                      f"{node.name} has cached {size} bytes")
+
+
+def wait_same_index(nodes):
+    process.wait_for(lambda: len({node.api("status")["index"]["root"] for node in nodes}) == 1, 30, "all have the same index")
 
 
 def peak_memory_bytes(node):

@@ -119,6 +119,7 @@ class Scratch:
         self._keep_logs_in = keep_logs_in
         self._stack = contextlib.ExitStack()
         self.prefix = []  # words before each command that start() runs
+        self.kills_at_end = False  # set it to end processes with SIGKILL, which is quicker
         self.failed = False  # set it to keep the logs of a run that ends without an exception
 
     def dir(self, *parts):
@@ -133,7 +134,7 @@ class Scratch:
     def start(self, name, args, **options):
         log = os.path.join(self.dir("logs"), name + ".log")
         process = Process(name, [*self.prefix, *args], log, **options)
-        self.defer(process.stop)
+        self.defer(lambda: process.kill() if self.kills_at_end else process.stop())
         return process
 
     def __enter__(self):

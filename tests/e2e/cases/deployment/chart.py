@@ -8,6 +8,7 @@ import textwrap
 from harness.cases import case, expect, expect_equal
 from harness.chart import BAD, CHART, GOOD, configurations, helm, render
 from harness.cluster import ROOT, make_key, program
+from harness.objects import write_private
 from harness.process import clean_environment, wait_for
 
 MODELS = {
@@ -58,11 +59,13 @@ def _(context):
     environment = {**clean_environment(), "WAGGLE_CLUSTER_KEY_FILES": f"{home}/cluster.key", "WAGGLE_NODE_DATA_DIR": f"{home}/data",
                    "WAGGLE_UPSTREAM_DOCKER_CONFIG": "", "WAGGLE_NODE_NAME": "n1", "WAGGLE_KUBERNETES_NODE": "n1",
                    "WAGGLE_KUBERNETES_NAMESPACE": "waggle", "WAGGLE_KUBERNETES_POD": "waggle-abcde"}
+    context.scratch.dir("checked", "buckets")
+    write_private(f"{home}/buckets/weights.v2", "access:secret\n")
     count = 0
     for name, values in DEPLOYMENTS.items():
         for text in configurations(render(values)[1]):
             with open(f"{home}/waggle.yaml", "w") as file:
-                file.write(text)
+                file.write(text.replace("/etc/waggle/objects", home))
             done = subprocess.run([program("waggled"), "--config", f"{home}/waggle.yaml", "--check"], capture_output=True,
                                   text=True, timeout=20, env=environment)
             expect_equal(done.returncode, 0, f"{name}: {done.stdout}{done.stderr}\n{text}")

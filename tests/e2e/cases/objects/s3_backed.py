@@ -4,12 +4,13 @@ import concurrent.futures
 import hashlib
 import http.client
 import os
+import signal
 import threading
 import time
 
 from harness.cases import case, expect, expect_equal
 from harness.image import MIB
-from harness.objects import BACKED, Store, s3, start_nodes, wait_cached, write_private
+from harness.objects import BACKED, Store, s3, start_nodes, wait_cached, wait_same_index, write_private
 from harness.process import wait_for
 from harness.s3_client import byte_range, error_code, path_of, texts
 
@@ -164,8 +165,18 @@ def _(context):
         expect(s3(cluster.nodes[0]).read(BACKED, key) == content, key)
     wait_cached(cluster.nodes[0], sum(map(len, contents.values())))
     for node in cluster.nodes:
-        expect_equal(node.terminate(), 0, "exit code")
+        node.process.signal(signal.SIGTERM)
+    expect_equal([node.process.wait(15) for node in cluster.nodes], [0, 0], "exit codes")
     cluster.start()
+
+    def is_announced():
+        """A read of one byte goes to the store, and caches nothing, until the node knows the segment's holder."""
+        before = store.relay.count("GET")
+        s3(cluster.nodes[1]).read(BACKED, "large", byte_range(10 * MIB, 1))
+        return store.relay.count("GET") == before
+
+    wait_for(is_announced, 30, "the second node finds the cached segments", every=0.1)
+    wait_same_index(cluster.nodes)
     before = store.relay.sent_bytes()
     for node in cluster.nodes:
         for key, content in contents.items():

@@ -6,7 +6,7 @@ import os
 from harness.cases import case, expect, expect_equal
 from harness.image import MIB
 from harness.lan import Lan
-from harness.objects import BACKED, LOCAL, OBJECTS_PORT, Store, create_local_bucket, s3, start_nodes
+from harness.objects import BACKED, IS_SOAK, LOCAL, OBJECTS_PORT, Store, create_local_bucket, s3, start_nodes
 from harness.process import wait_for
 from harness.s3_client import S3Client, error_code, path_of, texts
 
@@ -96,7 +96,7 @@ def _(context):
     first.kill9()
     wait_for(lambda: all(holds(node, content) for node in (second, last) for content in contents.values()), 90,
              "both remaining nodes hold every object", every=0.2)
-    second.kill9()
+    expect_equal(second.terminate(), 0, "exit code")
     expect_bucket(last, contents)
     answer = s3(last).request("PUT", path_of(LOCAL, "refused"), body=os.urandom(5000))
     expect(answer.status == 503 and "replica" in texts(answer.body, "Message")[0], f"{answer.status} {answer.body!r}")
@@ -107,10 +107,10 @@ class LanClient(S3Client):
 
     def __init__(self, node):
         super().__init__(f"http://127.0.0.1:{OBJECTS_PORT}")
-        self._host_namespace = node.host
+        self._machine = node.host
 
     def request(self, *arguments, **options):
-        with self._host_namespace.inside():
+        with self._machine.inside():
             return super().request(*arguments, **options)
 
     def insist(self, method, key, body=None):
@@ -118,8 +118,7 @@ class LanClient(S3Client):
         wait_for(lambda: self.request(method, path_of(LOCAL, key), body=body).status in (200, 204), 90, f"{method} {key}")
 
 
-@case("after a partition with conflicting writes all nodes agree on the last one, and deleted keys stay deleted")
-def _(context):
+def cut_and_heal(context):
     lan = Lan(context.scratch)
     wire = lan.switch("wire")
     addresses = [f"10.9.0.{number}" for number in range(1, 5)]
@@ -156,3 +155,7 @@ def _(context):
         for key, content in contents.items():
             wait_for(lambda client=client, key=key: client.get(LOCAL, key).status == 200, 30, f"{key} can be read")
             expect_equal(client.read(LOCAL, key), content, key)
+
+
+if IS_SOAK:  # CI leaves partitions to the simulator
+    case("after a partition with conflicting writes all nodes agree on the last one, and deleted keys stay deleted")(cut_and_heal)

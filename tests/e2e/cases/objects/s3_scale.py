@@ -133,12 +133,14 @@ def _(context):
         victim = chance.choice(cluster.nodes)
         victim.kill9()
         load.wait_more(chance.randint(0, 3))
-        victim.start().wait_ready()
+        wait_for(victim.start().alive, 30, f"{victim.name} is up")
     for node in cluster.nodes:
         node.kill9()
     load.stop()
     print(f"  {KILLS} kills (seed {seed}): {len(load.acknowledged)} PUTs acknowledged, {load.failed_count} failed")
-    cluster.start()
+    for node in cluster.nodes:
+        node.start()
+    wait_for(lambda: all(node.alive() and node.alive_members() == len(cluster.nodes) for node in cluster.nodes), 60, "all are up")
     for node in cluster.nodes if IS_SOAK else cluster.nodes[:1]:
         expect_all_readable(node, load.acknowledged)
 
