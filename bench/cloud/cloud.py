@@ -43,8 +43,8 @@ ROWS = {
 
 
 class RowBench:
-    def __init__(self, scratch: Scratch, row: Row, config: dict[str, Any]) -> None:
-        self._row, self._config = row, config
+    def __init__(self, scratch: Scratch, row: Row, config: dict[str, Any], as_objects: bool) -> None:
+        self._row, self._config, self.as_objects = row, config, as_objects
         self._blobs = scratch.dir("blobs")
         self._names = [make_blob(self._blobs, size) for size in row.sizes]
         authority = Authority(scratch)
@@ -72,11 +72,13 @@ class RowBench:
         row = self._row
         with Scratch(keep_logs_in="build/bench-logs") as scratch:
             origin = self._origin(scratch, tls)
-            nodes = start_nodes(scratch, origin, row.nodes, self._ca_file, self._config)
+            bucket = {"objects": {"buckets": {"store": {"endpoint": origin.endpoint}}}} if self.as_objects else {}
+            nodes = start_nodes(scratch, origin, row.nodes, self._ca_file, {**bucket, **self._config})
+            bases = [f"http://{node.address}:30006/store" if self.as_objects else node.mirror for node in nodes]
             outs = [scratch.dir("out", node.name) for node in nodes]
             idle_cpu = sum(map(cpu_seconds, nodes))
-            seconds = clients.run_together([clients.curl(node.mirror, self._names, row.at_once, out)
-                                            for node, out in zip(nodes, outs, strict=True)])
+            seconds = clients.run_together([clients.curl(base, self._names, row.at_once, out)
+                                            for base, out in zip(bases, outs, strict=True)])
             cpu = sum(map(cpu_seconds, nodes)) - idle_cpu
             for out in outs:
                 clients.check_files(out, self._names)
@@ -93,7 +95,8 @@ def run_row(name: str, bench: RowBench, tls: bool, runs: int) -> None:
     medians = {key: round(statistics.median(run[key] for run in own), 3) for key in own[0]}
     ratios = sorted(round(run["seconds"] / other, 2) for run in own)
     value = statistics.median(ratios)
-    report(f"cloud/{name}", {"nodes": row.nodes, "tls": tls, "runs": runs}, value=value, unit=f"of {row.alternative}",
+    params = {"nodes": row.nodes, "tls": tls, "runs": runs, **({"objects": True} if bench.as_objects else {})}
+    report(f"cloud/{name}", params, value=value, unit=f"of {row.alternative}",
            spread=[ratios[0], ratios[-1]], goal=row.goal, met=value <= row.goal and medians["origin_x"] <= ORIGIN_BYTES_GOAL,
            alternative_s=round(other, 3), **medians)
 
@@ -103,13 +106,14 @@ def main() -> None:
     parser.add_argument("rows", nargs="*", metavar="ROW", help=f"of {', '.join(ROWS)}; default: all")
     parser.add_argument("--runs", type=int, default=3)
     parser.add_argument("--tls", choices=("on", "off", "both"), default="both", help="to the origin")
+    parser.add_argument("--objects", action="store_true", help="read the blobs as objects of a backed bucket")
     parser.add_argument("--config", type=json.loads, default={}, help="further settings of waggled, as JSON")
     options = parser.parse_args()
     if unknown := set(options.rows) - set(ROWS):
         parser.error(f"no row is called {', '.join(unknown)}")
     for name in options.rows or ROWS:
         with Scratch() as scratch:
-            bench = RowBench(scratch, ROWS[name], options.config)
+            bench = RowBench(scratch, ROWS[name], options.config, options.objects)
             for tls in {"on": [True], "off": [False], "both": [False, True]}[options.tls]:
                 run_row(name, bench, tls, options.runs)
 

@@ -46,7 +46,7 @@ def make_blob(directory: str, size: int) -> str:
 
 
 class Origin:
-    """Serves each file of `directory` as a blob of every repository."""
+    """Serves each file of `directory` as a blob of every repository, and under that path in every bucket."""
 
     def __init__(self, directory: str, limits: Limits, certificate: tuple[str, str] | None = None) -> None:
         self.counts = Counts()
@@ -82,7 +82,7 @@ class Origin:
 
     def _answer(self, connection: socket.socket, request: str) -> None:
         time.sleep(self._limits.latency)
-        name = re.search(r"/blobs/sha256:(\w+) ", request)
+        name = re.search(r"/blobs/sha256(?::|%3A)(\w+) ", request)
         if not name:
             connection.sendall(b"HTTP/1.1 404 Not Found\r\nContent-Length: 0\r\n\r\n")
         elif not self._admit():
@@ -115,7 +115,8 @@ class Origin:
         if asked := re.search(r"^range: bytes=(\d+)-(\d*)", request, re.I | re.M):
             first, end = int(asked[1]), min(size, int(asked[2] or size) + 1)
             status = f"206 Partial Content\r\nContent-Range: bytes {first}-{end - 1}/{size}"
-        connection.sendall(f"HTTP/1.1 {status}\r\nAccept-Ranges: bytes\r\nContent-Length: {end - first}\r\n\r\n".encode())
+        connection.sendall(f'HTTP/1.1 {status}\r\nAccept-Ranges: bytes\r\nETag: "{path[-32:]}"\r\n'
+                           f"Content-Length: {end - first}\r\n\r\n".encode())
         if request.startswith("HEAD"):
             return
         with open(path, "rb") as file, mmap.mmap(file.fileno(), 0, prot=mmap.PROT_READ) as content:

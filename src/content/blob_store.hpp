@@ -9,6 +9,8 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <string>
+#include <string_view>
 
 namespace waggle::content {
 
@@ -61,6 +63,11 @@ class BlobStore {
   [[nodiscard]] virtual bool is_tainted(const Digest& /*digest*/) const { return false; }
   /// The blob's size and source if this node or the content index knows them. Does no I/O.
   [[nodiscard]] virtual std::optional<BlobInfo> known(const Digest& digest) const = 0;
+  /// This node, as text for expect_holder() on another node.
+  [[nodiscard]] virtual std::string holder_name() const { return {}; }
+  /// That node has the blob, so open() need not wait for its announcement.
+  virtual void expect_holder(const Digest& /*digest*/, std::uint64_t /*size*/,
+                             std::string_view /*name*/) {}
 
   /// Opens a reader; never null. Readers must be destroyed before the store.
   /// @param range  what the client will read, which is fetched first; nullopt: all of the blob.

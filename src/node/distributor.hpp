@@ -189,6 +189,7 @@ class Distributor final : private transfer::ClusterView {
   [[nodiscard]] std::optional<TimePoint> poll_timeout() const;
 
   // Memory reads.
+  [[nodiscard]] const NodeId& self() const { return self_; }
   [[nodiscard]] bool ready(TimePoint now) const { return gossip_.index_ready(now); }
   /// Live members other than this node that announced the blob.
   [[nodiscard]] std::vector<NodeId> holders_of(const Digest& digest);

@@ -1,6 +1,7 @@
 // Every response is compared with the version, because not every server honours If-Match.
 #include "mirror/segments/object_source_driver.hpp"
 
+#include "base/io/async_driver.hpp"
 #include "http/client/upstream_body.hpp"
 #include "http/error.hpp"
 #include "mirror/small_blobs_driver.hpp"
@@ -17,6 +18,8 @@ RangeStream::RangeStream(SourcedVersion object, const ByteRange& range,
 
 boost::asio::awaitable<Result<std::size_t>> RangeStream::read(MutableByteView buffer) {
   constexpr unsigned retries_max = 5;
+  // The cluster's own reading ahead may be what uses up the server's connections.
+  const TimePoint throttled_until = steady_now() + std::chrono::seconds(20);
   buffer = buffer.first(std::min<std::uint64_t>(buffer.size(), rest_.size()));
   for (unsigned retry = 0;; ++retry) {
     if (is_canceled_) co_return MirrorError::canceled;
@@ -38,8 +41,9 @@ boost::asio::awaitable<Result<std::size_t>> RangeStream::read(MutableByteView bu
     // The servers behind one URL may give the same file different ETags.
     const bool is_final =
         error == MirrorError::changed ? object_.source->is_s3 : is_permanent(error);
-    if (is_final || retry == retries_max) co_return error;
-    const Duration backoff = std::chrono::milliseconds(25U << retry);
+    const bool may_wait = std::exchange(is_throttled_, false) && steady_now() < throttled_until;
+    if (is_final || !may_retry_ || (retry >= retries_max && !may_wait)) co_return error;
+    const Duration backoff = std::chrono::milliseconds(25U << std::min(retry, 4U));
     const Duration asked =
         std::min<Duration>(retry_after_.value_or(backoff), std::chrono::seconds(2));
     co_await sleep_for(std::max(backoff, asked));
@@ -59,6 +63,7 @@ boost::asio::awaitable<boost::system::error_code> RangeStream::start() {
   const auto head = co_await request_->start();
   source.on_response(head);
   retry_after_ = head ? head->retry_after : std::nullopt;
+  is_throttled_ = head && (head->status == 429 || head->status == 503);
   co_return check(head);
 }
 

@@ -52,8 +52,8 @@ struct SourcedVersion {
   std::shared_ptr<KnownVersion> known;
 };
 
-/// Retries throttled and failed requests briefly, and resumes a body that breaks off. It never
-/// delivers a byte of another version. One read() at a time.
+/// Retries failed requests briefly and throttled ones for longer, and resumes a body that breaks
+/// off. It never delivers a byte of another version. One read() at a time.
 class RangeStream {
  public:
   /// @param started  null, or a request whose response to this range and version has begun
@@ -63,6 +63,8 @@ class RangeStream {
   /// At least one byte; fails with MirrorError::changed if the server has another version or none.
   /// @pre !is_complete()
   boost::asio::awaitable<Result<std::size_t>> read(MutableByteView buffer);
+  /// From now on the first failure is final.
+  void forbid_retries() { may_retry_ = false; }
   [[nodiscard]] bool is_complete() const { return rest_.first > rest_.last; }
   void cancel();
 
@@ -74,6 +76,8 @@ class RangeStream {
   ByteRange rest_;
   std::unique_ptr<UpstreamRequest> request_;
   std::optional<Duration> retry_after_;
+  bool is_throttled_ = false;  ///< the last response was 429 or 503
+  bool may_retry_ = true;
   bool has_bytes_ = false;
   bool is_canceled_ = false;
 };

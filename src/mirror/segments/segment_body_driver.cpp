@@ -26,13 +26,18 @@ SegmentBody::SegmentBody(const boost::asio::any_io_executor& executor, content::
       wake_(std::make_shared<boost::asio::steady_timer>(executor)) {}
 
 boost::asio::awaitable<Result<BodyPart>> SegmentBody::next() {
-  const auto deadline = std::chrono::steady_clock::now() + silence_max;
+  auto deadline = std::chrono::steady_clock::now() + silence_max;
   while (!is_canceled_) {
     slide_window();
     if (rest_.first > rest_.last) co_return BodyPart{};
     std::optional<Result<BodyPart>> part;
     if (!direct_) part = poll(slots_.front());
     if (direct_) part = co_await read_direct();
+    if (part && !*part && direct_ && is_stopgap_) {
+      direct_.reset();
+      deadline = std::chrono::steady_clock::now() + silence_max;
+      continue;
+    }
     if (part) {
       if (*part) rest_.first += (*part)->size;
       if (!*part && part->error() == MirrorError::changed) on_change_();
@@ -137,10 +142,13 @@ void SegmentBody::break_silence(Slot& slot) {
   const std::uint64_t bytes = (16 * limits::KiB) << std::min(slot.silences++, 9U);
   if (slot.reader && slot.silences >= 2) retry(slot);
   begin_direct(std::min(slot.part.last, rest_.first + bytes - 1));
+  direct_->forbid_retries();
+  is_stopgap_ = true;
 }
 
 void SegmentBody::begin_direct(std::uint64_t last) {
   direct_ = std::make_unique<RangeStream>(object_, ByteRange{rest_.first, last});
+  is_stopgap_ = false;
   buffer_.resize(std::min(last + 1 - rest_.first, limits::http_write_bytes));
 }
 

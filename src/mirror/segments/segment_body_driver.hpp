@@ -65,6 +65,7 @@ class SegmentBody final : public ObjectBody {
   std::deque<Slot> slots_;
   Bytes buffer_;
   std::unique_ptr<RangeStream> direct_;
+  bool is_stopgap_ = false;  ///< `direct_` only breaks a silence, so its failure does not matter
 };
 
 }  // namespace waggle::mirror

@@ -39,6 +39,8 @@ struct SegmentFetches::Flight : SegmentFetch {
   std::string lookup;
   bool is_retry = false;
   std::unique_ptr<RangeStream> stream;
+  TimePoint asked{};
+  std::optional<CallbackGate<std::optional<content::SharedAnswer>>> turn;
 
   [[nodiscard]] std::uint64_t size() const { return object.known->version.segment(index).size(); }
   [[nodiscard]] std::string name() const { return segment_name(object.source->identity, index); }
@@ -91,6 +93,12 @@ std::shared_ptr<SegmentFetch> SegmentFetches::fetch(const SourcedVersion& object
   flight->stream = std::make_unique<RangeStream>(object, object.known->version.segment(index),
                                                  std::move(started));
   flights_[flight->lookup] = flight;
+  // At once, so that a node whose request has begun asks before it tells others the version.
+  flight->asked = steady_now();
+  deps_.lookups.begin(
+      flight->lookup, segment_wait_max,
+      [done = flight->turn.emplace(executor_).callback()](
+          std::optional<content::SharedAnswer> shared) { done(std::move(shared)); });
   asio::co_spawn(executor_, run(flight), rethrow);
   return flight;
 }
@@ -104,8 +112,9 @@ asio::awaitable<void> SegmentFetches::run(std::shared_ptr<Flight> flight) {
     --fetching_;
     std::optional<content::SharedAnswer> answer;
     if (piece) {
-      answer = {{piece->digest, piece->size, flight->object.known->tag}, segment_answer_valid_for};
-      deps_.lookups.keep(flight->name(), answer->value, Reach::cluster);
+      deps_.lookups.keep(flight->name(), {piece->digest, piece->size, flight->object.known->tag},
+                         Reach::cluster);
+      answer = {{piece->digest, piece->size, deps_.store.holder_name()}, segment_answer_valid_for};
     } else {
       flight->error = piece.error();
       if (flight->error == MirrorError::not_stored)
@@ -119,21 +128,14 @@ asio::awaitable<void> SegmentFetches::run(std::shared_ptr<Flight> flight) {
 }
 
 asio::awaitable<bool> SegmentFetches::ask_cluster(std::shared_ptr<Flight> flight) {
-  using Shared = std::optional<content::SharedAnswer>;
-  const TimePoint asked = steady_now();
-  CallbackGate<Shared> turn(executor_);
-  deps_.lookups.begin(flight->lookup, segment_wait_max,
-                      [done = turn.callback()](Shared shared) { done(std::move(shared)); });
-  const auto taken = co_await turn.wait(no_deadline);
+  const auto taken = co_await flight->turn->wait(no_deadline);
   if (!taken || !*taken || (*taken)->value.size != flight->size()) co_return false;
-  const content::SharedAnswer answer = **taken;
+  content::SharedAnswer answer = **taken;
   const TimePoint fetched = steady_now() + answer.valid_for - segment_answer_valid_for;
-  if (flight->is_retry && fetched <= asked) co_return false;
-  // The announcement may still be under way.
-  while (!deps_.store.known(answer.value.digest)) {
-    if (steady_now() > fetched + std::chrono::seconds(1)) co_return false;
-    co_await sleep_for(std::chrono::milliseconds(2));
-  }
+  if (flight->is_retry && fetched <= flight->asked) co_return false;
+  // The fetcher's announcement may still be under way.
+  const std::string holder = std::exchange(answer.value.media_type, flight->object.known->tag);
+  deps_.store.expect_holder(answer.value.digest, answer.value.size, holder);
   deps_.lookups.keep(flight->name(), answer.value, Reach::node);
   flight->piece = {answer.value.digest, answer.value.size};
   co_return true;

@@ -153,6 +153,13 @@ std::optional<content::BlobInfo> ContentDriver::known(const Digest& digest) cons
   return content::BlobInfo{*size, content::Source::peer};
 }
 
+std::string ContentDriver::holder_name() const { return deps_.distributor.self().to_string(); }
+
+void ContentDriver::expect_holder(const Digest& digest, std::uint64_t size, std::string_view name) {
+  if (const auto holder = NodeId::parse(name))
+    deps_.distributor.hint_holders(digest, size, {*holder});
+}
+
 ContentDriver::Reader ContentDriver::open(const content::BlobRef& blob, const Range& range) {
   if (blob.digest == empty_digest()) return std::make_unique<EmptyReader>();
   const auto restriction = deps_.lookups.last(content::restriction_name(blob.digest));

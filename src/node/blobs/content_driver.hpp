@@ -54,6 +54,8 @@ class ContentDriver final : public content::BlobStore {
   [[nodiscard]] bool still_serves(const Digest& digest) const override;
   [[nodiscard]] bool is_tainted(const Digest& digest) const override;
   [[nodiscard]] std::optional<content::BlobInfo> known(const Digest& digest) const override;
+  [[nodiscard]] std::string holder_name() const override;
+  void expect_holder(const Digest& digest, std::uint64_t size, std::string_view name) override;
   [[nodiscard]] std::unique_ptr<content::BlobReader> open(
       const content::BlobRef& blob, const std::optional<mirror::RangeSpec>& range) override;
   [[nodiscard]] std::unique_ptr<content::BlobReader> pass_through(
