@@ -219,8 +219,7 @@ asio::awaitable<void> ObjectReads::serve(Call* call) {
     co_return co_await store->second->forward(call, std::move(written));
   }
   Error error{503, "ServiceUnavailable",
-              "No node that holds the object's data can deliver it, or this node's cache has no "
-              "room for it; see `waggle objects status`."};
+              "No node that holds the object's data can deliver it; see `waggle objects status`."};
   co_await call->fail(std::move(error));
 }
 

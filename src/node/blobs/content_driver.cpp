@@ -172,7 +172,11 @@ ContentDriver::Reader ContentDriver::open(const content::BlobRef& blob, const Ra
       std::move(first), [this, blob, range, was_transient = is_transient](
                             const boost::system::error_code& error) mutable {
         const bool may_store = std::exchange(was_transient, false) || error == MirrorError::rotten;
-        return may_store ? open_once(blob, range) : open_unshared(blob, range);
+        if (may_store) return open_once(blob, range);
+        Reader unstored = blob.origin->known_failure() && blob.size && has_holder(blob.digest)
+                              ? open_in_memory(blob, range, *blob.size)
+                              : nullptr;
+        return unstored ? std::move(unstored) : open_unshared(blob, range);
       });
 }
 
@@ -187,23 +191,31 @@ ContentDriver::Reader ContentDriver::open_transient(const content::BlobRef& blob
   const gossip::Gossip& gossip = deps_.distributor.gossip();
   const std::size_t holders = deps_.distributor.holders_of(blob.digest).size();
   const auto size = gossip.content_size(blob.digest);
-  const auto origin = blob.origin->id();
   if (holders < transient_holders_min || holders * transient_holders_min < gossip.live().size() ||
-      !size || !origin ||
-      origin->size() + transfer::transient_suffix.size() > limits::origin_bytes_max ||
-      ::access(deps_.containerd_store.c_str(), F_OK) != 0)
+      !size || ::access(deps_.containerd_store.c_str(), F_OK) != 0)
     return nullptr;
+  return open_in_memory(blob, range, *size);
+}
+
+ContentDriver::Reader ContentDriver::open_in_memory(const content::BlobRef& blob,
+                                                    const Range& range, std::uint64_t size) {
+  const auto id = blob.origin->id();
+  if (!id) return nullptr;
+  // The window follows one reader, so each reader has a swarm of its own.
+  const std::string origin =
+      *id + " " + std::to_string(++transient_count_) + std::string(transfer::transient_suffix);
+  if (origin.size() > limits::origin_bytes_max) return nullptr;
   std::erase_if(transient_bytes_, [this](const auto& entry) {
     return !deps_.distributor.exchange().status(entry.first);
   });
   const std::uint64_t bytes =
-      std::min(*size, transfer::transient_kept_bytes + limits::chunk_bytes_max);
+      std::min(size, transfer::transient_kept_bytes + limits::chunk_bytes_max);
   std::uint64_t total = bytes;
   for (const auto& [other, taken] : transient_bytes_) total += taken;
   if (total > transient_bytes_max) return nullptr;
-  const auto swarm = join_swarm(blob, *origin + std::string(transfer::transient_suffix));
-  // The window follows one reader.
-  if (!swarm || !transient_bytes_.emplace(*swarm, bytes).second) return nullptr;
+  const auto swarm = join_swarm(blob, origin);
+  if (!swarm) return nullptr;
+  transient_bytes_.emplace(*swarm, bytes);
   note_place(blob);
   const SwarmReader::Deps deps{swarms_,       activity_,     deps_.payload,
                                deps_.fetches, deps_.metrics, deps_.input};
@@ -252,6 +264,9 @@ ContentDriver::Reader ContentDriver::open_shared(const content::BlobRef& blob, c
     if (fetches_on_miss_ || !blob.policy.can_fall_back) return open_unshared(blob, range);
     return std::make_unique<FailedReader>(MirrorError::unavailable);
   }
+  // If the size is known and the cache has no room, the swarm fails before it has a reader.
+  if (swarms_.find(*swarm) == nullptr)
+    return std::make_unique<FailedReader>(MirrorError::not_stored);
   if (deps_.distributor.exchange().is_tainted(deps_.now(), blob.digest))
     swarms_.set_tainted(*swarm);
   const SwarmReader::Deps deps{swarms_,       activity_,     deps_.payload,

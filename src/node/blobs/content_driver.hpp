@@ -90,6 +90,9 @@ class ContentDriver final : public content::BlobStore {
   /// Takes the blob from its holders without storing it. Null unless containerd will share it and
   /// enough nodes hold it.
   [[nodiscard]] Reader open_transient(const content::BlobRef& blob, const Range& range);
+  /// A reader of a transient swarm. Null if their memory is used up.
+  [[nodiscard]] Reader open_in_memory(const content::BlobRef& blob, const Range& range,
+                                      std::uint64_t size);
   /// Bypasses cache and cluster.
   [[nodiscard]] Reader open_unshared(const content::BlobRef& blob, const Range& range);
   /// nullopt when too many swarms are open.
@@ -106,6 +109,7 @@ class ContentDriver final : public content::BlobStore {
   SwarmTable swarms_;
   std::map<Digest, std::string> places_;
   std::map<SwarmId, std::uint64_t> transient_bytes_;  ///< the memory of each transient swarm
+  std::uint64_t transient_count_ = 0;
   bool is_draining_ = false;
 };
 

@@ -8,7 +8,7 @@ from harness.image import MIB
 from harness.lan import Lan
 from harness.objects import BACKED, IS_SOAK, LOCAL, OBJECTS_PORT, Store, create_local_bucket, s3, start_nodes
 from harness.process import wait_for
-from harness.s3_client import S3Client, error_code, path_of, texts
+from harness.s3_client import S3Client, byte_range, error_code, path_of, texts
 
 
 def fill(nodes, sizes):
@@ -84,6 +84,20 @@ def _(context):
         s3(nodes[0]).delete(LOCAL, key)
     wait_for(lambda: s3(nodes[0]).request("PUT", path_of(LOCAL, "again"), body=content).status == 200, 60,
              "a PUT fits again", every=0.2)
+
+
+@case("a node whose cache has no room for an object reads it from the holder, whole and in ranges")
+def _(context):
+    cluster = start_nodes(context, 1, config={"objects": {"replicas": 1}})
+    holder = cluster.nodes[0]
+    create_local_bucket([holder])
+    contents = fill([holder], [40 * MIB + 5, 3 * MIB, 5000])
+    reader = cluster.add({"cache": {"max_bytes": "2MiB"}}).start()
+    cluster.wait_joined()
+    expect_bucket(reader, contents)
+    for first in (0, 30 * MIB + 1, 40 * MIB - 1000):
+        expect(s3(reader).read(LOCAL, "key-0", byte_range(first, 1005)) == contents["key-0"][first:first + 1005],
+               f"the range at {first}")
 
 
 @case("replicas are restored after a node is lost; without a second node a PUT fails clearly and reads go on")

@@ -1,4 +1,4 @@
-"""More blobs in a short time than any table of a node has entries."""
+"""More blobs in a short time than any table of a node has entries, and a larger one than its cache takes."""
 
 import concurrent.futures
 import resource
@@ -45,3 +45,15 @@ def _(context):
     resource.prlimit(second.process.pid, resource.RLIMIT_NOFILE, (DESCRIPTORS, DESCRIPTORS))
     failed = failures(second, present)
     expect(not failed, f"{len(failed)} of {len(present)} from a peer failed: {failed[:3]}")
+
+
+@case("a blob that a peer holds is served by a node whose cache is too small for it")
+def _(context):
+    registry, body = MockRegistry(context.scratch), b"layer" * 1_000_000
+    blobs = {registry.add_blob("team/app", body): body}
+    cluster = context.cluster(registry, 1)
+    expect_equal(failures(cluster.nodes[0], blobs), [], "at the first node")
+    small = cluster.add({"cache": {"max_bytes": "2MiB"}}).start()
+    cluster.wait_joined()
+    wait_for(lambda: (small.api(f"blobs/{digest_of(body)}") or {}).get("holders"), 20, "it is announced")
+    expect_equal(failures(small, blobs), [], "at the node with the small cache")
