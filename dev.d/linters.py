@@ -84,6 +84,8 @@ def compiler_flags(root: str) -> list[str]:
 def tidy_group(root: str, name: str) -> str:
     """Files of one group are checked as one translation unit, so that their headers are analysed once."""
     parts = name.split("/")
+    if name.endswith("_fuzz.cpp"):
+        return name
     if re.search(r"^(extern \"C\" )?int (main|LLVMFuzzerTestOneInput)\(", Path(root, name).read_text(), re.M):
         return name
     if parts[0] == "src":

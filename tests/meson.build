@@ -6,6 +6,7 @@ subdir('interop')
 subdir('garbage')
 subdir('liar')
 subdir('slow_sync')
+subdir('clock_ahead')
 
-alias_target('e2e_programs', built_programs, garbage_blaster, waggled_liar, slow_sync)
+alias_target('e2e_programs', built_programs, garbage_blaster, waggled_liar, slow_sync, clock_ahead)
 test('docs', python, args: files('docs/check_docs.py'))

@@ -16,13 +16,6 @@ namespace {
 constexpr std::size_t repository_part_bytes_max = 96;  // the Hub's own limit
 constexpr std::size_t name_bytes_shown = 300;
 
-/// Removes and returns the text before the first `separator`.
-std::string_view take_until(std::string_view& text, char separator) {
-  const std::string_view first = text.substr(0, text.find(separator));
-  text.remove_prefix(std::min(first.size() + 1, text.size()));
-  return first;
-}
-
 /// Text with a "%" that starts no escape is taken as it is.
 std::string decode_if_encoded(std::string_view text) {
   const auto encoded = boost::urls::make_pct_string_view(text);

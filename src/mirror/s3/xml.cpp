@@ -7,9 +7,8 @@
 namespace waggle::mirror::s3 {
 
 std::variant<DeleteRequest, Error> parse_delete_request(std::string_view xml) {
-  const Error malformed =
-      malformed_xml("a Delete element with 1 to " + std::to_string(deleted_keys_max) +
-                    " Object elements, each with a Key.");
+  Error malformed = malformed_xml("a Delete element with 1 to " + std::to_string(deleted_keys_max) +
+                                  " Object elements, each with a Key.");
   pugi::xml_document document;
   const pugi::xml_node root = load_xml(document, xml);
   if (std::string_view(root.name()) != "Delete") return malformed;

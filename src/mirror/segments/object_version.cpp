@@ -18,14 +18,6 @@ std::string description_of(const ObjectVersion& version) {
   return text;
 }
 
-/// Removes the text up to the next separator from `rest`, and returns it.
-std::string_view take_until(std::string_view& rest, char separator) {
-  const std::size_t end = std::min(rest.find(separator), rest.size());
-  const std::string_view taken = rest.substr(0, end);
-  rest.remove_prefix(std::min(end + 1, rest.size()));
-  return taken;
-}
-
 bool is_signature_parameter(const std::string& name, bool is_azure) {
   constexpr auto common = std::to_array<std::string_view>(
       {"awsaccesskeyid", "expires", "googleaccessid", "key-pair-id", "policy", "signature"});

@@ -207,7 +207,8 @@ asio::awaitable<void> ObjectVersions::ask_server(std::shared_ptr<Flight> flight)
       (void)fetches_->fetch(object, *opening, false, std::move(flight->request));
       co_return;
     }
-    if (resolution.known || (head && resolution.error)) {
+    // A body that is read to its end leaves the connection to the next request.
+    if (resolution.known || resolution.status == 206 || (head && resolution.error)) {
       std::string body = co_await read_start_of_body(flight->request.get());
       if (resolution.error) resolution.detail = std::move(body);
     }

@@ -1,7 +1,6 @@
 """Whatever a registry does, a client gets the image it named, and only if it may have it."""
 
 import concurrent.futures
-import glob
 import os
 import subprocess
 import threading
@@ -9,6 +8,7 @@ import time
 
 from harness.cases import Skip, case, expect, expect_equal
 from harness.clients import HOST, http_get, http_pull, http_request
+from harness.cluster import program
 from harness.mock_pulls import ask, containerd_behind, log_lines, mock_with_image, new_image, resolved
 from harness.mock_registry import ODDITIES, BasicAuth, MockRegistry, Response, TokenAuth, basic, error, redirect
 from harness.process import wait_for
@@ -132,15 +132,15 @@ def _(context):
 @case("a later observation of a tag wins over one from a node whose clock is a day ahead")
 def _(context):
     if os.environ.get("WAGGLE_SANITIZED"):
-        raise Skip("libfaketime cannot be preloaded before the sanitizer's runtime")
+        raise Skip("no library can be preloaded before the sanitizer's runtime")
     registry, old = mock_with_image(context)
     cluster = context.idle_cluster(registry, 3)
     ahead, observer, bystander = cluster.nodes
-    ahead.start({"LD_PRELOAD": glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1")[0], "FAKETIME": "+1d",
-                 "FAKETIME_DONT_FAKE_MONOTONIC": "1"})
+    ahead.start({"LD_PRELOAD": program("tests/clock_ahead/clock_ahead.so")})
     observer.start()
     bystander.start()
     cluster.wait_joined()
+    expect(ahead.log()[:10] > observer.log()[:10], "the first node's log has a later date")
 
     def all_serve_during_outage(image):
         registry.filters = [lambda *_: error(500, "UNAVAILABLE")]
