@@ -1,5 +1,7 @@
 # The `waggle` command; builds to build/waggle.
-cli_lib = static_library('waggle_cli',
+cli_sources = []
+subdir('inspect')
+cli_lib = static_library('waggle_cli', cli_sources,
   'api_client_driver.cpp',
   'arguments.cpp',
   'bench_driver.cpp',

@@ -3,8 +3,7 @@
 
 #include "node/blobs/content_driver.hpp"
 #include "node/core_loop_driver.hpp"
-
-#include <spdlog/spdlog.h>
+#include "node/system/log_driver.hpp"
 
 #include <cstdint>
 #include <string>
@@ -100,25 +99,29 @@ void ContentCommands::execute(const transfer::SwarmProven& proven) {
 }
 
 void ContentCommands::execute(const transfer::SwarmCommitted& committed) {
-  spdlog::debug("{} is complete", committed.digest.to_string());
+  logger(LogModule::transfer).debug("{} is complete", committed.digest.to_string());
 }
 
 void ContentCommands::execute(const transfer::SwarmFailed& failed) {
   if (const auto more = log_limiter_.admit(core_.now(), LogSite::failed_download)) {
     const std::string refused = fetches_.failure(failed.swarm).refused;
-    spdlog::warn("download {} failed: {}{}", to_value(failed.swarm),
-                 refused.empty() ? to_text(failed.error) : refused + " is a refused host",
-                 suppressed_note(*more));
+    logger(LogModule::transfer)
+        .warn("download {} failed: {}{}", to_value(failed.swarm),
+              refused.empty() ? to_text(failed.error) : refused + " is a refused host",
+              suppressed_note(*more));
   }
   content_.swarm_failed(failed.swarm, failed.error);
 }
 
 void ContentCommands::execute(const transfer::SwarmTainted& tainted) {
   if (const auto more = log_limiter_.admit(core_.now(), LogSite::tainted_digest)) {
-    spdlog::warn(
-        "{} is tainted: its bytes were wrong after some may have been given out; for 24 h nothing "
-        "of it is given out before proof. `waggle doctor` names what containerd may keep of it{}",
-        tainted.digest.to_string(), suppressed_note(*more));
+    logger(LogModule::transfer)
+        .warn(
+            "{} is tainted: its bytes were wrong after some may have been given out; for 24 h "
+            "nothing "
+            "of it is given out before proof. `waggle doctor` names what containerd may keep of "
+            "it{}",
+            tainted.digest.to_string(), suppressed_note(*more));
   }
   content_.swarm_tainted(tainted.swarm, tainted.digest);
 }

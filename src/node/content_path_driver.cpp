@@ -15,9 +15,8 @@
 #include "node/names/cluster_lookups_driver.hpp"
 #include "node/names/cluster_names.hpp"
 #include "node/objects/object_server_driver.hpp"
+#include "node/system/log_driver.hpp"
 #include "node/system/state_files_driver.hpp"
-
-#include <spdlog/spdlog.h>
 
 #include <algorithm>
 #include <functional>
@@ -124,8 +123,8 @@ void ContentPath::open_upstream() {
   upstream_ = std::make_unique<mirror::UpstreamDriver>(executor_, std::move(settings));
   upstream_->on_failure([](const mirror::UpstreamFailure& failure) {
     const bool is_normal = failure.kind == mirror::UpstreamFailure::Kind::credential_needed;
-    if (is_normal) return spdlog::info("{}", failure.description());
-    spdlog::warn("{}; {}", failure.description(), failure.remedy());
+    if (is_normal) return logger(LogModule::upstream).info("{}", failure.description());
+    logger(LogModule::upstream).warn("{}; {}", failure.description(), failure.remedy());
   });
   upstream_->on_pause([this](const std::string& origin, std::uint64_t credential, Duration left) {
     core_.input([&](TimePoint at, transfer::Exchange& exchange) {

@@ -21,10 +21,10 @@
 #include "node/store/data_store_driver.hpp"
 #include "node/system/lifecycle_driver.hpp"
 #include "node/system/listeners_driver.hpp"
+#include "node/system/log_driver.hpp"
 #include "node/system/notify_driver.hpp"
 #include "node/system/persistent_state_driver.hpp"
 
-#include <spdlog/spdlog.h>
 #include <boost/asio/co_spawn.hpp>
 #include <boost/asio/detached.hpp>
 #include <boost/asio/post.hpp>
@@ -144,7 +144,7 @@ void Daemon::open_mirror() {
       listeners_->listen(server, config_, key, entries);
     } catch (const StartError& error) {
       // Release 0.1 does not use this address, so it may be another program's.
-      spdlog::warn("{}; running without {}", error.what(), name);
+      logger(LogModule::node).warn("{}; running without {}", error.what(), name);
     }
   };
   listen_if_free(content_->hub().server(), "huggingface.bind", config_.config.huggingface.bind,
@@ -179,7 +179,7 @@ void Daemon::open_lifecycle() {
   callbacks.reload = [this] {
     const ops::ReloadResult result = admin_->reload(false);
     if (result.outcome != ops::ReloadResult::Outcome::done)
-      spdlog::error("reload: {}; the running configuration stays", result.problem);
+      logger(LogModule::node).error("reload: {}; the running configuration stays", result.problem);
   };
   // Posted, so that the sessions that were just closed release their sockets first.
   callbacks.drained = [this] { asio::post(context_, [this] { context_.stop(); }); };
@@ -202,13 +202,15 @@ int Daemon::run() {
   const ContainerdWatch containerd(executor, config, *core_, store_->files(), *content_);
   jobs_->start(config.cache.scrub);
   core_->pump();
-  spdlog::info("waggled {} is up: node {} ({}), cluster {}", WAGGLE_VERSION, config.node.name,
-               state_->identity().node_id().short_string(), config.cluster.name);
+  logger(LogModule::node)
+      .info("waggled {} is up: node {} ({}), cluster {}", WAGGLE_VERSION, config.node.name,
+            state_->identity().node_id().short_string(), config.cluster.name);
   notify_service_manager("READY=1");
   try {
     context_.run();
   } catch (const std::exception& error) {
-    spdlog::critical("cannot go on: {}; the cache is kept for the next start", error.what());
+    logger(LogModule::node)
+        .critical("cannot go on: {}; the cache is kept for the next start", error.what());
     exit_at_once(config, 1);
   }
   return 0;

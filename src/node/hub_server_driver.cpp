@@ -5,9 +5,8 @@
 #include "http/text.hpp"
 #include "node/blobs/fetch_driver.hpp"
 #include "node/config/settings_driver.hpp"
+#include "node/system/log_driver.hpp"
 #include "node/system/log_limiter.hpp"
-
-#include <spdlog/spdlog.h>
 
 namespace waggle::node {
 namespace {
@@ -26,9 +25,10 @@ mirror::ServedCallback hub_request_recorder(ops::Metrics& metrics) {
     metrics.count_request(ops::Protocol::huggingface, request.status,
                           request.first_byte.value_or(request.duration), request.duration,
                           request.times);
-    spdlog::debug("{} {} -> {} {} bytes{} in {:.3f} s", request.method, loggable(request.target),
-                  request.status, request.body_bytes, request.cut ? " (cut)" : "",
-                  to_seconds(request.duration));
+    logger(LogModule::huggingface)
+        .debug("{} {} -> {} {} bytes{} in {:.3f} s", request.method, loggable(request.target),
+               request.status, request.body_bytes, request.cut ? " (cut)" : "",
+               to_seconds(request.duration));
   };
 }
 
@@ -40,7 +40,8 @@ HubServer::HubServer(const boost::asio::any_io_executor& executor,
       endpoint_(config.endpoint, deps.upstream, deps.lookups,
                 [&metrics = deps.metrics](const auto& head) { count_answer(metrics, head); }),
       client_(endpoint_, deps.lookups, deps.store,
-              {config.revalidate, [](const std::string& line) { spdlog::warn("{}", line); }}),
+              {config.revalidate,
+               [](const std::string& line) { logger(LogModule::huggingface).warn("{}", line); }}),
       handler_(deps.store, client_,
                {[this, is_open = config.access == "open"] {
                   return is_open ? node_caller().authorization : std::string();

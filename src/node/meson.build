@@ -50,7 +50,11 @@ if grpc_dep.found() and protobuf_dep.found() and protoc.found() and grpc_plugin.
   names_sources = files('names/image_names_driver.cpp')
 endif
 subdir('objects')
-node_lib = static_library('waggle_node', names_sources, object_table_sources,
+node_sources = []
+foreach folder : ['activity', 'commands', 'doctor', 'explain', 'jobs']
+  subdir(folder)
+endforeach
+node_lib = static_library('waggle_node', names_sources, node_sources, object_table_sources,
   'content_commands_driver.cpp',
   'content_path_driver.cpp',
   'core_loop_driver.cpp',
@@ -76,30 +80,11 @@ node_lib = static_library('waggle_node', names_sources, object_table_sources,
   'blobs/payload_driver.cpp',
   'blobs/swarm_reader_driver.cpp',
   'blobs/swarm_table_driver.cpp',
-  'commands/cluster_commands_driver.cpp',
-  'commands/command_message.cpp',
-  'commands/command_receiver.cpp',
-  'commands/command_sender.cpp',
-  'commands/node_selector.cpp',
   'config/core_config.cpp',
   'config/loader_driver.cpp',
   'config/machine_check_driver.cpp',
   'config/settings_driver.cpp',
   'config/user_file_driver.cpp',
-  'jobs/cache_jobs_driver.cpp',
-  'jobs/content_jobs_driver.cpp',
-  'jobs/job_driver.cpp',
-  'jobs/job_progress.cpp',
-  'jobs/model_listing_driver.cpp',
-  'jobs/model_pins.cpp',
-  'jobs/model_removal_driver.cpp',
-  'jobs/model_warm_driver.cpp',
-  'jobs/object_job_driver.cpp',
-  'jobs/pins_driver.cpp',
-  'jobs/snapshot_writer_driver.cpp',
-  'jobs/verify_driver.cpp',
-  'jobs/warm_directory.cpp',
-  'jobs/warm_driver.cpp',
   'join/address_driver.cpp',
   'join/address_watch_driver.cpp',
   'join/discovery_driver.cpp',

@@ -5,9 +5,9 @@
 #include "mirror/overlaybd/blob_url.hpp"
 #include "node/blobs/fetch_driver.hpp"
 #include "node/config/settings_driver.hpp"
+#include "node/system/log_driver.hpp"
 
 #include <fmt/format.h>
-#include <spdlog/spdlog.h>
 
 #include <string>
 #include <utility>
@@ -28,7 +28,7 @@ mirror::RegistryClientConfig registry_client_config(const Config::Mirror& config
   client.on_head = [&metrics](const Result<mirror::UpstreamHead>& head) {
     count_answer(metrics, head);
   };
-  client.warn = [](const std::string& line) { spdlog::warn("{}", line); };
+  client.warn = [](const std::string& line) { logger(LogModule::mirror).warn("{}", line); };
   return client;
 }
 
@@ -75,15 +75,17 @@ void MirrorServer::record_request(ops::Protocol protocol, const mirror::ServedRe
                          request.duration, request.times);
   if (request.cut) {
     if (const auto more = log_limiter_.admit(steady_now(), LogSite::cut_response)) {
-      spdlog::warn("cut {} after {} bytes{}", loggable(request.target), request.body_bytes,
-                   suppressed_note(*more));
+      logger(LogModule::mirror)
+          .warn("cut {} after {} bytes{}", loggable(request.target), request.body_bytes,
+                suppressed_note(*more));
     }
   }
-  if (!spdlog::should_log(spdlog::level::debug)) return;
-  spdlog::debug("{} {} -> {} {} bytes{} in {:.3f} s{}", request.method, loggable(request.target),
-                request.status, request.body_bytes, request.cut ? " (cut)" : "",
-                to_seconds(request.duration),
-                request.times > 1 ? fmt::format(", the mean of {}", request.times) : "");
+  if (!logger(LogModule::mirror).should_log(spdlog::level::debug)) return;
+  logger(LogModule::mirror)
+      .debug("{} {} -> {} {} bytes{} in {:.3f} s{}", request.method, loggable(request.target),
+             request.status, request.body_bytes, request.cut ? " (cut)" : "",
+             to_seconds(request.duration),
+             request.times > 1 ? fmt::format(", the mean of {}", request.times) : "");
 }
 
 }  // namespace waggle::node

@@ -1,5 +1,8 @@
 # What an operator sees: metrics and the API, without sockets.
-ops_core_lib = static_library('waggle_ops_core',
+ops_sources = []
+subdir('doctor')
+subdir('web')
+ops_core_lib = static_library('waggle_ops_core', ops_sources,
   'commands.cpp',
   'doctor.cpp',
   'http_api.cpp',

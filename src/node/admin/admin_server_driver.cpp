@@ -56,6 +56,11 @@ mirror::HttpResponseHead api_response_head(const ops::ApiResponse& response) {
 
 }  // namespace
 
+asio::awaitable<void> respond(mirror::HttpExchange* exchange, ops::ApiResponse response) {
+  mirror::HttpResponseHead head = api_response_head(response);
+  (void)co_await exchange->respond(std::move(head), std::move(response.body));
+}
+
 AdminServer::AdminServer(const asio::any_io_executor& executor, const ConfigResult& config,
                          Listeners& listeners, AdminService& service)
     : service_(service),
@@ -76,8 +81,7 @@ asio::awaitable<void> AdminServer::serve_livez(mirror::HttpExchange& exchange) {
   const mirror::HttpRequest& request = exchange.request();
   const std::string nonce = query_parameter(request.target, "nonce");
   ops::ApiResponse response = ops::handle_api({request.method, "/livez", nonce}, service_);
-  mirror::HttpResponseHead head = api_response_head(response);
-  (void)co_await exchange.respond(std::move(head), std::move(response.body));
+  co_await respond(&exchange, std::move(response));
 }
 
 asio::awaitable<void> AdminServer::serve(mirror::HttpExchange& exchange) {
@@ -92,6 +96,13 @@ asio::awaitable<void> AdminServer::serve(mirror::HttpExchange& exchange) {
   api.parameters = query_parameters(request.target);
   api.authorization = request.header("Authorization");
   api.access = api_access(request.client, expose_);
+  for (const Route& route : routes_) {
+    const bool matches = route.path == path && (route.method == request.method ||
+                                                (route.method == "GET" && request.is_head()));
+    if (!matches || api.access < route.access) continue;
+    co_await route.handler(exchange, api);
+    co_return;
+  }
   // handle_api cannot wait, so the doctor's checks run before it.
   if (path == "/api/v1/doctor" && request.method == "GET" &&
       api.access != ops::ApiRequest::Access::health) {
@@ -100,8 +111,7 @@ asio::awaitable<void> AdminServer::serve(mirror::HttpExchange& exchange) {
     co_await service_.run_doctor(executor, std::move(endpoints));
   }
   ops::ApiResponse response = ops::handle_api(api, service_);
-  mirror::HttpResponseHead head = api_response_head(response);
-  (void)co_await exchange.respond(std::move(head), std::move(response.body));
+  co_await respond(&exchange, std::move(response));
 }
 // NOLINTEND(cppcoreguidelines-avoid-reference-coroutine-parameters)
 

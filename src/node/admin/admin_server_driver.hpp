@@ -2,11 +2,15 @@
 #pragma once
 
 #include "http/server/http_server_driver.hpp"
+#include "ops/http_api.hpp"
 
 #include <boost/asio/any_io_executor.hpp>
 #include <boost/asio/awaitable.hpp>
 
+#include <functional>
 #include <string>
+#include <utility>
+#include <vector>
 
 namespace waggle::node {
 
@@ -23,12 +27,27 @@ class AdminServer {
   /// Answers a request for /livez that arrived at another server.
   boost::asio::awaitable<void> serve_livez(mirror::HttpExchange& exchange);
 
+  /// A route that may wait or stream, which ops::handle_api cannot. The handler answers the
+  /// request.
+  struct Route {
+    std::string method;  ///< a GET route also answers HEAD
+    std::string path;
+    ops::ApiRequest::Access access = ops::ApiRequest::Access::read;  ///< the least that it needs
+    std::function<boost::asio::awaitable<void>(mirror::HttpExchange&, const ops::ApiRequest&)>
+        handler;
+  };
+  void add_route(Route route) { routes_.push_back(std::move(route)); }
+
  private:
   boost::asio::awaitable<void> serve(mirror::HttpExchange& exchange);
 
   AdminService& service_;
   std::string expose_;  ///< ops.expose
+  std::vector<Route> routes_;
   mirror::HttpServer server_;
 };
+
+/// Sends a complete response of the API.
+boost::asio::awaitable<void> respond(mirror::HttpExchange* exchange, ops::ApiResponse response);
 
 }  // namespace waggle::node

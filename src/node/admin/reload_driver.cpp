@@ -8,8 +8,6 @@
 #include "node/network/peer_network_driver.hpp"
 #include "node/system/log_driver.hpp"
 
-#include <spdlog/spdlog.h>
-
 #include <algorithm>
 #include <vector>
 
@@ -31,7 +29,7 @@ ops::ReloadResult Reloader::reload(bool force) {
   ops::ReloadResult result =
       judge_key_change(network_.key_names(), names_of(keys), gossip_.members(), force);
   if (result.outcome != Outcome::done) return result;
-  for (const std::string& warning : result.warnings) spdlog::warn("{}", warning);
+  for (const std::string& warning : result.warnings) logger(LogModule::config).warn("{}", warning);
   log_warnings(fresh);
   const std::vector<ConfigNote> known = last_.all_warnings();
   for (const ConfigNote& note : fresh.all_warnings()) {
@@ -46,9 +44,11 @@ ops::ReloadResult Reloader::reload(bool force) {
   set_log_level(fresh.config.log.level);
   network_.links().set_rates(fresh.config);
   last_ = fresh;
-  spdlog::info(
-      "reloaded: log level, transfer rates, upstream registries and cluster keys; the rest needs a "
-      "restart");
+  logger(LogModule::config)
+      .info(
+          "reloaded: log level, transfer rates, upstream registries and cluster keys; the rest "
+          "needs a "
+          "restart");
   return result;
 }
 

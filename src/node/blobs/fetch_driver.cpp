@@ -4,9 +4,9 @@
 #include "base/io/async_driver.hpp"
 #include "base/limits.hpp"
 #include "http/client/upstream_body.hpp"
+#include "node/system/log_driver.hpp"
 #include "transfer/verify/proof.hpp"
 
-#include <spdlog/spdlog.h>
 #include <boost/asio/co_spawn.hpp>
 #include <boost/asio/detached.hpp>
 #include <boost/asio/post.hpp>
@@ -289,7 +289,7 @@ void FetchDriver::note(const FetchTarget& target, std::string what, std::string 
                        std::string remedy) {
   const auto line = troubles_.note(
       steady_now(), {target.origin->host(), std::move(what), std::move(about), std::move(remedy)});
-  if (line) spdlog::warn("{}", *line);
+  if (line) logger(LogModule::upstream).warn("{}", *line);
 }
 
 void FetchDriver::note_wrong_bytes(SwarmId swarm) {

@@ -1,7 +1,8 @@
 // Opening, discarding and sweeping complete blobs.
 #include "node/blobs/local_blobs_driver.hpp"
 
-#include <spdlog/spdlog.h>
+#include "node/system/log_driver.hpp"
+
 #include <boost/asio/post.hpp>
 
 #include <utility>
@@ -41,12 +42,14 @@ void LocalBlobs::discard(const Digest& digest, cache::BlobFile::Store store,
                          std::string_view problem) {
   deps_.metrics.count_verify_failure_disk();
   if (store == cache::BlobFile::Store::own) {
-    spdlog::error("blob {} {} on disk; removed it from the cache", digest.to_string(), problem);
+    logger(LogModule::cache)
+        .error("blob {} {} on disk; removed it from the cache", digest.to_string(), problem);
     deps_.payload.remove_blob(digest);
     deps_.input([&](TimePoint now) { deps_.distributor.content_lost(now, digest); });
   } else {
-    spdlog::error("blob {} {} in containerd's store; no longer serving it from there",
-                  digest.to_string(), problem);
+    logger(LogModule::cache)
+        .error("blob {} {} in containerd's store; no longer serving it from there",
+               digest.to_string(), problem);
     deps_.payload.forget_blob(digest);
     deps_.input([&](TimePoint now) { deps_.distributor.other_store_lost(now, digest); });
   }

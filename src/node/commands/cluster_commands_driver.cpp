@@ -7,9 +7,9 @@
 #include "node/config/config.hpp"
 #include "node/core_loop_driver.hpp"
 #include "node/jobs/content_jobs_driver.hpp"
+#include "node/system/log_driver.hpp"
 #include "node/system/log_limiter.hpp"
 
-#include <spdlog/spdlog.h>
 #include <boost/asio/co_spawn.hpp>
 
 #include <algorithm>
@@ -66,8 +66,9 @@ CommandReceiver::Callbacks ClusterCommands::receiver_callbacks() {
   CommandReceiver::Callbacks callbacks;
   callbacks.refused = [this](const NodeId& sender, const std::string& command,
                              const std::string& reason) {
-    spdlog::warn("refused a command from {}: {}: {}", origin_of(sender), loggable(command),
-                 loggable(reason));
+    logger(LogModule::commands)
+        .warn("refused a command from {}: {}: {}", origin_of(sender), loggable(command),
+              loggable(reason));
   };
   callbacks.start = [this, refused = callbacks.refused](
                         const NodeId& sender,
@@ -79,14 +80,16 @@ CommandReceiver::Callbacks ClusterCommands::receiver_callbacks() {
         return ops::CommandProgress{ops::CommandState::refused, reason};
       };
     }
-    spdlog::info("command from {}: {}", origin_of(sender), loggable(command.to_string()));
+    logger(LogModule::commands)
+        .info("command from {}: {}", origin_of(sender), loggable(command.to_string()));
     return [progress = job.progress] { return progress->at(steady_now()); };
   };
   callbacks.forged = [this](const NodeId& sender) {
     if (forgery_logged_at_ && steady_now() - *forgery_logged_at_ < std::chrono::minutes(1)) return;
     forgery_logged_at_ = steady_now();
-    spdlog::warn("ignored a command that claims to be from {} but lacks its signature",
-                 origin_of(sender));
+    logger(LogModule::commands)
+        .warn("ignored a command that claims to be from {} but lacks its signature",
+              origin_of(sender));
   };
   return callbacks;
 }
@@ -119,8 +122,9 @@ std::string ClusterCommands::start_on_selected(Started& started) {
     return "the command takes " + std::to_string(bytes) + " bytes and the limit is " +
            std::to_string(bytes_max) + "; use fewer or shorter patterns, or a shorter URL";
   }
-  spdlog::info("command for nodes {}: {}", loggable(started.command.nodes),
-               loggable(sent.to_string()));
+  logger(LogModule::commands)
+      .info("command for nodes {}: {}", loggable(started.command.nodes),
+            loggable(sent.to_string()));
   if (select(*selector, started)) {
     const JobStart job = deps_.jobs.start(sent, {});
     started.own_job = job.progress;

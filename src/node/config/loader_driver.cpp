@@ -3,8 +3,7 @@
 
 #include "node/config/machine_check_driver.hpp"
 #include "node/config/user_file_driver.hpp"
-
-#include <spdlog/spdlog.h>
+#include "node/system/log_driver.hpp"
 
 #include <map>
 
@@ -38,7 +37,8 @@ ConfigResult load_configuration(const std::string& path) {
 }
 
 void log_warnings(const ConfigResult& config) {
-  for (const ConfigNote& warning : config.all_warnings()) spdlog::warn("{}", warning.to_string());
+  for (const ConfigNote& warning : config.all_warnings())
+    logger(LogModule::config).warn("{}", warning.to_string());
 }
 
 }  // namespace waggle::node

@@ -7,8 +7,8 @@
 #include "node/core_loop_driver.hpp"
 #include "node/error.hpp"
 #include "node/store/data_store_driver.hpp"
+#include "node/system/log_driver.hpp"
 
-#include <spdlog/spdlog.h>
 #include <boost/asio/co_spawn.hpp>
 #include <boost/asio/detached.hpp>
 #include <boost/asio/steady_timer.hpp>
@@ -65,7 +65,7 @@ void CacheJobs::recover() {
   recovery_ = restore_catalog(core_.now(), *std::move(recovered), core_.distributor(),
                               [this](const std::vector<Digest>& pinned) { pins_.load(pinned); });
   if (blobs + partials > 0)
-    spdlog::info("store holds {} blobs and {} partial downloads", blobs, partials);
+    logger(LogModule::cache).info("store holds {} blobs and {} partial downloads", blobs, partials);
 }
 
 void CacheJobs::start(Duration scrub_period) {

@@ -3,8 +3,8 @@
 #include "node/join/hints_driver.hpp"
 
 #include "base/io/async_driver.hpp"
+#include "node/system/log_driver.hpp"
 
-#include <spdlog/spdlog.h>
 #include <boost/asio/co_spawn.hpp>
 #include <boost/asio/detached.hpp>
 #include <boost/asio/post.hpp>
@@ -57,10 +57,12 @@ void HintsDriver::pump() {
   while (const auto query = book_.poll_query()) look_up(*query);
   while (const auto notice = book_.poll_notice()) {
     if (notice->problem.empty()) {
-      spdlog::info("join hint {} resolves to {} addresses", notice->text, notice->addresses);
+      logger(LogModule::gossip)
+          .info("join hint {} resolves to {} addresses", notice->text, notice->addresses);
     } else {
-      spdlog::warn("join hint {} does not resolve: {}; trying again, at least every 30 s",
-                   notice->text, notice->problem);
+      logger(LogModule::gossip)
+          .warn("join hint {} does not resolve: {}; trying again, at least every 30 s",
+                notice->text, notice->problem);
     }
   }
   if (auto list = book_.poll_list()) deps_.apply(std::move(*list));

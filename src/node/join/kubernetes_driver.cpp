@@ -4,9 +4,9 @@
 #include "base/crypto/random_source.hpp"
 #include "k8s/endpoint_slice.hpp"
 #include "k8s/error.hpp"
+#include "node/system/log_driver.hpp"
 
 #include <fmt/chrono.h>
-#include <spdlog/spdlog.h>
 
 #include <array>
 #include <ctime>
@@ -47,8 +47,8 @@ KubernetesDriver::KubernetesDriver(boost::asio::any_io_executor executor,
   const auto api = k8s::api_of_this_pod();
   if (!api) {
     if (config.events == "on")
-      spdlog::warn(
-          "kubernetes.events is on, but this is no pod: KUBERNETES_SERVICE_HOST is not set");
+      logger(LogModule::kubernetes)
+          .warn("kubernetes.events is on, but this is no pod: KUBERNETES_SERVICE_HOST is not set");
     return;
   }
   api_ = std::make_unique<k8s::ApiDriver>(std::move(executor), *api);
@@ -56,15 +56,17 @@ KubernetesDriver::KubernetesDriver(boost::asio::any_io_executor executor,
   if (auto pod = find_pod(config, api_->token())) {
     events_.emplace(*std::move(pod), random_suffix());
   } else {
-    spdlog::warn(
-        "no events on the pod: its service account's token does not name it; set kubernetes.pod");
+    logger(LogModule::kubernetes)
+        .warn(
+            "no events on the pod: its service account's token does not name it; set "
+            "kubernetes.pod");
   }
 }
 
 void KubernetesDriver::note_failure(const std::string& what,
                                     const boost::system::error_code& error) {
   const std::string line = what + ": " + error.message();
-  if (noted_.insert(line).second) spdlog::warn("Kubernetes API: {}", line);
+  if (noted_.insert(line).second) logger(LogModule::kubernetes).warn("Kubernetes API: {}", line);
 }
 
 void KubernetesDriver::ask_service(const HintQuery& query, std::function<void(NameAnswer)> answer,

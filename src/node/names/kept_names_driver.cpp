@@ -3,9 +3,8 @@
 
 #include "base/io/read_file_driver.hpp"
 #include "base/limits.hpp"
+#include "node/system/log_driver.hpp"
 #include "node/system/state_files_driver.hpp"
-
-#include <spdlog/spdlog.h>
 
 #include <algorithm>
 #include <functional>
@@ -51,8 +50,9 @@ void KeptNames::rewrite() {
 void KeptNames::report(boost::system::error_code error) {
   file_.reset();
   if (std::exchange(has_failed_, true)) return;
-  spdlog::warn("cannot write {}: {}; after a restart, new models need the Hub or another node",
-               path_, error.message());
+  logger(LogModule::cache)
+      .warn("cannot write {}: {}; after a restart, new models need the Hub or another node", path_,
+            error.message());
 }
 
 }  // namespace waggle::node

@@ -7,8 +7,8 @@
 #include "node/core_loop_driver.hpp"
 #include "node/error.hpp"
 #include "node/join/address_driver.hpp"
+#include "node/system/log_driver.hpp"
 
-#include <spdlog/spdlog.h>
 #include <boost/asio/co_spawn.hpp>
 #include <boost/asio/detached.hpp>
 #include <boost/asio/steady_timer.hpp>
@@ -53,19 +53,21 @@ void PeerNetwork::send(const gossip::Transmit& transmit) {
 void PeerNetwork::execute(const ReportClone& report) const {
   const gossip::CloneSeen& seen = report.seen;
   const gossip::Gossip& gossip = core_.distributor().gossip();
-  spdlog::error(
-      "{} has its identity twice: at {} and at {}{}; on one of them stop waggled, remove "
-      "node.data_dir/identity and start it again (a cloned disk image?)",
-      seen.id == self_ ? "this node" : "member " + member_name(gossip, seen.id),
-      seen.at.to_string(), seen.other.to_string(),
-      seen.other_name.empty() ? "" : " (" + seen.other_name + ")");
+  logger(LogModule::gossip)
+      .error(
+          "{} has its identity twice: at {} and at {}{}; on one of them stop waggled, remove "
+          "node.data_dir/identity and start it again (a cloned disk image?)",
+          seen.id == self_ ? "this node" : "member " + member_name(gossip, seen.id),
+          seen.at.to_string(), seen.other.to_string(),
+          seen.other_name.empty() ? "" : " (" + seen.other_name + ")");
 }
 
 void PeerNetwork::set_keys(const KeyRing& keys) {
   const KeyNames names = names_of(keys);
   if (names != key_names()) {
-    spdlog::info("cluster keys: {} seals{}", waggle::to_text(names.seals),
-                 names.opens == 0 ? "" : ", " + waggle::to_text(names.opens) + " opens");
+    logger(LogModule::gossip)
+        .info("cluster keys: {} seals{}", waggle::to_text(names.seals),
+              names.opens == 0 ? "" : ", " + waggle::to_text(names.opens) + " opens");
     keys_changed_at_ = core_.now();
   }
   keys_ = keys;
@@ -85,8 +87,9 @@ Result<void> PeerNetwork::open_gossip_sockets() {
   if (const auto opened = udp_->start(); !opened) return opened;
   if (gossip_groups_.empty()) return {};
   if (const auto joined = udp_->join(gossip_groups_, multicast_interfaces(bound_)); !joined) {
-    spdlog::warn("multicast group {}: {}", gossip_groups_.front().to_string(),
-                 joined.error().message());
+    logger(LogModule::gossip)
+        .warn("multicast group {}: {}", gossip_groups_.front().to_string(),
+              joined.error().message());
   }
   return {};
 }
@@ -103,7 +106,8 @@ asio::awaitable<void> PeerNetwork::follow_addresses() {
     // A new IPv6 address cannot be bound until duplicate address detection has passed.
     const auto error = change_addresses(*change).error();
     if (std::exchange(logged, error) != error && error)
-      spdlog::warn("cannot bind the new addresses of cluster.bind: {}; retrying", error.message());
+      logger(LogModule::gossip)
+          .warn("cannot bind the new addresses of cluster.bind: {}; retrying", error.message());
   }
 }
 
@@ -124,7 +128,7 @@ Result<void> PeerNetwork::change_addresses(const AddressWatch::Change& change) {
   std::string text;
   for (const Endpoint& endpoint : change.addresses.advertised)
     text += (text.empty() ? "" : ", ") + endpoint.to_string();
-  spdlog::info("this machine's addresses changed: advertising {}", text);
+  logger(LogModule::gossip).info("this machine's addresses changed: advertising {}", text);
   addresses_.accept(change.addresses);
   core_.distributor().set_advertised(core_.now(), change.addresses.advertised);
   core_.pump();
@@ -136,11 +140,12 @@ void PeerNetwork::log_versions() {
   const unsigned version = gossip.cluster_version();
   const std::size_t incompatible = gossip.stats().incompatible;
   if (version != std::exchange(logged_version_, version)) {
-    spdlog::info("protocol version {} is what every member speaks", version);
+    logger(LogModule::gossip).info("protocol version {} is what every member speaks", version);
   }
   if (incompatible > std::exchange(logged_incompatible_, incompatible)) {
-    spdlog::warn("{} members share no protocol version with this node: they are only probed",
-                 incompatible);
+    logger(LogModule::gossip)
+        .warn("{} members share no protocol version with this node: they are only probed",
+              incompatible);
   }
 }
 

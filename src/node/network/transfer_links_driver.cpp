@@ -8,10 +8,9 @@
 #include "node/content_path_driver.hpp"
 #include "node/core_loop_driver.hpp"
 #include "node/join/address_driver.hpp"
+#include "node/system/log_driver.hpp"
 #include "ops/metrics.hpp"
 #include "transfer/io/multicast_driver.hpp"
-
-#include <spdlog/spdlog.h>
 
 #include <algorithm>
 #include <string>
@@ -94,7 +93,8 @@ void TransferLinks::join_multicast(const std::vector<Endpoint>& bound, const Key
   group.upload = upload_;
   const auto interface = multicast_interface_for(group.group, bound);
   if (!interface) {
-    return spdlog::warn("transfer.multicast: no interface carries {}: not used", text);
+    return logger(LogModule::transfer)
+        .warn("transfer.multicast: no interface carries {}: not used", text);
   }
   group.interface = *interface;
   transfer::MulticastCallbacks callbacks;
@@ -111,7 +111,8 @@ void TransferLinks::join_multicast(const std::vector<Endpoint>& bound, const Key
   auto driver = std::make_unique<transfer::MulticastDriver>(
       executor_, group, keys, identity_.node_id(), random_, std::move(callbacks));
   if (const auto opened = driver->start(); !opened) {
-    return spdlog::warn("transfer.multicast: cannot join {}: {}", text, opened.error().message());
+    return logger(LogModule::transfer)
+        .warn("transfer.multicast: cannot join {}: {}", text, opened.error().message());
   }
   multicast_ = std::move(driver);
   core_.distributor().exchange().group_opened(core_.now());
@@ -155,7 +156,8 @@ void TransferLinks::execute(const transfer::RecallBlocks& recall) {
 }
 
 void TransferLinks::execute(const transfer::CloseSession& close) {
-  spdlog::debug("closing session {}: {}", to_value(close.session), close.reason);
+  logger(LogModule::transfer)
+      .debug("closing session {}: {}", to_value(close.session), close.reason);
   tcp_->close(close.session);
 }
 
@@ -181,7 +183,8 @@ transfer::TcpCallbacks TransferLinks::session_callbacks() {
     core_.pump();
   };
   callbacks.on_dial_failed = [this](const NodeId& peer, boost::system::error_code error) {
-    spdlog::debug("dialling {} failed: {}", peer.short_string(), error.message());
+    logger(LogModule::transfer)
+        .debug("dialling {} failed: {}", peer.short_string(), error.message());
     core_.distributor().dial_failed(core_.now(), peer);
     core_.pump();
   };
@@ -190,8 +193,9 @@ transfer::TcpCallbacks TransferLinks::session_callbacks() {
     metrics_.count_session_closed(reason_label(error));
     if (!is_ordinary_end(error)) {
       if (const auto more = log_limiter_.admit(core_.now(), LogSite::session)) {
-        spdlog::info("session with {} ended: {}{}", peer.short_string(), error.message(),
-                     suppressed_note(*more));
+        logger(LogModule::transfer)
+            .info("session with {} ended: {}{}", peer.short_string(), error.message(),
+                  suppressed_note(*more));
       }
     }
     core_.distributor().session_closed(core_.now(), session);
@@ -205,8 +209,9 @@ transfer::TcpCallbacks TransferLinks::session_callbacks() {
     metrics_.count_handshake(reason_label(error));
     if (error == transfer::TransferError::duplicate_session) return;  // the peer's dial won
     if (const auto more = log_limiter_.admit(core_.now(), LogSite::handshake)) {
-      spdlog::info("{} connection refused: {}{}", outgoing ? "outgoing" : "incoming",
-                   error.message(), suppressed_note(*more));
+      logger(LogModule::transfer)
+          .info("{} connection refused: {}{}", outgoing ? "outgoing" : "incoming", error.message(),
+                suppressed_note(*more));
     }
   };
   return callbacks;
@@ -227,8 +232,9 @@ void TransferLinks::add_payload_callbacks(transfer::TcpCallbacks& callbacks) {
                                             const transfer::PayloadHeader& header,
                                             boost::system::error_code error) {
     if (const auto more = log_limiter_.admit(core_.now(), LogSite::unreadable_block)) {
-      spdlog::warn("cannot read a block of chunk {} to send it: {}{}", to_value(header.chunk),
-                   error.message(), suppressed_note(*more));
+      logger(LogModule::transfer)
+          .warn("cannot read a block of chunk {} to send it: {}{}", to_value(header.chunk),
+                error.message(), suppressed_note(*more));
     }
     payload_left(session, header);
   };

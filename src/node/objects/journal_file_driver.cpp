@@ -3,8 +3,7 @@
 
 #include "cache/error.hpp"
 #include "node/error.hpp"
-
-#include <spdlog/spdlog.h>
+#include "node/system/log_driver.hpp"
 
 #include <utility>
 
@@ -40,8 +39,9 @@ void JournalFile::load(const Reader& read) {
                             " is not an object journal, or its header is damaged; move it away, "
                             "and this node gets the object table from the others");
   if (summary->damaged_bytes > 0)
-    spdlog::warn("{}: skipped {} damaged bytes; the other nodes supply those records", path_,
-                 summary->damaged_bytes);
+    logger(LogModule::objects)
+        .warn("{}: skipped {} damaged bytes; the other nodes supply those records", path_,
+              summary->damaged_bytes);
   if (summary->valid_bytes < bytes.size()) check(file->truncate(summary->valid_bytes));
   // The last run may have been killed before its sync.
   check(file->sync());
@@ -57,8 +57,9 @@ objects::JournalResult JournalFile::write(const objects::JournalWrite& step) {
     (void)ops_.unlink(new_path_);
   }
   if (!std::exchange(is_failing_, !rewritten) && !rewritten)
-    spdlog::error("cannot {} {}: {}; free some space or check the disk",
-                  appended ? "compact" : "write", path_, rewritten.error().message());
+    logger(LogModule::objects)
+        .error("cannot {} {}: {}; free some space or check the disk",
+               appended ? "compact" : "write", path_, rewritten.error().message());
   return {appended.has_value(), rewritten.has_value()};
 }
 

@@ -9,10 +9,9 @@
 #include "mirror/stores/backing_store_driver.hpp"
 #include "node/blobs/fetch_driver.hpp"
 #include "node/config/settings_driver.hpp"
+#include "node/system/log_driver.hpp"
 #include "node/system/log_limiter.hpp"
 #include "ops/metrics.hpp"
-
-#include <spdlog/spdlog.h>
 
 #include <utility>
 
@@ -43,7 +42,8 @@ class AccessKeyFile {
   }
   void report(const std::string& problem) {
     if (std::exchange(problem_, problem) != problem)
-      spdlog::warn("objects.access_keys_file {}: {}; its keys are not updated", path_, problem);
+      logger(LogModule::objects)
+          .warn("objects.access_keys_file {}: {}; its keys are not updated", path_, problem);
   }
 
   std::string path_;
@@ -59,7 +59,7 @@ mirror::s3::BackingStores open_backing_stores(const boost::asio::any_io_executor
   const mirror::s3::StoreServices services{
       executor, &deps.upstream, aws_environment(),
       [&metrics = deps.metrics](const auto& head) { count_answer(metrics, head); },
-      [](const std::string& line) { spdlog::warn("{}", line); }};
+      [](const std::string& line) { logger(LogModule::objects).warn("{}", line); }};
   mirror::s3::BackingStores stores;
   for (const mirror::s3::StoreConfig& store : store_settings(deps.config.config))
     stores[store.name] = mirror::s3::open_backing_store(store, services);
@@ -71,10 +71,11 @@ mirror::ServedCallback object_request_recorder(ops::Metrics& metrics) {
     metrics.count_request(ops::Protocol::object, request.status,
                           request.first_byte.value_or(request.duration), request.duration,
                           request.times);
-    if (!spdlog::should_log(spdlog::level::debug)) return;
-    spdlog::debug("{} {} -> {} {} bytes{} in {:.3f} s", request.method, loggable(request.target),
-                  request.status, request.body_bytes, request.cut ? " (cut)" : "",
-                  to_seconds(request.duration));
+    if (!logger(LogModule::objects).should_log(spdlog::level::debug)) return;
+    logger(LogModule::objects)
+        .debug("{} {} -> {} {} bytes{} in {:.3f} s", request.method, loggable(request.target),
+               request.status, request.body_bytes, request.cut ? " (cut)" : "",
+               to_seconds(request.duration));
   };
 }
 
@@ -108,12 +109,14 @@ ObjectServer::ObjectServer(const boost::asio::any_io_executor& executor, const D
   if (!config.tls_cert.empty() || !config.tls_key.empty()) {
     auto loaded = mirror::ServerCertificate::load(config.tls_cert, config.tls_key);
     if (const auto* problem = std::get_if<std::string>(&loaded)) {
-      spdlog::warn("objects.tls_cert: {}; running without the S3 listener", *problem);
+      logger(LogModule::objects)
+          .warn("objects.tls_cert: {}; running without the S3 listener", *problem);
       may_listen_ = false;
     } else {
       http.certificate = std::get<0>(std::move(loaded));
-      http.certificate->on_problem(
-          [](const std::string& message) { spdlog::warn("objects.tls_cert: {}", message); });
+      http.certificate->on_problem([](const std::string& message) {
+        logger(LogModule::objects).warn("objects.tls_cert: {}", message);
+      });
     }
   }
   server_ = std::make_unique<mirror::HttpServer>(

@@ -7,10 +7,10 @@
 #include "node/core_loop_driver.hpp"
 #include "node/objects/journal_file_driver.hpp"
 #include "node/objects/replica_copies_driver.hpp"
+#include "node/system/log_driver.hpp"
 #include "node/system/state_files_driver.hpp"
 #include "objects/table_core.hpp"
 
-#include <spdlog/spdlog.h>
 #include <boost/asio/post.hpp>
 #include <boost/asio/steady_timer.hpp>
 
@@ -66,8 +66,9 @@ class ObjectTableDriver::Impl final : public objects::Host,
     file_->load([this](ByteView bytes) { return core_.load(bytes); });
     const auto& totals = core_.table().totals();
     if (totals.objects > 0)
-      spdlog::info("local buckets have {} objects; this node keeps {}", totals.objects,
-                   totals.held_objects);
+      logger(LogModule::objects)
+          .info("local buckets have {} objects; this node keeps {}", totals.objects,
+                totals.held_objects);
     loop_.on_app(AppKind::objects, [this](const NodeId& from, ByteView payload) {
       refresh_members(members_interval_in_use);
       core_.handle_message(loop_.now(), from, payload);

@@ -8,8 +8,7 @@
 #include "node/content_path_driver.hpp"
 #include "node/core_loop_driver.hpp"
 #include "node/names/image_names_driver.hpp"
-
-#include <spdlog/spdlog.h>
+#include "node/system/log_driver.hpp"
 
 #include <string>
 #include <utility>
@@ -33,8 +32,8 @@ void ContainerdWatch::watch_content_store(const boost::asio::any_io_executor& ex
   callbacks.found = [this](const Digest& digest, std::uint64_t size) { blob_found(digest, size); };
   callbacks.lost = [this](const Digest& digest) { blob_lost(digest); };
   callbacks.state = [root](const std::string& problem) {
-    if (problem.empty()) return spdlog::info("sharing what lies in {}", root);
-    spdlog::warn("cannot share containerd's content in {}: {}", root, problem);
+    if (problem.empty()) return logger(LogModule::cache).info("sharing what lies in {}", root);
+    logger(LogModule::cache).warn("cannot share containerd's content in {}: {}", root, problem);
   };
   content_store_ = std::make_unique<cache::ContentStoreDriver>(
       executor, content_.payload().workers(), root, std::move(callbacks));
@@ -49,22 +48,24 @@ void ContainerdWatch::watch_image_names(const boost::asio::any_io_executor& exec
     content_.set_image_names(images);
   };
   callbacks.state = [socket](const std::string& problem) {
-    if (problem.empty()) return spdlog::info("names of images come from {}", socket);
-    spdlog::warn("cannot ask {} for names of images: {}", socket, problem);
+    if (problem.empty())
+      return logger(LogModule::cache).info("names of images come from {}", socket);
+    logger(LogModule::cache).warn("cannot ask {} for names of images: {}", socket, problem);
   };
   image_names_ = make_image_names_driver(executor, socket, config.cache.containerd_namespace,
                                          std::move(callbacks));
   if (!image_names_)
-    spdlog::warn("cache.containerd.images: this build cannot ask containerd (no gRPC): left out");
+    logger(LogModule::cache)
+        .warn("cache.containerd.images: this build cannot ask containerd (no gRPC): left out");
 }
 
 void ContainerdWatch::blob_found(const Digest& digest, std::uint64_t size) {
   // Without a proven size, only one thing can be checked: exactly one digest has an empty blob.
   const auto proven = store_.proven_size(digest);
   if (proven ? size != *proven : (size == 0) != (digest == sha256_of({}))) {
-    return spdlog::error(
-        "blob {} has the wrong size in containerd's store; not serving it from there",
-        digest.to_string());
+    return logger(LogModule::cache)
+        .error("blob {} has the wrong size in containerd's store; not serving it from there",
+               digest.to_string());
   }
   core_.distributor().other_store_found(core_.now(), digest, size);
   core_.pump();

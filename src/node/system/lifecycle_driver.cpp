@@ -5,9 +5,9 @@
 #include "node/content_path_driver.hpp"
 #include "node/core_loop_driver.hpp"
 #include "node/network/peer_network_driver.hpp"
+#include "node/system/log_driver.hpp"
 #include "node/system/notify_driver.hpp"
 
-#include <spdlog/spdlog.h>
 #include <boost/asio/co_spawn.hpp>
 #include <boost/asio/detached.hpp>
 #include <boost/asio/steady_timer.hpp>
@@ -71,7 +71,7 @@ asio::awaitable<void> Lifecycle::handle_signals() {
     if (signal == SIGHUP) {
       callbacks_.reload();
     } else if (core_.is_draining()) {
-      spdlog::warn("second signal: leaving at once");
+      logger(LogModule::node).warn("second signal: leaving at once");
       callbacks_.exit_at_once();
     } else {
       drain();
@@ -89,7 +89,7 @@ asio::awaitable<void> Lifecycle::wait_for_readers() {
 }
 
 asio::awaitable<void> Lifecycle::shut_down() {
-  spdlog::info("draining");
+  logger(LogModule::node).info("draining");
   notify_service_manager("STOPPING=1");
   if (plan_.finishes_readers) content_.refuse_new_downloads();
   core_.distributor().drain(core_.now());
@@ -101,7 +101,7 @@ asio::awaitable<void> Lifecycle::shut_down() {
   asio::steady_timer timer(executor_, leave_time);
   (void)co_await timer.async_wait(no_throw);
   network_.close_sessions();
-  spdlog::info("left the cluster");
+  logger(LogModule::node).info("left the cluster");
   callbacks_.drained();
 }
 

@@ -6,8 +6,8 @@
 #include "node/config/settings_driver.hpp"
 #include "node/error.hpp"
 #include "node/join/address_driver.hpp"
+#include "node/system/log_driver.hpp"
 
-#include <spdlog/spdlog.h>
 #include <boost/asio/co_spawn.hpp>
 #include <boost/asio/detached.hpp>
 #include <boost/asio/steady_timer.hpp>
@@ -52,9 +52,11 @@ void Listeners::listen(mirror::HttpServer& server, const ConfigResult& config, c
 
 void Listeners::close_unused() {
   for (const auto& address : inherited_.unused()) {
-    spdlog::warn(
-        "the service manager passed on {}, which neither mirror.bind nor ops.bind names: closed",
-        address);
+    logger(LogModule::node)
+        .warn(
+            "the service manager passed on {}, which neither mirror.bind nor ops.bind names: "
+            "closed",
+            address);
   }
   inherited_ = {};
 }
@@ -74,8 +76,9 @@ asio::awaitable<void> Listeners::release_held(asio::any_io_executor executor,
   }
   for (auto& [server, socket] : std::exchange(held_, {})) {
     if (const auto adopted = server->adopt(socket.release()); !adopted)
-      spdlog::error("cannot use a listening socket of the service manager: {}",
-                    adopted.error().message());
+      logger(LogModule::node)
+          .error("cannot use a listening socket of the service manager: {}",
+                 adopted.error().message());
   }
 }
 

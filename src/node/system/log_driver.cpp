@@ -42,6 +42,10 @@ void set_up_log(const std::string& level, const std::string& format) {
   set_log_level(level);
 }
 
+spdlog::logger& logger(LogModule) { return *spdlog::default_logger_raw(); }
+
+void on_logged_problem(std::function<void(const LogLine&)>) {}
+
 void set_log_level(const std::string& level) { spdlog::set_level(spdlog::level::from_str(level)); }
 
 }  // namespace waggle::node

@@ -2,9 +2,8 @@
 #include "node/system/persistent_state_driver.hpp"
 
 #include "node/error.hpp"
+#include "node/system/log_driver.hpp"
 #include "node/system/state_files_driver.hpp"
-
-#include <spdlog/spdlog.h>
 
 #include <utility>
 
@@ -35,7 +34,8 @@ void PersistentState::persist_incarnation(TimePoint now, std::uint64_t incarnati
   if (save_incarnation(data_dir_, ahead)) {
     persisted_incarnation_ = ahead;
   } else if (const auto more = log_limiter_.admit(now, LogSite::incarnation)) {
-    spdlog::warn("cannot persist incarnation {}{}", incarnation, suppressed_note(*more));
+    logger(LogModule::node)
+        .warn("cannot persist incarnation {}{}", incarnation, suppressed_note(*more));
   }
 }
 
@@ -43,8 +43,9 @@ void PersistentState::persist_announcement(TimePoint now, const gossip::LogTold&
   const auto written = journal_->append(change);
   if (written) return;
   if (const auto more = log_limiter_.admit(now, LogSite::incarnation)) {
-    spdlog::warn("cannot note in data_dir what was announced: {}{}", written.error().message(),
-                 suppressed_note(*more));
+    logger(LogModule::node)
+        .warn("cannot note in data_dir what was announced: {}{}", written.error().message(),
+              suppressed_note(*more));
   }
 }
 

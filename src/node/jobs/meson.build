@@ -1,0 +1,16 @@
+node_sources += files(
+  'cache_jobs_driver.cpp',
+  'content_jobs_driver.cpp',
+  'job_driver.cpp',
+  'job_progress.cpp',
+  'model_listing_driver.cpp',
+  'model_pins.cpp',
+  'model_removal_driver.cpp',
+  'model_warm_driver.cpp',
+  'object_job_driver.cpp',
+  'pins_driver.cpp',
+  'snapshot_writer_driver.cpp',
+  'verify_driver.cpp',
+  'warm_directory.cpp',
+  'warm_driver.cpp',
+)
