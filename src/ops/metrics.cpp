@@ -29,6 +29,37 @@ const Histogram::BucketBoundaries lookup_buckets = {2e-7, 5e-7, 1e-6, 2e-6, 5e-6
 
 constexpr std::array<const char*, 4> protocol_names = {"oci", "overlaybd", "huggingface", "object"};
 constexpr std::array<const char*, 3> source_names = {"local", "peer", "upstream"};
+constexpr std::array outcome_names = {"completed", "failed"};
+
+/// The status codes whose series exist from the start. Any other code appears with its first use.
+constexpr std::array client_codes = {"200", "204", "206", "304", "400", "401", "403", "404", "405",
+                                     "412", "416", "429", "500", "501", "502", "503", "504"};
+constexpr std::array upstream_codes = {"0",   "200", "204", "206", "304", "400", "401", "403",
+                                       "404", "412", "416", "429", "500", "502", "503", "504"};
+
+/// The names of transfer::TransferError, and "connection_lost" for all system errors.
+constexpr std::array handshake_results = {"ok",
+                                          "bad_preamble",
+                                          "unknown_key",
+                                          "not_authentic",
+                                          "weak_key",
+                                          "bad_handshake",
+                                          "identity_forged",
+                                          "wrong_peer",
+                                          "self_connection",
+                                          "version_mismatch",
+                                          "handshake_timeout",
+                                          "too_many_handshakes",
+                                          "handshake_replayed",
+                                          "too_many_sessions",
+                                          "duplicate_session",
+                                          "closed_by_peer",
+                                          "closed_locally",
+                                          "connection_lost"};
+constexpr std::array close_reasons = {"bad_record",     "record_forged",  "control_too_long",
+                                      "bad_payload",    "queue_full",     "duplicate_session",
+                                      "session_moved",  "key_retired",    "closed_by_peer",
+                                      "closed_locally", "connection_lost"};
 
 /// A counter that follows a cumulative value.
 void follow(Counter& counter, std::uint64_t value) {
@@ -86,72 +117,94 @@ struct Metrics::Impl {
   }
 
   Family<Gauge>& members =
-      gauges("members", "Cluster members by state; alive counts the node itself");
+      gauges("members", "Cluster members that this node sees, including itself, by state");
   Gauge& cloned_identities =
-      gauges("cloned_identities", "Node identities that two processes use, proven within 10 min")
+      gauges("cloned_identities", "Node identities that two processes used in the last 10 minutes")
           .Add({});
+  Gauge& paused = gauges("paused", "1 while transfers with peers are paused, otherwise 0").Add({});
   Gauge& index_digests = gauges("index_digests", "Distinct digests in the content index").Add({});
   Gauge& index_facts =
-      gauges("index_facts", "Holder facts (node, digest) in the content index").Add({});
+      gauges("index_facts", "Entries in the content index, one for each holder of each digest")
+          .Add({});
+  Gauge& index_bytes = gauges("index_bytes", "Memory used by the content index").Add({});
   Histogram& announcement_lag =
       histograms("announcement_lag_seconds",
-                 "From the append of an announcement at its origin to its application here")
+                 "Time until this node learns that another node has added or removed content")
           .Add({}, bounds_of_latency());
   LatencyHistogram announcement_lag_seen;
-  Counter& gossip_tx = counters("gossip_tx_bytes_total", "Gossip bytes sent, UDP payload").Add({});
+  Counter& gossip_tx =
+      counters("gossip_tx_bytes_total", "UDP payload bytes of gossip sent").Add({});
   Counter& gossip_rx =
-      counters("gossip_rx_bytes_total", "Gossip bytes received, UDP payload").Add({});
+      counters("gossip_rx_bytes_total", "UDP payload bytes of gossip received").Add({});
   Family<Counter>& gossip_packets = counters("gossip_packets_total", "Gossip packets by direction");
   Family<Counter>& gossip_dropped =
-      counters("gossip_dropped_total", "Gossip packets dropped by reason");
-  Family<Counter>& bytes =
-      counters("bytes_total", "Content bytes by protocol and by where they came from");
-  /// Its counters: some count thousands of times a second, and finding one by its labels costs more
-  /// than all else there.
+      counters("gossip_dropped_total", "Gossip packets dropped, by reason");
+  Family<Counter>& bytes = counters("bytes_total", "Content bytes by protocol and source");
+  /// The series of `bytes`. Some count thousands of times a second, and a lookup by labels is slow.
   std::array<std::array<Counter*, source_names.size()>, protocol_names.size()> bytes_of{};
   Counter& upload = counters("upload_bytes_total", "Content bytes sent to peers").Add({});
   Counter& relayed =
-      counters("relayed_bytes_total", "Of bytes from peers: relayed while fresh").Add({});
-  Counter& relay_repairs =
-      counters("relay_repaired_blocks_total", "Blocks pulled because no relay brought them")
+      counters("relayed_bytes_total", "Bytes from peers that arrived through a relay chain")
           .Add({});
+  Counter& relay_repairs = counters("relay_repaired_blocks_total",
+                                    "Blocks requested because the relay chain did not deliver them")
+                               .Add({});
   Counter& relay_failures =
       counters("relay_failures_total", "Relayed chunks that failed verification").Add({});
-  Family<Counter>& upstream_requests =
-      counters("upstream_requests_total", "Requests to upstream by status code, 0 = no response");
+  Family<Counter>& upstream_requests = counters(
+      "upstream_requests_total", "Requests to upstream by status code; 0 means no response");
   Family<Counter>& requests =
       counters("requests_total", "Client requests by protocol and status code");
+  Family<Counter>& downloads =
+      counters("downloads_total", "Downloads from peers or upstream that ended, by outcome");
+  Counter& fallbacks =
+      counters("fallbacks_total", "Requests whose client was told to get the content elsewhere")
+          .Add({});
   Family<Histogram>& first_byte =
-      histograms("first_byte_seconds", "Time to the first byte of an answer");
+      histograms("first_byte_seconds", "Time to the first byte of a response");
   Family<Histogram>& request_time =
-      histograms("request_seconds", "Time to the last byte of an answer");
+      histograms("request_seconds", "Time to the last byte of a response");
   Family<Histogram>& lookups =
-      histograms("lookup_seconds", "Time to find a digest's size and holders in the own index");
+      histograms("lookup_seconds", "Time to look up a digest in the content index");
   Histogram& lookup_hits = lookups.Add({{"result", "hit"}}, lookup_buckets);
   Histogram& lookup_misses = lookups.Add({{"result", "miss"}}, lookup_buckets);
-  Gauge& swarms = gauges("swarms", "Open swarms").Add({});
-  Family<Counter>& claims = counters("claims_total", "Claims of upstream extents by outcome");
-  Family<Counter>& verify_failures = counters(
-      "chunk_verify_failures_total", "Chunks whose bytes did not match their proof, by source");
-  Counter& bans =
-      counters("peer_bans_total", "Peers banned locally for bytes that failed their proof").Add({});
-  Family<Gauge>& cache_bytes = gauges("cache_bytes", "Bytes of content on disk by store");
-  Family<Counter>& evictions = counters("cache_evictions_total", "Blobs evicted by reason");
-  Family<Counter>& handshakes = counters("handshakes_total", "Session handshakes by result");
+  Gauge& swarms = gauges("swarms", "Blobs that this node is downloading or uploading").Add({});
+  Family<Counter>& claims =
+      counters("claims_total", "Claims to fetch a range of a blob from upstream, by outcome");
+  Family<Counter>& hedges =
+      counters("hedges_total", "Second requests for overdue data, by the source that was asked");
+  Family<Counter>& verify_failures =
+      counters("chunk_verify_failures_total", "Chunks that failed verification, by source");
+  Counter& bans = counters("peer_bans_total",
+                           "Peers that this node banned for wrong data or malformed messages")
+                      .Add({});
+  Family<Gauge>& cache_bytes = gauges("cache_bytes", "Bytes of content on disk, by store");
+  Family<Counter>& evictions =
+      counters("cache_evictions_total", "Blobs evicted from the cache, by reason");
+  Family<Counter>& handshakes =
+      counters("handshakes_total", "Handshakes of connections with peers, by result");
   Family<Counter>& sessions_closed =
-      counters("sessions_closed_total", "Transfer sessions that ended, by reason");
+      counters("sessions_closed_total", "Connections with peers that ended, by reason");
 };
 
+// Series start at zero, because rate() cannot see the event that creates a series.
 Metrics::Metrics() : impl_(std::make_unique<Impl>()) {
+  Impl& m = *impl_;
   for (std::size_t i = 0; i < protocol_names.size(); ++i) {
+    const char* protocol = protocol_names[i];
     for (std::size_t j = 0; j < source_names.size(); ++j) {
-      impl_->bytes_of[i][j] =
-          &impl_->bytes.Add({{"protocol", protocol_names[i]}, {"source", source_names[j]}});
+      m.bytes_of[i][j] = &m.bytes.Add({{"protocol", protocol}, {"source", source_names[j]}});
     }
-    impl_->requests.Add({{"protocol", protocol_names[i]}, {"code", "200"}});
-    impl_->first_byte.Add({{"protocol", protocol_names[i]}}, seconds_buckets);
-    impl_->request_time.Add({{"protocol", protocol_names[i]}}, seconds_buckets);
+    for (const char* code : client_codes) m.requests.Add({{"protocol", protocol}, {"code", code}});
+    m.first_byte.Add({{"protocol", protocol}}, seconds_buckets);
+    m.request_time.Add({{"protocol", protocol}}, seconds_buckets);
   }
+  for (const char* code : upstream_codes) m.upstream_requests.Add({{"code", code}});
+  for (const char* outcome : outcome_names) m.downloads.Add({{"outcome", outcome}});
+  for (const char* source : {"upstream", "disk"}) m.verify_failures.Add({{"source", source}});
+  for (const char* result : handshake_results) m.handshakes.Add({{"result", result}});
+  for (const char* reason : close_reasons) m.sessions_closed.Add({{"reason", reason}});
+  set_levels({});
 }
 
 Metrics::~Metrics() = default;
@@ -165,6 +218,8 @@ void Metrics::set_levels(const CoreLevels& levels) {
   m.cloned_identities.Set(static_cast<double>(levels.cloned_identities));
   m.index_digests.Set(static_cast<double>(levels.index_digests));
   m.index_facts.Set(static_cast<double>(levels.index_facts));
+  m.index_bytes.Set(static_cast<double>(levels.index_bytes));
+  m.paused.Set(levels.paused ? 1 : 0);
   follow(m.announcement_lag, m.announcement_lag_seen, levels.announcement_lag);
   follow(m.gossip_tx, levels.gossip_tx_bytes);
   follow(m.gossip_rx, levels.gossip_rx_bytes);
@@ -186,6 +241,8 @@ void Metrics::set_levels(const CoreLevels& levels) {
   follow(m.claims.Add({{"outcome", "waited"}}), levels.claims_waited);
   follow(m.claims.Add({{"outcome", "takeover"}}), levels.claims_takeover);
   follow(m.claims.Add({{"outcome", "bypass"}}), levels.claims_bypass);
+  follow(m.hedges.Add({{"source", "peer"}}), levels.hedges_peer);
+  follow(m.hedges.Add({{"source", "upstream"}}), levels.hedges_upstream);
   follow(m.verify_failures.Add({{"source", "peer"}}), levels.verify_failures_peer);
   follow(m.bans, levels.peer_bans);
   m.cache_bytes.Add({{"store", "waggle"}}).Set(static_cast<double>(levels.cache_bytes));
@@ -194,11 +251,18 @@ void Metrics::set_levels(const CoreLevels& levels) {
 }
 
 void Metrics::add_bytes(Protocol protocol, ByteSource source, std::uint64_t bytes) {
-  if (source == ByteSource::peer) peer_bytes_ += bytes;
+  total_bytes_.at(static_cast<std::size_t>(source)) += bytes;
   impl_->bytes_of.at(static_cast<std::size_t>(protocol))
       .at(static_cast<std::size_t>(source))
       ->Increment(static_cast<double>(bytes));
 }
+
+void Metrics::count_download(DownloadOutcome outcome) {
+  impl_->downloads.Add({{"outcome", outcome_names.at(static_cast<std::size_t>(outcome))}})
+      .Increment();
+}
+
+void Metrics::count_fallback() { impl_->fallbacks.Increment(); }
 
 void Metrics::count_upstream_request(unsigned status) {
   impl_->upstream_requests.Add({{"code", std::to_string(status)}}).Increment();

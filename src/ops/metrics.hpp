@@ -1,11 +1,12 @@
-// Every metric of the contract that this build can fill, on prometheus-cpp. Label sets are bounded:
-// never a digest, a peer or a repository. Reference: docs/reference/metrics.md.
+// The daemon's Prometheus metrics, on prometheus-cpp. Label sets are bounded: never a digest, a
+// peer or a repository. Reference: docs/reference/metrics.md.
 #pragma once
 
 #include "base/latency_histogram.hpp"
 #include "base/time.hpp"
 #include "content/blob_store.hpp"
 
+#include <array>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -17,7 +18,7 @@ namespace waggle::ops {
 struct CoreLevels {
   std::size_t alive = 0, suspect = 0, faulty = 0, left = 0;
   std::size_t cloned_identities = 0;
-  std::size_t index_digests = 0, index_facts = 0;
+  std::size_t index_digests = 0, index_facts = 0, index_bytes = 0;
   LatencyHistogram announcement_lag;
   std::uint64_t gossip_tx_bytes = 0, gossip_rx_bytes = 0, gossip_tx_packets = 0,
                 gossip_rx_packets = 0;
@@ -28,12 +29,16 @@ struct CoreLevels {
   std::uint64_t relayed_bytes = 0, relay_repairs = 0, relay_failures = 0;
   std::uint64_t upload_bytes = 0, claims_granted = 0, claims_waited = 0, claims_takeover = 0,
                 claims_bypass = 0;
+  std::uint64_t hedges_peer = 0, hedges_upstream = 0;
   std::uint64_t verify_failures_peer = 0, peer_bans = 0;
   std::uint64_t cache_bytes = 0, other_store_bytes = 0, evictions_quota = 0;
+  bool paused = false;
 };
 
 using Protocol = content::Protocol;
 using ByteSource = content::Source;
+
+enum class DownloadOutcome { completed, failed };
 
 class Metrics {
  public:
@@ -43,8 +48,14 @@ class Metrics {
   void set_levels(const CoreLevels& levels);
   /// Bytes by where they came from; what a restart kept counts as local.
   void add_bytes(Protocol protocol, ByteSource source, std::uint64_t bytes);
-  /// Of all protocols, from other nodes.
-  [[nodiscard]] std::uint64_t peer_bytes() const { return peer_bytes_; }
+  /// The bytes from `source`, summed over all protocols.
+  [[nodiscard]] std::uint64_t total_bytes(ByteSource source) const {
+    return total_bytes_.at(static_cast<std::size_t>(source));
+  }
+  [[nodiscard]] std::uint64_t peer_bytes() const { return total_bytes(ByteSource::peer); }
+  void count_download(DownloadOutcome outcome);
+  /// A client was told to get the content elsewhere.
+  void count_fallback();
   void count_upstream_request(unsigned status);  ///< 0: no response
   /// @param times  so many requests alike
   void count_request(Protocol protocol, unsigned status, Duration first_byte, Duration whole,
@@ -63,7 +74,7 @@ class Metrics {
  private:
   struct Impl;
   std::unique_ptr<Impl> impl_;
-  std::uint64_t peer_bytes_ = 0;
+  std::array<std::uint64_t, 3> total_bytes_{};  ///< by ByteSource
 };
 
 }  // namespace waggle::ops
