@@ -55,6 +55,8 @@ class BlobStore {
   [[nodiscard]] virtual bool ready() const = 0;
   /// True once the node is leaving: handlers should begin nothing new.
   [[nodiscard]] virtual bool draining() const = 0;
+  /// True while an operator has paused the node: what has a server is neither shared nor cached.
+  [[nodiscard]] virtual bool paused() const { return false; }
   /// True if the blob is complete here or is being read. Handlers serve such a blob even when the
   /// store is not ready(), because a client that reads in pieces asks for the later pieces only
   /// where it got the first.

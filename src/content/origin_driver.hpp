@@ -44,6 +44,8 @@ class Origin {
   [[nodiscard]] virtual std::unique_ptr<mirror::UpstreamRequest> get(
       const std::optional<mirror::RangeSpec>& range, std::optional<std::uint64_t> size) const = 0;
 
+  /// False for a stand-in: content that is in memory or only at its holders.
+  [[nodiscard]] virtual bool is_server() const { return true; }
   /// False if the blob must be requested whole. A broken download is then not resumed.
   [[nodiscard]] virtual bool serves_ranges() const { return true; }
   /// True if a 401 or 403 will repeat, as for an expired signed URL. The node then skips equal

@@ -61,6 +61,7 @@ class MemoryOrigin final : public content::Origin {
     return std::string(bytes_ ? "memory://writer:0" : "memory://reader:0");
   }
   [[nodiscard]] std::string host() const override { return "memory"; }
+  [[nodiscard]] bool is_server() const override { return false; }
   [[nodiscard]] bool is_same(const content::Origin& other) const override { return &other == this; }
   [[nodiscard]] asio::awaitable<Result<UpstreamHead>> head() const override {
     co_return MirrorError::not_found;

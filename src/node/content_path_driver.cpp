@@ -87,7 +87,8 @@ void ContentPath::open(std::shared_ptr<RateLimit> download_limit, mirror::HttpHa
   content_ = std::make_unique<ContentDriver>(
       executor_, config.mirror,
       ContentDeps{core_.distributor(), *payload_, *local_, *fetches_, metrics_, input,
-                  [this] { return core_.now(); }, *lookups_, sole_copy_store(config.cache)});
+                  [this] { return core_.now(); }, *lookups_, sole_copy_store(config.cache),
+                  config.transfer.early_bytes == "own"});
   commands_ = std::make_unique<ContentCommands>(core_, *payload_, *local_, *upstream_, *fetches_,
                                                 *content_);
   open_names();

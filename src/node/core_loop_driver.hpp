@@ -4,7 +4,6 @@
 
 #include "base/time.hpp"
 #include "node/distributor.hpp"
-#include "node/system/pause_switch.hpp"
 
 #include <boost/asio/any_io_executor.hpp>
 #include <boost/asio/awaitable.hpp>
@@ -66,8 +65,8 @@ class CoreLoop {
   /// True if the content index is ready and the node is not shutting down.
   [[nodiscard]] bool is_ready() const { return !is_draining_ && distributor_.ready(now()); }
 
-  [[nodiscard]] PauseSwitch& pause_switch() { return pause_; }
-  [[nodiscard]] bool is_paused() const { return pause_.is_paused(now()); }
+  [[nodiscard]] PauseSwitch& pause_switch() { return distributor_.pause_switch(); }
+  [[nodiscard]] bool is_paused() const { return distributor_.pause_switch().is_paused(now()); }
 
  private:
   boost::asio::awaitable<void> deliver_timeouts();
@@ -77,7 +76,6 @@ class CoreLoop {
   Outputs outputs_;
   std::map<AppKind, AppHandler> app_handlers_;
   boost::asio::steady_timer timer_;
-  PauseSwitch pause_;
   bool is_pumping_ = false;
   bool is_in_batch_ = false;
   bool is_timer_stale_ = false;  ///< a pump in this batch left the timer as it was

@@ -12,6 +12,7 @@
 #include "cache/eviction.hpp"
 #include "gossip/gossip.hpp"
 #include "node/store/holder_hints.hpp"
+#include "node/system/pause_switch.hpp"
 #include "transfer/exchange.hpp"
 
 #include <cstdint>
@@ -180,6 +181,9 @@ class Distributor final : private transfer::ClusterView {
   [[nodiscard]] const gossip::Gossip& gossip() const { return gossip_; }
   [[nodiscard]] const cache::Catalog& catalog() const { return catalog_; }
   void settle(TimePoint now);
+  /// While it is on, peers are refused all complete blobs but the replicas of local buckets.
+  [[nodiscard]] PauseSwitch& pause_switch() { return pause_; }
+  [[nodiscard]] const PauseSwitch& pause_switch() const { return pause_; }
 
   // Outputs.
   [[nodiscard]] std::optional<gossip::Transmit> poll_transmit() { return gossip_.poll_transmit(); }
@@ -210,6 +214,9 @@ class Distributor final : private transfer::ClusterView {
   std::optional<std::uint64_t> announced_size(const Digest& digest) const override;
   std::uint64_t zone(const NodeId& node) const override;
   bool index_ready() const override { return gossip_.index_ready(now_); }
+  bool offers(TimePoint now, const Digest& digest) const override {
+    return !pause_.is_paused(now) || is_held(digest);
+  }
 
   bool route_gossip();  ///< true when it moved anything
   bool route_exchange();
@@ -255,6 +262,7 @@ class Distributor final : private transfer::ClusterView {
   std::set<Digest> pinned_;
   std::map<Digest, std::size_t> replicas_, written_;  ///< the holds of each kind
   HolderHints hints_;
+  PauseSwitch pause_;
   std::uint64_t other_bytes_ = 0;
 };
 

@@ -80,6 +80,7 @@ node_lib = static_library('waggle_node', names_sources, node_sources, object_tab
   'blobs/payload_driver.cpp',
   'blobs/swarm_reader_driver.cpp',
   'blobs/swarm_table_driver.cpp',
+  'blobs/trickle_driver.cpp',
   'config/core_config.cpp',
   'config/loader_driver.cpp',
   'config/machine_check_driver.cpp',

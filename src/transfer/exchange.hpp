@@ -46,6 +46,8 @@ class ClusterView {
   /// False before the index is ready: then this node WANTs before it believes that nobody holds a
   /// blob.
   [[nodiscard]] virtual bool index_ready() const = 0;
+  /// False if peers that ask for this complete blob are told that it is not here.
+  [[nodiscard]] virtual bool offers(TimePoint, const Digest&) const { return true; }
 };
 
 struct ExchangeConfig {
@@ -299,6 +301,7 @@ struct ExchangeStats {
   std::uint64_t relayed_bytes = 0;   ///< of peer_bytes: chunks put together from stripes
   std::uint64_t relay_repairs = 0;   ///< blocks of such chunks that were pulled
   std::uint64_t relay_failures = 0;  ///< such chunks that were wrong
+  std::uint64_t hedges_peer = 0, hedges_upstream = 0;  ///< second requests for overdue data
   Claims::Stats claims;
 };
 struct SwarmStatus {

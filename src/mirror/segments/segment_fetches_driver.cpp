@@ -65,7 +65,8 @@ std::optional<content::Piece> SegmentFetches::held(const SourcedVersion& object,
       named->size != object.known->version.segment(index).size())
     return std::nullopt;
   const auto known = deps_.store.known(named->digest);
-  if (!known) return std::nullopt;
+  if (!known || (known->source != content::Source::local && deps_.store.paused()))
+    return std::nullopt;
   if (known->source != content::Source::local) deps_.lookups.keep(name, *named, Reach::node);
   return content::Piece{named->digest, named->size};
 }
@@ -103,7 +104,9 @@ std::shared_ptr<SegmentFetch> SegmentFetches::fetch(const SourcedVersion& object
   return flight;
 }
 
-bool SegmentFetches::has_room() const { return steady_now() >= full_until_; }
+bool SegmentFetches::has_room() const {
+  return steady_now() >= full_until_ && !deps_.store.paused();
+}
 
 asio::awaitable<void> SegmentFetches::run(std::shared_ptr<Flight> flight) {
   if (!co_await ask_cluster(flight)) {

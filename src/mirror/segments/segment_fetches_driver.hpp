@@ -63,7 +63,7 @@ class SegmentFetches {
                                       std::unique_ptr<UpstreamRequest> started = nullptr);
 
   [[nodiscard]] bool is_busy() const { return fetching_ >= busy_count; }
-  /// False for a few seconds after the cache has refused a segment.
+  /// False for a few seconds after the cache has refused a segment, and while the node is paused.
   [[nodiscard]] bool has_room() const;
 
  private:

@@ -26,6 +26,8 @@ constexpr std::size_t ahead_members_max = 16;
 /// A transient swarm serves nobody, so it needs so many holders, and one in so many members.
 constexpr std::size_t transient_holders_min = 3;
 constexpr std::uint64_t transient_bytes_max = 192 * limits::MiB;  ///< further blobs go to the disk
+/// Well below the 10 s that huggingface_hub waits for the next byte.
+constexpr Duration trickle_interval_max = std::chrono::seconds(2);
 
 content::Source source_of(transfer::ChunkSource source) {
   switch (source) {
@@ -117,6 +119,7 @@ ContentDriver::ContentDriver(boost::asio::any_io_executor strand, const Config::
       deps_(std::move(deps)),
       fetches_on_miss_(config.on_miss != "not_found"),
       lazy_reads_from_upstream_(config.lazy_reads == "upstream"),
+      first_byte_(config.first_byte),
       activity_(deps_.now),
       swarms_(strand_) {
   deps_.fetches.tell_fresh_bytes([this](SwarmId swarm, std::uint64_t offset, ByteView bytes) {
@@ -127,6 +130,10 @@ ContentDriver::ContentDriver(boost::asio::any_io_executor strand, const Config::
 ContentDriver::~ContentDriver() { deps_.fetches.tell_fresh_bytes({}); }
 
 bool ContentDriver::ready() const { return !is_draining_ && deps_.distributor.ready(deps_.now()); }
+
+bool ContentDriver::paused() const {
+  return deps_.distributor.pause_switch().is_paused(deps_.now());
+}
 
 bool ContentDriver::still_serves(const Digest& digest) const {
   return deps_.distributor.size_here(digest) || activity_.is_active(digest);
@@ -200,7 +207,8 @@ ContentDriver::Reader ContentDriver::open_transient(const content::BlobRef& blob
 ContentDriver::Reader ContentDriver::open_in_memory(const content::BlobRef& blob,
                                                     const Range& range, std::uint64_t size) {
   const auto id = blob.origin->id();
-  if (!id) return nullptr;
+  // The window holds too little for a reader that waits for the proof.
+  if (!id || withholds_peer_bytes(blob) || (paused() && blob.origin->is_server())) return nullptr;
   // The window follows one reader, so each reader has a swarm of its own.
   const std::string origin =
       *id + " " + std::to_string(++transient_count_) + std::string(transfer::transient_suffix);
@@ -243,14 +251,16 @@ ContentDriver::Reader ContentDriver::open_miss(const content::BlobRef& blob, con
   if (failure && !has_holder(blob.digest)) return std::make_unique<FailedReader>(failure);
   const auto origin_id = blob.origin->id();
   if (!origin_id) return std::make_unique<FailedReader>(origin_id.error());
-  if (!fetches_on_miss_ && !has_holder(blob.digest)) {
+  const bool avoids_peers = paused() && blob.origin->is_server();
+  if (!fetches_on_miss_ && (avoids_peers || !has_holder(blob.digest))) {
     if (blob.policy.can_fall_back) return std::make_unique<FailedReader>(MirrorError::not_found);
     return pass_through(blob.origin, blob.policy.protocol, range);
   }
   if (blob.policy.size_only)
     return std::make_unique<SizeReader>(strand_, deps_.metrics, blob.origin);
   // Chunks are proven by sha256 midstates, so blobs with other digests cannot be shared.
-  if (blob.digest.algorithm() != DigestAlgorithm::sha256) return open_unshared(blob, range);
+  if (avoids_peers || blob.digest.algorithm() != DigestAlgorithm::sha256)
+    return open_unshared(blob, range);
   return open_shared(blob, range, *origin_id);
 }
 
@@ -271,8 +281,14 @@ ContentDriver::Reader ContentDriver::open_shared(const content::BlobRef& blob, c
     swarms_.set_tainted(*swarm);
   const SwarmReader::Deps deps{swarms_,       activity_,     deps_.payload,
                                deps_.fetches, deps_.metrics, deps_.input};
-  Reader reader = std::make_unique<SwarmReader>(deps, *swarm, blob, range);
-  if (!blob.policy.lazy || !lazy_reads_from_upstream_) return reader;
+  std::unique_ptr<Trickle> trickle;
+  const bool withholds = withholds_peer_bytes(blob);
+  if (withholds) {
+    const Duration interval = std::min<Duration>(first_byte_ / 4, trickle_interval_max);
+    trickle = std::make_unique<Trickle>(strand_, deps_.payload, deps_.metrics, blob, interval);
+  }
+  Reader reader = std::make_unique<SwarmReader>(deps, *swarm, blob, range, std::move(trickle));
+  if (!blob.policy.lazy || !(lazy_reads_from_upstream_ || withholds)) return reader;
   // The swarm reader is not read. It keeps the download going, so that the blob gets proven.
   return std::make_unique<OriginReader>(strand_, deps_.metrics, blob.origin, blob.policy.protocol,
                                         range, std::move(reader));
@@ -302,6 +318,10 @@ std::optional<SwarmId> ContentDriver::join_swarm(const content::BlobRef& blob,
     swarms_.open(*swarm, blob.policy.protocol);
   });
   return swarm;
+}
+
+bool ContentDriver::withholds_peer_bytes(const content::BlobRef& blob) const {
+  return deps_.is_own_only && blob.origin->is_server();
 }
 
 bool ContentDriver::has_holder(const Digest& digest) const {

@@ -39,6 +39,7 @@ struct ContentDeps {
   content::SharedLookups& lookups;
   /// containerd's content store, if a blob in it needs no second copy; otherwise empty.
   std::string containerd_store{};
+  bool is_own_only = false;  ///< transfer.early_bytes is `own`
 };
 
 /// All calls on the strand.
@@ -51,6 +52,7 @@ class ContentDriver final : public content::BlobStore {
   // content::BlobStore
   [[nodiscard]] bool ready() const override;
   [[nodiscard]] bool draining() const override { return is_draining_; }
+  [[nodiscard]] bool paused() const override;
   [[nodiscard]] bool still_serves(const Digest& digest) const override;
   [[nodiscard]] bool is_tainted(const Digest& digest) const override;
   [[nodiscard]] std::optional<content::BlobInfo> known(const Digest& digest) const override;
@@ -98,6 +100,8 @@ class ContentDriver final : public content::BlobStore {
   /// nullopt when too many swarms are open.
   [[nodiscard]] std::optional<SwarmId> join_swarm(const content::BlobRef& blob,
                                                   const std::string& origin_id);
+  /// Content without a server has only its holders' word for its digest, so a proof adds nothing.
+  [[nodiscard]] bool withholds_peer_bytes(const content::BlobRef& blob) const;
   [[nodiscard]] bool has_holder(const Digest& digest) const;
   void note_place(const content::BlobRef& blob);
 
@@ -105,6 +109,7 @@ class ContentDriver final : public content::BlobStore {
   ContentDeps deps_;
   bool fetches_on_miss_;           ///< mirror.on_miss
   bool lazy_reads_from_upstream_;  ///< mirror.lazy_reads
+  Duration first_byte_;            ///< mirror.first_byte
   ReadActivity activity_;
   SwarmTable swarms_;
   std::map<Digest, std::string> places_;

@@ -8,8 +8,8 @@ namespace waggle::node {
 using RangeKind = mirror::RangeSpec::Kind;
 
 ReadCursor::ReadCursor(const std::optional<mirror::RangeSpec>& range,
-                       const content::ReadPolicy& policy)
-    : range_(range), policy_(policy) {
+                       const content::ReadPolicy& policy, bool is_own_only)
+    : range_(range), policy_(policy), is_own_only_(is_own_only) {
   if (range_ && !has_range(RangeKind::suffix)) offset_ = range_->first;
 }
 
@@ -33,6 +33,16 @@ EarlyRule ReadCursor::early_rule(const SwarmProgress& progress) const {
 }
 
 std::uint64_t ReadCursor::readable_until(const SwarmProgress& progress) const {
+  const std::uint64_t end = verified_until(progress);
+  if (!is_own_only_ || progress.is_proven() || end == offset_) return end;
+  if (progress.source_at(offset_) == content::Source::upstream) {
+    const std::uint64_t chunk_bytes = progress.layout()->chunk_bytes();
+    return std::min(end, (offset_ / chunk_bytes + 1) * chunk_bytes);
+  }
+  return offset_ < confirmed_.first ? offset_ : std::clamp(confirmed_.second, offset_, end);
+}
+
+std::uint64_t ReadCursor::verified_until(const SwarmProgress& progress) const {
   if (!progress.layout()) return offset_;
   return early_until(*progress.layout(), progress.present(), offset_, early_rule(progress));
 }
@@ -48,6 +58,7 @@ bool ReadCursor::offer_first(const SwarmProgress& progress, std::uint64_t offset
                              content::Source source) {
   const auto& layout = progress.layout();
   if (has_served_ || policy_.lazy || has_first() || !layout) return false;
+  if (is_own_only_ && source != content::Source::upstream) return false;
   // A blob of one chunk waits for its digest. Otherwise a wrong answer from upstream, such as a
   // sign-in page, would reach the client.
   if (layout->chunk_count() == 1) return false;

@@ -10,6 +10,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <utility>
 
 namespace waggle::node {
 
@@ -24,7 +25,9 @@ class ReadCursor {
   static constexpr std::uint64_t whole_answer_bytes_max = 8 * limits::MiB;
 
   /// @param range  as the client wrote it; nullopt: the whole blob
-  ReadCursor(const std::optional<mirror::RangeSpec>& range, const content::ReadPolicy& policy);
+  /// @param is_own_only  before the proof, allows only bytes that this node took from upstream
+  ReadCursor(const std::optional<mirror::RangeSpec>& range, const content::ReadPolicy& policy,
+             bool is_own_only = false);
 
   [[nodiscard]] std::uint64_t offset() const { return offset_; }
   /// Moving to another offset drops the buffered first bytes.
@@ -35,6 +38,10 @@ class ReadCursor {
 
   /// The end of the file bytes that may be served from offset() on; offset() if there are none.
   [[nodiscard]] std::uint64_t readable_until(const SwarmProgress& progress) const;
+  /// As readable_until(), wherever the bytes came from.
+  [[nodiscard]] std::uint64_t verified_until(const SwarmProgress& progress) const;
+  /// Upstream has sent this node the same bytes in [begin, end) as the file has.
+  void confirm(std::uint64_t begin, std::uint64_t end) { confirmed_ = {begin, end}; }
   /// The value that readable_until() must reach before the answer begins.
   [[nodiscard]] std::uint64_t needed_until(std::uint64_t size) const;
 
@@ -58,6 +65,8 @@ class ReadCursor {
 
   std::optional<mirror::RangeSpec> range_;
   content::ReadPolicy policy_;
+  bool is_own_only_;
+  std::pair<std::uint64_t, std::uint64_t> confirmed_;
   std::uint64_t offset_ = 0;
   Bytes first_;  ///< the bytes at offset_, served before anything from a file
   content::Source first_source_ = content::Source::upstream;

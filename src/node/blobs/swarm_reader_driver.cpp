@@ -11,12 +11,14 @@ namespace waggle::node {
 using mirror::MirrorError;
 
 SwarmReader::SwarmReader(const Deps& deps, SwarmId swarm, const content::BlobRef& blob,
-                         const std::optional<mirror::RangeSpec>& range)
+                         const std::optional<mirror::RangeSpec>& range,
+                         std::unique_ptr<Trickle> trickle)
     : deps_(deps),
       reading_(deps.activity, blob.digest),
       swarm_(swarm),
       id_(deps.swarms.add_reader(swarm, *this)),
-      cursor_(range, blob.policy),
+      trickle_(std::move(trickle)),
+      cursor_(range, blob.policy, trickle_ != nullptr),
       reported_offset_(cursor_.offset()) {
   if (deps_.swarms.find(swarm)->is_proven()) local_hit_ = blob.policy.protocol;
   deps_.input([&](TimePoint now, transfer::Exchange& exchange) {
@@ -70,7 +72,7 @@ void SwarmReader::advance() {
   if (!pending_.read && !pending_.locate) return;
   if (cursor_.has_first()) return serve_first();
   const std::uint64_t end = cursor_.readable_until(*progress);
-  if (end <= cursor_.offset()) return;
+  if (end <= cursor_.offset()) return keep_client_alive(*progress);
   const std::uint64_t bytes = end - cursor_.offset();
   if (pending_.read) return start_read(std::min<std::uint64_t>(bytes, pending_.read_buffer.size()));
   start_locate(std::min(bytes, pending_.locate_bytes_max));
@@ -124,7 +126,10 @@ void SwarmReader::finish_open(const SwarmProgress& progress) {
   // A range beyond the end needs only the size, and an empty blob only its proof.
   if (cursor_.offset() < info.size) {
     const std::uint64_t end = cursor_.readable_until(progress);
-    if (end < cursor_.needed_until(info.size) && !cursor_.has_first()) return report_position(end);
+    if (end < cursor_.needed_until(info.size) && !cursor_.has_first()) {
+      keep_client_alive(progress);
+      return report_position(end);
+    }
     if (!local_hit_) info.source = cursor_.source(progress);
   } else if (info.size == 0 && !progress.is_proven()) {
     return;
@@ -138,6 +143,18 @@ void SwarmReader::serve_first() {
   if (pending_.locate) return std::exchange(pending_.locate, nullptr)(content::FileSpan{});
   const std::size_t size = cursor_.take_first(pending_.read_buffer);
   std::exchange(pending_.read, nullptr)(size);
+}
+
+void SwarmReader::keep_client_alive(const SwarmProgress& progress) {
+  if (!trickle_) return;
+  const std::uint64_t withheld = cursor_.verified_until(progress);
+  if (withheld <= cursor_.offset()) return;
+  hold_partial();
+  trickle_->request(partial_, cursor_.offset(), withheld,
+                    [this](std::uint64_t begin, std::uint64_t end) {
+                      cursor_.confirm(begin, end);
+                      advance();
+                    });
 }
 
 void SwarmReader::hold_partial() {

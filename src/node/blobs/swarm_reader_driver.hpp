@@ -8,6 +8,7 @@
 #include "node/blobs/read_activity.hpp"
 #include "node/blobs/read_cursor.hpp"
 #include "node/blobs/swarm_table_driver.hpp"
+#include "node/blobs/trickle_driver.hpp"
 #include "ops/metrics.hpp"
 
 #include <memory>
@@ -30,8 +31,10 @@ class SwarmReader final : public content::BlobReader, private SwarmListener {
     const CoreInput& input;
   };
 
+  /// @param trickle  if given, chunks of other nodes are withheld until the blob is proven
   SwarmReader(const Deps& deps, SwarmId swarm, const content::BlobRef& blob,
-              const std::optional<mirror::RangeSpec>& range);
+              const std::optional<mirror::RangeSpec>& range,
+              std::unique_ptr<Trickle> trickle = nullptr);
   ~SwarmReader() override;
 
   void async_open(content::Callback<content::BlobInfo> done) override;
@@ -66,6 +69,7 @@ class SwarmReader final : public content::BlobReader, private SwarmListener {
   void report_position(std::uint64_t offset);
   void finish_open(const SwarmProgress& progress);
   void serve_first();
+  void keep_client_alive(const SwarmProgress& progress);
   /// Takes the swarm's current file. Keeps the previous one if the swarm has ended.
   void hold_partial();
   void start_read(std::uint64_t bytes);
@@ -80,6 +84,7 @@ class SwarmReader final : public content::BlobReader, private SwarmListener {
   /// Set if the blob was already proven when this reader came. The blob is then only waiting for
   /// its commit, and its bytes count as local under this label.
   std::optional<ops::Protocol> local_hit_;
+  std::unique_ptr<Trickle> trickle_;
   ReadCursor cursor_;
   std::uint64_t reported_offset_;  ///< this reader's position in the exchange
   Pending pending_;

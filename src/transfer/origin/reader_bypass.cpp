@@ -134,6 +134,7 @@ void ReaderBypass::serve(TimePoint now, SwarmReader& reader) {
   reader.waiting_since = now;
   reader.bypass_chunks = chunks;
   ++out_.stats().bypasses;
+  if (is_hedge) ++out_.stats().hedges_upstream;
   requests_.start(now, FetchKind::bypass, extent, {first, end});
 }
 

@@ -9,10 +9,10 @@
 
 namespace waggle::transfer {
 
-void BlobServer::handle(TimePoint, SessionId id, const OpenMessage& message) {
+void BlobServer::handle(TimePoint now, SessionId id, const OpenMessage& message) {
   Session& session = *out_.sessions().find(id);
   const auto complete = complete_.find(message.digest);
-  if (complete == complete_.end()) {
+  if (complete == complete_.end() || !node_.view().offers(now, message.digest)) {
     out_.send(id, RejectMessage{message.tag, std::nullopt, RejectReason::not_found});
     return;
   }

@@ -38,6 +38,7 @@ bool BlockRequests::request(TimePoint now, SwarmPeer& peer, ChunkIndex chunk, st
   if (session.asked_blocks + block_bytes / step > limits::requests_per_peer_max) return false;
   if (!relays_.arriving().contains(chunk) && !relays_.begin_arriving(now, chunk)) return false;
   if (peer.all && !list_.has_links()) list_.request(now, peer);
+  if (is_requested(chunk, block, TimePoint::min())) ++out_.stats().hedges_peer;
   Request& added = requests_.emplace_back(Request{peer.session, chunk, block, now});
   const auto begin = static_cast<std::uint32_t>(block) * block_bytes;
   const std::uint32_t length = stripe_length(blob_.layout(), chunk, block);

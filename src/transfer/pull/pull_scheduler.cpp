@@ -86,6 +86,7 @@ bool PullScheduler::assign_work(TimePoint now, const NodeId& node, SwarmPeer& pe
   const std::uint64_t queued =
       assembler_.downloads().bytes_of(peer.session) + blob_.layout().chunk_size(*chunk);
   const TimePoint deadline = now + progress_.request_timeout(peer.rate, queued);
+  if (!assembler_.is_unassigned(*chunk)) ++out_.stats().hedges_peer;
   assembler_.start(now, peer.session, node, *chunk, deadline).from_complete = peer.all;
   assembler_.mark_assigned(*chunk);
   return true;

@@ -36,6 +36,25 @@ TEST_SUITE("node/read_cursor") {
     CHECK(holding.readable_until(progress) == blob_bytes);
   }
 
+  TEST_CASE("with own bytes only, chunks of other nodes wait for the proof or for upstream") {
+    SwarmProgress progress = progress_with(64);
+    progress.add_chunk(ChunkIndex{1}, Source::upstream);
+    progress.add_chunk(ChunkIndex{2}, Source::local);  // kept over a restart, from anywhere
+    ReadCursor cursor(std::nullopt, whole_body, true);
+    CHECK(cursor.readable_until(progress) == 0);
+    CHECK_FALSE(cursor.offer_first(progress, 0, Bytes(100), Source::peer));
+    cursor.confirm(16, 32);
+    CHECK(cursor.readable_until(progress) == 0);
+    cursor.seek(20);
+    CHECK(cursor.readable_until(progress) == 32);
+    cursor.seek(chunk_bytes + 5);
+    CHECK(cursor.readable_until(progress) == 2 * chunk_bytes);
+    cursor.seek(2 * chunk_bytes);
+    CHECK(cursor.readable_until(progress) == 2 * chunk_bytes);
+    progress.set_proven();
+    CHECK(cursor.readable_until(progress) == blob_bytes);
+  }
+
   TEST_CASE("of a tainted digest nothing is served before the proof") {
     SwarmProgress progress = progress_with(64);
     progress.set_tainted();

@@ -1,0 +1,67 @@
+// Each request waits, takes a new sample if the last one is used up, and releases one step.
+#include "node/blobs/trickle_driver.hpp"
+
+#include "node/blobs/origin_reader_driver.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace waggle::node {
+
+Trickle::Trickle(const boost::asio::any_io_executor& executor, PayloadDriver& payload,
+                 ops::Metrics& metrics, content::BlobRef blob, Duration interval)
+    : payload_(payload),
+      metrics_(metrics),
+      blob_(std::move(blob)),
+      interval_(interval),
+      timer_(executor) {}
+
+void Trickle::request(cache::PartialHandle file, std::uint64_t offset, std::uint64_t end,
+                      Release release) {
+  if (release_ || !file) return;
+  // After a digest mismatch the download starts over in another file.
+  if (file != file_) sample_.clear();
+  file_ = std::move(file);
+  offset_ = offset;
+  release_ = std::move(release);
+  timer_.expires_after(interval_);
+  timer_.async_wait([this, alive = alive_, end](boost::system::error_code) {
+    if (!*alive) return;
+    if (offset_ >= sample_begin_ && offset_ < sample_begin_ + sample_.size()) return release_step();
+    fetch_sample(std::min(end, offset_ + sample_bytes));
+  });
+}
+
+void Trickle::fetch_sample(std::uint64_t end) {
+  sample_begin_ = offset_;
+  sample_.resize(end - offset_);
+  const mirror::RangeSpec range{mirror::RangeSpec::Kind::closed, offset_, end - 1, 0};
+  upstream_ = std::make_unique<OriginReader>(timer_.get_executor(), metrics_, blob_.origin,
+                                             blob_.policy.protocol, range, nullptr);
+  upstream_->async_open([this](const Result<content::BlobInfo>& info) {
+    if (info) read_sample(0);
+  });
+}
+
+void Trickle::read_sample(std::size_t filled) {
+  if (filled == sample_.size()) return compare_sample();
+  upstream_->async_read(sample_begin_ + filled, MutableByteView(sample_).subspan(filled),
+                        [this, filled](const Result<std::size_t>& count) {
+                          if (count && *count > 0) read_sample(filled + *count);
+                        });
+}
+
+void Trickle::compare_sample() {
+  const auto stored = std::make_shared<Bytes>(sample_.size());
+  payload_.read(file_, sample_begin_, *stored,
+                [this, alive = alive_, stored](const Result<void>& read) {
+                  if (*alive && read && *stored == sample_) release_step();
+                });
+}
+
+void Trickle::release_step() {
+  const std::uint64_t end = std::min(offset_ + step_bytes, sample_begin_ + sample_.size());
+  std::exchange(release_, nullptr)(offset_, end);
+}
+
+}  // namespace waggle::node
