@@ -129,7 +129,14 @@ metrics:
 monitoring:
   enabled: false                 # a PodMonitor for the Prometheus operator
   interval: 30s
-  labels: {}
+  labels: {}                     # for the PodMonitor and the PrometheusRule, such as { release: prometheus }
+  alerts:
+    enabled: false               # a PrometheusRule with files/prometheus-alerts.yaml
+  dashboard:
+    enabled: false               # a ConfigMap with files/grafana-dashboard.json, for Grafana's dashboard sidecar
+    namespace: ""                # where the sidecar looks; "" = the release's namespace
+    labels: { grafana_dashboard: "1" }
+    annotations: {}              # such as { grafana_folder: Infrastructure }
 
 # Artifact streaming: let overlaybd on the nodes read through waggle. Its services are restarted, once now and once when
 # this is switched off, which running streams notice.

@@ -10,7 +10,7 @@
 {{- $hub := include "waggle.huggingface" . | fromYaml -}}
 {{- if $hub.service.enabled }}
 {{- if and .Values.hostNetwork (not $hub.service.allow) }}
-{{- fail "huggingface.service.allow: name the networks of the pods, like [10.244.0.0/16]" }}
+{{- fail "huggingface.service.allow is required: list the networks of the pods, such as [10.244.0.0/16]" }}
 {{- end }}
 bind: ["0.0.0.0:{{ $hub.port }}"]
 allow: {{ $hub.service.allow | default (list "0.0.0.0/0" "::/0") | toJson }}

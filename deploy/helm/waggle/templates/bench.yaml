@@ -50,7 +50,7 @@ spec:
             - {{ . | quote }}
             {{- end }}
             - {{ .verb }}
-            - {{ required "bench.image: the image to read, like docker.io/library/nginx:latest" .image | quote }}
+            - {{ required "bench.image is required: name the image to read, such as docker.io/library/nginx:latest" .image | quote }}
           securityContext:
             {{- include "waggle.locked" $ | nindent 12 }}
 {{- end }}

@@ -41,7 +41,7 @@ spec:
 {{- with .Values.clientService }}
 {{- if .enabled }}
 {{- if and $.Values.hostNetwork (not .allow) }}
-{{- fail "clientService.allow: name the networks whose clients may ask, like [10.244.0.0/16]" }}
+{{- fail "clientService.allow is required: list the networks of the clients, such as [10.244.0.0/16]" }}
 {{- end }}
 ---
 apiVersion: v1
@@ -90,8 +90,8 @@ spec:
   ingressClassName: {{ . }}
   {{- end }}
   tls:
-    - hosts: [{{ required "clientService.ingress.host: the name that clients ask for" .ingress.host | quote }}]
-      secretName: {{ required "clientService.ingress.tlsSecret: a Secret with the certificate of that name" .ingress.tlsSecret }}
+    - hosts: [{{ required "clientService.ingress.host is required: set it to the host name that clients use" .ingress.host | quote }}]
+      secretName: {{ required "clientService.ingress.tlsSecret is required: name a TLS Secret for clientService.ingress.host" .ingress.tlsSecret }}
   rules:
     - host: {{ .ingress.host | quote }}
       http:
