@@ -4,11 +4,41 @@ info:
   version: 0.1.0
   license: { name: Apache-2.0, url: "https://www.apache.org/licenses/LICENSE-2.0" }
   description: >
-    Health, metrics and the state of one node. Served on ops.bind (health and metrics to everyone, the rest to loopback
-    unless ops.expose is all) and on the unix socket ops.socket, which alone takes the POST requests.
+    Health, metrics, the web page and the state of one node. ops.bind serves health and metrics to everyone, and the other
+    GET routes to loopback, or to everyone if ops.expose is all. Only the unix socket ops.socket accepts POST and DELETE.
+    Each GET route also answers HEAD. Sizes are in bytes and times in Unix seconds. Later versions may add fields.
 servers:
   - url: http://127.0.0.1:30004
 paths:
+  /:
+    get:
+      summary: The read-only web page.
+      operationId: webPage
+      responses:
+        "200": { description: the page, content: { text/html: { schema: { type: string } } } }
+        "403": { $ref: "#/components/responses/Error" }
+  /web/{file}:
+    get:
+      summary: A script, style sheet or icon of the web page. The names may change between versions.
+      operationId: webFile
+      parameters:
+        - { name: file, in: path, required: true, schema: { type: string }, example: page.css }
+      responses:
+        "200":
+          description: the file
+          content:
+            text/css: { schema: { type: string } }
+            text/javascript: { schema: { type: string } }
+            image/svg+xml: { schema: { type: string } }
+        "403": { $ref: "#/components/responses/Error" }
+        "404": { $ref: "#/components/responses/Error" }
+  /openapi.yaml:
+    get:
+      summary: This description.
+      operationId: openapi
+      responses:
+        "200": { description: OpenAPI 3.0, content: { application/yaml: { schema: { type: object } } } }
+        "403": { $ref: "#/components/responses/Error" }
   /livez:
     get:
       summary: The node's event loop answers. Echoes the nonce, so that a caller knows whose port it reached.
@@ -66,7 +96,7 @@ paths:
         "403": { $ref: "#/components/responses/Error" }
   /api/v1/blobs:
     get:
-      summary: Blobs on this node, complete and partial.
+      summary: Blobs on this node, complete and partial. With a large cache this is slow; /api/v1/content is a summary.
       operationId: blobs
       responses:
         "200":
@@ -99,6 +129,117 @@ paths:
         "400": { $ref: "#/components/responses/Error" }
         "403": { $ref: "#/components/responses/Error" }
         "409": { $ref: "#/components/responses/Error" }
+  /api/v1/content:
+    get:
+      summary: This node's blobs, grouped by name.
+      operationId: content
+      responses:
+        "200": { description: groups, content: { application/json: { schema: { $ref: "#/components/schemas/Content" } } } }
+        "403": { $ref: "#/components/responses/Error" }
+  /api/v1/explain:
+    get:
+      summary: Who holds some content, what a request for it would do, and why the last one fell back.
+      description: Only a request on the unix socket makes the node ask upstream, and only for metadata.
+      operationId: explain
+      parameters:
+        - name: what
+          in: query
+          required: true
+          schema: { type: string }
+          description: "an image, a digest, a URL, hf:REPO[@REV][/FILE] or s3://BUCKET/KEY"
+          examples:
+            image: { value: "docker.io/library/busybox:1" }
+            model: { value: "hf:openai-community/gpt2" }
+            object: { value: "s3://datasets/train.tar" }
+      responses:
+        "200":
+          description: the explanation, also of content that nobody holds
+          content: { application/json: { schema: { $ref: "#/components/schemas/Explanation" } } }
+        "400": { $ref: "#/components/responses/Error" }
+        "403": { $ref: "#/components/responses/Error" }
+  /api/v1/history:
+    get:
+      summary: The traffic of the last 10 minutes.
+      operationId: history
+      responses:
+        "200": { description: samples, content: { application/json: { schema: { $ref: "#/components/schemas/History" } } } }
+        "403": { $ref: "#/components/responses/Error" }
+  /api/v1/recent:
+    get:
+      summary: The last 512 events of level info and the last 128 warnings and errors, oldest first.
+      operationId: recent
+      responses:
+        "200":
+          description: events
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [events]
+                properties: { events: { type: array, items: { $ref: "#/components/schemas/Event" } } }
+        "403": { $ref: "#/components/responses/Error" }
+  /api/v1/events:
+    get:
+      summary: New events as they happen, as server-sent events.
+      description: >
+        With an id, the stream starts with the kept events that came after it. 0, or an id beyond the newest, replays all of
+        them. A comment line is sent every 15 s. The answer is 503 while 32 streams are open or the node is draining.
+      operationId: events
+      parameters:
+        - { name: after, in: query, required: false, schema: { type: integer, minimum: 0 }, example: 0 }
+        - { name: Last-Event-ID, in: header, required: false, schema: { type: integer, minimum: 0 }, description: overrides after }
+      responses:
+        "200":
+          description: a stream that does not end; the schema is that of one server-sent event
+          content:
+            text/event-stream:
+              schema:
+                type: object
+                required: [id, data]
+                properties: { id: { type: string }, data: { type: string, description: "an Event, as JSON" } }
+        "400": { $ref: "#/components/responses/Error" }
+        "403": { $ref: "#/components/responses/Error" }
+        "503": { $ref: "#/components/responses/Error" }
+  /api/v1/pause:
+    post:
+      summary: Stop or resume starting transfers with peers. Unix socket only.
+      description: Clients of a paused node get what is cached, and the rest from upstream. A restart ends the pause.
+      operationId: pause
+      parameters:
+        - { name: for, in: query, required: false, schema: { type: string }, example: 10m, description: "a duration; default: until resumed" }
+        - { name: resume, in: query, required: false, schema: { type: boolean }, description: "end the pause; excludes for" }
+      responses:
+        "200":
+          description: the new state
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [paused, pause_seconds_left]
+                properties: { paused: { type: boolean }, pause_seconds_left: { type: number, nullable: true } }
+        "400": { $ref: "#/components/responses/Error" }
+        "403": { $ref: "#/components/responses/Error" }
+  /api/v1/bench/net:
+    get:
+      summary: The latest network benchmark. A run that nobody polls for 3 s is canceled.
+      operationId: netBench
+      responses:
+        "200": { description: the run, content: { application/json: { schema: { $ref: "#/components/schemas/NetBench" } } } }
+        "403": { $ref: "#/components/responses/Error" }
+        "404": { $ref: "#/components/responses/Error" }
+    post:
+      summary: Start measuring how fast other members download from this node. Unix socket only.
+      operationId: startNetBench
+      parameters:
+        - { name: size, in: query, required: false, schema: { type: string, default: 256MiB }, example: 1MiB, description: 1MiB to 64GiB }
+        - { name: nodes, in: query, required: false, schema: { type: string }, description: as for /api/v1/commands }
+      responses:
+        "200":
+          description: started
+          content: { application/json: { schema: { type: object, required: [id], properties: { id: { type: integer } } } } }
+        "400": { $ref: "#/components/responses/Error" }
+        "403": { $ref: "#/components/responses/Error" }
+        "409": { $ref: "#/components/responses/Error" }
   /api/v1/gc:
     post:
       summary: Delete unfinished downloads that nobody reads, and what containerd has too. Unix socket only.
@@ -106,6 +247,7 @@ paths:
       responses:
         "200": { $ref: "#/components/responses/Freed" }
         "403": { $ref: "#/components/responses/Error" }
+        "409": { $ref: "#/components/responses/Error" }
   /api/v1/verify:
     get:
       summary: The check of the cache that is under way, or the last one.
@@ -123,10 +265,10 @@ paths:
                   blobs: { type: integer }
                   checked_blobs: { type: integer }
                   checked_bytes: { type: integer }
-                  rotten: { type: array, items: { type: string }, description: digests, deleted }
+                  rotten: { type: array, items: { type: string }, description: digests of the corrupt blobs that were deleted }
         "403": { $ref: "#/components/responses/Error" }
     post:
-      summary: Read complete blobs again and delete those that rotted. Unix socket only.
+      summary: Read complete blobs again and delete the corrupt ones. Unix socket only.
       operationId: verify
       parameters:
         - { name: what, in: query, required: false, schema: { type: string }, description: "one digest; default: all" }
@@ -151,7 +293,7 @@ paths:
                     type: array
                     items:
                       type: object
-                      required: [image, state, problem, size, have_bytes]
+                      required: [image, state, problem, size, have_bytes, bytes_per_second, seconds_left, not_cached]
                       properties:
                         image: { type: string }
                         state: { type: string, enum: [resolving, fetching, done, failed] }
@@ -167,7 +309,7 @@ paths:
       summary: Bring an image here before somebody asks for it. Unix socket only.
       operationId: warm
       parameters:
-        - { name: what, in: query, required: true, schema: { type: string }, description: "registry/repository:tag or @digest, hf:REPO[@REV], s3://BUCKET/PREFIX or a URL" }
+        - { name: what, in: query, required: true, schema: { type: string }, example: "docker.io/library/busybox:1", description: "registry/repository:tag or @digest, hf:REPO[@REV], s3://BUCKET/PREFIX or a URL" }
         - { name: pin, in: query, required: false, schema: { type: boolean }, description: never evict it }
       responses:
         "200": { $ref: "#/components/responses/Started" }
@@ -178,21 +320,22 @@ paths:
       summary: Let a pinned image, or one blob, be evicted again. Unix socket only.
       operationId: unpin
       parameters:
-        - { name: what, in: query, required: true, schema: { type: string }, description: as for warm, or a digest }
+        - { name: what, in: query, required: true, schema: { type: string }, example: "docker.io/library/busybox:1", description: "as for warm, or a digest" }
       responses:
         "200": { $ref: "#/components/responses/Started" }
         "400": { $ref: "#/components/responses/Error" }
         "403": { $ref: "#/components/responses/Error" }
   /api/v1/commands:
     post:
-      summary: Begin warm, rm or unpin on this node or on selected nodes. Unix socket only.
+      summary: Start warm, rm, unpin, pause or resume on this node or on selected nodes. Unix socket only.
       description: >
         An unknown parameter is an error. Without `nodes`, an Authorization header is used for the Hugging Face Hub in place
         of the node's token. No token is sent to another node.
       operationId: startCommand
       parameters:
-        - { name: verb, in: query, required: true, schema: { type: string, enum: [warm, rm, unpin] } }
-        - { name: what, in: query, required: true, schema: { type: string }, description: "hf:REPO[@REV]; an image, s3://BUCKET/PREFIX or a URL (warm, unpin); a digest (rm, unpin)" }
+        - { name: verb, in: query, required: true, schema: { type: string, enum: [warm, rm, unpin, pause, resume] } }
+        - { name: what, in: query, required: false, schema: { type: string }, description: "hf:REPO[@REV]; an image, s3://BUCKET/PREFIX or a URL (warm, unpin); a digest (rm, unpin); none for pause and resume" }
+        - { name: for, in: query, required: false, schema: { type: string }, description: "with pause: a duration such as 10m" }
         - { name: nodes, in: query, required: false, schema: { type: string }, description: "name globs, zone=X and label=K=V, joined by commas; * is all" }
         - { name: pin, in: query, required: false, schema: { type: boolean } }
         - { name: to, in: query, required: false, schema: { type: string }, description: "for a model or objects: an absolute path within cluster.warm_directories" }
@@ -220,8 +363,8 @@ paths:
                 required: [id, verb, what, ended, succeeded, nodes]
                 properties:
                   id: { type: string }
-                  verb: { type: string }
-                  what: { type: string, description: a URL without its query }
+                  verb: { type: string, enum: [warm, rm, unpin, pause, resume, bench] }
+                  what: { type: string, description: "a URL is given without its query; empty for pause and resume" }
                   ended: { type: boolean }
                   succeeded: { type: boolean, description: there is a node and all are done }
                   nodes:
@@ -232,7 +375,7 @@ paths:
                       properties:
                         name: { type: string }
                         id: { type: string, description: empty for a name that no live member has }
-                        state: { type: string, enum: [waiting, resolving, fetching, done, failed, refused, too_old, unreachable] }
+                        state: { $ref: "#/components/schemas/CommandState" }
                         problem: { type: string }
                         size: { type: integer, description: "bytes; of rm and unpin, those that were freed or released" }
                         have_bytes: { type: integer }
@@ -259,15 +402,19 @@ paths:
             application/json:
               schema:
                 type: object
-                required: [swarms]
-                properties: { swarms: { type: array, items: { $ref: "#/components/schemas/Swarm" } } }
+                required: [swarms, reads]
+                properties:
+                  swarms: { type: array, items: { $ref: "#/components/schemas/Swarm" } }
+                  reads: { type: array, items: { $ref: "#/components/schemas/Read" } }
         "403": { $ref: "#/components/responses/Error" }
   /api/v1/drain:
     post:
       summary: Leave the cluster and stop. Unix socket only.
       operationId: drain
       responses:
-        "200": { description: draining, content: { application/json: { schema: { type: object } } } }
+        "200":
+          description: draining
+          content: { application/json: { schema: { type: object, required: [draining], properties: { draining: { type: boolean } } } } }
         "403": { $ref: "#/components/responses/Error" }
   /api/v1/reload:
     post:
@@ -318,7 +465,7 @@ components:
             type: object
             required: [check, level, what, to_do]
             properties:
-              check: { type: string, description: "a fixed word: config, key, rotation, identity, clock, index, members, hints, udp, mtu, versions, data_dir, disk, upstream, pause" }
+              check: { type: string, description: "the name of the check, such as key, udp, disk or upstream" }
               level: { type: string, enum: [ok, warn, fail] }
               what: { type: string }
               to_do: { type: string, description: empty when ok }
@@ -326,29 +473,44 @@ components:
         mirrors: { type: array, items: { type: string }, description: those of them that serve content }
     Status:
       type: object
-      required: [version, id, name, zone, cluster, ready, draining, uptime_seconds, members, protocol, index, cache, swarms, sessions, tainted, banned, keys, clones]
+      required: [version, id, name, zone, cluster, ready, draining, paused, pause_seconds_left, uptime_seconds, data_dir, listeners, members,
+                 protocol, index, state_hash, cache, bytes, swarms, sessions, tainted, banned, keys, clones]
       properties:
         version: { type: string }
-        id: { type: string, description: node id, 32 hex digits }
+        id: { type: string, description: "node id, 32 hex digits" }
         name: { type: string }
         zone: { type: string }
         cluster: { type: string }
         ready: { type: boolean }
         draining: { type: boolean }
+        paused: { type: boolean }
+        pause_seconds_left: { type: number, nullable: true, description: null unless a pause with a duration is in effect }
+        bytes:
+          type: object
+          description: totals since the start, as in waggle_bytes_total and waggle_upload_bytes_total
+          required: [local, peer, upstream, uploaded, saved]
+          properties:
+            local: { type: integer }
+            peer: { type: integer }
+            upstream: { type: integer }
+            uploaded: { type: integer, description: sent to peers }
+            saved: { type: integer, description: local + peer }
         uptime_seconds: { type: number }
         data_dir: { type: string }
         listeners: { type: object, additionalProperties: { type: array, items: { type: string } }, description: "the addresses of mirror, huggingface and objects" }
         members:
           type: object
+          required: [alive, suspect, faulty, left, incompatible]
           properties: { alive: { type: integer }, suspect: { type: integer }, faulty: { type: integer }, left: { type: integer }, incompatible: { type: integer, description: "live members that share no protocol version with this node; only probed" } }
         protocol:
           type: object
           required: [cluster, members]
           properties:
-            cluster: { type: integer, description: the highest protocol version that every live member speaks, incompatible ones aside }
+            cluster: { type: integer, description: the highest protocol version that every live compatible member speaks }
             members: { type: object, additionalProperties: { type: integer }, description: "live members by the versions they speak, min-max" }
         index:
           type: object
+          required: [digests, facts, root]
           properties:
             digests: { type: integer }
             facts: { type: integer }
@@ -356,16 +518,17 @@ components:
         state_hash: { type: string, description: of all member records and the index root as this node has them; it changes only when what it believes about the cluster does }
         cache:
           type: object
+          required: [bytes, max_bytes, disk_free_bytes]
           properties: { bytes: { type: integer }, max_bytes: { type: integer }, disk_free_bytes: { type: integer } }
         swarms: { type: integer }
         sessions: { type: integer }
         tainted:
           type: array
-          description: digests whose bytes were wrong here within the last 24 h after some may have been given out; nothing of them streams before proof
+          description: digests that failed verification here within the last 24 h after streaming had begun; they are served only once verified
           items: { type: string }
         banned:
           type: array
-          description: names of members whose lies this node has proven; it deals with them no more for a while and tells nobody
+          description: names of members that sent this node corrupt data; it refuses them for a while
           items: { type: string }
         keys:
           type: array
@@ -405,6 +568,8 @@ components:
               bytes: { type: integer, description: of one copy of each }
         table:
           type: object
+          required: [synced, entries, entries_max, tombstones, bytes, memory_bytes, memory_bytes_max, replicas, replicas_here,
+                     bytes_here, under_replicated, without_live_holder]
           properties:
             synced: { type: boolean, description: "false after a start, until the table was compared with another node's" }
             entries: { type: integer, description: "objects, buckets and unfinished uploads" }
@@ -423,7 +588,7 @@ components:
       required: [id, role, accepted_by, sealed_with_by, not_accepted_count, not_accepted_by, sessions]
       properties:
         id: { type: string, description: four hexadecimal digits }
-        role: { type: string, enum: [seals, opens, unknown], description: what this node does with it; unknown to it, some member holds it }
+        role: { type: string, enum: [seals, opens, unknown], description: "what this node does with it; unknown: only other members hold it" }
         accepted_by: { type: integer, description: "live members that open it, this node included" }
         sealed_with_by: { type: integer, description: live members that seal with it }
         not_accepted_count: { type: integer, description: live members that do not open it }
@@ -446,11 +611,12 @@ components:
         self: { type: boolean }
     Blob:
       type: object
-      required: [digest, size, complete, have_bytes, holders]
+      required: [digest, name, size, complete, have_bytes, holders, stores, source, names, idle_seconds, pinned, pinned_by]
       properties:
         digest: { type: string }
+        name: { $ref: "#/components/schemas/Name" }
         size: { type: integer, nullable: true, description: null while nobody knows it }
-        complete: { type: boolean, description: this node holds all of it, proven }
+        complete: { type: boolean, description: "this node holds all of it, verified" }
         have_bytes: { type: integer, description: verified bytes on this node }
         stores: { type: array, items: { type: string, enum: [waggle, containerd] }, description: where on this node they lie }
         holders: { type: array, items: { type: string }, description: names of live members that hold it }
@@ -461,7 +627,7 @@ components:
         pinned_by: { type: array, items: { type: string }, description: "the pinned images that hold it; @digest for one whose name is not known" }
     Swarm:
       type: object
-      required: [digest, origin, size, have_bytes, peers, readers, proven]
+      required: [digest, name, protocol, origin, size, have_bytes, peers, readers, proven, bytes, bytes_per_second, seconds, chunks]
       properties:
         digest: { type: string }
         origin: { type: string }
@@ -469,4 +635,170 @@ components:
         have_bytes: { type: integer }
         peers: { type: integer }
         readers: { type: integer }
-        proven: { type: boolean }
+        proven: { type: boolean, description: "complete and verified; such a swarm stays listed for a while" }
+        name: { $ref: "#/components/schemas/Name" }
+        protocol: { type: string, nullable: true, enum: [oci, overlaybd, huggingface, object, null] }
+        bytes: { $ref: "#/components/schemas/SourceBytes" }
+        bytes_per_second: { type: number }
+        seconds: { type: number, description: since the download started }
+        chunks:
+          type: string
+          pattern: "^[.lpu]{0,256}$"
+          description: "one cell for each chunk or group of chunks: . missing, l local, p from a peer, u from upstream"
+    Read:
+      type: object
+      description: a download that is not one swarm, such as an S3 object, a URL or a request that is passed through
+      required: [name, protocol, size, bytes, bytes_per_second, seconds]
+      properties:
+        name: { $ref: "#/components/schemas/Name" }
+        protocol: { type: string, nullable: true, enum: [oci, overlaybd, huggingface, object, null] }
+        size: { type: integer, nullable: true }
+        bytes: { $ref: "#/components/schemas/SourceBytes" }
+        bytes_per_second: { type: number }
+        seconds: { type: number }
+    Name:
+      type: string
+      nullable: true
+      description: "an image, hf:REPO/FILE, s3://BUCKET/KEY or a URL without its query; null if no client has named the content"
+    SourceBytes:
+      type: object
+      required: [local, peer, upstream]
+      properties: { local: { type: integer }, peer: { type: integer }, upstream: { type: integer } }
+    Content:
+      type: object
+      required: [content, names, blobs, bytes]
+      properties:
+        content:
+          type: array
+          maxItems: 200
+          description: the largest groups, largest first
+          items:
+            type: object
+            required: [name, blobs, bytes, complete, pinned, idle_seconds]
+            properties:
+              name: { $ref: "#/components/schemas/Name" }
+              blobs: { type: integer }
+              bytes: { type: integer }
+              complete: { type: boolean }
+              pinned: { type: boolean }
+              idle_seconds: { type: number, nullable: true, description: "since the last use; null if unused since the start" }
+        names: { type: integer, description: the number of all groups }
+        blobs: { type: integer, description: of all groups }
+        bytes: { type: integer, description: of all groups }
+    History:
+      type: object
+      required: [interval_seconds, samples]
+      properties:
+        interval_seconds: { type: number }
+        samples:
+          type: array
+          description: the bytes of each interval, oldest first
+          items:
+            type: object
+            required: [time, local, peer, upstream, uploaded]
+            properties:
+              time: { type: number, description: the end of the interval }
+              local: { type: integer }
+              peer: { type: integer }
+              upstream: { type: integer }
+              uploaded: { type: integer }
+    Event:
+      type: object
+      description: Fields that do not apply are absent.
+      required: [id, time, type, level, message]
+      properties:
+        id: { type: integer, minimum: 1, description: starts again at 1 when the daemon restarts }
+        time: { type: number }
+        type:
+          type: string
+          enum: [download_started, download_completed, download_failed, fallback, member, pause, problem]
+          description: "fallback: a client was sent elsewhere; problem: a logged warning or error"
+        level: { type: string, enum: [info, warning, error] }
+        message: { type: string }
+        name: { type: string }
+        digest: { type: string }
+        protocol: { type: string, enum: [oci, overlaybd, huggingface, object] }
+        size: { type: integer }
+        seconds: { type: number }
+        bytes: { $ref: "#/components/schemas/SourceBytes" }
+        cause: { type: string }
+    Explanation:
+      type: object
+      required: [what, kind, version, size, bytes, holders, holder_count, parts, part_count, request, notes, last_problem]
+      properties:
+        what: { type: string, description: "the canonical name; a URL is given without its query" }
+        kind: { type: string, enum: [image, blob, model, object, url] }
+        version: { type: string, nullable: true, description: "the manifest digest, commit or ETag" }
+        size: { type: integer, nullable: true, description: null if unknown }
+        bytes:
+          type: object
+          required: [here, peers, nowhere]
+          properties: { here: { type: integer }, peers: { type: integer }, nowhere: { type: integer } }
+        holders:
+          type: array
+          maxItems: 64
+          items:
+            type: object
+            required: [name, bytes, self]
+            properties: { name: { type: string }, bytes: { type: integer }, self: { type: boolean } }
+        holder_count: { type: integer }
+        parts:
+          type: array
+          maxItems: 1000
+          items:
+            type: object
+            required: [name, digest, size, location, have_bytes, holder_count]
+            properties:
+              name: { type: string }
+              digest: { type: string, nullable: true }
+              size: { type: integer, nullable: true }
+              location: { type: string, enum: [here, peers, nowhere] }
+              have_bytes: { type: integer }
+              holder_count: { type: integer }
+        part_count: { type: integer }
+        request:
+          type: object
+          description: what a request for the content would do
+          required: [action, reason, message]
+          properties:
+            action: { type: string, enum: [local, peers, upstream, bypass, fail, unknown] }
+            reason: { type: string, description: "a code such as cached, held_by_peers, not_in_cluster, paused or host_not_allowed" }
+            message: { type: string }
+        notes: { type: array, items: { type: string } }
+        last_problem:
+          type: object
+          nullable: true
+          required: [time, type, message]
+          properties:
+            time: { type: number }
+            type: { type: string, enum: [fallback, download_failed] }
+            message: { type: string }
+    CommandState:
+      type: string
+      enum: [waiting, resolving, fetching, done, failed, refused, too_old, unreachable]
+    NetBench:
+      type: object
+      required: [id, size, prepared_bytes, ended, succeeded, problem, nodes]
+      properties:
+        id: { type: integer }
+        size: { type: integer }
+        prepared_bytes: { type: integer, description: how much of the test blob this node has written }
+        ended: { type: boolean }
+        succeeded: { type: boolean }
+        problem: { type: string }
+        nodes:
+          type: array
+          items:
+            type: object
+            required: [name, id, zone, state, problem, size, have_bytes, bytes_per_second, seconds_left, round_trip_seconds]
+            properties:
+              name: { type: string }
+              id: { type: string }
+              zone: { type: string }
+              state: { $ref: "#/components/schemas/CommandState" }
+              problem: { type: string }
+              size: { type: integer }
+              have_bytes: { type: integer }
+              bytes_per_second: { type: integer }
+              seconds_left: { type: integer, nullable: true }
+              round_trip_seconds: { type: number, nullable: true }

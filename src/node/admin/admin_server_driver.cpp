@@ -1,4 +1,4 @@
-// Translates between HTTP exchanges and ops::handle_api.
+// Translates between HTTP exchanges and ops::handle_api, and serves the web page.
 #include "node/admin/admin_server_driver.hpp"
 
 #include "node/admin/admin_service_driver.hpp"
@@ -6,6 +6,7 @@
 #include "node/error.hpp"
 #include "node/system/listeners_driver.hpp"
 #include "node/system/state_files_driver.hpp"
+#include "ops/web/web_files.hpp"
 
 #include <boost/asio/use_awaitable.hpp>
 #include <boost/url/parse.hpp>
@@ -50,8 +51,18 @@ ops::Parameters query_parameters(const std::string& target) {
 mirror::HttpResponseHead api_response_head(const ops::ApiResponse& response) {
   mirror::HttpResponseHead head;
   head.status = response.status;
-  head.headers = {{"Content-Type", response.content_type}, {"X-Waggle-Source", "local"}};
+  head.headers = {{"Content-Type", response.content_type},
+                  {"X-Content-Type-Options", "nosniff"},
+                  {"X-Waggle-Source", "local"}};
   return head;
+}
+
+asio::awaitable<void> send_web_file(mirror::HttpExchange* exchange, const ops::WebFile* file) {
+  ops::ApiResponse response{200, std::string(file->content_type), std::string(file->body)};
+  mirror::HttpResponseHead head = api_response_head(response);
+  head.headers.emplace_back("Content-Security-Policy", ops::web_content_security_policy);
+  head.headers.emplace_back("Cache-Control", "no-cache");  // an upgrade replaces all files at once
+  (void)co_await exchange->respond(std::move(head), std::move(response.body));
 }
 
 }  // namespace
@@ -67,12 +78,19 @@ AdminServer::AdminServer(const asio::any_io_executor& executor, const ConfigResu
       expose_(config.config.ops.expose),
       server_(executor, admin_server_config(),
               [this](mirror::HttpExchange& exchange) { return serve(exchange); }) {
+  for (const ops::WebFile& file : ops::web_files()) {
+    add_route({"GET", std::string(file.path), ops::ApiRequest::Access::read,
+               [&file](mirror::HttpExchange& exchange, const ops::ApiRequest&) {
+                 return send_web_file(&exchange, &file);
+               }});
+  }
   listeners.listen(server_, config, "ops.bind", config.config.ops.bind);
   const std::string& socket = config.config.ops.socket;
   if (socket.empty()) return;
   make_parent_directory(socket);
   if (const auto bound = server_.listen_unix(socket, 0660); !bound)
-    throw StartError(1, "cannot bind ops.socket " + socket + ": " + bound.error().message());
+    throw StartError(1, "cannot bind ops.socket " + socket + ": " + bound.error().message() +
+                            "; choose a path that waggled may write and no other waggled uses");
 }
 
 // The server owns the exchange for as long as these coroutines run.
