@@ -2,7 +2,7 @@
 #   ansible-playbook -i inventory.yml rotate-key.yml
 # Each step ends when every member has done it. After an interruption go on with the step that did not end:
 #   ansible-playbook -i inventory.yml rotate-key.yml --tags promote,retire
-- name: Every node accepts the new key, too
+- name: Add the new key on every node
   hosts: waggle
   gather_facts: false
   tags: [add]
@@ -14,44 +14,44 @@
       delegate_to: localhost
       become: false
       run_once: true
-    - name: Accept both
+    - name: Accept both keys
       ansible.builtin.include_role: { name: waggle, tasks_from: rotate.yml }
       vars:
         waggle_new_key_files: [/etc/waggle/cluster-next.key]
         waggle_key_files: [/etc/waggle/cluster.key, /etc/waggle/cluster-next.key]
         waggle_step_is_done: "{{ keys | length == 2 and keys | rejectattr('not_accepted_count', 'eq', 0) | list == [] }}"
 
-- name: Every node seals with the new key
+- name: Promote the new key on every node
   hosts: waggle
   gather_facts: false
   tags: [promote]
   tasks:
-    - name: Seal with the new key
+    - name: Encrypt with the new key
       ansible.builtin.include_role: { name: waggle, tasks_from: rotate.yml }
       vars:
         waggle_new_key_files: [/etc/waggle/cluster-next.key]
         waggle_key_files: [/etc/waggle/cluster-next.key, /etc/waggle/cluster.key]
         waggle_step_is_done: "{{ keys[1].sealed_with_by == 0 and keys[1].sessions == 0 }}"
 
-- name: Every node forgets the old key
+- name: Retire the old key on every node
   hosts: waggle
   gather_facts: false
   tags: [retire]
   tasks:
-    - name: Accept the new key alone
+    - name: Accept only the new key
       ansible.builtin.include_role: { name: waggle, tasks_from: rotate.yml }
       vars:
         waggle_new_key_files: [/etc/waggle/cluster-next.key]
         waggle_key_files: [/etc/waggle/cluster-next.key]
         waggle_step_is_done: "{{ keys | length == 1 }}"
-    - name: Give it the usual name
+    - name: Install the new key as cluster.key
       ansible.builtin.include_role: { name: waggle, tasks_from: rotate.yml }
       vars:
         waggle_new_key_files: [/etc/waggle/cluster.key]
         waggle_step_is_done: "{{ keys | length == 1 }}"
-    - name: Remove the other name
+    - name: Remove the temporary key file
       ansible.builtin.file: { path: /etc/waggle/cluster-next.key, state: absent }
-    - name: The new key is the cluster's key
+    - name: Replace the local copy of the cluster key
       ansible.builtin.command:
         cmd: mv '{{ waggle_key | default(inventory_dir ~ "/cluster.key") }}.next' '{{ waggle_key | default(inventory_dir ~ "/cluster.key") }}'
         removes: "{{ waggle_key | default(inventory_dir ~ '/cluster.key') }}.next"

@@ -23,4 +23,4 @@ if [ -d /run/systemd/system ]; then
   systemctl enable --quiet waggled.service
   systemctl restart waggled.service
 fi
-echo "waggled $(waggled --version) is installed; next: /etc/waggle/waggle.yaml, waggle doctor"
+echo "waggled $(waggled --version) is installed; set cluster.join in /etc/waggle/waggle.yaml, restart waggled and run waggle doctor"

@@ -7,7 +7,9 @@
 namespace waggle {
 
 void assert_failed(const char* expression, const char* file, int line) noexcept {
-  std::fprintf(stderr, "waggle: invariant broken: %s (%s:%d)\n", expression, file, line);
+  std::fprintf(stderr,
+               "waggle: internal error, assertion failed: %s (%s:%d); please report this bug\n",
+               expression, file, line);
   std::abort();
 }
 

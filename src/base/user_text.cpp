@@ -1,6 +1,8 @@
 // Byte order marks, UTF-16 (RFC 2781) and line ends.
 #include "base/user_text.hpp"
 
+#include "base/bytes.hpp"
+
 #include <boost/locale/utf.hpp>
 
 #include <cstddef>
@@ -49,7 +51,31 @@ std::string with_lf_line_ends(std::string_view text) {
   return out;
 }
 
+bool is_printable(std::uint32_t code_point) {
+  const auto is_in = [&](std::uint32_t first, std::uint32_t last) {
+    return code_point >= first && code_point <= last;
+  };
+  return is_in(0x20, 0x10ffff) && !is_in(0x7f, 0x9f) && !is_in(0x2028, 0x202e) &&
+         !is_in(0x2066, 0x2069);
+}
+
 }  // namespace
+
+std::string printable_text(std::string_view text) {
+  std::string out;
+  while (!text.empty()) {
+    const char* end = text.data();
+    // Broken UTF-8 decodes to a value above the last code point.
+    if (is_printable(boost::locale::utf::utf_traits<char>::decode(end, end + text.size()))) {
+      out.append(text.data(), end);
+      text.remove_prefix(static_cast<std::size_t>(end - text.data()));
+    } else {
+      out += "\\x" + to_hex(as_bytes(text.substr(0, 1)));
+      text.remove_prefix(1);
+    }
+  }
+  return out;
+}
 
 std::string decode_user_text(std::string_view bytes) {
   const bool big_endian = bytes.starts_with("\xfe\xff");

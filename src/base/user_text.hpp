@@ -12,4 +12,8 @@ namespace waggle {
 /// shows them. Other bytes pass unchanged; a broken UTF-16 unit becomes U+FFFD. Cost O(size).
 [[nodiscard]] std::string decode_user_text(std::string_view bytes);
 
+/// Returns `text` as one line of valid UTF-8 that is safe for a log or a terminal. Each byte of a
+/// control character, a line separator, a bidirectional override or broken UTF-8 becomes "\xNN".
+[[nodiscard]] std::string printable_text(std::string_view text);
+
 }  // namespace waggle

@@ -20,17 +20,17 @@ class CacheCategory final : public boost::system::error_category {
       case CacheError::corrupt:
         return "stored bytes do not match their checksum";
       case CacheError::not_held:
-        return "the chunk is not held";
+        return "the chunk is not in the cache";
       case CacheError::incomplete:
-        return "not every chunk is held";
+        return "the blob is incomplete";
       case CacheError::busy:
-        return "in use elsewhere";
+        return "the blob is in use by another operation";
       case CacheError::already_stored:
         return "the complete blob is already stored";
       case CacheError::closed:
         return "the partial blob is closed";
       case CacheError::locked:
-        return "another daemon uses this data directory";
+        return "another daemon uses this data directory; stop it, or choose another node.data_dir";
       case CacheError::limit_exceeded:
         return "a cache limit is reached";
       case CacheError::invalid:

@@ -14,21 +14,21 @@ class GossipCategory final : public boost::system::error_category {
       case GossipError::too_large:
         return "packet too large";
       case GossipError::wrong_version:
-        return "protocol version not spoken";
+        return "unsupported protocol version";
       case GossipError::unknown_key:
-        return "sealed with a key that is not in the ring";
+        return "packet is encrypted with an unknown cluster key";
       case GossipError::not_authentic:
-        return "packet does not authenticate";
+        return "packet failed authentication";
       case GossipError::replayed:
         return "replayed packet";
       case GossipError::no_session:
-        return "sender has not proved its boot";
+        return "sender has not completed the gossip handshake";
       case GossipError::id_mismatch:
-        return "node id is not the hash of its key";
+        return "node ID does not match its public key";
       case GossipError::unknown_type:
-        return "packet type not known";
+        return "unknown packet type";
       case GossipError::over_rate:
-        return "too many first pings";
+        return "too many pings from unknown senders";
     }
     return "unknown gossip error";
   }

@@ -121,7 +121,7 @@ struct GossipStats {
                 dropped_unknown_type = 0, dropped_other = 0;
   std::size_t alive = 0, suspect = 0, faulty = 0, left = 0;  ///< alive counts the node itself
   std::size_t incompatible = 0;  ///< live members that share no protocol version with this node
-  std::size_t index_digests = 0, index_facts = 0;
+  std::size_t index_digests = 0, index_facts = 0, index_bytes = 0;
   LatencyHistogram announcement_lag;  ///< Announcements::lag()
 };
 

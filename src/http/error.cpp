@@ -22,7 +22,7 @@ class MirrorCategory final : public boost::system::error_category {
       case MirrorError::method_unsupported:
         return "method is not supported";
       case MirrorError::not_found:
-        return "content is not known";
+        return "content was not found";
       case MirrorError::not_ready:
         return "node is not ready";
       case MirrorError::unavailable:
@@ -30,7 +30,7 @@ class MirrorCategory final : public boost::system::error_category {
       case MirrorError::no_credential:
         return "upstream requires a credential with access to this content";
       case MirrorError::timeout:
-        return "deadline passed";
+        return "timed out";
       case MirrorError::too_large:
         return "content exceeds a limit";
       case MirrorError::canceled:
@@ -38,11 +38,12 @@ class MirrorCategory final : public boost::system::error_category {
       case MirrorError::rotten:
         return "the copy on this node's disk was damaged";
       case MirrorError::not_stored:
-        return "this node's disk has no room or refuses";
+        return "this node's disk is full or not writable";
       case MirrorError::refused_host:
         return "host is not in upstream.allow";
       case MirrorError::refused_address:
-        return "host has a refused address";
+        return "host has a loopback, link-local, multicast or metadata address and is not in "
+               "upstream.allow_local";
       case MirrorError::resolve_failed:
         return "host name does not resolve";
       case MirrorError::connect_failed:
@@ -52,11 +53,11 @@ class MirrorCategory final : public boost::system::error_category {
       case MirrorError::tls_failed:
         return "TLS handshake or certificate check failed";
       case MirrorError::protocol:
-        return "unexpected HTTP";
+        return "invalid HTTP response";
       case MirrorError::too_many_redirects:
         return "too many redirects";
       case MirrorError::short_body:
-        return "body ended before its announced length";
+        return "response body is shorter than its Content-Length";
       case MirrorError::credential_refused:
         return "credential refused by the registry";
       case MirrorError::rejected:
@@ -117,7 +118,7 @@ std::optional<Refusal> refusal_of(boost::system::error_code error, const std::st
   const std::string& what = refused.empty() ? asked : refused;
   // A redirect or a token realm led there.
   const bool is_other = !refused.empty() && refused != asked && !refused.starts_with(asked + ":");
-  const std::string from = is_other ? " (asked for " + asked + ")" : "";
+  const std::string from = is_other ? " (the client asked for " + asked + ")" : "";
   if (error == MirrorError::refused_host) {
     return Refusal{"host '" + what + "' is not in upstream.allow" + from,
                    "to allow it, add it to upstream.allow in waggled's configuration"};
@@ -125,8 +126,8 @@ std::optional<Refusal> refusal_of(boost::system::error_code error, const std::st
   if (error == MirrorError::refused_address) {
     return Refusal{
         "host '" + what + "' has a loopback, link-local, multicast or metadata address" + from,
-        "to allow it, add it to upstream.allow_local in waggled's configuration, or make "
-        "it the endpoint of a registry there"};
+        "to allow it, add it to upstream.allow_local in waggled's configuration, or set it as a "
+        "registry's endpoint in upstream.registries"};
   }
   return std::nullopt;
 }

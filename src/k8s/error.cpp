@@ -12,19 +12,19 @@ class K8sCategory final : public boost::system::error_category {
   std::string message(int value) const override {
     switch (static_cast<K8sError>(value)) {
       case K8sError::malformed:
-        return "the Kubernetes API answered something else than documented";
+        return "the Kubernetes API sent an unexpected response";
       case K8sError::not_in_a_pod:
-        return "there is no service account here";
+        return "no service account is mounted; set automountServiceAccountToken on the pod";
       case K8sError::unauthorized:
-        return "the Kubernetes API does not take the service account's token";
+        return "the Kubernetes API rejected the service account's token";
       case K8sError::forbidden:
-        return "the service account may not do this";
+        return "the service account lacks permission; check its Role and RoleBinding";
       case K8sError::not_found:
         return "no such namespace or service";
       case K8sError::exists:
-        return "an object of that name exists";
+        return "an object with that name already exists";
       case K8sError::failed:
-        return "the Kubernetes API failed";
+        return "the Kubernetes API returned an error";
     }
     return "unknown error";
   }

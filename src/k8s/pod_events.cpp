@@ -34,8 +34,9 @@ Words words_of(PodEventKind kind) {
 }
 
 std::string members_text(std::size_t others) {
-  if (others == 0) return "ready, alone in the cluster";
-  return "ready, with " + std::to_string(others) + " other member" + (others == 1 ? "" : "s");
+  if (others == 0) return "waggle is ready and is the only member of the cluster";
+  return "waggle is ready and connected to " + std::to_string(others) + " other member" +
+         (others == 1 ? "" : "s");
 }
 
 }  // namespace
@@ -53,15 +54,19 @@ void PodEvents::see(TimePoint now, const ClusterState& cluster, const std::strin
   if (connected && cluster.others > 0) had_others_ = true;
   if (connected_ && had_others_ && cluster.others == 0) {
     connected_ = false;
-    say(PodEventKind::disconnected, "no other member answers", clock);
+    say(PodEventKind::disconnected,
+        "waggle lost contact with all other members; run `waggle doctor` in this pod", clock);
   }
   searching_since_ = searching ? std::optional(searching_since_.value_or(now)) : std::nullopt;
   if (searching && now - *searching_since_ >= patience && !events_.contains(PodEventKind::failed)) {
     connected_ = false;
-    say(PodEventKind::failed, "no member was found within a minute; see cluster.join", clock);
+    say(PodEventKind::failed,
+        "waggle found no other member within a minute; check cluster.join, or run `waggle doctor` "
+        "in this pod",
+        clock);
   }
   if (cluster.from_peers > 0 && !std::exchange(active_, true))
-    say(PodEventKind::active, "content comes from other nodes", clock);
+    say(PodEventKind::active, "waggle received content from other nodes", clock);
 }
 
 void PodEvents::say(PodEventKind kind, std::string message, const std::string& clock) {

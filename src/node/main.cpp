@@ -47,7 +47,8 @@ int run(const std::string& path, bool check) {
     fmt::print("{}: ok\n", path);
     return 0;
   }
-  set_up_log(config.config.log.level, config.config.log.format);
+  set_log_format(config.config.log.format);
+  set_log_levels(config.config.log.level, config.config.log.modules);
   log_warnings(config);
   raise_descriptor_limit();
   keep_buffers_mapped();
@@ -56,19 +57,22 @@ int run(const std::string& path, bool check) {
 }
 
 int run_command_line(int argc, char** argv) {
-  CLI::App app("waggled: makes a cluster download each byte once", "waggled");
+  CLI::App app("The waggle daemon: shares downloads so that a cluster fetches each byte once",
+               "waggled");
   std::string path = "/etc/waggle/waggle.yaml";
   bool check = false;
   app.set_version_flag("--version", WAGGLE_VERSION);
   app.add_option("--config", path, "configuration file (YAML)")->capture_default_str();
-  app.add_flag("--check", check, "validate the configuration and exit (0 valid, 2 not)");
+  app.add_flag("--check", check,
+               "validate the configuration and exit with 0 if it is valid, 2 if not");
   try {
     app.parse(argc, argv);
   } catch (const CLI::ParseError& error) {
     return app.exit(error) == 0 ? 0 : 2;
   }
   if (sodium_init() < 0) {
-    fmt::print(stderr, "waggled: libsodium does not start on this machine\n");
+    fmt::print(stderr,
+               "waggled: cannot initialize libsodium; check that /dev/urandom is readable\n");
     return 1;
   }
   std::signal(SIGPIPE, SIG_IGN);

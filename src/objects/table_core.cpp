@@ -60,7 +60,8 @@ void TableCore::put(TimePoint now, std::string_view space, std::string_view key,
   context_.set_now(now);
   if (space.size() + key.size() > content::ObjectTable::name_bytes_max || !is_well_formed(object)) {
     return done(Failure{Failure::Kind::not_stored,
-                        "the object's name, metadata or list of parts exceeds the table's limits"});
+                        "the object's name, metadata or list of parts exceeds the object table's "
+                        "limits; use a shorter name, less metadata or fewer parts"});
   }
   Record record;
   record.name = make_name(space, key);
@@ -107,7 +108,7 @@ void TableCore::submit(Write write) {
   if (write_count_ >= writes_max) {
     return write.done(Failure{Failure::Kind::too_few_replicas,
                               "this node has " + std::to_string(writes_max) +
-                                  " writes under way, which is its limit; try again"});
+                                  " writes in progress, which is its limit; try again"});
   }
   ++write_count_;
   waiting_.push_back(std::move(write));

@@ -179,7 +179,7 @@ void Exchange::Impl::maintain_sessions(TimePoint now) {
 void Exchange::Impl::make_room_for_sessions(TimePoint now) {
   if (!session_keeper.is_crowded()) return;
   if (const auto id = session_keeper.pick_eviction(now, members(), sessions_in_use()))
-    close_session(now, *id, "room for others");
+    close_session(now, *id, "session limit reached");
 }
 
 void Exchange::Impl::sweep() {

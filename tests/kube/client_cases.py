@@ -13,7 +13,7 @@ from lab import CONTROL, Lab
 from pod import Pod
 
 SERVICE = "k8s:waggle/waggle-peers"
-REFUSED = "the service account may not do this"
+REFUSED = "the service account lacks permission"
 
 
 def start_lab(context, nodes):
@@ -119,9 +119,9 @@ def _(context):
     joined(one, two)
     wait_for(lambda: len(control.asked(resource="events", verb="create", code=403)) >= 3, 60,
              "the first node tries again", every=0.5)
-    expect_equal(one.log().count(f"events on the own pod: {REFUSED}"), 1, "lines about events")
+    expect_equal(one.log().count(f"events on waggled's pod: {REFUSED}"), 1, "lines about events")
     expect_equal(one.log().count(f"{SERVICE} does not resolve: {REFUSED}"), 1, "lines about the service")
-    expect_equal(two.log().count("events on the own pod: the Kubernetes API does not take"), 1,
+    expect_equal(two.log().count("events on waggled's pod: the Kubernetes API rejected"), 1,
                  "lines about a wrong token")
     expect(one.ready() and two.ready(), "both are ready")
 

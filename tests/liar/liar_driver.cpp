@@ -6,8 +6,8 @@
 #include "node/content_path_driver.hpp"
 #include "node/core_loop_driver.hpp"
 #include "node/network/peer_network_driver.hpp"
+#include "node/system/log_driver.hpp"
 
-#include <spdlog/spdlog.h>
 #include <boost/asio/post.hpp>
 
 #include <algorithm>
@@ -155,7 +155,7 @@ void LiarDriver::start_up() {
       if (swarm) exchange.add_reader(at, *swarm, ReaderId{1'000'000 + i}, 0);
     }
   });
-  spdlog::info("flooded");
+  node::logger(node::LogModule::node).info("flooded");
 }
 
 }  // namespace waggle::liar

@@ -30,7 +30,8 @@ int run(const std::string& path, const liar::LiarConfig& config) {
   if (!text) throw node::StartError(2, "cannot read " + path);
   auto parsed = node::parse_config(*text, path, {});
   if (!parsed.errors.empty()) throw node::StartError(2, parsed.errors.front().to_string());
-  node::set_up_log(parsed.config.log.level, parsed.config.log.format);
+  node::set_log_format(parsed.config.log.format);
+  node::set_log_levels(parsed.config.log.level, parsed.config.log.modules);
   liar::LiarDriver driver(std::move(parsed), [] { return node::ConfigResult{}; }, config);
   return driver.run();
 }

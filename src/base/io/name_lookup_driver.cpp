@@ -25,7 +25,7 @@ NameAnswer look_up_name(const std::string& host, std::uint16_t port) {
     auto& known = answer.endpoints;
     if (std::find(known.begin(), known.end(), *endpoint) == known.end()) known.push_back(*endpoint);
   }
-  if (answer.endpoints.empty()) answer.problem = "no address";
+  if (answer.endpoints.empty()) answer.problem = "the name has no address";
   return answer;
 }
 

@@ -26,7 +26,7 @@ bool add_der_certificate(X509_STORE* store, ByteView der) {
 std::string add_pem_certificates(X509_STORE* store, const std::string& text) {
   constexpr std::string_view header = "-----BEGIN CERTIFICATE-----";
   std::size_t begin = text.find(header);
-  if (begin == std::string::npos) return "holds no certificate in PEM or DER form";
+  if (begin == std::string::npos) return "contains no certificate in PEM or DER form";
   for (; begin != std::string::npos; begin = text.find(header, begin + 1)) {
     const std::size_t first = begin + header.size();
     std::string encoded = text.substr(first, text.find('-', first) - first);

@@ -121,7 +121,8 @@ std::optional<Credential> read_credential(const json& entry, const KeyPath& path
   if (std::ranges::all_of(token, [](char c) { return c > ' '; })) {
     credential.registry_token = token;
   } else {
-    problems.note(below(path, key_of(entry, "registrytoken")), "has a character that no token has");
+    problems.note(below(path, key_of(entry, "registrytoken")),
+                  "contains a character that is not valid in a token");
   }
   if (!credential.identity_token.empty() || !credential.registry_token.empty()) return credential;
   if (credential.username.empty() && !credential.password.empty())

@@ -41,6 +41,13 @@ class DockerConfig {
   /// The credential helper for a registry (`credHelpers`, else `credsStore`); empty: none.
   [[nodiscard]] std::string helper(std::string_view registry) const;
   [[nodiscard]] std::size_t size() const { return entries_.size(); }
+  /// The registries that have an entry, as written, with repeats.
+  [[nodiscard]] std::vector<std::string> registries() const {
+    std::vector<std::string> names;
+    names.reserve(entries_.size());
+    for (const Entry& entry : entries_) names.push_back(entry.registry);
+    return names;
+  }
 
  private:
   struct Entry {

@@ -25,7 +25,7 @@ std::optional<std::string> TroubleLog::note(TimePoint now, const Trouble& troubl
   std::string line = "upstream " + trouble.where + ": " + trouble.what;
   if (!trouble.about.empty()) line += " (" + trouble.about + ")";
   if (!trouble.remedy.empty()) line += "; " + trouble.remedy;
-  if (held_back > 0) line += " [" + std::to_string(held_back) + " more since the last such line]";
+  if (held_back > 0) line += " [" + std::to_string(held_back) + " similar messages suppressed]";
   return line;
 }
 

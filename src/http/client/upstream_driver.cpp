@@ -138,6 +138,10 @@ UpstreamDriver::DeferredRequest UpstreamDriver::deferred_head(UpstreamTarget tar
   };
 }
 
+Duration UpstreamDriver::pause_left(const std::string& origin) const {
+  return services_->pauses->table.longest(steady_now(), origin + " ");
+}
+
 void UpstreamDriver::on_pause(PauseListener listener) {
   services_->pauses->listener = std::move(listener);
 }

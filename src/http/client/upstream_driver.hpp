@@ -225,6 +225,8 @@ class UpstreamDriver {
   void on_pause(PauseListener listener);
   /// Another node was asked for one. A tenth at most is added, as to own ones.
   void pause(const std::string& origin, std::uint64_t credential, Duration remaining);
+  /// The longest remaining pause of "scheme://host:port" under any credential; zero if none.
+  [[nodiscard]] Duration pause_left(const std::string& origin) const;
 
   /// Replaces credentials, endpoints and rules; running requests finish under the old ones.
   void reconfigure(UpstreamConfig config);

@@ -20,14 +20,14 @@ std::string UpstreamFailure::remedy() const {
     case Kind::unreachable:
       return "check DNS, the proxy settings and the firewall for waggled, and the registry itself";
     case Kind::policy:
-      return "to allow the host, add it to upstream.allow; a loopback or link-local one to "
-             "upstream.allow_local";
+      return "to allow the host, add it to upstream.allow, or to upstream.allow_local if its "
+             "address is loopback or link-local";
     case Kind::credential_refused:
       return "correct the credential in upstream.registries or upstream.docker_config";
     case Kind::credential_needed:
       break;
   }
-  return "give the pod a pull secret, or waggled a credential in upstream.registries or "
+  return "give the pod a pull secret, or configure a credential in upstream.registries or "
          "upstream.docker_config";
 }
 

@@ -26,4 +26,12 @@ std::optional<Duration> UpstreamPauses::remaining(TimePoint now, const std::stri
   return found->second - now;
 }
 
+Duration UpstreamPauses::longest(TimePoint now, const std::string& prefix) const {
+  Duration left = Duration::zero();
+  for (const auto& [who, until] : until_) {
+    if (who.starts_with(prefix)) left = std::max<Duration>(left, until - now);
+  }
+  return left;
+}
+
 }  // namespace waggle::mirror

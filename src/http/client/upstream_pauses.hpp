@@ -25,6 +25,8 @@ class UpstreamPauses {
   void pause(TimePoint now, const std::string& who, Duration retry_after);
   /// How long it still lasts; nullopt: go on.
   [[nodiscard]] std::optional<Duration> remaining(TimePoint now, const std::string& who) const;
+  /// The longest remaining pause of those whose text starts with `prefix`; zero if there is none.
+  [[nodiscard]] Duration longest(TimePoint now, const std::string& prefix) const;
   [[nodiscard]] std::size_t size() const { return until_.size(); }
 
  private:

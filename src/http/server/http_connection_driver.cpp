@@ -169,7 +169,9 @@ void HttpConnection::take_request() {
 }
 
 asio::awaitable<void> HttpConnection::answer() {
-  if (!allowed_) co_return co_await refuse(403, "this address may not ask");
+  if (!allowed_)
+    co_return co_await refuse(
+        403, "this client address is not allowed; add it to mirror.allow or huggingface.allow");
   if (shared_->config.certificate && !is_tls_ && request.client && !request.client->is_loopback())
     co_return co_await refuse(400, "this port requires TLS; use https:// instead of http://");
   if (request.target.size() > limits::http_target_bytes_max) {
@@ -196,7 +198,7 @@ asio::awaitable<void> HttpConnection::run_handler() {
 asio::awaitable<void> HttpConnection::finish_answer() {
   if (client_gone) cut = true;
   if (cut) co_return;
-  if (!begun) co_return co_await refuse(500, "no answer");
+  if (!begun) co_return co_await refuse(500, "internal error: the request produced no response");
   if (!bodiless_ && !chunked_ && remaining_ > 0) {
     cut = true;
     co_return;

@@ -40,8 +40,8 @@ std::string use_certificates(SSL_CTX* context, const std::string& pem) {
         PEM_read_bio_X509(input.get(), nullptr, refuse_passphrase, nullptr), &X509_free);
     if (!certificate) {
       if (ERR_GET_REASON(ERR_peek_last_error()) != PEM_R_NO_START_LINE)
-        return "holds a damaged certificate: " + openssl_reason();
-      return is_first ? "holds no PEM certificate (-----BEGIN CERTIFICATE-----)" : "";
+        return "contains a damaged certificate: " + openssl_reason();
+      return is_first ? "contains no PEM certificate (-----BEGIN CERTIFICATE-----)" : "";
     }
     const long used = is_first ? SSL_CTX_use_certificate(context, certificate.get())
                                : SSL_CTX_add1_chain_cert(context, certificate.get());
@@ -55,7 +55,7 @@ std::string use_private_key(SSL_CTX* context, const std::string& pem) {
       PEM_read_bio_PrivateKey(input.get(), nullptr, refuse_passphrase, nullptr), &EVP_PKEY_free);
   if (!key && pem.find("ENCRYPTED") != std::string::npos)
     return "is encrypted; remove the passphrase with `openssl pkey`";
-  if (!key) return "holds no PEM private key (-----BEGIN PRIVATE KEY-----)";
+  if (!key) return "contains no PEM private key (-----BEGIN PRIVATE KEY-----)";
   if (SSL_CTX_use_PrivateKey(context, key.get()) != 1 || SSL_CTX_check_private_key(context) != 1)
     return "is not the key of the first certificate in the certificate file";
   return {};

@@ -95,11 +95,12 @@ KeyLoss key_loss(const KeyNames& current, const KeyNames& fresh,
 std::string KeyLoss::to_string(const KeyNames& fresh) const {
   std::string text;
   if (!deaf.empty()) {
-    text = "key " + waggle::to_text(fresh.seals) + " would seal, and is not accepted by " +
-           few_of(deaf);
+    text = "key " + waggle::to_text(fresh.seals) +
+           " would become the primary key, but is not accepted by " + few_of(deaf);
   }
   if (!mute.empty()) {
-    text += (text.empty() ? "" : "; ") + std::string("the old key would go, and still seals for ") +
+    text += (text.empty() ? "" : "; ") +
+            std::string("the old key would be removed, but is still the primary key of ") +
             few_of(mute);
   }
   return text;

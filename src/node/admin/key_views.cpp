@@ -58,7 +58,10 @@ ops::ReloadResult judge_key_change(const KeyNames& current, const KeyNames& fres
   const KeyLoss loss = key_loss(current, fresh, members);
   if (loss.none()) return {};
   if (!force) return {Outcome::would_part, loss.to_string(fresh), {}};
-  return {Outcome::done, {}, {"cut off by the new keys: " + loss.to_string(fresh)}};
+  return {Outcome::done,
+          {},
+          {"the forced key change cuts off members until they get the same keys: " +
+           loss.to_string(fresh)}};
 }
 
 }  // namespace waggle::node

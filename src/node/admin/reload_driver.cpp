@@ -41,14 +41,13 @@ ops::ReloadResult Reloader::reload(bool force) {
 
   upstream_.reconfigure(std::move(upstream));
   network_.set_keys(keys);
-  set_log_level(fresh.config.log.level);
+  set_log_levels(fresh.config.log.level, fresh.config.log.modules);
   network_.links().set_rates(fresh.config);
   last_ = fresh;
   logger(LogModule::config)
       .info(
-          "reloaded: log level, transfer rates, upstream registries and cluster keys; the rest "
-          "needs a "
-          "restart");
+          "reloaded log levels, transfer rates, upstream registries and cluster keys; other "
+          "settings need a restart");
   return result;
 }
 

@@ -18,7 +18,7 @@ std::string_view without_url_parts(std::string_view text) {
 Parsed<TypedAddress> with_typed_port(std::string_view host, std::string_view digits) {
   unsigned long long port = 0;
   if (!mirror::parse_decimal(digits, port) || port > 65535)
-    return refuse("has no port of 1 to 65535 after its colon");
+    return refuse("needs a port from 1 to 65535 after the colon");
   return TypedAddress{std::string(host), static_cast<std::uint16_t>(port)};
 }
 

@@ -67,7 +67,8 @@ void validate_join(ConfigResult& result) {
     const auto& hint = std::get<JoinHint>(parsed);
     if (hint.kind == JoinHint::Kind::multicast &&
         !group_families.insert(hint.endpoint.is_v4()).second) {
-      result.fail(key, in_quotes(text) + " is a second group of its family");
+      result.fail(key,
+                  in_quotes(text) + " is a second multicast group of its IP family; keep only one");
     }
   }
 }
@@ -92,7 +93,7 @@ void validate_multicast(ConfigResult& result) {
     const auto* other = std::get_if<JoinHint>(&joined);
     if (other == nullptr || other->endpoint != group) continue;
     const std::string message =
-        in_quotes(typed) + " is the group of cluster.join: take another port";
+        in_quotes(typed) + " is also the gossip group in cluster.join; choose another port";
     // The daemon starts with the same group in two spellings.
     return entry == hint->text ? result.fail(key, message) : result.warn(key, message);
   }

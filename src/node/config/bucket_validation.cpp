@@ -53,17 +53,16 @@ void validate_store_endpoint(ConfigResult& result, const std::string& name, std:
 void validate_bucket(ConfigResult& result, const std::string& name, BucketConfig& bucket) {
   if (!is_bucket_name(name)) {
     result.fail(bucket_key(name),
-                "a bucket's name has 3 to 63 lower-case letters, digits, dots and hyphens, with a "
-                "letter or digit at both ends; `bucket` takes a different name at the store");
+                "a bucket name has 3 to 63 lower-case letters, digits, dots and hyphens, with a "
+                "letter or digit at both ends; set `bucket` if the store uses a different name");
   }
   validate_store_endpoint(result, name, bucket.endpoint);
   if (mirror::to_lower(bucket.bucket).starts_with("s3://")) bucket.bucket.erase(0, 5);
   if (bucket.bucket.ends_with('/')) bucket.bucket.pop_back();
   // Old buckets at AWS have capitals and underscores, and Ceph names a tenant with a colon.
   if (!has_only(mirror::to_lower(bucket.bucket), ".-_:") || bucket.bucket.starts_with('.')) {
-    result.fail(
-        bucket_key(name, "bucket"),
-        in_quotes(bucket.bucket) + " is not a bucket's name; write it without a key prefix");
+    result.fail(bucket_key(name, "bucket"),
+                in_quotes(bucket.bucket) + " is not a bucket name; write it without a key prefix");
   }
   if (bucket.region.empty()) bucket.region = BucketConfig().region;
   if (!has_only(mirror::to_lower(bucket.region), "-_")) {
@@ -71,7 +70,7 @@ void validate_bucket(ConfigResult& result, const std::string& name, BucketConfig
                 in_quotes(bucket.region) + " is not a region such as us-east-1");
   }
   if (bucket.instance_role && !bucket.credentials_file.empty())
-    result.warn(bucket_key(name, "instance_role"), "has no effect beside credentials_file");
+    result.warn(bucket_key(name, "instance_role"), "has no effect when credentials_file is set");
 }
 
 }  // namespace
@@ -89,7 +88,8 @@ void validate_objects(ConfigResult& result) {
   }
   if (objects.repair_after < repair_delay_min) {
     result.fail("objects.repair_after",
-                "must be at least 100ms; repair cannot be turned off, but it can wait long: 24h");
+                "must be at least 100ms; repair cannot be turned off, but a long delay such as 24h "
+                "is allowed");
   }
   if (objects.bind.empty()) return;
   if (objects.tls_cert.empty() != objects.tls_key.empty()) {

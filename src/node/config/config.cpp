@@ -6,6 +6,7 @@
 #include "node/config/key_spec.hpp"
 #include "node/config/validation.hpp"
 #include "node/config/yaml_document.hpp"
+#include "node/system/log_modules.hpp"
 
 #include <utility>
 
@@ -27,119 +28,113 @@ class KeyBinder {
   }
 
  private:
-  void now(const char* key, KeySpec spec) { table_.keys[key] = std::move(spec); }
-  /// Accepted with a warning: its feature is not in this build.
-  void later(const char* key, KeySpec spec) {
-    spec.in_this_build = false;
-    table_.keys[key] = std::move(spec);
-  }
+  void add(const char* key, KeySpec spec) { table_.keys[key] = std::move(spec); }
 
   void add_node_and_cluster(Config::Node& node, Config::Cluster& cluster) {
-    now("node.name", text(node.name));
-    now("node.data_dir", path(node.data_dir, typed_));
-    now("node.zone", text(node.zone));
-    now("node.labels", text_map(node.labels));
+    add("node.name", text(node.name));
+    add("node.data_dir", path(node.data_dir, typed_));
+    add("node.zone", text(node.zone));
+    add("node.labels", text_map(node.labels));
 
-    now("cluster.name", exact_text(cluster.name));
-    now("cluster.key_files", paths(cluster.key_files, typed_));
-    now("cluster.bind", words(cluster.bind));
-    now("cluster.advertise", words(cluster.advertise));
-    now("cluster.join", words(cluster.join));
-    now("cluster.broadcast", choice(cluster.broadcast, {"auto", "relay", "unicast", "multicast"}));
-    now("cluster.packet_bytes", size(cluster.packet_bytes));
-    now("cluster.accept", words(cluster.accept));
-    now("cluster.warm_directories", paths(cluster.warm_directories, typed_));
+    add("cluster.name", exact_text(cluster.name));
+    add("cluster.key_files", paths(cluster.key_files, typed_));
+    add("cluster.bind", words(cluster.bind));
+    add("cluster.advertise", words(cluster.advertise));
+    add("cluster.join", words(cluster.join));
+    add("cluster.broadcast", choice(cluster.broadcast, {"auto", "relay", "unicast", "multicast"}));
+    add("cluster.packet_bytes", size(cluster.packet_bytes));
+    add("cluster.accept", words(cluster.accept));
+    add("cluster.warm_directories", paths(cluster.warm_directories, typed_));
   }
 
   void add_transfer(Config::Transfer& transfer) {
-    now("transfer.max_upload", rate(transfer.max_upload));
-    now("transfer.max_download", rate(transfer.max_download));
-    now("transfer.threads", count(transfer.threads));
-    now("transfer.dscp", count(transfer.dscp));
-    now("transfer.relay", flag(transfer.relay));
-    now("transfer.mesh_members", count(transfer.mesh_members));
-    now("transfer.multicast", text(transfer.multicast));
-    later("transfer.early_bytes", choice(transfer.early_bytes, {"members", "own"}));
+    add("transfer.max_upload", rate(transfer.max_upload));
+    add("transfer.max_download", rate(transfer.max_download));
+    add("transfer.threads", count(transfer.threads));
+    add("transfer.dscp", count(transfer.dscp));
+    add("transfer.relay", flag(transfer.relay));
+    add("transfer.mesh_members", count(transfer.mesh_members));
+    add("transfer.multicast", text(transfer.multicast));
+    add("transfer.early_bytes", choice(transfer.early_bytes, {"members", "own"}));
   }
 
   void add_upstream(Config::Upstream& upstream, RegistryConfig& registry) {
-    now("upstream.allow", words(upstream.allow));
-    now("upstream.allow_local", words(upstream.allow_local));
-    now("upstream.in_flight_per_host", count(upstream.in_flight_per_host));
-    now("upstream.connect_timeout", duration(upstream.connect_timeout));
-    now("upstream.idle_timeout", duration(upstream.idle_timeout));
-    now("upstream.docker_config", path(upstream.docker_config, typed_));
-    now("upstream.certs_dirs", paths(upstream.certs_dirs, typed_));
-    now("upstream.registries", {KeySpec::Shape::entries, {}});
-    now("upstream.registries.NAME.endpoint", url(registry.endpoint));
-    now("upstream.registries.NAME.username", text(registry.username));
-    now("upstream.registries.NAME.password_file", path(registry.password_file, typed_));
-    now("upstream.registries.NAME.ca_file", path(registry.ca_file, typed_));
-    now("upstream.registries.NAME.insecure", flag(registry.insecure));
+    add("upstream.allow", words(upstream.allow));
+    add("upstream.allow_local", words(upstream.allow_local));
+    add("upstream.in_flight_per_host", count(upstream.in_flight_per_host));
+    add("upstream.connect_timeout", duration(upstream.connect_timeout));
+    add("upstream.idle_timeout", duration(upstream.idle_timeout));
+    add("upstream.docker_config", path(upstream.docker_config, typed_));
+    add("upstream.certs_dirs", paths(upstream.certs_dirs, typed_));
+    add("upstream.registries", {KeySpec::Shape::entries, {}});
+    add("upstream.registries.NAME.endpoint", url(registry.endpoint));
+    add("upstream.registries.NAME.username", text(registry.username));
+    add("upstream.registries.NAME.password_file", path(registry.password_file, typed_));
+    add("upstream.registries.NAME.ca_file", path(registry.ca_file, typed_));
+    add("upstream.registries.NAME.insecure", flag(registry.insecure));
   }
 
   void add_mirror(Config::Mirror& mirror) {
-    now("mirror.bind", words(mirror.bind));
-    now("mirror.allow", words(mirror.allow));
-    now("mirror.on_miss", choice(mirror.on_miss, {"fetch", "not_found"}));
-    now("mirror.access", choice(mirror.access, {"open", "challenge"}));
-    now("mirror.default_registry", text(mirror.default_registry));
-    now("mirror.tags", choice(mirror.tags, {"upstream", "peers", "off"}));
-    now("mirror.first_byte", duration(mirror.first_byte));
-    now("mirror.prefetch.chunk", size(mirror.prefetch_chunk));
-    now("mirror.prefetch.workers", count(mirror.prefetch_workers));
-    now("mirror.lazy_reads", choice(mirror.lazy_reads, {"peers", "upstream"}));
-    now("mirror.share_unproven", flag(mirror.share_unproven));
+    add("mirror.bind", words(mirror.bind));
+    add("mirror.allow", words(mirror.allow));
+    add("mirror.on_miss", choice(mirror.on_miss, {"fetch", "not_found"}));
+    add("mirror.access", choice(mirror.access, {"open", "challenge"}));
+    add("mirror.default_registry", text(mirror.default_registry));
+    add("mirror.tags", choice(mirror.tags, {"upstream", "peers", "off"}));
+    add("mirror.first_byte", duration(mirror.first_byte));
+    add("mirror.prefetch.chunk", size(mirror.prefetch_chunk));
+    add("mirror.prefetch.workers", count(mirror.prefetch_workers));
+    add("mirror.lazy_reads", choice(mirror.lazy_reads, {"peers", "upstream"}));
+    add("mirror.share_unproven", flag(mirror.share_unproven));
   }
 
   void add_huggingface(Config::HuggingFace& huggingface) {
-    now("huggingface.bind", words(huggingface.bind));
-    now("huggingface.allow", words(huggingface.allow));
-    now("huggingface.access", choice(huggingface.access, {"open", "challenge"}));
-    now("huggingface.endpoint", text(huggingface.endpoint));
-    now("huggingface.token_file", path(huggingface.token_file, typed_));
-    now("huggingface.revalidate", duration(huggingface.revalidate));
+    add("huggingface.bind", words(huggingface.bind));
+    add("huggingface.allow", words(huggingface.allow));
+    add("huggingface.access", choice(huggingface.access, {"open", "challenge"}));
+    add("huggingface.endpoint", text(huggingface.endpoint));
+    add("huggingface.token_file", path(huggingface.token_file, typed_));
+    add("huggingface.revalidate", duration(huggingface.revalidate));
   }
 
   void add_objects(Config::Objects& objects, BucketConfig& bucket) {
-    now("objects.bind", words(objects.bind));
-    now("objects.access", choice(objects.access, {"open", "challenge"}));
-    now("objects.access_keys_file", path(objects.access_keys_file, typed_));
-    now("objects.tls_cert", path(objects.tls_cert, typed_));
-    now("objects.tls_key", path(objects.tls_key, typed_));
-    now("objects.replicas", count(objects.replicas));
-    now("objects.repair_after", duration(objects.repair_after));
-    now("objects.buckets", {KeySpec::Shape::entries, {}});
-    now("objects.buckets.NAME.endpoint", url(bucket.endpoint));
-    now("objects.buckets.NAME.bucket", text(bucket.bucket));
-    now("objects.buckets.NAME.region", text(bucket.region));
-    now("objects.buckets.NAME.credentials_file", path(bucket.credentials_file, typed_));
-    now("objects.buckets.NAME.instance_role", flag(bucket.instance_role));
-    now("objects.buckets.NAME.revalidate", duration_or_never(bucket.revalidate));
+    add("objects.bind", words(objects.bind));
+    add("objects.access", choice(objects.access, {"open", "challenge"}));
+    add("objects.access_keys_file", path(objects.access_keys_file, typed_));
+    add("objects.tls_cert", path(objects.tls_cert, typed_));
+    add("objects.tls_key", path(objects.tls_key, typed_));
+    add("objects.replicas", count(objects.replicas));
+    add("objects.repair_after", duration(objects.repair_after));
+    add("objects.buckets", {KeySpec::Shape::entries, {}});
+    add("objects.buckets.NAME.endpoint", url(bucket.endpoint));
+    add("objects.buckets.NAME.bucket", text(bucket.bucket));
+    add("objects.buckets.NAME.region", text(bucket.region));
+    add("objects.buckets.NAME.credentials_file", path(bucket.credentials_file, typed_));
+    add("objects.buckets.NAME.instance_role", flag(bucket.instance_role));
+    add("objects.buckets.NAME.revalidate", duration_or_never(bucket.revalidate));
   }
 
   void add_operations(Config& config) {
-    now("ops.bind", words(config.ops.bind));
-    now("ops.expose", choice(config.ops.expose, {"health", "all"}));
-    now("ops.socket", path(config.ops.socket, typed_));
+    add("ops.bind", words(config.ops.bind));
+    add("ops.expose", choice(config.ops.expose, {"health", "all"}));
+    add("ops.socket", path(config.ops.socket, typed_));
 
-    now("cache.max_bytes", size_or_percent(config.cache.max_bytes));
-    now("cache.min_free", size_or_percent(config.cache.min_free));
-    now("cache.containerd.content_store", path(config.cache.containerd_content_store, typed_));
-    now("cache.containerd.images", path(config.cache.containerd_images, typed_));
-    now("cache.containerd.namespace", text(config.cache.containerd_namespace));
-    now("cache.containerd.own_copy", duration(config.cache.containerd_own_copy));
-    now("cache.scrub", duration(config.cache.scrub));
+    add("cache.max_bytes", size_or_percent(config.cache.max_bytes));
+    add("cache.min_free", size_or_percent(config.cache.min_free));
+    add("cache.containerd.content_store", path(config.cache.containerd_content_store, typed_));
+    add("cache.containerd.images", path(config.cache.containerd_images, typed_));
+    add("cache.containerd.namespace", text(config.cache.containerd_namespace));
+    add("cache.containerd.own_copy", duration(config.cache.containerd_own_copy));
+    add("cache.scrub", duration(config.cache.scrub));
 
-    now("kubernetes.events", choice(config.kubernetes.events, {"auto", "on", "off"}));
-    now("kubernetes.namespace", text(config.kubernetes.namespace_name));
-    now("kubernetes.pod", text(config.kubernetes.pod));
-    now("kubernetes.node", text(config.kubernetes.node));
+    add("kubernetes.events", choice(config.kubernetes.events, {"auto", "on", "off"}));
+    add("kubernetes.namespace", text(config.kubernetes.namespace_name));
+    add("kubernetes.pod", text(config.kubernetes.pod));
+    add("kubernetes.node", text(config.kubernetes.node));
 
-    now("log.level",
-        choice(config.log.level, {"trace", "debug", "info", "warn", "error", "critical", "off"}));
-    later("log.modules", text_map(config.log.modules));
-    now("log.format", choice(config.log.format, {"text", "json"}));
+    add("log.level", choice(config.log.level, {log_level_names.begin(), log_level_names.end()}));
+    add("log.modules", text_map(config.log.modules));
+    add("log.format", choice(config.log.format, {"text", "json"}));
   }
 
   KeyTable& table_;

@@ -1,5 +1,5 @@
 // Errors and warnings of the configuration: their places and their text.
-#include "base/bytes.hpp"
+#include "base/user_text.hpp"
 #include "node/config/config.hpp"
 
 #include <utility>
@@ -30,12 +30,7 @@ std::string without_passwords(std::string_view text) {
 std::string ConfigNote::to_string() const {
   const std::string text =
       (place.empty() ? "" : place + ": ") + (key.empty() ? "" : key + ": ") + message;
-  std::string line;
-  for (const char& c : valid_utf8(without_passwords(text))) {
-    const bool is_control = static_cast<unsigned char>(c) < 0x20 || c == 0x7f;
-    line += is_control ? "\\x" + to_hex(as_bytes(std::string_view(&c, 1))) : std::string(1, c);
-  }
-  return line;
+  return printable_text(valid_utf8(without_passwords(text)));
 }
 
 std::string ConfigResult::place_of(const std::string& key) const {

@@ -92,11 +92,7 @@ void ConfigReader::read_value(const Path& path, int line, const YamlNode& value)
     result_.warnings.push_back(
         note("duplicate key: this value replaces the one on line " + std::to_string(before)));
   }
-  if (auto wrong = spec.set(value)) {
-    result_.errors.push_back(note(*std::move(wrong)));
-  } else if (!spec.in_this_build) {
-    result_.warnings.push_back(note("accepted, but its feature is not in this build"));
-  }
+  if (auto wrong = spec.set(value)) result_.errors.push_back(note(*std::move(wrong)));
 }
 
 void ConfigReader::note_unknown(const Path& parent, const YamlNode::Entry& entry) {
@@ -121,7 +117,7 @@ void ConfigReader::note_unknown(const Path& parent, const YamlNode::Entry& entry
     message += "; did you mean '" + child_key(parent.shown, *near) + "'?";
   } else {
     for (const auto& known : siblings)
-      message += (&known == &siblings.front() ? "; the keys here are " : ", ") + known;
+      message += (&known == &siblings.front() ? "; valid keys are " : ", ") + known;
   }
   result_.errors.push_back({place(entry.line), child_key(parent.shown, name), std::move(message)});
 }

@@ -25,7 +25,6 @@ struct KeySpec {
   Shape shape = Shape::scalar;
   /// Returns what is wrong with the value.
   std::function<std::optional<std::string>(const YamlNode&)> set;
-  bool in_this_build = true;
 };
 
 /// The keys by dotted path. Those below `registry_fields` write to `registry`, and those below

@@ -143,7 +143,7 @@ void check_listeners(ConfigResult& result) {
         if (other_key == key || (!covers(other, endpoint) && !covers(endpoint, other))) continue;
         const bool is_set = result.places.contains(key);
         result.fail(is_set ? key : other_key, "port " + std::to_string(endpoint.port) +
-                                                  " is also that of " + (is_set ? other_key : key));
+                                                  " is also used by " + (is_set ? other_key : key));
       }
       taken.emplace_back(key, endpoint);
     }
@@ -234,7 +234,8 @@ std::vector<ConfigNote> named_file_problems(const ConfigResult& result) {
     } else if (password->empty()) {
       note(key, file + " is empty");
     } else if (unwrapped(*password) != *password) {
-      note(key, "the blanks or quotes around the password in " + file + " are sent with it");
+      note(key, "the spaces or quotes around the password in " + file +
+                    " are sent as part of it; remove them if that is not intended");
     }
   }
   if (const std::string& file = result.config.huggingface.token_file; !file.empty()) {

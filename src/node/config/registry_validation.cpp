@@ -15,7 +15,7 @@ namespace waggle::node {
 namespace {
 
 constexpr const char* plain_http_advice =
-    "the name's http:// has no effect; for plain HTTP give the registry an endpoint in "
+    "http:// in a registry name has no effect; for plain HTTP give the registry an endpoint in "
     "upstream.registries";
 
 bool names_plain_http(const std::string& typed) {
@@ -45,7 +45,7 @@ void normalize_registry_names(ConfigResult& result) {
     const std::string key = registry_key(typed);
     const auto name = mirror::normalize_registry_name(typed);
     if (!name) {
-      result.warn(key, "matches no request: a registry's name is host or host:port");
+      result.warn(key, "matches no request: a registry name is host or host:port");
       continue;
     }
     const auto [first, is_new] = taken.emplace(mirror::canonical_registry(*name), typed);

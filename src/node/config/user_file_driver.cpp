@@ -40,7 +40,7 @@ Parsed<std::string> read_user_file(const std::string& path, std::size_t bytes_ma
     } else if (errno != EAGAIN && errno != EINTR) {
       return refuse(last_system_error().message());
     } else if (!becomes_readable(file, pipe_data_wait_ms)) {
-      return refuse("it is a pipe or device that was silent for the limit of 5 min");
+      return refuse("it is a pipe or device that delivered no data within the limit of 5 min");
     }
   }
   const bool in_mib = bytes_max % limits::MiB == 0;

@@ -1,8 +1,11 @@
 // Ranges of names, counts, sizes and durations.
 #include "node/config/validation.hpp"
 
+#include "node/system/log_modules.hpp"
+
 #include <string>
 #include <utility>
+#include <vector>
 
 namespace waggle::node {
 namespace {
@@ -37,7 +40,7 @@ void validate_names(ConfigResult& result) {
     result.warn("cluster.name", "is not UTF-8; save the file as UTF-8 on all members");
   } else if (unwrapped(name) != name) {
     // Removing them would separate this node from members that keep them.
-    result.warn("cluster.name", "the blanks or quotes in " + in_quotes(name) +
+    result.warn("cluster.name", "the spaces or quotes in " + in_quotes(name) +
                                     " are part of the name; all members need the same ones");
   }
   if (config.node.data_dir.empty()) result.fail("node.data_dir", "must not be empty");
@@ -52,16 +55,16 @@ void validate_numbers(ConfigResult& result) {
   if (config.cluster.packet_bytes < 576 ||
       config.cluster.packet_bytes > limits::datagram_bytes_max) {
     result.fail("cluster.packet_bytes",
-                "must lie between 576 and " + std::to_string(limits::datagram_bytes_max));
+                "must be between 576 and " + std::to_string(limits::datagram_bytes_max));
   }
   if (config.transfer.threads > 256) result.fail("transfer.threads", "must be at most 256");
   for (const auto& [key, rate] :
        {std::pair("transfer.max_upload", config.transfer.max_upload),
         std::pair("transfer.max_download", config.transfer.max_download)}) {
     if (rate != 0 && rate < rate_min)
-      result.fail(key, "must be 0 (no limit) or at least 64KiB, per second");
+      result.fail(key, "must be 0 (no limit) or at least 64KiB per second");
   }
-  if (config.transfer.dscp > 63) result.fail("transfer.dscp", "must be a code point of 0 to 63");
+  if (config.transfer.dscp > 63) result.fail("transfer.dscp", "must be a DSCP value from 0 to 63");
   if (config.transfer.mesh_members > limits::sessions_max / 2)
     result.fail("transfer.mesh_members", "must be 0 to 128: a node has 256 sessions at most");
   const auto in_flight = config.upstream.in_flight_per_host;
@@ -116,7 +119,7 @@ void validate_commands(ConfigResult& result) {
   for (const std::string& verb : config.cluster.accept) {
     if (verb != "warm" && verb != "rm" && verb != "unpin" && verb != "pause")
       result.warn("cluster.accept",
-                  in_quotes(verb) + " is no command; use warm, rm, unpin or pause");
+                  in_quotes(verb) + " is not a command; use warm, rm, unpin or pause");
   }
   for (const std::string& directory : config.cluster.warm_directories) {
     if (!directory.starts_with('/'))
@@ -125,7 +128,26 @@ void validate_commands(ConfigResult& result) {
   for (const auto& [key, value] : config.node.labels) {
     if (key.find_first_of(",=") != std::string::npos || value.find(',') != std::string::npos)
       result.warn("node.labels", "--nodes cannot select " + in_quotes(key) +
-                                     "; use no comma in a label, and no = in its key");
+                                     "; remove commas from the label, and = from its key");
+  }
+}
+
+/// Release 0.1 accepts any map here, so a wrong entry is only a warning.
+void validate_log_modules(ConfigResult& result) {
+  const std::vector<std::string> modules(log_module_names.begin(), log_module_names.end());
+  const std::vector<std::string> levels(log_level_names.begin(), log_level_names.end());
+  for (const auto& [name, value] : std::exchange(result.config.log.modules, {})) {
+    const auto module_name = parse_choice(unwrapped(name), modules);
+    const auto level = parse_choice(unwrapped(value), levels);
+    if (!module_name) {
+      result.warn("log.modules", "module " + in_quotes(name) + " " + module_name.error().reason +
+                                     "; the entry is ignored");
+    } else if (!level) {
+      result.warn("log.modules", "level " + in_quotes(value) + " of module " + *module_name + " " +
+                                     level.error().reason + "; the entry is ignored");
+    } else {
+      result.config.log.modules[*module_name] = *level;
+    }
   }
 }
 
@@ -137,6 +159,7 @@ void validate_config(ConfigResult& result) {
   validate_timeouts(result);
   validate_cache(result);
   validate_commands(result);
+  validate_log_modules(result);
   validate_addresses(result);
   validate_registries(result);
   validate_objects(result);

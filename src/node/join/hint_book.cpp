@@ -57,7 +57,8 @@ void HintBook::handle_answer(TimePoint now, std::size_t index, std::vector<Endpo
   Name& name = names_.at(index);
   std::erase_if(addresses, leads_nowhere);
   sort_unique(addresses);
-  if (addresses.empty()) return handle_failure(now, index, "no address that leads anywhere");
+  if (addresses.empty())
+    return handle_failure(now, index, "it has no address that other nodes can use");
   if (name.failing || !name.answered) {
     notices_.push_back({name.hint.text, {}, addresses.size()});
   }

@@ -58,11 +58,11 @@ void HintsDriver::pump() {
   while (const auto notice = book_.poll_notice()) {
     if (notice->problem.empty()) {
       logger(LogModule::gossip)
-          .info("join hint {} resolves to {} addresses", notice->text, notice->addresses);
+          .info("cluster.join: {} resolves to {} addresses", notice->text, notice->addresses);
     } else {
       logger(LogModule::gossip)
-          .warn("join hint {} does not resolve: {}; trying again, at least every 30 s",
-                notice->text, notice->problem);
+          .warn("cluster.join: {} does not resolve: {}; retrying at least every 30 s", notice->text,
+                notice->problem);
     }
   }
   if (auto list = book_.poll_list()) deps_.apply(std::move(*list));

@@ -100,11 +100,12 @@ std::variant<JoinHint, std::string> parse_join_hint(std::string_view text) {
   const auto typed = split_address(rest);
   if (!typed) return typed.error().reason;
   const std::uint16_t port = typed->port.value_or(cluster_port);
-  if (port == 0) return "has no port of 1 to 65535 after its colon";
+  if (port == 0) return "needs a port from 1 to 65535 after the colon";
   if (const auto endpoint = Endpoint::parse_address(typed->host, port)) {
-    if (endpoint->is_unspecified()) return "names no host";
-    if (is_multicast(*endpoint)) return "is a group: write multicast:" + std::string(rest);
-    if (is_link_local(*endpoint)) return "is a link-local address: it leads nowhere by itself";
+    if (endpoint->is_unspecified()) return "is a wildcard address; write the address of a member";
+    if (is_multicast(*endpoint))
+      return "is a multicast group; write multicast:" + std::string(rest);
+    if (is_link_local(*endpoint)) return "is a link-local address; use a routable one";
     hint.endpoint = *endpoint;
     return hint;
   }

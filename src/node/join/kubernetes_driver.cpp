@@ -48,7 +48,9 @@ KubernetesDriver::KubernetesDriver(boost::asio::any_io_executor executor,
   if (!api) {
     if (config.events == "on")
       logger(LogModule::kubernetes)
-          .warn("kubernetes.events is on, but this is no pod: KUBERNETES_SERVICE_HOST is not set");
+          .warn(
+              "kubernetes.events is on, but waggled does not run in a pod (KUBERNETES_SERVICE_HOST "
+              "is not set); set it to auto or off");
     return;
   }
   api_ = std::make_unique<k8s::ApiDriver>(std::move(executor), *api);
@@ -58,8 +60,8 @@ KubernetesDriver::KubernetesDriver(boost::asio::any_io_executor executor,
   } else {
     logger(LogModule::kubernetes)
         .warn(
-            "no events on the pod: its service account's token does not name it; set "
-            "kubernetes.pod");
+            "cannot report Kubernetes events: the service account's token does not name the pod; "
+            "set kubernetes.pod");
   }
 }
 
@@ -71,7 +73,8 @@ void KubernetesDriver::note_failure(const std::string& what,
 
 void KubernetesDriver::ask_service(const HintQuery& query, std::function<void(NameAnswer)> answer,
                                    std::function<void()> changed) {
-  if (!api_) return answer({{}, "this is no pod, and without a service account nobody answers"});
+  if (!api_)
+    return answer({{}, "k8s: addresses need waggled to run in a pod with a service account"});
   const auto slash = query.host.find('/');
   const std::string path =
       k8s::endpoint_slices_path(query.host.substr(0, slash), query.host.substr(slash + 1));
@@ -87,7 +90,7 @@ void KubernetesDriver::ask_service(const HintQuery& query, std::function<void(Na
           api_->async_watch(path, found->version, [this, service, changed](Result<void> result) {
             watched_.erase(service);
             if (result) return changed();
-            note_failure("watching " + service, result.error());
+            note_failure("cannot watch the EndpointSlices of service " + service, result.error());
           });
         }
         answer({std::move(found->endpoints), {}});
@@ -107,7 +110,7 @@ void KubernetesDriver::send_events() {
                       std::move(request->body), [this](const Result<k8s::ApiAnswer>& answer) {
                         const auto error = answer ? boost::system::error_code{} : answer.error();
                         if (!events_->handle_answer(error))
-                          note_failure("events on the own pod", error);
+                          note_failure("cannot report events on waggled's pod", error);
                         send_events();
                       });
 }

@@ -50,9 +50,11 @@ void KeptNames::rewrite() {
 void KeptNames::report(boost::system::error_code error) {
   file_.reset();
   if (std::exchange(has_failed_, true)) return;
-  logger(LogModule::cache)
-      .warn("cannot write {}: {}; after a restart, new models need the Hub or another node", path_,
-            error.message());
+  logger(LogModule::huggingface)
+      .warn(
+          "cannot write {}: {}; after a restart, the file lists of new models must come from the "
+          "Hub or another node. Check the disk",
+          path_, error.message());
 }
 
 }  // namespace waggle::node

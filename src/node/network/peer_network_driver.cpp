@@ -30,10 +30,13 @@ PeerNetwork::PeerNetwork(const asio::any_io_executor& executor, ClusterSetup set
       gossip_groups_(std::move(setup.gossip_groups)),
       addresses_(std::move(setup.addresses)),
       links_(executor, deps) {
+  const char* const bind_advice = "; stop the program that uses it, or choose another address";
   if (const auto opened = open_gossip_sockets(); !opened)
-    throw StartError(1, "cannot bind gossip (cluster.bind): " + opened.error().message());
+    throw StartError(
+        1, "cannot bind the UDP port of cluster.bind: " + opened.error().message() + bind_advice);
   if (const auto opened = links_.listen(bound_, keys_); !opened)
-    throw StartError(1, "cannot bind transfer (cluster.bind): " + opened.error().message());
+    throw StartError(
+        1, "cannot bind the TCP port of cluster.bind: " + opened.error().message() + bind_advice);
   links_.join_multicast(bound_, keys_);
 }
 
@@ -55,8 +58,9 @@ void PeerNetwork::execute(const ReportClone& report) const {
   const gossip::Gossip& gossip = core_.distributor().gossip();
   logger(LogModule::gossip)
       .error(
-          "{} has its identity twice: at {} and at {}{}; on one of them stop waggled, remove "
-          "node.data_dir/identity and start it again (a cloned disk image?)",
+          "duplicate node ID: {} runs at both {} and {}{}, perhaps from a cloned disk image; on "
+          "one of them, stop waggled, remove the file `identity` from node.data_dir and start "
+          "waggled again",
           seen.id == self_ ? "this node" : "member " + member_name(gossip, seen.id),
           seen.at.to_string(), seen.other.to_string(),
           seen.other_name.empty() ? "" : " (" + seen.other_name + ")");
@@ -66,8 +70,8 @@ void PeerNetwork::set_keys(const KeyRing& keys) {
   const KeyNames names = names_of(keys);
   if (names != key_names()) {
     logger(LogModule::gossip)
-        .info("cluster keys: {} seals{}", waggle::to_text(names.seals),
-              names.opens == 0 ? "" : ", " + waggle::to_text(names.opens) + " opens");
+        .info("cluster keys changed: primary key {}{}", waggle::to_text(names.seals),
+              names.opens == 0 ? "" : ", secondary key " + waggle::to_text(names.opens));
     keys_changed_at_ = core_.now();
   }
   keys_ = keys;
@@ -80,6 +84,7 @@ Result<void> PeerNetwork::open_gossip_sockets() {
   udp_ = std::make_unique<gossip::UdpDriver>(
       executor_, bound_,
       [this](const Endpoint& from, ByteView datagram) {
+        join_attempts_.note(core_.now(), from, datagram);
         core_.distributor().handle_datagram(core_.now(), from, datagram);
         core_.pump();
       },
@@ -88,8 +93,10 @@ Result<void> PeerNetwork::open_gossip_sockets() {
   if (gossip_groups_.empty()) return {};
   if (const auto joined = udp_->join(gossip_groups_, multicast_interfaces(bound_)); !joined) {
     logger(LogModule::gossip)
-        .warn("multicast group {}: {}", gossip_groups_.front().to_string(),
-              joined.error().message());
+        .warn(
+            "cannot join gossip multicast group {}: {}; check the multicast route, or list "
+            "addresses in cluster.join",
+            gossip_groups_.front().to_string(), joined.error().message());
   }
   return {};
 }
@@ -140,12 +147,14 @@ void PeerNetwork::log_versions() {
   const unsigned version = gossip.cluster_version();
   const std::size_t incompatible = gossip.stats().incompatible;
   if (version != std::exchange(logged_version_, version)) {
-    logger(LogModule::gossip).info("protocol version {} is what every member speaks", version);
+    logger(LogModule::gossip).info("the cluster uses protocol version {}", version);
   }
   if (incompatible > std::exchange(logged_incompatible_, incompatible)) {
     logger(LogModule::gossip)
-        .warn("{} members share no protocol version with this node: they are only probed",
-              incompatible);
+        .warn(
+            "{} members have no protocol version in common with this node and share no content "
+            "with it; upgrade the older nodes",
+            incompatible);
   }
 }
 

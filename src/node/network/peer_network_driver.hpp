@@ -4,6 +4,7 @@
 
 #include "base/crypto/keys.hpp"
 #include "base/endpoint.hpp"
+#include "node/doctor/join_attempts.hpp"
 #include "node/network/cluster_setup_driver.hpp"
 #include "node/network/transfer_links_driver.hpp"
 
@@ -42,6 +43,8 @@ class PeerNetwork {
 
   [[nodiscard]] TransferLinks& links() { return links_; }
   [[nodiscard]] const std::vector<Endpoint>& bound() const { return bound_; }
+  [[nodiscard]] const JoinAttempts& join_attempts() const { return join_attempts_; }
+  [[nodiscard]] const KeyRing& keys() const { return keys_; }
   [[nodiscard]] KeyNames key_names() const { return names_of(keys_); }
   /// When the keys last changed; zero if they have not changed since the start.
   [[nodiscard]] TimePoint keys_changed_at() const { return keys_changed_at_; }
@@ -63,6 +66,7 @@ class PeerNetwork {
   AddressWatch addresses_;
   unsigned logged_version_ = 0;
   std::size_t logged_incompatible_ = 0;
+  JoinAttempts join_attempts_;
   std::unique_ptr<gossip::UdpDriver> udp_;
   TransferLinks links_;
 };

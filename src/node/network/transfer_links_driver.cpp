@@ -2,6 +2,7 @@
 #include "node/network/transfer_links_driver.hpp"
 
 #include "base/io/async_driver.hpp"
+#include "node/admin/status_views.hpp"
 #include "node/blobs/local_blobs_driver.hpp"
 #include "node/blobs/payload_driver.hpp"
 #include "node/config/config.hpp"
@@ -10,6 +11,7 @@
 #include "node/join/address_driver.hpp"
 #include "node/system/log_driver.hpp"
 #include "ops/metrics.hpp"
+#include "transfer/error_text.hpp"
 #include "transfer/io/multicast_driver.hpp"
 
 #include <algorithm>
@@ -94,7 +96,10 @@ void TransferLinks::join_multicast(const std::vector<Endpoint>& bound, const Key
   const auto interface = multicast_interface_for(group.group, bound);
   if (!interface) {
     return logger(LogModule::transfer)
-        .warn("transfer.multicast: no interface carries {}: not used", text);
+        .warn(
+            "transfer.multicast: no network interface supports group {}; using unicast sessions. "
+            "Check cluster.bind and the multicast route",
+            text);
   }
   group.interface = *interface;
   transfer::MulticastCallbacks callbacks;
@@ -112,7 +117,8 @@ void TransferLinks::join_multicast(const std::vector<Endpoint>& bound, const Key
       executor_, group, keys, identity_.node_id(), random_, std::move(callbacks));
   if (const auto opened = driver->start(); !opened) {
     return logger(LogModule::transfer)
-        .warn("transfer.multicast: cannot join {}: {}", text, opened.error().message());
+        .warn("transfer.multicast: cannot join group {}: {}; using unicast sessions", text,
+              opened.error().message());
   }
   multicast_ = std::move(driver);
   core_.distributor().exchange().group_opened(core_.now());
@@ -184,7 +190,8 @@ transfer::TcpCallbacks TransferLinks::session_callbacks() {
   };
   callbacks.on_dial_failed = [this](const NodeId& peer, boost::system::error_code error) {
     logger(LogModule::transfer)
-        .debug("dialling {} failed: {}", peer.short_string(), error.message());
+        .debug("cannot connect to member {}: {}", member_name(core_.distributor().gossip(), peer),
+               transfer::error_text(error));
     core_.distributor().dial_failed(core_.now(), peer);
     core_.pump();
   };
@@ -194,7 +201,8 @@ transfer::TcpCallbacks TransferLinks::session_callbacks() {
     if (!is_ordinary_end(error)) {
       if (const auto more = log_limiter_.admit(core_.now(), LogSite::session)) {
         logger(LogModule::transfer)
-            .info("session with {} ended: {}{}", peer.short_string(), error.message(),
+            .info("session with member {} ended: {}{}",
+                  member_name(core_.distributor().gossip(), peer), transfer::error_text(error),
                   suppressed_note(*more));
       }
     }
@@ -210,8 +218,8 @@ transfer::TcpCallbacks TransferLinks::session_callbacks() {
     if (error == transfer::TransferError::duplicate_session) return;  // the peer's dial won
     if (const auto more = log_limiter_.admit(core_.now(), LogSite::handshake)) {
       logger(LogModule::transfer)
-          .info("{} connection refused: {}{}", outgoing ? "outgoing" : "incoming", error.message(),
-                suppressed_note(*more));
+          .info("{} transfer handshake failed: {}{}", outgoing ? "outgoing" : "incoming",
+                transfer::error_text(error), suppressed_note(*more));
     }
   };
   return callbacks;
@@ -233,8 +241,10 @@ void TransferLinks::add_payload_callbacks(transfer::TcpCallbacks& callbacks) {
                                             boost::system::error_code error) {
     if (const auto more = log_limiter_.admit(core_.now(), LogSite::unreadable_block)) {
       logger(LogModule::transfer)
-          .warn("cannot read a block of chunk {} to send it: {}{}", to_value(header.chunk),
-                error.message(), suppressed_note(*more));
+          .warn(
+              "cannot read chunk {} of a blob that a peer requested: {}; check the disk of "
+              "node.data_dir{}",
+              to_value(header.chunk), error.message(), suppressed_note(*more));
     }
     payload_left(session, header);
   };

@@ -31,13 +31,13 @@ void JournalFile::load(const Reader& read) {
   check(file->pread_exactly(bytes, 0));
   const auto summary = read(bytes);
   if (!summary && summary.error() == BaseError::unsupported)
-    throw StartError(1, path_ + " has a newer format than version " +
-                            std::to_string(objects::journal_version) +
-                            ", which this waggled reads; run the waggled that wrote it");
+    throw StartError(
+        1, path_ + " has a newer format than version " + std::to_string(objects::journal_version) +
+               ", which this waggled reads; upgrade waggled to the version that wrote it");
   if (!summary)
     throw StartError(1, path_ +
-                            " is not an object journal, or its header is damaged; move it away, "
-                            "and this node gets the object table from the others");
+                            " is not an object journal, or its header is damaged; move it away and "
+                            "restart, and this node copies the object table from other members");
   if (summary->damaged_bytes > 0)
     logger(LogModule::objects)
         .warn("{}: skipped {} damaged bytes; the other nodes supply those records", path_,

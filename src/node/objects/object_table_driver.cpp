@@ -67,7 +67,7 @@ class ObjectTableDriver::Impl final : public objects::Host,
     const auto& totals = core_.table().totals();
     if (totals.objects > 0)
       logger(LogModule::objects)
-          .info("local buckets have {} objects; this node keeps {}", totals.objects,
+          .info("local buckets contain {} objects, of which this node stores {}", totals.objects,
                 totals.held_objects);
     loop_.on_app(AppKind::objects, [this](const NodeId& from, ByteView payload) {
       refresh_members(members_interval_in_use);

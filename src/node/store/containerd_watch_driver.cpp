@@ -32,8 +32,13 @@ void ContainerdWatch::watch_content_store(const boost::asio::any_io_executor& ex
   callbacks.found = [this](const Digest& digest, std::uint64_t size) { blob_found(digest, size); };
   callbacks.lost = [this](const Digest& digest) { blob_lost(digest); };
   callbacks.state = [root](const std::string& problem) {
-    if (problem.empty()) return logger(LogModule::cache).info("sharing what lies in {}", root);
-    logger(LogModule::cache).warn("cannot share containerd's content in {}: {}", root, problem);
+    if (problem.empty())
+      return logger(LogModule::cache).info("sharing containerd's content store {}", root);
+    logger(LogModule::cache)
+        .warn(
+            "cannot share containerd's content store {}: {}; correct "
+            "cache.containerd.content_store, or set it to \"\" on a node without containerd",
+            root, problem);
   };
   content_store_ = std::make_unique<cache::ContentStoreDriver>(
       executor, content_.payload().workers(), root, std::move(callbacks));
@@ -49,14 +54,18 @@ void ContainerdWatch::watch_image_names(const boost::asio::any_io_executor& exec
   };
   callbacks.state = [socket](const std::string& problem) {
     if (problem.empty())
-      return logger(LogModule::cache).info("names of images come from {}", socket);
-    logger(LogModule::cache).warn("cannot ask {} for names of images: {}", socket, problem);
+      return logger(LogModule::cache).info("reading image names from containerd at {}", socket);
+    logger(LogModule::cache)
+        .warn("cannot read image names from containerd at {}: {}; check cache.containerd.images",
+              socket, problem);
   };
   image_names_ = make_image_names_driver(executor, socket, config.cache.containerd_namespace,
                                          std::move(callbacks));
   if (!image_names_)
     logger(LogModule::cache)
-        .warn("cache.containerd.images: this build cannot ask containerd (no gRPC): left out");
+        .warn(
+            "cache.containerd.images is ignored: this waggled was built without gRPC; remove the "
+            "key, or build with the Meson option containerd_images");
 }
 
 void ContainerdWatch::blob_found(const Digest& digest, std::uint64_t size) {
@@ -64,8 +73,10 @@ void ContainerdWatch::blob_found(const Digest& digest, std::uint64_t size) {
   const auto proven = store_.proven_size(digest);
   if (proven ? size != *proven : (size == 0) != (digest == sha256_of({}))) {
     return logger(LogModule::cache)
-        .error("blob {} has the wrong size in containerd's store; not serving it from there",
-               digest.to_string());
+        .error(
+            "blob {} has the wrong size in containerd's store; not serving that copy. Remove the "
+            "image and pull it again",
+            digest.to_string());
   }
   core_.distributor().other_store_found(core_.now(), digest, size);
   core_.pump();

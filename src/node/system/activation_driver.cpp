@@ -69,7 +69,7 @@ std::optional<int> InheritedSockets::take(const Endpoint& endpoint) {
 std::vector<std::string> InheritedSockets::unused() const {
   std::vector<std::string> addresses;
   for (const auto& socket : sockets_)
-    addresses.push_back(socket.address.empty() ? "no listening TCP socket" : socket.address);
+    addresses.push_back(socket.address.empty() ? "not a listening TCP socket" : socket.address);
   return addresses;
 }
 

@@ -71,7 +71,8 @@ asio::awaitable<void> Lifecycle::handle_signals() {
     if (signal == SIGHUP) {
       callbacks_.reload();
     } else if (core_.is_draining()) {
-      logger(LogModule::node).warn("second signal: leaving at once");
+      logger(LogModule::node)
+          .warn("received a second signal; exiting without waiting for downloads");
       callbacks_.exit_at_once();
     } else {
       drain();
@@ -89,7 +90,7 @@ asio::awaitable<void> Lifecycle::wait_for_readers() {
 }
 
 asio::awaitable<void> Lifecycle::shut_down() {
-  logger(LogModule::node).info("draining");
+  logger(LogModule::node).info("draining: finishing running responses before shutdown");
   notify_service_manager("STOPPING=1");
   if (plan_.finishes_readers) content_.refuse_new_downloads();
   core_.distributor().drain(core_.now());

@@ -45,7 +45,8 @@ void Listeners::listen(mirror::HttpServer& server, const ConfigResult& config, c
     if (std::ranges::any_of(own, takes_it)) continue;
     if (const auto bound = server.listen(endpoint); !bound) {
       throw StartError(1, std::string("cannot bind ") + key + " " + endpoint.to_string() + ": " +
-                              bound.error().message());
+                              bound.error().message() +
+                              "; stop the program that uses it, or choose another address");
     }
   }
 }
@@ -54,8 +55,8 @@ void Listeners::close_unused() {
   for (const auto& address : inherited_.unused()) {
     logger(LogModule::node)
         .warn(
-            "the service manager passed on {}, which neither mirror.bind nor ops.bind names: "
-            "closed",
+            "closed a socket from the service manager ({}) that is in neither mirror.bind nor "
+            "ops.bind; make ListenStream in waggled.socket match one of them",
             address);
   }
   inherited_ = {};
@@ -77,7 +78,7 @@ asio::awaitable<void> Listeners::release_held(asio::any_io_executor executor,
   for (auto& [server, socket] : std::exchange(held_, {})) {
     if (const auto adopted = server->adopt(socket.release()); !adopted)
       logger(LogModule::node)
-          .error("cannot use a listening socket of the service manager: {}",
+          .error("cannot use a listening socket from the service manager: {}; check waggled.socket",
                  adopted.error().message());
   }
 }

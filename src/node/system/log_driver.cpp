@@ -1,51 +1,116 @@
-// spdlog set-up. JSON lines escape their message through a formatter flag.
+// spdlog set-up. Each module's logger has two sinks: stderr, at the configured level, and the
+// listener for problems, which gets every warning.
 #include "node/system/log_driver.hpp"
 
+#include "base/user_text.hpp"
+
 #include <spdlog/pattern_formatter.h>
+#include <spdlog/sinks/base_sink.h>
 #include <spdlog/sinks/stdout_sinks.h>
-#include <spdlog/spdlog.h>
 #include <nlohmann/json.hpp>
 
+#include <algorithm>
 #include <memory>
+#include <mutex>
+#include <utility>
+#include <vector>
 
 namespace waggle::node {
 namespace {
 
-/// %J: the message as a JSON string.
-class JsonMessage final : public spdlog::custom_flag_formatter {
+std::string_view std_view_of(spdlog::string_view_t text) { return {text.data(), text.size()}; }
+
+/// A pattern flag for the message without control characters, as it is or as a JSON string.
+class PrintableMessage final : public spdlog::custom_flag_formatter {
  public:
+  explicit PrintableMessage(bool as_json) : as_json_(as_json) {}
+
   void format(const spdlog::details::log_msg& message, const std::tm&,
               spdlog::memory_buf_t& out) override {
-    const std::string text(message.payload.data(), message.payload.size());
-    const std::string quoted =
-        nlohmann::json(text).dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
-    out.append(quoted.data(), quoted.data() + quoted.size());
+    std::string text = printable_text(std_view_of(message.payload));
+    if (as_json_) text = nlohmann::json(text).dump();
+    out.append(text.data(), text.data() + text.size());
   }
   [[nodiscard]] std::unique_ptr<spdlog::custom_flag_formatter> clone() const override {
-    return std::make_unique<JsonMessage>();
+    return std::make_unique<PrintableMessage>(as_json_);
   }
+
+ private:
+  bool as_json_;
 };
+
+std::unique_ptr<spdlog::formatter> log_formatter(bool as_json) {
+  auto formatter = std::make_unique<spdlog::pattern_formatter>();
+  formatter->add_flag<PrintableMessage>('J', as_json);
+  formatter->set_pattern(
+      as_json ? R"({"time":"%Y-%m-%dT%H:%M:%S.%e%z","level":"%l","message":%J,"module":"%n"})"
+              : "%Y-%m-%dT%H:%M:%S.%e %l %J");
+  return formatter;
+}
+
+class ProblemSink final : public spdlog::sinks::base_sink<std::mutex> {
+ public:
+  ProblemSink() { set_level(spdlog::level::warn); }
+
+  void set_listener(std::function<void(const LogLine&)> listener) {
+    const std::lock_guard lock(mutex_);
+    listener_ = std::move(listener);
+  }
+
+ private:
+  // NOLINTNEXTLINE(readability-identifier-naming): spdlog's name
+  void sink_it_(const spdlog::details::log_msg& message) override {
+    if (!listener_) return;
+    const std::string text = printable_text(std_view_of(message.payload));
+    listener_({std_view_of(message.logger_name),
+               std_view_of(spdlog::level::to_string_view(message.level)), text});
+  }
+  void flush_() override {}  // NOLINT(readability-identifier-naming): spdlog's name
+
+  std::function<void(const LogLine&)> listener_;
+};
+
+struct ModuleLogs {
+  ModuleLogs() {
+    for (const std::string_view name : log_module_names) {
+      // All stderr sinks share one mutex, so lines never interleave.
+      const auto output = std::make_shared<spdlog::sinks::stderr_sink_mt>();
+      output->set_formatter(log_formatter(false));
+      loggers.emplace_back(std::string(name), spdlog::sinks_init_list{output, problems});
+    }
+  }
+
+  std::shared_ptr<ProblemSink> problems = std::make_shared<ProblemSink>();
+  std::vector<spdlog::logger> loggers;  ///< indexed by LogModule; the first sink is stderr
+};
+
+ModuleLogs& module_logs() {
+  static ModuleLogs logs;
+  return logs;
+}
 
 }  // namespace
 
-void set_up_log(const std::string& level, const std::string& format) {
-  auto logger = std::make_shared<spdlog::logger>("waggled",
-                                                 std::make_shared<spdlog::sinks::stderr_sink_st>());
-  auto formatter = std::make_unique<spdlog::pattern_formatter>();
-  formatter->add_flag<JsonMessage>('J');
-  formatter->set_pattern(format == "json"
-                             ? R"({"time":"%Y-%m-%dT%H:%M:%S.%e%z","level":"%l","message":%J})"
-                             : "%Y-%m-%dT%H:%M:%S.%e %l %v");
-  logger->set_formatter(std::move(formatter));
-  logger->flush_on(spdlog::level::info);
-  spdlog::set_default_logger(std::move(logger));
-  set_log_level(level);
+spdlog::logger& logger(LogModule module) {
+  return module_logs().loggers[static_cast<std::size_t>(module)];
 }
 
-spdlog::logger& logger(LogModule) { return *spdlog::default_logger_raw(); }
+void on_logged_problem(std::function<void(const LogLine&)> listener) {
+  module_logs().problems->set_listener(std::move(listener));
+}
 
-void on_logged_problem(std::function<void(const LogLine&)>) {}
+void set_log_format(const std::string& format) {
+  for (spdlog::logger& log : module_logs().loggers)
+    log.sinks().front()->set_formatter(log_formatter(format == "json"));
+}
 
-void set_log_level(const std::string& level) { spdlog::set_level(spdlog::level::from_str(level)); }
+void set_log_levels(const std::string& level, const std::map<std::string, std::string>& modules) {
+  for (spdlog::logger& log : module_logs().loggers) {
+    const auto own = modules.find(log.name());
+    const auto written = spdlog::level::from_str(own == modules.end() ? level : own->second);
+    log.sinks().front()->set_level(written);
+    log.set_level(std::min(written, spdlog::level::warn));
+  }
+}
 
 }  // namespace waggle::node

@@ -1,42 +1,35 @@
 // The log: one logger for each module, writing to stderr as text or as one JSON object per line.
 #pragma once
 
+#include "node/system/log_modules.hpp"
+
 #include <spdlog/logger.h>
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <string>
 #include <string_view>
 
 namespace waggle::node {
 
-/// The keys of log.modules.
-enum class LogModule : std::uint8_t {
-  node,
-  config,
-  gossip,
-  transfer,
-  upstream,
-  mirror,
-  huggingface,
-  objects,
-  cache,
-  commands,
-  kubernetes,
-};
+/// Usable from any thread. Control characters in a message are written as escapes.
 [[nodiscard]] spdlog::logger& logger(LogModule module);
 
 struct LogLine {
   std::string_view module;
-  std::string_view level;  ///< "warning", "error" or "critical"
-  std::string_view message;
+  std::string_view level;    ///< "warning", "error" or "critical"
+  std::string_view message;  ///< valid UTF-8 without control characters
 };
 /// Calls `listener` for each warning and error, whatever the log levels are, on the thread that
-/// logs. Replaces the previous listener; an empty function removes it.
+/// logs, one call at a time. The listener must not log a warning itself. Replaces the previous
+/// listener, which is not running when this returns; an empty function removes it.
 void on_logged_problem(std::function<void(const LogLine&)> listener);
 
-/// @param level   a level of log.level  @param format  "text" or "json"
-void set_up_log(const std::string& level, const std::string& format);
-void set_log_level(const std::string& level);
+/// @param format  "text" or "json"
+void set_log_format(const std::string& format);
+/// @param level    the level of every module that is not in `modules`
+/// @param modules  log.modules after validation: level by module name
+void set_log_levels(const std::string& level, const std::map<std::string, std::string>& modules);
 
 }  // namespace waggle::node

@@ -29,7 +29,7 @@ std::optional<std::uint64_t> LogLimiter::admit(TimePoint now, LogSite site) {
 
 std::string suppressed_note(std::uint64_t count) {
   if (count == 0) return {};
-  return " (and " + std::to_string(count) + " more like it, not logged)";
+  return " (" + std::to_string(count) + " similar messages suppressed)";
 }
 
 std::string loggable(std::string_view text) {

@@ -23,7 +23,9 @@ PersistentState::Run PersistentState::begin_run(const std::string& cluster_name)
   const std::uint64_t incarnation = next_incarnation(data_dir_, wall_ms());
   auto journal = ToldLogFile::open(data_dir_, cluster_name);
   if (!journal)
-    throw StartError(1, "cannot use " + data_dir_ + "/told: " + journal.error().message());
+    throw StartError(1, "cannot open the announcement journal " + data_dir_ +
+                            "/told: " + journal.error().message() +
+                            "; check the disk and the file's permissions");
   journal_.emplace(*std::move(journal));
   return {incarnation, journal_->log()};
 }
@@ -35,7 +37,8 @@ void PersistentState::persist_incarnation(TimePoint now, std::uint64_t incarnati
     persisted_incarnation_ = ahead;
   } else if (const auto more = log_limiter_.admit(now, LogSite::incarnation)) {
     logger(LogModule::node)
-        .warn("cannot persist incarnation {}{}", incarnation, suppressed_note(*more));
+        .warn("cannot write {}/incarnation; check the disk and its free space{}", data_dir_,
+              suppressed_note(*more));
   }
 }
 
@@ -44,8 +47,10 @@ void PersistentState::persist_announcement(TimePoint now, const gossip::LogTold&
   if (written) return;
   if (const auto more = log_limiter_.admit(now, LogSite::incarnation)) {
     logger(LogModule::node)
-        .warn("cannot note in data_dir what was announced: {}{}", written.error().message(),
-              suppressed_note(*more));
+        .warn(
+            "cannot write the announcement journal {}/told: {}; check the disk and its free "
+            "space{}",
+            data_dir_, written.error().message(), suppressed_note(*more));
   }
 }
 

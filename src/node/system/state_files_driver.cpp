@@ -19,6 +19,8 @@
 namespace waggle::node {
 namespace {
 
+constexpr const char* data_dir_advice = "; check the disk and the permissions of node.data_dir";
+
 Result<void> sync_directory(const std::string& path) {
   const auto slash = path.rfind('/');
   const Descriptor directory(
@@ -64,16 +66,19 @@ Identity load_identity(const std::string& data_dir, RandomSource& random) {
     const auto seed = from_hex(trimmed(*text));
     if (!seed || seed->size() != 32) {
       throw StartError(
-          1, path + " does not hold 64 hex digits; restore it, or remove it to get a new node id");
+          1,
+          path + " does not contain 64 hex digits; restore it, or remove it to get a new node ID");
     }
     return Identity(SecretBytes<32>(std::span<const std::byte, 32>(*seed)));
   }
   if (text.error() != boost::system::errc::no_such_file_or_directory) {
-    throw StartError(1, "cannot read " + path + ": " + text.error().message());
+    throw StartError(1, "cannot read " + path + ": " + text.error().message() + data_dir_advice);
   }
   const Identity identity = Identity::generate(random);
   const auto written = write_file_atomically(path, to_hex(identity.seed().view()) + "\n", 0600);
-  if (!written) throw StartError(1, "cannot write " + path + ": " + written.error().message());
+  if (!written)
+    throw StartError(1,
+                     "cannot write " + path + ": " + written.error().message() + data_dir_advice);
   return identity;
 }
 
@@ -90,7 +95,9 @@ std::uint64_t next_incarnation(const std::string& data_dir, std::uint64_t wall_m
   }
   const std::uint64_t next = std::max(persisted + 1, wall_ms);
   const auto written = save_incarnation(data_dir, next);
-  if (!written) throw StartError(1, "cannot write " + path + ": " + written.error().message());
+  if (!written)
+    throw StartError(1,
+                     "cannot write " + path + ": " + written.error().message() + data_dir_advice);
   return next;
 }
 
@@ -102,7 +109,7 @@ Parsed<ClusterKey> read_key_file(const std::string& file) {
   const auto bytes = read_user_file(file, key_file_bytes_max);
   if (!bytes) return bytes.error();
   if (const auto key = ClusterKey::parse(unwrapped(decode_user_text(*bytes)))) return *key;
-  return refuse("is not base64 of 32 bytes");
+  return refuse("does not contain a 32-byte key in base64");
 }
 
 KeyRing load_keys(const std::vector<std::string>& files, const std::string& place) {
@@ -121,7 +128,7 @@ KeyRing load_keys(const std::vector<std::string>& files, const std::string& plac
     if (!keys.empty() && keys.front().name() == key->name()) {
       const bool same = keys.front().to_base64() == key->to_base64();
       throw StartError(2, where +
-                              (same ? ": is the key of " : ": has the same name as the key of ") +
+                              (same ? ": contains the same key as " : ": has the same key ID as ") +
                               files.front() + " (make another one with `waggle keygen`)");
     }
     keys.push_back(*key);

@@ -36,4 +36,15 @@ TEST_SUITE("base/user_text") {
     CHECK(decode_user_text("\xfe\xff\xdf\x45"sv) == "\xef\xbf\xbd");
     CHECK(decode_user_text("\xff\xfex\0y"sv) == "x\xef\xbf\xbd");
   }
+
+  TEST_CASE("printable text has no control characters, line separators or broken UTF-8") {
+    const std::string plain = "caf\xc3\xa9 \xe2\x82\xac \xf0\x92\x8d\x85 \\ \"";
+    CHECK(printable_text(plain) == plain);
+    CHECK(printable_text("a\r\n\x1b[2J\0\x7f"sv) == R"(a\x0d\x0a\x1b[2J\x00\x7f)");
+    // U+009B (CSI), U+2028 (line separator) and U+202E (right-to-left override).
+    CHECK(printable_text("\xc2\x9b\xe2\x80\xa8") == R"(\xc2\x9b\xe2\x80\xa8)");
+    CHECK(printable_text(std::string("\xe2\x80") + "\xae") == R"(\xe2\x80\xae)");
+    // A lead byte must not swallow the line feed after it; an overlong one; a cut character.
+    CHECK(printable_text("\xc3\n\xc0\x8a\xe2\x82") == R"(\xc3\x0a\xc0\x8a\xe2\x82)");
+  }
 }

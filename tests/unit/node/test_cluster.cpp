@@ -5,10 +5,10 @@
 #include "node/content_path_driver.hpp"
 #include "node/core_loop_driver.hpp"
 #include "node/daemon_driver.hpp"
+#include "node/system/log_driver.hpp"
 
 #include <doctest/doctest.h>
 #include <sodium.h>
-#include <spdlog/spdlog.h>
 #include <boost/asio/post.hpp>
 
 #include <chrono>
@@ -93,7 +93,7 @@ TestCluster::TestCluster(std::size_t node_count, const Config::Mirror& mirror)
   REQUIRE(sodium_init() >= 0);
   REQUIRE(::mkdtemp(directory_.data()) != nullptr);
   std::signal(SIGPIPE, SIG_IGN);
-  spdlog::set_level(spdlog::level::warn);
+  set_log_levels("warn", {});
   SystemRandomSource random;
   std::ofstream(directory_ + "/key") << ClusterKey::generate(random).to_base64();
   for (std::size_t node = 0; node < node_count; ++node)

@@ -23,7 +23,7 @@ def crowd(context, nodes, rate, layer_sizes, client_kind=None):
     broken = [text for text, kept in checks(outcome, **(SLOW_BOUNDS if IS_SANITIZED else {})) if not kept]
     expect(not broken, "; ".join(broken) + f"; per node: {outcome.nodes}")
     for node in cluster.nodes:
-        expect("cannot read a block" not in node.log(), f"{node.name} had promised bytes that it no longer had")
+        expect("of a blob that a peer requested" not in node.log(), f"{node.name} had promised bytes that it no longer had")
     return registry, image, cluster
 
 

@@ -140,7 +140,7 @@ def _(context):
     rubbish = cluster.key_file + ".rubbish"
     with open(rubbish, "w") as file:
         file.write("rubbish\n")
-    for bad, why in ((cluster.key_file + ".missing", "No such file"), (rubbish, "is not base64")):
+    for bad, why in ((cluster.key_file + ".missing", "No such file"), (rubbish, "32-byte key in base64")):
         first.change_config({"cluster": {"key_files": [old, bad]}})
         refused = first.waggle("reload")
         expect_equal(refused.returncode, 1, "exit code of a reload with a bad key file")
@@ -214,7 +214,7 @@ def _(context):
         finding = doctor_line(one, "identity")
         expect(other.address in finding, finding)
         expect(one.metrics().total("waggle_cloned_identities") == 1, "the metric")
-        lines = [line for line in one.log().splitlines() if "has its identity twice" in line]
+        lines = [line for line in one.log().splitlines() if "duplicate node ID" in line]
         expect(1 <= len(lines) <= 2 and other.address in lines[0], f"{one.name} logged {lines}")
     for node in others:
         expect(node.process.running(), f"{node.name} runs")

@@ -94,7 +94,7 @@ def _(context):
     freed = json.loads(node.waggle("--json", "rm", image.biggest.digest).stdout)
     expect_equal(freed["freed_bytes"], os.path.getsize(image.biggest.path), "bytes freed")
     again = node.waggle("rm", image.biggest.digest)
-    expect_equal((again.returncode, "no copy of it is here" in again.stderr), (1, True), again.stderr)
+    expect_equal((again.returncode, "this node has no copy of the blob" in again.stderr), (1, True), again.stderr)
     expect_equal(node.waggle("gc").returncode, 0, "gc")
     wrong = node.waggle("rm", "sha256:xyz")
     expect("is not a digest" in wrong.stderr, wrong.stderr)

@@ -17,9 +17,9 @@ TEST_SUITE("mirror/trouble_log") {
     CHECK(log.note(TimePoint(1s), trouble) ==
           "upstream r.test: it fails (HTTP 500); look at its log");
     for (int i = 0; i < 1000; ++i) CHECK_FALSE(log.note(TimePoint(2s + i * 1ms), trouble));
-    CHECK(log.note(TimePoint(61s), trouble) ==
-          "upstream r.test: it fails (HTTP 500); look at its log [1000 more since the last such "
-          "line]");
+    CHECK(
+        log.note(TimePoint(61s), trouble) ==
+        "upstream r.test: it fails (HTTP 500); look at its log [1000 similar messages suppressed]");
   }
 
   TEST_CASE("another place or another trouble has a line of its own") {

@@ -71,7 +71,8 @@ TEST_SUITE("node/key_rotation") {
     const KeyLoss promotion = key_loss({k1, k2}, {k2, k1}, members);
     CHECK(promotion.deaf == Names{"c"});
     CHECK(promotion.mute.empty());
-    CHECK(promotion.to_string({k2, k1}) == "key 2222 would seal, and is not accepted by c");
+    CHECK(promotion.to_string({k2, k1}) ==
+          "key 2222 would become the primary key, but is not accepted by c");
     const KeyLoss both = key_loss({k1, k2}, {k2, 0}, members);
     CHECK(both.deaf == Names{"c"});
     CHECK(both.mute == Names{"b", "c"});

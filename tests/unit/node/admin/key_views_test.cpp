@@ -65,10 +65,12 @@ TEST_SUITE("node/key_views") {
 
     const auto refused = judge_key_change({k1, 0}, {k2, k1}, members, false);
     CHECK(refused.outcome == Outcome::would_part);
-    CHECK(refused.problem == "key 2222 would seal, and is not accepted by a");
+    CHECK(refused.problem == "key 2222 would become the primary key, but is not accepted by a");
 
     const auto forced = judge_key_change({k1, 0}, {k2, k1}, members, true);
     CHECK(forced.outcome == Outcome::done);
-    CHECK(forced.warnings == std::vector{"cut off by the new keys: " + refused.problem});
+    CHECK(forced.warnings ==
+          std::vector{"the forced key change cuts off members until they get the same keys: " +
+                      refused.problem});
   }
 }

@@ -185,7 +185,7 @@ TEST_SUITE("node/config_input") {
               .endpoint == "https://a");
     effective(start + "    r/team: {}", "w.yaml:4: upstream.registries.r/team: matches no request");
     effective(start + "    http://s:",
-              "w.yaml:4: upstream.registries.http://s: the name's http://");
+              "w.yaml:4: upstream.registries.http://s: http:// in a registry name");
     effective(start + "    s: { username: u }", "w.yaml:4: upstream.registries.s.username");
     effective("mirror: { default_registry: a/b }", "w.yaml:1: mirror.default_registry");
   }

@@ -28,6 +28,21 @@ Config parsed(std::string_view yaml, const std::map<std::string, std::string>& e
 }  // namespace
 
 TEST_SUITE("node/config") {
+  TEST_CASE("log.modules takes any spelling, and a wrong entry is only a warning") {
+    const ConfigResult result = parse_config(
+        "log: {modules: {Gossip: WARNING, cache: off, mirror: loud, swim: debug}}\n"
+        "transfer: {early_bytes: own}",
+        "w.yaml", {});
+    CHECK(result.errors.empty());
+    CHECK(result.config.log.modules ==
+          std::map<std::string, std::string>{{"gossip", "warn"}, {"cache", "off"}});
+    REQUIRE(result.warnings.size() == 2);
+    CHECK(result.warnings[0].to_string().starts_with(
+        "w.yaml:1: log.modules: level 'loud' of module mirror is not one of trace | debug"));
+    CHECK(result.warnings[1].to_string().starts_with(
+        "w.yaml:1: log.modules: module 'swim' is not one of node | config | gossip"));
+  }
+
   TEST_CASE("an empty file gives the defaults of the contract") {
     const Config config = parsed("");
     CHECK(config.cluster.bind == std::vector<std::string>{"[::]:7947"});
@@ -115,7 +130,7 @@ log:      { level: info, modules: {}, format: text }
   TEST_CASE("a wrong backed bucket is an error with its place") {
     for (const auto& [entry, message] : std::map<std::string, std::string>{
              {"abc: {}", "abc: needs an endpoint"},
-             {"My_Data: { endpoint: a }", "My_Data: a bucket's name has 3 to 63"},
+             {"My_Data: { endpoint: a }", "My_Data: a bucket name has 3 to 63"},
              {"abc: { endpoint: 's3://abc' }", "abc.endpoint: 's3://abc' does not start with http"},
              {"abc: { endpoint: 'https://k:s@a' }", "abc.endpoint: has a user"},
              {"abc: { endpoint: abc.s3.amazonaws.com }", "abc.endpoint: has a bucket in its host"},

@@ -28,7 +28,7 @@ TEST_SUITE("node/log_limiter") {
 
   TEST_CASE("what was left out is told in words, or not at all") {
     CHECK(suppressed_note(0).empty());
-    CHECK(suppressed_note(12) == " (and 12 more like it, not logged)");
+    CHECK(suppressed_note(12) == " (12 similar messages suppressed)");
   }
 
   TEST_CASE("foreign text is cut and cannot forge a line") {

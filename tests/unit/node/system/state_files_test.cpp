@@ -55,7 +55,8 @@ TEST_SUITE("node/state_files") {
       (void)load_keys({file, copy}, "w.yaml:3");
       FAIL("the same key twice was accepted");
     } catch (const StartError& error) {
-      CHECK(std::string(error.what()).find(copy + ": is the key of " + file) != std::string::npos);
+      CHECK(std::string(error.what()).find(copy + ": contains the same key as " + file) !=
+            std::string::npos);
     }
   }
 }

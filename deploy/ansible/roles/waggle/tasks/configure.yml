@@ -1,4 +1,4 @@
-- name: Make the cluster's key
+- name: Generate the cluster key
   ansible.builtin.shell:
     cmd: umask 077 && openssl rand -base64 32 > '{{ waggle_key }}'
     creates: "{{ waggle_key }}"
@@ -6,7 +6,7 @@
   become: false
   run_once: true
 
-- name: Give the key to the node
+- name: Copy the key to the node
   ansible.builtin.copy:
     src: "{{ waggle_key }}"
     dest: "{{ waggle_key_files[0] }}"
@@ -25,7 +25,7 @@
   when: not ansible_check_mode or waggle_installed.rc == 0
   notify: Restart waggled
 
-- name: Make the directory of the cache
+- name: Create the data directory
   ansible.builtin.file:
     path: "{{ waggle_data_dir }}"
     state: directory
@@ -34,14 +34,14 @@
     mode: "0750"
   when: waggle_data_dir != '/var/lib/waggle' and (not ansible_check_mode or waggle_installed.rc == 0)
 
-- name: Make a place for changes of the unit
+- name: Create the unit's drop-in directory
   ansible.builtin.file:
     path: /etc/systemd/system/waggled.service.d
     state: directory
     mode: "0755"
   when: waggle_data_dir != '/var/lib/waggle'
 
-- name: Let the service write there
+- name: Let the service write to the data directory
   ansible.builtin.copy:
     dest: /etc/systemd/system/waggled.service.d/data-dir.conf
     content: |

@@ -1,11 +1,11 @@
-- name: Which version is installed
+- name: Read the installed version
   ansible.builtin.command: waggled --version
   register: waggle_installed
   changed_when: false
   failed_when: false
   check_mode: false
 
-- name: Install what is wanted instead
+- name: Install the requested version
   when: waggle_package | basename is not search('[_-]' ~ (waggle_installed.stdout | default('none', true) | regex_escape) ~ '[_-]')
   block:
     - name: Copy the package
@@ -26,7 +26,7 @@
       vars: { directory: "{{ waggle_package | basename | regex_replace('\\.tar\\.gz$') }}" }
       changed_when: true
       when: waggle_package is not search('\.deb$')
-    - name: Remove the copy
+    - name: Remove the copied package
       ansible.builtin.file:
         path: "/var/tmp/{{ waggle_package | basename }}"
         state: absent

@@ -6,7 +6,7 @@
   loop: [waggled.socket, waggled.service]
   when: not ansible_check_mode or waggle_installed.rc == 0
 
-- name: Restart what changed
+- name: Restart waggled if anything changed
   ansible.builtin.meta: flush_handlers
 
 - name: Wait until the node is ready
@@ -18,14 +18,14 @@
   delay: 1
   when: not ansible_check_mode
 
-- name: Put waggle in front of containerd's registries
+- name: Set up waggle as containerd's mirror
   ansible.builtin.command:
     argv: "{{ ['waggle', '--json', 'containerd', 'apply'] + waggle_registries }}"
   register: waggle_applied
   changed_when: (waggle_applied.stdout | from_json).registries | rejectattr('state', 'eq', 'unchanged') | list | length > 0
   when: waggle_containerd
 
-- name: What containerd's own configuration lacks
+- name: Show the changes that containerd's configuration needs
   ansible.builtin.debug:
     msg: "{{ (waggle_applied.stdout | from_json).containerd_needs }}"
   when: waggle_containerd and not ansible_check_mode and (waggle_applied.stdout | from_json).containerd_needs

@@ -1,16 +1,16 @@
-- name: What is on the disk
+- name: Probe the disk
   ansible.builtin.command: blkid -p -o value -s TYPE {{ waggle_disk }}
   register: waggle_disk_type
   changed_when: false
   failed_when: waggle_disk_type.rc not in [0, 2]   # 2: nothing
   check_mode: false
 
-- name: Something else is on the disk
+- name: Refuse a disk that holds other data
   ansible.builtin.fail:
-    msg: "{{ waggle_disk }} has {{ waggle_disk_type.stdout or 'partitions' }}; `wipefs -a` it if waggle may have it"
+    msg: "{{ waggle_disk }} has {{ waggle_disk_type.stdout or 'partitions' }}; to erase it for waggle, run `wipefs -a` on it"
   when: waggle_disk_type.rc == 0 and waggle_disk_type.stdout != 'xfs'
 
-- name: Install what makes file systems
+- name: Install the XFS tools
   ansible.builtin.shell: command -v mkfs.xfs || { apt-get install -y xfsprogs && echo installed; }
   environment: { DEBIAN_FRONTEND: noninteractive }
   register: waggle_xfsprogs
@@ -25,7 +25,7 @@
 - name: Make the mount point
   ansible.builtin.file: { path: "{{ waggle_data_dir }}", state: directory }
 
-- name: Mount it at every start
+- name: Add the cache disk to fstab
   ansible.builtin.lineinfile:
     path: /etc/fstab
     regexp: '^\S+\s+{{ waggle_data_dir | regex_escape }}\s'
@@ -33,7 +33,7 @@
     create: true
     mode: "0644"
 
-- name: Mount it
+- name: Mount the cache disk
   ansible.builtin.shell: mountpoint -q {{ waggle_data_dir }} || { mount {{ waggle_data_dir }} && echo mounted; }
   register: waggle_mounted
   changed_when: "'mounted' in waggle_mounted.stdout"
