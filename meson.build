@@ -39,6 +39,8 @@ add_project_arguments('-DWAGGLE_VERSION="@0@"'.format(meson.project_version()), 
 src_include = include_directories('src')
 # Under sanitizers only what tests run long is optimised: the rest compiles in half the time.
 core_options = get_option('b_sanitize') == 'none' ? [] : ['optimization=1']
+# Code that moves no payload compiles a third faster with less optimisation.
+control_options = get_option('optimization') in ['2', '3'] ? ['optimization=1'] : []
 # And the tests themselves do without the checks at every dereference: AddressSanitizer sees what matters of them, and
 # they compile in two thirds of the time.
 test_check_args = get_option('b_sanitize').contains('undefined') ? ['-fno-sanitize=null,vptr,alignment,object-size'] : []
@@ -201,7 +203,8 @@ if get_option('tests') or get_option('fuzz')
   subdir('tests/fuzz')
 endif
 if get_option('tests')
-  alias_target('unit_tests', unit_executables, noise_tool)
+  alias_target('quick_unit_tests', unit_executables, noise_tool)
+  alias_target('unit_tests', unit_executables, slow_unit_executables, noise_tool)
 endif
 if get_option('bench')
   subdir('bench')

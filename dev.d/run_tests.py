@@ -9,6 +9,7 @@ import html
 import json
 import os
 import re
+import signal
 import subprocess
 import sys
 import tempfile
@@ -141,7 +142,7 @@ def run_program(program, name, share):
 def run_meson_tests(build, name, jobs, only="", without="", seconds_max=0, skipped=()):
     cases = []
     chosen = [program for program in programs(build, seconds_max)
-              if only in ("", program.name) and program.name != without]
+              if only in ("", program.name) and program.name not in without.split(",")]
     with concurrent.futures.ThreadPoolExecutor(jobs) as pool:
         work = [share for program in chosen for share in shares(program, name, skipped)]
         for found in pool.map(lambda share: run_program(share[0], name, share[1]), work):
@@ -169,6 +170,23 @@ def run_e2e(name):
     return [Case(entry["name"], entry["status"], entry["seconds"]) for entry in json.loads(content)]
 
 
+def run_e2e_while_compiling(build, name, jobs):
+    """The end-to-end cases mostly wait, so the other tests are compiled on their idle processor time. The kernel shares
+    processors between sessions (autogroup) whatever a process's priority is, so the session's is lowered too."""
+    ninja = ["ninja", "-C", build, "-j", str(jobs)]
+    idle = ["chrt", "--idle", "0", "sh", "-c", 'echo 19 2>/dev/null >/proc/$$/autogroup; exec "$@"', "sh"]
+    with subprocess.Popen([*idle, *ninja], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL,
+                          start_new_session=True) as background:
+        try:
+            cases = run_e2e(name)
+        finally:
+            background.send_signal(signal.SIGINT)
+    rest = subprocess.run(ninja, capture_output=True, text=True, errors="replace")
+    if rest.returncode != 0:
+        sys.exit("the tests do not compile:\n" + rest.stdout[-8000:])
+    return cases
+
+
 def run_conformance(cases):
     """docs/reference/oci-conformance.md against what ran."""
     found = conformance.check([{"name": case.name, "status": case.status} for case in cases])
@@ -183,8 +201,9 @@ def main():
     parser.add_argument("name", nargs="?", default="")
     parser.add_argument("--build", default="build")
     parser.add_argument("--no-e2e", action="store_true")
+    parser.add_argument("--compile", action="store_true", help="only the end-to-end programs are built yet")
     parser.add_argument("--program", default="", help="only the test program of this name")
-    parser.add_argument("--without-program", default="", help="all test programs but this one")
+    parser.add_argument("--without-program", default="", help="all test programs but these, joined by commas")
     parser.add_argument("--without-cases", help="a file with the names of doctest cases to leave out, one a line")
     parser.add_argument("--program-seconds", type=int, default=0,
                         help="a test program that takes longer is stopped; default: what meson says")
@@ -197,13 +216,14 @@ def main():
     if options.without_cases:
         with open(options.without_cases) as file:
             left_out = [line for line in file.read().splitlines() if not line.startswith("#")]
+    e2e_cases = run_e2e_while_compiling(build, options.name, options.jobs) if options.compile else None
     cases = run_meson_tests(build, options.name, options.jobs, options.program, options.without_program,
                             options.program_seconds, left_out)
     passed = sum(case.status == "passed" for case in cases)
     failed = sum(case.status == "failed" for case in cases)
     print(f"cases in {options.build}: {passed} passed, {failed} failed")
     if not options.no_e2e:
-        cases += run_e2e(options.name)
+        cases += run_e2e(options.name) if e2e_cases is None else e2e_cases
     if not (options.name or options.no_e2e or options.program or options.without_program):
         cases.append(run_conformance(cases))
     if options.json:

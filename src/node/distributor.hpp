@@ -63,7 +63,7 @@ struct ReportClone {
   gossip::CloneSeen seen;
 };
 /// The kinds of APP messages that the daemon's services exchange; the exchange has kind 1.
-enum class AppKind : std::uint8_t { lookups = 2, commands = 3, objects = 4 };
+enum class AppKind : std::uint8_t { lookups = 2, commands = 3, objects = 4, doctor = 5 };
 /// Members with an older protocol version drop those kinds.
 inline constexpr std::uint8_t app_services_version = 3;
 

@@ -15,6 +15,7 @@ endforeach
 
 combine_tests = [python, files('../../dev.d/combine_tests.py'), '@OUTPUT@', '@INPUT@']
 unit_executables = []
+slow_unit_executables = []
 foreach name, program : unit_programs
   sources = program['sources']
   if get_option('unity') != 'off' and sources.length() > 1
@@ -31,7 +32,13 @@ foreach name, program : unit_programs
   # The linker keeps the tests' copy of an inline function. Under sanitizers an unoptimised copy makes the long tests of
   # these modules several times slower.
   is_long = get_option('b_sanitize') != 'none' and name in ['gossip', 'transfer']
-  unit_executables += executable('unit_' + name, sources, dependencies: [program['dependencies'], unit_deps],
+  built = executable('unit_' + name, sources, dependencies: [program['dependencies'], unit_deps],
     override_options: is_long ? ['optimization=1', 'unity=off'] : unit_options)
-  test(name, unit_executables[-1], timeout: 150)
+  test(name, built, timeout: 150)
+  # CI's sanitizer build leaves these two out: they take minutes to compile.
+  if name in ['cli', 'k8s']
+    slow_unit_executables += built
+  else
+    unit_executables += built
+  endif
 endforeach

@@ -17,6 +17,11 @@ def case(name, needs_daemon=True):
     return register
 
 
+def long_case(name):
+    """A case that mostly waits for the daemon's timers. `./dev soak long-cases` runs these."""
+    return case(f"{name} [long]") if "WAGGLE_SOAK" in os.environ else lambda function: function
+
+
 class Skip(Exception):
     """What the case needs is not here; it is counted as skipped, with this reason."""
 
