@@ -30,6 +30,12 @@ std::string take_command_parameter(NodeCommand& command, const std::string& name
     command.exclude.push_back(value);
   } else if (name == "nodes") {
     command.nodes += (command.nodes.empty() ? "" : ",") + value;
+  } else if (name == "for") {
+    command.duration = value;
+  } else if (name == "size") {
+    unsigned long long size = 0;
+    if (!mirror::parse_decimal(value, size)) return "the parameter 'size' must be a number";
+    command.size = size;
   } else {
     return "this version of waggled does not know the parameter '" + name + "'";
   }
@@ -57,6 +63,8 @@ Parameters NodeCommand::to_parameters() const {
   for (const std::string& glob : include) parameters.emplace_back("include", glob);
   for (const std::string& glob : exclude) parameters.emplace_back("exclude", glob);
   if (!nodes.empty()) parameters.emplace_back("nodes", nodes);
+  if (!duration.empty()) parameters.emplace_back("for", duration);
+  if (size > 0) parameters.emplace_back("size", std::to_string(size));
   return parameters;
 }
 
@@ -66,8 +74,10 @@ std::string NodeCommand::shown_what() const {
 }
 
 std::string NodeCommand::to_string() const {
-  std::string text =
-      verb + " " + shown_what() + (pin ? " --pin" : "") + (to.empty() ? "" : " --to " + to);
+  std::string text = verb + (what.empty() ? "" : " " + shown_what()) + (pin ? " --pin" : "") +
+                     (to.empty() ? "" : " --to " + to);
+  if (!duration.empty()) text += " --for " + duration;
+  if (size > 0) text += " --size " + std::to_string(size);
   for (const std::string& glob : include) text += " --include " + glob;
   for (const std::string& glob : exclude) text += " --exclude " + glob;
   return text;

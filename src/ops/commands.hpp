@@ -2,6 +2,7 @@
 // the cluster protocol (docs/reference/wire-commands.md) both carry a command as named parameters.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -14,13 +15,15 @@ namespace waggle::ops {
 using Parameters = std::vector<std::pair<std::string, std::string>>;
 
 struct NodeCommand {
-  std::string verb;  ///< warm, rm or unpin
+  std::string verb;  ///< warm, rm, unpin, pause or resume; between nodes also bench
   std::string what;  ///< an image, a digest, hf:REPO[@REV], s3://BUCKET/PREFIX or a URL
   bool pin = false;
   std::string to{};  ///< a directory that gets the files
   std::vector<std::string> include{};
   std::vector<std::string> exclude{};
-  std::string nodes{};  ///< a selector; empty: only the node that is asked
+  std::string nodes{};     ///< a selector; empty: only the node that is asked
+  std::string duration{};  ///< of a pause, as the operator wrote it; empty: until resume
+  std::uint64_t size = 0;  ///< of the blob that bench fetches
   bool operator==(const NodeCommand&) const = default;
 
   /// A parameter that this version does not know is an error, so that no part of a newer command
@@ -69,6 +72,8 @@ struct NodeProgress {
   std::string name;
   std::string id;  ///< empty for a name that no live member has
   CommandProgress progress;
+  /// The shortest time from a datagram of the command to its answer.
+  std::optional<std::chrono::nanoseconds> round_trip{};
 };
 
 struct CommandInfo {

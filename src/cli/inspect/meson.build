@@ -1,2 +1,4 @@
 cli_sources += files(
+  'inspect_driver.cpp',
+  'inspect_text.cpp',
 )

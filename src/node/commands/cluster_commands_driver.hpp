@@ -5,6 +5,7 @@
 #include "base/crypto/identity.hpp"
 #include "node/commands/command_receiver.hpp"
 #include "node/commands/command_sender.hpp"
+#include "node/commands/round_trip.hpp"
 #include "ops/commands.hpp"
 
 #include <boost/asio/any_io_executor.hpp>
@@ -19,6 +20,10 @@
 #include <string_view>
 #include <vector>
 
+namespace waggle::gossip {
+struct Member;
+}
+
 namespace waggle::node {
 
 class ContentJobs;
@@ -26,6 +31,9 @@ class CoreLoop;
 class JobProgress;
 class NodeSelector;
 struct Config;
+
+/// The outcome for a name in a selector that no live member has.
+[[nodiscard]] ops::NodeProgress missing_node(const std::string& name);
 
 /// All calls on the executor's thread.
 class ClusterCommands {
@@ -49,15 +57,21 @@ class ClusterCommands {
   /// @param authorization  the caller's for the Hub; used only by a command without a selector
   [[nodiscard]] ops::CommandStart start(const ops::NodeCommand& command,
                                         std::string_view authorization);
+  /// Sends the command, unchecked, to one other member. @pre command.nodes has only label terms
+  [[nodiscard]] ops::CommandStart start_on(const NodeId& node, const ops::NodeCommand& command);
   [[nodiscard]] std::optional<ops::CommandInfo> find(std::uint64_t id) const;
 
  private:
+  struct Remote {
+    std::string name;
+    RoundTrip round_trip{};
+  };
   struct Started {
     std::uint64_t id = 0;
     ops::NodeCommand command;
     std::vector<ops::NodeProgress> settled{};      ///< nodes whose outcome was known at once
     std::shared_ptr<const JobProgress> own_job{};  ///< null if this node has none
-    std::map<NodeId, std::string> remote{};        ///< the names of the sender's nodes
+    std::map<NodeId, Remote> remote{};             ///< the sender's nodes
     std::unique_ptr<CommandSender> sender{};
   };
 
@@ -69,6 +83,9 @@ class ClusterCommands {
   [[nodiscard]] std::string start_on_selected(Started& started);
   /// Fills `settled` and `remote`. @return whether this node is selected
   [[nodiscard]] bool select(const NodeSelector& selector, Started& started) const;
+  static void add_remote(const gossip::Member& member, Started& started);
+  /// Creates the sender for `remote`. @return what is wrong with the command, or empty
+  [[nodiscard]] std::string begin_sending(const ops::NodeCommand& sent, Started& started) const;
   [[nodiscard]] ops::CommandInfo info_of(const Started& started) const;
   void receive(const NodeId& from, const CommandMessage& message);
   void drain();

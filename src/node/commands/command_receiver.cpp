@@ -16,6 +16,12 @@ CommandReceiver::ProgressOf ended_as(ops::CommandState state, const std::string&
   return [progress = ops::CommandProgress{state, problem}] { return progress; };
 }
 
+/// The entry of cluster.accept that allows the verb.
+std::string accept_entry_of(const std::string& verb) {
+  if (verb == "resume") return "pause";
+  return verb == "bench" ? "warm" : verb;
+}
+
 }  // namespace
 
 std::optional<CommandMessage> CommandReceiver::handle(TimePoint now, const NodePublicKey& sender,
@@ -52,7 +58,7 @@ bool CommandReceiver::is_fresh(TimePoint now, const CommandChallenge& challenge)
 bool CommandReceiver::accepts(const std::string& verb) const {
   // `rm` removes pins too, so it includes `unpin`.
   return std::ranges::any_of(settings_.accept, [&](const std::string& accepted) {
-    return accepted == verb || (accepted == "rm" && verb == "unpin");
+    return accepted == accept_entry_of(verb) || (accepted == "rm" && verb == "unpin");
   });
 }
 
@@ -67,7 +73,7 @@ CommandReceiver::ProgressOf CommandReceiver::decide(const NodeId& sender,
   }
   if (command && problem.empty()) {
     if (accepts(command->verb)) return callbacks_.start(sender, *command);
-    problem = "its cluster.accept does not list " + command->verb;
+    problem = "cluster.accept on this node does not list " + accept_entry_of(command->verb);
   }
   callbacks_.refused(sender, command ? command->to_string() : "a command", problem);
   return ended_as(ops::CommandState::refused, problem);

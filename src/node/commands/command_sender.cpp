@@ -27,7 +27,7 @@ void CommandSender::handle(const NodeId& from, const CommandMessage& message) {
     order.signature = identity_.sign(order.signed_bytes(from));
     sends_.push_back({from, std::move(order)});
   } else if (message.challenge.run != node.run) {
-    give_up(from, "it restarted during the command");
+    give_up(from, "the node restarted during the command");
   }
 }
 
@@ -37,7 +37,8 @@ void CommandSender::handle_timeout(TimePoint now) {
     const NodeId to = due_.front().second;
     due_.pop_front();
     Receiver& node = nodes_.at(to);
-    if (node.unanswered++ == unanswered_queries_max) give_up(to, "it does not answer");
+    if (node.unanswered++ == unanswered_queries_max)
+      give_up(to, "the node does not answer; run `waggle doctor` on it");
     if (node.progress.has_ended()) continue;
     sends_.push_back({to, {CommandMessage::Kind::query, id_}});
     due_.emplace_back(now + query_interval, to);

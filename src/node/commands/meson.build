@@ -3,5 +3,7 @@ node_sources += files(
   'command_message.cpp',
   'command_receiver.cpp',
   'command_sender.cpp',
+  'net_bench_driver.cpp',
   'node_selector.cpp',
+  'operator_routes_driver.cpp',
 )

@@ -26,7 +26,8 @@ std::optional<NodeSelector> NodeSelector::parse(std::string_view text, std::stri
       selector.names_.emplace(term);
     } else {
       problem = "'" + std::string(term) +
-                "' selects no nodes; use a name, a glob such as gpu-*, zone=X or label=KEY=VALUE";
+                "' is not a valid node selector; use a name, a glob such as gpu-*, zone=X or "
+                "label=KEY=VALUE";
       return std::nullopt;
     }
   }

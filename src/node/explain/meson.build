@@ -1,2 +1,4 @@
 node_sources += files(
+  'explain_driver.cpp',
+  'explanation.cpp',
 )

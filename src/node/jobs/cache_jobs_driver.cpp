@@ -59,13 +59,15 @@ CacheJobs::CacheJobs(const asio::any_io_executor& executor, CoreLoop& core, Data
 
 void CacheJobs::recover() {
   auto recovered = store_.files().recover();
-  if (!recovered) throw StartError(1, "cannot read the store: " + recovered.error().message());
+  if (!recovered)
+    throw StartError(1, "cannot read the cache in node.data_dir: " + recovered.error().message());
   const std::size_t blobs = recovered->blobs.size();
   const std::size_t partials = recovered->partials.size();
   recovery_ = restore_catalog(core_.now(), *std::move(recovered), core_.distributor(),
                               [this](const std::vector<Digest>& pinned) { pins_.load(pinned); });
   if (blobs + partials > 0)
-    logger(LogModule::cache).info("store holds {} blobs and {} partial downloads", blobs, partials);
+    logger(LogModule::cache)
+        .info("the cache holds {} blobs and {} partial downloads", blobs, partials);
 }
 
 void CacheJobs::start(Duration scrub_period) {
@@ -106,8 +108,8 @@ ops::CacheChange CacheJobs::remove_blob(const Digest& digest) {
     return {{}, *freed};
   }
   const bool is_containerds = core_.distributor().other_store().contains(digest);
-  return {is_containerds ? "it lies in containerd's store: remove the image there"
-                         : "no copy of it is here, or it is being downloaded",
+  return {is_containerds ? "the blob is in containerd's store; remove its image with containerd"
+                         : "this node has no copy of the blob, or is still downloading it",
           0};
 }
 
@@ -122,9 +124,11 @@ std::string CacheJobs::start_verify(std::string_view digest) {
   if (!digest.empty()) {
     blobs.push_back({*Digest::parse(digest), 0});
     if (core_.distributor().catalog().find_blob(blobs.front().digest) == nullptr)
-      return "no complete copy of it is in waggle's store";
+      return "this node's cache has no complete copy of the blob; see `waggle ls`";
   }
-  return verify_.start(std::move(blobs), Duration::zero()) ? "" : "another check is under way";
+  return verify_.start(std::move(blobs), Duration::zero())
+             ? ""
+             : "another `waggle verify` is running; wait for it to end";
 }
 
 void CacheJobs::drop_pins(const Digest& digest) {

@@ -2,14 +2,16 @@
 #include "node/jobs/content_jobs_driver.hpp"
 
 #include "base/io/async_driver.hpp"
-#include "http/text.hpp"
 #include "node/blobs/local_blobs_driver.hpp"
 #include "node/content_path_driver.hpp"
 #include "node/core_loop_driver.hpp"
 #include "node/hub_server_driver.hpp"
+#include "node/jobs/bench_fetch_driver.hpp"
 #include "node/jobs/cache_jobs_driver.hpp"
+#include "node/jobs/command_subject.hpp"
 #include "node/jobs/model_job_driver.hpp"
 #include "node/jobs/object_job_driver.hpp"
+#include "node/jobs/pause_control_driver.hpp"
 #include "node/jobs/warm_driver.hpp"
 #include "node/objects/object_server_driver.hpp"
 
@@ -20,40 +22,8 @@
 namespace waggle::node {
 namespace {
 
-/// What a command is about, or why its text names nothing.
-using CommandSubject = std::variant<std::string, Digest, mirror::ImageName, mirror::ModelReference,
-                                    mirror::ObjectReference>;
-
-CommandSubject object_subject_of(const ops::NodeCommand& command) {
-  if (command.verb == "rm")
-    return std::string("rm takes no objects: use unpin, or delete them with an S3 client");
-  const auto objects = mirror::ObjectReference::parse(command.what);
-  if (!objects) return objects.error().message;
-  // A pin's name is one line of a file.
-  if (std::ranges::any_of(command.what, [](unsigned char letter) { return letter < ' '; }))
-    return std::string("the prefix has a control character; give the part before it");
-  if (objects->is_url() && (!command.include.empty() || !command.exclude.empty()))
-    return std::string("--include and --exclude do not apply to a URL");
-  if (objects->is_url() && !command.to.empty() && objects->file_name().empty())
-    return std::string("--to needs a URL that ends in a file's name");
-  return *objects;
-}
-
-CommandSubject subject_of(const ops::NodeCommand& command) {
-  if (const auto digest = Digest::parse(command.what); digest && command.verb != "warm")
-    return *digest;
-  if (mirror::ObjectReference::is_meant(command.what)) return object_subject_of(command);
-  std::string problem;
-  const auto image = mirror::ImageName::parse(command.what, &problem);
-  if (mirror::iequals(command.what.substr(0, 3), "hf:")) {
-    const auto model = mirror::ModelReference::parse(command.what);
-    if (model && (!image || model->path.empty())) return *model;
-    if (!image) return model.error().message;  // else a registry named hf, with a port
-  }
-  if (command.verb == "rm") return std::string("rm takes a digest or hf:REPO[@REV]");
-  if (!image) return "not an image name: " + problem;
-  return *image;
-}
+constexpr const char* too_many_jobs =
+    "too many images, models and objects are being fetched; try again when some are done";
 
 BlobStorage storage_of(const Distributor& distributor, const Digest& digest) {
   if (distributor.size_here(digest)) return BlobStorage::complete;
@@ -85,7 +55,7 @@ void remove_for_job(const Distributor& distributor, CacheJobs& cache, const Dige
   if (distributor.size_here(digest)) {
     progress.fail(digest.to_string(), change.problem);
   } else if (is_being_downloaded(distributor, digest)) {
-    progress.fail(digest.to_string(), "it is being downloaded; try again afterwards");
+    progress.fail(digest.to_string(), "the blob is being downloaded; try again afterwards");
   }
 }
 
@@ -115,21 +85,6 @@ ModelJobDeps model_job_deps(const JobDeps& job, CoreLoop& core, ContentPath& con
 
 }  // namespace
 
-std::string command_problem(const ops::NodeCommand& command) {
-  if (command.verb != "warm" && command.verb != "unpin" && command.verb != "rm")
-    return "this version of waggled does not know the command '" + command.verb + "'";
-  const CommandSubject subject = subject_of(command);
-  if (const auto* problem = std::get_if<std::string>(&subject)) return *problem;
-  const bool is_about_files =
-      !command.to.empty() || !command.include.empty() || !command.exclude.empty();
-  if (command.verb != "warm" && (is_about_files || command.pin))
-    return "--pin, --to, --include and --exclude are options of warm";
-  if (is_about_files && std::holds_alternative<mirror::ImageName>(subject))
-    return "--to, --include and --exclude need a model, written hf:REPO[@REV], or objects";
-  if (!command.to.empty() && !command.to.starts_with('/')) return "--to needs an absolute path";
-  return {};
-}
-
 ContentJobs::ContentJobs(const boost::asio::any_io_executor& executor, CoreLoop& core,
                          ContentPath& content, CacheJobs& cache,
                          std::vector<std::string> warm_directories)
@@ -138,7 +93,8 @@ ContentJobs::ContentJobs(const boost::asio::any_io_executor& executor, CoreLoop&
       cache_(cache),
       warm_directories_(std::move(warm_directories)),
       deps_{executor, content.store(), cache.pins_driver(),
-            [&core](const Digest& digest) { return storage_of(core.distributor(), digest); }} {}
+            [&core](const Digest& digest) { return storage_of(core.distributor(), digest); }},
+      pause_(std::make_unique<PauseControl>(executor, core, content.activity())) {}
 
 ContentJobs::~ContentJobs() {
   for (const Entry& entry : jobs_) {
@@ -146,9 +102,14 @@ ContentJobs::~ContentJobs() {
   }
 }
 
-JobStart ContentJobs::start(const ops::NodeCommand& command, std::string_view authorization) {
+JobStart ContentJobs::start(const ops::NodeCommand& command, std::string_view authorization,
+                            const std::optional<CommandOrigin>& origin) {
+  if (command.verb == "bench" && origin) return start_bench(command, origin->id);
   std::string refusal = command_problem(command);
   if (!refusal.empty()) return {nullptr, refusal};
+  if (command.verb == "pause" || command.verb == "resume")
+    return switch_pause(command, origin ? origin->shown : "the local operator");
+  if (command.verb == "warm" && core_.is_paused()) return {nullptr, std::string(paused_refusal)};
   Entry entry{std::make_shared<JobProgress>(steady_now(), command.shown_what()), nullptr,
               command.verb != "rm"};
   const CommandSubject subject = subject_of(command);
@@ -161,7 +122,7 @@ JobStart ContentJobs::start(const ops::NodeCommand& command, std::string_view au
     entry.progress->end(steady_now());
     return {entry.progress};
   }
-  if (!make_room()) return {nullptr, "too many images, models and objects are being fetched"};
+  if (!make_room()) return {nullptr, too_many_jobs};
   if (const auto* image = std::get_if<mirror::ImageName>(&subject)) {
     ImageJobMode mode = command.pin ? ImageJobMode::fetch_and_pin : ImageJobMode::fetch;
     if (command.verb == "unpin") mode = ImageJobMode::unpin;
@@ -175,6 +136,29 @@ JobStart ContentJobs::start(const ops::NodeCommand& command, std::string_view au
   jobs_.push_back(entry);
   if (entry.job) entry.job->start();
   return {entry.progress};
+}
+
+JobStart ContentJobs::switch_pause(const ops::NodeCommand& command, const std::string& origin) {
+  if (command.verb == "pause") {
+    pause_->pause(pause_duration(command), command.duration, origin);
+  } else {
+    pause_->resume(origin);
+  }
+  const auto progress = std::make_shared<JobProgress>(steady_now(), "");
+  progress->end(steady_now());
+  return {progress};
+}
+
+JobStart ContentJobs::start_bench(const ops::NodeCommand& command, const NodeId& sender) {
+  const auto digest = Digest::parse(command.what);
+  if (!digest || command.size == 0 || command.size > limits::blob_bytes_max)
+    return {nullptr, "bench needs the digest and the size of a blob"};
+  if (core_.is_paused()) return {nullptr, std::string(paused_refusal)};
+  if (!make_room()) return {nullptr, too_many_jobs};
+  const auto progress = std::make_shared<JobProgress>(steady_now(), command.what);
+  jobs_.push_back({progress, make_bench_fetch(deps_, *digest, command.size, sender, progress)});
+  jobs_.back().job->start();
+  return {progress};
 }
 
 std::vector<ops::WarmInfo> ContentJobs::warm_infos() const {

@@ -1,13 +1,15 @@
-// Runs the commands warm, unpin and rm on this node: tells which kind of content a command names,
-// and starts the job for that kind. A new kind is one more alternative of its subject.
+// Runs operators' commands on this node: starts the job for the verb and for the kind of content
+// that the command names.
 #pragma once
 
+#include "base/ids.hpp"
 #include "node/jobs/job_driver.hpp"
 #include "ops/commands.hpp"
 #include "ops/http_api.hpp"
 
 #include <deque>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -17,9 +19,16 @@ namespace waggle::node {
 class CacheJobs;
 class ContentPath;
 class CoreLoop;
+class PauseControl;
 
-/// What is wrong with a command on any node; empty if nothing is.
-[[nodiscard]] std::string command_problem(const ops::NodeCommand& command);
+inline constexpr std::string_view paused_refusal =
+    "this node is paused; run `waggle resume` on it first";
+
+/// The other node that sent a command.
+struct CommandOrigin {
+  NodeId id;
+  std::string shown;  ///< for the log
+};
 
 struct JobStart {
   std::shared_ptr<const JobProgress> progress;  ///< null if this node refuses
@@ -41,7 +50,9 @@ class ContentJobs {
   ContentJobs& operator=(const ContentJobs&) = delete;
 
   /// Ignores `command.nodes`. @param authorization  for the Hub; empty: the node's own token
-  [[nodiscard]] JobStart start(const ops::NodeCommand& command, std::string_view authorization);
+  /// @param origin  nullopt: this node's own operator
+  [[nodiscard]] JobStart start(const ops::NodeCommand& command, std::string_view authorization,
+                               const std::optional<CommandOrigin>& origin = std::nullopt);
   /// The warm and unpin jobs of images, models and objects, newest last.
   [[nodiscard]] std::vector<ops::WarmInfo> warm_infos() const;
 
@@ -52,6 +63,8 @@ class ContentJobs {
     bool is_listed = false;
   };
 
+  [[nodiscard]] JobStart switch_pause(const ops::NodeCommand& command, const std::string& origin);
+  [[nodiscard]] JobStart start_bench(const ops::NodeCommand& command, const NodeId& sender);
   [[nodiscard]] bool make_room();
   /// @return why this node refuses, or empty
   [[nodiscard]] std::string make_model_job(const ops::NodeCommand& command,
@@ -63,6 +76,7 @@ class ContentJobs {
   CacheJobs& cache_;
   std::vector<std::string> warm_directories_;
   JobDeps deps_;
+  std::unique_ptr<PauseControl> pause_;
   std::deque<Entry> jobs_;
 };
 

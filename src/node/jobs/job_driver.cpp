@@ -112,8 +112,9 @@ asio::awaitable<bool> BlobPrefetcher::wait_stored(Digest digest) {
 void BlobPrefetcher::fail_if_evicted(std::string_view whole) {
   for (const Digest& digest : stored_) {
     if (deps_.storage_of(digest) != BlobStorage::absent) continue;
-    progress_.fail(digest.to_string(),
-                   "evicted again: the cache has no room for the whole " + std::string(whole));
+    progress_.fail(digest.to_string(), "evicted during the download, because the whole " +
+                                           std::string(whole) +
+                                           " does not fit into the cache; raise cache.max_bytes");
   }
 }
 

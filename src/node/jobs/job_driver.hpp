@@ -27,7 +27,8 @@ class PinsDriver;
 /// The last resort for one read or commit. A download that has no source fails by itself earlier.
 inline constexpr Duration warm_stall_time_max = std::chrono::minutes(5);
 inline constexpr std::string_view warm_not_kept_problem =
-    "read, but not kept: the cache has no room for it, or the disk refuses it";
+    "downloaded but not cached: the cache is full, the disk is failing, or the node was paused; "
+    "run `waggle doctor`";
 
 enum class BlobStorage : std::uint8_t { absent, committing, complete };
 

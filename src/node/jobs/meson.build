@@ -1,5 +1,7 @@
 node_sources += files(
+  'bench_fetch_driver.cpp',
   'cache_jobs_driver.cpp',
+  'command_subject.cpp',
   'content_jobs_driver.cpp',
   'job_driver.cpp',
   'job_progress.cpp',

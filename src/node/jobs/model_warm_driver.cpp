@@ -99,8 +99,8 @@ class ModelWarm final : public CacheJob, public std::enable_shared_from_this<Mod
     const mirror::HubRecord record = described->record;
     file->hash = record.entity_tag();
     if (file->hash.empty() || (!record.digest && record.size > mirror::hub_git_file_bytes_max))
-      co_return "it cannot be cached: the Hub gives no hash, or keeps more than 32 MiB in git";
-    if (record.size != file->size) co_return "the Hub gives two sizes for it";
+      co_return "the file cannot be cached: the Hub gives no hash, or it is a git file over 32 MiB";
+    if (record.size != file->size) co_return "the Hub reports two different sizes for the file";
     for (int attempt = 1;; ++attempt) {
       mirror::ModelResult<Digest> digest = sha256_of({});
       if (file->size > 0 && record.digest) digest = co_await fetch_lfs_file(route, record);

@@ -33,7 +33,8 @@ constexpr std::uint64_t reread_bytes_max = 64 * limits::MiB;
 constexpr Duration piece_write_time_max = std::chrono::seconds(15);
 constexpr Duration piece_poll_period = std::chrono::milliseconds(5);
 constexpr std::string_view objects_evicted_problem =
-    "evicted again: the cache has no room for all of it";
+    "evicted during the download, because the objects do not fit into the cache; raise "
+    "cache.max_bytes";
 
 /// The root stands for what was asked; a URL's query enters only this hash.
 cache::ImagePin object_pin(const ObjectWarmRequest& request) {
@@ -256,7 +257,8 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
     if (kept_bytes >= reading->file.size || is_in_table) co_return "";
     reading->may_retry =
         reading->file.size - kept_bytes <= reread_bytes_max && reading->attempt == 1;
-    co_return "read, but not kept: the cache has no room, the disk fails, or mirror.share_unproven is false";
+    co_return "downloaded but not cached: the cache is full, the disk is failing, the node was paused, "
+              "or mirror.share_unproven is false";
   }
 
   [[nodiscard]] bool may_still_arrive(const Digest& digest, Duration waited) const {

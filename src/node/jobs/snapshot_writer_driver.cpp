@@ -30,7 +30,7 @@ mirror::ModelResult<void> append_body_part(mirror::SnapshotFile& file,
     const ssize_t count = ::pread(part.descriptor, buffer.data(),
                                   std::min<std::uint64_t>(buffer.size(), part.size - done),
                                   static_cast<off_t>(part.file_offset + done));
-    if (count <= 0) return mirror::ModelError{"its cached copy cannot be read"};
+    if (count <= 0) return mirror::ModelError{"cannot read the cached copy of the file"};
     auto appended = file.append(ByteView(buffer).first(static_cast<std::size_t>(count)));
     if (!appended) return appended;
     done += static_cast<std::uint64_t>(count);

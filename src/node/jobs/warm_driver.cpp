@@ -197,7 +197,7 @@ class ImageJob final : public CacheJob,
     const auto resolved = co_await walk_.resolve();
     if (is_canceled()) co_return;
     if (!resolved) {
-      fail("no pin has this name, and it does not resolve", resolved.error(),
+      fail("no pin has this name, and the registry did not resolve it", resolved.error(),
            mirror::OciSubject::manifest);
       co_return finish();
     }

@@ -1,7 +1,7 @@
 unit_programs += {'node': {'sources': files(
   'core_loop_test.cpp',
   'admin/api_access_test.cpp',
-  'admin/doctor_questions_test.cpp',
+  'doctor/doctor_parts_test.cpp',
   'admin/key_rotation_test.cpp',
   'admin/key_views_test.cpp',
   'admin/status_views_test.cpp',
@@ -21,6 +21,7 @@ unit_programs += {'node': {'sources': files(
   'config/config_test.cpp',
   'config/config_value_test.cpp',
   'config/core_config_test.cpp',
+  'explain/explanation_test.cpp',
   'jobs/job_parts_test.cpp',
   'join/hint_book_test.cpp',
   'join/join_hint_test.cpp',

@@ -1,6 +1,7 @@
 // A CommandSender and a CommandReceiver with a lossy link, a replayer and a forger between them.
 #include "node/commands/command_receiver.hpp"
 #include "node/commands/command_sender.hpp"
+#include "node/commands/round_trip.hpp"
 
 #include <doctest/doctest.h>
 
@@ -155,6 +156,32 @@ TEST_SUITE("node/commands/protocol") {
     CHECK(outcome({{"verb", "unpin"}}) == CommandState::refused);
     CHECK(link.started.size() == 2);
     CHECK(link.refusals == 4);
+  }
+
+  TEST_CASE("accepting pause includes resume, and accepting warm includes bench") {
+    CommandLink link;
+    const auto outcome = [&](const char* verb) {
+      link.begin({{"verb", verb}});
+      return link.run_for(1s).state;
+    };
+    link.restart_receiver(2, {"pause"});
+    CHECK(outcome("resume") == CommandState::fetching);
+    CHECK(outcome("bench") == CommandState::refused);
+    link.restart_receiver(3, {"warm"});
+    CHECK(outcome("resume") == CommandState::refused);
+    CHECK(outcome("bench") == CommandState::fetching);
+  }
+
+  TEST_CASE("a round trip is not measured while an earlier request is unanswered") {
+    RoundTrip trip;
+    trip.sent(TimePoint{0ms});
+    trip.sent(TimePoint{250ms});
+    trip.answered(TimePoint{300ms});
+    trip.answered(TimePoint{550ms});
+    CHECK(!trip.shortest());
+    trip.sent(TimePoint{600ms});
+    trip.answered(TimePoint{900ms});
+    CHECK(trip.shortest() == Duration(300ms));
   }
 
   TEST_CASE("the command ends for a node that falls silent or restarts") {
