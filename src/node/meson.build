@@ -63,8 +63,6 @@ node_lib = static_library('waggle_node', names_sources, node_sources, object_tab
   'mirror_server_driver.cpp',
   'admin/admin_server_driver.cpp',
   'admin/admin_service_driver.cpp',
-  'admin/doctor_driver.cpp',
-  'admin/doctor_questions.cpp',
   'admin/key_views.cpp',
   'admin/reload_driver.cpp',
   'admin/status_views.cpp',
