@@ -68,8 +68,8 @@ void show_bench_progress(const nlohmann::ordered_json& run, Progress& progress, 
   });
   if (done_bytes == size) {
     if (active == nodes.end()) return;
-    label = fmt::format("sending to {} ({} of {})", active->value("name", ""),
-                        active - nodes.begin() + 1, nodes.size());
+    label = fmt::format("{} ({} of {})", active->value("name", ""), active - nodes.begin() + 1,
+                        nodes.size());
     done_bytes = active->at("have_bytes").get<std::uint64_t>();
   }
   if (label != step) progress.begin({label, size});

@@ -128,7 +128,7 @@ std::string format_net_bench(const InspectJson& run) {
          is_done ? fmt::format("{:.1f}", rate / 1e6) : "-",
          is_done ? fmt::format("{:.2f}", rate * 8 / 1e9) : "-",
          round_trip.is_number() ? fmt::format("{:.2f} ms", round_trip.get<double>() * 1e3) : "-",
-         is_done ? "" : (problem.empty() ? "not measured" : state_words(node) + ": " + problem)});
+         is_done ? "" : (problem.empty() ? "not measured" : problem)});
   }
   return format_table(rows);
 }

@@ -3,6 +3,7 @@
 #include "node/explain/explain_driver.hpp"
 
 #include "http/text.hpp"
+#include "http/url.hpp"
 #include "mirror/huggingface/hub_document.hpp"
 #include "mirror/huggingface/model_listing.hpp"
 #include "mirror/oci/api_paths.hpp"
@@ -103,11 +104,11 @@ asio::awaitable<void> walk_explained_image(Inquiry* inquiry, mirror::ImageName i
   found.has_all_parts = true;
   std::set<Digest> seen{root};
   for (std::deque<Digest> next{root}; !next.empty(); next.pop_front()) {
-    const auto text = co_await read_explained_manifest(inquiry, image, next.front());
-    ExplainedPart part{"manifest", next.front()};
-    if (text) part.size = text->size();
-    inquiry->add_part(std::move(part));
+    // First, because reading the manifest from a peer changes who holds it.
+    inquiry->add_part({"manifest", next.front()});
     inquiry->note_failure(inquiry->content().activity().failures().last_of(next.front()));
+    const auto text = co_await read_explained_manifest(inquiry, image, next.front());
+    if (text) found.parts.back().size = text->size();
     const auto document = mirror::read_image_document(text.value_or(""), mirror::own_architecture);
     if (!document || document->manifests.size() + next.size() > explained_manifests_max ||
         !add_image_blobs(*inquiry, *document, seen)) {
@@ -138,11 +139,11 @@ asio::awaitable<void> explain_image(Inquiry* inquiry, mirror::ImageName image) {
     root = *digest;
   }
   if (root) co_await walk_explained_image(inquiry, image, *root);
-  for (const mirror::UpstreamFailure& failure : upstream.recent_failures()) {
-    const bool applies = failure.registry == image.registry &&
-                         (failure.repository.empty() || failure.repository == image.repository);
-    if (applies) inquiry->note("seen lately: " + failure.description() + "; " + failure.remedy());
-  }
+  inquiry->check_recent_failures(image.registry, image.repository);
+  // Without the list of layers, a failure of any blob of the repository may be the one.
+  const std::string repository = image.registry + "/" + image.repository;
+  if (!found.has_all_parts && !found.last_problem)
+    inquiry->note_failure(inquiry->content().activity().failures().last_of(repository));
 }
 
 void explain_blob(Inquiry& inquiry, const Digest& digest) {
@@ -239,6 +240,10 @@ asio::awaitable<void> explain_model(Inquiry* inquiry, mirror::ModelReference mod
   const std::string name = repository.to_string() + (model.path.empty() ? "" : "/" + model.path);
   inquiry->note_failure(inquiry->content().activity().failures().last_of(name));
   const auto listing = co_await list_explained_model(inquiry, model, caller);
+  if (const auto url = mirror::Url::parse(found.upstream)) {
+    inquiry->check_recent_failures(url->origin.authority(), "");
+    inquiry->check_recent_failures(url->origin.host_header(), "");
+  }
   std::vector<mirror::ModelFile> files;
   if (!listing) {
     const auto file = hub.client().last_known(model.file_route(model.revision, model.path), caller);

@@ -123,6 +123,19 @@ class Inquiry {
     check_pause(content().upstream().pause_left(*origin));
   }
 
+  /// Call it after this inquiry's requests, because a success clears the server's failures.
+  void check_recent_failures(const std::string& server, const std::string& repository) {
+    for (const mirror::UpstreamFailure& failure : content().upstream().recent_failures()) {
+      if (failure.registry != server ||
+          (!failure.repository.empty() && failure.repository != repository))
+        continue;
+      const std::string text = failure.description() + "; " + failure.remedy();
+      if (failure.kind == mirror::UpstreamFailure::Kind::unreachable && !found_.fetch_obstacle)
+        found_.fetch_obstacle = UpstreamObstacle{"upstream_failing", server + " is unreachable"};
+      note("a recent upstream problem: " + text);
+    }
+  }
+
   void check_pause(Duration left) {
     if (left <= Duration::zero()) return;
     const auto seconds = std::chrono::ceil<std::chrono::seconds>(left).count();
@@ -143,7 +156,7 @@ class Inquiry {
     if (error == mirror::MirrorError::timeout)
       return {"upstream_failing", server + " did not answer in time; run `waggle doctor`"};
     return {"upstream_failing",
-            "a request to " + server + " failed (" + error.message() + "); run `waggle doctor`"};
+            server + " is not delivering (" + error.message() + "); run `waggle doctor`"};
   }
 
  private:

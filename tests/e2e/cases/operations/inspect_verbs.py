@@ -73,7 +73,9 @@ def _(context):
 
     http_pull(n1.mirror, image)
     asked = len(registry.requests)
+    wait_for(lambda: all(n2.api(f"blobs/{digest}") for digest in image.digests), 20, "n2 knows the holders")
     held = wait_held_by_peers(n2, name)
+    expect(not any("downloading" in note for note in held["notes"]), f"explain reports its own read: {held}")
     expect_equal((held["size"], held["holders"][0]), (size, {"name": "n1", "bytes": size, "self": False}), "holders")
     expect_equal(len(registry.requests), asked, "requests to the registry after explain over the ops port")
     expect_equal(forecast(explain(n1, image.biggest.digest.removeprefix("sha256:"))), ("local", "cached"), "a layer")
@@ -101,7 +103,7 @@ def _(context):
     repo = hub.add("org/model", {"config.json": os.urandom(300), "w.bin": Lfs(os.urandom(MIB))})
     data = store.put("dir/big", os.urandom(9 * MIB))
     allowed = {"upstream": {"allow_local": [store.relay.address, hub.cdn.removeprefix("http://")]}}
-    n1, n2 = start_nodes(context, 2, store, merged(hub.config(), allowed))
+    n1, n2 = start_nodes(context, 2, store, merged(hub.config(), allowed)).nodes
     url, backed = store.presign("dir/big"), f"s3://{BACKED}/dir/big"
     for what, size in (("hf:org/model", repo.size()), (backed, len(data)), (f"s3://{BACKED}/dir/", len(data)),
                        (url, len(data))):
