@@ -39,8 +39,8 @@ foreach page : ['waggled.8', 'waggle.1', 'waggle.yaml.5']
 endforeach
 foreach shell, place : {'bash': ['waggle', 'bash-completion/completions'], 'zsh': ['_waggle', 'zsh/site-functions'],
                         'fish': ['waggle.fish', 'fish/vendor_completions.d']}
-  custom_target('completion for ' + shell, input: 'manual/completion.py', output: place[0], capture: true,
-    command: [python, '@INPUT@', shell, programs_dir / 'waggle'],
-    depend_files: manual_sources, depends: built_programs, install: true,
+  custom_target('completion for ' + shell, output: place[0], capture: true,
+    command: [find_program('env'), programs_dir / 'waggle', 'completion', shell],
+    depends: built_programs, install: true,
     install_dir: get_option('datadir') / place[1])
 endforeach

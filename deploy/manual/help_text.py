@@ -1,4 +1,4 @@
-"""What `PROGRAM --help` says, as data: manual pages and completions are made from it."""
+"""What `PROGRAM --help` says, as data: manual pages are made from it."""
 
 import dataclasses
 import re

@@ -11,7 +11,6 @@ import sys
 import help_text
 
 DOCS = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "docs")
-NOT_BUILT = "✗"
 
 
 def escaped(text):
@@ -25,7 +24,6 @@ def inline(text):
     text = re.sub(r"\[([^\]]+)\]\((https?://[^)]+)\)", r"\1 <\2>", text)
     text = re.sub(r" ?\(\[([^\]]+)\]\([^)]+\)\)", "", text)  # ([D-060](decisions/...)): no file of the manual's
     text = re.sub(r"\[([^\]]+)\]\([^)]+\)", r"\1", text)
-    text = text.replace(NOT_BUILT, '"not in this build"')
     parts = re.split(r"(`[^`]+`|\*\*[^*]+\*\*)", text.replace("\\|", "|"))
     return "".join(f"\\fB{escaped(part.strip('`*') if part[0] == '*' else part[1:-1])}\\fR" if part[:1] in ("`", "*")
                    and len(part) > 2 and part[-1] == part[0] else escaped(part) for part in parts)
@@ -40,8 +38,6 @@ def row(titles, line):
     head, *rest = cells(line)
     if "default" in titles and rest:
         rest = [f"default {rest[0]}", *rest[1:]]
-    if NOT_BUILT in head:
-        head, rest = head.replace(NOT_BUILT, "").strip(), [*rest, "not in this build"]
     return [".TP", inline(head), inline("; ".join(cell for cell in rest if cell)) or "\\&"]
 
 

@@ -18,6 +18,8 @@
 #include "mirror/oci/api_paths.hpp"
 #include "mirror/oci/image.hpp"
 #include "mirror/oci/oci.hpp"
+#include "cli/terminal/terminal_driver.hpp"
+#include "cli/terminal/progress_driver.hpp"
 
 #include <fmt/chrono.h>
 #include <fmt/format.h>
@@ -58,14 +60,14 @@ std::string first_line(const std::string& file) {
   if (file.empty()) return {};
   const auto content = mirror::read_text_file(file);
   if (!content.problem.empty())
-    fmt::print(stderr, "waggle: --password-file: {}: {}\n", file, content.problem);
+    print_error(fmt::format("--password-file: {}: {}", file, content.problem));
   const std::string text = decode_user_text(content.bytes);
   return text.substr(0, text.find('\n'));
 }
 
 void warn_about_files(const BenchOptions& options) {
   const auto warn = [](const char* option, const std::string& problem) {
-    if (!problem.empty()) fmt::print(stderr, "waggle: {}: {}\n", option, problem);
+    if (!problem.empty()) print_error(fmt::format("{}: {}", option, problem));
   };
   if (!options.docker_config.empty())
     warn("--docker-config", mirror::docker_config_problem(options.docker_config));
@@ -103,7 +105,8 @@ class Bench {
         bench_(bench),
         image_(std::move(image)),
         direct_(context_.get_executor(), registry_config(image_.registry, bench)),
-        through_(context_.get_executor(), mirror_config()) {
+        through_(context_.get_executor(), mirror_config()),
+        progress_(options, "asking " + image_.registry) {
     SystemRandomSource random;
     std::array<std::byte, 8> seed{};
     random.fill(seed);
@@ -117,8 +120,9 @@ class Bench {
       if (thrown) std::rethrow_exception(thrown);
     });
     context_.run();
+    progress_.clear();
     if (!problem_.empty()) {
-      fmt::print(stderr, "waggle: {}\n", problem_);
+      print_error(problem_);
       return exit_failed;
     }
     if (options_.json) {
@@ -161,6 +165,9 @@ class Bench {
     for (const std::string& mode : modes()) {
       begin_side(mode);
       note_download(mode, 0, blobs);
+      std::uint64_t total_bytes = 0;
+      for (const auto& blob : blobs) total_bytes += blob.size;
+      begin_progress(mode, total_bytes, blobs.size(), "blobs");
       const auto start = SteadyClock::now();
       auto left = std::make_shared<std::vector<mirror::ImageBlob>>(blobs);
       std::size_t running = layers_at_once;
@@ -188,7 +195,13 @@ class Bench {
 
   static void print_line(Json line) {
     line["time"] = fmt::format("{:%Y-%m-%dT%H:%M:%SZ}", fmt::gmtime(std::time(nullptr)));
-    fmt::print("{}\n", line.dump());
+    print_json(line, -1);
+  }
+
+  void begin_progress(const std::string& mode, std::uint64_t bytes, std::size_t count,
+                      const char* unit) {
+    progress_.begin(
+        {mode == "p2p" ? "reading through waggle" : "reading from upstream", bytes, count, unit});
   }
 
   void begin_side(const std::string& mode) {
@@ -203,8 +216,9 @@ class Bench {
   }
 
   void note_download(const std::string& mode, std::size_t reads,
-                     const std::vector<mirror::ImageBlob>& blobs) const {
+                     const std::vector<mirror::ImageBlob>& blobs) {
     if (!options_.json) return;
+    progress_.clear();
     for (const auto& blob : blobs) {
       Json line = base_line();
       line.update({{"mode", mode},
@@ -264,7 +278,7 @@ class Bench {
       if (manifest->platform_digest.empty()) co_return manifest->blobs;
       reference = manifest->platform_digest;
     }
-    problem_ = bench_.target + " is no image with layers";
+    problem_ = bench_.target + " is not an image with layers for this machine's architecture";
     co_return std::vector<mirror::ImageBlob>();
   }
 
@@ -275,7 +289,7 @@ class Bench {
     const auto head = co_await request->start();
     if (!head || head->status >= 400) {
       problem_ =
-          fmt::format("upstream does not give {}: {}", bench_.target,
+          fmt::format("cannot read {} from upstream: {}", quote_argument(bench_.target.substr(0, bench_.target.find('?'))),
                       head ? "HTTP " + std::to_string(head->status) : head.error().message());
       co_return std::nullopt;
     }
@@ -311,6 +325,9 @@ class Bench {
       for (const std::string& mode : modes()) {
         begin_side(mode);
         note_download(mode, ranges.size(), {{"", place.size}});
+        std::uint64_t total_bytes = 0;
+        for (const auto& range : ranges) total_bytes += range.size();
+        begin_progress(mode, total_bytes, ranges.size(), "reads");
         const auto start = SteadyClock::now();
         for (const auto& range : ranges) {
           mirror::UpstreamTarget target;
@@ -320,6 +337,7 @@ class Bench {
               mirror::RangeSpec{mirror::RangeSpec::Kind::closed, range.first, range.last, 0};
           const auto read = co_await time_read(mode, std::move(target), range.size());
           side(mode).reads.push_back(read);
+ progress_.add_item();
         }
         side(mode).seconds += seconds_since(start);
       }
@@ -335,6 +353,7 @@ class Bench {
       auto target = mode == "p2p" ? mirror_target(path) : registry_target(path);
       const auto read = co_await time_read(mode, std::move(target), blob.size);
       side(mode).reads.push_back(read);
+ progress_.add_item();
     }
   }
 
@@ -352,6 +371,7 @@ class Bench {
       if (!count) co_return result;
       if (*count == 0) break;
       result.bytes += *count;
+      progress_.add_fetched(*count);
     }
     result.seconds = seconds_since(start);
     result.failed = result.bytes != bytes;
@@ -364,6 +384,7 @@ class Bench {
   asio::io_context context_{1};
   mirror::UpstreamDriver direct_;
   mirror::UpstreamDriver through_;
+  Progress progress_;
   Prng prng_{0};
   std::vector<BenchSide> sides_;
   std::string problem_;
@@ -380,8 +401,8 @@ int run_bench(const Options& options, const BenchOptions& bench,
     image = mirror::ImageName{url->origin.host_header(), {}, {}};
   }
   if (!image) {
-    fmt::print(stderr, "waggle: {} is neither an image nor a URL: {}\n",
-               quote_argument(bench.target), problem);
+    print_error(fmt::format("{} is neither an image nor a URL: {}",
+               quote_argument(bench.target), problem));
     return exit_usage;
   }
   warn_about_files(bench);

@@ -1,9 +1,10 @@
 // waggle rm, gc, verify, warm, unpin: what an operator does with this node's cache.
 #include "cli/arguments.hpp"
-#include "cli/commands/progress_display_driver.hpp"
+#include "cli/terminal/progress_driver.hpp"
 #include "cli/table.hpp"
 #include "cli/verb.hpp"
 #include "http/text.hpp"
+#include "cli/terminal/terminal_driver.hpp"
 
 #include <fmt/format.h>
 #include <boost/url/encode.hpp>
@@ -25,7 +26,7 @@ std::string with(const std::string& path, const std::string& what) {
 int show_freed(const Options& options, const std::optional<Json>& reply) {
   if (!reply) return exit_failed;
   if (options.json) {
-    fmt::print("{}\n", reply->dump(2));
+    print_json(*reply);
   } else {
     fmt::print("{} freed\n", format_bytes(reply->value("freed_bytes", std::uint64_t{0})));
   }
@@ -52,28 +53,28 @@ Json newest_of(const Json& reply, const std::string& image) {
 
 /// Starts a job and waits for its end. @param query  more parameters, each with its "&"
 int run_image_job(const Options& options, const std::string& path, const std::string& typed,
-                  const char* query, const char* done_word) {
+                  const char* query, const char* action, const char* done_word) {
   const auto name = resolve_image(options, typed);
   if (!name) return exit_failed;
   const std::string image(mirror::trim_pasted(typed));
   if (!post(options, with(path, image) + query)) return exit_failed;
-  ProgressDisplay display(ProgressDisplay::Where::terminal_only);
+  Progress progress(options, action + (" " + *name));
   const auto reply = wait_for(options, "/api/v1/warm", [&](const Json& jobs) {
-    Json job = newest_of(jobs, image);
-    job["name"] = "this node";
-    display.show(Json::array({job}));
+    const Json job = newest_of(jobs, image);
+    progress.set_totals(job.value("size", std::uint64_t{0}), 0);
+    progress.set_done(job.value("have_bytes", std::uint64_t{0}), 0);
     const std::string state = job.value("state", "done");
     return state == "done" || state == "failed";
   });
   if (!reply) return exit_failed;
-  display.erase();
+  progress.clear();
   Json job = newest_of(*reply, image);
   job["resolved"] = *name;
   const bool failed = job.value("state", "") == "failed";
   if (options.json) {
-    fmt::print("{}\n", job.dump(2));
+    print_json(job);
   } else if (failed) {
-    fmt::print(stderr, "waggle: {}: {}\n", image, job.value("problem", ""));
+    print_error(fmt::format("{}: {}", image, job.value("problem", "")));
   } else {
     fmt::print("{}: {} {}\n", image, format_bytes(job.value("size", std::uint64_t{0})), done_word);
   }
@@ -88,7 +89,12 @@ int run_rm(const Options& options, const std::string& digest) {
   return show_freed(options, remove(options, "/api/v1/blobs/" + *resolved));
 }
 
-int run_gc(const Options& options) { return show_freed(options, post(options, "/api/v1/gc")); }
+int run_gc(const Options& options) {
+  Progress progress(options, "deleting unneeded blobs");
+  const auto reply = post(options, "/api/v1/gc");
+  progress.clear();
+  return show_freed(options, reply);
+}
 
 int run_verify(const Options& options, const std::string& digest) {
   std::string path = "/api/v1/verify";
@@ -98,14 +104,20 @@ int run_verify(const Options& options, const std::string& digest) {
     path = with(path, *resolved);
   }
   if (!post(options, path)) return exit_failed;
-  const auto pass = wait_for(options, "/api/v1/verify",
-                             [](const Json& reply) { return !reply.value("running", false); });
+  Progress progress(options, "verifying the cache");
+  const auto pass = wait_for(options, "/api/v1/verify", [&](const Json& reply) {
+    const auto number = [&](const char* name) { return reply.value(name, std::uint64_t{0}); };
+    progress.set_totals(0, number("blobs"), "blobs");
+    progress.set_done(number("checked_bytes"), number("checked_blobs"));
+    return !reply.value("running", false);
+  });
+  progress.clear();
   if (!pass) return exit_failed;
   const auto& corrupt = pass->at("rotten");
   if (options.json) {
-    fmt::print("{}\n", pass->dump(2));
+    print_json(*pass);
   } else {
-    fmt::print("{} blobs read, {}; {} rotten\n", pass->value("checked_blobs", std::uint64_t{0}),
+    fmt::print("{} blobs read, {}; {} corrupt\n", pass->value("checked_blobs", std::uint64_t{0}),
                format_bytes(pass->value("checked_bytes", std::uint64_t{0})), corrupt.size());
     for (const auto& blob : corrupt) fmt::print("{} deleted\n", blob.get<std::string>());
   }
@@ -114,14 +126,17 @@ int run_verify(const Options& options, const std::string& digest) {
 
 int run_warm(const Options& options, const std::string& image, bool pin) {
   return run_image_job(options, "/api/v1/warm", image, pin ? "&pin=true" : "",
-                       pin ? "here and pinned" : "here");
+                       "prefetching", pin ? "cached and pinned" : "cached");
 }
 
 int run_unpin(const Options& options, const std::string& image_or_digest) {
   if (!names_blob(image_or_digest))
-    return run_image_job(options, "/api/v1/unpin", image_or_digest, "", "may be evicted again");
+    return run_image_job(options, "/api/v1/unpin", image_or_digest, "", "unpinning", "unpinned");
   const auto digest = resolve_digest(options, image_or_digest);
-  return digest && post(options, with("/api/v1/unpin", *digest)) ? exit_ok : exit_failed;
+  if (!digest) return exit_failed;
+  const auto reply = post(options, with("/api/v1/unpin", *digest));
+  if (reply && options.json) print_json(*reply);
+  return reply ? exit_ok : exit_failed;
 }
 
 }  // namespace waggle::cli

@@ -3,16 +3,23 @@
 #include "cli/doctor_driver.hpp"
 #include "cli/runtimes/containerd_config.hpp"
 #include "cli/table.hpp"
+#include "cli/terminal/progress_driver.hpp"
+#include "cli/terminal/terminal_driver.hpp"
+#include "cli/terminal/terminal_text.hpp"
 #include "cli/verb.hpp"
 
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <chrono>
 
 namespace waggle::cli {
 namespace {
 
 using Json = nlohmann::ordered_json;
+
+constexpr std::chrono::seconds daemon_status_timeout{4};
+constexpr std::chrono::seconds daemon_report_timeout{9};  ///< the daemon's probes end after 6 s
 
 std::vector<std::string> strings_in(const Json& document, const char* key) {
   std::vector<std::string> found;
@@ -25,38 +32,43 @@ std::vector<std::string> strings_in(const Json& document, const char* key) {
 
 /// GET as JSON, or nullopt after noting why as the daemon's finding.
 std::optional<Json> ask_daemon(const Options& options, const std::string& path,
-                               std::vector<Finding>& findings) {
-  const auto reply = call_api(options.api, "GET", path);
+                               std::chrono::seconds limit, std::vector<Finding>& findings) {
+  const auto reply = get_within(options.api, path, limit);
   if (!reply) {
-    findings.push_back({"fail", "daemon",
-                        fmt::format("no answer at {}: {}", options.api, reply.error().message()),
-                        "systemctl start waggled; journalctl -u waggled; or name its socket or ops "
-                        "address with --api"});
+    findings.push_back(
+        {"fail", "daemon",
+         fmt::format("waggled does not answer at {}: {}", options.api, reply.error().message()),
+         "run `systemctl start waggled` and read `journalctl -u waggled`; if it "
+         "listens elsewhere, give its socket or ops address with --api"});
     return std::nullopt;
   }
   auto document = Json::parse(reply->body, nullptr, false);
   if (reply->status != 200 || !document.is_object()) {
-    findings.push_back({"fail", "daemon",
-                        fmt::format("{} answers {} to {}", options.api, reply->status, path),
-                        "use the unix socket or a loopback address of a waggled of this version"});
+    findings.push_back(
+        {"fail", "daemon",
+         fmt::format("{} answers HTTP {} to GET {}", options.api, reply->status, path),
+         "give --api the Unix socket or a loopback ops address of a waggled of this "
+         "version"});
     return std::nullopt;
   }
   return document;
 }
 
 std::vector<Finding> see_node(const Options& options, const DoctorOptions& doctor) {
+  const Progress progress(options, "checking this node, its peers and its upstreams");
   std::vector<Finding> findings;
-  const auto status = ask_daemon(options, "/api/v1/status", findings);
+  const auto status = ask_daemon(options, "/api/v1/status", daemon_status_timeout, findings);
   if (!status) {
     check_configuration(doctor.config, findings);
     return findings;
   }
-  const auto report = ask_daemon(options, "/api/v1/doctor", findings);
+  const auto report = ask_daemon(options, "/api/v1/doctor", daemon_report_timeout, findings);
   if (!report) return findings;
-  findings.push_back({"ok", "daemon",
-                      fmt::format("waggled {}, up {}", status->value("version", ""),
-                                  format_seconds(status->value("uptime_seconds", 0.0))),
-                      ""});
+  findings.push_back(
+      {"ok", "daemon",
+       fmt::format("waggled {} has been running for {}", status->value("version", ""),
+                   format_seconds(status->value("uptime_seconds", 0.0))),
+       ""});
   if (report->contains("findings")) {
     for (const auto& item : (*report)["findings"]) {
       findings.push_back({item.value("level", "fail"), item.value("check", ""),
@@ -87,15 +99,15 @@ int run_doctor(const Options& options, const DoctorOptions& doctor) {
                       {"what", finding.what},
                       {"to_do", finding.to_do}});
     }
-    fmt::print("{}\n", Json{{"ok", ok}, {"findings", list}}.dump(2, ' ', false,
-                                                                 Json::error_handler_t::replace));
+    print_json(Json{{"ok", ok}, {"findings", list}});
     return ok ? exit_ok : exit_failed;
   }
   for (const auto& finding : findings) {
-    fmt::print("{:<4}  {:<10}  {}\n", finding.level, finding.check, finding.what);
-    if (finding.level != "ok") fmt::print("{:<18}-> {}\n", "", finding.to_do);
+    fmt::print("{:<4}  {:<11}  {}\n", finding.level, finding.check, printable_lines(finding.what));
+    if (finding.level != "ok") fmt::print("{:<19}-> {}\n", "", printable_lines(finding.to_do));
   }
-  fmt::print("{} ok, {} to look at, {} failed\n", count("ok"), count("warn"), count("fail"));
+  fmt::print("{} ok, {} warning{}, {} failed\n", count("ok"), count("warn"),
+             count("warn") == 1 ? "" : "s", count("fail"));
   return ok ? exit_ok : exit_failed;
 }
 

@@ -1,9 +1,8 @@
-// Files, one HTTP request per listener, and waggled itself as the judge of its configuration.
+// Reads the runtimes' files, sends one request to each listener, and runs `waggled --check`.
 #include "cli/doctor_driver.hpp"
 
 #include "base/crypto/random_source.hpp"
 #include "base/endpoint.hpp"
-#include "cli/api_client_driver.hpp"
 #include "cli/runtimes/containerd_files_driver.hpp"
 #include "cli/runtimes/files_driver.hpp"
 #include "cli/runtimes/host_route.hpp"
@@ -21,6 +20,8 @@ namespace waggle::cli {
 namespace {
 
 namespace fs = std::filesystem;
+
+constexpr std::chrono::seconds listener_timeout{2};
 
 /// True when `url` is one of our mirrors, by address or as localhost.
 bool is_ours(const std::string& url, const std::vector<std::string>& mirrors) {
@@ -40,25 +41,29 @@ bool check_hosts_file(const HostsTree& tree, const HostDirectory& directory,
   const auto& hosts = parsed.hosts;
   const auto& problem = directory.read_problem.empty() ? parsed.problem : directory.read_problem;
   if (!problem.empty())
-    out.push_back({"warn", "containerd", file.string() + ": " + problem, "correct that file"});
+    out.push_back({"warn", "containerd", "cannot use " + file.string() + ": " + problem,
+                   "correct that file; containerd reads it again at the next pull"});
   const auto ours = std::find_if(hosts.begin(), hosts.end(),
                                  [&](const HostEntry& host) { return is_ours(host.url, mirrors); });
   if (ours == hosts.end()) return false;
   if (const auto invalid = invalid_setting(text, tree.release); !invalid.empty()) {
     out.push_back({"warn", "containerd", "containerd ignores " + file.string() + ": " + invalid,
-                   "correct that value"});
+                   "correct that value; containerd reads the file again at the next pull"});
     return false;
   }
   const auto& abilities = ours->capabilities;
   const bool pulls =
       abilities.empty() || std::find(abilities.begin(), abilities.end(), "pull") != abilities.end();
   if (!pulls) {
-    out.push_back({"warn", "containerd", file.string() + " names waggle without \"pull\"",
-                   "set capabilities = [\"pull\", \"resolve\"] for it"});
-  } else if (ours != hosts.begin()) {
     out.push_back({"warn", "containerd",
-                   file.string() + " asks " + hosts.front().url + " before waggle",
-                   "put the section of " + ours->url + " first"});
+                   "containerd does not pull through waggle: its entry in " + file.string() +
+                       " lacks the \"pull\" capability",
+                   "set capabilities = [\"pull\", \"resolve\"] in that entry"});
+  } else if (ours != hosts.begin()) {
+    out.push_back(
+        {"warn", "containerd",
+         "containerd tries " + hosts.front().url + " before waggle, as " + file.string() + " says",
+         "move the [host] section of " + ours->url + " above the others"});
   }
   return true;
 }
@@ -82,6 +87,15 @@ std::string askable(const std::string& listener) {
 
 }  // namespace
 
+Result<ApiReply> get_within(const std::string& api, const std::string& path,
+                            std::chrono::seconds limit) {
+  const auto deadline = std::chrono::steady_clock::now() + limit;
+  const auto is_late = [deadline] { return std::chrono::steady_clock::now() >= deadline; };
+  auto reply = call_api(api, "GET", path, {}, is_late);
+  if (!reply && is_late()) return make_error_code(boost::system::errc::timed_out);
+  return reply;
+}
+
 std::string containerd_root(const DoctorOptions& options) {
   if (!options.containerd_root.empty()) return options.containerd_root;
   return load_containerd_config(options.containerd_config, options.containerd_release).root;
@@ -104,7 +118,7 @@ void check_containerd(const DoctorOptions& options, const std::vector<std::strin
   std::error_code error;
   const auto config = load_containerd_config(file, options.containerd_release);
   if (!fs::exists(file, error) && !fs::exists(config.root, error)) {
-    out.push_back({"ok", "containerd", "not installed here", ""});
+    out.push_back({"ok", "containerd", "containerd's configuration was not found at " + file, ""});
     return;
   }
   const std::string hosts_dir =
@@ -128,10 +142,11 @@ void check_containerd(const DoctorOptions& options, const std::vector<std::strin
   const std::string mirror = mirrors.empty() ? "127.0.0.1:30000" : mirrors.front();
   if (named.empty()) {
     out.push_back({"warn", "containerd",
-                   "no hosts.toml below " + hosts_dir + " names http://" + mirror,
+                   "containerd does not use waggle's mirror: no hosts.toml in " + hosts_dir +
+                       " names http://" + mirror,
                    "run `waggle containerd apply`"});
   } else {
-    out.push_back({"ok", "containerd", "asks waggle first for: " + named, ""});
+    out.push_back({"ok", "containerd", "containerd is configured to use waggle for " + named, ""});
   }
 }
 
@@ -139,11 +154,13 @@ void check_registries(const std::string& config_file, std::vector<Finding>& out)
   const auto files = load_registries_files({.config = config_file});
   if (!files.drop_in) return;
   if (!files.problem.empty()) {
-    out.push_back({"warn", "registries", files.problem, "correct that file"});
+    out.push_back({"warn", "registries", files.problem,
+                   "correct that file, then run `waggle registries apply` again"});
   } else if (is_current(files)) {
     out.push_back({"ok", "registries", files.drop_in_path + " is up to date", ""});
   } else {
-    out.push_back({"warn", "registries", files.drop_in_path + " hides newer settings",
+    out.push_back({"warn", "registries",
+                   files.drop_in_path + " hides newer settings in " + config_file,
                    "run `waggle registries apply` again"});
   }
 }
@@ -155,14 +172,16 @@ void check_tainted(const nlohmann::ordered_json& tainted, const std::string& roo
     for (const auto& entry : tainted) {
       if (!entry.is_string()) continue;
       const auto digest = entry.get<std::string>();
-      std::string to_do = "pull again: nothing of it is given out before its proof";
+      std::string to_do =
+          "pull the image again; waggle verifies this blob before it sends any of it";
       for (const auto& ingest : find_ingests(root, digest))
-        to_do += "; containerd keeps wrong bytes and would resume after them: rm -r " + ingest;
-      out.push_back({"warn", "tainted", digest + ": wrong bytes were given out", to_do});
+        to_do += "; first delete containerd's corrupt partial download with `rm -r " + ingest + "`";
+      out.push_back(
+          {"warn", "tainted", "a client received corrupt data for blob " + digest, to_do});
     }
   }
   if (out.size() == before)
-    out.push_back({"ok", "tainted", "no digest had wrong bytes within 24 h", ""});
+    out.push_back({"ok", "tainted", "no client received corrupt data in the last 24 h", ""});
 }
 
 void check_listeners(const std::vector<std::string>& listeners, std::vector<Finding>& out) {
@@ -170,17 +189,19 @@ void check_listeners(const std::vector<std::string>& listeners, std::vector<Find
   for (const auto& listener : listeners) {
     const std::string nonce = hex_nonce();
     const std::string place = askable(listener);
-    const auto reply = call_api("http://" + place, "GET", "/livez?nonce=" + nonce);
+    const auto reply = get_within("http://" + place, "/livez?nonce=" + nonce, listener_timeout);
     if (reply && reply->status == 200 && reply->body == "waggle " + nonce + "\n") {
       proven += (proven.empty() ? "" : ", ") + place;
       continue;
     }
-    const std::string why = reply ? "somebody else answers" : reply.error().message();
-    out.push_back({"fail", "ports", place + ": " + why,
-                   "a Kubernetes Service may have taken the port (NodePort, 30000-32767): move "
-                   "mirror.bind or ops.bind"});
+    out.push_back(
+        {"fail", "ports",
+         reply ? "another program answers at waggled's address " + place
+               : "waggled does not answer at its address " + place + ": " + reply.error().message(),
+         "check for a firewall rule or a Kubernetes NodePort Service (30000-32767) on that "
+         "port, or choose another port in mirror.bind or ops.bind"});
   }
-  if (!proven.empty()) out.push_back({"ok", "ports", "ours: " + proven, ""});
+  if (!proven.empty()) out.push_back({"ok", "ports", "waggled answers at " + proven, ""});
 }
 
 void check_configuration(const std::string& config_file, std::vector<Finding>& out) {
@@ -201,7 +222,7 @@ void check_configuration(const std::string& config_file, std::vector<Finding>& o
   if (status == 0) {
     out.push_back({"ok", "config", said.substr(said.rfind('\n') + 1), ""});
   } else {
-    out.push_back({"fail", "config", said, "mend the file; see docs/reference/configuration.md"});
+    out.push_back({"fail", "config", said, "correct " + config_file + "; see waggle.yaml(5)"});
   }
 }
 

@@ -2,8 +2,10 @@
 // own, what containerd is configured to do, and what containerd keeps of wrong bytes.
 #pragma once
 
+#include "cli/api_client_driver.hpp"
 #include "cli/verb.hpp"
 
+#include <chrono>
 #include <string>
 #include <vector>
 
@@ -13,6 +15,10 @@ namespace waggle::cli {
 struct Finding {
   std::string level, check, what, to_do;
 };
+
+/// A GET that fails with timed_out after `limit`.
+[[nodiscard]] Result<ApiReply> get_within(const std::string& api, const std::string& path,
+                                          std::chrono::seconds limit);
 
 /// Containerd's root directory: the option, or what its configuration says.
 [[nodiscard]] std::string containerd_root(const DoctorOptions& options);

@@ -4,61 +4,68 @@
 #include "cli/verb.hpp"
 #include "http/text.hpp"
 #include "mirror/oci/image.hpp"
+#include "cli/terminal/terminal_driver.hpp"
+#include "cli/terminal/progress_driver.hpp"
+#include "cli/terminal/terminal_text.hpp"
 
 #include <fmt/format.h>
 
-#include <cstdio>
+
 
 namespace waggle::cli {
 namespace {
 
-std::optional<ApiReply> call(const Options& options, const std::string& method,
-                             const std::string& path, const std::string& authorization) {
-  auto reply = call_api(options.api, method, path, authorization);
-  if (reply) return *std::move(reply);
-  if (reply.error() == BaseError::malformed || reply.error() == BaseError::limit_exceeded) {
-    fmt::print(stderr, "waggle: --api '{}' is neither a socket path nor an http:// URL\n",
-               options.api);
-  } else {
-    fmt::print(stderr, "waggle: cannot reach waggled at {}: {}\n", options.api,
-               reply.error().message());
-    fmt::print(stderr,
-               "  Is it running? Give its socket or ops address with --api, such as --api "
-               "http://127.0.0.1:30004\n");
+std::string unreachable_text(const Options& options, const boost::system::error_code& error) {
+  if (error == BaseError::malformed || error == BaseError::limit_exceeded) {
+    return fmt::format(
+        "--api {} is neither a socket path nor an http:// URL\n"
+        "  Use a path such as /run/waggle/waggle.sock, or a URL such as http://127.0.0.1:30004",
+        quote_argument(options.api));
   }
-  return std::nullopt;
+  const char* advice =
+      error == boost::system::errc::permission_denied
+          ? "Run this as root or as a member of the socket's group. Read-only verbs also work with "
+            "--api http://127.0.0.1:30004"
+          : "Is it running? Give its socket or ops address with --api, such as --api "
+            "http://127.0.0.1:30004";
+  return fmt::format("cannot reach waggled at {}: {}\n  {}", options.api, error.message(), advice);
 }
 
-void print_error(const ApiReply& reply) {
+std::string refusal_text(const Options& options, const ApiReply& reply) {
   const auto body = nlohmann::ordered_json::parse(reply.body, nullptr, false);
   if (!body.is_object() || !body.contains("error") || !body["error"].is_object()) {
-    fmt::print(stderr, "waggle: waggled answered {}\n", reply.status);
-    return;
+    return fmt::format(
+        "{} answered with HTTP {}, but not with waggled's JSON\n"
+        "  Check that --api names waggled's socket or ops address.",
+        options.api, reply.status);
   }
-  fmt::print(stderr, "waggle: {}\n", body["error"].value("message", ""));
   const std::string hint = body["error"].value("hint", "");
-  if (!hint.empty()) fmt::print(stderr, "  {}\n", hint);
+  return body["error"].value("message", "") + (hint.empty() ? "" : "\n  " + hint);
 }
 
 std::optional<nlohmann::ordered_json> ask(const Options& options, const std::string& method,
                                           const std::string& path,
                                           const std::string& authorization = {}) {
-  const auto reply = call(options, method, path, authorization);
-  if (!reply) return std::nullopt;
-  if (reply->status != 200) {
-    print_error(*reply);
-    return std::nullopt;
-  }
-  auto body = nlohmann::ordered_json::parse(reply->body, nullptr, false);
-  if (!body.is_object()) {
-    fmt::print(stderr, "waggle: {} did not answer with JSON; is that waggled's ops address?\n",
-               options.api);
-    return std::nullopt;
-  }
+  const Progress progress(options, "waiting for waggled at " + options.api);
+  const auto reply = call_api(options.api, method, path, authorization);
+  auto body = api_object(reply);
+  if (!body) print_api_failure(options, reply);
+  if (body && !options.json) make_printable(*body);
   return body;
 }
 
 }  // namespace
+
+std::optional<nlohmann::ordered_json> api_object(const Result<ApiReply>& reply) {
+  if (!reply || reply->status != 200) return std::nullopt;
+  auto body = nlohmann::ordered_json::parse(reply->body, nullptr, false);
+  if (!body.is_object()) return std::nullopt;
+  return body;
+}
+
+void print_api_failure(const Options& options, const Result<ApiReply>& reply) {
+  print_error(reply ? refusal_text(options, *reply) : unreachable_text(options, reply.error()));
+}
 
 std::optional<nlohmann::ordered_json> fetch(const Options& options, const std::string& path) {
   return ask(options, "GET", path);
@@ -76,8 +83,8 @@ std::optional<nlohmann::ordered_json> remove(const Options& options, const std::
 std::optional<std::string> resolve_digest(const Options& options, const std::string& typed) {
   const auto digest = parse_digest_argument(typed);
   if (!digest) {
-    fmt::print(stderr, "waggle: {} is not a digest\n  use sha256:<64 hex digits>\n",
-               quote_argument(typed));
+    print_error(fmt::format("{} is not a digest\n  use sha256:<64 hex digits>",
+               quote_argument(typed)));
     return std::nullopt;
   }
   note_resolved(options, typed, digest->to_string());
@@ -88,7 +95,7 @@ std::optional<std::string> resolve_image(const Options& options, const std::stri
   std::string problem;
   const auto name = mirror::ImageName::parse(typed, &problem);
   if (!name) {
-    fmt::print(stderr, "waggle: {} is no image name: {}\n", quote_argument(typed), problem);
+    print_error(fmt::format("{} is not a valid image name: {}", quote_argument(typed), problem));
     return std::nullopt;
   }
   note_resolved(options, std::string(mirror::trim_pasted(typed)), name->to_string());
@@ -97,7 +104,7 @@ std::optional<std::string> resolve_image(const Options& options, const std::stri
 
 void note_resolved(const Options& options, const std::string& typed, const std::string& resolved) {
   if (!options.json && typed != resolved)
-    fmt::print(stderr, "waggle: {} means {}\n", quote_argument(typed), resolved);
+    print_error(fmt::format("{} means {}", quote_argument(typed), resolved));
 }
 
 }  // namespace waggle::cli

@@ -2,6 +2,7 @@
 #include "base/crypto/keys.hpp"
 #include "base/crypto/random_source.hpp"
 #include "cli/verb.hpp"
+#include "cli/terminal/terminal_driver.hpp"
 
 #include <fmt/format.h>
 
@@ -13,18 +14,25 @@
 
 namespace waggle::cli {
 
-int run_keygen(const std::string& file) {
+int run_keygen(const Options& options, const std::string& file) {
   SystemRandomSource random;
-  const std::string text = ClusterKey::generate(random).to_base64() + "\n";
+  const std::string key = ClusterKey::generate(random).to_base64();
+  const std::string text = key + "\n";
   if (file.empty() || file == "-") {
-    fmt::print("{}", text);
+    if (options.json) {
+ print_json({{"key", key}});
+ } else {
+ fmt::print("{}", text);
+ }
     return exit_ok;
   }
   const int descriptor = ::open(file.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
   if (descriptor < 0) {
-    fmt::print(stderr, "waggle: cannot create {}: {}\n", file, std::strerror(errno));
-    if (errno == EEXIST)
-      fmt::print(stderr, "  It exists already; a key is never overwritten. Choose another name.\n");
+    const int error = errno;
+    print_error(fmt::format("cannot create the key file {}: {}\n  {}", file, std::strerror(error),
+                            error == EEXIST
+                                ? "It exists already; a key is never overwritten. Choose another name."
+                                : "Choose a path in a directory that you may write to."));
     return exit_failed;
   }
   const bool written =
@@ -32,9 +40,10 @@ int run_keygen(const std::string& file) {
       ::fsync(descriptor) == 0;
   ::close(descriptor);
   if (!written) {
-    fmt::print(stderr, "waggle: cannot write {}: {}\n", file, std::strerror(errno));
+    print_error(fmt::format("cannot write {}: {}", file, std::strerror(errno)));
     return exit_failed;
   }
+  if (options.json) print_json({{"file", file}});
   return exit_ok;
 }
 

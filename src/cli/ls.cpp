@@ -1,6 +1,7 @@
 // waggle ls: the blobs of this node, complete and partial.
 #include "cli/table.hpp"
 #include "cli/verb.hpp"
+#include "cli/terminal/terminal_driver.hpp"
 
 #include <fmt/format.h>
 
@@ -17,11 +18,14 @@ std::string joined(const Json& blob, const char* member) {
   return text;
 }
 
-/// The image's names, or at least the repository.
+/// The names in containerd, else the name under which it was downloaded, else the repository.
 std::string source_of(const Json& blob) {
   if (auto names = joined(blob, "names"); !names.empty()) return names;
-  const auto source = blob.find("source");
-  return source != blob.end() && source->is_string() ? source->get<std::string>() : "-";
+  for (const char* member : {"name", "source"}) {
+    const auto found = blob.find(member);
+    if (found != blob.end() && found->is_string()) return found->get<std::string>();
+  }
+  return "-";
 }
 
 std::string last_use_of(const Json& blob) {
@@ -36,7 +40,7 @@ int run_ls(const Options& options) {
   const auto reply = fetch(options, "/api/v1/blobs");
   if (!reply) return exit_failed;
   if (options.json) {
-    fmt::print("{}\n", reply->dump(2));
+    print_json(*reply);
     return exit_ok;
   }
   std::vector<std::vector<std::string>> rows = {

@@ -1,6 +1,7 @@
 // waggle members: who is in the cluster.
 #include "cli/table.hpp"
 #include "cli/verb.hpp"
+#include "cli/terminal/terminal_driver.hpp"
 
 #include <fmt/format.h>
 
@@ -10,7 +11,7 @@ int run_members(const Options& options) {
   const auto reply = fetch(options, "/api/v1/members");
   if (!reply) return exit_failed;
   if (options.json) {
-    fmt::print("{}\n", reply->dump(2));
+    print_json(*reply);
     return exit_ok;
   }
   std::vector<std::vector<std::string>> rows = {

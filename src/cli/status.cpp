@@ -1,6 +1,8 @@
 // waggle status: this node and the cluster in a few lines.
 #include "cli/table.hpp"
 #include "cli/verb.hpp"
+#include "cli/terminal/terminal_driver.hpp"
+#include "cli/status_text.hpp"
 
 #include <fmt/format.h>
 
@@ -41,14 +43,45 @@ std::string key_line(const nlohmann::ordered_json& key) {
 
 }  // namespace
 
+std::string node_state_text(const nlohmann::ordered_json& status) {
+  if (status.value("draining", false)) return "draining";
+  return status.value("ready", false) ? "ready" : "starting";
+}
+
+std::string member_counts_text(const nlohmann::ordered_json& status) {
+  const auto count = [&](const char* state) {
+    return status.at("members").at(state).get<std::uint64_t>();
+  };
+  std::string text = fmt::format("{} alive, {} suspect, {} faulty, {} left", count("alive"),
+                                 count("suspect"), count("faulty"), count("left"));
+  if (count("incompatible") > 0) text += fmt::format(", {} incompatible", count("incompatible"));
+  return text;
+}
+
+std::string pause_text(const nlohmann::ordered_json& status) {
+  if (!status.value("paused", false)) return {};
+  const auto left = status.value("pause_seconds_left", nlohmann::ordered_json());
+  return "no new transfers with peers " +
+         (left.is_number() ? "for another " + format_seconds(left.get<double>()) + ", or " : "") +
+         "until `waggle resume`";
+}
+
+std::string savings_text(const nlohmann::ordered_json& status) {
+  const auto saved = status.at("bytes").at("saved").get<std::uint64_t>();
+  const auto total = saved + status.at("bytes").at("upstream").get<std::uint64_t>();
+  const std::string text = format_bytes(saved) + " of upstream traffic";
+  if (total == 0) return text;
+  const double share = static_cast<double>(saved) / static_cast<double>(total);
+  return fmt::format("{} ({}% of {})", text, static_cast<int>(100 * share), format_bytes(total));
+}
+
 int run_status(const Options& options) {
   const auto status = fetch(options, "/api/v1/status");
   if (!status) return exit_failed;
   if (options.json) {
-    fmt::print("{}\n", status->dump(2));
+    print_json(*status);
     return exit_ok;
   }
-  const auto& members = status->at("members");
   const auto& cache = status->at("cache");
   const auto number = [](const auto& value) { return value.template get<std::uint64_t>(); };
   std::vector<std::vector<std::string>> rows = {
@@ -56,16 +89,9 @@ int run_status(const Options& options) {
        fmt::format("{} ({})", status->value("name", ""), status->value("id", "").substr(0, 8))},
       {"cluster", status->value("cluster", "")},
       {"version", status->value("version", "")},
-      {"state", status->value("draining", false) ? "draining"
-                : status->value("ready", false)  ? "ready"
-                                                 : "starting"},
+      {"state", node_state_text(*status)},
       {"up", format_seconds(status->value("uptime_seconds", 0.0))},
-      {"members", fmt::format("{} alive, {} suspect, {} faulty, {} left",
-                              number(members.at("alive")), number(members.at("suspect")),
-                              number(members.at("faulty")), number(members.at("left"))) +
-                      (number(members.at("incompatible")) == 0
-                           ? std::string()
-                           : fmt::format(", {} incompatible", number(members.at("incompatible"))))},
+      {"members", member_counts_text(*status)},
       {"protocol", protocol_text(status->at("protocol"))},
       {"index",
        fmt::format("{} digests, {} facts, root {}", number(status->at("index").at("digests")),
@@ -77,6 +103,17 @@ int run_status(const Options& options) {
       {"swarms", fmt::format("{} open, {} sessions", number(status->at("swarms")),
                              number(status->at("sessions")))},
   };
+  if (const std::string pause = pause_text(*status); !pause.empty())
+    rows.push_back({"paused", pause});
+  if (status->contains("bytes")) {
+    const auto bytes = [&](const char* kind) {
+      return format_bytes(number(status->at("bytes").at(kind)));
+    };
+    rows.push_back({"sources", fmt::format("{} local, {} from peers, {} from upstream",
+                                           bytes("local"), bytes("peer"), bytes("upstream"))});
+    rows.push_back({"saved", savings_text(*status)});
+    rows.push_back({"uploaded", bytes("uploaded") + " to peers"});
+  }
   for (const auto& key : status->value("keys", nlohmann::ordered_json::array())) {
     rows.push_back({"key", key_line(key)});
   }
@@ -91,18 +128,20 @@ int run_status(const Options& options) {
 }
 
 int run_drain(const Options& options) {
-  return post(options, "/api/v1/drain") ? exit_ok : exit_failed;
+  const auto reply = post(options, "/api/v1/drain");
+  if (reply && options.json) print_json(*reply);
+  return reply ? exit_ok : exit_failed;
 }
 
 int run_reload(const Options& options, bool force) {
   const auto reply = post(options, force ? "/api/v1/reload?force=true" : "/api/v1/reload");
   if (!reply) return exit_failed;
   if (options.json) {
-    fmt::print("{}\n", reply->dump(2));
+    print_json(*reply);
     return exit_ok;
   }
   for (const auto& warning : reply->value("warnings", nlohmann::ordered_json::array())) {
-    fmt::print(stderr, "waggle: warning: {}\n", warning.get<std::string>());
+    print_error(fmt::format("warning: {}", warning.get<std::string>()));
   }
   return exit_ok;
 }

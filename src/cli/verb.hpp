@@ -2,6 +2,8 @@
 // usage).
 #pragma once
 
+#include "cli/api_client_driver.hpp"
+
 #include <nlohmann/json.hpp>
 
 #include <cstdint>
@@ -72,7 +74,7 @@ struct BenchOptions {
 };
 
 /// GET `path`; the parsed reply, or nullopt after telling the user on stderr what failed and what
-/// to do.
+/// to do. Without --json, control characters in its strings are escaped.
 [[nodiscard]] std::optional<nlohmann::ordered_json> fetch(const Options& options,
                                                           const std::string& path);
 /// POST `path`; the parsed reply, or nullopt after the user was told.
@@ -84,6 +86,11 @@ struct BenchOptions {
 /// DELETE `path`; as post.
 [[nodiscard]] std::optional<nlohmann::ordered_json> remove(const Options& options,
                                                            const std::string& path);
+
+/// The body of a reply with the status 200, if it is a JSON object.
+[[nodiscard]] std::optional<nlohmann::ordered_json> api_object(const Result<ApiReply>& reply);
+/// Tells the user why api_object() gave nothing, and what to do.
+void print_api_failure(const Options& options, const Result<ApiReply>& reply);
 
 /// The digest that an argument names, or nullopt after the user was told that it names none.
 [[nodiscard]] std::optional<std::string> resolve_digest(const Options& options,
@@ -130,6 +137,6 @@ void note_resolved(const Options& options, const std::string& typed, const std::
 [[nodiscard]] int run_bench_scan(const Options& options, const BenchOptions& bench);
 [[nodiscard]] int run_bench_pull(const Options& options, const BenchOptions& bench);
 /// Writes a new cluster key to `file` (0600, never overwriting), or to stdout when it is empty.
-[[nodiscard]] int run_keygen(const std::string& file);
+[[nodiscard]] int run_keygen(const Options& options, const std::string& file);
 
 }  // namespace waggle::cli

@@ -45,6 +45,8 @@ struct BlobRef {
   /// Where the blob is fetched if the cluster lacks it. Never null.
   std::shared_ptr<const Origin> origin;
   ReadPolicy policy;
+  /// The tag of the image that the blob belongs to, if the handler knows it. Only for display.
+  std::string tag{};
 };
 
 class BlobStore {

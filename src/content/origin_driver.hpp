@@ -31,6 +31,11 @@ class Origin {
   /// The collection on the server that holds the blob, for log lines and `waggle ls`. Empty if
   /// there is none that is safe to show.
   [[nodiscard]] virtual std::string_view collection() const { return {}; }
+  /// What users call the content: "registry/repository", "hf:REPO/FILE", "s3://BUCKET/KEY", or a
+  /// URL without its query. Never holds a secret.
+  [[nodiscard]] virtual std::string name() const { return host(); }
+  /// True if the blob is one of several parts of the named content.
+  [[nodiscard]] virtual bool is_part() const { return false; }
   /// True if `other` sends the same requests with the same credentials. The node tries each
   /// distinct origin that its clients name for a blob.
   [[nodiscard]] virtual bool is_same(const Origin& other) const = 0;

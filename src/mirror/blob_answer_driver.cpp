@@ -8,6 +8,11 @@
 namespace waggle::mirror {
 namespace asio = boost::asio;
 
+std::string cut_cause(std::uint64_t sent_bytes, boost::system::error_code error) {
+  return "the response was aborted after " + std::to_string(sent_bytes) +
+         " bytes: " + error.message();
+}
+
 // The handler that awaits these owns what they refer to.
 // NOLINTBEGIN(cppcoreguidelines-avoid-reference-coroutine-parameters)
 asio::awaitable<void> BlobAnswer::send_blob(content::BlobReader& reader, std::uint64_t size,
@@ -93,7 +98,7 @@ asio::awaitable<std::optional<std::uint64_t>> BlobAnswer::send_piece(
     if (!exchange_.begun()) {
       co_await fail(found.error());
     } else {
-      cut();
+      cut(found.error());
     }
     co_return std::nullopt;
   }
@@ -147,9 +152,23 @@ asio::awaitable<void> BlobAnswer::respond(unsigned status, HeaderList headers, s
   if (!sent) cut();
 }
 
-void BlobAnswer::cut() {
+void BlobAnswer::cut(error_code error) {
   served_.cut = true;
+  if (error) {
+    note_failure(content::Failure::Kind::failed, cut_cause(served_.body_bytes, error));
+  } else {
+    note_failure(content::Failure::Kind::refused, client_gone_cause);
+  }
   exchange_.cut();
+}
+
+void BlobAnswer::note_failure(content::Failure::Kind kind, std::string cause) {
+  content::Failure failure;
+  const bool is_gone = exchange_.client_gone() && kind != content::Failure::Kind::passed_through;
+  failure.kind = is_gone ? content::Failure::Kind::refused : kind;
+  failure.cause = is_gone ? std::string(client_gone_cause) : std::move(cause);
+  name_content(failure);
+  if (!failure.name.empty()) served_.failure = std::move(failure);
 }
 
 void BlobAnswer::report() {

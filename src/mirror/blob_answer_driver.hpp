@@ -5,6 +5,7 @@
 
 #include "base/time.hpp"
 #include "content/blob_reader.hpp"
+#include "content/failure.hpp"
 #include "http/callback_gate_driver.hpp"
 #include "http/server/http_server_driver.hpp"
 
@@ -28,8 +29,14 @@ struct ServedRequest {
   Duration duration{};
   std::uint64_t times =
       1;  ///< so many alike: body_bytes is their sum, the durations are their mean
+  /// Set if the cluster did not serve it. The receiver adds protocol, status and time.
+  std::optional<content::Failure> failure;
 };
 using ServedCallback = std::function<void(const ServedRequest&)>;
+
+/// Causes of a content::Failure.
+inline constexpr const char* client_gone_cause = "the client closed the connection";
+[[nodiscard]] std::string cut_cause(std::uint64_t sent_bytes, boost::system::error_code error);
 
 /// One request on its way through a handler.
 class BlobAnswer {
@@ -48,6 +55,8 @@ class BlobAnswer {
 
   /// The request's target without what must not be logged.
   [[nodiscard]] virtual std::string shown_target() const = 0;
+  /// Sets the name and the digest of the content that was asked for.
+  virtual void name_content(content::Failure& failure) const = 0;
   /// Headers of a 200 or 206 beside Content-Range.
   [[nodiscard]] virtual HeaderList content_headers() const = 0;
   /// The answer instead of a body that cannot be had. @pre nothing begun
@@ -70,7 +79,10 @@ class BlobAnswer {
   void begin(std::uint64_t size, const std::optional<ByteRange>& range);
   boost::asio::awaitable<bool> send(ByteView bytes);
   boost::asio::awaitable<void> respond(unsigned status, HeaderList headers, std::string body);
-  void cut();
+  /// @param error  of the reader; none if the client has gone
+  void cut(error_code error = {});
+  /// For report(). A client that has gone is reported as that instead.
+  void note_failure(content::Failure::Kind kind, std::string cause);
   void note_first_byte() { served_.first_byte = std::chrono::steady_clock::now() - start_; }
   [[nodiscard]] SteadyTime first_byte_deadline() const { return start_ + first_byte_; }
   /// Ends the account and hands it over.

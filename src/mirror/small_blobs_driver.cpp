@@ -54,13 +54,15 @@ class MemoryRequest final : public UpstreamRequest {
 /// Without bytes it has nothing, so the blob can come only from holders.
 class MemoryOrigin final : public content::Origin {
  public:
-  explicit MemoryOrigin(SharedText bytes) : bytes_(std::move(bytes)) {}
+  MemoryOrigin(SharedText bytes, std::string name, bool is_part) : bytes_(std::move(bytes)), name_(std::move(name)), is_part_(is_part) {}
 
   /// A reader without bytes must not win the claim of a node that has them, so their ids differ.
   [[nodiscard]] Result<std::string> id() const override {
     return std::string(bytes_ ? "memory://writer:0" : "memory://reader:0");
   }
   [[nodiscard]] std::string host() const override { return "memory"; }
+  [[nodiscard]] std::string name() const override { return name_; }
+  [[nodiscard]] bool is_part() const override { return is_part_; }
   [[nodiscard]] bool is_server() const override { return false; }
   [[nodiscard]] bool is_same(const content::Origin& other) const override { return &other == this; }
   [[nodiscard]] asio::awaitable<Result<UpstreamHead>> head() const override {
@@ -76,6 +78,8 @@ class MemoryOrigin final : public content::Origin {
 
  private:
   SharedText bytes_;
+  std::string name_;
+  bool is_part_;
 };
 
 asio::awaitable<Result<SmallBlob>> read_whole_blob(content::BlobStore* store, content::BlobRef blob,
@@ -102,8 +106,8 @@ asio::awaitable<Result<SmallBlob>> read_whole_blob(content::BlobStore* store, co
 }
 
 content::BlobRef memory_blob(const Digest& digest, std::uint64_t size, content::Protocol protocol,
-                             SharedText bytes) {
-  content::BlobRef blob{digest, size, std::make_shared<MemoryOrigin>(std::move(bytes)), {}};
+                             MemoryOrigin origin) {
+  content::BlobRef blob{digest, size, std::make_shared<MemoryOrigin>(std::move(origin)), {}};
   blob.policy.protocol = protocol;
   blob.policy.can_fall_back = true;
   return blob;
@@ -114,12 +118,12 @@ constexpr Duration index_poll_interval = std::chrono::milliseconds(2);
 }  // namespace
 
 content::BlobRef blob_of_holders(const Digest& digest, std::uint64_t size,
-                                 content::Protocol protocol) {
-  return memory_blob(digest, size, protocol, nullptr);
+                                 content::Protocol protocol, std::string name) {
+  return memory_blob(digest, size, protocol, MemoryOrigin(nullptr, std::move(name), true));
 }
 
 asio::awaitable<void> store_small_blob(content::BlobStore* store, content::Protocol protocol,
-                                       SharedText bytes) {
+                                       SharedText bytes, std::string name) {
   constexpr Duration time_max = std::chrono::seconds(2);
   const TimePoint deadline = steady_now() + time_max;
   const Digest digest = sha256_of(as_bytes(*bytes));
@@ -128,18 +132,18 @@ asio::awaitable<void> store_small_blob(content::BlobStore* store, content::Proto
     return known && known->source == content::Source::local;
   };
   if (is_here()) co_return;
-  const content::BlobRef blob = memory_blob(digest, bytes->size(), protocol, bytes);
+  const content::BlobRef blob = memory_blob(digest, bytes->size(), protocol, MemoryOrigin(bytes, std::move(name), false));
   const auto proven = co_await read_whole_blob(store, blob, time_max);
   while (proven && !is_here() && steady_now() < deadline) co_await sleep_for(index_poll_interval);
 }
 
 asio::awaitable<Result<SmallBlob>> read_small_blob(content::BlobStore* store,
                                                    content::Protocol protocol,
-                                                   content::NamedBlob blob, bool is_new) {
+                                                   content::NamedBlob blob, bool is_new, std::string name) {
   const TimePoint announced_by = steady_now() + std::chrono::seconds(1);
   while (is_new && !store->known(blob.digest) && steady_now() < announced_by)
     co_await sleep_for(index_poll_interval);
-  const content::BlobRef held = blob_of_holders(blob.digest, blob.size, protocol);
+  const content::BlobRef held = memory_blob(blob.digest, blob.size, protocol, MemoryOrigin(nullptr, std::move(name), false));
   co_return co_await read_whole_blob(store, held, std::chrono::seconds(3));
 }
 

@@ -1,6 +1,7 @@
 // One small function for each command.
 #include "node/content_commands_driver.hpp"
 
+#include "node/activity/downloads.hpp"
 #include "node/blobs/content_driver.hpp"
 #include "node/core_loop_driver.hpp"
 #include "node/system/log_driver.hpp"
@@ -10,6 +11,29 @@
 #include <utility>
 
 namespace waggle::node {
+namespace {
+
+const char* swarm_failure_cause(transfer::SwarmError error) {
+  switch (error) {
+    case transfer::SwarmError::not_found:
+      return "no node holds it and upstream does not have it";
+    case transfer::SwarmError::unauthorized:
+      return "no node holds it and this node cannot fetch it";
+    case transfer::SwarmError::unreachable:
+      return "no node holds it and upstream does not deliver it";
+    case transfer::SwarmError::bad_upstream:
+      return "the bytes from upstream do not match the digest";
+    case transfer::SwarmError::too_large:
+      return "it is larger than the limit for blobs";
+    case transfer::SwarmError::unsupported:
+      return "upstream sends no length, or the digest is not sha256";
+    case transfer::SwarmError::store_failed:
+      return "the cache has no room for it, or its disk fails; run `waggle doctor`";
+  }
+  return "unknown cause";
+}
+
+}  // namespace
 
 void ContentCommands::execute(const RemoveBlob& remove) { payload_.remove_blob(remove.digest); }
 
@@ -83,6 +107,7 @@ void ContentCommands::execute(const transfer::HostPaused& paused) {
 }
 
 void ContentCommands::execute(const transfer::SwarmSize& size) {
+  downloads_.set_size(size.swarm, size.size);
   content_.swarm_size(size.swarm, size.size);
 }
 
@@ -91,24 +116,28 @@ void ContentCommands::execute(const transfer::HeadReady& head) {
 }
 
 void ContentCommands::execute(const transfer::ChunkReady& ready) {
+  downloads_.add_chunk(ready.swarm, ready.chunk, source_of(ready.source));
   content_.chunk_ready(ready.swarm, ready.chunk, ready.source);
 }
 
 void ContentCommands::execute(const transfer::SwarmProven& proven) {
   content_.swarm_proven(proven.swarm);
+  downloads_.completed(proven.swarm);
 }
 
 void ContentCommands::execute(const transfer::SwarmCommitted& committed) {
-  logger(LogModule::transfer).debug("{} is complete", committed.digest.to_string());
+  logger(LogModule::transfer).debug("blob {} is stored in the cache", committed.digest.to_string());
 }
 
 void ContentCommands::execute(const transfer::SwarmFailed& failed) {
-  if (const auto more = log_limiter_.admit(core_.now(), LogSite::failed_download)) {
-    const std::string refused = fetches_.failure(failed.swarm).refused;
-    logger(LogModule::transfer)
-        .warn("download {} failed: {}{}", to_value(failed.swarm),
-              refused.empty() ? to_text(failed.error) : refused + " is a refused host",
-              suppressed_note(*more));
+  const bool is_store = failed.error == transfer::SwarmError::store_failed;
+  const char* cause = swarm_failure_cause(failed.error);
+  const auto outcome = is_store ? Download::Outcome::not_stored : Download::Outcome::failed;
+  if (!downloads_.failed(failed.swarm, outcome, cause) && is_store) {
+    if (const auto more = log_limiter_.admit(core_.now(), LogSite::failed_download)) {
+      logger(LogModule::cache)
+          .warn("cannot keep a downloaded blob: {}{}", cause, suppressed_note(*more));
+    }
   }
   content_.swarm_failed(failed.swarm, failed.error);
 }
@@ -117,10 +146,9 @@ void ContentCommands::execute(const transfer::SwarmTainted& tainted) {
   if (const auto more = log_limiter_.admit(core_.now(), LogSite::tainted_digest)) {
     logger(LogModule::transfer)
         .warn(
-            "{} is tainted: its bytes were wrong after some may have been given out; for 24 h "
-            "nothing "
-            "of it is given out before proof. `waggle doctor` names what containerd may keep of "
-            "it{}",
+            "blob {} failed its digest check, and clients may have received wrong bytes; for 24 h "
+            "it is served only after verification. Run `waggle doctor` to find partial copies in "
+            "containerd{}",
             tainted.digest.to_string(), suppressed_note(*more));
   }
   content_.swarm_tainted(tainted.swarm, tainted.digest);

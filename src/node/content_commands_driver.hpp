@@ -13,6 +13,7 @@ namespace waggle::node {
 
 class ContentDriver;
 class CoreLoop;
+class Downloads;
 class FetchDriver;
 class LocalBlobs;
 class PayloadDriver;
@@ -21,13 +22,15 @@ class ContentCommands {
  public:
   /// All arguments must outlive the object.
   ContentCommands(CoreLoop& core, PayloadDriver& payload, LocalBlobs& local,
-                  mirror::UpstreamDriver& upstream, FetchDriver& fetches, ContentDriver& content)
+                  mirror::UpstreamDriver& upstream, FetchDriver& fetches, ContentDriver& content,
+ Downloads& downloads)
       : core_(core),
         payload_(payload),
         local_(local),
         upstream_(upstream),
         fetches_(fetches),
-        content_(content) {}
+        content_(content),
+ downloads_(downloads) {}
 
   // Files and buffers.
   void execute(const RemoveBlob& remove);
@@ -59,6 +62,7 @@ class ContentCommands {
   mirror::UpstreamDriver& upstream_;
   FetchDriver& fetches_;
   ContentDriver& content_;
+  Downloads& downloads_;
   LogLimiter log_limiter_;
 };
 

@@ -5,6 +5,7 @@
 #include "base/io/cpu_count_driver.hpp"
 #include "cache/io/content_store_driver.hpp"
 #include "mirror/segments/shared_objects_driver.hpp"
+#include "node/activity/activity_driver.hpp"
 #include "node/blobs/blob_writers_driver.hpp"
 #include "node/blobs/content_driver.hpp"
 #include "node/config/settings_driver.hpp"
@@ -54,6 +55,7 @@ bool shares_plain_urls(const Config::Mirror& mirror) {
 ContentPath::ContentPath(asio::any_io_executor executor, const ConfigResult& config, CoreLoop& core,
                          cache::StoreDriver& store, ops::Metrics& metrics)
     : executor_(std::move(executor)), config_(config), core_(core), metrics_(metrics) {
+  activity_ = std::make_unique<ActivityDriver>(executor_, core, metrics);
   payload_ = std::make_unique<PayloadDriver>(
       executor_, store, worker_count(),
       containerd_opener(config.config.cache.containerd_content_store));
@@ -81,38 +83,41 @@ void ContentPath::open(std::shared_ptr<RateLimit> download_limit, mirror::HttpHa
   open_upstream();
   const CoreInput input = [this](const auto& apply) { core_.input(apply); };
   fetches_ = std::make_unique<FetchDriver>(executor_, *payload_, metrics_, download_limit, input);
+  fetches_->on_failure([this](SwarmId swarm, std::string cause) {
+    activity().downloads()->upstream_failed(swarm, std::move(cause));
+  });
   const ClusterLookups::Settings lookups{config.cluster.name, config.node.data_dir + "/names",
                                          config.mirror.share_unproven};
   lookups_ = std::make_unique<ClusterLookups>(executor_, core_, lookups);
   content_ = std::make_unique<ContentDriver>(
       executor_, config.mirror,
       ContentDeps{core_.distributor(), *payload_, *local_, *fetches_, metrics_, input,
-                  [this] { return core_.now(); }, *lookups_, sole_copy_store(config.cache),
+                  [this] { return core_.now(); }, *lookups_, activity(), sole_copy_store(config.cache),
                   config.transfer.early_bytes == "own"});
   commands_ = std::make_unique<ContentCommands>(core_, *payload_, *local_, *upstream_, *fetches_,
-                                                *content_);
+*content_, *activity().downloads());
   open_names();
   open_shared_objects(std::move(download_limit));
   mirror::SharedObjects* shared = shares_plain_urls(config.mirror) ? shared_.get() : nullptr;
   mirror_ = std::make_unique<MirrorServer>(
       executor_, config.mirror,
-      MirrorServer::Deps{*content_, *names_, *upstream_, metrics_, worker_count(), shared},
+      MirrorServer::Deps{*content_, *names_, *upstream_, metrics_, activity(), worker_count(), shared},
       std::move(livez));
   hub_ = std::make_unique<HubServer>(
       executor_, config.huggingface,
-      HubServer::Deps{*content_, *lookups_, *upstream_, metrics_, worker_count()});
+      HubServer::Deps{*content_, *lookups_, *upstream_, metrics_, activity(), worker_count()});
   objects_ = std::make_unique<ObjectServer>(
       executor_, ObjectServer::Deps{config_, core_, *content_, *writers_, *payload_, *shared_,
-                                    *upstream_, metrics_, worker_count()});
+                                    *upstream_, metrics_, activity(), worker_count()});
 }
 
 void ContentPath::open_shared_objects(std::shared_ptr<RateLimit> download_limit) {
   mirror::SharedObjects::Settings settings;
   settings.is_shared = config_.config.mirror.share_unproven;
   settings.on_response = [this](const auto& head) { count_answer(metrics_, head); };
-  settings.on_upstream_bytes = [this](content::Protocol protocol, std::uint64_t bytes) {
-    metrics_.add_bytes(protocol, content::Source::upstream, bytes);
-  };
+  settings.on_bytes = [this](content::Protocol protocol, content::Source source,
+                             std::uint64_t bytes) { metrics_.add_bytes(protocol, source, bytes); };
+  settings.observer = activity().downloads();
   const mirror::SegmentFetches::Deps deps{*content_, *writers_, *lookups_,
                                           std::move(download_limit)};
   shared_ = std::make_unique<mirror::SharedObjects>(executor_, deps, std::move(settings));
@@ -148,6 +153,8 @@ void ContentPath::open_names() {
   names_ = std::make_unique<ClusterNames>(config_.config.cluster.name, std::move(callbacks));
 }
 
+Activity& ContentPath::activity() const { return activity_->activity(); }
+
 content::BlobStore& ContentPath::store() { return *content_; }
 
 mirror::Registries& ContentPath::registries() { return mirror_->registries(); }
@@ -176,6 +183,7 @@ asio::awaitable<void> ContentPath::stop(Duration grace) {
   co_await hub_->server().stop(std::max(deadline - steady_now(), Duration::zero()));
   co_await objects_->server().stop(std::max(deadline - steady_now(), Duration::zero()));
   fetches_->stop();
+  activity_->stop();
 }
 
 }  // namespace waggle::node

@@ -38,6 +38,8 @@ struct NamedImage;
 
 namespace waggle::node {
 
+class Activity;
+class ActivityDriver;
 class ContentCommands;
 class ContentDriver;
 class CoreLoop;
@@ -61,6 +63,9 @@ class ContentPath {
 
   [[nodiscard]] PayloadDriver& payload() { return *payload_; }
   [[nodiscard]] LocalBlobs& local_blobs() { return *local_; }
+  [[nodiscard]] content::BlobWriters& writers() { return *writers_; }
+  [[nodiscard]] Activity& activity() const;
+  [[nodiscard]] ActivityDriver& activity_driver() { return *activity_; }
   [[nodiscard]] std::size_t worker_count() const;
 
   /// Builds the upstream client and the mirror, which does not listen yet. Throws StartError.
@@ -71,6 +76,7 @@ class ContentPath {
   [[nodiscard]] ContentCommands& commands() { return *commands_; }
   [[nodiscard]] content::BlobStore& store();
   [[nodiscard]] content::NameService& name_service() { return *names_; }
+  [[nodiscard]] content::SharedLookups& lookups() { return *lookups_; }
   [[nodiscard]] mirror::Registries& registries();
   [[nodiscard]] mirror::UpstreamDriver& upstream() { return *upstream_; }
   [[nodiscard]] mirror::HttpServer& server();
@@ -102,6 +108,7 @@ class ContentPath {
   CoreLoop& core_;
   ops::Metrics& metrics_;
   // Each member below uses only members above it, and is destroyed before them.
+  std::unique_ptr<ActivityDriver> activity_;
   std::unique_ptr<PayloadDriver> payload_;
   std::unique_ptr<LocalBlobs> local_;
   std::unique_ptr<content::BlobWriters> writers_;

@@ -3,9 +3,11 @@
 
 #include "base/crypto/sha256_lanes.hpp"
 #include "base/io/async_driver.hpp"
+#include "node/activity/activity_driver.hpp"
 #include "node/admin/admin_server_driver.hpp"
 #include "node/admin/admin_service_driver.hpp"
 #include "node/commands/cluster_commands_driver.hpp"
+#include "node/commands/operator_routes_driver.hpp"
 #include "node/config/core_config.hpp"
 #include "node/content_commands_driver.hpp"
 #include "node/content_path_driver.hpp"
@@ -166,12 +168,19 @@ void Daemon::open_jobs() {
 }
 
 void Daemon::open_admin(ConfigLoader loader) {
+  const auto executor = context_.get_executor();
   const AdminService::Deps deps{config_, *core_,         *store_,    *content_, *network_,
                                 *jobs_,  *content_jobs_, *commands_, metrics_};
-  admin_ = std::make_unique<AdminService>(deps, state_->identity().node_id(), std::move(loader),
+  admin_ = std::make_unique<AdminService>(executor, deps, state_->identity().node_id(), std::move(loader),
                                           [this] { drain(); });
   admin_server_ =
-      std::make_unique<AdminServer>(context_.get_executor(), config_, *listeners_, *admin_);
+      std::make_unique<AdminServer>(executor, config_, *listeners_, *admin_);
+  admin_server_->add_route({"GET", "/api/v1/events", ops::ApiRequest::Access::read,
+                            [this](mirror::HttpExchange& exchange, const ops::ApiRequest& request) {
+                              return content_->activity_driver().serve_events(&exchange, &request);
+                            }});
+  const OperatorRoutes::Deps route_deps{config_.config, *core_, *store_, *content_, *commands_};
+  operator_routes_ = std::make_unique<OperatorRoutes>(executor, route_deps, *admin_server_);
 }
 
 void Daemon::open_lifecycle() {
@@ -179,7 +188,7 @@ void Daemon::open_lifecycle() {
   callbacks.reload = [this] {
     const ops::ReloadResult result = admin_->reload(false);
     if (result.outcome != ops::ReloadResult::Outcome::done)
-      logger(LogModule::node).error("reload: {}; the running configuration stays", result.problem);
+      logger(LogModule::node).error("reload failed: {}; the running configuration stays", result.problem);
   };
   // Posted, so that the sessions that were just closed release their sockets first.
   callbacks.drained = [this] { asio::post(context_, [this] { context_.stop(); }); };
@@ -210,7 +219,7 @@ int Daemon::run() {
     context_.run();
   } catch (const std::exception& error) {
     logger(LogModule::node)
-        .critical("cannot go on: {}; the cache is kept for the next start", error.what());
+        .critical("waggled stops after an internal error: {}; the cache is kept for the next start", error.what());
     exit_at_once(config, 1);
   }
   return 0;

@@ -27,6 +27,7 @@ class DataStore;
 class Discovery;
 class Lifecycle;
 class Listeners;
+class OperatorRoutes;
 class PeerNetwork;
 class PersistentState;
 struct ClusterSetup;
@@ -81,6 +82,7 @@ class Daemon {
   std::unique_ptr<ClusterCommands> commands_;
   std::unique_ptr<AdminService> admin_;
   std::unique_ptr<AdminServer> admin_server_;
+  std::unique_ptr<OperatorRoutes> operator_routes_;
   std::unique_ptr<Lifecycle> lifecycle_;
 };
 

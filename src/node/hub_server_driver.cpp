@@ -3,10 +3,10 @@
 
 #include "base/io/async_driver.hpp"
 #include "http/text.hpp"
+#include "node/activity/request_recorder_driver.hpp"
 #include "node/blobs/fetch_driver.hpp"
 #include "node/config/settings_driver.hpp"
 #include "node/system/log_driver.hpp"
-#include "node/system/log_limiter.hpp"
 
 namespace waggle::node {
 namespace {
@@ -18,18 +18,6 @@ mirror::HttpServerConfig hub_http_config(const Config::HuggingFace& config, std:
   server.lanes_answer_repeats = false;  // each request needs its access check and its revision
   server.error_body = mirror::HubHandler::error_body;
   return server;
-}
-
-mirror::ServedCallback hub_request_recorder(ops::Metrics& metrics) {
-  return [&metrics](const mirror::ServedRequest& request) {
-    metrics.count_request(ops::Protocol::huggingface, request.status,
-                          request.first_byte.value_or(request.duration), request.duration,
-                          request.times);
-    logger(LogModule::huggingface)
-        .debug("{} {} -> {} {} bytes{} in {:.3f} s", request.method, loggable(request.target),
-               request.status, request.body_bytes, request.cut ? " (cut)" : "",
-               to_seconds(request.duration));
-  };
 }
 
 }  // namespace
@@ -46,7 +34,7 @@ HubServer::HubServer(const boost::asio::any_io_executor& executor,
                {[this, is_open = config.access == "open"] {
                   return is_open ? node_caller().authorization : std::string();
                 },
-                hub_request_recorder(deps.metrics)}),
+                request_recorder(ops::Protocol::huggingface, deps.metrics, deps.activity)}),
       server_(executor, hub_http_config(config, deps.workers),
               [this](mirror::HttpExchange& exchange) { return handler_.handle(exchange); }) {}
 

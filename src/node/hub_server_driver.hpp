@@ -14,6 +14,8 @@
 
 namespace waggle::node {
 
+class Activity;
+
 /// All calls on the executor's thread.
 class HubServer {
  public:
@@ -23,6 +25,7 @@ class HubServer {
     content::SharedLookups& lookups;
     mirror::UpstreamDriver& upstream;
     ops::Metrics& metrics;
+    Activity& activity;
     std::size_t workers = 1;  ///< transfer.threads in effect
   };
 

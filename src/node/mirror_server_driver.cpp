@@ -1,13 +1,11 @@
 // Builds the mirror from its configuration, routes its requests, and records them.
 #include "node/mirror_server_driver.hpp"
 
-#include "base/io/async_driver.hpp"
 #include "mirror/overlaybd/blob_url.hpp"
+#include "node/activity/request_recorder_driver.hpp"
 #include "node/blobs/fetch_driver.hpp"
 #include "node/config/settings_driver.hpp"
 #include "node/system/log_driver.hpp"
-
-#include <fmt/format.h>
 
 #include <string>
 #include <utility>
@@ -47,16 +45,15 @@ mirror::HttpServerConfig mirror_http_config(const Config::Mirror& config, std::s
 MirrorServer::MirrorServer(const boost::asio::any_io_executor& executor,
                            const Config::Mirror& config, const Deps& deps,
                            mirror::HttpHandler livez)
-    : metrics_(deps.metrics),
-      registries_(executor, deps.upstream, deps.names, registry_client_config(config, metrics_)),
+    :       registries_(executor, deps.upstream, deps.names, registry_client_config(config, deps.metrics)),
       access_(checks_each_caller(config)
                   ? std::make_unique<mirror::AccessDriver>(executor, deps.upstream)
                   : nullptr),
       oci_(deps.store, registries_,
-           {config.default_registry, config.first_byte, recorder(ops::Protocol::oci), access_.get(),
+           {config.default_registry, config.first_byte, request_recorder(ops::Protocol::oci, deps.metrics, deps.activity), access_.get(),
             &deps.upstream}),
       blobs_(deps.store, deps.upstream,
-             {config.first_byte, recorder(ops::Protocol::overlaybd), access_.get(), deps.shared}),
+             {config.first_byte, request_recorder(ops::Protocol::overlaybd, deps.metrics, deps.activity), access_.get(), deps.shared}),
       server_(executor, mirror_http_config(config, deps.workers),
               [this, livez = std::move(livez)](mirror::HttpExchange& exchange) {
                 const std::string& target = exchange.request().target;
@@ -64,28 +61,5 @@ MirrorServer::MirrorServer(const boost::asio::any_io_executor& executor,
                 if (target.starts_with("/livez?") || target == "/livez") return livez(exchange);
                 return oci_.handle(exchange);
               }) {}
-
-mirror::ServedCallback MirrorServer::recorder(ops::Protocol protocol) {
-  return
-      [this, protocol](const mirror::ServedRequest& request) { record_request(protocol, request); };
-}
-
-void MirrorServer::record_request(ops::Protocol protocol, const mirror::ServedRequest& request) {
-  metrics_.count_request(protocol, request.status, request.first_byte.value_or(request.duration),
-                         request.duration, request.times);
-  if (request.cut) {
-    if (const auto more = log_limiter_.admit(steady_now(), LogSite::cut_response)) {
-      logger(LogModule::mirror)
-          .warn("cut {} after {} bytes{}", loggable(request.target), request.body_bytes,
-                suppressed_note(*more));
-    }
-  }
-  if (!logger(LogModule::mirror).should_log(spdlog::level::debug)) return;
-  logger(LogModule::mirror)
-      .debug("{} {} -> {} {} bytes{} in {:.3f} s{}", request.method, loggable(request.target),
-             request.status, request.body_bytes, request.cut ? " (cut)" : "",
-             to_seconds(request.duration),
-             request.times > 1 ? fmt::format(", the mean of {}", request.times) : "");
-}
 
 }  // namespace waggle::node

@@ -11,7 +11,6 @@
 #include "mirror/oci/registry_client_driver.hpp"
 #include "mirror/overlaybd/blobs_driver.hpp"
 #include "node/config/config.hpp"
-#include "node/system/log_limiter.hpp"
 #include "ops/metrics.hpp"
 
 #include <boost/asio/any_io_executor.hpp>
@@ -19,6 +18,8 @@
 #include <memory>
 
 namespace waggle::node {
+
+class Activity;
 
 /// All calls on the executor's thread.
 class MirrorServer {
@@ -29,6 +30,7 @@ class MirrorServer {
     content::NameService& names;
     mirror::UpstreamDriver& upstream;
     ops::Metrics& metrics;
+    Activity& activity;
     std::size_t workers = 1;                  ///< transfer.threads in effect
     mirror::SharedObjects* shared = nullptr;  ///< see mirror::BlobsConfig
   };
@@ -41,11 +43,6 @@ class MirrorServer {
   [[nodiscard]] mirror::RegistryClient& registries() { return registries_; }
 
  private:
-  [[nodiscard]] mirror::ServedCallback recorder(ops::Protocol protocol);
-  void record_request(ops::Protocol protocol, const mirror::ServedRequest& request);
-
-  ops::Metrics& metrics_;
-  LogLimiter log_limiter_;
   mirror::RegistryClient registries_;
   std::unique_ptr<mirror::AccessDriver> access_;  ///< null unless mirror.access is "challenge"
   mirror::OciHandler oci_;

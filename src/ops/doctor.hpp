@@ -1,5 +1,5 @@
 // What `waggle doctor` says: facts that a node gathered about itself in, findings out. No I/O here;
-// gathering is the node's (doctor_driver), containerd's files are the command's.
+// node/doctor gathers the facts, and the command itself reads containerd's files.
 #pragma once
 
 #include "base/time.hpp"
@@ -61,17 +61,50 @@ struct DoctorFacts {
   bool ready = false;
   struct Member {
     std::string name, state, version;
-    std::string address;
     bool is_self = false;
-    bool tcp_open = false;  ///< a TCP connection came about; asked of those not alive only
   };
   std::vector<Member> members;
   struct Hint {
     std::string text;     ///< as in cluster.join
-    std::string problem;  ///< why no TCP connection came about; empty when one did
+    std::string problem;  ///< why its name was not resolved; empty if it was
     bool is_self = false;
+    bool has_no_records = false;     ///< DNS answered, without an address
+    std::vector<std::size_t> peers;  ///< its addresses, as indexes into `peers`
   };
   std::vector<Hint> hints;
+
+  /// A member or an address of cluster.join that was probed.
+  struct Peer {
+    enum class Tcp : std::uint8_t {
+      unreachable,  ///< no connection
+      silent,       ///< connected, but no handshake came back
+      other_key,
+      other_name,
+      accepted,
+    };
+    std::string name;  ///< empty if it is not a member
+    std::string address;
+    bool is_alive = false;
+    Tcp tcp = Tcp::accepted;
+    std::string problem;  ///< why it is unreachable
+    bool gossips = true;  ///< UDP passes in both directions
+    bool is_self = false;
+    std::string dial_back_problem;  ///< why it could not connect to this node
+  };
+  std::vector<Peer> peers;
+  /// A node whose attempt to join this node failed authentication.
+  struct RejectedJoin {
+    std::string address;
+    bool has_known_key = false;  ///< so its cluster name differs
+    bool is_multicast = false;   ///< it may belong to another cluster on the same network
+  };
+  std::vector<RejectedJoin> rejected_joins;
+  std::string cluster_name;
+  std::string own_address;
+
+  bool is_paused = false;
+  std::optional<Duration> pause_left;  ///< nullopt: until it is resumed
+
   std::uint64_t packet_bytes = 0;  ///< of UDP, headers included
   struct Path {
     std::string member;
@@ -81,8 +114,19 @@ struct DoctorFacts {
 
   std::string data_dir;
   std::string data_dir_problem;  ///< why nothing can be written there
+  bool is_disk_full = false;     ///< that is the reason
   std::uint64_t disk_free_bytes = 0, min_free_bytes = 0;
   std::uint64_t cache_bytes = 0, cache_max_bytes = 0;
+
+  /// cache.containerd.content_store.
+  struct ContentStore {
+    enum class State : std::uint8_t { usable, missing, empty, unreadable };
+    std::string path;  ///< empty: sharing is off
+    bool is_default = false;
+    State state = State::usable;
+    std::string problem;   ///< why it is unreadable
+    std::string found_at;  ///< a store at another usual path of this machine
+  } content_store;
 
   struct Registry {
     std::string name, origin;
@@ -98,10 +142,30 @@ struct DoctorFacts {
     bool is_serious = false;  ///< it lasts until somebody acts
   };
   std::vector<UpstreamFailure> upstream_failures;
+  std::string docker_config_problem;
+  unsigned user_id = 0;  ///< of the daemon
+
+  /// The result of one request with this node's credentials.
+  struct Login {
+    std::string endpoint;
+    std::string credentials_file;
+    unsigned status = 0;  ///< 0: no answer
+    std::string problem;  ///< why there was none
+    std::string to_do;    ///< about `problem`, if the upstream client knows a remedy
+  };
+  std::optional<Login> hub;  ///< GET /api/whoami-v2; nullopt without a token
+  struct Bucket {
+    std::string name, name_at_store;
+    Login listing;
+    std::string error_code;  ///< of the store's error document
+    bool lacks_credentials = false;
+  };
+  std::vector<Bucket> buckets;
 };
 
 /// At least one finding per check, in a fixed order: config, key, rotation, identity, clock, index,
-/// members, hints, udp, mtu, versions, data_dir, disk, upstream, pause.
+/// paused, members, hints, cluster, udp, tcp, mtu, versions, data_dir, disk, store, upstream,
+/// pause, huggingface, buckets. Each text is one printable line.
 [[nodiscard]] std::vector<Finding> diagnose(const DoctorFacts& facts);
 
 }  // namespace waggle::ops

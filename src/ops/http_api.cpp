@@ -2,6 +2,7 @@
 #include "ops/http_api.hpp"
 
 #include "base/digest.hpp"
+#include "ops/activity_json.hpp"
 
 #include <nlohmann/json.hpp>
 
@@ -11,14 +12,9 @@
 namespace waggle::ops {
 namespace {
 
-using Json = nlohmann::ordered_json;
 using Access = ApiRequest::Access;
 
-/// Names from other nodes and from files need not be valid UTF-8.
-ApiResponse json(const Json& body) {
-  return {200, "application/json",
-          body.dump(-1, ' ', false, Json::error_handler_t::replace) + "\n"};
-}
+ApiResponse json(const Json& body) { return {200, "application/json", json_text(body) + "\n"}; }
 
 ApiResponse fail(unsigned status, std::string_view code, std::string_view message,
                  std::string_view hint) {
@@ -56,7 +52,8 @@ Json to_json(const BlobInfo& blob) {
   out["have_bytes"] = blob.have_bytes;
   out["holders"] = blob.holders;
   out["stores"] = blob.stores;
-  out["source"] = blob.source.empty() ? Json(nullptr) : Json(blob.source);
+  out["source"] = text_or_null(blob.source);
+  out["name"] = text_or_null(blob.name);
   out["names"] = blob.names;
   out["idle_seconds"] = blob.idle_seconds ? Json(*blob.idle_seconds) : Json(nullptr);
   out["pinned"] = blob.pinned;
@@ -65,13 +62,16 @@ Json to_json(const BlobInfo& blob) {
 }
 
 Json to_json(const SwarmInfo& swarm) {
-  return {{"digest", swarm.digest},
+  Json out = download_json(swarm.download);
+  out.update({{"digest", swarm.digest},
           {"origin", swarm.origin},
           {"size", swarm.size ? Json(*swarm.size) : Json(nullptr)},
           {"have_bytes", swarm.have_bytes},
           {"peers", swarm.peers},
           {"readers", swarm.readers},
-          {"proven", swarm.proven}};
+          {"proven", swarm.proven},
+ {"chunks", swarm.download.chunks}});
+  return out;
 }
 
 Json to_json(const CloneInfo& clone) {
@@ -130,6 +130,8 @@ std::string hex(std::uint64_t value) {
 }
 
 Json to_json(const StatusInfo& status) {
+  Json bytes = traffic_json(status.traffic);
+  bytes["saved"] = status.traffic.received.local + status.traffic.received.peer;
   return {
       {"version", status.version},
       {"id", status.id},
@@ -162,7 +164,10 @@ Json to_json(const StatusInfo& status) {
       {"keys", array_of(status.keys)},
       {"clones", array_of(status.clones)},
       {"data_dir", status.data_dir},
-      {"listeners", status.listeners}};
+      {"listeners", status.listeners},
+ {"bytes", bytes},
+ {"paused", status.paused},
+ {"pause_seconds_left", number_or_null(status.pause_seconds_left)}};
 }
 
 Json to_json(const ObjectsInfo& info) {
@@ -225,7 +230,7 @@ ApiResponse blob(std::string_view text, ApiSource& source) {
   const auto found = source.blob(text);
   if (!found) {
     return fail(404, "BLOB_UNKNOWN",
-                "nobody holds " + std::string(text) + " and no part of it is here",
+                "no node holds " + std::string(text) + ", and this node has no part of it",
                 "pull it through the mirror first");
   }
   return json(to_json(*found));
@@ -236,8 +241,8 @@ ApiResponse command_progress(std::string_view text, ApiSource& source) {
   std::from_chars(text.data(), text.data() + text.size(), id, 16);
   const auto info = hex(id) == text ? source.command(id) : std::nullopt;
   if (!info) {
-    return fail(404, "COMMAND_UNKNOWN", "this node knows no command " + std::string(text),
-                "waggled forgets commands when it restarts; give the command again");
+    return fail(404, "COMMAND_UNKNOWN", "command " + std::string(text) + " is unknown on this node",
+                "waggled forgets commands when it restarts; run the command again");
   }
   return json({{"id", text},
                {"verb", info->command.verb},
@@ -262,19 +267,19 @@ ApiResponse read(const ApiRequest& request, ApiSource& source) {
   if (request.path == "/api/v1/doctor") return json(to_json(source.doctor()));
   if (request.path == "/api/v1/members") return list("members", source.members());
   if (request.path == "/api/v1/blobs") return list("blobs", source.blobs());
-  if (request.path == "/api/v1/swarms") return list("swarms", source.swarms());
+  if (request.path == "/api/v1/swarms") 
+    return json({{"swarms", array_of(source.swarms())}, {"reads", reads_json(source.reads())}});
+  if (request.path == "/api/v1/content") return json(content_json(source.content()));
+  if (request.path == "/api/v1/history") return json(history_json(source.history()));
+  if (request.path == "/api/v1/recent") return json(recent_json(source.recent()));
   if (request.path == "/api/v1/objects") return json(to_json(source.objects()));
   if (request.path == "/api/v1/verify") return json(to_json(source.verify()));
   if (request.path == "/api/v1/warm") return list("images", source.warm());
   if (request.path.starts_with(blobs)) return blob(request.path.substr(blobs.size()), source);
   if (request.path.starts_with(commands))
     return command_progress(request.path.substr(commands.size()), source);
-  if (request.path == "/api/v1/events") {
-    return fail(501, "NOT_IN_THIS_BUILD", "the event stream is not in this build",
-                "poll /api/v1/swarms");
-  }
   return fail(404, "NOT_FOUND", "no such path: " + std::string(request.path),
-              "see api/openapi.yaml");
+              "GET /openapi.yaml lists the routes");
 }
 
 ApiResponse reload(const ApiRequest& request, ApiSource& source) {
@@ -284,11 +289,11 @@ ApiResponse reload(const ApiRequest& request, ApiSource& source) {
       break;
     case ReloadResult::Outcome::invalid:
       return fail(400, "CONFIG_INVALID", result.problem,
-                  "the running configuration stays; mend the file and reload again");
+                  "the running configuration is unchanged; fix the file and reload again");
     case ReloadResult::Outcome::would_part:
       return fail(409, "KEY_NOT_ACCEPTED", result.problem,
-                  "the running configuration stays; finish the step before on those members, or "
-                  "cut them off with `waggle reload --force`");
+                  "the running configuration is unchanged; finish the previous rotation step on "
+                  "those members, or disconnect them with `waggle reload --force`");
   }
   return json({{"reloaded", true}, {"warnings", result.warnings}});
 }
@@ -327,17 +332,15 @@ ApiResponse admin(const ApiRequest& request, ApiSource& source) {
   if (request.path == "/api/v1/warm") return begun(source.start_warm(request.what, request.pin));
   if (request.path == "/api/v1/unpin") return begun(source.unpin(request.what));
   if (request.path == "/api/v1/commands") return start_command(request, source);
-  if (request.path == "/api/v1/pause")
-    return fail(501, "NOT_IN_THIS_BUILD", "pause is not in this build", "");
   return fail(404, "NOT_FOUND", "no such path: " + std::string(request.path),
-              "see api/openapi.yaml");
+              "GET /openapi.yaml lists the routes");
 }
 
 }  // namespace
 
 std::string error_body(std::string_view code, std::string_view message, std::string_view hint) {
   const Json body = {{"error", {{"code", code}, {"message", message}, {"hint", hint}}}};
-  return body.dump(-1, ' ', false, Json::error_handler_t::replace) + "\n";
+  return json_text(body) + "\n";
 }
 
 ApiResponse handle_api(const ApiRequest& request, ApiSource& source) {
@@ -353,8 +356,8 @@ ApiResponse handle_api(const ApiRequest& request, ApiSource& source) {
     return {200, "text/plain; version=0.0.4; charset=utf-8", source.metrics()};
   }
   if (request.access == Access::health) {
-    return fail(403, "FORBIDDEN", "this listener serves health and metrics only to this address",
-                "ask from loopback or over the unix socket, or set ops.expose: all");
+    return fail(403, "FORBIDDEN", "this address may read only health and metrics",
+                "connect from loopback or over the unix socket, or set ops.expose: all");
   }
   if (is_read) return read(request, source);
   if (request.method != "POST" && request.method != "DELETE") {

@@ -3,6 +3,7 @@
 // server's. Description: api/openapi.yaml.
 #pragma once
 
+#include "ops/activity_info.hpp"
 #include "ops/commands.hpp"
 #include "ops/doctor.hpp"
 
@@ -55,6 +56,7 @@ struct BlobInfo {
   std::optional<double> idle_seconds;  ///< since a client or peer was given some of waggle's copy
   bool pinned = false;
   std::vector<std::string> pinned_by;  ///< images; "@digest" for one whose name is not known
+  std::string name{};  ///< what a client called it; empty if unknown
 };
 struct SwarmInfo {
   std::string digest, origin;
@@ -62,6 +64,7 @@ struct SwarmInfo {
   std::uint64_t have_bytes = 0;
   std::size_t peers = 0, readers = 0;
   bool proven = false;
+  DownloadInfo download{};
 };
 struct StatusInfo {
   std::string version, id, name, zone, cluster;
@@ -82,6 +85,9 @@ struct StatusInfo {
   std::string data_dir{};
   /// "ADDRESS:PORT" by the configuration's section
   std::map<std::string, std::vector<std::string>> listeners{};
+  Traffic traffic{};  ///< since the start
+  bool paused = false;
+  std::optional<double> pause_seconds_left{};
 };
 
 struct BackedBucketInfo {
@@ -154,6 +160,12 @@ class ApiSource {
   /// nullopt: nobody holds it and no part of it is here. @pre `digest` parses
   [[nodiscard]] virtual std::optional<BlobInfo> blob(std::string_view digest) = 0;
   [[nodiscard]] virtual std::vector<SwarmInfo> swarms() = 0;
+  /// Downloads that are not one swarm: objects, and reads that go straight to upstream.
+  [[nodiscard]] virtual std::vector<DownloadInfo> reads() = 0;
+  [[nodiscard]] virtual ContentInfo content() = 0;
+  [[nodiscard]] virtual HistoryInfo history() = 0;
+  /// Oldest first.
+  [[nodiscard]] virtual std::vector<Event> recent() = 0;
   [[nodiscard]] virtual ObjectsInfo objects() = 0;
   [[nodiscard]] virtual std::string metrics() = 0;
   /// The latest examination; the node makes one before it passes this question on.

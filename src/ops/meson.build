@@ -3,6 +3,7 @@ ops_sources = []
 subdir('doctor')
 subdir('web')
 ops_core_lib = static_library('waggle_ops_core', ops_sources,
+  'activity_json.cpp',
   'commands.cpp',
   'doctor.cpp',
   'http_api.cpp',

@@ -2,7 +2,9 @@
 #pragma once
 
 #include "cli/verb.hpp"
+#include "cli/terminal/progress_display_driver.hpp"
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -23,5 +25,13 @@ struct NodeCommandOptions {
 /// @return exit_ok if there was such a node and all succeeded
 [[nodiscard]] int run_node_command(const Options& options, const std::string& verb,
                                    const NodeCommandOptions& command);
+
+/// Shows a row for each node. @param nodes  as in the API's answer about a command
+void show_node_progress(ProgressDisplay& display, const nlohmann::ordered_json& nodes);
+
+/// Shows a command's progress, and returns the API's answer once it has ended; nullopt after the
+/// user was told what failed.
+[[nodiscard]] std::optional<nlohmann::ordered_json> wait_for_command(const Options& options,
+                                                                     const std::string& id);
 
 }  // namespace waggle::cli

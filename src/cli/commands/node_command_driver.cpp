@@ -3,7 +3,6 @@
 #include "cli/commands/node_command.hpp"
 
 #include "cli/arguments.hpp"
-#include "cli/commands/progress_display_driver.hpp"
 #include "cli/commands/progress_table.hpp"
 #include "cli/get/hub_home_driver.hpp"
 #include "cli/table.hpp"
@@ -11,12 +10,15 @@
 #include "http/url.hpp"
 #include "mirror/huggingface/model_reference.hpp"
 #include "mirror/object_reference.hpp"
+#include "cli/terminal/terminal_driver.hpp"
+#include "cli/terminal/progress_driver.hpp"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <chrono>
 #include <filesystem>
+#include <functional>
 #include <optional>
 #include <thread>
 
@@ -27,6 +29,7 @@ using CommandJson = nlohmann::ordered_json;
 
 constexpr std::chrono::milliseconds command_poll_first{10};
 constexpr std::chrono::milliseconds command_poll_max{250};
+constexpr std::size_t progress_rows_max = 40;
 
 bool names_objects(const std::string& typed) {
   return !names_model(typed) && mirror::ObjectReference::is_meant(typed);
@@ -38,8 +41,8 @@ std::optional<std::string> resolve_subject(const Options& options, const std::st
   if (names_objects(typed)) {
     const auto objects = mirror::ObjectReference::parse(typed);
     if (objects) return objects->to_string();
-    fmt::print(stderr, "waggle: {}: {}\n", quote_argument(typed.substr(0, typed.find('?'))),
-               objects.error().message);
+    print_error(fmt::format("{}: {}", quote_argument(typed.substr(0, typed.find('?'))),
+               objects.error().message));
     return std::nullopt;
   }
   if (!names_model(typed)) {
@@ -48,7 +51,7 @@ std::optional<std::string> resolve_subject(const Options& options, const std::st
   }
   const auto model = mirror::ModelReference::parse(typed);
   if (!model) {
-    fmt::print(stderr, "waggle: {}: {}\n", quote_argument(typed), model.error().message);
+    print_error(fmt::format("{}: {}", quote_argument(typed), model.error().message));
     return std::nullopt;
   }
   return model->to_string();
@@ -70,34 +73,43 @@ std::string command_target(const std::string& verb, const std::string& subject,
   return target;
 }
 
-/// The API's answer once the command has ended; nullopt after the user was told what failed.
-std::optional<CommandJson> run_to_end(const Options& options, const std::string& target,
-                                      const std::string& authorization) {
-  const auto started = post(options, target, authorization);
-  if (!started) return std::nullopt;
-  const std::string path = "/api/v1/commands/" + started->at("id").get<std::string>();
-  ProgressDisplay display(options.json ? ProgressDisplay::Where::terminal_only
-                                       : ProgressDisplay::Where::everywhere);
+/// Polls until the command has ended; nullopt after the user was told what failed.
+/// @param show  gets the list of nodes each time
+std::optional<CommandJson> poll_command(const Options& options, const std::string& id,
+                                        const std::function<void(const CommandJson&)>& show) {
   for (auto pause = command_poll_first;; pause = std::min(2 * pause, command_poll_max)) {
-    auto reply = fetch(options, path);
-    if (!reply) return reply;
-    if (reply->at("ended").get<bool>()) {
-      display.erase();
-      return reply;
-    }
-    display.show(reply->at("nodes"));
+    auto reply = fetch(options, "/api/v1/commands/" + id);
+    if (!reply || reply->at("ended").get<bool>()) return reply;
+    show(reply->at("nodes"));
     std::this_thread::sleep_for(pause);
   }
 }
 
+/// Runs a command on this node alone, with a progress bar.
+std::optional<CommandJson> run_with_bar(const Options& options, const std::string& label,
+                                        const std::string& target,
+                                        const std::string& authorization) {
+  Progress progress(options, label);
+  const auto started = post(options, target, authorization);
+  if (!started) return std::nullopt;
+  return poll_command(options, started->at("id").get<std::string>(), [&](const CommandJson& nodes) {
+    for (const CommandJson& node : nodes) {
+      progress.set_totals(node.value("size", std::uint64_t{0}), 0);
+      progress.set_done(node.value("have_bytes", std::uint64_t{0}), 0);
+    }
+  });
+}
+
 int run_on_nodes(const Options& options, const std::string& target) {
-  const auto reply = run_to_end(options, target, "");
+  const auto started = post(options, target);
+  if (!started) return exit_failed;
+  const auto reply = wait_for_command(options, started->at("id").get<std::string>());
   if (!reply) return exit_failed;
   const CommandJson& nodes = reply->at("nodes");
   if (options.json) {
-    fmt::print("{}\n", reply->dump(2));
+    print_json(*reply);
   } else if (nodes.empty()) {
-    fmt::print(stderr, "waggle: no live node matches the selector; see `waggle members`\n");
+    print_error("no live node matches the selector; see `waggle members`");
   } else {
     fmt::print("{}", format_outcome(nodes));
   }
@@ -105,8 +117,8 @@ int run_on_nodes(const Options& options, const std::string& target) {
 }
 
 std::string job_outcome_text(const std::string& verb, const NodeCommandOptions& command) {
-  if (verb != "warm") return verb == "rm" ? "freed" : "may be evicted again";
-  return std::string(command.pin ? "here and pinned" : "here") +
+  if (verb != "warm") return verb == "rm" ? "freed" : "unpinned";
+  return std::string(command.pin ? "cached and pinned" : "cached") +
          (command.to.empty() ? "" : ", and written to " + command.to);
 }
 
@@ -118,12 +130,15 @@ int run_job_here(const Options& options, const std::string& verb, const std::str
   if (verb != "unpin" && names_model(command.what)) {
     const auto token = read_hub_token();
     if (!token) {
-      fmt::print(stderr, "waggle: {}\n", token.error().message);
+      print_error(token.error().message);
       return exit_failed;
     }
     if (!token->empty()) authorization = "Bearer " + *token;
   }
-  const auto reply = run_to_end(options, command_target(verb, subject, command), authorization);
+  const char* action = verb == "warm" ? "prefetching " : verb == "rm" ? "deleting " : "unpinning ";
+  // The query of a URL may hold a token.
+  const std::string label = action + subject.substr(0, subject.find('?'));
+  const auto reply = run_with_bar(options, label, command_target(verb, subject, command), authorization);
   if (!reply) return exit_failed;
   const bool has_succeeded = reply->at("succeeded").get<bool>();
   CommandJson job = reply->at("nodes").at(0);
@@ -135,11 +150,11 @@ int run_job_here(const Options& options, const std::string& verb, const std::str
                 {"resolved", shown},
                 {"not_cached", CommandJson::array()}});
     if (verb == "rm") job["freed_bytes"] = size;
-    fmt::print("{}\n", job.dump(2, ' ', false, CommandJson::error_handler_t::replace));
+    print_json(job);
   } else if (has_succeeded) {
     fmt::print("{}: {} {}\n", shown, format_bytes(size), job_outcome_text(verb, command));
   } else {
-    fmt::print(stderr, "waggle: {}: {}\n", shown, job.value("problem", ""));
+    print_error(fmt::format("{}: {}", shown, job.value("problem", "")));
   }
   return has_succeeded ? exit_ok : exit_failed;
 }
@@ -157,11 +172,26 @@ std::string_view command_usage_problem(const NodeCommandOptions& command, bool i
 
 }  // namespace
 
+void show_node_progress(ProgressDisplay& display, const nlohmann::ordered_json& nodes) {
+  display.show([nodes](const TerminalTraits& terminal) {
+    const std::size_t rows = std::max<std::size_t>(terminal.rows, 4) - 3;
+    return format_progress(nodes, terminal.can_redraw ? std::min(rows, progress_rows_max)
+                                                      : progress_rows_max);
+  });
+}
+
+std::optional<nlohmann::ordered_json> wait_for_command(const Options& options,
+                                                       const std::string& id) {
+  ProgressDisplay display(options);
+  return poll_command(options, id,
+                      [&](const CommandJson& nodes) { show_node_progress(display, nodes); });
+}
+
 int run_node_command(const Options& options, const std::string& verb,
                      const NodeCommandOptions& command) {
   const bool is_local = command.nodes.empty() && !command.all;
   if (const auto problem = command_usage_problem(command, is_local); !problem.empty()) {
-    fmt::print(stderr, "waggle: {}\n", problem);
+    print_error(problem);
     return exit_usage;
   }
   if (is_local && !names_model(command.what) && !names_objects(command.what)) {

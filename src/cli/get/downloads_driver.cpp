@@ -87,7 +87,7 @@ class DownloadWorker {
       if (!source) return queue_.fail(*download, source.error());
       download->source = *source;
       if (*source != FileSource::mirror) progress_.add_found(download->file.size);
-      progress_.add_file();
+      progress_.add_item();
     }
   }
 
@@ -173,17 +173,13 @@ ModelResult<void> download_all(std::vector<Download>& downloads, const std::stri
 
   std::uint64_t total_bytes = 0;
   for (const Download& download : downloads) total_bytes += download.file.size;
+  progress.set_totals(total_bytes, downloads.size());
   std::vector<std::future<void>> workers;
   while (workers.size() < std::min<std::size_t>(settings.jobs, downloads.size())) {
     workers.push_back(std::async(
         std::launch::async, [&] { DownloadWorker(queue, *snapshot, settings, progress).run(); }));
   }
-  for (std::future<void>& worker : workers) {
-    while (worker.wait_for(std::chrono::milliseconds(200)) != std::future_status::ready)
-      progress.draw(downloads.size(), total_bytes);
-    worker.get();
-  }
-  progress.clear();
+  for (std::future<void>& worker : workers) worker.get();
   std::vector<mirror::ModelFile> files;
   files.reserve(downloads.size());
   for (const Download& download : downloads) files.push_back(download.file);

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "cli/get/mirror_client_driver.hpp"
-#include "cli/get/progress_driver.hpp"
+#include "cli/terminal/progress_driver.hpp"
 #include "mirror/huggingface/snapshot_directory_driver.hpp"
 
 #include <cstdint>

@@ -6,8 +6,9 @@
 #include "cli/get/mirror_client_driver.hpp"
 #include "http/text.hpp"
 #include "mirror/oci/api_paths.hpp"
+#include "cli/terminal/terminal_driver.hpp"
 
-#include <fmt/format.h>
+
 
 #include <filesystem>
 
@@ -28,8 +29,8 @@ mirror::ModelResult<void> get_blob(const Options& options, const GetOptions& get
   auto settings = find_local_node(options, get, MirrorKind::registry);
   if (!settings) return settings.error();
   if (has_no_holder(options, digest))
-    return mirror::ModelError{"no node holds " + digest.to_string()};
-  Progress progress;
+    return mirror::ModelError{"no node holds " + digest.to_string() + "\n  Pull its image first, or run `waggle warm IMAGE`."};
+  Progress progress(options, "downloading " + digest.to_string());
   MirrorClient client(settings->access, progress);
   const std::string target = mirror::blob_path("waggle", digest);
   const auto head = client.head(target);
@@ -47,9 +48,12 @@ mirror::ModelResult<void> get_blob(const Options& options, const GetOptions& get
                                          {"size", size},
                                          {"fetched_bytes", progress.fetched_bytes()},
                                          {"source", to_text(download.source)}};
-  fmt::print("{}\n", options.json
-                         ? result.dump(2, ' ', false, nlohmann::json::error_handler_t::replace)
-                         : path.string());
+  progress.clear();
+  if (options.json) {
+    print_json(result);
+  } else {
+    print_path(path.string());
+  }
   return {};
 }
 

@@ -6,6 +6,7 @@
 #include "cli/table.hpp"
 #include "mirror/huggingface/hub_document.hpp"
 #include "mirror/huggingface/hub_record.hpp"
+#include "cli/terminal/terminal_driver.hpp"
 
 #include <fmt/format.h>
 
@@ -22,8 +23,7 @@ using mirror::ModelResult;
 class ModelGetter {
  public:
   ModelGetter(const GetOptions& get, const mirror::ModelReference& model,
-              const DownloadSettings& settings)
-      : get_(get), model_(model), settings_(settings), client_(settings.access, progress_) {}
+              const DownloadSettings& settings, Progress& progress) : get_(get), model_(model), settings_(settings), progress_(progress), client_(settings.access, progress_) {}
 
   ModelResult<void> run() {
     ModelResult<void> done = resolve();
@@ -51,14 +51,14 @@ class ModelGetter {
                                              {"size", size},
                                              {"fetched_bytes", progress_.fetched_bytes()},
                                              {"files", files}};
-      fmt::print("{}\n", result.dump(2, ' ', false, nlohmann::json::error_handler_t::replace));
+      print_json(result);
       return;
     }
     fmt::print(stderr, "{} at {}: {} {}, {}; fetched {} in {}\n", model_.to_string(),
                commit_.substr(0, 12), files_.size(), files_.size() == 1 ? "file" : "files",
                format_bytes(size), format_bytes(progress_.fetched_bytes()),
                format_seconds(progress_.seconds()));
-    fmt::print("{}\n", path_);
+    print_path(path_);
   }
 
  private:
@@ -155,7 +155,7 @@ class ModelGetter {
   const GetOptions& get_;
   const mirror::ModelReference& model_;
   DownloadSettings settings_;
-  Progress progress_;
+  Progress& progress_;
   MirrorClient client_;
   std::string commit_;
   std::vector<ModelFile> files_;
@@ -172,9 +172,11 @@ ModelResult<void> get_model(const Options& options, const GetOptions& get,
   auto settings = find_local_node(options, get, MirrorKind::huggingface);
   if (!settings) return settings.error();
   settings->access.token = *token;
-  ModelGetter getter(get, model, *settings);
+  Progress progress(options, "downloading " + model.to_string());
+  ModelGetter getter(get, model, *settings, progress);
   if (const auto done = getter.run(); !done)
     return mirror::ModelError{model.to_string() + ": " + done.error().message};
+  progress.clear();
   getter.print(options.json);
   return {};
 }

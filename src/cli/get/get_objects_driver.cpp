@@ -4,8 +4,10 @@
 #include "cli/get/local_node_driver.hpp"
 #include "cli/objects/s3_client_driver.hpp"
 #include "cli/table.hpp"
+#include "cli/terminal/terminal_driver.hpp"
 
 #include <fmt/format.h>
+#include <unistd.h>
 
 #include <cerrno>
 #include <cstdio>
@@ -21,8 +23,7 @@ using mirror::ModelResult;
 class ObjectGetter {
  public:
   ObjectGetter(const GetOptions& get, const mirror::ObjectReference& objects,
-               const DownloadSettings& settings)
-      : get_(get), objects_(objects), settings_(settings), client_(settings.access, progress_) {}
+               const DownloadSettings& settings, Progress& progress) : get_(get), objects_(objects), settings_(settings), progress_(progress), client_(settings.access, progress_) {}
 
   ModelResult<void> run() {
     if (objects_.is_directory()) return into_directory();
@@ -33,7 +34,7 @@ class ObjectGetter {
     if (get_.output == "-") return to_standard_output(download);
     path_ = file_destination(get_.output, objects_.file_name());
     if (path_.empty())
-      return mirror::ModelError{"it ends in no usable file name; give one with -o"};
+      return mirror::ModelError{"no file name can be taken from it; give one with -o"};
     settings_.access = client_.access();
     downloads_.push_back(std::move(download));
     return download_file(downloads_.front(), path_, settings_, progress_);
@@ -58,13 +59,13 @@ class ObjectGetter {
                                              {"size", size},
                                              {"fetched_bytes", progress_.fetched_bytes()},
                                              {"files", files}};
-      fmt::print("{}\n", result.dump(2, ' ', false, nlohmann::json::error_handler_t::replace));
+      print_json(result);
       return;
     }
     fmt::print(stderr, "{} {}, {}; fetched {} in {}\n", downloads_.size(),
                downloads_.size() == 1 ? "file" : "files", format_bytes(size),
                format_bytes(progress_.fetched_bytes()), format_seconds(progress_.seconds()));
-    fmt::print("{}\n", path_.string());
+    print_path(path_.string());
   }
 
  private:
@@ -83,6 +84,7 @@ class ObjectGetter {
   }
 
   ModelResult<void> to_standard_output(const Download& download) {
+    progress_.set_totals(download.file.size, 1);
     std::uint64_t written = 0;
     const auto append = [&](ByteView bytes) -> ModelResult<void> {
       written += bytes.size();
@@ -118,7 +120,7 @@ class ObjectGetter {
     }
     const std::string directory = get_.output.empty() ? directory_name() : get_.output;
     if (directory.empty())
-      return mirror::ModelError{"it ends in no usable directory name; give one with -o"};
+      return mirror::ModelError{"no directory name can be taken from it; give one with -o"};
     path_ = std::filesystem::absolute(directory);
     settings_.access = client_.access();
     return download_all(downloads_, directory, {}, settings_, progress_);
@@ -135,7 +137,7 @@ class ObjectGetter {
   const GetOptions& get_;
   const mirror::ObjectReference& objects_;
   DownloadSettings settings_;
-  Progress progress_;
+  Progress& progress_;
   MirrorClient client_;
   std::vector<Download> downloads_;
   std::filesystem::path path_;  ///< of the result
@@ -148,9 +150,12 @@ ModelResult<void> get_objects(const Options& options, const GetOptions& get,
   const auto settings =
       find_local_node(options, get, objects.is_url() ? MirrorKind::registry : MirrorKind::objects);
   if (!settings) return settings.error();
-  ObjectGetter getter(get, objects, *settings);
+  Progress progress(options, "downloading " + objects.shown());
+  if (get.output == "-" && ::isatty(STDOUT_FILENO) == 1) progress.clear();
+  ObjectGetter getter(get, objects, *settings, progress);
   if (const auto done = getter.run(); !done)
     return mirror::ModelError{mirror::quote_name(objects.shown()) + ": " + done.error().message};
+  progress.clear();
   if (get.output != "-") getter.print(options.json);
   return {};
 }

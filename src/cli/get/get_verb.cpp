@@ -4,8 +4,10 @@
 #include "cli/arguments.hpp"
 #include "cli/get/get_options.hpp"
 #include "http/text.hpp"
+#include "cli/terminal/terminal_driver.hpp"
+#include "cli/command_line/parser.hpp"
 
-#include <fmt/format.h>
+
 #include <CLI/CLI.hpp>
 
 #include <memory>
@@ -16,12 +18,12 @@ namespace {
 constexpr unsigned get_jobs_max = 64;
 
 int get_usage_error(const std::string& message) {
-  fmt::print(stderr, "waggle: {}\n", message);
+  print_error(message);
   return exit_usage;
 }
 
 int get_exit_code(const mirror::ModelResult<void>& result) {
-  if (!result) fmt::print(stderr, "waggle: {}\n", result.error().message);
+  if (!result) print_error(result.error().message);
   return result ? exit_ok : exit_failed;
 }
 
@@ -61,41 +63,33 @@ int run_get(const Options& options, const GetOptions& get) {
                          "or https://HOST/PATH");
 }
 
-std::string endpoint_url(const std::string& typed) {
-  const auto url = parse_listener_url(typed);
-  if (url) return *url;
-  throw CLI::ValidationError(quote_argument(typed) +
-                             " is not a URL such as http://127.0.0.1:30002");
-}
-
 }  // namespace
 
 void add_get(CLI::App& app, const Options& options, int& code) {
   const auto get = std::make_shared<GetOptions>();
-  const auto not_empty = [](const std::string& text) { return text.empty() ? "is empty" : ""; };
   auto* verb =
       app.add_subcommand("get", "download a Hugging Face repository, objects, a URL or a blob");
   verb->add_option("WHAT", get->what,
                    "hf:[datasets/]OWNER/NAME[@REVISION], s3://BUCKET/KEY, s3://BUCKET/PREFIX/, a "
                    "URL or sha256:...")
       ->required();
-  verb->add_option("-o,--output", get->output,
-                   "directory or file; - prints an object or URL (default: the Hugging Face cache "
-                   "for a repository, else here)")
-      ->check(not_empty);
-  verb->add_option("--include", get->filter.include, "only files that match; may be repeated")
+  add_path(*verb, "-o,--output", get->output,
+           "directory or file to write; - prints an object or URL (default: the Hugging Face cache "
+           "for a repository, else the current directory)")
+      ->check(empty_value_problem);
+  verb->add_option("--include", get->filter.include,
+                   "download only the files that match; may be repeated")
       ->allow_extra_args(false)
       ->type_name("GLOB");
-  verb->add_option("--exclude", get->filter.exclude, "no files that match; may be repeated")
+  verb->add_option("--exclude", get->filter.exclude, "skip the files that match; may be repeated")
       ->allow_extra_args(false)
       ->type_name("GLOB");
-  verb->add_option("--endpoint", get->endpoint,
-                   "waggled's huggingface.bind as a URL; objects.bind for s3://, mirror.bind for a "
-                   "URL or a blob")
-      ->transform(endpoint_url)
-      ->type_name("URL");
-  verb->add_option("--data-dir", get->data_dir, "waggled's node.data_dir, to reflink or copy from");
-  verb->add_option("-j,--jobs", get->jobs, "files at once")
+  add_url(*verb, "--endpoint", get->endpoint,
+          "waggled's huggingface.bind as a URL; objects.bind for s3://, mirror.bind for a URL or a "
+          "blob (default: ask waggled)");
+  add_path(*verb, "--data-dir", get->data_dir,
+           "waggled's node.data_dir, from which cached files are reflinked or copied");
+  verb->add_option("-j,--jobs", get->jobs, "number of files to download at once")
       ->check(CLI::Range(1U, get_jobs_max).description(""))
       ->capture_default_str();
   verb->callback([&options, &code, get] { code = run_get(options, *get); });

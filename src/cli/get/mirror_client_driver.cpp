@@ -92,7 +92,7 @@ mirror::ModelError MirrorClient::refusal(const MirrorHead& head) {
   if (message.starts_with("waggle: ")) message.erase(0, 8);
   message = mirror::quote_name(message);
   message = message.substr(1, message.size() - 2);
-  if (message.empty()) message = "the mirror at " + access_.shown() + " refuses";
+  if (message.empty()) message = "the mirror at " + access_.shown() + " refused the request";
   message += fmt::format(" (HTTP {})", head.status);
   if (head.status / 100 == 3)
     message += "\n  redirects are not followed; is that waggled's address?";
@@ -120,7 +120,7 @@ mirror::ModelResult<MirrorHead> MirrorClient::start(const MirrorRequest& request
       const std::chrono::seconds pause = retry_after_of(*head);
       waited += pause;
       if (waited > rate_limit_wait_max) return error;
-      progress_.say(fmt::format("the Hub limits the rate; waiting {} s", pause.count()));
+      progress_.say(fmt::format("the server limits the request rate; waiting {} s", pause.count()));
       if (!sleeps(pause)) return error;
     } else if ((head->status != 503 && head->status != 504) || !backs_off(server_failures_max)) {
       return error;
@@ -139,7 +139,7 @@ mirror::ModelResult<ObjectVersion> MirrorClient::describe(const std::string& tar
   if (!answer && access_.has_answered) answer = start({"GET", target});
   if (!answer) return answer.error();
   const auto version = version_in(*answer);
-  if (!version) return mirror::ModelError{"the server does not tell its size"};
+  if (!version) return mirror::ModelError{"the server sent no Content-Length, which get needs; use curl"};
   return *version;
 }
 
@@ -157,7 +157,7 @@ mirror::ModelResult<MirrorDocument> MirrorClient::call(const MirrorRequest& requ
     if (read.error() == BaseError::limit_exceeded)
       return mirror::ModelError{"the Hub's answer is larger than the limit of 32 MiB"};
     if (!backs_off(server_failures_max))
-      return mirror::ModelError{"the mirror's answer breaks off: " + read.error().message()};
+      return mirror::ModelError{"the mirror's answer was cut short: " + read.error().message() + "; see waggled's log"};
   }
 }
 
@@ -172,7 +172,7 @@ mirror::ModelResult<void> MirrorClient::resume(const std::string& target, std::u
   if (etag) {
     const auto version = version_in(*head);
     if (!version || version->size != size || (!etag->empty() && version->etag != *etag))
-      return mirror::ModelError{"it was overwritten during the download", true};
+      return mirror::ModelError{"the object was overwritten during the download; try again", true};
   }
   if (head->status == 200) {
     progress_.drop(file.size());
@@ -180,7 +180,7 @@ mirror::ModelResult<void> MirrorClient::resume(const std::string& target, std::u
   }
   const auto range = mirror::parse_content_range(head->header("content-range"));
   if (!range || !range->range || range->range->first != file.size())
-    return mirror::ModelError{"the mirror answers with other bytes than were asked for"};
+    return mirror::ModelError{"the mirror sent a different range than was requested; see waggled's log"};
   return {};
 }
 

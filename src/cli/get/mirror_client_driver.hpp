@@ -3,7 +3,7 @@
 #pragma once
 
 #include "cli/get/mirror_connection_driver.hpp"
-#include "cli/get/progress_driver.hpp"
+#include "cli/terminal/progress_driver.hpp"
 #include "mirror/huggingface/snapshot_directory_driver.hpp"
 
 #include <chrono>

@@ -175,7 +175,7 @@ class MirrorConnection::Stream {
   }
 
   /// In pieces, because the timeout is for each write.
-  Error send(ByteView bytes) {
+  Error send(ByteView bytes, const std::function<void(std::size_t)>& on_piece = {}) {
     const auto done = [this](Error outcome, std::size_t) { outcome_ = outcome; };
     while (!bytes.empty()) {
       const std::size_t count = std::min(bytes.size(), write_bytes_max);
@@ -187,20 +187,26 @@ class MirrorConnection::Stream {
       }
       if (const Error error = wait()) return error;
       bytes = bytes.subspan(count);
+      if (on_piece) on_piece(count);
     }
     return {};
   }
 
   Error send_body(const MirrorBody& body) {
+    std::uint64_t total = 0;
+    const std::function<void(std::size_t)> count_piece = [&](std::size_t count) {
+      total += count;
+      if (body.on_sent) body.on_sent(total);
+    };
     for (const ByteView bytes : body.memory) {
-      if (const Error error = send(bytes)) return error;
+      if (const Error error = send(bytes, count_piece)) return error;
     }
     for (std::uint64_t sent = 0; sent < body.file_bytes;) {
       const ssize_t count = ::pread(body.file, piece_.data(),
                                     std::min<std::uint64_t>(piece_.size(), body.file_bytes - sent),
                                     static_cast<off_t>(body.file_offset + sent));
       if (count <= 0) return BaseError::truncated;
-      if (const Error error = send(ByteView(piece_).first(static_cast<std::size_t>(count))))
+      if (const Error error = send(ByteView(piece_).first(static_cast<std::size_t>(count)), count_piece))
         return error;
       sent += static_cast<std::uint64_t>(count);
     }

@@ -42,6 +42,8 @@ struct MirrorBody {
   int file = -1;
   std::uint64_t file_offset = 0;
   std::uint64_t file_bytes = 0;
+  /// If set, is told how many bytes this attempt has sent so far.
+  std::function<void(std::uint64_t)> on_sent{};
 
   [[nodiscard]] std::uint64_t size() const;
 };

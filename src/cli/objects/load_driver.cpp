@@ -6,6 +6,7 @@
 #include "cli/objects/object_verbs.hpp"
 #include "cli/objects/s3_client_driver.hpp"
 #include "cli/table.hpp"
+#include "cli/terminal/terminal_driver.hpp"
 
 #include <fmt/format.h>
 #include <sodium.h>
@@ -89,8 +90,7 @@ std::string load_request(MirrorConnection& connection, const MirrorRequest& requ
 
 class ObjectLoad {
  public:
-  ObjectLoad(ObjectLoadOptions options, MirrorAccess access)
-      : options_(std::move(options)), access_(std::move(access)) {
+  ObjectLoad(ObjectLoadOptions options, MirrorAccess access, Progress& progress) : options_(std::move(options)), access_(std::move(access)), progress_(progress) {
     const std::string run = fmt::format("waggle-bench-{:08x}", randombytes_random());
     if (options_.bucket.empty()) options_.bucket = run;
     if (options_.bytes_max == 0) options_.bytes_max = options_.bytes_min;
@@ -105,7 +105,7 @@ class ObjectLoad {
   ModelResult<void> prepare() {
     auto done = options_.reads_existing ? list() : create();
     if (!done || !options_.warms_up) return done;
-    return for_each(read_, [](MirrorClient& client, const LoadObject& object) {
+    return for_each("warming up", read_, [](MirrorClient& client, const LoadObject& object) {
       std::uint64_t size = 0;
       const auto count = [&](ByteView bytes) {
         size += bytes.size();
@@ -120,6 +120,7 @@ class ObjectLoad {
   }
 
   nlohmann::ordered_json measure() {
+    progress_.begin({.label = "measuring", .total_seconds = options_.seconds});
     const auto began = LoadClock::now();
     const auto end = began + std::chrono::duration_cast<LoadClock::duration>(
                                  std::chrono::duration<double>(options_.seconds));
@@ -133,6 +134,7 @@ class ObjectLoad {
       all.put.add(tallies.put);
     }
     const double seconds = std::chrono::duration<double>(LoadClock::now() - began).count();
+    progress_.clear();
     return {{"endpoint", access_.shown()},
             {"bucket", options_.bucket},
             {"prefix", options_.prefix},
@@ -148,7 +150,7 @@ class ObjectLoad {
     forget_interruption();
     read_.insert(read_.end(), written_.begin(), written_.end());
     std::erase_if(read_, [](const LoadObject& object) { return !object.was_sent; });
-    auto done = for_each(read_, [](MirrorClient& client, const LoadObject& object) {
+    auto done = for_each("deleting", read_, [](MirrorClient& client, const LoadObject& object) {
       return without_answer(client.call({"DELETE", object.target}));
     });
     if (done && has_made_bucket_)
@@ -173,9 +175,9 @@ class ObjectLoad {
     return mirror::s3::encode_target({options_.bucket, key}, {});
   }
 
-  ModelResult<void> for_each(
-      std::vector<LoadObject>& objects,
+  ModelResult<void> for_each(const char* label, std::vector<LoadObject>& objects,
       const std::function<ModelResult<void>(MirrorClient&, LoadObject&)>& request) {
+    progress_.begin({label, 0, objects.size(), "objects"});
     std::atomic<std::size_t> next = 0;
     return run_clients(access_, progress_, options_.workers,
                        [&](MirrorClient& client) -> ModelResult<Step> {
@@ -183,7 +185,8 @@ class ObjectLoad {
                          if (index >= objects.size()) return Step::end;
                          if (const auto done = request(client, objects[index]); !done)
                            return done.error();
-                         return Step::more;
+ progress_.add_item();
+ return Step::more;
                        });
   }
 
@@ -194,7 +197,7 @@ class ObjectLoad {
       if (!object.key.ends_with('/')) read_.push_back({target_of(object.key), object.size});
       return read_.size() < count_max;
     });
-    if (listed && read_.empty()) return mirror::ModelError{"the bucket has no object to read"};
+    if (listed && read_.empty()) return mirror::ModelError{"the bucket has no object to read; check --bucket and --prefix"};
     return listed;
   }
 
@@ -224,7 +227,7 @@ class ObjectLoad {
     const std::size_t keys_each = ((options_.objects - 1) / options_.workers) + 1;
     for (std::size_t i = 0; options_.put_percent > 0 && i < keys_each * options_.workers; ++i)
       written_.push_back({target_of(fmt::format("{}put/{:07}", options_.prefix, i))});
-    return for_each(read_, [this](MirrorClient& client, LoadObject& object) {
+    return for_each("uploading", read_, [this](MirrorClient& client, LoadObject& object) {
       LoadBodies bodies(pattern_);
       object.was_sent = true;
       return without_answer(client.call({"PUT", object.target, {}, bodies.next(object.size)}));
@@ -254,6 +257,7 @@ class ObjectLoad {
       if (problem.empty()) {
         tally.milliseconds.push_back(took.count());
         tally.bytes += object.size;
+        progress_.add_fetched(object.size);
       } else {
         if (tally.errors++ == 0) tally.first_error = problem;
         std::this_thread::sleep_for(load_error_pause);
@@ -264,7 +268,7 @@ class ObjectLoad {
 
   ObjectLoadOptions options_;
   MirrorAccess access_;
-  Progress progress_;
+  Progress& progress_;
   Bytes pattern_;
   std::vector<LoadObject> read_;     ///< the objects of GETs
   std::vector<LoadObject> written_;  ///< the objects of measured PUTs
@@ -274,7 +278,7 @@ class ObjectLoad {
 /// @return whether no request failed
 bool print_load_report(const Options& options, const nlohmann::ordered_json& report) {
   if (options.json) {
-    fmt::print("{}\n", report.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace));
+    print_json(report, -1);
   } else {
     fmt::print("{}/{}: {} objects, {} workers, {:.1f} s\n{}", report.value("endpoint", ""),
                report.value("bucket", ""), report.at("objects").dump(), report.at("workers").dump(),
@@ -284,14 +288,14 @@ bool print_load_report(const Options& options, const nlohmann::ordered_json& rep
   for (const char* method : {"get", "put"}) {
     const std::string problem = report.at(method).value("first_error", "");
     if (!problem.empty())
-      fmt::print(stderr, "waggle: the first {} that failed: {}\n", method, problem);
+      print_error(fmt::format("the first {} that failed: {}", method, problem));
     is_clean = is_clean && problem.empty();
   }
   return is_clean;
 }
 
 bool load_step_succeeded(const ModelResult<void>& result) {
-  if (!result) fmt::print(stderr, "waggle: {}\n", result.error().message);
+  if (!result) print_error(result.error().message);
   return result.has_value();
 }
 
@@ -299,19 +303,20 @@ bool load_step_succeeded(const ModelResult<void>& result) {
 
 int run_bench_objects(const Options& options, const ObjectLoadOptions& load) {
   if (load.bytes_max != 0 && load.bytes_max < load.bytes_min) {
-    fmt::print(stderr, "waggle: --max-size is less than --size, {}\n",
-               format_bytes(load.bytes_min));
+    print_error(fmt::format("--max-size is less than --size, {}",
+               format_bytes(load.bytes_min)));
     return exit_usage;
   }
   GetOptions where;
   where.endpoint = load.endpoint;
   const auto server = find_local_node(options, where, MirrorKind::objects);
   if (!server) {
-    fmt::print(stderr, "waggle: {}\n", server.error().message);
+    print_error(server.error().message);
     return exit_failed;
   }
   catch_interruption();
-  ObjectLoad run(load, server->access);
+  Progress progress(options, "preparing the bucket");
+  ObjectLoad run(load, server->access, progress);
   const bool is_measured =
       load_step_succeeded(run.prepare()) && print_load_report(options, run.measure());
   return load_step_succeeded(run.clean_up()) && is_measured ? exit_ok : exit_failed;

@@ -1,6 +1,7 @@
 // waggle objects status: the buckets, and the replication of local ones.
 #include "cli/objects/object_verbs.hpp"
 #include "cli/table.hpp"
+#include "cli/terminal/terminal_driver.hpp"
 
 #include <fmt/format.h>
 
@@ -55,7 +56,7 @@ int run_objects_status(const Options& options) {
   const auto reply = fetch(options, "/api/v1/objects");
   if (!reply) return exit_failed;
   if (options.json) {
-    fmt::print("{}\n", reply->dump(2));
+    print_json(*reply);
     return exit_ok;
   }
   std::vector<std::vector<std::string>> rows{

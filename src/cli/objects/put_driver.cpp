@@ -6,6 +6,7 @@
 #include "cli/objects/object_verbs.hpp"
 #include "cli/objects/s3_client_driver.hpp"
 #include "cli/table.hpp"
+#include "cli/terminal/terminal_driver.hpp"
 
 #include <fcntl.h>
 #include <fmt/format.h>
@@ -124,17 +125,17 @@ std::string upload_answer_field(const std::string& xml, const char* name) {
 
 class Upload {
  public:
-  Upload(const MirrorAccess& access, mirror::s3::ObjectName name, PartReader& parts, unsigned jobs)
-      : name_(std::move(name)),
+  Upload(const MirrorAccess& access, mirror::s3::ObjectName name, PartReader& parts, unsigned jobs, Progress& progress) : name_(std::move(name)),
         parts_(parts),
-        jobs_(jobs),
+        jobs_(jobs), progress_(progress),
         client_(access, progress_, is_interrupted) {}
 
   ModelResult<void> run() {
+    progress_.set_totals(parts_.size().value_or(0), 1);
     auto first = parts_.next();
     if (!first) return first.error();
     if (first->is_last) {
-      const auto answer = client_.call({"PUT", target({}), {}, first->body()});
+      const auto answer = client_.call({"PUT", target({}), {}, counted_body(*first)});
       if (!answer) return answer.error();
       etag_ = answer->head.header("etag");
       return {};
@@ -153,20 +154,29 @@ class Upload {
 
   [[nodiscard]] const std::string& etag() const { return etag_; }
   [[nodiscard]] std::size_t part_count() const { return std::max<std::size_t>(etags_.size(), 1); }
-  [[nodiscard]] double seconds() const { return progress_.seconds(); }
+  
 
  private:
   [[nodiscard]] std::string target(const mirror::s3::Fields& query) const {
     return mirror::s3::encode_target(name_, query);
   }
 
+  /// Bytes that are sent again count once.
+  [[nodiscard]] MirrorBody counted_body(const UploadPart& part) {
+    MirrorBody body = part.body();
+    body.on_sent = [this, counted = std::uint64_t{0}](std::uint64_t sent) mutable {
+      if (sent > counted) progress_.add_fetched(sent - counted);
+      counted = std::max(counted, sent);
+    };
+    return body;
+  }
+
   ModelResult<void> send_parts() {
     const auto sent = run_clients(
         client_.access(), progress_, jobs_,
-        [this](MirrorClient& client) { return send_part(client); },
-        [this] { progress_.draw(1, parts_.size().value_or(progress_.fetched_bytes())); });
+        [this](MirrorClient& client) { return send_part(client); });
     if (!sent) return sent.error();
-    if (parts_.was_modified()) return ModelError{"the file was changed during the upload"};
+    if (parts_.was_modified()) return ModelError{"the file was changed during the upload; try again"};
     const std::string list = part_list();
     const auto done = client_.call({"POST", target({{"uploadId", id_}}), {}, {{as_bytes(list)}}});
     if (!done) return done.error();
@@ -189,9 +199,9 @@ class Upload {
     if (part->number == 0) return Step::end;
     const std::string place =
         target({{"partNumber", std::to_string(part->number)}, {"uploadId", id_}});
-    const auto answer = client.call({"PUT", place, {}, part->body()});
+    const auto answer = client.call({"PUT", place, {}, counted_body(*part)});
     if (!answer) return answer.error();
-    progress_.add_fetched(part->body().size());
+    
     const std::scoped_lock lock(etags_mutex_);
     etags_[part->number] = answer->head.header("etag");
     return Step::more;
@@ -215,7 +225,7 @@ class Upload {
   PartReader& parts_;
   UploadPart first_;
   unsigned jobs_;
-  Progress progress_;
+  Progress& progress_;
   MirrorClient client_;
   std::string id_;    ///< of the multipart upload
   std::string etag_;  ///< of the object
@@ -232,8 +242,11 @@ ModelResult<void> put_object(const Options& options, const PutOptions& put,
   const auto node = find_local_node(options, where, MirrorKind::objects);
   if (!node) return node.error();
   catch_interruption();
-  Upload upload(node->access, {object.bucket, object.key}, *parts, put.jobs);
+  Progress progress(options, "uploading " + object.shown());
+  if (put.file == "-" && ::isatty(STDIN_FILENO) == 1) progress.clear();
+  Upload upload(node->access, {object.bucket, object.key}, *parts, put.jobs, progress);
   const auto sent = upload.run();
+  progress.clear();
   const std::string shown = mirror::quote_name(object.shown());
   if (!sent) {
     std::string message = shown + ": " + (is_interrupted() ? "interrupted" : sent.error().message);
@@ -249,14 +262,14 @@ ModelResult<void> put_object(const Options& options, const PutOptions& put,
   std::erase(etag, '"');
   if (!options.json) {
     fmt::print("{}: {} in {}\n", shown.substr(1, shown.size() - 2),
-               format_bytes(parts->read_bytes()), format_seconds(upload.seconds()));
+               format_bytes(parts->read_bytes()), format_seconds(progress.seconds()));
     return {};
   }
   const nlohmann::ordered_json result = {{"object", object.shown()},
                                          {"size", parts->read_bytes()},
                                          {"etag", etag},
                                          {"parts", upload.part_count()}};
-  fmt::print("{}\n", result.dump(2, ' ', false, nlohmann::json::error_handler_t::replace));
+  print_json(result);
   return {};
 }
 
@@ -265,17 +278,17 @@ ModelResult<void> put_object(const Options& options, const PutOptions& put,
 int run_put(const Options& options, const PutOptions& put) {
   auto object = mirror::ObjectReference::parse(put.object);
   if (!object || object->is_url()) {
-    fmt::print(stderr, "waggle: {} is not s3://BUCKET/KEY\n",
-               quote_argument(put.object.substr(0, put.object.find('?'))));
+    print_error(fmt::format("{} is not s3://BUCKET/KEY",
+               quote_argument(put.object.substr(0, put.object.find('?')))));
     return exit_usage;
   }
   if (object->is_directory() && put.file == "-") {
-    fmt::print(stderr, "waggle: standard input has no name; give the whole key\n");
+    print_error("standard input has no file name; give a key that does not end in /");
     return exit_usage;
   }
   if (object->is_directory()) object->key += put.file.substr(put.file.rfind('/') + 1);
   const auto done = put_object(options, put, *object);
-  if (!done) fmt::print(stderr, "waggle: {}\n", done.error().message);
+  if (!done) print_error(done.error().message);
   return done ? exit_ok : exit_failed;
 }
 

@@ -2,7 +2,6 @@
 #include "cli/objects/s3_client_driver.hpp"
 
 #include <atomic>
-#include <chrono>
 #include <csignal>
 #include <future>
 #include <vector>
@@ -34,8 +33,7 @@ mirror::ModelResult<void> list_objects(
 }
 
 mirror::ModelResult<void> run_clients(const MirrorAccess& access, Progress& progress,
-                                      unsigned count, const ClientStep& step,
-                                      const std::function<void()>& waiting) {
+                                      unsigned count, const ClientStep& step) {
   std::atomic<bool> has_failed = false;
   mirror::ModelError failure;
   const auto must_stop = [&] { return has_failed || is_interrupted(); };
@@ -49,13 +47,7 @@ mirror::ModelResult<void> run_clients(const MirrorAccess& access, Progress& prog
   };
   std::vector<std::future<void>> workers;
   while (workers.size() < count) workers.push_back(std::async(std::launch::async, work));
-  for (std::future<void>& worker : workers) {
-    while (worker.wait_for(std::chrono::milliseconds(200)) != std::future_status::ready) {
-      if (waiting) waiting();
-    }
-    worker.get();
-  }
-  progress.clear();
+  for (std::future<void>& worker : workers) worker.get();
   if (is_interrupted()) return mirror::ModelError{"interrupted"};
   if (has_failed) return failure;
   return {};

@@ -19,10 +19,9 @@ enum class Step : std::uint8_t { more, end };
 using ClientStep = std::function<mirror::ModelResult<Step>(MirrorClient&)>;
 
 /// Runs `step` on several threads, each with its own client. The first failure, or an interruption,
-/// stops all. @param waiting  is called on this thread five times a second; may be empty
+/// stops all.
 [[nodiscard]] mirror::ModelResult<void> run_clients(const MirrorAccess& access, Progress& progress,
-                                                    unsigned count, const ClientStep& step,
-                                                    const std::function<void()>& waiting = {});
+                                                    unsigned count, const ClientStep& step);
 
 /// From here on the first SIGINT or SIGTERM only makes is_interrupted() true.
 void catch_interruption();

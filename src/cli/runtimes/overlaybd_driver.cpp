@@ -2,6 +2,7 @@
 #include "cli/runtimes/files_driver.hpp"
 #include "cli/runtimes/overlaybd_json.hpp"
 #include "cli/verb.hpp"
+#include "cli/terminal/terminal_driver.hpp"
 
 #include <fmt/format.h>
 
@@ -13,13 +14,13 @@ namespace {
 
 namespace fs = std::filesystem;
 constexpr const char* restart_hint =
-    "restart overlaybd-snapshotter and overlaybd-tcmu to make it so (running streams wait "
-    "meanwhile)";
+    "restart overlaybd-snapshotter and overlaybd-tcmu to apply the change (running containers' "
+    "reads wait meanwhile)";
 
 fs::path original_of(const std::string& file) { return file + ".before-waggle"; }
 
 int fail(const std::string& file, const std::string& why) {
-  fmt::print(stderr, "waggle: {}: {}\n", file, why);
+  print_error(fmt::format("{}: {}", file, why));
   return exit_failed;
 }
 
@@ -27,7 +28,7 @@ int report_edit(const Options& options, const std::string& file, const char* sta
                 const std::string& address) {
   if (options.json) {
     const nlohmann::ordered_json line = {{"file", file}, {"state", state}, {"address", address}};
-    fmt::print("{}\n", line.dump(2, ' ', false, nlohmann::ordered_json::error_handler_t::replace));
+    print_json(line);
     return exit_ok;
   }
   fmt::print("{}  {}{}\n", state, file, address.empty() ? "" : ": " + address);
@@ -38,10 +39,8 @@ int report_edit(const Options& options, const std::string& file, const char* sta
 std::optional<std::string> read_config(const std::string& file) {
   std::error_code error;
   if (!fs::exists(file, error)) {
-    fmt::print(
-        stderr,
-        "waggle: {} does not exist\n  Install overlaybd first, or name its file with --file\n",
-        file);
+    print_error(fmt::format("{} does not exist\n  Install overlaybd first, or name its file with --file",
+        file));
     return std::nullopt;
   }
   auto content = mirror::read_text_file(file);

@@ -3,6 +3,7 @@
 #include "cli/runtimes/files_driver.hpp"
 #include "cli/runtimes/registries_files_driver.hpp"
 #include "cli/runtimes/setup_report.hpp"
+#include "cli/terminal/terminal_driver.hpp"
 
 #include <fmt/format.h>
 
@@ -84,14 +85,14 @@ std::string position_of(const std::string& address, const RegistryEntry& entry) 
 int run_registries_apply(const Options& options, const RegistriesOptions& registries) {
   const auto address = parse_registry_prefix(registries.mirror);
   if (!mirror_path(address) || address != host_part(address)) {
-    fmt::print(stderr, "waggle: --mirror: {} is not http://HOST:PORT with a name or IPv4 address\n",
-               registries.mirror);
+    print_error(fmt::format("--mirror: {} is not http://HOST:PORT with a name or IPv4 address",
+               registries.mirror));
     return exit_usage;
   }
   for (const auto& registry : registries.registries) {
     if (mirror_path(parse_registry_prefix(registry))) continue;
-    fmt::print(stderr, "waggle: {} is not a registry such as docker.io or registry.example:5000\n",
-               quote_argument(registry));
+    print_error(fmt::format("{} is not a registry such as docker.io or registry.example:5000",
+               quote_argument(registry)));
     return exit_usage;
   }
   const auto files = load_registries_files(registries);

@@ -1,5 +1,8 @@
 // Both forms go to standard output, also when an entry failed.
 #include "cli/runtimes/setup_report.hpp"
+#include "cli/terminal/terminal_driver.hpp"
+#include "base/user_text.hpp"
+#include "cli/terminal/terminal_text.hpp"
 
 #include <fmt/format.h>
 
@@ -21,15 +24,15 @@ int report_setup(const Options& options, const std::vector<Outcome>& outcomes,
                       {"message", outcome.message}});
     }
     const Json document{{"registries", list}, {remarks.key, remarks.lines}};
-    fmt::print("{}\n", document.dump(2, ' ', false, Json::error_handler_t::replace));
+    print_json(document);
     return failed ? exit_failed : exit_ok;
   }
   for (const auto& outcome : outcomes) {
-    fmt::print("{:<10}  {}\n", outcome.state, outcome.*label);
-    if (!outcome.message.empty()) fmt::print("{:<10}  {}\n", "", outcome.message);
+    fmt::print("{:<10}  {}\n", outcome.state, printable_text(outcome.*label));
+    if (!outcome.message.empty()) fmt::print("{:<10}  {}\n", "", printable_lines(outcome.message));
   }
   if (!remarks.lines.empty()) fmt::print("\n{}:\n", remarks.heading);
-  for (const auto& line : remarks.lines) fmt::print("  {}\n", line);
+  for (const auto& line : remarks.lines) fmt::print("  {}\n", printable_lines(line));
   return failed ? exit_failed : exit_ok;
 }
 

@@ -3,7 +3,9 @@
 
 #include "http/error.hpp"
 #include "http/text.hpp"
+#include "mirror/blob_answer_driver.hpp"
 #include "mirror/buckets/local_buckets_driver.hpp"
+#include "mirror/overlaybd/blob_url.hpp"
 #include "mirror/s3/conditions.hpp"
 #include "mirror/segments/shared_objects_driver.hpp"
 #include "mirror/stores/backing_store_driver.hpp"
@@ -43,6 +45,7 @@ std::shared_ptr<const ObjectSource> store_source(const SharedObjects& shared, Ba
   // Two names for one bucket may differ in their credentials and in `revalidate`.
   source.question = store.config().name + " " + source.identity;
   source.revalidate = store.config().revalidate;
+  source.label.name = display_name({store.config().name, key});
   source.is_s3 = true;
   source.request = [&store, key](const std::optional<ByteRange>& range, const std::string& etag) {
     Fields headers;
@@ -105,14 +108,30 @@ OpenObject open_stored(SharedObjects& shared, content::ObjectTable& table, const
   object.read = [&shared, &table, name, stored](
                     const ByteRange& range,
                     OpenObject::PieceListener on_piece) -> std::unique_ptr<ObjectBody> {
-    if (stored->pieces.empty())
+    if (stored->pieces.empty()) {
+      shared.count_inline(range.size());
       return std::make_unique<InlineBody>(stored->inline_bytes.substr(range.first, range.size()));
+    }
     const auto locate = [&table, name](const content::Piece& piece) {
       table.locate(name.bucket, name.key, piece);
     };
-    return shared.read({stored, &stored->pieces}, range, locate, std::move(on_piece));
+    return shared.read({display_name(name), content::Protocol::object, std::nullopt, stored->size}, {stored, &stored->pieces}, range, locate, std::move(on_piece));
   };
   return object;
+}
+
+void note_read_failure(Call& call, content::Failure::Kind kind, std::string cause) {
+  call.failure.emplace();
+  call.failure->kind = kind;
+  call.failure->cause = std::move(cause);
+}
+
+asio::awaitable<void> fail_read(Call* call, Error error) {
+  using Kind = content::Failure::Kind;
+  std::string cause = error.code == "NoSuchKey" ? "the key does not exist" : error.message;
+  if (cause.ends_with('.')) cause.pop_back();
+  note_read_failure(*call, error.status >= 500 ? Kind::failed : Kind::refused, std::move(cause));
+  return call->fail(std::move(error));
 }
 
 /// What only the store can answer.
@@ -179,11 +198,18 @@ asio::awaitable<boost::system::error_code> answer_with_object(Call* call, OpenOb
     call->body_bytes += sent.bytes;
     if (!call->exchange->begun()) co_return sent.error;
     call->is_cut = sent.error.failed();
+    if (call->is_cut && (sent.is_client_gone || call->exchange->client_gone())) {
+      note_read_failure(*call, content::Failure::Kind::refused, client_gone_cause);
+    } else if (call->is_cut) {
+      note_read_failure(*call, content::Failure::Kind::failed, cut_cause(sent.bytes, sent.error));
+    }
   }
   co_return boost::system::error_code();
 }
 
 }  // namespace
+
+std::string display_name(const ObjectName& name) { return "s3://" + name.bucket + "/" + name.key; }
 
 ObjectReads::ObjectReads(SharedObjects& shared, content::ObjectTable& table,
                          const BackingStores& stores, UpstreamDriver& upstream)
@@ -203,24 +229,31 @@ asio::awaitable<void> ObjectReads::serve(Call* call) {
   if (!request.is_head() && request.header("If-None-Match").empty())
     wanted = spec.value_or(RangeSpec{});
   const bool is_shared = !is_backed || (shared_.is_shared() && !needs_store(*call));
+  const char* bypass = shared_.is_shared() ? "only the store can serve a version, a part or an "
+                                             "object with a client's encryption key"
+                                           : "mirror.share_unproven is false";
   for (int attempt = 0; is_shared && attempt < attempts_max; ++attempt) {
     Opened opened = co_await open(call->request.name, wanted);
     if (Error* error = std::get_if<Error>(&opened)) {
+      bypass = "the store sends no size or no strong ETag";
       if (error->code == not_shareable) break;
-      co_return co_await call->fail(std::move(*error));
+      co_return co_await fail_read(call, std::move(*error));
     }
     const auto error =
         co_await answer_with_object(call, std::get<OpenObject>(std::move(opened)), spec);
     if (!error || call->exchange->client_gone()) co_return;
+    bypass = "reading it in segments failed";
     if (error != MirrorError::changed) break;
   }
   if (is_backed) {
+    if (!request.is_head())
+      note_read_failure(*call, content::Failure::Kind::passed_through, bypass);
     std::function<void(const std::string&)> written = [](const std::string& /*key*/) {};
     co_return co_await store->second->forward(call, std::move(written));
   }
   Error error{503, "ServiceUnavailable",
               "No node that holds the object's data can deliver it; see `waggle objects status`."};
-  co_await call->fail(std::move(error));
+  co_await fail_read(call, std::move(error));
 }
 
 asio::awaitable<Opened> ObjectReads::open(ObjectName name, std::optional<RangeSpec> first_byte) {
@@ -238,7 +271,7 @@ asio::awaitable<Opened> ObjectReads::open(ObjectName name, std::optional<RangeSp
 asio::awaitable<Opened> ObjectReads::open_url(std::string url) {
   auto source = shared_.url_source(upstream_, url, {}, content::Protocol::object);
   const std::optional<RangeSpec> whole = RangeSpec{};
-  std::string shown = url.substr(0, url.find('?'));
+  std::string shown = shown_url(url);
   co_return co_await open_source(&shared_, std::move(source), whole, std::move(shown));
 }
 
@@ -260,6 +293,11 @@ asio::awaitable<std::variant<Listing, Error>> ObjectReads::list(ObjectName prefi
                 return true;
               });
   co_return listing;
+}
+
+std::string ObjectReads::identity_of(const ObjectName& name) const {
+  const auto store = stores_.find(name.bucket);
+  return store == stores_.end() ? "" : store_source(shared_, *store->second, name.key)->identity;
 }
 
 void ObjectReads::forget(const ObjectName& name) {

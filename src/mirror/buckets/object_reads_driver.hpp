@@ -43,6 +43,9 @@ struct OpenObject {
   std::function<std::unique_ptr<ObjectBody>(const ByteRange&, PieceListener)> read;
 };
 
+/// "s3://BUCKET/KEY"
+[[nodiscard]] std::string display_name(const ObjectName& name);
+
 /// All calls on the node's thread.
 class ObjectReads {
  public:
@@ -60,6 +63,8 @@ class ObjectReads {
   boost::asio::awaitable<std::variant<OpenObject, Error>> open_url(std::string url);
   /// One page of the keys below a prefix, in either kind of bucket.
   boost::asio::awaitable<std::variant<Listing, Error>> list(ObjectName prefix, std::string token);
+  /// ObjectSource::identity of an object in a backed bucket; empty for other buckets.
+  [[nodiscard]] std::string identity_of(const ObjectName& name) const;
   /// The key was written at the store, so the next read asks there.
   void forget(const ObjectName& name);
 

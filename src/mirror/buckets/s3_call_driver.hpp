@@ -2,6 +2,7 @@
 #pragma once
 
 #include "content/blob_reader.hpp"
+#include "content/failure.hpp"
 #include "http/server/http_server_driver.hpp"
 #include "mirror/s3/s3_request.hpp"
 
@@ -51,6 +52,7 @@ struct Call {
   bool is_cut = false;
   content::Source answer_source = content::Source::local;
   std::optional<std::chrono::steady_clock::time_point> begun_at;
+  std::optional<content::Failure> failure;  ///< of a read, without its name
 
   /// Begins the response. Adds Date, x-amz-request-id and X-Waggle-Source.
   void begin(HttpResponseHead head, content::Source source = content::Source::local);

@@ -168,6 +168,8 @@ struct Handler::Parts {
       served.source = call.answer_source;
     served.body_bytes = call.body_bytes;
     served.cut = call.is_cut;
+    served.failure = call.failure;
+    if (served.failure) served.failure->name = display_name(call.request.name);
     if (call.begun_at) served.first_byte = *call.begun_at - start;
     served.duration = std::chrono::steady_clock::now() - start;
     config.on_served(served);

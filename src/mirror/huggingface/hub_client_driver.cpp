@@ -84,6 +84,7 @@ asio::awaitable<Result<HubAnswer>> HubClient::describe(HubRoute file, HubCaller 
 asio::awaitable<Result<HubAnswer>> HubClient::document(HubRoute route, HubCaller caller,
                                                        Duration patience) {
   HubQuestion question = question_about(route, caller);
+  question.display_name = route.display_name();
   question.fetch = [this, route, caller] { return fetch_document(route, caller); };
   auto answer = co_await ask(route, caller, question, patience);
   co_return co_await with_body(std::move(answer), std::move(question), patience);
@@ -95,6 +96,7 @@ asio::awaitable<Result<HubAnswer>> HubClient::git_file(HubRoute file, HubCaller 
   question.name = "hf-git:" + described.git_sha1 + " " + std::to_string(described.size);
   question.scope = caller.scope();
   question.valid_for = token_valid_for;
+  question.display_name = file.display_name();
   question.is_for_all_scopes = true;
   question.fetch = [endpoint = &endpoint_, target = file.at(described.commit).target(), caller,
                     described] { return fetch_git_file(endpoint, target, caller, described); };
@@ -223,7 +225,7 @@ asio::awaitable<Result<HubAnswer>> HubClient::with_body(Result<HubAnswer> answer
     const content::NamedBlob name = answer->record.to_name();
     const bool is_new = answer->source == content::Source::peer;
     const auto blob =
-        co_await read_small_blob(&store_, content::Protocol::huggingface, name, is_new);
+        co_await read_small_blob(&store_, content::Protocol::huggingface, name, is_new, question.display_name);
     if (blob) co_return HubAnswer{answer->record, blob->bytes, blob->source};
   }
   question.is_forced = true;

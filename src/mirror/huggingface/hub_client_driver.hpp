@@ -53,15 +53,15 @@ class HubClient {
   [[nodiscard]] content::BlobRef lfs_file(const HubRoute& file, const HubCaller& caller,
                                           const HubRecord& described) const;
 
+  [[nodiscard]] std::optional<HubRecord> kept(const std::string& name) const;
+  /// What the cluster last knew that this caller may see.
+  [[nodiscard]] std::optional<HubRecord> last_known(const HubRoute& route,
+                                                    const HubCaller& caller) const;
   [[nodiscard]] HubEndpoint& endpoint() const { return endpoint_; }
 
  private:
   [[nodiscard]] std::string name_of(const HubRoute& route, const std::string& scope) const;
   [[nodiscard]] HubQuestion question_about(const HubRoute& route, const HubCaller& caller) const;
-  [[nodiscard]] std::optional<HubRecord> kept(const std::string& name) const;
-  /// What the cluster last knew that this caller may see.
-  [[nodiscard]] std::optional<HubRecord> last_known(const HubRoute& route,
-                                                    const HubCaller& caller) const;
   [[nodiscard]] std::optional<HubRecord> last_known_in(const HubRoute& route,
                                                        const std::string& scope) const;
   /// Keeps other protocols from serving the blob if only a client's token may have opened it.

@@ -182,6 +182,11 @@ class HubExchange final : private BlobAnswer {
     const auto status = co_await proxy_to_hub(&exchange_, &hub_.endpoint(), options);
     if (status) {
       served_.status = *status;
+      if (route_.kind == HubRoute::Kind::file && !exchange_.request().is_head()) {
+        note_failure(content::Failure::Kind::passed_through,
+                     keeps_xet ? "this huggingface_hub needs the xet store for files over 50 GB"
+                               : "the Hub names no sha256 for it");
+      }
     } else if (status.error() == MirrorError::too_large) {
       co_await refuse(413, {}, "the request is larger than the limit of 64 MiB; unset HF_ENDPOINT");
     } else {
@@ -214,10 +219,12 @@ class HubExchange final : private BlobAnswer {
     if (refusal) return refuse(502, {}, "waggle: " + refusal->message + "; " + refusal->hint);
     if (error == MirrorError::rejected)
       return refuse(502, {}, "waggle: the bytes from " + hub + " do not match the file's hash");
-    return refuse(504, {}, "waggle: no node has this, and " + hub + " failed: " + error.message());
+    return refuse(504, {}, "waggle: no node has this file, and " + hub + " failed: " + error.message());
   }
 
   asio::awaitable<void> refuse(unsigned status, HeaderList headers, const std::string& message) {
+    note_failure(status >= 500 ? content::Failure::Kind::failed : content::Failure::Kind::refused,
+                 message.starts_with("waggle: ") ? message.substr(8) : message);
     headers.emplace_back("Content-Type", "application/json; charset=utf-8");
     headers.emplace_back("X-Error-Message", message);
     headers.emplace_back("X-Waggle-Source",
@@ -233,6 +240,12 @@ class HubExchange final : private BlobAnswer {
   [[nodiscard]] std::string shown_target() const override {
     const std::string& target = exchange_.request().target;
     return target.substr(0, target.find('?'));
+  }
+
+  void name_content(content::Failure& failure) const override {
+    if (route_.kind == HubRoute::Kind::other) return;
+    failure.name = route_.display_name();
+    failure.digest = file_.digest;
   }
 
   [[nodiscard]] HeaderList content_headers() const override {

@@ -25,6 +25,7 @@ struct HubAnswer {
 
 struct HubQuestion {
   std::string name;
+  std::string display_name;  ///< of the content, for the log
   std::string scope;     ///< of the caller whom `fetch` asks as
   Duration valid_for{};  ///< of an answer about content
   /// The name does not hold the scope, so only a 200 is shared.

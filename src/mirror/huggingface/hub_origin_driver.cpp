@@ -77,9 +77,9 @@ class HubFileRequest final : public UpstreamRequest {
 
 class HubOrigin final : public content::Origin {
  public:
-  HubOrigin(HubFileSource source, std::string repository)
+  HubOrigin(HubFileSource source, HubRoute file)
       : source_(std::make_shared<HubFileSource>(std::move(source))),
-        repository_(std::move(repository)) {}
+        file_(std::move(file)) {}
 
   [[nodiscard]] Result<std::string> id() const override {
     return source_->endpoint.upstream().origin_of_url(source_->url);
@@ -88,7 +88,8 @@ class HubOrigin final : public content::Origin {
     const auto url = Url::parse(source_->url);
     return url ? url->origin.host_header() : std::string();
   }
-  [[nodiscard]] std::string_view collection() const override { return repository_; }
+  [[nodiscard]] std::string_view collection() const override { return file_.repository; }
+  [[nodiscard]] std::string name() const override { return file_.display_name(); }
   [[nodiscard]] bool is_same(const content::Origin& other) const override {
     const auto* hub = dynamic_cast<const HubOrigin*>(&other);
     return hub != nullptr && hub->source_->url == source_->url &&
@@ -107,7 +108,7 @@ class HubOrigin final : public content::Origin {
 
  private:
   std::shared_ptr<HubFileSource> source_;
-  std::string repository_;
+  HubRoute file_;
 };
 
 }  // namespace
@@ -115,7 +116,7 @@ class HubOrigin final : public content::Origin {
 std::shared_ptr<const content::Origin> make_hub_origin(HubEndpoint& endpoint, const HubRoute& file,
                                                        HubCaller caller) {
   HubFileSource source{endpoint, endpoint.url() + file.target(), std::move(caller), {}};
-  return std::make_shared<HubOrigin>(std::move(source), file.repository);
+  return std::make_shared<HubOrigin>(std::move(source), file);
 }
 
 }  // namespace waggle::mirror

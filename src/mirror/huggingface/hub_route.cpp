@@ -126,6 +126,11 @@ std::string HubRoute::target() const {
   return query.empty() ? text : text + "?" + query;
 }
 
+std::string HubRoute::display_name() const {
+  const std::string name = "hf:" + (type == "models" ? repository : typed_repository());
+  return percent_decoded(kind == Kind::file ? name + "/" + path : name);
+}
+
 HubRoute HubRoute::at(std::string_view other_revision) const {
   HubRoute route = *this;
   route.revision = other_revision;

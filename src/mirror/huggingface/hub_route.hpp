@@ -25,6 +25,8 @@ struct HubRoute {
 
   /// The path and query to send to the Hub. @pre kind is file, info or tree
   [[nodiscard]] std::string target() const;
+  /// "hf:[TYPE/]REPO[/FILE]", decoded, as users write it.
+  [[nodiscard]] std::string display_name() const;
   /// The same route at another revision.
   [[nodiscard]] HubRoute at(std::string_view other_revision) const;
   /// "TYPE/REPO", for names and logs.

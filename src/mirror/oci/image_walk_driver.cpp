@@ -116,12 +116,14 @@ void ImageWalk::report_blob(const ImageBlob& blob, Visitor& visitor) {
   const auto digest = Digest::parse(blob.digest);
   if (!digest && digest.error() == BaseError::unsupported)
     return visitor.note_not_cached(blob.digest);
-  if (!digest) return note_problem("a layer's digest is " + blob.digest);
+  if (!digest) return note_problem("the manifest lists an invalid layer digest: " + blob.digest);
   visitor.add_blob(blob_ref(*digest, OciLocation::Kind::blob), blob.is_optional);
 }
 
 content::BlobRef ImageWalk::blob_ref(const Digest& digest, OciLocation::Kind kind) const {
-  return registries_.blob_at({image_.registry, image_.repository, kind, digest, {}});
+  auto blob = registries_.blob_at({image_.registry, image_.repository, kind, digest, {}});
+  if (!image_.is_by_digest()) blob.tag = image_.reference;
+  return blob;
 }
 
 void ImageWalk::note_problem(std::string problem) {

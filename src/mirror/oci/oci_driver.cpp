@@ -107,6 +107,10 @@ class Answer final : private BlobAnswer {
   asio::awaitable<void> dispatch(const Route& route) {
     registry_ = route.registry.empty() ? config_.default_registry : route.registry;
     repository_ = route.repository;
+    asked_digest_ = route.digest;
+    const PullHints::BlobHint* hint = route.digest ? hints_.find(*route.digest) : nullptr;
+    size_hint_ = hint != nullptr ? hint->size : std::nullopt;
+    tag_ = hint != nullptr && hint->repository == repository_ ? hint->tag : route.tag;
     const bool is_ping = route.kind == Route::Kind::ping;
     const bool is_list = route.kind == Route::Kind::tags || route.kind == Route::Kind::referrers;
     const bool goes_on = route.digest && !is_list && store_.still_serves(*route.digest);
@@ -153,11 +157,11 @@ class Answer final : private BlobAnswer {
           verdict.error() == MirrorError::unavailable || verdict.error() == MirrorError::timeout;
       if (!silent) co_return co_await fail(verdict.error());
       const AccessVerdict unknown{false, 503, {}};
-      co_await deny(unknown, "upstream does not say whether you may have this");
+      co_await deny(unknown, "the registry did not answer the access check; try again");
     } else if (verdict->allowed) {
       co_await serve_route(route);
     } else {
-      co_await deny(*verdict, "upstream refuses this to you");
+      co_await deny(*verdict, "the registry denies access with these credentials");
     }
   }
 
@@ -167,6 +171,9 @@ class Answer final : private BlobAnswer {
     // With `access: challenge` a 401 is the start of the client's login, not a miss.
     if (has_second_reading_ && (config_.access == nullptr || verdict.status != 401))
       return leave_unanswered();
+    note_failure(verdict.status >= 500 ? content::Failure::Kind::fallback
+                                       : content::Failure::Kind::refused,
+                 std::string(message));
     HeaderList headers;
     if (!verdict.challenge.empty()) headers.emplace_back("WWW-Authenticate", verdict.challenge);
     const auto code = verdict.status == 404 ? oci_error_of(MirrorError::not_found, subject_).code
@@ -180,7 +187,7 @@ class Answer final : private BlobAnswer {
     if (!route.digest) return serve_tag({registry_, route.repository, route.tag, authorization()});
     const auto kind =
         route.kind == Route::Kind::manifest ? OciLocation::Kind::manifest : OciLocation::Kind::blob;
-    return serve(*route.digest, kind, hints_.size_of(*route.digest));
+    return serve(*route.digest, kind, size_hint_);
   }
 
   asio::awaitable<void> serve_tag(TagRequest request) {
@@ -188,6 +195,8 @@ class Answer final : private BlobAnswer {
       registries_.async_resolve_tag(request, std::move(done));
     });
     if (!resolved) co_return co_await fail(resolved.error());
+    asked_digest_ = resolved->digest;
+    hints_.note_tag(resolved->digest, repository_, tag_);
     if (exchange_.request().is_head() && !resolved->media_type.empty()) {
       served_.source = resolved->source;
       begin_content(resolved->digest, resolved->media_type, resolved->size, {});
@@ -210,6 +219,7 @@ class Answer final : private BlobAnswer {
     const auto spec = wanted_range(digest);
     content::BlobRef blob = blob_ref(digest, kind);
     blob.size = size;
+    blob.tag = tag_;
     blob.policy.size_only = size_only;
     blob.policy.is_containerd = kind == OciLocation::Kind::blob &&
                                 exchange_.request().header("User-Agent").starts_with("containerd/");
@@ -267,7 +277,7 @@ class Answer final : private BlobAnswer {
       offset += *read;
     }
     note_first_byte();
-    if (!exchange_.request().is_head()) hints_.note_manifest(buffer);
+    if (!exchange_.request().is_head()) hints_.note_manifest(digest, buffer);
     begin_content(digest, manifest_media_type(buffer), size, range);
     const auto body =
         range ? ByteView(buffer).subspan(range->first, range->size()) : ByteView(buffer);
@@ -282,7 +292,7 @@ class Answer final : private BlobAnswer {
     if (!answer) co_return co_await fail_list(answer.error());
     if (config_.access != nullptr && (answer->status == 401 || answer->status == 403)) {
       const AccessVerdict refusal{false, answer->status, answer->challenge};
-      co_return co_await deny(refusal, "upstream refuses this to you");
+      co_return co_await deny(refusal, "the registry denies access with these credentials");
     }
     if (const auto error = error_of_status(answer->status)) co_return co_await fail_list(error);
     served_.source = content::Source::upstream;
@@ -333,6 +343,25 @@ class Answer final : private BlobAnswer {
 
   [[nodiscard]] std::string shown_target() const override { return exchange_.request().target; }
 
+  void name_content(content::Failure& failure) const override {
+    if (subject_ == OciSubject::name) return;  // a ping, a list, or no valid route
+    failure.name = registry_ + "/" + repository_ + (tag_.empty() ? "" : ":" + tag_);
+    failure.digest = asked_digest_;
+  }
+
+  /// Why the client is sent to the registry.
+  [[nodiscard]] std::string fallback_cause(error_code error) const {
+    if (error == MirrorError::not_found && store_.paused())
+      return "it is not cached, and this node is paused or " + registry_ + " does not have it";
+    if (error == MirrorError::not_found)
+      return "no node holds it, and " + registry_ +
+             " does not have it or was not asked (mirror.on_miss, mirror.tags)";
+    if (error == MirrorError::not_ready)
+      return store_.draining() ? "this node is shutting down" : "this node is still starting";
+    if (error == MirrorError::timeout) return "no byte arrived within mirror.first_byte";
+    return explain(error);
+  }
+
   [[nodiscard]] HeaderList content_headers() const override {
     HeaderList headers = common_headers();
     headers.insert(headers.end(), {{"Content-Type", media_type_},
@@ -377,9 +406,11 @@ class Answer final : private BlobAnswer {
     if (answer.status == 405) headers.emplace_back("Allow", "GET, HEAD");
     if (const auto refusal =
             refusal_of(error, reader_ != nullptr ? reader_->refused() : "", registry_)) {
+      note_failure(content::Failure::Kind::fallback, refusal->message + "; " + refusal->hint);
       return respond_typed(answer.status, "application/json", std::move(headers),
                            oci_error_json("DENIED", refusal->message, refusal->hint));
     }
+    note_failure(content::Failure::Kind::fallback, fallback_cause(error));
     return respond_typed(answer.status, "application/json", std::move(headers),
                          oci_error_json(answer.code, explain(error)));
   }
@@ -405,6 +436,9 @@ class Answer final : private BlobAnswer {
   bool has_second_reading_ = false;  ///< a failure is not sent, because another route follows
   std::string registry_;
   std::string repository_;
+  std::string tag_;  ///< as asked, or of the image that refers to the digest; may be empty
+  std::optional<Digest> asked_digest_;
+  std::optional<std::uint64_t> size_hint_;
   std::string named_registry_;                   ///< `ns` as the client wrote it
   const content::BlobReader* reader_ = nullptr;  ///< while one is open
   Digest digest_;

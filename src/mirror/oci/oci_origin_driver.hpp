@@ -15,6 +15,7 @@ class OciOrigin final : public content::Origin {
   [[nodiscard]] Result<std::string> id() const override;
   [[nodiscard]] std::string host() const override { return location_.registry; }
   [[nodiscard]] std::string_view collection() const override { return location_.repository; }
+  [[nodiscard]] std::string name() const override { return host() + "/" + location_.repository; }
   [[nodiscard]] bool is_same(const content::Origin& other) const override;
   [[nodiscard]] boost::asio::awaitable<Result<UpstreamHead>> head() const override;
   [[nodiscard]] std::unique_ptr<UpstreamRequest> get(

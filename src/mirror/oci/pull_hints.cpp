@@ -5,19 +5,31 @@
 
 namespace waggle::mirror {
 
-void PullHints::note_manifest(ByteView manifest) {
-  const auto read = read_manifest(as_text(manifest), own_architecture);
-  if (!read) return;
-  if (sizes_.size() >= entries_max) sizes_.clear();
-  for (const auto& blob : read->blobs) {
-    const auto digest = Digest::parse(blob.digest);
-    if (digest && blob.size > 0 && sizes_.size() < 2 * entries_max) sizes_[*digest] = blob.size;
-  }
+void PullHints::note_tag(const Digest& manifest, const std::string& repository,
+                         const std::string& tag) {
+  if (blobs_.size() >= entries_max) blobs_.clear();
+  blobs_[manifest] = {std::nullopt, repository, tag};
 }
 
-std::optional<std::uint64_t> PullHints::size_of(const Digest& digest) const {
-  const auto found = sizes_.find(digest);
-  return found == sizes_.end() ? std::nullopt : std::optional(found->second);
+void PullHints::note_manifest(const Digest& digest, ByteView manifest) {
+  const auto read = read_image_document(as_text(manifest), own_architecture);
+  if (!read) return;
+  const BlobHint* known = find(digest);
+  const BlobHint parent = known != nullptr ? *known : BlobHint();
+  if (blobs_.size() >= entries_max) blobs_.clear();
+  const auto note = [&](const ImageBlob& entry, bool has_size) {
+    const auto child = Digest::parse(entry.digest);
+    if (!child || blobs_.size() >= 2 * entries_max) return;
+    BlobHint& hint = blobs_[*child];
+    hint = {has_size ? entry.size : hint.size, parent.repository, parent.tag};
+  };
+  for (const ImageBlob& blob : read->blobs) note(blob, blob.size > 0);
+  for (const ImageBlob& entry : read->manifests) note(entry, false);
+}
+
+const PullHints::BlobHint* PullHints::find(const Digest& digest) const {
+  const auto found = blobs_.find(digest);
+  return found == blobs_.end() ? nullptr : &found->second;
 }
 
 void PullHints::note_path_registry(TimePoint now, const std::string& repository) {

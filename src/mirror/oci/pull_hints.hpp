@@ -17,16 +17,23 @@ class PullHints {
   static constexpr std::size_t entries_max = 16'384;  ///< of each table; beyond: it is emptied
   static constexpr Duration path_registry_for = std::chrono::minutes(5);
 
-  /// Notes the blob sizes in a manifest, for registries that send blobs without a length.
-  void note_manifest(ByteView manifest);
-  [[nodiscard]] std::optional<std::uint64_t> size_of(const Digest& digest) const;
+  struct BlobHint {
+    std::optional<std::uint64_t> size;  ///< for registries that send blobs without a length
+    std::string repository, tag;        ///< of the image that referred to it last; may be empty
+  };
+
+  void note_tag(const Digest& manifest, const std::string& repository, const std::string& tag);
+  /// Notes the blob sizes in a manifest or index, and passes its tag on to what it refers to.
+  void note_manifest(const Digest& digest, ByteView manifest);
+  /// Null if there is none. Valid until the next change.
+  [[nodiscard]] const BlobHint* find(const Digest& digest) const;
 
   /// The default registry lacked "host/name", and the registry `host` had `name`.
   void note_path_registry(TimePoint now, const std::string& repository);
   [[nodiscard]] bool is_path_registry(TimePoint now, const std::string& repository) const;
 
  private:
-  std::map<Digest, std::uint64_t> sizes_;
+  std::map<Digest, BlobHint> blobs_;
   std::map<std::string, TimePoint> path_registries_;
 };
 

@@ -38,13 +38,13 @@ std::string tag_text(const TagRequest& request) {
 }
 
 /// The tag's name in the NameService. All nodes must agree on this text.
-std::string cluster_name_of(const TagRequest& request) { return "tag:" + tag_text(request); }
-
 std::string lookup_key(const TagRequest& request) {
   return tag_text(request) + " " + request.authorization;
 }
 
 }  // namespace
+
+std::string cluster_name_of(const TagRequest& request) { return "tag:" + tag_text(request); }
 
 struct TagResolver::Lookup {
   void answer(const Result<ResolvedTag>& result) {
@@ -138,7 +138,7 @@ void TagResolver::answer_during_outage(Lookup& lookup, boost::system::error_code
   if (!last || lookup.waiting.empty()) return;
   const auto line = troubles_.note(
       steady_now(),
-      {lookup.request.registry, "no answer for a tag, so its last known image is served",
+      {lookup.request.registry, "the tag lookup failed, so the last known image is served",
        tag_text(lookup.request) + " is " + last->digest.to_string() + ": " + why.message(),
        "if the tag has moved since, pull it again when the registry is back"});
   if (line) config_.warn(*line);

@@ -21,6 +21,9 @@
 
 namespace waggle::mirror {
 
+/// The tag's name in the NameService.
+[[nodiscard]] std::string cluster_name_of(const TagRequest& request);
+
 /// The values of `mirror.tags`.
 enum class TagMode : std::uint8_t {
   upstream,  ///< the registry decides

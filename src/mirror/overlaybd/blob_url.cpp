@@ -45,7 +45,17 @@ std::string with_both_slashes(std::string_view text) {
   return std::string(text);
 }
 
+std::string without_secrets(const Url& url) {
+  return (url.origin.tls ? "https://" : "http://") + url.origin.host_header() +
+         url.target.substr(0, url.target.find_first_of("?#"));
+}
+
 }  // namespace
+
+std::string shown_url(std::string_view text) {
+  const auto url = Url::parse(text);
+  return url ? without_secrets(*url) : "an invalid URL";
+}
 
 bool is_blobs_target(std::string_view target) { return target.starts_with(prefix); }
 
@@ -88,7 +98,7 @@ Result<BlobUrl> parse_blobs_target(std::string_view method, std::string_view tar
   const auto question = std::min(url->target.find('?'), url->target.size());
   const std::string path = url->target.substr(0, question);
   blob.host = url->origin.authority();
-  blob.shown = (url->origin.tls ? "https://" : "http://") + url->origin.host_header() + path;
+  blob.shown = without_secrets(*url);
   blob.digest = digest_in_path(path);
   if (!blob.digest && question < url->target.size())
     blob.digest = digest_in_query(url->origin.host, url->target.substr(question + 1));

@@ -18,6 +18,9 @@ struct BlobUrl {
   std::optional<Digest> digest;  ///< of the content, when the URL names it
 };
 
+/// The URL without user name, password, query and fragment, any of which may be a secret.
+[[nodiscard]] std::string shown_url(std::string_view text);
+
 /// True for paths that are this listener's: "/blobs/...".
 [[nodiscard]] bool is_blobs_target(std::string_view target);
 

@@ -13,7 +13,7 @@ namespace {
 
 namespace asio = boost::asio;
 
-constexpr const char* resolve_hint = "resolve the URL anew: its signature may have expired";
+constexpr const char* resolve_hint = "request a new URL: this one's signature may have expired";
 
 struct BlobsError {
   unsigned status = 503;
@@ -170,7 +170,7 @@ class OverlaybdAnswer final : private BlobAnswer {
     const SentBody sent =
         co_await send_object_body(&exchange_, std::move(body), std::move(on_first_bytes));
     served_.body_bytes = sent.bytes;
-    served_.cut = sent.error && exchange_.begun();
+    if (sent.error && exchange_.begun()) cut(sent.is_client_gone ? error_code() : sent.error);
     co_return sent.error;
   }
 
@@ -206,6 +206,11 @@ class OverlaybdAnswer final : private BlobAnswer {
 
   [[nodiscard]] std::string shown_target() const override { return "/blobs/" + blob_.shown; }
 
+  void name_content(content::Failure& failure) const override {
+    failure.name = blob_.shown;
+    failure.digest = blob_.digest;
+  }
+
   [[nodiscard]] HeaderList content_headers() const override {
     HeaderList headers = {
         {"X-Waggle-Source", std::string(to_text(served_.source.value_or(content::Source::local)))},
@@ -224,9 +229,13 @@ class OverlaybdAnswer final : private BlobAnswer {
     if (answer.status == 405) headers.emplace_back("Allow", "GET, HEAD");
     if (const auto refusal = refusal_of(
             error, reader_ != nullptr ? reader_->refused() : refused_host_, blob_.host)) {
+      note_failure(content::Failure::Kind::failed, refusal->message + "; " + refusal->hint);
       return refuse(answer.status, std::move(headers),
                     error_body(answer.code, refusal->message, refusal->hint));
     }
+    note_failure(
+        answer.status >= 500 ? content::Failure::Kind::failed : content::Failure::Kind::refused,
+        error.message());
     return refuse(answer.status, std::move(headers),
                   error_body(answer.code, error.message(), answer.hint));
   }

@@ -3,6 +3,7 @@
 
 #include "http/client/upstream_size_driver.hpp"
 #include "http/url.hpp"
+#include "mirror/overlaybd/blob_url.hpp"
 
 #include <utility>
 
@@ -17,6 +18,8 @@ std::string UrlOrigin::host() const {
   const auto url = Url::parse(source_.url);
   return url ? url->origin.authority() : std::string();
 }
+
+std::string UrlOrigin::name() const { return shown_url(source_.url); }
 
 bool UrlOrigin::is_same(const content::Origin& other) const {
   const auto* url = dynamic_cast<const UrlOrigin*>(&other);

@@ -25,6 +25,7 @@ class UrlOrigin final : public content::Origin {
   [[nodiscard]] Result<std::string> id() const override;
   /// Only host and port: the rest of the URL may hold a signature.
   [[nodiscard]] std::string host() const override;
+  [[nodiscard]] std::string name() const override;
   [[nodiscard]] bool is_same(const content::Origin& other) const override;
   [[nodiscard]] boost::asio::awaitable<Result<UpstreamHead>> head() const override;
   [[nodiscard]] std::unique_ptr<UpstreamRequest> get(

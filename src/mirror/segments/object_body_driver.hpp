@@ -3,6 +3,7 @@
 
 #include "base/bytes.hpp"
 #include "content/blob_writer.hpp"
+#include "content/read_report.hpp"
 
 #include <boost/asio/awaitable.hpp>
 
@@ -19,6 +20,12 @@ struct BodyPart {
   ByteView memory;
   content::Source source = content::Source::local;
 };
+
+inline void note_part(content::ReadReport& report, const Result<BodyPart>& part) {
+  if (part) return report.served(part->source, part->size);
+  report.needs_network();
+  report.failed(part.error());
+}
 
 /// All calls on the node's thread; one next() at a time.
 class ObjectBody {

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "base/time.hpp"
-#include "content/blob_store.hpp"
+#include "content/read_report.hpp"
 #include "http/client/upstream_driver.hpp"
 #include "mirror/segments/object_version.hpp"
 
@@ -23,7 +23,7 @@ struct ObjectSource {
   /// The identity and the credential. Whoever has the same text may have the server's answer.
   std::string question;
   std::optional<Duration> revalidate;  ///< how long that answer holds; nullopt: for good
-  content::Protocol protocol = content::Protocol::object;
+  content::ContentLabel label;  ///< its name for users, and its protocol
   /// An S3 server has HEAD and honours If-Match. A signed URL is good for GET only.
   bool is_s3 = false;
   /// Other nodes ask with other signatures, so each of them gets its own answer from the server.
@@ -38,6 +38,8 @@ struct ObjectSource {
   /// Is told every response, and every count of body bytes.
   std::function<void(const Result<UpstreamHead>&)> on_response;
   std::function<void(std::uint64_t)> on_bytes;
+  /// Is told the digest of each segment that this node has fetched.
+  std::function<void(const Digest&)> on_segment;
 };
 
 /// One version of an object, as all its readers on this node share it.

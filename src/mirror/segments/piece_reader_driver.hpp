@@ -1,7 +1,7 @@
 // Reads one blob of an object from the cache or from its holders, without ever waiting.
 #pragma once
 
-#include "content/blob_store.hpp"
+#include "content/read_report.hpp"
 #include "mirror/segments/object_body_driver.hpp"
 
 #include <boost/asio/steady_timer.hpp>
@@ -16,7 +16,7 @@ class PieceReader {
  public:
   /// @param range  of the piece: what will be read
   /// @param wake   is canceled when poll() may have a result; must outlive the object
-  PieceReader(content::BlobStore& store, content::Protocol protocol, const content::Piece& piece,
+  PieceReader(content::BlobStore& store, const content::ContentLabel& object, const content::Piece& piece,
               const ByteRange& range, boost::asio::steady_timer& wake);
   PieceReader(const PieceReader&) = delete;
   PieceReader& operator=(const PieceReader&) = delete;

@@ -12,13 +12,14 @@ namespace waggle::mirror {
 SegmentBody::SegmentBody(const boost::asio::any_io_executor& executor, content::BlobStore& store,
                          SegmentFetches* fetches, SourcedVersion object, const ByteRange& range,
                          std::function<void(const content::Piece&)> on_piece,
-                         std::function<void()> on_change)
+                         std::function<void()> on_change, content::ReadReport report)
     : store_(store),
       fetches_(fetches),
       object_(std::move(object)),
       rest_(range),
       on_piece_(std::move(on_piece)),
       on_change_(std::move(on_change)),
+      report_(std::move(report)),
       is_bulk_(object_.source->always_shares ||
                object_.known->pattern.is_bulk(range, object_.known->version.size)),
       // Clients often abandon a read to the object's end, so its window starts small.
@@ -41,6 +42,7 @@ boost::asio::awaitable<Result<BodyPart>> SegmentBody::next() {
     if (part) {
       if (*part) rest_.first += (*part)->size;
       if (!*part && part->error() == MirrorError::changed) on_change_();
+      note_part(report_, *part);
       co_return *part;
     }
     if (std::chrono::steady_clock::now() >= deadline) {
@@ -92,6 +94,7 @@ void SegmentBody::open_slot(Slot& slot) {
 }
 
 void SegmentBody::watch(Slot& slot, std::shared_ptr<SegmentFetch> fetch) {
+  report_.needs_network();
   fetch->watchers.push_back(wake_);
   slot.fetch = std::move(fetch);
 }
@@ -100,7 +103,7 @@ void SegmentBody::open_reader(Slot& slot) {
   const ByteRange range{slot.part.first - slot.begin(), slot.part.last - slot.begin()};
   if (slot.piece) {
     slot.reader =
-        std::make_unique<PieceReader>(store_, object_.source->protocol, *slot.piece, range, *wake_);
+        std::make_unique<PieceReader>(store_, object_.source->label, *slot.piece, range, *wake_);
   }
 }
 
@@ -147,6 +150,7 @@ void SegmentBody::break_silence(Slot& slot) {
 }
 
 void SegmentBody::begin_direct(std::uint64_t last) {
+  report_.needs_network();
   direct_ = std::make_unique<RangeStream>(object_, ByteRange{rest_.first, last});
   is_stopgap_ = false;
   buffer_.resize(std::min(last + 1 - rest_.first, limits::http_write_bytes));

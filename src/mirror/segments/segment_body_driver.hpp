@@ -22,7 +22,8 @@ class SegmentBody final : public ObjectBody {
   /// @param on_piece  may be empty
   SegmentBody(const boost::asio::any_io_executor& executor, content::BlobStore& store,
               SegmentFetches* fetches, SourcedVersion object, const ByteRange& range,
-              std::function<void(const content::Piece&)> on_piece, std::function<void()> on_change);
+              std::function<void(const content::Piece&)> on_piece, std::function<void()> on_change,
+ content::ReadReport report);
 
   boost::asio::awaitable<Result<BodyPart>> next() override;
   void cancel() override;
@@ -58,6 +59,7 @@ class SegmentBody final : public ObjectBody {
   ByteRange rest_;
   std::function<void(const content::Piece&)> on_piece_;
   std::function<void()> on_change_;
+  content::ReadReport report_;
   bool is_bulk_;
   bool is_canceled_ = false;
   std::size_t window_;

@@ -115,6 +115,7 @@ asio::awaitable<void> SegmentFetches::run(std::shared_ptr<Flight> flight) {
     --fetching_;
     std::optional<content::SharedAnswer> answer;
     if (piece) {
+      flight->object.source->on_segment(piece->digest);
       deps_.lookups.keep(flight->name(), {piece->digest, piece->size, flight->object.known->tag},
                          Reach::cluster);
       answer = {{piece->digest, piece->size, deps_.store.holder_name()}, segment_answer_valid_for};

@@ -3,6 +3,7 @@
 
 #include "base/io/async_driver.hpp"
 #include "http/error.hpp"
+#include "mirror/overlaybd/blob_url.hpp"
 #include "mirror/segments/segment_body_driver.hpp"
 
 #include <algorithm>
@@ -21,12 +22,13 @@ class PiecesBody final : public ObjectBody {
  public:
   PiecesBody(const asio::any_io_executor& executor, content::BlobStore& store,
              std::shared_ptr<const std::vector<content::Piece>> pieces, const ByteRange& range,
-             SharedObjects::PieceListener locate, SharedObjects::PieceListener on_piece)
+             SharedObjects::PieceListener locate, SharedObjects::PieceListener on_piece, content::ReadReport report)
       : store_(store),
         pieces_(std::move(pieces)),
         rest_(range),
         locate_(std::move(locate)),
         on_piece_(std::move(on_piece)),
+        report_(std::move(report)),
         wake_(executor) {}
 
   asio::awaitable<Result<BodyPart>> next() override {
@@ -40,11 +42,14 @@ class PiecesBody final : public ObjectBody {
       const auto part = slot.reader->poll(rest_.first - slot.begin);
       if (part && *part) {
         rest_.first += (*part)->size;
+        note_part(report_, *part);
         co_return *part;
       }
       const auto now = std::chrono::steady_clock::now();
-      if (now >= deadline || (part && ++slot.failures > failures_max))
+      if (now >= deadline || (part && ++slot.failures > failures_max)) {
+        note_part(report_, MirrorError::unavailable);
         co_return MirrorError::unavailable;
+      }
       if (part) slot.reader.reset();
       wake_.expires_at(part ? now + std::chrono::milliseconds(250) : deadline);
       co_await wake_.async_wait(no_throw);
@@ -89,7 +94,7 @@ class PiecesBody final : public ObjectBody {
     const ByteRange range{std::max(rest_.first, slot.begin) - slot.begin,
                           std::min(rest_.last - slot.begin, slot.piece.size - 1)};
     slot.reader =
-        std::make_unique<PieceReader>(store_, content::Protocol::object, slot.piece, range, wake_);
+        std::make_unique<PieceReader>(store_, report_.label(), slot.piece, range, wake_);
   }
 
   content::BlobStore& store_;
@@ -97,6 +102,7 @@ class PiecesBody final : public ObjectBody {
   ByteRange rest_;
   SharedObjects::PieceListener locate_;
   SharedObjects::PieceListener on_piece_;
+  content::ReadReport report_;
   asio::steady_timer wake_;
   std::deque<Slot> slots_;
   std::size_t next_piece_ = 0;
@@ -119,10 +125,16 @@ std::shared_ptr<const ObjectSource> SharedObjects::counted(ObjectSource source) 
   source.on_response = [this, is_counted = source.is_s3](const Result<UpstreamHead>& head) {
     if (!is_counted) settings_.on_response(head);
   };
-  source.on_bytes = [this, protocol = source.protocol](std::uint64_t bytes) {
-    settings_.on_upstream_bytes(protocol, bytes);
+  const auto shared = std::make_shared<ObjectSource>(std::move(source));
+  const content::ContentLabel* label = &shared->label;  // lives as long as the callbacks
+  shared->on_bytes = [this, label](std::uint64_t bytes) {
+    settings_.on_bytes(label->protocol, content::Source::upstream, bytes);
+    if (const auto observer = settings_.observer.lock()) observer->upstream_bytes(*label, bytes);
   };
-  return std::make_shared<const ObjectSource>(std::move(source));
+  shared->on_segment = [this, label](const Digest& digest) {
+    if (const auto observer = settings_.observer.lock()) observer->part_stored(*label, digest);
+  };
+  return shared;
 }
 
 std::shared_ptr<const ObjectSource> SharedObjects::url_source(UpstreamDriver& upstream,
@@ -133,7 +145,7 @@ std::shared_ptr<const ObjectSource> SharedObjects::url_source(UpstreamDriver& up
   source.identity = url_identity(url);
   source.question = url + " " + authorization;
   source.revalidate = url_revalidate;
-  source.protocol = protocol;
+  source.label = {shown_url(url), protocol};
   source.is_personal = source.identity != url || !authorization.empty();
   source.always_shares = true;
   source.request = [&upstream, url, authorization](const std::optional<ByteRange>& range,
@@ -150,15 +162,17 @@ std::shared_ptr<const ObjectSource> SharedObjects::url_source(UpstreamDriver& up
 std::unique_ptr<ObjectBody> SharedObjects::read(const SourcedVersion& object,
                                                 const ByteRange& range, PieceListener on_piece) {
   auto on_change = [this, source = object.source] { versions_.forget(*source); };
+  content::ReadReport report(settings_.observer, object.source->label);
+  report.set_size(object.known->version.size);
   return std::make_unique<SegmentBody>(executor_, store_, is_shared() ? &fetches_ : nullptr, object,
-                                       range, std::move(on_piece), std::move(on_change));
+                                       range, std::move(on_piece), std::move(on_change), std::move(report));
 }
 
 std::unique_ptr<ObjectBody> SharedObjects::read(
-    std::shared_ptr<const std::vector<content::Piece>> pieces, const ByteRange& range,
+    content::ContentLabel label, std::shared_ptr<const std::vector<content::Piece>> pieces, const ByteRange& range,
     PieceListener locate, PieceListener on_piece) {
   return std::make_unique<PiecesBody>(executor_, store_, std::move(pieces), range,
-                                      std::move(locate), std::move(on_piece));
+                                      std::move(locate), std::move(on_piece), content::ReadReport(settings_.observer, std::move(label)));
 }
 
 asio::awaitable<SentBody> send_object_body(HttpExchange* exchange, std::unique_ptr<ObjectBody> body,
@@ -176,6 +190,7 @@ asio::awaitable<SentBody> send_object_body(HttpExchange* exchange, std::unique_p
     const auto written = co_await std::move(writing);
     if (written) sent.bytes += part->size;
     if (!written) sent.error = written.error();
+    sent.is_client_gone = !written;
   }
   exchange->on_client_gone(nullptr);
   if (sent.error && exchange->begun()) exchange->cut();

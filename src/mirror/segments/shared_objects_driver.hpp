@@ -24,7 +24,8 @@ class SharedObjects {
     bool is_shared = true;  ///< mirror.share_unproven
     /// For metrics.
     std::function<void(const Result<UpstreamHead>&)> on_response;
-    std::function<void(content::Protocol, std::uint64_t)> on_upstream_bytes;
+    std::function<void(content::Protocol, content::Source, std::uint64_t)> on_bytes;
+    std::weak_ptr<content::ReadObserver> observer;
   };
 
   SharedObjects(const boost::asio::any_io_executor& executor, const SegmentFetches::Deps& deps,
@@ -35,6 +36,10 @@ class SharedObjects {
 
   /// Completes a source with the counting of its traffic.
   [[nodiscard]] std::shared_ptr<const ObjectSource> counted(ObjectSource source) const;
+  /// Counts bytes of an object that is kept in the object table itself.
+  void count_inline(std::uint64_t bytes) const {
+    settings_.on_bytes(content::Protocol::object, content::Source::local, bytes);
+  }
   /// Requests carry the client's authorization or none, never a credential of this node.
   /// @param upstream  must outlive the source
   [[nodiscard]] std::shared_ptr<const ObjectSource> url_source(UpstreamDriver& upstream,
@@ -47,7 +52,7 @@ class SharedObjects {
   /// @param pieces  the object's blobs, in order
   /// @param locate  is called before a piece is opened
   [[nodiscard]] std::unique_ptr<ObjectBody> read(
-      std::shared_ptr<const std::vector<content::Piece>> pieces, const ByteRange& range,
+      content::ContentLabel label, std::shared_ptr<const std::vector<content::Piece>> pieces, const ByteRange& range,
       PieceListener locate, PieceListener on_piece);
 
  private:
@@ -61,6 +66,7 @@ class SharedObjects {
 struct SentBody {
   std::uint64_t bytes = 0;
   boost::system::error_code error;  ///< if the response has begun, it was cut
+  bool is_client_gone = false;  ///< the error is the client's
 };
 
 /// Sends the body as a response. `begin` is called with the source of the first bytes once they are

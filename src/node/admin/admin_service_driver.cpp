@@ -2,11 +2,10 @@
 #include "node/admin/admin_service_driver.hpp"
 
 #include "mirror/buckets/object_reads_driver.hpp"
-#include "node/admin/doctor_driver.hpp"
+#include "node/activity/activity_driver.hpp"
 #include "node/admin/key_views.hpp"
 #include "node/admin/status_views.hpp"
 #include "node/commands/cluster_commands_driver.hpp"
-#include "node/config/machine_check_driver.hpp"
 #include "node/content_path_driver.hpp"
 #include "node/core_loop_driver.hpp"
 #include "node/hub_server_driver.hpp"
@@ -20,11 +19,18 @@
 #include <boost/asio/use_awaitable.hpp>
 
 #include <algorithm>
+#include <unordered_map>
 #include <utility>
 
 namespace waggle::node {
+namespace {
 
-AdminService::AdminService(const Deps& deps, const NodeId& self, ConfigLoader loader,
+/// A request looks at no more local objects than this for the names of blobs.
+constexpr std::size_t named_objects_max = 20'000;
+
+}  // namespace
+
+AdminService::AdminService(const boost::asio::any_io_executor& executor, const Deps& deps, const NodeId& self, ConfigLoader loader,
                            std::function<void()> drain)
     : config_(deps.config),
       core_(deps.core),
@@ -38,6 +44,7 @@ AdminService::AdminService(const Deps& deps, const NodeId& self, ConfigLoader lo
       self_(self),
       reloader_(std::move(loader), config_, core_.distributor().gossip(), network_,
                 content_.upstream()),
+      doctor_(executor, {config_, reloader_.last(), core_, store_, content_, network_}),
       drain_(std::move(drain)) {}
 
 bool AdminService::ready() const { return core_.is_ready(); }
@@ -56,6 +63,7 @@ ops::StatusInfo AdminService::status() {
     status.listeners["huggingface"].push_back(endpoint.to_string());
   for (const Endpoint& endpoint : content_.objects().server().endpoints())
     status.listeners["objects"].push_back(endpoint.to_string());
+  status.traffic = content_.activity_driver().traffic();
   status.ready = ready();
   status.draining = core_.is_draining();
   status.disk_free_bytes = store_.free_bytes();
@@ -84,32 +92,82 @@ ops::BlobInfo AdminService::describe_blob(const Digest& digest) {
   return info;
 }
 
+void AdminService::add_names(const std::set<Digest>& digests, std::vector<ops::BlobInfo>& infos) {
+  std::unordered_map<Digest, ops::BlobInfo*> unnamed;
+  auto info = infos.begin();
+  for (const Digest& digest : digests) {
+    info->name = content_.activity().names().find(digest);
+    if (info->name.empty() && info->pinned) {
+      for (const cache::ImagePin& image : jobs_.pins().images_of(digest))
+        info->name = std::max(info->name, image.name);
+    }
+    if (info->name.empty()) unnamed[digest] = &*info;
+    ++info;
+  }
+  // The pieces of local objects arrive by upload or replication, so no client has named them.
+  const ObjectTableDriver& table = content_.objects().table();
+  std::size_t scanned = 0;
+  const auto goes_on = [&] { return !unnamed.empty() && ++scanned < named_objects_max; };
+  table.scan(mirror::s3::bucket_space, "", [&](std::string_view bucket, const auto&) {
+    table.scan(bucket, "", [&](std::string_view key, const auto& object) {
+      for (const content::Piece& piece : object->pieces) {
+        if (const auto entry = unnamed.extract(piece.digest))
+          entry.mapped()->name = mirror::s3::display_name({std::string(bucket), std::string(key)});
+      }
+      return goes_on();
+    });
+    return goes_on();
+  });
+}
+
+ops::ContentInfo AdminService::content() {
+  const TimePoint now = core_.now();
+  const std::set<Digest> digests = local_digests(core_.distributor());
+  std::vector<ops::BlobInfo> infos;
+  for (const Digest& digest : digests)
+    infos.push_back(blob_view(now, core_.distributor(), digest, {}, {}));
+  add_names(digests, infos);
+  return content_view(infos);
+}
+
 std::vector<ops::BlobInfo> AdminService::blobs() {
   std::vector<ops::BlobInfo> infos;
   const auto names = content_.names();
-  for (const Digest& digest : local_digests(core_.distributor())) {
+  const std::set<Digest> digests = local_digests(core_.distributor());
+  for (const Digest& digest : digests) {
     infos.push_back(describe_blob(digest));
     if (const auto known = names.find(digest); known != names.end())
       infos.back().names = known->second;
   }
+  add_names(digests, infos);
   return infos;
 }
 
 std::optional<ops::BlobInfo> AdminService::blob(std::string_view digest) {
   const auto parsed = Digest::parse(digest);
   if (!parsed) return std::nullopt;
-  ops::BlobInfo info = describe_blob(*parsed);
+  std::vector<ops::BlobInfo> infos = {describe_blob(*parsed)};
+  ops::BlobInfo& info = infos.front();
   info.names = content_.names()[*parsed];
   const auto swarms = core_.distributor().exchange().swarms();
   const bool in_progress = std::any_of(
       swarms.begin(), swarms.end(), [&](const auto& swarm) { return swarm.key.digest == *parsed; });
   if (info.holders.empty() && info.have_bytes == 0 && !in_progress) return std::nullopt;
+  add_names({*parsed}, infos);
   return info;
 }
 
 std::vector<ops::SwarmInfo> AdminService::swarms() {
-  return swarm_views(core_.distributor().exchange());
+  return swarm_views(core_.distributor().exchange(), content_.activity().downloads()->swarm_infos());
 }
+
+std::vector<ops::DownloadInfo> AdminService::reads() {
+  return content_.activity().downloads()->read_infos();
+}
+
+ops::HistoryInfo AdminService::history() { return content_.activity_driver().history(); }
+
+std::vector<ops::Event> AdminService::recent() { return content_.activity().events().after(0); }
 
 ops::ObjectsInfo AdminService::objects() {
   const ObjectTableDriver& table = content_.objects().table();
@@ -130,45 +188,9 @@ std::string AdminService::metrics() {
   return metrics_.expose();
 }
 
-DoctorQuestions AdminService::prepare_doctor() {
-  const Distributor& distributor = core_.distributor();
-  const TimePoint now = core_.now();
-  const std::vector<gossip::Member> members = distributor.gossip().members();
-  DoctorQuestions questions = doctor_questions(config_, members);
-  const ConfigResult& last = reloader_.last();
-  questions.key_files = last.config.cluster.key_files;
-  ops::DoctorFacts& facts = questions.facts;
-  for (const auto& notes : {last.warnings, named_file_problems(last)}) {
-    for (const ConfigNote& note : notes) facts.config_warnings.push_back(note.to_string());
-  }
-  facts.rotation = rotation_view(network_.key_names(), members, now - network_.keys_changed_at());
-  for (const auto& clone : clone_views(now, distributor.gossip(), self_)) {
-    facts.clones.push_back(
-        {clone.name, clone.address, clone.other_address, clone.other_name, clone.is_self});
-  }
-  facts.ready = ready();
-  if (const auto disk = store_.files().disk_stats()) {
-    facts.disk_free_bytes = disk->free_bytes;
-    facts.min_free_bytes = config_.config.cache.min_free.resolve(disk->total_bytes);
-  }
-  facts.cache_bytes = distributor.catalog().bytes();
-  facts.cache_max_bytes = distributor.catalog().quota_bytes();
-  return questions;
-}
-
-boost::asio::awaitable<void> AdminService::run_doctor(boost::asio::any_io_executor executor,
+boost::asio::awaitable<void> AdminService::run_doctor(boost::asio::any_io_executor /*executor*/,
                                                       std::vector<Endpoint> ops_endpoints) {
-  DoctorQuestions questions = prepare_doctor();
-  const ops::DoctorFacts facts =
-      co_await examine(executor, content_.upstream(), std::move(questions));
-  ops::DoctorReport report;
-  report.findings = ops::diagnose(facts);
-  for (const Endpoint& endpoint : ops_endpoints) report.listeners.push_back(endpoint.to_string());
-  for (const Endpoint& endpoint : content_.server().endpoints()) {
-    report.mirrors.push_back(endpoint.to_string());
-    report.listeners.push_back(endpoint.to_string());
-  }
-  doctor_report_ = std::move(report);
+  doctor_report_ = co_await doctor_.examine(std::move(ops_endpoints));
 }
 
 ops::CacheChange AdminService::remove_blob(std::string_view digest) {

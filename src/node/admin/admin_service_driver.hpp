@@ -3,9 +3,10 @@
 #pragma once
 
 #include "base/digest.hpp"
+#include "base/endpoint.hpp"
 #include "base/ids.hpp"
-#include "node/admin/doctor_questions.hpp"
 #include "node/admin/reload_driver.hpp"
+#include "node/doctor/doctor_driver.hpp"
 #include "ops/http_api.hpp"
 
 #include <boost/asio/any_io_executor.hpp>
@@ -13,6 +14,7 @@
 
 #include <functional>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -47,7 +49,7 @@ class AdminService final : public ops::ApiSource {
   };
 
   /// @param drain  starts the node's shutdown
-  AdminService(const Deps& deps, const NodeId& self, ConfigLoader loader,
+  AdminService(const boost::asio::any_io_executor& executor, const Deps& deps, const NodeId& self, ConfigLoader loader,
                std::function<void()> drain);
 
   /// Runs the doctor's checks, which take a few seconds at most. doctor() returns the result.
@@ -62,6 +64,10 @@ class AdminService final : public ops::ApiSource {
   [[nodiscard]] std::vector<ops::BlobInfo> blobs() override;
   [[nodiscard]] std::optional<ops::BlobInfo> blob(std::string_view digest) override;
   [[nodiscard]] std::vector<ops::SwarmInfo> swarms() override;
+  [[nodiscard]] std::vector<ops::DownloadInfo> reads() override;
+  [[nodiscard]] ops::ContentInfo content() override;
+  [[nodiscard]] ops::HistoryInfo history() override;
+  [[nodiscard]] std::vector<ops::Event> recent() override;
   [[nodiscard]] ops::ObjectsInfo objects() override;
   [[nodiscard]] std::string metrics() override;
   [[nodiscard]] ops::DoctorReport doctor() override { return doctor_report_; }
@@ -80,7 +86,8 @@ class AdminService final : public ops::ApiSource {
 
  private:
   [[nodiscard]] ops::BlobInfo describe_blob(const Digest& digest);
-  [[nodiscard]] DoctorQuestions prepare_doctor();
+  /// Gives each blob its name, if one is known. @param infos  of `digests`, in their order
+  void add_names(const std::set<Digest>& digests, std::vector<ops::BlobInfo>& infos);
 
   const ConfigResult& config_;
   CoreLoop& core_;
@@ -93,6 +100,7 @@ class AdminService final : public ops::ApiSource {
   ops::Metrics& metrics_;
   NodeId self_;
   Reloader reloader_;
+  Doctor doctor_;
   std::function<void()> drain_;
   ops::DoctorReport doctor_report_;
 };

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <chrono>
 #include <string_view>
+#include <utility>
 
 namespace waggle::node {
 namespace {
@@ -64,13 +65,44 @@ std::vector<ops::CloneInfo> clone_views(TimePoint now, const gossip::Gossip& gos
   return infos;
 }
 
-std::vector<ops::SwarmInfo> swarm_views(const transfer::Exchange& exchange) {
+std::vector<ops::SwarmInfo> swarm_views(const transfer::Exchange& exchange,
+                                        const std::map<SwarmId, ops::DownloadInfo>& downloads) {
+  std::map<std::pair<Digest, std::string>, const ops::DownloadInfo*> by_key;
+  for (const auto& [id, download] : downloads) {
+    if (const auto swarm = exchange.status(id))
+      by_key[{swarm->key.digest, swarm->key.origin}] = &download;
+  }
   std::vector<ops::SwarmInfo> infos;
   for (const auto& swarm : exchange.swarms()) {
     infos.push_back({swarm.key.digest.to_string(), swarm.key.origin, swarm.size, swarm.have_bytes,
                      swarm.peers, swarm.readers, swarm.proven});
+    const auto found = by_key.find({swarm.key.digest, swarm.key.origin});
+    if (found != by_key.end()) infos.back().download = *found->second;
   }
   return infos;
+}
+
+ops::ContentInfo content_view(const std::vector<ops::BlobInfo>& blobs) {
+  ops::ContentInfo info;
+  std::map<std::string_view, ops::ContentGroup> groups;
+  for (const ops::BlobInfo& blob : blobs) {
+    ops::ContentGroup& group = groups[blob.name];
+    if (group.blobs++ == 0) group.name = blob.name;
+    group.bytes += blob.have_bytes;
+    group.complete = group.complete && blob.complete;
+    group.pinned = group.pinned || blob.pinned;
+    if (blob.idle_seconds && (!group.idle_seconds || *blob.idle_seconds < *group.idle_seconds))
+      group.idle_seconds = blob.idle_seconds;
+    info.bytes += blob.have_bytes;
+  }
+  info.blobs = blobs.size();
+  info.names = groups.size();
+  for (auto& [name, group] : groups) info.largest.push_back(std::move(group));
+  std::ranges::sort(info.largest, [](const auto& a, const auto& b) {
+    return a.bytes != b.bytes ? a.bytes > b.bytes : a.name < b.name;
+  });
+  info.largest.resize(std::min(info.largest.size(), content_groups_max));
+  return info;
 }
 
 ops::CoreLevels core_levels(TimePoint now, const Distributor& distributor) {
@@ -84,6 +116,7 @@ ops::CoreLevels core_levels(TimePoint now, const Distributor& distributor) {
   levels.left = gossip.left;
   levels.index_digests = gossip.index_digests;
   levels.index_facts = gossip.index_facts;
+  levels.index_bytes = gossip.index_bytes;
   levels.announcement_lag = gossip.announcement_lag;
   levels.gossip_tx_bytes = gossip.tx_bytes;
   levels.gossip_rx_bytes = gossip.rx_bytes;
@@ -101,6 +134,9 @@ ops::CoreLevels core_levels(TimePoint now, const Distributor& distributor) {
   levels.relayed_bytes = exchange.relayed_bytes;
   levels.relay_repairs = exchange.relay_repairs;
   levels.relay_failures = exchange.relay_failures;
+  levels.hedges_peer = exchange.hedges_peer;
+  levels.hedges_upstream = exchange.hedges_upstream;
+  levels.paused = distributor.pause_switch().is_paused(now);
   levels.claims_granted = exchange.claims.granted;
   levels.claims_waited = exchange.claims.waited;
   levels.claims_takeover = exchange.claims.takeover;
@@ -140,6 +176,9 @@ ops::StatusInfo status_view(TimePoint now, const Distributor& distributor, const
   for (const NodeId& node : distributor.exchange().banned(now))
     status.banned.push_back(member_name(gossip, node));
   status.clones = clone_views(now, gossip, self);
+  status.paused = distributor.pause_switch().is_paused(now);
+  if (const auto left = distributor.pause_switch().time_left(now))
+    status.pause_seconds_left = to_seconds(*left);
   status.uptime_seconds = to_seconds(now.time_since_epoch());
   return status;
 }

@@ -22,7 +22,7 @@ namespace waggle::node {
 [[nodiscard]] ops::MemberInfo member_view(const gossip::Member& member);
 [[nodiscard]] std::vector<ops::CloneInfo> clone_views(TimePoint now, const gossip::Gossip& gossip,
                                                       const NodeId& self);
-[[nodiscard]] std::vector<ops::SwarmInfo> swarm_views(const transfer::Exchange& exchange);
+[[nodiscard]] std::vector<ops::SwarmInfo> swarm_views(const transfer::Exchange& exchange, const std::map<SwarmId, ops::DownloadInfo>& downloads = {});
 [[nodiscard]] ops::CoreLevels core_levels(TimePoint now, const Distributor& distributor);
 
 /// The status as far as the core knows it. The caller adds the version, the configured names,
@@ -37,6 +37,10 @@ namespace waggle::node {
 
 /// The blobs of which this node has a complete or partial copy, in either store.
 [[nodiscard]] std::set<Digest> local_digests(const Distributor& distributor);
+
+/// Sums the blobs up by name. Lists the content_groups_max largest groups.
+[[nodiscard]] ops::ContentInfo content_view(const std::vector<ops::BlobInfo>& blobs);
+inline constexpr std::size_t content_groups_max = 200;
 
 /// What the cluster's content index says about a blob.
 struct IndexEntry {

@@ -3,11 +3,13 @@
 
 #include "content/origin_driver.hpp"
 #include "http/error.hpp"
+#include "node/activity/activity.hpp"
 #include "node/blobs/checked_reader.hpp"
 #include "node/blobs/local_reader_driver.hpp"
 #include "node/blobs/mending_reader.hpp"
 #include "node/blobs/origin_reader_driver.hpp"
 #include "node/blobs/swarm_reader_driver.hpp"
+#include "node/commands/bench_origin.hpp"
 #include "transfer/swarm/transient.hpp"
 
 #include <algorithm>
@@ -29,16 +31,18 @@ constexpr std::uint64_t transient_bytes_max = 192 * limits::MiB;  ///< further b
 /// Well below the 10 s that huggingface_hub waits for the next byte.
 constexpr Duration trickle_interval_max = std::chrono::seconds(2);
 
-content::Source source_of(transfer::ChunkSource source) {
-  switch (source) {
-    case transfer::ChunkSource::local:
-      return content::Source::local;
-    case transfer::ChunkSource::peer:
-      return content::Source::peer;
-    case transfer::ChunkSource::upstream:
-      return content::Source::upstream;
-  }
-  return content::Source::local;
+constexpr std::string_view paused_cause = "this node is paused";
+
+content::ContentLabel label_of(const content::BlobRef& blob) {
+  std::string name = blob.origin->name();
+  if (!blob.tag.empty()) name.append(":").append(blob.tag);
+  return {std::move(name), blob.policy.protocol, blob.digest, blob.size};
+}
+
+Downloads::Role role_of(const content::BlobRef& blob, std::string_view origin_id) {
+  if (blob.origin->is_part()) return Downloads::Role::part;
+  if (origin_id.ends_with(transfer::transient_suffix)) return Downloads::Role::transient;
+  return blob.policy.lazy ? Downloads::Role::lazy : Downloads::Role::whole;
 }
 
 MirrorError reader_error_of(transfer::SwarmError error) {
@@ -93,24 +97,16 @@ class EmptyReader final : public content::BlobReader {
 
 }  // namespace
 
-const char* to_text(transfer::SwarmError error) {
-  switch (error) {
-    case transfer::SwarmError::not_found:
-      return "upstream does not have it";
-    case transfer::SwarmError::unauthorized:
-      return "this node cannot fetch it from upstream, and no peer has it";
-    case transfer::SwarmError::unreachable:
-      return "nobody holds it and upstream cannot be reached";
-    case transfer::SwarmError::bad_upstream:
-      return "upstream's bytes do not match the digest";
-    case transfer::SwarmError::too_large:
-      return "larger than any blob may be";
-    case transfer::SwarmError::unsupported:
-      return "no length, or a digest algorithm without proofs";
-    case transfer::SwarmError::store_failed:
-      return "the store refused it (disk full or failing?)";
+content::Source source_of(transfer::ChunkSource source) {
+  switch (source) {
+    case transfer::ChunkSource::local:
+      return content::Source::local;
+    case transfer::ChunkSource::peer:
+      return content::Source::peer;
+    case transfer::ChunkSource::upstream:
+      return content::Source::upstream;
   }
-  return "unknown";
+  return content::Source::local;
 }
 
 ContentDriver::ContentDriver(boost::asio::any_io_executor strand, const Config::Mirror& config,
@@ -171,7 +167,7 @@ ContentDriver::Reader ContentDriver::open(const content::BlobRef& blob, const Ra
   if (blob.digest == empty_digest()) return std::make_unique<EmptyReader>();
   const auto restriction = deps_.lookups.last(content::restriction_name(blob.digest));
   if (restriction && restriction->size != static_cast<std::uint64_t>(blob.policy.protocol))
-    return open_unshared(blob, range);
+    return open_unshared(blob, range, "a client fetched it with its own token, by another protocol");
   Reader first = open_transient(blob, range);
   const bool is_transient = first != nullptr;
   if (!first) first = open_once(blob, range);
@@ -183,7 +179,8 @@ ContentDriver::Reader ContentDriver::open(const content::BlobRef& blob, const Ra
         Reader unstored = blob.origin->known_failure() && blob.size && has_holder(blob.digest)
                               ? open_in_memory(blob, range, *blob.size)
                               : nullptr;
-        return unstored ? std::move(unstored) : open_unshared(blob, range);
+        if (unstored) return unstored;
+        return open_unshared(blob, range, "the cache has no room for it, or its disk fails");
       });
 }
 
@@ -232,8 +229,19 @@ ContentDriver::Reader ContentDriver::open_in_memory(const content::BlobRef& blob
 
 ContentDriver::Reader ContentDriver::pass_through(std::shared_ptr<const content::Origin> origin,
                                                   content::Protocol protocol, const Range& range) {
+  auto report = deps_.activity.direct_read(
+      {origin->name(), protocol}, paused() ? paused_cause : "its bytes cannot be verified");
   return std::make_unique<OriginReader>(strand_, deps_.metrics, std::move(origin), protocol, range,
-                                        nullptr);
+                                        nullptr, std::move(report));
+}
+
+ContentDriver::Reader ContentDriver::open_direct(const content::BlobRef& blob, const Range& range,
+                                                 std::string_view cause, Reader beside) {
+  // Without a server the read fails, and its caller turns elsewhere.
+  auto report = blob.origin->is_server() ? deps_.activity.direct_read(label_of(blob), cause)
+                                         : content::ReadReport();
+  return std::make_unique<OriginReader>(strand_, deps_.metrics, blob.origin, blob.policy.protocol,
+                                        range, std::move(beside), std::move(report));
 }
 
 ContentDriver::Reader ContentDriver::open_once(const content::BlobRef& blob, const Range& range) {
@@ -254,13 +262,15 @@ ContentDriver::Reader ContentDriver::open_miss(const content::BlobRef& blob, con
   const bool avoids_peers = paused() && blob.origin->is_server();
   if (!fetches_on_miss_ && (avoids_peers || !has_holder(blob.digest))) {
     if (blob.policy.can_fall_back) return std::make_unique<FailedReader>(MirrorError::not_found);
-    return pass_through(blob.origin, blob.policy.protocol, range);
+    return open_direct(
+        blob, range, avoids_peers ? paused_cause : "no node holds it and mirror.on_miss is not_found");
   }
   if (blob.policy.size_only)
     return std::make_unique<SizeReader>(strand_, deps_.metrics, blob.origin);
+  if (avoids_peers) return open_unshared(blob, range, paused_cause);
   // Chunks are proven by sha256 midstates, so blobs with other digests cannot be shared.
-  if (avoids_peers || blob.digest.algorithm() != DigestAlgorithm::sha256)
-    return open_unshared(blob, range);
+  if (blob.digest.algorithm() != DigestAlgorithm::sha256)
+    return open_unshared(blob, range, "only blobs with a sha256 digest can be shared");
   return open_shared(blob, range, *origin_id);
 }
 
@@ -271,7 +281,8 @@ ContentDriver::Reader ContentDriver::open_shared(const content::BlobRef& blob, c
     blob.origin->connect_ahead();
   const auto swarm = join_swarm(blob, origin_id);
   if (!swarm) {
-    if (fetches_on_miss_ || !blob.policy.can_fall_back) return open_unshared(blob, range);
+    if (fetches_on_miss_ || !blob.policy.can_fall_back)
+      return open_unshared(blob, range, "too many downloads are running");
     return std::make_unique<FailedReader>(MirrorError::unavailable);
   }
   // If the size is known and the cache has no room, the swarm fails before it has a reader.
@@ -290,17 +301,17 @@ ContentDriver::Reader ContentDriver::open_shared(const content::BlobRef& blob, c
   Reader reader = std::make_unique<SwarmReader>(deps, *swarm, blob, range, std::move(trickle));
   if (!blob.policy.lazy || !(lazy_reads_from_upstream_ || withholds)) return reader;
   // The swarm reader is not read. It keeps the download going, so that the blob gets proven.
-  return std::make_unique<OriginReader>(strand_, deps_.metrics, blob.origin, blob.policy.protocol,
-                                        range, std::move(reader));
+  const char* cause = withholds ? "transfer.early_bytes is own" : "mirror.lazy_reads is upstream";
+  return open_direct(blob, range, cause, std::move(reader));
 }
 
 ContentDriver::Reader ContentDriver::open_unshared(const content::BlobRef& blob,
-                                                   const Range& range) {
-  if (blob.policy.lazy) return pass_through(blob.origin, blob.policy.protocol, range);
+                                                   const Range& range, std::string_view cause) {
+  if (blob.policy.lazy) return open_direct(blob, range, cause);
   const Range asked = blob.origin->serves_ranges() ? range : std::nullopt;
   // A held tail needs the digest, and so also the bytes that an earlier reader has served.
   return std::make_unique<CheckedReader>(
-      pass_through(blob.origin, blob.policy.protocol, asked), blob.digest,
+      open_direct(blob, asked, cause), blob.digest,
       blob.policy.hold_tail ? CheckedReader::Before::read : CheckedReader::Before::unread);
 }
 
@@ -310,6 +321,11 @@ std::optional<SwarmId> ContentDriver::join_swarm(const content::BlobRef& blob,
   deps_.input([&](TimePoint now, transfer::Exchange& exchange) {
     swarm = deps_.distributor.open(now, {blob.digest, origin_id});
     if (!swarm) return;
+    if (is_bench_origin(origin_id)) {
+      bench_swarm_ = swarm;
+    } else {
+      deps_.activity.swarm_joined(*swarm, label_of(blob), role_of(blob, origin_id));
+    }
     const bool may_retry =
         deps_.fetches.add_target(*swarm, {blob.origin, blob.size, blob.policy.protocol});
     if (may_retry) exchange.retry_upstream(now, *swarm);
@@ -332,7 +348,7 @@ void ContentDriver::chunk_ready(SwarmId swarm, ChunkIndex chunk, transfer::Chunk
   const content::Source source = source_of(from);
   const std::uint64_t added = swarms_.add_chunk(swarm, chunk, source);
   // The FetchDriver counts upstream bytes as they arrive, including those that are never stored.
-  if (added > 0 && source != content::Source::upstream)
+  if (added > 0 && source != content::Source::upstream && swarm != bench_swarm_)
     deps_.metrics.add_bytes(swarms_.protocol_of(swarm), source, added);
 }
 
@@ -349,6 +365,8 @@ void ContentDriver::swarm_failed(SwarmId swarm, transfer::SwarmError error) {
 }
 
 void ContentDriver::note_place(const content::BlobRef& blob) {
+  ContentNames& names = deps_.activity.names();
+  if (names.find(blob.digest).empty()) names.set(blob.digest, label_of(blob).name);
   const std::string_view collection = blob.origin->collection();
   if (collection.empty()) return;
   if (places_.size() >= places_max) places_.clear();

@@ -24,8 +24,9 @@
 
 namespace waggle::node {
 
-/// For logs.
-[[nodiscard]] const char* to_text(transfer::SwarmError error);
+class Activity;
+
+[[nodiscard]] content::Source source_of(transfer::ChunkSource source);
 
 /// All must outlive the ContentDriver.
 struct ContentDeps {
@@ -37,6 +38,7 @@ struct ContentDeps {
   CoreInput input;
   std::function<TimePoint()> now;
   content::SharedLookups& lookups;
+  Activity& activity;
   /// containerd's content store, if a blob in it needs no second copy; otherwise empty.
   std::string containerd_store{};
   bool is_own_only = false;  ///< transfer.early_bytes is `own`
@@ -95,8 +97,12 @@ class ContentDriver final : public content::BlobStore {
   /// A reader of a transient swarm. Null if their memory is used up.
   [[nodiscard]] Reader open_in_memory(const content::BlobRef& blob, const Range& range,
                                       std::uint64_t size);
-  /// Bypasses cache and cluster.
-  [[nodiscard]] Reader open_unshared(const content::BlobRef& blob, const Range& range);
+  /// Bypasses cache and cluster. @param cause  why, for the log
+  [[nodiscard]] Reader open_unshared(const content::BlobRef& blob, const Range& range,
+                                     std::string_view cause);
+  /// The same without checking the digest. @param beside  see OriginReader
+  [[nodiscard]] Reader open_direct(const content::BlobRef& blob, const Range& range,
+                                   std::string_view cause, Reader beside = nullptr);
   /// nullopt when too many swarms are open.
   [[nodiscard]] std::optional<SwarmId> join_swarm(const content::BlobRef& blob,
                                                   const std::string& origin_id);
@@ -114,6 +120,7 @@ class ContentDriver final : public content::BlobStore {
   SwarmTable swarms_;
   std::map<Digest, std::string> places_;
   std::map<SwarmId, std::uint64_t> transient_bytes_;  ///< the memory of each transient swarm
+  std::optional<SwarmId> bench_swarm_;  ///< of the latest `waggle bench net`
   std::uint64_t transient_count_ = 0;
   bool is_draining_ = false;
 };

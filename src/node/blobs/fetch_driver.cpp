@@ -216,10 +216,25 @@ asio::awaitable<Result<mirror::UpstreamHead>> FetchDriver::ask(std::shared_ptr<F
     fetch->request = target.origin->get(asked, target.expected_size);
     auto head = co_await fetch->request->start();
     count_answer(metrics_, head);
+    report_answer(*fetch, head);
     const bool is_first_range = asked && range.first == 0;
     if (fetch->canceled || !is_first_range || !head || !refuses_range(*head)) co_return head;
     asked.reset();
   }
+}
+
+void FetchDriver::report_answer(const Fetch& fetch,
+                                const Result<mirror::UpstreamHead>& head) const {
+  const content::Origin& origin = *fetch.target.origin;
+  if (fetch.canceled || !origin.is_server()) return;
+  std::string cause;
+  if (!head) {
+    const std::string refused = fetch.request->refused();
+    cause = (refused.empty() ? origin.host() : refused) + ": " + head.error().message();
+  } else if (mirror::error_of(head)) {
+    cause = origin.host() + " answered " + std::to_string(head->status);
+  }
+  on_failure_(fetch.command.swarm, std::move(cause));
 }
 
 // The head of the first way that is not denied. Each is asked once.
@@ -248,24 +263,24 @@ FetchEnd FetchDriver::end_of_status(const Fetch& fetch, const mirror::UpstreamHe
     if (head.login_refused)
       return {FetchEnd::Kind::unauthorized, {}};  // the upstream client logs it
     if (head.redirected) {
-      note(fetch.target, "it redirects to an address that refuses", status + ", " + blob,
+      note(fetch.target, "the storage that it redirects to refused the request", status + ", " + blob,
            "compare the clocks of the registry and its storage");
       return {FetchEnd::Kind::failed, {}};
     }
-    note(fetch.target, "it wants a credential, or another one", status + ", " + blob,
+    note(fetch.target, "authentication failed or is required", status + ", " + blob,
          "set upstream.registries or upstream.docker_config");
     return {FetchEnd::Kind::unauthorized, {}};
   }
   if (head.status == 404 || head.status == 410) return {FetchEnd::Kind::not_found, {}};
   if (head.status == 429 || head.status == 503) {
     const auto seconds = to_seconds(head.retry_after.value_or(Duration::zero()));
-    note(fetch.target, "it is overloaded or limits us",
+    note(fetch.target, "the server is overloaded or rate limits requests",
          status + ", Retry-After " + std::to_string(static_cast<unsigned>(seconds)) + " s",
-         "raise its limits, or give waggle a credential with higher ones");
+         "raise its rate limit, or configure a credential with a higher one");
     return {fetch.gave_up ? FetchEnd::Kind::unauthorized : FetchEnd::Kind::throttled,
             head.retry_after, !head.paused};
   }
-  note(fetch.target, "it fails", status + ", " + blob, "look at the registry's own log");
+  note(fetch.target, "the server answered with an error", status + ", " + blob, "check the server's log");
   return {fetch.gave_up ? FetchEnd::Kind::unauthorized : FetchEnd::Kind::failed, {}};
 }
 
@@ -274,13 +289,14 @@ FetchEnd FetchDriver::end_of_error(const Fetch& fetch, const boost::system::erro
   // The upstream client logs the hosts that it refuses or cannot connect.
   const bool is_logged = fetch.request && !fetch.request->refused().empty();
   if (kind == FetchEnd::Kind::canceled || is_logged) return {kind, {}};
+  on_failure_(fetch.command.swarm, fetch.target.origin->host() + ": " + error.message());
   const std::string blob = fetch.command.key.digest.to_string();
   if (error == mirror::MirrorError::protocol) {
-    note(fetch.target, "its answers are no HTTP/1.1, or their lengths contradict each other", blob,
-         "look at the registry and at what stands before it");
+    note(fetch.target, "invalid HTTP response", blob,
+         "check the server and any proxy in front of it");
   } else {
-    note(fetch.target, "it does not deliver", error.message() + ", " + blob,
-         "check the network, a proxy or firewall on the way, and the registry");
+    note(fetch.target, "the request failed", error.message() + ", " + blob,
+         "check the server, the network, and any proxy or firewall");
   }
   return {kind, {}};
 }
@@ -296,9 +312,9 @@ void FetchDriver::note_wrong_bytes(SwarmId swarm) {
   const auto ways = ways_.find(swarm);
   if (ways == ways_.end() || ways->second.targets.empty()) return;
   const FetchTarget& target = ways->second.targets.front();
-  note(target, "its bytes do not have the digest asked for",
+  note(target, "the content does not match its digest",
        std::string(target.origin->collection()),
-       "look for a broken cache or proxy before it, or a damaged blob in it");
+       "check the blob on the server, and any cache or proxy in front of it");
 }
 
 // The head, the size it teaches, and the file to write to. nullopt: the body may follow.

@@ -62,6 +62,9 @@ class FetchDriver {
 
   /// Told after each read, and inside it: the bytes are there for the call only.
   void tell_fresh_bytes(FreshBytes told) { fresh_ = std::move(told); }
+  using FailureListener = std::function<void(SwarmId, std::string cause)>;
+  /// Is told why a request failed, and an empty cause when one succeeds.
+  void on_failure(FailureListener listener) { on_failure_ = std::move(listener); }
   /// One more way to the swarm's blob, tried before the older ones; one that upstream denies is
   /// dropped. At most limits::fetch_targets_max are kept.
   /// @return true when it is new and the ways before it had failed: the core may try again
@@ -104,6 +107,7 @@ class FetchDriver {
                                                  const mirror::UpstreamHead& head);
   [[nodiscard]] transfer::FetchEnd end_of_error(const Fetch& fetch,
                                                 const boost::system::error_code& error);
+  void report_answer(const Fetch& fetch, const Result<mirror::UpstreamHead>& head) const;
   void note(const FetchTarget& target, std::string what, std::string about, std::string remedy);
   boost::asio::awaitable<transfer::FetchEnd> transfer_body(std::shared_ptr<Fetch> fetch);
   /// Waits until the budget has room for a chunk. @return false if the fetch has to end
@@ -130,6 +134,7 @@ class FetchDriver {
   std::shared_ptr<RateLimit> download_;
   CoreInput input_;
   FreshBytes fresh_;
+  FailureListener on_failure_ = [](SwarmId, const std::string&) {};
   ReadBatching batching_;
   ChunkBuffers buffers_;
   ChunkBudget budget_;

@@ -34,11 +34,15 @@ asio::awaitable<Result<content::BlobInfo>> ask_size(std::shared_ptr<const conten
 OriginReader::OriginReader(asio::any_io_executor strand, ops::Metrics& metrics,
                            std::shared_ptr<const content::Origin> origin, ops::Protocol protocol,
                            const std::optional<mirror::RangeSpec>& range,
-                           std::unique_ptr<content::BlobReader> beside)
+                           std::unique_ptr<content::BlobReader> beside, content::ReadReport report)
     : strand_(std::move(strand)),
       state_(std::make_shared<State>(State{
           .metrics = metrics, .origin = std::move(origin), .range = range, .protocol = protocol})),
-      beside_(std::move(beside)) {}
+      beside_(std::move(beside)),
+      report_(std::move(report)) {
+  state_->report = &report_;
+  report_.needs_network();
+}
 
 OriginReader::~OriginReader() {
   state_->alive = false;
@@ -51,7 +55,10 @@ void OriginReader::async_open(content::Callback<content::BlobInfo> done) {
       [](std::shared_ptr<State> state,
          content::Callback<content::BlobInfo> callback) -> asio::awaitable<void> {
         auto info = co_await open(state);
-        if (state->alive) callback(std::move(info));
+        if (!state->alive) co_return;
+        if (info) state->report->set_size(info->size);
+        if (!info) state->report->failed(info.error());
+        callback(std::move(info));
       }(state_, std::move(done)),
       asio::detached);
 }
@@ -64,7 +71,11 @@ void OriginReader::async_read(std::uint64_t offset, MutableByteView buffer,
          content::Callback<std::size_t> callback) -> asio::awaitable<void> {
         const auto bytes = co_await read(state, from, out.size());
         if (!state->alive) co_return;
-        if (!bytes) co_return callback(bytes.error());
+        if (!bytes) {
+          state->report->failed(bytes.error());
+          co_return callback(bytes.error());
+        }
+        state->report->served(content::Source::upstream, bytes->size());
         std::copy(bytes->begin(), bytes->end(), out.begin());
         callback(bytes->size());
       }(state_, offset, buffer, std::move(done)),
@@ -136,6 +147,7 @@ asio::awaitable<Result<std::size_t>> OriginReader::read_body(
   if (!count) co_return count;
   state->at += *count;
   state->metrics.add_bytes(state->protocol, ops::ByteSource::upstream, *count);
+  if (state->alive) state->report->received_from_upstream(*count);
   co_return count;
 }
 

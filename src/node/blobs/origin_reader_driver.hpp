@@ -5,6 +5,7 @@
 #include "base/bytes.hpp"
 #include "content/blob_reader.hpp"
 #include "content/origin_driver.hpp"
+#include "content/read_report.hpp"
 #include "ops/metrics.hpp"
 
 #include <boost/asio/any_io_executor.hpp>
@@ -25,7 +26,7 @@ class OriginReader final : public content::BlobReader {
   OriginReader(boost::asio::any_io_executor strand, ops::Metrics& metrics,
                std::shared_ptr<const content::Origin> origin, ops::Protocol protocol,
                const std::optional<mirror::RangeSpec>& range,
-               std::unique_ptr<content::BlobReader> beside);
+               std::unique_ptr<content::BlobReader> beside, content::ReadReport report = {});
   /// Cancels.
   ~OriginReader() override;
   void async_open(content::Callback<content::BlobInfo> done) override;
@@ -45,6 +46,7 @@ class OriginReader final : public content::BlobReader {
     std::optional<std::uint64_t> size;
     std::uint64_t at = 0;  ///< the next byte of the body
     bool alive = true;
+    content::ReadReport* report = nullptr;  ///< valid while `alive`
   };
   static boost::asio::awaitable<Result<content::BlobInfo>> open(std::shared_ptr<State> state);
   static Result<void> adopt(State& state, const mirror::UpstreamHead& head);
@@ -56,6 +58,7 @@ class OriginReader final : public content::BlobReader {
   boost::asio::any_io_executor strand_;
   std::shared_ptr<State> state_;
   std::unique_ptr<content::BlobReader> beside_;
+  content::ReadReport report_;
 };
 
 /// Asks the origin for a blob's size and fetches nothing. Reads fail.

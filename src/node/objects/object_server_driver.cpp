@@ -7,10 +7,10 @@
 #include "mirror/buckets/s3_handler_driver.hpp"
 #include "mirror/s3/access_keys.hpp"
 #include "mirror/stores/backing_store_driver.hpp"
+#include "node/activity/request_recorder_driver.hpp"
 #include "node/blobs/fetch_driver.hpp"
 #include "node/config/settings_driver.hpp"
 #include "node/system/log_driver.hpp"
-#include "node/system/log_limiter.hpp"
 #include "ops/metrics.hpp"
 
 #include <utility>
@@ -66,19 +66,6 @@ mirror::s3::BackingStores open_backing_stores(const boost::asio::any_io_executor
   return stores;
 }
 
-mirror::ServedCallback object_request_recorder(ops::Metrics& metrics) {
-  return [&metrics](const mirror::ServedRequest& request) {
-    metrics.count_request(ops::Protocol::object, request.status,
-                          request.first_byte.value_or(request.duration), request.duration,
-                          request.times);
-    if (!logger(LogModule::objects).should_log(spdlog::level::debug)) return;
-    logger(LogModule::objects)
-        .debug("{} {} -> {} {} bytes{} in {:.3f} s", request.method, loggable(request.target),
-               request.status, request.body_bytes, request.cut ? " (cut)" : "",
-               to_seconds(request.duration));
-  };
-}
-
 mirror::HttpServerConfig object_http_config(const Config::Objects& config, std::size_t workers) {
   mirror::HttpServerConfig server;
   server.allow_all = true;  // off loopback the signature decides
@@ -104,7 +91,7 @@ ObjectServer::ObjectServer(const boost::asio::any_io_executor& executor, const D
       mirror::s3::Handler::Deps{table_, deps.writers, stores_, reads_},
       mirror::s3::HandlerConfig{config.access == "open",
                                 [this](std::string_view key) { return keys_->secret_of(key); },
-                                object_request_recorder(deps.metrics)});
+                                request_recorder(ops::Protocol::object, deps.metrics, deps.activity)});
   mirror::HttpServerConfig http = object_http_config(config, deps.workers);
   if (!config.tls_cert.empty() || !config.tls_key.empty()) {
     auto loaded = mirror::ServerCertificate::load(config.tls_cert, config.tls_key);

@@ -18,6 +18,7 @@ class Handler;
 
 namespace waggle::node {
 
+class Activity;
 struct ConfigResult;
 class AccessKeyFile;
 
@@ -34,6 +35,7 @@ class ObjectServer {
     mirror::SharedObjects& shared;
     mirror::UpstreamDriver& upstream;
     ops::Metrics& metrics;
+    Activity& activity;
     std::size_t workers = 1;  ///< transfer.threads in effect
   };
 

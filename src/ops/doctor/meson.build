@@ -1,2 +1,5 @@
 ops_sources += files(
+  'network_checks.cpp',
+  'storage_checks.cpp',
+  'upstream_checks.cpp',
 )

@@ -4,6 +4,7 @@
 #include <doctest/doctest.h>
 
 #include <algorithm>
+#include <utility>
 
 using namespace waggle;
 using namespace waggle::ops;
@@ -12,6 +13,7 @@ using namespace std::chrono_literals;
 namespace {
 
 using Level = Finding::Level;
+using Tcp = DoctorFacts::Peer::Tcp;
 
 /// A node of a cluster of three, as it should be.
 DoctorFacts healthy() {
@@ -20,15 +22,25 @@ DoctorFacts healthy() {
   facts.rotation = {.sealing = "ab12", .members = 2, .sealed_with_by = 2};
   facts.skews = {{"r.test", 2s}};
   facts.ready = true;
-  facts.members = {{"a", "alive", "1-1", "10.0.0.1:7947", true, false},
-                   {"b", "alive", "1-1", "10.0.0.2:7947", false, false},
-                   {"c", "left", "1-1", "10.0.0.3:7947", false, true}};
-  facts.hints = {{"10.0.0.1:7947", "", true}, {"10.0.0.2:7947", "", false}};
+  facts.members = {
+      {"a", "alive", "1-1", true}, {"b", "alive", "1-1", false}, {"c", "left", "1-1", false}};
+  facts.peers = {{"b", "10.0.0.2:7947", true, Tcp::accepted, "", true, false, ""}};
+  facts.hints = {{"10.0.0.1:7947", "", true, false, {}}, {"10.0.0.2:7947", "", false, false, {0}}};
+  facts.cluster_name = "prod";
+  facts.own_address = "10.0.0.1:7947";
   facts.packet_bytes = 1400;
   facts.paths = {{"b", 1500}};
   facts.data_dir = "/var/lib/waggle";
   facts.disk_free_bytes = 9000;
   facts.registries = {{"r.test", "https://r.test:443", 401, "", {}}};
+  return facts;
+}
+
+/// A node that has never met the other address of cluster.join.
+DoctorFacts alone_with(Tcp answer) {
+  DoctorFacts facts = healthy();
+  facts.members.resize(1);
+  facts.peers = {{"", "10.0.0.2:7947", false, answer, "connection refused", false, false, ""}};
   return facts;
 }
 
@@ -62,9 +74,11 @@ TEST_SUITE("ops/doctor") {
       CHECK(finding.to_do.empty());
       CHECK_FALSE(finding.what.empty());
     }
-    CHECK(checks == std::vector<std::string>{"config", "key", "rotation", "identity", "clock",
-                                             "index", "members", "hints", "udp", "mtu", "versions",
-                                             "data_dir", "disk", "upstream", "pause"});
+    CHECK(checks == std::vector<std::string>{
+                        "config", "key",         "rotation", "identity", "clock", "index",
+                        "paused", "members",     "hints",    "cluster",  "udp",   "tcp",
+                        "mtu",    "versions",    "data_dir", "disk",     "store", "upstream",
+                        "pause",  "huggingface", "buckets"});
   }
 
   TEST_CASE("a key that others may read or write, or that is not there") {
@@ -109,7 +123,8 @@ TEST_SUITE("ops/doctor") {
     CHECK(not_ok(facts).empty());
     facts.rotation.two_keys_for = 26h;
     finding = only(facts);
-    CHECK(has(finding.what, "two keys for 26 h: 2 of 2 members seal with ab12, 1 accept cd34"));
+    CHECK(has(finding.what,
+              "two keys for 26 h: 2 of 2 members have primary key ab12, 1 accept cd34"));
     CHECK(has(finding.to_do, "retire"));
   }
 
@@ -144,15 +159,12 @@ TEST_SUITE("ops/doctor") {
   TEST_CASE("members that do not answer, a node that is alone, an index that is not ready") {
     auto facts = healthy();
     facts.members[2].state = "faulty";
-    facts.members[2].tcp_open = false;
     CHECK(only(facts).check == "members");
     CHECK(has(only(facts).what, "c (faulty)"));
     facts = healthy();
     facts.ready = false;
     CHECK(only(facts).check == "index");
-    facts = healthy();
-    facts.members.resize(1);
-    facts.hints[1].problem = "Connection refused";
+    facts = alone_with(Tcp::unreachable);
     const auto findings = not_ok(facts);
     REQUIRE(findings.size() == 2);
     CHECK(findings[0].check == "members");
@@ -162,28 +174,71 @@ TEST_SUITE("ops/doctor") {
     CHECK(not_ok(facts).empty());
   }
 
-  TEST_CASE("a hint that cannot be reached is a warning while others can") {
+  TEST_CASE("a name that does not resolve is a warning while other members are alive") {
     auto facts = healthy();
-    facts.hints.push_back({"dns:gone.test:7947", "host name does not resolve", false});
+    facts.hints.push_back({"dns:gone.test:7947", "no answer", false, false, {}});
     CHECK(only(facts).check == "hints");
     CHECK(only(facts).level == Level::warn);
-    CHECK(has(only(facts).what, "dns:gone.test:7947: host name does not resolve"));
+    CHECK(has(only(facts).what, "dns:gone.test:7947 cannot be resolved: no answer"));
+    facts.hints.back().has_no_records = true;
+    CHECK(has(only(facts).what, "no address records"));
   }
 
-  TEST_CASE("TCP without gossip means that UDP is blocked") {
+  TEST_CASE("the way a handshake ends names the one reason why a node is alone") {
+    for (const auto& [answer, cause] :
+         {std::pair(Tcp::accepted, "UDP is blocked"),
+          std::pair(Tcp::other_key, "cluster key (ab12) differs"),
+          std::pair(Tcp::other_name, "cluster.name (\"prod\") differs"),
+          std::pair(Tcp::silent, "neither waggle's handshake")}) {
+      const auto findings = not_ok(alone_with(answer));
+      REQUIRE(findings.size() == 2);
+      CHECK(findings[1].level == Level::fail);
+      CHECK(has(findings[1].what, cause));
+      CHECK(has(findings[1].what, "10.0.0.2:7947"));
+    }
+    auto facts = alone_with(Tcp::accepted);
+    facts.peers[0].is_self = true;  // under an address that it does not advertise
+    CHECK(not_ok(facts).empty());
+  }
+
+  TEST_CASE("a member that answers gossip has the right key, however its handshake ends") {
     auto facts = healthy();
-    facts.members[2] = {"c", "faulty", "1-1", "10.0.0.3:7947", false, true};
-    auto findings = not_ok(facts);
-    REQUIRE(findings.size() == 2);
-    CHECK(findings[1].check == "udp");
-    CHECK(findings[1].level == Level::fail);
-    CHECK(has(findings[1].what, "10.0.0.3:7947"));
-    facts = healthy();
-    facts.members.resize(1);  // the hint answers on TCP, yet nobody was ever seen
-    findings = not_ok(facts);
-    REQUIRE(findings.size() == 2);
-    CHECK(findings[1].check == "udp");
-    CHECK(has(findings[1].what, "10.0.0.2:7947"));
+    facts.peers[0].tcp = Tcp::other_key;
+    CHECK(only(facts).check == "tcp");
+  }
+
+  TEST_CASE("another cluster in the multicast group is reported only by a node that is alone") {
+    auto facts = healthy();
+    facts.rejected_joins = {{"10.0.0.9:7947", false, true}};
+    CHECK(not_ok(facts).empty());
+    facts.members.resize(1);
+    facts.hints.clear();
+    facts.peers.clear();
+    CHECK(has(only(facts).what, "differs from the key of 10.0.0.9:7947"));
+  }
+
+  TEST_CASE("a missing content store is a problem if it was configured or lies elsewhere") {
+    auto facts = healthy();
+    facts.content_store = {"/store", true, DoctorFacts::ContentStore::State::missing, "", ""};
+    CHECK(not_ok(facts).empty());
+    facts.content_store.found_at = "/k3s/store";
+    CHECK(has(only(facts).to_do, "to /k3s/store"));
+  }
+
+  TEST_CASE("a key that may not list its bucket, and a Hub without whoami, are healthy") {
+    auto facts = healthy();
+    facts.hub = {"https://hub.test:443", "/token", 404, "", ""};
+    facts.buckets = {
+        {"b", "b", {"https://s3.test:443", "/keys", 403, "", ""}, "AccessDenied", false}};
+    CHECK(not_ok(facts).empty());
+    facts.buckets[0].error_code = "InvalidAccessKeyId";
+    CHECK(only(facts).level == Level::fail);
+  }
+
+  TEST_CASE("control characters in a member's name are escaped") {
+    auto facts = healthy();
+    facts.members[2] = {"c\n\x1b", "faulty", "1-1", false};
+    CHECK(has(only(facts).what, "c\\x0a"));
   }
 
   TEST_CASE("a path that is too narrow, and versions that differ") {
@@ -225,8 +280,7 @@ TEST_SUITE("ops/doctor") {
 
   TEST_CASE("keys that have no effect are listed") {
     auto facts = healthy();
-    facts.config_warnings = {
-        "w.yaml:3: transfer.dscp: accepted, but its feature is not in this build"};
+    facts.config_warnings = {"w.yaml:3: log.modules: unknown module"};
     CHECK(only(facts).check == "config");
   }
 }

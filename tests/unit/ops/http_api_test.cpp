@@ -45,6 +45,10 @@ class Source final : public ApiSource {
     return BlobInfo{digest, 10, true, false, 4, {"n1"}};
   }
   std::vector<SwarmInfo> swarms() override { return {}; }
+  std::vector<DownloadInfo> reads() override { return {}; }
+  ContentInfo content() override { return {}; }
+  HistoryInfo history() override { return {}; }
+  std::vector<Event> recent() override { return {}; }
   std::string metrics() override { return "waggle_x 1\n"; }
   void drain() override { drained = true; }
   CacheChange remove_blob(std::string_view text) override {
@@ -123,7 +127,6 @@ TEST_SUITE("ops/http_api") {
     CHECK(nlohmann::json::parse(wrong.body)["error"]["message"] == "w.yaml:1: bad");
     CHECK(ask(source, "POST", "/api/v1/drain", Access::admin).status == 200);
     CHECK(source.drained);
-    CHECK(ask(source, "POST", "/api/v1/pause", Access::admin).status == 501);
     CHECK(ask(source, "PUT", "/api/v1/status", Access::admin).status == 405);
     CHECK(ask(source, "GET", "/nothing").status == 404);
     // Bytes that are no UTF-8 must not break the error body.

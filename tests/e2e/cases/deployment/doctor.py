@@ -9,6 +9,7 @@ import subprocess
 from harness.cases import case, expect, expect_equal
 from harness.clients import Containerd, http_get
 from harness.cluster import program
+from harness.doctor import containerd_files, doctor
 from harness.image import MIB
 from harness.namespace import enter_private_network
 from harness.process import clean_environment, wait_for
@@ -19,38 +20,6 @@ class NoRegistry:
     endpoint = "http://127.0.0.1:9"
 
 
-def containerd_files(context, mirror, hosts=None, config=True):
-    """A config.toml whose config_path has one hosts.toml; the file's path."""
-    home = context.scratch.dir("etc-containerd")
-    certs = context.scratch.dir("etc-containerd", "certs.d", "_default")
-    with open(os.path.join(certs, "hosts.toml"), "w") as file:
-        file.write(hosts or f'[host."{mirror}"]\n  capabilities = ["pull", "resolve"]\n')
-    path = os.path.join(home, "config.toml")
-    with open(path, "w") as file:
-        file.write('version = 2\n[plugins."io.containerd.grpc.v1.cri".registry]\n')
-        file.write(f'  config_path = "{os.path.dirname(certs)}"\n' if config else "\n")
-    return path
-
-
-def doctor(context, node, *args, containerd=None, root=None):
-    """(exit code, the findings that are not ok by their check, all)"""
-    containerd = containerd or containerd_files(context, node.mirror)
-    ran = subprocess.run(
-        [program("waggle"), "doctor", "--api", node.socket, "--json", "--config", node.config_path,
-         "--containerd-config", containerd, "--containerd-root", root or context.scratch.dir("no-containerd"), *args],
-        capture_output=True, text=True, timeout=30, env=clean_environment())
-    expect(ran.returncode in (0, 1), f"exit {ran.returncode}: {ran.stderr}")
-    document = json.loads(ran.stdout)
-    found = {}
-    for finding in document["findings"]:
-        if finding["level"] != "ok":
-            expect(finding["to_do"], f"nothing to do: {finding}")
-            found.setdefault(finding["check"], []).append(finding)
-    failed = any(finding["level"] == "fail" for finding in document["findings"])
-    expect_equal((ran.returncode, document["ok"]), (1, False) if failed else (0, True), "exit code and ok")
-    return ran.returncode, found, document["findings"]
-
-
 def expect_finding(found, check, level, words, what):
     text = " ".join(finding["what"] + " " + finding["to_do"] for finding in found.get(check, []))
     expect(any(finding["level"] == level for finding in found.get(check, [])), f"{what}: {found}")
@@ -59,7 +28,7 @@ def expect_finding(found, check, level, words, what):
 
 def unless_clock(found):
     """A test machine's clock may have no time service."""
-    return sorted(set(found) - {"clock", "disk", "config"})
+    return sorted(set(found) - {"clock"})
 
 
 @case("a healthy cluster has nothing to mend: exit 0, a line per check, for people and as JSON")
@@ -71,7 +40,7 @@ def _(context):
     checks = {finding["check"] for finding in everything}
     expect_equal(checks, {"daemon", "config", "key", "clock", "index", "members", "hints", "udp", "mtu", "versions",
                           "data_dir", "disk", "upstream", "pause", "rotation", "identity", "ports", "containerd",
-                          "tainted"}, "checks")
+                          "tainted", "paused", "cluster", "tcp", "store", "huggingface", "buckets"}, "checks")
     text = subprocess.run([program("waggle"), "doctor", "--api", node.socket], capture_output=True, text=True,
                           timeout=30, env=clean_environment()).stdout
     expect("ok    daemon" in text and "failed" in text, text)
@@ -97,7 +66,7 @@ def _(context):
     pausing.status = (429, {"Retry-After": "30"})
     config = {"upstream": {"registries": {"off.test": {"endpoint": f"http://{store.host}"},
                                           "busy.test": {"endpoint": f"http://{pausing.host}"}}},
-              "cache": {"min_free": "99%"}, "transfer": {"early_bytes": "own"}}
+              "cache": {"min_free": "99%"}, "log": {"modules": {"gosip": "debug"}}}
     cluster = context.idle_cluster(NoRegistry, 2, config)
     node = cluster.nodes[0].start()
     wait_for(node.alive, 10, "it answers")
@@ -108,7 +77,7 @@ def _(context):
     expect_finding(found, "upstream", "fail", "registry.test", "unreachable registry")
     expect_finding(found, "pause", "warn", "busy.test", "pausing registry")
     expect_finding(found, "clock", "fail", "ahead of off.test", "clock")
-    expect_finding(found, "config", "warn", "transfer.early_bytes", "a key without effect")
+    expect_finding(found, "config", "warn", "log.modules", "an unknown module")
     expect_finding(found, "hints", "fail", "12:7947", "the other node is not there")
     expect_finding(found, "members", "fail", "alone", "alone")
     expect_finding(found, "index", "fail", "not ready", "a node that waits for its peers")
@@ -144,7 +113,7 @@ def _(context):
     ran = subprocess.run([program("waggle"), "doctor", "--json", "--api", f"http://{api.host}"], capture_output=True,
                          text=True, timeout=30, env=clean_environment())
     expect_equal(ran.returncode, 1, ran.stdout)
-    expect("somebody else answers" in ran.stdout, ran.stdout)
+    expect("another program answers" in ran.stdout, ran.stdout)
     expect("/livez?nonce=" in thief.requests[0][0], f"{thief.requests}")
 
 

@@ -6,9 +6,7 @@
 import glob
 import json
 import os
-import pty
 import re
-import select
 import shutil
 import socket
 import subprocess
@@ -38,66 +36,6 @@ def made(context, script, *arguments, name):
         subprocess.run(["python3", os.path.join(ROOT, "deploy", "manual", script), *arguments], stdout=file, check=True,
                        timeout=60)
     return path
-
-
-def verbs_in_help():
-    text = subprocess.run([program("waggle"), "--help"], capture_output=True, text=True, timeout=20).stdout
-    verbs = set(re.findall(r"^  ([a-z-]+) ", text.partition("Subcommands:")[2], re.M))
-    expect({"status", "containerd", "bench"} <= verbs, text)
-    return verbs
-
-
-@case("bash completes every verb that waggle --help lists, and the verbs below it")
-def _(context):
-    script = made(context, "completion.py", "bash", program("waggle"), name="waggle")
-
-    def complete(*words):
-        """What bash offers after `words`; the last is begun."""
-        ran = subprocess.run(["bash", "-c", 'source "$0"; COMP_WORDS=("$@"); COMP_CWORD=$(($# - 1)); _waggle; '
-                              'printf "%s\\n" "${COMPREPLY[@]}"', script, *words],
-                             capture_output=True, text=True, timeout=20)
-        expect_equal(ran.stderr, "", "bash says")
-        return set(ran.stdout.split())
-
-    expect_equal({word for word in complete("waggle", "") if word[0] != "-"}, verbs_in_help(), "verbs")
-    expect_equal(complete("waggle", "--json", "containerd", "re"), {"revert"}, "after containerd")
-    expect_equal(complete("waggle", "bench", "--only", ""), {"upstream", "p2p"}, "what --only takes")
-
-
-@slow("fish and zsh complete the same")
-def _(context):
-    fish = made(context, "completion.py", "fish", program("waggle"), name="waggle.fish")
-    zsh = made(context, "completion.py", "zsh", program("waggle"), name="_waggle")
-    home = {**clean_environment(), "HOME": context.scratch.dir("home"), "TERM": "dumb"}
-
-    def complete(line):
-        ran = subprocess.run(["fish", "-c", f"source {fish}; complete -C '{line}'"], capture_output=True, text=True,
-                             timeout=20, env=home)
-        return {offer.partition("\t")[0] for offer in ran.stdout.splitlines()}
-
-    expect_equal(complete("waggle "), verbs_in_help(), "fish: verbs")
-    expect_equal(complete("waggle containerd re"), {"revert"}, "fish: after containerd")
-    terminal, shell = pty.openpty()
-    child = subprocess.Popen(["zsh", "-f", "-i"], stdin=shell, stdout=shell, stderr=shell, env=home,
-                             start_new_session=True)
-    context.scratch.defer(child.wait)
-    context.scratch.defer(child.kill)
-    os.set_blocking(terminal, False)
-    seen = []
-
-    def shows(words):
-        """Whether the terminal has shown them since the last keys."""
-        if select.select([terminal], [], [], 0)[0]:
-            seen.append(os.read(terminal, 65536).decode(errors="replace"))
-        return words in "".join(seen)
-
-    load = f"fpath=({os.path.dirname(zsh)} $fpath); autoload -U compinit; compinit -u -D; echo re''ady\n"
-    for keys, words in ((load, "ready"), ("waggle \t", "nodes that hold a digest"),
-                        ("\x15waggle containerd \t", "take out what apply added"),
-                        ("\x15waggle bench --only \t", "p2p")):
-        seen.clear()
-        os.write(terminal, keys.encode())
-        wait_for(lambda words=words: shows(words), 20, f"zsh shows {words!r}")
 
 
 @slow("man has nothing to complain of in the manual")

@@ -4,7 +4,6 @@ import fcntl
 import json
 import os
 import pathlib
-import pty
 import subprocess
 import urllib.parse
 
@@ -268,21 +267,6 @@ def _(context):
     status["listeners"] = {"huggingface": []}
     user.fails(["hf:org/model"], "set huggingface.bind")
     expect_equal({request.path for request in api.requests}, {"/api/v1/status"}, "requests to the other server")
-
-
-@case("a terminal shows progress")
-def _(context):
-    hub, user = hub_as_mirror(context)
-    hub.add("org/model", {"weights": Lfs(os.urandom(2 * MIB))})
-    hub.hold_after(MIB)
-    reader, terminal = pty.openpty()
-    os.set_blocking(reader, False)
-    with open(reader, "rb", buffering=0) as screen, open(terminal, "wb") as stderr:
-        run = subprocess.Popen([*user.command, "hf:org/model"], env={"HOME": user.home}, stdout=stderr, stderr=stderr)
-        context.scratch.defer(run.kill)
-        wait_for(lambda: b"0 of 1 files, 1.0 MiB of 2.0 MiB" in (screen.read(4096) or b""), 20, "a line of progress")
-        hub.release()
-        expect_equal(run.wait(20), 0, "exit code")
 
 
 @case("a digest comes from the node or its peers")

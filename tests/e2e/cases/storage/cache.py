@@ -79,7 +79,7 @@ def _(context):
         expect_equal(http_get(f"{node.mirror}/v2/{image.repo}/blobs/{blob.digest}{NS}").status, 200, blob.digest)
     wait_for(lambda: all((node.api(f"blobs/{blob.digest}") or {}).get("complete") for blob in image.blobs), 10, "all here")
     sound = node.waggle("verify")
-    expect_equal((sound.returncode, sound.stdout.split(";")[1].strip()), (0, "0 rotten"), "all sound")
+    expect_equal((sound.returncode, sound.stdout.split(";")[1].strip()), (0, "0 corrupt"), "all sound")
 
     flip(blob_file(node, image.biggest.digest), 2 * MIB)
     found = node.waggle("--json", "verify")

@@ -1,0 +1,29 @@
+// The JSON form of a node's activity, for the routes of the ops API.
+#pragma once
+
+#include "ops/activity_info.hpp"
+
+#include <nlohmann/json.hpp>
+
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace waggle::ops {
+
+using Json = nlohmann::ordered_json;
+
+/// One line. Names from other nodes and from files need not be valid UTF-8.
+[[nodiscard]] std::string json_text(const Json& value);
+[[nodiscard]] Json text_or_null(const std::string& text);
+[[nodiscard]] Json number_or_null(const std::optional<double>& number);
+
+[[nodiscard]] Json traffic_json(const Traffic& traffic);
+/// Without the chunks.
+[[nodiscard]] Json download_json(const DownloadInfo& download);
+[[nodiscard]] Json reads_json(const std::vector<DownloadInfo>& reads);
+[[nodiscard]] Json content_json(const ContentInfo& content);
+[[nodiscard]] Json history_json(const HistoryInfo& history);
+[[nodiscard]] Json recent_json(const std::vector<Event>& events);
+
+}  // namespace waggle::ops
