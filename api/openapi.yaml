@@ -196,7 +196,10 @@ paths:
               schema:
                 type: object
                 required: [id, data]
-                properties: { id: { type: string }, data: { type: string, description: "an Event, as JSON" } }
+                properties:
+                  id: { type: string }
+                  event: { type: string, enum: [message] }
+                  data: { type: string, description: "an Event, as JSON" }
         "400": { $ref: "#/components/responses/Error" }
         "403": { $ref: "#/components/responses/Error" }
         "503": { $ref: "#/components/responses/Error" }

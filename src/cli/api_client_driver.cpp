@@ -79,7 +79,8 @@ asio::awaitable<Result<ApiReply>> over_unix(std::string socket_path, const ApiCa
   co_return co_await exchange(std::move(stream), "localhost", call);
 }
 
-asio::awaitable<Result<ApiReply>> over_tcp(std::string host, std::string port, const ApiCall* call) {
+asio::awaitable<Result<ApiReply>> over_tcp(std::string host, std::string port,
+                                           const ApiCall* call) {
   const auto executor = co_await asio::this_coro::executor;
   Error error;
   auto token = asio::redirect_error(asio::use_awaitable, error);

@@ -6,6 +6,8 @@
 #include "cli/arguments.hpp"
 #include "cli/bench_report.hpp"
 #include "cli/table.hpp"
+#include "cli/terminal/progress_driver.hpp"
+#include "cli/terminal/terminal_driver.hpp"
 #include "cli/verb.hpp"
 #include "http/auth/ca_file_driver.hpp"
 #include "http/auth/credential_store_driver.hpp"
@@ -18,8 +20,6 @@
 #include "mirror/oci/api_paths.hpp"
 #include "mirror/oci/image.hpp"
 #include "mirror/oci/oci.hpp"
-#include "cli/terminal/terminal_driver.hpp"
-#include "cli/terminal/progress_driver.hpp"
 
 #include <fmt/chrono.h>
 #include <fmt/format.h>
@@ -289,7 +289,8 @@ class Bench {
     const auto head = co_await request->start();
     if (!head || head->status >= 400) {
       problem_ =
-          fmt::format("cannot read {} from upstream: {}", quote_argument(bench_.target.substr(0, bench_.target.find('?'))),
+          fmt::format("cannot read {} from upstream: {}",
+                      quote_argument(bench_.target.substr(0, bench_.target.find('?'))),
                       head ? "HTTP " + std::to_string(head->status) : head.error().message());
       co_return std::nullopt;
     }
@@ -337,7 +338,7 @@ class Bench {
               mirror::RangeSpec{mirror::RangeSpec::Kind::closed, range.first, range.last, 0};
           const auto read = co_await time_read(mode, std::move(target), range.size());
           side(mode).reads.push_back(read);
- progress_.add_item();
+          progress_.add_item();
         }
         side(mode).seconds += seconds_since(start);
       }
@@ -353,7 +354,7 @@ class Bench {
       auto target = mode == "p2p" ? mirror_target(path) : registry_target(path);
       const auto read = co_await time_read(mode, std::move(target), blob.size);
       side(mode).reads.push_back(read);
- progress_.add_item();
+      progress_.add_item();
     }
   }
 
@@ -401,8 +402,8 @@ int run_bench(const Options& options, const BenchOptions& bench,
     image = mirror::ImageName{url->origin.host_header(), {}, {}};
   }
   if (!image) {
-    print_error(fmt::format("{} is neither an image nor a URL: {}",
-               quote_argument(bench.target), problem));
+    print_error(
+        fmt::format("{} is neither an image nor a URL: {}", quote_argument(bench.target), problem));
     return exit_usage;
   }
   warn_about_files(bench);

@@ -1,10 +1,10 @@
 // waggle rm, gc, verify, warm, unpin: what an operator does with this node's cache.
 #include "cli/arguments.hpp"
-#include "cli/terminal/progress_driver.hpp"
 #include "cli/table.hpp"
+#include "cli/terminal/progress_driver.hpp"
+#include "cli/terminal/terminal_driver.hpp"
 #include "cli/verb.hpp"
 #include "http/text.hpp"
-#include "cli/terminal/terminal_driver.hpp"
 
 #include <fmt/format.h>
 #include <boost/url/encode.hpp>
@@ -125,8 +125,8 @@ int run_verify(const Options& options, const std::string& digest) {
 }
 
 int run_warm(const Options& options, const std::string& image, bool pin) {
-  return run_image_job(options, "/api/v1/warm", image, pin ? "&pin=true" : "",
-                       "prefetching", pin ? "cached and pinned" : "cached");
+  return run_image_job(options, "/api/v1/warm", image, pin ? "&pin=true" : "", "prefetching",
+                       pin ? "cached and pinned" : "cached");
 }
 
 int run_unpin(const Options& options, const std::string& image_or_digest) {

@@ -1,16 +1,14 @@
 // Calls of the API with errors a person can act on.
 #include "cli/api_client_driver.hpp"
 #include "cli/arguments.hpp"
+#include "cli/terminal/progress_driver.hpp"
+#include "cli/terminal/terminal_driver.hpp"
+#include "cli/terminal/terminal_text.hpp"
 #include "cli/verb.hpp"
 #include "http/text.hpp"
 #include "mirror/oci/image.hpp"
-#include "cli/terminal/terminal_driver.hpp"
-#include "cli/terminal/progress_driver.hpp"
-#include "cli/terminal/terminal_text.hpp"
 
 #include <fmt/format.h>
-
-
 
 namespace waggle::cli {
 namespace {
@@ -83,8 +81,8 @@ std::optional<nlohmann::ordered_json> remove(const Options& options, const std::
 std::optional<std::string> resolve_digest(const Options& options, const std::string& typed) {
   const auto digest = parse_digest_argument(typed);
   if (!digest) {
-    print_error(fmt::format("{} is not a digest\n  use sha256:<64 hex digits>",
-               quote_argument(typed)));
+    print_error(
+        fmt::format("{} is not a digest\n  use sha256:<64 hex digits>", quote_argument(typed)));
     return std::nullopt;
   }
   note_resolved(options, typed, digest->to_string());

@@ -1,8 +1,8 @@
 // waggle keygen: a new cluster key, as base64 in a file that only its owner reads.
 #include "base/crypto/keys.hpp"
 #include "base/crypto/random_source.hpp"
-#include "cli/verb.hpp"
 #include "cli/terminal/terminal_driver.hpp"
+#include "cli/verb.hpp"
 
 #include <fmt/format.h>
 
@@ -20,19 +20,19 @@ int run_keygen(const Options& options, const std::string& file) {
   const std::string text = key + "\n";
   if (file.empty() || file == "-") {
     if (options.json) {
- print_json({{"key", key}});
- } else {
- fmt::print("{}", text);
- }
+      print_json({{"key", key}});
+    } else {
+      fmt::print("{}", text);
+    }
     return exit_ok;
   }
   const int descriptor = ::open(file.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
   if (descriptor < 0) {
     const int error = errno;
-    print_error(fmt::format("cannot create the key file {}: {}\n  {}", file, std::strerror(error),
-                            error == EEXIST
-                                ? "It exists already; a key is never overwritten. Choose another name."
-                                : "Choose a path in a directory that you may write to."));
+    print_error(fmt::format(
+        "cannot create the key file {}: {}\n  {}", file, std::strerror(error),
+        error == EEXIST ? "It exists already; a key is never overwritten. Choose another name."
+                        : "Choose a path in a directory that you may write to."));
     return exit_failed;
   }
   const bool written =

@@ -1,7 +1,7 @@
 // waggle ls: the blobs of this node, complete and partial.
 #include "cli/table.hpp"
-#include "cli/verb.hpp"
 #include "cli/terminal/terminal_driver.hpp"
+#include "cli/verb.hpp"
 
 #include <fmt/format.h>
 

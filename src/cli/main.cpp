@@ -112,9 +112,12 @@ void add_cache(CLI::App& app, const Options& options, NodeCommandOptions& cache,
 }
 
 void add_containerd_version(CLI::App& verb, std::string& release) {
-  verb.add_option("--containerd-version", release, "containerd's version, such as 1.7 or 2.1 (default: detected)")
+  verb.add_option("--containerd-version", release,
+                  "containerd's version, such as 1.7 or 2.1 (default: detected)")
       ->check([](const std::string& text) {
-        return parse_containerd_release(text).generation > 0 ? "" : "the value is not a version such as 2.1";
+        return parse_containerd_release(text).generation > 0
+                   ? ""
+                   : "the value is not a version such as 2.1";
       });
 }
 
@@ -125,8 +128,8 @@ void add_containerd(CLI::App& app, const Options& options, ContainerdOptions& co
   verb->require_subcommand(1);
   add_path(*verb, "--config", containerd.config, "containerd's config.toml");
   add_path(*verb, "--hosts-dir", containerd.hosts_dir,
-                   "directory of hosts.toml files (default: config_path of config.toml, else "
-                   "/etc/containerd/certs.d); of a list A:B the first is written to");
+           "directory of hosts.toml files (default: config_path of config.toml, else "
+           "/etc/containerd/certs.d); of a list A:B the first is written to");
   add_containerd_version(*verb, containerd.release);
   add_mirror_url(*verb, containerd.mirror);
   const auto add = [&](const char* name, const char* text, auto run) {
@@ -136,18 +139,19 @@ void add_containerd(CLI::App& app, const Options& options, ContainerdOptions& co
     action->callback([&options, &containerd, &code, run] { code = run(options, containerd); });
     return action;
   };
-  auto* apply =
-      add("apply", "add waggle as the first mirror, and keep all other settings", run_containerd_apply);
-  auto* pull_only =
-      apply->add_flag("--pull-only", containerd.pull_only, "use waggle for content only, not to resolve tags");
+  auto* apply = add("apply", "add waggle as the first mirror, and keep all other settings",
+                    run_containerd_apply);
+  auto* pull_only = apply->add_flag("--pull-only", containerd.pull_only,
+                                    "use waggle for content only, not to resolve tags");
   apply
       ->add_flag("--resolve-tags", containerd.resolve_tags,
                  "let waggle resolve tags even if another mirror is configured")
       ->excludes(pull_only);
   apply->add_flag("--refresh", containerd.refresh,
                   "do nothing unless an earlier apply is out of date");
-  apply->add_flag("--in-container", containerd.in_container,
-                  "assume that directories of config_path that are not mounted may exist on the node");
+  apply->add_flag(
+      "--in-container", containerd.in_container,
+      "assume that directories of config_path that are not mounted may exist on the node");
   add("show", "show which registries use waggle", run_containerd_show);
   add("revert", "remove the settings that apply added", run_containerd_revert);
 }
@@ -161,7 +165,9 @@ void add_registries(CLI::App& app, const Options& options, RegistriesOptions& re
   add_path(*verb, "--config", registries.config, "the registries.conf of these tools");
   verb->add_option("--drop-in-dir", registries.drop_in_dirs,
                    "directory of drop-ins (default: --config with .d appended); if repeated, all "
-                   "are read and the last is written to")->type_name("PATH")->allow_extra_args(false);
+                   "are read and the last is written to")
+      ->type_name("PATH")
+      ->allow_extra_args(false);
   add_mirror_url(*verb, registries.mirror);
   const auto add = [&](const char* name, const char* text, auto run) {
     auto* action = verb->add_subcommand(name, text);
@@ -182,10 +188,10 @@ void add_doctor(CLI::App& app, const Options& options, DoctorOptions& doctor, in
   add_path(*verb, "--config", doctor.config, "waggled's configuration file");
   add_path(*verb, "--containerd-config", doctor.containerd_config, "containerd's config.toml");
   add_path(*verb, "--containerd-root", doctor.containerd_root,
-                   "containerd's root directory (default: as its configuration says)");
+           "containerd's root directory (default: as its configuration says)");
   add_containerd_version(*verb, doctor.containerd_release);
   add_path(*verb, "--registries-config", doctor.registries_config,
-                   "registries.conf of podman and CRI-O");
+           "registries.conf of podman and CRI-O");
   verb->callback([&] { code = run_doctor(options, doctor); });
 }
 
@@ -198,7 +204,8 @@ void add_objects(CLI::App& app, const Options& options, int& code) {
                    "s3://BUCKET/KEY; a KEY that ends in / gets the file's name")
       ->required();
   add_url(*verb, "--endpoint", put->endpoint, "waggled's objects.bind as a URL");
-  add_size(*verb, "--part-size", put->part_bytes, "size of each part of a multipart upload, 5MiB to 5GiB")
+  add_size(*verb, "--part-size", put->part_bytes,
+           "size of each part of a multipart upload, 5MiB to 5GiB")
       ->check(CLI::Range(put_part_bytes_min, put_bytes_max).description(""))
       ->capture_default_str();
   verb->add_option("-j,--jobs", put->jobs, "number of parts to upload at once")
@@ -218,25 +225,28 @@ void add_bench_objects(CLI::App& bench, const Options& options, const std::strin
   const auto load = std::make_shared<ObjectLoadOptions>();
   auto* verb = bench.add_subcommand("objects", "measure an S3 server with GET and PUT requests");
   add_url(*verb, "--endpoint", load->endpoint,
-                   "any S3 server, signed with the AWS_* variables (default: this node)");
-  auto* bucket = verb->add_option("--bucket", load->bucket, "bucket to use; created if missing (default: a new one)");
-  auto* puts =
-      verb->add_option("--put-percent", load->put_percent, "percentage of requests that are PUTs; the rest are GETs")
-          ->check(CLI::Range(0U, 100U).description(""))
-          ->capture_default_str();
+          "any S3 server, signed with the AWS_* variables (default: this node)");
+  auto* bucket = verb->add_option("--bucket", load->bucket,
+                                  "bucket to use; created if missing (default: a new one)");
+  auto* puts = verb->add_option("--put-percent", load->put_percent,
+                                "percentage of requests that are PUTs; the rest are GETs")
+                   ->check(CLI::Range(0U, 100U).description(""))
+                   ->capture_default_str();
   const auto sizes = CLI::Range(std::uint64_t{0}, put_bytes_max).description("");
   auto* size =
       add_size(*verb, "--size", load->bytes_min, "size of each object: bytes, or with KiB, MiB");
   size->check(sizes)->capture_default_str();
-  auto* size_max =
-      add_size(*verb, "--max-size", load->bytes_max, "spread the object sizes evenly from --size to this size");
+  auto* size_max = add_size(*verb, "--max-size", load->bytes_max,
+                            "spread the object sizes evenly from --size to this size");
   size_max->check(sizes);
-  verb->add_option("--objects", load->objects, "number of objects (default: 100; with --existing, all)")
+  verb->add_option("--objects", load->objects,
+                   "number of objects (default: 100; with --existing, all)")
       ->check(CLI::Range(std::size_t{1}, bench_objects_max).description(""));
   verb->add_option("--workers", load->workers, "number of concurrent requests")
       ->check(CLI::Range(1U, bench_workers_max).description(""))
       ->capture_default_str();
-  add_duration(*verb, "--duration", load->seconds, "how long to measure: seconds, or with ms, s, m, h")
+  add_duration(*verb, "--duration", load->seconds,
+               "how long to measure: seconds, or with ms, s, m, h")
       ->check(CLI::Range(0.0, bench_seconds_max).description(""));
   verb->add_option("--prefix", load->prefix, "prefix of the object keys");
   verb->add_flag("--existing", load->reads_existing, "only GET the objects that the bucket has")
@@ -260,9 +270,12 @@ void add_bench(CLI::App& app, const Options& options, BenchOptions& bench, int& 
   verb->add_option("--endpoint", bench.endpoint, "the registry's URL, if it is not https://NAME")
       ->transform(trimmed);
   verb->add_option("--username", bench.username, "user name for the registry");
-  add_path(*verb, "--password-file", bench.password_file, "file whose first line is the registry's password");
-  add_path(*verb, "--docker-config", bench.docker_config, "a Docker config.json with credentials for the registry");
-  add_path(*verb, "--ca-file", bench.ca_file, "PEM file of certificates to trust in addition to the system's");
+  add_path(*verb, "--password-file", bench.password_file,
+           "file whose first line is the registry's password");
+  add_path(*verb, "--docker-config", bench.docker_config,
+           "a Docker config.json with credentials for the registry");
+  add_path(*verb, "--ca-file", bench.ca_file,
+           "PEM file of certificates to trust in addition to the system's");
   verb->add_flag("--insecure", bench.insecure, "do not verify the registry's certificate");
   const auto add = [&](const char* name, const char* text, const char* target, auto run) {
     auto* action = verb->add_subcommand(name, text);
@@ -270,12 +283,13 @@ void add_bench(CLI::App& app, const Options& options, BenchOptions& bench, int& 
     action->callback([&options, &bench, &code, run] { code = run(options, bench); });
     return action;
   };
-  auto* random =
-      add("random", "compare upstream and waggle for random ranges of each layer", "IMAGE|URL", run_bench_random);
+  auto* random = add("random", "compare upstream and waggle for random ranges of each layer",
+                     "IMAGE|URL", run_bench_random);
   random->add_option("--reads", bench.reads, "number of reads in each layer")
       ->check(CLI::Range(std::size_t{0}, bench_reads_max).description(""))
       ->capture_default_str();
-  auto* scan = add("scan", "compare upstream and waggle for sequential ranges of each layer", "IMAGE|URL", run_bench_scan);
+  auto* scan = add("scan", "compare upstream and waggle for sequential ranges of each layer",
+                   "IMAGE|URL", run_bench_scan);
   for (auto* action : {random, scan}) {
     add_size(*action, "--read-size", bench.read_bytes, "size of each read: bytes, or with KiB, MiB")
         ->check(CLI::PositiveNumber.description(""))
@@ -317,15 +331,16 @@ int run(int argc, char** argv) {
   int code = exit_ok;
   std::string digest;
   std::string file;
-  app.add_subcommand("status", "show this node, its traffic and savings, and its cluster")->callback([&] {
-    code = run_status(options);
-  });
+  app.add_subcommand("status", "show this node, its traffic and savings, and its cluster")
+      ->callback([&] { code = run_status(options); });
   add_live_verbs(app, options, code);
   add_inspect_verbs(app, options, code);
   app.add_subcommand("members", "list the members of the cluster")->callback([&] {
     code = run_members(options);
   });
-  app.add_subcommand("ls", "list the blobs on this node")->callback([&] { code = run_ls(options); });
+  app.add_subcommand("ls", "list the blobs on this node")->callback([&] {
+    code = run_ls(options);
+  });
   auto* who_has = app.add_subcommand("who-has", "list the nodes that hold a blob");
   who_has->add_option("DIGEST", digest, "the blob's digest, as sha256:...")->required();
   who_has->callback([&] { code = run_who_has(options, digest); });
@@ -339,7 +354,8 @@ int run(int argc, char** argv) {
   DoctorOptions doctor;
   add_doctor(app, options, doctor, code);
   auto* keygen = app.add_subcommand("keygen", "create a cluster key");
-  add_path(*keygen, "FILE,-o,--output", file, "file to create with mode 0600 (default, or -: standard output)");
+  add_path(*keygen, "FILE,-o,--output", file,
+           "file to create with mode 0600 (default, or -: standard output)");
   keygen->callback([&] { code = run_keygen(options, file); });
   NodeCommandOptions cache;
   add_cache(app, options, cache, code);

@@ -1,7 +1,7 @@
 // waggle members: who is in the cluster.
 #include "cli/table.hpp"
-#include "cli/verb.hpp"
 #include "cli/terminal/terminal_driver.hpp"
+#include "cli/verb.hpp"
 
 #include <fmt/format.h>
 

@@ -1,8 +1,8 @@
 // waggle status: this node and the cluster in a few lines.
-#include "cli/table.hpp"
-#include "cli/verb.hpp"
-#include "cli/terminal/terminal_driver.hpp"
 #include "cli/status_text.hpp"
+#include "cli/table.hpp"
+#include "cli/terminal/terminal_driver.hpp"
+#include "cli/verb.hpp"
 
 #include <fmt/format.h>
 

@@ -1,8 +1,8 @@
 // Formatting for people.
 #include "cli/table.hpp"
 
-#include "cli/terminal/terminal_text.hpp"
 #include "base/user_text.hpp"
+#include "cli/terminal/terminal_text.hpp"
 
 #include <fmt/format.h>
 
@@ -15,12 +15,14 @@ std::string format_table(const std::vector<std::vector<std::string>>& rows) {
   std::vector<std::size_t> widths;
   for (const auto& row : rows) {
     widths.resize(std::max(widths.size(), row.size()));
-    for (std::size_t i = 0; i < row.size(); ++i) widths[i] = std::max(widths[i], display_width(printable_text(row[i])));
+    for (std::size_t i = 0; i < row.size(); ++i)
+      widths[i] = std::max(widths[i], display_width(printable_text(row[i])));
   }
   std::string out;
   for (const auto& row : rows) {
     std::string line;
-    for (std::size_t i = 0; i < row.size(); ++i) line += fmt::format("{:<{}}  ", printable_text(row[i]), widths[i]);
+    for (std::size_t i = 0; i < row.size(); ++i)
+      line += fmt::format("{:<{}}  ", printable_text(row[i]), widths[i]);
     line.erase(line.find_last_not_of(' ') + 1);
     out += line + "\n";
   }

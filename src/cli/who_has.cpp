@@ -1,7 +1,7 @@
 // waggle who-has: the holders of a digest, from this node's memory.
 #include "cli/table.hpp"
-#include "cli/verb.hpp"
 #include "cli/terminal/terminal_driver.hpp"
+#include "cli/verb.hpp"
 
 #include <fmt/format.h>
 

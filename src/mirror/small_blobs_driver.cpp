@@ -54,7 +54,8 @@ class MemoryRequest final : public UpstreamRequest {
 /// Without bytes it has nothing, so the blob can come only from holders.
 class MemoryOrigin final : public content::Origin {
  public:
-  MemoryOrigin(SharedText bytes, std::string name, bool is_part) : bytes_(std::move(bytes)), name_(std::move(name)), is_part_(is_part) {}
+  MemoryOrigin(SharedText bytes, std::string name, bool is_part)
+      : bytes_(std::move(bytes)), name_(std::move(name)), is_part_(is_part) {}
 
   /// A reader without bytes must not win the claim of a node that has them, so their ids differ.
   [[nodiscard]] Result<std::string> id() const override {
@@ -132,18 +133,21 @@ asio::awaitable<void> store_small_blob(content::BlobStore* store, content::Proto
     return known && known->source == content::Source::local;
   };
   if (is_here()) co_return;
-  const content::BlobRef blob = memory_blob(digest, bytes->size(), protocol, MemoryOrigin(bytes, std::move(name), false));
+  const content::BlobRef blob =
+      memory_blob(digest, bytes->size(), protocol, MemoryOrigin(bytes, std::move(name), false));
   const auto proven = co_await read_whole_blob(store, blob, time_max);
   while (proven && !is_here() && steady_now() < deadline) co_await sleep_for(index_poll_interval);
 }
 
 asio::awaitable<Result<SmallBlob>> read_small_blob(content::BlobStore* store,
                                                    content::Protocol protocol,
-                                                   content::NamedBlob blob, bool is_new, std::string name) {
+                                                   content::NamedBlob blob, bool is_new,
+                                                   std::string name) {
   const TimePoint announced_by = steady_now() + std::chrono::seconds(1);
   while (is_new && !store->known(blob.digest) && steady_now() < announced_by)
     co_await sleep_for(index_poll_interval);
-  const content::BlobRef held = memory_blob(blob.digest, blob.size, protocol, MemoryOrigin(nullptr, std::move(name), false));
+  const content::BlobRef held =
+      memory_blob(blob.digest, blob.size, protocol, MemoryOrigin(nullptr, std::move(name), false));
   co_return co_await read_whole_blob(store, held, std::chrono::seconds(3));
 }
 

@@ -34,7 +34,8 @@ boost::asio::awaitable<void> store_small_blob(content::BlobStore* store, content
 /// @param is_new  a node has just stored it, so its announcement may still be under way
 boost::asio::awaitable<Result<SmallBlob>> read_small_blob(content::BlobStore* store,
                                                           content::Protocol protocol,
-                                                          content::NamedBlob blob, bool is_new, std::string name = {});
+                                                          content::NamedBlob blob, bool is_new,
+                                                          std::string name = {});
 
 /// Suspends the calling coroutine.
 boost::asio::awaitable<void> sleep_for(Duration time);

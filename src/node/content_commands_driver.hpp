@@ -23,14 +23,14 @@ class ContentCommands {
   /// All arguments must outlive the object.
   ContentCommands(CoreLoop& core, PayloadDriver& payload, LocalBlobs& local,
                   mirror::UpstreamDriver& upstream, FetchDriver& fetches, ContentDriver& content,
- Downloads& downloads)
+                  Downloads& downloads)
       : core_(core),
         payload_(payload),
         local_(local),
         upstream_(upstream),
         fetches_(fetches),
         content_(content),
- downloads_(downloads) {}
+        downloads_(downloads) {}
 
   // Files and buffers.
   void execute(const RemoveBlob& remove);

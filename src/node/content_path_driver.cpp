@@ -92,17 +92,18 @@ void ContentPath::open(std::shared_ptr<RateLimit> download_limit, mirror::HttpHa
   content_ = std::make_unique<ContentDriver>(
       executor_, config.mirror,
       ContentDeps{core_.distributor(), *payload_, *local_, *fetches_, metrics_, input,
-                  [this] { return core_.now(); }, *lookups_, activity(), sole_copy_store(config.cache),
-                  config.transfer.early_bytes == "own"});
+                  [this] { return core_.now(); }, *lookups_, activity(),
+                  sole_copy_store(config.cache), config.transfer.early_bytes == "own"});
   commands_ = std::make_unique<ContentCommands>(core_, *payload_, *local_, *upstream_, *fetches_,
-*content_, *activity().downloads());
+                                                *content_, *activity().downloads());
   open_names();
   open_shared_objects(std::move(download_limit));
   mirror::SharedObjects* shared = shares_plain_urls(config.mirror) ? shared_.get() : nullptr;
-  mirror_ = std::make_unique<MirrorServer>(
-      executor_, config.mirror,
-      MirrorServer::Deps{*content_, *names_, *upstream_, metrics_, activity(), worker_count(), shared},
-      std::move(livez));
+  mirror_ =
+      std::make_unique<MirrorServer>(executor_, config.mirror,
+                                     MirrorServer::Deps{*content_, *names_, *upstream_, metrics_,
+                                                        activity(), worker_count(), shared},
+                                     std::move(livez));
   hub_ = std::make_unique<HubServer>(
       executor_, config.huggingface,
       HubServer::Deps{*content_, *lookups_, *upstream_, metrics_, activity(), worker_count()});

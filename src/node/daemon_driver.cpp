@@ -171,10 +171,9 @@ void Daemon::open_admin(ConfigLoader loader) {
   const auto executor = context_.get_executor();
   const AdminService::Deps deps{config_, *core_,         *store_,    *content_, *network_,
                                 *jobs_,  *content_jobs_, *commands_, metrics_};
-  admin_ = std::make_unique<AdminService>(executor, deps, state_->identity().node_id(), std::move(loader),
-                                          [this] { drain(); });
-  admin_server_ =
-      std::make_unique<AdminServer>(executor, config_, *listeners_, *admin_);
+  admin_ = std::make_unique<AdminService>(executor, deps, state_->identity().node_id(),
+                                          std::move(loader), [this] { drain(); });
+  admin_server_ = std::make_unique<AdminServer>(executor, config_, *listeners_, *admin_);
   admin_server_->add_route({"GET", "/api/v1/events", ops::ApiRequest::Access::read,
                             [this](mirror::HttpExchange& exchange, const ops::ApiRequest& request) {
                               return content_->activity_driver().serve_events(&exchange, &request);
@@ -188,7 +187,8 @@ void Daemon::open_lifecycle() {
   callbacks.reload = [this] {
     const ops::ReloadResult result = admin_->reload(false);
     if (result.outcome != ops::ReloadResult::Outcome::done)
-      logger(LogModule::node).error("reload failed: {}; the running configuration stays", result.problem);
+      logger(LogModule::node)
+          .error("reload failed: {}; the running configuration stays", result.problem);
   };
   // Posted, so that the sessions that were just closed release their sockets first.
   callbacks.drained = [this] { asio::post(context_, [this] { context_.stop(); }); };
@@ -219,7 +219,8 @@ int Daemon::run() {
     context_.run();
   } catch (const std::exception& error) {
     logger(LogModule::node)
-        .critical("waggled stops after an internal error: {}; the cache is kept for the next start", error.what());
+        .critical("waggled stops after an internal error: {}; the cache is kept for the next start",
+                  error.what());
     exit_at_once(config, 1);
   }
   return 0;

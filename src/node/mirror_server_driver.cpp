@@ -45,15 +45,19 @@ mirror::HttpServerConfig mirror_http_config(const Config::Mirror& config, std::s
 MirrorServer::MirrorServer(const boost::asio::any_io_executor& executor,
                            const Config::Mirror& config, const Deps& deps,
                            mirror::HttpHandler livez)
-    :       registries_(executor, deps.upstream, deps.names, registry_client_config(config, deps.metrics)),
+    : registries_(executor, deps.upstream, deps.names,
+                  registry_client_config(config, deps.metrics)),
       access_(checks_each_caller(config)
                   ? std::make_unique<mirror::AccessDriver>(executor, deps.upstream)
                   : nullptr),
       oci_(deps.store, registries_,
-           {config.default_registry, config.first_byte, request_recorder(ops::Protocol::oci, deps.metrics, deps.activity), access_.get(),
+           {config.default_registry, config.first_byte,
+            request_recorder(ops::Protocol::oci, deps.metrics, deps.activity), access_.get(),
             &deps.upstream}),
       blobs_(deps.store, deps.upstream,
-             {config.first_byte, request_recorder(ops::Protocol::overlaybd, deps.metrics, deps.activity), access_.get(), deps.shared}),
+             {config.first_byte,
+              request_recorder(ops::Protocol::overlaybd, deps.metrics, deps.activity),
+              access_.get(), deps.shared}),
       server_(executor, mirror_http_config(config, deps.workers),
               [this, livez = std::move(livez)](mirror::HttpExchange& exchange) {
                 const std::string& target = exchange.request().target;

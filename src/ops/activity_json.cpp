@@ -21,8 +21,9 @@ Json source_bytes_json(const SourceBytes& bytes) {
 }
 
 Json event_object(const Event& event) {
-  constexpr std::array types = {"download_started", "download_completed", "download_failed",
-                                "fallback", "member", "pause", "problem"};
+  constexpr std::array types = {
+      "download_started", "download_completed", "download_failed", "fallback", "member", "pause",
+      "problem"};
   constexpr std::array levels = {"info", "warning", "error"};
   Json out = {{"id", event.id},
               {"time", event.time},

@@ -64,13 +64,13 @@ Json to_json(const BlobInfo& blob) {
 Json to_json(const SwarmInfo& swarm) {
   Json out = download_json(swarm.download);
   out.update({{"digest", swarm.digest},
-          {"origin", swarm.origin},
-          {"size", swarm.size ? Json(*swarm.size) : Json(nullptr)},
-          {"have_bytes", swarm.have_bytes},
-          {"peers", swarm.peers},
-          {"readers", swarm.readers},
-          {"proven", swarm.proven},
- {"chunks", swarm.download.chunks}});
+              {"origin", swarm.origin},
+              {"size", swarm.size ? Json(*swarm.size) : Json(nullptr)},
+              {"have_bytes", swarm.have_bytes},
+              {"peers", swarm.peers},
+              {"readers", swarm.readers},
+              {"proven", swarm.proven},
+              {"chunks", swarm.download.chunks}});
   return out;
 }
 
@@ -165,9 +165,9 @@ Json to_json(const StatusInfo& status) {
       {"clones", array_of(status.clones)},
       {"data_dir", status.data_dir},
       {"listeners", status.listeners},
- {"bytes", bytes},
- {"paused", status.paused},
- {"pause_seconds_left", number_or_null(status.pause_seconds_left)}};
+      {"bytes", bytes},
+      {"paused", status.paused},
+      {"pause_seconds_left", number_or_null(status.pause_seconds_left)}};
 }
 
 Json to_json(const ObjectsInfo& info) {
@@ -267,7 +267,7 @@ ApiResponse read(const ApiRequest& request, ApiSource& source) {
   if (request.path == "/api/v1/doctor") return json(to_json(source.doctor()));
   if (request.path == "/api/v1/members") return list("members", source.members());
   if (request.path == "/api/v1/blobs") return list("blobs", source.blobs());
-  if (request.path == "/api/v1/swarms") 
+  if (request.path == "/api/v1/swarms")
     return json({{"swarms", array_of(source.swarms())}, {"reads", reads_json(source.reads())}});
   if (request.path == "/api/v1/content") return json(content_json(source.content()));
   if (request.path == "/api/v1/history") return json(history_json(source.history()));

@@ -56,7 +56,7 @@ struct BlobInfo {
   std::optional<double> idle_seconds;  ///< since a client or peer was given some of waggle's copy
   bool pinned = false;
   std::vector<std::string> pinned_by;  ///< images; "@digest" for one whose name is not known
-  std::string name{};  ///< what a client called it; empty if unknown
+  std::string name{};                  ///< what a client called it; empty if unknown
 };
 struct SwarmInfo {
   std::string digest, origin;

@@ -34,8 +34,9 @@ constexpr std::array outcome_names = {"completed", "failed"};
 /// The status codes whose series exist from the start. Any other code appears with its first use.
 constexpr std::array client_codes = {"200", "204", "206", "304", "400", "401", "403", "404", "405",
                                      "412", "416", "429", "500", "501", "502", "503", "504"};
-constexpr std::array upstream_codes = {"0",   "200", "204", "206", "304", "400", "401", "403",
-                                       "404", "412", "416", "429", "500", "502", "503", "504"};
+constexpr std::array upstream_codes = {"0",   "200", "204", "206", "301", "302", "303",
+                                       "304", "307", "308", "400", "401", "403", "404",
+                                       "412", "416", "429", "500", "502", "503", "504"};
 
 /// The names of transfer::TransferError, and "connection_lost" for all system errors.
 constexpr std::array handshake_results = {"ok",

@@ -95,8 +95,9 @@ std::string bash_completion(const std::vector<CommandPlace>& places) {
       for (const std::string& name : option.names) {
         options.push_back(name);
         if (!option.takes_path && option.choices.empty()) continue;
-        branches += fmt::format("    '{} {}') words='{}'{} ;;\n", words, name,
-                                fmt::join(option.choices, " "), option.takes_path ? " paths=1" : "");
+        branches +=
+            fmt::format("    '{} {}') words='{}'{} ;;\n", words, name,
+                        fmt::join(option.choices, " "), option.takes_path ? " paths=1" : "");
       }
     }
     branches +=
@@ -125,9 +126,9 @@ std::string zsh_function(const CommandPlace& place) {
   for (const ParameterSpec& option : command.options) {
     for (const std::string& name : option.names) {
       const bool may_use_equals = option.takes_value && name.starts_with("--");
-      const std::string spec = fmt::format("*{}{}[{}]{}", name, may_use_equals ? "=" : "",
-                                           with_backslashes(option.help, "\\[]:"),
-                                           option.takes_value ? ":value:" + zsh_action(option) : "");
+      const std::string spec = fmt::format(
+          "*{}{}[{}]{}", name, may_use_equals ? "=" : "", with_backslashes(option.help, "\\[]:"),
+          option.takes_value ? ":value:" + zsh_action(option) : "");
       specs += "    " + shell_quoted(spec) + " \\\n";
     }
   }

@@ -150,7 +150,8 @@ std::string usage_error_text(const CLI::App& app, const CLI::ParseError& error) 
   const std::vector<std::string> extras = app.remaining(true);
   const bool is_incomplete = error.get_name() == "RequiredError";
   std::string problem = is_incomplete ? missing_argument_text(*verb) : "";
-  if (!extras.empty() && (is_incomplete || error.get_name() == "ExtrasError")) {
+  if (!extras.empty() &&
+      (is_incomplete || dynamic_cast<const CLI::ExtrasError*>(&error) != nullptr)) {
     // What follows a "=" may be a secret.
     const std::string& word = extras.front();
     problem = word.starts_with('-') ? "unknown option "

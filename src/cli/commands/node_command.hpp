@@ -1,8 +1,8 @@
 // `waggle warm`, `rm` and `unpin`: their options, for this node or for many.
 #pragma once
 
-#include "cli/verb.hpp"
 #include "cli/terminal/progress_display_driver.hpp"
+#include "cli/verb.hpp"
 
 #include <optional>
 #include <string>

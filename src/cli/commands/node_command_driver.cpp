@@ -6,12 +6,12 @@
 #include "cli/commands/progress_table.hpp"
 #include "cli/get/hub_home_driver.hpp"
 #include "cli/table.hpp"
+#include "cli/terminal/progress_driver.hpp"
+#include "cli/terminal/terminal_driver.hpp"
 #include "http/text.hpp"
 #include "http/url.hpp"
 #include "mirror/huggingface/model_reference.hpp"
 #include "mirror/object_reference.hpp"
-#include "cli/terminal/terminal_driver.hpp"
-#include "cli/terminal/progress_driver.hpp"
 
 #include <fmt/format.h>
 
@@ -42,7 +42,7 @@ std::optional<std::string> resolve_subject(const Options& options, const std::st
     const auto objects = mirror::ObjectReference::parse(typed);
     if (objects) return objects->to_string();
     print_error(fmt::format("{}: {}", quote_argument(typed.substr(0, typed.find('?'))),
-               objects.error().message));
+                            objects.error().message));
     return std::nullopt;
   }
   if (!names_model(typed)) {
@@ -138,7 +138,8 @@ int run_job_here(const Options& options, const std::string& verb, const std::str
   const char* action = verb == "warm" ? "prefetching " : verb == "rm" ? "deleting " : "unpinning ";
   // The query of a URL may hold a token.
   const std::string label = action + subject.substr(0, subject.find('?'));
-  const auto reply = run_with_bar(options, label, command_target(verb, subject, command), authorization);
+  const auto reply =
+      run_with_bar(options, label, command_target(verb, subject, command), authorization);
   if (!reply) return exit_failed;
   const bool has_succeeded = reply->at("succeeded").get<bool>();
   CommandJson job = reply->at("nodes").at(0);
@@ -175,8 +176,8 @@ std::string_view command_usage_problem(const NodeCommandOptions& command, bool i
 void show_node_progress(ProgressDisplay& display, const nlohmann::ordered_json& nodes) {
   display.show([nodes](const TerminalTraits& terminal) {
     const std::size_t rows = std::max<std::size_t>(terminal.rows, 4) - 3;
-    return format_progress(nodes, terminal.can_redraw ? std::min(rows, progress_rows_max)
-                                                      : progress_rows_max);
+    return format_progress(
+        nodes, terminal.can_redraw ? std::min(rows, progress_rows_max) : progress_rows_max);
   });
 }
 

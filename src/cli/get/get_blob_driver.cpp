@@ -4,11 +4,9 @@
 #include "cli/get/get_options.hpp"
 #include "cli/get/local_node_driver.hpp"
 #include "cli/get/mirror_client_driver.hpp"
+#include "cli/terminal/terminal_driver.hpp"
 #include "http/text.hpp"
 #include "mirror/oci/api_paths.hpp"
-#include "cli/terminal/terminal_driver.hpp"
-
-
 
 #include <filesystem>
 
@@ -29,7 +27,8 @@ mirror::ModelResult<void> get_blob(const Options& options, const GetOptions& get
   auto settings = find_local_node(options, get, MirrorKind::registry);
   if (!settings) return settings.error();
   if (has_no_holder(options, digest))
-    return mirror::ModelError{"no node holds " + digest.to_string() + "\n  Pull its image first, or run `waggle warm IMAGE`."};
+    return mirror::ModelError{"no node holds " + digest.to_string() +
+                              "\n  Pull its image first, or run `waggle warm IMAGE`."};
   Progress progress(options, "downloading " + digest.to_string());
   MirrorClient client(settings->access, progress);
   const std::string target = mirror::blob_path("waggle", digest);

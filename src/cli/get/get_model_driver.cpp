@@ -4,9 +4,9 @@
 #include "cli/get/local_node_driver.hpp"
 #include "cli/get/mirror_client_driver.hpp"
 #include "cli/table.hpp"
+#include "cli/terminal/terminal_driver.hpp"
 #include "mirror/huggingface/hub_document.hpp"
 #include "mirror/huggingface/hub_record.hpp"
-#include "cli/terminal/terminal_driver.hpp"
 
 #include <fmt/format.h>
 
@@ -23,7 +23,12 @@ using mirror::ModelResult;
 class ModelGetter {
  public:
   ModelGetter(const GetOptions& get, const mirror::ModelReference& model,
-              const DownloadSettings& settings, Progress& progress) : get_(get), model_(model), settings_(settings), progress_(progress), client_(settings.access, progress_) {}
+              const DownloadSettings& settings, Progress& progress)
+      : get_(get),
+        model_(model),
+        settings_(settings),
+        progress_(progress),
+        client_(settings.access, progress_) {}
 
   ModelResult<void> run() {
     ModelResult<void> done = resolve();

@@ -23,7 +23,12 @@ using mirror::ModelResult;
 class ObjectGetter {
  public:
   ObjectGetter(const GetOptions& get, const mirror::ObjectReference& objects,
-               const DownloadSettings& settings, Progress& progress) : get_(get), objects_(objects), settings_(settings), progress_(progress), client_(settings.access, progress_) {}
+               const DownloadSettings& settings, Progress& progress)
+      : get_(get),
+        objects_(objects),
+        settings_(settings),
+        progress_(progress),
+        client_(settings.access, progress_) {}
 
   ModelResult<void> run() {
     if (objects_.is_directory()) return into_directory();

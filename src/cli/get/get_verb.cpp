@@ -2,11 +2,10 @@
 #include "cli/get/get_verb.hpp"
 
 #include "cli/arguments.hpp"
-#include "cli/get/get_options.hpp"
-#include "http/text.hpp"
-#include "cli/terminal/terminal_driver.hpp"
 #include "cli/command_line/parser.hpp"
-
+#include "cli/get/get_options.hpp"
+#include "cli/terminal/terminal_driver.hpp"
+#include "http/text.hpp"
 
 #include <CLI/CLI.hpp>
 

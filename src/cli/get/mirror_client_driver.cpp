@@ -139,7 +139,8 @@ mirror::ModelResult<ObjectVersion> MirrorClient::describe(const std::string& tar
   if (!answer && access_.has_answered) answer = start({"GET", target});
   if (!answer) return answer.error();
   const auto version = version_in(*answer);
-  if (!version) return mirror::ModelError{"the server sent no Content-Length, which get needs; use curl"};
+  if (!version)
+    return mirror::ModelError{"the server sent no Content-Length, which get needs; use curl"};
   return *version;
 }
 
@@ -157,7 +158,8 @@ mirror::ModelResult<MirrorDocument> MirrorClient::call(const MirrorRequest& requ
     if (read.error() == BaseError::limit_exceeded)
       return mirror::ModelError{"the Hub's answer is larger than the limit of 32 MiB"};
     if (!backs_off(server_failures_max))
-      return mirror::ModelError{"the mirror's answer was cut short: " + read.error().message() + "; see waggled's log"};
+      return mirror::ModelError{"the mirror's answer was cut short: " + read.error().message() +
+                                "; see waggled's log"};
   }
 }
 
@@ -180,7 +182,8 @@ mirror::ModelResult<void> MirrorClient::resume(const std::string& target, std::u
   }
   const auto range = mirror::parse_content_range(head->header("content-range"));
   if (!range || !range->range || range->range->first != file.size())
-    return mirror::ModelError{"the mirror sent a different range than was requested; see waggled's log"};
+    return mirror::ModelError{
+        "the mirror sent a different range than was requested; see waggled's log"};
   return {};
 }
 

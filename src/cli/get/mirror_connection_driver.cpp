@@ -206,7 +206,8 @@ class MirrorConnection::Stream {
                                     std::min<std::uint64_t>(piece_.size(), body.file_bytes - sent),
                                     static_cast<off_t>(body.file_offset + sent));
       if (count <= 0) return BaseError::truncated;
-      if (const Error error = send(ByteView(piece_).first(static_cast<std::size_t>(count)), count_piece))
+      if (const Error error =
+              send(ByteView(piece_).first(static_cast<std::size_t>(count)), count_piece))
         return error;
       sent += static_cast<std::uint64_t>(count);
     }

@@ -54,10 +54,9 @@ std::string format_utc_time(double unix_seconds) {
 }
 
 std::string format_event(const nlohmann::ordered_json& event) {
-  return printable_text(fmt::format("{}  {:<7}  {:<18}  {}",
-                                    format_utc_time(event.value("time", 0.0)),
-                                    event.value("level", ""), event.value("type", ""),
-                                    event.value("message", "")));
+  return printable_text(
+      fmt::format("{}  {:<7}  {:<18}  {}", format_utc_time(event.value("time", 0.0)),
+                  event.value("level", ""), event.value("type", ""), event.value("message", "")));
 }
 
 }  // namespace waggle::cli

@@ -97,8 +97,8 @@ int run_events(const Options& options, const EventsOptions& events) {
   (void)std::signal(SIGPIPE, SIG_IGN);
   const auto reply = call_api(options.api, "GET", recent_events_path);
   if (reply && reply->status == 404) {
-    print_error(fmt::format("waggled at {} keeps no events\n  Upgrade and restart it, or read its log.",
-                            options.api));
+    print_error(fmt::format(
+        "waggled at {} keeps no events\n  Upgrade and restart it, or read its log.", options.api));
     return exit_failed;
   }
   const auto recent = api_object(reply);

@@ -10,8 +10,8 @@ namespace {
 
 TopSample::Json transfer_fields(const TopSample::Json& download) {
   auto transfer = TopSample::Json::object();
-  for (const char* name : {"name", "digest", "size", "have_bytes", "bytes_per_second", "seconds",
-                           "peers", "chunks"})
+  for (const char* name :
+       {"name", "digest", "size", "have_bytes", "bytes_per_second", "seconds", "peers", "chunks"})
     transfer[name] = download.value(name, TopSample::Json());
   return transfer;
 }

@@ -39,8 +39,8 @@ struct TopSample {
 [[nodiscard]] nlohmann::ordered_json traffic_rates(const TopSample& now,
                                                    const nlohmann::ordered_json& earlier_status);
 
-/// The unfinished downloads, oldest first, from the answer of /api/v1/swarms. Each has name, digest,
-/// size, have_bytes, bytes_per_second, seconds, peers and chunks; what is unknown is null.
+/// The unfinished downloads, oldest first, from the answer of /api/v1/swarms. Each has name,
+/// digest, size, have_bytes, bytes_per_second, seconds, peers and chunks; what is unknown is null.
 [[nodiscard]] nlohmann::ordered_json active_transfers(const nlohmann::ordered_json& reply);
 
 /// One line of `waggle top --json`.

@@ -72,12 +72,12 @@ std::vector<TopLine> summary_lines(const TopSample& sample,
   const TopJson& status = sample.status;
   const TopJson& cache = status.at("cache");
   std::vector<TopLine> lines;
-  lines.push_back({{text_in(status, "name"), sgr_bold},
-                   {fmt::format("  {}, up {}, cache {} of {}  {}", node_state_text(status),
-                                format_seconds(status.value("uptime_seconds", 0.0)),
-                                format_bytes(count_in(cache, "bytes")),
-                                format_bytes(count_in(cache, "max_bytes")),
-                                format_utc_time(sample.time))}});
+  lines.push_back(
+      {{text_in(status, "name"), sgr_bold},
+       {fmt::format("  {}, up {}, cache {} of {}  {}", node_state_text(status),
+                    format_seconds(status.value("uptime_seconds", 0.0)),
+                    format_bytes(count_in(cache, "bytes")),
+                    format_bytes(count_in(cache, "max_bytes")), format_utc_time(sample.time))}});
   if (const std::string pause = pause_text(status); !pause.empty())
     lines.push_back({{"paused    " + pause, sgr_yellow}});
   if (sample.rates.empty()) {
@@ -148,9 +148,9 @@ TopList transfer_list(const TopJson& transfers, const std::optional<TopScreen>& 
                        name_columns, done, size, rate, peers);
   };
   const std::string legend = "CHUNKS: l local, p peer, u upstream";
-  TopList list{row(title, "DONE", "SIZE", "RATE", "PEERS") +
-                   (cells >= legend.size() ? legend : "CHUNKS"),
-               {}};
+  TopList list{
+      row(title, "DONE", "SIZE", "RATE", "PEERS") + (cells >= legend.size() ? legend : "CHUNKS"),
+      {}};
   for (const TopJson& transfer : transfers) {
     const std::uint64_t size = count_in(transfer, "size");
     const auto have = static_cast<double>(std::min(size, count_in(transfer, "have_bytes")));
@@ -203,9 +203,9 @@ TopList event_list(const TopJson& events) {
   for (auto event = events.rbegin(); event != events.rend(); ++event) {
     const std::string level = text_in(*event, "level");
     const char* style = level == "error" ? sgr_red : level == "warning" ? sgr_yellow : nullptr;
-    list.lines.push_back({{format_utc_time(event->value("time", 0.0)).substr(11, 8) + "  "},
-                          {(style != nullptr ? level + ": " : "") + text_in(*event, "message"),
-                           style}});
+    list.lines.push_back(
+        {{format_utc_time(event->value("time", 0.0)).substr(11, 8) + "  "},
+         {(style != nullptr ? level + ": " : "") + text_in(*event, "message"), style}});
   }
   return list;
 }

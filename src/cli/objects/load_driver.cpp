@@ -90,7 +90,8 @@ std::string load_request(MirrorConnection& connection, const MirrorRequest& requ
 
 class ObjectLoad {
  public:
-  ObjectLoad(ObjectLoadOptions options, MirrorAccess access, Progress& progress) : options_(std::move(options)), access_(std::move(access)), progress_(progress) {
+  ObjectLoad(ObjectLoadOptions options, MirrorAccess access, Progress& progress)
+      : options_(std::move(options)), access_(std::move(access)), progress_(progress) {
     const std::string run = fmt::format("waggle-bench-{:08x}", randombytes_random());
     if (options_.bucket.empty()) options_.bucket = run;
     if (options_.bytes_max == 0) options_.bytes_max = options_.bytes_min;
@@ -175,7 +176,8 @@ class ObjectLoad {
     return mirror::s3::encode_target({options_.bucket, key}, {});
   }
 
-  ModelResult<void> for_each(const char* label, std::vector<LoadObject>& objects,
+  ModelResult<void> for_each(
+      const char* label, std::vector<LoadObject>& objects,
       const std::function<ModelResult<void>(MirrorClient&, LoadObject&)>& request) {
     progress_.begin({label, 0, objects.size(), "objects"});
     std::atomic<std::size_t> next = 0;
@@ -185,8 +187,8 @@ class ObjectLoad {
                          if (index >= objects.size()) return Step::end;
                          if (const auto done = request(client, objects[index]); !done)
                            return done.error();
- progress_.add_item();
- return Step::more;
+                         progress_.add_item();
+                         return Step::more;
                        });
   }
 
@@ -197,7 +199,8 @@ class ObjectLoad {
       if (!object.key.ends_with('/')) read_.push_back({target_of(object.key), object.size});
       return read_.size() < count_max;
     });
-    if (listed && read_.empty()) return mirror::ModelError{"the bucket has no object to read; check --bucket and --prefix"};
+    if (listed && read_.empty())
+      return mirror::ModelError{"the bucket has no object to read; check --bucket and --prefix"};
     return listed;
   }
 
@@ -287,8 +290,7 @@ bool print_load_report(const Options& options, const nlohmann::ordered_json& rep
   bool is_clean = true;
   for (const char* method : {"get", "put"}) {
     const std::string problem = report.at(method).value("first_error", "");
-    if (!problem.empty())
-      print_error(fmt::format("the first {} that failed: {}", method, problem));
+    if (!problem.empty()) print_error(fmt::format("the first {} that failed: {}", method, problem));
     is_clean = is_clean && problem.empty();
   }
   return is_clean;
@@ -303,8 +305,7 @@ bool load_step_succeeded(const ModelResult<void>& result) {
 
 int run_bench_objects(const Options& options, const ObjectLoadOptions& load) {
   if (load.bytes_max != 0 && load.bytes_max < load.bytes_min) {
-    print_error(fmt::format("--max-size is less than --size, {}",
-               format_bytes(load.bytes_min)));
+    print_error(fmt::format("--max-size is less than --size, {}", format_bytes(load.bytes_min)));
     return exit_usage;
   }
   GetOptions where;

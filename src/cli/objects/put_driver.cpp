@@ -125,9 +125,12 @@ std::string upload_answer_field(const std::string& xml, const char* name) {
 
 class Upload {
  public:
-  Upload(const MirrorAccess& access, mirror::s3::ObjectName name, PartReader& parts, unsigned jobs, Progress& progress) : name_(std::move(name)),
+  Upload(const MirrorAccess& access, mirror::s3::ObjectName name, PartReader& parts, unsigned jobs,
+         Progress& progress)
+      : name_(std::move(name)),
         parts_(parts),
-        jobs_(jobs), progress_(progress),
+        jobs_(jobs),
+        progress_(progress),
         client_(access, progress_, is_interrupted) {}
 
   ModelResult<void> run() {
@@ -154,7 +157,6 @@ class Upload {
 
   [[nodiscard]] const std::string& etag() const { return etag_; }
   [[nodiscard]] std::size_t part_count() const { return std::max<std::size_t>(etags_.size(), 1); }
-  
 
  private:
   [[nodiscard]] std::string target(const mirror::s3::Fields& query) const {
@@ -172,11 +174,11 @@ class Upload {
   }
 
   ModelResult<void> send_parts() {
-    const auto sent = run_clients(
-        client_.access(), progress_, jobs_,
-        [this](MirrorClient& client) { return send_part(client); });
+    const auto sent = run_clients(client_.access(), progress_, jobs_,
+                                  [this](MirrorClient& client) { return send_part(client); });
     if (!sent) return sent.error();
-    if (parts_.was_modified()) return ModelError{"the file was changed during the upload; try again"};
+    if (parts_.was_modified())
+      return ModelError{"the file was changed during the upload; try again"};
     const std::string list = part_list();
     const auto done = client_.call({"POST", target({{"uploadId", id_}}), {}, {{as_bytes(list)}}});
     if (!done) return done.error();
@@ -201,7 +203,7 @@ class Upload {
         target({{"partNumber", std::to_string(part->number)}, {"uploadId", id_}});
     const auto answer = client.call({"PUT", place, {}, counted_body(*part)});
     if (!answer) return answer.error();
-    
+
     const std::scoped_lock lock(etags_mutex_);
     etags_[part->number] = answer->head.header("etag");
     return Step::more;
@@ -279,7 +281,7 @@ int run_put(const Options& options, const PutOptions& put) {
   auto object = mirror::ObjectReference::parse(put.object);
   if (!object || object->is_url()) {
     print_error(fmt::format("{} is not s3://BUCKET/KEY",
-               quote_argument(put.object.substr(0, put.object.find('?')))));
+                            quote_argument(put.object.substr(0, put.object.find('?')))));
     return exit_usage;
   }
   if (object->is_directory() && put.file == "-") {

@@ -5,9 +5,9 @@
 #include "cli/runtimes/host_route.hpp"
 #include "cli/runtimes/hosts_plan.hpp"
 #include "cli/runtimes/setup_report.hpp"
+#include "cli/terminal/terminal_driver.hpp"
 #include "cli/verb.hpp"
 #include "http/auth/registry_name.hpp"
-#include "cli/terminal/terminal_driver.hpp"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -58,8 +58,9 @@ std::optional<std::vector<std::string>> named_registries(const Place& place,
     const bool exists = place.tree.find(place.tree.own_root, place.tree.own_name(typed)) != nullptr;
     const auto name = exists ? typed : mirror::normalize_registry_name(typed);
     if (!name) {
-      print_error(fmt::format("{} is not a registry such as docker.io, registry.example:5000 or _default",
-          quote_argument(typed)));
+      print_error(
+          fmt::format("{} is not a registry such as docker.io, registry.example:5000 or _default",
+                      quote_argument(typed)));
       return std::nullopt;
     }
     names.push_back(*name);

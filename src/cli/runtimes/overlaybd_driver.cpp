@@ -1,8 +1,8 @@
 // waggle overlaybd apply, show, revert. What the file was like stands beside it until revert.
 #include "cli/runtimes/files_driver.hpp"
 #include "cli/runtimes/overlaybd_json.hpp"
-#include "cli/verb.hpp"
 #include "cli/terminal/terminal_driver.hpp"
+#include "cli/verb.hpp"
 
 #include <fmt/format.h>
 
@@ -39,8 +39,8 @@ int report_edit(const Options& options, const std::string& file, const char* sta
 std::optional<std::string> read_config(const std::string& file) {
   std::error_code error;
   if (!fs::exists(file, error)) {
-    print_error(fmt::format("{} does not exist\n  Install overlaybd first, or name its file with --file",
-        file));
+    print_error(fmt::format(
+        "{} does not exist\n  Install overlaybd first, or name its file with --file", file));
     return std::nullopt;
   }
   auto content = mirror::read_text_file(file);

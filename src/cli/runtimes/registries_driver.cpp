@@ -86,13 +86,13 @@ int run_registries_apply(const Options& options, const RegistriesOptions& regist
   const auto address = parse_registry_prefix(registries.mirror);
   if (!mirror_path(address) || address != host_part(address)) {
     print_error(fmt::format("--mirror: {} is not http://HOST:PORT with a name or IPv4 address",
-               registries.mirror));
+                            registries.mirror));
     return exit_usage;
   }
   for (const auto& registry : registries.registries) {
     if (mirror_path(parse_registry_prefix(registry))) continue;
     print_error(fmt::format("{} is not a registry such as docker.io or registry.example:5000",
-               quote_argument(registry)));
+                            quote_argument(registry)));
     return exit_usage;
   }
   const auto files = load_registries_files(registries);

@@ -1,7 +1,7 @@
 // Both forms go to standard output, also when an entry failed.
 #include "cli/runtimes/setup_report.hpp"
-#include "cli/terminal/terminal_driver.hpp"
 #include "base/user_text.hpp"
+#include "cli/terminal/terminal_driver.hpp"
 #include "cli/terminal/terminal_text.hpp"
 
 #include <fmt/format.h>

@@ -1,9 +1,9 @@
 // ASCII only, so that the line looks the same in every locale.
 #include "cli/terminal/progress_line.hpp"
 
+#include "base/user_text.hpp"
 #include "cli/table.hpp"
 #include "cli/terminal/terminal_text.hpp"
-#include "base/user_text.hpp"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>

@@ -1,4 +1,5 @@
-// What kind of terminal a descriptor is, and printing that does not collide with a progress display.
+// What kind of terminal a descriptor is, and printing that does not collide with a progress
+// display.
 #pragma once
 
 #include <nlohmann/json_fwd.hpp>

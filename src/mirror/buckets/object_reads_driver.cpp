@@ -115,7 +115,8 @@ OpenObject open_stored(SharedObjects& shared, content::ObjectTable& table, const
     const auto locate = [&table, name](const content::Piece& piece) {
       table.locate(name.bucket, name.key, piece);
     };
-    return shared.read({display_name(name), content::Protocol::object, std::nullopt, stored->size}, {stored, &stored->pieces}, range, locate, std::move(on_piece));
+    return shared.read({display_name(name), content::Protocol::object, std::nullopt, stored->size},
+                       {stored, &stored->pieces}, range, locate, std::move(on_piece));
   };
   return object;
 }

@@ -224,8 +224,8 @@ asio::awaitable<Result<HubAnswer>> HubClient::with_body(Result<HubAnswer> answer
   if (answer->record.digest && answer->record.size <= hub_document_bytes_max) {
     const content::NamedBlob name = answer->record.to_name();
     const bool is_new = answer->source == content::Source::peer;
-    const auto blob =
-        co_await read_small_blob(&store_, content::Protocol::huggingface, name, is_new, question.display_name);
+    const auto blob = co_await read_small_blob(&store_, content::Protocol::huggingface, name,
+                                               is_new, question.display_name);
     if (blob) co_return HubAnswer{answer->record, blob->bytes, blob->source};
   }
   question.is_forced = true;

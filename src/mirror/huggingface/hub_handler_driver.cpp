@@ -219,7 +219,8 @@ class HubExchange final : private BlobAnswer {
     if (refusal) return refuse(502, {}, "waggle: " + refusal->message + "; " + refusal->hint);
     if (error == MirrorError::rejected)
       return refuse(502, {}, "waggle: the bytes from " + hub + " do not match the file's hash");
-    return refuse(504, {}, "waggle: no node has this file, and " + hub + " failed: " + error.message());
+    return refuse(504, {},
+                  "waggle: no node has this file, and " + hub + " failed: " + error.message());
   }
 
   asio::awaitable<void> refuse(unsigned status, HeaderList headers, const std::string& message) {

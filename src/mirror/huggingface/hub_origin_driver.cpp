@@ -78,8 +78,7 @@ class HubFileRequest final : public UpstreamRequest {
 class HubOrigin final : public content::Origin {
  public:
   HubOrigin(HubFileSource source, HubRoute file)
-      : source_(std::make_shared<HubFileSource>(std::move(source))),
-        file_(std::move(file)) {}
+      : source_(std::make_shared<HubFileSource>(std::move(source))), file_(std::move(file)) {}
 
   [[nodiscard]] Result<std::string> id() const override {
     return source_->endpoint.upstream().origin_of_url(source_->url);

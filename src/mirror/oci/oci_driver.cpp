@@ -171,9 +171,9 @@ class Answer final : private BlobAnswer {
     // With `access: challenge` a 401 is the start of the client's login, not a miss.
     if (has_second_reading_ && (config_.access == nullptr || verdict.status != 401))
       return leave_unanswered();
-    note_failure(verdict.status >= 500 ? content::Failure::Kind::fallback
-                                       : content::Failure::Kind::refused,
-                 std::string(message));
+    note_failure(
+        verdict.status >= 500 ? content::Failure::Kind::fallback : content::Failure::Kind::refused,
+        std::string(message));
     HeaderList headers;
     if (!verdict.challenge.empty()) headers.emplace_back("WWW-Authenticate", verdict.challenge);
     const auto code = verdict.status == 404 ? oci_error_of(MirrorError::not_found, subject_).code

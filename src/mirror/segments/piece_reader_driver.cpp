@@ -16,7 +16,8 @@ PieceReader::PieceReader(content::BlobStore& store, const content::ContentLabel&
     : piece_(piece), end_(range.last + 1), wake_(wake) {
   std::optional<RangeSpec> spec;
   if (range.size() < piece.size) spec = {RangeSpec::Kind::closed, range.first, range.last, 0};
-  reader_ = store.open(blob_of_holders(piece.digest, piece.size, object.protocol, object.name), spec);
+  reader_ =
+      store.open(blob_of_holders(piece.digest, piece.size, object.protocol, object.name), spec);
   reader_->async_open([this](const Result<content::BlobInfo>& info) {
     if (!info) return complete(info.error());
     if (info->size != piece_.size) return complete(MirrorError::rejected);

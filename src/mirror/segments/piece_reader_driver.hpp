@@ -16,8 +16,8 @@ class PieceReader {
  public:
   /// @param range  of the piece: what will be read
   /// @param wake   is canceled when poll() may have a result; must outlive the object
-  PieceReader(content::BlobStore& store, const content::ContentLabel& object, const content::Piece& piece,
-              const ByteRange& range, boost::asio::steady_timer& wake);
+  PieceReader(content::BlobStore& store, const content::ContentLabel& object,
+              const content::Piece& piece, const ByteRange& range, boost::asio::steady_timer& wake);
   PieceReader(const PieceReader&) = delete;
   PieceReader& operator=(const PieceReader&) = delete;
 

@@ -23,7 +23,7 @@ class SegmentBody final : public ObjectBody {
   SegmentBody(const boost::asio::any_io_executor& executor, content::BlobStore& store,
               SegmentFetches* fetches, SourcedVersion object, const ByteRange& range,
               std::function<void(const content::Piece&)> on_piece, std::function<void()> on_change,
- content::ReadReport report);
+              content::ReadReport report);
 
   boost::asio::awaitable<Result<BodyPart>> next() override;
   void cancel() override;

@@ -22,7 +22,8 @@ class PiecesBody final : public ObjectBody {
  public:
   PiecesBody(const asio::any_io_executor& executor, content::BlobStore& store,
              std::shared_ptr<const std::vector<content::Piece>> pieces, const ByteRange& range,
-             SharedObjects::PieceListener locate, SharedObjects::PieceListener on_piece, content::ReadReport report)
+             SharedObjects::PieceListener locate, SharedObjects::PieceListener on_piece,
+             content::ReadReport report)
       : store_(store),
         pieces_(std::move(pieces)),
         rest_(range),
@@ -93,8 +94,7 @@ class PiecesBody final : public ObjectBody {
     locate_(slot.piece);
     const ByteRange range{std::max(rest_.first, slot.begin) - slot.begin,
                           std::min(rest_.last - slot.begin, slot.piece.size - 1)};
-    slot.reader =
-        std::make_unique<PieceReader>(store_, report_.label(), slot.piece, range, wake_);
+    slot.reader = std::make_unique<PieceReader>(store_, report_.label(), slot.piece, range, wake_);
   }
 
   content::BlobStore& store_;
@@ -165,14 +165,16 @@ std::unique_ptr<ObjectBody> SharedObjects::read(const SourcedVersion& object,
   content::ReadReport report(settings_.observer, object.source->label);
   report.set_size(object.known->version.size);
   return std::make_unique<SegmentBody>(executor_, store_, is_shared() ? &fetches_ : nullptr, object,
-                                       range, std::move(on_piece), std::move(on_change), std::move(report));
+                                       range, std::move(on_piece), std::move(on_change),
+                                       std::move(report));
 }
 
 std::unique_ptr<ObjectBody> SharedObjects::read(
-    content::ContentLabel label, std::shared_ptr<const std::vector<content::Piece>> pieces, const ByteRange& range,
-    PieceListener locate, PieceListener on_piece) {
+    content::ContentLabel label, std::shared_ptr<const std::vector<content::Piece>> pieces,
+    const ByteRange& range, PieceListener locate, PieceListener on_piece) {
   return std::make_unique<PiecesBody>(executor_, store_, std::move(pieces), range,
-                                      std::move(locate), std::move(on_piece), content::ReadReport(settings_.observer, std::move(label)));
+                                      std::move(locate), std::move(on_piece),
+                                      content::ReadReport(settings_.observer, std::move(label)));
 }
 
 asio::awaitable<SentBody> send_object_body(HttpExchange* exchange, std::unique_ptr<ObjectBody> body,

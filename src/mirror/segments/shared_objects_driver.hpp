@@ -52,8 +52,8 @@ class SharedObjects {
   /// @param pieces  the object's blobs, in order
   /// @param locate  is called before a piece is opened
   [[nodiscard]] std::unique_ptr<ObjectBody> read(
-      content::ContentLabel label, std::shared_ptr<const std::vector<content::Piece>> pieces, const ByteRange& range,
-      PieceListener locate, PieceListener on_piece);
+      content::ContentLabel label, std::shared_ptr<const std::vector<content::Piece>> pieces,
+      const ByteRange& range, PieceListener locate, PieceListener on_piece);
 
  private:
   boost::asio::any_io_executor executor_;
@@ -66,7 +66,7 @@ class SharedObjects {
 struct SentBody {
   std::uint64_t bytes = 0;
   boost::system::error_code error;  ///< if the response has begun, it was cut
-  bool is_client_gone = false;  ///< the error is the client's
+  bool is_client_gone = false;      ///< the error is the client's
 };
 
 /// Sends the body as a response. `begin` is called with the source of the first bytes once they are

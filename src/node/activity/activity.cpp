@@ -78,7 +78,12 @@ void Activity::download_ended(const Download& download) {
 
 Failure Activity::failure_of(const Download& download, Failure::Kind kind) const {
   const content::ContentLabel& label = download.label;
-  return {kind, label.name, label.digest, label.protocol, download.cause, 0,
+  return {kind,
+          label.name,
+          label.digest,
+          label.protocol,
+          download.cause,
+          0,
           environment_.unix_seconds()};
 }
 

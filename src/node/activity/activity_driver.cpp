@@ -110,9 +110,10 @@ void ActivityDriver::listen_for_problems() {
 }
 
 ops::Traffic ActivityDriver::traffic() const {
-  return {{metrics_.total_bytes(content::Source::local), metrics_.total_bytes(content::Source::peer),
-           metrics_.total_bytes(content::Source::upstream)},
-          core_.distributor().exchange().stats().upload_bytes};
+  return {
+      {metrics_.total_bytes(content::Source::local), metrics_.total_bytes(content::Source::peer),
+       metrics_.total_bytes(content::Source::upstream)},
+      core_.distributor().exchange().stats().upload_bytes};
 }
 
 void ActivityDriver::schedule_tick() {

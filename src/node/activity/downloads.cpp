@@ -120,8 +120,8 @@ Downloads::Reads::iterator Downloads::find_or_add(const content::ContentLabel& l
   auto found = reads_.find(std::tie(label.name, label.digest));
   if (found == reads_.end()) {
     const TimePoint now = callbacks_.now();
-    found = reads_.emplace(ReadKey(label.name, label.digest), Read{{label, now, now}, 0, 0, now})
-                .first;
+    found =
+        reads_.emplace(ReadKey(label.name, label.digest), Read{{label, now, now}, 0, 0, now}).first;
   }
   if (label.size) found->second.download.label.size = label.size;
   return found;

@@ -82,7 +82,8 @@ ops::Event ended_event(const Download& download) {
     event.message = fmt::format("cannot cache {}: {}", subject, event.cause);
   } else {
     event.level = ops::EventLevel::warning;
-    event.message = fmt::format("download of {} failed after {}: {}", subject, figures, event.cause);
+    event.message =
+        fmt::format("download of {} failed after {}: {}", subject, figures, event.cause);
   }
   return event;
 }

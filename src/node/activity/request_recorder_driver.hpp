@@ -1,4 +1,5 @@
-// Records each answered request of a protocol in the metrics, the activity record and the debug log.
+// Records each answered request of a protocol in the metrics, the activity record and the debug
+// log.
 #pragma once
 
 #include "mirror/blob_answer_driver.hpp"

@@ -30,8 +30,8 @@ constexpr std::size_t named_objects_max = 20'000;
 
 }  // namespace
 
-AdminService::AdminService(const boost::asio::any_io_executor& executor, const Deps& deps, const NodeId& self, ConfigLoader loader,
-                           std::function<void()> drain)
+AdminService::AdminService(const boost::asio::any_io_executor& executor, const Deps& deps,
+                           const NodeId& self, ConfigLoader loader, std::function<void()> drain)
     : config_(deps.config),
       core_(deps.core),
       store_(deps.store),
@@ -158,7 +158,8 @@ std::optional<ops::BlobInfo> AdminService::blob(std::string_view digest) {
 }
 
 std::vector<ops::SwarmInfo> AdminService::swarms() {
-  return swarm_views(core_.distributor().exchange(), content_.activity().downloads()->swarm_infos());
+  return swarm_views(core_.distributor().exchange(),
+                     content_.activity().downloads()->swarm_infos());
 }
 
 std::vector<ops::DownloadInfo> AdminService::reads() {

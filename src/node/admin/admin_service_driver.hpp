@@ -49,8 +49,8 @@ class AdminService final : public ops::ApiSource {
   };
 
   /// @param drain  starts the node's shutdown
-  AdminService(const boost::asio::any_io_executor& executor, const Deps& deps, const NodeId& self, ConfigLoader loader,
-               std::function<void()> drain);
+  AdminService(const boost::asio::any_io_executor& executor, const Deps& deps, const NodeId& self,
+               ConfigLoader loader, std::function<void()> drain);
 
   /// Runs the doctor's checks, which take a few seconds at most. doctor() returns the result.
   /// @param ops_endpoints  where the operator's API listens

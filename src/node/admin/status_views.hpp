@@ -22,7 +22,8 @@ namespace waggle::node {
 [[nodiscard]] ops::MemberInfo member_view(const gossip::Member& member);
 [[nodiscard]] std::vector<ops::CloneInfo> clone_views(TimePoint now, const gossip::Gossip& gossip,
                                                       const NodeId& self);
-[[nodiscard]] std::vector<ops::SwarmInfo> swarm_views(const transfer::Exchange& exchange, const std::map<SwarmId, ops::DownloadInfo>& downloads = {});
+[[nodiscard]] std::vector<ops::SwarmInfo> swarm_views(
+    const transfer::Exchange& exchange, const std::map<SwarmId, ops::DownloadInfo>& downloads = {});
 [[nodiscard]] ops::CoreLevels core_levels(TimePoint now, const Distributor& distributor);
 
 /// The status as far as the core knows it. The caller adds the version, the configured names,

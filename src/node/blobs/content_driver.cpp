@@ -167,7 +167,8 @@ ContentDriver::Reader ContentDriver::open(const content::BlobRef& blob, const Ra
   if (blob.digest == empty_digest()) return std::make_unique<EmptyReader>();
   const auto restriction = deps_.lookups.last(content::restriction_name(blob.digest));
   if (restriction && restriction->size != static_cast<std::uint64_t>(blob.policy.protocol))
-    return open_unshared(blob, range, "a client fetched it with its own token, by another protocol");
+    return open_unshared(blob, range,
+                         "a client fetched it with its own token, by another protocol");
   Reader first = open_transient(blob, range);
   const bool is_transient = first != nullptr;
   if (!first) first = open_once(blob, range);
@@ -263,7 +264,8 @@ ContentDriver::Reader ContentDriver::open_miss(const content::BlobRef& blob, con
   if (!fetches_on_miss_ && (avoids_peers || !has_holder(blob.digest))) {
     if (blob.policy.can_fall_back) return std::make_unique<FailedReader>(MirrorError::not_found);
     return open_direct(
-        blob, range, avoids_peers ? paused_cause : "no node holds it and mirror.on_miss is not_found");
+        blob, range,
+        avoids_peers ? paused_cause : "no node holds it and mirror.on_miss is not_found");
   }
   if (blob.policy.size_only)
     return std::make_unique<SizeReader>(strand_, deps_.metrics, blob.origin);
@@ -305,8 +307,8 @@ ContentDriver::Reader ContentDriver::open_shared(const content::BlobRef& blob, c
   return open_direct(blob, range, cause, std::move(reader));
 }
 
-ContentDriver::Reader ContentDriver::open_unshared(const content::BlobRef& blob,
-                                                   const Range& range, std::string_view cause) {
+ContentDriver::Reader ContentDriver::open_unshared(const content::BlobRef& blob, const Range& range,
+                                                   std::string_view cause) {
   if (blob.policy.lazy) return open_direct(blob, range, cause);
   const Range asked = blob.origin->serves_ranges() ? range : std::nullopt;
   // A held tail needs the digest, and so also the bytes that an earlier reader has served.

@@ -120,7 +120,7 @@ class ContentDriver final : public content::BlobStore {
   SwarmTable swarms_;
   std::map<Digest, std::string> places_;
   std::map<SwarmId, std::uint64_t> transient_bytes_;  ///< the memory of each transient swarm
-  std::optional<SwarmId> bench_swarm_;  ///< of the latest `waggle bench net`
+  std::optional<SwarmId> bench_swarm_;                ///< of the latest `waggle bench net`
   std::uint64_t transient_count_ = 0;
   bool is_draining_ = false;
 };

@@ -263,8 +263,8 @@ FetchEnd FetchDriver::end_of_status(const Fetch& fetch, const mirror::UpstreamHe
     if (head.login_refused)
       return {FetchEnd::Kind::unauthorized, {}};  // the upstream client logs it
     if (head.redirected) {
-      note(fetch.target, "the storage that it redirects to refused the request", status + ", " + blob,
-           "compare the clocks of the registry and its storage");
+      note(fetch.target, "the storage that it redirects to refused the request",
+           status + ", " + blob, "compare the clocks of the registry and its storage");
       return {FetchEnd::Kind::failed, {}};
     }
     note(fetch.target, "authentication failed or is required", status + ", " + blob,
@@ -280,7 +280,8 @@ FetchEnd FetchDriver::end_of_status(const Fetch& fetch, const mirror::UpstreamHe
     return {fetch.gave_up ? FetchEnd::Kind::unauthorized : FetchEnd::Kind::throttled,
             head.retry_after, !head.paused};
   }
-  note(fetch.target, "the server answered with an error", status + ", " + blob, "check the server's log");
+  note(fetch.target, "the server answered with an error", status + ", " + blob,
+       "check the server's log");
   return {fetch.gave_up ? FetchEnd::Kind::unauthorized : FetchEnd::Kind::failed, {}};
 }
 
@@ -312,8 +313,7 @@ void FetchDriver::note_wrong_bytes(SwarmId swarm) {
   const auto ways = ways_.find(swarm);
   if (ways == ways_.end() || ways->second.targets.empty()) return;
   const FetchTarget& target = ways->second.targets.front();
-  note(target, "the content does not match its digest",
-       std::string(target.origin->collection()),
+  note(target, "the content does not match its digest", std::string(target.origin->collection()),
        "check the blob on the server, and any cache or proxy in front of it");
 }
 

@@ -171,7 +171,8 @@ class Inquiry {
          !part.is_here && copy != copies.end() && copy->first.digest == digest; ++copy) {
       part.have_bytes = std::max(part.have_bytes, copy->second.bytes);
       if (!part.size) part.size = copy->second.size;
-      if (copy->second.users > 0) note("this node is downloading it right now");
+      if (copy->second.users > 0 && part.size != part.have_bytes)
+        note("this node is downloading it right now");
     }
     if (!part.is_here && part.size > distributor.catalog().quota_bytes())
       note(part.name + " is larger than cache.max_bytes, so this node does not cache it");

@@ -89,9 +89,9 @@ ObjectServer::ObjectServer(const boost::asio::any_io_executor& executor, const D
   const Config::Objects& config = deps.config.config.objects;
   handler_ = std::make_unique<mirror::s3::Handler>(
       mirror::s3::Handler::Deps{table_, deps.writers, stores_, reads_},
-      mirror::s3::HandlerConfig{config.access == "open",
-                                [this](std::string_view key) { return keys_->secret_of(key); },
-                                request_recorder(ops::Protocol::object, deps.metrics, deps.activity)});
+      mirror::s3::HandlerConfig{
+          config.access == "open", [this](std::string_view key) { return keys_->secret_of(key); },
+          request_recorder(ops::Protocol::object, deps.metrics, deps.activity)});
   mirror::HttpServerConfig http = object_http_config(config, deps.workers);
   if (!config.tls_cert.empty() || !config.tls_key.empty()) {
     auto loaded = mirror::ServerCertificate::load(config.tls_cert, config.tls_key);

@@ -73,7 +73,8 @@ TEST_SUITE("cli/terminal") {
 
 TEST_SUITE("cli/live") {
   TEST_CASE("server-sent events may be split anywhere") {
-    const std::string stream = ": keep-alive\n\nid: 1\r\ndata: a\r\n\r\ndata:b\ndata: c\n\ndata: d\n";
+    const std::string stream =
+        ": keep-alive\n\nid: 1\r\ndata: a\r\n\r\ndata:b\ndata: c\n\ndata: d\n";
     for (std::size_t at = 0; at <= stream.size(); ++at) {
       EventStreamParser parser;
       auto events = parser.add(stream.substr(0, at)).value();
@@ -106,9 +107,9 @@ TEST_SUITE("cli/live") {
   TEST_CASE("top shows savings, the pause and unfinished transfers, with names as text") {
     const std::string text = top_as_text(format_top(hostile_top_sample(), std::nullopt));
     CAPTURE(text);
-    for (const char* part : {"n\\x1b[2J1", "3.0 KiB of upstream traffic (75% of 4.0 KiB)", "1m30s",
-                             "TRANSFERS (2)", "模型\\x0a", "50%", "uuuuuppppp..........",
-                             "s3://b/k", "error: x\\x07"})
+    for (const char* part :
+         {"n\\x1b[2J1", "3.0 KiB of upstream traffic (75% of 4.0 KiB)", "1m30s", "TRANSFERS (2)",
+          "模型\\x0a", "50%", "uuuuuppppp..........", "s3://b/k", "error: x\\x07"})
       CHECK(text.find(part) != std::string::npos);
     CHECK(text.find("b\\xc2\\x9b") < text.find("\na "));
   }

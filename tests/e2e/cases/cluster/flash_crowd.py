@@ -2,7 +2,7 @@
 
 import os
 
-from harness.cases import case, expect, expect_equal
+from harness.cases import case, expect, expect_equal, long_case
 from harness.clients import Skopeo, http_pull
 from harness.flash_crowd import checks, flash_crowd, make_clients
 from harness.image import MIB
@@ -53,7 +53,7 @@ def _(context):
     crowd(context, 4, None, [40 * MIB, 24 * MIB], Skopeo)
 
 
-@case("on a slow line who fetches is not taken for one that stands still")
+@long_case("on a slow line who fetches is not taken for one that stands still")
 def _(context):
     registry = context.registry(45_000)  # 256 KiB take longer than a claim may bring nothing
     image = context.image(registry, 640 * 1024)

@@ -5,7 +5,7 @@ import shutil
 import signal
 import threading
 
-from harness.cases import case, expect, expect_equal
+from harness.cases import case, expect, expect_equal, long_case
 from harness.clients import http_pull
 from harness.cluster import make_key
 from harness.image import MIB, make_image
@@ -126,7 +126,7 @@ def _(context):
     print(f"  {load.pulls} pulls, {moved:.0f} ends of sessions moved", flush=True)
 
 
-@case("a member that missed the new key is named, and nobody promotes it past that member unless forced")
+@long_case("a member that missed the new key is named, and nobody promotes it past that member unless forced")
 def _(context):
     registry = context.registry()
     cluster = context.cluster(registry, 5)
@@ -198,7 +198,7 @@ def doctor_line(node, check):
     return next(finding["what"] for finding in findings if finding["check"] == check)
 
 
-@case("two nodes from one disk image: both say so, name each other, and the rest of the cluster stays whole")
+@long_case("two nodes from one disk image: both say so, name each other, and the rest of the cluster stays whole")
 def _(context):
     registry = context.registry()
     cluster = context.cluster(registry, 3)

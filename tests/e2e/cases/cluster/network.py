@@ -4,7 +4,7 @@ import concurrent.futures
 import os
 import time
 
-from harness.cases import case, expect, expect_equal
+from harness.cases import case, expect, expect_equal, long_case
 from harness.clients import http_get
 from harness.lan import MIRROR, Blobs, Dns, Lan
 from harness.process import wait_for
@@ -129,7 +129,7 @@ def _(context):
     wait_for(lambda: second.knows(digest, "n1"), 10, "n2 knows the holder")
 
 
-@case("IPv4 alone and IPv6 alone meet through a node with both, and keep each other alive")
+@long_case("IPv4 alone and IPv6 alone meet through a node with both, and keep each other alive")
 def _(context):
     lan = Lan(context.scratch)
     wire = lan.switch("wire")

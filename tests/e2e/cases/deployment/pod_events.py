@@ -4,7 +4,7 @@ import json
 import os
 import shutil
 
-from harness.cases import case, expect_equal
+from harness.cases import case, expect_equal, long_case
 from harness.cluster import program
 from harness.lan import Dns, Lan
 from harness.mock_registry import Authority, MockRegistry, Response
@@ -36,7 +36,7 @@ class Pod:
         return [json.loads(request.body)["reason"] for request in list(self._api.requests) if request.method == "POST"]
 
 
-@case("a pod whose peers never answer is not reported as connected until one does")
+@long_case("a pod whose peers never answer is not reported as connected until one does")
 def _(context):
     lan, dns = Lan(context.scratch), Dns()
     wire = lan.switch("wire")

@@ -55,6 +55,12 @@ def sources(local=0, peer=0, upstream=0):
     return {"local": local, "peer": peer, "upstream": upstream}
 
 
+def pull_by_tag(node, image):
+    """As containerd does it."""
+    expect_equal(http_request("HEAD", f"{node.mirror}/v2/{image.repo}/manifests/v1?ns={HOST}").status, 200, "the tag")
+    http_pull(node.mirror, image)
+
+
 def check_failures(node, registry, image):
     layer = image.biggest.digest
     registry.filters.append(lambda request, proceed: error(403, "DENIED") if layer in request.path else proceed(request))
@@ -91,11 +97,11 @@ def _(context):
     stream = open_stream(context, n2)
     expect_equal(stream.getheader("Content-Type"), "text/event-stream", "the stream's type")
 
-    http_pull(n1.mirror, image)
+    pull_by_tag(n1, image)
     expect_equal(only_download(n1, name, digest=layer.digest)["bytes"], sources(upstream=layer.size), "n1's layer")
     wait_same_index([n1, n2])
-    http_pull(n2.mirror, image)
-    http_pull(n2.mirror, image)
+    pull_by_tag(n2, image)
+    pull_by_tag(n2, image)
     expect_equal(only_download(n2, name, digest=layer.digest)["bytes"], sources(peer=layer.size), "n2's layer")
     expect_equal(registry.blob_bytes(), image.blob_bytes, "bytes that the registry sent")
     expect_equal(n1.api("status")["bytes"], {**sources(upstream=size), "uploaded": size, "saved": 0}, "n1's bytes")
@@ -127,7 +133,7 @@ def _(context):
     hub.add("org/model", {"a b.bin": Lfs(weights)})
     data = store.put("dir/big", os.urandom(17 * MIB))
     allowed = {"upstream": {"allow_local": [store.relay.address, hub.cdn.removeprefix("http://")]}}
-    n1, n2 = start_nodes(context, 2, store, merged(hub.config(), allowed))
+    n1, n2 = start_nodes(context, 2, store, merged(hub.config(), allowed)).nodes
     name, size = f"s3://{BACKED}/dir/big", len(data)
 
     expect(read_in_ranges(n1, "dir/big", size) == data, "the object on n1")

@@ -4,6 +4,7 @@ import base64
 import hashlib
 import json
 import os
+import shutil
 import socket
 import subprocess
 
@@ -102,14 +103,16 @@ def write_secrets(home, docker_host, password, token, s3_secret):
 def _(context):
     scratch, home = context.scratch, context.scratch.dir("secrets")
     scratch.kills_at_end = "ASAN_OPTIONS" not in os.environ
-    registry, in_docker_config = MockRegistry(scratch), MockRegistry(scratch)
+    registry, trusted = MockRegistry(scratch), Authority(scratch, "trusted")
+    in_docker_config = MockRegistry(scratch, tls=trusted.issue("in-docker-config", "127.0.0.1"))
     registry.filters.append(TokenAuth(registry, {"ann": "right-password"}))
     in_docker_config.filters.append(BasicAuth({"ann": "right-password"}))
     authority = Authority(scratch)
     private = MockRegistry(scratch, tls=authority.issue("registry", "127.0.0.1"))
     hub, bucket = MockHub(scratch), objects.Store(scratch)
     hub.tokens.add("hf_right")
-    docker_host = in_docker_config.endpoint.removeprefix("http://")
+    docker_host = in_docker_config.endpoint.removeprefix("https://")
+    shutil.copy(trusted.certificate, os.path.join(scratch.dir("certs.d", docker_host), "ca.crt"))
     write_secrets(home, docker_host, "wrong-password", "hf_wrong", "wrong-s3-secret")
     store = f"{scratch.path}/containerd/io.containerd.content.v1.content"
     node = context.cluster(registry, 1, {

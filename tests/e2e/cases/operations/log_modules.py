@@ -26,6 +26,7 @@ def request_both(node, name):
 def _(context):
     hub = MockHub(context.scratch)
     forged = os.path.join(context.scratch.path, "none\n2030-01-01T00:00:00.000 error forged \x1b[2J\x9b")
+    os.symlink(forged, forged)  # a loop, which not even root can read
     escaped = r"none\x0a2030-01-01T00:00:00.000 error forged \x1b[2J\xc2\x9b"
     cluster = context.idle_cluster(hub, 2, {**hub.config(), "cache": {"containerd": {"content_store": forged}}})
     node, text_node = cluster.nodes

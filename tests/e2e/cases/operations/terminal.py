@@ -133,7 +133,7 @@ def _(context):
 @case("progress is a bar on a terminal and plain lines in a pipe")
 def _(context):
     hub = MockHub(context.scratch)
-    node = context.cluster(hub, 1, hub.config()).nodes[0]
+    node = context.cluster(hub, 1, {**hub.config(), "objects": {"replicas": 1}}).nodes[0]
     terminal = terminal_for(context, node)
     for verb, more, shown, logged in (("get", ["-o", "out"], "#.", "downloading hf:org/m0: 50%, 2.0 MiB of 4.0 MiB"),
                                       ("warm", [], "#.", "prefetching hf:org/m1: 50%, 2.0 MiB of 4.0 MiB")):

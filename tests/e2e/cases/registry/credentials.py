@@ -6,7 +6,7 @@ import json
 import os
 import re
 
-from harness.cases import case, expect, expect_equal
+from harness.cases import case, expect, expect_equal, long_case
 from harness.clients import HOST, http_get, http_pull
 from harness.image import MIB
 from harness.mock_pulls import (
@@ -75,7 +75,7 @@ def _(context):
     pull_with_secrets(context, "open")
 
 
-@case("they do so with access: challenge too")
+@long_case("they do so with access: challenge too")
 def _(context):
     pull_with_secrets(context, "challenge")
 

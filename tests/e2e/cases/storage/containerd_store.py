@@ -6,7 +6,7 @@ import os
 import shutil
 import urllib.request
 
-from harness.cases import case, expect, expect_equal
+from harness.cases import case, expect, expect_equal, long_case
 from harness.clients import HOST, Containerd, http_get, http_pull
 from harness.image import MIB
 from harness.process import wait_for
@@ -115,7 +115,7 @@ def _(context):
     expect(node.source_bytes()["upstream"] >= 4 * MIB, f"the rest came from the registry: {node.source_bytes()}")
 
 
-@case("a content store that comes later, is wiped and comes back is followed")
+@long_case("a content store that comes later, is wiped and comes back is followed")
 def _(context):
     registry = context.registry()
     image = context.image(registry, 2 * MIB)

@@ -73,11 +73,13 @@ TEST_SUITE("node/activity") {
     CHECK(downloads.swarm_infos().at(swarm).chunks == std::string(64, 'u') + std::string(192, '.'));
   }
 
-  TEST_CASE_FIXTURE(ActivityFixture, "a failed download and the request that it fails share a line") {
+  TEST_CASE_FIXTURE(ActivityFixture,
+                    "a failed download and the request that it fails share a line") {
     activity.swarm_joined(swarm, layer, Downloads::Role::whole);
     downloads.upstream_failed(swarm, "r.test answered 500");
     CHECK(downloads.failed(swarm, Download::Outcome::failed, "no node holds it"));
-    activity.request_failed({Failure::Kind::fallback, layer.name, digest, layer.protocol, "?", 404});
+    activity.request_failed(
+        {Failure::Kind::fallback, layer.name, digest, layer.protocol, "?", 404});
     pass_second();
     REQUIRE(lines.size() == 1);
     CHECK(lines[0].ends_with("failed after 0 B in 0.00 s: no node holds it: r.test answered 500"));
@@ -156,7 +158,8 @@ TEST_SUITE("node/activity") {
 
   TEST_CASE("the history holds the bytes of each interval, for ten minutes") {
     TrafficHistory history;
-    for (std::uint64_t i = 1; i <= 400; ++i) history.add(2.0 * double(i), {{i, 2 * i, 3 * i}, 4 * i});
+    for (std::uint64_t i = 1; i <= 400; ++i)
+      history.add(2.0 * double(i), {{i, 2 * i, 3 * i}, 4 * i});
     const ops::HistoryInfo info = history.info();
     CHECK(double(info.samples.size()) * info.interval_seconds == 600);
     CHECK(info.samples.back().time == 800);
