@@ -22,6 +22,15 @@ namespace {
 
 constexpr double fractional_size_max = 0x1p62;
 
+/// CLI11's readers of units refuse some values by an exception.
+bool convert_unit(const CLI::Validator& reader, std::string& text) {
+  try {
+    return reader(text).empty();
+  } catch (const CLI::ValidationError&) {
+    return false;
+  }
+}
+
 /// "1.5MiB" in bytes. Whole numbers are left to CLI::AsSizeValue.
 std::string without_fraction(const std::string& typed) {
   std::string text(mirror::trim_pasted(typed));
@@ -30,7 +39,7 @@ std::string without_fraction(const std::string& typed) {
   std::string unit = "1" + std::string(rest);
   if (text.find('.') == std::string::npos || error != std::errc() ||
       unit.find_first_of("0123456789", 1) != std::string::npos ||
-      !CLI::AsSizeValue(false)(unit).empty())
+      !convert_unit(CLI::AsSizeValue(false), unit))
     return text;
   const double bytes = number * std::strtod(unit.c_str(), nullptr);
   if (bytes < 1 || bytes > fractional_size_max) return text;
@@ -41,7 +50,7 @@ std::string without_fraction(const std::string& typed) {
 CLI::Validator unit_reader(CLI::Validator reader, const char* expected) {
   auto read = [reader = std::move(reader), expected](std::string& text) {
     const std::string typed = text;
-    if (reader(text).empty() && text.find("nan") == std::string::npos) return std::string();
+    if (convert_unit(reader, text) && text.find("nan") == std::string::npos) return std::string();
     return quote_argument(typed) + " is not " + expected;
   };
   return {std::move(read), ""};

@@ -9,7 +9,7 @@ import subprocess
 from harness.cases import case, expect, expect_equal
 from harness.clients import Containerd, http_get
 from harness.cluster import program
-from harness.doctor import containerd_files, doctor
+from harness.operations.doctor import containerd_files, doctor
 from harness.image import MIB
 from harness.namespace import enter_private_network
 from harness.process import clean_environment, wait_for

@@ -4,7 +4,7 @@ import json
 import os
 import shutil
 
-from harness.cases import case, expect_equal, long_case
+from harness.cases import expect_equal, long_case
 from harness.cluster import program
 from harness.lan import Dns, Lan
 from harness.mock_registry import Authority, MockRegistry, Response

@@ -8,7 +8,7 @@ import subprocess
 
 from harness.cases import Skip, case, expect, expect_equal
 from harness.cluster import program
-from harness.terminal import Terminal
+from harness.operations.terminal import Terminal
 
 # What is typed before Tab, and the line after it.
 COMPLETIONS = (("who", "who-has"),

@@ -11,11 +11,11 @@ import subprocess
 from harness import objects
 from harness.cases import case, expect, expect_equal
 from harness.cluster import GOSSIP_PORT, make_key
-from harness.doctor import containerd_files, doctor, expect_diagnosis, problems_of_all
 from harness.mock_hub import MockHub
 from harness.mock_registry import Authority, BasicAuth, MockRegistry, TokenAuth
 from harness.namespace import LyingDns, enter_private_network
 from harness.objects import STORE_KEYS, write_private
+from harness.operations.doctor import containerd_files, doctor, expect_diagnosis, problems_of_all
 from harness.process import wait_for
 
 
@@ -59,7 +59,7 @@ def _(context):
     wait_for(lambda: all(node.alive() for node in faulty), 20, "the faulty nodes listen")
     wait_for(lambda: sum(value > 0 for name, _, value in first.metrics().samples
                          if name == "waggle_gossip_dropped_total") >= 2, 20, "both kinds of join attempt have arrived")
-    found = dict(zip([first, closed, *faulty], problems_of_all(context, [first, closed, *faulty])))
+    found = dict(zip([first, closed, *faulty], problems_of_all(context, [first, closed, *faulty]), strict=True))
 
     expect_diagnosis(found[wrong_key], "cluster", "fail", ["cluster key", "differs", endpoint(first)],
                      [f"of a working member to {other_key}", "waggle reload"])
@@ -67,7 +67,7 @@ def _(context):
                      ["set cluster.name on this node", "restart"])
     expect_diagnosis(found[no_udp], "udp", "fail", ["UDP is blocked", endpoint(first)], [f"allow UDP port {GOSSIP_PORT}"])
     expect_diagnosis(found[no_records], "hints", "fail", ["dns:peers.test", "no address records"], ["A or AAAA record"])
-    for node, cause in zip(faulty, ("cluster", "cluster", "udp", "hints")):
+    for node, cause in zip(faulty, ("cluster", "cluster", "udp", "hints"), strict=True):
         expect_equal([finding["check"] for check in ("cluster", "udp", "tcp", "hints")
                       for finding in found[node].get(check, [])], [cause], f"the causes that {node.name} names")
 

@@ -12,14 +12,14 @@ import tarfile
 from harness.cases import Skip, case, expect, expect_equal
 from harness.clients import http_get
 from harness.cluster import make_key, to_yaml
-from harness.documentation import TREE, blocks, commands, pages, test_names
-from harness.empty_machine import EmptyMachine, output_of
 from harness.hub_clients import ENVIRONMENTS, hashes_in, hashes_of
 from harness.hub_content import Lfs
 from harness.lan import Lan
 from harness.mock_hub import MockHub
 from harness.mock_registry import Authority, MockRegistry, Response
 from harness.objects import STORE_KEYS, tool
+from harness.operations.documentation import TREE, blocks, commands, pages, test_names
+from harness.operations.empty_machine import EmptyMachine, output_of
 from harness.process import wait_for
 from harness.s3_client import S3Client
 

@@ -16,8 +16,8 @@ from harness.mock_hub import MockHub
 from harness.mock_pulls import ask, mock_with_image
 from harness.mock_registry import digest_of, error
 from harness.objects import LOCAL, create_local_bucket, s3
+from harness.operations.prometheus import ALERTS, DASHBOARD, Prometheus, promtool, selectors
 from harness.process import wait_for
-from harness.prometheus import ALERTS, DASHBOARD, Prometheus, promtool, selectors
 from harness.store import Store, blobs_url
 
 ALERT_TESTS = pathlib.Path(ROOT, "tests", "e2e", "prometheus_alerts_test.yaml")

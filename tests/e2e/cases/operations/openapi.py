@@ -18,7 +18,7 @@ from harness.mock_pulls import new_image
 from harness.mock_registry import MockRegistry
 from harness.namespace import enter_private_network
 from harness.objects import IS_SOAK, create_local_bucket, keys_config, s3
-from harness.ops_proxy import OpsProxy
+from harness.operations.ops_proxy import OpsProxy
 from harness.process import wait_for
 
 DESCRIPTION = Path(ROOT, "api", "openapi.yaml")
@@ -99,7 +99,7 @@ def run_schemathesis(scratch, proxy, known, *options):
         "--exclude-path", "/api/v1/drain", "--generation-database", "none", "--suppress-health-check", "all",
         "--warnings", "off", "--request-timeout", "60", "--max-redirects", "0", *options],
         cwd=scratch.dir("schemathesis"),
-        env={"SCHEMATHESIS_HOOKS": str(Path(ROOT, "tests", "e2e", "harness", "schemathesis_hooks.py")),
+        env={"SCHEMATHESIS_HOOKS": str(Path(ROOT, "tests", "e2e", "harness", "operations", "schemathesis_hooks.py")),
              "KNOWN_PATH_PARAMETERS": json.dumps(known), "NO_PROXY": "*", "no_proxy": "*"})
     expect(run.wait(230) == 0, f"schemathesis:\n{run.tail(150)}")
 

@@ -114,7 +114,7 @@ def _(context):
 def _(context):
     registry = context.registry()
     image = context.image(registry, 8 * MIB)
-    cluster = context.idle_cluster(registry, 2, {"transfer": {"early_bytes": os.environ.get("EB", "own")}})
+    cluster = context.idle_cluster(registry, 2, {"transfer": {"early_bytes": "own"}})
     liar, reader = cluster.nodes
     http_pull(liar.start().wait_ready().mirror, image)
     wait_for(lambda: liar.api(f"blobs/{image.biggest.digest}")["complete"], 20, "the layer is stored")

@@ -8,7 +8,6 @@ import os
 import pathlib
 import urllib.parse
 
-from harness import leaks
 from harness.cases import case, expect, expect_equal
 from harness.clients import HOST, http_get, http_request
 from harness.hub_clients import bearer, expect_snapshot, file_url, model_files
@@ -16,6 +15,7 @@ from harness.mock_hub import MockHub
 from harness.mock_pulls import ask, new_image
 from harness.mock_registry import BasicAuth, MockRegistry, Response, TokenAuth, basic, redirect
 from harness.objects import s3, write_private
+from harness.operations import leaks
 from harness.s3_client import Keys
 from harness.store import blobs_url
 
@@ -178,7 +178,7 @@ def _(context):
         subjects[node] = [*read_urls(node, upstreams, verdict), f"{HOST}/team/app:v1", "hf:org/node", "s3://backed/key"]
     # The name of an object is no secret, so it shows that the search reaches each kind of place.
     planted = {"planted": os.urandom(16).hex()}
-    writer.put("local", planted["planted"], b"planted")
+    writer.put("local", planted["planted"], os.urandom(200_000))
     writer.read("backed", planted["planted"])
 
     places = {}

@@ -12,8 +12,8 @@ from harness.hub_content import Lfs
 from harness.image import MIB
 from harness.mock_hub import MockHub
 from harness.mock_registry import MockRegistry, Response
+from harness.operations.terminal import Terminal
 from harness.process import wait_for
-from harness.terminal import Terminal
 
 CONTROL = re.compile("[\x00-\x09\x0b-\x1f\x7f-\x9f]")
 SCREEN_MODES = ("alternate_on", "cursor_flag", "wrap_flag")

@@ -11,7 +11,6 @@ import os
 import re
 import time
 
-from harness.browser import Browser
 from harness.cases import case, expect, expect_equal
 from harness.clients import http_get, http_pull
 from harness.cluster import merged
@@ -22,7 +21,8 @@ from harness.mock_pulls import new_image
 from harness.mock_registry import MockRegistry
 from harness.namespace import enter_private_network
 from harness.objects import create_local_bucket, keys_config, s3
-from harness.ops_proxy import OpsProxy
+from harness.operations.browser import Browser
+from harness.operations.ops_proxy import OpsProxy
 from harness.process import Timeout, wait_for
 from harness.s3_client import quote
 

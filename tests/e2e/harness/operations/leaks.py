@@ -9,9 +9,9 @@ import re
 import socket
 import urllib.parse
 
-from .cases import expect
-from .clients import http_get
-from .cluster import ROOT
+from ..cases import expect
+from ..clients import http_get
+from ..cluster import ROOT
 
 
 def encodings(secret):

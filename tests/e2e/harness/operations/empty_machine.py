@@ -5,9 +5,9 @@ import pathlib
 import shlex
 import shutil
 
-from . import process
-from .cases import expect_equal
-from .cluster import ROOT, program
+from .. import process
+from ..cases import expect_equal
+from ..cluster import ROOT, program
 
 # Runs in a mount namespace of its own, so no mount is visible outside or outlives the command.
 _ENTER = """

@@ -11,8 +11,8 @@ import json
 import os
 import shutil
 
-from .cases import Skip
-from .process import wait_for
+from ..cases import Skip
+from ..process import wait_for
 
 _FLAGS = ["--headless", "--remote-debugging-pipe", "--disable-gpu", "--disable-quic", "--no-first-run", "--disable-sync",
           "--disable-background-networking", "--disable-component-update", "--disable-extensions", "--no-proxy-server",

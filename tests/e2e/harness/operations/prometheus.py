@@ -8,10 +8,10 @@ import shutil
 import subprocess
 import urllib.parse
 
-from . import process
-from .cases import Skip, expect_equal
-from .chart import CHART
-from .clients import http_get
+from .. import process
+from ..cases import Skip, expect_equal
+from ..chart import CHART
+from ..clients import http_get
 
 DASHBOARD = pathlib.Path(CHART, "files", "grafana-dashboard.json")
 ALERTS = pathlib.Path(CHART, "files", "prometheus-alerts.yaml")

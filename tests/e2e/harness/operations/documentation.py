@@ -4,8 +4,8 @@ import dataclasses
 import pathlib
 import re
 
-from .cases import CASES
-from .cluster import ROOT
+from ..cases import CASES
+from ..cluster import ROOT
 
 TREE = pathlib.Path(ROOT)
 _SHELL_LANGUAGES = ("", "sh", "bash", "shell", "console")
