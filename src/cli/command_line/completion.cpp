@@ -133,9 +133,12 @@ std::string zsh_function(const CommandPlace& place) {
     }
   }
   const std::string name = zsh_function_name(place.words);
-  if (command.verbs.empty())
-    return fmt::format("{}() {{\n  _arguments \\\n{}    '*: :{}'\n}}\n\n", name, specs,
-                       zsh_action(command.arguments));
+  if (command.verbs.empty()) {
+    // With an empty action for the arguments, zsh would list options but not insert them.
+    const std::string action = zsh_action(command.arguments);
+    const std::string arguments = action == " " ? "" : "    '*: :" + action + "'";
+    return fmt::format("{}() {{\n  _arguments \\\n{}{}\n}}\n\n", name, specs, arguments);
+  }
   std::string verbs;
   std::string calls;
   for (const CommandSpec& verb : command.verbs) {

@@ -189,7 +189,7 @@ TEST_SUITE("mirror/http_server") {
     TestClient second(server.endpoint);
     const auto response = second.get("/nothing");
     CHECK(response.status == 500);
-    CHECK(response.body == "500: no answer");
+    CHECK(response.body == "500: internal error: the request produced no response");
   }
 
   TEST_CASE("one connection beyond the maximum gets 503") {

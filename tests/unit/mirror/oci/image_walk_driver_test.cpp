@@ -93,7 +93,7 @@ TEST_SUITE("mirror/image_walk") {
   TEST_CASE("a malformed layer digest is a problem") {
     WalkFixture fixture;
     CHECK(fixture.walk_from(fixture.add(manifest_with("sha256:xyz"))) ==
-          "a layer's digest is sha256:xyz");
+          "the manifest lists an invalid layer digest: sha256:xyz");
   }
 
   TEST_CASE("a signed manifest is read from the registry by its tag, and is not cached") {
