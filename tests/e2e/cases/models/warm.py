@@ -195,7 +195,7 @@ def _(context):
     run(node, "warm", "--pin", MODEL)
     pinned = cached(node, "pinned")
     repo.commit({**files, "huge": Lfs(os.urandom(17 * MIB))})
-    expect("no room" in run(node, "warm", "--pin", MODEL, status=1).stderr, "the reason")
+    expect("the cache is full" in run(node, "warm", "--pin", MODEL, status=1).stderr, "the reason")
     expect_equal(cached(node, "pinned"), pinned, "pins after a failure")
     repo.commit({**files, "a.safetensors": Lfs(os.urandom(MIB))})
     run(node, "warm", "--pin", MODEL)

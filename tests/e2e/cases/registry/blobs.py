@@ -102,7 +102,7 @@ def _(context):
         began = time.monotonic()
         answer = ask(node, store.url(path, "expired"), 0, 0)
         expect_equal(answer.status, 403, f"expired, attempt {attempt}: {answer.body!r}")
-        expect(b"expired" not in answer.body or b"resolve" in answer.body, f"{answer.body!r}")
+        expect(b"=expired" not in answer.body, f"{answer.body!r}")
         expect(time.monotonic() - began < 3, "at once")
         expect_equal(ask(node, store.url(path.replace("/data", "").replace("sha256", "gone/sha256")), 0, 0).status, 404,
                      "missing")

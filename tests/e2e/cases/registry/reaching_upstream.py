@@ -26,7 +26,8 @@ from harness.process import wait_for
 
 def expect_reported_once(node, cause, level):
     wait_for(lambda: log_lines(node, cause), 5, f"the log says {cause!r}")
-    expect_equal(len(log_lines(node, f"{HOST}/team/app", cause)), 1, f"log lines with {cause!r}")
+    # Each failed download has its own line too, which starts with other words.
+    expect_equal(len(log_lines(node, f"warning {HOST}/team/app: ", cause)), 1, f"warnings with {cause!r}")
     findings = upstream_findings(node)
     expect(cause in findings.get(level, ""), f"doctor: {findings}")
 
