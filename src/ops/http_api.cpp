@@ -220,6 +220,16 @@ ApiResponse list(const char* name, const Items& items) {
   return json({{name, array_of(items)}});
 }
 
+/// Generated clients percent-encode a digest's colon, its only reserved character.
+std::string digest_in_path(std::string_view segment) {
+  std::string digest(segment);
+  for (const std::string_view colon : {"%3A", "%3a"}) {
+    if (const auto at = digest.find(colon); at != std::string::npos)
+      digest.replace(at, colon.size(), 1, ':');
+  }
+  return digest;
+}
+
 ApiResponse bad_digest(std::string_view text) {
   return fail(400, "DIGEST_INVALID", "'" + std::string(text) + "' is not a digest",
               "use sha256:<64 lower-case hex digits>");
@@ -275,7 +285,8 @@ ApiResponse read(const ApiRequest& request, ApiSource& source) {
   if (request.path == "/api/v1/objects") return json(to_json(source.objects()));
   if (request.path == "/api/v1/verify") return json(to_json(source.verify()));
   if (request.path == "/api/v1/warm") return list("images", source.warm());
-  if (request.path.starts_with(blobs)) return blob(request.path.substr(blobs.size()), source);
+  if (request.path.starts_with(blobs))
+    return blob(digest_in_path(request.path.substr(blobs.size())), source);
   if (request.path.starts_with(commands))
     return command_progress(request.path.substr(commands.size()), source);
   return fail(404, "NOT_FOUND", "no such path: " + std::string(request.path),
@@ -313,7 +324,7 @@ ApiResponse admin(const ApiRequest& request, ApiSource& source) {
   if (request.method == "DELETE") {
     if (!request.path.starts_with(blobs))
       return fail(405, "METHOD_NOT_ALLOWED", "only blobs can be deleted", "");
-    const auto digest = request.path.substr(blobs.size());
+    const auto digest = digest_in_path(request.path.substr(blobs.size()));
     if (!Digest::parse(digest)) return bad_digest(digest);
     return changed(source.remove_blob(digest));
   }
