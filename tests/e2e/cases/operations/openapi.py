@@ -121,9 +121,12 @@ def _(context):
     wait_for(lambda: node.api("bench/net")["ended"], 30, "the benchmark ends")
     started = http_request("POST", f"{proxy.url}/api/v1/commands?verb=warm&what=hf:openai-community/gpt2")
     wait_for(lambda: any(not swarm["proven"] for swarm in node.api("swarms")["swarms"]), 30, "a download is under way")
+    known = {"digest": digest, "id": json.loads(started.body)["id"]}
+    # First without the pause, during which the node refuses the examples that download.
+    run_schemathesis(context.scratch, proxy, known, "--phases", "examples", "--exclude-path", "/api/v1/pause")
     amount = (["--phases", "examples,coverage,fuzzing,stateful", "--max-time", "150"] if IS_SOAK else
               ["--phases", "examples,fuzzing", "--max-examples", "5", "--seed", "1"])
-    run_schemathesis(context.scratch, proxy, {"digest": digest, "id": json.loads(started.body)["id"]}, *amount)
+    run_schemathesis(context.scratch, proxy, known, *amount)
 
     # A schema is only checked by an answer that has it.
     succeeded = {(method, path) for method, path, status in proxy.answered if status == 200}
