@@ -91,7 +91,7 @@ def help_facts(command):
     yield name
     for option in command.options:
         for spelling in option.names:
-            takes_value = option.value in ("TEXT", "UINT", "INT", "FLOAT", "ENUM")
+            takes_value = option.value in ("TEXT", "UINT", "INT", "FLOAT", "ENUM", "PATH", "URL", "SIZE")
             yield f"{name} {spelling} takes {'a value' if takes_value else 'nothing'}, default {option.default!r}"
             yield from (f"{name} {spelling} accepts {choice}" for choice in option.choices)
     yield from (f"{name} takes argument {number}" for number in range(1, len(command.arguments) + 1))
