@@ -6,7 +6,8 @@ umask 022  # the user waggle must be able to run what is copied
 
 cp -R --remove-destination usr /
 if [ ! -e /etc/waggle/waggle.yaml ]; then install -D -m 644 waggle.yaml /etc/waggle/waggle.yaml; fi
-if ! getent passwd waggle >/dev/null; then /usr/lib/waggle/first-start; fi
+# The user alone is no sign of an upgrade: uninstall.sh keeps it with the data of local buckets.
+if [ ! -e /usr/lib/waggle/uninstall.sh ] || ! getent passwd waggle >/dev/null; then /usr/lib/waggle/first-start; fi
 # The bundled OpenSSL looks for CA certificates in /usr/lib/ssl, where Debian and Ubuntu have them.
 for bundle in /etc/pki/tls/certs/ca-bundle.crt /etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem /etc/ssl/ca-bundle.pem \
   /etc/ssl/certs/ca-certificates.crt; do

@@ -39,7 +39,7 @@ def _(context):
     mistyped = render({})[1].replace("hostNetwork:", "hostNetwrok:")
     expect(control.try_kubectl("apply", "--dry-run=server", "--validate=strict", "-f", "-", input=mistyped) is None,
            "an unknown field is refused, so this test can fail")
-    for folder in ("base", "clean-up", "example"):
+    for folder in ("base", "clean-up", "clean-up-objects", "example"):
         control.kubectl("apply", "--dry-run=server", "--validate=strict", "-k",
                         os.path.join(ROOT, "deploy", "kustomize", folder))
 

@@ -59,6 +59,7 @@ objects:
   tls:
     existingSecret: ""           # of type kubernetes.io/tls; pods then use https
   replicas: 2                    # copies of each object of a local bucket
+  uploadExpiry: ""               # when an unfinished multipart upload to a local bucket is deleted, as 36h; "" = 7d
   # Backed buckets, by the name that clients use. Of each: endpoint, bucket, region, revalidate, instanceRole, and
   # existingSecret with an AWS credentials file under `key` (credentials). For web identity, see serviceAccount.
   #   weights: { endpoint: "https://s3.eu-west-1.amazonaws.com", region: eu-west-1, existingSecret: s3-weights }
@@ -150,6 +151,8 @@ overlaybd:
 # Instead of waggled each node runs what removes its cache and its entries in containerd's configuration: the step before
 # `helm uninstall` for those who want no trace of it left.
 cleanUp: false
+# With cleanUp, a node that may hold objects of local buckets keeps its data directory, unless it was drained or this is true.
+cleanUpObjects: false
 
 # Reads an image from its registry and through waggle, on some nodes at once, and prints both speeds.
 bench:

@@ -171,13 +171,32 @@ spec:
         - name: cache
           image: "localhost/waggle:0.1.0"
           imagePullPolicy: IfNotPresent
-          command: [sh, -c, "if cd /var/lib/waggle/data; then rm -rf ..?* .[!.]* *; fi"]
+          env:
+            - { name: WAGGLE_DELETE_OBJECTS, value: "0" }
+          command:
+            - sh
+            - -c
+            - |
+              cd /var/lib/waggle/data || exit 0
+              # A directory that this user cannot enter may have a journal too.
+              undrained=$(find . -name objects -prune | while read -r objects; do
+                if [ -e "$objects/drained" ]; then continue; fi
+                if [ -e "$objects/journal" ] || { [ -d "$objects" ] && [ ! -x "$objects" ]; }; then echo "$objects"; fi
+              done)
+              if [ -z "$undrained" ] || [ "$WAGGLE_DELETE_OBJECTS" = 1 ]; then exec rm -rf ..?* .[!.]* *; fi
+              {
+                echo "kept /var/lib/waggle/data: this node may hold the only copies of objects in local buckets, and it was not drained."
+                echo "To use them again, install waggle again. To delete them for good, set cleanUpObjects=true"
+                echo "(without Helm, apply deploy/kustomize/clean-up-objects), or delete that directory on the node."
+              } >/report/kept
+              cat /report/kept
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
             capabilities: { drop: [ALL] }
           volumeMounts:
             - { name: cache, mountPath: /var/lib/waggle }
+            - { name: report, mountPath: /report }
         - name: directories
           image: "localhost/waggle:0.1.0"
           imagePullPolicy: IfNotPresent
@@ -206,12 +225,16 @@ spec:
         - name: waggled
           image: "localhost/waggle:0.1.0"
           imagePullPolicy: IfNotPresent
-          command: [sh, -c, "trap 'exit 0' TERM; echo this node is clean; while sleep 86400 & wait $!; do :; done"]
+          command: [sh, -c, "trap 'exit 0' TERM; cat /report/kept 2>/dev/null || echo this node is clean; while sleep 86400 & wait $!; do :; done"]
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
             capabilities: { drop: [ALL] }
+          volumeMounts:
+            - { name: report, mountPath: /report, readOnly: true }
       volumes:
+        - name: report
+          emptyDir: { medium: Memory, sizeLimit: 1Mi }
         - name: containerd-hosts
           hostPath: { path: /etc/containerd/certs.d, type: DirectoryOrCreate }
         - name: cache

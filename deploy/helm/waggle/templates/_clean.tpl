@@ -1,5 +1,6 @@
 {{/* The rest of a pod that removes what waggle keeps on its node: (dict "root" $ "cache" CACHE-OF-THE-ROLE).
-The DaemonSet's update ends waggled on the node before this begins there. */}}
+The DaemonSet's update ends waggled on the node before this begins there. A data directory that may hold objects of local
+buckets stays whole, unless cleanUpObjects is set. */}}
 {{- define "waggle.cleanUp" -}}
 {{- $v := .root.Values -}}
 {{- $image := include "waggle.image" .root | quote -}}
@@ -9,11 +10,30 @@ initContainers:
   - name: cache
     image: {{ $image }}
     imagePullPolicy: {{ $v.image.pullPolicy }}
-    command: [sh, -c, "if cd {{ include "waggle.dataDir" .root }}; then rm -rf ..?* .[!.]* *; fi"]
+    env:
+      - { name: WAGGLE_DELETE_OBJECTS, value: {{ if $v.cleanUpObjects }}"1"{{ else }}"0"{{ end }} }
+    command:
+      - sh
+      - -c
+      - |
+        cd {{ include "waggle.dataDir" .root }} || exit 0
+        # A directory that this user cannot enter may have a journal too.
+        undrained=$(find . -name objects -prune | while read -r objects; do
+          if [ -e "$objects/drained" ]; then continue; fi
+          if [ -e "$objects/journal" ] || { [ -d "$objects" ] && [ ! -x "$objects" ]; }; then echo "$objects"; fi
+        done)
+        if [ -z "$undrained" ] || [ "$WAGGLE_DELETE_OBJECTS" = 1 ]; then exec rm -rf ..?* .[!.]* *; fi
+        {
+          echo "kept {{ .cache.hostPath }}/data: this node may hold the only copies of objects in local buckets, and it was not drained."
+          echo "To use them again, install waggle again. To delete them for good, set cleanUpObjects=true"
+          echo "(without Helm, apply deploy/kustomize/clean-up-objects), or delete that directory on the node."
+        } >/report/kept
+        cat /report/kept
     securityContext:
       {{- include "waggle.locked" .root | nindent 6 }}
     volumeMounts:
       - { name: cache, mountPath: /var/lib/waggle }
+      - { name: report, mountPath: /report }
   - name: directories
     image: {{ $image }}
     imagePullPolicy: {{ $v.image.pullPolicy }}
@@ -35,10 +55,14 @@ containers:
   - name: waggled
     image: {{ $image }}
     imagePullPolicy: {{ $v.image.pullPolicy }}
-    command: [sh, -c, "trap 'exit 0' TERM; echo this node is clean; while sleep 86400 & wait $!; do :; done"]
+    command: [sh, -c, "trap 'exit 0' TERM; cat /report/kept 2>/dev/null || echo this node is clean; while sleep 86400 & wait $!; do :; done"]
     securityContext:
       {{- include "waggle.locked" .root | nindent 6 }}
+    volumeMounts:
+      - { name: report, mountPath: /report, readOnly: true }
 volumes:
+  - name: report
+    emptyDir: { medium: Memory, sizeLimit: 1Mi }
   - name: containerd-hosts
     hostPath: { path: {{ $v.containerd.hostsDir }}, type: DirectoryOrCreate }
   {{- if $onNode }}

@@ -20,6 +20,9 @@ bind: ["127.0.0.1:{{ $objects.port }}"]
 {{- if ne (int $objects.replicas) 2 }}
 replicas: {{ $objects.replicas }}
 {{- end }}
+{{- with $objects.uploadExpiry }}
+upload_expiry: {{ quote . }}
+{{- end }}
 {{- if $objects.accessKeys.existingSecret }}
 access_keys_file: /etc/waggle/objects/access-keys
 {{- end }}

@@ -21,7 +21,7 @@ MODELS = {
               "plain": {"preload": []}}}
 OBJECTS = {
     "objects": {"service": {"enabled": True, "port": 443}, "accessKeys": {"existingSecret": "s3-keys"}, "replicas": 3,
-                "tls": {"existingSecret": "s3-tls"},
+                "tls": {"existingSecret": "s3-tls"}, "uploadExpiry": "1d12h",
                 "buckets": {"weights.v2": {"endpoint": "https://s3.example", "bucket": "team-weights", "region": "eu-west-1",
                                            "revalidate": "never", "existingSecret": "store", "key": "aws"},
                             "data": {"endpoint": "https://s3.example", "instanceRole": True}}},
@@ -33,7 +33,8 @@ DEPLOYMENTS = {
 REFUSED = [
     *BAD, ({"huggingface": {"service": {"enabled": True}}}, "huggingface.service.allow"),
     ({"preload": [{"include": ["*.json"]}]}, "name"), ({"preload": "hf:org/model"}, "preload"),
-    ({"objects": {"service": {"enabled": True}}}, "objects.accessKeys"), ({"objects": {"buckets": {"data": {}}}}, "endpoint")]
+    ({"objects": {"service": {"enabled": True}}}, "objects.accessKeys"), ({"objects": {"buckets": {"data": {}}}}, "endpoint"),
+    ({"objects": {"uploadExpiry": "a week"}}, "uploadExpiry"), ({"cleanUpObjects": "false"}, "cleanUpObjects")]
 
 
 @case("the chart renders every kind of deployment without a privileged container, and names what is wrong with values")
@@ -142,6 +143,7 @@ def _(_context):
           replicas: 3
           tls_cert: /etc/waggle/objects/tls.crt
           tls_key: /etc/waggle/objects/tls.key
+          upload_expiry: 1d12h
         """) in configurations(manifests)[0], configurations(manifests)[0])
     service = next(text for text in manifests.split("\n---\n") if "name: waggle-objects\n" in text)
     expect("internalTrafficPolicy: Local" in service and "port: 443, targetPort: objects" in service, service)

@@ -33,6 +33,7 @@ NOT_RUN = [
     ("bare-metal.md", r"tar -xzf|/usr/lib/waggle/uninstall", "needs a package build", "package: the tarball brings"),
     ("bare-metal.md", r"apt-get install|dev\.d/msgpack|meson setup", "a whole build takes minutes",
      "install: two nodes pull as an unprivileged user"),
+    ("bare-metal.md", r"waggle drain --stay && systemctl", "needs systemd, and more nodes than replicas", None),
     ("huggingface.md", r"python -c 'from transformers", "only the soak installs transformers",
      "hub_real_model: transformers loads"),
     ("huggingface.md", r"HF_TOKEN=\S+ vllm", "needs a GPU and a token for a gated model", None),

@@ -10,6 +10,8 @@ waggle_address: "{{ ansible_host | default(inventory_hostname) }}"
 waggle_join_hosts: "{{ groups['waggle'][:3] }}"
 waggle_zone: ""
 waggle_data_dir: /var/lib/waggle
+# Lets uninstall.yml delete the data of local buckets on nodes that were not drained.
+waggle_delete_objects: false
 # Any key of waggle.yaml(5): { transfer: { max_upload: 1GB }, mirror: { access: challenge } }
 waggle_settings: {}
 

@@ -10,6 +10,16 @@
     msg: "{{ waggle_disk }} has {{ waggle_disk_type.stdout or 'partitions' }}; to erase it for waggle, run `wipefs -a` on it"
   when: waggle_disk_type.rc == 0 and waggle_disk_type.stdout != 'xfs'
 
+- name: Refuse to mount the disk over local buckets
+  ansible.builtin.shell: |
+    cd {{ waggle_data_dir | quote }} 2>/dev/null || exit 0
+    if [ -e objects/journal ] && [ ! -e objects/drained ] && ! mountpoint -q .; then
+      echo "The disk would hide the local buckets in $PWD. Run 'waggle drain --stay' and stop waggled first." >&2
+      exit 1
+    fi
+  changed_when: false
+  check_mode: false
+
 - name: Install the XFS tools
   ansible.builtin.shell: command -v mkfs.xfs || { apt-get install -y xfsprogs && echo installed; }
   environment: { DEBIAN_FRONTEND: noninteractive }
