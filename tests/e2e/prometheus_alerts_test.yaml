@@ -183,3 +183,97 @@ tests:
         eval_time: 4h
         exp_samples:
           - { labels: '{alertname="WaggleCacheTooSmall", instance="n1"}', value: 1 }
+
+  - name: local buckets during a restart, a repair and a mended replica
+    interval: 5m
+    input_series:
+      - { series: 'waggle_objects_synced{job="waggle", instance="n1"}', values: '1x36' }
+      - { series: 'waggle_objects_synced{job="waggle", instance="n2"}', values: '1 0 1x34' }
+      - { series: 'waggle_objects_lost{job="waggle", instance="n1"}', values: '0 4 0x34' }
+      - { series: 'waggle_objects_under_replicated{job="waggle", instance="n1"}', values: '0 90 60 30 10 0x31' }
+      - { series: 'waggle_objects_misplaced{job="waggle", instance="n1"}', values: '0 20x12 0x22' }
+      - { series: 'waggle_replicas_damaged{job="waggle", instance="n1"}', values: '0 1 1 0x33' }
+      - { series: 'waggle_replica_bytes{job="waggle", instance="n1"}', values: '1000x36' }
+    promql_expr_test:
+      - { expr: 'max_over_time(ALERTS{alertstate="firing"}[3h])', eval_time: 3h, exp_samples: [] }
+
+  - name: a node reaches no member in a cluster without local buckets
+    interval: 5m
+    input_series:
+      - { series: 'waggle_objects_synced{job="waggle", instance="n1"}', values: '0x12' }
+      - { series: 'waggle_replica_bytes{job="waggle", instance="n1"}', values: '0x12' }
+      - { series: 'waggle_replica_bytes{job="another", instance="m1"}', values: '1000x12' }
+    promql_expr_test:
+      - { expr: 'max_over_time(ALERTS{alertstate="firing"}[1h])', eval_time: 1h, exp_samples: [] }
+
+  - name: a node without a usable table reports losses that nobody else sees
+    interval: 5m
+    input_series:
+      - { series: 'waggle_objects_synced{job="waggle", instance="n1"}', values: '0x36' }
+      - { series: 'waggle_objects_lost{job="waggle", instance="n1"}', values: '5x36' }
+      - { series: 'waggle_objects_under_replicated{job="waggle", instance="n1"}', values: '9x36' }
+      - { series: 'waggle_objects_misplaced{job="waggle", instance="n1"}', values: '2x36' }
+      - { series: 'waggle_replica_bytes{job="waggle", instance="n1"}', values: '0x36' }
+      - { series: 'waggle_objects_synced{job="waggle", instance="n2"}', values: '1x36' }
+      - { series: 'waggle_objects_lost{job="waggle", instance="n2"}', values: '0x36' }
+      - { series: 'waggle_replica_bytes{job="waggle", instance="n2"}', values: '1000x36' }
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 3h
+        exp_samples:
+          - { labels: '{alertname="WaggleObjectsUnavailable", instance="n1"}', value: 1 }
+
+  - name: objects are lost, and one node with an empty table does not know
+    interval: 5m
+    input_series:
+      - { series: 'waggle_objects_synced{job="waggle", instance="n1"}', values: '1x9' }
+      - { series: 'waggle_objects_lost{job="waggle", instance="n1"}', values: '3x9' }
+      - { series: 'waggle_objects_under_replicated{job="waggle", instance="n1"}', values: '3x9' }
+      - { series: 'waggle_objects_synced{job="waggle", instance="n2"}', values: '1x9' }
+      - { series: 'waggle_objects_lost{job="waggle", instance="n2"}', values: '3x9' }
+      - { series: 'waggle_objects_under_replicated{job="waggle", instance="n2"}', values: '3x9' }
+      - { series: 'waggle_objects_synced{job="waggle", instance="n3"}', values: '1x9' }
+      - { series: 'waggle_objects_lost{job="waggle", instance="n3"}', values: '0x9' }
+      - { series: 'waggle_objects_under_replicated{job="waggle", instance="n3"}', values: '0x9' }
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 45m
+        exp_samples:
+          - { labels: '{alertname="WaggleObjectsLost", job="waggle"}', value: 1 }
+
+  - name: no node has room for the missing copies
+    interval: 5m
+    input_series:
+      - { series: 'waggle_objects_synced{job="waggle", instance="n1"}', values: '1x9' }
+      - { series: 'waggle_objects_lost{job="waggle", instance="n1"}', values: '0x9' }
+      - { series: 'waggle_objects_under_replicated{job="waggle", instance="n1"}', values: '40x9' }
+      - { series: 'waggle_objects_synced{job="waggle", instance="n2"}', values: '1x9' }
+      - { series: 'waggle_objects_lost{job="waggle", instance="n2"}', values: '0x9' }
+      - { series: 'waggle_objects_under_replicated{job="waggle", instance="n2"}', values: '40x9' }
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 45m
+        exp_samples:
+          - { labels: '{alertname="WaggleObjectsUnderReplicated", job="waggle"}', value: 1 }
+
+  - name: copies stay in one zone
+    interval: 5m
+    input_series:
+      - { series: 'waggle_objects_synced{job="waggle", instance="n1"}', values: '1x36' }
+      - { series: 'waggle_objects_misplaced{job="waggle", instance="n1"}', values: '7x36' }
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 3h
+        exp_samples:
+          - { labels: '{alertname="WaggleObjectsMisplaced", job="waggle"}', value: 1 }
+
+  - name: a damaged replica cannot be mended
+    interval: 5m
+    input_series:
+      - { series: 'waggle_replicas_damaged{job="waggle", instance="n1"}', values: '1x6' }
+      - { series: 'waggle_replicas_damaged{job="waggle", instance="n2"}', values: '0x6' }
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples:
+          - { labels: '{alertname="WaggleReplicasDamaged", instance="n1"}', value: 1 }

@@ -141,3 +141,52 @@ groups:
           description: >-
             Content is evicted before it can be used again. Raise cache.max_bytes, free disk space, or pin what must stay with
             `waggle warm --pin`.
+
+      # Each node reports the next three figures for the whole cluster. The worst view counts, among nodes that have the table.
+      - alert: WaggleObjectsLost
+        expr: max by (job) (waggle_objects_lost and waggle_objects_synced == 1) > 0
+        for: 10m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $value }} objects in the local buckets of {{ $labels.job }} have no good copy on a live node."
+          description: >-
+            Run `waggle objects status` and `waggle members`. Bring back the nodes that are down or cut off, and do not wipe their
+            data directories. If no copy is left, write these objects again or delete them.
+
+      - alert: WaggleObjectsUnderReplicated
+        expr: max by (job) ((waggle_objects_under_replicated - waggle_objects_lost) and waggle_objects_synced == 1) > 0
+        for: 30m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value }} objects in the local buckets of {{ $labels.job }} have too few copies."
+          description: >-
+            Remove no node until this ends. Run `waggle objects status`. Repair needs objects.replicas live nodes that are not
+            draining and have room.
+
+      - alert: WaggleObjectsMisplaced
+        expr: max by (job) (waggle_objects_misplaced and waggle_objects_synced == 1) > 0
+        for: 2h
+        labels: { severity: info }
+        annotations:
+          summary: "The copies of {{ $value }} objects in the local buckets of {{ $labels.job }} are badly placed."
+          description: >-
+            The loss of one zone may lose them. Run `waggle objects status`, and check that each zone has a live node with room.
+
+      - alert: WaggleObjectsUnavailable
+        # A node that reaches no member is never synced. That matters only in a cluster that stores objects.
+        expr: waggle_objects_synced == 0 and on (job) max_over_time(waggle_replica_bytes[6h]) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has no usable table of local buckets and answers 503 for them."
+          description: Run `waggle doctor` on this node, and check that it reaches the other members.
+
+      - alert: WaggleReplicasDamaged
+        expr: waggle_replicas_damaged > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has {{ $value }} damaged replicas that are not mended yet."
+          description: >-
+            Do not delete them: their good chunks may be the last ones. Bring back any node that is down, and look for disk errors in
+            this node's kernel log. If the disk is failing, drain the node.

@@ -98,11 +98,14 @@ def _(context):
     use_every_protocol(nodes, registry, image, repo, store)
     counted = ["sum(waggle_fallbacks_total)", 'sum(waggle_downloads_total{outcome="completed"})', "min(waggle_index_bytes)",
                'sum(waggle_bytes_total{source="peer"})', 'sum(waggle_upstream_requests_total{code="500"})',
+               "min(waggle_objects_synced)", "min(waggle_replica_bytes)",
                "min(increase(waggle_announcement_lag_seconds_count[1m]))",
                *(f'min(sum by (instance) (waggle_{name}_total{{protocol="{protocol}"}}))'
                  for name in ("bytes", "requests") for protocol in PROTOCOLS)]
     for expression in counted:
         wait_for(lambda expression=expression: prometheus.query(f"{expression} > 0"), 30, expression, every=0.1)
+    at_risk = "max(waggle_objects_lost + waggle_objects_under_replicated + waggle_objects_misplaced + waggle_replicas_damaged)"
+    wait_for(lambda: prometheus.query(f"{at_risk} == 0"), 30, "no object is at risk", every=0.1)
 
     expect_equal(series_of(nodes[0]) - at_start, set(), "series that were missing at the start")
     promtool("check", "metrics", text=http_get(nodes[0].ops + "/metrics/prometheus").body.decode())
