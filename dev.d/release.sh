@@ -1,28 +1,46 @@
 #!/bin/bash
-# Prints a directory with the waggled and waggle of the last release, for WAGGLE_RELEASE_BUILD. The first call builds
-# them from git history into .deps/release, with the dependencies of `./dev setup` and with cargo; that takes minutes.
+# Prints a directory with the optimised waggled and waggle of a release, for WAGGLE_RELEASE_BUILD. The first call builds
+# them from git history into .deps/release/COMMIT, with the dependencies of `./dev setup` and with cargo; that takes minutes.
+#   release.sh [COMMIT]    default: the latest release
+#   release.sh --list      the commits of the releases, latest first
 set -euo pipefail
 cd "$(dirname "$0")/.."
-commit=8e7604b programs=$PWD/.deps/release
+
+releases=(f09dcbf5 8e7604b)
+# The unity size with which each one is known to compile.
+declare -A unity_sizes=([f09dcbf5]=32 [8e7604b]=6)
+
+commit=${1:-${releases[0]}}
+if [ "$commit" = --list ]; then
+  printf '%s\n' "${releases[@]}"
+  exit
+fi
+if [ -z "${unity_sizes[$commit]:-}" ]; then
+  echo "release: '$commit' is not a release; choose one of: ${releases[*]}" >&2
+  exit 2
+fi
+
+programs=$PWD/.deps/release/$commit
 if [ ! -x "$programs/waggled" ] || [ ! -x "$programs/waggle" ]; then
   if ! git cat-file -e "$commit^{commit}" 2>/dev/null; then
     echo "release: commit $commit is not in this clone; run git fetch --unshallow" >&2
     exit 1
   fi
-  echo "release: building $commit; .deps/release/build.log shows the progress" >&2
+  echo "release: building $commit; .deps/release/$commit/build.log shows the progress" >&2
   mkdir -p "$programs"
   work=$(mktemp -d)
   trap 'rm -rf "$work"' EXIT
   git archive "$commit" | tar -x -C "$work"
-  # That commit takes three libraries from its .deps.
+  # A release takes three libraries from its .deps.
   dev.d/aegis.sh >&2
   mkdir "$work/.deps"
   ln -s "$(realpath .deps/aegis)" "$work/.deps/aegis"
   ln -s /usr/share/cargo/registry/blake3-1.*/c "$work/.deps/blake3"
   dev.d/msgpack.sh "$work/.deps/msgpack/usr" >&2
   if ! (cd "$work" &&
-    meson setup build --unity=on --unity-size=6 -Dcontainerd_images=disabled -Dtests=false -Ddebug=false &&
-    ninja -C build -j "$(nproc)" waggled waggle) >"$programs/build.log" 2>&1; then
+    meson setup build -Doptimization=2 -Ddebug=false --unity=on --unity-size="${unity_sizes[$commit]}" \
+      -Dcontainerd_images=disabled -Dtests=false &&
+    ninja -C build -j "${WAGGLE_JOBS:-$(nproc)}" waggled waggle) >"$programs/build.log" 2>&1; then
     tail -n 30 "$programs/build.log" >&2
     exit 1
   fi

@@ -1,9 +1,7 @@
-"""The promises to users of the last release, checked against its real programs and its files in git history.
+"""The promises to users of a release, checked against its real programs and its files in git history.
 
 1. What was written against the release keeps working, and old and new nodes work in one cluster.
-2. A data directory of the release opens whole.
-
-WAGGLE_RELEASE_BUILD names the directory with the release's waggled and waggle; dev.d/release.sh prints one."""
+2. A data directory of the release opens whole."""
 
 import ast
 import concurrent.futures
@@ -14,68 +12,29 @@ import re
 import runpy
 import subprocess
 
-from harness.cases import Context, Skip, case, expect, expect_equal
+from harness.cases import Skip, case, expect, expect_equal
 from harness.chart import CHART, configurations, helm
-from harness.clients import HOST, http_get, http_pull, http_request
-from harness.cluster import ROOT, make_key, program
+from harness.clients import HOST, http_get, http_pull
+from harness.cluster import ROOT, make_key, merged
+from harness.hub_content import Lfs
 from harness.image import MIB
+from harness.mock_hub import MockHub
 from harness.mock_registry import MockRegistry, digest_of, error
 from harness.objects import BACKED, LOCAL, Store, create_local_bucket, s3
-from harness.process import Scratch, clean_environment, wait_for
+from harness.process import Scratch, wait_for
 
-COMMIT = "8e7604b"
-UNKNOWN = digest_of(b"nobody has this")
-
-
-class Build:
-    """A directory with waggled and waggle."""
-
-    def __init__(self, directory):
-        self.waggled, self.waggle = (os.path.join(directory, name) for name in ("waggled", "waggle"))
-
-    def start(self, scratch, node):
-        node.process = scratch.start(node.name, [self.waggled, "--config", node.config_path])
-        return node
-
-    def run(self, node, *words):
-        return execute(self.waggle, "--api", node.socket, *words)
-
-    def must(self, node, *words):
-        done = self.run(node, *words)
-        expect_equal(done.returncode, 0, f"waggle {' '.join(words)}: {done.stderr}")
-        return done.stdout
-
-
-def builds():
-    """(the release, this tree)"""
-    if not os.environ.get("WAGGLE_RELEASE_BUILD"):
-        raise Skip("set WAGGLE_RELEASE_BUILD=$(dev.d/release.sh)")
-    return Build(os.path.abspath(os.environ["WAGGLE_RELEASE_BUILD"])), Build(os.path.dirname(program("waggled")))
-
-
-def execute(*words, env=None, text_in=None):
-    return subprocess.run(words, check=False, capture_output=True, text=True, timeout=60, input=text_in,
-                          env={**clean_environment(), **(env or {})})
+from .release_builds import (builds, execute, expect_no_blame, has_holders, is_complete, is_first_release, read,
+                             release_commit, wait_complete, write)
+from .release_tour import Tour
 
 
 def released_tree(scratch):
     """The release's deploy files, API description and test harness."""
     tree = scratch.dir("released")
-    archive = subprocess.run(["git", "-C", ROOT, "archive", COMMIT, "deploy", "api", "tests/e2e/harness"],
+    archive = subprocess.run(["git", "-C", ROOT, "archive", release_commit(), "deploy", "api", "tests/e2e/harness"],
                              check=True, capture_output=True, timeout=60).stdout
     subprocess.run(["tar", "-x", "-C", tree], input=archive, check=True, timeout=60)
     return tree
-
-
-def read(*path):
-    with open(os.path.join(*path)) as file:
-        return file.read()
-
-
-def write(path, text):
-    with open(path, "w") as file:
-        file.write(text)
-    return path
 
 
 def expect_kept(old, new, least):
@@ -115,134 +74,6 @@ def _(_context):
     old, new = ({fact for path in (build.waggle, build.waggled) for fact in help_facts(read_help(path))}
                 for build in builds())
     expect_kept(old, new, 100)
-
-
-def json_facts(where, value):
-    """The path and type of every field. The order and length of lists do not count."""
-    if value is not None:
-        yield f"{where} is {'number' if type(value) in (int, float) else type(value).__name__}"
-    if isinstance(value, dict):
-        for key, item in value.items():
-            # The keys of this map are the members' version ranges: data, not fields.
-            yield from json_facts(f"{where}.{'RANGE' if where.endswith('.protocol.members') else key}", item)
-    elif isinstance(value, list):
-        for item in value:
-            yield from json_facts(where + "[]", item)
-
-
-class Tour:
-    """Uses two nodes of one build as scripts do, and collects facts about the answers."""
-
-    def __init__(self, scratch, daemons, client):
-        context = Context(scratch)
-        self.facts, self.verbs = set(), set()
-        self._scratch, self._client, self._registry = scratch, client, MockRegistry(scratch)
-        self._image = context.image(self._registry, 3 * MIB)
-        cluster = context.idle_cluster(self._registry, 2)
-        self._node, self._other = (daemons.start(scratch, node) for node in cluster.nodes)
-        cluster.wait_joined()
-        self._names = {"IMAGE": f"{HOST}/team/app:v1", "LAYER": self._image.biggest.digest, "UNKNOWN": UNKNOWN,
-                       "MANIFEST": self._image.manifest.digest, "HOME": scratch.dir("files"), "MIRROR": self._node.mirror,
-                       "ORIGIN": self._registry.endpoint, "CONFIG": self._node.config_path, "OPS": self._node.ops}
-
-    def _filled(self, text):
-        return re.sub("|".join(self._names), lambda found: self._names[found[0]], text)
-
-    def _note_json(self, where, text):
-        try:
-            documents = [json.loads(text)]
-        except ValueError:
-            documents = [json.loads(line) for line in text.splitlines() if line.startswith('{"')]
-        for document in documents:
-            self.facts.update(json_facts(where + ": $", document))
-        return documents
-
-    def command(self, line):
-        done = self._client.run(self._node, *map(self._filled, line.split()))
-        self.facts.add(f"waggle {line}: exit {done.returncode}")
-        self.verbs.add(tuple(word for word in line.split() if re.fullmatch("[a-z][a-z-]*", word)))
-        return self._note_json(f"waggle {line}", done.stdout) if "--json" in line else []
-
-    def request(self, method, url, **headers):
-        answer, where = http_request(method, self._filled(url), headers), f"{method} {url} {headers or ''}"
-        self.facts.add(f"{where}: status {answer.status}")
-        self.facts.add(f"{where}: type {answer.headers.get('content-type')}")
-        self.facts.update(f"{where}: header {name}" for name in answer.headers)
-        if "json" in answer.headers.get("content-type", ""):
-            self._note_json(where, answer.body.decode())
-
-    def fill_cache(self):
-        http_pull(self._other.mirror, self._image)
-        wait_for(lambda: all(has_holders(self._node, digest) for digest in self._image.digests), 20, "it is announced")
-        for line in ("--json warm IMAGE", "warm --pin IMAGE", f"warm {HOST}/no/such:v1"):
-            self.command(line)
-        wait_complete(self._node, self._image.digests)
-
-    def ask_routes(self, openapi):
-        for path, method in re.findall(r"^  (/\S+):\n    (get|post):", openapi, re.MULTILINE):
-            self.request(method.upper(), "OPS" + path.replace("{digest}", "LAYER"))
-        for path in ("blobs/UNKNOWN", "blobs/nonsense", "nonsense"):
-            self.request("GET", "OPS/api/v1/" + path)
-        for path in ("/v2/", "/v2/team/app/manifests/v1", "/v2/team/app/manifests/MANIFEST", "/v2/team/app/blobs/LAYER",
-                     "/v2/team/app/blobs/UNKNOWN", "/v2/team/app/manifests/missing", "/v2/team/app/blobs/nonsense"):
-            for method in ("GET", "HEAD"):
-                self.request(method, f"MIRROR{path}?ns={HOST}")
-                self.request(method, f"MIRROR{path}")
-        self.request("PUT", "MIRROR/v2/team/app/manifests/v1")
-        for base in ("MIRROR", "MIRROR/blobs/ORIGIN"):
-            for wanted in ("bytes=5-9", "bytes=99999999-"):
-                self.request("GET", base + "/v2/team/app/blobs/LAYER", Range=wanted)
-        self.request("GET", "MIRROR/blobs/nonsense")
-
-    def run_verbs(self):
-        home = self._names["HOME"]
-        write(f"{home}/config.toml", 'version = 2\n[plugins."io.containerd.grpc.v1.cri".registry]\n'
-                                     f'  config_path = "{self._scratch.dir("files", "certs.d")}"\n')
-        write(f"{home}/overlaybd.json", "{}\n")
-        bench = "bench --mirror MIRROR --endpoint ORIGIN"
-        lines = ["status", "members", "ls", "who-has LAYER", "who-has UNKNOWN", "who-has not-a-digest", "verify",
-                 "verify LAYER", "gc", "reload", "reload --force", "unpin IMAGE", "rm UNKNOWN", "keygen", "no-such-verb",
-                 f"{bench} pull IMAGE", f"{bench} scan IMAGE", f"{bench} random IMAGE",
-                 *(f"containerd --config HOME/config.toml {verb}" for verb in ("show", "apply", "show", "revert")),
-                 *(f"overlaybd --file HOME/overlaybd.json {verb}" for verb in ("show", "apply", "show", "revert"))]
-        for line in lines:
-            self.command("--json " + line)
-        for line in lines:
-            self.command(line)
-        doctor = "--json doctor --config CONFIG --containerd-config HOME/config.toml --containerd-root HOME"
-        self.facts.update(f"doctor checks {finding['check']}" for finding in self.command(doctor)[0]["findings"])
-        for line in ("keygen HOME/key", "keygen -o HOME/key", "--json rm LAYER"):
-            self.command(line)
-
-    def scrape(self):
-        for node in (self._node, self._other):
-            self.facts.update(re.findall(r"^# TYPE .*", http_get(node.ops + "/metrics").body.decode(), re.MULTILINE))
-            for name, labels, _ in node.metrics().samples:
-                shown = {key: "*" if key == "version" else value for key, value in sorted(labels.items())}
-                self.facts.add(f"metric {name}{shown}")
-
-    def run(self, openapi):
-        self.fill_cache()
-        self.ask_routes(openapi)
-        self.run_verbs()
-        self.scrape()
-        self.command("--json drain")
-        self.facts.add(f"waggled after drain: exit {self._node.process.wait(15)}")
-        self.command("status --")  # without a daemon; "--" keeps this fact apart from the earlier one
-        self.facts.add(f"waggled after SIGTERM: exit {self._other.terminate(15)}")
-        return self
-
-
-def has_holders(node, digest):
-    return (node.api(f"blobs/{digest}") or {}).get("holders")
-
-
-def is_complete(node, digest):
-    return (node.api(f"blobs/{digest}") or {}).get("complete")
-
-
-def wait_complete(node, digests):
-    wait_for(lambda: all(is_complete(node, digest) for digest in digests), 30, f"{node.name} has all of it")
 
 
 @case("exit codes, routes, headers, JSON fields and metric series of the release are kept, also for its own CLI")
@@ -327,18 +158,24 @@ def _(context):
     config = write(os.path.join(context.scratch.path, "config.toml"),
                    f'version = 2\n[plugins."io.containerd.grpc.v1.cri".registry]\n  config_path = "{hosts}"\n')
     tools = [("containerd", "--config", config), ("overlaybd", "--file", list(paths)[1])]
+    drop_ins = context.scratch.dir("registries.conf.d")
+    registries = ("registries", "--config", write(os.path.join(context.scratch.path, "registries.conf"),
+                                                  'unqualified-search-registries = ["a.test"]\n'))
+    if not is_first_release():
+        tools.append(registries)
     for build, verb in ((old, "apply"), (new, "revert")):
         for tool in tools:
             done = execute(build.waggle, *tool, verb)
             expect_equal(done.returncode, 0, f"{tool[0]} {verb}: {done.stderr}")
+        expect_equal(bool(os.listdir(drop_ins)), verb == "apply" and registries in tools, f"after {verb}, a drop-in exists")
         for path, text in paths.items():
             expect_equal(read(path) == text, verb == "revert", f"after {verb}, {path} is as it was")
     expect(not os.path.exists(os.path.join(hosts, "_default", "hosts.toml")), "the release's _default is left")
 
 
-def mixed_cluster(context, registry):
+def mixed_cluster(context, registry, config=None):
     """(two old nodes, two new nodes), joined."""
-    cluster = context.idle_cluster(registry, 4)
+    cluster = context.idle_cluster(registry, 4, config)
     for node, build in zip(cluster.nodes, builds() * 2, strict=False):
         build.start(context.scratch, node)
     cluster.wait_joined()
@@ -348,13 +185,6 @@ def mixed_cluster(context, registry):
 def at_once(work, nodes):
     with concurrent.futures.ThreadPoolExecutor(len(nodes)) as pool:
         list(pool.map(work, nodes))
-
-
-def expect_no_blame(nodes):
-    for node in nodes:
-        for name in ("waggle_peer_bans_total", "waggle_chunk_verify_failures_total"):
-            expect_equal(node.metrics().total(name), 0, f"{node.name}: {name}")
-        expect_equal(node.alive_members(), len(nodes), f"{node.name}: live members")
 
 
 @case("old and new nodes share images and tags in both directions, cold and warm")
@@ -411,6 +241,8 @@ def _(context):
 
 @case("warm --all names old nodes as too old and leaves them undisturbed")
 def _(context):
+    if not is_first_release():
+        raise Skip("this release takes commands from other nodes")
     registry = MockRegistry(context.scratch)
     old, new = mixed_cluster(context, registry)
     image = context.image(registry, MIB)
@@ -426,8 +258,52 @@ def _(context):
     expect_no_blame(old + new)
 
 
+@case("warm, unpin, rm, pause and resume reach old and new nodes from either")
+def _(context):
+    if is_first_release():
+        raise Skip("this release takes no commands from other nodes")
+    registry = MockRegistry(context.scratch)
+    old, new = mixed_cluster(context, registry)
+    nodes = old + new
+    for build, sender in zip(builds(), (old[0], new[0]), strict=True):
+        image, name = context.image(registry, MIB, tag=sender.name), f"{HOST}/team/app:{sender.name}"
+        layer = image.biggest.digest
+        for words, has_effect in (
+                (("warm", "--pin", name), lambda node, layer=layer: node.api(f"blobs/{layer}")["pinned"]),
+                (("unpin", name), lambda node, layer=layer: not node.api(f"blobs/{layer}")["pinned"]),
+                (("rm", layer), lambda node, layer=layer: not is_complete(node, layer)),
+                (("pause",), lambda node: node.api("status")["paused"]),
+                (("resume",), lambda node: not node.api("status")["paused"])):
+            answer = json.loads(build.must(sender, "--json", *words, "--all"))
+            expect_equal({node["name"]: node["state"] for node in answer["nodes"]}, {node.name: "done" for node in nodes},
+                         f"{words[0]} from {sender.name}")
+            for node in nodes:
+                wait_for(lambda node=node, has_effect=has_effect: has_effect(node), 20,
+                         f"{words[0]} from {sender.name} has its effect on {node.name}")
+    expect_no_blame(nodes)
+
+
+@case("old and new nodes fetch an object of a backed bucket and a model once")
+def _(context):
+    if is_first_release():
+        raise Skip("this release serves no objects or models")
+    hub, store = MockHub(context.scratch), Store(context.scratch)
+    weights, content = os.urandom(24 * MIB), store.put("key", os.urandom(48 * MIB))
+    hub.add("org/model", {"model.safetensors": Lfs(weights)})
+    old, new = mixed_cluster(context, hub, merged(hub.config(), {"objects": {"buckets": {BACKED: store.bucket_config()}}}))
+    at_once(lambda node: expect(s3(node).read(BACKED, "key") == content, f"{node.name}: wrong object"), old + new)
+    at_once(lambda node: expect(http_get(f"{node.huggingface}/org/model/resolve/main/model.safetensors").body == weights,
+                                f"{node.name}: wrong weights"), old + new)
+    for origin, share in (("store", store.relay.sent_bytes() / len(content)), ("Hub", hub.file_bytes() / len(weights))):
+        print(f"  the {origin} sent {share:.3f} times the file")
+        expect(share <= 1.05, f"the {origin} sent {share:.3f} times the file")
+    expect_no_blame(old + new)
+
+
 @case("new nodes share backed and local buckets beside old nodes, which stay undisturbed")
 def _(context):
+    if not is_first_release():
+        raise Skip("this release has buckets of its own")
     registry, store = MockRegistry(context.scratch), Store(context.scratch)
     cluster = context.idle_cluster(registry, 4)
     old, new = cluster.nodes[0::2], cluster.nodes[1::2]
