@@ -389,7 +389,7 @@ paths:
         "404": { $ref: "#/components/responses/Error" }
   /api/v1/objects:
     get:
-      summary: The buckets, and this node's table of local objects.
+      summary: The buckets, and this node's table of local objects. The holders are asked about their copies, for about 2 s at most.
       operationId: objects
       responses:
         "200": { description: buckets, content: { application/json: { schema: { $ref: "#/components/schemas/Objects" } } } }
@@ -411,13 +411,19 @@ paths:
                   reads: { type: array, items: { $ref: "#/components/schemas/Read" } }
         "403": { $ref: "#/components/responses/Error" }
   /api/v1/drain:
-    post:
-      summary: Leave the cluster and stop. Unix socket only.
-      operationId: drain
+    get:
+      summary: The hand-over of this node's replicas. Reading that it is done lets the node stop; otherwise it waits 5 s.
+      operationId: drainProgress
       responses:
-        "200":
-          description: draining
-          content: { application/json: { schema: { type: object, required: [draining], properties: { draining: { type: boolean } } } } }
+        "200": { description: progress, content: { application/json: { schema: { $ref: "#/components/schemas/Drain" } } } }
+        "403": { $ref: "#/components/responses/Error" }
+    post:
+      summary: Begin to hand this node's replicas over; when that is done, leave the cluster and stop. Unix socket only.
+      operationId: drain
+      parameters:
+        - { name: stay, in: query, required: false, schema: { type: boolean }, description: "keep running afterwards, without replicas until the next start" }
+      responses:
+        "200": { description: draining, content: { application/json: { schema: { $ref: "#/components/schemas/Drain" } } } }
         "403": { $ref: "#/components/responses/Error" }
   /api/v1/reload:
     post:
@@ -522,7 +528,11 @@ components:
         cache:
           type: object
           required: [bytes, max_bytes, disk_free_bytes]
-          properties: { bytes: { type: integer }, max_bytes: { type: integer }, disk_free_bytes: { type: integer } }
+          properties:
+            bytes: { type: integer }
+            disk_bytes: { type: integer, description: "in whole disk blocks and with sidecars; max_bytes limits this" }
+            max_bytes: { type: integer }
+            disk_free_bytes: { type: integer }
         swarms: { type: integer }
         sessions: { type: integer }
         tainted:
@@ -572,7 +582,7 @@ components:
         table:
           type: object
           required: [synced, entries, entries_max, tombstones, bytes, memory_bytes, memory_bytes_max, replicas, replicas_here,
-                     bytes_here, under_replicated, without_live_holder]
+                     bytes_here, under_replicated, without_live_holder, lost, misplaced, damaged_here]
           properties:
             synced: { type: boolean, description: "false after a start, until the table was compared with another node's" }
             entries: { type: integer, description: "objects, buckets and unfinished uploads" }
@@ -584,8 +594,27 @@ components:
             replicas: { type: integer, description: the setting objects.replicas }
             replicas_here: { type: integer, description: objects that this node holds a replica of }
             bytes_here: { type: integer }
-            under_replicated: { type: integer, description: objects with fewer live holders than replicas }
-            without_live_holder: { type: integer }
+            under_replicated: { type: integer, description: objects with fewer confirmed copies than replicas on live nodes that are not draining }
+            lost: { type: integer, description: those of them of which no live node has a good copy }
+            without_live_holder: { type: integer, description: those of the lost ones whose holders are all down }
+            misplaced: { type: integer, description: "objects whose copies are in fewer zones than they could be, or are more than replicas" }
+            damaged_here: { type: integer, description: "blobs of this node's replicas that were found damaged or missing, and are not restored yet" }
+        lost_objects:
+          type: array
+          description: the first 100 lost objects; a part of an unfinished upload has the bucket /parts/BUCKET
+          items: { type: object, required: [bucket, key], properties: { bucket: { type: string }, key: { type: string } } }
+    Drain:
+      type: object
+      required: [draining, state, stay, objects, objects_left, bytes, bytes_left, problem]
+      properties:
+        draining: { type: boolean }
+        state: { type: string, enum: [none, running, done, failed], description: "done: the node may be removed; failed: it goes on as a member" }
+        stay: { type: boolean }
+        objects: { type: integer, description: that the node held at the start }
+        objects_left: { type: integer }
+        bytes: { type: integer }
+        bytes_left: { type: integer }
+        problem: { type: string, description: "why it failed, and what to do" }
     Key:
       type: object
       required: [id, role, accepted_by, sealed_with_by, not_accepted_count, not_accepted_by, sessions]

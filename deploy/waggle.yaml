@@ -75,6 +75,7 @@ objects:
   tls_key: ""
   replicas: 2                   # copies of each object of a local bucket
   repair_after: 10s             # how long a node may be down before its copies are replaced
+  upload_expiry: 7d             # a multipart upload without a new part for this long is aborted
   buckets: {}                   # backed buckets, by the name that clients use
   # buckets:
   #   weights:

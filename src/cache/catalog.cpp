@@ -22,13 +22,42 @@ std::uint64_t bytes_of(const Bitfield& held, const BlobLayout& layout) {
 
 }  // namespace
 
+std::uint64_t Catalog::overhead_of(std::uint64_t size) const {
+  if (block_bytes_ == 0) return 0;
+  const auto in_blocks = [this](std::uint64_t bytes) {
+    return (bytes + block_bytes_ - 1) / block_bytes_ * block_bytes_;
+  };
+  constexpr std::uint64_t sidecar_bytes = 96;
+  constexpr std::uint64_t midstate_bytes = 32;
+  const std::uint64_t chunks = BlobLayout(std::min(size, limits::blob_bytes_max)).chunk_count();
+  return in_blocks(size) - size + in_blocks(sidecar_bytes + midstate_bytes * chunks);
+}
+
+void Catalog::unlist(Copies::const_iterator copy) {
+  const auto& [key, entry] = *copy;
+  if (entry.pinned) {
+    pinned_disk_bytes_ -= entry.size + overhead_of(entry.size);
+  } else {
+    by_use_.erase({!entry.redundant, entry.last_use, key});
+  }
+}
+
+void Catalog::list(Copies::const_iterator copy) {
+  const auto& [key, entry] = *copy;
+  if (entry.pinned) {
+    pinned_disk_bytes_ += entry.size + overhead_of(entry.size);
+  } else {
+    by_use_.insert({!entry.redundant, entry.last_use, key});
+  }
+}
+
 void Catalog::insert(CopyKey key, CopyEntry entry) {
   erase(key);
   bytes_ += entry.bytes;
   reserved_ += entry.reserved;
   if (!key.origin) ++blob_count_;
-  by_use_.insert({entry.last_use, key});
-  copies_.emplace(std::move(key), std::move(entry));
+  overhead_ += overhead_of(entry.size);
+  list(copies_.emplace(std::move(key), std::move(entry)).first);
 }
 
 bool Catalog::erase(Copies::iterator copy) {
@@ -36,7 +65,8 @@ bool Catalog::erase(Copies::iterator copy) {
   bytes_ -= copy->second.bytes;
   reserved_ -= copy->second.reserved;
   if (!copy->first.origin) --blob_count_;
-  by_use_.erase({copy->second.last_use, copy->first});
+  overhead_ -= overhead_of(copy->second.size);
+  unlist(copy);
   copies_.erase(copy);
   return true;
 }
@@ -44,9 +74,9 @@ bool Catalog::erase(Copies::iterator copy) {
 bool Catalog::erase(const CopyKey& key) { return erase(copies_.find(key)); }
 
 void Catalog::use(Copies::iterator copy, TimePoint now) {
-  by_use_.erase({copy->second.last_use, copy->first});
+  unlist(copy);
   copy->second.last_use = std::max(copy->second.last_use, now);
-  by_use_.insert({copy->second.last_use, copy->first});
+  list(copy);
 }
 
 void Catalog::add_blob(const Digest& digest, std::uint64_t size, TimePoint last_use, bool pinned) {
@@ -81,7 +111,8 @@ Result<void> Catalog::begin(TimePoint now, const Digest& digest, const std::stri
   }
   const std::uint64_t held_bytes = copy == copies_.end() ? 0 : copy->second.bytes;
   const std::uint64_t missing = size - held_bytes;
-  const std::uint64_t promised = bytes_ + reserved_;
+  const std::uint64_t promised =
+      disk_bytes() + reserved_ + (copy == copies_.end() ? overhead_of(size) : 0);
   if (promised > quota_bytes_ || missing > quota_bytes_ - promised) {
     return CacheError::limit_exceeded;
   }
@@ -141,7 +172,7 @@ void Catalog::commit(TimePoint now, const Digest& digest, const std::string& ori
   // Another origin's swarm may have completed the same blob while this one ran: its readers go on.
   const auto there = copies_.find({digest, std::nullopt});
   if (there == copies_.end()) return add_blob(digest, size, now, pinned);
-  there->second.pinned = there->second.pinned || pinned;
+  if (pinned) set_pinned(digest, true);
   use(there, now);
 }
 
@@ -171,14 +202,18 @@ bool Catalog::touch(TimePoint now, const Digest& digest) {
 bool Catalog::set_pinned(const Digest& digest, bool pinned) {
   const auto copy = copies_.find({digest, std::nullopt});
   if (copy == copies_.end()) return false;
+  unlist(copy);
   copy->second.pinned = pinned;
+  list(copy);
   return true;
 }
 
 bool Catalog::set_redundant(const Digest& digest, bool redundant) {
   const auto copy = copies_.find({digest, std::nullopt});
   if (copy == copies_.end()) return false;
+  unlist(copy);
   copy->second.redundant = redundant;
+  list(copy);
   return true;
 }
 
@@ -196,10 +231,14 @@ void Catalog::check_invariants() const {
   std::uint64_t bytes = 0;
   std::uint64_t reserved = 0;
   std::size_t blobs = 0;
+  std::size_t listed = 0;
+  std::uint64_t overhead = 0;
   for (const auto& [key, entry] : copies_) {
     bytes += entry.bytes;
     reserved += entry.reserved;
-    WAGGLE_ASSERT(by_use_.contains({entry.last_use, key}));
+    overhead += overhead_of(entry.size);
+    listed += entry.pinned ? 0 : 1;
+    WAGGLE_ASSERT(entry.pinned != by_use_.contains({!entry.redundant, entry.last_use, key}));
     if (!key.origin) {
       ++blobs;
       WAGGLE_ASSERT(entry.bytes == entry.size && entry.reserved == 0);
@@ -211,7 +250,7 @@ void Catalog::check_invariants() const {
     WAGGLE_ASSERT(entry.reserved == (entry.users > 0 ? entry.size - entry.bytes : 0));
   }
   WAGGLE_ASSERT(bytes == bytes_ && reserved == reserved_ && blobs == blob_count_);
-  WAGGLE_ASSERT(by_use_.size() == copies_.size());
+  WAGGLE_ASSERT(by_use_.size() == listed && overhead == overhead_);
 }
 
 }  // namespace waggle::cache

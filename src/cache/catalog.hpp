@@ -36,22 +36,32 @@ struct CopyEntry {
   TimePoint last_use{};
   std::uint32_t users = 0;  ///< open readers and active swarms
   bool pinned = false;      ///< complete blobs only
-  bool redundant = false;   ///< another store on this machine has it too: first to go
+  /// Another store on this machine has it too, or it was a replica: first to go.
+  bool redundant = false;
 };
 
-/// Invariant: bytes() + reserved() is what the disk will hold when every download under way is
+/// Invariant: disk_bytes() + reserved() is what the disk will hold when every download under way is
 /// complete; begin() never lets it pass the quota. Every call costs O(log copies) unless said
 /// otherwise. Deterministic.
 class Catalog {
  public:
   /// @param quota_bytes  of everything in the store; downloads that would pass it are refused
-  explicit Catalog(std::uint64_t quota_bytes) : quota_bytes_(quota_bytes) {}
+  /// @param block_bytes  the unit in which files take space; 0: only their content counts
+  explicit Catalog(std::uint64_t quota_bytes, std::uint64_t block_bytes = 0)
+      : quota_bytes_(quota_bytes), block_bytes_(block_bytes) {}
 
   [[nodiscard]] std::uint64_t quota_bytes() const { return quota_bytes_; }
   /// A smaller quota takes effect on new downloads at once, on what is stored by eviction.
   void set_quota_bytes(std::uint64_t quota_bytes) { quota_bytes_ = quota_bytes; }
   /// Bytes on disk, all copies.
   [[nodiscard]] std::uint64_t bytes() const { return bytes_; }
+  /// What a blob of this size takes besides its content: the rest of its last block, and its
+  /// sidecar.
+  [[nodiscard]] std::uint64_t overhead_of(std::uint64_t size) const;
+  /// bytes() with the overhead of all copies. This is what the quota limits.
+  [[nodiscard]] std::uint64_t disk_bytes() const { return bytes_ + overhead_; }
+  /// The part of disk_bytes() that pinned blobs take.
+  [[nodiscard]] std::uint64_t pinned_disk_bytes() const { return pinned_disk_bytes_; }
   /// Bytes promised to downloads and not written yet.
   [[nodiscard]] std::uint64_t reserved() const { return reserved_; }
 
@@ -104,11 +114,12 @@ class Catalog {
 
   /// A copy in order of eviction among its equals.
   struct UseKey {
+    bool is_needed = true;  ///< not redundant
     TimePoint last_use;
     CopyKey copy;
     auto operator<=>(const UseKey&) const = default;
   };
-  /// All copies, least recently used first.
+  /// The copies that are not pinned: redundant ones first, then the least recently used.
   [[nodiscard]] const std::set<UseKey>& by_use() const { return by_use_; }
 
   /// Recounts everything and asserts that it agrees. O(copies x chunks).
@@ -120,9 +131,15 @@ class Catalog {
   void insert(CopyKey key, CopyEntry entry);
   void use(Copies::iterator copy, TimePoint now);
   bool erase(Copies::iterator copy);
+  /// Every change of a copy's `last_use`, `pinned` or `redundant` lies between these two.
+  void unlist(Copies::const_iterator copy);
+  void list(Copies::const_iterator copy);
 
   std::uint64_t quota_bytes_;
+  std::uint64_t block_bytes_;
   std::uint64_t bytes_ = 0;
+  std::uint64_t overhead_ = 0;
+  std::uint64_t pinned_disk_bytes_ = 0;
   std::uint64_t reserved_ = 0;
   std::size_t blob_count_ = 0;
   Copies copies_;

@@ -26,7 +26,7 @@ std::uint64_t Eviction::shortage(const Catalog& catalog, std::uint64_t bytes,
                                  std::uint64_t disk_free_bytes) const {
   // Sums of a few sizes below 2^50: no overflow, except from a configured limit, which is clamped.
   const std::uint64_t unwritten = catalog.reserved() + bytes;
-  const std::uint64_t promised = catalog.bytes() + unwritten;
+  const std::uint64_t promised = catalog.disk_bytes() + unwritten;
   const std::uint64_t over_quota =
       promised > catalog.quota_bytes() ? promised - catalog.quota_bytes() : 0;
   const std::uint64_t wanted_free =
@@ -43,7 +43,7 @@ RoomDecision Eviction::choose(const Catalog& catalog, std::uint64_t needed,
   enum class Class : std::uint8_t { redundant, ordinary, keeper };
   for (const auto pass : {Class::redundant, Class::ordinary, Class::keeper}) {
     for (const auto& use : catalog.by_use()) {
-      if (freed >= needed) break;
+      if (freed >= needed || (pass == Class::redundant && use.is_needed)) break;
       const CopyEntry& entry = catalog.copies().at(use.copy);
       if (entry.users > 0 || entry.pinned || (spare != nullptr && use.copy == *spare)) continue;
       if (entry.redundant != (pass == Class::redundant)) continue;
@@ -52,7 +52,7 @@ RoomDecision Eviction::choose(const Catalog& catalog, std::uint64_t needed,
       if (keeper != (pass == Class::keeper)) continue;
       // A partial without a chunk frees nothing, but its files go with the others of its age.
       decision.victims.push_back({.copy = use.copy, .bytes = entry.bytes, .keeper = keeper});
-      freed += entry.bytes;
+      freed += entry.bytes + catalog.overhead_of(entry.size);
     }
   }
   decision.possible = freed >= needed;
@@ -62,8 +62,10 @@ RoomDecision Eviction::choose(const Catalog& catalog, std::uint64_t needed,
 RoomDecision Eviction::make_room(const Catalog& catalog, std::uint64_t bytes,
                                  std::uint64_t disk_free_bytes, const KeeperTest& is_keeper,
                                  const CopyKey* spare) const {
-  RoomDecision decision =
-      choose(catalog, shortage(catalog, bytes, disk_free_bytes), is_keeper, spare);
+  const std::uint64_t needed =
+      shortage(catalog, bytes + catalog.overhead_of(bytes), disk_free_bytes);
+  if (needed > catalog.disk_bytes() - catalog.pinned_disk_bytes()) return {};
+  RoomDecision decision = choose(catalog, needed, is_keeper, spare);
   if (!decision.possible) decision.victims.clear();
   if (decision.possible && decision.victims.empty())
     decision.victims = surplus_partials(catalog, spare);

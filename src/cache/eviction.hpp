@@ -48,7 +48,7 @@ class Eviction {
   /// when everything reserved is written. Possible with no victims when there is room. When it is
   /// not possible no victims are named: deleting some of them would help nobody.
   /// @param spare  a copy that must stay although it is idle: the partial about to be resumed
-  /// Cost O(copies) at worst, plus one keeper test per copy passed.
+  /// Cost: one step and one keeper test per copy passed. Pinned blobs cost nothing.
   [[nodiscard]] RoomDecision make_room(const Catalog& catalog, std::uint64_t bytes,
                                        std::uint64_t disk_free_bytes, const KeeperTest& is_keeper,
                                        const CopyKey* spare = nullptr) const;

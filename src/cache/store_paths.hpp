@@ -15,6 +15,8 @@ namespace waggle::cache {
 /// two algorithms' hex differs in length, so names without the algorithm never collide.
 class StorePaths {
  public:
+  static constexpr std::string_view damaged_suffix = ".damaged";
+
   explicit StorePaths(std::string root) : root_(std::move(root)) {}
 
   [[nodiscard]] const std::string& root() const { return root_; }
@@ -28,6 +30,10 @@ class StorePaths {
   [[nodiscard]] std::vector<std::string> directories() const;
   [[nodiscard]] std::string blob_directory(const Digest& digest) const;
   [[nodiscard]] std::string blob(const Digest& digest) const;
+  /// Where a damaged blob is set aside.
+  [[nodiscard]] std::string damaged(const Digest& digest) const {
+    return blob(digest).append(damaged_suffix);
+  }
   /// The origin enters as BLAKE2b-128, so that it may hold any characters.
   [[nodiscard]] std::string partial(const Digest& digest, std::string_view origin) const;
   [[nodiscard]] std::string sidecar(const Digest& digest) const;

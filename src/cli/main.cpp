@@ -344,9 +344,11 @@ int run(int argc, char** argv) {
   auto* who_has = app.add_subcommand("who-has", "list the nodes that hold a blob");
   who_has->add_option("DIGEST", digest, "the blob's digest, as sha256:...")->required();
   who_has->callback([&] { code = run_who_has(options, digest); });
-  app.add_subcommand("drain", "make waggled leave the cluster and stop")->callback([&] {
-    code = run_drain(options);
-  });
+  bool stays = false;
+  auto* drain = app.add_subcommand(
+      "drain", "hand this node's replicas over, then make waggled leave the cluster and stop");
+  drain->add_flag("--stay", stays, "keep waggled running, without replicas until it restarts");
+  drain->callback([&] { code = run_drain(options, stays); });
   bool force = false;
   auto* reload = app.add_subcommand("reload", "make waggled reread its configuration and keys");
   reload->add_flag("--force", force, "reload even if the new cluster keys cut off live members");

@@ -97,7 +97,8 @@ int run_status(const Options& options) {
        fmt::format("{} digests, {} facts, root {}", number(status->at("index").at("digests")),
                    number(status->at("index").at("facts")), status->at("index").value("root", ""))},
       {"state hash", status->value("state_hash", "")},
-      {"cache", fmt::format("{} of {}, {} free on disk", format_bytes(number(cache.at("bytes"))),
+      {"cache", fmt::format("{} of {}, {} free on disk",
+                            format_bytes(cache.value("disk_bytes", number(cache.at("bytes")))),
                             format_bytes(number(cache.at("max_bytes"))),
                             format_bytes(number(cache.at("disk_free_bytes"))))},
       {"swarms", fmt::format("{} open, {} sessions", number(status->at("swarms")),
@@ -125,12 +126,6 @@ int run_status(const Options& options) {
   }
   fmt::print("{}", format_table(rows));
   return exit_ok;
-}
-
-int run_drain(const Options& options) {
-  const auto reply = post(options, "/api/v1/drain");
-  if (reply && options.json) print_json(*reply);
-  return reply ? exit_ok : exit_failed;
 }
 
 int run_reload(const Options& options, bool force) {

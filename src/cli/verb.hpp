@@ -105,7 +105,6 @@ void note_resolved(const Options& options, const std::string& typed, const std::
 [[nodiscard]] int run_members(const Options& options);
 [[nodiscard]] int run_ls(const Options& options);
 [[nodiscard]] int run_who_has(const Options& options, const std::string& digest);
-[[nodiscard]] int run_drain(const Options& options);
 [[nodiscard]] int run_reload(const Options& options, bool force);
 /// Deletes this node's copies of a blob.
 [[nodiscard]] int run_rm(const Options& options, const std::string& digest);

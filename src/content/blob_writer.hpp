@@ -26,6 +26,8 @@ class BlobWriter {
  public:
   virtual ~BlobWriter() = default;
 
+  /// Tells how many bytes will be written, before the first write. Optional.
+  virtual void expect(std::uint64_t /*size*/) {}
   /// Appends the block. Hashing and writing happen on a worker.
   virtual void async_write(std::shared_ptr<const Bytes> block, Callback<void> done) = 0;
   /// The bytes written so far, for sendfile and pread; valid after the first write has finished,

@@ -35,7 +35,14 @@ const char* swarm_failure_cause(transfer::SwarmError error) {
 
 }  // namespace
 
-void ContentCommands::execute(const RemoveBlob& remove) { payload_.remove_blob(remove.digest); }
+void ContentCommands::execute(const RemoveBlob& remove) {
+  using Files = RemoveBlob::Files;
+  if (remove.files == Files::blob || remove.files == Files::blob_and_sidecar) {
+    payload_.remove_blob(remove.digest, remove.files == Files::blob);
+  } else {
+    payload_.remove_damaged(remove.digest, remove.files == Files::replaced_damaged);
+  }
+}
 
 void ContentCommands::execute(const RemovePartial& remove) {
   payload_.remove_partial(remove.digest, remove.origin);

@@ -54,7 +54,11 @@ bool shares_plain_urls(const Config::Mirror& mirror) {
 
 ContentPath::ContentPath(asio::any_io_executor executor, const ConfigResult& config, CoreLoop& core,
                          cache::StoreDriver& store, ops::Metrics& metrics)
-    : executor_(std::move(executor)), config_(config), core_(core), metrics_(metrics) {
+    : executor_(std::move(executor)),
+      config_(config),
+      core_(core),
+      files_(store),
+      metrics_(metrics) {
   activity_ = std::make_unique<ActivityDriver>(executor_, core, metrics);
   payload_ = std::make_unique<PayloadDriver>(
       executor_, store, worker_count(),
@@ -107,9 +111,11 @@ void ContentPath::open(std::shared_ptr<RateLimit> download_limit, mirror::HttpHa
   hub_ = std::make_unique<HubServer>(
       executor_, config.huggingface,
       HubServer::Deps{*content_, *lookups_, *upstream_, metrics_, activity(), worker_count()});
+  const ObjectTableDriver::Deps table{config,  core_,     *content_, *payload_,
+                                      *local_, *writers_, files_};
   objects_ = std::make_unique<ObjectServer>(
-      executor_, ObjectServer::Deps{config_, core_, *content_, *writers_, *payload_, *shared_,
-                                    *upstream_, metrics_, activity(), worker_count()});
+      executor_, ObjectServer::Deps{config_, table, *shared_, *upstream_, metrics_, activity(),
+                                    worker_count()});
 }
 
 void ContentPath::open_shared_objects(std::shared_ptr<RateLimit> download_limit) {
@@ -155,6 +161,8 @@ void ContentPath::open_names() {
 }
 
 Activity& ContentPath::activity() const { return activity_->activity(); }
+
+content::BlobWriters& ContentPath::writers() { return *writers_; }
 
 content::BlobStore& ContentPath::store() { return *content_; }
 

@@ -40,6 +40,7 @@ namespace waggle::node {
 
 class Activity;
 class ActivityDriver;
+class CacheWriters;
 class ContentCommands;
 class ContentDriver;
 class CoreLoop;
@@ -63,7 +64,7 @@ class ContentPath {
 
   [[nodiscard]] PayloadDriver& payload() { return *payload_; }
   [[nodiscard]] LocalBlobs& local_blobs() { return *local_; }
-  [[nodiscard]] content::BlobWriters& writers() { return *writers_; }
+  [[nodiscard]] content::BlobWriters& writers();
   [[nodiscard]] Activity& activity() const;
   [[nodiscard]] ActivityDriver& activity_driver() { return *activity_; }
   [[nodiscard]] std::size_t worker_count() const;
@@ -106,12 +107,13 @@ class ContentPath {
   boost::asio::any_io_executor executor_;
   const ConfigResult& config_;
   CoreLoop& core_;
+  cache::StoreDriver& files_;
   ops::Metrics& metrics_;
   // Each member below uses only members above it, and is destroyed before them.
   std::unique_ptr<ActivityDriver> activity_;
   std::unique_ptr<PayloadDriver> payload_;
   std::unique_ptr<LocalBlobs> local_;
-  std::unique_ptr<content::BlobWriters> writers_;
+  std::unique_ptr<CacheWriters> writers_;
   std::unique_ptr<mirror::UpstreamDriver> upstream_;
   std::unique_ptr<FetchDriver> fetches_;
   std::unique_ptr<content::SharedLookups> lookups_;

@@ -30,6 +30,13 @@ constexpr Duration bulk_wait_max = std::chrono::seconds(3);
 /// Each costs a look at all holders: beyond, age alone decides.
 constexpr std::size_t keeper_tests_max = 2'000;
 
+/// A former replica stays this long for reads under way, and as long as they take at this rate.
+constexpr Duration obsolete_time_min = std::chrono::seconds(30);
+constexpr std::uint64_t obsolete_bytes_per_second = limits::MiB;
+constexpr std::size_t obsolete_per_upkeep_max = 20'000;
+/// With more blobs than this, a node announces no further pieces of local objects.
+constexpr std::size_t announced_pieces_max = limits::ids_per_origin_max / 4;
+
 Bytes on_channel(Channel channel, ByteView message) {
   Bytes frame{static_cast<std::byte>(channel)};
   append(frame, message);
@@ -51,7 +58,7 @@ Distributor::Distributor(const DistributorConfig& config, const Identity& identi
       now_(now),
       gossip_(config.gossip, identity, random, now),
       exchange_(with_payload_size(config.exchange, gossip_), identity, *this, now),
-      catalog_(config.cache_quota_bytes),
+      catalog_(config.cache_quota_bytes, config.cache_block_bytes),
       eviction_(config.eviction),
       double_copy_max_(config.double_copy_max) {
   exchange_.members_changed(now);
@@ -101,9 +108,9 @@ void Distributor::sessions_reset(TimePoint now) {
   settle(now);
 }
 
-void Distributor::drain(TimePoint now) {
+void Distributor::drain(TimePoint now, bool is_draining) {
   now_ = now;
-  gossip_.set_draining(now, true);
+  gossip_.set_draining(now, is_draining);
   settle(now);
 }
 
@@ -196,9 +203,10 @@ void Distributor::store_scanned(TimePoint now) {
 void Distributor::content_found(TimePoint now, const Digest& digest, std::uint64_t size,
                                 TimePoint last_use, bool pinned) {
   now_ = now;
-  catalog_.add_blob(digest, size, last_use, pinned || pinned_.contains(digest) || is_held(digest));
+  if (pinned) holds_.set_pinned(digest, true);
+  catalog_.add_blob(digest, size, last_use, holds_.is_protected(digest));
   exchange_.blob_available(now, digest, size);
-  announce(digest, size);
+  blob_stored(digest, size);
   settle(now);
 }
 
@@ -214,6 +222,11 @@ void Distributor::content_lost(TimePoint now, const Digest& digest) {
   settle(now);
 }
 
+void Distributor::content_damaged(TimePoint now, const Digest& digest) {
+  holds_.set_damaged(digest, now);
+  content_lost(now, digest);
+}
+
 void Distributor::reject_requests(SessionId session, const SwarmTag& tag) {
   if (!sessions_.contains(session)) return;
   const transfer::RejectMessage reject{tag, std::nullopt, transfer::RejectReason::not_found};
@@ -224,7 +237,7 @@ void Distributor::reject_requests(SessionId session, const SwarmTag& tag) {
 void Distributor::forget_blob(const Digest& digest) {
   if (other_store_.contains(digest)) return;
   exchange_.blob_gone(now_, digest);
-  gossip_.withdraw(now_, digest);
+  withdraw(digest);
 }
 
 void Distributor::other_store_found(TimePoint now, const Digest& digest, std::uint64_t size) {
@@ -234,9 +247,9 @@ void Distributor::other_store_found(TimePoint now, const Digest& digest, std::ui
   OtherCopy& copy = other_store_[digest];
   other_bytes_ += size - copy.size;
   copy = {size, now};
-  catalog_.set_redundant(digest, true);
+  update_flags(digest);
   exchange_.blob_available(now, digest, size);
-  gossip_.announce(now, {digest, size});
+  announce(digest, size);
   settle(now);
 }
 
@@ -246,7 +259,8 @@ void Distributor::other_store_lost(TimePoint now, const Digest& digest) {
   if (copy == other_store_.end()) return;
   other_bytes_ -= copy->second.size;
   other_store_.erase(copy);
-  if (!catalog_.set_redundant(digest, false)) forget_blob(digest);
+  update_flags(digest);
+  if (catalog_.find_blob(digest) == nullptr) forget_blob(digest);
   settle(now);
 }
 
@@ -257,8 +271,8 @@ std::optional<std::uint64_t> Distributor::remove(TimePoint now, const Digest& di
   for (auto copy = copies.lower_bound({digest, std::nullopt});
        copy != copies.end() && copy->first.digest == digest; ++copy) {
     const bool under_way = copy->first.origin && copy->second.users > 0;
-    const bool is_replica = !copy->first.origin && is_held(digest);
-    if (!under_way && !is_replica)
+    const bool is_held = !copy->first.origin && (holds_.is_held(digest) || !knows_replicas_);
+    if (!under_way && !is_held)
       victims.push_back({.copy = copy->first, .bytes = copy->second.bytes});
   }
   if (victims.empty()) return std::nullopt;
@@ -271,39 +285,53 @@ std::uint64_t Distributor::collect_garbage(TimePoint now) {
   now_ = now;
   std::vector<cache::Victim> victims;
   for (const auto& [key, copy] : catalog_.copies()) {
-    const bool needless = key.origin || (copy.redundant && !copy.pinned);
+    const bool needless = key.origin || (copy.redundant && !copy.pinned && knows_replicas_);
     if (needless && copy.users == 0) victims.push_back({.copy = key, .bytes = copy.bytes});
   }
   const std::uint64_t freed = evict(victims);
+  if (knows_replicas_) drop_obsolete(TimePoint::max(), SIZE_MAX);
   settle(now);
   return freed;
 }
 
 void Distributor::set_pinned(const Digest& digest, bool pinned) {
-  catalog_.set_pinned(digest, pinned || is_held(digest));
-  if (pinned) {
-    pinned_.insert(digest);
-  } else {
-    pinned_.erase(digest);
-  }
+  holds_.set_pinned(digest, pinned);
+  update_flags(digest);
 }
 
-void Distributor::hold(const Digest& digest, Hold kind) {
-  ++(kind == Hold::replica ? replicas_ : written_)[digest];
-  if (catalog_.set_pinned(digest, true) && is_unlisted(digest)) gossip_.withdraw(now_, digest);
+void Distributor::hold(const Digest& digest, cache::Hold kind) {
+  holds_.hold(digest, kind);
+  update_flags(digest);
 }
 
-void Distributor::release_hold(const Digest& digest, Hold kind) {
-  auto& holds = kind == Hold::replica ? replicas_ : written_;
-  if (--holds.at(digest) == 0) holds.erase(digest);
-  catalog_.set_pinned(digest, pinned_.contains(digest) || is_held(digest));
+void Distributor::release_hold(TimePoint now, const Digest& digest, cache::Hold kind,
+                               std::uint64_t read_bytes) {
+  const auto reading = std::chrono::seconds(read_bytes / obsolete_bytes_per_second);
+  holds_.release(digest, kind, now + obsolete_time_min + reading);
+  update_flags(digest);
+}
+
+void Distributor::update_flags(const Digest& digest) {
+  if (!catalog_.set_pinned(digest, holds_.is_protected(digest))) return;
+  catalog_.set_redundant(digest, other_store_.contains(digest) || holds_.is_obsolete(digest));
+}
+
+void Distributor::set_knows_replicas(TimePoint now, bool knows_replicas) {
+  if (std::exchange(knows_replicas_, knows_replicas) != knows_replicas && knows_replicas)
+    disk_free(now, disk_free_bytes_);
 }
 
 bool Distributor::make_room(TimePoint now, std::uint64_t bytes) {
   now_ = now;
-  const auto room = eviction_.make_room(catalog_, bytes, disk_free_bytes_, keeper_test());
-  evict(room.victims);
+  const bool has_room = evict_for(bytes, nullptr);
   settle(now);
+  return has_room;
+}
+
+bool Distributor::evict_for(std::uint64_t bytes, const cache::CopyKey* spare) {
+  const auto room = eviction_.make_room(catalog_, bytes, disk_free_bytes_, keeper_test(), spare);
+  if (!knows_replicas_) return room.possible && room.victims.empty();
+  evict(room.victims);
   return room.possible;
 }
 
@@ -311,6 +339,25 @@ std::optional<std::uint64_t> Distributor::size_here(const Digest& digest) const 
   if (const auto* own = catalog_.find_blob(digest)) return own->size;
   const auto other = other_store_.find(digest);
   return other == other_store_.end() ? std::nullopt : std::optional(other->second.size);
+}
+
+void Distributor::drop_obsolete(TimePoint due, std::size_t count_max) {
+  for (const Digest& digest : holds_.take_due(due, count_max)) {
+    const cache::CopyEntry* own = catalog_.find_blob(digest);
+    if (own != nullptr && own->users > 0) {
+      holds_.set_obsolete(digest, now_ + obsolete_time_min);
+      continue;
+    }
+    if (holds_.clear_damaged(digest))
+      commands_.push_back(RemoveBlob{digest, RemoveBlob::Files::damaged});
+    if (own == nullptr || own->pinned) {
+      update_flags(digest);
+      continue;
+    }
+    catalog_.erase({digest, std::nullopt});
+    forget_blob(digest);
+    commands_.push_back(RemoveBlob{digest, RemoveBlob::Files::blob_and_sidecar});
+  }
 }
 
 // The disk holds one copy in the long run, not two.
@@ -342,8 +389,11 @@ cache::KeeperTest Distributor::keeper_test() {
 void Distributor::disk_free(TimePoint now, std::uint64_t bytes) {
   now_ = now;
   disk_free_bytes_ = bytes;
-  evict(eviction_.relieve(catalog_, bytes, keeper_test()).victims);
-  drop_doubles();
+  if (knows_replicas_) {
+    evict(eviction_.relieve(catalog_, bytes, keeper_test()).victims);
+    drop_doubles();
+    drop_obsolete(now, obsolete_per_upkeep_max);
+  }
   settle(now);
 }
 
@@ -467,9 +517,7 @@ void Distributor::create_blob(transfer::CreateBlob create) {
   const cache::CopyEntry* held = catalog_.find_partial(digest, origin);
   const std::uint64_t missing =
       create.size - (held != nullptr && held->size == create.size ? held->bytes : 0);
-  const auto room = eviction_.make_room(catalog_, missing, disk_free_bytes_, keeper_test(), &own);
-  evict(room.victims);
-  if (!room.possible || !catalog_.begin(now_, digest, origin, create.size)) {
+  if (!evict_for(missing, &own) || !catalog_.begin(now_, digest, origin, create.size)) {
     exchange_.blob_opened(now_, create.swarm, std::nullopt);
     return;
   }
@@ -487,19 +535,28 @@ void Distributor::committed(const transfer::SwarmCommitted& done) {
   const auto partial = partials_.find(done.swarm);
   WAGGLE_ASSERT(partial != partials_.end());
   catalog_.commit(now_, partial->second.digest, partial->second.origin,
-                  pinned_.contains(done.digest) || is_held(done.digest));
-  if (other_store_.contains(done.digest)) catalog_.set_redundant(done.digest, true);
+                  holds_.is_protected(done.digest));
   partials_.erase(partial);
-  announce(done.digest, done.size);
+  blob_stored(done.digest, done.size);
+}
+
+void Distributor::blob_stored(const Digest& digest, std::uint64_t size) {
+  if (holds_.clear_damaged(digest))
+    commands_.push_back(RemoveBlob{digest, RemoveBlob::Files::replaced_damaged});
+  update_flags(digest);
+  const bool is_unlisted = catalog_.blob_count() > announced_pieces_max &&
+                           (holds_.is_replica(digest) || (is_piece_ && is_piece_(digest)));
+  if (!is_unlisted) announce(digest, size);
 }
 
 void Distributor::announce(const Digest& digest, std::uint64_t size) {
-  if (!is_unlisted(digest)) gossip_.announce(now_, {digest, size});
+  if (const auto displaced = announced_.add(digest)) gossip_.withdraw(now_, *displaced);
+  gossip_.announce(now_, {digest, size});
 }
 
-// Replicas can be more than the index takes of one node, and their objects name the holders.
-bool Distributor::is_unlisted(const Digest& digest) const {
-  return replicas_.size() > limits::ids_per_origin_max / 4 && replicas_.contains(digest);
+void Distributor::withdraw(const Digest& digest) {
+  announced_.erase(digest);
+  gossip_.withdraw(now_, digest);
 }
 
 void Distributor::close_blob(const transfer::CloseBlob& close) {
@@ -516,13 +573,20 @@ std::uint64_t Distributor::evict(const std::vector<cache::Victim>& victims) {
   for (const auto& victim : victims) {
     ++evictions_;
     freed += victim.bytes;
+    WAGGLE_ASSERT(victim.copy.origin || !holds_.is_held(victim.copy.digest));
     catalog_.erase(victim.copy);
     if (victim.copy.origin) {
       commands_.push_back(RemovePartial{victim.copy.digest, *victim.copy.origin});
       continue;
     }
-    forget_blob(victim.copy.digest);
-    commands_.push_back(RemoveBlob{victim.copy.digest});
+    const Digest& digest = victim.copy.digest;
+    forget_blob(digest);
+    // A sidecar saves hashing a large blob again if containerd has it, or gets it later.
+    const bool keeps_sidecar =
+        other_store_.contains(digest) ||
+        (victim.bytes >= limits::single_chunk_below && !holds_.is_obsolete(digest));
+    commands_.push_back(RemoveBlob{
+        digest, keeps_sidecar ? RemoveBlob::Files::blob : RemoveBlob::Files::blob_and_sidecar});
   }
   return freed;
 }

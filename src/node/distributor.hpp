@@ -7,16 +7,20 @@
 #include "base/crypto/random_source.hpp"
 #include "base/endpoint.hpp"
 #include "base/ids.hpp"
+#include "base/limits.hpp"
 #include "base/time.hpp"
 #include "cache/catalog.hpp"
 #include "cache/eviction.hpp"
+#include "cache/holds.hpp"
 #include "gossip/gossip.hpp"
+#include "node/store/announced_blobs.hpp"
 #include "node/store/holder_hints.hpp"
 #include "node/system/pause_switch.hpp"
 #include "transfer/exchange.hpp"
 
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
@@ -30,6 +34,7 @@ struct DistributorConfig {
   gossip::GossipConfig gossip;
   transfer::ExchangeConfig exchange;
   std::uint64_t cache_quota_bytes = 0;  ///< of everything in the store
+  std::uint64_t cache_block_bytes = 0;  ///< as for cache::Catalog
   cache::EvictionConfig eviction;
   /// So long a blob lies in both stores before the own copy goes: containerd may discard layers
   /// once they are unpacked.
@@ -43,7 +48,14 @@ struct Dial {
 };
 /// Delete a complete blob from the store; it was withdrawn already.
 struct RemoveBlob {
+  enum class Files : std::uint8_t {
+    blob,
+    blob_and_sidecar,
+    damaged,           ///< the file that was set aside
+    replaced_damaged,  ///< the same, but only if a good copy is in place
+  };
   Digest digest;
+  Files files = Files::blob;
 };
 /// Delete an unfinished download from the store.
 struct RemovePartial {
@@ -66,6 +78,8 @@ struct ReportClone {
 enum class AppKind : std::uint8_t { lookups = 2, commands = 3, objects = 4, doctor = 5 };
 /// Members with an older protocol version drop those kinds.
 inline constexpr std::uint8_t app_services_version = 3;
+/// From this protocol version on, members know version 2 of the object table's messages.
+inline constexpr std::uint8_t object_census_version = 4;
 
 using Command =
     std::variant<Dial, RemoveBlob, RemovePartial, PersistIncarnation, PersistTold, ReportClone,
@@ -100,7 +114,7 @@ class Distributor final : private transfer::ClusterView {
   /// The peers of those sessions are dialled again.
   void sessions_reset(TimePoint now);
   /// No new registrar work; then leave() tells everyone.
-  void drain(TimePoint now);
+  void drain(TimePoint now, bool is_draining = true);
   void leave(TimePoint now);
   /// The driver keeps at most one session per peer; a second one replaces the first.
   /// @param remote  the peer's end: the session is closed when the peer stops advertising it
@@ -120,6 +134,8 @@ class Distributor final : private transfer::ClusterView {
                      Bitfield held, TimePoint last_use);
   /// The store lost a complete blob (deleted, unreadable): withdraw it.
   void content_lost(TimePoint now, const Digest& digest);
+  /// The same, and what is left of it was set aside: see cache::Holds::set_damaged.
+  void content_damaged(TimePoint now, const Digest& digest);
   /// A block of a complete blob cannot be sent: tells the peer, so that it asks elsewhere at once.
   void reject_requests(SessionId session, const SwarmTag& tag);
   /// Another store of this machine (containerd's) has the complete blob, or lost it. It is
@@ -129,18 +145,26 @@ class Distributor final : private transfer::ClusterView {
   /// Deletes this node's own copies, complete and partial, but for downloads under way.
   /// @return the bytes that frees; nullopt when there is none to delete
   std::optional<std::uint64_t> remove(TimePoint now, const Digest& digest);
-  /// Deletes what nobody needs: idle partial downloads, and copies of what the other store has.
+  /// Deletes what nobody needs: idle partial downloads, former replicas, and copies of what the
+  /// other store has.
   std::uint64_t collect_garbage(TimePoint now);
   /// A pinned blob is never evicted. Also holds for a copy that is stored later.
   void set_pinned(const Digest& digest, bool pinned);
-  enum class Hold : std::uint8_t { replica, writer };
-  /// A blob that is held is neither evicted nor removed, also if it is stored later. Holds are
-  /// counted, and last until the process ends.
-  void hold(const Digest& digest, Hold kind = Hold::replica);
-  /// @pre held
-  void release_hold(const Digest& digest, Hold kind = Hold::replica);
-  [[nodiscard]] bool is_held(const Digest& digest) const {
-    return replicas_.contains(digest) || written_.contains(digest);
+  /// As cache::Holds.
+  void hold(const Digest& digest, cache::Hold kind);
+  /// @param read_bytes  how much readers of a former replica may still have to read
+  void release_hold(TimePoint now, const Digest& digest, cache::Hold kind,
+                    std::uint64_t read_bytes = 0);
+  [[nodiscard]] const cache::Holds& holds() const { return holds_; }
+  /// While the object table may lack records, any blob may be a replica, and none is evicted.
+  void set_knows_replicas(TimePoint now, bool knows_replicas);
+  [[nodiscard]] bool may_be_replica(const Digest& digest) const {
+    return !knows_replicas_ || holds_.is_replica(digest);
+  }
+  /// Tells the pieces of local objects from other blobs. Their records name their holders, so a
+  /// node with many blobs does not announce them.
+  void set_piece_test(std::function<bool(const Digest&)> is_piece) {
+    is_piece_ = std::move(is_piece);
   }
   /// Evicts until `bytes` more fit into the cache. False if they cannot; nothing is reserved.
   [[nodiscard]] bool make_room(TimePoint now, std::uint64_t bytes);
@@ -215,7 +239,7 @@ class Distributor final : private transfer::ClusterView {
   std::uint64_t zone(const NodeId& node) const override;
   bool index_ready() const override { return gossip_.index_ready(now_); }
   bool offers(TimePoint now, const Digest& digest) const override {
-    return !pause_.is_paused(now) || is_held(digest);
+    return !pause_.is_paused(now) || holds_.is_held(digest);
   }
 
   bool route_gossip();  ///< true when it moved anything
@@ -226,7 +250,15 @@ class Distributor final : private transfer::ClusterView {
   /// @param frame  with its channel
   void send_bulk(const NodeId& to, Bytes frame);
   void announce(const Digest& digest, std::uint64_t size);
-  [[nodiscard]] bool is_unlisted(const Digest& digest) const;
+  void withdraw(const Digest& digest);
+  /// Brings the catalog's `pinned` and `redundant` up to date.
+  void update_flags(const Digest& digest);
+  /// A complete blob has entered the catalog.
+  void blob_stored(const Digest& digest, std::uint64_t size);
+  /// Evicts until `bytes` more fit. False if they cannot.
+  [[nodiscard]] bool evict_for(std::uint64_t bytes, const cache::CopyKey* spare);
+  /// Deletes the former replicas whose time is up at `due`.
+  void drop_obsolete(TimePoint due, std::size_t count_max);
   [[nodiscard]] std::vector<NodeId> hinted_holders(const Digest& digest) const;
   void create_blob(transfer::CreateBlob create);
   void chunk_ready(const transfer::ChunkReady& ready);
@@ -259,8 +291,10 @@ class Distributor final : private transfer::ClusterView {
   std::map<NodeId, std::deque<WaitingBulk>> waiting_bulk_;
   std::map<SwarmId, transfer::SwarmKey> partials_;  ///< what each open swarm writes to
   std::map<Digest, OtherCopy> other_store_;         ///< containerd's
-  std::set<Digest> pinned_;
-  std::map<Digest, std::size_t> replicas_, written_;  ///< the holds of each kind
+  cache::Holds holds_;
+  bool knows_replicas_ = true;
+  std::function<bool(const Digest&)> is_piece_;
+  AnnouncedBlobs announced_{limits::ids_per_origin_max};
   HolderHints hints_;
   PauseSwitch pause_;
   std::uint64_t other_bytes_ = 0;

@@ -11,7 +11,9 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <optional>
+#include <set>
 #include <vector>
 
 namespace waggle::objects {
@@ -44,13 +46,25 @@ class AntiEntropy {
     std::uint64_t request_id = 0;
     std::uint32_t unanswered = 0;
     TimePoint retry_at{};
+    bool is_partner_whole = false;
+    History their_history{};
+    /// The record hashes that have answered the present request, by name hash.
+    std::map<std::uint64_t, std::uint64_t> received{};
+    bool has_gap = false;  ///< some records were lost on the way
   };
 
   void enqueue(Partner partner);
   void answer_summary(const NodeId& from, const Message& message);
   void answer_pull(const NodeId& from, const Message& message);
   void take_reply(Comparison& comparison, const Message& message);
+  /// Checks that the buckets arrived whole, and purges the records that the partner has deleted.
+  void close_buckets(Comparison& comparison, const Message& message);
+  void finish(const Comparison& comparison);
   void ask(Comparison& comparison);
+  /// A summary or an answer to one, with what the partner needs to know of this table.
+  [[nodiscard]] Message describe(Message::Kind kind, std::uint64_t id);
+  void update_synced();
+  [[nodiscard]] bool has_rounds() const;
 
   Context& context_;
   const Roster& roster_;
@@ -58,8 +72,10 @@ class AntiEntropy {
   std::deque<Partner> queue_;
   std::optional<Comparison> comparison_;
   TimePoint next_round_;
-  TimePoint give_up_at_;  ///< when a starting node stops waiting for answers
-  bool has_compared_ = false;
+  std::optional<TimePoint> started_;
+  TimePoint last_reply_{};
+  std::set<NodeId> compared_;  ///< until the table is synced
+  bool has_met_whole_table_ = false;
   bool is_synced_ = false;
 };
 

@@ -14,6 +14,8 @@ constexpr Duration push_pause_per_member = std::chrono::microseconds(200);
 
 }  // namespace
 
+void Broadcaster::resume() { pushed_ = context_.versions().settled(); }
+
 void Broadcaster::publish(std::vector<Record> records, std::function<void()> delivered) {
   for (Record& record : records) {
     store_.merge(record);
@@ -35,6 +37,9 @@ void Broadcaster::handle(const NodeId& from, Message message) {
     const bool is_new = store_.merge(record);
     if (is_new && is_epidemic) pending_.push_back(std::move(record));
   }
+  // The sender's writes since its last push. After a gap, the next comparison must tell.
+  const Version reach{message.value(2), message.value(0)};
+  if (store_.history().received_from(reach.writer) >= message.value(1)) store_.note_received(reach);
   if (message.id != 0) context_.send(from, {Message::Kind::push_ack, message.id});
 }
 
@@ -51,8 +56,12 @@ void Broadcaster::flush() {
   next_flush_ = context_.now() + push_pause_per_member * std::ssize(nodes);
   const std::uint64_t id = context_.next_id();
   auto batches = split_into_batches(std::exchange(pending_, {}));
+  const Version reach = store_.note_own_writes();
+  const std::uint64_t since = pushed_.writer == reach.writer ? pushed_.clock : 0;
+  pushed_ = reach;
   for (auto& batch : batches) {
     Message message{Message::Kind::push};
+    if (batches.size() == 1) message.values = {reach.writer, since, reach.clock};
     message.id = &batch == &batches.back() && !roster_.is_large() ? id : 0;
     message.number = roster_.is_large() ? 1 : 0;
     message.records = std::move(batch);

@@ -20,6 +20,8 @@ class Broadcaster {
   Broadcaster(Context& context, Roster& roster, RecordStore& store)
       : context_(context), roster_(roster), store_(store) {}
 
+  /// Call it when the journal has been read.
+  void resume();
   /// Takes committed records into the table, and pushes them.
   /// @param delivered  may be empty. It runs when all responsive members have the records, or after
   ///                   200 ms; in a large cluster, when they are sent.
@@ -46,6 +48,7 @@ class Broadcaster {
   std::vector<Record> pending_;
   std::vector<std::function<void()>> waiters_;
   TimePoint next_flush_{};
+  Version pushed_;  ///< how far this node's own writes reached at the last flush
   std::map<std::uint64_t, Flight> flights_;  ///< by id, and so by deadline
 };
 

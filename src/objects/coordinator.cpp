@@ -29,6 +29,8 @@ void Coordinator::start(Plan plan) {
   Write& write = writes_[id];
   write.id = id;
   write.plan = std::move(plan);
+  if (write.plan.records.front().version == Version{})
+    write.replaced_clocks.resize(write.plan.records.size());
   for (const NodeId& node : write.plan.holders) ask(write, write.slots.emplace_back(Slot{node}));
   proceed(write);
 }
@@ -50,6 +52,11 @@ void Coordinator::handle_answer(const NodeId& from, const Message& message) {
     case Answer::done:
       write.is_superseded = write.is_superseded || message.answer == Answer::superseded;
       slot->step = write.is_committing ? Step::committed : Step::prepared;
+      // In version 1 the message's own clock is later than every record that its sender has.
+      for (std::size_t i = 0; i < write.replaced_clocks.size(); ++i) {
+        std::uint64_t& clock = write.replaced_clocks[i];
+        clock = std::max(clock, message.version == 1 ? message.clock : message.value(i));
+      }
       break;
     case Answer::unknown:
       return_to_prepare(write);
@@ -106,7 +113,7 @@ void Coordinator::proceed(Write& write) {
   const Step goal = write.is_committing ? Step::committed : Step::prepared;
   if (!std::ranges::all_of(write.slots, [goal](const Slot& slot) { return slot.step == goal; }))
     return;
-  if (write.is_committing) return finish(write, std::nullopt);
+  if (write.is_committing || write.plan.only_copies) return finish(write, std::nullopt);
   begin_commit(write);
 }
 
@@ -121,8 +128,27 @@ void Coordinator::fill_slots(Write& write) {
   }
 }
 
-// The version is taken here: every holder's answer has advanced the clock past what it has seen.
+// Not before phase 2, when the holders have told their clocks and the versions that they have.
+void Coordinator::assign_versions(Write& write) {
+  const std::uint64_t now_ms = context_.agreed_ms();
+  write.stamp = context_.versions().open(now_ms);
+  for (std::size_t i = 0; i < write.plan.records.size(); ++i) {
+    Record& record = write.plan.records[i];
+    const RecordTable::Entry* known = table_.find(record.name);
+    const std::uint64_t replaced =
+        std::max(write.replaced_clocks[i], known == nullptr ? 0 : known->record.version.clock);
+    record.version =
+        context_.versions().version_of(*write.stamp, hash_of_name(record.name), replaced);
+    if (!record.object) continue;
+    auto object = std::make_shared<StoredObject>(*record.object);
+    object->modified_ms = now_ms;
+    record.object = std::move(object);
+  }
+  write.replaced_clocks.clear();
+}
+
 void Coordinator::begin_commit(Write& write) {
+  if (!write.replaced_clocks.empty()) assign_versions(write);
   std::vector<NodeId> holders;
   for (const Slot& slot : write.slots) holders.push_back(slot.node);
   std::ranges::sort(holders);
@@ -130,14 +156,6 @@ void Coordinator::begin_commit(Write& write) {
     if (!record.pieces().empty() && record.holders != holders) {
       if (!record.holders.empty()) ++record.revision;
       record.holders = holders;
-    }
-    if (record.version == Version{}) {
-      record.version = context_.next_version();
-      if (record.object) {
-        auto object = std::make_shared<StoredObject>(*record.object);
-        object->modified_ms = context_.host().wall_ms();
-        record.object = std::move(object);
-      }
     }
     record.seal();
   }
@@ -165,7 +183,11 @@ void Coordinator::ask(const Write& write, Slot& slot) {
   Message message{Message::Kind::poll, write.id};
   if (slot.step == Step::asked) {
     message.kind = Message::Kind::prepare;
+    message.number = write.plan.trusts_replicas ? 1 : 0;
     message.pieces = write.plan.records.front().pieces();
+    message.nodes = write.plan.sources;
+    for (std::size_t i = 0; i < write.replaced_clocks.size(); ++i)
+      message.hashes.push_back(hash_of_name(write.plan.records[i].name));
   } else if (slot.step == Step::committing) {
     message.kind = Message::Kind::commit;
     message.number = write.rounds;
@@ -177,7 +199,8 @@ void Coordinator::ask(const Write& write, Slot& slot) {
 }
 
 void Coordinator::finish(Write& write, std::optional<content::ObjectWriteFailure> failure) {
-  if (failure) {
+  if (write.stamp) context_.versions().close(*write.stamp);
+  if (failure || write.plan.only_copies) {
     for (const Slot& slot : write.slots) context_.send(slot.node, {Message::Kind::abort, write.id});
   }
   const auto done = std::move(write.plan.done);
@@ -189,9 +212,10 @@ void Coordinator::finish(Write& write, std::optional<content::ObjectWriteFailure
 
 content::ObjectWriteFailure Coordinator::failure_of(const Write& write) const {
   using Kind = content::ObjectWriteFailure::Kind;
-  std::string text = "too few replicas: objects.replicas is " + std::to_string(write.plan.needed) +
-                     ", but only " + std::to_string(write.slots.size()) + " of " +
-                     std::to_string(roster_.size()) + " live nodes can store the write";
+  std::string text = "too few replicas: objects.replicas is " +
+                     std::to_string(context_.config().replicas) + ", but only " +
+                     std::to_string(write.slots.size()) + " of " + std::to_string(roster_.size()) +
+                     " live nodes can store the write";
   const auto add = [&text](std::size_t count, const char* what) {
     if (count > 0) text += ", " + std::to_string(count) + what;
   };

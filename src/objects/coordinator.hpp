@@ -6,6 +6,7 @@
 #include "base/time.hpp"
 #include "content/object_table.hpp"
 #include "objects/context.hpp"
+#include "objects/record_table.hpp"
 #include "objects/roster.hpp"
 
 #include <cstddef>
@@ -32,10 +33,14 @@ class Coordinator {
     std::vector<NodeId> candidates;  ///< further nodes, best first
     std::size_t wanted = 0;          ///< copies
     std::size_t needed = 0;          ///< with fewer copies the plan fails; at least 1
+    std::vector<NodeId> sources;     ///< other nodes that have the pieces but do not hold them
+    bool trusts_replicas = false;    ///< holders need not verify the pieces that they hold already
+    bool only_copies = false;        ///< the plan ends after phase 1
     std::function<void(Outcome)> done;
   };
 
-  Coordinator(Context& context, Roster& roster) : context_(context), roster_(roster) {}
+  Coordinator(Context& context, Roster& roster, const RecordTable& table)
+      : context_(context), roster_(roster), table_(table) {}
 
   /// `done` may run inside the call.
   void start(Plan plan);
@@ -56,6 +61,9 @@ class Coordinator {
     std::uint64_t id = 0;
     Plan plan;
     std::vector<Slot> slots;
+    /// For each record of a new write, the latest clock that a holder has for its name.
+    std::vector<std::uint64_t> replaced_clocks;
+    std::optional<Version> stamp;
     std::uint32_t rounds = 0;  ///< how often phase 2 has begun
     bool is_committing = false;
     TimePoint commit_began{};
@@ -69,6 +77,7 @@ class Coordinator {
   void proceed(Write& write);
   void fill_slots(Write& write);
   void begin_commit(Write& write);
+  void assign_versions(Write& write);
   void return_to_prepare(Write& write);
   void check_slots(Write& write);
   void remove_slot(Write& write, NodeId node);
@@ -78,6 +87,7 @@ class Coordinator {
 
   Context& context_;
   Roster& roster_;
+  const RecordTable& table_;
   std::map<std::uint64_t, Write> writes_;
   TimePoint next_check_{};
 };

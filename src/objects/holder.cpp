@@ -17,7 +17,7 @@ void Holder::handle(const NodeId& from, Message message) {
   const WriteKey key{from, message.id};
   switch (message.kind) {
     case Message::Kind::prepare:
-      prepare(key, std::move(message.pieces));
+      prepare(key, std::move(message));
       break;
     case Message::Kind::poll:
       poll(key);
@@ -31,11 +31,17 @@ void Holder::handle(const NodeId& from, Message message) {
   resume_queued();
 }
 
-void Holder::prepare(const WriteKey& key, std::vector<Piece> pieces) {
+void Holder::prepare(const WriteKey& key, Message message) {
+  // A retiring node still mends its own copies, so that it can hand them over.
+  if (context_.is_retiring() && key.first != context_.self())
+    return reply(key, 0, Answer::copy_failed);
   if (!stages_.contains(key)) {
     if (stages_.size() >= writes_max) return reply(key, 0, Answer::copy_failed);
     Stage& stage = stages_[key];
-    stage.pieces = std::move(pieces);
+    stage.pieces = std::move(message.pieces);
+    stage.sources = std::move(message.nodes);
+    stage.names = std::move(message.hashes);
+    stage.trusts_replicas = message.number == 1;
     for (const Piece& piece : stage.pieces) context_.host().hold(piece.digest);
     start_copies(key, stage);
   }
@@ -46,7 +52,17 @@ void Holder::poll(const WriteKey& key) {
   const auto stage = stages_.find(key);
   if (stage == stages_.end()) return reply(key, 0, Answer::unknown);
   stage->second.heard = context_.now();
-  reply(key, 0, stage->second.is_ready() ? Answer::done : Answer::working);
+  report(key, stage->second);
+}
+
+void Holder::report(const WriteKey& key, const Stage& stage) {
+  if (!stage.is_ready()) return reply(key, 0, Answer::working);
+  Message message{Message::Kind::answer, key.second, 0, Answer::done};
+  for (const std::uint64_t name : stage.names) {
+    const RecordTable::Entry* entry = store_.table().find_by_hash(name);
+    message.values.push_back(entry == nullptr ? 0 : entry->record.version.clock);
+  }
+  context_.send(key.first, std::move(message));
 }
 
 void Holder::commit(const WriteKey& key, std::uint32_t round, std::vector<Record> records) {
@@ -55,7 +71,9 @@ void Holder::commit(const WriteKey& key, std::uint32_t round, std::vector<Record
     return std::ranges::all_of(record.pieces(),
                                [this](const Piece& piece) { return context_.host().has(piece); });
   });
-  if (!has_all) {
+  if (context_.is_retiring()) {
+    reply(key, round, Answer::copy_failed);
+  } else if (!has_all) {
     reply(key, round, Answer::unknown);
   } else if (committing_.size() >= writes_max) {
     reply(key, round, Answer::no_room);
@@ -72,16 +90,20 @@ void Holder::commit(const WriteKey& key, std::uint32_t round, std::vector<Record
 void Holder::start_copies(const WriteKey& key, Stage& stage) {
   for (; stage.next_piece < stage.pieces.size(); ++stage.next_piece) {
     const Piece& piece = stage.pieces[stage.next_piece];
-    if (context_.host().has(piece)) continue;
+    std::vector<NodeId> sources = store_.table().holders_of(piece.digest);
+    const bool is_replica = std::erase(sources, context_.self()) > 0;
+    if (stage.trusts_replicas && is_replica && context_.host().has(piece)) continue;
     if (stage.copies.size() >= copies_per_stage_max) return;
     if (copies_.size() >= copies_max) {
       if (!std::exchange(stage.is_queued, true)) queued_.push_back(key);
       return;
     }
-    std::vector<NodeId> sources = store_.table().holders_of(piece.digest);
-    std::erase(sources, key.first);
-    sources.insert(sources.begin(), key.first);
-    std::erase(sources, context_.self());
+    std::vector<NodeId> first = stage.sources;
+    first.push_back(key.first);
+    for (const NodeId& node : first) {
+      std::erase(sources, node);
+      if (node != context_.self()) sources.insert(sources.begin(), node);
+    }
     const CopyId id{context_.next_id()};
     stage.copies.insert(id);
     copies_.emplace(id, key);
@@ -98,7 +120,7 @@ void Holder::copy_finished(CopyId id, CopyResult result) {
   if (result == CopyResult::stored) {
     // Behind the others, so that an object of many pieces does not keep its slots.
     if (!std::exchange(stage.is_queued, true)) queued_.push_back(key);
-    if (stage.is_ready()) reply(key, 0, Answer::done);
+    if (stage.is_ready()) report(key, stage);
   } else {
     reply(key, 0, result == CopyResult::no_room ? Answer::no_room : Answer::copy_failed);
     drop(key);
@@ -115,7 +137,7 @@ void Holder::resume_queued() {
     stage.is_queued = false;
     if (stage.is_ready()) continue;
     start_copies(key, stage);
-    if (stage.is_ready()) reply(key, 0, Answer::done);
+    if (stage.is_ready()) report(key, stage);
   }
 }
 
@@ -137,7 +159,8 @@ void Holder::drop(const WriteKey& key) {
     copies_.erase(id);
     context_.host().cancel_copy(id);
   }
-  for (const Piece& piece : stage.mapped().pieces) context_.host().release(piece.digest);
+  for (const Piece& piece : stage.mapped().pieces)
+    context_.host().release(piece.digest, piece.size);
 }
 
 void Holder::reply(const WriteKey& key, std::uint32_t round, Answer answer) {

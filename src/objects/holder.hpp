@@ -26,6 +26,7 @@ class Holder {
   void copy_finished(CopyId id, CopyResult result);
   /// Drops prepared writes whose coordinator is silent.
   void advance();
+  [[nodiscard]] bool is_committing() const { return !committing_.empty(); }
   [[nodiscard]] TimePoint deadline() const { return stages_.empty() ? never : next_expiry_; }
 
  private:
@@ -33,6 +34,9 @@ class Holder {
   /// A write in phase 1. It holds all its pieces.
   struct Stage {
     std::vector<Piece> pieces;
+    std::vector<NodeId> sources;       ///< nodes that have them, besides their holders
+    std::vector<std::uint64_t> names;  ///< hashes of the names that are written
+    bool trusts_replicas = false;      ///< a piece that is a replica here is not verified again
     std::size_t next_piece = 0;
     std::set<CopyId> copies;
     TimePoint heard;
@@ -40,12 +44,14 @@ class Holder {
     [[nodiscard]] bool is_ready() const { return next_piece == pieces.size() && copies.empty(); }
   };
 
-  void prepare(const WriteKey& key, std::vector<Piece> pieces);
+  void prepare(const WriteKey& key, Message message);
   void poll(const WriteKey& key);
   void commit(const WriteKey& key, std::uint32_t round, std::vector<Record> records);
   void start_copies(const WriteKey& key, Stage& stage);
   void resume_queued();
   void drop(const WriteKey& key);
+  /// Tells the stage's state, and the clocks of the versions that the write must replace.
+  void report(const WriteKey& key, const Stage& stage);
   void reply(const WriteKey& key, std::uint32_t round, Answer answer);
 
   Context& context_;

@@ -11,6 +11,7 @@
 #include <functional>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace waggle::objects {
@@ -19,8 +20,8 @@ class JournalWriter {
  public:
   using Synced = std::function<void(bool is_durable)>;
 
-  JournalWriter(Context& context, const RecordTable& table)
-      : context_(context), table_(table), salt_(context.prng().next()) {}
+  JournalWriter(Context& context, const RecordTable& table, const TableState& state)
+      : context_(context), table_(table), state_(state), salt_(context.prng().next()) {}
 
   /// Continues a journal that was read.
   void resume(const JournalSummary& summary);
@@ -38,9 +39,18 @@ class JournalWriter {
  private:
   [[nodiscard]] bool wants_rewrite() const;
   void continue_rewrite(JournalWrite& write);
+  /// True if the journal should get the present TableState.
+  [[nodiscard]] bool wants_state() const;
 
-  struct Writing {
+  /// Entries that are written together, and the commits that wait for them.
+  struct Batch {
+    Bytes bytes;
     std::vector<Synced> waiters;
+  };
+  struct Writing {
+    std::vector<Synced> deletion_waiters;
+    std::vector<Synced> entry_waiters;
+    std::uint64_t deletion_bytes = 0;
     std::uint64_t entry_bytes = 0;
     bool ends_rewrite = false;
   };
@@ -53,11 +63,16 @@ class JournalWriter {
 
   Context& context_;
   const RecordTable& table_;
+  const TableState& state_;
   std::uint64_t salt_;
   std::uint64_t file_bytes_ = 0;
-  Bytes pending_;
-  std::vector<Synced> waiters_;
+  Batch deletions_;
+  Batch entries_;
   TimePoint flush_at_ = never;
+  TimePoint check_at_{};
+  /// History::change_count and TableState::is_partial as they were last written.
+  std::optional<std::pair<std::uint64_t, bool>> written_state_;
+  TimePoint state_after_{};
   std::optional<Writing> writing_;
   std::optional<Rewrite> rewrite_;
   TimePoint rewrite_after_{};

@@ -1,8 +1,6 @@
 // Every change is an erase and an insert, so each index is maintained in two places only.
 #include "objects/record_table.hpp"
 
-#include <xxhash.h>
-
 namespace waggle::objects {
 namespace {
 
@@ -16,12 +14,14 @@ std::uint64_t digest_prefix(const Digest& digest) { return load_le<std::uint64_t
 void RecordTable::assign(Record record, bool is_held) {
   if (const auto old = entries_.find(record.name); old != entries_.end())
     erase(old, old->second->record.version != record.version);
-  auto entry = std::make_unique<Entry>(Entry{std::move(record), is_held, nullptr});
+  const std::uint64_t name_hash = hash_of_name(record.name);
+  auto entry = std::make_unique<Entry>(Entry{std::move(record), is_held, name_hash, nullptr});
   const Record& added = entry->record;
-  entry->next_in_bucket = std::exchange(toggle_hash(added).first, entry.get());
+  entry->next_in_bucket = std::exchange(toggle_hash(*entry).first, entry.get());
   if (!added.object) tombstones_.emplace(added.version.clock, added.name);
   for (const Piece& piece : added.pieces()) {
     for (const NodeId& holder : added.holders) ++locations_[{digest_prefix(piece.digest), holder}];
+    if (is_held) held_pieces_.emplace(digest_prefix(piece.digest), added.name);
   }
   count(*entry, +1);
   entries_.emplace(added.name, std::move(entry));
@@ -34,11 +34,12 @@ void RecordTable::erase_oldest_tombstone() {
 void RecordTable::erase(Entries::iterator position, bool is_retired) {
   const Entry& entry = *position->second;
   const Record& record = entry.record;
-  Entry** link = &toggle_hash(record).first;
+  Entry** link = &toggle_hash(entry).first;
   while (*link != &entry) link = &(*link)->next_in_bucket;
   *link = entry.next_in_bucket;
   if (!record.object) tombstones_.erase({record.version.clock, record.name});
   for (const Piece& piece : record.pieces()) {
+    if (entry.is_held) held_pieces_.erase({digest_prefix(piece.digest), record.name});
     for (const NodeId& holder : record.holders) {
       const Location location{digest_prefix(piece.digest), holder};
       if (is_retired) {
@@ -54,9 +55,10 @@ void RecordTable::erase(Entries::iterator position, bool is_retired) {
   entries_.erase(position);
 }
 
-RecordTable::Bucket& RecordTable::toggle_hash(const Record& record) {
+RecordTable::Bucket& RecordTable::toggle_hash(const Entry& entry) {
+  const Record& record = entry.record;
   buckets_.resize(bucket_count);
-  const std::size_t index = XXH3_64bits(record.name.data(), record.name.size()) % bucket_count;
+  const std::size_t index = entry.name_hash % bucket_count;
   buckets_[index].hash ^= record.hash;
   range_hashes_[index / buckets_per_range] ^= record.hash;
   root_hash_ ^= record.hash;
@@ -77,7 +79,10 @@ void RecordTable::count(const Entry& entry, int sign) {
   const auto space = spaces_.try_emplace(std::string(space_of(record.name))).first;
   add(space->second.bytes, record.object->size);
   if (add(space->second.objects, 1) == 0) spaces_.erase(space);
-  if (record.holders.empty()) return;
+  if (record.holders.empty()) {
+    if (!content::ObjectTable::is_internal(space_of(record.name))) add(totals_.inline_objects, 1);
+    return;
+  }
   if (add(holder_sets_[record.holders], 1) == 0) holder_sets_.erase(record.holders);
   if (!entry.is_held) return;
   add(totals_.held_objects, 1);
@@ -92,6 +97,21 @@ void RecordTable::forget_location(const Location& location) {
 const RecordTable::Entry* RecordTable::find(std::string_view name) const {
   const auto found = entries_.find(name);
   return found == entries_.end() ? nullptr : found->second.get();
+}
+
+const RecordTable::Entry* RecordTable::find_by_hash(std::uint64_t name_hash) const {
+  const Entry* entry = first_in_bucket(name_hash % bucket_count);
+  while (entry != nullptr && entry->name_hash != name_hash) entry = entry->next_in_bucket;
+  return entry;
+}
+
+std::vector<const RecordTable::Entry*> RecordTable::held_with(const Digest& digest) const {
+  const std::uint64_t prefix = digest_prefix(digest);
+  std::vector<const Entry*> found;
+  for (auto next = held_pieces_.lower_bound({prefix, {}});
+       next != held_pieces_.end() && next->first == prefix; ++next)
+    found.push_back(find(next->second));
+  return found;
 }
 
 std::vector<NodeId> RecordTable::holders_of(const Digest& digest) const {

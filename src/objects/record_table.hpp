@@ -32,6 +32,7 @@ class RecordTable {
   struct Entry {
     Record record;
     bool is_held = false;  ///< this node keeps the pieces, even if the record names other holders
+    std::uint64_t name_hash = 0;
     Entry* next_in_bucket = nullptr;
   };
   using Entries = std::map<std::string_view, std::unique_ptr<Entry>>;
@@ -42,6 +43,7 @@ class RecordTable {
     std::uint64_t tombstones = 0;
     std::uint64_t tombstone_memory_bytes = 0;
     std::uint64_t encoded_bytes = 0;
+    std::uint64_t inline_objects = 0;  ///< without pieces, and in a bucket
     std::uint64_t held_objects = 0;
     std::uint64_t held_bytes = 0;
   };
@@ -53,6 +55,9 @@ class RecordTable {
 
   /// Pointers and iterators are valid until the next change.
   [[nodiscard]] const Entry* find(std::string_view name) const;
+  [[nodiscard]] const Entry* find_by_hash(std::uint64_t name_hash) const;
+  /// The held entries that have this piece.
+  [[nodiscard]] std::vector<const Entry*> held_with(const Digest& digest) const;
   [[nodiscard]] const Entries& entries() const { return entries_; }
   /// @pre there is one
   [[nodiscard]] std::uint64_t oldest_tombstone_clock() const { return tombstones_.begin()->first; }
@@ -81,7 +86,7 @@ class RecordTable {
   /// @param is_retired  keeps the locations of its pieces for a while, for reads under way
   void erase(Entries::iterator position, bool is_retired);
   /// Adds the record's hash to its bucket, range and root, or takes it out.
-  Bucket& toggle_hash(const Record& record);
+  Bucket& toggle_hash(const Entry& entry);
   /// @param sign  +1 or -1
   void count(const Entry& entry, int sign);
   void forget_location(const Location& location);
@@ -93,6 +98,8 @@ class RecordTable {
   std::set<std::pair<std::uint64_t, std::string_view>> tombstones_;
   std::map<Location, std::uint32_t> locations_;  ///< counted
   std::deque<Location> retired_;
+  std::set<std::pair<std::uint64_t, std::string_view>>
+      held_pieces_;  ///< a digest's first bytes, and a name
   std::map<std::string, SpaceUsage, std::less<>> spaces_;
   std::map<std::vector<NodeId>, std::uint64_t> holder_sets_;
   Totals totals_;

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <set>
 #include <utility>
 
 namespace waggle::objects {
@@ -20,6 +21,7 @@ Roster::Roster(const Context& context)
 Roster::Change Roster::update(std::vector<Member> members) {
   Change change;
   if (members == members_) return change;
+  change.is_any = true;
   for (const Member& member : members) {
     if (!is_live(member.id)) change.joined.push_back(member.id);
   }
@@ -28,7 +30,7 @@ Roster::Change Roster::update(std::vector<Member> members) {
     if (is_live(old.id)) continue;
     departed_[old.id] = context_.now();
     silent_until_.erase(old.id);
-    change.has_departure = true;
+    change.departed.push_back(old.id);
   }
   const auto own = static_cast<std::size_t>(
       std::ranges::lower_bound(members_, context_.self(), {}, &Member::id) - members_.begin());
@@ -40,6 +42,12 @@ Roster::Change Roster::update(std::vector<Member> members) {
     const Member& member = members_[(own + step) % size()];
     if (!member.is_draining) pool_.push_back(member.id);
   }
+  std::vector<NodeId> staying;
+  for (const Member& member : members_) {
+    if (!member.is_draining) staying.push_back(member.id);
+  }
+  staying_count_ = staying.size();
+  zone_count_ = zones_of(staying);
   return change;
 }
 
@@ -62,10 +70,43 @@ bool Roster::is_silent(const NodeId& node) const {
   return found != silent_until_.end() && context_.now() < found->second;
 }
 
+bool Roster::is_staying(const NodeId& node) const {
+  const Member* member = find(node);
+  return member != nullptr && !member->is_draining &&
+         !(node == context_.self() && context_.is_retiring());
+}
+
+std::size_t Roster::zones_of(std::span<const NodeId> nodes) const {
+  std::set<std::string_view> zones;
+  for (const NodeId& node : nodes) zones.insert(find(node)->zone);
+  return zones.size();
+}
+
+NodeId Roster::arbiter(std::uint64_t name_hash) const {
+  std::vector<NodeId> able;
+  for (const Member& member : members_) {
+    if (!context_.is_legacy(member.id) && !is_silent(member.id)) able.push_back(member.id);
+  }
+  Bytes name;
+  append_le(name, name_hash);
+  return hrw_top(context_.config().id_key, able, "arbiter:", name, 1).front();
+}
+
+std::vector<NodeId> Roster::candidates_elsewhere(std::string_view placement,
+                                                 std::span<const NodeId> used) const {
+  std::vector<NodeId> nodes;
+  for (const Member& member : members_) {
+    const auto is_beside = [&](const NodeId& node) { return find(node)->zone == member.zone; };
+    if (!member.is_draining && std::ranges::none_of(used, is_beside)) nodes.push_back(member.id);
+  }
+  return hrw_top(context_.config().id_key, nodes, "object:", as_bytes(placement), holders_max);
+}
+
 std::vector<NodeId> Roster::candidates(std::string_view placement) const {
   std::vector<NodeId> ranked =
       hrw_top(context_.config().id_key, pool_, "object:", as_bytes(placement), pool_.size());
-  // A draining node finishes the uploads that it has, with its own disk as the last resort.
+  if (context_.is_retiring()) return ranked;
+  // A node that shuts down finishes the uploads that it has, with its own disk as the last resort.
   const Member* self = find(context_.self());
   ranked.insert(self != nullptr && self->is_draining ? ranked.end() : ranked.begin(),
                 context_.self());

@@ -29,7 +29,8 @@ class Roster {
 
   struct Change {
     std::vector<NodeId> joined;
-    bool has_departure = false;
+    std::vector<NodeId> departed;
+    bool is_any = false;  ///< also of a zone, or of who is draining
   };
   /// @param members  the live ones, ascending by id, with this node
   Change update(std::vector<Member> members);
@@ -47,22 +48,38 @@ class Roster {
   /// The members that this node pushes to and compares with: all others, or in a large cluster
   /// those at distances 1, 4, 16, ... in the order of ids.
   [[nodiscard]] const std::vector<NodeId>& neighbours() const { return neighbours_; }
+  [[nodiscard]] const Member* find(const NodeId& node) const;
+  /// True if the node is live and not draining.
+  [[nodiscard]] bool is_staying(const NodeId& node) const;
+  /// How many members are, and in how many zones.
+  [[nodiscard]] std::size_t staying_count() const { return staying_count_; }
+  [[nodiscard]] std::size_t zone_count() const { return zone_count_; }
+  /// In how many zones these live members are.
+  [[nodiscard]] std::size_t zones_of(std::span<const NodeId> nodes) const;
+  /// The member that looks after a name. Nodes with the same members choose the same one.
+  [[nodiscard]] NodeId arbiter(std::uint64_t name_hash) const;
+  [[nodiscard]] bool is_arbiter(std::uint64_t name_hash) const {
+    return arbiter(name_hash) == context_.self();
+  }
 
   /// The members that may get a new copy, best first: this node, then others by rendezvous hashing.
   [[nodiscard]] std::vector<NodeId> candidates(std::string_view placement) const;
+  /// The same, of the staying members in zones that none of `used` is in.
+  [[nodiscard]] std::vector<NodeId> candidates_elsewhere(std::string_view placement,
+                                                         std::span<const NodeId> used) const;
   /// Removes and returns the best live candidate, preferring one that answers, then one in a zone
   /// that `chosen` uses least.
   [[nodiscard]] std::optional<NodeId> take_best(std::vector<NodeId>& candidates,
                                                 std::span<const NodeId> chosen) const;
 
  private:
-  [[nodiscard]] const Member* find(const NodeId& node) const;
-
   const Context& context_;
   TimePoint started_;
   std::vector<Member> members_;
   std::vector<NodeId> neighbours_;
   std::vector<NodeId> pool_;  ///< other members that get copies from this node
+  std::size_t staying_count_ = 1;
+  std::size_t zone_count_ = 1;
   std::map<NodeId, TimePoint> departed_;
   std::map<NodeId, TimePoint> silent_until_;
 };

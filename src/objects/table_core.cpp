@@ -1,6 +1,8 @@
 // Admission of writes, and the routing of inputs to the parts.
 #include "objects/table_core.hpp"
 
+#include "objects/repair/replication.hpp"
+
 #include <algorithm>
 #include <memory>
 #include <utility>
@@ -14,16 +16,26 @@ TableCore::TableCore(const TableConfig& config, Host& host, TimePoint now)
       roster_(context_),
       store_(context_),
       holder_(context_, store_),
-      coordinator_(context_, roster_),
+      coordinator_(context_, roster_, store_.table()),
       broadcaster_(context_, roster_, store_),
       anti_entropy_(context_, roster_, store_),
-      repairer_(context_, roster_, store_, coordinator_, broadcaster_) {}
+      census_(context_, roster_, store_),
+      repairer_(context_, roster_, census_, store_, coordinator_, broadcaster_),
+      handover_(context_, roster_, store_.table(), holder_, coordinator_, repairer_),
+      locks_(context_, roster_) {}
+
+Result<JournalSummary> TableCore::load(ByteView journal) {
+  auto summary = store_.load(journal);
+  broadcaster_.resume();
+  return summary;
+}
 
 void TableCore::set_members(TimePoint now, std::vector<Member> members, bool expects_members) {
   context_.set_now(now);
   const Roster::Change change = roster_.update(std::move(members));
   for (const NodeId& node : change.joined) anti_entropy_.member_returned(node);
   if (!expects_members) anti_entropy_.expect_no_members();
+  census_.members_changed(change);
   repairer_.members_changed(change);
   settle();
 }
@@ -32,7 +44,7 @@ void TableCore::handle_message(TimePoint now, const NodeId& from, ByteView bytes
   context_.set_now(now);
   auto message = Message::decode(bytes);
   if (!message || from == context_.self()) return;
-  context_.observe_clock(message->clock);
+  context_.clock().observe(now, from, message->clock >> clock_counter_bits);
   if (roster_.note_heard(from)) anti_entropy_.member_returned(from);
   route(from, *std::move(message));
   settle();
@@ -55,8 +67,21 @@ void TableCore::journal_written(TimePoint now, JournalResult result) {
   settle();
 }
 
+void TableCore::piece_lost(TimePoint now, const Digest& digest) {
+  context_.set_now(now);
+  store_.piece_lost(digest);
+  settle();
+}
+
+void TableCore::files_checked(TimePoint now) {
+  context_.set_now(now);
+  census_.files_checked(is_synced());
+  settle();
+}
+
 void TableCore::put(TimePoint now, std::string_view space, std::string_view key,
-                    StoredObject object, std::string_view placement, Written done) {
+                    StoredObject object, std::string_view placement, Written done,
+                    std::optional<NodeId> spool) {
   context_.set_now(now);
   if (space.size() + key.size() > content::ObjectTable::name_bytes_max || !is_well_formed(object)) {
     return done(Failure{Failure::Kind::not_stored,
@@ -66,7 +91,7 @@ void TableCore::put(TimePoint now, std::string_view space, std::string_view key,
   Record record;
   record.name = make_name(space, key);
   record.object = std::make_shared<const StoredObject>(std::move(object));
-  submit({{std::move(record)}, std::string(placement), std::move(done)});
+  submit({{std::move(record)}, std::string(placement), std::move(done), spool});
   settle();
 }
 
@@ -104,6 +129,41 @@ void TableCore::check_copy(TimePoint now, std::string_view space, std::string_vi
   settle();
 }
 
+LockId TableCore::lock(TimePoint now, std::string_view name, std::function<void()> granted) {
+  context_.set_now(now);
+  const LockId id = locks_.acquire(name, std::move(granted));
+  settle();
+  return id;
+}
+
+void TableCore::unlock(TimePoint now, LockId id) {
+  context_.set_now(now);
+  locks_.release(id);
+  settle();
+}
+
+void TableCore::refresh_status(TimePoint now, std::function<void()> done) {
+  context_.set_now(now);
+  census_.refresh(std::move(done));
+  settle();
+}
+
+void TableCore::begin_handover(TimePoint now) {
+  context_.set_now(now);
+  handover_.begin();
+  settle();
+}
+
+void TableCore::send_transfer(TimePoint now, const NodeId& to, Message message) {
+  context_.set_now(now);
+  context_.send_to_others({&to, 1}, std::move(message), Host::Route::session);
+}
+
+std::uint64_t TableCore::agreed_ms(TimePoint now) {
+  context_.set_now(now);
+  return context_.agreed_ms();
+}
+
 void TableCore::submit(Write write) {
   if (write_count_ >= writes_max) {
     return write.done(Failure{Failure::Kind::too_few_replicas,
@@ -123,8 +183,11 @@ void TableCore::start(Write write) {
   const std::uint64_t added = first.object && !find(space_of(first.name), key_of(first.name));
   new_object_count_ += added;
   Coordinator::Plan plan;
+  plan.candidates = candidates_for(write);
+  if (write.spool) plan.sources = {*write.spool};
+  // Verifying all parts again would make the end of an upload as slow as reading it.
+  plan.trusts_replicas = first.pieces().size() > 1;
   plan.records = std::move(write.records);
-  plan.candidates = roster_.candidates(write.placement);
   plan.wanted = plan.needed = context_.config().replicas;
   plan.done = [this, added, done = std::move(write.done)](Coordinator::Outcome outcome) {
     --write_count_;
@@ -133,6 +196,18 @@ void TableCore::start(Write write) {
     broadcaster_.publish(std::move(outcome.records), [done] { done(std::nullopt); });
   };
   coordinator_.start(std::move(plan));
+}
+
+// If the content is elsewhere, the nodes that have it come first.
+std::vector<NodeId> TableCore::candidates_for(const Write& write) const {
+  std::vector<NodeId> nodes = roster_.candidates(write.placement);
+  const std::vector<Piece>& pieces = write.records.front().pieces();
+  if (pieces.empty() || context_.host().has(pieces.front())) return nodes;
+  std::vector<NodeId> having = table().holders_of(pieces.front().digest);
+  if (write.spool) having.push_back(*write.spool);
+  std::ranges::stable_partition(
+      nodes, [&having](const NodeId& node) { return std::ranges::count(having, node) > 0; });
+  return nodes;
 }
 
 std::optional<Failure> TableCore::check_room(const Record& record) const {
@@ -179,13 +254,26 @@ void TableCore::route(const NodeId& from, Message message) {
     case Kind::pull:
     case Kind::records:
       return anti_entropy_.handle(from, message);
+    case Kind::census:
+    case Kind::report:
+      return census_.handle(from, message, is_synced());
+    case Kind::lock:
+    case Kind::lock_answer:
+    case Kind::unlock:
+      return locks_.handle(from, message);
+    default:
+      return context_.host().handle_transfer(from, std::move(message));
   }
 }
 
 void TableCore::settle() {
+  store_.check_all_copies();
   anti_entropy_.advance();
   holder_.advance();
   coordinator_.advance();
+  census_.advance();
+  locks_.advance();
+  handover_.advance(is_synced());
   if (is_synced()) {
     for (Write& write : std::exchange(waiting_, {})) start(std::move(write));
     repairer_.advance();
@@ -199,7 +287,8 @@ void TableCore::settle() {
 TimePoint TableCore::deadline() const {
   return std::min({anti_entropy_.deadline(), holder_.deadline(), coordinator_.deadline(),
                    is_synced() ? repairer_.deadline() : never, broadcaster_.deadline(),
-                   store_.journal().deadline()});
+                   store_.journal().deadline(), census_.deadline(), locks_.deadline(),
+                   handover_.deadline()});
 }
 
 content::ObjectTable::Object TableCore::find(std::string_view space, std::string_view key) const {
@@ -230,14 +319,13 @@ TableStatus TableCore::status() const {
   status.replicas = context_.config().replicas;
   status.replicas_here = totals.held_objects;
   status.bytes_here = totals.held_bytes;
-  for (const auto& [holders, count] : table().holder_sets()) {
-    const auto live = static_cast<std::size_t>(std::ranges::count_if(
-        holders, [this](const NodeId& node) { return roster_.is_live(node); }));
-    if (live < status.replicas) status.under_replicated += count;
-    if (live == 0) status.without_live_holder += count;
-  }
+  Replication(table(), roster_, census_, context_.config().replicas).count(status);
   status.is_synced = is_synced();
   return status;
+}
+
+std::vector<std::string> TableCore::lost_names(std::size_t count_max) const {
+  return Replication(table(), roster_, census_, context_.config().replicas).lost_names(count_max);
 }
 
 }  // namespace waggle::objects

@@ -13,12 +13,16 @@
 #include "objects/coordinator.hpp"
 #include "objects/holder.hpp"
 #include "objects/host.hpp"
+#include "objects/name_locks.hpp"
 #include "objects/record_store.hpp"
-#include "objects/repairer.hpp"
+#include "objects/repair/census.hpp"
+#include "objects/repair/handover.hpp"
+#include "objects/repair/repairer.hpp"
 #include "objects/roster.hpp"
 #include "objects/table_status.hpp"
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -40,7 +44,7 @@ class TableCore {
 
   /// Reads the journal and holds this node's replicas. Errors as read_journal.
   /// @pre no input yet
-  [[nodiscard]] Result<JournalSummary> load(ByteView journal) { return store_.load(journal); }
+  [[nodiscard]] Result<JournalSummary> load(ByteView journal);
 
   // Inputs. The cache must be scanned before the first.
   /// @param members  as Roster::update
@@ -51,13 +55,28 @@ class TableCore {
   void handle_timeout(TimePoint now);
   void copy_finished(TimePoint now, CopyId id, CopyResult result);
   void journal_written(TimePoint now, JournalResult result);
+  /// Host::has has become false for a blob that is held.
+  void piece_lost(TimePoint now, const Digest& digest);
+  void files_checked(TimePoint now);
   /// As content::ObjectTable. Writes wait until the table is synced.
+  /// @param spool  the node that has the object's new piece, if this one has not
   void put(TimePoint now, std::string_view space, std::string_view key, StoredObject object,
-           std::string_view placement, Written done);
+           std::string_view placement, Written done, std::optional<NodeId> spool = std::nullopt);
   void remove(TimePoint now, std::string_view space, const std::vector<std::string>& keys,
               Written done);
   /// Checks this node's copy of the object soon, if it keeps one.
   void check_copy(TimePoint now, std::string_view space, std::string_view key);
+  /// As NameLocks.
+  [[nodiscard]] LockId lock(TimePoint now, std::string_view name, std::function<void()> granted);
+  void unlock(TimePoint now, LockId id);
+  /// Asks all holders about their copies. When `done` runs, status() is up to date.
+  void refresh_status(TimePoint now, std::function<void()> done);
+  /// As Handover::begin. The caller marks the node as draining.
+  void begin_handover(TimePoint now);
+  /// Sends a message of a kind that Host::handle_transfer takes.
+  void send_transfer(TimePoint now, const NodeId& to, Message message);
+  /// The cluster's Unix time.
+  [[nodiscard]] std::uint64_t agreed_ms(TimePoint now);
 
   // Memory reads.
   [[nodiscard]] TimePoint deadline() const;
@@ -67,17 +86,25 @@ class TableCore {
   void scan(std::string_view space, std::string_view first_key,
             const content::ObjectTable::Visitor& visit) const;
   [[nodiscard]] const RecordTable& table() const { return store_.table(); }
+  [[nodiscard]] const Roster& roster() const { return roster_; }
+  /// By the holders' last reports, which are a few seconds old.
   [[nodiscard]] TableStatus status() const;
+  /// As Replication::lost_names.
+  [[nodiscard]] std::vector<std::string> lost_names(std::size_t count_max) const;
+  [[nodiscard]] HandoverStatus handover() const { return handover_.status(); }
 
  private:
   struct Write {
     std::vector<Record> records;
     std::string placement;
     Written done;
+    std::optional<NodeId> spool{};
   };
 
   void submit(Write write);
   void start(Write write);
+  /// The nodes that may hold the write, best first.
+  [[nodiscard]] std::vector<NodeId> candidates_for(const Write& write) const;
   /// The refusal of a new object if the table has no room for it.
   [[nodiscard]] std::optional<content::ObjectWriteFailure> check_room(const Record& record) const;
   void route(const NodeId& from, Message message);
@@ -91,7 +118,10 @@ class TableCore {
   Coordinator coordinator_;
   Broadcaster broadcaster_;
   AntiEntropy anti_entropy_;
+  Census census_;
   Repairer repairer_;
+  Handover handover_;
+  NameLocks locks_;
   std::vector<Write> waiting_;
   std::size_t write_count_ = 0;         ///< waiting or under way
   std::uint64_t new_object_count_ = 0;  ///< those of them that add an object

@@ -19,7 +19,7 @@ struct TableLimits {
   std::uint64_t tombstone_bytes_max = 160 * limits::MiB;
   Duration tombstone_age_max = std::chrono::days(30);
   /// The journal is compacted when it exceeds twice the size of the records by this much.
-  std::uint64_t journal_slack_bytes = 4 * limits::MiB;
+  std::uint64_t journal_slack_bytes = limits::MiB;
   /// Up to this many members, a node talks to all of them. Beyond, records spread epidemically.
   std::size_t direct_members_max = 64;
 };

@@ -118,6 +118,13 @@ struct DoctorFacts {
   std::uint64_t disk_free_bytes = 0, min_free_bytes = 0;
   std::uint64_t cache_bytes = 0, cache_max_bytes = 0;
 
+  /// Of local buckets; as ObjectsInfo.
+  struct Objects {
+    std::uint64_t entries = 0, replicas = 0;
+    std::uint64_t lost = 0, under_replicated = 0, misplaced = 0, damaged_here = 0;
+    bool is_synced = true;
+  } objects;
+
   /// cache.containerd.content_store.
   struct ContentStore {
     enum class State : std::uint8_t { usable, missing, empty, unreadable };

@@ -155,6 +155,7 @@ Json to_json(const StatusInfo& status) {
       {"state_hash", hex(status.state_hash)},
       {"cache",
        {{"bytes", status.cache_bytes},
+        {"disk_bytes", status.cache_disk_bytes},
         {"max_bytes", status.cache_max_bytes},
         {"disk_free_bytes", status.disk_free_bytes}}},
       {"swarms", status.swarms},
@@ -187,8 +188,12 @@ Json to_json(const ObjectsInfo& info) {
                        {"objects", bucket.objects},
                        {"bytes", bucket.bytes}});
   }
+  Json lost = Json::array();
+  for (const auto& [bucket, key] : info.lost_objects)
+    lost.push_back({{"bucket", bucket}, {"key", key}});
   return {{"listeners", info.listeners},
           {"buckets", buckets},
+          {"lost_objects", lost},
           {"table",
            {{"synced", info.synced},
             {"entries", info.entries},
@@ -201,7 +206,21 @@ Json to_json(const ObjectsInfo& info) {
             {"replicas_here", info.replicas_here},
             {"bytes_here", info.bytes_here},
             {"under_replicated", info.under_replicated},
-            {"without_live_holder", info.without_live_holder}}}};
+            {"without_live_holder", info.without_live_holder},
+            {"lost", info.lost},
+            {"misplaced", info.misplaced},
+            {"damaged_here", info.damaged_here}}}};
+}
+
+Json to_json(const DrainInfo& info) {
+  return {{"draining", info.state == "running" || info.state == "done"},
+          {"state", info.state},
+          {"stay", info.stays},
+          {"objects", info.objects},
+          {"objects_left", info.objects_left},
+          {"bytes", info.bytes},
+          {"bytes_left", info.bytes_left},
+          {"problem", info.problem}};
 }
 
 Json to_json(const DoctorReport& report) {
@@ -283,6 +302,7 @@ ApiResponse read(const ApiRequest& request, ApiSource& source) {
   if (request.path == "/api/v1/history") return json(history_json(source.history()));
   if (request.path == "/api/v1/recent") return json(recent_json(source.recent()));
   if (request.path == "/api/v1/objects") return json(to_json(source.objects()));
+  if (request.path == "/api/v1/drain") return json(to_json(source.drain_progress()));
   if (request.path == "/api/v1/verify") return json(to_json(source.verify()));
   if (request.path == "/api/v1/warm") return list("images", source.warm());
   if (request.path.starts_with(blobs))
@@ -329,8 +349,10 @@ ApiResponse admin(const ApiRequest& request, ApiSource& source) {
     return changed(source.remove_blob(digest));
   }
   if (request.path == "/api/v1/drain") {
-    source.drain();
-    return json({{"draining", true}});
+    const bool stays = std::ranges::any_of(request.parameters, [](const auto& parameter) {
+      return parameter.first == "stay" && parameter.second == "true";
+    });
+    return json(to_json(source.drain(stays)));
   }
   if (request.path == "/api/v1/reload") {
     return reload(request, source);

@@ -77,6 +77,7 @@ struct StatusInfo {
   std::size_t index_digests = 0, index_facts = 0, swarms = 0, sessions = 0;
   std::uint64_t state_hash = 0;  ///< of members and index, as this node has them
   std::uint64_t index_root = 0, cache_bytes = 0, cache_max_bytes = 0, disk_free_bytes = 0;
+  std::uint64_t cache_disk_bytes = 0;  ///< what counts towards cache_max_bytes
   double uptime_seconds = 0;
   std::vector<std::string> tainted;  ///< digests refuted here within the last 24 h
   std::vector<std::string> banned;   ///< names of members that this node deals with no more
@@ -107,7 +108,17 @@ struct ObjectsInfo {
   std::uint64_t entries = 0, entries_max = 0, tombstones = 0, bytes = 0;
   std::uint64_t memory_bytes = 0, memory_bytes_max = 0;
   std::uint64_t replicas = 0, replicas_here = 0, bytes_here = 0;
-  std::uint64_t under_replicated = 0, without_live_holder = 0;
+  std::uint64_t under_replicated = 0, without_live_holder = 0, lost = 0, misplaced = 0;
+  std::uint64_t damaged_here = 0;
+  std::vector<std::pair<std::string, std::string>> lost_objects;  ///< bucket and key; the first few
+};
+
+/// The hand-over of a node's replicas. The fields: api/openapi.yaml.
+struct DrainInfo {
+  std::string state = "none";
+  bool stays = false;
+  std::uint64_t objects = 0, objects_left = 0, bytes = 0, bytes_left = 0;
+  std::string problem{};
 };
 
 /// What the node can say of its own health; `waggle doctor` adds what only it can see.
@@ -170,8 +181,10 @@ class ApiSource {
   [[nodiscard]] virtual std::string metrics() = 0;
   /// The latest examination; the node makes one before it passes this question on.
   [[nodiscard]] virtual DoctorReport doctor() { return {}; }
-  /// Starts draining; the process leaves within 10 s.
-  virtual void drain() = 0;
+  /// Starts handing the node's replicas over. If that succeeds, the process leaves within 15 s.
+  /// @param stays  it keeps running instead, and takes no replicas
+  virtual DrainInfo drain(bool stays) = 0;
+  [[nodiscard]] virtual DrainInfo drain_progress() = 0;
   /// Re-reads what SIGHUP re-reads: all of it or nothing.
   /// @param force  also when the new cluster keys cut off live members
   [[nodiscard]] virtual ReloadResult reload(bool force) = 0;

@@ -123,6 +123,24 @@ struct Metrics::Impl {
       gauges("cloned_identities", "Node identities that two processes used in the last 10 minutes")
           .Add({});
   Gauge& paused = gauges("paused", "1 while transfers with peers are paused, otherwise 0").Add({});
+  Gauge& objects_synced =
+      gauges("objects_synced", "1 once this node has the table of local buckets, otherwise 0")
+          .Add({});
+  Gauge& objects_lost =
+      gauges("objects_lost", "Objects of local buckets without a good copy on a live node").Add({});
+  Gauge& objects_under_replicated =
+      gauges("objects_under_replicated",
+             "Objects with fewer confirmed copies than objects.replicas")
+          .Add({});
+  Gauge& objects_misplaced =
+      gauges("objects_misplaced",
+             "Objects with their copies in too few zones, or with too many copies")
+          .Add({});
+  Gauge& replicas_damaged =
+      gauges("replicas_damaged", "Blobs of this node's replicas that are damaged or missing")
+          .Add({});
+  Gauge& replica_bytes =
+      gauges("replica_bytes", "Size of the objects that this node holds").Add({});
   Gauge& index_digests = gauges("index_digests", "Distinct digests in the content index").Add({});
   Gauge& index_facts =
       gauges("index_facts", "Entries in the content index, one for each holder of each digest")
@@ -221,6 +239,12 @@ void Metrics::set_levels(const CoreLevels& levels) {
   m.index_facts.Set(static_cast<double>(levels.index_facts));
   m.index_bytes.Set(static_cast<double>(levels.index_bytes));
   m.paused.Set(levels.paused ? 1 : 0);
+  m.objects_synced.Set(levels.objects_synced ? 1 : 0);
+  m.objects_lost.Set(static_cast<double>(levels.objects_lost));
+  m.objects_under_replicated.Set(static_cast<double>(levels.objects_under_replicated));
+  m.objects_misplaced.Set(static_cast<double>(levels.objects_misplaced));
+  m.replicas_damaged.Set(static_cast<double>(levels.replicas_damaged));
+  m.replica_bytes.Set(static_cast<double>(levels.replica_bytes));
   follow(m.announcement_lag, m.announcement_lag_seen, levels.announcement_lag);
   follow(m.gossip_tx, levels.gossip_tx_bytes);
   follow(m.gossip_rx, levels.gossip_rx_bytes);

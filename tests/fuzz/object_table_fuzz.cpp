@@ -18,14 +18,18 @@ class CheckingHost final : public Host {
  public:
   std::vector<CopyId> copies;
   bool is_writing = false;
+  bool is_checking = false;
 
   [[nodiscard]] std::uint64_t wall_ms() const override { return 1; }
   void send(const NodeId&, Route, const Bytes& message) override {
     expect(Message::decode(message).has_value(), "what a node sends can be decoded");
   }
+  [[nodiscard]] std::uint8_t message_version(const NodeId&) const override { return 2; }
+  void handle_transfer(const NodeId&, Message) override {}
+  void check_files() override { is_checking = true; }
   [[nodiscard]] bool has(const Piece& piece) const override { return piece.size % 2 == 1; }
   void hold(const Digest& digest) override { ++holds_[digest]; }
-  void release(const Digest& digest) override {
+  void release(const Digest& digest, std::uint64_t) override {
     expect(holds_[digest]-- > 0, "only what is held is released");
   }
   void start_copy(CopyId id, const Piece&, std::vector<NodeId>) override { copies.push_back(id); }
@@ -59,7 +63,8 @@ void run(ByteView bytes) {
     const bool fails = choice % 2 == 1;
     for (const CopyId id : std::exchange(host.copies, {}))
       core.copy_finished(now, id, fails ? CopyResult::failed : CopyResult::stored);
-    if (std::exchange(host.is_writing, false)) core.journal_written(now, {!fails, !fails});
+    if (std::exchange(host.is_writing, false)) core.journal_written(now, {!fails, !fails, !fails});
+    if (std::exchange(host.is_checking, false)) core.files_checked(now);
   }
 }
 
@@ -70,7 +75,7 @@ std::vector<Bytes> seeds() {
   append_journal_entry(journal, 7, record, true);
   Bytes seed;
   append_string(seed, journal);
-  for (auto kind = to_value(Message::Kind::prepare); kind <= to_value(Message::Kind::records);
+  for (auto kind = to_value(Message::Kind::prepare); kind <= to_value(Message::Kind::unlock);
        ++kind) {
     Message message{static_cast<Message::Kind>(kind), 1};
     message.hashes.resize(message.kind == Message::Kind::pull ? buckets_per_range : 1);

@@ -113,6 +113,14 @@ Result<void> PosixFileOps::truncate(int file, std::uint64_t size) {
   return checked(retried([&] { return ::ftruncate(file, static_cast<off_t>(size)); }));
 }
 
+Result<void> PosixFileOps::reserve(int file, std::uint64_t offset, std::uint64_t size) {
+  const int result = retried([&] {
+    return ::fallocate(file, FALLOC_FL_KEEP_SIZE, static_cast<off_t>(offset),
+                       static_cast<off_t>(size));
+  });
+  return checked(result < 0 && (errno == EOPNOTSUPP || errno == ENOSYS) ? 0 : result);
+}
+
 Result<void> PosixFileOps::sync(int file) {
   return checked(retried([&] { return ::fsync(file); }));
 }
@@ -128,6 +136,10 @@ Result<void> PosixFileOps::sync_directory(const std::string& path) {
 
 Result<void> PosixFileOps::set_read_only(int file) {
   return checked(retried([&] { return ::fchmod(file, 0444); }));
+}
+
+Result<void> PosixFileOps::set_writable(int file) {
+  return checked(retried([&] { return ::fchmod(file, 0644); }));
 }
 
 Result<void> PosixFileOps::touch(const std::string& path) {

@@ -45,9 +45,13 @@ class FileOps {
   /// All of `bytes`, or an error and an unknown part of them.
   virtual Result<void> pwrite(int file, ByteView bytes, std::uint64_t offset) = 0;
   virtual Result<void> truncate(int file, std::uint64_t size) = 0;
+  /// Allocates the disk blocks of a range without changing the file's size. Succeeds where the file
+  /// system cannot do that.
+  virtual Result<void> reserve(int file, std::uint64_t offset, std::uint64_t size) = 0;
   virtual Result<void> sync(int file) = 0;
   virtual Result<void> sync_directory(const std::string& path) = 0;
   virtual Result<void> set_read_only(int file) = 0;            ///< mode 0444
+  virtual Result<void> set_writable(int file) = 0;             ///< mode 0644
   virtual Result<void> touch(const std::string& path) = 0;     ///< modification time = now
   virtual Result<FileStat> stat(const std::string& path) = 0;  ///< does not follow links
   virtual Result<FileStat> stat_open(int file) = 0;
@@ -73,9 +77,11 @@ class PosixFileOps : public FileOps {
   Result<std::size_t> pread(int file, MutableByteView out, std::uint64_t offset) override;
   Result<void> pwrite(int file, ByteView bytes, std::uint64_t offset) override;
   Result<void> truncate(int file, std::uint64_t size) override;
+  Result<void> reserve(int file, std::uint64_t offset, std::uint64_t size) override;
   Result<void> sync(int file) override;
   Result<void> sync_directory(const std::string& path) override;
   Result<void> set_read_only(int file) override;
+  Result<void> set_writable(int file) override;
   Result<void> touch(const std::string& path) override;
   Result<FileStat> stat(const std::string& path) override;
   Result<FileStat> stat_open(int file) override;

@@ -3,6 +3,7 @@
 
 #include "base/assert.hpp"
 #include "base/limits.hpp"
+#include "cache/io/damaged_blob_driver.hpp"
 #include "cache/io/new_blob_driver.hpp"
 #include "cache/io/store_files_driver.hpp"
 
@@ -78,7 +79,7 @@ Result<void> StoreDriver::take_lock() {
 Result<Recovered> StoreDriver::recover() {
   auto found = recover_store(ops_, paths_);
   if (!found) return found;
-  sidecar_count_ = found->sidecars;
+  orphan_count_ = found->orphan_sidecars;
   const std::lock_guard lock(mutex_);
   partial_count_ = found->partials.size();
   return found;
@@ -179,10 +180,10 @@ Result<void> StoreDriver::commit(const PartialHandle& partial,
     if (const auto restored = restore_layout(); !restored) return restored;
     if (const auto restored = partial->restore_data_file(); !restored) return restored;
     // Before the rename: whoever sees the blob can also see its proven size.
-    const auto noted = write_midstates({.digest = partial->digest(),
-                                        .size = partial->layout().size(),
-                                        .midstates = {midstates.begin(), midstates.end()}});
-    if (!noted) return noted;
+    const auto noted = write_sidecar({.digest = partial->digest(),
+                                      .size = partial->layout().size(),
+                                      .midstates = {midstates.begin(), midstates.end()}});
+    if (!noted) return noted.error();
   }
   if (const auto published = publish(*partial); !published) return published;
   partial->set_phase(Partial::Phase::committed);
@@ -228,8 +229,9 @@ Result<void> StoreDriver::commit_new(const NewBlob& blob) {
   const std::string directory = paths_.blob_directory(proof.digest);
   auto result = blob.file().sync();
   if (result) result = restore_layout();
-  if (result) result = write_midstates(proof);
-  if (result) result = ops_.make_directory(directory);
+  if (!result) return result;
+  if (const auto noted = write_sidecar(proof); !noted) return noted.error();
+  result = ops_.make_directory(directory);
   if (result) result = rename_over(blob.path(), paths_.blob(proof.digest));
   if (!result) return result;
   static_cast<void>(blob.file().set_read_only());
@@ -299,7 +301,53 @@ bool StoreDriver::holds(const Digest& digest, std::uint64_t size) {
   return stat && stat->regular && stat->size == size;
 }
 
-Result<void> StoreDriver::remove(const Digest& digest) { return remove_tree(paths_.blob(digest)); }
+Result<void> StoreDriver::remove(const Digest& digest, bool keeps_sidecar) {
+  const auto removed = remove_tree(paths_.blob(digest));
+  if (keeps_sidecar || !ops_.unlink(paths_.sidecar(digest))) count_orphan();
+  return removed;
+}
+
+Result<void> StoreDriver::set_aside(const Digest& digest) {
+  if (const auto moved = rename_over(paths_.blob(digest), paths_.damaged(digest)); !moved)
+    return moved;
+  return ops_.sync_directory(paths_.blob_directory(digest));
+}
+
+Result<BlobHandle> StoreDriver::open_remains(const Digest& digest) {
+  auto blob = BlobFile::open(ops_, paths_.damaged(digest), BlobFile::Store::own);
+  return blob ? blob : open_blob(digest);
+}
+
+Result<std::shared_ptr<DamagedBlob>> StoreDriver::open_damaged(const Digest& digest,
+                                                               std::uint64_t size) {
+  // A file at the blob's path could not be moved, or an operator has put it there.
+  const auto placed = find_file(ops_, paths_.blob(digest));
+  std::string path = placed && *placed ? paths_.blob(digest) : paths_.damaged(digest);
+  auto file = File::open(ops_, path, OpenMode::read);
+  if (!file) return file.error();
+  return std::make_shared<DamagedBlob>(*std::move(file), std::move(path), size);
+}
+
+Result<void> StoreDriver::restore(const DamagedBlob& blob, const MidstateList& proof) {
+  // On a full disk the blob does without a new sidecar, unless the old one contradicts it.
+  const auto size = proven_size(proof.digest);
+  if (size != proof.size || !read_midstates(proof.digest)) {
+    if (const auto noted = write_sidecar(proof); !noted && size && *size != proof.size)
+      return noted.error();
+  }
+  const std::string path = paths_.blob(proof.digest);
+  if (blob.path() != path) {
+    if (const auto moved = rename_over(blob.path(), path); !moved) return moved;
+  }
+  return ops_.sync_directory(paths_.blob_directory(proof.digest));
+}
+
+Result<void> StoreDriver::remove_damaged(const Digest& digest, bool only_if_replaced) {
+  const auto placed = ops_.stat(paths_.blob(digest));
+  if (only_if_replaced && !placed) return placed.error();
+  if (!placed && placed.error() == CacheError::not_found) count_orphan();
+  return remove_tree(paths_.damaged(digest));
+}
 
 Result<void> StoreDriver::touch(const Digest& digest) { return ops_.touch(paths_.blob(digest)); }
 
@@ -342,7 +390,7 @@ Result<MidstateList> StoreDriver::read_midstates(const Digest& digest) {
     auto list = decode_sidecar(bytes);
     if (list && list->digest == digest) return std::move(*list);
   }
-  if (ops_.unlink(path) && sidecar_count_ > 0) --sidecar_count_;
+  static_cast<void>(ops_.unlink(path));
   return CacheError::corrupt;
 }
 
@@ -351,20 +399,26 @@ std::optional<std::uint64_t> StoreDriver::proven_size(const Digest& digest) {
 }
 
 Result<void> StoreDriver::write_midstates(const MidstateList& list) {
+  const auto written = write_sidecar(list);
+  if (written) count_orphan();
+  return written;
+}
+
+void StoreDriver::count_orphan() {
+  if (++orphan_count_ <= limits::sidecars_max) return;
+  // An eighth at once, so that the listing is rare, also when it fails.
+  constexpr std::size_t keep = limits::sidecars_max / 8 * 7;
+  orphan_count_ = keep;
+  if (const auto remaining = prune_sidecars(ops_, paths_, keep)) orphan_count_ = *remaining;
+}
+
+Result<void> StoreDriver::write_sidecar(const MidstateList& list) {
   if (list.size > limits::blob_bytes_max ||
       list.midstates.size() > BlobLayout(list.size).chunk_count()) {
     return CacheError::invalid;
   }
-  const std::string path = paths_.sidecar(list.digest);
-  const auto existing = find_file(ops_, path);
-  if (!existing) return existing.error();
-  if (const auto written = replace_file(path, encode_sidecar(list)); !written) return written;
-  if (!*existing && ++sidecar_count_ > limits::sidecars_max) {
-    // An eighth at once, so that the listing is rare. Failing to prune fails nobody's commit.
-    const auto remaining = prune_sidecars(ops_, paths_, limits::sidecars_max / 8 * 7);
-    if (remaining) sidecar_count_ = *remaining;
-  }
-  return ops_.sync_directory(paths_.sidecars());
+  const auto written = replace_file(paths_.sidecar(list.digest), encode_sidecar(list));
+  return written ? ops_.sync_directory(paths_.sidecars()) : written;
 }
 
 Result<void> StoreDriver::replace_file(const std::string& path, ByteView bytes) {

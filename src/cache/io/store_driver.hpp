@@ -24,6 +24,7 @@
 
 namespace waggle::cache {
 
+class DamagedBlob;
 class NewBlob;
 
 /// A complete blob, open for reading; goes on working after remove(). Thread-safe.
@@ -126,9 +127,22 @@ class StoreDriver {
   [[nodiscard]] Result<BlobHandle> open_blob(const Digest& digest);
   /// True when the blob's path holds a plain file of this size.
   [[nodiscard]] bool holds(const Digest& digest, std::uint64_t size);
-  /// Deletes a complete blob; open handles go on reading, the sidecar and the pin stay. Errors:
-  /// not_found, io.
-  Result<void> remove(const Digest& digest);
+  /// Deletes a complete blob; open handles go on reading, and the pin stays. Errors: not_found, io.
+  Result<void> remove(const Digest& digest, bool keeps_sidecar = true);
+
+  /// Renames a complete blob to its name as a damaged one. Errors: not_found, io.
+  Result<void> set_aside(const Digest& digest);
+  /// The file that was set aside, or else the one at the blob's path, whatever it holds. Errors as
+  /// open_blob.
+  [[nodiscard]] Result<BlobHandle> open_remains(const Digest& digest);
+  /// The same, to be mended. @param size  that the blob should have
+  [[nodiscard]] Result<std::shared_ptr<DamagedBlob>> open_damaged(const Digest& digest,
+                                                                  std::uint64_t size);
+  /// Makes it a complete blob again. @pre all its chunks are verified, and finish() has succeeded
+  Result<void> restore(const DamagedBlob& blob, const MidstateList& proof);
+  /// Deletes the file that was set aside. @param only_if_replaced  by a file at the blob's path
+  Result<void> remove_damaged(const Digest& digest, bool only_if_replaced);
+
   /// Notes the use on disk, so that eviction's order outlives a restart. Errors: not_found, io.
   Result<void> touch(const Digest& digest);
   /// Pins outlive a restart. Pinning a digest that is not stored is allowed.
@@ -141,7 +155,8 @@ class StoreDriver {
   [[nodiscard]] Result<MidstateList> read_midstates(const Digest& digest);
   /// The proven size that the sidecar remembers; nullopt without a readable one.
   [[nodiscard]] std::optional<std::uint64_t> proven_size(const Digest& digest);
-  /// Durable when it returns. Beyond limits::sidecars_max the oldest without a copy go first.
+  /// Durable when it returns. Of the sidecars without a blob, the oldest go beyond
+  /// limits::sidecars_max.
   Result<void> write_midstates(const MidstateList& list);
 
   /// Of the file system below the data directory.
@@ -172,14 +187,17 @@ class StoreDriver {
   Result<void> rename_over(const std::string& from, const std::string& to);
   Result<void> remove_tree(const std::string& path);
   Result<void> take_lock();
+  Result<void> write_sidecar(const MidstateList& list);
+  /// Counts a sidecar that may have no blob, and prunes them if they may be too many.
+  void count_orphan();
 
   const StorePaths paths_;
   FileOps& ops_;
   std::mutex layout_mutex_;  // guards lock_file_
   File lock_file_;
   std::atomic<std::uint64_t> temporary_count_{0};
-  std::atomic<std::size_t> sidecar_count_{0};
-  std::mutex mutex_;  // guards what follows
+  std::atomic<std::size_t> orphan_count_{0};  ///< at least the sidecars without a blob
+  std::mutex mutex_;                          // guards what follows
   std::map<PartialKey, std::weak_ptr<Partial>> open_;
   std::set<PartialKey> claimed_;
   std::size_t partial_count_ = 0;

@@ -46,19 +46,18 @@ Result<std::size_t> prune_sidecars(FileOps& ops, const StorePaths& paths, std::s
   const auto names = ops.list(paths.sidecars());
   if (!names) return names.error();
   std::vector<std::pair<std::int64_t, std::string>> candidates;  // (modification time, path)
-  std::size_t count = 0;
   for (const auto& name : *names) {
     const auto digest = StorePaths::parse_hex(name);
     if (!digest) continue;
-    ++count;
     const auto blob = find_file(ops, paths.blob(*digest));
     if (!blob) return blob.error();
-    if (*blob) continue;
+    if (*blob || ops.stat(paths.damaged(*digest))) continue;
     const std::string path = paths.sidecar(*digest);
     const auto stat = ops.stat(path);
     if (stat) candidates.emplace_back(stat->modified, path);
   }
   std::sort(candidates.begin(), candidates.end());
+  std::size_t count = candidates.size();
   for (const auto& candidate : candidates) {
     if (count <= keep) break;
     if (const auto gone = ops.unlink(candidate.second); !gone) return gone.error();

@@ -25,8 +25,8 @@ Result<void> delete_partial_files(FileOps& ops, const std::string& directory);
 [[nodiscard]] std::optional<std::uint64_t> read_proven_size(FileOps& ops, const StorePaths& paths,
                                                             const Digest& digest);
 
-/// Deletes sidecars, oldest first, until `keep` remain. Sidecars of stored blobs are never deleted.
-/// Returns the number that remain. Cost: up to two stats per sidecar.
+/// Deletes sidecars without a stored or damaged blob, oldest first, until `keep` of them remain.
+/// Returns how many do. Cost: up to three stats per sidecar.
 [[nodiscard]] Result<std::size_t> prune_sidecars(FileOps& ops, const StorePaths& paths,
                                                  std::size_t keep);
 

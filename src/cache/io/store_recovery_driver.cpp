@@ -25,10 +25,17 @@ Result<void> recover_sidecars(FileOps& ops, const StorePaths& paths, Recovered& 
       ++found.sidecars;
     }
   }
-  if (found.sidecars <= limits::sidecars_max) return {};
+  return {};
+}
+
+Result<void> limit_sidecars(FileOps& ops, const StorePaths& paths, Recovered& found) {
+  const auto with_blob = std::ranges::count(found.blobs, true, &StoredBlob::size_is_proven);
+  found.orphan_sidecars =
+      found.sidecars - std::min(found.sidecars, static_cast<std::size_t>(with_blob));
+  if (found.orphan_sidecars <= limits::sidecars_max) return {};
   const auto remaining = prune_sidecars(ops, paths, limits::sidecars_max);
   if (!remaining) return remaining.error();
-  found.sidecars = *remaining;
+  found.orphan_sidecars = *remaining;
   return {};
 }
 
@@ -41,8 +48,9 @@ Result<void> recover_blob(FileOps& ops, const StorePaths& paths, const std::stri
   const bool is_emptied =
       stat->size == 0 && digest.algorithm() == DigestAlgorithm::sha256 && digest != sha256_of({});
   if (is_emptied || (proven && *proven != stat->size)) {
-    if (const auto gone = ops.unlink(path); !gone) return gone.error();
-    ++found.removed;
+    // It may be a replica, whose other chunks exist nowhere else.
+    if (const auto moved = ops.rename(path, paths.damaged(digest)); !moved) return moved.error();
+    found.damaged.push_back(digest);
     return {};
   }
   found.blobs.push_back({.digest = digest,
@@ -65,7 +73,9 @@ Result<void> recover_blobs(FileOps& ops, const StorePaths& paths, Recovered& fou
       const auto names = ops.list(directory);
       if (!names) return names.error();
       for (const auto& name : *names) {
-        const auto digest = StorePaths::parse_hex(name);
+        const auto digest = StorePaths::parse_hex(name.substr(0, name.find('.')));
+        if (digest && paths.damaged(*digest) == directory + "/" + name)
+          found.damaged.push_back(*digest);
         // A file with another name, or in the wrong directory, does not belong to the store.
         if (!digest || paths.blob(*digest) != directory + "/" + name) continue;
         const auto done = recover_blob(ops, paths, directory + "/" + name, *digest, found);
@@ -140,8 +150,8 @@ Result<void> recover_pins(FileOps& ops, const StorePaths& paths, Recovered& foun
 
 Result<Recovered> recover_store(FileOps& ops, const StorePaths& paths) {
   Recovered found;
-  // Sidecars first: they hold the sizes that blobs are checked against.
-  for (const auto step : {&recover_sidecars, &recover_blobs, &recover_partials, &recover_pins}) {
+  for (const auto step :
+       {&recover_sidecars, &recover_blobs, &limit_sidecars, &recover_partials, &recover_pins}) {
     if (const auto done = step(ops, paths, found); !done) return done.error();
   }
   std::sort(found.blobs.begin(), found.blobs.end(),

@@ -35,12 +35,14 @@ struct Recovered {
   std::vector<StoredPartial> partials;  ///< ascending by (digest, origin)
   std::vector<Digest> pins;             ///< ascending; also of digests that are not stored
   std::size_t removed = 0;              ///< leftovers of crashes that were deleted
-  std::size_t sidecars = 0;             ///< sidecar files that remain
+  std::size_t sidecars = 0;             ///< sidecar files that were found
+  std::size_t orphan_sidecars = 0;      ///< those that remain without a blob
+  std::vector<Digest> damaged;          ///< blobs that are set aside
 };
 
 /// Returns what is on disk after deleting leftovers. A blob counts as complete if it was renamed
-/// into place and has the size that its sidecar records. Stops at the first I/O error. Cost: one
-/// stat per blob and one journal replay per partial.
+/// into place and has the size that its sidecar records; others are set aside. Stops at the first
+/// I/O error. Cost: one stat per blob and one journal replay per partial.
 /// @pre the store's directories exist, the caller holds the lock, and no partial is open
 [[nodiscard]] Result<Recovered> recover_store(FileOps& ops, const StorePaths& paths);
 

@@ -1,4 +1,4 @@
-// `waggle put`, `objects status` and `bench objects`: their options and limits.
+// `waggle put`, `objects status`, `drain` and `bench objects`: their options and limits.
 #pragma once
 
 #include "base/limits.hpp"
@@ -44,6 +44,9 @@ struct ObjectLoadOptions {
 
 [[nodiscard]] int run_put(const Options& options, const PutOptions& put);
 [[nodiscard]] int run_objects_status(const Options& options);
+/// Waits for the hand-over. exit_ok means that the node may be removed.
+/// @param stays  waggled keeps running afterwards
+[[nodiscard]] int run_drain(const Options& options, bool stays);
 /// exit_failed when a request failed.
 [[nodiscard]] int run_bench_objects(const Options& options, const ObjectLoadOptions& load);
 

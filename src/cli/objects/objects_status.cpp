@@ -32,7 +32,7 @@ std::vector<std::string> bucket_cells(const nlohmann::ordered_json& bucket) {
 
 std::string object_table_text(const nlohmann::ordered_json& reply) {
   const auto& table = reply.at("table");
-  const auto number = [&](const char* name) { return table.at(name).get<std::uint64_t>(); };
+  const auto number = [&](const char* name) { return table.value(name, std::uint64_t{0}); };
   std::string listeners;
   for (const auto& listener : reply.at("listeners"))
     listeners += (listeners.empty() ? "" : ", ") + listener.get<std::string>();
@@ -44,10 +44,25 @@ std::string object_table_text(const nlohmann::ordered_json& reply) {
                     format_bytes(number("memory_bytes")), format_bytes(number("memory_bytes_max")),
                     table.value("synced", false) ? "" : "; not synchronized yet")},
        {"replicas",
-        fmt::format("{} wanted; {} objects have fewer, {} have no live holder", number("replicas"),
-                    number("under_replicated"), number("without_live_holder"))},
-       {"held here", fmt::format("{} objects, {}", number("replicas_here"),
-                                 format_bytes(number("bytes_here")))}});
+        fmt::format(
+            "{} wanted; {} objects have fewer, {} have no live holder; {} lost, {} misplaced",
+            number("replicas"), number("under_replicated"), number("without_live_holder"),
+            table.value("lost", number("without_live_holder")), number("misplaced"))},
+       {"held here",
+        fmt::format("{} objects, {}{}", number("replicas_here"), format_bytes(number("bytes_here")),
+                    number("damaged_here") == 0
+                        ? ""
+                        : fmt::format("; {} blobs damaged or missing", number("damaged_here")))}});
+}
+
+std::string lost_objects_text(const nlohmann::ordered_json& reply) {
+  const auto lost = reply.value("lost_objects", nlohmann::ordered_json::array());
+  if (lost.empty()) return "";
+  std::string text = "\nLOST: no live node has a good copy\n";
+  for (const auto& object : lost)
+    text += fmt::format("{}/{}\n", object.value("bucket", ""), object.value("key", ""));
+  const auto count = reply.at("table").at("lost").get<std::uint64_t>();
+  return count > lost.size() ? fmt::format("{}and {} more\n", text, count - lost.size()) : text;
 }
 
 }  // namespace
@@ -62,8 +77,8 @@ int run_objects_status(const Options& options) {
   std::vector<std::vector<std::string>> rows{
       {"BUCKET", "KIND", "OBJECTS", "SIZE", "STORE", "REVALIDATE"}};
   for (const auto& bucket : reply->at("buckets")) rows.push_back(bucket_cells(bucket));
-  fmt::print("{}\n{}", object_table_text(*reply),
-             rows.size() > 1 ? format_table(rows) : "no buckets\n");
+  fmt::print("{}\n{}{}", object_table_text(*reply),
+             rows.size() > 1 ? format_table(rows) : "no buckets\n", lost_objects_text(*reply));
   return exit_ok;
 }
 

@@ -28,6 +28,8 @@ LocalOutcome outcome_of(std::optional<Error> error, LocalReply reply) {
   return reply;
 }
 
+LocalReply no_content() { return {204, {}, ""}; }
+
 void append_fields(Fields& fields, const Fields& more) {
   fields.insert(fields.end(), more.begin(), more.end());
 }
@@ -100,21 +102,31 @@ class LocalOperation {
     const auto configuration = co_await read_document(&call_);  // its region has no meaning here
     if (const auto* error = std::get_if<Error>(&configuration)) co_return *error;
     LocalReply reply{200, {{"Location", encode_target(name_, {})}}, ""};
+    const auto lock = co_await lock_bucket();
+    if (!lock) co_return connection_closed();
     // After a failed creation only this node may know the bucket, so it is always written.
-    NewObject bucket;
-    auto error = co_await writes_.put(call_.exchange, std::string(bucket_space), name_.bucket,
-                                      std::move(bucket), name_.bucket);
+    auto error = co_await write_bucket();
     co_return outcome_of(std::move(error), std::move(reply));
   }
 
+  /// The deletion writes and then looks for objects; a PUT writes and then looks for the bucket. So
+  /// at least one sees the other, and then the PUT goes first.
   asio::awaitable<LocalOutcome> delete_bucket() {
-    bool is_empty = true;
-    table_.scan(name_.bucket, "", [&](std::string_view, const auto&) { return is_empty = false; });
-    if (!is_empty) co_return Error{409, "BucketNotEmpty", "Delete the bucket's objects first."};
+    const Error not_empty{409, "BucketNotEmpty", "Delete the bucket's objects first."};
+    const auto lock = co_await lock_bucket();
+    if (!lock) co_return connection_closed();
+    if (!has_bucket()) co_return no_such_bucket(name_.bucket);
+    if (has_objects()) co_return not_empty;
+    auto error = co_await remove_key(std::string(bucket_space), name_.bucket);
+    if (error) co_return *std::move(error);
+    if (has_objects()) {
+      error = co_await write_bucket();
+      co_return error.value_or(not_empty);
+    }
     std::vector<Removal> removals = {keys_below(part_space(name_.bucket), ""),
                                      keys_below(upload_space(name_.bucket), "")};
-    removals.push_back({std::string(bucket_space), {name_.bucket}});
-    co_return co_await remove(std::move(removals));
+    co_await writes_.remove(call_.exchange, std::move(removals));  // or else the janitor does
+    co_return outcome_of(std::nullopt, no_content());
   }
 
   asio::awaitable<LocalOutcome> put_object() {
@@ -167,9 +179,8 @@ class LocalOperation {
   }
 
   asio::awaitable<LocalOutcome> delete_object() {
-    std::vector<Removal> removals;
-    removals.push_back({name_.bucket, {name_.key}});
-    return remove(std::move(removals));
+    auto error = co_await remove_key(name_.bucket, name_.key);
+    co_return outcome_of(std::move(error), no_content());
   }
 
   asio::awaitable<LocalOutcome> delete_objects() {
@@ -201,8 +212,8 @@ class LocalOperation {
     LocalReply reply{200, checksum_headers(upload.object.headers),
                      flat_xml("InitiateMultipartUploadResult",
                               {{"Bucket", name_.bucket}, {"Key", name_.key}, {"UploadId", id}})};
-    auto error = co_await writes_.put(call_.exchange, upload_space(name_.bucket),
-                                      upload_key(name_.key, id), std::move(upload), id);
+    auto error = co_await put_in_bucket(upload_space(name_.bucket), upload_key(name_.key, id),
+                                        std::move(upload), id);
     co_return outcome_of(std::move(error), std::move(reply));
   }
 
@@ -213,13 +224,17 @@ class LocalOperation {
     if (!upload) co_return no_such_upload();
     auto received = co_await receive_part(requested_checksum(upload->headers));
     if (const auto* error = std::get_if<Error>(&received)) co_return *error;
-    if (!find_upload()) co_return no_such_upload();  // nothing would ever delete this part
+    if (!find_upload()) co_return no_such_upload();
     auto& part = std::get<NewObject>(received);
     LocalReply reply =
         written_reply(part.object, call_.request.copy_source ? "CopyPartResult" : nullptr);
-    auto error = co_await writes_.put(call_.exchange, part_space(name_.bucket),
-                                      part_key(upload_id_, std::get<std::size_t>(number)),
+    const std::string key = part_key(upload_id_, std::get<std::size_t>(number));
+    auto error = co_await writes_.put(call_.exchange, part_space(name_.bucket), key,
                                       std::move(part), upload_id_);
+    if (!error && !find_upload()) {  // it has ended without seeing this part
+      co_await remove_key(part_space(name_.bucket), key);
+      co_return no_such_upload();
+    }
     co_return outcome_of(std::move(error), std::move(reply));
   }
 
@@ -229,8 +244,10 @@ class LocalOperation {
     const auto parsed = parse_completed_parts(std::get<std::string>(text));
     if (const auto* error = std::get_if<Error>(&parsed)) co_return *error;
     const auto& parts = std::get<std::vector<CompletedPart>>(parsed);
-    const auto upload = co_await await_upload();
-    if (!upload) {  // the client may be repeating a request whose response was lost
+    co_await await_upload();
+    const auto lock = co_await writes_.lock(call_.exchange, name_.bucket, upload_id_);
+    if (!lock) co_return connection_closed();
+    if (!find_upload()) {  // the client may be repeating a request whose response was lost
       const auto object = table_.find(name_.bucket, name_.key);
       if (!object || object->etag != multipart_etag(parts) || !upload_time_of(upload_id_))
         co_return no_such_upload();
@@ -249,40 +266,80 @@ class LocalOperation {
     LocalReply reply = completed_reply(fresh.object);
     auto error = co_await store_object(std::move(fresh));
     // The object is stored even if too few nodes confirm the removal of its upload.
-    if (!error) co_await remove(upload_entries());
+    if (!error) co_await end_upload();
     co_return outcome_of(std::move(error), std::move(reply));
   }
 
   asio::awaitable<LocalOutcome> abort_upload() {
-    const auto upload = co_await await_upload();
-    if (!upload) co_return no_such_upload();
-    co_return co_await remove(upload_entries());
+    co_await await_upload();
+    const auto lock = co_await writes_.lock(call_.exchange, name_.bucket, upload_id_);
+    if (!lock) co_return connection_closed();
+    if (!find_upload()) co_return no_such_upload();
+    auto error = co_await end_upload();
+    co_return outcome_of(std::move(error), no_content());
+  }
+
+  /// The parts are listed after the upload is gone, so a part that is stored meanwhile is either in
+  /// that list or notices the end itself.
+  asio::awaitable<std::optional<Error>> end_upload() {
+    auto error = co_await remove_key(upload_space(name_.bucket), upload_key(name_.key, upload_id_));
+    if (error) co_return error;
+    std::vector<Removal> parts = {keys_below(part_space(name_.bucket), part_prefix(upload_id_))};
+    co_await writes_.remove(call_.exchange, std::move(parts));  // or else the janitor does
+    co_return std::nullopt;
   }
 
   asio::awaitable<std::optional<Error>> store_object(NewObject fresh) {
-    if (!table_.find(bucket_space, name_.bucket)) co_return no_such_bucket(name_.bucket);
     std::string placement = upload_id_.empty() ? name_.bucket + '/' + name_.key : upload_id_;
-    co_return co_await writes_.put(call_.exchange, name_.bucket, name_.key, std::move(fresh),
-                                   std::move(placement));
+    return put_in_bucket(name_.bucket, name_.key, std::move(fresh), std::move(placement));
   }
 
-  asio::awaitable<LocalOutcome> remove(std::vector<Removal> removals) {
-    auto error = co_await writes_.remove(call_.exchange, std::move(removals));
-    co_return outcome_of(std::move(error), {204, {}, ""});
+  /// Fails if the bucket is deleted first; see delete_bucket().
+  asio::awaitable<std::optional<Error>> put_in_bucket(std::string space, std::string key,
+                                                      NewObject fresh, std::string placement) {
+    const bool has_place = co_await await_bucket(&table_, &writes_, &call_);
+    if (!has_place) co_return no_such_bucket(name_.bucket);
+    auto error =
+        co_await writes_.put(call_.exchange, space, key, std::move(fresh), std::move(placement));
+    if (error || has_bucket()) co_return error;
+    const auto lock = co_await lock_bucket();
+    if (!lock) co_return connection_closed();
+    if (has_bucket()) co_return std::nullopt;
+    co_await remove_key(std::move(space), std::move(key));
+    co_return no_such_bucket(name_.bucket);
+  }
+
+  asio::awaitable<std::optional<Error>> remove_key(std::string space, std::string key) {
+    std::vector<Removal> removals;
+    removals.push_back({std::move(space), {std::move(key)}});
+    return writes_.remove(call_.exchange, std::move(removals));
+  }
+
+  asio::awaitable<std::optional<Error>> write_bucket() {
+    return writes_.put(call_.exchange, std::string(bucket_space), name_.bucket, {}, name_.bucket);
+  }
+
+  asio::awaitable<content::ObjectTable::Lock> lock_bucket() {
+    return writes_.lock(call_.exchange, name_.bucket, "");
+  }
+
+  [[nodiscard]] bool has_bucket() const {
+    return table_.find(bucket_space, name_.bucket) != nullptr;
+  }
+
+  [[nodiscard]] bool has_objects() const {
+    bool has_any = false;
+    table_.scan(name_.bucket, "", [&](std::string_view, const auto&) {
+      has_any = true;
+      return false;
+    });
+    return has_any;
   }
 
   [[nodiscard]] Removal keys_below(std::string space, const std::string& prefix) const {
     Removal removal{std::move(space), {}};
-    table_.scan(removal.space, prefix, [&](std::string_view key, const auto& /*object*/) {
-      if (key.starts_with(prefix)) removal.keys.emplace_back(key);
-      return key.starts_with(prefix);
-    });
+    add_keys_below(table_, removal.space, prefix, removal.keys);
     return removal;
-  }
-
-  [[nodiscard]] std::vector<Removal> upload_entries() const {
-    return {keys_below(part_space(name_.bucket), part_prefix(upload_id_)),
-            {upload_space(name_.bucket), {upload_key(name_.key, upload_id_)}}};
   }
 
   [[nodiscard]] content::ObjectTable::Object find_upload() const {
@@ -376,6 +433,23 @@ asio::awaitable<LocalOutcome> run_local_operation(LocalServices services, Call* 
   if (auto error = refuse_unsupported(call->request.operation, operation.headers()))
     co_return *std::move(error);
   co_return co_await operation.run();
+}
+
+asio::awaitable<bool> await_bucket(const content::ObjectTable* table, ObjectWrites* writes,
+                                   Call* call) {
+  const std::string& bucket = call->request.name.bucket;
+  content::ObjectTable::Lock lock;
+  if (table->is_deleted(bucket_space, bucket)) {
+    const std::string no_upload;
+    lock = co_await writes->lock(call->exchange, bucket, no_upload);
+  }
+  co_return table->find(bucket_space, bucket) != nullptr;
+}
+
+Error table_unsynced() {
+  return {503, "ServiceUnavailable",
+          "This node has not yet got the local buckets from another node; try again. If it is the "
+          "only node, leave cluster.join empty."};
 }
 
 Error no_such_bucket(std::string_view bucket) {

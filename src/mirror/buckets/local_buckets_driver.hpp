@@ -31,6 +31,11 @@ struct LocalServices {
 boost::asio::awaitable<std::variant<LocalReply, Error>> run_local_operation(LocalServices services,
                                                                             Call* call);
 
+/// True if the request's bucket exists. A deletion under way may yet be undone, so it is awaited.
+boost::asio::awaitable<bool> await_bucket(const content::ObjectTable* table, ObjectWrites* writes,
+                                          Call* call);
+
+[[nodiscard]] Error table_unsynced();
 [[nodiscard]] Error no_such_bucket(std::string_view bucket);
 /// Local buckets know only the version "null".
 [[nodiscard]] std::optional<Error> check_version_id(std::string_view version_id);

@@ -1,4 +1,5 @@
 bucket_sources += files(
+  'bucket_janitor_driver.cpp',
   'local_buckets_driver.cpp',
   'object_reads_driver.cpp',
   'object_writes_driver.cpp',

@@ -263,6 +263,7 @@ asio::awaitable<Opened> ObjectReads::open(ObjectName name, std::optional<RangeSp
     co_return co_await open_source(&shared_, std::move(source), first_byte,
                                    store->second->config().endpoint);
   }
+  if (!table_.is_synced()) co_return table_unsynced();
   if (!table_.find(bucket_space, name.bucket)) co_return no_such_bucket(name.bucket);
   const auto stored = table_.find(name.bucket, name.key);
   if (!stored) co_return missing_key_error();
@@ -281,6 +282,7 @@ asio::awaitable<std::variant<Listing, Error>> ObjectReads::list(ObjectName prefi
   constexpr std::size_t page_keys = 1000;
   if (const auto store = stores_.find(prefix.bucket); store != stores_.end())
     co_return co_await store->second->list(std::move(prefix.key), std::move(token));
+  if (!table_.is_synced()) co_return table_unsynced();
   if (!table_.find(bucket_space, prefix.bucket)) co_return no_such_bucket(prefix.bucket);
   Listing listing;
   table_.scan(prefix.bucket, std::max(prefix.key, token),

@@ -27,7 +27,7 @@ constexpr auto no_write_deadline = std::chrono::steady_clock::time_point::max();
 
 Error cache_write_error(boost::system::error_code error) {
   return {507, "InsufficientStorage",
-          "This node cannot store the body (" + error.message() +
+          "No node can store the body (" + error.message() +
               "). Delete objects, or give the cache more room."};
 }
 
@@ -56,7 +56,7 @@ class TableChange {
     exchange_.on_client_gone(gate_.canceler());
     if (exchange_.client_gone()) gate_.canceler()();
     const Result<Error> answer = co_await gate_.wait(no_write_deadline);
-    if (!answer) co_return Error{400, "RequestTimeout", "The connection was closed."};
+    if (!answer) co_return connection_closed();
     if (answer->status == 200) co_return std::nullopt;
     co_return *answer;
   }
@@ -98,7 +98,10 @@ asio::awaitable<std::variant<SpooledBytes, Error>> spool_body(
       observer(spooled.memory);
       continue;
     }
-    if (!spooled.writer) spooled.writer = writers->create(observer);
+    if (!spooled.writer) {
+      spooled.writer = writers->create(observer);
+      spooled.writer->expect(body->size().value_or(0));
+    }
     writing.emplace(exchange->executor());
     spooled.writer->async_write(std::move(block), writing->callback());
   }
@@ -232,6 +235,19 @@ asio::awaitable<std::optional<Error>> ObjectWrites::remove(HttpExchange* exchang
   }
   co_return std::nullopt;
 }
+
+asio::awaitable<content::ObjectTable::Lock> ObjectWrites::lock(HttpExchange* exchange,
+                                                               std::string bucket,
+                                                               std::string upload_id) {
+  TableChange grant(*exchange);
+  content::ObjectTable::Lock held =
+      table_.lock(bucket + '/' + upload_id, [done = grant.callback()] { done(std::nullopt); });
+  const std::optional<Error> error = co_await grant.wait();
+  if (error) held.reset();
+  co_return held;
+}
+
+Error connection_closed() { return {400, "RequestTimeout", "The connection was closed."}; }
 
 std::unique_ptr<RequestBody> open_copied_body(HttpExchange& exchange,
                                               std::unique_ptr<ObjectBody> source,

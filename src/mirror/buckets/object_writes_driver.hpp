@@ -56,6 +56,11 @@ class ObjectWrites {
   /// Begins all removals before it waits for any.
   boost::asio::awaitable<std::optional<Error>> remove(HttpExchange* exchange,
                                                       std::vector<Removal> removals);
+  /// Waits for the lock on a bucket, or with an id, on one of its uploads. Null if the client goes
+  /// first.
+  boost::asio::awaitable<content::ObjectTable::Lock> lock(HttpExchange* exchange,
+                                                          std::string bucket,
+                                                          std::string upload_id);
 
  private:
   using Writers = std::list<std::unique_ptr<content::BlobWriter>>;
@@ -65,6 +70,9 @@ class ObjectWrites {
   /// Those of the puts that the table has not answered.
   std::shared_ptr<Writers> held_ = std::make_shared<Writers>();
 };
+
+/// For a request whose client has gone.
+[[nodiscard]] Error connection_closed();
 
 /// Presents `size` bytes of an object as a request's body. @param source  null if size is 0
 [[nodiscard]] std::unique_ptr<RequestBody> open_copied_body(HttpExchange& exchange,

@@ -1,6 +1,7 @@
 // Authenticates a request, and passes it to ObjectReads, a BackingStore or the local buckets.
 #include "mirror/buckets/s3_handler_driver.hpp"
 
+#include "base/io/async_driver.hpp"
 #include "mirror/buckets/local_buckets_driver.hpp"
 #include "mirror/s3/authentication.hpp"
 #include "mirror/s3/list_pages.hpp"
@@ -8,6 +9,7 @@
 #include "mirror/s3/xml.hpp"
 #include "mirror/stores/backing_store_driver.hpp"
 
+#include <algorithm>
 #include <chrono>
 #include <map>
 #include <utility>
@@ -17,7 +19,9 @@ namespace {
 
 namespace asio = boost::asio;
 
+/// Requests wait for the table until this long after the first did, and later only for a moment.
 constexpr Duration table_sync_patience = std::chrono::seconds(8);
+constexpr Duration table_sync_patience_min = std::chrono::milliseconds(500);
 
 bool is_object_read(Operation operation) {
   return operation == Operation::get_object || operation == Operation::head_object;
@@ -35,6 +39,7 @@ struct Handler::Parts {
   Deps deps;
   HandlerConfig config;
   ObjectWrites writes;
+  std::optional<TimePoint> first_wait{};
 
   asio::awaitable<std::optional<Error>> answer(Call* call) {
     const HttpRequest& http = call->exchange->request();
@@ -58,16 +63,17 @@ struct Handler::Parts {
                         static_cast<std::int64_t>(unix_now_ms() / 1000));
   }
 
-  asio::awaitable<std::optional<Error>> await_table(Call* call) const {
+  asio::awaitable<std::optional<Error>> await_table(Call* call) {
     std::function<bool()> is_synced = [this] { return deps.table.is_synced(); };
-    const bool is_ready =
-        co_await poll_until(call->exchange, std::move(is_synced), table_sync_patience);
+    if (!first_wait) first_wait = steady_now();
+    const Duration patience =
+        std::max(table_sync_patience_min, *first_wait + table_sync_patience - steady_now());
+    const bool is_ready = co_await poll_until(call->exchange, std::move(is_synced), patience);
     if (is_ready) co_return std::nullopt;
-    co_return Error{503, "ServiceUnavailable",
-                    "This node is still loading the local buckets from other nodes; try again."};
+    co_return table_unsynced();
   }
 
-  asio::awaitable<std::optional<Error>> list_buckets(Call* call) const {
+  asio::awaitable<std::optional<Error>> list_buckets(Call* call) {
     auto unready = co_await await_table(call);
     if (unready) co_return unready;
     std::map<std::string, std::uint64_t> buckets;
@@ -91,7 +97,8 @@ struct Handler::Parts {
     }
     if (request.operation != Operation::create_bucket &&
         !deps.table.find(bucket_space, request.name.bucket)) {
-      co_return no_such_bucket(request.name.bucket);
+      const bool is_restored = co_await await_bucket(&deps.table, &writes, call);
+      if (!is_restored) co_return no_such_bucket(request.name.bucket);
     }
     if (auto error = check_version_id(request.parameter("versionId").value_or(""))) co_return error;
     if (request.operation == Operation::get_bucket_location) {

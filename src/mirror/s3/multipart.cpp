@@ -111,6 +111,14 @@ std::size_t part_number_of(std::string_view table_key) {
   return parse_decimal(table_key.substr(table_key.rfind('/') + 1), number) ? number : 0;
 }
 
+void add_keys_below(const content::ObjectTable& table, std::string_view space,
+                    std::string_view prefix, std::vector<std::string>& keys) {
+  table.scan(space, prefix, [&](std::string_view key, const auto& /*object*/) {
+    if (key.starts_with(prefix)) keys.emplace_back(key);
+    return key.starts_with(prefix);
+  });
+}
+
 std::string make_upload_id(std::uint64_t unix_ms, RandomSource& random) {
   std::array<std::byte, upload_random_bytes> bytes{};
   random.fill(bytes);

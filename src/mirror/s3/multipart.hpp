@@ -31,6 +31,9 @@ inline constexpr std::uint64_t part_bytes_min = std::uint64_t{5} * 1024 * 1024;
 [[nodiscard]] std::string part_key(std::string_view upload_id, std::size_t number);
 /// 0 if the text is no part_key().
 [[nodiscard]] std::size_t part_number_of(std::string_view table_key);
+/// Appends the keys of the space that begin with `prefix`.
+void add_keys_below(const content::ObjectTable& table, std::string_view space,
+                    std::string_view prefix, std::vector<std::string>& keys);
 
 [[nodiscard]] std::string make_upload_id(std::uint64_t unix_ms, RandomSource& random);
 /// When the id was made [Unix ms]; nullopt if it is none of make_upload_id().

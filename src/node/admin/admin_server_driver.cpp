@@ -121,7 +121,11 @@ asio::awaitable<void> AdminServer::serve(mirror::HttpExchange& exchange) {
     co_await route.handler(exchange, api);
     co_return;
   }
-  // handle_api cannot wait, so the doctor's checks run before it.
+  // handle_api cannot wait, so the holders are asked and the doctor's checks run before it.
+  if (path == "/api/v1/objects" && api.access != ops::ApiRequest::Access::health) {
+    const asio::any_io_executor executor = exchange.executor();
+    co_await service_.refresh_objects(executor);
+  }
   if (path == "/api/v1/doctor" && request.method == "GET" &&
       api.access != ops::ApiRequest::Access::health) {
     const asio::any_io_executor executor = exchange.executor();

@@ -1,6 +1,7 @@
 // Completes the views of the core with what the other parts know.
 #include "node/admin/admin_service_driver.hpp"
 
+#include "http/callback_gate_driver.hpp"
 #include "mirror/buckets/object_reads_driver.hpp"
 #include "node/activity/activity_driver.hpp"
 #include "node/admin/key_views.hpp"
@@ -27,6 +28,7 @@ namespace {
 
 /// A request looks at no more local objects than this for the names of blobs.
 constexpr std::size_t named_objects_max = 20'000;
+constexpr std::size_t lost_objects_max = 100;
 
 }  // namespace
 
@@ -45,7 +47,8 @@ AdminService::AdminService(const boost::asio::any_io_executor& executor, const D
       reloader_(std::move(loader), config_, core_.distributor().gossip(), network_,
                 content_.upstream()),
       doctor_(executor, {config_, reloader_.last(), core_, store_, content_, network_}),
-      drain_(std::move(drain)) {}
+      drain_(executor, core_, content_.objects().table(), config_.config.node.data_dir,
+             std::move(drain)) {}
 
 bool AdminService::ready() const { return core_.is_ready(); }
 
@@ -65,7 +68,7 @@ ops::StatusInfo AdminService::status() {
     status.listeners["objects"].push_back(endpoint.to_string());
   status.traffic = content_.activity_driver().traffic();
   status.ready = ready();
-  status.draining = core_.is_draining();
+  status.draining = core_.is_draining() || drain_.is_active();
   status.disk_free_bytes = store_.free_bytes();
   status.keys = key_views(network_.key_names(), core_.distributor().gossip().members(),
                           network_.links().tcp().sessions_by_key());
@@ -181,11 +184,26 @@ ops::ObjectsInfo AdminService::objects() {
       objects_view(config_.config.objects.buckets, local_buckets, table.status());
   for (const Endpoint& endpoint : content_.objects().server().endpoints())
     info.listeners.push_back(endpoint.to_string());
+  info.damaged_here = core_.distributor().holds().damaged_replica_count();
+  if (info.lost > 0) info.lost_objects = table.lost(std::min(info.lost, lost_objects_max));
   return info;
 }
 
+boost::asio::awaitable<void> AdminService::refresh_objects(boost::asio::any_io_executor executor) {
+  mirror::CallbackGate<void> gate(executor);
+  content_.objects().table().refresh_status([done = gate.callback()] { done({}); });
+  (void)co_await gate.wait(std::chrono::steady_clock::time_point::max());
+}
+
 std::string AdminService::metrics() {
-  metrics_.set_levels(core_levels(core_.now(), core_.distributor()));
+  ops::CoreLevels levels = core_levels(core_.now(), core_.distributor());
+  const objects::TableStatus table = content_.objects().table().status();
+  levels.objects_synced = table.is_synced;
+  levels.objects_lost = table.lost;
+  levels.objects_under_replicated = table.under_replicated;
+  levels.objects_misplaced = table.misplaced;
+  levels.replica_bytes = table.bytes_here;
+  metrics_.set_levels(levels);
   return metrics_.expose();
 }
 

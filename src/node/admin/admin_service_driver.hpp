@@ -7,6 +7,7 @@
 #include "base/ids.hpp"
 #include "node/admin/reload_driver.hpp"
 #include "node/doctor/doctor_driver.hpp"
+#include "node/objects/drain_control_driver.hpp"
 #include "ops/http_api.hpp"
 
 #include <boost/asio/any_io_executor.hpp>
@@ -56,6 +57,8 @@ class AdminService final : public ops::ApiSource {
   /// @param ops_endpoints  where the operator's API listens
   boost::asio::awaitable<void> run_doctor(boost::asio::any_io_executor executor,
                                           std::vector<Endpoint> ops_endpoints);
+  /// Asks the holders about their replicas, for about 2 s at most. objects() returns the result.
+  boost::asio::awaitable<void> refresh_objects(boost::asio::any_io_executor executor);
 
   // ops::ApiSource
   [[nodiscard]] bool ready() const override;
@@ -71,7 +74,8 @@ class AdminService final : public ops::ApiSource {
   [[nodiscard]] ops::ObjectsInfo objects() override;
   [[nodiscard]] std::string metrics() override;
   [[nodiscard]] ops::DoctorReport doctor() override { return doctor_report_; }
-  void drain() override { drain_(); }
+  ops::DrainInfo drain(bool stays) override { return drain_.start(stays); }
+  [[nodiscard]] ops::DrainInfo drain_progress() override { return drain_.progress(); }
   [[nodiscard]] ops::ReloadResult reload(bool force) override { return reloader_.reload(force); }
   [[nodiscard]] ops::CacheChange remove_blob(std::string_view digest) override;
   [[nodiscard]] ops::CacheChange collect_garbage() override;
@@ -101,7 +105,7 @@ class AdminService final : public ops::ApiSource {
   NodeId self_;
   Reloader reloader_;
   Doctor doctor_;
-  std::function<void()> drain_;
+  DrainControl drain_;
   ops::DoctorReport doctor_report_;
 };
 

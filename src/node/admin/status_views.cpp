@@ -145,6 +145,7 @@ ops::CoreLevels core_levels(TimePoint now, const Distributor& distributor) {
   levels.peer_bans = exchange.bans;
   levels.cache_bytes = distributor.catalog().bytes();
   levels.other_store_bytes = distributor.other_store_bytes();
+  levels.replicas_damaged = distributor.holds().damaged_replica_count();
   levels.evictions_quota = distributor.eviction_count();
   return levels;
 }
@@ -170,6 +171,7 @@ ops::StatusInfo status_view(TimePoint now, const Distributor& distributor, const
   status.swarms = distributor.exchange().stats().swarms;
   status.sessions = distributor.session_count();
   status.cache_bytes = distributor.catalog().bytes();
+  status.cache_disk_bytes = distributor.catalog().disk_bytes();
   status.cache_max_bytes = distributor.catalog().quota_bytes();
   for (const Digest& digest : distributor.exchange().tainted(now))
     status.tainted.push_back(digest.to_string());
@@ -209,6 +211,8 @@ ops::ObjectsInfo objects_view(const std::map<std::string, BucketConfig>& backed,
   info.bytes_here = table.bytes_here;
   info.under_replicated = table.under_replicated;
   info.without_live_holder = table.without_live_holder;
+  info.lost = table.lost;
+  info.misplaced = table.misplaced;
   return info;
 }
 

@@ -14,14 +14,14 @@ namespace waggle::node {
 
 class CacheWriters::Writer final : public content::BlobWriter {
  public:
-  Writer(CacheWriters& owner, Observer observer) : owner_(owner) {
+  Writer(CacheWriters& owner, Observer observer, cache::Hold hold) : owner_(owner), hold_(hold) {
     file_->observer = std::move(observer);
   }
   ~Writer() override {
     *alive_ = false;
     owner_.uncommitted_bytes_ -= uncommitted_bytes_;
     if (is_held_)
-      owner_.core_.distributor().release_hold(written_.digest, Distributor::Hold::writer);
+      owner_.core_.distributor().release_hold(owner_.core_.now(), written_.digest, hold_);
     // Deleting a large file takes time.
     boost::asio::post(owner_.payload_.workers(), [file = std::move(file_)] {});
   }
@@ -53,11 +53,12 @@ class CacheWriters::Writer final : public content::BlobWriter {
   [[nodiscard]] content::Piece written() const override { return written_; }
 
   void async_commit(content::Callback<content::Piece> done) override {
-    owner_.core_.distributor().hold(written_.digest, Distributor::Hold::writer);
+    owner_.core_.distributor().hold(written_.digest, hold_);
     is_held_ = true;
     auto committed = [this, &core = owner_.core_, alive = alive_, piece = written_,
                       done = std::move(done)](bool is_stored) {
-      if (is_stored && core.distributor().catalog().find_blob(piece.digest) == nullptr) {
+      const cache::CopyEntry* listed = core.distributor().catalog().find_blob(piece.digest);
+      if (is_stored && (listed == nullptr || listed->size != piece.size)) {
         core.distributor().content_found(core.now(), piece.digest, piece.size, core.now());
         core.pump();
       }
@@ -87,6 +88,7 @@ class CacheWriters::Writer final : public content::BlobWriter {
   };
 
   CacheWriters& owner_;
+  cache::Hold hold_;
   std::shared_ptr<OpenFile> file_ = std::make_shared<OpenFile>();
   content::Piece written_{sha256_of({}), 0};
   int descriptor_ = -1;
@@ -100,7 +102,11 @@ CacheWriters::CacheWriters(boost::asio::any_io_executor executor, CoreLoop& core
     : executor_(std::move(executor)), core_(core), payload_(payload), store_(store) {}
 
 std::unique_ptr<content::BlobWriter> CacheWriters::create(Observer observer) {
-  return std::make_unique<Writer>(*this, std::move(observer));
+  return std::make_unique<Writer>(*this, std::move(observer), cache::Hold::writer);
+}
+
+std::unique_ptr<content::BlobWriter> CacheWriters::create_piece(Observer observer) {
+  return std::make_unique<Writer>(*this, std::move(observer), cache::Hold::replica);
 }
 
 }  // namespace waggle::node

@@ -25,6 +25,9 @@ class CacheWriters final : public content::BlobWriters {
                cache::StoreDriver& store);
 
   [[nodiscard]] std::unique_ptr<content::BlobWriter> create(Observer observer) override;
+  /// A writer of an object's piece. The blob is a replica while the writer lives, and is deleted
+  /// later unless the object table holds it by then.
+  [[nodiscard]] std::unique_ptr<content::BlobWriter> create_piece(Observer observer);
 
  private:
   class Writer;

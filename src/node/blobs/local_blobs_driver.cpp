@@ -41,7 +41,14 @@ void LocalBlobs::report_corrupt(const Digest& digest, const cache::BlobFile& fil
 void LocalBlobs::discard(const Digest& digest, cache::BlobFile::Store store,
                          std::string_view problem) {
   deps_.metrics.count_verify_failure_disk();
-  if (store == cache::BlobFile::Store::own) {
+  if (store == cache::BlobFile::Store::own && deps_.distributor.may_be_replica(digest)) {
+    logger(LogModule::cache)
+        .error("replica {} {} on disk; keeping what is left of it until it is mended",
+               digest.to_string(), problem);
+    deps_.payload.set_aside(digest);
+    deps_.input([&](TimePoint now) { deps_.distributor.content_damaged(now, digest); });
+    if (replica_lost_) replica_lost_(digest);
+  } else if (store == cache::BlobFile::Store::own) {
     logger(LogModule::cache)
         .error("blob {} {} on disk; removed it from the cache", digest.to_string(), problem);
     deps_.payload.remove_blob(digest);
@@ -89,20 +96,24 @@ std::vector<LocalBlobs::Expected> LocalBlobs::next_to_sweep() {
   return blobs;
 }
 
-void LocalBlobs::sweep() {
+void LocalBlobs::sweep(std::function<void()> done) {
+  if (done) sweep_waiters_.push_back(std::move(done));
   if (std::exchange(is_sweeping_, true)) return;
-  auto job = [this, alive = alive_, strand = strand_, &store = deps_.store,
-              blobs = next_to_sweep()]() mutable {
+  auto job = [this, alive = alive_, strand = strand_, &store = deps_.store, blobs = next_to_sweep(),
+              waiters = std::exchange(sweep_waiters_, {})]() mutable {
     (void)store.restore_layout();  // a failure shows when the next blob is stored
     std::erase_if(blobs,
                   [&store](const Expected& blob) { return store.holds(blob.digest, blob.size); });
-    boost::asio::post(strand, [this, alive, damaged = std::move(blobs)] {
-      if (!*alive) return;
-      // A blob may have been evicted or fetched again since: open() looks once more.
-      for (const Expected& blob : damaged) (void)open(blob.digest);
-      is_sweeping_ = false;
-      if (!damaged.empty() && swept_until_ != cache::CopyKey{}) sweep();
-    });
+    boost::asio::post(
+        strand, [this, alive, damaged = std::move(blobs), waiters = std::move(waiters)] {
+          if (!*alive) return;
+          // A blob may have been evicted or fetched again since: open() looks once more.
+          const std::size_t count = deps_.distributor.catalog().blob_count();
+          for (const Expected& blob : damaged) (void)open(blob.digest);
+          is_sweeping_ = false;
+          if (deps_.distributor.catalog().blob_count() < count || !sweep_waiters_.empty()) sweep();
+          for (const auto& waiter : waiters) waiter();
+        });
   };
   boost::asio::post(deps_.payload.workers(), std::move(job));
 }

@@ -13,12 +13,14 @@
 #include <functional>
 #include <memory>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 namespace waggle::node {
 
-/// A damaged copy is withdrawn from the cluster, logged and counted, and deleted if it is waggle's
-/// own. The next request fetches the blob again. All calls on the strand.
+/// A damaged copy is withdrawn from the cluster, logged and counted. A replica is then set aside;
+/// any other file of waggle's own is deleted, and the next request fetches the blob again. All
+/// calls on the strand.
 class LocalBlobs {
  public:
   /// So many files one sweep() looks at.
@@ -48,7 +50,10 @@ class LocalBlobs {
   void check_chunk(const Digest& digest, ChunkIndex chunk, const std::function<void(bool)>& done);
   /// On a worker: restores deleted directories and compares the next files with the catalog. Goes
   /// on with further files as long as it finds damage.
-  void sweep();
+  /// @param done  may be empty; runs when a look that began after this call is over
+  void sweep(std::function<void()> done = {});
+  /// Names who is told when a replica is set aside or missing.
+  void on_replica_lost(std::function<void(const Digest&)> lost) { replica_lost_ = std::move(lost); }
 
  private:
   struct Expected {
@@ -62,6 +67,8 @@ class LocalBlobs {
   Deps deps_;
   cache::CopyKey swept_until_;
   bool is_sweeping_ = false;
+  std::vector<std::function<void()>> sweep_waiters_;
+  std::function<void(const Digest&)> replica_lost_;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 

@@ -425,12 +425,23 @@ void PayloadDriver::forget_blob(const Digest& digest) {
   checked_.forget(digest);
 }
 
-void PayloadDriver::remove_blob(const Digest& digest) {
+void PayloadDriver::remove_blob(const Digest& digest, bool keeps_sidecar) {
   forget_blob(digest);
   // The next create_blob finds it gone.
-  run_on(
-      lifecycle_, [&store = store_, digest] { return store.remove(digest).has_value(); },
-      [](bool) {});
+  asio::post(lifecycle_, [&store = store_, digest, keeps_sidecar] {
+    (void)store.remove(digest, keeps_sidecar);
+  });
+}
+
+void PayloadDriver::set_aside(const Digest& digest) {
+  forget_blob(digest);
+  asio::post(lifecycle_, [&store = store_, digest] { (void)store.set_aside(digest); });
+}
+
+void PayloadDriver::remove_damaged(const Digest& digest, bool only_if_replaced) {
+  asio::post(lifecycle_, [&store = store_, digest, only_if_replaced] {
+    (void)store.remove_damaged(digest, only_if_replaced);
+  });
 }
 
 void PayloadDriver::remove_partial(const Digest& digest, const std::string& origin) {

@@ -48,6 +48,8 @@ class PayloadDriver {
   [[nodiscard]] boost::asio::any_io_executor workers() { return pool_.get_executor(); }
   /// The same for jobs that wait for the disk.
   [[nodiscard]] boost::asio::any_io_executor committers() { return committers_.get_executor(); }
+  /// The same for jobs that must follow the removals that were asked for before.
+  [[nodiscard]] boost::asio::any_io_executor ordered_workers() { return lifecycle_; }
 
   using Created = std::function<void(std::optional<std::vector<transfer::StoredChunk>>)>;
   /// Waits while too many blobs are not committed yet.
@@ -95,7 +97,10 @@ class PayloadDriver {
   void close_blob(const transfer::CloseBlob& command);
   void load_midstates(const Digest& digest,
                       std::function<void(std::optional<std::vector<Midstate>>)> done);
-  void remove_blob(const Digest& digest);
+  /// These three as in cache::StoreDriver.
+  void remove_blob(const Digest& digest, bool keeps_sidecar = true);
+  void set_aside(const Digest& digest);
+  void remove_damaged(const Digest& digest, bool only_if_replaced);
   void remove_partial(const Digest& digest, const std::string& origin);
   void touch(const Digest& digest);
 
@@ -114,6 +119,8 @@ class PayloadDriver {
              std::function<void(Result<void>)> done);
   /// The file that is open for this blob already, else the one of whichever store has it.
   [[nodiscard]] Result<cache::BlobHandle> open_blob(const Digest& digest);
+  /// Of whichever store. Thread-safe.
+  [[nodiscard]] Result<cache::BlobHandle> open_anywhere(const Digest& digest) const;
   /// The file that `store` has at the blob's path now. Errors: corrupt (not a plain file of `size`
   /// bytes), not_found, denied, io.
   [[nodiscard]] Result<cache::BlobHandle> open_current(const Digest& digest, std::uint64_t size,
@@ -153,8 +160,6 @@ class PayloadDriver {
   void begin_partial(const transfer::CreateBlob& command, const std::shared_ptr<Open>& open,
                      Created done);
   void keep_open(const Digest& digest, const cache::BlobHandle& blob);
-  /// Of whichever store. Thread-safe.
-  [[nodiscard]] Result<cache::BlobHandle> open_anywhere(const Digest& digest) const;
 
   boost::asio::any_io_executor strand_;
   cache::StoreDriver& store_;

@@ -91,6 +91,11 @@ void validate_objects(ConfigResult& result) {
                 "must be at least 100ms; repair cannot be turned off, but a long delay such as 24h "
                 "is allowed");
   }
+  if (objects.upload_expiry < std::chrono::seconds(1)) {
+    result.fail("objects.upload_expiry",
+                "must be at least 1s; expiry cannot be turned off, but a long time such as 365d is "
+                "allowed");
+  }
   if (objects.bind.empty()) return;
   if (objects.tls_cert.empty() != objects.tls_key.empty()) {
     const bool has_cert = objects.tls_key.empty();

@@ -105,6 +105,7 @@ class KeyBinder {
     add("objects.tls_key", path(objects.tls_key, typed_));
     add("objects.replicas", count(objects.replicas));
     add("objects.repair_after", duration(objects.repair_after));
+    add("objects.upload_expiry", duration(objects.upload_expiry));
     add("objects.buckets", {KeySpec::Shape::entries, {}});
     add("objects.buckets.NAME.endpoint", url(bucket.endpoint));
     add("objects.buckets.NAME.bucket", text(bucket.bucket));

@@ -104,6 +104,7 @@ struct Config {
     std::string tls_key;
     std::uint64_t replicas = 2;
     Duration repair_after = std::chrono::seconds(10);
+    Duration upload_expiry = std::chrono::days(7);
     std::map<std::string, BucketConfig> buckets;
   } objects;
   struct Ops {

@@ -1,6 +1,7 @@
 // Collects what the daemon's parts know, starts the probes, and waits for them.
 #include "node/doctor/doctor_driver.hpp"
 
+#include "http/callback_gate_driver.hpp"
 #include "node/admin/key_views.hpp"
 #include "node/admin/status_views.hpp"
 #include "node/config/machine_check_driver.hpp"
@@ -55,7 +56,7 @@ void add_node_facts(const Doctor::Deps& deps, ops::DoctorFacts& facts) {
     facts.disk_free_bytes = disk->free_bytes;
     facts.min_free_bytes = deps.config.config.cache.min_free.resolve(disk->total_bytes);
   }
-  facts.cache_bytes = deps.core.distributor().catalog().bytes();
+  facts.cache_bytes = deps.core.distributor().catalog().disk_bytes();
   facts.cache_max_bytes = deps.core.distributor().catalog().quota_bytes();
 }
 
@@ -97,8 +98,17 @@ boost::asio::awaitable<ops::DoctorReport> Doctor::examine(std::vector<Endpoint> 
   UpstreamProbes upstream(examination, deps_.content.upstream());
   start_upstream_probes(deps_, plan, upstream);
   peers_->start(examination, plan);
+  mirror::CallbackGate<void> census(executor_);
+  ObjectTableDriver& table = deps_.content.objects().table();
+  table.refresh_status([done = census.callback()] { done({}); });
   co_await examination->wait();
   upstream.finish();
+  (void)co_await census.wait(std::chrono::steady_clock::time_point::max());
+  const objects::TableStatus status = table.status();
+  facts.objects = {status.objects,   status.replicas,
+                   status.lost,      status.under_replicated,
+                   status.misplaced, deps_.core.distributor().holds().damaged_replica_count(),
+                   status.is_synced};
 
   ops::DoctorReport report;
   report.findings = ops::diagnose(facts);

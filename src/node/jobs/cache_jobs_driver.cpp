@@ -1,17 +1,12 @@
 // Connects the pin and verify drivers to the core's catalog.
 #include "node/jobs/cache_jobs_driver.hpp"
 
-#include "base/io/async_driver.hpp"
 #include "node/blobs/local_blobs_driver.hpp"
 #include "node/content_path_driver.hpp"
 #include "node/core_loop_driver.hpp"
 #include "node/error.hpp"
 #include "node/store/data_store_driver.hpp"
 #include "node/system/log_driver.hpp"
-
-#include <boost/asio/co_spawn.hpp>
-#include <boost/asio/detached.hpp>
-#include <boost/asio/steady_timer.hpp>
 
 #include <cstddef>
 #include <cstdint>
@@ -46,16 +41,17 @@ VerifyDriver::Callbacks verify_callbacks(const cache::Catalog& catalog, LocalBlo
 
 CacheJobs::CacheJobs(const asio::any_io_executor& executor, CoreLoop& core, DataStore& store,
                      ContentPath& content)
-    : executor_(executor),
-      core_(core),
+    : core_(core),
       store_(store),
       local_(content.local_blobs()),
       pins_(executor, content.payload().committers(), store.files(),
             [&core](const Digest& digest, bool pinned) {
               core.distributor().set_pinned(digest, pinned);
             }),
-      verify_(executor, content.payload(), verify_callbacks(core.distributor().catalog(), local_)) {
-}
+      verify_(executor, content.payload(), verify_callbacks(core.distributor().catalog(), local_)),
+      scrub_(executor, content.payload(), core.distributor().catalog(),
+             verify_callbacks(core.distributor().catalog(), local_),
+             store.files().data_dir() + "/scrub") {}
 
 void CacheJobs::recover() {
   auto recovered = store_.files().recover();
@@ -74,8 +70,7 @@ void CacheJobs::start(Duration scrub_period) {
   RecoveryWork work = std::exchange(recovery_, {});
   // A period of 1 ns makes this a scrub without pauses, which `waggle verify` may replace.
   if (!work.unproven.empty()) (void)verify_.start(std::move(work.unproven), Duration{1});
-  if (scrub_period > Duration::zero())
-    asio::co_spawn(executor_, scrub(scrub_period), asio::detached);
+  if (scrub_period > Duration::zero()) scrub_.start(scrub_period);
   core_.distributor().disk_free(core_.now(), store_.free_bytes());
   for (const auto& key : work.uncommitted) (void)core_.distributor().open(core_.now(), key);
 }
@@ -88,18 +83,6 @@ void CacheJobs::upkeep() {
   core_.pump();
 }
 
-// One pass per period. The pass begins late, because a node is busy right after its start.
-asio::awaitable<void> CacheJobs::scrub(Duration period) {
-  asio::steady_timer timer(executor_);
-  for (;;) {
-    timer.expires_after(period / 10);
-    if (const auto [stopped] = co_await timer.async_wait(no_throw); stopped) co_return;
-    (void)verify_.start({}, period * 8 / 10);
-    timer.expires_after(period * 9 / 10);
-    if (const auto [stopped] = co_await timer.async_wait(no_throw); stopped) co_return;
-  }
-}
-
 ops::CacheChange CacheJobs::remove_blob(const Digest& digest) {
   const auto freed = core_.distributor().remove(core_.now(), digest);
   core_.pump();
@@ -107,6 +90,14 @@ ops::CacheChange CacheJobs::remove_blob(const Digest& digest) {
     drop_pins(digest);
     return {{}, *freed};
   }
+  if (core_.distributor().holds().is_replica(digest))
+    return {
+        "the blob is a replica of a local bucket's object; delete the object, or move the "
+        "replicas with `waggle drain`",
+        0};
+  if (core_.distributor().may_be_replica(digest) &&
+      core_.distributor().catalog().find_blob(digest) != nullptr)
+    return {"this node does not know yet which blobs are replicas of local buckets; try again", 0};
   const bool is_containerds = core_.distributor().other_store().contains(digest);
   return {is_containerds ? "the blob is in containerd's store; remove its image with containerd"
                          : "this node has no copy of the blob, or is still downloading it",

@@ -3,12 +3,12 @@
 #pragma once
 
 #include "node/jobs/pins_driver.hpp"
+#include "node/jobs/scrub_driver.hpp"
 #include "node/jobs/verify_driver.hpp"
 #include "node/store/recovery_driver.hpp"
 #include "ops/http_api.hpp"
 
 #include <boost/asio/any_io_executor.hpp>
-#include <boost/asio/awaitable.hpp>
 
 #include <string>
 #include <string_view>
@@ -48,15 +48,13 @@ class CacheJobs {
   [[nodiscard]] PinsDriver& pins_driver() { return pins_; }
 
  private:
-  boost::asio::awaitable<void> scrub(Duration period);
-
-  boost::asio::any_io_executor executor_;
   CoreLoop& core_;
   DataStore& store_;
   LocalBlobs& local_;
   RecoveryWork recovery_;  ///< from recover() until start()
   PinsDriver pins_;
   VerifyDriver verify_;
+  ScrubDriver scrub_;
 };
 
 }  // namespace waggle::node

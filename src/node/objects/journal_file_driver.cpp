@@ -5,6 +5,7 @@
 #include "node/error.hpp"
 #include "node/system/log_driver.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace waggle::node {
@@ -22,6 +23,8 @@ void JournalFile::load(const Reader& read) {
       throw StartError(1, "cannot use " + path_ + ": " + result.error().message() +
                               "; check the disk and the file's permissions");
   };
+  if (const auto removed = ops_.unlink(data_dir_ + std::string(drained_name)))
+    (void)ops_.sync_directory(directory_);
   auto file = cache::File::open(ops_, path_, cache::OpenMode::update);
   if (!file && file.error() == cache::CacheError::not_found) return;
   check(file);
@@ -50,39 +53,82 @@ void JournalFile::load(const Reader& read) {
 }
 
 objects::JournalResult JournalFile::write(const objects::JournalWrite& step) {
-  const Result<void> appended = append_and_sync(step);
-  const Result<void> rewritten = appended ? rewrite(step) : appended;
+  Result<void> appended = keep_in_place(step.header);
+  const Result<void> room =
+      appended ? reserve(journal_, step.deletions.size() + step.entries.size()) : appended;
+  if (appended) appended = append_and_sync(step.deletions, room ? step.entries : ByteView());
+  const Result<void> entered = appended && !step.entries.empty() ? room : appended;
+  const Result<void> rewritten = entered ? rewrite(step) : entered;
   if (!rewritten) {
     new_ = {};
     (void)ops_.unlink(new_path_);
   }
-  if (!std::exchange(is_failing_, !rewritten) && !rewritten)
+  if (!rewritten && !is_failing_)
     logger(LogModule::objects)
-        .error("cannot {} {}: {}; free some space or check the disk",
-               appended ? "compact" : "write", path_, rewritten.error().message());
-  return {appended.has_value(), rewritten.has_value()};
+        .error("cannot {} {}: {}; free some space or check the disk", entered ? "compact" : "write",
+               path_, rewritten.error().message());
+  if (!rewritten || room) is_failing_ = !rewritten;
+  return {appended.has_value(), entered.has_value(), rewritten.has_value()};
 }
 
-Result<void> JournalFile::append_and_sync(const objects::JournalWrite& step) {
-  if (step.entries.empty()) return {};
-  Result<void> result;
+Result<void> JournalFile::keep_in_place(ByteView header) {
   if (!journal_.file.is_open()) {
-    result = begin_new_file(step.header);
-    if (result) result = replace_journal();
+    const Result<void> begun = begin_new_file(header);
+    return begun ? replace_journal() : begun;
   }
-  if (result && !is_name_durable_) {
+  const auto is_in_place = journal_.file.is_at(path_);
+  if (!is_in_place) return is_in_place.error();
+  if (*is_in_place) return {};
+  const Result<void> copied = copy_journal();
+  if (copied)
+    logger(LogModule::objects)
+        .error("{} was deleted or replaced while waggled ran; wrote it again. Delete nothing in {}",
+               path_, data_dir_);
+  return copied;
+}
+
+// It takes the place of a compaction under way, which then fails and is begun again.
+Result<void> JournalFile::copy_journal() {
+  Result<void> result = begin_new_file({});
+  Bytes block;
+  while (result && new_.size < journal_.size) {
+    block.resize(std::min<std::uint64_t>(limits::MiB, journal_.size - new_.size));
+    result = journal_.file.pread_exactly(block, new_.size);
+    if (result) result = new_.append(block);
+  }
+  return result ? replace_journal() : result;
+}
+
+Result<void> JournalFile::reserve(Output& output, std::uint64_t bytes) {
+  constexpr std::uint64_t step_bytes = 256 * limits::KiB;
+  const std::uint64_t wanted = bytes + reserve_bytes;
+  if (output.size + wanted <= output.reserved_size) return {};
+  const Result<void> result =
+      output.file.ops().reserve(output.file.descriptor(), output.size, wanted + step_bytes);
+  if (result) output.reserved_size = output.size + wanted + step_bytes;
+  return result;
+}
+
+Result<void> JournalFile::append_and_sync(ByteView first, ByteView second) {
+  Result<void> result;
+  if (!is_name_durable_) {
     result = ops_.sync_directory(directory_);
     if (result) result = ops_.sync_directory(data_dir_);
     is_name_durable_ = result.has_value();
   }
-  if (!result) return result;
+  if (!result || (first.empty() && second.empty())) return result;
   const std::uint64_t size_before = journal_.size;
-  result = journal_.append(step.entries);
+  result = journal_.append(first);
+  if (result) result = journal_.append(second);
   if (result) result = journal_.file.sync();
-  if (!result) {
-    journal_.size = size_before;
-    (void)journal_.file.truncate(size_before);
+  if (result) {  // it may have been deleted meanwhile
+    const auto is_in_place = journal_.file.is_at(path_);
+    if (is_in_place && *is_in_place) return result;
+    result = cache::CacheError::not_found;
   }
+  journal_.size = size_before;
+  journal_.reserved_size = 0;
+  (void)journal_.file.truncate(size_before);
   return result;
 }
 
@@ -94,10 +140,13 @@ Result<void> JournalFile::rewrite(const objects::JournalWrite& step) {
   if (!new_.file.is_open()) return cache::CacheError::not_found;
   result = new_.append(step.rewritten);
   if (!result) return result;
-  return step.ends_rewrite ? replace_journal() : new_.file.sync();
+  if (!step.ends_rewrite) return new_.file.sync();
+  result = reserve(new_, 0);
+  return result ? replace_journal() : result;
 }
 
 Result<void> JournalFile::begin_new_file(ByteView header) {
+  if (auto made = ops_.make_directory(data_dir_); !made) return made;
   if (auto made = ops_.make_directory(directory_); !made) return made;
   auto file = cache::File::open(ops_, new_path_, cache::OpenMode::truncate);
   if (!file) return file.error();

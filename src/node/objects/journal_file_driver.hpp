@@ -3,6 +3,7 @@
 
 #include "base/bytes.hpp"
 #include "base/error.hpp"
+#include "base/limits.hpp"
 #include "cache/io/file_ops_driver.hpp"
 #include "objects/format/journal.hpp"
 #include "objects/host.hpp"
@@ -10,12 +11,18 @@
 #include <cstdint>
 #include <functional>
 #include <string>
+#include <string_view>
 
 namespace waggle::node {
 
 /// Blocking. One call at a time, from any thread.
 class JournalFile {
  public:
+  /// In data_dir. It tells uninstallers that the node has handed its replicas over.
+  static constexpr std::string_view drained_name = "/objects/drained";
+  /// Allocated beyond the journal's end, for about 8,000 deletions while the disk is full.
+  static constexpr std::uint64_t reserve_bytes = 768 * limits::KiB;
+
   using Reader = std::function<Result<objects::JournalSummary>(ByteView)>;
 
   JournalFile(cache::FileOps& ops, std::string data_dir);
@@ -30,10 +37,16 @@ class JournalFile {
   struct Output {
     cache::File file;
     std::uint64_t size = 0;
+    std::uint64_t reserved_size = 0;  ///< up to which its blocks are allocated
     Result<void> append(ByteView bytes);
   };
 
-  Result<void> append_and_sync(const objects::JournalWrite& step);
+  /// Creates the journal, or puts it back if another program has deleted or replaced it.
+  Result<void> keep_in_place(ByteView header);
+  Result<void> copy_journal();
+  /// Allocates room for `bytes` more, and for the deletions of a full disk after them.
+  static Result<void> reserve(Output& output, std::uint64_t bytes);
+  Result<void> append_and_sync(ByteView first, ByteView second);
   Result<void> rewrite(const objects::JournalWrite& step);
   Result<void> begin_new_file(ByteView header);
   Result<void> replace_journal();

@@ -4,6 +4,7 @@
 #include "base/io/async_driver.hpp"
 #include "base/io/read_file_driver.hpp"
 #include "http/server/server_certificate_driver.hpp"
+#include "mirror/buckets/bucket_janitor_driver.hpp"
 #include "mirror/buckets/s3_handler_driver.hpp"
 #include "mirror/s3/access_keys.hpp"
 #include "mirror/stores/backing_store_driver.hpp"
@@ -82,13 +83,16 @@ mirror::HttpServerConfig object_http_config(const Config::Objects& config, std::
 }  // namespace
 
 ObjectServer::ObjectServer(const boost::asio::any_io_executor& executor, const Deps& deps)
-    : table_(executor, {deps.config.config, deps.core, deps.store, deps.payload}),
+    : table_(executor, deps.table),
       stores_(open_backing_stores(executor, deps)),
       reads_(deps.shared, table_, stores_, deps.upstream),
+      janitor_(std::make_unique<mirror::s3::BucketJanitor>(
+          executor, table_, deps.config.config.objects.upload_expiry,
+          [](const std::string& line) { logger(LogModule::objects).info("{}", line); })),
       keys_(std::make_unique<AccessKeyFile>(deps.config.config.objects.access_keys_file)) {
   const Config::Objects& config = deps.config.config.objects;
   handler_ = std::make_unique<mirror::s3::Handler>(
-      mirror::s3::Handler::Deps{table_, deps.writers, stores_, reads_},
+      mirror::s3::Handler::Deps{table_, table_.upload_writers(), stores_, reads_},
       mirror::s3::HandlerConfig{
           config.access == "open", [this](std::string_view key) { return keys_->secret_of(key); },
           request_recorder(ops::Protocol::object, deps.metrics, deps.activity)});

@@ -13,8 +13,9 @@ namespace waggle::ops {
 class Metrics;
 }
 namespace waggle::mirror::s3 {
+class BucketJanitor;
 class Handler;
-}
+}  // namespace waggle::mirror::s3
 
 namespace waggle::node {
 
@@ -28,10 +29,7 @@ class ObjectServer {
   /// All must outlive the object.
   struct Deps {
     const ConfigResult& config;
-    CoreLoop& core;
-    content::BlobStore& store;
-    content::BlobWriters& writers;
-    PayloadDriver& payload;
+    ObjectTableDriver::Deps table;
     mirror::SharedObjects& shared;
     mirror::UpstreamDriver& upstream;
     ops::Metrics& metrics;
@@ -54,6 +52,7 @@ class ObjectServer {
   ObjectTableDriver table_;
   mirror::s3::BackingStores stores_;
   mirror::s3::ObjectReads reads_;
+  std::unique_ptr<mirror::s3::BucketJanitor> janitor_;
   std::unique_ptr<AccessKeyFile> keys_;
   std::unique_ptr<mirror::s3::Handler> handler_;
   std::unique_ptr<mirror::HttpServer> server_;

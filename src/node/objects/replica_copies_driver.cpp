@@ -1,11 +1,15 @@
-// A copy is a reader of the whole blob that reads one byte in each MiB, which shows its progress.
+// A download is a reader of the whole blob that reads one byte in each MiB, which shows its
+// progress.
 #include "node/objects/replica_copies_driver.hpp"
 
+#include "base/io/async_driver.hpp"
 #include "base/limits.hpp"
 #include "http/error.hpp"
 #include "mirror/small_blobs_driver.hpp"
 #include "node/core_loop_driver.hpp"
+#include "node/objects/replica_mender_driver.hpp"
 
+#include <boost/asio/co_spawn.hpp>
 #include <boost/asio/post.hpp>
 
 #include <algorithm>
@@ -25,16 +29,30 @@ constexpr Duration copy_commit_check_interval = std::chrono::microseconds(500);
 }  // namespace
 
 ReplicaCopies::ReplicaCopies(const boost::asio::any_io_executor& executor, CoreLoop& core,
-                             content::BlobStore& store, Finished finished)
+                             content::BlobStore& store, ReplicaMender& mender, Finished finished)
     : core_(core),
       store_(store),
+      mender_(mender),
       finished_(std::move(finished)),
       timer_(executor, boost::asio::steady_timer::time_point::max()) {}
 
 void ReplicaCopies::start(objects::CopyId id, const content::Piece& piece,
                           std::vector<NodeId> sources) {
   copies_.emplace(id, Copy{piece, std::move(sources)});
-  post(id, [this, id](Copy& copy) { open(id, copy); });
+  post(id, [this, id](Copy& copy) { begin(id, copy); });
+}
+
+void ReplicaCopies::begin(objects::CopyId id, Copy& copy) {
+  if (mender_.is_verified(copy.piece)) return finish(id, objects::CopyResult::stored);
+  if (!mender_.has_material(copy.piece.digest)) return open(id, copy);
+  boost::asio::co_spawn(timer_.get_executor(), mender_.salvage(copy.piece, copy.sources),
+                        [this, id](const std::exception_ptr& failure, bool is_good) {
+                          rethrow(failure);
+                          post(id, [this, id, is_good](Copy& same) {
+                            if (is_good) return finish(id, objects::CopyResult::stored);
+                            open(id, same);
+                          });
+                        });
 }
 
 // A reader's destructor feeds the core loop.
@@ -54,12 +72,14 @@ void ReplicaCopies::post(objects::CopyId id, Step step) {
 void ReplicaCopies::open(objects::CopyId id, Copy& copy) {
   Distributor& distributor = core_.distributor();
   const content::Piece& piece = copy.piece;
-  if (distributor.size_here(piece.digest) == piece.size)
-    return finish(id, objects::CopyResult::stored);
-  const bool has_room =
-      store_.still_serves(piece.digest) || distributor.make_room(core_.now(), piece.size);
+  if (mender_.is_verified(piece)) return finish(id, objects::CopyResult::stored);
+  const bool is_here = distributor.size_here(piece.digest).has_value();
+  const bool has_room = (!is_here && store_.still_serves(piece.digest)) ||
+                        distributor.make_room(core_.now(), piece.size);
   core_.pump();
   if (!has_room) return finish(id, objects::CopyResult::no_room);
+  // A reader would get the file that could not be verified or copied.
+  if (is_here) return finish(id, objects::CopyResult::failed);
   distributor.hint_holders(piece.digest, piece.size, copy.sources);
   copy.deadline = core_.now() + copy_stall_max;
   copy.reader = store_.open(
@@ -84,6 +104,9 @@ void ReplicaCopies::proceed(objects::CopyId id, boost::system::error_code error)
 
 void ReplicaCopies::read_next(objects::CopyId id, Copy& copy) {
   const std::uint64_t size = copy.piece.size;
+  // A reader that finds no room continues in memory, and stores nothing.
+  if (copy.arrived_bytes == size && !mender_.is_stored(copy.piece) && !is_on_disk(copy.piece))
+    return finish(id, objects::CopyResult::no_room);
   if (copy.arrived_bytes == size) return check();
   copy.arrived_bytes = std::min(size, copy.arrived_bytes + copy_step_bytes);
   copy.deadline = core_.now() + copy_stall_max;
@@ -94,6 +117,15 @@ void ReplicaCopies::read_next(objects::CopyId id, Copy& copy) {
       [this, id](const Result<std::size_t>& count) { proceed(id, count.error()); });
 }
 
+bool ReplicaCopies::is_on_disk(const content::Piece& piece) const {
+  const auto& copies = core_.distributor().catalog().copies();
+  for (auto copy = copies.lower_bound({piece.digest, std::nullopt});
+       copy != copies.end() && copy->first.digest == piece.digest; ++copy) {
+    if (copy->second.users > 0) return true;
+  }
+  return false;
+}
+
 void ReplicaCopies::finish(objects::CopyId id, objects::CopyResult result) {
   const auto copy = copies_.extract(id);
   if (copy) finished_(id, result);
@@ -102,7 +134,8 @@ void ReplicaCopies::finish(objects::CopyId id, objects::CopyResult result) {
 void ReplicaCopies::check() {
   std::vector<std::pair<objects::CopyId, objects::CopyResult>> ended;
   for (const auto& [id, copy] : copies_) {
-    if (core_.distributor().size_here(copy.piece.digest) == copy.piece.size) {
+    if (!copy.reader) continue;
+    if (mender_.is_stored(copy.piece)) {
       ended.emplace_back(id, objects::CopyResult::stored);
     } else if (core_.now() >= copy.deadline) {
       ended.emplace_back(id, objects::CopyResult::failed);

@@ -1,4 +1,5 @@
-// Gets the pieces of objects into this node's cache from the nodes that have them.
+// Gets good copies of the pieces of objects into this node's store: from what the node has, or else
+// from the nodes that have them.
 #pragma once
 
 #include "base/ids.hpp"
@@ -21,6 +22,7 @@
 namespace waggle::node {
 
 class CoreLoop;
+class ReplicaMender;
 
 class ReplicaCopies {
  public:
@@ -28,7 +30,7 @@ class ReplicaCopies {
 
   /// @param finished  runs from the executor, never inside a call
   ReplicaCopies(const boost::asio::any_io_executor& executor, CoreLoop& core,
-                content::BlobStore& store, Finished finished);
+                content::BlobStore& store, ReplicaMender& mender, Finished finished);
 
   /// Neither call feeds the core loop before it returns.
   void start(objects::CopyId id, const content::Piece& piece, std::vector<NodeId> sources);
@@ -47,10 +49,14 @@ class ReplicaCopies {
 
   /// Runs `step` from the executor, unless the copy has ended by then.
   void post(objects::CopyId id, Step step);
+  void begin(objects::CopyId id, Copy& copy);
+  /// Begins the download.
   void open(objects::CopyId id, Copy& copy);
   /// Continues after an operation of the reader.
   void proceed(objects::CopyId id, boost::system::error_code error);
   void read_next(objects::CopyId id, Copy& copy);
+  /// True if a download of the piece is writing to the disk.
+  [[nodiscard]] bool is_on_disk(const content::Piece& piece) const;
   void finish(objects::CopyId id, objects::CopyResult result);
   /// Ends the copies that are stored or stalled, and sets the timer.
   void check();
@@ -58,6 +64,7 @@ class ReplicaCopies {
 
   CoreLoop& core_;
   content::BlobStore& store_;
+  ReplicaMender& mender_;
   Finished finished_;
   boost::asio::steady_timer timer_;
   std::map<objects::CopyId, Copy> copies_;

@@ -11,6 +11,8 @@ RecoveryWork restore_catalog(TimePoint now, cache::Recovered recovered, Distribu
   RecoveryWork work;
   std::sort(recovered.blobs.begin(), recovered.blobs.end(),
             [](const auto& a, const auto& b) { return a.last_use < b.last_use; });
+  // First, so that a good copy beside the damaged one replaces it.
+  for (const Digest& digest : recovered.damaged) distributor.content_damaged(now, digest);
   TimePoint order{};
   for (const auto& blob : recovered.blobs) {
     distributor.content_found(now, blob.digest, blob.size, order += Duration{1}, blob.pinned);

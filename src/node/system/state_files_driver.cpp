@@ -102,7 +102,18 @@ std::uint64_t next_incarnation(const std::string& data_dir, std::uint64_t wall_m
 }
 
 Result<void> save_incarnation(const std::string& data_dir, std::uint64_t incarnation) {
-  return write_file_atomically(data_dir + "/incarnation", std::to_string(incarnation) + "\n", 0644);
+  const std::string path = data_dir + "/incarnation";
+  const std::string text = std::to_string(incarnation) + "\n";
+  const Result<void> written = write_file_atomically(path, text, 0644);
+  if (written || (written.error().value() != ENOSPC && written.error().value() != EDQUOT))
+    return written;
+  // A node must start on a full disk, so that its objects can be deleted. The number only grows,
+  // and fits into the block that the file has.
+  const Descriptor file(::open(path.c_str(), O_WRONLY | O_CLOEXEC));
+  const bool is_overwritten = file.is_open() &&
+                              ::write(file.get(), text.data(), text.size()) == std::ssize(text) &&
+                              ::fsync(file.get()) == 0;
+  return is_overwritten ? Result<void>() : written;
 }
 
 Parsed<ClusterKey> read_key_file(const std::string& file) {

@@ -33,6 +33,32 @@ std::optional<ByteView> entry_body(ByteView rest, std::uint64_t salt) {
   return body;
 }
 
+/// The last byte of an entry's body.
+enum class EntryKind : std::uint8_t { record, held_record, state };
+
+void append_entry(Bytes& out, std::uint64_t salt, Bytes body, EntryKind kind) {
+  body.push_back(static_cast<std::byte>(kind));
+  append(out, as_bytes(entry_marker));
+  append_le(out, static_cast<std::uint32_t>(body.size()));
+  append_le(out, salted_checksum(body, salt));
+  append(out, body);
+}
+
+/// False if the body does not decode.
+bool read_entry(ByteView body, const JournalVisitor& visit, JournalSummary& summary) {
+  const auto kind = static_cast<EntryKind>(body.back());
+  const ByteView encoded = body.first(body.size() - 1);
+  if (kind == EntryKind::state) {
+    auto state = TableState::decode(encoded);
+    if (state) summary.state = *state;
+    return state.has_value();
+  }
+  auto record = Record::decode(encoded);
+  if (!record) return false;
+  visit(*std::move(record), kind != EntryKind::record);
+  return true;
+}
+
 }  // namespace
 
 Bytes journal_header(std::uint64_t salt) {
@@ -44,12 +70,11 @@ Bytes journal_header(std::uint64_t salt) {
 }
 
 void append_journal_entry(Bytes& out, std::uint64_t salt, const Record& record, bool is_held) {
-  Bytes body = record.encode();
-  body.push_back(is_held ? std::byte{1} : std::byte{0});
-  append(out, as_bytes(entry_marker));
-  append_le(out, static_cast<std::uint32_t>(body.size()));
-  append_le(out, salted_checksum(body, salt));
-  append(out, body);
+  append_entry(out, salt, record.encode(), is_held ? EntryKind::held_record : EntryKind::record);
+}
+
+void append_journal_state(Bytes& out, std::uint64_t salt, const TableState& state) {
+  append_entry(out, salt, state.encode(), EntryKind::state);
 }
 
 Result<JournalSummary> read_journal(ByteView file, const JournalVisitor& visit) {
@@ -63,12 +88,10 @@ Result<JournalSummary> read_journal(ByteView file, const JournalVisitor& visit) 
   std::size_t at = journal_header_bytes;
   while ((at = text.find(entry_marker, at)) != std::string_view::npos) {
     const auto body = entry_body(file.subspan(at), summary.salt);
-    auto record = Record::decode(body ? body->first(body->size() - 1) : ByteView());
-    if (!body || !record) {
+    if (!body || !read_entry(*body, visit, summary)) {
       ++at;
       continue;
     }
-    visit(*std::move(record), body->back() != std::byte{0});
     summary.damaged_bytes += at - summary.valid_bytes;
     at += entry_head_bytes + body->size();
     summary.valid_bytes = at;

@@ -4,11 +4,13 @@
 
 #include "base/bytes.hpp"
 #include "base/error.hpp"
+#include "objects/format/history.hpp"
 #include "objects/format/record.hpp"
 
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <optional>
 
 namespace waggle::objects {
 
@@ -20,11 +22,14 @@ inline constexpr std::size_t journal_entry_overhead_bytes = 17;
 [[nodiscard]] Bytes journal_header(std::uint64_t salt);
 /// @param is_held  this node keeps the record's pieces
 void append_journal_entry(Bytes& out, std::uint64_t salt, const Record& record, bool is_held);
+/// It must follow the records that it speaks of. The last one counts.
+void append_journal_state(Bytes& out, std::uint64_t salt, const TableState& state);
 
 struct JournalSummary {
   std::uint64_t salt = 0;
   std::uint64_t valid_bytes = 0;    ///< up to the end of the last valid entry
   std::uint64_t damaged_bytes = 0;  ///< skipped between valid entries
+  std::optional<TableState> state{};
 };
 using JournalVisitor = std::function<void(Record record, bool is_held)>;
 

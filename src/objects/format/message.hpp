@@ -4,6 +4,7 @@
 
 #include "base/bytes.hpp"
 #include "base/error.hpp"
+#include "base/limits.hpp"
 #include "objects/format/record.hpp"
 
 #include <cstdint>
@@ -22,7 +23,10 @@ enum class Answer : std::uint8_t {
 };
 
 struct Message {
-  static constexpr std::uint8_t format_version = 1;
+  /// Version 1 has neither the kinds from `census` on nor the fields from `values` on.
+  static constexpr std::uint8_t format_version = 2;
+  /// Of `bytes` in one message.
+  static constexpr std::size_t block_bytes_max = 512 * limits::KiB;
 
   enum class Kind : std::uint8_t {
     prepare = 1,  ///< hold and copy `pieces`
@@ -37,17 +41,40 @@ struct Message {
     ranges,   ///< they differ; `hashes` has one per range
     pull,     ///< `hashes` are the sender's buckets from `number` to the end of their range
     records,  ///< `records` of buckets that differ; `number` is the next bucket, 0 if more follows
+
+    census,  ///< which of its copies does the receiver lack?
+    report,
+    lock,  ///< asks for a lease on the name in `hashes`, or renews it
+    lock_answer,
+    unlock,
+
+    // The host handles these. `data` is the reply to all that have one.
+    read_block,      ///< block `number` of the piece, as it lies on the disk
+    read_midstates,  ///< the piece's midstates
+    spool_open,      ///< begins a blob for an upload that the sender has no room for
+    spool_block,
+    spool_commit,
+    spool_close,
+    data,
   };
 
   Kind kind = Kind::poll;
   std::uint64_t id = 0;  ///< chosen by the node that asks, and repeated in the reply
   std::uint32_t number = 0;
   Answer answer = Answer::working;
-  std::uint64_t clock = 0;  ///< the sender's hybrid logical clock
+  std::uint64_t clock = 0;  ///< the sender's time, in the unit of versions
   std::vector<std::uint64_t> hashes{};
   std::vector<Piece> pieces{};
   std::vector<Record> records{};
+  std::vector<std::uint64_t> values{};
+  std::vector<NodeId> nodes{};
+  Bytes bytes{};
+  std::uint8_t version = format_version;
 
+  /// values[index], or 0.
+  [[nodiscard]] std::uint64_t value(std::size_t index) const {
+    return index < values.size() ? values[index] : 0;
+  }
   [[nodiscard]] Bytes encode() const;
   /// Errors: unsupported for another format version, and those of MsgReader.
   [[nodiscard]] static Result<Message> decode(ByteView bytes);

@@ -67,6 +67,8 @@ std::string_view key_of(std::string_view name) {
   return name.substr(space_length_bytes + space_of(name).size());
 }
 
+std::uint64_t hash_of_name(std::string_view name) { return XXH3_64bits(name.data(), name.size()); }
+
 void Record::seal() {
   const Bytes bytes = encode();
   encoded_bytes = static_cast<std::uint32_t>(bytes.size());

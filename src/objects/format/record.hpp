@@ -28,10 +28,13 @@ inline constexpr std::uint64_t clock_max = std::uint64_t{1} << 62U;
 [[nodiscard]] std::string_view space_of(std::string_view name);
 [[nodiscard]] std::string_view key_of(std::string_view name);
 
+/// Chooses the name's hash bucket, and stands for the name in messages.
+[[nodiscard]] std::uint64_t hash_of_name(std::string_view name);
+
 /// Identifies one write.
 struct Version {
   std::uint64_t clock = 0;
-  std::uint64_t writer = 0;  ///< NodeId::prefix()
+  std::uint64_t writer = 0;  ///< see Versions
   bool operator==(const Version&) const = default;
 };
 

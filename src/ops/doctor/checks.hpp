@@ -15,7 +15,7 @@ using Findings = std::vector<Finding>;
 
 /// members, hints, cluster, udp, tcp, mtu, versions.
 void check_network(const DoctorFacts& facts, Findings& out);
-/// data_dir, disk, store.
+/// data_dir, disk, store, replicas.
 void check_storage(const DoctorFacts& facts, Findings& out);
 /// upstream, pause, huggingface, buckets.
 void check_upstreams(const DoctorFacts& facts, Findings& out);

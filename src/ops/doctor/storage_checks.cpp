@@ -1,4 +1,4 @@
-// Findings about the data directory, its disk, and containerd's content store.
+// Findings about the data directory, its disk, containerd's content store, and local buckets.
 #include "ops/doctor/checks.hpp"
 
 #include <cstdint>
@@ -65,12 +65,43 @@ Finding judge_content_store(const DoctorFacts& facts) {
               turn_off};
 }
 
+Finding judge_replicas(const DoctorFacts::Objects& objects) {
+  const std::string wanted = std::to_string(objects.replicas);
+  if (!objects.is_synced) {
+    return {Level::warn, "replicas", "this node has not compared its object table with another's",
+            "check the findings about members, udp and tcp; local buckets answer 503 meanwhile"};
+  }
+  if (objects.lost > 0) {
+    return {Level::fail, "replicas",
+            "no live node has a good copy of " + counted(objects.lost, "object"),
+            "start the nodes that are down; `waggle objects status` names the objects, which "
+            "otherwise must be uploaded again or deleted"};
+  }
+  if (objects.under_replicated > 0 || objects.damaged_here > 0) {
+    const std::string damage = "; " + counted(objects.damaged_here, "replica") + " here damaged";
+    return {Level::warn, "replicas",
+            counted(objects.under_replicated, "object") + " with fewer than " + wanted +
+                " confirmed copies" + (objects.damaged_here > 0 ? damage : ""),
+            "stop no further node until this ends; if it lasts, start the nodes that are down, add "
+            "nodes, or give the cache more room"};
+  }
+  if (objects.misplaced > 0) {
+    return {Level::warn, "replicas",
+            counted(objects.misplaced, "object") +
+                " with copies in too few zones, or with more than " + wanted,
+            "the nodes move them; if this lasts, give each zone enough room and all nodes the same "
+            "objects.replicas"};
+  }
+  return {Level::ok, "replicas", "every local object has its copies (" + wanted + ")", ""};
+}
+
 }  // namespace
 
 void check_storage(const DoctorFacts& facts, Findings& out) {
   out.push_back(judge_data_dir(facts));
   out.push_back(judge_disk(facts));
   out.push_back(judge_content_store(facts));
+  if (facts.objects.entries > 0) out.push_back(judge_replicas(facts.objects));
 }
 
 }  // namespace waggle::ops::doctor

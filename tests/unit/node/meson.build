@@ -29,6 +29,7 @@ unit_programs += {'node': {'sources': files(
   'names/name_journal_test.cpp',
   'names/shared_lookup_test.cpp',
   'store/recovery_test.cpp',
+  'store/replica_rules_test.cpp',
   'system/drain_plan_test.cpp',
   'system/log_limiter_test.cpp',
   'system/persistent_state_test.cpp',

@@ -323,7 +323,8 @@ TEST_SUITE("objects/cluster") {
     world.run_for(100ms);
     for (const SimulatedNode& node : world.nodes())
       CHECK(World::value_at(node, "key") == write.value);
-    CHECK(world.message_count(Host::Route::session) <= 20 * 3 + 4);
+    // Three pushes from each node, the write itself, and at most one comparison each.
+    CHECK(world.message_count(Host::Route::session) <= 20 * 3 + 4 + 20);
   }
 }
 

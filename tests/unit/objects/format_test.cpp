@@ -55,7 +55,37 @@ TEST_SUITE("objects/format") {
     CHECK(message->encode() == wire);
     for (std::size_t size = 0; size < wire.size(); ++size)
       CHECK(!Message::decode(ByteView(wire).first(size)));
-    CHECK(Message::decode(*from_hex("9102")).error() == BaseError::unsupported);
+    CHECK(Message::decode(*from_hex("9103")).error() == BaseError::unsupported);
+  }
+
+  TEST_CASE("version 2 adds three fields and more kinds, which version 1 refuses") {
+    const std::string rest = "0d09010008909090";
+    const Bytes wire =
+        *from_hex("9c02" + rest + "9107" + "91c410" + std::string(32, '0') + "c40161");
+    const auto message = Message::decode(wire);
+    REQUIRE(message.has_value());
+    CHECK(message->kind == Message::Kind::census);
+    CHECK(message->values == std::vector<std::uint64_t>{7});
+    CHECK(message->nodes == std::vector{NodeId()});
+    CHECK(as_text(message->bytes) == "a");
+    CHECK(message->encode() == wire);
+    for (std::size_t size = 0; size < wire.size(); ++size)
+      CHECK(!Message::decode(ByteView(wire).first(size)));
+    CHECK(!Message::decode(*from_hex("9901" + rest)));
+  }
+
+  TEST_CASE("a journal's last state counts, and has the documented bytes") {
+    TableState state{false, 5, {}};
+    state.history.note_dropped_tombstone(3);
+    state.history.note_received({9, 5});
+    CHECK(to_hex(state.encode()) == "95c205030509");
+    Bytes file = journal_of({"a"});
+    append_journal_state(file, 7, TableState());
+    append_journal_state(file, 7, state);
+    const auto summary = read_journal(file, [](const Record&, bool) {});
+    CHECK(summary->damaged_bytes == 0);
+    CHECK(summary->state.value().encode() == state.encode());
+    CHECK(keys_in(file) == "a");
   }
 
   TEST_CASE("the largest record fits into a message, and one beyond a limit is refused") {

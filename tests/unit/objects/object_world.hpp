@@ -37,7 +37,7 @@ class World final : private Network {
   explicit World(const Options& options) : options_(options), prng_(options.seed) {
     for (std::size_t i = 0; i < options.nodes; ++i) add_node();
     tick();
-    run_for(std::chrono::seconds(1));
+    run_for(std::chrono::seconds(2));
   }
 
   SimulatedNode& add_node() {
@@ -51,6 +51,8 @@ class World final : private Network {
   }
   [[nodiscard]] SimulatedNode& node(std::size_t index) { return nodes_.at(index); }
   [[nodiscard]] std::deque<SimulatedNode>& nodes() { return nodes_; }
+  /// Of nodes that are added later, and of settle().
+  [[nodiscard]] TableConfig& table_config() { return options_.table; }
   [[nodiscard]] Prng& prng() { return prng_; }
   [[nodiscard]] TimePoint now() const { return events_.now(); }
   [[nodiscard]] std::size_t acknowledged_count() const { return acknowledged_count_; }
@@ -98,7 +100,7 @@ class World final : private Network {
     node.input([&](TableCore& core, TimePoint at) {
       core.put(at, space, key, object, key,
                [this, &node, &operation, pieces = object.pieces](auto failure) {
-                 for (const Piece& piece : pieces) node.release(piece.digest);
+                 for (const Piece& piece : pieces) node.release(piece.digest, 0);
                  finish(operation, std::move(failure));
                });
     });
@@ -116,7 +118,7 @@ class World final : private Network {
   void run_load(Duration time) {
     for (const TimePoint end = now() + time; now() < end; run_for(std::chrono::milliseconds(60))) {
       SimulatedNode& client = node(prng_.below(nodes_.size()));
-      if (!client.is_up()) continue;
+      if (!client.is_up() || !client.core().is_synced()) continue;
       const std::string key = std::to_string(prng_.chance(0.5) ? prng_.below(12) : prng_.next());
       if (prng_.chance(0.15)) {
         remove(client, key);
@@ -124,6 +126,33 @@ class World final : private Network {
         put(client, key, prng_.below(3));
       }
     }
+  }
+
+  /// As `waggle objects status`.
+  [[nodiscard]] TableStatus status_at(SimulatedNode& node) {
+    bool is_fresh = false;
+    node.input([&](TableCore& core, TimePoint at) {
+      core.refresh_status(at, [&is_fresh] { is_fresh = true; });
+    });
+    const bool has_ended = run_until([&] { return is_fresh; }, std::chrono::seconds(10));
+    WAGGLE_ASSERT(has_ended);
+    return node.core().status();
+  }
+  /// As `waggle drain`, without waiting.
+  static void begin_drain(SimulatedNode& node) {
+    node.is_draining = true;
+    node.input([](TableCore& core, TimePoint at) { core.begin_handover(at); });
+  }
+  /// Waits for the drain's end. After a success the node and its disk are gone.
+  HandoverStatus finish_drain(SimulatedNode& node) {
+    run_until([&] { return node.core().handover().state != HandoverStatus::State::running; },
+              std::chrono::minutes(5));
+    HandoverStatus status = node.core().handover();
+    node.is_draining = false;
+    if (status.state != HandoverStatus::State::done) return status;
+    node.crash();
+    node.wipe();
+    return status;
   }
 
   [[nodiscard]] static std::string value_at(const SimulatedNode& node, const std::string& key) {
@@ -167,7 +196,8 @@ class World final : private Network {
         return key + " has too few holders";
       for (const NodeId& id : record.holders) {
         for (const Piece& piece : record.pieces()) {
-          if (!by_id_.at(id)->is_up() || !by_id_.at(id)->has(piece)) return key + " lacks a copy";
+          if (!by_id_.at(id)->is_up() || !by_id_.at(id)->has_good_copy(piece.digest))
+            return key + " lacks a copy";
           ++holds[id][piece.digest];
         }
       }
@@ -228,10 +258,12 @@ class World final : private Network {
       core.handle_message(at, sender, message);
     });
   }
-  [[nodiscard]] bool serves(const SimulatedNode& from, const NodeId& node,
-                            const Digest& digest) const override {
-    const SimulatedNode& source = *by_id_.at(node);
-    return source.is_up() && source.side == from.side && source.blobs.contains(digest);
+  [[nodiscard]] std::vector<SimulatedNode*> reachable(const SimulatedNode& from) override {
+    std::vector<SimulatedNode*> found;
+    for (SimulatedNode& node : nodes_) {
+      if (&node != &from && node.is_up() && node.side == from.side) found.push_back(&node);
+    }
+    return found;
   }
 
   Options options_;

@@ -24,9 +24,8 @@ class Network {
  public:
   virtual ~Network() = default;
   virtual void carry(SimulatedNode& from, const NodeId& to, Host::Route route, Bytes message) = 0;
-  /// True if `from` can reach the node, and it has the blob.
-  [[nodiscard]] virtual bool serves(const SimulatedNode& from, const NodeId& node,
-                                    const Digest& digest) const = 0;
+  /// The running nodes that `from` can reach, without itself.
+  [[nodiscard]] virtual std::vector<SimulatedNode*> reachable(const SimulatedNode& from) = 0;
 };
 
 class SimulatedNode final : public Host {
@@ -44,14 +43,22 @@ class SimulatedNode final : public Host {
   Duration copy_time_min{};
   Bytes journal;  ///< what is synced
   std::set<Digest> blobs;
+  std::set<Digest> set_aside;
+  std::map<Digest, unsigned> bad_chunks;  ///< a bit for each, of files of both kinds
   std::map<Digest, int> holds;
   std::map<NodeId, TimePoint> last_seen;  ///< its failure detector
 
   [[nodiscard]] const NodeId& id() const { return config_.self; }
+  /// Takes effect at the next start.
+  [[nodiscard]] TableConfig& config() { return config_; }
+  [[nodiscard]] bool has_good_copy(const Digest& digest) const {
+    return blobs.contains(digest) && !bad_chunks.contains(digest);
+  }
   [[nodiscard]] bool is_up() const { return core_ != nullptr; }
   [[nodiscard]] const TableCore& core() const { return *core_; }
 
   void start() {
+    is_draining = false;
     config_.seed = prng_.next();
     core_ = std::make_unique<TableCore>(config_, *this, events_.now());
     if (!journal.empty()) {
@@ -77,7 +84,28 @@ class SimulatedNode final : public Host {
 
   /// The worst cache pressure: whatever is not held goes.
   void evict() {
-    std::erase_if(blobs, [this](const Digest& digest) { return !holds.contains(digest); });
+    if (!core_->is_synced()) return;
+    const auto is_free = [this](const Digest& digest) { return !holds.contains(digest); };
+    std::erase_if(blobs, is_free);
+    std::erase_if(set_aside, is_free);
+    std::erase_if(bad_chunks, [&](const auto& entry) { return is_free(entry.first); });
+  }
+  /// A read of the blob fails, for good reasons or not.
+  void fail_read(const Digest& digest) {
+    if (blobs.erase(digest) == 0) return;
+    set_aside.insert(digest);
+    after({}, [digest](TableCore& core, TimePoint now) { core.piece_lost(now, digest); });
+  }
+  /// As `waggle verify`.
+  void verify() {
+    for (const auto& [digest, chunks] : bad_chunks) fail_read(digest);
+  }
+  /// @pre it is down
+  void wipe() {
+    journal.clear();
+    blobs.clear();
+    set_aside.clear();
+    bad_chunks.clear();
   }
 
   void input(const std::function<void(TableCore&, TimePoint)>& apply) {
@@ -109,29 +137,41 @@ class SimulatedNode final : public Host {
                   (route == Route::datagram ? 256 : limits::control_frame_bytes_max));
     network_.carry(*this, to, route, message);
   }
+  [[nodiscard]] std::uint8_t message_version(const NodeId& /*node*/) const override {
+    return Message::format_version;
+  }
+  void handle_transfer(const NodeId& /*from*/, Message /*message*/) override {}
+  void check_files() override {
+    after(some_time(), [this](TableCore& core, TimePoint now) {
+      for (const auto& [digest, count] : std::map(holds)) {
+        if (!blobs.contains(digest)) core.piece_lost(now, digest);
+      }
+      core.files_checked(now);
+    });
+  }
   [[nodiscard]] bool has(const Piece& piece) const override { return blobs.contains(piece.digest); }
   void hold(const Digest& digest) override { ++holds[digest]; }
-  void release(const Digest& digest) override {
+  void release(const Digest& digest, std::uint64_t /*object_bytes*/) override {
     if (--holds.at(digest) == 0) holds.erase(digest);
   }
   void start_copy(CopyId copy, const Piece& piece, std::vector<NodeId> sources) override {
     copies_.insert(copy);
     after(copy_time_min + some_time(), [=, this](TableCore& core, TimePoint now) {
       if (copies_.erase(copy) == 0) return;
-      if (is_cache_full) return core.copy_finished(now, copy, CopyResult::no_room);
-      const bool is_served = std::ranges::any_of(
-          sources, [&](const NodeId& node) { return network_.serves(*this, node, piece.digest); });
-      if (is_served) blobs.insert(piece.digest);
-      core.copy_finished(now, copy, is_served ? CopyResult::stored : CopyResult::failed);
+      core.copy_finished(now, copy, make_copy(piece.digest, sources));
     });
   }
   void cancel_copy(CopyId copy) override { copies_.erase(copy); }
   void write_journal(JournalWrite step) override {
-    if (!is_journal_full) unsynced_ = step.entries;
+    unsynced_ = step.deletions;
+    if (!is_journal_full) append(unsynced_, step.entries);
     after(some_time(), [this, step = std::move(step)](TableCore& core, TimePoint now) {
       unsynced_.clear();
-      if (is_journal_full) return core.journal_written(now, {false, false});
+      if (is_journal_full && journal.empty())
+        return core.journal_written(now, {false, false, false});
       if (journal.empty()) journal = step.header;
+      append(journal, step.deletions);  // the reserve has room for them
+      if (is_journal_full) return core.journal_written(now, {true, step.entries.empty(), false});
       append(journal, step.entries);
       if (step.begins_rewrite) new_journal_ = step.header;
       append(new_journal_, step.rewritten);
@@ -141,6 +181,35 @@ class SimulatedNode final : public Host {
   }
 
  private:
+  /// What ReplicaCopies does: verify, mend, or else download.
+  CopyResult make_copy(const Digest& digest, const std::vector<NodeId>& sources) {
+    if (has_good_copy(digest)) return CopyResult::stored;
+    fail_read(digest);
+    const std::vector<SimulatedNode*> others = network_.reachable(*this);
+    bool is_stored = set_aside.contains(digest) && mend(digest, others);
+    if (!is_stored && is_cache_full) return CopyResult::no_room;
+    for (SimulatedNode* other : others) {
+      if (is_stored || std::ranges::count(sources, other->id()) == 0) continue;
+      is_stored = other->has_good_copy(digest);
+      if (!is_stored) other->fail_read(digest);
+    }
+    if (!is_stored) return CopyResult::failed;
+    blobs.insert(digest);
+    set_aside.erase(digest);
+    bad_chunks.erase(digest);
+    return CopyResult::stored;
+  }
+  bool mend(const Digest& digest, const std::vector<SimulatedNode*>& others) {
+    const auto own = bad_chunks.find(digest);
+    if (own == bad_chunks.end()) return true;
+    for (const SimulatedNode* other : others) {
+      if (!other->blobs.contains(digest) && !other->set_aside.contains(digest)) continue;
+      const auto theirs = other->bad_chunks.find(digest);
+      own->second &= theirs == other->bad_chunks.end() ? 0 : theirs->second;
+    }
+    return own->second == 0;
+  }
+
   [[nodiscard]] Duration some_time() { return std::chrono::milliseconds(1 + prng_.below(30)); }
 
   sim::EventQueue& events_;

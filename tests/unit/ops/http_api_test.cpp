@@ -50,7 +50,11 @@ class Source final : public ApiSource {
   HistoryInfo history() override { return {}; }
   std::vector<Event> recent() override { return {}; }
   std::string metrics() override { return "waggle_x 1\n"; }
-  void drain() override { drained = true; }
+  DrainInfo drain(bool /*stays*/) override {
+    drained = true;
+    return {"running"};
+  }
+  DrainInfo drain_progress() override { return {}; }
   CacheChange remove_blob(std::string_view text) override {
     if (text == digest) return {{}, 10};
     return {"not here", 0};

@@ -52,6 +52,10 @@ class MemoryFileOps final : public FileOps {
   Result<void> sync(int file) override;
   Result<void> sync_directory(const std::string& path) override;
   Result<void> set_read_only(int file) override;
+  Result<void> set_writable(int /*file*/) override { return {}; }
+  Result<void> reserve(int /*file*/, std::uint64_t /*offset*/, std::uint64_t /*size*/) override {
+    return {};
+  }
   Result<void> touch(const std::string& path) override;
   Result<FileStat> stat(const std::string& path) override;
   Result<FileStat> stat_open(int file) override;  ///< never fails and counts as no operation

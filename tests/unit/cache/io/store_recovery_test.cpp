@@ -34,7 +34,7 @@ struct DataDirectory {
 }  // namespace
 
 TEST_SUITE("cache/store_recovery") {
-  TEST_CASE("a blob shorter than its sidecar says is deleted; an intact one is reported") {
+  TEST_CASE("a blob shorter than its sidecar says is set aside; an intact one is reported") {
     DataDirectory disk;
     const TestBlob intact(100, 1);
     const TestBlob truncated(100, 2);
@@ -51,9 +51,11 @@ TEST_SUITE("cache/store_recovery") {
     CHECK(found->blobs[0].digest == intact.digest);
     CHECK(found->blobs[0].size_is_proven);
     CHECK(found->blobs[0].pinned);
-    CHECK(found->removed == 2);   // the truncated blob and the temporary file
+    CHECK(found->removed == 1);   // the temporary file
     CHECK(found->sidecars == 2);  // a sidecar outlives its blob
     CHECK_FALSE(disk.has(disk.paths.blob(truncated.digest)));
+    CHECK(found->damaged == std::vector{truncated.digest});
+    CHECK(recover_store(disk.ops, disk.paths)->damaged == std::vector{truncated.digest});
   }
 
   TEST_CASE("an unreadable directory fails the recovery instead of looking empty") {
@@ -69,8 +71,8 @@ TEST_SUITE("cache/store_recovery") {
     const TestBlob stored(10, 1);
     disk.put_blob(stored, 10);
     for (std::uint64_t seed = 1; seed <= 4; ++seed) disk.put_sidecar(TestBlob(10, seed));
-    CHECK(prune_sidecars(disk.ops, disk.paths, 3).value() == 3);
-    CHECK(prune_sidecars(disk.ops, disk.paths, 0).value() == 1);
+    CHECK(prune_sidecars(disk.ops, disk.paths, 2).value() == 2);
+    CHECK(prune_sidecars(disk.ops, disk.paths, 0).value() == 0);
     CHECK(disk.ops.list(disk.paths.sidecars())->size() == 1);
     CHECK(read_proven_size(disk.ops, disk.paths, stored.digest) == 10);
   }

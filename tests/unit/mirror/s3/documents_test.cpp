@@ -36,6 +36,13 @@ class MapTable final : public content::ObjectTable {
     objects_[{space, key}] = std::make_shared<content::StoredObject>(std::move(object));
   }
   void remove(std::string, std::vector<std::string>, Written) override {}
+  [[nodiscard]] bool is_deleted(std::string_view, std::string_view) const override { return false; }
+  void scan_deleted(std::string_view, const std::function<void(std::string_view)>&) const override {
+  }
+  [[nodiscard]] std::vector<std::string> spaces() const override { return {}; }
+  [[nodiscard]] Lock lock(std::string_view, std::function<void()>) override { return nullptr; }
+  [[nodiscard]] bool is_responsible(std::string_view) const override { return true; }
+  [[nodiscard]] std::uint64_t now_ms() override { return 0; }
 
   [[nodiscard]] std::string list(const std::string& target) const {
     const auto page = list_page_xml(*this, std::get<Request>(parse_request("GET", target, {})));

@@ -1,0 +1,90 @@
+// waggle drain: starts the hand-over of the node's replicas, and follows it to its end.
+#include "cli/objects/object_verbs.hpp"
+#include "cli/table.hpp"
+#include "cli/terminal/progress_driver.hpp"
+#include "cli/terminal/terminal_driver.hpp"
+
+#include <fmt/format.h>
+
+#include <chrono>
+#include <thread>
+
+#include <unistd.h>
+
+namespace waggle::cli {
+namespace {
+
+constexpr auto drain_poll_interval = std::chrono::milliseconds(100);
+/// Between two lines of progress where standard error is no terminal.
+constexpr auto drain_line_interval = std::chrono::seconds(5);
+
+std::uint64_t drain_figure(const nlohmann::ordered_json& reply, const char* name) {
+  return reply.value(name, std::uint64_t{0});
+}
+
+/// The last reply, or nullopt after the user was told that there is none.
+std::optional<nlohmann::ordered_json> follow_handover(const Options& options,
+                                                      std::optional<nlohmann::ordered_json> reply) {
+  Progress progress(options, "handing replicas over");
+  const bool prints_lines = !options.json && !terminal_traits(STDERR_FILENO).can_redraw;
+  auto next_line = std::chrono::steady_clock::now();
+  while (reply && reply->value("state", "") == "running") {
+    const std::uint64_t objects = drain_figure(*reply, "objects");
+    const std::uint64_t bytes = drain_figure(*reply, "bytes");
+    const std::uint64_t objects_left = drain_figure(*reply, "objects_left");
+    const std::uint64_t bytes_left = drain_figure(*reply, "bytes_left");
+    progress.set_totals(bytes, objects, "objects");
+    progress.set_done(bytes - bytes_left, objects - objects_left);
+    if (prints_lines && objects_left > 0 && std::chrono::steady_clock::now() >= next_line) {
+      next_line += drain_line_interval;
+      fmt::print(stderr, "handing over: {} of {} objects left, {}\n", objects_left, objects,
+                 format_bytes(bytes_left));
+    }
+    std::this_thread::sleep_for(drain_poll_interval);
+    reply = fetch(options, "/api/v1/drain");
+  }
+  return reply;
+}
+
+/// True, after telling the user, if the daemon would stop without handing its replicas over.
+bool is_too_old_to_drain(const Options& options, bool stays) {
+  const auto probe = call_api(options.api, "GET", "/api/v1/drain");
+  if (!probe || probe->status != 404) return false;
+  const auto objects = api_object(call_api(options.api, "GET", "/api/v1/objects"));
+  if (!stays && (!objects || drain_figure(objects->at("table"), "entries") == 0)) return false;
+  print_error(
+      "the running waggled is too old to hand its replicas over; restart it with the new version, "
+      "then run `waggle drain` again");
+  return true;
+}
+
+}  // namespace
+
+int run_drain(const Options& options, bool stays) {
+  if (is_too_old_to_drain(options, stays)) return exit_failed;
+  auto reply = post(options, stays ? "/api/v1/drain?stay=true" : "/api/v1/drain");
+  if (!reply) return exit_failed;
+  reply = follow_handover(options, std::move(reply));
+  if (reply && options.json) print_json(*reply);
+  const std::string state = reply ? reply->value("state", "done") : "none";
+  if (state == "failed") {
+    print_error("this node cannot be removed: " + reply->value("problem", ""));
+    return exit_failed;
+  }
+  if (state != "done") {
+    print_error(
+        "waggled stopped during the hand-over, so this node cannot be removed yet; start it, and "
+        "run `waggle drain` again");
+    return exit_failed;
+  }
+  if (!options.json) {
+    const std::uint64_t objects = drain_figure(*reply, "objects");
+    fmt::print(stderr, "{}; this node may be removed\n",
+               objects == 0 ? "no replicas to hand over"
+                            : fmt::format("handed over {} objects, {}", objects,
+                                          format_bytes(drain_figure(*reply, "bytes"))));
+  }
+  return exit_ok;
+}
+
+}  // namespace waggle::cli

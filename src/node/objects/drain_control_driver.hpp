@@ -1,0 +1,45 @@
+// `waggle drain`: hands the node's replicas over, and shuts the node down only if that succeeds.
+#pragma once
+
+#include "ops/http_api.hpp"
+
+#include <boost/asio/any_io_executor.hpp>
+#include <boost/asio/steady_timer.hpp>
+
+#include <functional>
+#include <optional>
+#include <string>
+
+namespace waggle::node {
+
+class CoreLoop;
+class ObjectTableDriver;
+
+/// All calls on the executor's thread.
+class DrainControl {
+ public:
+  /// @param core, table  must outlive the object
+  DrainControl(const boost::asio::any_io_executor& executor, CoreLoop& core,
+               ObjectTableDriver& table, std::string data_dir, std::function<void()> shut_down);
+
+  /// As ops::ApiSource::drain and drain_progress.
+  ops::DrainInfo start(bool stays);
+  ops::DrainInfo progress();
+  /// True while the node hands over, and afterwards.
+  [[nodiscard]] bool is_active() const;
+
+ private:
+  /// Acts on the end of the hand-over. @param is_watched  the result is being reported
+  void follow(bool is_watched);
+
+  CoreLoop& core_;
+  ObjectTableDriver& table_;
+  std::string data_dir_;
+  std::function<void()> shut_down_;
+  boost::asio::steady_timer timer_;
+  bool stays_ = false;
+  bool is_following_ = false;
+  std::optional<TimePoint> done_at_;
+};
+
+}  // namespace waggle::node
