@@ -59,7 +59,7 @@ objects:
   tls:
     existingSecret: ""           # of type kubernetes.io/tls; pods then use https
   replicas: 2                    # copies of each object of a local bucket
-  uploadExpiry: ""               # when an unfinished multipart upload to a local bucket is deleted, as 36h; "" = 7d
+  uploadExpiry: ""               # a multipart upload without a new part for this long is aborted, as 36h; "" = 7d
   # Backed buckets, by the name that clients use. Of each: endpoint, bucket, region, revalidate, instanceRole, and
   # existingSecret with an AWS credentials file under `key` (credentials). For web identity, see serviceAccount.
   #   weights: { endpoint: "https://s3.eu-west-1.amazonaws.com", region: eu-west-1, existingSecret: s3-weights }

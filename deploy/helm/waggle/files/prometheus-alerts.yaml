@@ -170,7 +170,8 @@ groups:
         annotations:
           summary: "The copies of {{ $value }} objects in the local buckets of {{ $labels.job }} are badly placed."
           description: >-
-            The loss of one zone may lose them. Run `waggle objects status`, and check that each zone has a live node with room.
+            They are in too few zones, or there are too many of them. Run `waggle objects status`, and check that each zone has a
+            live node with room.
 
       - alert: WaggleObjectsUnavailable
         # A node that reaches no member is never synced. That matters only in a cluster that stores objects.
@@ -186,7 +187,7 @@ groups:
         for: 15m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} has {{ $value }} damaged replicas that are not mended yet."
+          summary: "{{ $labels.instance }} has {{ $value }} damaged or missing replicas that are not mended yet."
           description: >-
             Do not delete them: their good chunks may be the last ones. Bring back any node that is down, and look for disk errors in
             this node's kernel log. If the disk is failing, drain the node.
