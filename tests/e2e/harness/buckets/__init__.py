@@ -1,0 +1,1 @@
+"""What the cases need that check how local buckets keep their objects."""
