@@ -150,7 +150,7 @@ def _(context):
     expect_bucket(nodes, contents)
 
 
-@case("nodes that return after 31 days keep the writes that only they have, and drop the keys deleted meanwhile")
+@long_case("nodes that return after 31 days keep the writes that only they have, and drop the keys deleted meanwhile")
 def _(context):
     cluster = TimedCluster(context, 4)
     present, absent = cluster.nodes[:2], cluster.nodes[2:]

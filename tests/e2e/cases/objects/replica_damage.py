@@ -111,7 +111,7 @@ def _(context):
     wait_mended(nodes, contents)
 
 
-@case("a replica that is found truncated at start-up supplies the chunk that the other one lacks")
+@long_case("a replica that is found truncated at start-up supplies the chunk that the other one lacks")
 def _(context):
     cluster = start_bucket(context, 2)
     truncated, flipped = nodes = cluster.nodes

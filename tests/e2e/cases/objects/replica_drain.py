@@ -95,7 +95,7 @@ def _(context):
     expect_equal(held([node]), 1, "its replicas after a PUT through it")
 
 
-@case("a drain that would leave fewer nodes than replicas fails, and the node goes on")
+@long_case("a drain that would leave fewer nodes than replicas fails, and the node goes on")
 def _(context):
     nodes = start_bucket(context, 2).nodes
     contents = put_objects(nodes, [5000] * 4)

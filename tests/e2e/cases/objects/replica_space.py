@@ -69,7 +69,7 @@ def _(context):
     expect_readable(node, {"key": content})
 
 
-@case("small objects are refused when their disk blocks fill the quota, and deleting some makes room")
+@long_case("small objects are refused when their disk blocks fill the quota, and deleting some makes room")
 def _(context):
     [node] = start_bucket(context, 1, ONE_REPLICA | {"cache": {"max_bytes": QUOTA}}).nodes
     contents = put_until_refused(node, 400, 300)

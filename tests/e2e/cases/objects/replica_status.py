@@ -30,7 +30,7 @@ from harness.s3_client import path_of
 @case("a node that returns without its blobs on a slow link counts for nothing, and lost objects are named")
 def _(context):
     holder, emptied = nodes = start_bucket(context, 2).nodes
-    contents = put_objects(nodes, [16 * MIB] * 3)  # each takes minutes on the slow link
+    contents = put_objects(nodes, [6 * MIB] * 3)  # each takes over a minute on the slow link
     stop([emptied])
     erase(emptied, "blobs")
     emptied.change_config({"transfer": {"max_download": "64KiB"}})
@@ -83,12 +83,15 @@ def _(context):
     stop(old)
     new = cluster.add().start()
     wait_for(new.alive, PATIENCE, "the new node listens")
-    time.sleep(3.5)  # longer than a node with a table waits for others
+    end = time.monotonic() + 4  # later than a node with a table stops waiting for others
     requests = [("GET", path_of(LOCAL, "key-0")), ("DELETE", path_of(LOCAL, "key-0")), ("HEAD", path_of(LOCAL)),
                 ("GET", path_of(LOCAL)), ("GET", "/")]
     with concurrent.futures.ThreadPoolExecutor(len(requests)) as pool:
-        statuses = list(pool.map(lambda request: client(new).request(*request).status, requests))
-    expect_equal(statuses, [503] * len(requests), f"the statuses of {requests}")
+        while True:
+            statuses = list(pool.map(lambda request: client(new).request(*request).status, requests))
+            expect_equal(statuses, [503] * len(requests), f"the statuses of {requests}")
+            if time.monotonic() > end:
+                break
     expect(not table(new)["synced"], "the new node calls itself synchronized")
     wait_for(old[0].start().alive, PATIENCE, "an old node listens")
     expect_readable(new, contents)

@@ -40,14 +40,14 @@ ZONES = ("east", "west")
 NODES_MIN, NODES_MAX = 4, 6  # enough for three replicas without one node; no more than a large object has chunks
 LARGE = NODES_MAX * CHUNK_BYTES
 REQUESTS_PER_FAULT = 8
-SHORT_SEED = 2  # takes each step only once; CI runs it
+SHORT_SEED = 2  # for CI: takes each step once, and leaves out the variants that wait for the daemon's timeouts
 
 
 class Storm:
     """The cluster, the load, and the checks."""
 
     def __init__(self, context, seed):
-        self.choice, self.replicas = random.Random(seed), 2
+        self.choice, self.replicas, self.is_short = random.Random(seed), 2, seed == SHORT_SEED
         self.members, self.machines, self.disks = [], {}, {}
         self._scratch = context.scratch
         self._cluster = idle_nodes(context, 0, config=QUICK_REPAIR)
@@ -183,6 +183,8 @@ def change_replicas(storm):
 
 def take_zone_away(storm):
     away = storm.in_zone(storm.choice.choice(ZONES))
+    if storm.is_short:
+        stop(away)
     for node in away:
         node.kill9()
     storm.audit()
@@ -207,7 +209,7 @@ def fail_reads(storm):
     """The errors pass, so any number of replicas may meet them."""
     nodes = storm.choice.sample(storm.members, 2)
     for node in nodes:
-        storm.machines[node].fail_reads(storm.choice.choice((1, 5, 1000)))
+        storm.machines[node].fail_reads(1 if storm.is_short else storm.choice.choice((1, 5, 1000)))
         node.waggle("verify")
     storm.endure()
     for node in nodes:

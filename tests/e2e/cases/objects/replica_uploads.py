@@ -30,6 +30,12 @@ from harness.process import wait_for
 from harness.s3_client import path_of
 
 SLOW_COPIES = {"transfer": {"max_download": "1MiB"}}
+PUT_OR_DELETE_FIRST = ((200, 409), (404, 204))
+
+
+def expect_one_of(answers, allowed, what):
+    statuses = tuple(answer.status for answer in answers)
+    expect(statuses in allowed, f"the statuses of {what}: {statuses}, with {[answer.body[:300] for answer in answers]}")
 
 
 def wait_only_stored(nodes, contents):
@@ -93,7 +99,7 @@ def _(context):
     wait_only_stored(nodes, {})
 
 
-@case("when Complete races Abort, the object is whole if Complete succeeded, and absent otherwise")
+@case("of a Complete and an Abort that race exactly one succeeds, and the object is whole or absent accordingly")
 def _(context):
     nodes = start_bucket(context, 2).nodes
     completed = {}
@@ -104,7 +110,7 @@ def _(context):
             steps = [(upload.complete, nodes[0]), (upload.abort, nodes[number % 3 > 0])]
             racing = {step: pool.submit(step, node) for step, node in (steps if number % 2 else reversed(steps))}
             complete, abort = racing[upload.complete].result(), racing[upload.abort].result()
-            expect(succeeded(complete) or succeeded(abort), f"both failed: {complete.body!r}, {abort.body!r}")
+            expect_one_of((complete, abort), ((200, 404), (404, 204)), "Complete and Abort")
             if succeeded(complete):
                 completed[upload.key] = part
     expect_equal(sorted(wait_agreed(nodes)), sorted(completed), "the objects")
@@ -120,10 +126,9 @@ def _(context):
     with concurrent.futures.ThreadPoolExecutor() as pool:
         writing = pool.submit(client(nodes[0]).request, "PUT", path_of(LOCAL, "key"), body=content)
         wait_received(nodes[0], content)
-        deleted = client(nodes[1]).request("DELETE", path_of(LOCAL)).status
-    statuses = (writing.result().status, deleted)
-    expect(statuses in ((200, 409), (404, 204)), f"the statuses of PUT and DeleteBucket: {statuses}")
-    contents = {"key": content} if deleted == 409 else {}
+        deleted = client(nodes[1]).request("DELETE", path_of(LOCAL))
+    expect_one_of((writing.result(), deleted), PUT_OR_DELETE_FIRST, "PUT and DeleteBucket")
+    contents = {} if succeeded(deleted) else {"key": content}
     create_bucket(nodes)
     expect_equal(sorted(wait_agreed(nodes)), sorted(contents), "the objects after the bucket was created again")
     wait_only_stored(nodes, contents)
@@ -138,9 +143,9 @@ def _(context):
             bucket, content = f"bucket-{number}", os.urandom(5000)
             create_bucket(nodes, bucket)
             writing = pool.submit(client(nodes[0]).request, "PUT", path_of(bucket, "key"), body=content)
-            time.sleep(number / 1000)
+            time.sleep(1.5**number / 2000)  # the deletion meets each phase of the PUT
             deleted = client(nodes[1]).request("DELETE", path_of(bucket))
-            expect(succeeded(writing.result()) or succeeded(deleted), f"both failed: {writing.result().body!r}, {deleted.body!r}")
+            expect_one_of((writing.result(), deleted), PUT_OR_DELETE_FIRST, "PUT and DeleteBucket")
             if succeeded(writing.result()):
                 stored[bucket] = content
     for bucket, content in stored.items():

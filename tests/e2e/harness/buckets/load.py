@@ -5,6 +5,7 @@ import http.client
 import random
 import threading
 
+from ..cases import expect
 from ..image import MIB
 from ..objects import LOCAL
 from ..process import wait_for
@@ -14,6 +15,8 @@ from .replicas import PATIENCE, Upload, client, succeeded
 WRITERS, KEYS_PER_WRITER = 2, 8
 SIZES = (100, 400, 5000, 5000, 70_000, 70_000, 3 * MIB // 2)
 INLINE_BYTES_MAX = 256  # a smaller object is in the table, not in a file
+# AssertionError: an upload was not begun. AttributeError: S3Client's connection was reset while it connected.
+_REQUEST_FAILURES = (OSError, http.client.HTTPException, AssertionError, AttributeError)
 
 
 class BucketLoad:
@@ -61,6 +64,7 @@ class BucketLoad:
                 pass
 
     def wait_attempts(self, count):
+        expect(all(thread.is_alive() for thread in self._threads), "a writer has ended with an exception")
         goal = self._attempts + count
         wait_for(lambda: self._attempts >= goal, 2 * PATIENCE, f"{count} more requests are answered")
 
@@ -80,7 +84,7 @@ class BucketLoad:
             self._versions.setdefault(key, [None]).append(version)
         try:
             is_acknowledged = kind(lambda: choice.choice(self._running_nodes()), key, version)
-        except (OSError, http.client.HTTPException, AssertionError):  # the node is gone, or refused to begin an upload
+        except _REQUEST_FAILURES:
             is_acknowledged = False
         with self._lock:
             self._attempts += 1

@@ -44,7 +44,7 @@ def wait_members(nodes):
         wait_for(node.alive, PATIENCE, f"{node.name} listens")
     for node in nodes:
         wait_for(lambda node=node: node.alive_members() == len(nodes), PATIENCE, f"{node.name} sees {len(nodes)} members")
-        wait_for(lambda node=node: table(node)["synced"], PATIENCE, f"{node.name} has the table")
+        wait_for(lambda node=node: client(node).request("GET", "/").status == 200, PATIENCE, f"{node.name} has the table")
 
 
 def create_bucket(nodes, bucket=LOCAL):
