@@ -1,8 +1,8 @@
 """waggled's CPU time for a PUT and for a new image layer, on a node with few objects and on one with many.
 
-The node holds the only replica of each object, and has one peer. Objects and layers have 8 KiB. A row's value is the median
-CPU time of all threads with many objects over that with few. With the cache `full`, the quota is what the node holds: its
-replicas, and the layers of the earlier rows, which each new object or layer has to evict."""
+Each node holds the only replica of its objects, and has one peer. Objects and layers have 8 KiB. The two nodes take turns, and
+a row's value is the median of the turns' ratios, of the CPU time of all threads. With the cache `full`, the quota is what the
+node holds: its replicas, and the layers of the earlier rows, which each new object or layer has to evict."""
 
 import argparse
 import contextlib
@@ -46,23 +46,21 @@ class Figures:
     cpu_ms: list[float] = dataclasses.field(default_factory=list)
     evictions: list[float] = dataclasses.field(default_factory=list)
     has_reached_peer: list[bool] = dataclasses.field(default_factory=list)  # layers only
-    idle_cpu_ms_per_s: float = 0
 
 
 class Site:
     """A node that is measured, its peer, and a registry."""
 
-    def __init__(self, scratch: Scratch, operations: int) -> None:
-        scratch.kills_at_end = True
-        self._operations = operations
+    def __init__(self, scratch: Scratch, first_node: int, operations: int) -> None:
+        self.objects, self._operations = 0, operations
         self._registry = MockRegistry(scratch)
         config = {"cache": {"min_free": "64MiB", "max_bytes": "1TiB"}, "objects": {"replicas": 1, "repair_after": "1h"}}
-        self._cluster = Cluster(scratch, self._registry, 2, config=config).start()
+        self._cluster = Cluster(scratch, self._registry, 2, config=config, first=first_node).start()
         self.node, self._peer = self._cluster.nodes
         create_local_bucket(self._cluster.nodes)
 
-    def fill(self, objects: int) -> int:
-        """Stores that many objects, or as many as leave room in the table for a run of PUTs. Returns their number."""
+    def fill(self, objects: int) -> None:
+        """Stores that many objects, or as many as leave room in the table for a run of PUTs."""
         table = self._table(self.node)
         objects = min(objects, table["entries_max"] - table["entries"] - self._operations)
         for done in range(0, objects, FILL_STEP_OBJECTS):
@@ -77,7 +75,7 @@ class Site:
         replicas = self._table(self.node)["replicas_here"]
         if replicas != objects or self._cache_bytes() < objects * SIZE_BYTES:
             sys.exit(f"the node has {replicas} replicas in {self._cache_bytes()} bytes, not {objects} distinct ones")
-        return objects
+        self.objects = objects
 
     def shrink_quota(self) -> None:
         """Restarts the node with a quota of what it holds."""
@@ -87,26 +85,23 @@ class Site:
         self._cluster.wait_joined(SETTLE_SECONDS)
         self._settle()
 
-    def measure(self, runs: int, is_full: bool) -> dict[str, Figures]:
+    def idle_cpu_ms_per_s(self) -> float:
         before = cpu_seconds(self.node)
         time.sleep(IDLE_SECONDS)
-        idle = (cpu_seconds(self.node) - before) / IDLE_SECONDS * 1000
-        figures = {name: Figures(idle_cpu_ms_per_s=idle) for name in ("put", "layer")}
-        for _ in range(runs):
-            if is_full:  # takes up the room that the last run's objects have left
-                self._pull(self._new_layers())
-            self._run_layers(figures["layer"])
-            self._run_puts(figures["put"])
-        return figures
+        return round((cpu_seconds(self.node) - before) / IDLE_SECONDS * 1000, 1)
 
-    def _run_layers(self, figures: Figures) -> None:
+    def take_up_room(self) -> None:
+        """Fills what the objects of a run have left free."""
+        self._pull(self._new_layers())
+
+    def run_layers(self, figures: Figures) -> None:
         layers = self._new_layers()
         with self._metered(figures):
             self._pull(layers)
             is_announced = self._peer_learns_of(list(layers)[-1])
         figures.has_reached_peer.append(is_announced and self._peer_gets(*layers.popitem()))
 
-    def _run_puts(self, figures: Figures) -> None:
+    def run_puts(self, figures: Figures) -> None:
         """New keys, which are deleted afterwards: an overwrite would free the room that it needs."""
         paths = [f"/{LOCAL}/{os.urandom(8).hex()}" for _ in range(self._operations)]
         puts: list[Request] = [("PUT", path, os.urandom(SIZE_BYTES)) for path in paths]
@@ -159,7 +154,9 @@ class Site:
             print("many-objects: the content indexes of the two nodes differ", file=sys.stderr)
 
     def _cache_bytes(self) -> int:
-        return int(self.node.api("status")["cache"]["bytes"])
+        """What the quota counts. Release f09dcbf5 has no disk_bytes."""
+        cache = self.node.api("status")["cache"]
+        return int(cache.get("disk_bytes", cache["bytes"]))
 
     def _evictions(self) -> float:
         return float(self.node.metrics().total("waggle_cache_evictions_total"))
@@ -168,13 +165,6 @@ class Site:
     def _table(node: Any) -> dict[str, int]:
         table: dict[str, int] = node.api("objects")["table"]
         return table
-
-
-@dataclasses.dataclass
-class Result:
-    objects: int
-    peak_mib: int
-    figures: dict[str, dict[str, Figures]]  # by the state of the cache, then by operation
 
 
 def layer_path(digest: str) -> str:
@@ -189,31 +179,25 @@ def comes_true(condition: Callable[[], bool]) -> bool:
     return True
 
 
-def run_size(objects: int, operations: int, runs: int) -> Result:
-    with Scratch(keep_logs_in="build/bench-logs") as scratch:
-        site = Site(scratch, operations)
-        objects = site.fill(objects)
-        roomy = site.measure(runs, is_full=False)
-        peak = peak_mib(site.node)
-        site.shrink_quota()
-        return Result(objects, peak, {"roomy": roomy, "full": site.measure(runs, is_full=True)})
-
-
-def report_row(operation: str, cache: str, few: Result, many: Result, params: dict[str, int]) -> None:
-    base, own = few.figures[cache][operation], many.figures[cache][operation]
-    base_ms = statistics.median(base.cpu_ms)
-    value = round(statistics.median(own.cpu_ms) / base_ms, 2)
-    evictions = round(statistics.median(own.evictions), 2)
-    has_reached_peer = all(base.has_reached_peer + own.has_reached_peer)
-    report(f"many-objects/{operation}", {"cache": cache, "objects": many.objects, "few_objects": few.objects, **params},
-           value=value, unit="of the CPU time with few objects",
-           spread=[round(pick(own.cpu_ms) / base_ms, 2) for pick in (min, max)], goal=RATIO_GOAL,
-           met=value <= RATIO_GOAL and has_reached_peer and (cache != "full" or evictions > 0),
-           cpu_ms=round(statistics.median(own.cpu_ms), 3), few_cpu_ms=round(base_ms, 3),
-           evictions_each=evictions, few_evictions_each=round(statistics.median(base.evictions), 2),
-           **({"reached_peer": has_reached_peer} if operation == "layer" else {}),
-           idle_cpu_ms_per_s=round(own.idle_cpu_ms_per_s, 1), few_idle_cpu_ms_per_s=round(base.idle_cpu_ms_per_s, 1),
-           peak_mib=many.peak_mib)
+def run_rows(few: Site, many: Site, cache: str, operations: int, runs: int) -> None:
+    idle = {"idle_cpu_ms_per_s": many.idle_cpu_ms_per_s(), "few_idle_cpu_ms_per_s": few.idle_cpu_ms_per_s()}
+    params = {"cache": cache, "objects": many.objects, "few_objects": few.objects, "operations": operations, "runs": runs}
+    for name, run in (("layer", Site.run_layers), ("put", Site.run_puts)):
+        base, own = Figures(), Figures()
+        for _ in range(runs):
+            for site, figures in ((few, base), (many, own)):
+                if cache == "full":
+                    site.take_up_room()
+                run(site, figures)
+        ratios = [round(own_ms / base_ms, 2) for own_ms, base_ms in zip(own.cpu_ms, base.cpu_ms, strict=True)]
+        value, evictions = statistics.median_high(ratios), round(statistics.median(own.evictions), 2)
+        has_reached_peer = all(base.has_reached_peer + own.has_reached_peer)
+        report(f"many-objects/{name}", params, value=value, unit="of the CPU time with few objects",
+               spread=[min(ratios), max(ratios)], goal=RATIO_GOAL,
+               met=value <= RATIO_GOAL and has_reached_peer and (cache != "full" or evictions > 0),
+               cpu_ms=round(statistics.median(own.cpu_ms), 3), few_cpu_ms=round(statistics.median(base.cpu_ms), 3),
+               evictions_each=evictions, few_evictions_each=round(statistics.median(base.evictions), 2),
+               **({"reached_peer": has_reached_peer} if name == "layer" else {}), **idle, peak_mib=peak_mib(many.node))
 
 
 def main() -> None:
@@ -222,16 +206,21 @@ def main() -> None:
     parser.add_argument("--operations", type=int, default=200, help="PUTs, and layers, of each run")
     parser.add_argument("--runs", type=int, default=5)
     parser.add_argument("--directory", default=tempfile.gettempdir(),
-                        help="for the nodes' data, 4 GiB for 500,000 objects; default: %(default)s")
+                        help="for the nodes' data, 6 GiB for 500,000 objects; default: %(default)s")
     options = parser.parse_args()
     if min(options.objects, options.operations, options.runs) < 1:
         parser.error("--objects, --operations and --runs must be positive")
     tempfile.tempdir = os.path.abspath(options.directory)
     end_in_order()
-    few, many = (run_size(objects, options.operations, options.runs) for objects in (FEW_OBJECTS, options.objects))
-    for cache, operations in many.figures.items():
-        for operation in operations:
-            report_row(operation, cache, few, many, {"operations": options.operations, "runs": options.runs})
+    with Scratch(keep_logs_in="build/bench-logs") as scratch:
+        scratch.kills_at_end = True
+        few, many = Site(scratch, 1, options.operations), Site(scratch, 3, options.operations)
+        few.fill(FEW_OBJECTS)
+        many.fill(options.objects)
+        run_rows(few, many, "roomy", options.operations, options.runs)
+        for site in (few, many):
+            site.shrink_quota()
+        run_rows(few, many, "full", options.operations, options.runs)
 
 
 if __name__ == "__main__":

@@ -328,6 +328,11 @@ def _(context):
     expect_no_blame(old + new)
 
 
+def first_extent_only(request, proceed):
+    wanted = re.fullmatch(r"bytes=\d+-(\d+)", request.headers.get("range", ""))
+    return proceed(request) if wanted and int(wanted[1]) < 16 * MIB else error(500, "UNKNOWN")
+
+
 class OldCache:
     """A node that the release filled: two pinned images, a complete one, and 16 MiB of a 40 MiB blob."""
 
@@ -345,8 +350,7 @@ class OldCache:
             old.must(self.node, "warm", "--pin", f"{HOST}/{image.repo}:v1")
         http_pull(self.node.mirror, self.plain)
         wait_complete(self.node, [digest for image in (*self.pinned, self.plain) for digest in image.digests])
-        self.registry.filters.append(lambda request, proceed: proceed(request)
-                                     if request.headers.get("range", "").startswith("bytes=0-") else error(500, "UNKNOWN"))
+        self.registry.filters.append(first_extent_only)
         expect_equal(http_get(self.partial_url, {"Range": "bytes=0-0"}).status, 206, "the first byte")
         wait_for(lambda: self.node.have_bytes(self.partial) == 16 * MIB, 30, "the first extent is stored")
 

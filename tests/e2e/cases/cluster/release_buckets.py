@@ -21,12 +21,13 @@ def table(node):
 class Site:
     """A cluster with a local bucket. `kinds` says for each node whether it begins "old" or "new"."""
 
-    def __init__(self, context, kinds, repair_after=NO_REPAIR, replicas=2):
+    def __init__(self, context, kinds, repair_after=NO_REPAIR, replicas=2, max_bytes="8GiB"):
         if is_first_release():
             raise Skip("this release has no local buckets")
         self.builds = dict(zip(("old", "new"), builds(), strict=True))
         self.contents, self._scratch, self._replicas = Contents(), context.scratch, replicas
-        self._cluster = idle_nodes(context, len(kinds), config={"objects": {"repair_after": repair_after, "replicas": replicas}})
+        self._cluster = idle_nodes(context, len(kinds), config={
+            "objects": {"repair_after": repair_after, "replicas": replicas}, "cache": {"max_bytes": max_bytes}})
         self.nodes = self._cluster.nodes
         for node, kind in zip(self.nodes, kinds, strict=True):
             node.change_config({"cluster": {"join": [other.config["cluster"]["bind"][0] for other in self.nodes]}})
@@ -124,6 +125,21 @@ def _(context):
     site.expect_whole()
 
 
+@case("a cache that the release filled with small replicas up to its quota opens whole")
+def _(context):
+    site = Site(context, ["old"], replicas=1, max_bytes="2MiB")
+    node = site.nodes[0]
+    for number in range(1000):
+        try:
+            site.contents.put(node, f"key-{number}", 4100)
+        except AssertionError:
+            break
+    expect(400 < number < 999, f"the release took {number} objects")
+    replace_all(site, close, "new")
+    site.builds["new"].must(node, "gc")
+    site.expect_whole()
+
+
 @case("a deletion that the release stored still wins over a node that missed it")
 def _(context):
     site = Site(context, ["old"] * 3)
@@ -177,6 +193,17 @@ def _(context):
     site.contents.expect_listed(old[1])
     kill(old[0])
     site.contents.expect_served(old[1])
+
+
+@case("the release's drain command makes a new node hand its replicas over before it stops")
+def _(context):
+    site = Site(context, ["old", "new", "new"])
+    *remaining, leaving = site.nodes
+    site.contents.fill([leaving], "new")
+    site.builds["old"].must(leaving, "drain")
+    expect_equal(leaving.process.wait(90), 0, "exit code")
+    expect_equal(site.contents.short_of(remaining, 2), [], "objects with fewer than two good copies when the node stopped")
+    site.expect_whole()
 
 
 def check_repair(context, kinds):

@@ -49,7 +49,8 @@ class Tour:
         if not is_first_release():
             store = Store(scratch)
             store.put("key", os.urandom(MIB))
-            config = merged(config, {"objects": {"buckets": {BACKED: store.bucket_config()}}})
+            # With one replica, the node that drains can hand its objects over to the other.
+            config = merged(config, {"objects": {"replicas": 1, "buckets": {BACKED: store.bucket_config()}}})
         cluster = context.idle_cluster(self._registry, 2, config)
         self._node, self._other = (daemons.start(scratch, node) for node in cluster.nodes)
         cluster.wait_joined()
