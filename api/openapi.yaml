@@ -418,11 +418,13 @@ paths:
         "200": { description: progress, content: { application/json: { schema: { $ref: "#/components/schemas/Drain" } } } }
         "403": { $ref: "#/components/responses/Error" }
     post:
-      summary: Begin to hand this node's replicas over; when that is done, leave the cluster and stop. Unix socket only.
+      summary: Hand this node's replicas over; when that is done, leave the cluster and stop. Unix socket only.
       operationId: drain
       parameters:
         - { name: stay, in: query, required: false, schema: { type: boolean }, description: "keep running afterwards, without replicas until the next start" }
+        - { name: wait, in: query, required: false, schema: { type: boolean, default: true }, description: "false: answer at once; GET tells the progress" }
       responses:
+        "409": { $ref: "#/components/responses/Error" }
         "200": { description: draining, content: { application/json: { schema: { $ref: "#/components/schemas/Drain" } } } }
         "403": { $ref: "#/components/responses/Error" }
   /api/v1/reload:

@@ -1,8 +1,6 @@
 // Checks are remembered by blob, and all of a blob's together grow old.
 #include "cache/checked_chunks.hpp"
 
-#include <algorithm>
-
 namespace waggle::cache {
 
 CheckedChunks::Blob& CheckedChunks::renew(TimePoint now, const Digest& digest,
@@ -11,12 +9,14 @@ CheckedChunks::Blob& CheckedChunks::renew(TimePoint now, const Digest& digest,
   if (found != blobs_.end() && found->second.stamp == stamp &&
       now - found->second.since < trusted_for)
     return found->second;
-  if (found == blobs_.end() && blobs_.size() >= blobs_max) {
-    blobs_.erase(std::min_element(blobs_.begin(), blobs_.end(), [](const auto& a, const auto& b) {
-      return a.second.since < b.second.since;
-    }));
-  }
+  forget(digest);
+  if (blobs_.size() >= blobs_max) forget(Digest(by_age_.begin()->second));
+  by_age_.emplace(now, digest);
   return blobs_[digest] = {now, stamp, Bitfield(chunk_count)};
+}
+
+void CheckedChunks::forget(const Digest& digest) {
+  if (const auto old = blobs_.extract(digest)) by_age_.erase({old.mapped().since, digest});
 }
 
 void CheckedChunks::checked(TimePoint now, const Digest& digest, const FileStamp& stamp,
@@ -26,7 +26,7 @@ void CheckedChunks::checked(TimePoint now, const Digest& digest, const FileStamp
 
 void CheckedChunks::checked_all(TimePoint now, const Digest& digest, const FileStamp& stamp,
                                 std::uint32_t chunk_count) {
-  blobs_.erase(digest);
+  forget(digest);
   renew(now, digest, stamp, chunk_count).chunks = Bitfield(chunk_count, true);
 }
 

@@ -12,6 +12,8 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
+#include <utility>
 
 namespace waggle::cache {
 
@@ -41,7 +43,7 @@ class CheckedChunks {
                             ChunkIndex first, ChunkIndex end) const;
   /// Our own doing changed the file's times, not its bytes.
   void restamp(const Digest& digest, const FileStamp& before, const FileStamp& after);
-  void forget(const Digest& digest) { blobs_.erase(digest); }
+  void forget(const Digest& digest);
 
   /// What is known of one blob.
   struct Blob {
@@ -59,6 +61,7 @@ class CheckedChunks {
               std::uint32_t chunk_count);
 
   std::map<Digest, Blob> blobs_;
+  std::set<std::pair<TimePoint, Digest>> by_age_;
 };
 
 }  // namespace waggle::cache

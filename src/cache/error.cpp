@@ -35,6 +35,8 @@ class CacheCategory final : public boost::system::error_category {
         return "a cache limit is reached";
       case CacheError::invalid:
         return "invalid argument";
+      case CacheError::exhausted:
+        return "too many open files, or no memory";
     }
     return "unknown error";
   }

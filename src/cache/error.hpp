@@ -20,6 +20,7 @@ enum class CacheError {
   locked,          ///< another daemon uses this data directory
   limit_exceeded,  ///< a named limit of base/limits.hpp would be passed
   invalid,         ///< arguments that fit no blob: an index or size out of range
+  exhausted,       ///< the process has no descriptor or memory left: the file is not at fault
 };
 
 [[nodiscard]] const boost::system::error_category& cache_category() noexcept;

@@ -1,4 +1,4 @@
-// Three passes over the catalog's order of use, one per class of victims.
+// One pass over the catalog's order of use; the keepers that it passed over go last.
 #include "cache/eviction.hpp"
 
 #include <algorithm>
@@ -40,20 +40,26 @@ RoomDecision Eviction::choose(const Catalog& catalog, std::uint64_t needed,
                               const KeeperTest& is_keeper, const CopyKey* spare) const {
   RoomDecision decision;
   std::uint64_t freed = 0;
-  enum class Class : std::uint8_t { redundant, ordinary, keeper };
-  for (const auto pass : {Class::redundant, Class::ordinary, Class::keeper}) {
-    for (const auto& use : catalog.by_use()) {
-      if (freed >= needed || (pass == Class::redundant && use.is_needed)) break;
-      const CopyEntry& entry = catalog.copies().at(use.copy);
-      if (entry.users > 0 || entry.pinned || (spare != nullptr && use.copy == *spare)) continue;
-      if (entry.redundant != (pass == Class::redundant)) continue;
-      // Only complete blobs are kept for the cluster, and not those that lie here twice.
-      const bool keeper = !entry.redundant && !use.copy.origin && is_keeper(use.copy.digest);
-      if (keeper != (pass == Class::keeper)) continue;
-      // A partial without a chunk frees nothing, but its files go with the others of its age.
-      decision.victims.push_back({.copy = use.copy, .bytes = entry.bytes, .keeper = keeper});
-      freed += entry.bytes + catalog.overhead_of(entry.size);
+  const auto take = [&](const CopyKey& key, const CopyEntry& entry, bool keeper) {
+    // A partial without a chunk frees nothing, but its files go with the others of its age.
+    decision.victims.push_back({.copy = key, .bytes = entry.bytes, .keeper = keeper});
+    freed += entry.bytes + catalog.overhead_of(entry.size);
+  };
+  std::vector<const CopyKey*> keepers;
+  for (const auto& use : catalog.by_use()) {
+    if (freed >= needed) break;
+    const CopyEntry& entry = catalog.copies().at(use.copy);
+    if (entry.users > 0 || (spare != nullptr && use.copy == *spare)) continue;
+    // Only complete blobs are kept for the cluster, and not those that lie here twice.
+    if (!entry.redundant && !use.copy.origin && is_keeper(use.copy.digest)) {
+      keepers.push_back(&use.copy);
+    } else {
+      take(use.copy, entry, false);
     }
+  }
+  for (const CopyKey* key : keepers) {
+    if (freed >= needed) break;
+    take(*key, catalog.copies().at(*key), true);
   }
   decision.possible = freed >= needed;
   return decision;

@@ -99,6 +99,7 @@ node_lib = static_library('waggle_node', names_sources, node_sources, object_tab
   'store/containerd_watch_driver.cpp',
   'store/data_store_driver.cpp',
   'store/recovery_driver.cpp',
+  'store/scrub_driver.cpp',
   'system/activation_driver.cpp',
   'system/lifecycle_driver.cpp',
   'system/listeners_driver.cpp',

@@ -23,14 +23,18 @@ constexpr Duration founding_delay = std::chrono::seconds(1);
 constexpr std::size_t partners_queued_max = 128;
 
 History history_in(const Message& message) {
-  return message.values.empty() ? History()
-                                : History::from_numbers(std::span(message.values).subspan(1));
+  return message.values.size() < 2 ? History()
+                                   : History::from_numbers(std::span(message.values).subspan(2));
 }
 
 }  // namespace
 
 AntiEntropy::AntiEntropy(Context& context, const Roster& roster, RecordStore& store)
-    : context_(context), roster_(roster), store_(store), next_round_(context.now()) {}
+    : context_(context),
+      roster_(roster),
+      store_(store),
+      run_id_(context.next_id()),
+      next_round_(context.now()) {}
 
 void AntiEntropy::member_returned(const NodeId& node) {
   if (is_synced_ && store_.table().entries().empty()) return;
@@ -62,7 +66,7 @@ void AntiEntropy::handle(const NodeId& from, const Message& message) {
 Message AntiEntropy::describe(Message::Kind kind, std::uint64_t id) {
   Message message{kind, id};
   const Version own = store_.note_own_writes();
-  message.values = {store_.is_partial() ? 1U : 0U};
+  message.values = {run_id_, store_.is_partial() ? 1U : 0U};
   const std::vector<std::uint64_t> history =
       kind == Message::Kind::ranges ? store_.history().to_numbers()
                                     : std::vector<std::uint64_t>{0, own.writer, own.clock};
@@ -89,7 +93,7 @@ void AntiEntropy::answer_pull(const NodeId& from, const Message& message) {
     return;
   const RecordTable& table = store_.table();
   std::vector<Record> records;
-  std::vector<std::uint64_t> sent_buckets;  // pairs of a number and a hash
+  std::vector<std::uint64_t> sent_buckets{run_id_};  // then pairs of a number and a hash
   std::size_t bytes = 0;
   for (auto theirs = message.hashes.begin();
        theirs != message.hashes.end() && bytes < batch_bytes_max; ++theirs, ++bucket) {
@@ -120,12 +124,17 @@ void AntiEntropy::take_reply(Comparison& comparison, const Message& message) {
     for (const Record& record : message.records)
       comparison.received[hash_of_name(record.name)] = record.hash;
     if (!is_pulling || message.number <= next) return;
+    if (message.value(0) != comparison.their_run_id) {  // its history no longer describes its table
+      enqueue(comparison.partner);
+      return comparison_.reset();
+    }
     close_buckets(comparison, message);
     next = message.number;
   } else {
     const bool is_equal = message.kind == Message::Kind::equal;
     if (is_pulling || (!is_equal && message.hashes.size() != range_count)) return;
-    comparison.is_partner_whole = message.value(0) == 0;
+    comparison.their_run_id = message.value(0);
+    comparison.is_partner_whole = message.value(1) == 0;
     comparison.their_history = history_in(message);
     comparison.their_ranges = message.hashes;
     if (is_equal) next = bucket_count;
@@ -152,7 +161,7 @@ void AntiEntropy::close_buckets(Comparison& comparison, const Message& message) 
   std::map<std::uint64_t, std::uint64_t> hashes;
   for (const auto& [name, hash] : received) hashes[name % bucket_count] ^= hash;
   std::vector<Record> deleted;
-  for (std::size_t i = 0; i + 1 < message.values.size(); i += 2) {
+  for (std::size_t i = 1; i + 1 < message.values.size(); i += 2) {
     const std::uint64_t bucket = message.values[i];
     if (bucket >= bucket_count || hashes[bucket] != message.values[i + 1]) {
       comparison.has_gap = true;

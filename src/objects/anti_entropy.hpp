@@ -46,6 +46,7 @@ class AntiEntropy {
     std::uint64_t request_id = 0;
     std::uint32_t unanswered = 0;
     TimePoint retry_at{};
+    std::uint64_t their_run_id = 0;
     bool is_partner_whole = false;
     History their_history{};
     /// The record hashes that have answered the present request, by name hash.
@@ -71,6 +72,7 @@ class AntiEntropy {
   RecordStore& store_;
   std::deque<Partner> queue_;
   std::optional<Comparison> comparison_;
+  std::uint64_t run_id_;  ///< lets a partner notice a restart during a comparison
   TimePoint next_round_;
   std::optional<TimePoint> started_;
   TimePoint last_reply_{};

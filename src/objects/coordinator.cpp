@@ -212,16 +212,17 @@ void Coordinator::finish(Write& write, std::optional<content::ObjectWriteFailure
 
 content::ObjectWriteFailure Coordinator::failure_of(const Write& write) const {
   using Kind = content::ObjectWriteFailure::Kind;
-  std::string text = "too few replicas: objects.replicas is " +
-                     std::to_string(context_.config().replicas) + ", but only " +
-                     std::to_string(write.slots.size()) + " of " + std::to_string(roster_.size()) +
-                     " live nodes can store the write";
+  std::string text =
+      "too few replicas: objects.replicas is " + std::to_string(context_.config().replicas) +
+      ", but only " + std::to_string(write.slots.size()) + " of " +
+      std::to_string(std::max(roster_.size(), write.slots.size() + write.silent_count)) +
+      " live nodes can store the write";
   const auto add = [&text](std::size_t count, const char* what) {
     if (count > 0) text += ", " + std::to_string(count) + what;
   };
   add(write.full_count, " had no room or a failing disk");
   add(write.silent_count, " did not answer");
-  add(write.failed_count, " could not copy the data");
+  add(write.failed_count, " could not copy the data from the nodes that have it");
   if (write.full_count > 0)
     return {Kind::not_stored, text + "; delete objects, enlarge the cache or add nodes"};
   return {Kind::too_few_replicas, text + "; try again, start more nodes or lower objects.replicas"};

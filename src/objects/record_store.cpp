@@ -24,7 +24,10 @@ Result<JournalSummary> RecordStore::load(ByteView file) {
 
 void RecordStore::restore_state(const JournalSummary& summary) {
   state_.is_partial = summary.state ? summary.state->is_partial : table_.entries().empty();
-  if (summary.damaged_bytes > 0) return;  // it may lack records that its history names
+  if (summary.damaged_bytes > 0) {  // it may lack records that its history names
+    state_.is_partial = true;
+    return;
+  }
   if (summary.state) {
     state_ = *summary.state;
   } else if (!table_.entries().empty()) {  // of a release that wrote under the node's id
@@ -82,6 +85,11 @@ void RecordStore::release_surplus(const Record& record) {
   const RecordTable::Entry* entry = table_.find(record.name);
   if (entry != nullptr && entry->record.hash == record.hash && !record.has_holder(context_.self()))
     replace(record, false);
+}
+
+void RecordStore::keep_copy(const RecordTable::Entry& entry) {
+  journal_.append_lazily(entry.record, true);
+  replace(entry.record, true);
 }
 
 // The tombstone replaces this version and no other.

@@ -33,6 +33,8 @@ class RecordStore {
   /// Releases pieces that this node keeps although `record` names other holders. Does nothing if
   /// the table has another record by now.
   void release_surplus(const Record& record);
+  /// Holds the pieces, although the record does not name this node. Invalidates the entry.
+  void keep_copy(const RecordTable::Entry& entry);
   /// Removes a record that was deleted while this node was away, and whose tombstone is gone.
   void purge(const Record& record);
   /// Drops tombstones that are too old or too many.

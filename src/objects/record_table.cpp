@@ -18,6 +18,7 @@ void RecordTable::assign(Record record, bool is_held) {
   auto entry = std::make_unique<Entry>(Entry{std::move(record), is_held, name_hash, nullptr});
   const Record& added = entry->record;
   entry->next_in_bucket = std::exchange(toggle_hash(*entry).first, entry.get());
+  if (added.object) objects_.emplace(added.name, &added);
   if (!added.object) tombstones_.emplace(added.version.clock, added.name);
   for (const Piece& piece : added.pieces()) {
     for (const NodeId& holder : added.holders) ++locations_[{digest_prefix(piece.digest), holder}];
@@ -37,6 +38,7 @@ void RecordTable::erase(Entries::iterator position, bool is_retired) {
   Entry** link = &toggle_hash(entry).first;
   while (*link != &entry) link = &(*link)->next_in_bucket;
   *link = entry.next_in_bucket;
+  objects_.erase(record.name);
   if (!record.object) tombstones_.erase({record.version.clock, record.name});
   for (const Piece& piece : record.pieces()) {
     if (entry.is_held) held_pieces_.erase({digest_prefix(piece.digest), record.name});

@@ -59,6 +59,10 @@ class RecordTable {
   /// The held entries that have this piece.
   [[nodiscard]] std::vector<const Entry*> held_with(const Digest& digest) const;
   [[nodiscard]] const Entries& entries() const { return entries_; }
+  /// Without the tombstones.
+  [[nodiscard]] const std::map<std::string_view, const Record*>& objects() const {
+    return objects_;
+  }
   /// @pre there is one
   [[nodiscard]] std::uint64_t oldest_tombstone_clock() const { return tombstones_.begin()->first; }
   /// The holders of all objects that have this piece, and of recently replaced ones.
@@ -92,6 +96,7 @@ class RecordTable {
   void forget_location(const Location& location);
 
   Entries entries_;
+  std::map<std::string_view, const Record*> objects_;
   std::vector<Bucket> buckets_;  ///< empty until the first record
   std::vector<std::uint64_t> range_hashes_ = std::vector<std::uint64_t>(range_count);
   std::uint64_t root_hash_ = 0;

@@ -298,11 +298,10 @@ content::ObjectTable::Object TableCore::find(std::string_view space, std::string
 
 void TableCore::scan(std::string_view space, std::string_view first_key,
                      const content::ObjectTable::Visitor& visit) const {
-  const RecordTable::Entries& entries = table().entries();
-  for (auto next = entries.lower_bound(make_name(space, first_key));
-       next != entries.end() && space_of(next->first) == space; ++next) {
-    const auto& object = next->second->record.object;
-    if (object && !visit(key_of(next->first), object)) return;
+  const auto& objects = table().objects();
+  for (auto next = objects.lower_bound(make_name(space, first_key));
+       next != objects.end() && space_of(next->first) == space; ++next) {
+    if (!visit(key_of(next->first), next->second->object)) return;
   }
 }
 

@@ -376,6 +376,11 @@ std::string error_body(std::string_view code, std::string_view message, std::str
   return json_text(body) + "\n";
 }
 
+ApiResponse drain_outcome(const DrainInfo& info) {
+  if (info.state == "done") return json(to_json(info));
+  return fail(409, "NOT_DRAINED", "this node cannot be removed: " + info.problem, "");
+}
+
 ApiResponse handle_api(const ApiRequest& request, ApiSource& source) {
   const bool is_read = request.method == "GET" || request.method == "HEAD";
   if (is_read && request.path == "/livez") {

@@ -231,6 +231,9 @@ struct ApiResponse {
 ///         error bodies are {"error":{"code","message","hint"}}
 [[nodiscard]] ApiResponse handle_api(const ApiRequest& request, ApiSource& source);
 
+/// The answer to a POST of /api/v1/drain that has waited for the end: 409 if it failed.
+[[nodiscard]] ApiResponse drain_outcome(const DrainInfo& info);
+
 /// {"error":{"code","message","hint"}}
 [[nodiscard]] std::string error_body(std::string_view code, std::string_view message,
                                      std::string_view hint);

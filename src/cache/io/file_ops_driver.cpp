@@ -29,6 +29,10 @@ CacheError from_errno(int number) {
     case EPERM:
     case EROFS:
       return CacheError::denied;
+    case EMFILE:
+    case ENFILE:
+    case ENOMEM:
+      return CacheError::exhausted;
     default:
       return CacheError::io;
   }

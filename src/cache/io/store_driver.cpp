@@ -303,7 +303,7 @@ bool StoreDriver::holds(const Digest& digest, std::uint64_t size) {
 
 Result<void> StoreDriver::remove(const Digest& digest, bool keeps_sidecar) {
   const auto removed = remove_tree(paths_.blob(digest));
-  if (keeps_sidecar || !ops_.unlink(paths_.sidecar(digest))) count_orphan();
+  if (keeps_sidecar || !ops_.unlink(paths_.sidecar(digest))) ++orphan_count_;
   return removed;
 }
 
@@ -345,7 +345,7 @@ Result<void> StoreDriver::restore(const DamagedBlob& blob, const MidstateList& p
 Result<void> StoreDriver::remove_damaged(const Digest& digest, bool only_if_replaced) {
   const auto placed = ops_.stat(paths_.blob(digest));
   if (only_if_replaced && !placed) return placed.error();
-  if (!placed && placed.error() == CacheError::not_found) count_orphan();
+  if (!placed && placed.error() == CacheError::not_found) ++orphan_count_;
   return remove_tree(paths_.damaged(digest));
 }
 
@@ -400,12 +400,12 @@ std::optional<std::uint64_t> StoreDriver::proven_size(const Digest& digest) {
 
 Result<void> StoreDriver::write_midstates(const MidstateList& list) {
   const auto written = write_sidecar(list);
-  if (written) count_orphan();
+  if (written) ++orphan_count_;
   return written;
 }
 
-void StoreDriver::count_orphan() {
-  if (++orphan_count_ <= limits::sidecars_max) return;
+void StoreDriver::limit_sidecars() {
+  if (orphan_count_ <= limits::sidecars_max) return;
   // An eighth at once, so that the listing is rare, also when it fails.
   constexpr std::size_t keep = limits::sidecars_max / 8 * 7;
   orphan_count_ = keep;

@@ -155,9 +155,11 @@ class StoreDriver {
   [[nodiscard]] Result<MidstateList> read_midstates(const Digest& digest);
   /// The proven size that the sidecar remembers; nullopt without a readable one.
   [[nodiscard]] std::optional<std::uint64_t> proven_size(const Digest& digest);
-  /// Durable when it returns. Of the sidecars without a blob, the oldest go beyond
-  /// limits::sidecars_max.
+  /// Durable when it returns.
   Result<void> write_midstates(const MidstateList& list);
+  /// Deletes the oldest sidecars without a blob if they may be more than limits::sidecars_max. That
+  /// is seldom, and then takes a look at every sidecar.
+  void limit_sidecars();
 
   /// Of the file system below the data directory.
   [[nodiscard]] Result<DiskStats> disk_stats();
@@ -188,8 +190,6 @@ class StoreDriver {
   Result<void> remove_tree(const std::string& path);
   Result<void> take_lock();
   Result<void> write_sidecar(const MidstateList& list);
-  /// Counts a sidecar that may have no blob, and prunes them if they may be too many.
-  void count_orphan();
 
   const StorePaths paths_;
   FileOps& ops_;

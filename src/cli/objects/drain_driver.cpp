@@ -9,39 +9,36 @@
 #include <chrono>
 #include <thread>
 
-#include <unistd.h>
-
 namespace waggle::cli {
 namespace {
 
 constexpr auto drain_poll_interval = std::chrono::milliseconds(100);
-/// Between two lines of progress where standard error is no terminal.
-constexpr auto drain_line_interval = std::chrono::seconds(5);
 
 std::uint64_t drain_figure(const nlohmann::ordered_json& reply, const char* name) {
   return reply.value(name, std::uint64_t{0});
 }
 
-/// The last reply, or nullopt after the user was told that there is none.
+std::string drained_amount(const nlohmann::ordered_json& reply) {
+  const std::uint64_t count = drain_figure(reply, "objects");
+  return fmt::format("{} object{}, {}", count, count == 1 ? "" : "s",
+                     format_bytes(drain_figure(reply, "bytes")));
+}
+
+/// The last reply, or nullopt if waggled stops answering.
 std::optional<nlohmann::ordered_json> follow_handover(const Options& options,
                                                       std::optional<nlohmann::ordered_json> reply) {
+  if (const std::uint64_t count = drain_figure(*reply, "objects_left"); count > 0 && !options.json)
+    fmt::print(stderr, "handing over {}; this goes on until it ends or waggled stops\n",
+               drained_amount(*reply));
   Progress progress(options, "handing replicas over");
-  const bool prints_lines = !options.json && !terminal_traits(STDERR_FILENO).can_redraw;
-  auto next_line = std::chrono::steady_clock::now();
   while (reply && reply->value("state", "") == "running") {
     const std::uint64_t objects = drain_figure(*reply, "objects");
     const std::uint64_t bytes = drain_figure(*reply, "bytes");
-    const std::uint64_t objects_left = drain_figure(*reply, "objects_left");
-    const std::uint64_t bytes_left = drain_figure(*reply, "bytes_left");
     progress.set_totals(bytes, objects, "objects");
-    progress.set_done(bytes - bytes_left, objects - objects_left);
-    if (prints_lines && objects_left > 0 && std::chrono::steady_clock::now() >= next_line) {
-      next_line += drain_line_interval;
-      fmt::print(stderr, "handing over: {} of {} objects left, {}\n", objects_left, objects,
-                 format_bytes(bytes_left));
-    }
+    progress.set_done(bytes - drain_figure(*reply, "bytes_left"),
+                      objects - drain_figure(*reply, "objects_left"));
     std::this_thread::sleep_for(drain_poll_interval);
-    reply = fetch(options, "/api/v1/drain");
+    reply = api_object(call_api(options.api, "GET", "/api/v1/drain"));
   }
   return reply;
 }
@@ -62,7 +59,8 @@ bool is_too_old_to_drain(const Options& options, bool stays) {
 
 int run_drain(const Options& options, bool stays) {
   if (is_too_old_to_drain(options, stays)) return exit_failed;
-  auto reply = post(options, stays ? "/api/v1/drain?stay=true" : "/api/v1/drain");
+  auto reply =
+      post(options, stays ? "/api/v1/drain?wait=false&stay=true" : "/api/v1/drain?wait=false");
   if (!reply) return exit_failed;
   reply = follow_handover(options, std::move(reply));
   if (reply && options.json) print_json(*reply);
@@ -78,11 +76,9 @@ int run_drain(const Options& options, bool stays) {
     return exit_failed;
   }
   if (!options.json) {
-    const std::uint64_t objects = drain_figure(*reply, "objects");
     fmt::print(stderr, "{}; this node may be removed\n",
-               objects == 0 ? "no replicas to hand over"
-                            : fmt::format("handed over {} objects, {}", objects,
-                                          format_bytes(drain_figure(*reply, "bytes"))));
+               drain_figure(*reply, "objects") == 0 ? "no replicas to hand over"
+                                                    : "handed over " + drained_amount(*reply));
   }
   return exit_ok;
 }

@@ -75,7 +75,7 @@ struct Handler::Parts {
 
   asio::awaitable<std::optional<Error>> list_buckets(Call* call) {
     auto unready = co_await await_table(call);
-    if (unready) co_return unready;
+    if (unready && deps.stores.empty()) co_return unready;  // backed buckets need no other node
     std::map<std::string, std::uint64_t> buckets;
     for (const auto& store : deps.stores) buckets.emplace(store.first, 0);
     deps.table.scan(bucket_space, "", [&](std::string_view name, const auto& bucket) {

@@ -1,6 +1,7 @@
 // Translates between HTTP exchanges and ops::handle_api, and serves the web page.
 #include "node/admin/admin_server_driver.hpp"
 
+#include "mirror/small_blobs_driver.hpp"
 #include "node/admin/admin_service_driver.hpp"
 #include "node/admin/api_access.hpp"
 #include "node/error.hpp"
@@ -12,6 +13,7 @@
 #include <boost/url/parse.hpp>
 #include <boost/url/url_view.hpp>
 
+#include <chrono>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -63,6 +65,18 @@ asio::awaitable<void> send_web_file(mirror::HttpExchange* exchange, const ops::W
   head.headers.emplace_back("Content-Security-Policy", ops::web_content_security_policy);
   head.headers.emplace_back("Cache-Control", "no-cache");  // an upgrade replaces all files at once
   (void)co_await exchange->respond(std::move(head), std::move(response.body));
+}
+
+asio::awaitable<void> drain_and_wait(mirror::HttpExchange* exchange, AdminService* service,
+                                     bool stays) {
+  ops::DrainInfo info = service->drain(stays);
+  while (info.state == "running") {
+    co_await mirror::sleep_for(std::chrono::milliseconds(50));
+    if (exchange->client_gone()) co_return;
+    info = service->drain_progress();
+  }
+  ops::ApiResponse response = ops::drain_outcome(info);
+  co_await respond(exchange, std::move(response));
 }
 
 }  // namespace
@@ -120,6 +134,13 @@ asio::awaitable<void> AdminServer::serve(mirror::HttpExchange& exchange) {
     if (!matches || api.access < route.access) continue;
     co_await route.handler(exchange, api);
     co_return;
+  }
+  // A caller that knows nothing of hand-overs takes success as leave to remove the node.
+  if (path == "/api/v1/drain" && request.method == "POST" &&
+      api.access == ops::ApiRequest::Access::admin &&
+      query_parameter(request.target, "wait") != "false") {
+    const bool stays = query_parameter(request.target, "stay") == "true";
+    co_return co_await drain_and_wait(&exchange, &service_, stays);
   }
   // handle_api cannot wait, so the holders are asked and the doctor's checks run before it.
   if (path == "/api/v1/objects" && api.access != ops::ApiRequest::Access::health) {

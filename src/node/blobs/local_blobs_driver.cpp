@@ -18,8 +18,7 @@ cache::BlobHandle LocalBlobs::open(const Digest& digest) {
     const std::uint64_t size = own->size;
     auto file = deps_.payload.open_current(digest, size, Store::own);
     if (file) return *std::move(file);
-    // An intact file can fail to open too, for example when descriptors run out.
-    if (file.error() == cache::CacheError::io && deps_.store.holds(digest, size)) return nullptr;
+    if (file.error() == cache::CacheError::exhausted) return nullptr;
     discard(digest, Store::own,
             file.error() == cache::CacheError::not_found ? "is missing" : "is damaged");
     sweep();  // files are seldom deleted one at a time
@@ -116,6 +115,7 @@ void LocalBlobs::sweep(std::function<void()> done) {
         });
   };
   boost::asio::post(deps_.payload.workers(), std::move(job));
+  boost::asio::post(deps_.payload.committers(), [&store = deps_.store] { store.limit_sidecars(); });
 }
 
 }  // namespace waggle::node

@@ -3,9 +3,9 @@
 #pragma once
 
 #include "node/jobs/pins_driver.hpp"
-#include "node/jobs/scrub_driver.hpp"
 #include "node/jobs/verify_driver.hpp"
 #include "node/store/recovery_driver.hpp"
+#include "node/store/scrub_driver.hpp"
 #include "ops/http_api.hpp"
 
 #include <boost/asio/any_io_executor.hpp>

@@ -11,7 +11,6 @@ node_sources += files(
   'model_warm_driver.cpp',
   'object_job_driver.cpp',
   'pins_driver.cpp',
-  'scrub_driver.cpp',
   'snapshot_writer_driver.cpp',
   'verify_driver.cpp',
   'warm_directory.cpp',

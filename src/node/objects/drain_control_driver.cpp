@@ -47,6 +47,7 @@ DrainControl::DrainControl(const boost::asio::any_io_executor& executor, CoreLoo
 ops::DrainInfo DrainControl::start(bool stays) {
   stays_ = stays;
   is_following_ = true;
+  done_at_.reset();
   core_.distributor().drain(core_.now());
   core_.pump();
   const bool was_active = is_active();
@@ -78,6 +79,7 @@ void DrainControl::follow(bool is_watched) {
   const objects::HandoverStatus status = table_.handover();
   if (status.state == DrainState::failed) {
     is_following_ = false;
+    (void)cache::posix_file_ops().unlink(data_dir_ + std::string(JournalFile::drained_name));
     logger(LogModule::objects)
         .error("this node cannot be drained and stays a member: {}",
                printable_text(status.problem));

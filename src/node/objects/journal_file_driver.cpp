@@ -4,6 +4,7 @@
 #include "cache/error.hpp"
 #include "node/error.hpp"
 #include "node/system/log_driver.hpp"
+#include "node/system/state_files_driver.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -41,10 +42,14 @@ void JournalFile::load(const Reader& read) {
     throw StartError(1, path_ +
                             " is not an object journal, or its header is damaged; move it away and "
                             "restart, and this node copies the object table from other members");
-  if (summary->damaged_bytes > 0)
+  if (summary->damaged_bytes > 0) {
+    const bool is_kept =
+        write_file_atomically(path_ + ".damaged", std::string(as_text(bytes)), 0644).has_value();
     logger(LogModule::objects)
-        .warn("{}: skipped {} damaged bytes; the other nodes supply those records", path_,
-              summary->damaged_bytes);
+        .error(
+            "{}: skipped {} damaged bytes; their records are lost unless another node has them{}",
+            path_, summary->damaged_bytes, is_kept ? ". A copy is kept as journal.damaged" : "");
+  }
   if (summary->valid_bytes < bytes.size()) check(file->truncate(summary->valid_bytes));
   // The last run may have been killed before its sync.
   check(file->sync());

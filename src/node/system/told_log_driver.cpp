@@ -7,6 +7,7 @@
 #include "node/system/state_files_driver.hpp"
 
 #include <algorithm>
+#include <cerrno>
 
 #include <fcntl.h>
 #include <unistd.h>
@@ -42,7 +43,10 @@ Result<ToldLogFile> ToldLogFile::open(const std::string& data_dir,
                          std::equal(file.header_.begin(), file.header_.end(), bytes.begin());
     if (is_ours) file.state_ = read_told(bytes.subspan(begin)).state;
   }
-  if (const auto written = file.rewrite(); !written) return written.error();
+  // A node must start on a full disk, so that its objects can be read and deleted.
+  const auto written = file.rewrite();
+  if (!written && written.error().value() != ENOSPC && written.error().value() != EDQUOT)
+    return written.error();
   return file;
 }
 

@@ -15,7 +15,8 @@ namespace waggle::node {
 class ToldLogFile {
  public:
   /// Reads data_dir/told, if it is there. A file of another cluster is the same as none.
-  /// @return the system's error when it is there and cannot be read or written
+  /// @return the system's error when it is there and cannot be read or written, except
+  /// for a full disk
   [[nodiscard]] static Result<ToldLogFile> open(const std::string& data_dir,
                                                 const std::string& cluster_name);
 

@@ -48,7 +48,7 @@ class History {
 
 /// What the journal keeps besides records.
 struct TableState {
-  /// The table began empty and has not been compared with a whole one.
+  /// The table began empty or was damaged, and has not been compared with a whole one since.
   bool is_partial = true;
   std::uint64_t writer = 0;  ///< under which this node writes
   History history;

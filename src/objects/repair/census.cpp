@@ -14,10 +14,17 @@ constexpr Duration census_interval_per_name = std::chrono::microseconds(50);
 constexpr Duration census_retry_delay = std::chrono::milliseconds(400);
 constexpr Duration census_check_interval = std::chrono::milliseconds(100);
 constexpr std::uint32_t census_attempts_max = 5;
+constexpr std::uint64_t held_count_slack = 2000;
 constexpr std::size_t names_per_report_max = 16'384;
 
 /// The positions in a report's `values`.
-enum ReportField : std::uint8_t { field_synced, field_replicas, field_hash, field_count };
+enum ReportField : std::uint8_t {
+  field_synced,
+  field_replicas,
+  field_hash,
+  field_count,
+  field_held
+};
 
 }  // namespace
 
@@ -54,7 +61,7 @@ void Census::answer(const NodeId& to, const Request& request, bool is_synced) {
   const std::set<std::uint64_t>& lacking = store_.lacking();
   Message report{Message::Kind::report, request.id};
   report.values = {is_synced ? 1U : 0U, context_.config().replicas, store_.lacking_hash(),
-                   lacking.size()};
+                   lacking.size(), store_.table().totals().held_objects};
   if (!is_synced || lacking.empty() || store_.lacking_hash() == request.known_hash ||
       to == context_.self())
     return context_.send(to, std::move(report), Host::Route::datagram);
@@ -73,7 +80,13 @@ void Census::take_report(const NodeId& from, const Message& message) {
   if (message.id != round_id_ || question == questions_.end()) return;
   const std::uint64_t count = message.value(field_count);
   std::vector<std::uint64_t>& received = question->second.received;
-  if (message.value(field_synced) == 0 || count > 2 * context_.config().limits.objects_max) {
+  // A holder cannot report on records that it has lost. Writes under way explain a small
+  // difference.
+  const std::uint64_t named = question->second.named_count;
+  const bool knows_its_records =
+      message.value(field_held) + std::min(named / 2, held_count_slack) >= named;
+  if (message.value(field_synced) == 0 || !knows_its_records ||
+      count > 2 * context_.config().limits.objects_max) {
     reports_.erase(from);
   } else if (count > 0 && message.hashes.empty()) {  // as it reported before
     const auto known = reports_.find(from);
@@ -121,7 +134,7 @@ void Census::begin_round() {
   questions_.clear();
   for (const auto& [holders, count] : store_.table().holder_sets()) {
     for (const NodeId& node : holders) {
-      if (roster_.is_live(node) && !context_.is_legacy(node)) questions_[node];
+      if (roster_.is_live(node) && !context_.is_legacy(node)) questions_[node].named_count += count;
     }
   }
   std::erase_if(reports_, [this](const auto& entry) { return !questions_.contains(entry.first); });

@@ -53,6 +53,7 @@ class Census {
   };
   /// A member that has yet to answer in this round.
   struct Question {
+    std::uint64_t named_count = 0;  ///< records that name it
     std::uint32_t unanswered = 0;
     TimePoint retry_at{};
     std::vector<std::uint64_t> received;  ///< the first parts of its report

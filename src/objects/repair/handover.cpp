@@ -21,7 +21,7 @@ constexpr std::size_t entries_per_step_max = 20'000;
 }  // namespace
 
 void Handover::begin() {
-  if (context_.is_retiring()) return;
+  if (status_.state == HandoverState::running) return;
   context_.set_retiring(true);
   status_ = {HandoverState::running, table_.totals().held_objects, table_.totals().held_bytes};
   next_step_ = unhindered_at_ = context_.now();
@@ -61,7 +61,8 @@ std::optional<std::string> Handover::find_obstacle(bool is_synced) {
     if (hindered < members_timeout) return std::nullopt;
     return "objects.replicas is " + std::to_string(replicas) + ", but only " +
            std::to_string(other_count()) +
-           " other nodes are up and not draining; add nodes, lower objects.replicas on all nodes, "
+           (other_count() == 1 ? " other node is" : " other nodes are") +
+           " up and not draining; add nodes, lower objects.replicas on all nodes, "
            "or delete the local buckets";
   }
   unhindered_at_ = context_.now();

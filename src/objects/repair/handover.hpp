@@ -29,8 +29,7 @@ class Handover {
         coordinator_(coordinator),
         repairer_(repairer) {}
 
-  /// Does nothing while a hand-over is running or done. After a failure the node stores replicas
-  /// again.
+  /// Does nothing while a hand-over is running. After a failure the node stores replicas again.
   void begin();
   /// @param is_synced  the table is
   void advance(bool is_synced);

@@ -39,6 +39,18 @@ std::optional<RepairPlanner::Repair> RepairPlanner::plan(const RecordTable::Entr
   return repair;
 }
 
+bool RepairPlanner::can_rescue(const RecordTable::Entry& entry) const {
+  const auto has_lost_it = [&](const NodeId& node) {
+    return roster_.is_live(node) ? census_.state_of(node, entry.name_hash) == CopyState::absent
+                                 : roster_.is_lost(node);
+  };
+  const auto is_here = [this](const Piece& piece) { return context_.host().has(piece); };
+  const Record& record = entry.record;
+  return !entry.is_held && !record.holders.empty() &&
+         std::ranges::all_of(record.holders, has_lost_it) &&
+         std::ranges::all_of(record.pieces(), is_here);
+}
+
 RepairPlanner::Repair RepairPlanner::restore() const {
   Repair repair;
   repair.plan.holders = {context_.self()};

@@ -25,6 +25,8 @@ class RepairPlanner {
 
   /// @param has_copy  this node has all pieces  @pre the entry is held
   [[nodiscard]] std::optional<Repair> plan(const RecordTable::Entry& entry, bool has_copy) const;
+  /// True if the object's holders are gone or lack it, and this node has it in its cache.
+  [[nodiscard]] bool can_rescue(const RecordTable::Entry& entry) const;
 
  private:
   /// Restores this node's copy, and changes no record.

@@ -11,6 +11,8 @@ namespace waggle::objects {
 namespace {
 
 constexpr std::size_t repairs_max = 16;
+/// Repairs that have failed before leave room for the others.
+constexpr std::size_t retries_max = repairs_max / 2;
 /// Further changes are left to a sweep.
 constexpr std::size_t suspects_max = 4096;
 constexpr std::size_t step_work_max = 1000;
@@ -26,6 +28,7 @@ constexpr Duration move_retry_max = std::chrono::minutes(10);
 constexpr std::uint64_t retry_bytes_per_second = 8 * limits::MiB;
 constexpr std::uint32_t hopeless_failures = 4;
 constexpr std::size_t hopeless_failures_in_a_row = 1024;
+constexpr Duration hopeless_time = std::chrono::seconds(10);
 
 }  // namespace
 
@@ -43,9 +46,10 @@ void Repairer::members_changed(const Roster::Change& change) {
     failures_.clear();
     retries_.clear();
     hopeless_count_ = failures_in_a_row_ = 0;
+    progress_at_ = context_.now();
     sweep_by(context_.now());
   }
-  take_due_work();
+  take_due_losses();
   if (!change.departed.empty())
     losses_due_.push_back(context_.now() + context_.config().repair_after);
 }
@@ -55,11 +59,9 @@ void Repairer::start_over() {
   sweep_next_.reset();
 }
 
-void Repairer::take_due_work() {
+void Repairer::take_due_losses() {
   const TimePoint now = context_.now();
   for (; !losses_due_.empty() && losses_due_.front() <= now; losses_due_.pop_front()) sweep_by(now);
-  while (!retries_.empty() && retries_.begin()->first <= now && suspects_.size() < suspects_max)
-    suspects_.push_back(std::move(retries_.extract(retries_.begin()).value().second));
 }
 
 void Repairer::suspect(std::string name) {
@@ -81,7 +83,7 @@ void Repairer::advance() {
   const TimePoint now = context_.now();
   if (deadline() > now) return;
   next_step_ = now + step_interval;
-  take_due_work();
+  take_due_losses();
   const RecordTable& table = store_.table();
   if (!sweep_next_ && next_sweep_ <= now) {
     sweep_next_.emplace();
@@ -93,21 +95,34 @@ void Repairer::advance() {
   while (!suspects_.empty() && may_go_on()) {
     const std::string name = std::move(suspects_.front());
     suspects_.pop_front();
-    const RecordTable::Entry* entry = table.find(name);
-    if (entry != nullptr && entry->is_held) {
-      work += inspect(*entry);
-    } else {
-      forget_failure(name);
-    }
+    work += inspect_named(name, false);
   }
+  while (next_retry() <= now && may_go_on())
+    work += inspect_named(retries_.extract(retries_.begin()).value().second, true);
   if (!sweep_next_) return;
   auto next = table.entries().lower_bound(*sweep_next_);
-  for (; next != table.entries().end() && may_go_on(); ++next) work += inspect(*next->second);
+  while (next != table.entries().end() && may_go_on()) {
+    const RecordTable::Entry& entry = *(next++)->second;
+    work += inspect(entry, false);
+    if (planner_.can_rescue(entry)) store_.keep_copy(entry);
+  }
   if (next == table.entries().end()) return sweep_next_.reset();
   sweep_next_ = next->first;
 }
 
-std::size_t Repairer::inspect(const RecordTable::Entry& entry) {
+TimePoint Repairer::next_retry() const {
+  if (retries_.empty() || retrying_.size() >= retries_max) return never;
+  return std::max(retries_.begin()->first, retry_after_);
+}
+
+std::size_t Repairer::inspect_named(const std::string& name, bool is_retry) {
+  const RecordTable::Entry* entry = store_.table().find(name);
+  if (entry != nullptr && entry->is_held) return inspect(*entry, is_retry);
+  forget_failure(name);
+  return 1;
+}
+
+std::size_t Repairer::inspect(const RecordTable::Entry& entry, bool is_retry) {
   const Record& record = entry.record;
   if (!entry.is_held || repairing_.contains(record.name)) return 1;
   const std::size_t work = record.pieces().size();
@@ -117,8 +132,8 @@ std::size_t Repairer::inspect(const RecordTable::Entry& entry) {
     forget_failure(record.name);
     return work;
   }
-  const auto failure = failures_.find(record.name);
-  if (failure != failures_.end() && failure->second.retry_at > context_.now()) return work;
+  if (!is_retry && failures_.contains(record.name)) return work;
+  if (is_retry) retrying_.insert(record.name);
   Coordinator::Plan plan = repair->plan;
   plan.records.push_back(record);
   plan.done = [this, name = record.name, kind = *std::move(repair)](Coordinator::Outcome outcome) {
@@ -132,6 +147,7 @@ std::size_t Repairer::inspect(const RecordTable::Entry& entry) {
 void Repairer::finished(const std::string& name, const RepairPlanner::Repair& kind,
                         Coordinator::Outcome outcome) {
   repairing_.erase(name);
+  retrying_.erase(name);
   const RecordTable::Entry* entry = store_.table().find(name);
   const Record record = outcome.records.front();
   if (outcome.failure || outcome.is_superseded) {
@@ -146,6 +162,7 @@ void Repairer::finished(const std::string& name, const RepairPlanner::Repair& ki
   }
   forget_failure(name);
   failures_in_a_row_ = 0;
+  progress_at_ = context_.now();
   if (kind.plan.only_copies) {
     if (entry != nullptr && store_.check_copy(*entry)) suspect(name);
     return;
@@ -160,7 +177,7 @@ void Repairer::finished(const std::string& name, const RepairPlanner::Repair& ki
 void Repairer::note_failure(const RecordTable::Entry& entry, bool is_urgent) {
   const TimePoint now = context_.now();
   const std::string& name = entry.record.name;
-  next_step_ = now + pause_after_failure;
+  retry_after_ = now + pause_after_failure;
   ++failures_in_a_row_;
   Failure& failure = failures_[name];
   retries_.erase({failure.retry_at, name});
@@ -183,17 +200,19 @@ void Repairer::forget_failure(const std::string& name) {
 
 std::optional<std::string> Repairer::obstacle() const {
   const std::uint64_t held = store_.table().totals().held_objects;
-  const bool is_stuck = hopeless_count_ >= held || failures_in_a_row_ >= hopeless_failures_in_a_row;
+  const bool is_stuck =
+      hopeless_count_ >= held || (failures_in_a_row_ >= hopeless_failures_in_a_row &&
+                                  !sweep_next_ && context_.now() - progress_at_ >= hopeless_time);
   return held > 0 && is_stuck ? std::optional(last_problem_) : std::nullopt;
 }
 
 TimePoint Repairer::deadline() const {
-  const bool has_work = store_.table().totals().held_objects > 0 || !failures_.empty();
+  const bool has_work = !store_.table().holder_sets().empty() || !failures_.empty();
   if (!has_work || repairing_.size() >= repairs_max) return never;
   if (sweep_next_ || !suspects_.empty()) return next_step_;
-  return std::max(next_step_,
-                  std::min({next_sweep_, losses_due_.empty() ? never : losses_due_.front(),
-                            retries_.empty() ? never : retries_.begin()->first}));
+  return std::max(
+      next_step_,
+      std::min({next_sweep_, losses_due_.empty() ? never : losses_due_.front(), next_retry()}));
 }
 
 }  // namespace waggle::objects

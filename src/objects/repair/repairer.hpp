@@ -48,12 +48,16 @@ class Repairer {
   };
 
   /// Starts a repair if the entry needs one. Returns the work done, in pieces looked at.
-  std::size_t inspect(const RecordTable::Entry& entry);
+  /// @param is_retry  it may be one that has failed before
+  std::size_t inspect(const RecordTable::Entry& entry, bool is_retry);
+  std::size_t inspect_named(const std::string& name, bool is_retry);
+  /// When the next failed repair may be tried again.
+  [[nodiscard]] TimePoint next_retry() const;
   void finished(const std::string& name, const RepairPlanner::Repair& kind,
                 Coordinator::Outcome outcome);
   void note_failure(const RecordTable::Entry& entry, bool is_urgent);
   void forget_failure(const std::string& name);
-  void take_due_work();
+  void take_due_losses();
   /// Sweeps by `time` at the latest.
   void sweep_by(TimePoint time);
 
@@ -70,6 +74,9 @@ class Repairer {
   TimePoint next_step_{};
   std::map<std::string, Failure> failures_;
   std::set<std::pair<TimePoint, std::string>> retries_;
+  std::set<std::string> retrying_;  ///< a part of repairing_
+  TimePoint retry_after_{};
+  TimePoint progress_at_{};         ///< of the last success, or of starting over
   std::size_t hopeless_count_ = 0;  ///< of failures_, those that have failed repeatedly
   std::size_t failures_in_a_row_ = 0;
   std::string last_problem_;

@@ -136,9 +136,31 @@ TEST_SUITE("objects/ordering") {
     Bytes& journal = world.node(0).journal;
     for (std::size_t at = 0; (at = as_text(journal).find("damaged", at)) != std::string::npos;)
       journal[at] ^= std::byte{1};
+    world.node(0).side = 1;
     world.node(0).start();
+    world.run_for(60s);
+    CHECK(!world.node(0).core().is_synced());
+    world.node(0).side = 0;
     CHECK(world.settle() == "");
     CHECK(World::value_at(world.node(0), "damaged") == "v1");
+  }
+
+  TEST_CASE("a partner that loses its journal during a comparison causes no purge") {
+    World world({.nodes = 2});
+    for (int i = 0; i < 200; ++i) world.wait(world.put(world.node(0), std::to_string(i), 0));
+    world.wait(world.remove(world.node(0), "other"));
+    let_days_pass(world, 31);
+    world.node(1).side = 1;
+    SimulatedNode& added = world.add_node();
+    added.clock_offset = world.node(0).clock_offset;
+    REQUIRE(world.run_until([&] { return added.core().status().objects >= 10; }, 5s));
+    world.node(0).crash();
+    world.node(0).wipe();
+    world.node(0).start();
+    world.run_for(5s);
+    world.node(1).side = 0;
+    CHECK(world.settle() == "");
+    CHECK(added.core().status().objects == 200);
   }
 
   TEST_CASE("one node at a time has a lock, until it releases it or dies") {

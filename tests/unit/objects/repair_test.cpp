@@ -138,6 +138,47 @@ TEST_SUITE("objects/repair") {
     CHECK(world.settle() == "");
   }
 
+  TEST_CASE("many objects that cannot be repaired do not keep the others waiting") {
+    World::Options options{.nodes = 2};
+    options.table.replicas = 1;
+    World world(options);
+    for (int i = 0; i < 400; ++i) world.wait(world.put(world.node(0), "a" + std::to_string(i)));
+    const std::set<Digest> lost = world.node(0).blobs;
+    world.wait(world.put(world.node(0), "z"));
+    for (const Digest& digest : lost) world.node(0).blobs.erase(digest);
+    world.node(0).copy_time_min = 2s;
+    World::begin_drain(world.node(0));
+    CHECK(world.run_until([&] { return !world.node(1).blobs.empty(); }, 5min));
+  }
+
+  TEST_CASE("a cached copy rescues an object whose holders are gone") {
+    World::Options options{.nodes = 4};
+    options.table.repair_after = 1s;
+    World world(options);
+    put_numbered(world, 1);
+    const Digest digest = *world.node(0).blobs.begin();
+    const auto holders = world.keepers("0");
+    SimulatedNode& reader =
+        *std::ranges::find_if(world.nodes(), [](const auto& node) { return node.holds.empty(); });
+    reader.blobs.insert(digest);
+    reader.hold(digest);  // no cache pressure
+    for (SimulatedNode* holder : holders) holder->crash();
+    world.run_for(10s);
+    reader.release(digest, 0);
+    CHECK(world.settle() == "");
+  }
+
+  TEST_CASE("a repeated drain does not repeat an outdated success") {
+    World world({});
+    put_numbered(world, 3);
+    World::begin_drain(world.node(0));
+    world.run_for(5s);
+    REQUIRE(world.node(0).core().handover().state == DrainState::done);
+    world.node(1).crash();
+    world.run_for(5s);
+    CHECK(drain(world, world.node(0)).state == DrainState::failed);
+  }
+
   TEST_CASE("a deletion succeeds when all disks are full") {
     World world({.nodes = 2});
     put_numbered(world, 2, 0);

@@ -93,7 +93,7 @@ def _(context):
              "only the live object is on the disks", every=0.5)
 
 
-@case("on completely full disks objects can be deleted and uploads aborted, for good")
+@case("on completely full disks objects can be deleted and uploads aborted, also after a restart")
 def _(context):
     cluster = idle_nodes(context, 2)
     nodes = cluster.nodes
@@ -121,10 +121,12 @@ def _(context):
                    "DeleteObjects")
     fill()
     expect_success(upload.abort(nodes[1]), "the abort")
-    for node, disk in zip(nodes, disks, strict=True):
+    for node in nodes:
         node.kill9()
-        disk.free()
+    fill()
     cluster.start()
+    client(nodes[0]).delete(LOCAL, "kept-0")
+    del contents["kept-0"]
     expect_bucket(nodes, contents)
 
 

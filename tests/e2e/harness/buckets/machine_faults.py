@@ -12,7 +12,7 @@ from ..image import MIB
 from .replicas import data_dir
 
 DAY = 86_400
-_SHIM = "tests/clock_ahead/machine_faults.so"
+_SHIM = "tests/machine_faults/machine_faults.so"
 
 
 def can_preload():

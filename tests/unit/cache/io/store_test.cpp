@@ -351,7 +351,8 @@ TEST_SUITE("cache/store_driver") {
   }
 
   TEST_CASE(
-      "a blob whose size is not the proven one is removed at start; a broken sidecar at its first "
+      "a blob whose size is not the proven one is set aside at start; a broken sidecar at its "
+      "first "
       "read") {
     const ScratchDirectory scratch;
     const TestBlob shortened(5000, 12);
@@ -371,7 +372,7 @@ TEST_SUITE("cache/store_driver") {
     const auto found = store->recover();
     REQUIRE(found->blobs.size() == 1);
     CHECK(found->blobs[0].digest == other.digest);
-    CHECK(found->removed == 1);
+    CHECK(found->damaged == std::vector{shortened.digest});
     CHECK(store->read_midstates(other.digest).error() == CacheError::corrupt);
     CHECK(store->read_midstates(other.digest).error() == CacheError::not_found);
     REQUIRE(store->write_midstates({other.digest, 5000, {}}));

@@ -99,6 +99,14 @@ TEST_SUITE("node/replica_rules") {
     CHECK(!fits(4097));
   }
 
+  TEST_CASE("a full cache evicts also when it has as many keepers as one eviction may test") {
+    ReplicaNode node;
+    for (int i = 0; i < 2000; ++i)
+      node.distributor.content_found({}, testing::digest_named(std::to_string(i)), 50'000, {});
+    CHECK(node.distributor.make_room({}, 60'000));
+    CHECK(node.take_removals().size() == 2);
+  }
+
   TEST_CASE("a new layer is announced however many blobs the node has") {
     ReplicaNode node;
     node.distributor.store_scanned({});

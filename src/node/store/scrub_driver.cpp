@@ -1,5 +1,5 @@
 // After an absence the scrub catches up in small stretches, at a bounded rate.
-#include "node/jobs/scrub_driver.hpp"
+#include "node/store/scrub_driver.hpp"
 
 #include "base/io/read_file_driver.hpp"
 #include "node/system/state_files_driver.hpp"
