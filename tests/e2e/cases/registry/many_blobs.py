@@ -1,15 +1,17 @@
 """More blobs in a short time than any table of a node has entries, and a larger one than its cache takes."""
 
 import concurrent.futures
+import pathlib
 import resource
 
-from harness.cases import case, expect, expect_equal
+from harness.cases import case, expect, expect_equal, long_case
 from harness.clients import HOST, http_get
 from harness.mock_registry import MockRegistry, digest_of
 from harness.process import wait_for
 
 BLOBS = 1100  # a node has at most 1,024 swarms, and a session 1,024 open blobs
 DESCRIPTORS = 1024
+INDEX_BLOBS = 65_536  # of one node
 
 
 def failures(node, blobs):
@@ -57,3 +59,22 @@ def _(context):
     cluster.wait_joined()
     wait_for(lambda: (small.api(f"blobs/{digest_of(body)}") or {}).get("holders"), 20, "it is announced")
     expect_equal(failures(small, blobs), [], "at the node with the small cache")
+
+
+@long_case("a node with more blobs than the index takes still announces a new one")
+def _(context):
+    registry, body = MockRegistry(context.scratch), b"layer" * 1000
+    blobs = {registry.add_blob("team/app", body): body}
+    cluster = context.idle_cluster(registry, 2)
+    full, peer = cluster.nodes
+    for number in range(INDEX_BLOBS + 100):
+        old = b"old %d" % number
+        name = digest_of(old).removeprefix("sha256:")
+        path = pathlib.Path(full.config["node"]["data_dir"], "blobs", "sha256", name[:2], name)
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.write_bytes(old)
+    cluster.start(deadline=90)
+    expect_equal(failures(full, blobs), [], "at the full node")
+    wait_for(lambda: (peer.api(f"blobs/{digest_of(body)}") or {}).get("holders"), 30, "it is announced")
+    registry.stop()
+    expect_equal(failures(peer, blobs), [], "at the peer, without the registry")
