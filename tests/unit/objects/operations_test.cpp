@@ -104,6 +104,7 @@ class Operator {
     if (world_.prng().chance(0.5)) node.journal = journal;
     node.copy_time_min = 300ms;
     node.start();
+    for (SimulatedNode* witness : members_) (void)is_clean(*witness);
     load(2s);
     node.copy_time_min = {};
   }
@@ -180,7 +181,12 @@ class Operator {
       }
       chunk <<= 1U;
     }
-    for (SimulatedNode* node : members_) node->verify();
+    for (SimulatedNode* node : members_) {
+      node->copy_time_min = 300ms;
+      node->verify();
+    }
+    for (SimulatedNode* witness : members_) (void)is_clean(*witness);
+    for (SimulatedNode* node : members_) node->copy_time_min = {};
   }
 
   void fill_disk() {
@@ -262,7 +268,7 @@ class Operator {
 TEST_SUITE("objects/operations") {
   TEST_CASE("random operations and faults lose no write, and a clean status is true") {
     const std::uint64_t first = number_from_environment("WAGGLE_OBJECT_FIRST_SEED", 1);
-    const std::uint64_t count = number_from_environment("WAGGLE_OBJECT_SEEDS", 3);
+    const std::uint64_t count = number_from_environment("WAGGLE_OBJECT_SEEDS", 5);
     for (std::uint64_t seed = first; seed < first + count; ++seed) {
       CAPTURE(seed);
       CHECK(Operator(seed).run(8) == "");
