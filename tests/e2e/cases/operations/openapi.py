@@ -96,7 +96,7 @@ def check_no_other_methods(proxy):
 def run_schemathesis(scratch, proxy, known, *options):
     run = scratch.start("schemathesis", [
         SCHEMATHESIS, "run", f"{proxy.url}/openapi.yaml", "--url", proxy.url, "--checks", CHECKS, "--no-color",
-        "--exclude-path", "/api/v1/drain", "--generation-database", "none", "--suppress-health-check", "all",
+        "--exclude-operation-id", "drain", "--generation-database", "none", "--suppress-health-check", "all",
         "--warnings", "off", "--request-timeout", "60", "--max-redirects", "0", *options],
         cwd=scratch.dir("schemathesis"),
         env={"SCHEMATHESIS_HOOKS": str(Path(ROOT, "tests", "e2e", "harness", "operations", "schemathesis_hooks.py")),
