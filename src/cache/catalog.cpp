@@ -47,7 +47,7 @@ void Catalog::list(Copies::const_iterator copy) {
   if (entry.pinned) {
     pinned_disk_bytes_ += entry.size + overhead_of(entry.size);
   } else {
-    by_use_.insert({!entry.redundant, entry.last_use, key});
+    by_use_.insert({!entry.redundant, entry.last_use, key, &entry});
   }
 }
 

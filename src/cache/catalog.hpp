@@ -16,6 +16,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <tuple>
 
 namespace waggle::cache {
 
@@ -49,6 +50,7 @@ class Catalog {
   /// @param block_bytes  the unit in which files take space; 0: only their content counts
   explicit Catalog(std::uint64_t quota_bytes, std::uint64_t block_bytes = 0)
       : quota_bytes_(quota_bytes), block_bytes_(block_bytes) {}
+  Catalog(Catalog&&) = default;  // no copies: by_use() points into copies()
 
   [[nodiscard]] std::uint64_t quota_bytes() const { return quota_bytes_; }
   /// A smaller quota takes effect on new downloads at once, on what is stored by eviction.
@@ -117,7 +119,11 @@ class Catalog {
     bool is_needed = true;  ///< not redundant
     TimePoint last_use;
     CopyKey copy;
-    auto operator<=>(const UseKey&) const = default;
+    const CopyEntry* entry = nullptr;
+    bool operator<(const UseKey& other) const {
+      return std::tie(is_needed, last_use, copy) <
+             std::tie(other.is_needed, other.last_use, other.copy);
+    }
   };
   /// The copies that are not pinned: redundant ones first, then the least recently used.
   [[nodiscard]] const std::set<UseKey>& by_use() const { return by_use_; }

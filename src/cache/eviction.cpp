@@ -12,7 +12,7 @@ std::vector<Victim> surplus_partials(const Catalog& catalog, const CopyKey* spar
   std::vector<Victim> victims;
   for (const auto& use : catalog.by_use()) {
     if (partials - victims.size() <= Eviction::partials_kept) break;
-    const CopyEntry& entry = catalog.copies().at(use.copy);
+    const CopyEntry& entry = *use.entry;
     const bool is_spared = spare != nullptr && use.copy == *spare;
     if (use.copy.origin && entry.users == 0 && !is_spared)
       victims.push_back({.copy = use.copy, .bytes = entry.bytes, .keeper = false});
@@ -45,21 +45,21 @@ RoomDecision Eviction::choose(const Catalog& catalog, std::uint64_t needed,
     decision.victims.push_back({.copy = key, .bytes = entry.bytes, .keeper = keeper});
     freed += entry.bytes + catalog.overhead_of(entry.size);
   };
-  std::vector<const CopyKey*> keepers;
+  std::vector<const Catalog::UseKey*> keepers;
   for (const auto& use : catalog.by_use()) {
     if (freed >= needed) break;
-    const CopyEntry& entry = catalog.copies().at(use.copy);
+    const CopyEntry& entry = *use.entry;
     if (entry.users > 0 || (spare != nullptr && use.copy == *spare)) continue;
     // Only complete blobs are kept for the cluster, and not those that lie here twice.
     if (!entry.redundant && !use.copy.origin && is_keeper(use.copy.digest)) {
-      keepers.push_back(&use.copy);
+      keepers.push_back(&use);
     } else {
       take(use.copy, entry, false);
     }
   }
-  for (const CopyKey* key : keepers) {
+  for (const Catalog::UseKey* use : keepers) {
     if (freed >= needed) break;
-    take(*key, catalog.copies().at(*key), true);
+    take(use->copy, *use->entry, true);
   }
   decision.possible = freed >= needed;
   return decision;

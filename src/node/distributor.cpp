@@ -29,6 +29,7 @@ constexpr Duration bulk_wait_max = std::chrono::seconds(3);
 
 /// Each costs a look at all holders: beyond, age alone decides.
 constexpr std::size_t keeper_tests_max = 2'000;
+constexpr Duration keeper_verdict_age_max = std::chrono::seconds(1);
 
 /// A former replica stays this long for reads under way, and as long as they take at this rate.
 constexpr Duration obsolete_time_min = std::chrono::seconds(30);
@@ -380,9 +381,16 @@ void Distributor::announce_name(TimePoint now, const gossip::NameRecord& name,
 }
 
 cache::KeeperTest Distributor::keeper_test() {
+  if (now_ - keepers_since_ > keeper_verdict_age_max) {
+    keepers_ = {};
+    keepers_since_ = now_;
+  }
   return [this, tests = std::size_t{0}](const Digest& digest) mutable {
-    return ++tests <= keeper_tests_max &&
-           cache::is_keeper(id_key_, self_, holders_of(digest), digest);
+    if (++tests > keeper_tests_max) return false;
+    if (keepers_.contains(digest)) return true;
+    if (!cache::is_keeper(id_key_, self_, holders_of(digest), digest)) return false;
+    keepers_.insert(digest);
+    return true;
   };
 }
 

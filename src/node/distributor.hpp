@@ -25,6 +25,7 @@
 #include <optional>
 #include <set>
 #include <span>
+#include <unordered_set>
 #include <variant>
 #include <vector>
 
@@ -291,6 +292,9 @@ class Distributor final : private transfer::ClusterView {
   std::map<NodeId, std::deque<WaitingBulk>> waiting_bulk_;
   std::map<SwarmId, transfer::SwarmKey> partials_;  ///< what each open swarm writes to
   std::map<Digest, OtherCopy> other_store_;         ///< containerd's
+  /// Found to be keepers lately. Every eviction passes over the same old ones.
+  std::unordered_set<Digest> keepers_;
+  TimePoint keepers_since_{};
   cache::Holds holds_;
   bool knows_replicas_ = true;
   std::function<bool(const Digest&)> is_piece_;

@@ -126,7 +126,7 @@ std::size_t Repairer::inspect(const RecordTable::Entry& entry, bool is_retry) {
   const Record& record = entry.record;
   if (!entry.is_held || repairing_.contains(record.name)) return 1;
   const std::size_t work = record.pieces().size();
-  const bool has_copy = store_.check_copy(entry);
+  const bool has_copy = !store_.lacking().contains(entry.name_hash) || store_.check_copy(entry);
   auto repair = planner_.plan(entry, has_copy);
   if (!repair) {
     forget_failure(record.name);

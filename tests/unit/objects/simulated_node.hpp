@@ -84,6 +84,7 @@ class SimulatedNode final : public Host {
 
   /// The worst cache pressure: whatever is not held goes.
   void evict() {
+    report_missing_files();
     if (!core_->is_synced()) return;
     const auto is_free = [this](const Digest& digest) { return !holds.contains(digest); };
     std::erase_if(blobs, is_free);
@@ -142,12 +143,8 @@ class SimulatedNode final : public Host {
   }
   void handle_transfer(const NodeId& /*from*/, Message /*message*/) override {}
   void check_files() override {
-    after(some_time(), [this](TableCore& core, TimePoint now) {
-      for (const auto& [digest, count] : std::map(holds)) {
-        if (!blobs.contains(digest)) core.piece_lost(now, digest);
-      }
-      core.files_checked(now);
-    });
+    report_missing_files();
+    after(some_time(), [](TableCore& core, TimePoint now) { core.files_checked(now); });
   }
   [[nodiscard]] bool has(const Piece& piece) const override { return blobs.contains(piece.digest); }
   void hold(const Digest& digest) override { ++holds[digest]; }
@@ -181,6 +178,13 @@ class SimulatedNode final : public Host {
   }
 
  private:
+  /// As the daemon's sweep.
+  void report_missing_files() {
+    for (const auto& [digest, count] : holds) {
+      if (blobs.contains(digest)) continue;
+      after({}, [lost = digest](TableCore& core, TimePoint now) { core.piece_lost(now, lost); });
+    }
+  }
   /// What ReplicaCopies does: verify, mend, or else download.
   CopyResult make_copy(const Digest& digest, const std::vector<NodeId>& sources) {
     if (has_good_copy(digest)) return CopyResult::stored;

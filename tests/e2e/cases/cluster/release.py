@@ -351,7 +351,7 @@ class OldCache:
         http_pull(self.node.mirror, self.plain)
         wait_complete(self.node, [digest for image in (*self.pinned, self.plain) for digest in image.digests])
         self.registry.filters.append(first_extent_only)
-        expect_equal(http_get(self.partial_url, {"Range": "bytes=0-0"}).status, 206, "the first byte")
+        expect_equal(http_get(self.partial_url, {"Range": f"bytes=0-{16 * MIB - 1}"}).status, 206, "the first extent")
         wait_for(lambda: self.node.have_bytes(self.partial) == 16 * MIB, 30, "the first extent is stored")
 
     def inventory(self):
