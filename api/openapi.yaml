@@ -268,7 +268,7 @@ paths:
                   blobs: { type: integer }
                   checked_blobs: { type: integer }
                   checked_bytes: { type: integer }
-                  rotten: { type: array, items: { type: string }, description: digests of the corrupt blobs that were deleted }
+                  rotten: { type: array, items: { type: string }, description: "digests of the corrupt blobs, which were deleted or, if replicas, set aside" }
         "403": { $ref: "#/components/responses/Error" }
     post:
       summary: Read complete blobs again and delete the corrupt ones. Unix socket only.

@@ -222,6 +222,14 @@ const CopyEntry* Catalog::find_blob(const Digest& digest) const {
   return copy == copies_.end() ? nullptr : &copy->second;
 }
 
+bool Catalog::is_being_downloaded(const Digest& digest) const {
+  for (auto copy = copies_.upper_bound({digest, std::nullopt});
+       copy != copies_.end() && copy->first.digest == digest; ++copy) {
+    if (copy->second.users > 0) return true;
+  }
+  return false;
+}
+
 const CopyEntry* Catalog::find_partial(const Digest& digest, const std::string& origin) const {
   const auto copy = copies_.find({digest, origin});
   return copy == copies_.end() ? nullptr : &copy->second;

@@ -110,6 +110,8 @@ class Catalog {
   [[nodiscard]] const CopyEntry* find_blob(const Digest& digest) const;
   [[nodiscard]] const CopyEntry* find_partial(const Digest& digest,
                                               const std::string& origin) const;
+  /// True if a download is writing a partial of the blob.
+  [[nodiscard]] bool is_being_downloaded(const Digest& digest) const;
   /// All copies, ordered by key: for lists and pages.
   [[nodiscard]] const std::map<CopyKey, CopyEntry>& copies() const { return copies_; }
   [[nodiscard]] std::size_t blob_count() const { return blob_count_; }

@@ -32,7 +32,7 @@ void Holder::handle(const NodeId& from, Message message) {
 }
 
 void Holder::prepare(const WriteKey& key, Message message) {
-  // A retiring node still mends its own copies, so that it can hand them over.
+  // A retiring node still repairs its own copies, so that it can hand them over.
   if (context_.is_retiring() && key.first != context_.self())
     return reply(key, 0, Answer::copy_failed);
   if (!stages_.contains(key)) {

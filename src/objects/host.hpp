@@ -61,7 +61,7 @@ class Host {
   virtual void release(const Digest& digest, std::uint64_t object_bytes) = 0;
   /// Looks whether the blobs' files are still there. TableCore::files_checked follows.
   virtual void check_files() = 0;
-  /// Gets a good copy of the blob into the store: verifies the one that is there, mends it, or
+  /// Gets a good copy of the blob into the store: verifies the one that is there, repairs it, or
   /// fetches it. TableCore::copy_finished follows, unless the copy is cancelled.
   virtual void start_copy(CopyId id, const content::Piece& piece, std::vector<NodeId> sources) = 0;
   virtual void cancel_copy(CopyId id) = 0;

@@ -348,12 +348,7 @@ ApiResponse admin(const ApiRequest& request, ApiSource& source) {
     if (!Digest::parse(digest)) return bad_digest(digest);
     return changed(source.remove_blob(digest));
   }
-  if (request.path == "/api/v1/drain") {
-    const bool stays = std::ranges::any_of(request.parameters, [](const auto& parameter) {
-      return parameter.first == "stay" && parameter.second == "true";
-    });
-    return json(to_json(source.drain(stays)));
-  }
+  if (request.path == "/api/v1/drain") return json(to_json(source.drain(request.stay)));
   if (request.path == "/api/v1/reload") {
     return reload(request, source);
   }

@@ -144,7 +144,7 @@ struct VerifyInfo {
   bool running = false;
   std::size_t blobs = 0, checked_blobs = 0;
   std::uint64_t checked_bytes = 0;
-  std::vector<std::string> rotten;  ///< digests; deleted, to be fetched anew
+  std::vector<std::string> rotten;  ///< digests; deleted, or set aside if they are replicas
 };
 /// An image or a model that is brought here.
 struct WarmInfo {
@@ -219,6 +219,7 @@ struct ApiRequest {
   bool pin = false;                  ///< query parameter "pin" is "true", for warm
   Parameters parameters{};           ///< the whole query, decoded
   std::string_view authorization{};  ///< the header
+  bool stay = false;                 ///< query parameter "stay" is "true", for drain
 };
 struct ApiResponse {
   unsigned status = 200;

@@ -184,7 +184,7 @@ tests:
         exp_samples:
           - { labels: '{alertname="WaggleCacheTooSmall", instance="n1"}', value: 1 }
 
-  - name: local buckets during a restart, a repair and a mended replica
+  - name: local buckets during a restart, a repair and a repaired replica
     interval: 5m
     input_series:
       - { series: 'waggle_objects_synced{job="waggle", instance="n1"}', values: '1x36' }
@@ -267,7 +267,7 @@ tests:
         exp_samples:
           - { labels: '{alertname="WaggleObjectsMisplaced", job="waggle"}', value: 1 }
 
-  - name: a damaged replica cannot be mended
+  - name: a damaged replica cannot be repaired
     interval: 5m
     input_series:
       - { series: 'waggle_replicas_damaged{job="waggle", instance="n1"}', values: '1x6' }

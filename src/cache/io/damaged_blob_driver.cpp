@@ -5,8 +5,7 @@ namespace waggle::cache {
 
 Result<Bytes> DamagedBlob::read_chunk(ChunkIndex chunk) const {
   Bytes bytes(layout_.chunk_size(chunk));
-  if (const auto read = file_.pread_exactly(bytes, layout_.chunk_offset(chunk)); !read)
-    return read.error();
+  if (const auto filled = read(layout_.chunk_offset(chunk), bytes); !filled) return filled.error();
   return bytes;
 }
 

@@ -21,7 +21,10 @@ class DamagedBlob {
 
   [[nodiscard]] const BlobLayout& layout() const { return layout_; }
   [[nodiscard]] const std::string& path() const { return path_; }
-  /// Errors: corrupt (the file ends before the chunk does), io.
+  /// Errors of both: corrupt (the file ends too early), io.
+  Result<void> read(std::uint64_t offset, MutableByteView out) const {
+    return file_.pread_exactly(out, offset);
+  }
   [[nodiscard]] Result<Bytes> read_chunk(ChunkIndex chunk) const;
   /// @pre the bytes are verified
   Result<void> write_chunk(ChunkIndex chunk, ByteView bytes);

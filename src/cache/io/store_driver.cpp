@@ -183,7 +183,7 @@ Result<void> StoreDriver::commit(const PartialHandle& partial,
     const auto noted = write_sidecar({.digest = partial->digest(),
                                       .size = partial->layout().size(),
                                       .midstates = {midstates.begin(), midstates.end()}});
-    if (!noted) return noted.error();
+    if (!noted) return noted;
   }
   if (const auto published = publish(*partial); !published) return published;
   partial->set_phase(Partial::Phase::committed);
@@ -229,9 +229,8 @@ Result<void> StoreDriver::commit_new(const NewBlob& blob) {
   const std::string directory = paths_.blob_directory(proof.digest);
   auto result = blob.file().sync();
   if (result) result = restore_layout();
-  if (!result) return result;
-  if (const auto noted = write_sidecar(proof); !noted) return noted.error();
-  result = ops_.make_directory(directory);
+  if (result) result = write_sidecar(proof);
+  if (result) result = ops_.make_directory(directory);
   if (result) result = rename_over(blob.path(), paths_.blob(proof.digest));
   if (!result) return result;
   static_cast<void>(blob.file().set_read_only());
@@ -313,9 +312,8 @@ Result<void> StoreDriver::set_aside(const Digest& digest) {
   return ops_.sync_directory(paths_.blob_directory(digest));
 }
 
-Result<BlobHandle> StoreDriver::open_remains(const Digest& digest) {
-  auto blob = BlobFile::open(ops_, paths_.damaged(digest), BlobFile::Store::own);
-  return blob ? blob : open_blob(digest);
+Result<BlobHandle> StoreDriver::open_set_aside(const Digest& digest) {
+  return BlobFile::open(ops_, paths_.damaged(digest), BlobFile::Store::own);
 }
 
 Result<std::shared_ptr<DamagedBlob>> StoreDriver::open_damaged(const Digest& digest,

@@ -132,10 +132,10 @@ class StoreDriver {
 
   /// Renames a complete blob to its name as a damaged one. Errors: not_found, io.
   Result<void> set_aside(const Digest& digest);
-  /// The file that was set aside, or else the one at the blob's path, whatever it holds. Errors as
-  /// open_blob.
-  [[nodiscard]] Result<BlobHandle> open_remains(const Digest& digest);
-  /// The same, to be mended. @param size  that the blob should have
+  /// The file that was set aside, whatever it holds. Errors as open_blob.
+  [[nodiscard]] Result<BlobHandle> open_set_aside(const Digest& digest);
+  /// The file at the blob's path, or else the one that was set aside, to be repaired.
+  /// @param size  that the blob should have
   [[nodiscard]] Result<std::shared_ptr<DamagedBlob>> open_damaged(const Digest& digest,
                                                                   std::uint64_t size);
   /// Makes it a complete blob again. @pre all its chunks are verified, and finish() has succeeded

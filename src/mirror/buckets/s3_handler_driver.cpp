@@ -20,8 +20,8 @@ namespace {
 namespace asio = boost::asio;
 
 /// Requests wait for the table until this long after the first did, and later only for a moment.
-constexpr Duration table_sync_patience = std::chrono::seconds(8);
-constexpr Duration table_sync_patience_min = std::chrono::milliseconds(500);
+constexpr Duration table_sync_timeout = std::chrono::seconds(8);
+constexpr Duration table_sync_timeout_min = std::chrono::milliseconds(500);
 
 bool is_object_read(Operation operation) {
   return operation == Operation::get_object || operation == Operation::head_object;
@@ -66,9 +66,9 @@ struct Handler::Parts {
   asio::awaitable<std::optional<Error>> await_table(Call* call) {
     std::function<bool()> is_synced = [this] { return deps.table.is_synced(); };
     if (!first_wait) first_wait = steady_now();
-    const Duration patience =
-        std::max(table_sync_patience_min, *first_wait + table_sync_patience - steady_now());
-    const bool is_ready = co_await poll_until(call->exchange, std::move(is_synced), patience);
+    const Duration timeout =
+        std::max(table_sync_timeout_min, *first_wait + table_sync_timeout - steady_now());
+    const bool is_ready = co_await poll_until(call->exchange, std::move(is_synced), timeout);
     if (is_ready) co_return std::nullopt;
     co_return table_unsynced();
   }

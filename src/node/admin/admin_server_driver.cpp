@@ -125,6 +125,7 @@ asio::awaitable<void> AdminServer::serve(mirror::HttpExchange& exchange) {
   api.what = what;
   api.pin = query_parameter(request.target, "pin") == "true";
   api.force = query_parameter(request.target, "force") == "true";
+  api.stay = query_parameter(request.target, "stay") == "true";
   api.parameters = query_parameters(request.target);
   api.authorization = request.header("Authorization");
   api.access = api_access(request.client, expose_);
@@ -139,8 +140,7 @@ asio::awaitable<void> AdminServer::serve(mirror::HttpExchange& exchange) {
   if (path == "/api/v1/drain" && request.method == "POST" &&
       api.access == ops::ApiRequest::Access::admin &&
       query_parameter(request.target, "wait") != "false") {
-    const bool stays = query_parameter(request.target, "stay") == "true";
-    co_return co_await drain_and_wait(&exchange, &service_, stays);
+    co_return co_await drain_and_wait(&exchange, &service_, api.stay);
   }
   // handle_api cannot wait, so the holders are asked and the doctor's checks run before it.
   if (path == "/api/v1/objects" && api.access != ops::ApiRequest::Access::health) {

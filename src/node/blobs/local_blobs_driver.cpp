@@ -42,7 +42,7 @@ void LocalBlobs::discard(const Digest& digest, cache::BlobFile::Store store,
   deps_.metrics.count_verify_failure_disk();
   if (store == cache::BlobFile::Store::own && deps_.distributor.may_be_replica(digest)) {
     logger(LogModule::cache)
-        .error("replica {} {} on disk; keeping what is left of it until it is mended",
+        .error("replica {} {} on disk; keeping what is left of it until it is repaired",
                digest.to_string(), problem);
     deps_.payload.set_aside(digest);
     deps_.input([&](TimePoint now) { deps_.distributor.content_damaged(now, digest); });

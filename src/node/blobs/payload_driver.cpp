@@ -2,7 +2,6 @@
 #include "node/blobs/payload_driver.hpp"
 
 #include "base/blob_layout.hpp"
-#include "base/crypto/sha256.hpp"
 #include "base/io/async_driver.hpp"
 #include "base/limits.hpp"
 #include "cache/io/new_blob_driver.hpp"
@@ -78,18 +77,10 @@ ChunkVerdict store(cache::Partial& partial, ChunkIndex chunk, ByteView bytes, ca
 /// The midstate list of a complete blob, by one pass over it.
 std::optional<std::vector<Midstate>> compute_midstates(const cache::BlobFile& blob,
                                                        const Digest& digest) {
-  const BlobLayout layout(blob.size());
-  std::vector<Midstate> midstates;
-  Sha256 hash;
-  Bytes bytes;
-  for (std::uint32_t i = 0; i < layout.chunk_count(); ++i) {
-    bytes.resize(layout.chunk_size(ChunkIndex{i}));
-    if (!blob.read(layout.chunk_offset(ChunkIndex{i}), bytes)) return std::nullopt;
-    hash.update(bytes);
-    if (i + 1 < layout.chunk_count()) midstates.push_back(hash.midstate());
-  }
-  if (hash.finish() != digest) return std::nullopt;
-  return midstates;
+  return transfer::compute_midstates(digest, BlobLayout(blob.size()),
+                                     [&blob](std::uint64_t offset, MutableByteView out) {
+                                       return blob.read(offset, out).has_value();
+                                     });
 }
 
 struct ChunkCheck {

@@ -49,7 +49,7 @@ void inspect_data_dir(ops::DoctorFacts& facts) {
   const std::string probe = facts.data_dir + "/doctor-probe";
   if (const auto written = write_file_atomically(probe, "x", 0600); !written) {
     facts.data_dir_problem = written.error().message();
-    facts.is_disk_full = written.error().value() == ENOSPC || written.error().value() == EDQUOT;
+    facts.is_disk_full = is_disk_full(written.error());
   }
   ::unlink(probe.c_str());
 }

@@ -36,15 +36,6 @@ BlobStorage storage_of(const Distributor& distributor, const Digest& digest) {
 }
 
 /// True while a partial copy is in use, which may be a moment longer than its commit takes.
-bool is_being_downloaded(const Distributor& distributor, const Digest& digest) {
-  const auto& copies = distributor.catalog().copies();
-  for (auto copy = copies.lower_bound({digest, std::nullopt});
-       copy != copies.end() && copy->first.digest == digest; ++copy) {
-    if (copy->first.origin && copy->second.users > 0) return true;
-  }
-  return false;
-}
-
 /// A blob that is not here is no failure, because the command is for many nodes or many blobs.
 void remove_for_job(const Distributor& distributor, CacheJobs& cache, const Digest& digest,
                     JobProgress& progress) {
@@ -54,7 +45,7 @@ void remove_for_job(const Distributor& distributor, CacheJobs& cache, const Dige
   if (change.problem.empty()) return;
   if (distributor.size_here(digest)) {
     progress.fail(digest.to_string(), change.problem);
-  } else if (is_being_downloaded(distributor, digest)) {
+  } else if (distributor.catalog().is_being_downloaded(digest)) {
     progress.fail(digest.to_string(), "the blob is being downloaded; try again afterwards");
   }
 }
@@ -75,7 +66,7 @@ ModelJobDeps model_job_deps(const JobDeps& job, CoreLoop& core, ContentPath& con
     return blobs;
   };
   deps.is_downloading = [&core](const Digest& digest) {
-    return is_being_downloaded(core.distributor(), digest);
+    return core.distributor().catalog().is_being_downloaded(digest);
   };
   deps.remove = [&core, &cache](const Digest& digest, JobProgress& progress) {
     remove_for_job(core.distributor(), cache, digest, progress);

@@ -4,7 +4,7 @@ object_table_sources = files(
   'object_table_driver.cpp',
   'peer_calls_driver.cpp',
   'replica_copies_driver.cpp',
-  'replica_mender_driver.cpp',
+  'replica_restorer_driver.cpp',
   'upload_spools_driver.cpp',
   'upload_writers_driver.cpp',
 )

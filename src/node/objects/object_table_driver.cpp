@@ -9,7 +9,7 @@
 #include "node/core_loop_driver.hpp"
 #include "node/objects/journal_file_driver.hpp"
 #include "node/objects/replica_copies_driver.hpp"
-#include "node/objects/replica_mender_driver.hpp"
+#include "node/objects/replica_restorer_driver.hpp"
 #include "node/objects/upload_spools_driver.hpp"
 #include "node/objects/upload_writers_driver.hpp"
 #include "node/system/log_driver.hpp"
@@ -71,10 +71,10 @@ class ObjectTableDriver::Impl final : public objects::Host,
         core_(config_, *this, loop_.now()),
         file_(std::make_shared<JournalFile>(cache::posix_file_ops(), deps.config.node.data_dir)),
         calls_(executor, peer_network(), config_.seed),
-        mender_({loop_, payload_, local_, deps.files, calls_}),
+        restorer_({loop_, payload_, local_, deps.files, calls_}),
         spools_(loop_, deps.writers, calls_),
         uploads_(deps.writers, calls_, payload_.workers()),
-        copies_(executor, loop_, deps.store, mender_,
+        copies_(executor, loop_, deps.store, restorer_,
                 [this](objects::CopyId id, objects::CopyResult result) {
                   core_.copy_finished(loop_.now(), id, result);
                   flush();
@@ -167,7 +167,7 @@ class ObjectTableDriver::Impl final : public objects::Host,
                       });
   }
   [[nodiscard]] bool has(const content::Piece& piece) const override {
-    return mender_.is_stored(piece);
+    return restorer_.is_stored(piece);
   }
   void hold(const Digest& digest) override {
     loop_.distributor().hold(digest, cache::Hold::replica);
@@ -223,7 +223,7 @@ class ObjectTableDriver::Impl final : public objects::Host,
     using Kind = objects::Message::Kind;
     if (message.kind == Kind::data) return calls_.handle_reply(from, std::move(message));
     if (message.kind == Kind::read_block || message.kind == Kind::read_midstates)
-      return mender_.serve(from, message);
+      return restorer_.serve(from, message);
     spools_.handle(from, std::move(message));
   }
 
@@ -322,7 +322,7 @@ class ObjectTableDriver::Impl final : public objects::Host,
   objects::TableCore core_;
   std::shared_ptr<JournalFile> file_;  ///< shared with the write under way
   PeerCalls calls_;
-  ReplicaMender mender_;
+  ReplicaRestorer restorer_;
   UploadSpools spools_;
   UploadWriters uploads_;
   ReplicaCopies copies_;

@@ -7,7 +7,7 @@
 #include "http/error.hpp"
 #include "mirror/small_blobs_driver.hpp"
 #include "node/core_loop_driver.hpp"
-#include "node/objects/replica_mender_driver.hpp"
+#include "node/objects/replica_restorer_driver.hpp"
 
 #include <boost/asio/co_spawn.hpp>
 #include <boost/asio/post.hpp>
@@ -29,10 +29,11 @@ constexpr Duration copy_commit_check_interval = std::chrono::microseconds(500);
 }  // namespace
 
 ReplicaCopies::ReplicaCopies(const boost::asio::any_io_executor& executor, CoreLoop& core,
-                             content::BlobStore& store, ReplicaMender& mender, Finished finished)
+                             content::BlobStore& store, ReplicaRestorer& restorer,
+                             Finished finished)
     : core_(core),
       store_(store),
-      mender_(mender),
+      restorer_(restorer),
       finished_(std::move(finished)),
       timer_(executor, boost::asio::steady_timer::time_point::max()) {}
 
@@ -43,9 +44,9 @@ void ReplicaCopies::start(objects::CopyId id, const content::Piece& piece,
 }
 
 void ReplicaCopies::begin(objects::CopyId id, Copy& copy) {
-  if (mender_.is_verified(copy.piece)) return finish(id, objects::CopyResult::stored);
-  if (!mender_.has_material(copy.piece.digest)) return open(id, copy);
-  boost::asio::co_spawn(timer_.get_executor(), mender_.salvage(copy.piece, copy.sources),
+  if (restorer_.is_verified(copy.piece)) return finish(id, objects::CopyResult::stored);
+  if (!restorer_.has_material(copy.piece.digest)) return open(id, copy);
+  boost::asio::co_spawn(timer_.get_executor(), restorer_.salvage(copy.piece, copy.sources),
                         [this, id](const std::exception_ptr& failure, bool is_good) {
                           rethrow(failure);
                           post(id, [this, id, is_good](Copy& same) {
@@ -72,7 +73,7 @@ void ReplicaCopies::post(objects::CopyId id, Step step) {
 void ReplicaCopies::open(objects::CopyId id, Copy& copy) {
   Distributor& distributor = core_.distributor();
   const content::Piece& piece = copy.piece;
-  if (mender_.is_verified(piece)) return finish(id, objects::CopyResult::stored);
+  if (restorer_.is_verified(piece)) return finish(id, objects::CopyResult::stored);
   const bool is_here = distributor.size_here(piece.digest).has_value();
   const bool has_room = (!is_here && store_.still_serves(piece.digest)) ||
                         distributor.make_room(core_.now(), piece.size);
@@ -105,7 +106,8 @@ void ReplicaCopies::proceed(objects::CopyId id, boost::system::error_code error)
 void ReplicaCopies::read_next(objects::CopyId id, Copy& copy) {
   const std::uint64_t size = copy.piece.size;
   // A reader that finds no room continues in memory, and stores nothing.
-  if (copy.arrived_bytes == size && !mender_.is_stored(copy.piece) && !is_on_disk(copy.piece))
+  if (copy.arrived_bytes == size && !restorer_.is_stored(copy.piece) &&
+      !core_.distributor().catalog().is_being_downloaded(copy.piece.digest))
     return finish(id, objects::CopyResult::no_room);
   if (copy.arrived_bytes == size) return check();
   copy.arrived_bytes = std::min(size, copy.arrived_bytes + copy_step_bytes);
@@ -117,15 +119,6 @@ void ReplicaCopies::read_next(objects::CopyId id, Copy& copy) {
       [this, id](const Result<std::size_t>& count) { proceed(id, count.error()); });
 }
 
-bool ReplicaCopies::is_on_disk(const content::Piece& piece) const {
-  const auto& copies = core_.distributor().catalog().copies();
-  for (auto copy = copies.lower_bound({piece.digest, std::nullopt});
-       copy != copies.end() && copy->first.digest == piece.digest; ++copy) {
-    if (copy->second.users > 0) return true;
-  }
-  return false;
-}
-
 void ReplicaCopies::finish(objects::CopyId id, objects::CopyResult result) {
   const auto copy = copies_.extract(id);
   if (copy) finished_(id, result);
@@ -135,7 +128,7 @@ void ReplicaCopies::check() {
   std::vector<std::pair<objects::CopyId, objects::CopyResult>> ended;
   for (const auto& [id, copy] : copies_) {
     if (!copy.reader) continue;
-    if (mender_.is_stored(copy.piece)) {
+    if (restorer_.is_stored(copy.piece)) {
       ended.emplace_back(id, objects::CopyResult::stored);
     } else if (core_.now() >= copy.deadline) {
       ended.emplace_back(id, objects::CopyResult::failed);

@@ -22,7 +22,7 @@
 namespace waggle::node {
 
 class CoreLoop;
-class ReplicaMender;
+class ReplicaRestorer;
 
 class ReplicaCopies {
  public:
@@ -30,7 +30,7 @@ class ReplicaCopies {
 
   /// @param finished  runs from the executor, never inside a call
   ReplicaCopies(const boost::asio::any_io_executor& executor, CoreLoop& core,
-                content::BlobStore& store, ReplicaMender& mender, Finished finished);
+                content::BlobStore& store, ReplicaRestorer& restorer, Finished finished);
 
   /// Neither call feeds the core loop before it returns.
   void start(objects::CopyId id, const content::Piece& piece, std::vector<NodeId> sources);
@@ -55,8 +55,6 @@ class ReplicaCopies {
   /// Continues after an operation of the reader.
   void proceed(objects::CopyId id, boost::system::error_code error);
   void read_next(objects::CopyId id, Copy& copy);
-  /// True if a download of the piece is writing to the disk.
-  [[nodiscard]] bool is_on_disk(const content::Piece& piece) const;
   void finish(objects::CopyId id, objects::CopyResult result);
   /// Ends the copies that are stored or stalled, and sets the timer.
   void check();
@@ -64,7 +62,7 @@ class ReplicaCopies {
 
   CoreLoop& core_;
   content::BlobStore& store_;
-  ReplicaMender& mender_;
+  ReplicaRestorer& restorer_;
   Finished finished_;
   boost::asio::steady_timer timer_;
   std::map<objects::CopyId, Copy> copies_;

@@ -48,8 +48,8 @@ void ScrubDriver::start(Duration period) {
   if (!text ||
       std::from_chars(text->data(), text->data() + text->size(), done_ms_).ec != std::errc())
     save();
-  // A node is busy right after its start.
-  step_after(std::clamp(period / 1000, scrub_pause_min, scrub_pause_max));
+  pause_ = std::clamp(period / 1000, scrub_pause_min, scrub_pause_max);
+  step_after(pause_);  // a node is busy right after its start
 }
 
 void ScrubDriver::step() {
@@ -60,14 +60,12 @@ void ScrubDriver::step() {
   }
   const std::uint64_t now_ms = wall_ms();
   const std::uint64_t stretch_ms = period_ms_ / scrub_stretches;
-  const Duration pause = std::clamp<Duration>(std::chrono::milliseconds(period_ms_ / 1000),
-                                              scrub_pause_min, scrub_pause_max);
   if (done_ms_ > now_ms + period_ms_) done_ms_ = now_ms;  // the clock was far ahead
-  if (done_ms_ > now_ms) return step_after(pause);
+  if (done_ms_ > now_ms) return step_after(pause_);
   // Whole periods do not change which blob is next.
   if (const std::uint64_t owed = (now_ms - done_ms_) / period_ms_; owed > 1)
     done_ms_ += (owed - 1) * period_ms_;
-  while (std::chrono::milliseconds(now_ms - done_ms_) >= pause) {
+  while (std::chrono::milliseconds(now_ms - done_ms_) >= pause_) {
     const std::uint64_t period_end_ms = (done_ms_ / period_ms_ + 1) * period_ms_;
     const std::uint64_t end_ms = std::min({now_ms, done_ms_ + stretch_ms, period_end_ms});
     std::vector<VerifyDriver::Blob> blobs = due_until(end_ms);
@@ -83,7 +81,7 @@ void ScrubDriver::step() {
     (void)verify_.start(std::move(blobs), time);
     return step_after(scrub_poll_interval);
   }
-  step_after(pause);
+  step_after(pause_);
 }
 
 std::vector<VerifyDriver::Blob> ScrubDriver::due_until(std::uint64_t end_ms) const {

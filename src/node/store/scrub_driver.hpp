@@ -39,6 +39,7 @@ class ScrubDriver {
   VerifyDriver verify_;
   boost::asio::steady_timer timer_;
   std::uint64_t period_ms_ = 0;
+  Duration pause_{};                          ///< between steps that find nothing due
   std::uint64_t done_ms_ = 0;                 ///< Unix time
   std::optional<std::uint64_t> checking_ms_;  ///< the end of the stretch that is being verified
 };

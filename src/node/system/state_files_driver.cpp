@@ -54,6 +54,10 @@ Result<void> write_file_atomically(const std::string& path, const std::string& c
   return sync_directory(path);
 }
 
+bool is_disk_full(boost::system::error_code error) {
+  return error.value() == ENOSPC || error.value() == EDQUOT;
+}
+
 void make_parent_directory(const std::string& path) {
   const auto slash = path.rfind('/');
   if (slash != std::string::npos && slash > 0) ::mkdir(path.substr(0, slash).c_str(), 0755);
@@ -105,8 +109,7 @@ Result<void> save_incarnation(const std::string& data_dir, std::uint64_t incarna
   const std::string path = data_dir + "/incarnation";
   const std::string text = std::to_string(incarnation) + "\n";
   const Result<void> written = write_file_atomically(path, text, 0644);
-  if (written || (written.error().value() != ENOSPC && written.error().value() != EDQUOT))
-    return written;
+  if (written || !is_disk_full(written.error())) return written;
   // A node must start on a full disk, so that its objects can be deleted. The number only grows,
   // and fits into the block that the file has.
   const Descriptor file(::open(path.c_str(), O_WRONLY | O_CLOEXEC));

@@ -18,6 +18,9 @@ namespace waggle::node {
 [[nodiscard]] Result<void> write_file_atomically(const std::string& path,
                                                  const std::string& content, unsigned mode);
 
+/// True if a write failed for lack of space or quota.
+[[nodiscard]] bool is_disk_full(boost::system::error_code error);
+
 /// Makes the directory that `path` lies in, if its parent exists. Failing shows when the file is
 /// made.
 void make_parent_directory(const std::string& path);

@@ -7,7 +7,6 @@
 #include "node/system/state_files_driver.hpp"
 
 #include <algorithm>
-#include <cerrno>
 
 #include <fcntl.h>
 #include <unistd.h>
@@ -45,8 +44,7 @@ Result<ToldLogFile> ToldLogFile::open(const std::string& data_dir,
   }
   // A node must start on a full disk, so that its objects can be read and deleted.
   const auto written = file.rewrite();
-  if (!written && written.error().value() != ENOSPC && written.error().value() != EDQUOT)
-    return written.error();
+  if (!written && !is_disk_full(written.error())) return written.error();
   return file;
 }
 

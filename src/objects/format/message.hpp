@@ -49,7 +49,7 @@ struct Message {
     unlock,
 
     // The host handles these. `data` is the reply to all that have one.
-    read_block,      ///< block `number` of the piece, as it lies on the disk
+    read_block,      ///< raw bytes of the piece on disk; `values` are offset and length
     read_midstates,  ///< the piece's midstates
     spool_open,      ///< begins a blob for an upload that the sender has no room for
     spool_block,

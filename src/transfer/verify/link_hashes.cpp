@@ -72,4 +72,20 @@ std::vector<LinkHash> hash_links(const HashLink& job, const BlobLayout& layout,
   return links;
 }
 
+std::optional<std::vector<Midstate>> compute_midstates(const Digest& digest,
+                                                       const BlobLayout& layout,
+                                                       const BlobReader& read) {
+  std::vector<Midstate> midstates;
+  Sha256 hash;
+  Bytes bytes;
+  for (std::uint32_t i = 0; i < layout.chunk_count(); ++i) {
+    bytes.resize(layout.chunk_size(ChunkIndex{i}));
+    if (!read(layout.chunk_offset(ChunkIndex{i}), bytes)) return std::nullopt;
+    hash.update(bytes);
+    if (i + 1 < layout.chunk_count()) midstates.push_back(hash.midstate());
+  }
+  if (hash.finish() != digest) return std::nullopt;
+  return midstates;
+}
+
 }  // namespace waggle::transfer

@@ -9,6 +9,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <vector>
 
 namespace waggle::transfer {
@@ -22,5 +23,11 @@ using BlobReader = std::function<bool(std::uint64_t offset, MutableByteView out)
 /// @pre job.told.size() < job.count, and the chunks are the blob's
 [[nodiscard]] std::vector<LinkHash> hash_links(const HashLink& job, const BlobLayout& layout,
                                                const BlobReader& read);
+
+/// The states between the chunks of a complete blob, by one pass over it. Nothing if it cannot be
+/// read or does not have the digest. Memory: one chunk.
+[[nodiscard]] std::optional<std::vector<Midstate>> compute_midstates(const Digest& digest,
+                                                                     const BlobLayout& layout,
+                                                                     const BlobReader& read);
 
 }  // namespace waggle::transfer

@@ -171,7 +171,7 @@ class Operator {
 
   /// Each node damages another chunk of the same blobs.
   void flip_bits() {
-    world_.run_for(2s);  // an upload's only copy, on its way, has no second one to be mended from
+    world_.run_for(2s);  // an upload's only copy, on its way, has no second one to repair it
     const std::uint64_t choice = world_.prng().below(4);
     unsigned chunk = 1;
     for (SimulatedNode* node : members_) {

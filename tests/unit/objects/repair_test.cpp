@@ -128,7 +128,7 @@ TEST_SUITE("objects/repair") {
     for (int i = 0; i < 6; ++i) CHECK(world.keepers(std::to_string(i)).size() == 2);
   }
 
-  TEST_CASE("two copies with different bad chunks mend each other") {
+  TEST_CASE("two copies with different bad chunks repair each other") {
     World world({.nodes = 2});
     put_numbered(world, 1);
     const Digest digest = *world.node(0).blobs.begin();

@@ -185,12 +185,12 @@ class SimulatedNode final : public Host {
       after({}, [lost = digest](TableCore& core, TimePoint now) { core.piece_lost(now, lost); });
     }
   }
-  /// What ReplicaCopies does: verify, mend, or else download.
+  /// What ReplicaCopies does: verify, repair, or else download.
   CopyResult make_copy(const Digest& digest, const std::vector<NodeId>& sources) {
     if (has_good_copy(digest)) return CopyResult::stored;
     fail_read(digest);
     const std::vector<SimulatedNode*> others = network_.reachable(*this);
-    bool is_stored = set_aside.contains(digest) && mend(digest, others);
+    bool is_stored = set_aside.contains(digest) && repair_chunks(digest, others);
     if (!is_stored && is_cache_full) return CopyResult::no_room;
     for (SimulatedNode* other : others) {
       if (is_stored || std::ranges::count(sources, other->id()) == 0) continue;
@@ -203,7 +203,7 @@ class SimulatedNode final : public Host {
     bad_chunks.erase(digest);
     return CopyResult::stored;
   }
-  bool mend(const Digest& digest, const std::vector<SimulatedNode*>& others) {
+  bool repair_chunks(const Digest& digest, const std::vector<SimulatedNode*>& others) {
     const auto own = bad_chunks.find(digest);
     if (own == bad_chunks.end()) return true;
     for (const SimulatedNode* other : others) {

@@ -187,7 +187,7 @@ groups:
         for: 15m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} has {{ $value }} damaged or missing replicas that are not mended yet."
+          summary: "{{ $labels.instance }} has {{ $value }} damaged or missing replicas that are not repaired yet."
           description: >-
             Do not delete them: their good chunks may be the last ones. Bring back any node that is down, and look for disk errors in
             this node's kernel log. If the disk is failing, drain the node.

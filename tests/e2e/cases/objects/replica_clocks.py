@@ -5,7 +5,7 @@ import time
 
 from harness.buckets.machine_faults import DAY, FaultyMachine
 from harness.buckets.replicas import (
-    PATIENCE,
+    TIMEOUT,
     Upload,
     create_bucket,
     expect_bucket,
@@ -54,7 +54,7 @@ def delete(node, contents, key):
 
 
 def wait_tombstones_dropped(nodes):
-    wait_for(lambda: all(table(node)["tombstones"] == 0 for node in nodes), PATIENCE, "the tombstones are dropped", every=0.1)
+    wait_for(lambda: all(table(node)["tombstones"] == 0 for node in nodes), TIMEOUT, "the tombstones are dropped", every=0.1)
 
 
 @case("after one clock was a day ahead for a moment, the later write wins between halves that were down in turn")

@@ -1,4 +1,4 @@
-"""A damaged or unreadable replica is set aside and mended. Nothing deletes it while its object exists."""
+"""A damaged or unreadable replica is set aside and repaired. Nothing deletes it while its object exists."""
 
 import contextlib
 import hashlib
@@ -10,7 +10,7 @@ from harness.buckets.machine_faults import FaultyMachine
 from harness.buckets.replicas import (
     CHUNK_BYTES,
     ONE_REPLICA,
-    PATIENCE,
+    TIMEOUT,
     blob_files,
     client,
     collect_garbage,
@@ -49,12 +49,12 @@ def expect_kept(node, content):
     expect(any(map(os.path.exists, paths * 2)), f"{node.name} has deleted its replica")  # twice, as it may be renamed
 
 
-def wait_mended(nodes, contents):
-    wait_for(lambda: not short_of_copies(nodes, contents, len(nodes)), PATIENCE, "every replica is whole again")
+def wait_repaired(nodes, contents):
+    wait_for(lambda: not short_of_copies(nodes, contents, len(nodes)), TIMEOUT, "every replica is whole again")
     wait_replicated(nodes, contents, len(nodes))
     for node in nodes:
         expect_readable(node, contents)
-        wait_for(lambda node=node: len(blob_files(node)) == len(contents) and table(node)["damaged_here"] == 0, PATIENCE,
+        wait_for(lambda node=node: len(blob_files(node)) == len(contents) and table(node)["damaged_here"] == 0, TIMEOUT,
                  f"{node.name} has nothing set aside")
 
 
@@ -79,7 +79,7 @@ def _(context):
             read()
             expect(machine.failed_reads() > before, "no read has failed, so this case shows nothing")
             expect_kept(node, content)
-            wait_mended([node], contents)
+            wait_repaired([node], contents)
 
 
 @case("replicas survive a disk that fails every read for a while, and a restart in that time")
@@ -94,10 +94,10 @@ def _(context):
     node.kill9()
     wait_members([machine.start()])
     machine.fail_reads(0)
-    wait_mended([node], contents)
+    wait_repaired([node], contents)
 
 
-@case("two replicas with flipped bits in different chunks mend each other, whether a GET or a verify finds them")
+@case("two replicas with flipped bits in different chunks repair each other, whether a GET or a verify finds them")
 def _(context):
     nodes = start_bucket(context, 2).nodes
     contents = put_objects(nodes, [3 * MIB] * 2)
@@ -108,7 +108,7 @@ def _(context):
     try_reading(nodes[0], "key-0", contents["key-0"])
     for node in nodes:
         node.waggle("verify")
-    wait_mended(nodes, contents)
+    wait_repaired(nodes, contents)
 
 
 @long_case("a replica that is found truncated at start-up supplies the chunk that the other one lacks")
@@ -122,33 +122,33 @@ def _(context):
     flip_bit(replica_path(flipped, contents["key-0"]), chunk=2)
     cluster.start()
     flipped.waggle("verify")
-    wait_mended(nodes, contents)
+    wait_repaired(nodes, contents)
 
 
-@case("a damaged replica is kept through gc and a restart while the good one is away, and is mended when that returns")
+@case("a damaged replica is kept through gc and a restart while the good one is away, and is repaired when that returns")
 def _(context):
     damaged, away = nodes = start_bucket(context, 2).nodes
     contents = put_objects(nodes, [3 * MIB])
     content = contents["key-0"]
     stop([away])
     flip_bit(replica_path(damaged, content), chunk=4)
-    rotten = file_bytes(replica_path(damaged, content))
+    corrupt = file_bytes(replica_path(damaged, content))
     expect_equal(damaged.waggle("verify").returncode, 1, "the exit code of verify")
     expect_kept(damaged, content)
     expect_equal((table(damaged)["damaged_here"], lost_keys(damaged)), (1, ["key-0"]), "set-aside replicas and lost objects")
     collect_garbage([damaged])
     damaged.kill9()
-    wait_for(damaged.start().alive, PATIENCE, "the node listens")
+    wait_for(damaged.start().alive, TIMEOUT, "the node listens")
     collect_garbage([damaged])
-    expect(file_bytes(set_aside_path(damaged, content)) == rotten, "the set-aside file is gone or has changed")
+    expect(file_bytes(set_aside_path(damaged, content)) == corrupt, "the set-aside file is gone or has changed")
     flip_bit(replica_path(away, content), chunk=9)
     away.start()
     wait_members(nodes)
     away.waggle("verify")
-    wait_mended(nodes, contents)
+    wait_repaired(nodes, contents)
 
 
-@case("a replica that cannot be mended is never served, and goes when its object is deleted")
+@case("a replica that cannot be repaired is never served, and goes when its object is deleted")
 def _(context):
     [node] = start_bucket(context, 1, ONE_REPLICA).nodes
     content = put_objects([node], [3 * MIB])["key-0"]
@@ -158,7 +158,7 @@ def _(context):
     expect_kept(node, content)
     insist(node, "DELETE", "key-0")
     collect_garbage([node])
-    wait_for(lambda: not blob_files(node), PATIENCE, "the set-aside file is gone")
+    wait_for(lambda: not blob_files(node), TIMEOUT, "the set-aside file is gone")
     expect_equal((table(node)["damaged_here"], lost_keys(node)), (0, []), "set-aside replicas and lost objects")
 
 
@@ -183,13 +183,13 @@ def _(context):
     [node] = start_bucket(context, 1, ONE_REPLICA | {"cache": {"scrub": f"{period}s"}}).nodes
     contents = put_objects([node], [100_000] * 40)
     stop([node])
-    rotten = sorted(replica_path(node, content) for content in contents.values())[::13]  # the first, the last, two between
-    for path in rotten:
+    corrupt = sorted(replica_path(node, content) for content in contents.values())[::13]  # the first, the last, two between
+    for path in corrupt:
         flip_bit(path)
     for _ in range(20):
         node.start().wait_ready()
         time.sleep(period / 4)
         stop([node])
-        if not any(map(os.path.exists, rotten)):
+        if not any(map(os.path.exists, corrupt)):
             break
-    expect_equal(sum(map(os.path.exists, rotten)), 0, "rotten replicas that the scrub has not found in five periods")
+    expect_equal(sum(map(os.path.exists, corrupt)), 0, "corrupt replicas that the scrub has not found in five periods")

@@ -5,7 +5,7 @@ import os
 
 from harness.buckets.replicas import (
     ONE_REPLICA,
-    PATIENCE,
+    TIMEOUT,
     Upload,
     blob_files,
     create_bucket,
@@ -72,7 +72,7 @@ def _(context):
     upload, part = Upload(leaving, "parts"), os.urandom(MIB)
     expect_success(upload.put_part(leaving, 1, part), "the part")
     expect_drained(leaving)
-    expect_equal(leaving.process.wait(PATIENCE), 0, "the daemon's exit code")
+    expect_equal(leaving.process.wait(TIMEOUT), 0, "the daemon's exit code")
     expect_readable(staying, contents)
     expect_success(upload.complete(staying), "completing the upload")
     expect_readable(staying, {"parts": part})
@@ -86,7 +86,7 @@ def _(context):
     expect(is_marked_drained(node), "the node is not marked as drained")
     contents |= put_objects(others, [5000] * 10, "later")
     expect_equal(short_of_copies(others, contents), [], "objects with fewer than two copies on the other nodes")
-    wait_for(lambda: held([node]) == 0, PATIENCE, "the drained node has no replicas")
+    wait_for(lambda: held([node]) == 0, TIMEOUT, "the drained node has no replicas")
     stop([node])
     node.start()
     wait_members(nodes)

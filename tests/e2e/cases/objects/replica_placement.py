@@ -5,8 +5,8 @@ import os
 
 from harness.buckets.replicas import (
     ONE_REPLICA,
-    PATIENCE,
     QUICK_REPAIR,
+    TIMEOUT,
     collect_garbage,
     create_bucket,
     expect_bucket,
@@ -32,11 +32,11 @@ from harness.process import wait_for
 
 def wait_placed(nodes, contents, replicas):
     """Waits until there are exactly that many replicas, and no other copies."""
-    wait_for(lambda: held(nodes) == replicas * len(contents), PATIENCE, f"each object has {replicas} replicas", every=0.1)
+    wait_for(lambda: held(nodes) == replicas * len(contents), TIMEOUT, f"each object has {replicas} replicas", every=0.1)
     wait_replicated(nodes, contents, replicas)
-    wait_for(lambda: table(nodes[0])["misplaced"] == 0, PATIENCE, "nothing is misplaced", every=0.1)
+    wait_for(lambda: table(nodes[0])["misplaced"] == 0, TIMEOUT, "nothing is misplaced", every=0.1)
     collect_garbage(nodes)
-    wait_for(lambda: all(len(with_good_copy(nodes, content)) == replicas for content in contents.values()), PATIENCE,
+    wait_for(lambda: all(len(with_good_copy(nodes, content)) == replicas for content in contents.values()), TIMEOUT,
              f"each object has {replicas} files")
 
 
@@ -51,13 +51,13 @@ def _(context):
     create_bucket(nodes)
     contents = put_objects(nodes, [5000] * 12)
     stop(away)
-    wait_for(lambda: not short_of_copies(staying, contents), PATIENCE, "one zone has two copies of everything")
+    wait_for(lambda: not short_of_copies(staying, contents), TIMEOUT, "one zone has two copies of everything")
     contents |= put_objects(staying, [5000] * 6, "meanwhile")
     for node in away:
         node.start()
     wait_members(nodes)
-    wait_for(lambda: not short_of_copies(away, contents, 1), PATIENCE, "the zone that returned has a copy of everything")
-    wait_for(lambda: held(staying) == held(away) == len(contents), PATIENCE, "each zone holds each object once", every=0.1)
+    wait_for(lambda: not short_of_copies(away, contents, 1), TIMEOUT, "the zone that returned has a copy of everything")
+    wait_for(lambda: held(staying) == held(away) == len(contents), TIMEOUT, "each zone holds each object once", every=0.1)
     wait_placed(nodes, contents, 2)
     for node in staying:
         node.kill9()
@@ -92,7 +92,7 @@ class ContainerdStore:
         for node in nodes:
             wait_for(lambda node=node: is_there == ("containerd" in (
                 node.api("blobs/sha256:" + hashlib.sha256(content).hexdigest()) or {}).get("stores", [])),
-                PATIENCE, f"{node.name} sees the change in containerd's store")
+                TIMEOUT, f"{node.name} sees the change in containerd's store")
 
     def add(self, nodes, content):
         ingest = os.path.join(self._blobs, "..", "ingest")
@@ -133,7 +133,7 @@ def _(context):
     expect_readable(nodes[0], contents)
 
 
-@case("a rotten cached copy does not become the replica that replaces a lost one")
+@case("a corrupt cached copy does not become the replica that replaces a lost one")
 def _(context):
     nodes = start_bucket(context, 3, QUICK_REPAIR).nodes
     contents = put_objects(nodes, [3 * MIB])
@@ -141,14 +141,14 @@ def _(context):
     staying, leaving = with_good_copy(nodes, content)
     [reader] = set(nodes) - {staying, leaving}
     expect_readable(reader, contents)
-    wait_for(lambda: with_good_copy([reader], content), PATIENCE, "the reader has cached the object")
+    wait_for(lambda: with_good_copy([reader], content), TIMEOUT, "the reader has cached the object")
     flip_bit(replica_path(reader, content), chunk=5)
     stop([leaving])
-    wait_for(lambda: held([reader]) == 1, PATIENCE, "the reader has become a holder")
+    wait_for(lambda: held([reader]) == 1, TIMEOUT, "the reader has become a holder")
     wait_replicated([staying, reader], contents)
 
 
-@case("a PUT is not acknowledged on the strength of rotten files with the same digest")
+@case("a PUT is not acknowledged on the strength of corrupt files with the same digest")
 def _(context):
     nodes = start_bucket(context, 2).nodes
     contents = put_objects(nodes, [5000, 3 * MIB])

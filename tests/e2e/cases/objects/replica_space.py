@@ -5,7 +5,7 @@ import os
 from harness.buckets.machine_faults import SmallDisk
 from harness.buckets.replicas import (
     ONE_REPLICA,
-    PATIENCE,
+    TIMEOUT,
     Upload,
     blob_files,
     client,
@@ -64,8 +64,8 @@ def _(context):
         client(node).put(LOCAL, "key", content)
     wait_within_quota(node)
     collect_garbage([node])
-    wait_for(lambda: blob_files(node) == [replica_path(node, content)], PATIENCE, "only the last version is on disk")
-    wait_for(lambda: len(os.listdir(os.path.join(data_dir(node), "midstates"))) <= 1, PATIENCE, "the other sidecars are gone")
+    wait_for(lambda: blob_files(node) == [replica_path(node, content)], TIMEOUT, "only the last version is on disk")
+    wait_for(lambda: len(os.listdir(os.path.join(data_dir(node), "midstates"))) <= 1, TIMEOUT, "the other sidecars are gone")
     expect_readable(node, {"key": content})
 
 

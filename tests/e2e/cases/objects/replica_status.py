@@ -6,7 +6,7 @@ import signal
 import time
 
 from harness.buckets.replicas import (
-    PATIENCE,
+    TIMEOUT,
     client,
     erase,
     expect_readable,
@@ -42,7 +42,7 @@ def _(context):
     expect_equal((table(holder)["lost"], lost_keys(holder)), (0, []), "lost objects")
 
     holder.kill9()
-    wait_for(lambda: table(emptied)["lost"], PATIENCE, "the holder is taken for dead")
+    wait_for(lambda: table(emptied)["lost"], TIMEOUT, "the holder is taken for dead")
     status = json.loads(emptied.waggle("--json", "objects", "status").stdout)
     expect_equal((status["table"]["under_replicated"], status["table"]["lost"]), (3, 3), "under-replicated and lost objects")
     expect_equal(sorted(status["lost_objects"], key=str), [{"bucket": LOCAL, "key": key} for key in contents], "their names")
@@ -82,7 +82,7 @@ def _(context):
     contents = put_objects(old, [100, 5000])
     stop(old)
     new = cluster.add().start()
-    wait_for(new.alive, PATIENCE, "the new node listens")
+    wait_for(new.alive, TIMEOUT, "the new node listens")
     end = time.monotonic() + 4  # later than a node with a table stops waiting for others
     requests = [("GET", path_of(LOCAL, "key-0")), ("DELETE", path_of(LOCAL, "key-0")), ("HEAD", path_of(LOCAL)),
                 ("GET", path_of(LOCAL)), ("GET", "/")]
@@ -93,7 +93,7 @@ def _(context):
             if time.monotonic() > end:
                 break
     expect(not table(new)["synced"], "the new node calls itself synchronized")
-    wait_for(old[0].start().alive, PATIENCE, "an old node listens")
+    wait_for(old[0].start().alive, TIMEOUT, "an old node listens")
     expect_readable(new, contents)
 
 
@@ -102,5 +102,5 @@ def _(context):
     nodes = start_bucket(context, 2).nodes
     contents = put_objects(nodes, [100, 5000])
     stop(nodes)
-    wait_for(nodes[0].start().alive, PATIENCE, "the node listens")
+    wait_for(nodes[0].start().alive, TIMEOUT, "the node listens")
     expect_readable(nodes[0], contents)

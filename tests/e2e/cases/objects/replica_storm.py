@@ -13,8 +13,8 @@ from harness.buckets.load import BucketLoad
 from harness.buckets.machine_faults import DAY, FaultyMachine, SmallDisk
 from harness.buckets.replicas import (
     CHUNK_BYTES,
-    PATIENCE,
     QUICK_REPAIR,
+    TIMEOUT,
     collect_garbage,
     create_bucket,
     drain,
@@ -113,7 +113,7 @@ class Storm:
     def settle(self):
         """With the load at rest: everything becomes replicated, and every key holds what it may hold."""
         listed = wait_agreed(self.members)
-        wait_for(lambda: (status := self.audit()) and not status.get("misplaced"), PATIENCE,
+        wait_for(lambda: (status := self.audit()) and not status.get("misplaced"), TIMEOUT,
                  "the status reports nothing under-replicated or misplaced", every=0.1)
         collect_garbage(self.members)
         expect_equal(self._short_of_copies(self.load.blobs()), [], f"with fewer than {self.replicas} good copies after gc")
@@ -190,7 +190,7 @@ def take_zone_away(storm):
     storm.audit()
     wait_members(storm.running())
     if len(storm.running()) >= storm.replicas:
-        wait_for(storm.audit, PATIENCE, "the other zone has all replicas", every=0.1)
+        wait_for(storm.audit, TIMEOUT, "the other zone has all replicas", every=0.1)
     storm.endure()
     storm.start(away)
 

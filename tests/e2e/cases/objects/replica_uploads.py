@@ -6,7 +6,7 @@ import time
 
 from harness.buckets.machine_faults import DAY, FaultyMachine
 from harness.buckets.replicas import (
-    PATIENCE,
+    TIMEOUT,
     Upload,
     blob_files,
     client,
@@ -40,19 +40,19 @@ def expect_one_of(answers, allowed, what):
 
 def wait_only_stored(nodes, contents):
     """Waits until nothing else is protected, and gc has freed the rest."""
-    wait_for(lambda: held(nodes) == 2 * len(contents), PATIENCE, f"the nodes protect only {len(contents)} objects", every=0.1)
+    wait_for(lambda: held(nodes) == 2 * len(contents), TIMEOUT, f"the nodes protect only {len(contents)} objects", every=0.1)
 
     def is_freed():
         collect_garbage(nodes)
         return all(len(blob_files(node)) == len(contents) for node in nodes)
 
-    wait_for(is_freed, PATIENCE, "gc frees all other files", every=0.2)
+    wait_for(is_freed, TIMEOUT, "gc frees all other files", every=0.2)
     wait_replicated(nodes, contents)
 
 
 def wait_received(node, content):
     """From then on the write waits for the copy on the other node."""
-    wait_for(lambda: with_good_copy([node], content), PATIENCE, f"{node.name} has received the body", every=0.005)
+    wait_for(lambda: with_good_copy([node], content), TIMEOUT, f"{node.name} has received the body", every=0.005)
 
 
 @case("parts that are being copied while their upload is aborted are freed")
@@ -82,7 +82,7 @@ def _(context):
     expect_success(active.put_part(nodes[1], 1, part), "the part of the active upload")
     for machine in machines:
         machine.set_clock(8 * DAY)
-    wait_for(lambda: all("abandoned" not in open_uploads(node) for node in nodes), PATIENCE, "the upload expires", every=0.1)
+    wait_for(lambda: all("abandoned" not in open_uploads(node) for node in nodes), TIMEOUT, "the upload expires", every=0.1)
     expect_equal(abandoned.put_part(nodes[1], 2, b"late").status, 404, "the status of a late part")
     expect_success(active.complete(nodes[0]), "completing the active upload")
     wait_only_stored(nodes, {"active": part})
@@ -95,7 +95,7 @@ def _(context):
     for number in range(1, 26):
         expect_success(upload.put_part(nodes[number % 2], number, os.urandom(5000)), f"part {number}")
         time.sleep(1)
-    wait_for(lambda: not any(map(open_uploads, nodes)), PATIENCE, "the upload expires", every=0.1)
+    wait_for(lambda: not any(map(open_uploads, nodes)), TIMEOUT, "the upload expires", every=0.1)
     wait_only_stored(nodes, {})
 
 
@@ -114,7 +114,7 @@ def _(context):
             if succeeded(complete):
                 completed[upload.key] = part
     expect_equal(sorted(wait_agreed(nodes)), sorted(completed), "the objects")
-    wait_for(lambda: not any(map(open_uploads, nodes)), PATIENCE, "no upload is left")
+    wait_for(lambda: not any(map(open_uploads, nodes)), TIMEOUT, "no upload is left")
     wait_only_stored(nodes, completed)
     expect_readable(nodes[1], completed)
 
@@ -150,7 +150,7 @@ def _(context):
                 stored[bucket] = content
     for bucket, content in stored.items():
         for node in nodes:
-            wait_for(lambda node=node, bucket=bucket: client(node).head(bucket, "key").status == 200, PATIENCE,
+            wait_for(lambda node=node, bucket=bucket: client(node).head(bucket, "key").status == 200, TIMEOUT,
                      f"{node.name} has the acknowledged object in {bucket}", every=0.1)
             expect(insist(node, "GET", "key", bucket=bucket).body == content, f"{bucket} has other content")
     wait_only_stored(nodes, stored)

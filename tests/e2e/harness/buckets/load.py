@@ -10,7 +10,7 @@ from ..image import MIB
 from ..objects import LOCAL
 from ..process import wait_for
 from ..s3_client import path_of
-from .replicas import PATIENCE, Upload, client, succeeded
+from .replicas import TIMEOUT, Upload, client, succeeded
 
 WRITERS, KEYS_PER_WRITER = 2, 8
 SIZES = (100, 400, 5000, 5000, 70_000, 70_000, 3 * MIB // 2)
@@ -66,7 +66,7 @@ class BucketLoad:
     def wait_attempts(self, count):
         expect(all(thread.is_alive() for thread in self._threads), "a writer has ended with an exception")
         goal = self._attempts + count
-        wait_for(lambda: self._attempts >= goal, 2 * PATIENCE, f"{count} more requests are answered")
+        wait_for(lambda: self._attempts >= goal, 2 * TIMEOUT, f"{count} more requests are answered")
 
     def _write(self, number, choice):
         while not self._stopped.wait(0.03):

@@ -23,7 +23,7 @@ from ..process import wait_for
 from ..s3_client import path_of, texts
 
 CHUNK_BYTES = 256 * 1024  # of a blob from 1 MiB to 64 MiB
-PATIENCE = 40  # seconds for anything that the cluster does by itself
+TIMEOUT = 40  # seconds for anything that the cluster does by itself
 ONE_REPLICA = {"objects": {"replicas": 1}}
 QUICK_REPAIR = {"objects": {"repair_after": "1s"}}
 
@@ -41,17 +41,17 @@ def data_dir(node):
 def wait_members(nodes):
     """Waits until these nodes, and no others, are one cluster and have their tables. S3 needs no readiness."""
     for node in nodes:
-        wait_for(node.alive, PATIENCE, f"{node.name} listens")
+        wait_for(node.alive, TIMEOUT, f"{node.name} listens")
     for node in nodes:
-        wait_for(lambda node=node: node.alive_members() == len(nodes), PATIENCE, f"{node.name} sees {len(nodes)} members")
-        wait_for(lambda node=node: client(node).request("GET", "/").status == 200, PATIENCE, f"{node.name} has the table")
+        wait_for(lambda node=node: node.alive_members() == len(nodes), TIMEOUT, f"{node.name} sees {len(nodes)} members")
+        wait_for(lambda node=node: client(node).request("GET", "/").status == 200, TIMEOUT, f"{node.name} has the table")
 
 
 def create_bucket(nodes, bucket=LOCAL):
     wait_members(nodes)
     insist(nodes[0], "PUT", None, bucket=bucket)
     for node in nodes:
-        wait_for(lambda node=node: client(node).request("HEAD", path_of(bucket)).status == 200, PATIENCE,
+        wait_for(lambda node=node: client(node).request("HEAD", path_of(bucket)).status == 200, TIMEOUT,
                  f"{node.name} knows the bucket {bucket}")
 
 
@@ -67,7 +67,7 @@ def stop(nodes):
     for node in nodes:
         node.process.signal(15)
     for node in nodes:
-        expect_equal(node.process.wait(PATIENCE), 0, f"the exit code of {node.name}")
+        expect_equal(node.process.wait(TIMEOUT), 0, f"the exit code of {node.name}")
 
 
 def drain(node, *options):
@@ -93,7 +93,7 @@ def insist(node, method, key, body=None, bucket=LOCAL):
         return answers[-1].status != 503
 
     with contextlib.suppress(process.Timeout):
-        wait_for(is_answered, PATIENCE, "an answer", every=0.1)
+        wait_for(is_answered, TIMEOUT, "an answer", every=0.1)
     last = answers[-1]
     expect(last.status in (200, 204), f"{method} {key} on {node.name}: {last.status} {last.body[:400]!r}")
     return last
@@ -123,7 +123,7 @@ def wait_agreed(nodes):
         first, *others = map(listing, nodes)
         return [first] if first is not None and all(other == first for other in others) else None
 
-    return wait_for(agreed, PATIENCE, "all nodes list the same objects", every=0.1)[0]
+    return wait_for(agreed, TIMEOUT, "all nodes list the same objects", every=0.1)[0]
 
 
 def expect_bucket(nodes, contents):
@@ -195,7 +195,7 @@ def held(nodes):
 
 def wait_replicated(nodes, contents, replicas=2):
     """Waits until the status says that all is replicated, and then expects that to be true of the disks."""
-    wait_for(lambda: says_replicated(nodes[0]), PATIENCE, f"{nodes[0].name} reports nothing under-replicated", every=0.1)
+    wait_for(lambda: says_replicated(nodes[0]), TIMEOUT, f"{nodes[0].name} reports nothing under-replicated", every=0.1)
     expect_equal(short_of_copies(nodes, contents, replicas), [],
                  f"the status reports nothing under-replicated, but these have fewer than {replicas} good copies")
 

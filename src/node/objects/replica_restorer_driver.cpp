@@ -1,6 +1,6 @@
 // Nodes lend bytes unchecked, because the borrower checks each chunk against the blob's midstates.
 // Chunks that lead from the initial state to the digest prove the whole blob.
-#include "node/objects/replica_mender_driver.hpp"
+#include "node/objects/replica_restorer_driver.hpp"
 
 #include "cache/io/damaged_blob_driver.hpp"
 #include "cache/io/new_blob_driver.hpp"
@@ -9,6 +9,7 @@
 #include "node/blobs/local_blobs_driver.hpp"
 #include "node/core_loop_driver.hpp"
 #include "node/system/log_driver.hpp"
+#include "transfer/verify/link_hashes.hpp"
 
 #include <boost/asio/co_spawn.hpp>
 
@@ -20,8 +21,8 @@
 namespace waggle::node {
 namespace {
 
-constexpr Duration mend_reply_timeout = std::chrono::seconds(5);
-constexpr Duration mend_wait_interval = std::chrono::milliseconds(20);
+constexpr Duration restore_reply_timeout = std::chrono::seconds(5);
+constexpr Duration restore_wait_interval = std::chrono::milliseconds(20);
 /// Further requests for blocks are refused.
 constexpr std::size_t lent_blocks_max = 128;
 constexpr std::uint64_t lent_block_bytes = objects::Message::block_bytes_max;
@@ -31,7 +32,7 @@ objects::Answer read_lent_block(cache::StoreDriver& files, const PayloadDriver& 
                                 const objects::Message& request, Bytes& out) {
   const Digest& digest = request.pieces.front().digest;
   auto file = payload.open_anywhere(digest);
-  if (!file) file = files.open_remains(digest);
+  if (!file) file = files.open_set_aside(digest);
   if (!file) return objects::Answer::unknown;
   out.resize(std::min(request.value(1), lent_block_bytes));
   if ((*file)->read(request.value(0), out)) return objects::Answer::done;
@@ -48,7 +49,7 @@ Bytes midstates_to_wire(const std::vector<Midstate>& midstates) {
 }  // namespace
 
 /// Shared with the worker that runs the present step.
-struct ReplicaMender::Job {
+struct ReplicaRestorer::Job {
   content::Piece piece;
   std::vector<NodeId> sources;
   std::shared_ptr<cache::DamagedBlob> file{};
@@ -64,40 +65,36 @@ struct ReplicaMender::Job {
   }
   /// True if the file is intact. Blocking.
   bool compute_midstates() {
-    Sha256 hash;
-    std::vector<Midstate> states;
-    for (std::uint32_t i = 0; i < file->layout().chunk_count(); ++i) {
-      if (i > 0) states.push_back(hash.midstate());
-      const auto bytes = file->read_chunk(ChunkIndex{i});
-      if (!bytes) return false;
-      hash.update(*bytes);
-    }
-    if (hash.finish() != piece.digest) return false;
-    midstates = std::move(states);
-    return true;
+    auto states = transfer::compute_midstates(piece.digest, file->layout(),
+                                              [this](std::uint64_t offset, MutableByteView out) {
+                                                return file->read(offset, out).has_value();
+                                              });
+    if (states) midstates = *std::move(states);
+    return states.has_value();
   }
 };
 
-bool ReplicaMender::is_stored(const content::Piece& piece) const {
+bool ReplicaRestorer::is_stored(const content::Piece& piece) const {
   const cache::CopyEntry* own = deps_.core.distributor().catalog().find_blob(piece.digest);
   return own != nullptr && own->size == piece.size;
 }
 
-bool ReplicaMender::is_verified(const content::Piece& piece) const {
+bool ReplicaRestorer::is_verified(const content::Piece& piece) const {
   if (!is_stored(piece)) return false;
   const auto file =
       deps_.payload.open_current(piece.digest, piece.size, cache::BlobFile::Store::own);
   return file && deps_.payload.is_checked(piece.digest, **file, 0, piece.size);
 }
 
-bool ReplicaMender::has_material(const Digest& digest) const {
+bool ReplicaRestorer::has_material(const Digest& digest) const {
   const Distributor& distributor = deps_.core.distributor();
   return distributor.size_here(digest) || distributor.holds().damaged().contains(digest);
 }
 
-boost::asio::awaitable<bool> ReplicaMender::salvage(content::Piece piece,
-                                                    std::vector<NodeId> sources) {
-  while (!mending_.insert(piece.digest).second) co_await mirror::sleep_for(mend_wait_interval);
+boost::asio::awaitable<bool> ReplicaRestorer::salvage(content::Piece piece,
+                                                      std::vector<NodeId> sources) {
+  while (!in_progress_.insert(piece.digest).second)
+    co_await mirror::sleep_for(restore_wait_interval);
   const Distributor& distributor = deps_.core.distributor();
   bool is_good = false;
   if (distributor.catalog().find_blob(piece.digest) != nullptr)
@@ -112,15 +109,16 @@ boost::asio::awaitable<bool> ReplicaMender::salvage(content::Piece piece,
     }
     std::erase_if(sources, [this](const NodeId& node) { return !deps_.calls.can_call(node); });
     auto job = std::make_shared<Job>(Job{piece, std::move(sources)});
-    is_good = co_await mend(std::move(job));
+    is_good = co_await restore(std::move(job));
   }
   if (!is_good && distributor.other_store().contains(piece.digest))
     is_good = co_await import(piece);
-  mending_.erase(piece.digest);
-  co_return is_good&& is_stored(piece);
+  in_progress_.erase(piece.digest);
+  if (!is_good) co_return false;
+  co_return is_stored(piece);
 }
 
-boost::asio::awaitable<bool> ReplicaMender::verify(Digest digest) {
+boost::asio::awaitable<bool> ReplicaRestorer::verify(Digest digest) {
   const cache::Catalog& catalog = deps_.core.distributor().catalog();
   const BlobLayout layout(catalog.find_blob(digest)->size);
   for (std::uint32_t i = 0; i < layout.chunk_count(); ++i) {
@@ -132,7 +130,7 @@ boost::asio::awaitable<bool> ReplicaMender::verify(Digest digest) {
   co_return true;
 }
 
-boost::asio::awaitable<bool> ReplicaMender::mend(std::shared_ptr<Job> job) {
+boost::asio::awaitable<bool> ReplicaRestorer::restore(std::shared_ptr<Job> job) {
   cache::StoreDriver* files = &deps_.files;
   std::function<bool()> step = [job, files] {
     auto file = files->open_damaged(job->piece.digest, job->piece.size);
@@ -173,7 +171,7 @@ boost::asio::awaitable<bool> ReplicaMender::mend(std::shared_ptr<Job> job) {
   co_return true;
 }
 
-boost::asio::awaitable<bool> ReplicaMender::find_midstates(std::shared_ptr<Job> job) {
+boost::asio::awaitable<bool> ReplicaRestorer::find_midstates(std::shared_ptr<Job> job) {
   const std::function<bool()> compute = [job] { return job->compute_midstates(); };
   const bool is_intact = co_await run_blocking(deps_.payload.workers(), compute);
   if (is_intact) co_return true;
@@ -181,7 +179,7 @@ boost::asio::awaitable<bool> ReplicaMender::find_midstates(std::shared_ptr<Job> 
   objects::Message request{objects::Message::Kind::read_midstates};
   request.pieces.push_back(job->piece);
   for (const NodeId& source : job->sources) {
-    const auto reply = co_await deps_.calls.call(source, request, mend_reply_timeout);
+    const auto reply = co_await deps_.calls.call(source, request, restore_reply_timeout);
     if (!reply || reply->bytes.size() != count * sizeof(Midstate::bytes)) continue;
     job->midstates.resize(count);
     for (std::size_t i = 0; i < count; ++i) {
@@ -193,8 +191,8 @@ boost::asio::awaitable<bool> ReplicaMender::find_midstates(std::shared_ptr<Job> 
   co_return false;
 }
 
-boost::asio::awaitable<bool> ReplicaMender::replace_chunk(std::shared_ptr<Job> job,
-                                                          ChunkIndex chunk) {
+boost::asio::awaitable<bool> ReplicaRestorer::replace_chunk(std::shared_ptr<Job> job,
+                                                            ChunkIndex chunk) {
   const std::function<bool()> write = [job, chunk] {
     return job->is_good(chunk, job->fetched) && job->file->write_chunk(chunk, job->fetched);
   };
@@ -207,8 +205,8 @@ boost::asio::awaitable<bool> ReplicaMender::replace_chunk(std::shared_ptr<Job> j
   co_return false;
 }
 
-boost::asio::awaitable<bool> ReplicaMender::fetch_chunk(std::shared_ptr<Job> job, NodeId source,
-                                                        ChunkIndex chunk) {
+boost::asio::awaitable<bool> ReplicaRestorer::fetch_chunk(std::shared_ptr<Job> job, NodeId source,
+                                                          ChunkIndex chunk) {
   const std::uint64_t first = job->file->layout().chunk_offset(chunk);
   const std::uint64_t size = job->file->layout().chunk_size(chunk);
   objects::Message request{objects::Message::Kind::read_block};
@@ -217,7 +215,7 @@ boost::asio::awaitable<bool> ReplicaMender::fetch_chunk(std::shared_ptr<Job> job
   while (job->fetched.size() < size) {
     const std::uint64_t count = std::min(size - job->fetched.size(), lent_block_bytes);
     request.values = {first + job->fetched.size(), count};
-    const auto reply = co_await deps_.calls.call(source, request, mend_reply_timeout);
+    const auto reply = co_await deps_.calls.call(source, request, restore_reply_timeout);
     if (!reply || reply->answer == objects::Answer::unknown) std::erase(job->sources, source);
     if (!reply || reply->bytes.size() != count) co_return false;
     append(job->fetched, reply->bytes);
@@ -226,7 +224,7 @@ boost::asio::awaitable<bool> ReplicaMender::fetch_chunk(std::shared_ptr<Job> job
 }
 
 // containerd deletes its files when it likes, so they are no replicas.
-boost::asio::awaitable<bool> ReplicaMender::import(content::Piece piece) {
+boost::asio::awaitable<bool> ReplicaRestorer::import(content::Piece piece) {
   const cache::BlobHandle source = deps_.local.open(piece.digest);
   const bool has_room = source && deps_.core.distributor().make_room(deps_.core.now(), piece.size);
   deps_.core.pump();
@@ -258,7 +256,7 @@ boost::asio::awaitable<bool> ReplicaMender::import(content::Piece piece) {
   co_return true;
 }
 
-void ReplicaMender::add_to_catalog(const content::Piece& piece) {
+void ReplicaRestorer::add_to_catalog(const content::Piece& piece) {
   if (is_stored(piece)) return;  // a client's read has fetched it meanwhile
   deps_.payload.forget_blob(piece.digest);
   const TimePoint now = deps_.core.now();
@@ -266,7 +264,7 @@ void ReplicaMender::add_to_catalog(const content::Piece& piece) {
   deps_.core.pump();
 }
 
-void ReplicaMender::serve(const NodeId& from, const objects::Message& request) {
+void ReplicaRestorer::serve(const NodeId& from, const objects::Message& request) {
   if (request.pieces.size() != 1 || serving_count_ >= lent_blocks_max)
     return deps_.calls.reply(from, request.id, objects::Answer::copy_failed);
   ++serving_count_;

@@ -1,6 +1,6 @@
-// Makes a good replica out of what this node has already: verifies a stored copy, mends a damaged
+// Makes a good replica out of what this node has already: verifies a stored copy, repairs a damaged
 // one chunk by chunk, or copies containerd's. It also lends the bytes of this node's files, good or
-// not, to the menders of other nodes.
+// not, to other nodes that repair theirs.
 #pragma once
 
 #include "base/digest.hpp"
@@ -26,7 +26,7 @@ class LocalBlobs;
 class PayloadDriver;
 
 /// All calls on the executor's thread.
-class ReplicaMender {
+class ReplicaRestorer {
  public:
   /// All must outlive the object.
   struct Deps {
@@ -36,7 +36,7 @@ class ReplicaMender {
     cache::StoreDriver& files;
     PeerCalls& calls;
   };
-  explicit ReplicaMender(const Deps& deps) : deps_(deps) {}
+  explicit ReplicaRestorer(const Deps& deps) : deps_(deps) {}
 
   /// True if waggle's own store lists the piece.
   [[nodiscard]] bool is_stored(const content::Piece& piece) const;
@@ -55,7 +55,7 @@ class ReplicaMender {
   struct Job;
 
   boost::asio::awaitable<bool> verify(Digest digest);
-  boost::asio::awaitable<bool> mend(std::shared_ptr<Job> job);
+  boost::asio::awaitable<bool> restore(std::shared_ptr<Job> job);
   boost::asio::awaitable<bool> find_midstates(std::shared_ptr<Job> job);
   boost::asio::awaitable<bool> replace_chunk(std::shared_ptr<Job> job, ChunkIndex chunk);
   /// Reads the chunk into the job. A node that is silent or has no such file leaves its sources.
@@ -65,7 +65,7 @@ class ReplicaMender {
   void add_to_catalog(const content::Piece& piece);
 
   Deps deps_;
-  std::set<Digest> mending_;
+  std::set<Digest> in_progress_;
   std::size_t serving_count_ = 0;
 };
 
