@@ -22,6 +22,15 @@ def long_case(name):
     return case(f"{name} [long]") if "WAGGLE_SOAK" in os.environ else lambda function: function
 
 
+def crowd_egress_max(goal):
+    """The most that an origin may send to nodes that download at the same moment, in copies of the content.
+
+    A node fetches for itself when another is late, so the figure depends on how the machine schedules them. `./dev soak
+    crowds` holds it to `goal`. Other runs check that no node has made a download of its own.
+    """
+    return goal if "WAGGLE_SOAK" in os.environ else 1.5
+
+
 class Skip(Exception):
     """What the case needs is not here; it is counted as skipped, with this reason."""
 

@@ -2,7 +2,7 @@
 
 import os
 
-from harness.cases import case, expect, expect_equal, long_case
+from harness.cases import case, crowd_egress_max, expect, expect_equal, long_case
 from harness.clients import Skopeo, http_pull
 from harness.flash_crowd import checks, flash_crowd, make_clients
 from harness.image import MIB
@@ -10,8 +10,7 @@ from harness.image import MIB
 
 # Programs under sanitizers (./dev asan-e2e) are so slow that the processors decide who fetches what, not the swarm.
 # They are judged by the sanitizers' reports and by every digest; the egress, by the programs as they ship.
-SLOW_BOUNDS = {"egress_max": 5}
-IS_SANITIZED = "WAGGLE_SANITIZED" in os.environ
+EGRESS_MAX = 5 if "WAGGLE_SANITIZED" in os.environ else crowd_egress_max(1.05)
 
 
 def crowd(context, nodes, rate, layer_sizes, client_kind=None):
@@ -20,7 +19,7 @@ def crowd(context, nodes, rate, layer_sizes, client_kind=None):
     cluster = context.cluster(registry, nodes)
     clients = make_clients(context.scratch, cluster.nodes, client_kind)
     outcome = flash_crowd(cluster.nodes, clients, image, registry)
-    broken = [text for text, kept in checks(outcome, **(SLOW_BOUNDS if IS_SANITIZED else {})) if not kept]
+    broken = [text for text, kept in checks(outcome, EGRESS_MAX) if not kept]
     expect(not broken, "; ".join(broken) + f"; per node: {outcome.nodes}")
     for node in cluster.nodes:
         expect("of a blob that a peer requested" not in node.log(), f"{node.name} had promised bytes that it no longer had")

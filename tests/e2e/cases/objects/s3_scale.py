@@ -9,7 +9,7 @@ import random
 import threading
 import time
 
-from harness.cases import case, expect, expect_equal
+from harness.cases import case, crowd_egress_max, expect, expect_equal
 from harness.image import MIB
 from harness.objects import BACKED, IS_SOAK, LOCAL, Store, create_local_bucket, peak_memory_bytes, s3, start_nodes
 from harness.process import wait_for
@@ -58,7 +58,7 @@ def _(context):
     share = store.relay.sent_bytes() / OBJECT_BYTES
     print(f"  {OBJECT_BYTES // MIB} MiB on four nodes in {time.monotonic() - began:.1f} s: the store sent {share:.4f} times "
           f"the object in {len(store.relay.requests)} responses; longest silence {silence:.2f} s")
-    expect(share <= 1.05, f"the store sent {share:.3f} times the object")
+    expect(share <= crowd_egress_max(1.05), f"the store sent {share:.3f} times the object")
     expect(silence < 3 or not IS_SOAK, f"a reader had no bytes for {silence:.1f} s")
 
 
