@@ -6,6 +6,8 @@ info:
   description: >
     Health, metrics, the web page and the state of one node. ops.bind serves health and metrics to everyone, and the other
     GET routes to loopback, or to everyone if ops.expose is all. Only the unix socket ops.socket accepts POST and DELETE.
+    While a protocol is set to challenge and ops.expose is not all, ops.bind leaves that protocol's content out of every
+    answer, and refuses questions about it.
     Each GET route also answers HEAD. Sizes are in bytes and times in Unix seconds. Later versions may add fields.
 servers:
   - url: http://127.0.0.1:30004
@@ -496,6 +498,7 @@ components:
         draining: { type: boolean }
         paused: { type: boolean }
         pause_seconds_left: { type: number, nullable: true, description: null unless a pause with a duration is in effect }
+        hides_names: { type: boolean, description: answers to this caller leave out the content of protocols that are set to challenge }
         bytes:
           type: object
           description: totals since the start, as in waggle_bytes_total and waggle_upload_bytes_total
@@ -645,7 +648,7 @@ components:
         self: { type: boolean }
     Blob:
       type: object
-      required: [digest, name, size, complete, have_bytes, holders, stores, source, names, idle_seconds, pinned, pinned_by]
+      required: [digest, name, size, complete, have_bytes, holders, stores, source, names, idle_seconds, pinned, pinned_by, provenance]
       properties:
         digest: { type: string }
         name: { $ref: "#/components/schemas/Name" }
@@ -659,6 +662,17 @@ components:
         idle_seconds: { type: number, nullable: true, description: since waggle's own copy was used; null when not since the start }
         pinned: { type: boolean, description: never evicted }
         pinned_by: { type: array, items: { type: string }, description: "the pinned images that hold it; @digest for one whose name is not known" }
+        provenance:
+          type: array
+          description: the places that are known here to have supplied it
+          items:
+            type: object
+            required: [protocol, place, credential, protected]
+            properties:
+              protocol: { type: string, enum: [oci, overlaybd, huggingface, object], description: overlaybd stands for all URLs }
+              place: { type: string, nullable: true, description: "a repository, bucket or URL; null if only the protocol is known" }
+              credential: { type: boolean, description: "it was asked with a password, token or signature" }
+              protected: { type: boolean, description: it does not open the blob to everybody }
     Swarm:
       type: object
       required: [digest, name, protocol, origin, size, have_bytes, peers, readers, proven, bytes, bytes_per_second, seconds, chunks]

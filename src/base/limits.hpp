@@ -197,7 +197,11 @@ inline constexpr Duration session_move_window =
     5s;  ///< after a promotion the sessions under the old key move within about this time
 inline constexpr Duration session_linger = 2s;  ///< a moved one's socket: closed at the latest then
 inline constexpr Duration dial_timeout = 3s;    ///< connecting, all endpoints together
-inline constexpr std::size_t origin_bytes_max = 256;  ///< "scheme://host:port"
+inline constexpr std::size_t origin_bytes_max = 256;  ///< "scheme://host:port" and its scope
+/// Of a blob's provenance; the oldest goes, and has to deliver the blob again.
+inline constexpr std::size_t suppliers_per_blob_max = 64;
+/// A larger file counts as lost.
+inline constexpr std::size_t provenance_journal_bytes_max = 4096 * MiB;
 
 // Swarms and claims. Beyond these the request is served by a plain upstream fetch or refused.
 inline constexpr std::size_t swarms_max = 1024;

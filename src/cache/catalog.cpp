@@ -102,7 +102,6 @@ void Catalog::add_partial(const Digest& digest, const std::string& origin, std::
 Result<void> Catalog::begin(TimePoint now, const Digest& digest, const std::string& origin,
                             std::uint64_t size) {
   if (size > limits::blob_bytes_max) return CacheError::invalid;
-  if (find_blob(digest) != nullptr) return CacheError::already_stored;
   auto copy = copies_.find({digest, origin});
   if (copy != copies_.end() && copy->second.users > 0) return CacheError::busy;
   if (copy != copies_.end() && copy->second.size != size) {

@@ -76,7 +76,7 @@ class Catalog {
 
   /// Starts or resumes a download: reserves what is missing and retains the partial. A partial of
   /// another size is forgotten first. Errors: limit_exceeded when the quota has no room (make room,
-  /// or stream without storing); already_stored; busy (already begun); invalid (size over
+  /// or stream without storing); busy (already begun); invalid (size over
   /// limits::blob_bytes_max).
   Result<void> begin(TimePoint now, const Digest& digest, const std::string& origin,
                      std::uint64_t size);

@@ -4,6 +4,7 @@
 
 #include "base/digest.hpp"
 #include "content/blob_reader.hpp"
+#include "content/place.hpp"
 #include "http/range.hpp"
 
 #include <cstdint>
@@ -15,9 +16,6 @@
 namespace waggle::content {
 
 class Origin;
-
-/// The values of the `protocol` label of the metrics.
-enum class Protocol : std::uint8_t { oci, overlaybd, huggingface, object };
 
 /// What the client of one read needs.
 struct ReadPolicy {
@@ -47,6 +45,9 @@ struct BlobRef {
   ReadPolicy policy;
   /// The tag of the image that the blob belongs to, if the handler knows it. Only for display.
   std::string tag{};
+  /// The origin's place has said that this caller may read this blob, or an operator asks. Without
+  /// that, a protocol that is set to `challenge` gets no byte.
+  bool is_approved = false;
 };
 
 class BlobStore {
@@ -66,6 +67,7 @@ class BlobStore {
   /// True if clients may have received wrong bytes of the blob from this node, before its proof.
   [[nodiscard]] virtual bool is_tainted(const Digest& /*digest*/) const { return false; }
   /// The blob's size and source if this node or the content index knows them. Does no I/O.
+  /// Access is not checked, so a client must learn a size from open() instead.
   [[nodiscard]] virtual std::optional<BlobInfo> known(const Digest& digest) const = 0;
   /// This node, as text for expect_holder() on another node.
   [[nodiscard]] virtual std::string holder_name() const { return {}; }
@@ -73,7 +75,11 @@ class BlobStore {
   virtual void expect_holder(const Digest& /*digest*/, std::uint64_t /*size*/,
                              std::string_view /*name*/) {}
 
-  /// Opens a reader; never null. Readers must be destroyed before the store.
+  /// The place has delivered these bytes to a BlobWriter. Call it before the commit.
+  virtual void note_supplier(const Digest& /*digest*/, const Supply& /*supply*/) {}
+
+  /// Opens a reader; never null. Readers must be destroyed before the store. If the cluster's
+  /// copies are not for this caller, the reader gives what the caller's origin delivers.
   /// @param range  what the client will read, which is fetched first; nullopt: all of the blob.
   ///               Clients often abandon an open range, so it is not fetched to its end for them.
   [[nodiscard]] virtual std::unique_ptr<BlobReader> open(

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "base/error.hpp"
+#include "content/place.hpp"
 #include "http/client/upstream_driver.hpp"
 #include "http/range.hpp"
 
@@ -34,6 +35,11 @@ class Origin {
   /// What users call the content: "registry/repository", "hf:REPO/FILE", "s3://BUCKET/KEY", or a
   /// URL without its query. Never holds a secret.
   [[nodiscard]] virtual std::string name() const { return host(); }
+  /// The place that requests go to. A stand-in gives the place that delivered its content; nothing
+  /// is recorded if that has no name.
+  [[nodiscard]] virtual Supply supply() const = 0;
+  /// The caller's Authorization header if the server is a registry, for its other repositories.
+  [[nodiscard]] virtual std::string_view authorization() const { return {}; }
   /// True if the blob is one of several parts of the named content.
   [[nodiscard]] virtual bool is_part() const { return false; }
   /// True if `other` sends the same requests with the same credentials. The node tries each
@@ -49,7 +55,8 @@ class Origin {
   [[nodiscard]] virtual std::unique_ptr<mirror::UpstreamRequest> get(
       const std::optional<mirror::RangeSpec>& range, std::optional<std::uint64_t> size) const = 0;
 
-  /// False for a stand-in: content that is in memory or only at its holders.
+  /// False for a stand-in: content that is in memory or only at its holders. Its reader may have
+  /// every copy, so its digest must not be one that a client or a server has merely claimed.
   [[nodiscard]] virtual bool is_server() const { return true; }
   /// False if the blob must be requested whole. A broken download is then not resumed.
   [[nodiscard]] virtual bool serves_ranges() const { return true; }

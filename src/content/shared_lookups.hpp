@@ -20,13 +20,6 @@ struct SharedAnswer {
   bool is_local = false;  ///< this node had it already
 };
 
-/// A value kept under this name marks a blob that a client fetched with its own credential. The
-/// node serves such a blob only by the protocol whose number is the value's size, because knowing a
-/// digest is no permission. Other protocols get it from their own origin.
-[[nodiscard]] inline std::string restriction_name(const Digest& digest) {
-  return "restricted:" + digest.to_string();
-}
-
 /// Names are those of the NameService, and only their hashes leave the node.
 class SharedLookups {
  public:

@@ -5,6 +5,8 @@
 #include "http/client/upstream_size_driver.hpp"
 #include "http/error.hpp"
 #include "http/text.hpp"
+#include "mirror/oci/api_paths.hpp"
+#include "mirror/oci/oci_origin_driver.hpp"
 
 #include <boost/asio/co_spawn.hpp>
 #include <boost/asio/detached.hpp>
@@ -28,7 +30,8 @@ bool is_other_content(const UpstreamHead& head, std::optional<std::uint64_t> siz
 std::optional<AccessVerdict> verdict_of(const UpstreamHead& head,
                                         std::optional<std::uint64_t> size) {
   const auto error = error_of_status(head.status);
-  if (!error && !is_other_content(head, size)) return AccessVerdict{true, 0, {}};
+  if (!error && !is_other_content(head, size))
+    return AccessVerdict{true, 0, {}, head.content_length};
   if (!error || error == MirrorError::rejected) return AccessVerdict{false, 403, {}};
   // Registries hide what a caller may not see behind a 404.
   if (head.status == 401 || head.status == 403 || head.status == 404)
@@ -58,12 +61,39 @@ AccessDriver::~AccessDriver() {
 
 void AccessDriver::async_ask(AccessQuestion question, Callback done) {
   const AccessKey key =
-      access_key(question.authorization, question.url + " " + question.registry + question.path);
+      access_key(question.authorization, question.url + " " + question.public_repository + " " +
+                                             question.registry + question.path);
   if (auto known = state_->table.find(steady_now(), key)) return done(*std::move(known));
   auto& waiting = state_->waiting[key];
   waiting.push_back(std::move(done));
   if (waiting.size() > 1) return;
   asio::co_spawn(state_->executor, ask(state_, key, std::move(question)), asio::detached);
+}
+
+std::vector<AccessQuestion> AccessDriver::questions_for(const content::Place& supplier,
+                                                        const content::BlobRef& blob) const {
+  const std::size_t slash = supplier.name.find('/');
+  if (supplier.protocol != content::Protocol::oci || slash == std::string::npos) return {};
+  AccessQuestion question;
+  question.registry = supplier.name.substr(0, slash);
+  const std::string repository = supplier.name.substr(slash + 1);
+  // The name may have been cut, or lead to another endpoint on this node.
+  const auto server = state_->upstream.origin_of(question.registry);
+  if (!server || repository_place(*server, question.registry, repository) != supplier) return {};
+  if (blob.origin->serves_ranges()) {
+    question.path = blob_path(repository, blob.digest);
+  } else {
+    question.path = manifest_path(repository, blob.digest.to_string());
+    question.accept = manifest_accept;
+  }
+  std::vector<AccessQuestion> questions = {question};
+  questions.front().public_repository = repository;
+  const content::Place own = blob.origin->supply().place;
+  question.authorization = blob.origin->authorization();
+  if (!question.authorization.empty() && own.server == supplier.server &&
+      own.name.starts_with(question.registry + "/"))
+    questions.push_back(std::move(question));
+  return questions;
 }
 
 asio::awaitable<void> AccessDriver::ask(std::shared_ptr<State> state, AccessKey key,
@@ -74,7 +104,9 @@ asio::awaitable<void> AccessDriver::ask(std::shared_ptr<State> state, AccessKey 
   target.accept = std::move(question.accept);
   target.url = std::move(question.url);
   target.authorization = std::move(question.authorization);
-  target.as_client = true;
+  target.repository = std::move(question.public_repository);
+  target.is_anonymous = !target.repository.empty();
+  target.as_client = !target.is_anonymous;
   const auto head = co_await probe(state->upstream, target);
   if (!state->alive) co_return;
   Result<AccessVerdict> result = MirrorError::unavailable;
@@ -88,9 +120,8 @@ asio::awaitable<void> AccessDriver::ask(std::shared_ptr<State> state, AccessKey 
              head.error() == MirrorError::malformed) {
     result = head.error();
   }
-  if (!result && result.error() == MirrorError::unavailable &&
-      state->table.was_allowed(steady_now(), key)) {
-    result = AccessVerdict{true, 0, {}};
+  if (!result && result.error() == MirrorError::unavailable) {
+    if (auto earlier = state->table.last_approval(steady_now(), key)) result = *std::move(earlier);
   }
   const auto waiting = state->waiting.extract(key);
   if (waiting.empty()) co_return;

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "base/error.hpp"
+#include "content/blob_store.hpp"
 #include "http/client/upstream_driver.hpp"
 #include "mirror/access_table.hpp"
 
@@ -24,6 +25,8 @@ struct AccessQuestion {
   std::string url;                    ///< of /blobs: asked for its first byte
   std::string authorization;          ///< the caller's header; empty: none
   std::optional<std::uint64_t> size;  ///< of the content, if the cluster knows it
+  /// If set, the question is whether this repository is public: an anonymous token may be used.
+  std::string public_repository;
 };
 
 /// Only a final 2xx, after all redirects, grants access.
@@ -41,6 +44,10 @@ class AccessDriver {
 
   /// MirrorError::unavailable when upstream does not say and did not allow it within 10 minutes.
   void async_ask(AccessQuestion question, Callback done);
+  /// The ways to learn whether `supplier` would give the blob to its reader. None unless it is a
+  /// repository of a registry.
+  [[nodiscard]] std::vector<AccessQuestion> questions_for(const content::Place& supplier,
+                                                          const content::BlobRef& blob) const;
 
  private:
   struct State;

@@ -21,10 +21,12 @@ std::optional<AccessVerdict> AccessTable::find(TimePoint now, const AccessKey& k
   return verdict;
 }
 
-bool AccessTable::was_allowed(TimePoint now, const AccessKey& key) const {
+std::optional<AccessVerdict> AccessTable::last_approval(TimePoint now, const AccessKey& key) const {
   const auto found = entries_.find(key);
-  return found != entries_.end() && found->second.verdict.allowed &&
-         now - found->second.since < stale_for;
+  if (found == entries_.end()) return std::nullopt;
+  const auto& [verdict, since] = found->second;
+  if (!verdict.allowed || now - since >= stale_for) return std::nullopt;
+  return verdict;
 }
 
 void AccessTable::put(TimePoint now, const AccessKey& key, AccessVerdict verdict) {

@@ -15,8 +15,9 @@ namespace waggle::mirror {
 /// Upstream's answer to one caller's question for one thing.
 struct AccessVerdict {
   bool allowed = false;
-  unsigned status = 0;    ///< when denied: upstream's 401, 403 or 404
-  std::string challenge;  ///< of a 401: WWW-Authenticate, verbatim
+  unsigned status = 0;                  ///< when denied: upstream's 401, 403 or 404
+  std::string challenge;                ///< of a 401: WWW-Authenticate, verbatim
+  std::optional<std::uint64_t> size{};  ///< when allowed: of the content, if upstream told it
 };
 
 /// Who asked for what. A hash: neither tokens nor signed URLs are kept.
@@ -36,8 +37,9 @@ class AccessTable {
 
   /// The verdict while it is fresh.
   [[nodiscard]] std::optional<AccessVerdict> find(TimePoint now, const AccessKey& key) const;
-  /// True when upstream allowed it not too long ago: for when it does not answer.
-  [[nodiscard]] bool was_allowed(TimePoint now, const AccessKey& key) const;
+  /// An approval that is younger than stale_for, for when upstream does not answer.
+  [[nodiscard]] std::optional<AccessVerdict> last_approval(TimePoint now,
+                                                           const AccessKey& key) const;
   void put(TimePoint now, const AccessKey& key, AccessVerdict verdict);
   [[nodiscard]] std::size_t size() const { return entries_.size(); }
 

@@ -54,15 +54,17 @@ class MemoryRequest final : public UpstreamRequest {
 /// Without bytes it has nothing, so the blob can come only from holders.
 class MemoryOrigin final : public content::Origin {
  public:
-  MemoryOrigin(SharedText bytes, std::string name, bool is_part)
-      : bytes_(std::move(bytes)), name_(std::move(name)), is_part_(is_part) {}
+  MemoryOrigin(SharedText bytes, BlobOwner owner, bool is_part)
+      : bytes_(std::move(bytes)), owner_(std::move(owner)), is_part_(is_part) {}
 
   /// A reader without bytes must not win the claim of a node that has them, so their ids differ.
   [[nodiscard]] Result<std::string> id() const override {
     return std::string(bytes_ ? "memory://writer:0" : "memory://reader:0");
   }
   [[nodiscard]] std::string host() const override { return "memory"; }
-  [[nodiscard]] std::string name() const override { return name_; }
+  [[nodiscard]] std::string name() const override { return owner_.name; }
+  [[nodiscard]] content::Supply supply() const override { return owner_.supply; }
+  [[nodiscard]] content::Protocol protocol() const { return owner_.protocol; }
   [[nodiscard]] bool is_part() const override { return is_part_; }
   [[nodiscard]] bool is_server() const override { return false; }
   [[nodiscard]] bool is_same(const content::Origin& other) const override { return &other == this; }
@@ -79,7 +81,7 @@ class MemoryOrigin final : public content::Origin {
 
  private:
   SharedText bytes_;
-  std::string name_;
+  BlobOwner owner_;
   bool is_part_;
 };
 
@@ -106,8 +108,8 @@ asio::awaitable<Result<SmallBlob>> read_whole_blob(content::BlobStore* store, co
   co_return SmallBlob{text, info->source};
 }
 
-content::BlobRef memory_blob(const Digest& digest, std::uint64_t size, content::Protocol protocol,
-                             MemoryOrigin origin) {
+content::BlobRef memory_blob(const Digest& digest, std::uint64_t size, MemoryOrigin origin) {
+  const content::Protocol protocol = origin.protocol();
   content::BlobRef blob{digest, size, std::make_shared<MemoryOrigin>(std::move(origin)), {}};
   blob.policy.protocol = protocol;
   blob.policy.can_fall_back = true;
@@ -118,13 +120,12 @@ constexpr Duration index_poll_interval = std::chrono::milliseconds(2);
 
 }  // namespace
 
-content::BlobRef blob_of_holders(const Digest& digest, std::uint64_t size,
-                                 content::Protocol protocol, std::string name) {
-  return memory_blob(digest, size, protocol, MemoryOrigin(nullptr, std::move(name), true));
+content::BlobRef blob_of_holders(const Digest& digest, std::uint64_t size, BlobOwner owner) {
+  return memory_blob(digest, size, MemoryOrigin(nullptr, std::move(owner), true));
 }
 
-asio::awaitable<void> store_small_blob(content::BlobStore* store, content::Protocol protocol,
-                                       SharedText bytes, std::string name) {
+asio::awaitable<void> store_small_blob(content::BlobStore* store, BlobOwner owner,
+                                       SharedText bytes) {
   constexpr Duration time_max = std::chrono::seconds(2);
   const TimePoint deadline = steady_now() + time_max;
   const Digest digest = sha256_of(as_bytes(*bytes));
@@ -132,22 +133,21 @@ asio::awaitable<void> store_small_blob(content::BlobStore* store, content::Proto
     const auto known = store->known(digest);
     return known && known->source == content::Source::local;
   };
+  store->note_supplier(digest, owner.supply);
   if (is_here()) co_return;
   const content::BlobRef blob =
-      memory_blob(digest, bytes->size(), protocol, MemoryOrigin(bytes, std::move(name), false));
+      memory_blob(digest, bytes->size(), MemoryOrigin(bytes, std::move(owner), false));
   const auto proven = co_await read_whole_blob(store, blob, time_max);
   while (proven && !is_here() && steady_now() < deadline) co_await sleep_for(index_poll_interval);
 }
 
-asio::awaitable<Result<SmallBlob>> read_small_blob(content::BlobStore* store,
-                                                   content::Protocol protocol,
-                                                   content::NamedBlob blob, bool is_new,
-                                                   std::string name) {
+asio::awaitable<Result<SmallBlob>> read_small_blob(content::BlobStore* store, BlobOwner owner,
+                                                   content::NamedBlob blob, bool is_new) {
   const TimePoint announced_by = steady_now() + std::chrono::seconds(1);
   while (is_new && !store->known(blob.digest) && steady_now() < announced_by)
     co_await sleep_for(index_poll_interval);
   const content::BlobRef held =
-      memory_blob(blob.digest, blob.size, protocol, MemoryOrigin(nullptr, std::move(name), false));
+      memory_blob(blob.digest, blob.size, MemoryOrigin(nullptr, std::move(owner), false));
   co_return co_await read_whole_blob(store, held, std::chrono::seconds(3));
 }
 

@@ -20,22 +20,27 @@ struct SmallBlob {
   content::Source source = content::Source::local;
 };
 
+/// What a blob without a server belongs to.
+struct BlobOwner {
+  content::Protocol protocol = content::Protocol::object;
+  std::string name{};        ///< see content::Origin::name()
+  content::Supply supply{};  ///< see content::Origin::supply()
+};
+
 /// A blob that can come only from the cache or from its holders, as a part of an object.
-/// @param name  here and below: see content::Origin::name()
 [[nodiscard]] content::BlobRef blob_of_holders(const Digest& digest, std::uint64_t size,
-                                               content::Protocol protocol, std::string name = {});
+                                               BlobOwner owner);
 
 /// Stores the bytes under their sha256. Returns when they are announced, or after 2 s.
 /// @param store  must outlive the coroutine
-boost::asio::awaitable<void> store_small_blob(content::BlobStore* store, content::Protocol protocol,
-                                              SharedText bytes, std::string name = {});
+boost::asio::awaitable<void> store_small_blob(content::BlobStore* store, BlobOwner owner,
+                                              SharedText bytes);
 
 /// Reads a blob from the cache or from its holders, in 3 s at most; no origin is asked.
 /// @param is_new  a node has just stored it, so its announcement may still be under way
 boost::asio::awaitable<Result<SmallBlob>> read_small_blob(content::BlobStore* store,
-                                                          content::Protocol protocol,
-                                                          content::NamedBlob blob, bool is_new,
-                                                          std::string name = {});
+                                                          BlobOwner owner, content::NamedBlob blob,
+                                                          bool is_new);
 
 /// Suspends the calling coroutine.
 boost::asio::awaitable<void> sleep_for(Duration time);

@@ -93,21 +93,22 @@ void ContentPath::open(std::shared_ptr<RateLimit> download_limit, mirror::HttpHa
   const ClusterLookups::Settings lookups{config.cluster.name, config.node.data_dir + "/names",
                                          config.mirror.share_unproven};
   lookups_ = std::make_unique<ClusterLookups>(executor_, core_, lookups);
+  open_access();
   content_ = std::make_unique<ContentDriver>(
       executor_, config.mirror,
       ContentDeps{core_.distributor(), *payload_, *local_, *fetches_, metrics_, input,
-                  [this] { return core_.now(); }, *lookups_, activity(),
+                  [this] { return core_.now(); }, *lookups_, activity(), *gate_,
                   sole_copy_store(config.cache), config.transfer.early_bytes == "own"});
   commands_ = std::make_unique<ContentCommands>(core_, *payload_, *local_, *upstream_, *fetches_,
                                                 *content_, *activity().downloads());
   open_names();
   open_shared_objects(std::move(download_limit));
   mirror::SharedObjects* shared = shares_plain_urls(config.mirror) ? shared_.get() : nullptr;
-  mirror_ =
-      std::make_unique<MirrorServer>(executor_, config.mirror,
-                                     MirrorServer::Deps{*content_, *names_, *upstream_, metrics_,
-                                                        activity(), worker_count(), shared},
-                                     std::move(livez));
+  mirror_ = std::make_unique<MirrorServer>(
+      executor_, config.mirror,
+      MirrorServer::Deps{*content_, *names_, *upstream_, *approvals_, metrics_, activity(),
+                         worker_count(), shared},
+      std::move(livez));
   hub_ = std::make_unique<HubServer>(
       executor_, config.huggingface,
       HubServer::Deps{*content_, *lookups_, *upstream_, metrics_, activity(), worker_count()});
@@ -144,6 +145,21 @@ void ContentPath::open_upstream() {
       exchange.host_paused(at, origin, credential, left);
     });
   });
+}
+
+void ContentPath::open_access() {
+  const Config& config = config_.config;
+  const auto hub = upstream_->origin_of_url(config.huggingface.endpoint);
+  ProvenanceStore::Settings settings;
+  settings.path = config.node.data_dir + "/provenance";
+  settings.policy = {.mirror = config.mirror.access == "challenge",
+                     .huggingface = config.huggingface.access == "challenge",
+                     .objects = config.objects.access == "challenge"};
+  settings.hub_server = hub ? *hub : config.huggingface.endpoint;
+  provenance_ =
+      std::make_unique<ProvenanceStore>(payload_->workers(), core_, *lookups_, std::move(settings));
+  approvals_ = std::make_unique<mirror::AccessDriver>(executor_, *upstream_);
+  gate_ = std::make_unique<AccessGate>(executor_, core_, *provenance_, *approvals_);
 }
 
 void ContentPath::open_names() {

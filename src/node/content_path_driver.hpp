@@ -30,6 +30,7 @@ class NameService;
 class SharedLookups;
 }  // namespace waggle::content
 namespace waggle::mirror {
+class AccessDriver;
 class Registries;
 class SharedObjects;
 class UpstreamDriver;
@@ -38,6 +39,7 @@ struct NamedImage;
 
 namespace waggle::node {
 
+class AccessGate;
 class Activity;
 class ActivityDriver;
 class CacheWriters;
@@ -50,6 +52,7 @@ class LocalBlobs;
 class MirrorServer;
 class ObjectServer;
 class PayloadDriver;
+class ProvenanceStore;
 struct ConfigResult;
 
 /// Built in two steps, because the peer network needs the workers and fetches need the network's
@@ -78,6 +81,7 @@ class ContentPath {
   [[nodiscard]] content::BlobStore& store();
   [[nodiscard]] content::NameService& name_service() { return *names_; }
   [[nodiscard]] content::SharedLookups& lookups() { return *lookups_; }
+  [[nodiscard]] ProvenanceStore& provenance() { return *provenance_; }
   [[nodiscard]] mirror::Registries& registries();
   [[nodiscard]] mirror::UpstreamDriver& upstream() { return *upstream_; }
   [[nodiscard]] mirror::HttpServer& server();
@@ -101,6 +105,7 @@ class ContentPath {
 
  private:
   void open_upstream();
+  void open_access();
   void open_names();
   void open_shared_objects(std::shared_ptr<RateLimit> download_limit);
 
@@ -117,6 +122,9 @@ class ContentPath {
   std::unique_ptr<mirror::UpstreamDriver> upstream_;
   std::unique_ptr<FetchDriver> fetches_;
   std::unique_ptr<content::SharedLookups> lookups_;
+  std::unique_ptr<ProvenanceStore> provenance_;
+  std::unique_ptr<mirror::AccessDriver> approvals_;
+  std::unique_ptr<AccessGate> gate_;
   std::unique_ptr<ContentDriver> content_;
   std::unique_ptr<ContentCommands> commands_;
   std::unique_ptr<content::NameService> names_;

@@ -3,6 +3,7 @@
 
 #include "base/crypto/sha256_lanes.hpp"
 #include "base/io/async_driver.hpp"
+#include "node/access/provenance_store_driver.hpp"
 #include "node/activity/activity_driver.hpp"
 #include "node/admin/admin_server_driver.hpp"
 #include "node/admin/admin_service_driver.hpp"
@@ -99,6 +100,7 @@ Daemon::Daemon(ConfigResult config, ConfigLoader loader)
   open_admin(std::move(loader));
   listeners_->close_unused();
   jobs_->recover();
+  content_->provenance().adopt_marks();
   open_lifecycle();
 }
 
@@ -253,6 +255,7 @@ asio::awaitable<void> Daemon::upkeep() {
     const auto [stopped] = co_await timer.async_wait(no_throw);
     if (stopped) co_return;
     jobs_->upkeep();
+    content_->provenance().upkeep();
     discovery_->upkeep();
     network_->upkeep();
   }

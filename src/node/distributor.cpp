@@ -552,8 +552,7 @@ void Distributor::blob_stored(const Digest& digest, std::uint64_t size) {
   if (holds_.clear_damaged(digest))
     commands_.push_back(RemoveBlob{digest, RemoveBlob::Files::replaced_damaged});
   update_flags(digest);
-  const bool is_unlisted = catalog_.blob_count() > announced_pieces_max &&
-                           (holds_.is_replica(digest) || (is_piece_ && is_piece_(digest)));
+  const bool is_unlisted = catalog_.blob_count() > announced_pieces_max && is_piece(digest);
   if (!is_unlisted) announce(digest, size);
 }
 

@@ -76,11 +76,19 @@ struct ReportClone {
   gossip::CloneSeen seen;
 };
 /// The kinds of APP messages that the daemon's services exchange; the exchange has kind 1.
-enum class AppKind : std::uint8_t { lookups = 2, commands = 3, objects = 4, doctor = 5 };
+enum class AppKind : std::uint8_t {
+  lookups = 2,
+  commands = 3,
+  objects = 4,
+  doctor = 5,
+  provenance = 6
+};
 /// Members with an older protocol version drop those kinds.
 inline constexpr std::uint8_t app_services_version = 3;
 /// From this protocol version on, members know version 2 of the object table's messages.
 inline constexpr std::uint8_t object_census_version = 4;
+/// From this protocol version on, members keep provenance and check the scope of swarms.
+inline constexpr std::uint8_t provenance_version = 4;
 
 using Command =
     std::variant<Dial, RemoveBlob, RemovePartial, PersistIncarnation, PersistTold, ReportClone,
@@ -167,6 +175,12 @@ class Distributor final : private transfer::ClusterView {
   void set_piece_test(std::function<bool(const Digest&)> is_piece) {
     is_piece_ = std::move(is_piece);
   }
+  [[nodiscard]] bool is_piece(const Digest& digest) const {
+    return holds_.is_replica(digest) || (is_piece_ && is_piece_(digest));
+  }
+  /// Says whether a peer's swarm of this origin may have the complete blob. Without one, all may.
+  using OfferTest = std::function<bool(const Digest&, std::string_view origin)>;
+  void set_offer_test(OfferTest may_offer) { may_offer_ = std::move(may_offer); }
   /// Evicts until `bytes` more fit into the cache. False if they cannot; nothing is reserved.
   [[nodiscard]] bool make_room(TimePoint now, std::uint64_t bytes);
   /// These nodes have the blob, although they may not have announced it. Only the latest
@@ -222,6 +236,7 @@ class Distributor final : private transfer::ClusterView {
   [[nodiscard]] bool ready(TimePoint now) const { return gossip_.index_ready(now); }
   /// Live members other than this node that announced the blob.
   [[nodiscard]] std::vector<NodeId> holders_of(const Digest& digest);
+  [[nodiscard]] std::optional<std::uint64_t> announced_size(const Digest& digest) const override;
   [[nodiscard]] std::uint64_t eviction_count() const { return evictions_; }
   [[nodiscard]] std::size_t session_count() const { return nodes_.size(); }
   void check_invariants() const;
@@ -236,11 +251,11 @@ class Distributor final : private transfer::ClusterView {
   std::span<const NodeId> registrar_candidates() const override;
   bool is_live(const NodeId& node) const override;
   std::size_t holders(const Digest& digest, std::span<NodeId> out) override;
-  std::optional<std::uint64_t> announced_size(const Digest& digest) const override;
   std::uint64_t zone(const NodeId& node) const override;
   bool index_ready() const override { return gossip_.index_ready(now_); }
-  bool offers(TimePoint now, const Digest& digest) const override {
-    return !pause_.is_paused(now) || holds_.is_held(digest);
+  bool offers(TimePoint now, const Digest& digest, std::string_view origin) const override {
+    return (!pause_.is_paused(now) || holds_.is_held(digest)) &&
+           (!may_offer_ || may_offer_(digest, origin));
   }
 
   bool route_gossip();  ///< true when it moved anything
@@ -298,6 +313,7 @@ class Distributor final : private transfer::ClusterView {
   cache::Holds holds_;
   bool knows_replicas_ = true;
   std::function<bool(const Digest&)> is_piece_;
+  OfferTest may_offer_;
   AnnouncedBlobs announced_{limits::ids_per_origin_max};
   HolderHints hints_;
   PauseSwitch pause_;

@@ -29,7 +29,8 @@ HubServer::HubServer(const boost::asio::any_io_executor& executor,
                 [&metrics = deps.metrics](const auto& head) { count_answer(metrics, head); }),
       client_(endpoint_, deps.lookups, deps.store,
               {config.revalidate,
-               [](const std::string& line) { logger(LogModule::huggingface).warn("{}", line); }}),
+               [](const std::string& line) { logger(LogModule::huggingface).warn("{}", line); },
+               config.access == "challenge"}),
       handler_(deps.store, client_,
                {[this, is_open = config.access == "open"] {
                   return is_open ? node_caller().authorization : std::string();

@@ -47,17 +47,15 @@ MirrorServer::MirrorServer(const boost::asio::any_io_executor& executor,
                            mirror::HttpHandler livez)
     : registries_(executor, deps.upstream, deps.names,
                   registry_client_config(config, deps.metrics)),
-      access_(checks_each_caller(config)
-                  ? std::make_unique<mirror::AccessDriver>(executor, deps.upstream)
-                  : nullptr),
+      access_(checks_each_caller(config) ? &deps.access : nullptr),
       oci_(deps.store, registries_,
            {config.default_registry, config.first_byte,
-            request_recorder(ops::Protocol::oci, deps.metrics, deps.activity), access_.get(),
+            request_recorder(ops::Protocol::oci, deps.metrics, deps.activity), access_,
             &deps.upstream}),
       blobs_(deps.store, deps.upstream,
              {config.first_byte,
-              request_recorder(ops::Protocol::overlaybd, deps.metrics, deps.activity),
-              access_.get(), deps.shared}),
+              request_recorder(ops::Protocol::overlaybd, deps.metrics, deps.activity), access_,
+              deps.shared}),
       server_(executor, mirror_http_config(config, deps.workers),
               [this, livez = std::move(livez)](mirror::HttpExchange& exchange) {
                 const std::string& target = exchange.request().target;

@@ -29,6 +29,7 @@ class MirrorServer {
     content::BlobStore& store;
     content::NameService& names;
     mirror::UpstreamDriver& upstream;
+    mirror::AccessDriver& access;
     ops::Metrics& metrics;
     Activity& activity;
     std::size_t workers = 1;                  ///< transfer.threads in effect
@@ -44,7 +45,7 @@ class MirrorServer {
 
  private:
   mirror::RegistryClient registries_;
-  std::unique_ptr<mirror::AccessDriver> access_;  ///< null unless mirror.access is "challenge"
+  mirror::AccessDriver* access_;  ///< null unless mirror.access is "challenge"
   mirror::OciHandler oci_;
   mirror::BlobsHandler blobs_;
   mirror::HttpServer server_;

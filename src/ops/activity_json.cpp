@@ -7,12 +7,13 @@
 #include <utility>
 
 namespace waggle::ops {
-namespace {
 
 const char* protocol_label(content::Protocol protocol) {
   constexpr std::array names = {"oci", "overlaybd", "huggingface", "object"};
   return names.at(static_cast<std::size_t>(protocol));
 }
+
+namespace {
 
 double to_whole_milliseconds(double seconds) { return std::round(seconds * 1000) / 1000; }
 

@@ -25,5 +25,6 @@ using Json = nlohmann::ordered_json;
 [[nodiscard]] Json content_json(const ContentInfo& content);
 [[nodiscard]] Json history_json(const HistoryInfo& history);
 [[nodiscard]] Json recent_json(const std::vector<Event>& events);
+[[nodiscard]] const char* protocol_label(content::Protocol protocol);
 
 }  // namespace waggle::ops

@@ -14,6 +14,8 @@ namespace {
 
 using Access = ApiRequest::Access;
 
+constexpr std::string_view redaction_hint = "use `waggle` on the node, or set ops.expose: all";
+
 ApiResponse json(const Json& body) { return {200, "application/json", json_text(body) + "\n"}; }
 
 ApiResponse fail(unsigned status, std::string_view code, std::string_view message,
@@ -58,6 +60,13 @@ Json to_json(const BlobInfo& blob) {
   out["idle_seconds"] = blob.idle_seconds ? Json(*blob.idle_seconds) : Json(nullptr);
   out["pinned"] = blob.pinned;
   out["pinned_by"] = blob.pinned_by;
+  out["provenance"] = Json::array();
+  for (const SupplierInfo& supplier : blob.provenance) {
+    out["provenance"].push_back({{"protocol", protocol_label(supplier.protocol)},
+                                 {"place", text_or_null(supplier.place)},
+                                 {"credential", supplier.has_credential},
+                                 {"protected", supplier.is_protected}});
+  }
   return out;
 }
 
@@ -167,6 +176,7 @@ Json to_json(const StatusInfo& status) {
       {"data_dir", status.data_dir},
       {"listeners", status.listeners},
       {"bytes", bytes},
+      {"hides_names", status.hides_names},
       {"paused", status.paused},
       {"pause_seconds_left", number_or_null(status.pause_seconds_left)}};
 }
@@ -254,9 +264,13 @@ ApiResponse bad_digest(std::string_view text) {
               "use sha256:<64 lower-case hex digits>");
 }
 
-ApiResponse blob(std::string_view text, ApiSource& source) {
+ApiResponse blob(std::string_view text, ApiSource& source, const Redaction& redact) {
   if (!Digest::parse(text)) return bad_digest(text);
   const auto found = source.blob(text);
+  if (redact.is_active() && (!found || redact.hides(*found))) {
+    return fail(404, "BLOB_UNKNOWN", "no node holds this blob, or this port does not show it",
+                redaction_hint);
+  }
   if (!found) {
     return fail(404, "BLOB_UNKNOWN",
                 "no node holds " + std::string(text) + ", and this node has no part of it",
@@ -265,7 +279,7 @@ ApiResponse blob(std::string_view text, ApiSource& source) {
   return json(to_json(*found));
 }
 
-ApiResponse command_progress(std::string_view text, ApiSource& source) {
+ApiResponse command_progress(std::string_view text, ApiSource& source, const Redaction& redact) {
   std::uint64_t id = 0;
   std::from_chars(text.data(), text.data() + text.size(), id, 16);
   const auto info = hex(id) == text ? source.command(id) : std::nullopt;
@@ -273,6 +287,7 @@ ApiResponse command_progress(std::string_view text, ApiSource& source) {
     return fail(404, "COMMAND_UNKNOWN", "command " + std::string(text) + " is unknown on this node",
                 "waggled forgets commands when it restarts; run the command again");
   }
+  if (redact.hides_name(info->command.what)) return content_hidden();
   return json({{"id", text},
                {"verb", info->command.verb},
                {"what", info->command.shown_what()},
@@ -292,23 +307,25 @@ ApiResponse start_command(const ApiRequest& request, ApiSource& source) {
 ApiResponse read(const ApiRequest& request, ApiSource& source) {
   constexpr std::string_view blobs = "/api/v1/blobs/";
   constexpr std::string_view commands = "/api/v1/commands/";
-  if (request.path == "/api/v1/status") return json(to_json(source.status()));
-  if (request.path == "/api/v1/doctor") return json(to_json(source.doctor()));
+  const Redaction& redact = request.redact;
+  if (request.path == "/api/v1/status") return json(to_json(redact(source.status())));
+  if (request.path == "/api/v1/doctor") return json(to_json(redact(source.doctor())));
   if (request.path == "/api/v1/members") return list("members", source.members());
-  if (request.path == "/api/v1/blobs") return list("blobs", source.blobs());
+  if (request.path == "/api/v1/blobs") return list("blobs", redact(source.blobs()));
   if (request.path == "/api/v1/swarms")
-    return json({{"swarms", array_of(source.swarms())}, {"reads", reads_json(source.reads())}});
-  if (request.path == "/api/v1/content") return json(content_json(source.content()));
+    return json({{"swarms", array_of(redact(source.swarms()))},
+                 {"reads", reads_json(redact(source.reads()))}});
+  if (request.path == "/api/v1/content") return json(content_json(source.content(redact)));
   if (request.path == "/api/v1/history") return json(history_json(source.history()));
-  if (request.path == "/api/v1/recent") return json(recent_json(source.recent()));
-  if (request.path == "/api/v1/objects") return json(to_json(source.objects()));
-  if (request.path == "/api/v1/drain") return json(to_json(source.drain_progress()));
-  if (request.path == "/api/v1/verify") return json(to_json(source.verify()));
-  if (request.path == "/api/v1/warm") return list("images", source.warm());
+  if (request.path == "/api/v1/recent") return json(recent_json(redact(source.recent())));
+  if (request.path == "/api/v1/objects") return json(to_json(redact(source.objects())));
+  if (request.path == "/api/v1/drain") return json(to_json(redact(source.drain_progress())));
+  if (request.path == "/api/v1/verify") return json(to_json(redact(source.verify())));
+  if (request.path == "/api/v1/warm") return list("images", redact(source.warm()));
   if (request.path.starts_with(blobs))
-    return blob(digest_in_path(request.path.substr(blobs.size())), source);
+    return blob(digest_in_path(request.path.substr(blobs.size())), source, redact);
   if (request.path.starts_with(commands))
-    return command_progress(request.path.substr(commands.size()), source);
+    return command_progress(request.path.substr(commands.size()), source, redact);
   return fail(404, "NOT_FOUND", "no such path: " + std::string(request.path),
               "GET /openapi.yaml lists the routes");
 }
@@ -369,6 +386,11 @@ ApiResponse admin(const ApiRequest& request, ApiSource& source) {
 std::string error_body(std::string_view code, std::string_view message, std::string_view hint) {
   const Json body = {{"error", {{"code", code}, {"message", message}, {"hint", hint}}}};
   return json_text(body) + "\n";
+}
+
+ApiResponse content_hidden() {
+  return fail(403, "FORBIDDEN", "this port shows no content of a protocol that is set to challenge",
+              redaction_hint);
 }
 
 ApiResponse drain_outcome(const DrainInfo& info) {

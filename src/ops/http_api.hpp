@@ -6,6 +6,7 @@
 #include "ops/activity_info.hpp"
 #include "ops/commands.hpp"
 #include "ops/doctor.hpp"
+#include "ops/redaction.hpp"
 
 #include <cstdint>
 #include <map>
@@ -43,6 +44,12 @@ struct CloneInfo {
 };
 /// In lists of names that grow with the cluster.
 inline constexpr std::size_t names_listed_max = 64;
+/// A place that has supplied a blob.
+struct SupplierInfo {
+  content::Protocol protocol = content::Protocol::oci;
+  std::string place;  ///< empty if unknown
+  bool has_credential = false, is_protected = false;
+};
 struct BlobInfo {
   std::string digest;
   std::uint64_t size = 0;
@@ -57,6 +64,7 @@ struct BlobInfo {
   bool pinned = false;
   std::vector<std::string> pinned_by;  ///< images; "@digest" for one whose name is not known
   std::string name{};                  ///< what a client called it; empty if unknown
+  std::vector<SupplierInfo> provenance{};
 };
 struct SwarmInfo {
   std::string digest, origin;
@@ -89,6 +97,7 @@ struct StatusInfo {
   Traffic traffic{};  ///< since the start
   bool paused = false;
   std::optional<double> pause_seconds_left{};
+  bool hides_names = false;  ///< see Redaction
 };
 
 struct BackedBucketInfo {
@@ -173,7 +182,7 @@ class ApiSource {
   [[nodiscard]] virtual std::vector<SwarmInfo> swarms() = 0;
   /// Downloads that are not one swarm: objects, and reads that go straight to upstream.
   [[nodiscard]] virtual std::vector<DownloadInfo> reads() = 0;
-  [[nodiscard]] virtual ContentInfo content() = 0;
+  [[nodiscard]] virtual ContentInfo content(const Redaction& redact) = 0;
   [[nodiscard]] virtual HistoryInfo history() = 0;
   /// Oldest first.
   [[nodiscard]] virtual std::vector<Event> recent() = 0;
@@ -220,6 +229,7 @@ struct ApiRequest {
   Parameters parameters{};           ///< the whole query, decoded
   std::string_view authorization{};  ///< the header
   bool stay = false;                 ///< query parameter "stay" is "true", for drain
+  Redaction redact{};                ///< what this caller must not see
 };
 struct ApiResponse {
   unsigned status = 200;
@@ -231,6 +241,9 @@ struct ApiResponse {
 /// it;
 ///         error bodies are {"error":{"code","message","hint"}}
 [[nodiscard]] ApiResponse handle_api(const ApiRequest& request, ApiSource& source);
+
+/// The answer to a question about content that the Redaction hides.
+[[nodiscard]] ApiResponse content_hidden();
 
 /// The answer to a POST of /api/v1/drain that has waited for the end: 409 if it failed.
 [[nodiscard]] ApiResponse drain_outcome(const DrainInfo& info);

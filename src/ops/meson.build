@@ -8,5 +8,6 @@ ops_core_lib = static_library('waggle_ops_core', ops_sources,
   'doctor.cpp',
   'http_api.cpp',
   'metrics.cpp',
+  'redaction.cpp',
   implicit_include_directories: false, dependencies: [content_dep, json_dep, prometheus_dep])
 ops_core_dep = declare_dependency(link_with: ops_core_lib, dependencies: [content_dep, json_dep, prometheus_dep])

@@ -46,8 +46,10 @@ class ClusterView {
   /// False before the index is ready: then this node WANTs before it believes that nobody holds a
   /// blob.
   [[nodiscard]] virtual bool index_ready() const = 0;
-  /// False if peers that ask for this complete blob are told that it is not here.
-  [[nodiscard]] virtual bool offers(TimePoint, const Digest&) const { return true; }
+  /// False if swarms of this origin are told that the complete blob is not here.
+  [[nodiscard]] virtual bool offers(TimePoint, const Digest&, std::string_view /*origin*/) const {
+    return true;
+  }
 };
 
 struct ExchangeConfig {

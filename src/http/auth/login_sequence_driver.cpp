@@ -30,13 +30,18 @@ bool uses_token_server(const AuthChallenge& challenge, const Login& login) {
 
 LoginSequence::LoginSequence(std::shared_ptr<UpstreamAuth> auth, asio::any_io_executor executor,
                              UpstreamRoute route, Origin origin, bool is_registry,
-                             std::optional<Credential> caller)
+                             std::optional<Credential> caller, bool is_anonymous)
     : auth_(std::move(auth)),
       executor_(std::move(executor)),
       route_(std::move(route)),
       origin_(std::move(origin)),
       is_registry_(is_registry),
+      is_anonymous_(is_anonymous),
       caller_(is_registry ? std::move(caller) : std::nullopt) {
+  if (is_anonymous) {
+    untried_.emplace(1);
+    return;
+  }
   const LoginMemory* memory = auth_->memory(route_, origin_);
   if (memory == nullptr || !memory->accepted || memory->is_registry != is_registry_) return;
   Login login = *memory->accepted;
@@ -65,6 +70,7 @@ asio::awaitable<Result<NextStep>> LoginSequence::advance(unsigned status,
   }
   if (canceled_) co_return MirrorError::canceled;
   if (token_server_error_) co_return token_server_error_;
+  if (is_anonymous_) co_return NextStep::finish;
   // Another caller may have a credential that works: its success is not forgotten.
   const LoginMemory* memory = auth_->memory(route_, origin_);
   auto accepted = memory != nullptr ? memory->accepted : std::nullopt;
@@ -74,7 +80,8 @@ asio::awaitable<Result<NextStep>> LoginSequence::advance(unsigned status,
 }
 
 void LoginSequence::accepted() {
-  if (current_) auth_->remember(route_, origin_, {*challenge_, is_registry_, current_});
+  if (current_ && !is_anonymous_)
+    auth_->remember(route_, origin_, {*challenge_, is_registry_, current_});
 }
 
 void LoginSequence::cancel() {

@@ -150,7 +150,8 @@ class RunningRequest {
     const std::string& path = target_.path_and_query;
     if (!path.starts_with('/') || path.find_first_of(" \r\n") != std::string::npos)
       return MirrorError::malformed;
-    auto route = services_.route(target_.registry, target_.repository, logs_in());
+    auto route =
+        services_.route(target_.registry, target_.repository, logs_in() && !target_.is_anonymous);
     if (!route) return route.error();
     route_ = *std::move(route);
     url_ = {route_.endpoint.origin, route_.endpoint.path_for(path), {}};
@@ -216,7 +217,7 @@ class RunningRequest {
     sends_callers_ = false;
     if (!logs_in()) return;
     logins_.emplace(services_.auth, services_.pool->executor, route_, url_.origin, is_registry,
-                    parse_authorization(target_.authorization));
+                    parse_authorization(target_.authorization), target_.is_anonymous);
   }
 
   [[nodiscard]] std::string authorization() const {
@@ -333,7 +334,7 @@ class RunningRequest {
 
   void note_login_failure(unsigned status) {
     if (logins_->node_credential_refused()) return note_credential_refused();
-    if (route_.repository.empty()) return;
+    if (route_.repository.empty() || target_.is_anonymous) return;
     const std::string& problem = route_.rules->credentials.problem();
     services_.pool->failures.note(
         steady_now(), repository_subject(route_.registry, route_.repository),

@@ -46,6 +46,9 @@ std::shared_ptr<const ObjectSource> store_source(const SharedObjects& shared, Ba
   source.question = store.config().name + " " + source.identity;
   source.revalidate = store.config().revalidate;
   source.label.name = display_name({store.config().name, key});
+  source.supply = {content::Place::of(content::Protocol::object, store.config().endpoint,
+                                      "s3://" + store.config().bucket),
+                   content::Credential::node};
   source.is_s3 = true;
   source.request = [&store, key](const std::optional<ByteRange>& range, const std::string& etag) {
     Fields headers;

@@ -84,7 +84,7 @@ asio::awaitable<Result<HubAnswer>> HubClient::describe(HubRoute file, HubCaller 
 asio::awaitable<Result<HubAnswer>> HubClient::document(HubRoute route, HubCaller caller,
                                                        Duration patience) {
   HubQuestion question = question_about(route, caller);
-  question.display_name = route.display_name();
+  question.owner = owner_of(route, caller);
   question.fetch = [this, route, caller] { return fetch_document(route, caller); };
   auto answer = co_await ask(route, caller, question, patience);
   co_return co_await with_body(std::move(answer), std::move(question), patience);
@@ -93,10 +93,10 @@ asio::awaitable<Result<HubAnswer>> HubClient::document(HubRoute route, HubCaller
 asio::awaitable<Result<HubAnswer>> HubClient::git_file(HubRoute file, HubCaller caller,
                                                        HubRecord described, Duration patience) {
   HubQuestion question;
-  question.name = "hf-git:" + described.git_sha1 + " " + std::to_string(described.size);
+  question.name = git_name(file, described.git_sha1, described.size);
   question.scope = caller.scope();
   question.valid_for = token_valid_for;
-  question.display_name = file.display_name();
+  question.owner = owner_of(file, caller);
   question.is_for_all_scopes = true;
   question.fetch = [endpoint = &endpoint_, target = file.at(described.commit).target(), caller,
                     described] { return fetch_git_file(endpoint, target, caller, described); };
@@ -110,7 +110,6 @@ asio::awaitable<Result<HubAnswer>> HubClient::git_file(HubRoute file, HubCaller 
     answer = co_await lookups_.ask(question, patience);
   }
   answer = co_await with_body(std::move(answer), question, patience);
-  restrict(file, caller, answer);
   if (!answer || !answer->body || git_sha1_of(*answer->body) == described.git_sha1)
     co_return answer;
   question.is_forced = true;  // a member has named other bytes
@@ -119,11 +118,13 @@ asio::awaitable<Result<HubAnswer>> HubClient::git_file(HubRoute file, HubCaller 
 
 content::BlobRef HubClient::lfs_file(const HubRoute& file, const HubCaller& caller,
                                      const HubRecord& described) const {
-  content::BlobRef blob{described.digest.value(),
-                        described.size,
-                        make_hub_origin(endpoint_, file.at(described.commit), caller),
-                        {}};
+  content::BlobRef blob{
+      described.digest.value(),
+      described.size,
+      make_hub_origin(endpoint_, file.at(described.commit), caller, owner_of(file, caller).supply),
+      {}};
   blob.policy.protocol = content::Protocol::huggingface;
+  blob.is_approved = true;
   return blob;
 }
 
@@ -166,15 +167,25 @@ std::optional<HubRecord> HubClient::last_known_in(const HubRoute& route,
   return at_head ? at_head : exact;
 }
 
-void HubClient::restrict(const HubRoute& route, const HubCaller& caller,
-                         const Result<HubAnswer>& answer) {
-  if (!caller.is_clients || !answer || !answer->record.digest) return;
-  const auto open_scope = shared_.last(public_name(endpoint_, route));
-  if (open_scope && !open_scope->media_type.empty()) return;
-  const content::NamedBlob only{Digest(),
-                                static_cast<std::uint64_t>(content::Protocol::huggingface), ""};
-  const Reach reach = answer->source == content::Source::upstream ? Reach::cluster : Reach::node;
-  shared_.keep(content::restriction_name(*answer->record.digest), only, reach);
+std::string HubClient::git_name(const HubRoute& route, const std::string& sha1,
+                                std::uint64_t size) const {
+  std::string name = "hf-git:" + sha1 + " " + std::to_string(size);
+  if (settings_.separates_repositories)
+    name += " " + endpoint_.url() + " " + route.typed_repository();
+  return name;
+}
+
+BlobOwner HubClient::owner_of(const HubRoute& route, const HubCaller& caller) const {
+  constexpr auto protocol = content::Protocol::huggingface;
+  const auto server = endpoint_.upstream().origin_of_url(endpoint_.url());
+  content::Supply supply{content::Place::of(protocol, server ? *server : endpoint_.url(),
+                                            "hf:" + route.typed_repository())};
+  // The repository may have been closed since that was seen.
+  const auto open_scope =
+      settings_.separates_repositories ? std::nullopt : shared_.last(public_name(endpoint_, route));
+  if (!caller.authorization.empty() && (!open_scope || open_scope->media_type.empty()))
+    supply.credential = caller.is_clients ? content::Credential::caller : content::Credential::node;
+  return {protocol, route.display_name(), std::move(supply)};
 }
 
 void HubClient::keep_implied(const HubRoute& route, const HubCaller& caller,
@@ -202,7 +213,6 @@ asio::awaitable<Result<HubAnswer>> HubClient::ask(HubRoute route, HubCaller call
   auto answer = co_await lookups_.ask(std::move(question), patience);
   if (answer && answer->record.status != 429) {
     keep_implied(route, caller, *answer);
-    restrict(route, caller, answer);
     co_return answer;
   }
   const bool is_unusable = !answer && (answer.error() == MirrorError::too_large ||
@@ -224,8 +234,7 @@ asio::awaitable<Result<HubAnswer>> HubClient::with_body(Result<HubAnswer> answer
   if (answer->record.digest && answer->record.size <= hub_document_bytes_max) {
     const content::NamedBlob name = answer->record.to_name();
     const bool is_new = answer->source == content::Source::peer;
-    const auto blob = co_await read_small_blob(&store_, content::Protocol::huggingface, name,
-                                               is_new, question.display_name);
+    const auto blob = co_await read_small_blob(&store_, question.owner, name, is_new);
     if (blob) co_return HubAnswer{answer->record, blob->bytes, blob->source};
   }
   question.is_forced = true;

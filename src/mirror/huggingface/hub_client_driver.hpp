@@ -30,6 +30,7 @@ class HubClient {
   struct Settings {
     Duration revalidate{};  ///< how long an answer about a branch, or a refusal, holds
     std::function<void(const std::string&)> warn;  ///< writes a line to the log; required
+    bool separates_repositories = false;           ///< huggingface.access is `challenge`
   };
 
   /// @param endpoint, shared, store  must outlive the object
@@ -53,6 +54,9 @@ class HubClient {
   [[nodiscard]] content::BlobRef lfs_file(const HubRoute& file, const HubCaller& caller,
                                           const HubRecord& described) const;
 
+  /// The name under which the sha256 of a git file of the route's repository is kept.
+  [[nodiscard]] std::string git_name(const HubRoute& route, const std::string& sha1,
+                                     std::uint64_t size) const;
   [[nodiscard]] std::optional<HubRecord> kept(const std::string& name) const;
   /// What the cluster last knew that this caller may see.
   [[nodiscard]] std::optional<HubRecord> last_known(const HubRoute& route,
@@ -64,8 +68,7 @@ class HubClient {
   [[nodiscard]] HubQuestion question_about(const HubRoute& route, const HubCaller& caller) const;
   [[nodiscard]] std::optional<HubRecord> last_known_in(const HubRoute& route,
                                                        const std::string& scope) const;
-  /// Keeps other protocols from serving the blob if only a client's token may have opened it.
-  void restrict(const HubRoute& route, const HubCaller& caller, const Result<HubAnswer>& answer);
+  [[nodiscard]] BlobOwner owner_of(const HubRoute& route, const HubCaller& caller) const;
   /// Keeps what an answer about a branch also says about its commit.
   void keep_implied(const HubRoute& route, const HubCaller& caller, const HubAnswer& answer);
   boost::asio::awaitable<Result<HubAnswer>> ask(HubRoute route, HubCaller caller,

@@ -25,9 +25,9 @@ struct HubAnswer {
 
 struct HubQuestion {
   std::string name;
-  std::string display_name;  ///< of the content, for the log
-  std::string scope;         ///< of the caller whom `fetch` asks as
-  Duration valid_for{};      ///< of an answer about content
+  BlobOwner owner;       ///< of the answer's body
+  std::string scope;     ///< of the caller whom `fetch` asks as
+  Duration valid_for{};  ///< of an answer about content
   /// The name does not hold the scope, so only a 200 is shared.
   bool is_for_all_scopes = false;
   /// Asks the Hub whatever the cluster knows.

@@ -77,8 +77,10 @@ class HubFileRequest final : public UpstreamRequest {
 
 class HubOrigin final : public content::Origin {
  public:
-  HubOrigin(HubFileSource source, HubRoute file)
-      : source_(std::make_shared<HubFileSource>(std::move(source))), file_(std::move(file)) {}
+  HubOrigin(HubFileSource source, HubRoute file, content::Supply supply)
+      : source_(std::make_shared<HubFileSource>(std::move(source))),
+        file_(std::move(file)),
+        supply_(std::move(supply)) {}
 
   [[nodiscard]] Result<std::string> id() const override {
     return source_->endpoint.upstream().origin_of_url(source_->url);
@@ -89,6 +91,7 @@ class HubOrigin final : public content::Origin {
   }
   [[nodiscard]] std::string_view collection() const override { return file_.repository; }
   [[nodiscard]] std::string name() const override { return file_.display_name(); }
+  [[nodiscard]] content::Supply supply() const override { return supply_; }
   [[nodiscard]] bool is_same(const content::Origin& other) const override {
     const auto* hub = dynamic_cast<const HubOrigin*>(&other);
     return hub != nullptr && hub->source_->url == source_->url &&
@@ -108,14 +111,15 @@ class HubOrigin final : public content::Origin {
  private:
   std::shared_ptr<HubFileSource> source_;
   HubRoute file_;
+  content::Supply supply_;
 };
 
 }  // namespace
 
 std::shared_ptr<const content::Origin> make_hub_origin(HubEndpoint& endpoint, const HubRoute& file,
-                                                       HubCaller caller) {
+                                                       HubCaller caller, content::Supply supply) {
   HubFileSource source{endpoint, endpoint.url() + file.target(), std::move(caller), {}};
-  return std::make_shared<HubOrigin>(std::move(source), file);
+  return std::make_shared<HubOrigin>(std::move(source), file, std::move(supply));
 }
 
 }  // namespace waggle::mirror

@@ -14,6 +14,7 @@ namespace waggle::mirror {
 /// @param file      at a commit
 [[nodiscard]] std::shared_ptr<const content::Origin> make_hub_origin(HubEndpoint& endpoint,
                                                                      const HubRoute& file,
-                                                                     HubCaller caller);
+                                                                     HubCaller caller,
+                                                                     content::Supply supply);
 
 }  // namespace waggle::mirror

@@ -122,6 +122,7 @@ void ImageWalk::report_blob(const ImageBlob& blob, Visitor& visitor) {
 
 content::BlobRef ImageWalk::blob_ref(const Digest& digest, OciLocation::Kind kind) const {
   auto blob = registries_.blob_at({image_.registry, image_.repository, kind, digest, {}});
+  blob.is_approved = true;  // only operators start a walk
   if (!image_.is_by_digest()) blob.tag = image_.reference;
   return blob;
 }

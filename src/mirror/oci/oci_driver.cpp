@@ -108,6 +108,7 @@ class Answer final : private BlobAnswer {
     registry_ = route.registry.empty() ? config_.default_registry : route.registry;
     repository_ = route.repository;
     asked_digest_ = route.digest;
+    is_approved_ = false;
     const PullHints::BlobHint* hint = route.digest ? hints_.find(*route.digest) : nullptr;
     size_hint_ = hint != nullptr ? hint->size : std::nullopt;
     tag_ = hint != nullptr && hint->repository == repository_ ? hint->tag : route.tag;
@@ -159,6 +160,7 @@ class Answer final : private BlobAnswer {
       const AccessVerdict unknown{false, 503, {}};
       co_await deny(unknown, "the registry did not answer the access check; try again");
     } else if (verdict->allowed) {
+      is_approved_ = true;
       co_await serve_route(route);
     } else {
       co_await deny(*verdict, "the registry denies access with these credentials");
@@ -209,17 +211,11 @@ class Answer final : private BlobAnswer {
   asio::awaitable<void> serve(Digest digest, OciLocation::Kind kind,
                               std::optional<std::uint64_t> size) {
     const bool size_only = exchange_.request().is_head() && kind == OciLocation::Kind::blob;
-    if (size_only) {
-      if (const auto known = store_.known(digest)) {
-        served_.source = known->source;
-        begin_content(digest, octet_stream, known->size, {});
-        co_return;
-      }
-    }
     const auto spec = wanted_range(digest);
     content::BlobRef blob = blob_ref(digest, kind);
     blob.size = size;
     blob.tag = tag_;
+    blob.is_approved = is_approved_;
     blob.policy.size_only = size_only;
     blob.policy.is_containerd = kind == OciLocation::Kind::blob &&
                                 exchange_.request().header("User-Agent").starts_with("containerd/");
@@ -434,6 +430,7 @@ class Answer final : private BlobAnswer {
   PullHints& hints_;
   OciSubject subject_ = OciSubject::name;
   bool has_second_reading_ = false;  ///< a failure is not sent, because another route follows
+  bool is_approved_ = false;         ///< the registry lets this caller read the present route
   std::string registry_;
   std::string repository_;
   std::string tag_;  ///< as asked, or of the image that refers to the digest; may be empty

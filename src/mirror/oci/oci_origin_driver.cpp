@@ -1,6 +1,7 @@
 // Builds registry requests for one digest. The upstream client does the login.
 #include "mirror/oci/oci_origin_driver.hpp"
 
+#include "http/auth/registry_name.hpp"
 #include "http/client/upstream_size_driver.hpp"
 #include "mirror/oci/api_paths.hpp"
 
@@ -8,12 +9,30 @@
 
 namespace waggle::mirror {
 
+content::Place repository_place(std::string_view server, std::string_view registry,
+                                std::string_view repository) {
+  return content::Place::of(content::Protocol::oci, server,
+                            canonical_registry(registry).append("/").append(repository));
+}
+
 OciOrigin::OciOrigin(UpstreamDriver& upstream, OciLocation location, bool node_credentials_first)
     : upstream_(upstream),
       location_(std::move(location)),
       node_credentials_first_(node_credentials_first) {}
 
 Result<std::string> OciOrigin::id() const { return upstream_.origin_of(location_.registry); }
+
+content::Supply OciOrigin::supply() const {
+  const auto server = id();
+  content::Supply supply{
+      repository_place(server ? *server : "", location_.registry, location_.repository)};
+  if (!location_.authorization.empty()) {
+    supply.credential = content::Credential::caller;
+  } else if (upstream_.last_challenge(location_.registry, location_.repository)) {
+    supply.credential = content::Credential::node;
+  }
+  return supply;
+}
 
 bool OciOrigin::is_same(const content::Origin& other) const {
   const auto* oci = dynamic_cast<const OciOrigin*>(&other);

@@ -6,6 +6,10 @@
 
 namespace waggle::mirror {
 
+/// @param server  where requests for the registry go: content::Origin::id()
+[[nodiscard]] content::Place repository_place(std::string_view server, std::string_view registry,
+                                              std::string_view repository);
+
 class OciOrigin final : public content::Origin {
  public:
   /// @param upstream  must outlive the object
@@ -16,6 +20,8 @@ class OciOrigin final : public content::Origin {
   [[nodiscard]] std::string host() const override { return location_.registry; }
   [[nodiscard]] std::string_view collection() const override { return location_.repository; }
   [[nodiscard]] std::string name() const override { return host() + "/" + location_.repository; }
+  [[nodiscard]] content::Supply supply() const override;
+  [[nodiscard]] std::string_view authorization() const override { return location_.authorization; }
   [[nodiscard]] bool is_same(const content::Origin& other) const override;
   [[nodiscard]] boost::asio::awaitable<Result<UpstreamHead>> head() const override;
   [[nodiscard]] std::unique_ptr<UpstreamRequest> get(

@@ -78,6 +78,7 @@ class OverlaybdAnswer final : private BlobAnswer {
       config_.access->async_ask(std::move(question), std::move(done));
     });
     if (!verdict) co_return verdict.error();
+    verdict_ = *verdict;
     co_return verdict->allowed ? error_code() : error_of_status(verdict->status);
   }
 
@@ -92,13 +93,6 @@ class OverlaybdAnswer final : private BlobAnswer {
       if (is_answered) co_return;
     }
     if (ranged && !condition_holds()) co_return co_await refuse_condition();
-    if (head && blob_.digest) {
-      if (const auto known = store_.known(*blob_.digest)) {
-        served_.source = known->source;
-        begin(known->size, {});
-        co_return;
-      }
-    }
     Bytes buffer;  // outlives the reader, which may be writing into it until it is destroyed
     const auto reader = open(spec);
     reader_ = reader.get();
@@ -181,12 +175,15 @@ class OverlaybdAnswer final : private BlobAnswer {
     // A size is asked with one byte: signed URLs are good for GET only.
     static constexpr RangeSpec first_byte{RangeSpec::Kind::closed, 0, 0, 0};
     const bool head = exchange_.request().is_head();
-    if (!blob_.digest || head)
+    if (!blob_.digest || (head && !store_.known(*blob_.digest)))
       return store_.pass_through(std::move(origin), protocol, head ? first_byte : range);
     content::BlobRef blob;
     blob.digest = *blob_.digest;
     blob.origin = std::move(origin);
+    blob.size = verdict_.size;
+    blob.is_approved = verdict_.allowed;
     blob.policy.protocol = protocol;
+    blob.policy.size_only = head;
     // A container waits for each range, so it cannot wait for the proof of the whole blob.
     blob.policy.lazy = range.has_value();
     blob.policy.hold_tail = !range;
@@ -264,7 +261,8 @@ class OverlaybdAnswer final : private BlobAnswer {
   UpstreamDriver& upstream_;
   const BlobsConfig& config_;
   BlobUrl blob_;
-  std::string etag_;  ///< the server's, of shared content without a digest
+  AccessVerdict verdict_;  ///< of the URL's server about this caller, if it was asked
+  std::string etag_;       ///< the server's, of shared content without a digest
   std::string refused_host_;
   const content::BlobReader* reader_ = nullptr;  ///< while one is open
 };

@@ -3,6 +3,8 @@
 
 #include "http/client/upstream_size_driver.hpp"
 #include "http/url.hpp"
+#include "mirror/oci/oci_origin_driver.hpp"
+#include "mirror/oci/router.hpp"
 #include "mirror/overlaybd/blob_url.hpp"
 
 #include <utility>
@@ -20,6 +22,22 @@ std::string UrlOrigin::host() const {
 }
 
 std::string UrlOrigin::name() const { return shown_url(source_.url); }
+
+content::Supply UrlOrigin::supply() const {
+  const auto url = Url::parse(source_.url);
+  const auto mapped = id();
+  if (!url || !mapped) return {{content::Protocol::overlaybd}};
+  const bool has_query = url->target.find('?') != std::string::npos;
+  const auto credential = has_query || !source_.authorization.empty() ? content::Credential::caller
+                                                                      : content::Credential::none;
+  const auto route = route_oci("GET", url->target);
+  if (route && route->kind == Route::Kind::blob && !has_query)
+    return {repository_place(*mapped, url->origin.host_header(), route->repository), credential};
+  // Signatures differ from caller to caller. But a mirror's query selects the registry behind it.
+  std::string place = name();
+  if (route && !route->registry.empty()) place += " " + sha256_of(as_bytes(url->target)).hex();
+  return {content::Place::of(content::Protocol::overlaybd, *mapped, place), credential};
+}
 
 bool UrlOrigin::is_same(const content::Origin& other) const {
   const auto* url = dynamic_cast<const UrlOrigin*>(&other);

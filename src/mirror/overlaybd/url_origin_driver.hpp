@@ -26,6 +26,8 @@ class UrlOrigin final : public content::Origin {
   /// Only host and port: the rest of the URL may hold a signature.
   [[nodiscard]] std::string host() const override;
   [[nodiscard]] std::string name() const override;
+  [[nodiscard]] content::Supply supply() const override;
+  [[nodiscard]] std::string_view authorization() const override { return source_.authorization; }
   [[nodiscard]] bool is_same(const content::Origin& other) const override;
   [[nodiscard]] boost::asio::awaitable<Result<UpstreamHead>> head() const override;
   [[nodiscard]] std::unique_ptr<UpstreamRequest> get(

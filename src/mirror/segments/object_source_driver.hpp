@@ -24,6 +24,7 @@ struct ObjectSource {
   std::string question;
   std::optional<Duration> revalidate;  ///< how long that answer holds; nullopt: for good
   content::ContentLabel label;         ///< its name for users, and its protocol
+  content::Supply supply;
   /// An S3 server has HEAD and honours If-Match. A signed URL is good for GET only.
   bool is_s3 = false;
   /// Other nodes ask with other signatures, so each of them gets its own answer from the server.

@@ -3,21 +3,18 @@
 
 #include "base/limits.hpp"
 #include "http/error.hpp"
-#include "mirror/small_blobs_driver.hpp"
 
 #include <algorithm>
 #include <utility>
 
 namespace waggle::mirror {
 
-PieceReader::PieceReader(content::BlobStore& store, const content::ContentLabel& object,
-                         const content::Piece& piece, const ByteRange& range,
-                         boost::asio::steady_timer& wake)
+PieceReader::PieceReader(content::BlobStore& store, BlobOwner object, const content::Piece& piece,
+                         const ByteRange& range, boost::asio::steady_timer& wake)
     : piece_(piece), end_(range.last + 1), wake_(wake) {
   std::optional<RangeSpec> spec;
   if (range.size() < piece.size) spec = {RangeSpec::Kind::closed, range.first, range.last, 0};
-  reader_ =
-      store.open(blob_of_holders(piece.digest, piece.size, object.protocol, object.name), spec);
+  reader_ = store.open(blob_of_holders(piece.digest, piece.size, std::move(object)), spec);
   reader_->async_open([this](const Result<content::BlobInfo>& info) {
     if (!info) return complete(info.error());
     if (info->size != piece_.size) return complete(MirrorError::rejected);

@@ -3,6 +3,7 @@
 
 #include "content/read_report.hpp"
 #include "mirror/segments/object_body_driver.hpp"
+#include "mirror/small_blobs_driver.hpp"
 
 #include <boost/asio/steady_timer.hpp>
 
@@ -16,8 +17,8 @@ class PieceReader {
  public:
   /// @param range  of the piece: what will be read
   /// @param wake   is canceled when poll() may have a result; must outlive the object
-  PieceReader(content::BlobStore& store, const content::ContentLabel& object,
-              const content::Piece& piece, const ByteRange& range, boost::asio::steady_timer& wake);
+  PieceReader(content::BlobStore& store, BlobOwner object, const content::Piece& piece,
+              const ByteRange& range, boost::asio::steady_timer& wake);
   PieceReader(const PieceReader&) = delete;
   PieceReader& operator=(const PieceReader&) = delete;
 

@@ -102,8 +102,10 @@ void SegmentBody::watch(Slot& slot, std::shared_ptr<SegmentFetch> fetch) {
 void SegmentBody::open_reader(Slot& slot) {
   const ByteRange range{slot.part.first - slot.begin(), slot.part.last - slot.begin()};
   if (slot.piece) {
+    const ObjectSource& source = *object_.source;
+    BlobOwner owner{source.label.protocol, source.label.name, source.supply};
     slot.reader =
-        std::make_unique<PieceReader>(store_, object_.source->label, *slot.piece, range, *wake_);
+        std::make_unique<PieceReader>(store_, std::move(owner), *slot.piece, range, *wake_);
   }
 }
 

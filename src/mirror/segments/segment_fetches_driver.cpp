@@ -164,6 +164,7 @@ asio::awaitable<Result<content::Piece>> SegmentFetches::download(std::shared_ptr
     notify_watchers(*flight);
     if (due > steady_now()) co_await sleep_for(due - steady_now());
   }
+  deps_.store.note_supplier(flight->writer->written().digest, flight->object.source->supply);
   CallbackGate<content::Piece> committed(executor_);
   flight->writer->async_commit(committed.callback());
   co_return co_await committed.wait(no_deadline);

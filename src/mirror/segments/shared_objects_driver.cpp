@@ -4,6 +4,7 @@
 #include "base/io/async_driver.hpp"
 #include "http/error.hpp"
 #include "mirror/overlaybd/blob_url.hpp"
+#include "mirror/overlaybd/url_origin_driver.hpp"
 #include "mirror/segments/segment_body_driver.hpp"
 
 #include <algorithm>
@@ -94,7 +95,9 @@ class PiecesBody final : public ObjectBody {
     locate_(slot.piece);
     const ByteRange range{std::max(rest_.first, slot.begin) - slot.begin,
                           std::min(rest_.last - slot.begin, slot.piece.size - 1)};
-    slot.reader = std::make_unique<PieceReader>(store_, report_.label(), slot.piece, range, wake_);
+    slot.reader = std::make_unique<PieceReader>(
+        store_, BlobOwner{report_.label().protocol, report_.label().name}, slot.piece, range,
+        wake_);
   }
 
   content::BlobStore& store_;
@@ -146,6 +149,7 @@ std::shared_ptr<const ObjectSource> SharedObjects::url_source(UpstreamDriver& up
   source.question = url + " " + authorization;
   source.revalidate = url_revalidate;
   source.label = {shown_url(url), protocol};
+  source.supply = UrlOrigin(upstream, {url, authorization}).supply();
   source.is_personal = source.identity != url || !authorization.empty();
   source.always_shares = true;
   source.request = [&upstream, url, authorization](const std::optional<ByteRange>& range,

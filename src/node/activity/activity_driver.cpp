@@ -176,17 +176,18 @@ asio::awaitable<void> ActivityDriver::serve_events(mirror::HttpExchange* exchang
   if (exchange->request().is_head()) co_return;
   ++streams_;
   exchange->on_client_gone([this] { news_.cancel(); });
-  co_await stream_events(exchange, *after);
+  co_await stream_events(exchange, request, *after);
   exchange->on_client_gone(nullptr);
   --streams_;
 }
 
 asio::awaitable<void> ActivityDriver::stream_events(mirror::HttpExchange* exchange,
+                                                    const ops::ApiRequest* request,
                                                     std::uint64_t after) {
   // The first comment sends the response's head.
   for (std::uint64_t keep_alive_due = 0; !exchange->client_gone();) {
     std::string text;
-    for (const ops::Event& event : activity_.events().after(after))
+    for (const ops::Event& event : request->redact(activity_.events().after(after)))
       text += "id: " + std::to_string(event.id) + "\ndata: " + ops::event_json(event) + "\n\n";
     after = activity_.events().last_id();
     if (ticks_ >= keep_alive_due) {

@@ -54,7 +54,8 @@ class ActivityDriver {
   void schedule_tick();
   void tick();
   void listen_for_problems();
-  boost::asio::awaitable<void> stream_events(mirror::HttpExchange* exchange, std::uint64_t after);
+  boost::asio::awaitable<void> stream_events(mirror::HttpExchange* exchange,
+                                             const ops::ApiRequest* request, std::uint64_t after);
 
   CoreLoop& core_;
   ops::Metrics& metrics_;

@@ -129,6 +129,7 @@ asio::awaitable<void> AdminServer::serve(mirror::HttpExchange& exchange) {
   api.parameters = query_parameters(request.target);
   api.authorization = request.header("Authorization");
   api.access = api_access(request.client, expose_);
+  if (request.client && expose_ != "all") api.redact = service_.redaction();
   for (const Route& route : routes_) {
     const bool matches = route.path == path && (route.method == request.method ||
                                                 (route.method == "GET" && request.is_head()));

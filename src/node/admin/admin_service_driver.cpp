@@ -3,6 +3,7 @@
 
 #include "http/callback_gate_driver.hpp"
 #include "mirror/buckets/object_reads_driver.hpp"
+#include "node/access/provenance_store_driver.hpp"
 #include "node/activity/activity_driver.hpp"
 #include "node/admin/key_views.hpp"
 #include "node/admin/status_views.hpp"
@@ -92,6 +93,13 @@ ops::BlobInfo AdminService::describe_blob(const Digest& digest) {
   for (const cache::ImagePin& image : jobs_.pins().images_of(digest))
     info.pinned_by.push_back(image.name.empty() ? "@" + image.root.to_string() : image.name);
   info.source = content_.place_of(digest);
+  const ProvenanceStore& provenance = content_.provenance();
+  for (const Supplier& supplier : provenance.of(digest).suppliers()) {
+    info.provenance.push_back(
+        {supplier.place.protocol, supplier.place.name,
+         supplier.credential != content::Credential::none,
+         supplier.audience_under(provenance.policy()) != Audience::everybody});
+  }
   return info;
 }
 
@@ -123,14 +131,31 @@ void AdminService::add_names(const std::set<Digest>& digests, std::vector<ops::B
   });
 }
 
-ops::ContentInfo AdminService::content() {
+ops::Redaction AdminService::redaction() {
+  using Secrecy = ops::Redaction::Secrecy;
+  const ProvenanceStore& provenance = content_.provenance();
+  const auto secrecy_of = [&provenance, &distributor = core_.distributor()](const Digest& digest) {
+    const Provenance& record = provenance.of(digest);
+    if (record.empty()) {
+      const bool is_held = distributor.size_here(digest) || distributor.announced_size(digest);
+      return is_held ? Secrecy::secret : Secrecy::unknown;
+    }
+    const bool is_secret = std::ranges::any_of(record.suppliers(), [&](const Supplier& supplier) {
+      return supplier.audience_under(provenance.policy()) == Audience::place;
+    });
+    return is_secret ? Secrecy::secret : Secrecy::open;
+  };
+  return {provenance.policy(), secrecy_of};
+}
+
+ops::ContentInfo AdminService::content(const ops::Redaction& redact) {
   const TimePoint now = core_.now();
   const std::set<Digest> digests = local_digests(core_.distributor());
   std::vector<ops::BlobInfo> infos;
   for (const Digest& digest : digests)
     infos.push_back(blob_view(now, core_.distributor(), digest, {}, {}));
   add_names(digests, infos);
-  return content_view(infos);
+  return content_view(redact(std::move(infos)));
 }
 
 std::vector<ops::BlobInfo> AdminService::blobs() {

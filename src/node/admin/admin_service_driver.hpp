@@ -60,6 +60,9 @@ class AdminService final : public ops::ApiSource {
   /// Asks the holders about their replicas, for about 2 s at most. objects() returns the result.
   boost::asio::awaitable<void> refresh_objects(boost::asio::any_io_executor executor);
 
+  /// For callers who may not see protected content.
+  [[nodiscard]] ops::Redaction redaction();
+
   // ops::ApiSource
   [[nodiscard]] bool ready() const override;
   [[nodiscard]] ops::StatusInfo status() override;
@@ -68,7 +71,7 @@ class AdminService final : public ops::ApiSource {
   [[nodiscard]] std::optional<ops::BlobInfo> blob(std::string_view digest) override;
   [[nodiscard]] std::vector<ops::SwarmInfo> swarms() override;
   [[nodiscard]] std::vector<ops::DownloadInfo> reads() override;
-  [[nodiscard]] ops::ContentInfo content() override;
+  [[nodiscard]] ops::ContentInfo content(const ops::Redaction& redact) override;
   [[nodiscard]] ops::HistoryInfo history() override;
   [[nodiscard]] std::vector<ops::Event> recent() override;
   [[nodiscard]] ops::ObjectsInfo objects() override;

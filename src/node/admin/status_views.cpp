@@ -1,6 +1,8 @@
 // Copies the core's state into the structs of the ops module.
 #include "node/admin/status_views.hpp"
 
+#include "transfer/swarm/scope.hpp"
+
 #include <algorithm>
 #include <chrono>
 #include <string_view>
@@ -74,8 +76,8 @@ std::vector<ops::SwarmInfo> swarm_views(const transfer::Exchange& exchange,
   }
   std::vector<ops::SwarmInfo> infos;
   for (const auto& swarm : exchange.swarms()) {
-    infos.push_back({swarm.key.digest.to_string(), swarm.key.origin, swarm.size, swarm.have_bytes,
-                     swarm.peers, swarm.readers, swarm.proven});
+    infos.push_back({swarm.key.digest.to_string(), transfer::server_of(swarm.key.origin),
+                     swarm.size, swarm.have_bytes, swarm.peers, swarm.readers, swarm.proven});
     const auto found = by_key.find({swarm.key.digest, swarm.key.origin});
     if (found != by_key.end()) infos.back().download = *found->second;
   }

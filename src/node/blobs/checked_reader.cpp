@@ -84,6 +84,7 @@ void CheckedReader::read_tail(content::Callback<std::size_t> done, MutableByteVi
   }
   if (!has_digest()) return done(mirror::MirrorError::unavailable);
   proven_ = true;
+  if (on_proven_) on_proven_();
   give_tail(size_ - tail_.size(), out, done);
 }
 

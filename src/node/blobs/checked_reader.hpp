@@ -25,6 +25,8 @@ class CheckedReader final : public content::BlobReader {
   enum class Before : std::uint8_t { unread, read };
   CheckedReader(std::unique_ptr<content::BlobReader> inner, const Digest& digest,
                 Before before = Before::unread);
+  /// Is told when all bytes have passed and match the digest.
+  void on_proven(std::function<void()> listener) { on_proven_ = std::move(listener); }
   void async_open(content::Callback<content::BlobInfo> done) override;
   void async_read(std::uint64_t offset, MutableByteView buffer,
                   content::Callback<std::size_t> done) override;
@@ -52,6 +54,7 @@ class CheckedReader final : public content::BlobReader {
   Bytes skipped_;
   Bytes tail_;  ///< read so far, then proven
   bool proven_ = false;
+  std::function<void()> on_proven_;
   std::unique_ptr<content::BlobReader> inner_;  ///< last: its callbacks touch the rest
 };
 

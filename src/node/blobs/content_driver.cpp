@@ -5,11 +5,13 @@
 #include "http/error.hpp"
 #include "node/activity/activity.hpp"
 #include "node/blobs/checked_reader.hpp"
+#include "node/blobs/deferred_reader.hpp"
 #include "node/blobs/local_reader_driver.hpp"
 #include "node/blobs/mending_reader.hpp"
 #include "node/blobs/origin_reader_driver.hpp"
 #include "node/blobs/swarm_reader_driver.hpp"
 #include "node/commands/bench_origin.hpp"
+#include "transfer/swarm/scope.hpp"
 #include "transfer/swarm/transient.hpp"
 
 #include <algorithm>
@@ -85,14 +87,18 @@ const Digest& empty_digest() {
   static const Digest digest = sha256_of({});
   return digest;
 }
-class EmptyReader final : public content::BlobReader {
+
+/// For the empty blob, and for a client that wants only a size that is known.
+class BodylessReader final : public content::BlobReader {
  public:
-  void async_open(content::Callback<content::BlobInfo> done) override {
-    done(content::BlobInfo{0, content::Source::local});
-  }
+  explicit BodylessReader(content::BlobInfo info) : info_(info) {}
+  void async_open(content::Callback<content::BlobInfo> done) override { done(info_); }
   void async_read(std::uint64_t, MutableByteView, content::Callback<std::size_t> done) override {
     done(std::size_t{0});
   }
+
+ private:
+  content::BlobInfo info_;
 };
 
 }  // namespace
@@ -164,21 +170,34 @@ void ContentDriver::expect_holder(const Digest& digest, std::uint64_t size, std:
 }
 
 ContentDriver::Reader ContentDriver::open(const content::BlobRef& blob, const Range& range) {
-  if (blob.digest == empty_digest()) return std::make_unique<EmptyReader>();
-  const auto restriction = deps_.lookups.last(content::restriction_name(blob.digest));
-  if (restriction && restriction->size != static_cast<std::uint64_t>(blob.policy.protocol))
-    return open_unshared(blob, range,
-                         "a client fetched it with its own token, by another protocol");
-  Reader first = open_transient(blob, range);
+  if (blob.digest == empty_digest()) return std::make_unique<BodylessReader>(content::BlobInfo{});
+  if (!blob.origin->is_server()) deps_.gate.delivered(blob.digest, blob.origin->supply());
+  const Grant grant = deps_.gate.decide(blob);
+  if (!deps_.gate.should_inquire(blob, grant, range)) return open_granted(blob, range, grant);
+  return std::make_unique<DeferredReader>([this, blob, range](DeferredReader::Choice choose) {
+    deps_.gate.inquire(blob, [this, blob, range, choose = std::move(choose)](Grant found) {
+      choose([&] { return open_granted(blob, range, found); });
+    });
+  });
+}
+
+ContentDriver::Reader ContentDriver::open_granted(const content::BlobRef& blob, const Range& range,
+                                                  Grant grant) {
+  if (blob.policy.size_only && grant >= Grant::open) {
+    if (const auto info = known(blob.digest)) return std::make_unique<BodylessReader>(*info);
+  }
+  Reader first = open_transient(blob, range, grant);
   const bool is_transient = first != nullptr;
-  if (!first) first = open_once(blob, range);
+  if (!first) first = open_once(blob, range, grant);
   return std::make_unique<MendingReader>(
-      std::move(first), [this, blob, range, was_transient = is_transient](
+      std::move(first), [this, blob, range, grant, was_transient = is_transient](
                             const boost::system::error_code& error) mutable {
+        // A protected copy may have arrived since.
+        if (grant == Grant::open) grant = deps_.gate.decide(blob);
         const bool may_store = std::exchange(was_transient, false) || error == MirrorError::rotten;
-        if (may_store) return open_once(blob, range);
+        if (may_store) return open_once(blob, range, grant);
         Reader unstored = blob.origin->known_failure() && blob.size && has_holder(blob.digest)
-                              ? open_in_memory(blob, range, *blob.size)
+                              ? open_in_memory(blob, range, grant, *blob.size)
                               : nullptr;
         if (unstored) return unstored;
         return open_unshared(blob, range, "the cache has no room for it, or its disk fails");
@@ -186,7 +205,7 @@ ContentDriver::Reader ContentDriver::open(const content::BlobRef& blob, const Ra
 }
 
 ContentDriver::Reader ContentDriver::open_transient(const content::BlobRef& blob,
-                                                    const Range& range) {
+                                                    const Range& range, Grant grant) {
   const bool is_whole =
       !range || (range->kind == mirror::RangeSpec::Kind::open && range->first == 0);
   if (!blob.policy.is_containerd || deps_.containerd_store.empty() || blob.policy.size_only ||
@@ -199,18 +218,21 @@ ContentDriver::Reader ContentDriver::open_transient(const content::BlobRef& blob
   if (holders < transient_holders_min || holders * transient_holders_min < gossip.live().size() ||
       !size || ::access(deps_.containerd_store.c_str(), F_OK) != 0)
     return nullptr;
-  return open_in_memory(blob, range, *size);
+  return open_in_memory(blob, range, grant, *size);
 }
 
 ContentDriver::Reader ContentDriver::open_in_memory(const content::BlobRef& blob,
-                                                    const Range& range, std::uint64_t size) {
+                                                    const Range& range, Grant grant,
+                                                    std::uint64_t size) {
+  if (grant < Grant::open) return nullptr;
   const auto id = blob.origin->id();
   // The window holds too little for a reader that waits for the proof.
   if (!id || withholds_peer_bytes(blob) || (paused() && blob.origin->is_server())) return nullptr;
   // The window follows one reader, so each reader has a swarm of its own.
-  const std::string origin =
-      *id + " " + std::to_string(++transient_count_) + std::string(transfer::transient_suffix);
-  if (origin.size() > limits::origin_bytes_max) return nullptr;
+  const std::string origin = deps_.gate.swarm_origin(blob, grant, *id) + " " +
+                             std::to_string(++transient_count_) +
+                             std::string(transfer::transient_suffix);
+  if (origin.size() > limits::origin_bytes_max || transfer::is_isolated(origin)) return nullptr;
   std::erase_if(transient_bytes_, [this](const auto& entry) {
     return !deps_.distributor.exchange().status(entry.first);
   });
@@ -245,23 +267,31 @@ ContentDriver::Reader ContentDriver::open_direct(const content::BlobRef& blob, c
                                         range, std::move(beside), std::move(report));
 }
 
-ContentDriver::Reader ContentDriver::open_once(const content::BlobRef& blob, const Range& range) {
+ContentDriver::Reader ContentDriver::open_once(const content::BlobRef& blob, const Range& range,
+                                               Grant grant) {
+  if (grant == Grant::refused) return std::make_unique<FailedReader>(MirrorError::no_credential);
+  if (grant == Grant::isolated) {
+    if (!deps_.distributor.size_here(blob.digest)) note_place(blob);
+    return open_miss(blob, range, grant);
+  }
   note_place(blob);
   auto file = deps_.local.open(blob.digest);
-  if (!file) return open_miss(blob, range);
+  if (!file) return open_miss(blob, range, grant);
   const LocalReader::Deps deps{activity_,   deps_.distributor, deps_.payload,
                                deps_.local, deps_.metrics,     deps_.now};
   return std::make_unique<LocalReader>(deps, std::move(file), blob,
                                        blob.policy.size_only ? std::nullopt : range);
 }
 
-ContentDriver::Reader ContentDriver::open_miss(const content::BlobRef& blob, const Range& range) {
+ContentDriver::Reader ContentDriver::open_miss(const content::BlobRef& blob, const Range& range,
+                                               Grant grant) {
+  const auto is_held = [&] { return grant != Grant::isolated && has_holder(blob.digest); };
   const auto failure = blob.origin->known_failure();
-  if (failure && !has_holder(blob.digest)) return std::make_unique<FailedReader>(failure);
+  if (failure && !is_held()) return std::make_unique<FailedReader>(failure);
   const auto origin_id = blob.origin->id();
   if (!origin_id) return std::make_unique<FailedReader>(origin_id.error());
   const bool avoids_peers = paused() && blob.origin->is_server();
-  if (!fetches_on_miss_ && (avoids_peers || !has_holder(blob.digest))) {
+  if (!fetches_on_miss_ && (avoids_peers || !is_held())) {
     if (blob.policy.can_fall_back) return std::make_unique<FailedReader>(MirrorError::not_found);
     return open_direct(
         blob, range,
@@ -273,7 +303,10 @@ ContentDriver::Reader ContentDriver::open_miss(const content::BlobRef& blob, con
   // Chunks are proven by sha256 midstates, so blobs with other digests cannot be shared.
   if (blob.digest.algorithm() != DigestAlgorithm::sha256)
     return open_unshared(blob, range, "only blobs with a sha256 digest can be shared");
-  return open_shared(blob, range, *origin_id);
+  const std::string origin = deps_.gate.swarm_origin(blob, grant, *origin_id);
+  if (origin.size() > limits::origin_bytes_max)
+    return open_unshared(blob, range, "the name of its server is too long");
+  return open_shared(blob, range, origin);
 }
 
 ContentDriver::Reader ContentDriver::open_shared(const content::BlobRef& blob, const Range& range,
@@ -312,9 +345,13 @@ ContentDriver::Reader ContentDriver::open_unshared(const content::BlobRef& blob,
   if (blob.policy.lazy) return open_direct(blob, range, cause);
   const Range asked = blob.origin->serves_ranges() ? range : std::nullopt;
   // A held tail needs the digest, and so also the bytes that an earlier reader has served.
-  return std::make_unique<CheckedReader>(
+  auto reader = std::make_unique<CheckedReader>(
       open_direct(blob, asked, cause), blob.digest,
       blob.policy.hold_tail ? CheckedReader::Before::read : CheckedReader::Before::unread);
+  // A copy that is here may serve this place's callers from now on.
+  if (deps_.distributor.size_here(blob.digest))
+    reader->on_proven([this, blob] { deps_.gate.delivered(blob.digest, blob.origin->supply()); });
+  return reader;
 }
 
 std::optional<SwarmId> ContentDriver::join_swarm(const content::BlobRef& blob,
@@ -332,8 +369,12 @@ std::optional<SwarmId> ContentDriver::join_swarm(const content::BlobRef& blob,
         deps_.fetches.add_target(*swarm, {blob.origin, blob.size, blob.policy.protocol});
     if (may_retry) exchange.retry_upstream(now, *swarm);
     const auto is_running = [&exchange](SwarmId id) { return exchange.status(id).has_value(); };
-    for (const SwarmId ended : swarms_.sweep(is_running)) deps_.fetches.swarm_closed(ended);
+    for (const SwarmId ended : swarms_.sweep(is_running)) {
+      deps_.fetches.swarm_closed(ended);
+      deps_.gate.swarm_ended(ended);
+    }
     swarms_.open(*swarm, blob.policy.protocol);
+    deps_.gate.swarm_joined(*swarm, blob, origin_id);
   });
   return swarm;
 }
@@ -349,12 +390,24 @@ bool ContentDriver::has_holder(const Digest& digest) const {
 void ContentDriver::chunk_ready(SwarmId swarm, ChunkIndex chunk, transfer::ChunkSource from) {
   const content::Source source = source_of(from);
   const std::uint64_t added = swarms_.add_chunk(swarm, chunk, source);
+  deps_.gate.chunk_arrived(swarm, source);
   // The FetchDriver counts upstream bytes as they arrive, including those that are never stored.
   if (added > 0 && source != content::Source::upstream && swarm != bench_swarm_)
     deps_.metrics.add_bytes(swarms_.protocol_of(swarm), source, added);
 }
 
+void ContentDriver::swarm_proven(SwarmId swarm) {
+  deps_.gate.swarm_proven(swarm, deps_.fetches.failure(swarm).error.failed());
+  swarms_.set_proven(swarm);
+}
+
+void ContentDriver::swarm_closed(SwarmId swarm, bool discard) {
+  if (!discard) deps_.gate.swarm_ended(swarm);
+  swarms_.close(swarm, discard);
+}
+
 void ContentDriver::swarm_failed(SwarmId swarm, transfer::SwarmError error) {
+  deps_.gate.swarm_ended(swarm);
   // After this error the reader of a transient swarm continues from an ordinary swarm.
   if (transient_bytes_.contains(swarm)) error = transfer::SwarmError::store_failed;
   if (error == transfer::SwarmError::bad_upstream) {

@@ -4,6 +4,7 @@
 
 #include "content/blob_store.hpp"
 #include "content/shared_lookups.hpp"
+#include "node/access/access_gate_driver.hpp"
 #include "node/blobs/fetch_driver.hpp"
 #include "node/blobs/local_blobs_driver.hpp"
 #include "node/blobs/payload_driver.hpp"
@@ -39,6 +40,7 @@ struct ContentDeps {
   std::function<TimePoint()> now;
   content::SharedLookups& lookups;
   Activity& activity;
+  AccessGate& gate;
   /// containerd's content store, if a blob in it needs no second copy; otherwise empty.
   std::string containerd_store{};
   bool is_own_only = false;  ///< transfer.early_bytes is `own`
@@ -60,6 +62,9 @@ class ContentDriver final : public content::BlobStore {
   [[nodiscard]] std::optional<content::BlobInfo> known(const Digest& digest) const override;
   [[nodiscard]] std::string holder_name() const override;
   void expect_holder(const Digest& digest, std::uint64_t size, std::string_view name) override;
+  void note_supplier(const Digest& digest, const content::Supply& supply) override {
+    deps_.gate.delivered(digest, supply);
+  }
   [[nodiscard]] std::unique_ptr<content::BlobReader> open(
       const content::BlobRef& blob, const std::optional<mirror::RangeSpec>& range) override;
   [[nodiscard]] std::unique_ptr<content::BlobReader> pass_through(
@@ -70,11 +75,11 @@ class ContentDriver final : public content::BlobStore {
   void swarm_size(SwarmId swarm, std::uint64_t size) { swarms_.set_size(swarm, size); }
   void chunk_ready(SwarmId swarm, ChunkIndex chunk, transfer::ChunkSource from);
   void head_ready(SwarmId swarm, Bytes head) { swarms_.set_head(swarm, std::move(head)); }
-  void swarm_proven(SwarmId swarm) { swarms_.set_proven(swarm); }
+  void swarm_proven(SwarmId swarm);
   void swarm_tainted(SwarmId swarm, const Digest& digest);
   void swarm_failed(SwarmId swarm, transfer::SwarmError error);
   /// @param discard  the bytes were wrong: readers that have served some fail, the others wait
-  void swarm_closed(SwarmId swarm, bool discard) { swarms_.close(swarm, discard); }
+  void swarm_closed(SwarmId swarm, bool discard);
 
   void set_draining() { is_draining_ = true; }
   /// The number of clients that are reading from the cache or from a swarm.
@@ -86,16 +91,18 @@ class ContentDriver final : public content::BlobStore {
   using Range = std::optional<mirror::RangeSpec>;
   using Reader = std::unique_ptr<content::BlobReader>;
 
+  [[nodiscard]] Reader open_granted(const content::BlobRef& blob, const Range& range, Grant grant);
   /// One attempt. A MendingReader makes another if the disk fails.
-  [[nodiscard]] Reader open_once(const content::BlobRef& blob, const Range& range);
-  [[nodiscard]] Reader open_miss(const content::BlobRef& blob, const Range& range);
+  [[nodiscard]] Reader open_once(const content::BlobRef& blob, const Range& range, Grant grant);
+  [[nodiscard]] Reader open_miss(const content::BlobRef& blob, const Range& range, Grant grant);
   [[nodiscard]] Reader open_shared(const content::BlobRef& blob, const Range& range,
                                    const std::string& origin_id);
   /// Takes the blob from its holders without storing it. Null unless containerd will share it and
   /// enough nodes hold it.
-  [[nodiscard]] Reader open_transient(const content::BlobRef& blob, const Range& range);
+  [[nodiscard]] Reader open_transient(const content::BlobRef& blob, const Range& range,
+                                      Grant grant);
   /// A reader of a transient swarm. Null if their memory is used up.
-  [[nodiscard]] Reader open_in_memory(const content::BlobRef& blob, const Range& range,
+  [[nodiscard]] Reader open_in_memory(const content::BlobRef& blob, const Range& range, Grant grant,
                                       std::uint64_t size);
   /// Bypasses cache and cluster. @param cause  why, for the log
   [[nodiscard]] Reader open_unshared(const content::BlobRef& blob, const Range& range,

@@ -5,6 +5,7 @@
 #include "base/limits.hpp"
 #include "http/client/upstream_body.hpp"
 #include "node/system/log_driver.hpp"
+#include "transfer/swarm/scope.hpp"
 #include "transfer/verify/proof.hpp"
 
 #include <boost/asio/co_spawn.hpp>
@@ -129,7 +130,8 @@ bool FetchDriver::is_final(const Fetch& fetch, const Result<mirror::UpstreamHead
   // An origin that serves the cluster's other requests only limits how many run at once.
   bool serves_others = false;
   input_([&](TimePoint now, transfer::Exchange& exchange) {
-    serves_others = exchange.is_origin_delivering(now, fetch.command.key.origin);
+    serves_others =
+        exchange.is_origin_delivering(now, transfer::server_of(fetch.command.key.origin));
   });
   return !serves_others;
 }

@@ -201,7 +201,7 @@ void PayloadDriver::begin_partial(const transfer::CreateBlob& command,
       [&store = store_, open, key = command.key, size = command.size] {
         if (transfer::is_transient(key))
           return cache::Partial::in_memory(key.digest, size, transfer::transient_kept_bytes);
-        // The catalog has no such blob, so a file at its path is a stray one.
+        // A file at the blob's path is a stray one, or a copy that this reader may not have.
         auto begun =
             store.begin(key.digest, key.origin, size, cache::StoreDriver::Existing::replace);
         if (begun) open->made = *begun;

@@ -80,17 +80,21 @@ class OperatorRoutes::Handlers {
   Handlers(const asio::any_io_executor& executor, const Deps& deps)
       : deps_(deps), bench_(executor, deps) {}
 
-  /// @param access  of the caller
-  asio::awaitable<void> explain(mirror::HttpExchange* exchange, std::string what,
-                                ops::ApiRequest::Access access) {
+  asio::awaitable<void> explain(mirror::HttpExchange* exchange, const ops::ApiRequest* api) {
     const auto& client = exchange->request().client;
-    ExplainRequest request{std::move(what)};
-    request.may_ask_upstream = access == ops::ApiRequest::Access::admin;
+    ExplainRequest request{std::string(api->what)};
+    request.may_ask_upstream = api->access == ops::ApiRequest::Access::admin;
     request.is_local = !client || client->is_loopback();
     const ExplainDeps deps{deps_.config, deps_.core, deps_.content};
     const ExplainResult result = co_await explain_content(deps, std::move(request));
     ops::ApiResponse response;
-    if (result.problem.empty()) {
+    const auto is_secret = [api](const ExplainedPart& part) {
+      return part.digest && api->redact.is_secret(part.digest->to_string());
+    };
+    if (api->redact.hides_name(result.explanation.what) ||
+        std::ranges::any_of(result.explanation.parts, is_secret)) {
+      response = ops::content_hidden();
+    } else if (result.problem.empty()) {
       response.body = explanation_json(result.explanation);
     } else {
       response = route_error(400, "WHAT_INVALID", result.problem,
@@ -150,8 +154,7 @@ OperatorRoutes::OperatorRoutes(const asio::any_io_executor& executor, const Deps
   using Exchange = mirror::HttpExchange;
   server.add_route({"GET", "/api/v1/explain", Access::read,
                     [this](Exchange& exchange, const ops::ApiRequest& request) {
-                      return handlers_->explain(&exchange, std::string(request.what),
-                                                request.access);
+                      return handlers_->explain(&exchange, &request);
                     }});
   server.add_route({"POST", "/api/v1/pause", Access::admin,
                     [this](Exchange& exchange, const ops::ApiRequest& request) {

@@ -205,11 +205,12 @@ asio::awaitable<std::optional<mirror::ModelListing>> list_explained_model(
 }
 
 /// The cache knows a file that is stored in git by its sha256, which the Hub does not tell.
-bool add_model_file(Inquiry& inquiry, const mirror::ModelFile& file) {
+bool add_model_file(Inquiry& inquiry, const mirror::ModelReference& model,
+                    const mirror::ModelFile& file) {
   ExplainedPart part{file.path, file.digest(), file.size};
   if (!part.digest && !file.hash.empty()) {
-    const auto kept = inquiry.content().hub().client().kept("hf-git:" + file.hash + " " +
-                                                            std::to_string(file.size));
+    const mirror::HubClient& hub = inquiry.content().hub().client();
+    const auto kept = hub.kept(hub.git_name(model.file_route("", file.path), file.hash, file.size));
     if (kept) part.digest = kept->digest;
   }
   return inquiry.add_part(std::move(part));
@@ -264,7 +265,7 @@ asio::awaitable<void> explain_model(Inquiry* inquiry, mirror::ModelReference mod
       const auto head = hub.client().last_known(model.file_route(found.version, file.path), caller);
       if (head) file.hash = head->entity_tag();
     }
-    found.has_all_parts = add_model_file(*inquiry, file);
+    found.has_all_parts = add_model_file(*inquiry, model, file);
     if (!found.has_all_parts) break;
   }
 }

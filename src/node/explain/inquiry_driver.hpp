@@ -106,7 +106,7 @@ class Inquiry {
         deps_.core.distributor().holders_of(digest).empty())
       co_return std::nullopt;
     const content::NamedBlob name{digest, known->size, ""};
-    auto reading = mirror::read_small_blob(&content().store(), protocol, name, false);
+    auto reading = mirror::read_small_blob(&content().store(), {protocol}, name, false);
     const auto blob = co_await until(began_ + total_time_max, std::move(reading));
     if (!blob) co_return std::nullopt;
     co_return *blob->bytes;

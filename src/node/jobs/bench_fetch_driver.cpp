@@ -33,6 +33,7 @@ class BenchOrigin final : public content::Origin {
     return std::string(bench_origin).append(transfer::transient_suffix);
   }
   [[nodiscard]] std::string host() const override { return "waggle bench net"; }
+  [[nodiscard]] content::Supply supply() const override { return {}; }
   [[nodiscard]] bool is_server() const override { return false; }
   [[nodiscard]] bool is_same(const content::Origin& other) const override { return &other == this; }
   [[nodiscard]] asio::awaitable<Result<mirror::UpstreamHead>> head() const override {
@@ -126,7 +127,7 @@ std::shared_ptr<CacheJob> make_bench_fetch(const JobDeps& deps, const Digest& di
                                            std::uint64_t size, const NodeId& sender,
                                            std::shared_ptr<JobProgress> progress) {
   deps.store.expect_holder(digest, size, sender.to_string());
-  content::BlobRef blob = mirror::blob_of_holders(digest, size, content::Protocol::object);
+  content::BlobRef blob = mirror::blob_of_holders(digest, size, {});
   blob.origin = std::make_shared<BenchOrigin>(std::move(blob.origin));
   return std::make_shared<BenchFetch>(deps, std::move(blob), std::move(progress));
 }

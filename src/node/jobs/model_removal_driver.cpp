@@ -64,10 +64,10 @@ class ModelRemoval final : public CacheJob, public std::enable_shared_from_this<
         git_sizes.insert(file.size);
       }
     }
+    const mirror::BlobOwner owner{content::Protocol::huggingface};
     for (const auto& document : listed->documents) {
       // The listing may have stored it just now, and a download under way cannot be deleted.
-      co_await mirror::store_small_blob(&deps_.job.store, content::Protocol::huggingface,
-                                        document.second);
+      co_await mirror::store_small_blob(&deps_.job.store, owner, document.second);
       const TimePoint deadline = steady_now() + warm_stall_time_max;
       while (!is_canceled_ && deps_.is_downloading(document.first) && steady_now() < deadline)
         co_await mirror::sleep_for(std::chrono::milliseconds(10));
@@ -79,8 +79,7 @@ class ModelRemoval final : public CacheJob, public std::enable_shared_from_this<
     for (const auto& cached : cached_blobs) {
       if (is_canceled_ || !git_sizes.contains(cached.first)) continue;
       const content::NamedBlob name{cached.second, cached.first, ""};
-      const auto blob = co_await mirror::read_small_blob(
-          &deps_.job.store, content::Protocol::huggingface, name, false);
+      const auto blob = co_await mirror::read_small_blob(&deps_.job.store, owner, name, false);
       if (blob && git_hashes.contains(mirror::git_sha1_of(*blob->bytes)))
         blobs_.insert(name.digest);
     }

@@ -161,7 +161,8 @@ class ModelWarm final : public CacheJob, public std::enable_shared_from_this<Mod
       const bool is_stored = co_await blobs_.wait_stored(digest);
       if (is_stored || is_over()) break;
       if (attempt == model_attempts_max) co_return std::string(warm_not_kept_problem);
-      co_await mirror::store_small_blob(&deps_.job.store, content::Protocol::huggingface, bytes);
+      const mirror::BlobOwner owner{content::Protocol::huggingface};
+      co_await mirror::store_small_blob(&deps_.job.store, owner, bytes);
     }
     co_return "";
   }

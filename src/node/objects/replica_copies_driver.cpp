@@ -83,8 +83,7 @@ void ReplicaCopies::open(objects::CopyId id, Copy& copy) {
   if (is_here) return finish(id, objects::CopyResult::failed);
   distributor.hint_holders(piece.digest, piece.size, copy.sources);
   copy.deadline = core_.now() + copy_stall_max;
-  copy.reader = store_.open(
-      mirror::blob_of_holders(piece.digest, piece.size, content::Protocol::object), std::nullopt);
+  copy.reader = store_.open(mirror::blob_of_holders(piece.digest, piece.size, {}), std::nullopt);
   copy.reader->async_open([this, id, size = piece.size](const Result<content::BlobInfo>& info) {
     if (info && info->size != size) return proceed(id, mirror::MirrorError::rejected);
     proceed(id, info.error());

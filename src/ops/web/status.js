@@ -39,7 +39,8 @@ export function showStatus(status) {
     : "No downloads since it started");
   show("sources-bar", sourceBar(bytes));
   for (const key of ["local", "peer", "upstream", "uploaded"]) show(`bytes-${key}`, format.bytes(bytes[key]));
-  show("cache-summary", `${format.bytes(cache.bytes)} of ${format.bytes(cache.max_bytes)} used`);
+  show("cache-summary", `${format.bytes(cache.bytes)} of ${format.bytes(cache.max_bytes)} used`,
+    status.hides_names && " · protected content is not listed; “waggle ls” shows it");
 }
 
 /** @param lastSeen  Unix seconds of the last answer, or null */

@@ -56,7 +56,7 @@ void ClaimDemand::update(TimePoint now, std::uint32_t extents) {
   const bool is_small = blob_.layout().chunk_count() == 1;
   if (!sent_ && is_small && sources_.do_holders_serve(now))
     return;  // one request to a holder does it
-  WantState state{.upstream_bytes = origins_.bytes(blob_.key().origin),
+  WantState state{.upstream_bytes = origins_.bytes(blob_.server()),
                   .demand = extents,
                   .holders_failed = sources_.have_holders_failed(now),
                   .logged_in = upstream_.is_logged_in()};

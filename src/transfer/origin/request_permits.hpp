@@ -23,7 +23,7 @@ class RequestPermits {
     for (; spare_.size() > count; spare_.pop_back()) claims_.end_permit(now, spare_.back());
     while (spare_.size() < count) {
       spare_.push_back({blob_.tag(), ExtentIndex{next_number_++}});
-      claims_.ask_permit(now, blob_.key().origin, spare_.back());
+      claims_.ask_permit(now, blob_.server(), spare_.back());
     }
   }
   [[nodiscard]] bool empty() const { return spare_.empty(); }

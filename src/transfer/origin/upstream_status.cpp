@@ -22,13 +22,13 @@ bool UpstreamStatus::is_forbidden() const {
 }
 
 void UpstreamStatus::answered(bool logged_in) {
-  origins_.mark_up(blob_.key().origin);
+  origins_.mark_up(blob_.server());
   has_answered_ = true;
   is_logged_in_ = logged_in;
 }
 
 void UpstreamStatus::delivered(std::uint64_t bytes) {
-  origins_.add_bytes(blob_.key().origin, bytes);
+  origins_.add_bytes(blob_.server(), bytes);
   failures_ = 0;
 }
 

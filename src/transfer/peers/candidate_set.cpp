@@ -2,6 +2,8 @@
 // order of those that want it.
 #include "transfer/peers/candidate_set.hpp"
 
+#include "transfer/swarm/scope.hpp"
+
 #include <algorithm>
 #include <array>
 #include <utility>
@@ -49,7 +51,8 @@ void CandidateSet::remove(const NodeId& node) {
 
 void CandidateSet::refresh_holders() {
   std::array<NodeId, holders_per_lookup> holders;
-  indexed_holders_ = node_.view().holders(blob_.key().digest, holders);
+  if (!is_isolated(blob_.key().origin))
+    indexed_holders_ = node_.view().holders(blob_.key().digest, holders);
   work_.claims_changed();
   for (const NodeId& node : holders_) candidates_.at(node).index_rank = UINT32_MAX;
   for (std::uint32_t i = 0; i < std::min(indexed_holders_, holders.size()); ++i) {

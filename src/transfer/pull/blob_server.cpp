@@ -12,7 +12,7 @@ namespace waggle::transfer {
 void BlobServer::handle(TimePoint now, SessionId id, const OpenMessage& message) {
   Session& session = *out_.sessions().find(id);
   const auto complete = complete_.find(message.digest);
-  if (complete == complete_.end() || !node_.view().offers(now, message.digest)) {
+  if (complete == complete_.end() || !node_.view().offers(now, message.digest, message.origin)) {
     out_.send(id, RejectMessage{message.tag, std::nullopt, RejectReason::not_found});
     return;
   }

@@ -2,6 +2,7 @@
 #include "transfer/swarm/blob_state.hpp"
 
 #include "base/assert.hpp"
+#include "transfer/swarm/scope.hpp"
 
 #include <utility>
 
@@ -17,7 +18,10 @@ SwarmName name_of(SwarmId id, SwarmKey key, const NodeId& self, TimePoint now) {
 
 BlobState::BlobState(const LocalNode& node, OutputQueue& out, SwarmId id, SwarmKey key,
                      TimePoint now)
-    : node_(node), out_(out), name_(name_of(id, std::move(key), node.id(), now)) {}
+    : node_(node),
+      out_(out),
+      name_(name_of(id, std::move(key), node.id(), now)),
+      server_(server_of(name_.key.origin)) {}
 
 std::uint64_t BlobState::have_bytes() const {
   if (!size_) return 0;

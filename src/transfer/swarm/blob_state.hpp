@@ -30,6 +30,8 @@ class BlobState {
 
   [[nodiscard]] SwarmId id() const { return name_.id; }
   [[nodiscard]] const SwarmKey& key() const { return name_.key; }
+  /// The key's origin without its scope.
+  [[nodiscard]] const std::string& server() const { return server_; }
   [[nodiscard]] const SwarmTag& tag() const { return name_.tag; }
   /// This node's position in a pseudo-random order of nodes that is specific to the blob.
   [[nodiscard]] std::uint64_t turn() const { return name_.turn; }
@@ -109,6 +111,7 @@ class BlobState {
   OutputQueue& out_;
 
   const SwarmName name_;
+  const std::string server_;
   std::optional<std::uint64_t> size_;
   bool is_size_confirmed_ = false;
   BlobLayout layout_;

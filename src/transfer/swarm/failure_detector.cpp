@@ -24,7 +24,7 @@ FailureDetector::FailureDetector(const BlobState& blob, const ReaderSet& readers
       tuning_(tuning) {}
 
 std::optional<SwarmError> FailureDetector::check_progress(TimePoint now) {
-  const std::string& origin = blob_.key().origin;
+  const std::string& origin = blob_.server();
   const Duration silence = now - progress_.last();
   if (upstream_.failures() >= tuning_.origin_down_failures && silence >= tuning_.after / 2)
     origins_.mark_down(now, origin);

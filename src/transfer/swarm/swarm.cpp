@@ -2,6 +2,7 @@
 #include "transfer/swarm/swarm.hpp"
 
 #include "base/timer_table.hpp"
+#include "transfer/swarm/scope.hpp"
 #include "transfer/swarm/transient.hpp"
 
 #include <algorithm>
@@ -36,6 +37,7 @@ Swarm::Swarm(ExchangeContext& context, SwarmId id, SwarmKey key, TimePoint now)
   }
   state_.candidates.refresh_holders();
   control_.proofs.resume_recovery(now);
+  if (is_isolated(blob().key().origin)) return;
   if (const auto size = context.node.view().announced_size(digest)) hint_size(now, *size);
 }
 

@@ -56,7 +56,7 @@ RelayLayer::RelayLayer(ExchangeContext& context, StateLayer& state, ProofLayer& 
 
 OriginLayer::OriginLayer(ExchangeContext& context, StateLayer& state, RelayLayer& relay)
     : requests(state.blob, state.peers, state.fetches, state.upstream, state.assembler,
-               state.relays, context.origins.window(state.blob.key().origin), context.claims,
+               state.relays, context.origins.window(state.blob.server()), context.claims,
                context.leases, context.routes, context.out, context.node.tuning().slices),
       extents(context.node, state.blob, state.work, state.readers, state.fetches, state.upstream,
               state.held, state.progress, relay.multicast, relay.sources, requests, context.prng),

@@ -41,7 +41,12 @@ TEST_SUITE("cache/catalog") {
     CHECK(catalog.find_partial(digest_of(1), "o") == nullptr);
     REQUIRE(catalog.find_blob(digest_of(1)) != nullptr);
     CHECK(catalog.find_blob(digest_of(1))->last_use == at(3));
-    CHECK(catalog.begin(at(4), digest_of(1), "o", 2 * MiB).error() == CacheError::already_stored);
+    // A second place delivers the same blob, which is then stored once.
+    REQUIRE(catalog.begin(at(4), digest_of(1), "p", 2 * MiB));
+    for (std::uint32_t i = 0; i < 8; ++i)
+      catalog.chunk_stored(at(4), digest_of(1), "p", ChunkIndex{i});
+    catalog.commit(at(5), digest_of(1), "p");
+    CHECK(catalog.bytes() == 2 * MiB);
     catalog.check_invariants();
   }
 

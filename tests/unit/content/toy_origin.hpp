@@ -25,6 +25,7 @@ struct ToyServer {
     digest = sha256_of(as_bytes(bytes));
   }
 
+  std::string place = "toy";
   std::string bytes;
   Digest digest;
   bool ignores_ranges = false;
@@ -93,6 +94,9 @@ class ToyOrigin final : public Origin {
 
   [[nodiscard]] Result<std::string> id() const override { return "https://toy.test:443"; }
   [[nodiscard]] std::string host() const override { return "toy.test"; }
+  [[nodiscard]] Supply supply() const override {
+    return {Place::of(Protocol::overlaybd, *id(), server_.place)};
+  }
   [[nodiscard]] bool is_same(const Origin& other) const override {
     const auto* toy = dynamic_cast<const ToyOrigin*>(&other);
     return toy != nullptr && &toy->server_ == &server_;

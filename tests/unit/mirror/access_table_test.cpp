@@ -36,11 +36,11 @@ TEST_SUITE("mirror/access_table") {
     AccessTable table;
     const auto ann = access_key("a", "x");
     table.put(start, ann, yes);
-    CHECK(table.was_allowed(start + 9min, ann));
-    CHECK_FALSE(table.was_allowed(start + 10min, ann));
+    CHECK(table.last_approval(start + 9min, ann));
+    CHECK_FALSE(table.last_approval(start + 10min, ann));
     table.put(start, ann, no);
-    CHECK_FALSE(table.was_allowed(start, ann));
-    CHECK_FALSE(table.was_allowed(start, access_key("b", "x")));
+    CHECK_FALSE(table.last_approval(start, ann));
+    CHECK_FALSE(table.last_approval(start, access_key("b", "x")));
   }
 
   TEST_CASE("when it is full the oldest go, however many come") {

@@ -1,5 +1,6 @@
 unit_programs += {'node': {'sources': files(
   'core_loop_test.cpp',
+  'access/provenance_test.cpp',
   'admin/api_access_test.cpp',
   'doctor/doctor_parts_test.cpp',
   'admin/key_rotation_test.cpp',

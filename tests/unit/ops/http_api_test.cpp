@@ -46,7 +46,7 @@ class Source final : public ApiSource {
   }
   std::vector<SwarmInfo> swarms() override { return {}; }
   std::vector<DownloadInfo> reads() override { return {}; }
-  ContentInfo content() override { return {}; }
+  ContentInfo content(const Redaction&) override { return {}; }
   HistoryInfo history() override { return {}; }
   std::vector<Event> recent() override { return {}; }
   std::string metrics() override { return "waggle_x 1\n"; }

@@ -10,7 +10,7 @@ from harness.process import wait_for
 from harness.store import Store, blobs_url
 from harness.token_auth import PrivateRegistry
 
-CHALLENGE = {"mirror": {"access": "challenge"}}
+CHALLENGE = {"mirror": {"access": "challenge"}, "ops": {"expose": "all"}}
 
 
 def private_nodes(context, count, config=None):

@@ -13,7 +13,7 @@ from harness.mock_pulls import ask, containerd_behind, log_lines, mock_with_imag
 from harness.mock_registry import ODDITIES, BasicAuth, MockRegistry, Response, TokenAuth, basic, error, redirect
 from harness.process import wait_for
 
-CHALLENGE = {"mirror": {"access": "challenge"}}
+CHALLENGE = {"ops": {"expose": "all"}, "mirror": {"access": "challenge"}}
 
 
 @case("after a 401 that nobody can answer, containerd stores two concurrent pulls under their own names")

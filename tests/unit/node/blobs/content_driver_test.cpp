@@ -90,6 +90,34 @@ TEST_SUITE("node/content_driver") {
     CHECK(server.get_count == 1);
   }
 
+  TEST_CASE("under challenge the store refuses a read that no place has approved") {
+    ToyServer server(100'000);
+    TestCluster cluster(1, {.access = "challenge"});
+    BlobRef approved = toy_blob(server);
+    approved.is_approved = true;
+    CHECK(node::test::wait_until([&] { return read_blob(cluster, approved).is_complete_file; }));
+    for (const bool size_only : {false, true}) {
+      BlobRef unchecked = toy_blob(server);
+      unchecked.policy.size_only = size_only;
+      CHECK(read_blob(cluster, unchecked).error == MirrorError::no_credential);
+    }
+    CHECK(server.get_count == 1);
+  }
+
+  TEST_CASE("under challenge a second place delivers a cached blob itself, once") {
+    ToyServer first(100'000);
+    ToyServer second(100'000);
+    second.place = "other";
+    REQUIRE((first.digest == second.digest));
+    TestCluster cluster(1, {.access = "challenge"});
+    for (ToyServer* server : {&first, &second}) {
+      BlobRef blob = toy_blob(*server);
+      blob.is_approved = true;
+      CHECK(node::test::wait_until([&] { return read_blob(cluster, blob).is_complete_file; }));
+      CHECK(server->get_count == 1);
+    }
+  }
+
   TEST_CASE("with on_miss: not_found only a client that cannot fall back is served, uncached") {
     ToyServer server(100'000);
     TestCluster cluster(1, {.on_miss = "not_found"});

@@ -1,0 +1,58 @@
+// What this node knows about the suppliers of blobs: its table, kept in data_dir/provenance, and
+// what follows for blobs without a record from the store that they lie in.
+#pragma once
+
+#include "content/shared_lookups.hpp"
+#include "node/access/provenance_table.hpp"
+
+#include <boost/asio/any_io_executor.hpp>
+
+#include <memory>
+#include <string>
+
+namespace waggle::node {
+
+class CoreLoop;
+
+/// All calls on the node's thread.
+class ProvenanceStore {
+ public:
+  struct Settings {
+    std::string path;
+    content::AccessPolicy policy;
+    std::string hub_server;  ///< content::Origin::id() of the Hugging Face Hub
+  };
+
+  /// Reads the journal. @param workers  write it  @param core, lookups  must outlive the object
+  ProvenanceStore(const boost::asio::any_io_executor& workers, CoreLoop& core,
+                  content::SharedLookups& lookups, Settings settings);
+
+  [[nodiscard]] const content::AccessPolicy& policy() const { return settings_.policy; }
+  [[nodiscard]] const std::string& hub_server() const { return settings_.hub_server; }
+
+  /// Empty if nothing is known. Valid until the next change. Does no I/O.
+  [[nodiscard]] const Provenance& of(const Digest& digest) const;
+  void add(const Digest& digest, const Supplier& supplier);
+  /// The place has delivered the blob, under the present settings.
+  void add(const Digest& digest, content::Supply supply);
+
+  /// Turns the marks that gossip protocol 3 keeps in the name journal into records.
+  /// @pre the cache has been scanned
+  void adopt_marks();
+  /// Drops outdated records, and replaces a journal that is incomplete or was deleted.
+  void upkeep();
+
+ private:
+  class Journal;
+
+  [[nodiscard]] bool is_marked(const Digest& digest) const;
+
+  CoreLoop& core_;
+  content::SharedLookups& lookups_;
+  Settings settings_;
+  ProvenanceTable table_;
+  Provenance marked_;  ///< what a mark means
+  std::shared_ptr<Journal> journal_;
+};
+
+}  // namespace waggle::node

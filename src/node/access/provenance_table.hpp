@@ -1,0 +1,44 @@
+// The provenance of this node's blobs, and what has to be written to keep it.
+#pragma once
+
+#include "base/digest.hpp"
+#include "base/time.hpp"
+#include "node/access/provenance.hpp"
+
+#include <functional>
+#include <string>
+#include <unordered_map>
+
+namespace waggle::node {
+
+/// No number of other records displaces that of a blob whose bytes are here.
+class ProvenanceTable {
+ public:
+  /// A record may come before its bytes, or before containerd's store has been scanned.
+  static constexpr Duration kept_without_bytes = std::chrono::minutes(10);
+  static constexpr std::size_t changes_per_sweep_min = 4096;
+
+  /// Null if the blob has no record. Valid until the next change.
+  [[nodiscard]] const Provenance* find(const Digest& digest) const;
+  /// @return true if the record has changed
+  bool add(TimePoint now, const Digest& digest, const Supplier& supplier);
+
+  /// Drops the records of blobs that are gone. Does nothing until there have been as many changes
+  /// as the last sweep left records, so its cost for each change is constant.
+  /// @return true if most of the journal is outdated; the caller then replaces it with journal()
+  [[nodiscard]] bool sweep(TimePoint now, const std::function<bool(const Digest&)>& has_bytes);
+  /// The whole table as a file.
+  [[nodiscard]] std::string journal() const;
+
+ private:
+  struct Entry {
+    Provenance provenance;
+    TimePoint touched;
+  };
+
+  std::unordered_map<Digest, Entry> entries_;
+  std::size_t journal_records_ = 0;
+  std::size_t sweep_at_records_ = changes_per_sweep_min;
+};
+
+}  // namespace waggle::node
