@@ -167,6 +167,7 @@ class Distributor final : private transfer::ClusterView {
   [[nodiscard]] const cache::Holds& holds() const { return holds_; }
   /// While the object table may lack records, any blob may be a replica, and none is evicted.
   void set_knows_replicas(TimePoint now, bool knows_replicas);
+  [[nodiscard]] bool knows_replicas() const { return knows_replicas_; }
   [[nodiscard]] bool may_be_replica(const Digest& digest) const {
     return !knows_replicas_ || holds_.is_replica(digest);
   }

@@ -154,6 +154,9 @@ asio::awaitable<void> AdminServer::serve(mirror::HttpExchange& exchange) {
     std::vector<Endpoint> endpoints = server_.endpoints();
     co_await service_.run_doctor(executor, std::move(endpoints));
   }
+  if ((request.method == "DELETE" || path == "/api/v1/gc") &&
+      api.access == ops::ApiRequest::Access::admin)
+    co_await service_.wait_until_removable();
   ops::ApiResponse response = ops::handle_api(api, service_);
   co_await respond(&exchange, std::move(response));
 }

@@ -237,6 +237,10 @@ boost::asio::awaitable<void> AdminService::run_doctor(boost::asio::any_io_execut
   doctor_report_ = co_await doctor_.examine(std::move(ops_endpoints));
 }
 
+boost::asio::awaitable<void> AdminService::wait_until_removable() {
+  return jobs_.wait_until_removable();
+}
+
 ops::CacheChange AdminService::remove_blob(std::string_view digest) {
   return jobs_.remove_blob(*Digest::parse(digest));
 }

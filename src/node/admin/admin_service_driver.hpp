@@ -59,6 +59,8 @@ class AdminService final : public ops::ApiSource {
                                           std::vector<Endpoint> ops_endpoints);
   /// Asks the holders about their replicas, for about 2 s at most. objects() returns the result.
   boost::asio::awaitable<void> refresh_objects(boost::asio::any_io_executor executor);
+  /// See CacheJobs::wait_until_removable().
+  boost::asio::awaitable<void> wait_until_removable();
 
   /// For callers who may not see protected content.
   [[nodiscard]] ops::Redaction redaction();

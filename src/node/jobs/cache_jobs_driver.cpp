@@ -1,6 +1,7 @@
 // Connects the pin and verify drivers to the core's catalog.
 #include "node/jobs/cache_jobs_driver.hpp"
 
+#include "mirror/small_blobs_driver.hpp"
 #include "node/blobs/local_blobs_driver.hpp"
 #include "node/content_path_driver.hpp"
 #include "node/core_loop_driver.hpp"
@@ -81,6 +82,12 @@ void CacheJobs::upkeep() {
   if (!store_.measure_free_space()) return;
   core_.distributor().disk_free(core_.now(), store_.free_bytes());
   core_.pump();
+}
+
+boost::asio::awaitable<void> CacheJobs::wait_until_removable() {
+  const TimePoint deadline = core_.now() + std::chrono::seconds(8);  // `waggle` waits for 10 s
+  while (!core_.distributor().knows_replicas() && core_.now() < deadline)
+    co_await mirror::sleep_for(std::chrono::milliseconds(20));
 }
 
 ops::CacheChange CacheJobs::remove_blob(const Digest& digest) {

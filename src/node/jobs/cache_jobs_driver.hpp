@@ -9,6 +9,7 @@
 #include "ops/http_api.hpp"
 
 #include <boost/asio/any_io_executor.hpp>
+#include <boost/asio/awaitable.hpp>
 
 #include <string>
 #include <string_view>
@@ -37,6 +38,9 @@ class CacheJobs {
   /// Periodic work: repairs what other programs changed in the store, and reports the free space.
   void upkeep();
 
+  /// Right after a start nothing can be deleted, because the node does not know its replicas yet.
+  /// Waits for that, for 8 s at most.
+  boost::asio::awaitable<void> wait_until_removable();
   [[nodiscard]] ops::CacheChange remove_blob(const Digest& digest);
   [[nodiscard]] ops::CacheChange collect_garbage();
   [[nodiscard]] std::string start_verify(std::string_view digest);

@@ -15,6 +15,8 @@
 #include "node/jobs/warm_driver.hpp"
 #include "node/objects/object_server_driver.hpp"
 
+#include <boost/asio/co_spawn.hpp>
+
 #include <algorithm>
 #include <utility>
 #include <variant>
@@ -35,7 +37,6 @@ BlobStorage storage_of(const Distributor& distributor, const Digest& digest) {
   return BlobStorage::absent;
 }
 
-/// True while a partial copy is in use, which may be a moment longer than its commit takes.
 /// A blob that is not here is no failure, because the command is for many nodes or many blobs.
 void remove_for_job(const Distributor& distributor, CacheJobs& cache, const Digest& digest,
                     JobProgress& progress) {
@@ -48,6 +49,15 @@ void remove_for_job(const Distributor& distributor, CacheJobs& cache, const Dige
   } else if (distributor.catalog().is_being_downloaded(digest)) {
     progress.fail(digest.to_string(), "the blob is being downloaded; try again afterwards");
   }
+}
+
+void when_removable(const boost::asio::any_io_executor& executor, CacheJobs& cache,
+                    std::function<void()> remove) {
+  boost::asio::co_spawn(executor, cache.wait_until_removable(),
+                        [remove = std::move(remove)](const std::exception_ptr& error) {
+                          rethrow(error);
+                          remove();
+                        });
 }
 
 ModelJobDeps model_job_deps(const JobDeps& job, CoreLoop& core, ContentPath& content,
@@ -107,10 +117,13 @@ JobStart ContentJobs::start(const ops::NodeCommand& command, std::string_view au
   if (const auto* digest = std::get_if<Digest>(&subject)) {
     if (command.verb == "unpin") {
       cache_.drop_pins(*digest);
+      entry.progress->end(steady_now());
     } else {
-      remove_for_job(core_.distributor(), cache_, *digest, *entry.progress);
+      when_removable(deps_.executor, cache_, [this, blob = *digest, progress = entry.progress] {
+        remove_for_job(core_.distributor(), cache_, blob, *progress);
+        progress->end(steady_now());
+      });
     }
-    entry.progress->end(steady_now());
     return {entry.progress};
   }
   if (!make_room()) return {nullptr, too_many_jobs};
@@ -125,7 +138,11 @@ JobStart ContentJobs::start(const ops::NodeCommand& command, std::string_view au
     if (!refusal.empty()) return {nullptr, refusal};
   }
   jobs_.push_back(entry);
-  if (entry.job) entry.job->start();
+  if (command.verb == "rm") {
+    when_removable(deps_.executor, cache_, [job = entry.job] { job->start(); });
+  } else if (entry.job) {
+    entry.job->start();
+  }
   return {entry.progress};
 }
 

@@ -134,3 +134,21 @@ def _(context):
     os.utime(path, (long_ago, long_ago))
     expect(pull(node, image).body == content(image), "the right bytes")
     wait_for(lambda: os.stat(path).st_mtime > long_ago, 5, "the modification time is renewed")
+
+
+@case("rm works right after a restart, before the node has compared its object table with another's")
+def _(context):
+    registry = context.registry()
+    images = [context.image(registry, 1000, tag=tag) for tag in ("v1", "v2")]
+    nodes = context.cluster(registry, 2).nodes
+    for image, options in zip(images, ([], ["--all"])):
+        pull(nodes[0], image)
+        wait_for(lambda: complete(nodes[0], image), 10, "it is complete")
+        for node in nodes:
+            node.kill9()
+        for node in nodes:
+            node.start()
+        nodes[0].wait_ready()
+        removed = nodes[0].waggle("rm", image.biggest.digest, *options)
+        expect_equal(removed.returncode, 0, removed.stdout + removed.stderr)
+        expect(not complete(nodes[0], image), "the blob is still cached")
