@@ -7,6 +7,7 @@ info:
     Health, metrics, the web page and the state of one node. ops.bind serves health and metrics to everyone, and the other
     GET routes to loopback, or to everyone if ops.expose is all. Only the unix socket ops.socket accepts POST and DELETE.
     Each GET route also answers HEAD. Sizes are in bytes and times in Unix seconds. Later versions may add fields.
+    On ops.bind, every route answers 403 to a page of another origin, and to a browser with an unknown Host (node.host_names).
 servers:
   - url: http://127.0.0.1:30004
 paths:
@@ -429,22 +430,43 @@ paths:
         "403": { $ref: "#/components/responses/Error" }
   /api/v1/reload:
     post:
-      summary: Re-read what SIGHUP re-reads, all of it or nothing. Unix socket only.
+      summary: Re-read what SIGHUP re-reads, and say what changed. Unix socket only.
       operationId: reload
       parameters:
         - { name: force, in: query, required: false, schema: { type: boolean }, description: also when the new cluster keys cut off live members }
       responses:
         "200":
-          description: reloaded
+          description: everything was applied
           content:
             application/json:
               schema:
                 type: object
-                required: [reloaded, warnings]
-                properties: { reloaded: { type: boolean }, warnings: { type: array, items: { type: string } } }
+                required: [reloaded, changed, not_applied, warnings]
+                properties:
+                  reloaded: { type: boolean }
+                  changed: { type: array, items: { type: string }, description: "`key: what happened`, since the last reload" }
+                  not_applied: { type: array, items: { type: string }, description: empty }
+                  warnings: { type: array, items: { type: string } }
         "400": { $ref: "#/components/responses/Error" }
         "403": { $ref: "#/components/responses/Error" }
-        "409": { $ref: "#/components/responses/Error" }
+        "409":
+          description: >
+            KEY_NOT_ACCEPTED: the new cluster keys would cut off live members, and no setting changed. NOT_APPLIED: a key needs a
+            restart or a file cannot be used, and the rest was applied. Only the latter has the fields beside `error`.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [error]
+                properties:
+                  error:
+                    type: object
+                    required: [code, message, hint]
+                    properties: { code: { type: string }, message: { type: string }, hint: { type: string } }
+                  reloaded: { type: boolean }
+                  changed: { type: array, items: { type: string } }
+                  not_applied: { type: array, items: { type: string }, description: "`file:line: key: problem`" }
+                  warnings: { type: array, items: { type: string } }
 components:
   responses:
     Freed:

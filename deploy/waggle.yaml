@@ -12,6 +12,7 @@ node:
   name: ""                      # shown in member and holder lists; "" = the host name; at most 64 bytes
   data_dir: /var/lib/waggle     # node identity and cache; one daemon per directory (locked)
   zone: ""                      # rack or zone; peers in the same zone are preferred
+  host_names: []                # further names under which a browser may reach this node's ports
 
 cluster:
   name: waggle                  # 1-64 characters; nodes with different names form different clusters, even with the same key
@@ -63,7 +64,9 @@ huggingface:
   bind: ["127.0.0.1:30002"]     # for clients with HF_ENDPOINT=http://127.0.0.1:30002
   allow: []                     # client CIDRs, in addition to loopback and the node's own addresses
   endpoint: https://huggingface.co
-  token_file: ""                # the node's token
+  token_file: ""                # the node's token; it is sent with reads only
+  tls_cert: ""                  # PEM; with tls_key, callers from other machines must use https
+  tls_key: ""
   access: open                  # open: loopback callers without a token use the node's | challenge: every caller needs its own
   revalidate: 5s                # how long the cluster caches the commit of a branch or tag
 
@@ -84,6 +87,7 @@ objects:
   #     region: us-east-1
   #     credentials_file: ""    # "": the AWS_* variables, or unsigned requests
   #     instance_role: false    # true: the container's or the instance's role may be used
+  #     read_only: false        # true: every write gets 403
   #     revalidate: 1s          # how long an object's version is cached; 0 = always check, never = objects do not change
 
 ops:

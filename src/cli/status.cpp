@@ -1,6 +1,9 @@
 // waggle status: this node and the cluster in a few lines.
+#include "base/user_text.hpp"
+#include "cli/api_client_driver.hpp"
 #include "cli/status_text.hpp"
 #include "cli/table.hpp"
+#include "cli/terminal/progress_driver.hpp"
 #include "cli/terminal/terminal_driver.hpp"
 #include "cli/verb.hpp"
 
@@ -129,16 +132,28 @@ int run_status(const Options& options) {
 }
 
 int run_reload(const Options& options, bool force) {
-  const auto reply = post(options, force ? "/api/v1/reload?force=true" : "/api/v1/reload");
-  if (!reply) return exit_failed;
-  if (options.json) {
-    print_json(*reply);
-    return exit_ok;
+  const auto reply = [&] {
+    const Progress progress(options, "waiting for waggled at " + options.api);
+    return call_api(options.api, "POST", force ? "/api/v1/reload?force=true" : "/api/v1/reload");
+  }();
+  const auto body = nlohmann::ordered_json::parse(reply ? reply->body : "", nullptr, false);
+  if (options.json && body.is_object()) print_json(body);
+  if (!body.contains("reloaded")) {
+    print_api_failure(options, reply);
+    return exit_failed;
   }
-  for (const auto& warning : reply->value("warnings", nlohmann::ordered_json::array())) {
-    print_error(fmt::format("warning: {}", warning.get<std::string>()));
+  const auto lines = [&](const char* name) { return body.value(name, std::vector<std::string>()); };
+  if (!options.json) {
+    for (const std::string& line : lines("changed")) fmt::print("{}\n", printable_text(line));
+    // An older daemon does not say what has changed.
+    if (body.contains("changed") && lines("changed").empty() && reply->status == 200)
+      fmt::print("nothing changed\n");
+    for (const std::string& line : lines("warnings"))
+      print_error("warning: " + printable_text(line));
   }
-  return exit_ok;
+  for (const std::string& line : lines("not_applied"))
+    print_error("not applied: " + printable_text(line));
+  return reply->status == 200 ? exit_ok : exit_failed;
 }
 
 }  // namespace waggle::cli

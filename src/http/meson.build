@@ -18,7 +18,9 @@ http_core_lib = static_library('waggle_http_core',
   'client/upstream_failures.cpp',
   'client/upstream_pauses.cpp',
   'files/json_document.cpp',
+  'files/secret_text.cpp',
   'files/toml_document.cpp',
+  'server/browser_guard.cpp',
   'server/repeat_request.cpp',
   implicit_include_directories: false, dependencies: [base_dep, boost_dep, json_dep, toml_dep])
 http_core_dep = declare_dependency(link_with: http_core_lib, dependencies: [base_dep, boost_dep])

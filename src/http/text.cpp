@@ -2,6 +2,7 @@
 #include "http/text.hpp"
 
 #include <algorithm>
+#include <array>
 #include <charconv>
 
 namespace waggle::mirror {
@@ -29,6 +30,23 @@ std::string_view trim_pasted(std::string_view text) {
     for (const std::string_view blank : {" ", "\t", "\r", "\n", "\xC2\xA0", "\xEF\xBB\xBF"}) {
       if (text.starts_with(blank)) text.remove_prefix(blank.size());
       if (text.ends_with(blank)) text.remove_suffix(blank.size());
+    }
+  }
+  return text;
+}
+
+std::string_view unwrapped(std::string_view text) {
+  // Straight quotes, then U+201C, U+201D, U+201E, U+2018 and U+2019.
+  constexpr std::array<std::string_view, 7> quotes = {
+      "\"", "'", "\xe2\x80\x9c", "\xe2\x80\x9d", "\xe2\x80\x9e", "\xe2\x80\x98", "\xe2\x80\x99"};
+  text = trim_pasted(text);
+  for (const std::string_view opening : quotes) {
+    if (!text.starts_with(opening)) continue;
+    const std::string_view rest = text.substr(opening.size());
+    for (const std::string_view closing : quotes) {
+      const std::string_view inner = rest.substr(0, rest.size() - closing.size());
+      if (rest.ends_with(closing) && inner.find(closing) == std::string_view::npos)
+        return trim_pasted(inner);
     }
   }
   return text;

@@ -17,6 +17,8 @@ inline constexpr std::string_view utf8_byte_order_mark = "\xEF\xBB\xBF";
 [[nodiscard]] std::string_view trim(std::string_view text);
 /// Without what copying adds at both ends: blanks, line ends, no-break spaces, byte order marks.
 [[nodiscard]] std::string_view trim_pasted(std::string_view text);
+/// Without the blanks and the pair of straight or typographic quotes around it.
+[[nodiscard]] std::string_view unwrapped(std::string_view text);
 /// Removes and returns the text before the first `separator`, or all of it.
 std::string_view take_until(std::string_view& text, char separator);
 /// RFC 9110 section 5.6.2: may stand in a token.

@@ -9,6 +9,7 @@
 #include "node/commands/cluster_commands_driver.hpp"
 #include "node/commands/operator_routes_driver.hpp"
 #include "node/config/core_config.hpp"
+#include "node/config/settings_driver.hpp"
 #include "node/content_commands_driver.hpp"
 #include "node/content_path_driver.hpp"
 #include "node/core_loop_driver.hpp"
@@ -52,12 +53,6 @@ constexpr Duration upkeep_interval = std::chrono::seconds(5);
 /// True if `Part` has an execute() overload for commands of this kind.
 template <typename Part, typename Kind>
 concept Executes = requires(Part& part, Kind& command) { part.execute(command); };
-
-std::string host_name() {
-  std::array<char, 256> name{};
-  if (::gethostname(name.data(), name.size() - 1) != 0) return "waggle";
-  return std::string(name.data()).substr(0, limits::node_name_bytes_max);
-}
 
 ConfigResult with_node_name(ConfigResult config) {
   if (config.config.node.name.empty()) config.config.node.name = host_name();
@@ -149,8 +144,10 @@ void Daemon::open_mirror() {
       logger(LogModule::node).warn("{}; running without {}", error.what(), name);
     }
   };
-  listen_if_free(content_->hub().server(), "huggingface.bind", config_.config.huggingface.bind,
-                 "the Hugging Face mirror");
+  if (content_->hub().may_listen()) {
+    listen_if_free(content_->hub().server(), "huggingface.bind", config_.config.huggingface.bind,
+                   "the Hugging Face mirror");
+  }
   if (content_->objects().may_listen()) {
     listen_if_free(content_->objects().server(), "objects.bind", config_.config.objects.bind,
                    "the S3 listener");
@@ -184,12 +181,7 @@ void Daemon::open_admin(ConfigLoader loader) {
 
 void Daemon::open_lifecycle() {
   Lifecycle::Callbacks callbacks;
-  callbacks.reload = [this] {
-    const ops::ReloadResult result = admin_->reload(false);
-    if (result.outcome != ops::ReloadResult::Outcome::done)
-      logger(LogModule::node)
-          .error("reload failed: {}; the running configuration stays", result.problem);
-  };
+  callbacks.reload = [this] { (void)admin_->reload(false); };  // it logs its outcome
   // Posted, so that the sessions that were just closed release their sockets first.
   callbacks.drained = [this] { asio::post(context_, [this] { context_.stop(); }); };
   callbacks.exit_at_once = [this] { exit_at_once(config_.config, 0); };

@@ -2,21 +2,25 @@
 #include "node/hub_server_driver.hpp"
 
 #include "base/io/async_driver.hpp"
-#include "http/text.hpp"
 #include "node/activity/request_recorder_driver.hpp"
 #include "node/blobs/fetch_driver.hpp"
+#include "node/config/secret_files_driver.hpp"
 #include "node/config/settings_driver.hpp"
 #include "node/system/log_driver.hpp"
+
+#include <utility>
 
 namespace waggle::node {
 namespace {
 
-mirror::HttpServerConfig hub_http_config(const Config::HuggingFace& config, std::size_t workers) {
+mirror::HttpServerConfig hub_http_config(const Config::HuggingFace& config, std::size_t workers,
+                                         bool& may_listen) {
   mirror::HttpServerConfig server;
   server.allow = config.allow;
   if (!config.bind.empty()) add_sendfile_workers(server, workers);
   server.lanes_answer_repeats = false;  // each request needs its access check and its revision
   server.error_body = mirror::HubHandler::error_body;
+  may_listen = add_certificate(server, config, LogModule::huggingface);
   return server;
 }
 
@@ -35,15 +39,21 @@ HubServer::HubServer(const boost::asio::any_io_executor& executor,
                   return is_open ? node_caller().authorization : std::string();
                 },
                 request_recorder(ops::Protocol::huggingface, deps.metrics, deps.activity)}),
-      server_(executor, hub_http_config(config, deps.workers),
+      server_(executor, hub_http_config(config, deps.workers, may_listen_),
               [this](mirror::HttpExchange& exchange) { return handler_.handle(exchange); }) {}
+
+void HubServer::reread_files() {
+  token_read_at_.reset();
+  server_.reread_certificate();
+}
 
 mirror::HubCaller HubServer::node_caller() {
   const bool is_recent = token_read_at_ && steady_now() - *token_read_at_ < std::chrono::seconds(1);
   if (!token_file_.empty() && !is_recent) {
     token_read_at_ = steady_now();
-    const auto text = read_password(token_file_);
-    const std::string token(text ? mirror::trim_pasted(*text) : "");
+    const auto [token, problem] = read_node_token(token_file_);
+    if (std::exchange(token_problem_, problem) != problem && !problem.empty())
+      logger(LogModule::huggingface).warn("huggingface.token_file: {}; no token is sent", problem);
     authorization_ = token.empty() ? "" : "Bearer " + token;
   }
   return {authorization_, false};

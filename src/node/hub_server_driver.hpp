@@ -34,13 +34,19 @@ class HubServer {
             const Deps& deps);
 
   [[nodiscard]] mirror::HttpServer& server() { return server_; }
+  /// False if the certificate cannot be used. That is logged, and the server must not listen.
+  [[nodiscard]] bool may_listen() const { return may_listen_; }
   [[nodiscard]] mirror::HubClient& client() { return client_; }
   /// The node with its own token, if it has one. A changed token file counts within a second.
   [[nodiscard]] mirror::HubCaller node_caller();
+  /// Changes of the token and the certificate count from now on.
+  void reread_files();
 
  private:
+  bool may_listen_ = true;
   std::string token_file_;
   std::string authorization_;
+  std::string token_problem_;  ///< the last one that was logged
   std::optional<TimePoint> token_read_at_;
   mirror::HubEndpoint endpoint_;
   mirror::HubClient client_;

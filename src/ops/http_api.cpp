@@ -326,7 +326,15 @@ ApiResponse reload(const ApiRequest& request, ApiSource& source) {
                   "the running configuration is unchanged; finish the previous rotation step on "
                   "those members, or disconnect them with `waggle reload --force`");
   }
-  return json({{"reloaded", true}, {"warnings", result.warnings}});
+  Json body = {{"reloaded", result.not_applied.empty()},
+               {"changed", result.changed},
+               {"not_applied", result.not_applied},
+               {"warnings", result.warnings}};
+  if (result.not_applied.empty()) return json(body);
+  body["error"] = {{"code", "NOT_APPLIED"},
+                   {"message", result.not_applied.front()},
+                   {"hint", "everything else was applied"}};
+  return {409, "application/json", json_text(body) + "\n"};
 }
 
 ApiResponse changed(const CacheChange& change) {

@@ -135,8 +135,12 @@ struct ReloadResult {
     invalid,     ///< the configuration or a file it names is bad; nothing changed
     would_part,  ///< members would be cut off by the new keys; nothing changed
   } outcome = Outcome::done;
-  std::string problem;                ///< unless done
-  std::vector<std::string> warnings;  ///< when done
+  std::string problem;                 ///< unless done
+  std::vector<std::string> warnings;   ///< when done
+  std::vector<std::string> changed{};  ///< when done: "key: what happened"
+  /// When done: keys that need a restart and files that cannot be used, as "file:line: key:
+  /// problem".
+  std::vector<std::string> not_applied{};
 };
 
 /// A pass over complete blobs.

@@ -6,6 +6,7 @@
 #include "base/ids.hpp"
 #include "base/msg.hpp"
 #include "base/user_text.hpp"
+#include "http/files/secret_text.hpp"
 #include "node/config/address_text.hpp"
 #include "node/config/config_value.hpp"
 #include "target.hpp"
@@ -28,6 +29,9 @@ void check_texts(std::string_view text) {
   if (const auto key = ClusterKey::parse(text)) {
     expect(ClusterKey::parse(key->to_base64())->key_id() == key->key_id(), "a key keeps its id");
   }
+  expect(mirror::parse_token(text).token.find_first_of(" \r\n") == std::string::npos,
+         "a token fits into a header");
+  (void)mirror::doubtful_password_part(text, "user");
   (void)node::parse_size(text);
   if (const auto size = node::parse_size_or_percent(text)) (void)size->resolve(1ULL << 40U);
   (void)node::parse_duration(text);

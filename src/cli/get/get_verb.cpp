@@ -39,9 +39,6 @@ int run_get_objects(const Options& options, const GetOptions& get, const std::st
 int run_get(const Options& options, const GetOptions& get) {
   // The query of a pasted URL may hold a token.
   const std::string shown = quote_argument(get.what.substr(0, get.what.find('?')));
-  if (get.endpoint.starts_with("https://") && !mirror::iequals(get.what.substr(0, 5), "s3://"))
-    return get_usage_error(quote_argument(get.endpoint) +
-                           " is not a URL such as http://127.0.0.1:30002");
   if (!mirror::ModelReference::is_meant(get.what) && mirror::ObjectReference::has_scheme(get.what))
     return run_get_objects(options, get, shown);
   if (get.output == "-")

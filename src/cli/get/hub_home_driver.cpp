@@ -3,7 +3,7 @@
 
 #include "base/io/read_file_driver.hpp"
 #include "base/limits.hpp"
-#include "base/user_text.hpp"
+#include "http/files/secret_text.hpp"
 #include "http/text.hpp"
 #include "mirror/huggingface/snapshot_directory_driver.hpp"
 
@@ -72,11 +72,11 @@ ModelResult<std::string> read_hub_token() {
     place = hub_path({"HF_TOKEN_PATH"}, "token");
     // In a shared HF_HOME the file may be another user's; public repositories work without it.
     const auto text = read_file(place, token_file_bytes_max);
-    token = mirror::trim_pasted(decode_user_text(text ? *text : ""));
+    token = text ? *text : "";
   }
-  if (!std::ranges::all_of(token, [](char c) { return c > ' ' && c <= '~'; }))
-    return ModelError{"the token in " + place + " has a space or a character that no token has"};
-  return {boost::system::in_place_value, std::move(token)};
+  mirror::ParsedToken parsed = mirror::parse_token(token);
+  if (!parsed.problem.empty()) return ModelError{"the token in " + place + ": " + parsed.problem};
+  return {boost::system::in_place_value, std::move(parsed.token)};
 }
 
 ModelResult<HubCacheFolder> HubCacheFolder::create(const mirror::ModelReference& model) {

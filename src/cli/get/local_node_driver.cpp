@@ -9,6 +9,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <cstdlib>
 #include <optional>
 
@@ -37,14 +38,15 @@ bool is_on_this_machine(const std::string& api) {
   return address ? address->is_loopback() : url->origin.host == "localhost";
 }
 
-ModelResult<mirror::Url> plain_url(const std::string& text) {
+ModelResult<mirror::Url> endpoint_url(const std::string& text) {
   const auto url = mirror::Url::parse(parse_listener_url(text).value_or(""));
-  if (!url || url->origin.tls) return ModelError{quote_argument(text) + " is not an http:// URL"};
+  if (!url) return ModelError{quote_argument(text) + " is not an http:// or https:// URL"};
   return *url;
 }
 
 /// Prefers loopback, where the node's own token applies.
-ModelResult<mirror::Url> listener_url_of(const nlohmann::json& listeners, const char* section) {
+ModelResult<mirror::Url> listener_url_of(const nlohmann::json& listeners, MirrorKind kind) {
+  const MirrorFacts facts = facts_of(kind);
   std::optional<Endpoint> chosen;
   for (const nlohmann::json& listener : listeners) {
     auto endpoint = Endpoint::parse(listener.get<std::string>());
@@ -54,16 +56,26 @@ ModelResult<mirror::Url> listener_url_of(const nlohmann::json& listeners, const 
     if (!chosen || (endpoint->is_loopback() && !chosen->is_loopback())) chosen = *endpoint;
   }
   if (!chosen)
-    return ModelError{fmt::format("waggled runs without this mirror; set {}.bind", section)};
-  return plain_url(chosen->to_string());
+    return ModelError{fmt::format("waggled runs without this mirror; set {}.bind", facts.section)};
+  auto url = endpoint_url(chosen->to_string());
+  if (!url || chosen->is_loopback()) return url;
+  // Off loopback, a listener with a certificate answers plain HTTP with 400.
+  const MirrorAccess access{*url, "", std::chrono::seconds(10)};
+  const auto head = MirrorConnection(access).request({"GET", facts.probe});
+  url->origin.tls = head && head->status == 400;
+  return url;
 }
 
 ModelResult<mirror::Url> probed_url(MirrorKind kind) {
   const MirrorFacts facts = facts_of(kind);
   const char* named = kind == MirrorKind::huggingface ? std::getenv("HF_ENDPOINT") : nullptr;
   std::string tried;
-  for (const char* text : {named, facts.default_url}) {
-    const auto url = plain_url(text != nullptr ? text : "");
+  std::array candidates = {named, facts.default_url};
+  // An https:// endpoint is more often the Hub itself, which may be out of reach.
+  if (named != nullptr && mirror::glob_matches("https://*", named))
+    std::ranges::reverse(candidates);
+  for (const char* text : candidates) {
+    const auto url = endpoint_url(text != nullptr ? text : "");
     if (!url) continue;
     const MirrorAccess access{*url, "", std::chrono::seconds(10)};
     const auto head = MirrorConnection(access).request({"GET", facts.probe});
@@ -124,8 +136,8 @@ ModelResult<DownloadSettings> find_local_node(const Options& options, const GetO
         "--api names another machine; give that node's {}.bind with --endpoint", section)};
   }
   const nlohmann::json listeners = status.value("listeners", nlohmann::json::object());
-  const auto url = !get.endpoint.empty()         ? plain_url(get.endpoint)
-                   : listeners.contains(section) ? listener_url_of(listeners[section], section)
+  const auto url = !get.endpoint.empty()         ? endpoint_url(get.endpoint)
+                   : listeners.contains(section) ? listener_url_of(listeners[section], kind)
                                                  : probed_url(kind);
   if (!url) return url.error();
   const std::string data_dir = status.value("data_dir", "/var/lib/waggle");

@@ -52,6 +52,14 @@ void append_header(std::string& head, std::string_view name, std::string_view va
   head += "\r\n";
 }
 
+void append_handler_headers(std::string& head, const HeaderList& headers,
+                            const BrowserPolicy& browsers) {
+  for (const auto& [name, value] : headers) {
+    if (!is_browser_policy_header(name)) append_header(head, name, value);
+  }
+  head += browser_policy_lines(browsers);
+}
+
 std::string chunk_header(std::size_t size) {
   std::array<char, 20> digits{};
   const auto end = std::to_chars(digits.data(), digits.data() + digits.size(), size, 16).ptr;
@@ -105,11 +113,11 @@ asio::awaitable<void> HttpConnection::run() {
 
 bool HttpConnection::start_tls() {
   constexpr char handshake_record = 0x16;
-  if (!shared_->tls || !request.client || is_tls_) return false;
+  if (!shared_->tls || !request.client || request.is_tls) return false;
   char byte = 0;
   const auto size = ::recv(socket.native_handle(), &byte, 1, MSG_PEEK | MSG_DONTWAIT);
   if (size != 1 || byte != handshake_record) return false;
-  is_tls_ = true;
+  request.is_tls = true;
   error_code error;
   auto plain = shared_->tls->accept(Descriptor(socket.release(error)),
                                     shared_->config.certificate->context());
@@ -172,10 +180,16 @@ asio::awaitable<void> HttpConnection::answer() {
   if (!allowed_)
     co_return co_await refuse(
         403, "this client address is not allowed; add it to mirror.allow or huggingface.allow");
-  if (shared_->config.certificate && !is_tls_ && request.client && !request.client->is_loopback())
+  if (shared_->config.certificate && !request.is_tls && request.client &&
+      !request.client->is_loopback())
     co_return co_await refuse(400, "this port requires TLS; use https:// instead of http://");
   if (request.target.size() > limits::http_target_bytes_max) {
     co_return co_await refuse(414, "request target is too long");
+  }
+  if (request.client) {
+    const GuardedRequest guarded{request.method, request.target, request.headers, request.is_tls};
+    const std::string refusal = browser_refusal(shared_->config.browsers, guarded);
+    if (!refusal.empty()) co_return co_await refuse(403, refusal);
   }
   watch_client();
   co_await run_handler();
@@ -261,7 +275,7 @@ asio::awaitable<LaneReturn> HttpConnection::visit_lane(LaneLoan loan) {
 
 asio::awaitable<void> HttpConnection::lend(FileOffer offered) {
   LaneLoan loan;
-  for (const auto& [name, value] : offered.headers) append_header(loan.headers, name, value);
+  append_handler_headers(loan.headers, offered.headers, shared_->config.browsers);
   loan.target = request.target;
   loan.request_id = request.request_id;
   loan.file = offered.file;
@@ -414,7 +428,7 @@ void HttpConnection::begin(HttpResponseHead head) {
   head_text_ = owes_continue ? continue_response : std::string_view();
   head_text_ += "HTTP/1.1 " + std::to_string(head.status) + " " +
                 std::string(reason.data(), reason.size()) + "\r\n";
-  for (const auto& [name, value] : head.headers) append_header(head_text_, name, value);
+  append_handler_headers(head_text_, head.headers, shared_->config.browsers);
   append_header(head_text_, "X-Request-Id", request.request_id);
   if (chunked_ && !http_1_0_) {
     append_header(head_text_, "Transfer-Encoding", "chunked");

@@ -92,7 +92,6 @@ struct HttpConnection : std::enable_shared_from_this<HttpConnection> {
   bool is_new_ = true;  ///< nothing has been asked on it
   bool closed_ = false;
   boost::beast::flat_buffer buffer_;
-  bool is_tls_ = false;
   std::optional<RequestParser> parser_;
   std::optional<RequestBodyDecoder> body_;  ///< once read_some() was called
   bool expects_continue_ = false;

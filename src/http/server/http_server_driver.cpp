@@ -8,6 +8,7 @@
 #include "http/callback_gate_driver.hpp"
 #include "http/cidr.hpp"
 #include "http/server/http_connection_driver.hpp"
+#include "http/server/server_certificate_driver.hpp"
 #include "http/text.hpp"
 
 #include <boost/asio/basic_socket_acceptor.hpp>
@@ -263,6 +264,14 @@ HttpServer::~HttpServer() {
   impl_->connections.clear();
   impl_->shared->lanes.reset();
   impl_->shared->tls.reset();
+}
+
+void HttpServer::set_host_names(std::vector<std::string> names) {
+  impl_->shared->config.browsers.host_names = std::move(names);
+}
+
+void HttpServer::reread_certificate() {
+  if (const auto& certificate = impl_->shared->config.certificate) certificate->reread();
 }
 
 Result<Endpoint> HttpServer::listen(const Endpoint& endpoint) {

@@ -8,6 +8,7 @@
 #include "base/error.hpp"
 #include "base/limits.hpp"
 #include "base/time.hpp"
+#include "http/server/browser_guard.hpp"
 #include "http/server/lasting_file.hpp"
 #include "http/server/repeat_request.hpp"
 
@@ -34,12 +35,14 @@ struct HttpRequest {
   std::string
       request_id;  ///< the client's X-Request-Id when it is a plain token, else a random one
   std::optional<Endpoint> client;  ///< nullopt on a unix socket
+  bool is_tls = false;
   /// The first header of that name, case-insensitive; empty when absent.
   [[nodiscard]] std::string_view header(std::string_view name) const;
   [[nodiscard]] bool is_head() const { return method == "HEAD"; }
 };
 
-/// X-Request-Id, Content-Length, Transfer-Encoding and Connection are added by the server.
+/// X-Request-Id, Content-Length, Transfer-Encoding and Connection are added by the server. It also
+/// replaces CORS headers and the like with those of browser_guard.hpp.
 struct HttpResponseHead {
   unsigned status = 200;
   HeaderList headers;
@@ -129,6 +132,7 @@ struct HttpServerConfig {
   bool lanes_answer_repeats = true;
   /// If set, TCP clients must speak TLS; those on loopback may also send plain HTTP.
   std::shared_ptr<ServerCertificate> certificate;
+  BrowserPolicy browsers;  ///< requests on a unix socket are not checked
   std::string error_content_type = "application/json";  ///< of error_body
   /// The body (JSON) of answers the server gives by itself: 400, 403, 408, 431, 500, 503.
   std::function<std::string(unsigned status, std::string_view message)> error_body;
@@ -143,6 +147,11 @@ class HttpServer {
   ~HttpServer();
   HttpServer(const HttpServer&) = delete;
   HttpServer& operator=(const HttpServer&) = delete;
+
+  /// Replaces BrowserPolicy::host_names.
+  void set_host_names(std::vector<std::string> names);
+  /// The next TLS connection reads the certificate's files again.
+  void reread_certificate();
 
   /// Binds and accepts. Port 0 takes a free one; [::] is dual stack. Fails with the system's error.
   Result<Endpoint> listen(const Endpoint& endpoint);

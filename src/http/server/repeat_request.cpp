@@ -1,6 +1,7 @@
 // One pass over the head, line by line.
 #include "http/server/repeat_request.hpp"
 
+#include "http/server/browser_guard.hpp"
 #include "http/text.hpp"
 
 #include <algorithm>
@@ -47,6 +48,8 @@ RepeatRequest read_repeat(std::string_view input, std::string_view target) {
     const auto colon = line.find(':');
     if (colon == std::string_view::npos) return {};
     const std::string_view name = line.substr(0, colon);
+    // The browser guard must see a browser's request. Its other signs are not among `harmless`.
+    if (iequals(name, "User-Agent") && is_browser_agent(trim(line.substr(colon + 1)))) return {};
     if (iequals(name, "Range")) {
       if (request.range) return {};
       request.range = parse_range(trim(line.substr(colon + 1)));

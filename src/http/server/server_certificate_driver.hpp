@@ -25,6 +25,8 @@ class ServerCertificate {
   void on_problem(std::function<void(const std::string&)> warn) { warn_ = std::move(warn); }
   /// The settings for a new connection. Reads the files at most once a second.
   [[nodiscard]] std::shared_ptr<SSL_CTX> context();
+  /// The next context() reads the files.
+  void reread() { next_read_ = {}; }
 
  private:
   /// @return the problem; empty if the files are in use

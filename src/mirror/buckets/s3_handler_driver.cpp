@@ -117,7 +117,30 @@ struct Handler::Parts {
     co_return std::nullopt;
   }
 
+  /// The method decides, so that no operation can be overlooked.
+  [[nodiscard]] std::optional<Error> check_read_only(const Call& call,
+                                                     const StoreConfig& target) const {
+    const HttpRequest& http = call.exchange->request();
+    if (http.method == "GET" || http.is_head()) return std::nullopt;
+    // A store that resolves ".." in a key would write to another of its buckets.
+    const bool may_leave = ("/" + call.request.name.key + "/").find("/../") != std::string::npos;
+    for (const auto& [name, store] : deps.stores) {
+      const StoreConfig& other = store->config();
+      if (!other.is_read_only) continue;
+      if (name == target.name) {
+        return Error{
+            403, "AccessDenied",
+            "The bucket is read-only on this node (objects.buckets." + name + ".read_only)."};
+      }
+      if (may_leave && other.endpoint == target.endpoint)
+        return Error{403, "AccessDenied",
+                     "A key with a .. segment could reach a read-only bucket."};
+    }
+    return std::nullopt;
+  }
+
   asio::awaitable<std::optional<Error>> answer_backed(Call* call, BackingStore* store) {
+    if (auto error = check_read_only(*call, store->config())) co_return error;
     const Operation operation = call->request.operation;
     if (operation == Operation::create_bucket)
       co_return Error{409, "BucketAlreadyOwnedByYou", "The bucket is listed in objects.buckets."};

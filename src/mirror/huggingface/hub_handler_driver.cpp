@@ -235,7 +235,8 @@ class HubExchange final : private BlobAnswer {
 
   [[nodiscard]] std::string mirror_url() const {
     const auto host = exchange_.request().header("Host");
-    return HostPort::parse(host) ? "http://" + std::string(host) : "";
+    const char* scheme = exchange_.request().is_tls ? "https://" : "http://";
+    return HostPort::parse(host) ? scheme + std::string(host) : "";
   }
 
   [[nodiscard]] std::string shown_target() const override {

@@ -5,6 +5,7 @@
 #include "http/client/bounded_body_driver.hpp"
 #include "http/text.hpp"
 #include "mirror/huggingface/hub_document.hpp"
+#include "mirror/huggingface/hub_route.hpp"
 #include "mirror/huggingface/hub_text.hpp"
 
 #include <algorithm>
@@ -33,6 +34,13 @@ bool is_own_header(std::string_view name) {
                                 "authorization",
                                 "x-request-id"};
   return std::ranges::any_of(names, [name](const char* own) { return iequals(name, own); });
+}
+
+/// The headers that go with the node's token. Others, such as X-HTTP-Method-Override or
+/// X-Original-URL, could turn the read into another request.
+bool is_header_of_read(std::string_view name) {
+  constexpr std::array globs = {"accept", "content-type", "range", "if-*", "cache-control"};
+  return std::ranges::any_of(globs, [name](const char* glob) { return glob_matches(glob, name); });
 }
 
 HttpResponseHead proxied_head(const UpstreamHead& hub, const HubEndpoint& endpoint,
@@ -71,10 +79,13 @@ asio::awaitable<Result<unsigned>> proxy_to_hub(HttpExchange* exchange, HubEndpoi
   UpstreamTarget target;
   target.url = endpoint->url() + asked.target;
   target.is_raw = true;
-  target.authorization = options.caller.authorization;
+  const bool has_node_token = !options.caller.is_clients && !options.caller.authorization.empty();
+  if (!has_node_token || !overrides_method(*body))
+    target.authorization = options.caller.authorization;
   if (asked.method != "GET" && !asked.is_head()) target.body = *std::move(body);
   for (const auto& header : asked.headers) {
-    if (!is_own_header(header.first)) target.headers.push_back(header);
+    if (has_node_token ? is_header_of_read(header.first) : !is_own_header(header.first))
+      target.headers.push_back(header);
   }
   const std::shared_ptr<UpstreamRequest> request =
       endpoint->upstream().request(asked.method, std::move(target));

@@ -6,6 +6,7 @@
 #include "http/url.hpp"
 
 #include <algorithm>
+#include <array>
 #include <span>
 #include <vector>
 
@@ -63,6 +64,29 @@ void take_revision_and_path(HubRoute& route, HubSegments rest) {
   route.path = join_hub_text(rest.subspan(length), "/");
 }
 
+/// Some servers decode twice, take a backslash for a slash, or end a segment at a semicolon.
+bool may_be_dot_segment(const std::string& decoded) {
+  std::string text = percent_decoded(decoded);
+  std::ranges::replace(text, '\\', '/');
+  return std::ranges::any_of(split_hub_text(text, '/'), [](std::string_view part) {
+    part = trim_pasted(part.substr(0, part.find(';')));
+    return part == "." || part == "..";
+  });
+}
+
+/// False if the Hub could find a call that writes in what is taken for the repository here: in
+/// "NAME/commit/paths-info/x", the repository is NAME and "paths-info/x" a branch.
+bool is_certain_repository(const std::string& repository, bool is_read) {
+  const auto parts = split_hub_text(to_lower(percent_decoded(repository)), '/');
+  const auto is_plain = [](const std::string& part) { return encode_component(part) == part; };
+  if (parts.size() > 2 || !std::ranges::all_of(parts, is_plain)) return false;
+  constexpr std::array<std::string_view, 8> writes = {
+      "commit",       "branch",      "tag",       "preupload",
+      "super-squash", "discussions", "lfs-files", "user-access-request"};
+  return parts.back() != "xet-write-token" &&
+         (is_read || std::ranges::count(writes, parts.back()) == 0);
+}
+
 HubRoute parse_hub_api(HubRoute route, bool is_read, HubSegments rest) {
   using Kind = HubRoute::Kind;
   if (is_read && rest.size() <= 2) {
@@ -84,11 +108,7 @@ HubRoute parse_hub_api(HubRoute route, bool is_read, HubSegments rest) {
         route.kind = call == "tree" ? Kind::tree : Kind::info;
       return route;
     }
-    // In "NAME/commit/paths-info/x" the word would be a branch, so its place must be certain.
-    const bool is_paths_info =
-        call == "paths-info" && after.size() == 1 &&
-        (length == 1 || (rest[1] != "commit" && rest[1] != "branch" && rest[1] != "tag"));
-    if (is_paths_info ||
+    if ((call == "paths-info" && after.size() == 1) ||
         (is_read && (call == "refs" || call == "commits" || call == "auth-check"))) {
       route.kind = Kind::read;
       return route;
@@ -139,22 +159,34 @@ HubRoute HubRoute::at(std::string_view other_revision) const {
 
 HubRoute parse_hub_route(std::string_view method, std::string_view target) {
   const std::size_t query_at = std::min(target.find('?'), target.size());
-  if (!target.starts_with('/')) return {};
+  const std::string_view query = target.substr(std::min(query_at + 1, target.size()));
+  const bool is_read = method == "GET" || method == "HEAD";
+  if (!is_read && method != "POST") return {};
+  if (!target.starts_with('/') || target.find('#') < query_at || overrides_method(query)) return {};
   std::vector<std::string> segments = split_hub_text(target.substr(1, query_at - 1), '/');
   for (std::string& segment : segments) {
     const std::string plain = percent_decoded(segment);
     for (const std::string& part : split_hub_text(plain, '/')) {
-      if (part.empty() || part == "." || part == "..") return {};
+      if (part.empty() || may_be_dot_segment(part)) return {};
     }
     segment = encode_component(plain);
   }
-  const bool is_read = method == "GET" || method == "HEAD";
-  if (segments.front() != "api") return is_read ? parse_hub_file(segments) : HubRoute{};
-  if (segments.size() < 3 || !is_repository_type(segments[1])) return {};
   HubRoute route;
-  route.type = segments[1];
-  route.query = canonical_hub_query(target.substr(std::min(query_at + 1, target.size())));
-  return parse_hub_api(std::move(route), is_read, HubSegments(segments).subspan(2));
+  if (segments.front() != "api") {
+    if (is_read) route = parse_hub_file(segments);
+  } else if (segments.size() >= 3 && is_repository_type(segments[1])) {
+    route.type = segments[1];
+    route.query = canonical_hub_query(query);
+    route = parse_hub_api(std::move(route), is_read, HubSegments(segments).subspan(2));
+  }
+  return is_certain_repository(route.repository, is_read) ? route : HubRoute{};
+}
+
+bool overrides_method(std::string_view fields) {
+  const std::string text = "&" + to_lower(percent_decoded(fields));
+  constexpr std::array<std::string_view, 3> forms = {"&_method", ";_method", "\"_method\""};
+  return std::ranges::any_of(forms,
+                             [&](auto form) { return text.find(form) != std::string::npos; });
 }
 
 bool is_lower_hex(std::string_view text, std::size_t digits) {

@@ -33,8 +33,12 @@ struct HubRoute {
   [[nodiscard]] std::string typed_repository() const { return type + "/" + repository; }
 };
 
-/// A target with a dot segment or an empty one is `other`.
+/// Every kind but `other` only reads, and may get the node's token. A target that a server could
+/// take for another call is therefore `other`, such as one with a dot segment or an empty one.
 [[nodiscard]] HubRoute parse_hub_route(std::string_view method, std::string_view target);
+
+/// True if a query or body has the field `_method`, by which web frameworks replace the method.
+[[nodiscard]] bool overrides_method(std::string_view fields);
 
 /// True for exactly `digits` lower-case hex digits.
 [[nodiscard]] bool is_lower_hex(std::string_view text, std::size_t digits);

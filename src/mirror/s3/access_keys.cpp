@@ -1,118 +1,202 @@
-// The two formats of the access keys file.
+// A line is a whole key, a named half of one, or another program's setting. A name must never
+// become a login, because its value may be easy to guess.
 #include "mirror/s3/access_keys.hpp"
 
-#include "base/user_text.hpp"
 #include "http/text.hpp"
 
 #include <algorithm>
-#include <optional>
+#include <initializer_list>
+#include <set>
 #include <utility>
 
 namespace waggle::mirror::s3 {
 namespace {
 
-constexpr std::string_view key_separators = ":= \t";
+/// More would only fill the log if the wrong file is named.
+constexpr std::size_t key_file_notes_max = 10;
 
-/// Without a comment after a blank, and without enclosing quotes.
-std::string_view plain_value(std::string_view text) {
-  for (const char* mark : {" #", "\t#", " ;", "\t;"}) text = text.substr(0, text.find(mark));
-  text = trim_pasted(text);
-  const bool is_quoted = text.size() >= 2 && text.front() == text.back() &&
-                         (text.front() == '"' || text.front() == '\'');
-  return is_quoted ? text.substr(1, text.size() - 2) : text;
+bool name_matches(const SecretLine& line, std::initializer_list<std::string_view> globs) {
+  const std::string name = line.folded_name();
+  return std::ranges::any_of(globs, [&](auto glob) { return glob_matches(glob, name); });
 }
 
-/// Splits at the first separator. Blanks may surround a colon or an equals sign.
-std::pair<std::string_view, std::string_view> split_key_line(std::string_view line) {
-  const std::size_t end = std::min(line.find_first_of(key_separators), line.size());
-  std::string_view rest = line.substr(end);
-  if (const auto next = trim(rest); next.starts_with(':') || next.starts_with('='))
-    rest = next.substr(1);
-  return {plain_value(line.substr(0, end)), plain_value(rest)};
-}
+bool is_aws_setting(const SecretLine& line) { return glob_matches("aws_*", line.name); }
 
-bool is_visible_ascii(std::string_view text) {
-  return std::all_of(text.begin(), text.end(), [](char c) { return c > ' ' && c < '\x7f'; });
+bool is_access_key_text(std::string_view text) {
+  return std::ranges::all_of(text, [](char c) { return c > ' ' && c < '\x7f'; }) &&
+         text.find_first_of(",/\"'`<{") == std::string_view::npos && text != "-" && text != "*";
 }
 
 class AccessKeysParser {
  public:
-  std::variant<AccessKeys, std::string> parse(std::string_view text) {
-    for (std::size_t number = 1; !text.empty() && !error_; ++number) {
-      const std::size_t end = std::min(text.find('\n'), text.size());
-      read_line(number, trim_pasted(text.substr(0, end)));
-      text.remove_prefix(std::min(end + 1, text.size()));
+  explicit AccessKeysParser(std::string_view text) : lines_(secret_lines(text)) {
+    for (const SecretLine& line : lines_) forms_.emplace(named_key_part(line), line.separator);
+    for (const SecretLine& line : lines_) {
+      if (part_of(line) == KeyPart::none) continue;
+      has_named_keys_ = true;
+      if (!is_aws_setting(line)) is_of_other_program_ = true;
     }
+  }
+
+  ParsedAccessKeys parse(const AccessKeys& in_use) {
+    if (!lines_.empty() && lines_.front().text.starts_with('{')) {
+      fail(lines_.front(), "JSON is not read; write one ACCESS_KEY:SECRET a line");
+      return std::move(result_);
+    }
+    for (const SecretLine& line : lines_) read_line(line);
     end_profile();
-    if (error_) return *error_;
-    return std::move(keys_);
+    std::erase_if(result_.keys, [&](const auto& key) {
+      return disputed_.contains(key.first) ||
+             (!result_.problems.empty() && without_colon_.contains(key.first) &&
+              !in_use.contains(key.first));
+    });
+    return std::move(result_);
   }
 
  private:
-  void read_line(std::size_t number, std::string_view line) {
-    if (line.empty() || line.starts_with('#') || line.starts_with(';')) return;
-    if (line.starts_with('[')) {
+  /// "my-access-key:secret" is a whole key, unless the other half is written the same way.
+  [[nodiscard]] KeyPart part_of(const SecretLine& line) const {
+    const KeyPart part = named_key_part(line);
+    if (is_aws_setting(line))
+      return name_matches(line, {"*accesskey*", "*secretkey"}) ? part : KeyPart::none;
+    const KeyPart other = part == KeyPart::secret ? KeyPart::access_key : KeyPart::secret;
+    const bool has_other_half = forms_.contains({other, line.separator});
+    const bool is_usual_name =
+        name_matches(line, {"accesskey", "accesskeyid", "secret*key", "password"});
+    const bool is_named =
+        line.separator == '='
+            ? has_other_half || is_usual_name || line.sets_variable()
+            : has_other_half &&
+                  (is_usual_name ||
+                   name_matches(line, {"user", "username", "*accesskey*", "*secretkey"}));
+    return is_named ? part : KeyPart::none;
+  }
+
+  [[nodiscard]] bool is_setting(const SecretLine& line) const {
+    if (is_in_section_ || is_aws_setting(line) ||
+        name_matches(line, {"region", "output", "endpointurl"}))
+      return true;
+    if (line.separator != '=') return false;
+    const bool is_usual = name_matches(line, {"*region", "*endpoint", "*url", "*bucket", "*host"});
+    return is_of_other_program_ ||
+           (has_named_keys_ ? is_usual || line.sets_variable() : is_usual && line.sets_variable());
+  }
+
+  void read_line(const SecretLine& line) {
+    if (line.text.starts_with('[')) {
       is_in_section_ = true;
-      return end_profile();
-    }
-    if (line.starts_with("export ")) line = trim(line.substr(line.find(' ')));
-    const auto [name, value] = split_key_line(line);
-    const bool is_access_key = iequals(name, "aws_access_key_id");
-    if (is_access_key || iequals(name, "aws_secret_access_key")) {
-      auto& field = is_access_key ? access_key_ : secret_;
-      if (field) end_profile();
-      if (!access_key_ && !secret_) profile_line_ = number;
-      field = value;
-    } else if (!is_setting(name)) {
-      add(number, name, value);
+      end_profile();
+    } else if (const KeyPart part = part_of(line); part != KeyPart::none) {
+      const SecretLine*& half = part == KeyPart::secret ? secret_ : access_key_;
+      if (half != nullptr) end_profile();
+      half = &line;
+    } else if (!is_setting(line)) {
+      read_pair(line);
+    } else if (line.separator == ':' && !line.value.empty()) {
+      doubt(line.note("is read as a setting, not as a key; put keys before the first [section]"));
     }
   }
 
-  /// Other settings of the AWS tools, such as `region = eu-west-1`, must not become keys.
-  [[nodiscard]] bool is_setting(std::string_view name) const {
-    const std::string lower = to_lower(name);
-    return is_in_section_ || lower.starts_with("aws_") || lower == "region" || lower == "output" ||
-           lower == "endpoint_url";
+  void read_pair(const SecretLine& line) {
+    if (is_s3fs_line(line))
+      return fail(line, "every key opens every bucket; remove BUCKET: before ACCESS_KEY:SECRET");
+    if (line.separator == '=' && line.value.find(':') != std::string::npos &&
+        (line.sets_variable() || name_matches(line, {"*keys", "*credentials"})))
+      return fail(line, "remove the variable's name before ACCESS_KEY:SECRET");
+    if (!add(line, line.name, line.value)) return;
+    if (line.separator != ':') without_colon_.insert(line.name);
+    const bool is_heading = glob_matches("access_key*:secret*", line.text) ||
+                            (line.separator != ':' && forms_.contains({KeyPart::none, ':'}));
+    if (is_heading || line.sets_variable()) {
+      doubt(line.note("is read as an access key and its secret; if it is none, begin it with #"));
+    } else {
+      doubt(doubt_about_pair(line));
+    }
   }
 
   void end_profile() {
-    if (access_key_ && secret_) {
-      add(profile_line_, *access_key_, *secret_);
-    } else if (access_key_ || secret_) {
-      fail(profile_line_, "a profile needs both aws_access_key_id and aws_secret_access_key");
+    if (access_key_ != nullptr && secret_ != nullptr) {
+      add(*access_key_, access_key_->value, secret_->value);
+    } else if (access_key_ != nullptr) {
+      fail(*access_key_, "this access key has no line with its secret key");
+    } else if (secret_ != nullptr) {
+      fail(*secret_, "this secret key has no line with its access key");
     }
-    access_key_.reset();
-    secret_.reset();
+    access_key_ = secret_ = nullptr;
   }
 
-  void add(std::size_t number, std::string_view access_key, std::string_view secret) {
-    if (access_key.empty() || secret.empty())
-      return fail(number, "expected an access key and its secret, as in ACCESS_KEY:SECRET");
-    if (!is_visible_ascii(access_key) || access_key.find_first_of(",/") != std::string_view::npos)
-      return fail(number, "an access key must be ASCII without blanks, commas and slashes");
-    if (secret.find_first_of(" \t") != std::string_view::npos)
-      return fail(number, "a secret must not contain blanks; write one ACCESS_KEY:SECRET a line");
-    const auto [entry, is_new] = keys_.emplace(access_key, secret);
-    if (!is_new && entry->second != secret)
-      fail(number, "this access key already has another secret; remove one of them");
+  bool add(const SecretLine& line, const std::string& access_key, const std::string& secret) {
+    if (access_key.empty() || secret.empty()) {
+      fail(line, "expected an access key and its secret, as in ACCESS_KEY:SECRET");
+    } else if (!is_access_key_text(access_key)) {
+      fail(line,
+           "an access key must be ASCII without blanks, quotes, commas, slashes or a list mark");
+    } else if (secret.find_first_of(" \t") != std::string::npos) {
+      fail(line, "a secret must not contain blanks; write one ACCESS_KEY:SECRET a line");
+    } else if (result_.keys.emplace(access_key, secret).first->second != secret) {
+      disputed_.insert(access_key);
+      fail(line, "this access key already has another secret; remove one of them");
+    } else {
+      return true;
+    }
+    return false;
   }
 
-  void fail(std::size_t number, const char* problem) {
-    if (!error_) error_ = "line " + std::to_string(number) + ": " + problem;
+  void fail(const SecretLine& line, const char* problem) {
+    if (result_.problems.size() < key_file_notes_max)
+      result_.problems.push_back(line.note(problem));
   }
 
-  AccessKeys keys_;
-  std::optional<std::string> error_;
+  void doubt(std::string note) {
+    if (!note.empty() && result_.doubts.size() < key_file_notes_max)
+      result_.doubts.push_back(std::move(note));
+  }
+
+  std::vector<SecretLine> lines_;
+  std::set<std::pair<KeyPart, char>> forms_;  ///< the kinds of names, with their separators
+  bool has_named_keys_ = false;
+  bool is_of_other_program_ = false;  ///< its settings may have any name
   bool is_in_section_ = false;
-  std::size_t profile_line_ = 0;
-  std::optional<std::string> access_key_;
-  std::optional<std::string> secret_;
+  const SecretLine* access_key_ = nullptr;
+  const SecretLine* secret_ = nullptr;
+  std::set<std::string> without_colon_;
+  std::set<std::string> disputed_;
+  ParsedAccessKeys result_;
 };
 
 }  // namespace
 
-std::variant<AccessKeys, std::string> parse_access_keys(std::string_view text) {
-  return AccessKeysParser().parse(decode_user_text(text));
+ParsedAccessKeys parse_access_keys(std::string_view text, const AccessKeys& in_use) {
+  return AccessKeysParser(text).parse(in_use);
+}
+
+KeyPart named_key_part(const SecretLine& line) {
+  if (name_matches(line, {"*secretaccesskey*", "*secretkey*", "*secret", "*password", "pass"}))
+    return KeyPart::secret;
+  const bool is_access_key =
+      name_matches(line, {"*accesskey", "*accesskey?", "*keyid", "*keyid?", "*user", "*username",
+                          "key", "s3key", "access", "id"});
+  return is_access_key ? KeyPart::access_key : KeyPart::none;
+}
+
+bool is_s3fs_line(const SecretLine& line) {
+  const std::size_t end = line.value.find_first_not_of("ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789");
+  return line.separator == ':' && line.name == to_lower(line.name) && end != std::string::npos &&
+         line.value[end] == ':' &&
+         (end == 20 || line.value.starts_with("AKIA") || line.value.starts_with("ASIA"));
+}
+
+std::string doubt_about_pair(const SecretLine& line) {
+  if (line.value.find(':') != std::string::npos) {
+    return line.note(
+        "the second colon is read as part of the secret; if the line is BUCKET:ACCESS_KEY:SECRET, "
+        "remove the bucket");
+  }
+  const bool has_stray_mark =
+      !line.value.empty() && (line.value.find_last_of(",;\"'") == line.value.size() - 1 ||
+                              line.value.find_first_of("\"'") == 0);
+  return has_stray_mark ? line.note("a quote, comma or semicolon is read as part of the secret")
+                        : "";
 }
 
 }  // namespace waggle::mirror::s3

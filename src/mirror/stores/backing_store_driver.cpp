@@ -239,6 +239,7 @@ class SigningStore final : public BackingStore {
   ~SigningStore() override { client_->stop(); }
 
   [[nodiscard]] const StoreConfig& config() const override { return client_->config(); }
+  void reread_credentials() override { client_->reread_credentials(); }
 
   [[nodiscard]] std::unique_ptr<UpstreamRequest> request(std::string method, std::string key,
                                                          Fields query, Fields headers) override {

@@ -25,6 +25,7 @@ struct StoreConfig {
   std::string credentials_file;
   bool uses_instance_role = false;
   std::optional<Duration> revalidate = std::chrono::seconds(1);  ///< nullopt: never
+  bool is_read_only = false;
 };
 
 /// All calls on the node's thread. Requests may outlive the call that made them, not the store.
@@ -33,6 +34,8 @@ class BackingStore {
   virtual ~BackingStore() = default;
 
   [[nodiscard]] virtual const StoreConfig& config() const = 0;
+  /// The next request reads the credentials file again.
+  virtual void reread_credentials() = 0;
   /// A GET or HEAD that is not started yet. start() gets credentials, signs, and returns the first
   /// response whatever its status, with UpstreamHead::headers. It repeats the request by itself for
   /// expired credentials, a wrong region or a skewed clock.

@@ -6,14 +6,15 @@
 #include "http/files/json_document.hpp"
 #include "http/text.hpp"
 #include "http/url.hpp"
+#include "mirror/s3/access_keys.hpp"
 
 #include <pugixml.hpp>
 
 #include <algorithm>
 #include <ctime>
 #include <initializer_list>
-#include <sstream>
 #include <utility>
+#include <vector>
 
 namespace waggle::mirror::s3 {
 namespace {
@@ -24,22 +25,9 @@ constexpr const char* credential_forms =
     "write aws_access_key_id = ... and aws_secret_access_key = ..., or ACCESS:SECRET on one line";
 
 std::string credential_field(std::string_view name) {
-  if (name.starts_with("export ")) name.remove_prefix(7);
   std::string plain = to_lower(trim_pasted(name));
   std::erase_if(plain, [](char c) { return c == '_' || c == '-'; });
   return plain.starts_with("aws") ? plain.substr(3) : plain;
-}
-
-/// Without quotes, and without a comment that follows a blank.
-std::string credential_value(std::string_view text) {
-  text = trim_pasted(text);
-  if (text.starts_with('"') || text.starts_with('\'')) {
-    const auto end = text.find(text.front(), 1);
-    if (end != std::string_view::npos) return std::string(trim_pasted(text.substr(1, end - 1)));
-  }
-  for (const std::string_view comment : {" #", " ;", "\t#", "\t;"})
-    text = text.substr(0, text.find(comment));
-  return std::string(trim(text));
 }
 
 std::string first_value(const NamedValues& values, std::initializer_list<const char*> names) {
@@ -84,46 +72,41 @@ CredentialsOrProblem credentials_in(const NamedValues& values) {
 }
 
 /// The values by profile; those before any section are the default profile's.
-std::map<std::string, NamedValues> read_profiles(const std::string& text) {
+std::map<std::string, NamedValues> read_profiles(const std::vector<SecretLine>& lines) {
   std::map<std::string, NamedValues> profiles;
   std::string profile = "default";
-  std::istringstream lines(text);
-  for (std::string raw; std::getline(lines, raw);) {
-    const std::string_view line = trim_pasted(raw);
-    if (line.empty() || line.front() == '#' || line.front() == ';') continue;
-    if (line.front() == '[') {
-      std::string_view name = trim(line.substr(1, line.find(']') - 1));
+  for (const SecretLine& line : lines) {
+    if (line.text.starts_with('[')) {
+      std::string_view name = trim(std::string_view(line.text).substr(1, line.text.find(']') - 1));
       if (name.starts_with("profile ")) name.remove_prefix(8);
-      profile = credential_value(name);
-      continue;
+      profile = unwrapped(name);
+    } else if (line.separator != ' ') {
+      profiles[profile][credential_field(line.name)] = line.value;
     }
-    const auto separator = line.find_first_of("=:");
-    if (separator == std::string_view::npos) continue;
-    NamedValues& values = profiles[profile];
-    values[credential_field(line.substr(0, separator))] =
-        credential_value(line.substr(separator + 1));
   }
   std::erase_if(profiles, [](const auto& entry) { return access_key_in(entry.second).empty(); });
   return profiles;
 }
 
-/// nullopt unless the text is one line with a colon, apart from comments.
-std::optional<NamedValues> read_key_pair(const std::string& text) {
-  std::string pair;
-  std::istringstream lines(text);
-  for (std::string raw; std::getline(lines, raw);) {
-    const std::string_view line = trim_pasted(raw);
-    if (line.empty() || line.front() == '#') continue;
-    if (!pair.empty()) return std::nullopt;
-    pair = line;
-  }
-  if (std::ranges::count(pair, '"') + std::ranges::count(pair, '\'') <= 2 &&
-      pair.starts_with(pair.empty() ? ' ' : pair.back()))
-    pair = credential_value(pair);
-  const auto colon = pair.find(':');
-  if (colon == std::string::npos || pair.find('=') < colon) return std::nullopt;
-  return NamedValues{{"accesskey", credential_value(pair.substr(0, colon))},
-                     {"secretkey", credential_value(pair.substr(colon + 1))}};
+/// For a file without AWS's names: one ACCESS:SECRET line, or two with another program's names.
+CredentialsOrProblem read_key_pair(const std::vector<SecretLine>& lines) {
+  const SecretLine& line = lines.front();
+  if (lines.size() == 2 && line.separator == '=' && named_key_part(line) == KeyPart::access_key &&
+      named_key_part(lines[1]) == KeyPart::secret)
+    return credentials_in({{"accesskey", line.value}, {"secretkey", lines[1].value}});
+  const bool is_pair = line.separator != ' ' && line.text.find(':') < line.text.find('=') &&
+                       line.name.find_first_of("\"'`,") == std::string::npos &&
+                       !glob_matches("http*://*", line.text) &&
+                       (line.separator == ':' || named_key_part(line) != KeyPart::secret);
+  if (!is_pair) return line.note("has no access key; ") + credential_forms;
+  if (lines.size() > 1) return lines[1].note("follows the key; ") + credential_forms;
+  const bool has_bucket = is_s3fs_line(line);
+  std::string_view secret = line.value;
+  const std::string access_key = has_bucket ? std::string(take_until(secret, ':')) : line.name;
+  auto read = credentials_in({{"accesskey", access_key}, {"secretkey", std::string(secret)}});
+  if (const auto* problem = std::get_if<std::string>(&read)) return line.note(*problem);
+  if (!has_bucket) std::get<ExpiringCredentials>(read).doubt = doubt_about_pair(line);
+  return read;
 }
 
 std::string without_final_slash(std::string url) {
@@ -175,12 +158,10 @@ void plan_instance_role(CredentialPlan& plan, const NamedValues& environment) {
 CredentialsOrProblem parse_credentials_file(std::string_view bytes, std::string_view profile) {
   const std::string text = decode_user_text(bytes);
   if (trim_pasted(text).starts_with('{')) return parse_credentials_json(text);
-  if (trim_pasted(text).empty()) return std::string("is empty; ") + credential_forms;
-  const auto profiles = read_profiles(text);
-  if (profiles.empty()) {
-    if (const auto pair = read_key_pair(text)) return credentials_in(*pair);
-    return std::string("has no access key; ") + credential_forms;
-  }
+  const std::vector<SecretLine> lines = secret_lines(text);
+  if (lines.empty()) return std::string("is empty; ") + credential_forms;
+  const auto profiles = read_profiles(lines);
+  if (profiles.empty()) return read_key_pair(lines);
   // A file without sections is meant for this use, whatever profile other files are read with.
   const bool has_sections = trim_pasted(text).starts_with('[') || text.find("\n[") != text.npos;
   const bool is_named = !profile.empty() && has_sections;

@@ -16,11 +16,12 @@ namespace waggle::mirror::s3 {
 struct ExpiringCredentials {
   Credentials credentials;
   std::optional<std::int64_t> expires;  ///< Unix seconds
+  std::string doubt{};                  ///< about a line that was perhaps not read as it was meant
 };
 /// The credentials, or what is wrong.
 using CredentialsOrProblem = std::variant<ExpiringCredentials, std::string>;
 
-/// Reads AWS's INI format, one ACCESS:SECRET line, AWS_ACCESS_KEY_ID=... lines, or JSON.
+/// Reads AWS's INI format, one [BUCKET:]ACCESS:SECRET line, AWS_ACCESS_KEY_ID=... lines, or JSON.
 /// @param profile  empty: `default`, or the file's only profile with a key
 [[nodiscard]] CredentialsOrProblem parse_credentials_file(std::string_view bytes,
                                                           std::string_view profile);

@@ -38,6 +38,10 @@ class CredentialSource : public std::enable_shared_from_this<CredentialSource> {
   void await_refresh(Waiter waiter) { waiters_.push_back(std::move(waiter)); }
   /// The store has refused `used`, so current() looks for newer ones.
   void note_refused(const Credentials& used);
+  /// If the source is a file, the next current() reads it.
+  void reread_file() {
+    if (plan_.kind == CredentialPlan::Kind::file) next_refresh_ = {};
+  }
   /// Ends a running refresh; `warn` is not called again.
   void stop();
   [[nodiscard]] const std::string& description() const { return plan_.description; }

@@ -156,6 +156,8 @@ StoreClient::StoreClient(StoreConfig config, StoreServices services)
       [this](const std::string& message) { warn(message, message); });
 }
 
+void StoreClient::reread_credentials() { credentials_->reread_file(); }
+
 void StoreClient::stop() {
   credentials_->stop();
   services_.upstream = nullptr;

@@ -26,6 +26,7 @@ namespace asio = boost::asio;
 mirror::HttpServerConfig admin_server_config() {
   mirror::HttpServerConfig config;
   config.allow_all = true;  // api_access decides for each request
+  config.browsers.serves_own_page = true;
   config.error_body = [](unsigned status, std::string_view message) {
     return ops::error_body("HTTP_" + std::to_string(status), message, "");
   };
@@ -53,9 +54,7 @@ ops::Parameters query_parameters(const std::string& target) {
 mirror::HttpResponseHead api_response_head(const ops::ApiResponse& response) {
   mirror::HttpResponseHead head;
   head.status = response.status;
-  head.headers = {{"Content-Type", response.content_type},
-                  {"X-Content-Type-Options", "nosniff"},
-                  {"X-Waggle-Source", "local"}};
+  head.headers = {{"Content-Type", response.content_type}, {"X-Waggle-Source", "local"}};
   return head;
 }
 

@@ -141,7 +141,31 @@ void validate_objects_bind(ConfigResult& result) {
   const std::size_t earlier_errors = result.errors.size();
   validate_bind(result, key, result.config.objects.bind, Config::Objects().bind);
   for (; result.errors.size() > earlier_errors; result.errors.pop_back())
-    turn_objects_off(result, key, result.errors.back().message);
+    turn_listener_off(result, result.config.objects, "bind", result.errors.back().message);
+}
+
+void validate_tls_pair(ConfigResult& result, TlsListener& listener) {
+  if (listener.bind.empty() || listener.tls_cert.empty() == listener.tls_key.empty()) return;
+  const bool has_cert = listener.tls_key.empty();
+  turn_listener_off(result, listener, has_cert ? "tls_cert" : "tls_key",
+                    "needs " + listener.key(has_cert ? "tls_key" : "tls_cert") + " too");
+}
+
+/// A name counts for every port and scheme, so a pasted URL is reduced to its host.
+void validate_host_names(ConfigResult& result) {
+  for (std::string& name : result.config.node.host_names) {
+    if (Endpoint::parse_address(name, 0)) continue;
+    const std::string wildcard = name.starts_with("*.") ? "*." : "";
+    const std::string scheme = name.find("://") == std::string::npos ? "http://" : "";
+    const auto url = mirror::Url::parse(scheme + name.substr(wildcard.size()));
+    if (!url || url->origin.host.starts_with('.')) {
+      result.fail("node.host_names",
+                  in_quotes(name) + " is not a name such as waggle.example or *.nodes.example");
+      continue;
+    }
+    name = wildcard + url->origin.host;
+    if (name.ends_with('.')) name.pop_back();
+  }
 }
 
 }  // namespace
@@ -162,6 +186,14 @@ void validate_addresses(ConfigResult& result) {
   validate_clients(result, "mirror.allow", config.mirror.allow, config.mirror.bind);
   validate_huggingface(result);
   validate_objects_bind(result);
+  for (TlsListener* listener : config.tls_listeners()) validate_tls_pair(result, *listener);
+  validate_host_names(result);
+}
+
+void turn_listener_off(ConfigResult& result, TlsListener& listener, const char* name,
+                       const std::string& problem) {
+  result.warn(listener.key(name), problem + "; " + listener.title + " is off");
+  listener.bind.clear();
 }
 
 }  // namespace waggle::node

@@ -50,6 +50,18 @@ void validate_store_endpoint(ConfigResult& result, const std::string& name, std:
   while (endpoint.ends_with('/')) endpoint.pop_back();
 }
 
+/// Replaces "arn:aws:s3:::NAME" with the name, also with the "/*" that it has in a policy.
+void resolve_bucket_arn(ConfigResult& result, const std::string& name, std::string& bucket) {
+  if (mirror::glob_matches("arn:*:s3:::?*", bucket)) {
+    bucket.erase(0, bucket.find(":::") + 3);
+    if (bucket.ends_with("/*")) bucket.pop_back();
+  } else if (mirror::glob_matches("arn:*:*", bucket)) {
+    result.warn(bucket_key(name, "bucket"),
+                "is an ARN, but not that of a bucket; write the bucket's name or the access "
+                "point's alias");
+  }
+}
+
 void validate_bucket(ConfigResult& result, const std::string& name, BucketConfig& bucket) {
   if (!is_bucket_name(name)) {
     result.fail(bucket_key(name),
@@ -57,6 +69,7 @@ void validate_bucket(ConfigResult& result, const std::string& name, BucketConfig
                 "letter or digit at both ends; set `bucket` if the store uses a different name");
   }
   validate_store_endpoint(result, name, bucket.endpoint);
+  resolve_bucket_arn(result, name, bucket.bucket);
   if (mirror::to_lower(bucket.bucket).starts_with("s3://")) bucket.bucket.erase(0, 5);
   if (bucket.bucket.ends_with('/')) bucket.bucket.pop_back();
   // Old buckets at AWS have capitals and underscores, and Ceph names a tenant with a colon.
@@ -97,18 +110,9 @@ void validate_objects(ConfigResult& result) {
                 "allowed");
   }
   if (objects.bind.empty()) return;
-  if (objects.tls_cert.empty() != objects.tls_key.empty()) {
-    const bool has_cert = objects.tls_key.empty();
-    turn_objects_off(result, has_cert ? "objects.tls_cert" : "objects.tls_key",
-                     has_cert ? "needs objects.tls_key too" : "needs objects.tls_cert too");
-  } else if (objects.access == "challenge" && objects.access_keys_file.empty()) {
+  if (objects.access == "challenge" && objects.access_keys_file.empty()) {
     result.warn("objects.access", "refuses every request without an objects.access_keys_file");
   }
-}
-
-void turn_objects_off(ConfigResult& result, const std::string& key, const std::string& problem) {
-  result.warn(key, problem + "; the S3 API is off");
-  result.config.objects.bind.clear();
 }
 
 }  // namespace waggle::node

@@ -35,6 +35,7 @@ class KeyBinder {
     add("node.data_dir", path(node.data_dir, typed_));
     add("node.zone", text(node.zone));
     add("node.labels", text_map(node.labels));
+    add("node.host_names", words(node.host_names));
 
     add("cluster.name", exact_text(cluster.name));
     add("cluster.key_files", paths(cluster.key_files, typed_));
@@ -94,6 +95,8 @@ class KeyBinder {
     add("huggingface.access", choice(huggingface.access, {"open", "challenge"}));
     add("huggingface.endpoint", text(huggingface.endpoint));
     add("huggingface.token_file", path(huggingface.token_file, typed_));
+    add("huggingface.tls_cert", path(huggingface.tls_cert, typed_));
+    add("huggingface.tls_key", path(huggingface.tls_key, typed_));
     add("huggingface.revalidate", duration(huggingface.revalidate));
   }
 
@@ -113,6 +116,7 @@ class KeyBinder {
     add("objects.buckets.NAME.credentials_file", path(bucket.credentials_file, typed_));
     add("objects.buckets.NAME.instance_role", flag(bucket.instance_role));
     add("objects.buckets.NAME.revalidate", duration_or_never(bucket.revalidate));
+    add("objects.buckets.NAME.read_only", flag(bucket.read_only));
   }
 
   void add_operations(Config& config) {
@@ -164,6 +168,31 @@ ConfigResult read_sources(const YamlDocument& document, const std::string& file_
 }
 
 }  // namespace
+
+std::map<std::string, std::string> config_values(const Config& config) {
+  ConfigResult bound;
+  bound.config = config;
+  KeyTable table;
+  const key_kind::KeyBinder binder(table, bound);
+  std::map<std::string, std::string> values;
+  for (const auto& [key, spec] : table.keys) {
+    if (spec.get && !KeyTable::is_in_entry(key)) values[key] = spec.get();
+  }
+  const auto add_entry = [&](std::string_view fields, const std::string& entry) {
+    for (const auto& [key, spec] : table.keys) {
+      if (key.starts_with(fields)) values[entry + key.substr(fields.size())] = spec.get();
+    }
+  };
+  for (const auto& [name, registry] : config.upstream.registries) {
+    table.registry = registry;
+    add_entry(KeyTable::registry_fields, registry_key(name));
+  }
+  for (const auto& [name, bucket] : config.objects.buckets) {
+    table.bucket = bucket;
+    add_entry(KeyTable::bucket_fields, bucket_key(name));
+  }
+  return values;
+}
 
 ConfigResult parse_config(std::string_view yaml, const std::string& file_name,
                           const std::map<std::string, std::string>& environment) {

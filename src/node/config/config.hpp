@@ -7,6 +7,7 @@
 #include "base/time.hpp"
 #include "node/config/config_value.hpp"
 
+#include <array>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -32,6 +33,22 @@ struct BucketConfig {
   std::string credentials_file;
   bool instance_role = false;
   std::optional<Duration> revalidate = std::chrono::seconds(1);  ///< nullopt: never
+  bool read_only = false;
+};
+
+/// The keys that the sections `huggingface` and `objects` share. A problem with them turns the
+/// listener off, and does not stop the daemon.
+struct TlsListener {
+  const char* section = "";
+  const char* title = "";  ///< for messages
+  std::vector<std::string> bind;
+  std::string tls_cert{};
+  std::string tls_key{};
+
+  [[nodiscard]] std::string key(const char* name) const {
+    return std::string(section) + "." + name;
+  }
+  [[nodiscard]] bool uses_tls() const { return !bind.empty() && !tls_cert.empty(); }
 };
 
 /// Defaults are the member initialisers. Each key's meaning: deploy/waggle.yaml and
@@ -42,6 +59,7 @@ struct Config {
     std::string data_dir = "/var/lib/waggle";
     std::string zone;
     std::map<std::string, std::string> labels;
+    std::vector<std::string> host_names;
   } node;
   struct Cluster {
     std::string name = "waggle";
@@ -88,20 +106,18 @@ struct Config {
     std::string lazy_reads = "peers";
     bool share_unproven = true;
   } mirror;
-  struct HuggingFace {
-    std::vector<std::string> bind = {"127.0.0.1:30002"};
+  struct HuggingFace : TlsListener {
+    HuggingFace() : TlsListener{"huggingface", "the Hugging Face mirror", {"127.0.0.1:30002"}} {}
     std::string access = "open";
     std::string endpoint = "https://huggingface.co";
     std::string token_file;
     std::vector<std::string> allow;
     Duration revalidate = std::chrono::seconds(5);
   } huggingface;
-  struct Objects {
-    std::vector<std::string> bind = {"127.0.0.1:30006"};
+  struct Objects : TlsListener {
+    Objects() : TlsListener{"objects", "the S3 API", {"127.0.0.1:30006"}} {}
     std::string access = "open";
     std::string access_keys_file;
-    std::string tls_cert;
-    std::string tls_key;
     std::uint64_t replicas = 2;
     Duration repair_after = std::chrono::seconds(10);
     Duration upload_expiry = std::chrono::days(7);
@@ -132,6 +148,11 @@ struct Config {
     std::map<std::string, std::string> modules;
     std::string format = "text";
   } log;
+
+  [[nodiscard]] std::array<TlsListener*, 2> tls_listeners() { return {&huggingface, &objects}; }
+  [[nodiscard]] std::array<const TlsListener*, 2> tls_listeners() const {
+    return {&huggingface, &objects};
+  }
 };
 
 /// One thing wrong (or worth a warning) with where and what to do.
@@ -152,6 +173,7 @@ struct ConfigResult {
   /// For paths that lost blanks or quotes: the text as it was typed, which may name a file too.
   std::map<std::string, std::string> typed_paths;
   // Set by load_configuration(), which looks at the machine.
+  std::string file;                       ///< the path of the configuration
   std::vector<ConfigNote> file_warnings;  ///< the doctor looks for these anew
   KeyRing keys;                           ///< of cluster.key_files, which may be pipes
 
@@ -168,6 +190,10 @@ struct ConfigResult {
 [[nodiscard]] std::string registry_key(const std::string& name, const std::string& field = {});
 /// The same for a backed bucket.
 [[nodiscard]] std::string bucket_key(const std::string& name, const std::string& field = {});
+
+/// Every key's value as text, by dotted path. Equal values have equal texts, however they were
+/// typed.
+[[nodiscard]] std::map<std::string, std::string> config_values(const Config& config);
 
 /// Reads the file's bytes and the environment, brings the values into their plain form and checks
 /// all that does not depend on the machine. Never throws.

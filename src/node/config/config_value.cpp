@@ -211,23 +211,6 @@ Parsed<std::string> parse_choice(std::string_view text, const std::vector<std::s
   return refuse("is not one of " + all);
 }
 
-std::string_view unwrapped(std::string_view text) {
-  // Straight quotes, then U+201C, U+201D, U+201E, U+2018 and U+2019.
-  constexpr std::array<std::string_view, 7> quotes = {
-      "\"", "'", "\xe2\x80\x9c", "\xe2\x80\x9d", "\xe2\x80\x9e", "\xe2\x80\x98", "\xe2\x80\x99"};
-  text = mirror::trim_pasted(text);
-  for (const std::string_view opening : quotes) {
-    if (!text.starts_with(opening)) continue;
-    const std::string_view rest = text.substr(opening.size());
-    for (const std::string_view closing : quotes) {
-      const std::string_view inner = rest.substr(0, rest.size() - closing.size());
-      if (rest.ends_with(closing) && inner.find(closing) == std::string_view::npos)
-        return mirror::trim_pasted(inner);
-    }
-  }
-  return text;
-}
-
 std::vector<std::string> split_items(std::string_view text) {
   std::vector<std::string> items;
   for (text = unwrapped(text); !text.empty();) {

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "base/time.hpp"
+#include "http/text.hpp"
 
 #include <boost/system/result.hpp>
 
@@ -57,8 +58,7 @@ struct SizeOrPercent {
 [[nodiscard]] Parsed<std::string> parse_choice(std::string_view text,
                                                const std::vector<std::string>& allowed);
 
-/// Without the blanks and the pair of straight or typographic quotes around it.
-[[nodiscard]] std::string_view unwrapped(std::string_view text);
+using mirror::unwrapped;
 /// The unwrapped items between commas, semicolons and blanks; none is empty.
 [[nodiscard]] std::vector<std::string> split_items(std::string_view text);
 /// Lower case without '_' and '-': max_bytes, Max-Bytes and maxBytes are one name.

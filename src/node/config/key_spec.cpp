@@ -16,16 +16,47 @@ bool is_collection(const YamlNode& node) {
   return node.kind == YamlNode::Kind::list || node.kind == YamlNode::Kind::map;
 }
 
-KeySpec one_value(Shape shape, std::function<Problem(const std::string&)> set) {
-  return {shape, [set = std::move(set)](const YamlNode& node) -> Problem {
+std::string value_text(const std::string& value) { return value; }
+std::string value_text(std::uint64_t value) { return std::to_string(value); }
+std::string value_text(bool value) { return value ? "true" : "false"; }
+std::string value_text(Duration value) {
+  return std::to_string(std::chrono::nanoseconds(value).count()) + "ns";
+}
+std::string value_text(const std::optional<Duration>& value) {
+  return value ? value_text(*value) : "never";
+}
+std::string value_text(const SizeOrPercent& value) {
+  return value.is_percent ? std::to_string(value.percent) + "%" : value_text(value.bytes);
+}
+std::string value_text(const std::vector<std::string>& items) {
+  std::string text;
+  for (const std::string& item : items) text += (text.empty() ? "" : ", ") + item;
+  return "[" + text + "]";
+}
+std::string value_text(const std::map<std::string, std::string>& entries) {
+  std::string text;
+  for (const auto& [key, value] : entries) text += (text.empty() ? "" : ", ") + key + ": " + value;
+  return "{" + text + "}";
+}
+
+template <typename Value>
+std::function<std::string()> getter(const Value& field) {
+  return [&field] { return value_text(field); };
+}
+
+template <typename Value>
+KeySpec one_value(const Value& field, Shape shape, std::function<Problem(const std::string&)> set) {
+  return {shape,
+          [set = std::move(set)](const YamlNode& node) -> Problem {
             if (is_collection(node)) return "expected one value, got a list or map";
             return set(node.text);
-          }};
+          },
+          getter(field)};
 }
 
 template <typename Value, typename Parse>
 KeySpec parsed_value(Value& field, Parse parse) {
-  return one_value(Shape::scalar, [&field, parse](const std::string& typed) -> Problem {
+  return one_value(field, Shape::scalar, [&field, parse](const std::string& typed) -> Problem {
     const auto value = parse(unwrapped(typed));
     if (!value) return in_quotes(typed) + " " + value.error().reason;
     field = *value;
@@ -35,7 +66,8 @@ KeySpec parsed_value(Value& field, Parse parse) {
 
 KeySpec list_value(std::vector<std::string>& field,
                    std::function<std::vector<std::string>(const std::string&)> split) {
-  return {Shape::list, [&field, split = std::move(split)](const YamlNode& node) -> Problem {
+  return {Shape::list,
+          [&field, split = std::move(split)](const YamlNode& node) -> Problem {
             if (node.kind == YamlNode::Kind::map) return "expected a list, got a map";
             field = split(node.text);
             for (const auto& item : node.entries) {
@@ -46,7 +78,8 @@ KeySpec list_value(std::vector<std::string>& field,
               for (std::string& part : split(item.value->text)) field.push_back(std::move(part));
             }
             return std::nullopt;
-          }};
+          },
+          getter(field)};
 }
 
 std::string plain_path(const std::string& text, TypedPaths& typed) {
@@ -58,28 +91,28 @@ std::string plain_path(const std::string& text, TypedPaths& typed) {
 }  // namespace
 
 KeySpec text(std::string& field) {
-  return one_value(Shape::text, [&field](const std::string& typed) {
+  return one_value(field, Shape::text, [&field](const std::string& typed) {
     field = unwrapped(typed);
     return Problem();
   });
 }
 
 KeySpec exact_text(std::string& field) {
-  return one_value(Shape::text, [&field](const std::string& typed) {
+  return one_value(field, Shape::text, [&field](const std::string& typed) {
     field = typed;
     return Problem();
   });
 }
 
 KeySpec path(std::string& field, TypedPaths& typed) {
-  return one_value(Shape::text, [&field, &typed](const std::string& given) {
+  return one_value(field, Shape::text, [&field, &typed](const std::string& given) {
     field = plain_path(given, typed);
     return Problem();
   });
 }
 
 KeySpec url(std::string& field) {
-  return one_value(Shape::text, [&field](const std::string& typed) -> Problem {
+  return one_value(field, Shape::text, [&field](const std::string& typed) -> Problem {
     const std::string given(unwrapped(typed));
     const auto end = given.find("://");
     const bool has_scheme = end != std::string::npos;
@@ -109,7 +142,7 @@ KeySpec flag(bool& field) { return parsed_value(field, parse_bool); }
 KeySpec words(std::vector<std::string>& field) { return list_value(field, split_items); }
 
 KeySpec duration_or_never(std::optional<Duration>& field) {
-  return one_value(Shape::scalar, [&field](const std::string& typed) -> Problem {
+  return one_value(field, Shape::scalar, [&field](const std::string& typed) -> Problem {
     const std::string_view given = unwrapped(typed);
     const auto value = parse_duration(given);
     if (!value) return in_quotes(typed) + " " + value.error().reason + "; or write never";
@@ -129,7 +162,8 @@ KeySpec paths(std::vector<std::string>& field, TypedPaths& typed) {
 }
 
 KeySpec text_map(std::map<std::string, std::string>& field) {
-  return {Shape::map, [&field](const YamlNode& node) -> Problem {
+  return {Shape::map,
+          [&field](const YamlNode& node) -> Problem {
             if (node.kind == YamlNode::Kind::list || !node.text.empty())
               return "expected a map of plain values";
             for (const auto& entry : node.entries) {
@@ -137,7 +171,8 @@ KeySpec text_map(std::map<std::string, std::string>& field) {
               field[entry.key] = entry.value->text;
             }
             return std::nullopt;
-          }};
+          },
+          getter(field)};
 }
 
 }  // namespace waggle::node::key_kind

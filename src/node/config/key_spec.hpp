@@ -25,6 +25,8 @@ struct KeySpec {
   Shape shape = Shape::scalar;
   /// Returns what is wrong with the value.
   std::function<std::optional<std::string>(const YamlNode&)> set;
+  /// Returns the field's value as text. Empty for `entries`.
+  std::function<std::string()> get{};
 };
 
 /// The keys by dotted path. Those below `registry_fields` write to `registry`, and those below

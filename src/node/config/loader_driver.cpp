@@ -32,6 +32,7 @@ ConfigResult load_configuration(const std::string& path) {
     return failed;
   }
   ConfigResult result = parse_config(*bytes, path, process_environment());
+  result.file = path;
   if (result.errors.empty()) check_machine(result);
   return result;
 }

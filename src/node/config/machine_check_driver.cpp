@@ -2,13 +2,9 @@
 #include "node/config/machine_check_driver.hpp"
 
 #include "base/io/descriptor_driver.hpp"
-#include "http/auth/ca_file_driver.hpp"
 #include "http/auth/credential_store_driver.hpp"
 #include "http/client/proxy.hpp"
-#include "http/files/text_file_driver.hpp"
-#include "http/server/server_certificate_driver.hpp"
-#include "mirror/s3/access_keys.hpp"
-#include "mirror/stores/credential_source_driver.hpp"
+#include "node/config/secret_files_driver.hpp"
 #include "node/config/settings_driver.hpp"
 #include "node/config/validation.hpp"
 #include "node/error.hpp"
@@ -20,7 +16,6 @@
 #include <string>
 #include <system_error>
 #include <utility>
-#include <variant>
 
 #include <fcntl.h>
 #include <sys/un.h>
@@ -55,8 +50,10 @@ void restore_typed_paths(ConfigResult& result) {
   restore(config.upstream.docker_config);
   std::ranges::for_each(config.cluster.key_files, restore);
   restore(config.objects.access_keys_file);
-  restore(config.objects.tls_cert);
-  restore(config.objects.tls_key);
+  for (TlsListener* listener : config.tls_listeners()) {
+    restore(listener->tls_cert);
+    restore(listener->tls_key);
+  }
   for (auto& [name, bucket] : config.objects.buckets) restore(bucket.credentials_file);
   for (auto& [name, registry] : config.upstream.registries) {
     restore(registry.password_file);
@@ -179,28 +176,18 @@ void check_upstream(ConfigResult& result) {
     result.file_warnings.push_back({{}, {}, problem});
 }
 
-std::string access_keys_problem(const std::string& file) {
-  const mirror::TextFile text = mirror::read_text_file(file);
-  if (!text.problem.empty()) return file + " " + text.problem;
-  const auto keys = mirror::s3::parse_access_keys(text.bytes);
-  if (const auto* problem = std::get_if<std::string>(&keys)) return file + ": " + *problem;
-  return std::get<0>(keys).empty() ? file + " has no key; write ACCESS:SECRET on each line" : "";
-}
-
-void check_objects(ConfigResult& result) {
-  const Config::Objects& objects = result.config.objects;
-  for (const auto& [name, bucket] : objects.buckets) {
-    if (bucket.credentials_file.empty()) continue;
-    const auto read = mirror::s3::read_credentials_file(bucket.credentials_file,
-                                                        aws_environment()["AWS_PROFILE"]);
-    if (const auto* problem = std::get_if<std::string>(&read))
-      result.fail(bucket_key(name, "credentials_file"), *problem);
+/// A bucket needs its credentials, and a listener its certificate.
+void check_required_files(ConfigResult& result) {
+  SecretFiles files = inspect_secret_files(result.config);
+  for (const auto& [name, bucket] : result.config.objects.buckets) {
+    const std::string key = bucket_key(name, "credentials_file");
+    for (const std::string& problem : files[key].problems) result.fail(key, problem);
   }
-  if (objects.bind.empty() || objects.tls_cert.empty()) return;
-  const auto loaded = mirror::ServerCertificate::load(objects.tls_cert, objects.tls_key);
-  if (const auto* problem = std::get_if<std::string>(&loaded)) {
-    const bool is_key = problem->starts_with(objects.tls_key + " ");
-    turn_objects_off(result, is_key ? "objects.tls_key" : "objects.tls_cert", *problem);
+  for (TlsListener* listener : result.config.tls_listeners()) {
+    for (const char* name : {"tls_cert", "tls_key"}) {
+      for (const std::string& problem : files[listener->key(name)].problems)
+        turn_listener_off(result, *listener, name, problem);
+    }
   }
 }
 
@@ -212,8 +199,8 @@ void check_machine(ConfigResult& result) {
   check_data_dir(result);
   check_ops_socket(result);
   check_listeners(result);
+  check_required_files(result);
   check_upstream(result);
-  check_objects(result);
 }
 
 std::vector<ConfigNote> named_file_problems(const ConfigResult& result) {
@@ -222,28 +209,11 @@ std::vector<ConfigNote> named_file_problems(const ConfigResult& result) {
     if (!problem.empty()) notes.push_back({result.place_of(key), key, std::move(problem)});
   };
   const Config::Upstream& upstream = result.config.upstream;
-  for (const auto& [name, registry] : upstream.registries) {
-    if (!registry.ca_file.empty())
-      note(registry_key(name, "ca_file"), mirror::ca_file_problem(registry.ca_file));
-    const std::string& file = registry.password_file;
-    if (file.empty() || type_of_file(file) == FileType::fifo) continue;
-    const auto password = read_password(file);
-    const std::string key = registry_key(name, "password_file");
-    if (!password) {
-      note(key, password.error().reason);
-    } else if (password->empty()) {
-      note(key, file + " is empty");
-    } else if (unwrapped(*password) != *password) {
-      note(key, "the spaces or quotes around the password in " + file +
-                    " are sent as part of it; remove them if that is not intended");
-    }
+  for (const auto& [key, file] : inspect_secret_files(result.config)) {
+    if (key == "upstream.docker_config") continue;  // the doctor has a check of its own for it
+    for (const std::string& problem : file.problems) note(key, problem);
+    for (const std::string& doubt : file.doubts) note(key, doubt);
   }
-  if (const std::string& file = result.config.huggingface.token_file; !file.empty()) {
-    if (const auto token = read_password(file); !token)
-      note("huggingface.token_file", token.error().reason);
-  }
-  if (const std::string& file = result.config.objects.access_keys_file; !file.empty())
-    note("objects.access_keys_file", access_keys_problem(file));
   // Most machines lack some of the default directories.
   const std::vector<std::string> usual = Config::Upstream().certs_dirs;
   for (const std::string& directory : upstream.certs_dirs) {

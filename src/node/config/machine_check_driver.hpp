@@ -12,7 +12,8 @@ namespace waggle::node {
 /// cluster keys into `result`. @pre `result` has no errors
 void check_machine(ConfigResult& result);
 
-/// What is wrong at this moment with the CA files, password files and certificate directories.
+/// What is wrong at this moment with the secret files, the certificates and the certificate
+/// directories.
 [[nodiscard]] std::vector<ConfigNote> named_file_problems(const ConfigResult& result);
 
 }  // namespace waggle::node

@@ -3,12 +3,15 @@
 
 #include "base/user_text.hpp"
 #include "http/server/http_server_driver.hpp"
+#include "http/server/server_certificate_driver.hpp"
 #include "mirror/stores/backing_store_driver.hpp"
 #include "node/config/user_file_driver.hpp"
 #include "node/error.hpp"
 #include "node/join/address_driver.hpp"
+#include "node/system/log_driver.hpp"
 #include "node/system/state_files_driver.hpp"
 
+#include <array>
 #include <string_view>
 #include <thread>
 
@@ -34,6 +37,22 @@ std::vector<Endpoint> bind_endpoints(const ConfigResult& config, const char* key
   return without_covered(endpoints);
 }
 
+std::string host_name() {
+  std::array<char, 256> name{};
+  if (::gethostname(name.data(), name.size() - 1) != 0) return "waggle";
+  return std::string(name.data()).substr(0, limits::node_name_bytes_max);
+}
+
+std::vector<std::string> browser_host_names(const Config& config) {
+  std::vector<std::string> names = config.node.host_names;
+  const std::string machine = host_name();
+  for (const std::string& name :
+       {config.node.name, config.kubernetes.node, machine, machine.substr(0, machine.find('.'))}) {
+    if (!name.empty() && name.find_first_of("*?") == std::string::npos) names.push_back(name);
+  }
+  return names;
+}
+
 KeyRing cluster_keys(const ConfigResult& config) {
   if (!config.keys.empty()) return config.keys;
   return load_keys(config.config.cluster.key_files, config.place_of("cluster.key_files"));
@@ -52,6 +71,21 @@ void add_sendfile_workers(mirror::HttpServerConfig& server, std::size_t workers)
   server.file_lanes = std::clamp(std::thread::hardware_concurrency() / 2, 1U, sendfile_workers_max);
   // A running download is sent chunk by chunk.
   if (http_io_threads(workers) > 0) server.lane_bytes_min = limits::chunk_bytes_min;
+}
+
+bool add_certificate(mirror::HttpServerConfig& server, const TlsListener& listener, LogModule log) {
+  if (!listener.uses_tls()) return true;
+  const auto warn = [log, key = listener.key("tls_cert")](const std::string& message) {
+    logger(log).warn("{}: {}", key, message);
+  };
+  auto loaded = mirror::ServerCertificate::load(listener.tls_cert, listener.tls_key);
+  if (const auto* problem = std::get_if<std::string>(&loaded)) {
+    warn(*problem + "; running without " + listener.title);
+    return false;
+  }
+  server.certificate = std::get<0>(std::move(loaded));
+  server.certificate->on_problem(warn);
+  return true;
 }
 
 mirror::UpstreamConfig upstream_settings(const ConfigResult& result) {
@@ -85,7 +119,7 @@ std::vector<mirror::s3::StoreConfig> store_settings(const Config& config) {
   for (const auto& [name, bucket] : config.objects.buckets) {
     stores.push_back({name, bucket.endpoint, bucket.bucket.empty() ? name : bucket.bucket,
                       bucket.region, bucket.credentials_file, bucket.instance_role,
-                      bucket.revalidate});
+                      bucket.revalidate, bucket.read_only});
   }
   return stores;
 }

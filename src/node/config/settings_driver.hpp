@@ -5,6 +5,7 @@
 #include "base/endpoint.hpp"
 #include "http/client/upstream_driver.hpp"
 #include "node/config/config.hpp"
+#include "node/system/log_modules.hpp"
 
 #include <algorithm>
 #include <cstddef>
@@ -29,6 +30,11 @@ namespace waggle::node {
 [[nodiscard]] std::vector<Endpoint> bind_endpoints(const ConfigResult& config, const char* key,
                                                    const std::vector<std::string>& entries);
 
+/// The machine's name, which is the default of node.name.
+[[nodiscard]] std::string host_name();
+/// The names of the node and those of node.host_names.
+[[nodiscard]] std::vector<std::string> browser_host_names(const Config& config);
+
 /// The keys that were read with the configuration, or else those of its files. Throws StartError.
 [[nodiscard]] KeyRing cluster_keys(const ConfigResult& config);
 
@@ -44,6 +50,11 @@ namespace waggle::node {
 /// Gives `server` its sendfile workers. They take at most half of the processors, because the
 /// clients run on this machine too.
 void add_sendfile_workers(mirror::HttpServerConfig& server, std::size_t workers);
+
+/// Gives `server` the certificate of a section's tls_cert and tls_key, if they are set.
+/// @return false if it cannot be used. That is logged, and the server must not listen
+[[nodiscard]] bool add_certificate(mirror::HttpServerConfig& server, const TlsListener& listener,
+                                   LogModule log);
 
 /// What `upstream` and its password files say. Throws StartError for a file that cannot be read.
 [[nodiscard]] mirror::UpstreamConfig upstream_settings(const ConfigResult& result);

@@ -13,14 +13,16 @@ namespace waggle::node {
 void validate_config(ConfigResult& result);
 
 // The parts of validate_config().
-/// The bind keys, cluster.advertise, cluster.join, transfer.multicast and mirror.allow.
+/// The bind keys, cluster.advertise, cluster.join, transfer.multicast, mirror.allow and
+/// node.host_names.
 void validate_addresses(ConfigResult& result);
 /// upstream.registries, the allowed hosts and mirror.default_registry.
 void validate_registries(ConfigResult& result);
 /// The keys below `objects`, apart from objects.bind.
 void validate_objects(ConfigResult& result);
 
-/// Warns about `key` and removes the S3 listeners, for a problem that must not stop the daemon.
-void turn_objects_off(ConfigResult& result, const std::string& key, const std::string& problem);
+/// Warns about one of the listener's keys, such as "bind", and removes its addresses.
+void turn_listener_off(ConfigResult& result, TlsListener& listener, const char* name,
+                       const std::string& problem);
 
 }  // namespace waggle::node

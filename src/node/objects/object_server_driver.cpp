@@ -2,14 +2,13 @@
 #include "node/objects/object_server_driver.hpp"
 
 #include "base/io/async_driver.hpp"
-#include "base/io/read_file_driver.hpp"
-#include "http/server/server_certificate_driver.hpp"
 #include "mirror/buckets/bucket_janitor_driver.hpp"
 #include "mirror/buckets/s3_handler_driver.hpp"
 #include "mirror/s3/access_keys.hpp"
 #include "mirror/stores/backing_store_driver.hpp"
 #include "node/activity/request_recorder_driver.hpp"
 #include "node/blobs/fetch_driver.hpp"
+#include "node/config/secret_files_driver.hpp"
 #include "node/config/settings_driver.hpp"
 #include "node/system/log_driver.hpp"
 #include "ops/metrics.hpp"
@@ -18,8 +17,8 @@
 
 namespace waggle::node {
 
-/// `objects.access_keys_file`. A change counts within a second. A file that cannot be used is
-/// logged, and the keys that were read before stay.
+/// `objects.access_keys_file`. A change counts within a second. Only keys that can be read
+/// from the file are valid, so no mistake in it keeps a removed key alive.
 class AccessKeyFile {
  public:
   explicit AccessKeyFile(std::string path) : path_(std::move(path)) { refresh(); }
@@ -30,27 +29,23 @@ class AccessKeyFile {
     return found == keys_.end() ? std::nullopt : std::optional(found->second);
   }
 
- private:
   void refresh() {
     read_at_ = steady_now();
     if (path_.empty()) return;
-    const auto text = read_file(path_, limits::MiB);
-    if (!text) return report(text.error().message());
-    auto parsed = mirror::s3::parse_access_keys(*text);
-    if (const auto* problem = std::get_if<std::string>(&parsed)) return report(*problem);
-    keys_ = std::get<mirror::s3::AccessKeys>(std::move(parsed));
-    problem_.clear();
-  }
-  void report(const std::string& problem) {
-    if (std::exchange(problem_, problem) != problem)
+    mirror::s3::ParsedAccessKeys parsed = read_access_keys(path_, keys_);
+    keys_ = std::move(parsed.keys);
+    if (std::exchange(problems_, parsed.problems) == parsed.problems) return;
+    for (const std::string& problem : problems_) {
       logger(LogModule::objects)
-          .warn("objects.access_keys_file {}: {}; its keys are not updated", path_, problem);
+          .warn("objects.access_keys_file: {}; keys in use: {}", problem, keys_.size());
+    }
   }
 
+ private:
   std::string path_;
   mirror::s3::AccessKeys keys_;
   TimePoint read_at_{};
-  std::string problem_;
+  std::vector<std::string> problems_;
 };
 
 namespace {
@@ -75,6 +70,7 @@ mirror::HttpServerConfig object_http_config(const Config::Objects& config, std::
   server.error_content_type = "application/xml";
   server.error_body = [](unsigned status, std::string_view message) {
     const char* code = status >= 500 ? "ServiceUnavailable" : "InvalidRequest";
+    if (status == 403) code = "AccessDenied";
     return mirror::s3::error_xml({status, code, std::string(message)}, "", "");
   };
   return server;
@@ -97,24 +93,18 @@ ObjectServer::ObjectServer(const boost::asio::any_io_executor& executor, const D
           config.access == "open", [this](std::string_view key) { return keys_->secret_of(key); },
           request_recorder(ops::Protocol::object, deps.metrics, deps.activity)});
   mirror::HttpServerConfig http = object_http_config(config, deps.workers);
-  if (!config.tls_cert.empty() || !config.tls_key.empty()) {
-    auto loaded = mirror::ServerCertificate::load(config.tls_cert, config.tls_key);
-    if (const auto* problem = std::get_if<std::string>(&loaded)) {
-      logger(LogModule::objects)
-          .warn("objects.tls_cert: {}; running without the S3 listener", *problem);
-      may_listen_ = false;
-    } else {
-      http.certificate = std::get<0>(std::move(loaded));
-      http.certificate->on_problem([](const std::string& message) {
-        logger(LogModule::objects).warn("objects.tls_cert: {}", message);
-      });
-    }
-  }
+  may_listen_ = add_certificate(http, config, LogModule::objects);
   server_ = std::make_unique<mirror::HttpServer>(
       executor, std::move(http),
       [this](mirror::HttpExchange& exchange) { return handler_->handle(&exchange); });
 }
 
 ObjectServer::~ObjectServer() = default;
+
+void ObjectServer::reread_files() {
+  keys_->refresh();
+  server_->reread_certificate();
+  for (const auto& [name, store] : stores_) store->reread_credentials();
+}
 
 }  // namespace waggle::node

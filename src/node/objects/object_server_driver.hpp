@@ -47,6 +47,8 @@ class ObjectServer {
   [[nodiscard]] ObjectTableDriver& table() { return table_; }
   [[nodiscard]] const mirror::s3::BackingStores& stores() const { return stores_; }
   [[nodiscard]] mirror::s3::ObjectReads& reads() { return reads_; }
+  /// Changes of the access keys, the certificate and the stores' credentials count from now on.
+  void reread_files();
 
  private:
   ObjectTableDriver table_;

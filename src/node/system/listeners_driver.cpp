@@ -28,6 +28,7 @@ constexpr Duration ready_poll_interval = std::chrono::milliseconds(10);
 
 void Listeners::listen(mirror::HttpServer& server, const ConfigResult& config, const char* key,
                        const std::vector<std::string>& entries) {
+  server.set_host_names(browser_host_names(config.config));
   std::vector<Endpoint> own;
   for (const auto& endpoint : bind_endpoints(config, key, entries)) {
     if (const auto inherited = inherited_.take(endpoint)) {

@@ -4,6 +4,7 @@
 #include "base/io/descriptor_driver.hpp"
 #include "base/io/read_file_driver.hpp"
 #include "base/user_text.hpp"
+#include "http/files/secret_text.hpp"
 #include "node/config/user_file_driver.hpp"
 #include "node/error.hpp"
 
@@ -123,6 +124,12 @@ Parsed<ClusterKey> read_key_file(const std::string& file) {
   const auto bytes = read_user_file(file, key_file_bytes_max);
   if (!bytes) return bytes.error();
   if (const auto key = ClusterKey::parse(unwrapped(decode_user_text(*bytes)))) return *key;
+  const std::string token = mirror::parse_token(*bytes).token;
+  if (const auto key = ClusterKey::parse(token)) return *key;
+  if (token.size() == 64 && from_hex(mirror::to_lower(token)))
+    return refuse(
+        "does not contain a 32-byte key in base64, but one in hex; convert it with `xxd -r -p | "
+        "base64`");
   return refuse("does not contain a 32-byte key in base64");
 }
 

@@ -16,8 +16,7 @@ from ..process import wait_for
 
 _FLAGS = ["--headless", "--remote-debugging-pipe", "--disable-gpu", "--disable-quic", "--no-first-run", "--disable-sync",
           "--disable-background-networking", "--disable-component-update", "--disable-extensions", "--no-proxy-server",
-          "--disable-dev-shm-usage", "--password-store=basic", "--hide-scrollbars", "--lang=en-US",
-          "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.*"]
+          "--disable-dev-shm-usage", "--password-store=basic", "--hide-scrollbars", "--lang=en-US"]
 _KEY_CODES = {"Enter": 13, "Home": 36, "ArrowRight": 39}
 
 
@@ -33,7 +32,9 @@ def _pipe():
 class Browser:
     """One tab. The constructor returns before Chromium is up, so that other set-up can run meanwhile."""
 
-    def __init__(self, scratch):
+    def __init__(self, scratch, hosts=None):
+        """`hosts` is {name: loopback address}; no other name resolves."""
+        rules = "".join(f"MAP {name} {address}, " for name, address in (hosts or {}).items())
         program = shutil.which("chromium") or shutil.which("chromium-browser")
         if not program:
             raise Skip("run dev.d/web_tools.sh")
@@ -43,6 +44,7 @@ class Browser:
         home = scratch.dir("chromium")
         self._process = scratch.start("chromium", [
             "bash", "-c", f'exec "$@" 3<&{their_input} 4>&{their_output}', "bash", program, *_FLAGS,
+            f"--host-resolver-rules={rules}MAP * ~NOTFOUND, EXCLUDE 127.*",
             *(["--no-sandbox"] if os.geteuid() == 0 else []), f"--user-data-dir={home}", "about:blank"],
             env={"HOME": home, "DBUS_SESSION_BUS_ADDRESS": "disabled:", "DBUS_SYSTEM_BUS_ADDRESS": "disabled:"},
             pass_fds=(their_input, their_output))

@@ -231,13 +231,33 @@ TEST_SUITE("mirror/s3/access_keys") {
           "; other\n[x]\naws_secret_access_key=s2\naws_access_key_id=b\n",
           "a=s/+=:#1\nexport AWS_ACCESS_KEY_ID=b\nexport "
           "AWS_SECRET_ACCESS_KEY=s2\nAWS_REGION=eu\n"})
-      CHECK(std::get<AccessKeys>(parse_access_keys(text)) == expected);
+      CHECK(parse_access_keys(text).keys == expected);
+  }
+
+  TEST_CASE("the name of a variable never becomes a key") {
+    const AccessKeys expected = {{"u", "pw"}};
+    for (const std::string text :
+         {"ACCESS_KEY=u\nSECRET_KEY=pw\nDEBUG=1", "accessKey: u\nsecretKey: 'pw'",
+          "access_key:u\nsecret_key:pw", "S3_ACCESS_KEY:u\nS3_SECRET_KEY:pw",
+          "Access Key: u\nSecret Key: pw\nu:pw", "MINIO_ROOT_USER=u\nMINIO_ROOT_PASSWORD=pw",
+          "\"u:pw\" # ci", "“u:pw”", "'u':'pw'",
+          "AWS_ACCESS_KEY_ID=u\nAWS_SECRET_ACCESS_KEY=pw\nS3_BUCKET=b", "u:pw\nSECRET_KEY=x",
+          "u:pw\nKEYS=v:x", "u:pw\n- v:x", "u:pw\nbucket:AKIAX:x"})
+      CHECK_MESSAGE(parse_access_keys(text).keys == expected, text);
+    CHECK(parse_access_keys("my-access-key:a\nci-user:b\ntop-secret:c").keys.size() == 3);
+    CHECK(parse_access_keys("accesskey:secretkey").keys.size() == 1);
+  }
+
+  TEST_CASE("in a file with a bad line, a removed key goes and prose adds none") {
+    const AccessKeys in_use = {{"removed", "a"}, {"kept", "b"}};
+    const AccessKeys expected = {{"kept", "b"}, {"new", "c"}};
+    CHECK(parse_access_keys("our keys\nkept b\ntypo\nnew:c", in_use).keys == expected);
   }
 
   TEST_CASE("an error names the line and no secret") {
     for (const char* text :
          {"a:b\nhush", "a:b\na:hush", "\na hush hush", "[p]\naws_secret_access_key=hush"}) {
-      const auto message = std::get<std::string>(parse_access_keys(text));
+      const auto message = parse_access_keys(text).problems.at(0);
       CHECK(message.starts_with("line 2: "));
       CHECK(message.find("hush") == std::string::npos);
     }

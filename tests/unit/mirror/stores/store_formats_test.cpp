@@ -36,6 +36,8 @@ TEST_SUITE("mirror/stores") {
              "AK:s/e+c=",
              "# the store\n \"AK:s/e+c=\" \r\n",
              "'AK':'s/e+c='",
+             "“AK:s/e+c=” # the store",
+             "MINIO_ROOT_USER=AK\nMINIO_ROOT_PASSWORD=s/e+c=",
              "export AWS_ACCESS_KEY_ID=\"AK\"\nexport AWS_SECRET_ACCESS_KEY='s/e+c='\n",
              R"({"Version": 1, "AccessKeyId": "AK", "SecretAccessKey": "s/e+c="})",
              R"({"Credentials": {"AccessKeyId": "AK", "SecretAccessKey": "s/e+c="}})",
