@@ -15,6 +15,13 @@ key:
   existingSecret: ""             # a Secret of yours with the files below; "" = made at the first install, kept over upgrades
   files: [cluster.key]           # names in the Secret; the first seals, all open (two while the key changes)
 
+# true: every caller needs a credential of its own for private images, models and objects (`access: challenge`).
+# false: pods and users that reach a node's loopback share the cache and the nodes' credentials.
+multiTenant: false
+
+# Names under which a browser may reach a node, beside addresses, localhost and the node's own name.
+hostNames: []
+
 # Keys of deploy/waggle.yaml, laid over what the chart sets. For example:
 #   upstream: { registries: { "registry.example:5000": { endpoint: "https://registry.example:5000" } } }
 #   transfer: { max_upload: 100MB }
@@ -46,6 +53,8 @@ huggingface:
   token:                         # the nodes' token, for `preload`, `waggle warm` and clients on 127.0.0.1
     existingSecret: ""
     key: token
+  tls:
+    existingSecret: ""           # of type kubernetes.io/tls; pods then use https
 
 # The S3 API always listens on 127.0.0.1. With the Service, a pod reaches that of its own node at
 # http://waggle-objects.waggle, and signs its requests with one of the access keys.
@@ -60,7 +69,7 @@ objects:
     existingSecret: ""           # of type kubernetes.io/tls; pods then use https
   replicas: 2                    # copies of each object of a local bucket
   uploadExpiry: ""               # a multipart upload without a new part for this long is aborted, as 36h; "" = 7d
-  # Backed buckets, by the name that clients use. Of each: endpoint, bucket, region, revalidate, instanceRole, and
+  # Backed buckets, by the name that clients use. Of each: endpoint, bucket, region, revalidate, readOnly, instanceRole, and
   # existingSecret with an AWS credentials file under `key` (credentials). For web identity, see serviceAccount.
   #   weights: { endpoint: "https://s3.eu-west-1.amazonaws.com", region: eu-west-1, existingSecret: s3-weights }
   buckets: {}

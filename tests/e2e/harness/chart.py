@@ -26,6 +26,16 @@ def render(values, *options):
     return done.returncode, done.stdout, done.stderr
 
 
+def install_notes(directory, values):
+    """`helm template` prints no notes, so a copy of the chart in `directory` renders them as a manifest."""
+    shutil.copytree(CHART, directory, dirs_exist_ok=True)
+    with open(os.path.join(directory, "templates", "notes.yaml"), "w") as file:
+        file.write('notes: {{ include "waggle/templates/NOTES.txt" . | toJson }}')
+    done = subprocess.run([helm(), "template", "waggle", directory, "--values", "-", "--show-only", "templates/notes.yaml"],
+                          input=json.dumps(values), capture_output=True, text=True, timeout=60, check=True)
+    return json.loads(done.stdout.partition("notes: ")[2])
+
+
 def configurations(manifests):
     """Every waggle.yaml in ConfigMaps of `manifests`."""
     found, inside = [], False

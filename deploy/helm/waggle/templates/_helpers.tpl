@@ -122,6 +122,7 @@ config.toml lies beside certs.d in containerd's own layout and in that of k3s an
 {{- $keys := list -}}
 {{- range $v.key.files }}{{ $keys = append $keys (printf "/etc/waggle/keys/%s" .) }}{{ end -}}
 {{- $_ := set $config.cluster "key_files" $keys -}}
+{{- with $v.hostNames }}{{ $_ := set $config.node "host_names" . }}{{ end -}}
 {{- with $v.warmDirectories }}{{ $_ := set $config.cluster "warm_directories" . }}{{ end -}}
 {{- if $v.registryCredentials.existingSecret -}}
 {{- $_ := set $config "upstream" (dict "docker_config" "/etc/waggle/registry/.dockerconfigjson") -}}
@@ -138,5 +139,20 @@ config.toml lies beside certs.d in containerd's own layout and in that of k3s an
 {{- end -}}
 {{- with include "waggle.huggingfaceConfig" .root | fromYaml }}{{ $_ := set $config "huggingface" . }}{{ end -}}
 {{- with include "waggle.objectsConfig" .root | fromYaml }}{{ $_ := set $config "objects" . }}{{ end -}}
-{{- mustMergeOverwrite $config (deepCopy .values.config) | toYaml -}}
+{{- $config = mustMergeOverwrite $config (deepCopy .values.config) -}}
+{{- if $v.multiTenant -}}
+{{- range $protocol := list "mirror" "huggingface" "objects" -}}
+{{- $section := get $config $protocol | default dict -}}
+{{- if ne ($section.access | default "challenge" | toString | lower) "challenge" -}}
+{{- fail (printf "multiTenant needs access: challenge for every protocol; remove config.%s.access, also from the roles" $protocol) -}}
+{{- end -}}
+{{- range $v.extraEnv -}}
+{{- if eq (toString .name) (printf "WAGGLE_%s_ACCESS" (upper $protocol)) -}}
+{{- fail (printf "multiTenant sets %s.access; remove %s from extraEnv" $protocol .name) -}}
+{{- end -}}
+{{- end -}}
+{{- $_ := set $config $protocol (set $section "access" "challenge") -}}
+{{- end -}}
+{{- end -}}
+{{- toYaml $config -}}
 {{- end -}}

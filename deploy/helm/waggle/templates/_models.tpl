@@ -1,7 +1,8 @@
 {{/* The `huggingface` values and their port, with defaults: `helm upgrade --reuse-values` from chart 0.1 brings none. */}}
 {{- define "waggle.huggingface" -}}
 {{- $defaults := dict "port" (.Values.ports.huggingface | default 30002)
-  "service" (dict "enabled" false "port" 80 "allow" list) "token" (dict "existingSecret" "" "key" "token") -}}
+  "service" (dict "enabled" false "port" 80 "allow" list) "token" (dict "existingSecret" "" "key" "token")
+  "tls" (dict "existingSecret" "") -}}
 {{- mustMergeOverwrite $defaults (.Values.huggingface | default dict | deepCopy) | toYaml -}}
 {{- end -}}
 
@@ -19,6 +20,10 @@ bind: ["127.0.0.1:{{ $hub.port }}"]
 {{- end }}
 {{- if $hub.token.existingSecret }}
 token_file: /etc/waggle/huggingface/token
+{{- end }}
+{{- if $hub.tls.existingSecret }}
+tls_cert: /etc/waggle/huggingface-tls/tls.crt
+tls_key: /etc/waggle/huggingface-tls/tls.key
 {{- end }}
 {{- end -}}
 

@@ -34,6 +34,7 @@ tls_key: /etc/waggle/objects/tls.key
 buckets:
   {{- range $name, $bucket := . }}
   {{- $config := pick $bucket "endpoint" "bucket" "region" "revalidate" }}
+  {{- if $bucket.readOnly }}{{ $_ := set $config "read_only" true }}{{ end }}
   {{- if $bucket.instanceRole }}{{ $_ := set $config "instance_role" true }}{{ end }}
   {{- if $bucket.existingSecret }}{{ $_ := set $config "credentials_file" (printf "/etc/waggle/objects/buckets/%s" $name) }}{{ end }}
   {{ quote $name }}: {{ toJson $config }}

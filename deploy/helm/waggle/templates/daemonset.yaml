@@ -176,6 +176,9 @@ spec:
             {{- if $hub.token.existingSecret }}
             - { name: huggingface, mountPath: /etc/waggle/huggingface, readOnly: true }
             {{- end }}
+            {{- if $hub.tls.existingSecret }}
+            - { name: huggingface-tls, mountPath: /etc/waggle/huggingface-tls, readOnly: true }
+            {{- end }}
             {{- if $objectsSecrets }}
             - { name: objects, mountPath: /etc/waggle/objects, readOnly: true }
             {{- end }}
@@ -277,6 +280,10 @@ spec:
         {{- with $hub.token.existingSecret }}
         - name: huggingface
           secret: { secretName: {{ quote . }}, defaultMode: 0400, items: [{ key: {{ quote $hub.token.key }}, path: token }] }
+        {{- end }}
+        {{- with $hub.tls.existingSecret }}
+        - name: huggingface-tls
+          secret: { secretName: {{ quote . }}, defaultMode: 0400 }
         {{- end }}
         {{- with $objectsSecrets }}
         - name: objects

@@ -6,7 +6,7 @@ import subprocess
 import textwrap
 
 from harness.cases import case, expect, expect_equal
-from harness.chart import BAD, CHART, GOOD, configurations, helm, render
+from harness.chart import BAD, CHART, GOOD, configurations, helm, install_notes, render
 from harness.cluster import ROOT, make_key, program
 from harness.objects import write_private
 from harness.process import clean_environment, wait_for
@@ -26,14 +26,20 @@ OBJECTS = {
                                            "revalidate": "never", "existingSecret": "store", "key": "aws"},
                             "data": {"endpoint": "https://s3.example", "instanceRole": True}}},
     "serviceAccount": {"annotations": {"eks.amazonaws.com/role-arn": "arn:aws:iam::111122223333:role/waggle"}}}
+TENANTS = {
+    "multiTenant": True, "hostNames": ["waggle.example"], "roles": {"gpu": {"config": {"mirror": {"tags": "off"}}}},
+    "huggingface": {**MODELS["huggingface"], "tls": {"existingSecret": "hub-tls"}},
+    "objects": {"buckets": {"data": {"endpoint": "https://s3.example", "readOnly": True}}}}
 DEPLOYMENTS = {
-    "objects": OBJECTS,
+    "objects": OBJECTS, "several tenants": TENANTS,
     **GOOD, "models": MODELS, "another port for models": {"ports": {"huggingface": 31002}},
     "models on the pod network": {**GOOD["pod network with policies"], "huggingface": {"service": {"enabled": True}}}}
 REFUSED = [
     *BAD, ({"huggingface": {"service": {"enabled": True}}}, "huggingface.service.allow"),
     ({"preload": [{"include": ["*.json"]}]}, "name"), ({"preload": "hf:org/model"}, "preload"),
     ({"objects": {"service": {"enabled": True}}}, "objects.accessKeys"), ({"objects": {"buckets": {"data": {}}}}, "endpoint"),
+    ({"multiTenant": True, "roles": {"gpu": {"config": {"objects": {"access": "open"}}}}}, "config.objects.access"),
+    ({"multiTenant": True, "extraEnv": [{"name": "WAGGLE_MIRROR_ACCESS", "value": "open"}]}, "WAGGLE_MIRROR_ACCESS"),
     ({"objects": {"uploadExpiry": "a week"}}, "uploadExpiry"), ({"cleanUpObjects": "false"}, "cleanUpObjects")]
 
 
@@ -155,6 +161,21 @@ def _(_context):
         expect_equal(manifests.count(text), 1, f"places with {text}")
     private = render({"objects": {"buckets": OBJECTS["objects"]["buckets"]}})[1]
     expect("30006" not in private and "waggle-objects" not in private, "buckets alone open no port")
+
+
+@case("multiTenant sets challenge for every protocol and role, and the notes say what is exposed", needs_daemon=False)
+def _(context):
+    manifests = render(TENANTS)[1]
+    expect_equal([text.count("\n  access: challenge\n") for text in configurations(manifests)], [3, 3], "protocols")
+    for text in ("- waggle.example\n", "read_only: true", "tls_key: /etc/waggle/huggingface-tls/tls.key",
+                 "mountPath: /etc/waggle/huggingface-tls,", 'secretName: "hub-tls"'):
+        expect_equal(manifests.count(text), 2, f"roles with {text}")
+    for values, said, unsaid in (
+            ({}, ["without a pull secret", "Hub token", "every bucket", "multiTenant=true"], "separated"),
+            ({"config": {"mirror": {"access": "challenge"}, "ops": {"expose": "all"}}}, ["names of all content"], "pull secret"),
+            (TENANTS, ["separated", "HF_ENDPOINT=https://", "objects.accessKeys"], "is open")):
+        notes = install_notes(context.scratch.dir("chart"), values)
+        expect(all(words in notes for words in said) and unsaid not in notes, notes)
 
 
 @case("the chart preloads each role's models, and one that fails holds up no other", needs_daemon=False)
