@@ -120,7 +120,10 @@ ParsedToken parse_token(std::string_view bytes) {
   }
   ParsedToken found;
   for (const SecretLine& line : lines) {
-    if (!is_named && line.sets_variable())
+    const bool names_secret =
+        line.separator == '=' && !line.value.empty() &&
+        (line.folded_name().ends_with("token") || line.folded_name().ends_with("apikey"));
+    if (!is_named && (line.sets_variable() || names_secret))
       return {{}, line.note("sets another variable than HF_TOKEN; write the token alone")};
     ParsedToken parsed = checked_token(line, assigns_token(line) ? line.value : line.text);
     if (!parsed.problem.empty()) return parsed;

@@ -22,6 +22,14 @@ bool name_matches(const SecretLine& line, std::initializer_list<std::string_view
 
 bool is_aws_setting(const SecretLine& line) { return glob_matches("aws_*", line.name); }
 
+/// Outside an assignment, names such as "ci-user" and "top-secret" are access keys.
+KeyPart possible_key_part(const SecretLine& line) {
+  const bool may_be_name =
+      line.separator == '=' ||
+      name_matches(line, {"*accesskey*", "*secretkey", "user", "username", "password"});
+  return may_be_name ? named_key_part(line) : KeyPart::none;
+}
+
 bool is_access_key_text(std::string_view text) {
   return std::ranges::all_of(text, [](char c) { return c > ' ' && c < '\x7f'; }) &&
          text.find_first_of(",/\"'`<{") == std::string_view::npos && text != "-" && text != "*";
@@ -30,7 +38,7 @@ bool is_access_key_text(std::string_view text) {
 class AccessKeysParser {
  public:
   explicit AccessKeysParser(std::string_view text) : lines_(secret_lines(text)) {
-    for (const SecretLine& line : lines_) forms_.emplace(named_key_part(line), line.separator);
+    for (const SecretLine& line : lines_) forms_.emplace(possible_key_part(line), line.separator);
     for (const SecretLine& line : lines_) {
       if (part_of(line) == KeyPart::none) continue;
       has_named_keys_ = true;
@@ -56,7 +64,7 @@ class AccessKeysParser {
  private:
   /// "my-access-key:secret" is a whole key, unless the other half is written the same way.
   [[nodiscard]] KeyPart part_of(const SecretLine& line) const {
-    const KeyPart part = named_key_part(line);
+    const KeyPart part = possible_key_part(line);
     if (is_aws_setting(line))
       return name_matches(line, {"*accesskey*", "*secretkey"}) ? part : KeyPart::none;
     const KeyPart other = part == KeyPart::secret ? KeyPart::access_key : KeyPart::secret;
@@ -64,11 +72,7 @@ class AccessKeysParser {
     const bool is_usual_name =
         name_matches(line, {"accesskey", "accesskeyid", "secret*key", "password"});
     const bool is_named =
-        line.separator == '='
-            ? has_other_half || is_usual_name || line.sets_variable()
-            : has_other_half &&
-                  (is_usual_name ||
-                   name_matches(line, {"user", "username", "*accesskey*", "*secretkey"}));
+        has_other_half || (line.separator == '=' && is_usual_name) || line.sets_variable();
     return is_named ? part : KeyPart::none;
   }
 

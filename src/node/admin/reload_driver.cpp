@@ -1,8 +1,8 @@
 // Reads, checks and applies a new configuration.
 #include "node/admin/reload_driver.hpp"
 
+#include "node/admin/config_changes.hpp"
 #include "node/admin/key_views.hpp"
-#include "node/config/config_changes.hpp"
 #include "node/config/loader_driver.hpp"
 #include "node/config/settings_driver.hpp"
 #include "node/content_path_driver.hpp"

@@ -46,6 +46,12 @@ void inspect_password(SecretFile& file, const std::string& username) {
       " are sent as part of the password; write it alone if that is not intended");
 }
 
+void inspect_token(SecretFile& file) {
+  const auto [token, problem] = read_node_token(file.path);
+  add_file_problem(file, problem);
+  if (token.empty() && problem.empty()) file.doubts.push_back(file.path + " has no token");
+}
+
 void inspect_credentials(SecretFile& file) {
   const auto read = mirror::s3::read_credentials_file(file.path, aws_environment()["AWS_PROFILE"]);
   if (const auto* problem = std::get_if<std::string>(&read))
@@ -86,7 +92,7 @@ SecretFiles inspect_secret_files(const Config& config) {
   if (SecretFile* file = add("upstream.docker_config", config.upstream.docker_config))
     add_file_problem(*file, mirror::docker_config_problem(file->path));
   if (SecretFile* file = add("huggingface.token_file", config.huggingface.token_file))
-    add_file_problem(*file, read_node_token(file->path).problem);
+    inspect_token(*file);
   if (SecretFile* file = add("objects.access_keys_file", config.objects.access_keys_file))
     inspect_access_keys(*file);
   for (const auto& [name, bucket] : config.objects.buckets) {

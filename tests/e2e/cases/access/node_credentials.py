@@ -16,7 +16,8 @@ PATHS_INFO = "/api/models/a/b/paths-info/main"
 def _(context):
     hub = MockHub(context.scratch)
     hub.filters.append(lambda *_: Response(200))
-    node = start_nodes(context, 1, config=hub.config(token_file=write_private(f"{context.scratch.path}/token", "hf_node"))).nodes[0]
+    token_file = write_private(f"{context.scratch.path}/token", "hf_node")
+    node = start_nodes(context, 1, config=hub.config(token_file=token_file)).nodes[0]
 
     def with_token(method, target, body=None, headers=None):
         """The requests with a token that the Hub gets for this one."""
@@ -39,7 +40,7 @@ def _(context):
         expect_equal(with_token(*other), [], str(other))
     for name in ("x-http-method-override", "x-http-method", "x-method-override", "x-original-url"):
         expect(name not in with_token("POST", PATHS_INFO, None, {name: "DELETE"})[0].headers, f"{name} went with the token")
-    expect_equal(with_token("DELETE", PATHS_INFO, None, {"Authorization": "Bearer hf_own"})[0].token, "hf_own", "a caller's token")
+    expect_equal(with_token("DELETE", PATHS_INFO, None, {"Authorization": "Bearer hf_own"})[0].token, "hf_own", "its own token")
 
 
 @case("a read_only bucket refuses every kind of write, and is read and copied from")

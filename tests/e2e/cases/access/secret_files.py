@@ -121,7 +121,8 @@ def _(context):
     node.change_config({"cache": {"max_bytes": "8192MiB"}})
     expect_equal(node.waggle("reload").stdout, "nothing changed\n", "the same value in another unit")
     node.change_config({"log": {"level": "debug"}, "upstream": {"registries": {"a.test": {"insecure": True}}}})
-    expect_equal(node.waggle("reload").stdout, "log.level: changed from info to debug\nupstream.registries.a.test: added\n", "text")
+    expect_equal(node.waggle("reload").stdout,
+                 "log.level: changed from info to debug\nupstream.registries.a.test: added\n", "text")
     node.change_config({"log": {"level": "info"}, "mirror": {"access": "challenge"}})
     line = pathlib.Path(node.config_path).read_text().splitlines().index('  access: "challenge"') + 1
     pending = f"{node.config_path}:{line}: mirror.access: changed, which needs a restart of waggled"

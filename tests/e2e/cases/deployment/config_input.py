@@ -151,7 +151,7 @@ def _(context):
 
     node.change_config({"upstream": {"idle_timeout": "5s", "docker_config": "/nope.json"}})
     reloaded = node.waggle("reload")
-    for said in (reloaded.stdout + reloaded.stderr, doctor_warnings(node), waggled(node.config_path, "--check")[1]):
+    for said in (reloaded.stderr, doctor_warnings(node), waggled(node.config_path, "--check")[1]):
         expect("/nope.json" in said and "idle_timeout" not in said, f"after the reload: {said}")
 
 

@@ -22,7 +22,7 @@ TEST_SUITE("http/secret_text") {
   TEST_CASE("a problem names the line and no secret") {
     for (const std::string text :
          {"hf_a\nhush", "\nhush hush", "\nHF_TOKEN=", "\n\"hush", "\nGITHUB_TOKEN=hush",
-          "\nHF_TOKEN=$hush", "\n{\"token\":\"hush\"}", "\nhf_hush,"}) {
+          "\nHF_TOKEN=$hush", "\n{\"token\":\"hush\"}", "\nhf_hush,", "\napi_token=hush"}) {
       CAPTURE(text);
       const ParsedToken parsed = parse_token(text);
       CHECK(parsed.token.empty());

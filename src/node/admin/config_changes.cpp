@@ -1,5 +1,5 @@
 // Values are compared through the table of keys, so a new key cannot be overlooked.
-#include "node/config/config_changes.hpp"
+#include "node/admin/config_changes.hpp"
 
 #include <map>
 
