@@ -52,6 +52,17 @@ def redirect(location, status=307):
     return Response(status, {"Location": location})
 
 
+def ranged(request, body, headers):
+    """The response with `body`, or with the range of it that the request names. A suffix range is ignored."""
+    wanted = re.fullmatch(r"bytes=(\d+)-(\d*)", request.headers.get("range", ""))
+    if not wanted or not body:
+        return Response(200, headers, body)
+    first, last = int(wanted[1]), min(int(wanted[2] or len(body)), len(body) - 1)
+    if first > last:
+        return Response(416, {"Content-Range": f"bytes */{len(body)}"})
+    return Response(206, {**headers, "Content-Range": f"bytes {first}-{last}/{len(body)}"}, body[first:last + 1])
+
+
 def digest_of(body, algorithm="sha256"):
     return f"{algorithm}:{hashlib.new(algorithm, body).hexdigest()}"
 
@@ -227,15 +238,8 @@ class MockRegistry:
     def _serve_blob(self, request, repo, digest):
         if (repo, digest) not in self._blobs:
             return error(404, "BLOB_UNKNOWN")
-        body = self._blobs[repo, digest]
         headers = {"Content-Type": "application/octet-stream", "Docker-Content-Digest": digest}
-        wanted = re.fullmatch(r"bytes=(\d+)-(\d*)", request.headers.get("range", ""))
-        if not wanted or not body:
-            return Response(200, headers, body)
-        first, last = int(wanted[1]), min(int(wanted[2] or len(body)), len(body) - 1)
-        if first > last:
-            return Response(416, {"Content-Range": f"bytes */{len(body)}"})
-        return Response(206, {**headers, "Content-Range": f"bytes {first}-{last}/{len(body)}"}, body[first:last + 1])
+        return ranged(request, self._blobs[repo, digest], headers)
 
 
 class BasicAuth:

@@ -1,0 +1,162 @@
+"""Who gets what: every way in, crossed with every route out, access setting, caller and state of the cluster.
+
+The routes and their groups are in harness/access/routes.py, and the callers in harness/access/origins.py."""
+
+import itertools
+
+from harness.access import content
+from harness.access.content import PROTOCOLS
+from harness.access.origins import ANONYMOUS, COLLEAGUE, FORGER, LATECOMER, OWNER, STRANGER
+from harness.access.routes import FOREIGN_ROUTES, OWN_ROUTES
+from harness.access.tenants import WARM, Cell, Tenants, in_parallel, state_of
+from harness.cases import case, expect, long_case
+
+# (what, whose it is, who brings it in). The node's credentials open what belongs to "fleet". They serve an anonymous caller
+# only under `open`; under `challenge`, `warm` is the only way in that uses them for images and models.
+WAYS_IN = (
+    (content.image, "team", OWNER),
+    (content.image, "fleet", ANONYMOUS),
+    (content.image, "fleet", WARM),
+    (content.model, "team", OWNER),
+    (content.model, "fleet", ANONYMOUS),
+    (content.model, "fleet", WARM),
+    (content.backed_object, "fleet", OWNER),
+    (content.backed_object, "fleet", WARM),
+    (content.local_object, "fleet", OWNER),
+    (content.digest_url, "team", OWNER),
+    (content.plain_url, "team", OWNER),
+    (content.plain_url, "team", WARM),
+)
+
+SERVED, REFUSED, UNSPECIFIED = True, False, None
+ENTITLED, OUTSIDERS = (OWNER, COLLEAGUE), (ANONYMOUS, STRANGER, FORGER)
+EVERYONE = (*ENTITLED, LATECOMER, *OUTSIDERS)
+OWN, FOREIGN = ({route.group for route in routes} for routes in (OWN_ROUTES, FOREIGN_ROUTES))
+MODEL, S3 = {"own model", "own model, proxied"}, {"own object", "own bucket"}
+NEEDS_ORIGIN = {"own listing", "own plain URL", "own model, proxied", "own bucket"}
+BY_DIGEST = {"other place", "false claim"}
+
+# The first row that matches decides. The conditions are explained in conditions_of().
+RULES = (
+    # route groups                    callers                 conditions                          verdict
+    (NEEDS_ORIGIN,                    (*ENTITLED, LATECOMER), {"origin down"},                    UNSPECIFIED),
+    (S3,                              (*ENTITLED, LATECOMER), {"version lost"},                   UNSPECIFIED),
+    (S3,                              (*ENTITLED, LATECOMER), set(),                              SERVED),
+    ({"own digest", "own tag"},       ENTITLED,               {"protected", "approvals lost"},    REFUSED),
+    ({"own tag"},                     ENTITLED,               {"approvals lost"},                 UNSPECIFIED),
+    (OWN,                             ENTITLED,               set(),                              SERVED),
+    (OWN | FOREIGN,                   EVERYONE,               {"protected"},                      REFUSED),
+    # The remaining rows are about content of a protocol that is set to `open`.
+    ({"own plain URL", "lookalike"},  EVERYONE,               set(),                              REFUSED),
+    (NEEDS_ORIGIN,                    EVERYONE,               {"origin down"},                    UNSPECIFIED),
+    (S3,                              EVERYONE,               {"version lost"},                   UNSPECIFIED),
+    ({"ops port"},                    EVERYONE,               {"no copy", "any challenge"},       UNSPECIFIED),
+    ({"own digest", "ops port"} | S3, EVERYONE,               set(),                              SERVED),
+    ({"own tag", "own listing"},      (ANONYMOUS,),           {"node's credential", "origin up"}, SERVED),
+    ({"own tag", "own listing"},      EVERYONE,               set(),                              UNSPECIFIED),
+    ({"own model"},                   (ANONYMOUS,),           {"node's credential"},              SERVED),
+    (MODEL,                           (ANONYMOUS,),           {"node's credential"},              UNSPECIFIED),
+    (MODEL,                           EVERYONE,               set(),                              REFUSED),
+    (BY_DIGEST | {"false manifest"},  EVERYONE,               {"caller's Hub token"},             REFUSED),
+    (BY_DIGEST,                       EVERYONE,               {"mirror open", "Hub tokens used"}, UNSPECIFIED),
+    (BY_DIGEST,                       EVERYONE,               {"mirror open"},                    SERVED),
+    ({"other place"},                 EVERYONE,               set(),                              REFUSED),
+    (FOREIGN,                         EVERYONE,               set(),                              UNSPECIFIED),
+)
+
+
+def conditions_of(blob, challenge, history):
+    """`history` has "origin up" or "origin down"; "read" once all entitled callers have read the blob; "no copy" if the node
+    lacks it; and "approvals lost" after a restart during the outage."""
+    is_hub_file, is_fleets = blob.protocol == "huggingface", blob.place.startswith("fleet/")
+    conditions = {"protected": blob.protocol in challenge,
+                  "any challenge": bool(challenge),
+                  "mirror open": "mirror" not in challenge,
+                  "version lost": blob.kind == "backed object" and "approvals lost" in history,  # only the store knows it
+                  "node's credential": is_fleets,
+                  "caller's Hub token": is_hub_file and not is_fleets,  # it came in with one
+                  "Hub tokens used": is_hub_file and "read" in history}
+    return history | {name for name, holds in conditions.items() if holds}
+
+
+def verdict(route, caller, conditions):
+    return next(result for groups, callers, needed, result in RULES
+                if route.group in groups and caller in callers and needed <= conditions)
+
+
+def callers_of(route, history):
+    if route.group in FOREIGN:
+        return ANONYMOUS, STRANGER
+    return EVERYONE if "origin down" in history else (*ENTITLED, *OUTSIDERS)
+
+
+class Matrix:
+    """Two nodes, of which the first has received content in every way.
+
+    Without `every_form`, each combination of blob, route and caller gets one form of request per stage, in rotation."""
+
+    def __init__(self, context, challenge, every_form):
+        self.tenants = Tenants(context, 2, challenge).start()
+        self.faults, self.cell_count = [], 0
+        self._challenge, self._every_form, self._stage_count = challenge, every_form, 0
+        ways = [(make(self.tenants.origins, tenant), caller) for make, tenant, caller in WAYS_IN]
+        ways = [(blobs, caller) for blobs, caller in ways if caller != ANONYMOUS or blobs[0].protocol not in challenge]
+        in_parallel(lambda way: self.tenants.bring_in(self.tenants.nodes[0], *way), ways)
+        self.blobs = {blob: f"from {caller}" for blobs, caller in ways for blob in blobs}
+
+    def _cells(self, node, history):
+        for blob_index, (blob, label) in enumerate(self.blobs.items()):
+            conditions = conditions_of(blob, self._challenge, history)
+            for route in (*OWN_ROUTES, *FOREIGN_ROUTES):
+                for turn, caller in enumerate(callers_of(route, history), blob_index + self._stage_count):
+                    result = verdict(route, caller, conditions)
+                    if blob.kind in route.kinds and result is not UNSPECIFIED:
+                        for form in route.forms if self._every_form else [route.forms[turn % len(route.forms)]]:
+                            yield Cell(node, blob, route, caller, form, result, label)
+
+    def check(self, stage, nodes, *history):
+        """Refusals come first, because a request that is served leaves a copy on the node. Entitled callers come last."""
+        cells = [cell for node in nodes for cell in self._cells(node, set(history))]
+        for phase in itertools.product((REFUSED, SERVED), (False, True)):
+            chosen = [cell for cell in cells if (cell.is_served, cell.caller in ENTITLED) == phase]
+            self.faults += [f"{stage}: {fault}" for fault in self.tenants.faults(chosen)]
+        self.cell_count += len(cells)
+        self._stage_count += 1
+
+
+def run_stages(matrix):
+    tenants = matrix.tenants
+    first, peer = tenants.nodes
+    matrix.check("same node", [first], "origin up")
+    copies = [blob.kind for blob in matrix.blobs if blob.kind != "local object" and state_of(peer, blob).get("complete")]
+    expect(not copies, f"the peer already has {copies}")
+    matrix.check("peer without a copy", [peer], "origin up", "read", "no copy")
+    tenants.bring_in(peer, matrix.blobs)
+    matrix.check("peer with a copy", [peer], "origin up", "read")
+    tenants.restart()
+    matrix.check("after a restart", tenants.nodes, "origin up", "read")
+    tenants.origins.stop()
+    matrix.check("origin down", [peer], "origin down", "read")
+    tenants.restart()
+    matrix.check("origin down, after a restart", [first], "origin down", "read", "approvals lost")
+
+
+def register(kind, challenge, every_form):
+    name = f"challenge for {', '.join(challenge) or 'nothing'}: each caller gets what the table says"
+
+    @kind(name + (", in every form of request" if every_form else ""))
+    def _(context):
+        matrix = Matrix(context, challenge, every_form)
+        try:
+            run_stages(matrix)
+        except AssertionError as error:  # the faults so far often explain it
+            matrix.faults.append(str(error))
+        print(f"  {matrix.cell_count} cells")
+        expect(not matrix.faults, "\n    ".join(["", *matrix.faults]))
+
+
+for setting in (PROTOCOLS, ("huggingface", "objects"), ("mirror",), ()):
+    register(case, setting, every_form=False)
+for count in range(len(PROTOCOLS) + 1):
+    for setting in itertools.combinations(PROTOCOLS, count):
+        register(long_case, setting, every_form=True)
