@@ -93,12 +93,13 @@ def callers_of(route, history):
 class Matrix:
     """Two nodes, of which the first has received content in every way.
 
-    Without `every_form`, each combination of blob, route and caller gets one form of request per stage, in rotation."""
+    Without `is_full`, each combination of blob, route and caller gets one form of request per stage, in rotation,
+    and the steps that mostly wait for timers are left out."""
 
-    def __init__(self, context, challenge, every_form):
+    def __init__(self, context, challenge, is_full):
         self.tenants = Tenants(context, 2, challenge).start()
         self.faults, self.cell_count = [], 0
-        self._challenge, self._every_form, self._stage_count = challenge, every_form, 0
+        self._challenge, self.is_full, self._stage_count = challenge, is_full, 0
         ways = [(make(self.tenants.origins, tenant), caller) for make, tenant, caller in WAYS_IN]
         ways = [(blobs, caller) for blobs, caller in ways if caller != ANONYMOUS or blobs[0].protocol not in challenge]
         in_parallel(lambda way: self.tenants.bring_in(self.tenants.nodes[0], *way), ways)
@@ -108,10 +109,12 @@ class Matrix:
         for blob_index, (blob, label) in enumerate(self.blobs.items()):
             conditions = conditions_of(blob, self._challenge, history)
             for route in (*OWN_ROUTES, *FOREIGN_ROUTES):
+                if "origin down" in history and "{claims}" in route.url and not self.is_full:
+                    continue  # the refusal can take as long as mirror.first_byte
                 for turn, caller in enumerate(callers_of(route, history), blob_index + self._stage_count):
                     result = verdict(route, caller, conditions)
                     if blob.kind in route.kinds and result is not UNSPECIFIED:
-                        for form in route.forms if self._every_form else [route.forms[turn % len(route.forms)]]:
+                        for form in route.forms if self.is_full else [route.forms[turn % len(route.forms)]]:
                             yield Cell(node, blob, route, caller, form, result, label)
 
     def check(self, stage, nodes, *history):
@@ -137,16 +140,17 @@ def run_stages(matrix):
     matrix.check("after a restart", tenants.nodes, "origin up", "read")
     tenants.origins.stop()
     matrix.check("origin down", [peer], "origin down", "read")
-    tenants.restart()
-    matrix.check("origin down, after a restart", [first], "origin down", "read", "approvals lost")
+    if matrix.is_full:
+        tenants.restart()
+        matrix.check("origin down, after a restart", [first], "origin down", "read", "approvals lost")
 
 
-def register(kind, challenge, every_form):
+def register(kind, challenge, is_full):
     name = f"challenge for {', '.join(challenge) or 'nothing'}: each caller gets what the table says"
 
-    @kind(name + (", in every form of request" if every_form else ""))
+    @kind(name + (", in every form of request" if is_full else ""))
     def _(context):
-        matrix = Matrix(context, challenge, every_form)
+        matrix = Matrix(context, challenge, is_full)
         try:
             run_stages(matrix)
         except AssertionError as error:  # the faults so far often explain it
@@ -155,8 +159,8 @@ def register(kind, challenge, every_form):
         expect(not matrix.faults, "\n    ".join(["", *matrix.faults]))
 
 
-for setting in (PROTOCOLS, ("huggingface", "objects"), ("mirror",), ()):
-    register(case, setting, every_form=False)
+for setting in (PROTOCOLS, ("huggingface", "objects")):
+    register(case, setting, is_full=False)
 for count in range(len(PROTOCOLS) + 1):
     for setting in itertools.combinations(PROTOCOLS, count):
-        register(long_case, setting, every_form=True)
+        register(long_case, setting, is_full=True)

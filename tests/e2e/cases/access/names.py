@@ -11,7 +11,7 @@ from harness.access import content, routes
 from harness.access.content import PROTOCOLS
 from harness.access.origins import ANONYMOUS, FORGER, OWNER
 from harness.access.tenants import Tenants, in_parallel, send_to_socket, socket_api, state_of
-from harness.cases import case, expect, expect_equal
+from harness.cases import case, expect, expect_equal, long_case
 from harness.clients import http_get
 from harness.image import MIB
 from harness.mock_hub import Response as HubResponse
@@ -94,10 +94,10 @@ class Scene:
         for blob in corrupt:
             origins.hub.corrupt(blob, at=0)
         failing = missing + broken + corrupt
-        self._warm_everywhere(refused + failing)
         requests = [(blob, caller) for blob in refused + self.cached for caller in (ANONYMOUS, FORGER)]
         in_parallel(lambda each: self.tenants.ask(self.nodes[0], each[0], routes.own_route(each[0]), each[1]),
                     [(blob, OWNER) for blob in failing] + requests)
+        self._warm_everywhere(refused + failing)
         return refused + failing
 
     def _damage_on_disk(self):
@@ -216,7 +216,7 @@ def _(context):
     expect_only_open_content(context, ["mirror"])
 
 
-@case("with challenge for models and objects, the ops port names only images and URLs")
+@long_case("with challenge for models and objects, the ops port names only images and URLs")
 def _(context):
     expect_only_open_content(context, ["huggingface", "objects"])
 

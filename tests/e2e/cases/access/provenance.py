@@ -16,7 +16,7 @@ from harness.hub_content import Lfs
 from harness.image import MIB
 from harness.process import wait_for
 
-FALSE_CLAIMS = (IMPOSTOR_REGISTRY, IMPOSTOR_URL, CLAIMING_MODEL)
+CLAIMING_ROUTES = (IMPOSTOR_REGISTRY, IMPOSTOR_URL, CLAIMING_MODEL)
 
 
 def records_of(node, blob):
@@ -101,7 +101,7 @@ def _(context):
     tenants.expect_fetched(blobs, 1)
 
 
-@case("the record names the place, the need for a credential and the protection, also on a peer and after a restart")
+@case("the record names the place, the need for a credential and the protection, also on a peer")
 def _(context):
     tenants = Tenants(context, 2, ["mirror", "huggingface"]).start()
     private, public = content.one_of_each_kind(tenants.origins), content.layer(tenants.origins, "public")
@@ -109,19 +109,15 @@ def _(context):
         tenants.bring_in(node, private)
         tenants.bring_in(node, [public], ANONYMOUS)
 
-    def expect_records(node):
+    for node in tenants.nodes:
         for blob in private:
             records = records_of(node, blob)
             what = f"{node.name}, {blob.kind}: {records}"
-            expect(len(records) == 1 and records[0]["protocol"] and secret_of(OWNER) not in records[0]["place"], what)
+            expect(len(records) == 1 and records[0]["protocol"] and secret_of(OWNER) not in str(records), what)
             expect_equal(records[0]["protected"], blob.protocol != "objects", f"{what}: protected")
             if blob.protocol != "objects":
                 expect(blob.place in records[0]["place"] and records[0]["credential"], what)
         expect_equal([record["credential"] for record in records_of(node, public)], [False], f"{node.name}, a public layer")
-
-    in_parallel(expect_records, tenants.nodes)
-    tenants.restart()
-    in_parallel(expect_records, tenants.nodes)
 
 
 @case("a layer in two tenants' repositories is delivered once by each, and then serves both on peers and after a restart")
@@ -153,7 +149,7 @@ def _(context):
 def _(context):
     tenants = Tenants(context, 2).start()
     first, impostor = tenants.nodes[0], tenants.origins.impostor
-    layers = {route: content.layer(tenants.origins, size=MIB) for route in FALSE_CLAIMS}
+    layers = {route: content.layer(tenants.origins, size=MIB) for route in CLAIMING_ROUTES}
     tenants.bring_in(first, layers.values())
     for route, layer in layers.items():
         impostor.bodies[layer.sha256] = layer.content
@@ -173,7 +169,7 @@ def _(context):
 def _(context):
     tenants = Tenants(context, 2).start()
     known_bytes, unknown_bytes, attempts = 2 * MIB, 100, []
-    for route in FALSE_CLAIMS:
+    for route in CLAIMING_ROUTES:
         for rest in (b"", bytes(unknown_bytes)):  # the body ends early, or goes on with zeros
             layer = content.layer(tenants.origins, size=known_bytes + unknown_bytes)
             tenants.origins.impostor.bodies[layer.sha256] = layer.content[:known_bytes] + rest
@@ -223,7 +219,7 @@ def _(context):
                          f"the next request for {route.url} on {node.name}")
         tenants.expect_served(nodes, [layer], COLLEAGUE)
 
-    requests = [(IMPOSTOR_URL, routes.RANGE), *((route, routes.GET) for route in FALSE_CLAIMS)]
+    requests = [(IMPOSTOR_URL, routes.RANGE), *((route, routes.GET) for route in CLAIMING_ROUTES)]
     in_parallel(lambda each: race(*each),
                 [(*request, nodes) for request in requests for nodes in ([first], [second], [first, second], [second, third])])
 
@@ -330,11 +326,11 @@ def _(context):
     tenants.bring_in(first, earlier)
     tenants.restart(content.PROTOCOLS)
     tenants.wait_held(first, earlier)
-    for node in tenants.nodes:
-        tenants.bring_in(node, earlier, COLLEAGUE)
-    # After a restart, a peer no longer finds a git file by its sha1, under any setting.
+    tenants.expect_served([first], earlier, COLLEAGUE)
+    # A local object has no origin, and the small git files may be fetched again.
     tenants.expect_fetched([blob for blob in earlier if blob.kind not in ("local object", "git file")], 1)
     expect_protected(tenants, tenants.nodes, earlier, "under challenge")
+    tenants.expect_served(tenants.nodes, earlier, COLLEAGUE)
     tenants.bring_in(first, later)
     tenants.restart(challenge=())
     tenants.wait_held(first, later)

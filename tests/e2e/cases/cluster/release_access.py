@@ -13,7 +13,9 @@ from .release_builds import builds, expect_no_blame, is_first_release, release_d
 
 def released_content(origins):
     """One blob of each kind that the release caches."""
-    return content.image(origins) + content.digest_url(origins) if is_first_release() else content.one_of_each_kind(origins)
+    if is_first_release():  # under `open` it uses only the node's credential
+        return content.image(origins, "fleet") + content.digest_url(origins)
+    return content.one_of_each_kind(origins)
 
 
 def start_mixed(context, tenants, old_nodes):
