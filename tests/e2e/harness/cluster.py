@@ -2,6 +2,7 @@
 
 import json
 import os
+import signal
 import subprocess
 
 from . import process
@@ -72,6 +73,8 @@ class Node:
 
     def start(self, env=None):
         self.process = self._scratch.start(self.name, [program("waggled"), "--config", self.config_path], env=env)
+        if "ASAN_OPTIONS" not in os.environ:  # a sanitizer reports leaks at an orderly exit, which takes 0.6 s
+            self._scratch.defer(self.process.signal, signal.SIGKILL)
         return self
 
     def _running_or_fail(self):
