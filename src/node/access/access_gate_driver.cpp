@@ -201,6 +201,16 @@ void AccessGate::delivered(const Digest& digest, content::Supply supply) {
   if (!supply.place.name.empty()) store_.add(digest, std::move(supply));
 }
 
+void AccessGate::read_by_name(const content::BlobRef& blob) {
+  content::Supply supply = blob.origin->supply();
+  if (supply.place.name.empty() || store_.of(blob.digest).has(supply.place)) return;
+  // Only the holders know whether it came in under `challenge`.
+  if (Supplier::of(supply, store_.policy()).audience == Audience::everybody &&
+      !core_.distributor().size_here(blob.digest))
+    return fetch_record(blob.digest);
+  store_.add(blob.digest, std::move(supply));
+}
+
 void AccessGate::fetch_record(const Digest& digest) {
   asio::co_spawn(executor_, holders_.ask(digest, "", [] { return true; }), rethrow);
 }

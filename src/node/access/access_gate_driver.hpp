@@ -56,6 +56,8 @@ class AccessGate {
   void swarm_ended(SwarmId swarm) { downloads_.erase(swarm); }
   /// The place is known to have delivered all of the blob. Does nothing if it has no name.
   void delivered(const Digest& digest, content::Supply supply);
+  /// A blob without a server is read: its place delivered it to some node, at some time.
+  void read_by_name(const content::BlobRef& blob);
 
  private:
   struct Download {

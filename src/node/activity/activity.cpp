@@ -43,11 +43,12 @@ void Activity::publish_limited(ops::Event event, LogSite site) {
   publish(std::move(event));
 }
 
-void Activity::swarm_joined(SwarmId swarm, content::ContentLabel label, Downloads::Role role) {
+void Activity::swarm_joined(SwarmId swarm, content::ContentLabel label, Downloads::Role role,
+                            bool names_blob) {
   if (downloads_->has_swarm(swarm)) return;
-  names_.set(label.digest.value(), label.name);
+  if (names_blob) names_.set(label.digest.value(), label.name);
   if (label.name.empty() && role == Downloads::Role::part) label.name = "replicas of local objects";
-  if (label.name.empty()) label.name = names_.find(*label.digest);
+  if (label.name.empty()) label.name = names_.find(label.digest.value());
   downloads_->add_swarm(swarm, std::move(label), role);
 }
 

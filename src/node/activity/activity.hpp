@@ -42,7 +42,9 @@ class Activity {
   void publish_and_log(ops::Event event);
 
   /// A client reads the labelled blob from this swarm.
-  void swarm_joined(SwarmId swarm, content::ContentLabel label, Downloads::Role role);
+  /// @param names_blob  false if the label only claims a blob that came from elsewhere
+  void swarm_joined(SwarmId swarm, content::ContentLabel label, Downloads::Role role,
+                    bool names_blob = true);
   /// The account of a read that bypasses cache and cluster.
   /// @param cause  such as "this node is paused"
   [[nodiscard]] content::ReadReport direct_read(content::ContentLabel label,

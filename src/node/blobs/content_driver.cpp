@@ -146,7 +146,13 @@ bool ContentDriver::is_tainted(const Digest& digest) const {
 }
 
 void ContentDriver::swarm_tainted(SwarmId swarm, const Digest& digest) {
-  deps_.lookups.keep(taint_name(digest), {digest, 0, {}}, content::SharedLookups::Reach::node);
+  // The mark is for the Hub's clients, who get nothing from another port's isolated swarm.
+  const auto status = deps_.distributor.exchange().status(swarm);
+  const bool is_apart = status && transfer::is_isolated(status->key.origin) &&
+                        swarms_.find(swarm) != nullptr &&
+                        swarms_.protocol_of(swarm) != content::Protocol::huggingface;
+  if (!is_apart)
+    deps_.lookups.keep(taint_name(digest), {digest, 0, {}}, content::SharedLookups::Reach::node);
   swarms_.set_tainted(swarm);
 }
 
@@ -171,7 +177,7 @@ void ContentDriver::expect_holder(const Digest& digest, std::uint64_t size, std:
 
 ContentDriver::Reader ContentDriver::open(const content::BlobRef& blob, const Range& range) {
   if (blob.digest == empty_digest()) return std::make_unique<BodylessReader>(content::BlobInfo{});
-  if (!blob.origin->is_server()) deps_.gate.delivered(blob.digest, blob.origin->supply());
+  if (!blob.origin->is_server()) deps_.gate.read_by_name(blob);
   const Grant grant = deps_.gate.decide(blob);
   if (!deps_.gate.should_inquire(blob, grant, range)) return open_granted(blob, range, grant);
   return std::make_unique<DeferredReader>([this, blob, range](DeferredReader::Choice choose) {
@@ -271,7 +277,7 @@ ContentDriver::Reader ContentDriver::open_once(const content::BlobRef& blob, con
                                                Grant grant) {
   if (grant == Grant::refused) return std::make_unique<FailedReader>(MirrorError::no_credential);
   if (grant == Grant::isolated) {
-    if (!deps_.distributor.size_here(blob.digest)) note_place(blob);
+    if (!is_in_cluster(blob.digest)) note_place(blob);
     return open_miss(blob, range, grant);
   }
   note_place(blob);
@@ -363,7 +369,8 @@ std::optional<SwarmId> ContentDriver::join_swarm(const content::BlobRef& blob,
     if (is_bench_origin(origin_id)) {
       bench_swarm_ = swarm;
     } else {
-      deps_.activity.swarm_joined(*swarm, label_of(blob), role_of(blob, origin_id));
+      const bool is_claim = transfer::is_isolated(origin_id) && is_in_cluster(blob.digest);
+      deps_.activity.swarm_joined(*swarm, label_of(blob), role_of(blob, origin_id), !is_claim);
     }
     const bool may_retry =
         deps_.fetches.add_target(*swarm, {blob.origin, blob.size, blob.policy.protocol});
@@ -385,6 +392,10 @@ bool ContentDriver::withholds_peer_bytes(const content::BlobRef& blob) const {
 
 bool ContentDriver::has_holder(const Digest& digest) const {
   return !deps_.distributor.holders_of(digest).empty();
+}
+
+bool ContentDriver::is_in_cluster(const Digest& digest) const {
+  return deps_.distributor.size_here(digest) || has_holder(digest);
 }
 
 void ContentDriver::chunk_ready(SwarmId swarm, ChunkIndex chunk, transfer::ChunkSource from) {

@@ -116,6 +116,7 @@ class ContentDriver final : public content::BlobStore {
   /// Content without a server has only its holders' word for its digest, so a proof adds nothing.
   [[nodiscard]] bool withholds_peer_bytes(const content::BlobRef& blob) const;
   [[nodiscard]] bool has_holder(const Digest& digest) const;
+  [[nodiscard]] bool is_in_cluster(const Digest& digest) const;
   void note_place(const content::BlobRef& blob);
 
   boost::asio::any_io_executor strand_;

@@ -277,10 +277,10 @@ def image_in_containerd(context, challenge):
     return tenants, blobs
 
 
-@case("challenge for any protocol closes the blobs that only containerd's store has")
+@case("the blobs in containerd's store are images, which challenge for other protocols leaves shared")
 def _(context):
-    tenants, blobs = image_in_containerd(context, ["objects"])
-    tenants.expect_closed(tenants.nodes, blobs)
+    tenants, blobs = image_in_containerd(context, ["huggingface", "objects"])
+    tenants.expect_served(tenants.nodes, blobs, ANONYMOUS)
 
 
 @case("a blob that only containerd's store has is closed until a place that approves the caller has delivered it")
@@ -303,11 +303,20 @@ def _(context):
     strict, lenient = tenants.nodes
     lenient.change_config(access(challenge=()))
     tenants.start()
-    blobs = content.one_of_each_kind(tenants.origins)
+    blobs = fetched_kinds(tenants.origins)
     tenants.bring_in(strict, blobs)
     expect_protected(tenants, [lenient], blobs, "without a copy")
     tenants.bring_in(lenient, blobs, COLLEAGUE)
-    expect_protected(tenants, tenants.nodes, blobs, "with a copy")
+    expect_protected(tenants, [strict], blobs, "after the open node has a copy")
+    # The open node has fetched the other kinds itself, under its own setting.
+    from_peer = [blob for blob in blobs if blob.kind in ("backed object", "plain URL")]
+    tenants.expect_fetched(from_peer, 1)
+    expect_protected(tenants, [lenient], from_peer, "with a copy")
+
+
+def fetched_kinds(origins):
+    """Without a local object, which a node with `objects.access: open` lists and serves to every local caller."""
+    return [blob for blob in content.one_of_each_kind(origins) if blob.kind != "local object"]
 
 
 def expect_protected(tenants, nodes, blobs, when):
@@ -322,7 +331,7 @@ def expect_protected(tenants, nodes, blobs, when):
 def _(context):
     tenants = Tenants(context, 2, challenge=()).start()
     first = tenants.nodes[0]
-    earlier, later = (content.one_of_each_kind(tenants.origins) for _ in range(2))
+    earlier, later = content.one_of_each_kind(tenants.origins), fetched_kinds(tenants.origins)
     tenants.bring_in(first, earlier)
     tenants.restart(content.PROTOCOLS)
     tenants.wait_held(first, earlier)

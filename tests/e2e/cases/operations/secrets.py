@@ -90,6 +90,7 @@ class Upstreams:
             "upstream": {"registries": registries, "docker_config": file("docker", json.dumps(docker)),
                          "allow_local": [self.store.host, self.hub.cdn.removeprefix("http://")]},
             "huggingface": {"endpoint": self.hub.endpoint, "token_file": file("token", secret("node token"))},
+            "ops": {"expose": "all"},
             "objects": {"access": "challenge",
                         "access_keys_file": file("keys", f"NODEKEY:{self.secrets['right access key']}"),
                         "buckets": {"backed": {"endpoint": self.store.endpoint, "credentials_file": file("aws", aws)}}}}
