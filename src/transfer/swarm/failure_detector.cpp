@@ -52,7 +52,10 @@ bool FailureDetector::is_locked_out() const {
 }
 
 bool FailureDetector::has_other_source() const {
-  return !assembler_.downloads().empty() || candidates_.has_holders() || fetches_.is_fetching() ||
+  const bool has_holder = std::ranges::any_of(candidates_.holders(), [this](const NodeId& node) {
+    return !candidates_.find(node)->dead_end;
+  });
+  return !assembler_.downloads().empty() || has_holder || fetches_.is_fetching() ||
          peers_.any_has_chunks();
 }
 
