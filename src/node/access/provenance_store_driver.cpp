@@ -108,8 +108,8 @@ ProvenanceStore::ProvenanceStore(const boost::asio::any_io_executor& workers, Co
 
 const Provenance& ProvenanceStore::of(const Digest& digest) const {
   static const Provenance unknown;
-  static const Provenance image({{content::Protocol::oci}});
-  static const Provenance upload({{content::Protocol::object}});
+  static const Provenance image(Supplier{{content::Protocol::oci}});
+  static const Provenance upload(Supplier{{content::Protocol::object}});
   if (const Provenance* recorded = table_.find(digest)) return *recorded;
   if (is_marked(digest)) return marked_;
   if (core_.distributor().is_piece(digest)) return upload;

@@ -57,7 +57,7 @@ TEST_SUITE("node/provenance") {
   TEST_CASE("a blob without a record is open only while every protocol is") {
     CHECK(Provenance().is_open(all_open));
     CHECK_FALSE(Provenance().admits(image("r/ann"), {.objects = true}));
-    CHECK_FALSE(Provenance({image("")}).admits(image(""), all_challenge));
+    CHECK_FALSE(Provenance(Supplier{image("")}).admits(image(""), all_challenge));
   }
 
   TEST_CASE("a file that a caller's token opened stays on the Hub port") {
