@@ -121,9 +121,12 @@ class AccessKeysParser {
   void end_profile() {
     if (access_key_ != nullptr && secret_ != nullptr) {
       add(*access_key_, access_key_->value, secret_->value);
+      if (secret_->number < access_key_->number) after_secret_.insert(access_key_->value);
     } else if (access_key_ != nullptr) {
       fail(*access_key_, "this access key has no line with its secret key");
     } else if (secret_ != nullptr) {
+      // The secret before a key may then be that of a key whose line was removed.
+      disputed_.merge(after_secret_);
       fail(*secret_, "this secret key has no line with its access key");
     }
     access_key_ = secret_ = nullptr;
@@ -164,6 +167,7 @@ class AccessKeysParser {
   const SecretLine* access_key_ = nullptr;
   const SecretLine* secret_ = nullptr;
   std::set<std::string> without_colon_;
+  std::set<std::string> after_secret_;
   std::set<std::string> disputed_;
   ParsedAccessKeys result_;
 };

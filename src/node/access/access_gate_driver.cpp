@@ -170,7 +170,9 @@ void AccessGate::swarm_joined(SwarmId swarm, const content::BlobRef& blob,
   if (download.is_isolated || !store_.of(blob.digest).empty()) return;
   if (download.had_holders) fetch_record(blob.digest);
   // Here a blob without a record would be open, so the record must be on disk before the bytes.
-  if (Supplier::of(download.supply, store_.policy()).audience == Audience::everybody) return;
+  if (store_.policy().challenges_any() ||
+      Supplier::of(download.supply, store_.policy()).audience == Audience::everybody)
+    return;
   content::Supply unproven = download.supply;
   unproven.place.name.clear();
   store_.add(blob.digest, std::move(unproven));

@@ -7,6 +7,19 @@
 #include <utility>
 
 namespace waggle::node {
+namespace {
+
+/// An entry without a name may stem from a mere request, so it opens nothing that a place protects.
+bool opens_to_protocol(const Supplier& supplier, const std::vector<Supplier>& all,
+                       const content::AccessPolicy& policy) {
+  const auto protects = [&](const Supplier& other) {
+    return other.audience_under(policy) == Audience::place;
+  };
+  return supplier.audience_under(policy) == Audience::protocol &&
+         (!supplier.place.name.empty() || std::ranges::none_of(all, protects));
+}
+
+}  // namespace
 
 Supplier Supplier::of(content::Supply supply, const content::AccessPolicy& policy) {
   // The Hub port checks each caller's token even under `open`, and the Hub publishes file hashes.
@@ -58,7 +71,7 @@ bool Provenance::is_open(const content::AccessPolicy& policy) const {
 
 bool Provenance::is_open_at(std::string_view server, const content::AccessPolicy& policy) const {
   return is_open(policy) || std::ranges::any_of(suppliers_, [&](const Supplier& supplier) {
-           return supplier.audience_under(policy) == Audience::protocol &&
+           return opens_to_protocol(supplier, suppliers_, policy) &&
                   supplier.place.server == server;
          });
 }
@@ -70,7 +83,7 @@ bool Provenance::admits(const content::Place& place, const content::AccessPolicy
     const bool is_public = place.protocol == content::Protocol::huggingface &&
                            supplier.credential == content::Credential::none;
     return supplier.place.protocol == place.protocol &&
-           (is_public || supplier.audience_under(policy) == Audience::protocol);
+           (is_public || opens_to_protocol(supplier, suppliers_, policy));
   });
 }
 
