@@ -33,7 +33,7 @@ node_core_lib = static_library('waggle_node_core',
   'system/told_log.cpp',
   override_options: core_options, implicit_include_directories: false,
   dependencies: [base_dep, http_core_dep, gossip_core_dep, transfer_core_dep, cache_core_dep, yaml_dep, xxhash_dep])
-node_core_dep = declare_dependency(link_with: node_core_lib,
+node_core_dep = declare_dependency(link_with: [node_core_lib, content_lib],
   dependencies: [base_dep, http_core_dep, gossip_core_dep, transfer_core_dep, cache_core_dep, xxhash_dep])
 # gRPC for one question of containerd's: its library is as large as waggled.
 names_deps = []

@@ -3,9 +3,9 @@
 
 #include "content/origin_driver.hpp"
 #include "http/error.hpp"
+#include "node/access/deferred_reader.hpp"
 #include "node/activity/activity.hpp"
 #include "node/blobs/checked_reader.hpp"
-#include "node/blobs/deferred_reader.hpp"
 #include "node/blobs/local_reader_driver.hpp"
 #include "node/blobs/mending_reader.hpp"
 #include "node/blobs/origin_reader_driver.hpp"

@@ -69,8 +69,9 @@ struct ReplicaRestorer::Job {
                                               [this](std::uint64_t offset, MutableByteView out) {
                                                 return file->read(offset, out).has_value();
                                               });
-    if (states) midstates = *std::move(states);
-    return states.has_value();
+    if (!states) return false;
+    midstates = *std::move(states);
+    return true;
   }
 };
 

@@ -73,7 +73,8 @@ class Node:
 
     def start(self, env=None):
         self.process = self._scratch.start(self.name, [program("waggled"), "--config", self.config_path], env=env)
-        if "ASAN_OPTIONS" not in os.environ:  # a sanitizer reports leaks at an orderly exit, which takes 0.6 s
+        # An orderly exit takes 0.6 s. Only a sanitizer needs it, to report leaks.
+        if isinstance(self._scratch, process.Scratch) and "ASAN_OPTIONS" not in os.environ:
             self._scratch.defer(self.process.signal, signal.SIGKILL)
         return self
 

@@ -5,6 +5,7 @@ import os
 import pathlib
 import subprocess
 
+from harness.access.tenants import socket_api
 from harness.cases import case, expect, expect_equal
 from harness.clients import http_get
 from harness.cluster import program
@@ -49,7 +50,7 @@ class Scene:
         """Every report has `words`, and none the secret "hush"."""
         checked = subprocess.run([program("waggled"), "--config", self.node.config_path, "--check"], capture_output=True,
                                  text=True, timeout=20, env=clean_environment())
-        for said in (reloaded, checked.stderr, json.dumps(self.node.api("doctor")), self.node.log()):
+        for said in (reloaded, checked.stderr, json.dumps(socket_api(self.node, "doctor")), self.node.log()):
             expect(words in said and "hush" not in said, f"{words!r} in {said}")
 
 

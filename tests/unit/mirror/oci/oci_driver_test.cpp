@@ -97,14 +97,14 @@ TEST_SUITE("mirror/oci_driver") {
     }));
   }
 
-  TEST_CASE("HEAD tells the size and opens nothing") {
+  TEST_CASE("HEAD tells the size and asks the store for no bytes") {
     Node node;
     const auto digest = node.add(pattern(1234));
     TestClient client(node.endpoint);
     const auto response = client.head(blob_target(digest));
     CHECK(response.status == 200);
     CHECK(response.header("Content-Length") == "1234");
-    CHECK(node.source.readers_opened == 0);
+    CHECK(node.source.last_request.size_only);
     CHECK(client.get("/v2/").status == 200);  // nothing is left of the first answer
   }
 

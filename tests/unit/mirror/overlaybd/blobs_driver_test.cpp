@@ -136,11 +136,10 @@ TEST_SUITE("mirror/blobs_driver") {
     CHECK((whole.body == body));
     CHECK(whole.header("ETag") == '"' + digest.to_string() + '"');
     CHECK(node.source.last_range.empty());
-    const int opened = node.source.readers_opened;
     const auto head = client.head(target_of(digest), range("bytes=0-0"));
     CHECK(head.status == 200);
     CHECK(head.header("Content-Length") == "300000");
-    CHECK(node.source.readers_opened == opened);
+    CHECK(node.source.last_request.size_only);
   }
 
   TEST_CASE("a URL without a digest is passed through, its size asked with one byte") {
