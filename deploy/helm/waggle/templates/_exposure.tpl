@@ -1,4 +1,19 @@
-{{/* For the install notes: who can read what, by the configuration of the nodes without a role. */}}
+{{/* The values that one key has on the nodes of all roles, in lower case, as a JSON list. extraEnv overrides the file. */}}
+{{- define "waggle.settings" -}}
+{{- $found := list -}}
+{{- range $role := prepend (keys .root.Values.roles) "" -}}
+{{- $values := include "waggle.roleValues" (dict "root" $.root "role" $role) | fromYaml -}}
+{{- $config := include "waggle.config" (dict "root" $.root "values" $values) | fromYaml -}}
+{{- $value := get (get $config $.section | default dict) $.key -}}
+{{- range $.root.Values.extraEnv -}}
+{{- if eq (toString .name) (printf "WAGGLE_%s_%s" $.section $.key | upper) }}{{ $value = .value }}{{ end -}}
+{{- end -}}
+{{- $found = append $found ($value | toString | lower) -}}
+{{- end -}}
+{{- uniq $found | toJson -}}
+{{- end -}}
+
+{{/* For the install notes: who can read what, on the nodes of any role. */}}
 {{- define "waggle.exposure" -}}
 {{- $values := include "waggle.roleValues" (dict "root" . "role" "") | fromYaml -}}
 {{- $config := include "waggle.config" (dict "root" . "values" $values) | fromYaml -}}
@@ -7,7 +22,7 @@
   "mirror" "read every cached image, also private ones, without a pull secret"
   "huggingface" "read cached models, and gated or private ones with the nodes' Hub token"
   "objects" "read every bucket, and change those that are not readOnly, with the nodes' credentials" -}}
-{{- if ne ((get $config $protocol | default dict).access | toString | lower) "challenge" -}}
+{{- if without (include "waggle.settings" (dict "root" $ "section" $protocol "key" "access") | fromJsonArray) "challenge" -}}
 {{- $open = append $open $exposed -}}
 {{- end -}}
 {{- end -}}
@@ -27,7 +42,7 @@ Every S3 access key opens every bucket, so give keys only to tenants that may sh
 The S3 API refuses every request until you set objects.accessKeys.existingSecret.
 {{- end }}
 {{- end }}
-{{- if eq ($config.ops.expose | toString | lower) "all" }}
+{{- if has "all" (include "waggle.settings" (dict "root" . "section" "ops" "key" "expose") | fromJsonArray) }}
 With ops.expose: all, everyone who reaches port {{ .Values.ports.ops }} sees the names of all content.
 {{- end }}
 {{- end -}}

@@ -173,6 +173,10 @@ def _(context):
     for values, said, unsaid in (
             ({}, ["without a pull secret", "Hub token", "every bucket", "multiTenant=true"], "separated"),
             ({"config": {"mirror": {"access": "challenge"}, "ops": {"expose": "all"}}}, ["names of all content"], "pull secret"),
+            ({"multiTenant": True, "roles": {"gpu": {"config": {"ops": {"expose": "all"}}}}}, ["names of all content"], "is open"),
+            ({"multiTenant": True, "extraEnv": [{"name": "WAGGLE_OPS_EXPOSE", "value": "all"}]}, ["names of all content"], "is open"),
+            ({"config": {protocol: {"access": "challenge"} for protocol in ("mirror", "huggingface", "objects")},
+              "roles": {"gpu": {"config": {"mirror": {"access": "open"}}}}}, ["without a pull secret"], "separated"),
             (TENANTS, ["separated", "HF_ENDPOINT=https://", "objects.accessKeys"], "is open")):
         notes = install_notes(context.scratch.dir("chart"), values)
         expect(all(words in notes for words in said) and unsaid not in notes, notes)
