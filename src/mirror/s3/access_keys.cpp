@@ -35,6 +35,18 @@ bool is_access_key_text(std::string_view text) {
          text.find_first_of(",/\"'`<{") == std::string_view::npos && text != "-" && text != "*";
 }
 
+/// A template that was not filled in leaves a secret that anybody can guess.
+std::string doubt_about_variable(const SecretLine& line) {
+  const std::string& value = line.value;
+  const bool is_variable =
+      glob_matches("${*}", value) || glob_matches("$(*)", value) || glob_matches("{{*}}", value) ||
+      glob_matches("<*>", value) ||
+      (value.size() > 1 && value.front() == '$' &&
+       value.find_first_not_of("ABCDEFGHIJKLMNOPQRSTUVWXYZ_", 1) == std::string::npos);
+  return is_variable ? line.note("variables are not expanded, so this text itself is the secret")
+                     : "";
+}
+
 class AccessKeysParser {
  public:
   explicit AccessKeysParser(std::string_view text) : lines_(secret_lines(text)) {
@@ -71,8 +83,12 @@ class AccessKeysParser {
     const bool has_other_half = forms_.contains({other, line.separator});
     const bool is_usual_name =
         name_matches(line, {"accesskey", "accesskeyid", "secret*key", "password"});
-    const bool is_named =
-        has_other_half || (line.separator == '=' && is_usual_name) || line.sets_variable();
+    // CI_USER=secret is a whole key; S3_USER=name is what a removed password has left.
+    const bool may_be_login =
+        name_matches(line, {"*user"}) &&
+        !name_matches(line, {"*s3*", "*minio*", "*root*", "*rclone*", "*stor*"});
+    const bool is_named = has_other_half || (line.separator == '=' && is_usual_name) ||
+                          (line.sets_variable() && !may_be_login);
     return is_named ? part : KeyPart::none;
   }
 
@@ -121,12 +137,20 @@ class AccessKeysParser {
   void end_profile() {
     if (access_key_ != nullptr && secret_ != nullptr) {
       add(*access_key_, access_key_->value, secret_->value);
-      if (secret_->number < access_key_->number) after_secret_.insert(access_key_->value);
+      if (secret_->number < access_key_->number) {
+        after_secret_.insert(access_key_->value);
+        if (leading_secret_ == nullptr) leading_secret_ = secret_;
+      }
+      doubt(doubt_about_variable(*secret_));
     } else if (access_key_ != nullptr) {
-      fail(*access_key_, "this access key has no line with its secret key");
+      fail(*access_key_,
+           "this access key has no line with its secret key; add one, or write ACCESS_KEY:SECRET");
     } else if (secret_ != nullptr) {
       // The secret before a key may then be that of a key whose line was removed.
       disputed_.merge(after_secret_);
+      if (const SecretLine* first = std::exchange(leading_secret_, nullptr))
+        fail(*first,
+             "from here on, one secret key has no line with its access key; remove that secret");
       fail(*secret_, "this secret key has no line with its access key");
     }
     access_key_ = secret_ = nullptr;
@@ -166,6 +190,7 @@ class AccessKeysParser {
   bool is_in_section_ = false;
   const SecretLine* access_key_ = nullptr;
   const SecretLine* secret_ = nullptr;
+  const SecretLine* leading_secret_ = nullptr;  ///< the first that stands before its access key
   std::set<std::string> without_colon_;
   std::set<std::string> after_secret_;
   std::set<std::string> disputed_;
@@ -204,7 +229,7 @@ std::string doubt_about_pair(const SecretLine& line) {
       !line.value.empty() && (line.value.find_last_of(",;\"'") == line.value.size() - 1 ||
                               line.value.find_first_of("\"'") == 0);
   return has_stray_mark ? line.note("a quote, comma or semicolon is read as part of the secret")
-                        : "";
+                        : doubt_about_variable(line);
 }
 
 }  // namespace waggle::mirror::s3

@@ -248,6 +248,28 @@ TEST_SUITE("mirror/s3/access_keys") {
     CHECK(parse_access_keys("accesskey:secretkey").keys.size() == 1);
   }
 
+  TEST_CASE("a key may be named like a variable, unless that is the half of a store's login") {
+    const auto parsed = parse_access_keys("CI_USER=pw");
+    CHECK(parsed.keys == AccessKeys{{"CI_USER", "pw"}});
+    CHECK(parsed.problems.empty());
+    CHECK(parsed.doubts.size() == 1);
+    CHECK(parse_access_keys("MINIO_ROOT_USER=u\n#MINIO_ROOT_PASSWORD=pw").keys.empty());
+  }
+
+  TEST_CASE("the secret of a removed access key does not go to the next one") {
+    const auto parsed =
+        parse_access_keys("#ACCESS_KEY=a\nSECRET_KEY=sa\nACCESS_KEY=b\nSECRET_KEY=sb");
+    CHECK(parsed.keys.empty());
+    CHECK(parsed.problems.at(0).starts_with("line 2: "));
+  }
+
+  TEST_CASE("a secret that is an unfilled template is named") {
+    for (const char* text :
+         {"u:${SECRET}", "u=$SECRET", "u:<secret>", "SECRET_KEY=${S}\nACCESS_KEY=u"})
+      CHECK_MESSAGE(parse_access_keys(text).doubts.size() == 1, text);
+    CHECK(parse_access_keys("u:$3cret").doubts.empty());
+  }
+
   TEST_CASE("in a file with a bad line, a removed key goes and prose adds none") {
     const AccessKeys in_use = {{"removed", "a"}, {"kept", "b"}};
     const AccessKeys expected = {{"kept", "b"}, {"new", "c"}};
