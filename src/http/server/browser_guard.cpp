@@ -19,11 +19,14 @@ std::optional<std::string_view> sent_header(const GuardedRequest& request, std::
 }
 
 /// Browsers send Sec-Fetch-* only over TLS and to loopback names, and Node's fetch sends
-/// Sec-Fetch-Mode too. Firefox lets a page replace the User-Agent, but adds the last two headers.
+/// Sec-Fetch-Mode too. Firefox lets a page replace the User-Agent, but adds Priority and
+/// Accept-Language.
 bool is_from_browser(const GuardedRequest& request) {
-  return is_browser_agent(sent_header(request, "User-Agent").value_or("")) ||
-         sent_header(request, "Origin") || sent_header(request, "Sec-Fetch-Site") ||
-         (sent_header(request, "Priority") && sent_header(request, "Accept-Language"));
+  const std::string_view agent = sent_header(request, "User-Agent").value_or("");
+  return is_browser_agent(agent) || sent_header(request, "Origin") ||
+         sent_header(request, "Sec-Fetch-Site") ||
+         (sent_header(request, "Accept-Language") &&
+          (sent_header(request, "Priority") || agent.starts_with("Mozilla/")));
 }
 
 bool is_name_of_node(const BrowserPolicy& policy, std::string_view host) {
@@ -67,7 +70,8 @@ bool is_from_other_page(const BrowserPolicy& policy, const GuardedRequest& reque
 }  // namespace
 
 bool is_browser_agent(std::string_view user_agent) {
-  return user_agent.starts_with("Mozilla/") &&
+  return user_agent.starts_with("Mozilla/5.0 (") &&
+         user_agent.find("compatible") == std::string_view::npos &&
          user_agent.find("PowerShell/") == std::string_view::npos;
 }
 

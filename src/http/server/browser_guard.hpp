@@ -30,6 +30,7 @@ struct GuardedRequest {
 [[nodiscard]] std::string browser_refusal(const BrowserPolicy& policy,
                                           const GuardedRequest& request);
 
+/// Browsers name their platform. Scripts send "Mozilla/5.0" alone, and monitors add "compatible".
 [[nodiscard]] bool is_browser_agent(std::string_view user_agent);
 
 /// Header lines for every response. With them no other page can embed it, and content from

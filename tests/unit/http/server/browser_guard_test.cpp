@@ -32,6 +32,9 @@ TEST_SUITE("http/browser_guard") {
   TEST_CASE("other programs pass with any Host and Referer") {
     CHECK(passes_guard("a.test", {{"sec-fetch-mode", "cors"}, {"accept-language", "*"}}));
     CHECK(passes_guard("a.test", {{"User-Agent", "Mozilla/5.0 (Linux) PowerShell/7.4"}}));
+    CHECK(passes_guard("a.test", {{"User-Agent", "Mozilla/5.0"}}));
+    CHECK(passes_guard("a.test", {{"User-Agent", "Mozilla/5.0 (compatible; Monitor/2.0)"}}));
+    CHECK_FALSE(passes_guard("a.test", {{"User-Agent", "Mozilla/5.0"}, {"Accept-Language", "en"}}));
     CHECK(passes_guard("a.test", {{"Referer", "https://registry.test/v2/"}}));
   }
 
