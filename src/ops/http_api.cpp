@@ -267,7 +267,8 @@ ApiResponse bad_digest(std::string_view text) {
 ApiResponse blob(std::string_view text, ApiSource& source, const Redaction& redact) {
   if (!Digest::parse(text)) return bad_digest(text);
   const auto found = source.blob(text);
-  if (redact.is_active() && (!found || redact.hides(*found))) {
+  const auto shown = redact(found ? std::vector{*found} : std::vector<BlobInfo>());
+  if (redact.is_active() && shown.empty()) {
     return fail(404, "BLOB_UNKNOWN", "no node holds this blob, or this port does not show it",
                 redaction_hint);
   }
@@ -276,7 +277,7 @@ ApiResponse blob(std::string_view text, ApiSource& source, const Redaction& reda
                 "no node holds " + std::string(text) + ", and this node has no part of it",
                 "pull it through the mirror first");
   }
-  return json(to_json(*found));
+  return json(to_json(shown.front()));
 }
 
 ApiResponse command_progress(std::string_view text, ApiSource& source, const Redaction& redact) {

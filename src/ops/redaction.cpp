@@ -33,7 +33,6 @@ bool Redaction::is_secret(std::string_view digest) const {
 bool Redaction::hides(const BlobInfo& blob) const {
   const auto is_hidden = [this](const std::string& name) { return hides_name(name); };
   return hides_name(blob.digest) || hides_name(blob.name) ||
-         std::ranges::any_of(blob.names, is_hidden) ||
          std::ranges::any_of(blob.pinned_by, is_hidden);
 }
 
@@ -53,6 +52,14 @@ bool Redaction::hides(const SwarmInfo& swarm) const {
 }
 
 bool Redaction::hides(const WarmInfo& warm) const { return hides_name(warm.image); }
+
+std::vector<BlobInfo> Redaction::operator()(std::vector<BlobInfo> blobs) const {
+  std::erase_if(blobs, [this](const BlobInfo& blob) { return hides(blob); });
+  // Any registry can give any digest a tag, which must not hide another protocol's blob.
+  for (BlobInfo& blob : blobs)
+    std::erase_if(blob.names, [this](const std::string& name) { return hides_name(name); });
+  return blobs;
+}
 
 DoctorReport Redaction::operator()(DoctorReport report) const {
   for (Finding& finding : report.findings) {

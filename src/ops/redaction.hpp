@@ -50,6 +50,7 @@ class Redaction {
     std::erase_if(items, [this](const Item& item) { return hides(item); });
     return items;
   }
+  [[nodiscard]] std::vector<BlobInfo> operator()(std::vector<BlobInfo> blobs) const;
   [[nodiscard]] DoctorReport operator()(DoctorReport report) const;
   [[nodiscard]] DrainInfo operator()(DrainInfo drain) const;
   [[nodiscard]] ObjectsInfo operator()(ObjectsInfo objects) const;
