@@ -64,8 +64,9 @@ class BlobStore {
   /// store is not ready(), because a client that reads in pieces asks for the later pieces only
   /// where it got the first.
   [[nodiscard]] virtual bool still_serves(const Digest& digest) const = 0;
-  /// True if clients may have received wrong bytes of the blob from this node, before its proof.
-  [[nodiscard]] virtual bool is_tainted(const Digest& /*digest*/) const { return false; }
+  /// True if such a caller may have received wrong bytes of the blob from this node, before its
+  /// proof.
+  [[nodiscard]] virtual bool is_tainted(const BlobRef& /*blob*/) const { return false; }
   /// The blob's size and source if this node or the content index knows them. Does no I/O.
   /// Access is not checked, so a client must learn a size from open() instead.
   [[nodiscard]] virtual std::optional<BlobInfo> known(const Digest& digest) const = 0;

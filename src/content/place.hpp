@@ -25,8 +25,8 @@ struct Place {
 
   Protocol protocol = Protocol::oci;  ///< overlaybd stands for all URLs
   std::string server{};               ///< see Origin::id()
-  /// "registry/repository", "hf:REPO", "s3://BUCKET", or a URL without its query. Empty if only the
-  /// protocol is known.
+  /// "registry/repository", "hf:REPO", "s3://BUCKET", or a URL with a hash in place of its query.
+  /// Empty if only the protocol is known.
   std::string name{};
   bool operator==(const Place&) const = default;
 

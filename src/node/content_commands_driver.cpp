@@ -158,7 +158,7 @@ void ContentCommands::execute(const transfer::SwarmTainted& tainted) {
             "containerd{}",
             tainted.digest.to_string(), suppressed_note(*more));
   }
-  content_.swarm_tainted(tainted.swarm, tainted.digest);
+  content_.swarm_tainted(tainted);
 }
 
 }  // namespace waggle::node

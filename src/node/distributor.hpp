@@ -237,7 +237,16 @@ class Distributor final : private transfer::ClusterView {
   [[nodiscard]] bool ready(TimePoint now) const { return gossip_.index_ready(now); }
   /// Live members other than this node that announced the blob.
   [[nodiscard]] std::vector<NodeId> holders_of(const Digest& digest);
+  [[nodiscard]] bool has_holder(const Digest& digest) { return !holders_of(digest).empty(); }
+  [[nodiscard]] bool is_in_cluster(const Digest& digest) {
+    return size_here(digest) || has_holder(digest);
+  }
   [[nodiscard]] std::optional<std::uint64_t> announced_size(const Digest& digest) const override;
+  /// Of the copy here, else as announced.
+  [[nodiscard]] std::optional<std::uint64_t> known_size(const Digest& digest) const {
+    const auto here = size_here(digest);
+    return here ? here : announced_size(digest);
+  }
   [[nodiscard]] std::uint64_t eviction_count() const { return evictions_; }
   [[nodiscard]] std::size_t session_count() const { return nodes_.size(); }
   void check_invariants() const;

@@ -614,8 +614,8 @@ std::vector<Digest> Exchange::tainted(TimePoint now) const {
   return impl_->context.tainted.list(now);
 }
 
-bool Exchange::is_tainted(TimePoint now, const Digest& digest) const {
-  return impl_->context.tainted.contains(now, digest);
+bool Exchange::is_tainted(TimePoint now, const Digest& digest, std::string_view origin) const {
+  return impl_->context.tainted.contains(now, digest, origin);
 }
 
 std::vector<NodeId> Exchange::banned(TimePoint now) const {

@@ -256,6 +256,7 @@ struct SwarmFailed {
 struct SwarmTainted {
   SwarmId swarm{};
   Digest digest;
+  std::string origin;
 };
 
 using ExchangeOutput =
@@ -448,7 +449,9 @@ class Exchange {
   /// Digests refuted here within limits::tainted_for, ascending: nothing of them streams before
   /// proof.
   [[nodiscard]] std::vector<Digest> tainted(TimePoint now) const;
-  [[nodiscard]] bool is_tainted(TimePoint now, const Digest& digest) const;
+  /// For a swarm of this origin; see isolation_of().
+  [[nodiscard]] bool is_tainted(TimePoint now, const Digest& digest,
+                                std::string_view origin = {}) const;
   /// Nodes that this one asks nothing and answers nothing now, ascending. Nobody else is told.
   [[nodiscard]] std::vector<NodeId> banned(TimePoint now) const;
   /// True if bytes of the origin have reached this node just now, directly or by relay.

@@ -33,7 +33,13 @@ mirror::ModelResult<void> get_blob(const Options& options, const GetOptions& get
   MirrorClient client(settings->access, progress);
   const std::string target = mirror::blob_path("waggle", digest);
   const auto head = client.head(target);
-  if (!head) return mirror::ModelError{digest.to_string() + ": " + head.error().message};
+  if (!head) {
+    const char* hint = client.access().has_answered
+                           ? "\n  Under `access: challenge` a digest alone opens nothing; pull the "
+                             "image, or get the file by its name."
+                           : "";
+    return mirror::ModelError{digest.to_string() + ": " + head.error().message + hint};
+  }
   unsigned long long size = 0;
   if (!mirror::parse_decimal(head->header("content-length"), size))
     return mirror::ModelError{"the mirror gives no size for " + digest.to_string()};

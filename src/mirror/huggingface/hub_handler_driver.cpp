@@ -116,7 +116,9 @@ class HubExchange final : private BlobAnswer {
     const auto spec = parse_range(exchange_.request().header("Range"));
     // A client that resumes may hold wrong bytes, and verifies nothing. After a 200 it starts over.
     const bool resumes = spec && spec->kind == RangeSpec::Kind::open && spec->first > 0;
-    return resumes && file_.digest && store_.is_tainted(*file_.digest) ? std::nullopt : spec;
+    const bool may_hold_wrong_bytes =
+        resumes && file_.digest && store_.is_tainted(hub_.lfs_file(route_, caller_, file_));
+    return may_hold_wrong_bytes ? std::nullopt : spec;
   }
 
   asio::awaitable<void> send_git_file(std::optional<ByteRange> range) {

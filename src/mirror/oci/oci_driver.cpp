@@ -163,7 +163,11 @@ class Answer final : private BlobAnswer {
       is_approved_ = true;
       co_await serve_route(route);
     } else {
-      co_await deny(*verdict, "the registry denies access with these credentials");
+      const char* message = verdict->status == 404
+                                ? "the registry does not have this, or hides it from these "
+                                  "credentials; check the name first"
+                                : "the registry denies access with these credentials";
+      co_await deny(*verdict, message);
     }
   }
 

@@ -1,9 +1,11 @@
 // Segments from the end of the path, as in router.cpp.
 #include "mirror/overlaybd/blob_url.hpp"
 
+#include "http/text.hpp"
 #include "http/url.hpp"
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
 namespace waggle::mirror {
@@ -50,11 +52,53 @@ std::string without_secrets(const Url& url) {
          url.target.substr(0, url.target.find_first_of("?#"));
 }
 
+bool is_signature_parameter(const std::string& name, bool is_azure) {
+  constexpr auto common = std::to_array<std::string_view>(
+      {"awsaccesskeyid", "expires", "googleaccessid", "key-pair-id", "policy", "signature"});
+  constexpr auto azure =
+      std::to_array<std::string_view>({"se", "sig", "sip", "ske", "skoid", "sks", "skt", "sktid",
+                                       "skv", "sp", "spr", "sr", "st", "sv"});
+  return name.starts_with("x-amz-") || name.starts_with("x-goog-") ||
+         std::ranges::count(common, name) > 0 || (is_azure && std::ranges::count(azure, name) > 0);
+}
+
 }  // namespace
 
 std::string shown_url(std::string_view text) {
   const auto url = Url::parse(text);
   return url ? without_secrets(*url) : "an invalid URL";
+}
+
+std::string url_identity(std::string_view url) {
+  std::string identity(take_until(url, '?'));
+  const bool is_azure = url.starts_with("sig=") || url.find("&sig=") != std::string_view::npos;
+  for (char separator = '?'; !url.empty();) {
+    const std::string_view parameter = take_until(url, '&');
+    if (is_signature_parameter(to_lower(parameter.substr(0, parameter.find('='))), is_azure))
+      continue;
+    identity.append(1, std::exchange(separator, '&')).append(parameter);
+  }
+  return identity;
+}
+
+std::string selecting_query(std::string_view url) {
+  const auto parsed = Url::parse(url);
+  // Each registry of Azure has a host of its own, which signs with parameters of one letter.
+  if (!parsed || glob_matches("*.data.azurecr.??", parsed->origin.host)) return {};
+  constexpr std::array credentials = {"*sig*",  "*token*", "*expir*", "*auth*",
+                                      "*keyid", "hmac",    "verify",  "x-oss-*"};
+  const std::string identity = url_identity(url);
+  std::string_view query = identity;
+  take_until(query, '?');
+  std::string selector;
+  while (!query.empty()) {
+    const std::string_view parameter = take_until(query, '&');
+    const auto names_it = [name = parameter.substr(0, parameter.find('='))](const char* glob) {
+      return glob_matches(glob, name);
+    };
+    if (std::ranges::none_of(credentials, names_it)) selector.append(parameter).append("&");
+  }
+  return selector;
 }
 
 bool is_blobs_target(std::string_view target) { return target.starts_with(prefix); }

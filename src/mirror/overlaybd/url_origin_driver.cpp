@@ -33,9 +33,9 @@ content::Supply UrlOrigin::supply() const {
   const auto route = route_oci("GET", url->target);
   if (route && route->kind == Route::Kind::blob && !has_query)
     return {repository_place(*mapped, url->origin.host_header(), route->repository), credential};
-  // Signatures differ from caller to caller. But a mirror's query selects the registry behind it.
   std::string place = name();
-  if (route && !route->registry.empty()) place += " " + sha256_of(as_bytes(url->target)).hex();
+  if (const std::string selector = selecting_query(source_.url); !selector.empty())
+    place += " " + sha256_of(as_bytes(selector)).hex();
   return {content::Place::of(content::Protocol::overlaybd, *mapped, place), credential};
 }
 

@@ -18,16 +18,6 @@ std::string description_of(const ObjectVersion& version) {
   return text;
 }
 
-bool is_signature_parameter(const std::string& name, bool is_azure) {
-  constexpr auto common = std::to_array<std::string_view>(
-      {"awsaccesskeyid", "expires", "googleaccessid", "key-pair-id", "policy", "signature"});
-  constexpr auto azure =
-      std::to_array<std::string_view>({"se", "sig", "sip", "ske", "skoid", "sks", "skt", "sktid",
-                                       "skv", "sp", "spr", "sr", "st", "sv"});
-  return name.starts_with("x-amz-") || name.starts_with("x-goog-") ||
-         std::ranges::count(common, name) > 0 || (is_azure && std::ranges::count(azure, name) > 0);
-}
-
 }  // namespace
 
 void ObjectVersion::add_header(std::string_view name, std::string_view value) {
@@ -76,18 +66,6 @@ std::optional<ObjectVersion> ObjectVersion::from_answer(const content::NamedBlob
 std::string segment_name(std::string_view identity, std::uint64_t index) {
   return std::string(content::SharedLookups::segment_prefix) + std::to_string(index) + ":" +
          std::string(identity);
-}
-
-std::string url_identity(std::string_view url) {
-  std::string identity(take_until(url, '?'));
-  const bool is_azure = url.starts_with("sig=") || url.find("&sig=") != std::string_view::npos;
-  for (char separator = '?'; !url.empty();) {
-    const std::string_view parameter = take_until(url, '&');
-    if (is_signature_parameter(to_lower(parameter.substr(0, parameter.find('='))), is_azure))
-      continue;
-    identity.append(1, std::exchange(separator, '&')).append(parameter);
-  }
-  return identity;
 }
 
 bool ReadPattern::is_bulk(const ByteRange& request, std::uint64_t object_size) {

@@ -44,10 +44,6 @@ struct ObjectVersion {
 /// The name of a segment's blob. It is the same for all versions, so a new one replaces the old.
 [[nodiscard]] std::string segment_name(std::string_view identity, std::uint64_t index);
 
-/// The URL without the query parameters that sign it for S3, CloudFront, Google Cloud Storage or
-/// Azure Blob Storage.
-[[nodiscard]] std::string url_identity(std::string_view url);
-
 /// Decides whether a read is worth a whole segment. Scattered small reads are not, which keeps the
 /// bytes fetched below ten times the bytes read.
 class ReadPattern {

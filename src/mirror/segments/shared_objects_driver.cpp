@@ -143,9 +143,12 @@ std::shared_ptr<const ObjectSource> SharedObjects::counted(ObjectSource source) 
 std::shared_ptr<const ObjectSource> SharedObjects::url_source(UpstreamDriver& upstream,
                                                               const std::string& url,
                                                               const std::string& authorization,
-                                                              content::Protocol protocol) const {
+                                                              content::Protocol protocol,
+                                                              bool is_per_credential) const {
   ObjectSource source;
   source.identity = url_identity(url);
+  if (is_per_credential && !authorization.empty())
+    source.identity += " " + sha256_of(as_bytes(source.identity + " " + authorization)).hex();
   source.question = url + " " + authorization;
   source.revalidate = url_revalidate;
   source.label = {shown_url(url), protocol};

@@ -63,13 +63,14 @@ Grant AccessGate::decide(const content::BlobRef& blob) const {
   const Provenance& record = store_.of(blob.digest);
   if (record.is_open(policy)) return is_challenged ? Grant::approved : Grant::open;
   if (record.empty())
-    return is_challenged || known_size(blob.digest) ? Grant::isolated : Grant::open;
+    return is_challenged || core_.distributor().known_size(blob.digest) ? Grant::isolated
+                                                                        : Grant::open;
   if (!blob.is_approved) return Grant::isolated;
   const content::Place place = blob.origin->supply().place;
   if (!record.admits(place, policy)) return Grant::isolated;
-  // A URL's query is no part of its place, and may have selected something else.
+  // A caller's credential is no part of a URL's place, and may have selected something else.
   if (place.protocol == content::Protocol::overlaybd && blob.size &&
-      known_size(blob.digest).value_or(*blob.size) != *blob.size)
+      core_.distributor().known_size(blob.digest).value_or(*blob.size) != *blob.size)
     return Grant::refused;
   return !is_challenged && record.is_open_at(place.server, policy) &&
                  place.protocol == content::Protocol::huggingface
@@ -79,12 +80,13 @@ Grant AccessGate::decide(const content::BlobRef& blob) const {
 
 bool AccessGate::should_inquire(const content::BlobRef& blob, Grant grant,
                                 const std::optional<mirror::RangeSpec>& range) const {
-  if (grant == Grant::isolated) return known_size(blob.digest) && !is_isolated_swarm_running(blob);
+  if (grant == Grant::isolated)
+    return core_.distributor().known_size(blob.digest) && !is_isolated_swarm_running(blob);
   if (grant != Grant::open || (!blob.policy.size_only && !range) ||
       core_.distributor().size_here(blob.digest) || !store_.of(blob.digest).empty())
     return false;
   // The index answers these reads, so no holder could refuse them.
-  const auto size = known_size(blob.digest);
+  const auto size = core_.distributor().known_size(blob.digest);
   return size && (blob.policy.size_only || (range && !mirror::resolve_range(*range, *size)));
 }
 
@@ -109,6 +111,8 @@ asio::awaitable<bool> AccessGate::ask_suppliers(content::BlobRef blob,
                                                 std::chrono::steady_clock::time_point deadline) {
   const content::Place own = blob.origin->supply().place;
   std::vector<Supplier> suppliers = store_.of(blob.digest).suppliers();
+  // The newest first: once a public repository has supplied the blob, no other one has to.
+  std::ranges::reverse(suppliers);
   std::ranges::stable_sort(suppliers, {}, [&own](const Supplier& supplier) {
     return std::pair(supplier.place != own, supplier.credential);
   });
@@ -119,10 +123,11 @@ asio::awaitable<bool> AccessGate::ask_suppliers(content::BlobRef blob,
       questions.push_back(std::move(question));
   }
   if (questions.empty()) co_return false;
+  questions.resize(std::min(questions.size(), supplier_questions_max));
   mirror::CallbackGate<bool> gate(executor_);
   const auto awaited = std::make_shared<std::size_t>(questions.size());
   for (mirror::AccessQuestion& question : questions) {
-    question.size = known_size(blob.digest);
+    question.size = core_.distributor().known_size(blob.digest);
     registries_.async_ask(std::move(question), [awaited, done = gate.callback()](auto verdict) {
       const bool is_allowed = verdict && verdict->allowed;
       if (--*awaited == 0 || is_allowed) done(is_allowed);
@@ -141,7 +146,8 @@ std::string AccessGate::swarm_origin(const content::BlobRef& blob, Grant grant,
     return is_guest ? scoped(server, open_scope) : server;
   }
   // Without holders, the other nodes that want the blob have no record of it.
-  if (grant == Grant::approved && has_holder(blob.digest) && !is_isolated_swarm_running(blob))
+  if (grant == Grant::approved && core_.distributor().has_holder(blob.digest) &&
+      !is_isolated_swarm_running(blob))
     return scoped(server, approved_scope);
   return isolated_origin(blob, server);
 }
@@ -166,7 +172,7 @@ void AccessGate::swarm_joined(SwarmId swarm, const content::BlobRef& blob,
   if (!is_new) return;
   const Download download =
       entry->second = {blob.digest, blob.origin->supply(), blob.origin,
-                       transfer::is_isolated(origin), has_holder(blob.digest)};
+                       transfer::is_isolated(origin), core_.distributor().has_holder(blob.digest)};
   if (download.is_isolated || !store_.of(blob.digest).empty()) return;
   if (download.had_holders) fetch_record(blob.digest);
   // Here a blob without a record would be open, so the record must be on disk before the bytes.
@@ -215,15 +221,6 @@ void AccessGate::read_by_name(const content::BlobRef& blob) {
 
 void AccessGate::fetch_record(const Digest& digest) {
   asio::co_spawn(executor_, holders_.ask(digest, "", [] { return true; }), rethrow);
-}
-
-bool AccessGate::has_holder(const Digest& digest) const {
-  return !core_.distributor().holders_of(digest).empty();
-}
-
-std::optional<std::uint64_t> AccessGate::known_size(const Digest& digest) const {
-  const auto here = core_.distributor().size_here(digest);
-  return here ? here : core_.distributor().announced_size(digest);
 }
 
 bool AccessGate::is_isolated_swarm_running(const content::BlobRef& blob) const {

@@ -70,8 +70,6 @@ class AccessGate {
   };
 
   [[nodiscard]] bool offers(const Digest& digest, std::string_view origin) const;
-  [[nodiscard]] bool has_holder(const Digest& digest) const;
-  [[nodiscard]] std::optional<std::uint64_t> known_size(const Digest& digest) const;
   [[nodiscard]] bool is_isolated_swarm_running(const content::BlobRef& blob) const;
   /// Copies the holders' record, without holding up the read.
   void fetch_record(const Digest& digest);

@@ -136,8 +136,7 @@ ops::Redaction AdminService::redaction() {
   const auto secrecy_of = [&provenance, &distributor = core_.distributor()](const Digest& digest) {
     const Provenance& record = provenance.of(digest);
     if (record.empty()) {
-      const bool is_held = distributor.size_here(digest) || distributor.announced_size(digest);
-      return is_held ? Secrecy::secret : Secrecy::unknown;
+      return distributor.known_size(digest) ? Secrecy::secret : Secrecy::unknown;
     }
     const bool is_secret = std::ranges::any_of(record.suppliers(), [&](const Supplier& supplier) {
       return supplier.audience_under(provenance.policy()) == Audience::place;

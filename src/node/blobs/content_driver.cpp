@@ -67,7 +67,10 @@ MirrorError reader_error_of(transfer::SwarmError error) {
 
 /// A client keeps wrong bytes in its partial file for longer than this daemon runs, so the mark is
 /// a name on disk.
-std::string taint_name(const Digest& digest) { return "tainted:" + digest.to_string(); }
+std::string taint_name(const Digest& digest, std::string_view origin) {
+  const std::string_view scope = transfer::isolation_of(origin);
+  return ("tainted:" + digest.to_string()).append(scope.empty() ? "" : " ").append(scope);
+}
 
 /// Fails every operation with one error.
 class FailedReader final : public content::BlobReader {
@@ -141,19 +144,16 @@ bool ContentDriver::still_serves(const Digest& digest) const {
   return deps_.distributor.size_here(digest) || activity_.is_active(digest);
 }
 
-bool ContentDriver::is_tainted(const Digest& digest) const {
-  return deps_.lookups.last(taint_name(digest)).has_value();
+bool ContentDriver::is_tainted(const content::BlobRef& blob) const {
+  return deps_.lookups.last(taint_name(blob.digest, "")) ||
+         deps_.lookups.last(
+             taint_name(blob.digest, deps_.gate.swarm_origin(blob, Grant::isolated, "")));
 }
 
-void ContentDriver::swarm_tainted(SwarmId swarm, const Digest& digest) {
-  // The mark is for the Hub's clients, who get nothing from another port's isolated swarm.
-  const auto status = deps_.distributor.exchange().status(swarm);
-  const bool is_apart = status && transfer::is_isolated(status->key.origin) &&
-                        swarms_.find(swarm) != nullptr &&
-                        swarms_.protocol_of(swarm) != content::Protocol::huggingface;
-  if (!is_apart)
-    deps_.lookups.keep(taint_name(digest), {digest, 0, {}}, content::SharedLookups::Reach::node);
-  swarms_.set_tainted(swarm);
+void ContentDriver::swarm_tainted(const transfer::SwarmTainted& tainted) {
+  deps_.lookups.keep(taint_name(tainted.digest, tainted.origin), {tainted.digest, 0, {}},
+                     content::SharedLookups::Reach::node);
+  swarms_.set_tainted(tainted.swarm);
 }
 
 std::optional<content::BlobInfo> ContentDriver::known(const Digest& digest) const {
@@ -202,9 +202,10 @@ ContentDriver::Reader ContentDriver::open_granted(const content::BlobRef& blob, 
         if (grant == Grant::open) grant = deps_.gate.decide(blob);
         const bool may_store = std::exchange(was_transient, false) || error == MirrorError::rotten;
         if (may_store) return open_once(blob, range, grant);
-        Reader unstored = blob.origin->known_failure() && blob.size && has_holder(blob.digest)
-                              ? open_in_memory(blob, range, grant, *blob.size)
-                              : nullptr;
+        Reader unstored =
+            blob.origin->known_failure() && blob.size && deps_.distributor.has_holder(blob.digest)
+                ? open_in_memory(blob, range, grant, *blob.size)
+                : nullptr;
         if (unstored) return unstored;
         return open_unshared(blob, range, "the cache has no room for it, or its disk fails");
       });
@@ -216,7 +217,7 @@ ContentDriver::Reader ContentDriver::open_transient(const content::BlobRef& blob
       !range || (range->kind == mirror::RangeSpec::Kind::open && range->first == 0);
   if (!blob.policy.is_containerd || deps_.containerd_store.empty() || blob.policy.size_only ||
       !is_whole || blob.digest.algorithm() != DigestAlgorithm::sha256 ||
-      still_serves(blob.digest) || is_tainted(blob.digest))
+      still_serves(blob.digest) || is_tainted(blob))
     return nullptr;
   const gossip::Gossip& gossip = deps_.distributor.gossip();
   const std::size_t holders = deps_.distributor.holders_of(blob.digest).size();
@@ -277,7 +278,7 @@ ContentDriver::Reader ContentDriver::open_once(const content::BlobRef& blob, con
                                                Grant grant) {
   if (grant == Grant::refused) return std::make_unique<FailedReader>(MirrorError::no_credential);
   if (grant == Grant::isolated) {
-    if (!is_in_cluster(blob.digest)) note_place(blob);
+    if (!deps_.distributor.is_in_cluster(blob.digest)) note_place(blob);
     return open_miss(blob, range, grant);
   }
   note_place(blob);
@@ -291,7 +292,9 @@ ContentDriver::Reader ContentDriver::open_once(const content::BlobRef& blob, con
 
 ContentDriver::Reader ContentDriver::open_miss(const content::BlobRef& blob, const Range& range,
                                                Grant grant) {
-  const auto is_held = [&] { return grant != Grant::isolated && has_holder(blob.digest); };
+  const auto is_held = [&] {
+    return grant != Grant::isolated && deps_.distributor.has_holder(blob.digest);
+  };
   const auto failure = blob.origin->known_failure();
   if (failure && !is_held()) return std::make_unique<FailedReader>(failure);
   const auto origin_id = blob.origin->id();
@@ -329,7 +332,7 @@ ContentDriver::Reader ContentDriver::open_shared(const content::BlobRef& blob, c
   // If the size is known and the cache has no room, the swarm fails before it has a reader.
   if (swarms_.find(*swarm) == nullptr)
     return std::make_unique<FailedReader>(MirrorError::not_stored);
-  if (deps_.distributor.exchange().is_tainted(deps_.now(), blob.digest))
+  if (deps_.distributor.exchange().is_tainted(deps_.now(), blob.digest, origin_id))
     swarms_.set_tainted(*swarm);
   const SwarmReader::Deps deps{swarms_,       activity_,     deps_.payload,
                                deps_.fetches, deps_.metrics, deps_.input};
@@ -369,7 +372,8 @@ std::optional<SwarmId> ContentDriver::join_swarm(const content::BlobRef& blob,
     if (is_bench_origin(origin_id)) {
       bench_swarm_ = swarm;
     } else {
-      const bool is_claim = transfer::is_isolated(origin_id) && is_in_cluster(blob.digest);
+      const bool is_claim =
+          transfer::is_isolated(origin_id) && deps_.distributor.is_in_cluster(blob.digest);
       deps_.activity.swarm_joined(*swarm, label_of(blob), role_of(blob, origin_id), !is_claim);
     }
     const bool may_retry =
@@ -388,14 +392,6 @@ std::optional<SwarmId> ContentDriver::join_swarm(const content::BlobRef& blob,
 
 bool ContentDriver::withholds_peer_bytes(const content::BlobRef& blob) const {
   return deps_.is_own_only && blob.origin->is_server();
-}
-
-bool ContentDriver::has_holder(const Digest& digest) const {
-  return !deps_.distributor.holders_of(digest).empty();
-}
-
-bool ContentDriver::is_in_cluster(const Digest& digest) const {
-  return deps_.distributor.size_here(digest) || has_holder(digest);
 }
 
 void ContentDriver::chunk_ready(SwarmId swarm, ChunkIndex chunk, transfer::ChunkSource from) {

@@ -58,7 +58,7 @@ class ContentDriver final : public content::BlobStore {
   [[nodiscard]] bool draining() const override { return is_draining_; }
   [[nodiscard]] bool paused() const override;
   [[nodiscard]] bool still_serves(const Digest& digest) const override;
-  [[nodiscard]] bool is_tainted(const Digest& digest) const override;
+  [[nodiscard]] bool is_tainted(const content::BlobRef& blob) const override;
   [[nodiscard]] std::optional<content::BlobInfo> known(const Digest& digest) const override;
   [[nodiscard]] std::string holder_name() const override;
   void expect_holder(const Digest& digest, std::uint64_t size, std::string_view name) override;
@@ -76,7 +76,7 @@ class ContentDriver final : public content::BlobStore {
   void chunk_ready(SwarmId swarm, ChunkIndex chunk, transfer::ChunkSource from);
   void head_ready(SwarmId swarm, Bytes head) { swarms_.set_head(swarm, std::move(head)); }
   void swarm_proven(SwarmId swarm);
-  void swarm_tainted(SwarmId swarm, const Digest& digest);
+  void swarm_tainted(const transfer::SwarmTainted& tainted);
   void swarm_failed(SwarmId swarm, transfer::SwarmError error);
   /// @param discard  the bytes were wrong: readers that have served some fail, the others wait
   void swarm_closed(SwarmId swarm, bool discard);
@@ -115,8 +115,6 @@ class ContentDriver final : public content::BlobStore {
                                                   const std::string& origin_id);
   /// Content without a server has only its holders' word for its digest, so a proof adds nothing.
   [[nodiscard]] bool withholds_peer_bytes(const content::BlobRef& blob) const;
-  [[nodiscard]] bool has_holder(const Digest& digest) const;
-  [[nodiscard]] bool is_in_cluster(const Digest& digest) const;
   void note_place(const content::BlobRef& blob);
 
   boost::asio::any_io_executor strand_;

@@ -176,7 +176,7 @@ class Inquiry {
     }
     if (!part.is_here && part.size > distributor.catalog().quota_bytes())
       note(part.name + " is larger than cache.max_bytes, so this node does not cache it");
-    if (distributor.exchange().is_tainted(deps_.core.now(), digest)) {
+    if (std::ranges::binary_search(distributor.exchange().tainted(deps_.core.now()), digest)) {
       note(digest.to_string() +
            " is tainted: a download of it had wrong bytes, so clients get it " +
            "only after all of it is verified");

@@ -29,4 +29,10 @@ inline constexpr std::string_view place_scope_prefix = "place:";
   return scope_of(origin).starts_with(place_scope_prefix);
 }
 
+/// The scope if it is that of one place, else empty. Wrong bytes count against this scope only, so
+/// that nobody can disturb other callers by naming a server that sends them.
+[[nodiscard]] inline std::string_view isolation_of(std::string_view origin) {
+  return is_isolated(origin) ? scope_of(origin) : std::string_view();
+}
+
 }  // namespace waggle::transfer

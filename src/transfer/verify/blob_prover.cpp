@@ -111,7 +111,8 @@ bool BlobProver::on_reached(SessionId session, const NodeId& node, const Reached
 // With a list each chunk is checked on its own, and after a lie the truth should be known soon.
 bool BlobProver::may_follow(TimePoint now) const {
   return node_.config().hash_lanes > 1 && !list_.has_links() && !blob_.is_recovering() &&
-         !list_.has_dropped_any() && !tainted_.contains(now, blob_.key().digest);
+         !list_.has_dropped_any() &&
+         !tainted_.contains(now, blob_.key().digest, blob_.key().origin);
 }
 
 SwarmPeer* BlobProver::leader() {

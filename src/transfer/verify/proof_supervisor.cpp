@@ -26,7 +26,7 @@ ProofSupervisor::ProofSupervisor(const LocalNode& node, BlobState& blob, HeldCla
       out_(out) {}
 
 void ProofSupervisor::resume_recovery(TimePoint now) {
-  if (tainted_.is_refuted(now, blob_.key().digest)) enter_recovery(now);
+  if (tainted_.is_refuted(now, blob_.key().digest, blob_.key().origin)) enter_recovery(now);
 }
 
 void ProofSupervisor::advance(TimePoint now) {
@@ -84,8 +84,8 @@ void ProofSupervisor::digest_mismatched(TimePoint now) {
 }
 
 void ProofSupervisor::taint(TimePoint now, Taint reason) {
-  tainted_.mark(now, blob_.key().digest, reason);
-  out_.emit(SwarmTainted{blob_.id(), blob_.key().digest});
+  tainted_.mark(now, blob_.key().digest, reason, blob_.key().origin);
+  out_.emit(SwarmTainted{blob_.id(), blob_.key().digest, blob_.key().origin});
 }
 
 // In recovery attestations do not count. One node fetches the whole blob under a separate claim,

@@ -2,37 +2,50 @@
 #include "transfer/verify/tainted.hpp"
 
 #include "base/limits.hpp"
+#include "transfer/swarm/scope.hpp"
 
 #include <algorithm>
 
 namespace waggle::transfer {
+namespace {
 
-bool TaintedDigests::mark(TimePoint now, const Digest& digest, Taint taint) {
+std::pair<Digest, std::string> taint_key(const Digest& digest, std::string_view origin) {
+  return {digest, std::string(isolation_of(origin))};
+}
+
+}  // namespace
+
+bool TaintedDigests::mark(TimePoint now, const Digest& digest, Taint taint,
+                          std::string_view origin) {
   std::erase_if(marks_, [&](const auto& entry) { return entry.second.until <= now; });
-  const bool is_new = !marks_.contains(digest);
+  const auto key = taint_key(digest, origin);
+  const bool is_new = !marks_.contains(key);
   if (is_new && marks_.size() >= limits::tainted_digests_max) {
     marks_.erase(std::min_element(marks_.begin(), marks_.end(), [](const auto& a, const auto& b) {
       return a.second.until < b.second.until;
     }));
   }
-  Mark& mark = marks_[digest];
+  Mark& mark = marks_[key];
   mark = {now + limits::tainted_for, std::max(mark.taint, taint)};
   return is_new;
 }
 
-bool TaintedDigests::contains(TimePoint now, const Digest& digest) const {
-  const auto it = marks_.find(digest);
+bool TaintedDigests::contains(TimePoint now, const Digest& digest, std::string_view origin) const {
+  const auto it = marks_.find(taint_key(digest, origin));
   return it != marks_.end() && it->second.until > now;
 }
 
-bool TaintedDigests::is_refuted(TimePoint now, const Digest& digest) const {
-  return contains(now, digest) && marks_.at(digest).taint == Taint::refuted;
+bool TaintedDigests::is_refuted(TimePoint now, const Digest& digest,
+                                std::string_view origin) const {
+  return contains(now, digest, origin) &&
+         marks_.at(taint_key(digest, origin)).taint == Taint::refuted;
 }
 
 std::vector<Digest> TaintedDigests::list(TimePoint now) const {
   std::vector<Digest> digests;
-  for (const auto& [digest, mark] : marks_) {
-    if (mark.until > now) digests.push_back(digest);
+  for (const auto& [key, mark] : marks_) {
+    if (mark.until > now && (digests.empty() || digests.back() != key.first))
+      digests.push_back(key.first);
   }
   return digests;
 }

@@ -8,6 +8,9 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <string>
+#include <string_view>
+#include <utility>
 #include <vector>
 
 namespace waggle::transfer {
@@ -24,10 +27,13 @@ class TaintedDigests {
  public:
   /// True when the digest was not marked. A mark is renewed by another mismatch, and stays
   /// `refuted` once it was.
-  bool mark(TimePoint now, const Digest& digest, Taint taint);
-  [[nodiscard]] bool contains(TimePoint now, const Digest& digest) const;
-  [[nodiscard]] bool is_refuted(TimePoint now, const Digest& digest) const;
-  /// Ascending.
+  /// @param origin  of the swarm's key; a mark holds for the origins with the same isolation_of()
+  bool mark(TimePoint now, const Digest& digest, Taint taint, std::string_view origin = {});
+  [[nodiscard]] bool contains(TimePoint now, const Digest& digest,
+                              std::string_view origin = {}) const;
+  [[nodiscard]] bool is_refuted(TimePoint now, const Digest& digest,
+                                std::string_view origin = {}) const;
+  /// Of all scopes, ascending.
   [[nodiscard]] std::vector<Digest> list(TimePoint now) const;
 
  private:
@@ -35,7 +41,7 @@ class TaintedDigests {
     TimePoint until;
     Taint taint{};
   };
-  std::map<Digest, Mark> marks_;
+  std::map<std::pair<Digest, std::string>, Mark> marks_;
 };
 
 }  // namespace waggle::transfer

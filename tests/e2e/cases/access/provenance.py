@@ -6,7 +6,7 @@ import os
 import pathlib
 
 from harness.access import content, routes
-from harness.access.origins import ANONYMOUS, COLLEAGUE, OWNER, STRANGER, TEAM, secret_of
+from harness.access.origins import ACCOUNTS, ANONYMOUS, COLLEAGUE, OBJECT_HEADERS, OWNER, STRANGER, TEAM, secret_of
 from harness.access.routes import (CLAIMING_MODEL, CLAIMING_REPOSITORY, IMPOSTOR_REGISTRY, IMPOSTOR_URL, OTHER_REPOSITORY,
                                    leak_in, own_route, receive)
 from harness.access.tenants import WARM, Tenants, access, in_parallel, socket_api, state_of
@@ -14,6 +14,7 @@ from harness.cases import case, expect, expect_equal, long_case
 from harness.clients import http_get
 from harness.hub_content import Lfs
 from harness.image import MIB
+from harness.mock_registry import ranged
 from harness.process import wait_for
 
 CLAIMING_ROUTES = (IMPOSTOR_REGISTRY, IMPOSTOR_URL, CLAIMING_MODEL)
@@ -189,6 +190,40 @@ def _(context):
         expect_equal({len(records_of(node, layer)) for layer in layers}, {1}, f"places of each layer on {node.name}")
 
 
+@case("wrong bytes from a stranger's server do not make the owner's resumed download start over")
+def _(context):
+    tenants = Tenants(context, 1).start()
+    [node], (_, weights) = tenants.nodes, content.model(tenants.origins, size=2 * MIB)
+    tenants.bring_in(node, [weights])
+    for route in CLAIMING_ROUTES:
+        tenants.ask(node, weights, route, STRANGER)
+    wait_for(lambda: weights.digest in socket_api(node, "status")["tainted"], 20, "the wrong bytes are noticed")
+    answer = tenants.ask(node, weights, own_route(weights), OWNER, routes.Form("GET", "bytes=1000-"))
+    expect((answer.status, answer.body) == (206, weights.content[1000:]), f"the owner gets {answer.status}")
+
+
+@case("a URL whose content depends on its query or on the caller gives each caller its own bytes")
+def _(context):
+    tenants = Tenants(context, 2).start()
+    store, ours = tenants.origins.store, content.layer(tenants.origins)
+
+    def serve(request):
+        is_ours = request.query.get("user") == ["a"] or request.headers.get("authorization") == "Bearer a"
+        return ranged(request, ours.content if is_ours else bytes(ours.size), dict(OBJECT_HEADERS))
+
+    def get(node, target, user):
+        headers = {} if "{}" in target else {"Authorization": f"Bearer {user}"}
+        return receive(routes.send("GET", f"{node.mirror}/blobs/{store.endpoint}/{target.format(user)}", headers)).body
+
+    store.serve = serve
+    for target in (f"files/{ours.digest}?user={{}}", "home/data.bin"):
+        expect(get(tenants.nodes[0], target, "a") == ours.content, f"the owner reads {target}")
+        tenants.wait_held(tenants.nodes[0], [ours])
+        for node in tenants.nodes:
+            expect(ours.marker.encode() not in get(node, target, "b"), f"{node.name} leaks {target}")
+            expect(get(node, target, "a") == ours.content, f"the owner reads {target} on {node.name}")
+
+
 @case("a false claim through a challenge protocol does not take content of an open protocol from its readers")
 def _(context):
     tenants = Tenants(context, 2, ["huggingface"]).start()
@@ -238,19 +273,24 @@ def _(context):
     tenants.expect_served(tenants.nodes, [weights], COLLEAGUE)
 
 
-def expect_public_layer_shared(context, anonymous_tokens):
+def expect_public_layer_shared(context, anonymous_tokens, private_first=0):
     tenants = Tenants(context, 2, anonymous_tokens=anonymous_tokens).start()
     layer = content.layer(tenants.origins, "public", MIB)
     headers = {"Authorization": f"Bearer {secret_of(ANONYMOUS)}"} if anonymous_tokens else {}
     first, second = tenants.nodes
+    for number in range(private_first):
+        copy = content.copy_of(tenants.origins, layer, f"private{number}")
+        tenants.bring_in(first, [copy], ACCOUNTS[number])
+        wait_recorded(first, layer, copy.place)
     for node in (first, first, second):
         copy = content.copy_of(tenants.origins, layer, "public")
         answer = http_get(f"{node.mirror}/v2/{copy.place}/blobs/{layer.digest}", headers)
         expect(answer.body == layer.content, f"{node.name} answers {answer.status}")
         tenants.wait_held(node, [layer])
-        tenants.expect_fetched([layer], 1, f"after a pull on {node.name}")
+        wait_recorded(node, layer, "public/")
+        tenants.expect_fetched([layer], private_first + 1, f"after a pull on {node.name}")
     tenants.expect_served(tenants.nodes, [content.copy_of(tenants.origins, layer, "team")])
-    tenants.expect_fetched([layer], 1, "after a pull of a private image that is built on it")
+    tenants.expect_fetched([layer], private_first + 1, "after a pull of a private image that is built on it")
     private = content.layer(tenants.origins, "fleet")  # the node's credential opens it, which does not make it public
     tenants.bring_in(first, [private])
     tenants.expect_closed(tenants.nodes, [private], [IMPOSTOR_REGISTRY, CLAIMING_REPOSITORY])
@@ -264,6 +304,11 @@ def _(context):
 @case("a public layer in several repositories is fetched once where the registry demands anonymous tokens")
 def _(context):
     expect_public_layer_shared(context, anonymous_tokens=True)
+
+
+@case("a public layer is not fetched again after several tenants' own repositories have supplied it first")
+def _(context):
+    expect_public_layer_shared(context, anonymous_tokens=True, private_first=4)
 
 
 def image_in_containerd(context, challenge):

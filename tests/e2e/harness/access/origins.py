@@ -21,7 +21,8 @@ TEAM = (OWNER, COLLEAGUE, LATECOMER)
 ACCOUNTS = (*TEAM, STRANGER, NODE)
 
 # The first segment of a repository's name, or of a path at the store, says who may read it.
-READERS = {"team": TEAM, "fleet": (*TEAM, NODE), "stranger": (STRANGER,), "public": (*ACCOUNTS, ANONYMOUS)}
+READERS = {"team": TEAM, "fleet": (*TEAM, NODE), "stranger": (STRANGER,), "public": (*ACCOUNTS, ANONYMOUS),
+           **{f"private{number}": (account,) for number, account in enumerate(ACCOUNTS)}}
 FALSE_CLAIMS = "stranger/claims"  # at each shared origin, a repository or directory that claims to have everything
 MANIFEST_TYPE = "application/vnd.oci.image.manifest.v1+json"
 OBJECT_HEADERS = {"ETag": '"one"', "Last-Modified": "Mon, 01 Jan 2024 00:00:00 GMT"}

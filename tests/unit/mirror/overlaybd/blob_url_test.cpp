@@ -28,6 +28,27 @@ TEST_SUITE("mirror/blob_url") {
     CHECK(get("https:/r.test/x")->host == "r.test:443");
   }
 
+  TEST_CASE("a URL's identity keeps every parameter but those of its signature") {
+    CHECK(url_identity("https://h/k?X-Amz-Signature=1&versionId=7&X-Amz-Date=2") ==
+          "https://h/k?versionId=7");
+    CHECK(url_identity("https://h/k?Expires=1&Signature=2&Key-Pair-Id=3") == "https://h/k");
+    CHECK(url_identity("https://h/k?sv=1&sp=r&sig=2") == "https://h/k");
+    CHECK(url_identity("https://h/k?sv=1&sp=r") == "https://h/k?sv=1&sp=r");
+  }
+
+  TEST_CASE("the signatures of registries' storage do not select, but other parameters do") {
+    for (const char* url :
+         {"https://h/k", "https://h/k?verify=1-a", "https://h/k?X-Amz-Date=1&X-Amz-Signature=2",
+          "https://h/k?se=1&sig=2&sp=r&hmac=3",
+          "https://h/k?Expires=1&OSSAccessKeyId=2&Signature=3",
+          "https://r.westus.data.azurecr.io/?t=1&h=2&c=3"})
+      CHECK_MESSAGE(selecting_query(url).empty(), url);
+    CHECK(selecting_query("https://h/k?user=a&token=1") ==
+          selecting_query("https://h/k?token=2&user=a"));
+    CHECK(selecting_query("https://h/k?user=a&token=1") !=
+          selecting_query("https://h/k?user=b&token=1"));
+  }
+
   TEST_CASE("digests in the forms registries and their storage use") {
     const auto digest = *Digest::parse("sha256:" + hex);
     for (const std::string& path :

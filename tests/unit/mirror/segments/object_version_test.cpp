@@ -1,4 +1,4 @@
-// Versions of objects, the identity of a URL, and which reads are worth a segment.
+// Versions of objects, and which reads are worth a segment.
 #include "mirror/segments/object_version.hpp"
 
 #include <doctest/doctest.h>
@@ -28,14 +28,6 @@ TEST_SUITE("mirror/object_version") {
     CHECK_FALSE(ObjectVersion{1, "W/\"a\"", 0, {}}.has_strong_etag());
     CHECK_FALSE(ObjectVersion{1, "\"\"", 0, {}}.has_strong_etag());
     CHECK_FALSE(ObjectVersion{1, "", 0, {}}.has_strong_etag());
-  }
-
-  TEST_CASE("a URL's identity keeps every parameter but those of its signature") {
-    CHECK(url_identity("https://h/k?X-Amz-Signature=1&versionId=7&X-Amz-Date=2") ==
-          "https://h/k?versionId=7");
-    CHECK(url_identity("https://h/k?Expires=1&Signature=2&Key-Pair-Id=3") == "https://h/k");
-    CHECK(url_identity("https://h/k?sv=1&sp=r&sig=2") == "https://h/k");
-    CHECK(url_identity("https://h/k?sv=1&sp=r") == "https://h/k?sv=1&sp=r");
   }
 
   TEST_CASE("scattered small reads fetch a segment only when they add up to an eighth of it") {

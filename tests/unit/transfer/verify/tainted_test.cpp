@@ -25,6 +25,19 @@ TEST_SUITE("transfer/tainted") {
     CHECK(tainted.list(begin + 25h).empty());
   }
 
+  TEST_CASE("wrong bytes of one place count against that place only") {
+    transfer::TaintedDigests tainted;
+    const TimePoint now{};
+    tainted.mark(now, digest_of(1), Taint::refuted, "https://a:443 @place:1");
+    CHECK(tainted.is_refuted(now, digest_of(1), "https://a:443 @place:1"));
+    for (const char* origin :
+         {"https://a:443", "https://a:443 @approved", "https://a:443 @place:2"})
+      CHECK_FALSE_MESSAGE(tainted.contains(now, digest_of(1), origin), origin);
+    tainted.mark(now, digest_of(1), Taint::refuted, "https://a:443");
+    CHECK(tainted.contains(now, digest_of(1), "https://b:443 @approved"));
+    CHECK(tainted.list(now).size() == 1);
+  }
+
   TEST_CASE("what was refuted stays so, whatever comes after it") {
     transfer::TaintedDigests tainted;
     const TimePoint begin{};
