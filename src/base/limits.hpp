@@ -286,4 +286,7 @@ inline constexpr double log_lines_burst = 10;
 inline constexpr Duration log_line_interval = 10s;
 inline constexpr std::size_t log_text_bytes_max = 256;  ///< of a foreign text; the rest is cut
 
+/// Holders in one record of a local object, and so the most that `objects.replicas` can ask for.
+inline constexpr std::size_t object_holders_max = 64;
+
 }  // namespace waggle::limits

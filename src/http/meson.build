@@ -1,6 +1,7 @@
 # The HTTP server and the upstream client.
 http_core_lib = static_library('waggle_http_core',
   'cidr.cpp',
+  'date.cpp',
   'error.cpp',
   'range.cpp',
   'text.cpp',

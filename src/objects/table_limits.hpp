@@ -25,7 +25,7 @@ struct TableLimits {
 };
 
 /// Of one record. A record with more is malformed.
-inline constexpr std::size_t holders_max = 64;
+inline constexpr std::size_t holders_max = limits::object_holders_max;
 /// A message takes no further record beyond this size. One record alone can be larger.
 inline constexpr std::size_t batch_bytes_max = 192 * limits::KiB;
 /// Writes under way on one node, as coordinator and as holder. Further ones are refused.

@@ -138,18 +138,6 @@ void check_paused(const DoctorFacts& facts, Findings& out) {
 }  // namespace
 }  // namespace doctor
 
-std::string_view to_text(Finding::Level level) {
-  switch (level) {
-    case Finding::Level::ok:
-      return "ok";
-    case Finding::Level::warn:
-      return "warn";
-    case Finding::Level::fail:
-      break;
-  }
-  return "fail";
-}
-
 std::vector<Finding> diagnose(const DoctorFacts& facts) {
   using namespace doctor;
   Findings out;

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "base/time.hpp"
+#include "ops/finding.hpp"
 
 #include <cstdint>
 #include <optional>
@@ -11,15 +12,6 @@
 #include <vector>
 
 namespace waggle::ops {
-
-struct Finding {
-  enum class Level : std::uint8_t { ok, warn, fail } level = Level::ok;
-  std::string check;  ///< "key", "upstream", ...: a fixed word per check
-  std::string what;   ///< what was found, one line
-  std::string to_do;  ///< what an operator does about it; empty when ok
-  bool operator==(const Finding&) const = default;
-};
-[[nodiscard]] std::string_view to_text(Finding::Level level);
 
 /// Everything the findings are drawn from. Absent optionals mean "could not be told".
 struct DoctorFacts {

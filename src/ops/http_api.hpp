@@ -5,7 +5,7 @@
 
 #include "ops/activity_info.hpp"
 #include "ops/commands.hpp"
-#include "ops/doctor.hpp"
+#include "ops/finding.hpp"
 #include "ops/redaction.hpp"
 
 #include <cstdint>

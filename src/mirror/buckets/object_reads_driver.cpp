@@ -5,7 +5,6 @@
 #include "http/text.hpp"
 #include "mirror/blob_answer_driver.hpp"
 #include "mirror/buckets/local_buckets_driver.hpp"
-#include "mirror/overlaybd/blob_url.hpp"
 #include "mirror/s3/conditions.hpp"
 #include "mirror/segments/shared_objects_driver.hpp"
 #include "mirror/stores/backing_store_driver.hpp"
@@ -216,8 +215,8 @@ asio::awaitable<boost::system::error_code> answer_with_object(Call* call, OpenOb
 std::string display_name(const ObjectName& name) { return "s3://" + name.bucket + "/" + name.key; }
 
 ObjectReads::ObjectReads(SharedObjects& shared, content::ObjectTable& table,
-                         const BackingStores& stores, UpstreamDriver& upstream)
-    : shared_(shared), table_(table), stores_(stores), upstream_(upstream) {}
+                         const BackingStores& stores, UrlSources url_sources)
+    : shared_(shared), table_(table), stores_(stores), url_sources_(std::move(url_sources)) {}
 
 asio::awaitable<void> ObjectReads::serve(Call* call) {
   constexpr int attempts_max = 3;
@@ -274,9 +273,9 @@ asio::awaitable<Opened> ObjectReads::open(ObjectName name, std::optional<RangeSp
 }
 
 asio::awaitable<Opened> ObjectReads::open_url(std::string url) {
-  auto source = shared_.url_source(upstream_, url, {}, content::Protocol::object);
+  auto source = shared_.counted(url_sources_(url));
   const std::optional<RangeSpec> whole = RangeSpec{};
-  std::string shown = shown_url(url);
+  std::string shown = source->label.name;
   co_return co_await open_source(&shared_, std::move(source), whole, std::move(shown));
 }
 

@@ -6,6 +6,7 @@
 #include "mirror/buckets/s3_call_driver.hpp"
 #include "mirror/s3/listing.hpp"
 #include "mirror/segments/object_body_driver.hpp"
+#include "mirror/segments/object_source_driver.hpp"
 
 #include <boost/asio/awaitable.hpp>
 
@@ -49,9 +50,11 @@ struct OpenObject {
 /// All calls on the node's thread.
 class ObjectReads {
  public:
+  using UrlSources = std::function<ObjectSource(const std::string& url)>;
+
   /// All must outlive the object.
   ObjectReads(SharedObjects& shared, content::ObjectTable& table, const BackingStores& stores,
-              UpstreamDriver& upstream);
+              UrlSources url_sources);
 
   /// Answers GetObject and HeadObject. @pre the bucket exists
   boost::asio::awaitable<void> serve(Call* call);
@@ -72,7 +75,7 @@ class ObjectReads {
   SharedObjects& shared_;
   content::ObjectTable& table_;
   const BackingStores& stores_;
-  UpstreamDriver& upstream_;
+  UrlSources url_sources_;
 };
 
 }  // namespace waggle::mirror::s3

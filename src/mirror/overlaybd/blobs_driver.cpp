@@ -118,9 +118,9 @@ class OverlaybdAnswer final : private BlobAnswer {
   asio::awaitable<bool> serve_shared(std::optional<RangeSpec> spec) {
     const HttpRequest& request = exchange_.request();
     ObjectVersions& versions = config_.shared->versions();
-    const auto source = config_.shared->url_source(
-        upstream_, blob_.url, std::string(request.header("Authorization")),
-        content::Protocol::overlaybd, config_.access != nullptr);
+    const auto source = config_.shared->counted(
+        url_source(upstream_, blob_.url, std::string(request.header("Authorization")),
+                   content::Protocol::overlaybd, config_.access != nullptr));
     std::optional<RangeSpec> wanted;
     if (!request.is_head()) wanted = spec.value_or(RangeSpec{});
     const Resolution resolution = co_await versions.resolve(source, wanted);

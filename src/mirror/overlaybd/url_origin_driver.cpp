@@ -11,6 +11,9 @@
 
 namespace waggle::mirror {
 
+/// How long a server's answer to one URL holds, and so how long a revoked signature still works.
+constexpr Duration url_revalidate = std::chrono::seconds(1);
+
 UrlOrigin::UrlOrigin(UpstreamDriver& upstream, UrlSource source)
     : upstream_(upstream), source_(std::move(source)) {}
 
@@ -61,6 +64,30 @@ UpstreamTarget UrlOrigin::target() const {
   target.url = source_.url;
   target.authorization = source_.authorization;
   return target;
+}
+
+ObjectSource url_source(UpstreamDriver& upstream, const std::string& url,
+                        const std::string& authorization, content::Protocol protocol,
+                        bool is_per_credential) {
+  ObjectSource source;
+  source.identity = url_identity(url);
+  if (is_per_credential && !authorization.empty())
+    source.identity += " " + sha256_of(as_bytes(source.identity + " " + authorization)).hex();
+  source.question = url + " " + authorization;
+  source.revalidate = url_revalidate;
+  source.label = {shown_url(url), protocol};
+  source.supply = UrlOrigin(upstream, {url, authorization}).supply();
+  source.is_personal = source.identity != url || !authorization.empty();
+  source.always_shares = true;
+  source.request = [&upstream, url, authorization](const std::optional<ByteRange>& range,
+                                                   const std::string& /*etag*/) {
+    UpstreamTarget target;
+    target.url = url;
+    target.authorization = authorization;
+    if (range) target.range = RangeSpec{RangeSpec::Kind::closed, range->first, range->last, 0};
+    return upstream.get(std::move(target));
+  };
+  return source;
 }
 
 }  // namespace waggle::mirror

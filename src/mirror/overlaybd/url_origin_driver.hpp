@@ -2,6 +2,7 @@
 #pragma once
 
 #include "content/origin_driver.hpp"
+#include "mirror/segments/object_source_driver.hpp"
 
 #include <string>
 
@@ -41,5 +42,14 @@ class UrlOrigin final : public content::Origin {
   UpstreamDriver& upstream_;
   UrlSource source_;
 };
+
+/// A URL without a digest, for SharedObjects.
+/// Requests carry the client's authorization or none, never a credential of this node.
+/// @param upstream           must outlive the source
+/// @param is_per_credential  only callers with the same `authorization` share bytes, because the
+///                           server may give others different ones at equal size and ETag
+[[nodiscard]] ObjectSource url_source(UpstreamDriver& upstream, const std::string& url,
+                                      const std::string& authorization, content::Protocol protocol,
+                                      bool is_per_credential = false);
 
 }  // namespace waggle::mirror

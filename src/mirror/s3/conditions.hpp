@@ -1,6 +1,7 @@
 // Conditional requests, and the date formats of S3.
 #pragma once
 
+#include "http/date.hpp"
 #include "mirror/s3/s3_request.hpp"
 
 #include <cstdint>
@@ -24,9 +25,6 @@ enum class ConditionResult : std::uint8_t { holds, not_modified, failed };
 [[nodiscard]] std::string quote_etag(std::string_view etag);
 [[nodiscard]] std::string_view unquote_etag(std::string_view etag);
 
-/// "Sun, 06 Nov 1994 08:49:37 GMT".
-[[nodiscard]] std::string http_date(std::int64_t unix_seconds);
-[[nodiscard]] std::optional<std::int64_t> parse_http_date(std::string_view text);
 /// "19941106T084937Z".
 [[nodiscard]] std::string amz_date(std::int64_t unix_seconds);
 [[nodiscard]] std::optional<std::int64_t> parse_amz_date(std::string_view text);

@@ -2,7 +2,7 @@
 #include "mirror/segments/object_versions_driver.hpp"
 
 #include "http/callback_gate_driver.hpp"
-#include "mirror/s3/conditions.hpp"
+#include "http/date.hpp"
 #include "mirror/small_blobs_driver.hpp"
 
 #include <boost/asio/co_spawn.hpp>
@@ -38,7 +38,7 @@ std::optional<ObjectVersion> version_of(const UpstreamHead& head,
     size = head.content_length;
   if (!size) return std::nullopt;
   ObjectVersion version{*size, head.etag, 0, {}};
-  version.modified_seconds = s3::parse_http_date(head.header("Last-Modified")).value_or(0);
+  version.modified_seconds = parse_http_date(head.header("Last-Modified")).value_or(0);
   for (const auto& [name, value] : head.headers) version.add_header(name, value);
   return version;
 }

@@ -3,8 +3,6 @@
 
 #include "base/io/async_driver.hpp"
 #include "http/error.hpp"
-#include "mirror/overlaybd/blob_url.hpp"
-#include "mirror/overlaybd/url_origin_driver.hpp"
 #include "mirror/segments/segment_body_driver.hpp"
 
 #include <algorithm>
@@ -15,9 +13,6 @@ namespace waggle::mirror {
 namespace {
 
 namespace asio = boost::asio;
-
-/// How long a server's answer to one URL holds, and so how long a revoked signature still works.
-constexpr Duration url_revalidate = std::chrono::seconds(1);
 
 class PiecesBody final : public ObjectBody {
  public:
@@ -138,32 +133,6 @@ std::shared_ptr<const ObjectSource> SharedObjects::counted(ObjectSource source) 
     if (const auto observer = settings_.observer.lock()) observer->part_stored(*label, digest);
   };
   return shared;
-}
-
-std::shared_ptr<const ObjectSource> SharedObjects::url_source(UpstreamDriver& upstream,
-                                                              const std::string& url,
-                                                              const std::string& authorization,
-                                                              content::Protocol protocol,
-                                                              bool is_per_credential) const {
-  ObjectSource source;
-  source.identity = url_identity(url);
-  if (is_per_credential && !authorization.empty())
-    source.identity += " " + sha256_of(as_bytes(source.identity + " " + authorization)).hex();
-  source.question = url + " " + authorization;
-  source.revalidate = url_revalidate;
-  source.label = {shown_url(url), protocol};
-  source.supply = UrlOrigin(upstream, {url, authorization}).supply();
-  source.is_personal = source.identity != url || !authorization.empty();
-  source.always_shares = true;
-  source.request = [&upstream, url, authorization](const std::optional<ByteRange>& range,
-                                                   const std::string& /*etag*/) {
-    UpstreamTarget target;
-    target.url = url;
-    target.authorization = authorization;
-    if (range) target.range = RangeSpec{RangeSpec::Kind::closed, range->first, range->last, 0};
-    return upstream.get(std::move(target));
-  };
-  return counted(std::move(source));
 }
 
 std::unique_ptr<ObjectBody> SharedObjects::read(const SourcedVersion& object,

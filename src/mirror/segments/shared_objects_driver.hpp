@@ -40,13 +40,6 @@ class SharedObjects {
   void count_inline(std::uint64_t bytes) const {
     settings_.on_bytes(content::Protocol::object, content::Source::local, bytes);
   }
-  /// Requests carry the client's authorization or none, never a credential of this node.
-  /// @param upstream           must outlive the source
-  /// @param is_per_credential  only callers with the same `authorization` share bytes, because the
-  ///                           server may give others different ones at equal size and ETag
-  [[nodiscard]] std::shared_ptr<const ObjectSource> url_source(
-      UpstreamDriver& upstream, const std::string& url, const std::string& authorization,
-      content::Protocol protocol, bool is_per_credential = false) const;
 
   [[nodiscard]] std::unique_ptr<ObjectBody> read(const SourcedVersion& object,
                                                  const ByteRange& range, PieceListener on_piece);

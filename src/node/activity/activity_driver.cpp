@@ -4,10 +4,10 @@
 #include "base/io/async_driver.hpp"
 #include "http/server/http_server_driver.hpp"
 #include "mirror/small_blobs_driver.hpp"
-#include "node/admin/admin_server_driver.hpp"
 #include "node/core_loop_driver.hpp"
 #include "node/system/log_driver.hpp"
 #include "node/system/state_files_driver.hpp"
+#include "ops/api_response_driver.hpp"
 #include "ops/http_api.hpp"
 #include "ops/metrics.hpp"
 

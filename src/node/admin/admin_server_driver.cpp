@@ -51,13 +51,6 @@ ops::Parameters query_parameters(const std::string& target) {
   return parameters;
 }
 
-mirror::HttpResponseHead api_response_head(const ops::ApiResponse& response) {
-  mirror::HttpResponseHead head;
-  head.status = response.status;
-  head.headers = {{"Content-Type", response.content_type}, {"X-Waggle-Source", "local"}};
-  return head;
-}
-
 asio::awaitable<void> send_web_file(mirror::HttpExchange* exchange, const ops::WebFile* file) {
   ops::ApiResponse response{200, std::string(file->content_type), std::string(file->body)};
   mirror::HttpResponseHead head = api_response_head(response);
@@ -79,11 +72,6 @@ asio::awaitable<void> drain_and_wait(mirror::HttpExchange* exchange, AdminServic
 }
 
 }  // namespace
-
-asio::awaitable<void> respond(mirror::HttpExchange* exchange, ops::ApiResponse response) {
-  mirror::HttpResponseHead head = api_response_head(response);
-  (void)co_await exchange->respond(std::move(head), std::move(response.body));
-}
 
 AdminServer::AdminServer(const asio::any_io_executor& executor, const ConfigResult& config,
                          Listeners& listeners, AdminService& service)

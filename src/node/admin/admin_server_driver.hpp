@@ -2,6 +2,7 @@
 #pragma once
 
 #include "http/server/http_server_driver.hpp"
+#include "ops/api_response_driver.hpp"
 #include "ops/http_api.hpp"
 
 #include <boost/asio/any_io_executor.hpp>
@@ -46,8 +47,5 @@ class AdminServer {
   std::vector<Route> routes_;
   mirror::HttpServer server_;
 };
-
-/// Sends a complete response of the API.
-boost::asio::awaitable<void> respond(mirror::HttpExchange* exchange, ops::ApiResponse response);
 
 }  // namespace waggle::node

@@ -5,6 +5,7 @@
 #include "base/crypto/keys.hpp"
 #include "base/time.hpp"
 #include "gossip/gossip.hpp"
+#include "ops/doctor.hpp"
 #include "ops/http_api.hpp"
 
 #include <cstddef>

@@ -34,11 +34,6 @@ std::string version_text(const gossip::Member& member) {
 
 }  // namespace
 
-std::string member_name(const gossip::Gossip& gossip, const NodeId& id) {
-  const gossip::Member* member = gossip.find(id);
-  return member == nullptr || member->name.empty() ? id.to_string() : member->name;
-}
-
 ops::MemberInfo member_view(const gossip::Member& member) {
   ops::MemberInfo info;
   info.id = member.id.to_string();

@@ -4,6 +4,7 @@
 #include "base/time.hpp"
 #include "node/config/config.hpp"
 #include "node/distributor.hpp"
+#include "node/network/member_name.hpp"
 #include "objects/table_status.hpp"
 #include "ops/http_api.hpp"
 #include "ops/metrics.hpp"
@@ -17,8 +18,6 @@
 
 namespace waggle::node {
 
-/// The member's name; its id if the member is unknown or has no name.
-[[nodiscard]] std::string member_name(const gossip::Gossip& gossip, const NodeId& id);
 [[nodiscard]] ops::MemberInfo member_view(const gossip::Member& member);
 [[nodiscard]] std::vector<ops::CloneInfo> clone_views(TimePoint now, const gossip::Gossip& gossip,
                                                       const NodeId& self);

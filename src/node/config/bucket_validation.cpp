@@ -1,9 +1,9 @@
 // The keys below `objects`, apart from its listeners. Release 0.1 starts with any value in the keys
 // that it knows, so only objects.buckets can hold an error.
+#include "base/limits.hpp"
 #include "http/text.hpp"
 #include "http/url.hpp"
 #include "node/config/validation.hpp"
-#include "objects/table_limits.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -95,8 +95,8 @@ void validate_objects(ConfigResult& result) {
   if (objects.replicas == 0) {
     objects.replicas = defaults.replicas;
     result.warn("objects.replicas", "must be at least 1; using the default, 2");
-  } else if (objects.replicas > waggle::objects::holders_max) {
-    objects.replicas = waggle::objects::holders_max;
+  } else if (objects.replicas > limits::object_holders_max) {
+    objects.replicas = limits::object_holders_max;
     result.warn("objects.replicas", "is over the limit; using " + std::to_string(objects.replicas));
   }
   if (objects.repair_after < repair_delay_min) {

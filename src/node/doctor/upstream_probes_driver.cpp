@@ -3,9 +3,9 @@
 
 #include "http/auth/credential_store_driver.hpp"
 #include "http/auth/registry_name.hpp"
+#include "http/date.hpp"
 #include "http/url.hpp"
 #include "mirror/oci/api_paths.hpp"
-#include "mirror/s3/conditions.hpp"
 #include "mirror/stores/store_client_driver.hpp"
 
 #include <algorithm>
@@ -39,7 +39,7 @@ asio::awaitable<void> await_registry(std::shared_ptr<Examination> examination, s
   }
   fact.status = head->status;
   fact.retry_after = head->retry_after;
-  if (const auto seconds = mirror::s3::parse_http_date(head->date)) {
+  if (const auto seconds = mirror::parse_http_date(head->date)) {
     const auto ahead = std::chrono::seconds(std::time(nullptr) - *seconds);
     examination->facts().skews.push_back({fact.name, ahead});
   }

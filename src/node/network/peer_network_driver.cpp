@@ -3,10 +3,10 @@
 
 #include "base/io/async_driver.hpp"
 #include "gossip/io/udp_driver.hpp"
-#include "node/admin/status_views.hpp"
 #include "node/core_loop_driver.hpp"
 #include "node/error.hpp"
 #include "node/join/address_driver.hpp"
+#include "node/network/member_name.hpp"
 #include "node/system/log_driver.hpp"
 
 #include <boost/asio/co_spawn.hpp>

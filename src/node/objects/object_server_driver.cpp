@@ -4,6 +4,7 @@
 #include "base/io/async_driver.hpp"
 #include "mirror/buckets/bucket_janitor_driver.hpp"
 #include "mirror/buckets/s3_handler_driver.hpp"
+#include "mirror/overlaybd/url_origin_driver.hpp"
 #include "mirror/s3/access_keys.hpp"
 #include "mirror/stores/backing_store_driver.hpp"
 #include "node/activity/request_recorder_driver.hpp"
@@ -81,7 +82,10 @@ mirror::HttpServerConfig object_http_config(const Config::Objects& config, std::
 ObjectServer::ObjectServer(const boost::asio::any_io_executor& executor, const Deps& deps)
     : table_(executor, deps.table),
       stores_(open_backing_stores(executor, deps)),
-      reads_(deps.shared, table_, stores_, deps.upstream),
+      reads_(deps.shared, table_, stores_,
+             [&upstream = deps.upstream](const std::string& url) {
+               return mirror::url_source(upstream, url, {}, content::Protocol::object);
+             }),
       janitor_(std::make_unique<mirror::s3::BucketJanitor>(
           executor, table_, deps.config.config.objects.upload_expiry,
           [](const std::string& line) { logger(LogModule::objects).info("{}", line); })),
