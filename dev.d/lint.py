@@ -16,13 +16,14 @@ import linters
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 VENV = os.path.join(ROOT, ".deps", "venv", "bin")
-SPOKES = ("gossip", "transfer", "cache", "mirror", "k8s", "objects", "ops")
+SPOKES = ("gossip", "transfer", "cache", "mirror", "k8s", "objects", "ops", "config")
 CORES_ONLY = ("tests/sim", "tests/scenario", "bench/sim")
 FOLDER_FILES_MAX = 32
-# What each module may include besides itself. Only node/ may include all of them.
+# What each module may include besides itself.
 SHARED = ("base", "http", "content")
-MAY_INCLUDE = {"base": (), "http": ("base",), "content": ("base", "http"), "cli": (*SHARED, "mirror"),
-               **dict.fromkeys(SPOKES, SHARED)}
+MAY_INCLUDE = {"base": (), "http": ("base",), "content": ("base", "http"), **dict.fromkeys(SPOKES, SHARED),
+               "node": (*SHARED, *SPOKES), "control": (*SHARED, *SPOKES, "node"),
+               "daemon": (*SHARED, *SPOKES, "node", "control"), "cli": (*SHARED, "mirror", "objects")}
 # `Type Owner::method(` at the start of a line; captures the owner.
 MEMBER_DEFINITION = re.compile(r"^(?:[^\s=(#][^=(\n]*?[ &*])?([A-Z]\w*(?:::[A-Z]\w*)*)::(?:~?\w+|operator[^\w(]+)\(", re.M)
 
@@ -102,7 +103,7 @@ def rule_format(tree):
 
 
 def rule_spokes(tree):
-    """modules include only base, http, content and themselves; the command also mirror"""
+    """modules include only those below them"""
     found = []
     for name in tree.code("src"):
         folder = name.split("/")[1]
@@ -238,6 +239,7 @@ PLANTED = (
     (rule_world, "src/node/distributor_planted.cpp", "// p\n#include <thread>\n", "thread"),
     (rule_cores_include_no_driver, "tests/sim/planted.cpp", '// p\n#include "gossip/udp_driver.hpp"\n', "udp_driver"),
     (rule_spokes, "src/http/planted.hpp", '// p\n#include "content/origin.hpp"\n', "planted.hpp:2"),
+    (rule_spokes, "src/node/planted.hpp", '// p\n#include "control/jobs/job_driver.hpp"\n', "planted.hpp:2"),
     (rule_one_file_per_class, "src/base/planted.cpp", "// p\nstd::vector<int> Table::Row::cells() const {\n", "Table::Row"),
     (rule_folder_size, "src/full/planted.hpp", "// p\n", "src/full: 33"),
     (rule_leading_comment, "src/base/planted.hpp", "#pragma once\n", "planted.hpp"),
@@ -276,7 +278,7 @@ def self_test():
     failures = []
     with tempfile.TemporaryDirectory(prefix="waggle-lint-") as root:
         subprocess.run(["git", "init", "-q", root], check=True)
-        for folder in ("node", *MAY_INCLUDE):
+        for folder in MAY_INCLUDE:
             os.makedirs(os.path.join(root, "src", folder))
         for name in (".clang-format", ".clang-tidy", "ruff.toml"):
             shutil.copy(os.path.join(ROOT, name), root)

@@ -1,4 +1,4 @@
-# The star: base, http and content, then the spokes (each sees only those), then what joins them.
+# Each module uses only those above it; ARCHITECTURE.md says which.
 subdir('base')
 subdir('http')
 subdir('content')
@@ -9,5 +9,8 @@ subdir('mirror')
 subdir('objects')
 subdir('k8s')
 subdir('ops')
+subdir('config')
 subdir('node')
+subdir('control')
+subdir('daemon')
 subdir('cli')

@@ -9,6 +9,7 @@ base_lib = static_library('waggle_base',
   'ids.cpp',
   'msg.cpp',
   'prng.cpp',
+  'text.cpp',
   'user_text.cpp',
   'crypto/identity.cpp',
   'crypto/keys.cpp',
@@ -34,3 +35,13 @@ asio_lib = static_library('waggle_asio',
   include_directories: src_include, implicit_include_directories: false, dependencies: [base_dep, boost_dep, ssl_dep, threads_dep])
 asio_dep = declare_dependency(link_with: asio_lib, compile_args: asio_args,
   dependencies: [boost_dep, ssl_dep, threads_dep])
+
+# Files as people write them.
+files_lib = static_library('waggle_files',
+  'files/json_document.cpp',
+  'files/secret_text.cpp',
+  'files/toml_document.cpp',
+  'io/text_file_driver.cpp',
+  override_options: control_options, implicit_include_directories: false,
+  dependencies: [base_dep, json_dep, toml_dep])
+files_dep = declare_dependency(link_with: files_lib, dependencies: [base_dep])

@@ -1,8 +1,8 @@
 // Image names are read by mirror::ImageName, and registry names by normalize_registry_name.
 #include "cli/arguments.hpp"
 
+#include "base/text.hpp"
 #include "http/auth/registry_name.hpp"
-#include "http/text.hpp"
 #include "http/url.hpp"
 #include "mirror/huggingface/model_reference.hpp"
 #include "mirror/oci/image.hpp"

@@ -1,7 +1,9 @@
 // waggle bench random, scan, pull: the same reads from upstream and through waggle, timed.
 #include "base/crypto/random_source.hpp"
+#include "base/io/text_file_driver.hpp"
 #include "base/limits.hpp"
 #include "base/prng.hpp"
+#include "base/text.hpp"
 #include "base/user_text.hpp"
 #include "cli/arguments.hpp"
 #include "cli/bench_report.hpp"
@@ -14,8 +16,6 @@
 #include "http/client/bounded_body_driver.hpp"
 #include "http/client/upstream_driver.hpp"
 #include "http/error.hpp"
-#include "http/files/text_file_driver.hpp"
-#include "http/text.hpp"
 #include "http/url.hpp"
 #include "mirror/oci/api_paths.hpp"
 #include "mirror/oci/image.hpp"

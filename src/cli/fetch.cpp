@@ -1,11 +1,11 @@
 // Calls of the API with errors a person can act on.
+#include "base/text.hpp"
 #include "cli/api_client_driver.hpp"
 #include "cli/arguments.hpp"
 #include "cli/terminal/progress_driver.hpp"
 #include "cli/terminal/terminal_driver.hpp"
 #include "cli/terminal/terminal_text.hpp"
 #include "cli/verb.hpp"
-#include "http/text.hpp"
 #include "mirror/oci/image.hpp"
 
 #include <fmt/format.h>

@@ -1,4 +1,5 @@
 // The `waggle` command: options, verbs, exit codes.
+#include "base/text.hpp"
 #include "cli/command_line/parser.hpp"
 #include "cli/commands/node_command.hpp"
 #include "cli/get/get_verb.hpp"
@@ -8,7 +9,6 @@
 #include "cli/runtimes/containerd_config.hpp"
 #include "cli/terminal/terminal_driver.hpp"
 #include "cli/verb.hpp"
-#include "http/text.hpp"
 
 #include <fmt/format.h>
 #include <sodium.h>

@@ -61,6 +61,6 @@ cli_lib = static_library('waggle_cli', cli_sources,
   'terminal/progress_line.cpp',
   'terminal/terminal_driver.cpp',
   'terminal/terminal_text.cpp',
-  implicit_include_directories: false,
+  override_options: control_options, implicit_include_directories: false,
   dependencies: [base_dep, mirror_dep, s3_dep, asio_dep, boost_dep, cli11_dep, fmt_dep, json_dep])
 cli_dep = declare_dependency(link_with: cli_lib, dependencies: [base_dep, mirror_dep, s3_dep, fmt_dep, json_dep])

@@ -1,7 +1,7 @@
 // IPv4 blocks are kept in the IPv4-mapped form, as endpoints are.
 #include "http/cidr.hpp"
 
-#include "http/text.hpp"
+#include "base/text.hpp"
 
 namespace waggle::mirror {
 

@@ -1,7 +1,7 @@
 // The C library formats and parses them.
 #include "http/date.hpp"
 
-#include "http/text.hpp"
+#include "base/text.hpp"
 
 #include <array>
 #include <ctime>

@@ -2,7 +2,7 @@
 // anyway, and a registry that is asked in turn may read them as signed.
 #include "http/range.hpp"
 
-#include "http/text.hpp"
+#include "base/text.hpp"
 
 #include <algorithm>
 #include <limits>

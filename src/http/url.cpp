@@ -1,7 +1,7 @@
 // Boost.URL does the grammar; this file adds defaults and refuses what a registry never sends.
 #include "http/url.hpp"
 
-#include "http/text.hpp"
+#include "base/text.hpp"
 
 #include <boost/url.hpp>
 

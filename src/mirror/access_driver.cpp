@@ -2,9 +2,9 @@
 #include "mirror/access_driver.hpp"
 
 #include "base/io/async_driver.hpp"
+#include "base/text.hpp"
 #include "http/client/upstream_size_driver.hpp"
 #include "http/error.hpp"
-#include "http/text.hpp"
 #include "mirror/oci/api_paths.hpp"
 #include "mirror/oci/oci_origin_driver.hpp"
 

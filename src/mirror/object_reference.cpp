@@ -2,7 +2,7 @@
 #include "mirror/object_reference.hpp"
 
 #include "base/digest.hpp"
-#include "http/text.hpp"
+#include "base/text.hpp"
 #include "http/url.hpp"
 #include "mirror/oci/image.hpp"
 

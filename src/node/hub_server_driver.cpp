@@ -4,8 +4,8 @@
 #include "base/io/async_driver.hpp"
 #include "node/activity/request_recorder_driver.hpp"
 #include "node/blobs/fetch_driver.hpp"
-#include "node/config/secret_files_driver.hpp"
-#include "node/config/settings_driver.hpp"
+#include "node/settings/secret_files_driver.hpp"
+#include "node/settings/settings_driver.hpp"
 #include "node/system/log_driver.hpp"
 
 #include <utility>

@@ -1,10 +1,10 @@
 // The Hugging Face mirror: its HTTP server, its handler and the cluster's client of the Hub.
 #pragma once
 
+#include "config/config.hpp"
 #include "http/server/http_server_driver.hpp"
 #include "mirror/huggingface/hub_client_driver.hpp"
 #include "mirror/huggingface/hub_handler_driver.hpp"
-#include "node/config/config.hpp"
 #include "ops/metrics.hpp"
 
 #include <boost/asio/any_io_executor.hpp>

@@ -1,30 +1,15 @@
-# What joins the spokes: the distributor (a core), then the drivers of the daemon.
+# What joins the modules: the distributor (a core), then the drivers of a node.
 node_core_lib = static_library('waggle_node_core',
   'distributor.cpp',
   'access/provenance.cpp',
   'access/provenance_format.cpp',
   'access/provenance_table.cpp',
-  'admin/config_changes.cpp',
-  'admin/key_rotation.cpp',
   'blobs/early_bytes.cpp',
   'blobs/fetch/read_batching.cpp',
   'blobs/read_activity.cpp',
   'blobs/read_cursor.cpp',
   'blobs/swarm_progress.cpp',
-  'config/address_text.cpp',
-  'config/address_validation.cpp',
-  'config/bucket_validation.cpp',
-  'config/config.cpp',
-  'config/config_note.cpp',
-  'config/config_reader.cpp',
-  'config/config_value.cpp',
-  'config/environment.cpp',
-  'config/key_spec.cpp',
-  'config/registry_validation.cpp',
-  'config/validation.cpp',
-  'config/yaml_document.cpp',
   'join/hint_book.cpp',
-  'join/join_hint.cpp',
   'names/lookup_asker.cpp',
   'names/lookup_message.cpp',
   'names/lookup_registrar.cpp',
@@ -32,9 +17,9 @@ node_core_lib = static_library('waggle_node_core',
   'system/log_limiter.cpp',
   'system/told_log.cpp',
   override_options: core_options, implicit_include_directories: false,
-  dependencies: [base_dep, http_core_dep, gossip_core_dep, transfer_core_dep, cache_core_dep, yaml_dep, xxhash_dep])
-node_core_dep = declare_dependency(link_with: [node_core_lib, content_lib],
-  dependencies: [base_dep, http_core_dep, gossip_core_dep, transfer_core_dep, cache_core_dep, xxhash_dep])
+  dependencies: [content_dep, gossip_core_dep, transfer_core_dep, cache_core_dep, config_dep, xxhash_dep])
+node_core_dep = declare_dependency(link_with: node_core_lib, dependencies: [content_dep, gossip_core_dep, transfer_core_dep, cache_core_dep, config_dep, xxhash_dep])
+
 # gRPC for one question of containerd's: its library is as large as waggled.
 names_deps = []
 names_sources = files('names/no_image_names_driver.cpp')
@@ -53,26 +38,18 @@ if grpc_dep.found() and protobuf_dep.found() and protoc.found() and grpc_plugin.
     dependencies: [grpc_dep, protobuf_dep])
   names_sources = files('names/image_names_driver.cpp')
 endif
-subdir('objects')
-node_sources = []
-foreach folder : ['activity', 'commands', 'doctor', 'explain', 'jobs']
-  subdir(folder)
-endforeach
-node_lib = static_library('waggle_node', names_sources, node_sources, object_table_sources,
+
+node_deps = [node_core_dep, config_dep, gossip_dep, transfer_dep, cache_dep, watch_dep, mirror_dep, objects_dep,
+  object_table_dep, k8s_dep, ops_core_dep, spdlog_dep, fmt_dep, json_dep, names_deps]
+node_lib = static_library('waggle_node', names_sources,
   'content_commands_driver.cpp',
   'content_path_driver.cpp',
   'core_loop_driver.cpp',
-  'daemon_driver.cpp',
   'hub_server_driver.cpp',
   'mirror_server_driver.cpp',
   'access/access_gate_driver.cpp',
   'access/holder_queries_driver.cpp',
   'access/provenance_store_driver.cpp',
-  'admin/admin_server_driver.cpp',
-  'admin/admin_service_driver.cpp',
-  'admin/key_views.cpp',
-  'admin/reload_driver.cpp',
-  'admin/status_views.cpp',
   'blobs/blob_writers_driver.cpp',
   'blobs/checked_reader.cpp',
   'blobs/content_driver.cpp',
@@ -86,28 +63,49 @@ node_lib = static_library('waggle_node', names_sources, node_sources, object_tab
   'blobs/swarm_reader_driver.cpp',
   'blobs/swarm_table_driver.cpp',
   'blobs/trickle_driver.cpp',
-  'config/core_config.cpp',
-  'config/loader_driver.cpp',
-  'config/machine_check_driver.cpp',
-  'config/secret_files_driver.cpp',
-  'config/settings_driver.cpp',
-  'config/user_file_driver.cpp',
+  'names/cluster_lookups_driver.cpp',
+  'names/cluster_names.cpp',
+  'names/kept_names_driver.cpp',
+  'network/cluster_setup_driver.cpp',
+  'network/join_attempts.cpp',
+  'network/peer_network_driver.cpp',
+  'network/transfer_links_driver.cpp',
+  'objects/drain_control_driver.cpp',
+  'objects/journal_file_driver.cpp',
+  'objects/object_server_driver.cpp',
+  'objects/object_table_driver.cpp',
+  'objects/peer_calls_driver.cpp',
+  'objects/replica_copies_driver.cpp',
+  'objects/replica_restorer_driver.cpp',
+  'objects/upload_spools_driver.cpp',
+  'objects/upload_writers_driver.cpp',
+  implicit_include_directories: false, dependencies: node_deps)
+# What starts, joins and watches a node moves no payload.
+node_upkeep_lib = static_library('waggle_node_upkeep',
+  'activity/activity.cpp',
+  'activity/activity_driver.cpp',
+  'activity/content_names.cpp',
+  'activity/downloads.cpp',
+  'activity/event_log.cpp',
+  'activity/event_text.cpp',
+  'activity/failure_table.cpp',
+  'activity/member_watch.cpp',
   'join/address_driver.cpp',
   'join/address_watch_driver.cpp',
   'join/discovery_driver.cpp',
   'join/hints_driver.cpp',
   'join/kubernetes_driver.cpp',
-  'names/cluster_lookups_driver.cpp',
-  'names/cluster_names.cpp',
-  'names/kept_names_driver.cpp',
-  'network/cluster_setup_driver.cpp',
-  'network/peer_network_driver.cpp',
-  'network/transfer_links_driver.cpp',
-  'objects/object_server_driver.cpp',
+  'settings/core_config.cpp',
+  'settings/loader_driver.cpp',
+  'settings/machine_check_driver.cpp',
+  'settings/secret_files_driver.cpp',
+  'settings/settings_driver.cpp',
+  'settings/user_file_driver.cpp',
   'store/containerd_watch_driver.cpp',
   'store/data_store_driver.cpp',
   'store/recovery_driver.cpp',
   'store/scrub_driver.cpp',
+  'store/verify_driver.cpp',
   'system/activation_driver.cpp',
   'system/lifecycle_driver.cpp',
   'system/listeners_driver.cpp',
@@ -116,7 +114,5 @@ node_lib = static_library('waggle_node', names_sources, node_sources, object_tab
   'system/persistent_state_driver.cpp',
   'system/state_files_driver.cpp',
   'system/told_log_driver.cpp',
-  implicit_include_directories: false,
-  dependencies: [node_core_dep, gossip_dep, transfer_dep, cache_dep, watch_dep, mirror_dep, buckets_dep, objects_dep, k8s_dep, ops_core_dep, asio_dep, spdlog_dep, fmt_dep, json_dep, names_deps])
-node_dep = declare_dependency(link_with: node_lib,
-  dependencies: [node_core_dep, gossip_dep, transfer_dep, cache_dep, watch_dep, mirror_dep, buckets_dep, objects_dep, k8s_dep, ops_core_dep, asio_dep, spdlog_dep, fmt_dep, names_deps])
+  override_options: control_options, implicit_include_directories: false, dependencies: node_deps)
+node_dep = declare_dependency(link_with: [node_lib, node_upkeep_lib], dependencies: node_deps)

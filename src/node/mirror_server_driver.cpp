@@ -4,7 +4,7 @@
 #include "mirror/overlaybd/blob_url.hpp"
 #include "node/activity/request_recorder_driver.hpp"
 #include "node/blobs/fetch_driver.hpp"
-#include "node/config/settings_driver.hpp"
+#include "node/settings/settings_driver.hpp"
 #include "node/system/log_driver.hpp"
 
 #include <string>

@@ -2,6 +2,7 @@
 // through the interfaces of src/content.
 #pragma once
 
+#include "config/config.hpp"
 #include "content/blob_store.hpp"
 #include "content/name_service.hpp"
 #include "http/client/upstream_driver.hpp"
@@ -10,7 +11,6 @@
 #include "mirror/oci/oci_driver.hpp"
 #include "mirror/oci/registry_client_driver.hpp"
 #include "mirror/overlaybd/blobs_driver.hpp"
-#include "node/config/config.hpp"
 #include "ops/metrics.hpp"
 
 #include <boost/asio/any_io_executor.hpp>

@@ -1,7 +1,7 @@
 // A command's parameters and words.
 #include "ops/commands.hpp"
 
-#include "http/text.hpp"
+#include "base/text.hpp"
 
 #include <algorithm>
 #include <array>

@@ -1,7 +1,7 @@
 // Whatever cannot be attributed to an open protocol is hidden.
 #include "ops/redaction.hpp"
 
-#include "http/text.hpp"
+#include "base/text.hpp"
 #include "ops/http_api.hpp"
 
 #include <algorithm>

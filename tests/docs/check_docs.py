@@ -100,7 +100,7 @@ def source(root, pattern):
 
 
 def accepted_keys(root):
-    keys = set(re.findall(r'\badd\(\s*"([\w.]+)",', source(root, "src/node/**/config.cpp")))
+    keys = set(re.findall(r'\badd\(\s*"([\w.]+)",', source(root, "src/config/config.cpp")))
     if not keys:
         raise MissingInputError("the configuration parser registers no key")
     return keys

@@ -1,6 +1,6 @@
 // The aws-chunked framing of an S3 request's body.
 #include "target.hpp"
-#include "unit/mirror/s3/signed_examples.hpp"
+#include "unit/objects/s3/signed_examples.hpp"
 
 namespace waggle::fuzz {
 namespace {

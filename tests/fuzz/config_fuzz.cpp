@@ -1,5 +1,5 @@
 // The configuration: YAML and environment.
-#include "node/config/config.hpp"
+#include "config/config.hpp"
 #include "target.hpp"
 
 namespace waggle::fuzz {

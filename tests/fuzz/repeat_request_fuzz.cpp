@@ -1,6 +1,6 @@
 // Requests that a lane answers without the full parser: it has to be sure of them.
+#include "base/text.hpp"
 #include "http/server/repeat_request.hpp"
-#include "http/text.hpp"
 #include "target.hpp"
 
 namespace waggle::fuzz {

@@ -1,8 +1,8 @@
 // The XML documents that S3 clients and stores send.
-#include "mirror/s3/listing.hpp"
-#include "mirror/s3/multipart.hpp"
-#include "mirror/s3/xml.hpp"
-#include "mirror/s3/xml_document.hpp"
+#include "objects/s3/listing.hpp"
+#include "objects/s3/multipart.hpp"
+#include "objects/s3/xml.hpp"
+#include "objects/s3/xml_document.hpp"
 #include "target.hpp"
 
 namespace waggle::fuzz {

@@ -1,10 +1,10 @@
 // The target, headers and signature of an S3 request.
-#include "mirror/s3/access_keys.hpp"
-#include "mirror/s3/body_checks.hpp"
-#include "mirror/s3/conditions.hpp"
-#include "mirror/s3/multipart.hpp"
+#include "objects/s3/access_keys.hpp"
+#include "objects/s3/body_checks.hpp"
+#include "objects/s3/conditions.hpp"
+#include "objects/s3/multipart.hpp"
 #include "target.hpp"
-#include "unit/mirror/s3/signed_examples.hpp"
+#include "unit/objects/s3/signed_examples.hpp"
 
 namespace waggle::fuzz {
 namespace {

@@ -3,12 +3,12 @@
 #include "base/crypto/keys.hpp"
 #include "base/digest.hpp"
 #include "base/endpoint.hpp"
+#include "base/files/secret_text.hpp"
 #include "base/ids.hpp"
 #include "base/msg.hpp"
 #include "base/user_text.hpp"
-#include "http/files/secret_text.hpp"
-#include "node/config/address_text.hpp"
-#include "node/config/config_value.hpp"
+#include "config/address_text.hpp"
+#include "config/config_value.hpp"
 #include "target.hpp"
 
 namespace waggle::fuzz {

@@ -1,8 +1,8 @@
 // URLs of clients and registries: what a redirect names, what `ns=` and configuration keys hold.
 #include "base/endpoint.hpp"
+#include "base/text.hpp"
 #include "http/cidr.hpp"
 #include "http/client/host_policy.hpp"
-#include "http/text.hpp"
 #include "http/url.hpp"
 #include "target.hpp"
 

@@ -2,7 +2,7 @@
 // tests only; what each lie costs the others: docs/design/verification.md.
 #pragma once
 
-#include "node/daemon_driver.hpp"
+#include "daemon/daemon_driver.hpp"
 
 #include <boost/asio/steady_timer.hpp>
 

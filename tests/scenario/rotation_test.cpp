@@ -1,6 +1,6 @@
 // The cluster key changes under traffic: nobody who has the keys is lost, whoever lacks the new one
 // is known by name before it is cut off.
-#include "node/admin/key_rotation.hpp"
+#include "control/admin/key_rotation.hpp"
 #include "sim/simulator.hpp"
 
 #include <doctest/doctest.h>

@@ -27,7 +27,7 @@ worlds_lib = static_library('waggle_sim_worlds',
   'worlds/swarm_world.cpp',
   include_directories: include_directories('..'), override_options: core_options, implicit_include_directories: false,
   dependencies: [base_dep, node_core_dep, fmt_dep])
-sim_dep = declare_dependency(link_with: [worlds_lib, sim_lib], include_directories: include_directories('..'), dependencies: [base_dep, node_core_dep])
+sim_dep = declare_dependency(link_with: [worlds_lib, sim_lib], include_directories: include_directories('..'), dependencies: [base_dep, control_core_dep])
 
 # Random runs by seed: ./dev sim, ./dev soak.
 executable('storm', 'storm.cpp', dependencies: [sim_dep])

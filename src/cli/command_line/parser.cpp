@@ -1,8 +1,8 @@
 // Runs with CLI11 2.1 and later.
 #include "cli/command_line/parser.hpp"
 
+#include "base/text.hpp"
 #include "cli/arguments.hpp"
-#include "http/text.hpp"
 #include "http/url.hpp"
 
 #include <fmt/format.h>

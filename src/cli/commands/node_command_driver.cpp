@@ -2,13 +2,13 @@
 // been restarted since an upgrade also has. All else goes to /api/v1/commands.
 #include "cli/commands/node_command.hpp"
 
+#include "base/text.hpp"
 #include "cli/arguments.hpp"
 #include "cli/commands/progress_table.hpp"
 #include "cli/get/hub_home_driver.hpp"
 #include "cli/table.hpp"
 #include "cli/terminal/progress_driver.hpp"
 #include "cli/terminal/terminal_driver.hpp"
-#include "http/text.hpp"
 #include "http/url.hpp"
 #include "mirror/huggingface/model_reference.hpp"
 #include "mirror/object_reference.hpp"

@@ -1,11 +1,11 @@
 // Reads the argument, and hands it to the function for its kind.
 #include "cli/get/get_verb.hpp"
 
+#include "base/text.hpp"
 #include "cli/arguments.hpp"
 #include "cli/command_line/parser.hpp"
 #include "cli/get/get_options.hpp"
 #include "cli/terminal/terminal_driver.hpp"
-#include "http/text.hpp"
 
 #include <CLI/CLI.hpp>
 

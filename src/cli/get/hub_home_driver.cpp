@@ -1,10 +1,10 @@
 // A variable that is set but empty counts as unset.
 #include "cli/get/hub_home_driver.hpp"
 
+#include "base/files/secret_text.hpp"
 #include "base/io/read_file_driver.hpp"
 #include "base/limits.hpp"
-#include "http/files/secret_text.hpp"
-#include "http/text.hpp"
+#include "base/text.hpp"
 #include "mirror/huggingface/snapshot_directory_driver.hpp"
 
 #include <pwd.h>

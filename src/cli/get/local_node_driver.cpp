@@ -2,9 +2,9 @@
 #include "cli/get/local_node_driver.hpp"
 
 #include "base/endpoint.hpp"
+#include "base/text.hpp"
 #include "cli/api_client_driver.hpp"
 #include "cli/arguments.hpp"
-#include "http/text.hpp"
 
 #include <fmt/format.h>
 

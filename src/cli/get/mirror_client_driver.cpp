@@ -1,10 +1,10 @@
 // The pause after a failure starts at 0.1 s and doubles.
 #include "cli/get/mirror_client_driver.hpp"
 
+#include "base/text.hpp"
 #include "http/range.hpp"
-#include "http/text.hpp"
 #include "mirror/huggingface/hub_document.hpp"
-#include "mirror/s3/listing.hpp"
+#include "objects/s3/listing.hpp"
 
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>

@@ -2,7 +2,7 @@
 #include "cli/get/mirror_connection_driver.hpp"
 
 #include "base/limits.hpp"
-#include "http/text.hpp"
+#include "base/text.hpp"
 
 #include <unistd.h>
 #include <boost/asio/connect.hpp>

@@ -6,7 +6,7 @@
 #include "base/bytes.hpp"
 #include "base/error.hpp"
 #include "http/url.hpp"
-#include "mirror/s3/signer.hpp"
+#include "objects/s3/signer.hpp"
 
 #include <chrono>
 #include <cstdint>

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "cli/get/mirror_client_driver.hpp"
-#include "mirror/s3/listing.hpp"
+#include "objects/s3/listing.hpp"
 
 #include <functional>
 #include <string>

@@ -1,8 +1,8 @@
 // From the TOML tree to the few values that matter.
 #include "cli/runtimes/containerd_config.hpp"
 
-#include "http/files/toml_document.hpp"
-#include "http/text.hpp"
+#include "base/files/toml_document.hpp"
+#include "base/text.hpp"
 
 #include <fmt/format.h>
 

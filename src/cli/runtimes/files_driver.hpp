@@ -2,7 +2,7 @@
 #pragma once
 
 #include "base/error.hpp"
-#include "http/files/text_file_driver.hpp"
+#include "base/io/text_file_driver.hpp"
 
 #include <filesystem>
 #include <string>

@@ -1,9 +1,9 @@
 // containerd uses a directory's hosts.toml if it is valid, else its *.crt, *.cert and *.key files.
 // containerd 1.x also rejects a file without a `host` table, which waggle's table would make valid.
 #include "cli/runtimes/host_route.hpp"
-#include "http/text.hpp"
+#include "base/text.hpp"
 
-#include "http/files/toml_document.hpp"
+#include "base/files/toml_document.hpp"
 
 #include <fmt/format.h>
 

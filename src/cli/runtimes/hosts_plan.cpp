@@ -2,8 +2,8 @@
 // settings. A new `_default` hides all later roots, so each of their registries gets a directory.
 #include "cli/runtimes/hosts_plan.hpp"
 
+#include "base/files/toml_document.hpp"
 #include "cli/runtimes/host_route.hpp"
-#include "http/files/toml_document.hpp"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>

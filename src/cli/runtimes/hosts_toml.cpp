@@ -1,9 +1,9 @@
 // Ours stands between two comment lines, which is how it is found again.
 #include "cli/runtimes/hosts_toml.hpp"
 
+#include "base/files/toml_document.hpp"
+#include "base/text.hpp"
 #include "cli/runtimes/containerd_config.hpp"
-#include "http/files/toml_document.hpp"
-#include "http/text.hpp"
 
 #include <fmt/format.h>
 

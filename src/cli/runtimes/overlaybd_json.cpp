@@ -2,9 +2,9 @@
 // since the library does not tell.
 #include "cli/runtimes/overlaybd_json.hpp"
 
+#include "base/files/json_document.hpp"
+#include "base/text.hpp"
 #include "base/user_text.hpp"
-#include "http/files/json_document.hpp"
-#include "http/text.hpp"
 
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>

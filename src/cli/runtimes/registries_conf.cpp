@@ -1,7 +1,7 @@
 // Keys that waggle does not know are kept, so that a copied entry loses nothing.
 #include "cli/runtimes/registries_conf.hpp"
-#include "http/files/json_document.hpp"
-#include "http/text.hpp"
+#include "base/files/json_document.hpp"
+#include "base/text.hpp"
 
 #include <algorithm>
 

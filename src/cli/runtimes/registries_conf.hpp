@@ -3,7 +3,7 @@
 // Source: containers-registries.conf(5), containers-policy.json(5).
 #pragma once
 
-#include "http/files/toml_document.hpp"
+#include "base/files/toml_document.hpp"
 
 #include <map>
 #include <optional>

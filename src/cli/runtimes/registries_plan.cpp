@@ -1,6 +1,6 @@
 // One entry per registry, one per longer prefix below it, and one per known other port of its host.
 #include "cli/runtimes/registries_plan.hpp"
-#include "http/text.hpp"
+#include "base/text.hpp"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>

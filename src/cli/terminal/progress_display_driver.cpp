@@ -1,9 +1,9 @@
 // Lines are cut to the terminal's size, because wrapped or scrolled ones could not be erased.
 #include "cli/terminal/progress_display_driver.hpp"
 
+#include "base/text.hpp"
 #include "base/user_text.hpp"
 #include "cli/terminal/terminal_text.hpp"
-#include "http/text.hpp"
 
 #include <unistd.h>
 

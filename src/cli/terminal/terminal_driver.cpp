@@ -1,9 +1,9 @@
 // Standard error has one progress area, so its state belongs to the process.
 #include "cli/terminal/terminal_driver.hpp"
 
+#include "base/text.hpp"
 #include "base/user_text.hpp"
 #include "cli/terminal/terminal_text.hpp"
-#include "http/text.hpp"
 
 #include <fmt/format.h>
 #include <poll.h>

@@ -3,7 +3,7 @@
 #include "http/auth/auth_challenge.hpp"
 
 #include "base/bytes.hpp"
-#include "http/text.hpp"
+#include "base/text.hpp"
 
 #include <nlohmann/json.hpp>
 

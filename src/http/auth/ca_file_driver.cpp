@@ -2,8 +2,8 @@
 #include "http/auth/ca_file_driver.hpp"
 
 #include "base/bytes.hpp"
+#include "base/io/text_file_driver.hpp"
 #include "base/user_text.hpp"
-#include "http/files/text_file_driver.hpp"
 
 #include <openssl/err.h>
 #include <openssl/x509.h>

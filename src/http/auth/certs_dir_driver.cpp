@@ -1,9 +1,9 @@
 // Directory names, Docker's file names and containerd's hosts.toml.
 #include "http/auth/certs_dir_driver.hpp"
 
+#include "base/files/toml_document.hpp"
+#include "base/io/text_file_driver.hpp"
 #include "http/auth/registry_endpoint.hpp"
-#include "http/files/text_file_driver.hpp"
-#include "http/files/toml_document.hpp"
 
 #include <filesystem>
 #include <set>

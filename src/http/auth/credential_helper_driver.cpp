@@ -2,8 +2,8 @@
 #include "http/auth/credential_helper_driver.hpp"
 
 #include "base/io/descriptor_driver.hpp"
+#include "base/text.hpp"
 #include "http/error.hpp"
-#include "http/text.hpp"
 
 #include <fcntl.h>
 #include <poll.h>

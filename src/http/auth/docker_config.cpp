@@ -2,8 +2,8 @@
 #include "http/auth/docker_config.hpp"
 
 #include "base/bytes.hpp"
-#include "http/files/json_document.hpp"
-#include "http/text.hpp"
+#include "base/files/json_document.hpp"
+#include "base/text.hpp"
 
 #include <nlohmann/json.hpp>
 

@@ -1,7 +1,7 @@
 // A port is kept even if it is 443: to container clients "host:443" and "host" are two registries.
 #include "http/auth/registry_name.hpp"
 
-#include "http/text.hpp"
+#include "base/text.hpp"
 #include "http/url.hpp"
 
 #include <algorithm>

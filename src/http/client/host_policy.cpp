@@ -2,8 +2,8 @@
 // them.
 #include "http/client/host_policy.hpp"
 
+#include "base/text.hpp"
 #include "http/cidr.hpp"
-#include "http/text.hpp"
 
 #include <algorithm>
 #include <array>

@@ -3,9 +3,9 @@
 #include "http/client/proxy.hpp"
 
 #include "base/endpoint.hpp"
+#include "base/text.hpp"
 #include "http/auth/auth_challenge.hpp"
 #include "http/cidr.hpp"
-#include "http/text.hpp"
 
 #include <algorithm>
 

@@ -3,8 +3,8 @@
 #include "http/client/upstream_connection_driver.hpp"
 
 #include "base/limits.hpp"
+#include "base/text.hpp"
 #include "http/callback_gate_driver.hpp"
-#include "http/text.hpp"
 
 #include <boost/asio/buffer.hpp>
 #include <boost/asio/ssl/error.hpp>

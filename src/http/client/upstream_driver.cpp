@@ -2,8 +2,8 @@
 #include "http/client/upstream_driver.hpp"
 
 #include "base/io/async_driver.hpp"
+#include "base/text.hpp"
 #include "http/client/upstream_request_driver.hpp"
-#include "http/text.hpp"
 
 #include <cstdlib>
 

@@ -3,10 +3,10 @@
 
 #include "base/io/async_driver.hpp"
 #include "base/limits.hpp"
+#include "base/text.hpp"
 #include "http/auth/login_sequence_driver.hpp"
 #include "http/client/upstream_body.hpp"
 #include "http/client/upstream_channel_driver.hpp"
-#include "http/text.hpp"
 
 #include <ctime>
 

@@ -2,7 +2,7 @@
 #include "http/server/browser_guard.hpp"
 
 #include "base/endpoint.hpp"
-#include "http/text.hpp"
+#include "base/text.hpp"
 #include "http/url.hpp"
 
 #include <algorithm>

@@ -3,10 +3,10 @@
 #include "http/server/http_connection_driver.hpp"
 
 #include "base/assert.hpp"
+#include "base/text.hpp"
 #include "http/callback_gate_driver.hpp"
 #include "http/error.hpp"
 #include "http/server/server_certificate_driver.hpp"
-#include "http/text.hpp"
 
 #include <boost/asio/bind_cancellation_slot.hpp>
 #include <boost/asio/buffer.hpp>

@@ -5,11 +5,11 @@
 #include "base/crypto/random_source.hpp"
 #include "base/io/descriptor_driver.hpp"
 #include "base/io/socket_address_driver.hpp"
+#include "base/text.hpp"
 #include "http/callback_gate_driver.hpp"
 #include "http/cidr.hpp"
 #include "http/server/http_connection_driver.hpp"
 #include "http/server/server_certificate_driver.hpp"
-#include "http/text.hpp"
 
 #include <boost/asio/basic_socket_acceptor.hpp>
 #include <boost/asio/co_spawn.hpp>

@@ -1,8 +1,8 @@
 // One pass over the head, line by line.
 #include "http/server/repeat_request.hpp"
 
+#include "base/text.hpp"
 #include "http/server/browser_guard.hpp"
-#include "http/text.hpp"
 
 #include <algorithm>
 #include <array>

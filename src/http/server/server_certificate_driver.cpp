@@ -3,8 +3,8 @@
 
 #include "base/bytes.hpp"
 #include "base/digest.hpp"
+#include "base/io/text_file_driver.hpp"
 #include "base/user_text.hpp"
-#include "http/files/text_file_driver.hpp"
 
 #include <openssl/err.h>
 #include <openssl/pem.h>

@@ -2,9 +2,9 @@
 #include "mirror/huggingface/hub_endpoint_driver.hpp"
 
 #include "base/limits.hpp"
+#include "base/text.hpp"
 #include "http/client/bounded_body_driver.hpp"
 #include "http/client/upstream_channel_driver.hpp"
-#include "http/text.hpp"
 #include "mirror/huggingface/hub_route.hpp"
 #include "mirror/huggingface/hub_text.hpp"
 

@@ -2,9 +2,9 @@
 // and never redirects, because that is the only form that all versions of the clients treat alike.
 #pragma once
 
+#include "content/blob_answer_driver.hpp"
 #include "content/blob_store.hpp"
 #include "http/server/http_server_driver.hpp"
-#include "mirror/blob_answer_driver.hpp"
 #include "mirror/huggingface/hub_client_driver.hpp"
 
 #include <boost/asio/awaitable.hpp>

@@ -4,8 +4,8 @@
 
 #include "content/blob_store.hpp"
 #include "content/shared_lookups.hpp"
+#include "content/small_blobs_driver.hpp"
 #include "mirror/huggingface/hub_endpoint_driver.hpp"
-#include "mirror/small_blobs_driver.hpp"
 
 #include <boost/asio/awaitable.hpp>
 

@@ -2,8 +2,8 @@
 #include "mirror/huggingface/hub_proxy_driver.hpp"
 
 #include "base/limits.hpp"
+#include "base/text.hpp"
 #include "http/client/bounded_body_driver.hpp"
-#include "http/text.hpp"
 #include "mirror/huggingface/hub_document.hpp"
 #include "mirror/huggingface/hub_route.hpp"
 #include "mirror/huggingface/hub_text.hpp"

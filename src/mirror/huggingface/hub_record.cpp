@@ -1,7 +1,7 @@
 // The media type of the name holds "STATUS,COMMIT,ERROR CODE,GIT SHA1".
 #include "mirror/huggingface/hub_record.hpp"
 
-#include "http/text.hpp"
+#include "base/text.hpp"
 #include "mirror/huggingface/hub_route.hpp"
 
 #include <openssl/evp.h>

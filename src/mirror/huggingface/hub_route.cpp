@@ -2,7 +2,7 @@
 #include "mirror/huggingface/hub_route.hpp"
 
 #include "base/bytes.hpp"
-#include "http/text.hpp"
+#include "base/text.hpp"
 #include "http/url.hpp"
 
 #include <algorithm>

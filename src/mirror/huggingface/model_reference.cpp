@@ -2,7 +2,7 @@
 #include "mirror/huggingface/model_reference.hpp"
 
 #include "base/bytes.hpp"
-#include "http/text.hpp"
+#include "base/text.hpp"
 #include "http/url.hpp"
 
 #include <boost/url/pct_string_view.hpp>

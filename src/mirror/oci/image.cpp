@@ -2,8 +2,8 @@
 #include "mirror/oci/image.hpp"
 
 #include "base/digest.hpp"
+#include "base/text.hpp"
 #include "http/auth/registry_name.hpp"
-#include "http/text.hpp"
 #include "mirror/oci/router.hpp"
 
 #include <sodium.h>

@@ -2,7 +2,7 @@
 #include "mirror/oci/oci.hpp"
 
 #include "base/limits.hpp"
-#include "http/text.hpp"
+#include "base/text.hpp"
 
 #include <nlohmann/json.hpp>
 

@@ -4,10 +4,10 @@
 #pragma once
 
 #include "base/time.hpp"
+#include "content/blob_answer_driver.hpp"
 #include "content/blob_store.hpp"
 #include "http/server/http_server_driver.hpp"
 #include "mirror/access_driver.hpp"
-#include "mirror/blob_answer_driver.hpp"
 #include "mirror/oci/pull_hints.hpp"
 #include "mirror/oci/registries.hpp"
 

@@ -1,7 +1,7 @@
 // Segments from the end of the path, as in router.cpp.
 #include "mirror/overlaybd/blob_url.hpp"
 
-#include "http/text.hpp"
+#include "base/text.hpp"
 #include "http/url.hpp"
 
 #include <algorithm>

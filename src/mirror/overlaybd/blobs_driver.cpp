@@ -2,9 +2,9 @@
 #include "mirror/overlaybd/blobs_driver.hpp"
 
 #include "base/limits.hpp"
+#include "content/segments/shared_objects_driver.hpp"
 #include "mirror/overlaybd/blob_url.hpp"
 #include "mirror/overlaybd/url_origin_driver.hpp"
-#include "mirror/segments/shared_objects_driver.hpp"
 
 #include <nlohmann/json.hpp>
 

@@ -4,11 +4,11 @@
 #pragma once
 
 #include "base/time.hpp"
+#include "content/blob_answer_driver.hpp"
 #include "content/blob_store.hpp"
 #include "http/client/upstream_driver.hpp"
 #include "http/server/http_server_driver.hpp"
 #include "mirror/access_driver.hpp"
-#include "mirror/blob_answer_driver.hpp"
 
 namespace waggle::mirror {
 

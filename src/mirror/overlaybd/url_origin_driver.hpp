@@ -2,7 +2,7 @@
 #pragma once
 
 #include "content/origin_driver.hpp"
-#include "mirror/segments/object_source_driver.hpp"
+#include "content/segments/object_source_driver.hpp"
 
 #include <string>
 

@@ -2,8 +2,8 @@
 #include "node/activity/activity_driver.hpp"
 
 #include "base/io/async_driver.hpp"
+#include "content/small_blobs_driver.hpp"
 #include "http/server/http_server_driver.hpp"
-#include "mirror/small_blobs_driver.hpp"
 #include "node/core_loop_driver.hpp"
 #include "node/system/log_driver.hpp"
 #include "node/system/state_files_driver.hpp"

@@ -2,7 +2,7 @@
 // log.
 #pragma once
 
-#include "mirror/blob_answer_driver.hpp"
+#include "content/blob_answer_driver.hpp"
 #include "node/activity/activity.hpp"
 #include "node/system/log_driver.hpp"
 #include "node/system/log_limiter.hpp"

@@ -6,11 +6,11 @@
 #include "node/access/deferred_reader.hpp"
 #include "node/activity/activity.hpp"
 #include "node/blobs/checked_reader.hpp"
+#include "node/blobs/fetch/bench_origin.hpp"
 #include "node/blobs/local_reader_driver.hpp"
 #include "node/blobs/mending_reader.hpp"
 #include "node/blobs/origin_reader_driver.hpp"
 #include "node/blobs/swarm_reader_driver.hpp"
-#include "node/commands/bench_origin.hpp"
 #include "transfer/swarm/scope.hpp"
 #include "transfer/swarm/transient.hpp"
 

@@ -2,6 +2,7 @@
 // and passes the exchange's events on to the readers.
 #pragma once
 
+#include "config/config.hpp"
 #include "content/blob_store.hpp"
 #include "content/shared_lookups.hpp"
 #include "node/access/access_gate_driver.hpp"
@@ -10,7 +11,6 @@
 #include "node/blobs/payload_driver.hpp"
 #include "node/blobs/read_activity.hpp"
 #include "node/blobs/swarm_table_driver.hpp"
-#include "node/config/config.hpp"
 #include "node/distributor.hpp"
 #include "ops/metrics.hpp"
 

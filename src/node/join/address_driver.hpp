@@ -3,7 +3,7 @@
 
 #include "base/endpoint.hpp"
 #include "base/io/udp_socket_driver.hpp"
-#include "node/join/join_hint.hpp"
+#include "config/join_hint.hpp"
 
 #include <optional>
 #include <string>

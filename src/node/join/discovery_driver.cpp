@@ -2,9 +2,9 @@
 #include "node/join/discovery_driver.hpp"
 
 #include "base/io/async_driver.hpp"
-#include "node/config/core_config.hpp"
 #include "node/core_loop_driver.hpp"
 #include "node/join/address_driver.hpp"
+#include "node/settings/core_config.hpp"
 #include "ops/metrics.hpp"
 
 #include <boost/asio/co_spawn.hpp>

@@ -5,7 +5,7 @@
 #include "base/endpoint.hpp"
 #include "base/prng.hpp"
 #include "base/time.hpp"
-#include "node/join/join_hint.hpp"
+#include "config/join_hint.hpp"
 
 #include <cstdint>
 #include <deque>

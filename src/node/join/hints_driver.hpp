@@ -5,8 +5,8 @@
 #include "base/endpoint.hpp"
 #include "base/io/name_lookup_driver.hpp"
 #include "base/time.hpp"
+#include "config/join_hint.hpp"
 #include "node/join/hint_book.hpp"
-#include "node/join/join_hint.hpp"
 
 #include <boost/asio/any_io_executor.hpp>
 #include <boost/asio/awaitable.hpp>

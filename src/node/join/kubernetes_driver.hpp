@@ -4,9 +4,9 @@
 
 #include "base/io/name_lookup_driver.hpp"
 #include "base/time.hpp"
+#include "config/config.hpp"
 #include "k8s/api_driver.hpp"
 #include "k8s/pod_events.hpp"
-#include "node/config/config.hpp"
 #include "node/join/hint_book.hpp"
 
 #include <boost/asio/any_io_executor.hpp>

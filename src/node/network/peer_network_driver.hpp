@@ -4,8 +4,8 @@
 
 #include "base/crypto/keys.hpp"
 #include "base/endpoint.hpp"
-#include "node/doctor/join_attempts.hpp"
 #include "node/network/cluster_setup_driver.hpp"
+#include "node/network/join_attempts.hpp"
 #include "node/network/transfer_links_driver.hpp"
 
 #include <boost/asio/any_io_executor.hpp>

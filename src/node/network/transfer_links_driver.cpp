@@ -2,9 +2,9 @@
 #include "node/network/transfer_links_driver.hpp"
 
 #include "base/io/async_driver.hpp"
+#include "config/config.hpp"
 #include "node/blobs/local_blobs_driver.hpp"
 #include "node/blobs/payload_driver.hpp"
-#include "node/config/config.hpp"
 #include "node/content_path_driver.hpp"
 #include "node/core_loop_driver.hpp"
 #include "node/join/address_driver.hpp"

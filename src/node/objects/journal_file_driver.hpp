@@ -5,8 +5,8 @@
 #include "base/error.hpp"
 #include "base/limits.hpp"
 #include "cache/io/file_ops_driver.hpp"
-#include "objects/format/journal.hpp"
-#include "objects/host.hpp"
+#include "objects/table/format/journal.hpp"
+#include "objects/table/host.hpp"
 
 #include <cstdint>
 #include <functional>

@@ -2,16 +2,16 @@
 #include "node/objects/object_server_driver.hpp"
 
 #include "base/io/async_driver.hpp"
-#include "mirror/buckets/bucket_janitor_driver.hpp"
-#include "mirror/buckets/s3_handler_driver.hpp"
 #include "mirror/overlaybd/url_origin_driver.hpp"
-#include "mirror/s3/access_keys.hpp"
-#include "mirror/stores/backing_store_driver.hpp"
 #include "node/activity/request_recorder_driver.hpp"
 #include "node/blobs/fetch_driver.hpp"
-#include "node/config/secret_files_driver.hpp"
-#include "node/config/settings_driver.hpp"
+#include "node/settings/secret_files_driver.hpp"
+#include "node/settings/settings_driver.hpp"
 #include "node/system/log_driver.hpp"
+#include "objects/api/bucket_janitor_driver.hpp"
+#include "objects/api/s3_handler_driver.hpp"
+#include "objects/s3/access_keys.hpp"
+#include "objects/stores/backing_store_driver.hpp"
 #include "ops/metrics.hpp"
 
 #include <utility>

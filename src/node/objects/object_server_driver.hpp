@@ -2,8 +2,8 @@
 #pragma once
 
 #include "http/server/http_server_driver.hpp"
-#include "mirror/buckets/object_reads_driver.hpp"
 #include "node/objects/object_table_driver.hpp"
+#include "objects/api/object_reads_driver.hpp"
 
 #include <boost/asio/any_io_executor.hpp>
 

@@ -2,19 +2,19 @@
 #include "node/objects/object_table_driver.hpp"
 
 #include "base/crypto/siphash.hpp"
+#include "config/config.hpp"
 #include "node/blobs/local_blobs_driver.hpp"
 #include "node/blobs/payload_driver.hpp"
-#include "node/config/config.hpp"
-#include "node/config/core_config.hpp"
 #include "node/core_loop_driver.hpp"
 #include "node/objects/journal_file_driver.hpp"
 #include "node/objects/replica_copies_driver.hpp"
 #include "node/objects/replica_restorer_driver.hpp"
 #include "node/objects/upload_spools_driver.hpp"
 #include "node/objects/upload_writers_driver.hpp"
+#include "node/settings/core_config.hpp"
 #include "node/system/log_driver.hpp"
 #include "node/system/state_files_driver.hpp"
-#include "objects/table_core.hpp"
+#include "objects/table/table_core.hpp"
 
 #include <boost/asio/post.hpp>
 #include <boost/asio/steady_timer.hpp>

@@ -4,7 +4,7 @@
 
 #include "content/blob_store.hpp"
 #include "content/object_table.hpp"
-#include "objects/table_status.hpp"
+#include "objects/table/table_status.hpp"
 
 #include <boost/asio/any_io_executor.hpp>
 

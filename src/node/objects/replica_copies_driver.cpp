@@ -4,8 +4,8 @@
 
 #include "base/io/async_driver.hpp"
 #include "base/limits.hpp"
+#include "content/small_blobs_driver.hpp"
 #include "http/error.hpp"
-#include "mirror/small_blobs_driver.hpp"
 #include "node/core_loop_driver.hpp"
 #include "node/objects/replica_restorer_driver.hpp"
 

@@ -6,7 +6,7 @@
 #include "base/time.hpp"
 #include "content/blob_store.hpp"
 #include "content/blob_writer.hpp"
-#include "objects/host.hpp"
+#include "objects/table/host.hpp"
 
 #include <boost/asio/any_io_executor.hpp>
 #include <boost/asio/steady_timer.hpp>

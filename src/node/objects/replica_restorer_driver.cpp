@@ -4,8 +4,8 @@
 
 #include "cache/io/damaged_blob_driver.hpp"
 #include "cache/io/new_blob_driver.hpp"
+#include "content/small_blobs_driver.hpp"
 #include "http/callback_gate_driver.hpp"
-#include "mirror/small_blobs_driver.hpp"
 #include "node/blobs/local_blobs_driver.hpp"
 #include "node/core_loop_driver.hpp"
 #include "node/system/log_driver.hpp"

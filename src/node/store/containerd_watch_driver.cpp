@@ -3,8 +3,8 @@
 
 #include "base/crypto/sha256.hpp"
 #include "cache/io/content_store_driver.hpp"
+#include "config/config.hpp"
 #include "node/blobs/payload_driver.hpp"
-#include "node/config/config.hpp"
 #include "node/content_path_driver.hpp"
 #include "node/core_loop_driver.hpp"
 #include "node/names/image_names_driver.hpp"

@@ -4,7 +4,7 @@
 #include "base/time.hpp"
 #include "cache/io/store_driver.hpp"
 #include "node/distributor.hpp"
-#include "node/jobs/verify_driver.hpp"
+#include "node/store/verify_driver.hpp"
 
 #include <functional>
 #include <vector>

@@ -4,7 +4,7 @@
 
 #include "base/time.hpp"
 #include "cache/catalog.hpp"
-#include "node/jobs/verify_driver.hpp"
+#include "node/store/verify_driver.hpp"
 
 #include <boost/asio/any_io_executor.hpp>
 #include <boost/asio/steady_timer.hpp>

@@ -3,9 +3,9 @@
 
 #include "base/io/async_driver.hpp"
 #include "http/server/http_server_driver.hpp"
-#include "node/config/settings_driver.hpp"
 #include "node/error.hpp"
 #include "node/join/address_driver.hpp"
+#include "node/settings/settings_driver.hpp"
 #include "node/system/log_driver.hpp"
 
 #include <boost/asio/co_spawn.hpp>

@@ -1,7 +1,7 @@
 // The log: one logger for each module, writing to stderr as text or as one JSON object per line.
 #pragma once
 
-#include "node/system/log_modules.hpp"
+#include "config/log_modules.hpp"
 
 #include <spdlog/logger.h>
 

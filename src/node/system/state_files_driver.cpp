@@ -1,12 +1,12 @@
 // Identity, incarnation and key files.
 #include "node/system/state_files_driver.hpp"
 
+#include "base/files/secret_text.hpp"
 #include "base/io/descriptor_driver.hpp"
 #include "base/io/read_file_driver.hpp"
 #include "base/user_text.hpp"
-#include "http/files/secret_text.hpp"
-#include "node/config/user_file_driver.hpp"
 #include "node/error.hpp"
+#include "node/settings/user_file_driver.hpp"
 
 #include <algorithm>
 #include <cerrno>

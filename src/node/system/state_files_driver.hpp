@@ -5,7 +5,7 @@
 #include "base/crypto/keys.hpp"
 #include "base/crypto/random_source.hpp"
 #include "base/error.hpp"
-#include "node/config/config_value.hpp"
+#include "config/config_value.hpp"
 
 #include <cstdint>
 #include <string>

@@ -13,7 +13,10 @@ unit_programs += {'base': {'sources': files(
   'crypto/sha256_lanes_test.cpp',
   'crypto/sha256_test.cpp',
   'crypto/siphash_test.cpp',
-), 'dependencies': [base_dep]}}
+  'files/json_document_test.cpp',
+  'files/secret_text_test.cpp',
+  'files/toml_document_test.cpp',
+), 'dependencies': [files_dep]}}
 unit_programs += {'base_driver': {'sources': files(
   'io/cpu_count_test.cpp',
 ), 'dependencies': [base_dep, asio_dep]}}

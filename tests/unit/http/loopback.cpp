@@ -2,7 +2,7 @@
 #include "unit/http/loopback.hpp"
 
 #include "base/assert.hpp"
-#include "http/text.hpp"
+#include "base/text.hpp"
 
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/post.hpp>

@@ -13,9 +13,6 @@ unit_programs += {'http': {'sources': files(
   'client/upstream_body_test.cpp',
   'client/upstream_failures_test.cpp',
   'client/upstream_pauses_test.cpp',
-  'files/json_document_test.cpp',
-  'files/secret_text_test.cpp',
-  'files/toml_document_test.cpp',
   'server/browser_guard_test.cpp',
   'server/repeat_request_test.cpp',
 ), 'dependencies': [http_core_dep]}}

@@ -19,7 +19,4 @@ unit_programs += {'mirror_driver': {'sources': files(
   'oci/tag_resolver_driver_test.cpp',
   'overlaybd/blobs_driver_test.cpp',
   'overlaybd/url_origin_driver_test.cpp',
-  'stores/store_formats_test.cpp',
-  'segments/object_version_test.cpp',
-), 'dependencies': [buckets_dep, loopback_dep]}}
-unit_programs += {'s3': {'sources': files('s3/documents_test.cpp', 's3/requests_test.cpp'), 'dependencies': [s3_dep]}}
+), 'dependencies': [mirror_dep, loopback_dep]}}

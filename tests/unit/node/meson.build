@@ -1,11 +1,7 @@
 unit_programs += {'node': {'sources': files(
   'core_loop_test.cpp',
   'access/provenance_test.cpp',
-  'admin/api_access_test.cpp',
-  'doctor/doctor_parts_test.cpp',
-  'admin/key_rotation_test.cpp',
-  'admin/key_views_test.cpp',
-  'admin/status_views_test.cpp',
+  'activity/activity_test.cpp',
   'blobs/checked_reader_test.cpp',
   'blobs/early_bytes_test.cpp',
   'blobs/fetch_parts_test.cpp',
@@ -16,19 +12,11 @@ unit_programs += {'node': {'sources': files(
   'blobs/swarm_progress_test.cpp',
   'blobs/swarm_reader_driver_test.cpp',
   'blobs/swarm_table_driver_test.cpp',
-  'commands/command_protocol_test.cpp',
-  'commands/node_selector_test.cpp',
-  'config/config_input_test.cpp',
-  'config/config_test.cpp',
-  'config/config_value_test.cpp',
-  'config/core_config_test.cpp',
-  'explain/explanation_test.cpp',
-  'jobs/job_parts_test.cpp',
   'join/hint_book_test.cpp',
-  'join/join_hint_test.cpp',
   'names/cluster_names_test.cpp',
   'names/name_journal_test.cpp',
   'names/shared_lookup_test.cpp',
+  'settings/core_config_test.cpp',
   'store/recovery_test.cpp',
   'store/replica_rules_test.cpp',
   'system/drain_plan_test.cpp',
@@ -38,8 +26,8 @@ unit_programs += {'node': {'sources': files(
   'system/told_log_test.cpp',
 ), 'dependencies': [node_dep]}}
 test_cluster_lib = static_library('test_cluster', 'test_cluster.cpp', override_options: unit_options,
-  dependencies: [node_dep, unit_header_deps])
-test_cluster_dep = declare_dependency(link_with: test_cluster_lib, dependencies: node_dep)
+  dependencies: [daemon_dep, unit_header_deps])
+test_cluster_dep = declare_dependency(link_with: test_cluster_lib, dependencies: daemon_dep)
 unit_programs += {'node_driver': {'sources': files(
   'blobs/content_driver_test.cpp',
 ), 'dependencies': [test_cluster_dep]}}

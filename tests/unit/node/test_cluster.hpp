@@ -2,8 +2,8 @@
 #pragma once
 
 #include "base/endpoint.hpp"
+#include "config/config.hpp"
 #include "content/blob_store.hpp"
-#include "node/config/config.hpp"
 
 #include <boost/asio/any_io_executor.hpp>
 

@@ -1,4 +1,3 @@
 unit_programs += {'ops': {'sources': files(
-  'doctor_test.cpp',
   'http_api_test.cpp',
 ), 'dependencies': [ops_core_dep, json_dep]}}

@@ -1,7 +1,7 @@
 // Containerd's files as its own documents show them.
 #include "cli/runtimes/containerd_config.hpp"
 
-#include "unit/http/files/saved_forms.hpp"
+#include "unit/base/files/saved_forms.hpp"
 
 #include <doctest/doctest.h>
 

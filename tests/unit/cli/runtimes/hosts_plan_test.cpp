@@ -1,7 +1,7 @@
 // Plans are carried out on a tree in memory. Real containerd judges the same layouts in
 // tests/e2e/cases/registry/differential.py.
 #include "cli/runtimes/hosts_plan.hpp"
-#include "http/files/toml_document.hpp"
+#include "base/files/toml_document.hpp"
 
 #include <doctest/doctest.h>
 

@@ -3,7 +3,7 @@
 #include "cli/runtimes/containerd_config.hpp"
 #include "cli/runtimes/host_route.hpp"
 
-#include "unit/http/files/saved_forms.hpp"
+#include "unit/base/files/saved_forms.hpp"
 
 #include <doctest/doctest.h>
 

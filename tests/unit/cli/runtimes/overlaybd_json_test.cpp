@@ -1,7 +1,7 @@
 // overlaybd.json as its package ships it, compact, and odd.
 #include "cli/runtimes/overlaybd_json.hpp"
 
-#include "unit/http/files/saved_forms.hpp"
+#include "unit/base/files/saved_forms.hpp"
 
 #include <doctest/doctest.h>
 #include <nlohmann/json.hpp>

@@ -1,8 +1,8 @@
 // Which addresses are refused, and who may lift that.
 #include "http/client/host_policy.hpp"
 
+#include "base/text.hpp"
 #include "http/cidr.hpp"
-#include "http/text.hpp"
 
 #include <doctest/doctest.h>
 

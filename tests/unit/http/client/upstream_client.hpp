@@ -1,8 +1,8 @@
 // What the upstream client's tests share: a client on its own loop, and what one request came to.
 #pragma once
 
+#include "base/text.hpp"
 #include "http/client/upstream_driver.hpp"
-#include "http/text.hpp"
 #include "unit/http/loopback.hpp"
 
 #include <doctest/doctest.h>

@@ -3,9 +3,9 @@
 #include "http/client/upstream_driver.hpp"
 
 #include "base/limits.hpp"
+#include "base/text.hpp"
 #include "http/auth/auth_challenge.hpp"
 #include "http/error.hpp"
-#include "http/text.hpp"
 #include "mirror/oci/api_paths.hpp"
 #include "unit/http/client/upstream_client.hpp"
 #include "unit/http/loopback.hpp"

@@ -1,0 +1,205 @@
+// The daemon's configuration: every key of the contract, its default, and where it was set. YAML
+// text in, values out; reading files and the environment is the caller's.
+#pragma once
+
+#include "base/crypto/keys.hpp"
+#include "base/limits.hpp"
+#include "base/time.hpp"
+#include "config/config_value.hpp"
+
+#include <array>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace waggle::node {
+
+struct RegistryConfig {
+  std::string endpoint;
+  std::string username;
+  std::string password_file;
+  std::string ca_file;
+  bool insecure = false;
+};
+
+/// A backed bucket.
+struct BucketConfig {
+  std::string endpoint;
+  std::string bucket;  ///< at the store; empty: the name that clients use
+  std::string region = "us-east-1";
+  std::string credentials_file;
+  bool instance_role = false;
+  std::optional<Duration> revalidate = std::chrono::seconds(1);  ///< nullopt: never
+  bool read_only = false;
+};
+
+/// The keys that the sections `huggingface` and `objects` share. A problem with them turns the
+/// listener off, and does not stop the daemon.
+struct TlsListener {
+  const char* section = "";
+  const char* title = "";  ///< for messages
+  std::vector<std::string> bind;
+  std::string tls_cert{};
+  std::string tls_key{};
+
+  [[nodiscard]] std::string key(const char* name) const {
+    return std::string(section) + "." + name;
+  }
+  [[nodiscard]] bool uses_tls() const { return !bind.empty() && !tls_cert.empty(); }
+};
+
+/// Defaults are the member initialisers. Each key's meaning: deploy/waggle.yaml and
+/// docs/reference/configuration.md.
+struct Config {
+  struct Node {
+    std::string name;
+    std::string data_dir = "/var/lib/waggle";
+    std::string zone;
+    std::map<std::string, std::string> labels;
+    std::vector<std::string> host_names;
+  } node;
+  struct Cluster {
+    std::string name = "waggle";
+    std::vector<std::string> key_files = {"/etc/waggle/cluster.key"};
+    std::vector<std::string> bind = {"[::]:7947"};
+    std::vector<std::string> advertise;
+    std::vector<std::string> join;
+    std::string broadcast = "auto";
+    std::uint64_t packet_bytes = limits::datagram_bytes_max;
+    std::vector<std::string> accept = {"warm", "rm", "pause"};
+    std::vector<std::string> warm_directories;
+  } cluster;
+  struct Transfer {
+    std::uint64_t max_upload = 0;
+    std::uint64_t max_download = 0;
+    std::uint64_t threads = 0;
+    std::uint64_t dscp = 0;
+    std::string early_bytes = "members";
+    bool relay = true;
+    std::uint64_t mesh_members = 64;
+    std::string multicast;  ///< group:port; empty: not used
+  } transfer;
+  struct Upstream {
+    std::vector<std::string> allow = {"*"};
+    std::vector<std::string> allow_local;
+    std::uint64_t in_flight_per_host = 64;
+    Duration connect_timeout = std::chrono::seconds(3);
+    Duration idle_timeout = std::chrono::seconds(10);
+    std::string docker_config;
+    std::vector<std::string> certs_dirs{"/etc/containerd/certs.d", "/etc/docker/certs.d",
+                                        "/etc/containers/certs.d"};
+    std::map<std::string, RegistryConfig> registries;
+  } upstream;
+  struct Mirror {
+    std::vector<std::string> bind = {"127.0.0.1:30000"};
+    std::vector<std::string> allow;
+    std::string on_miss = "fetch";
+    std::string access = "open";
+    std::string default_registry = "docker.io";
+    std::string tags = "upstream";
+    Duration first_byte = std::chrono::seconds(8);
+    std::uint64_t prefetch_chunk = limits::MiB;
+    std::uint64_t prefetch_workers = 50;
+    std::string lazy_reads = "peers";
+    bool share_unproven = true;
+  } mirror;
+  struct HuggingFace : TlsListener {
+    HuggingFace() : TlsListener{"huggingface", "the Hugging Face mirror", {"127.0.0.1:30002"}} {}
+    std::string access = "open";
+    std::string endpoint = "https://huggingface.co";
+    std::string token_file;
+    std::vector<std::string> allow;
+    Duration revalidate = std::chrono::seconds(5);
+  } huggingface;
+  struct Objects : TlsListener {
+    Objects() : TlsListener{"objects", "the S3 API", {"127.0.0.1:30006"}} {}
+    std::string access = "open";
+    std::string access_keys_file;
+    std::uint64_t replicas = 2;
+    Duration repair_after = std::chrono::seconds(10);
+    Duration upload_expiry = std::chrono::days(7);
+    std::map<std::string, BucketConfig> buckets;
+  } objects;
+  struct Ops {
+    std::vector<std::string> bind = {"0.0.0.0:30004"};
+    std::string expose = "health";
+    std::string socket = "/run/waggle/waggle.sock";
+  } ops;
+  struct Cache {
+    SizeOrPercent max_bytes{.bytes = 0, .percent = 20, .is_percent = true};
+    SizeOrPercent min_free{.bytes = 0, .percent = 20, .is_percent = true};
+    std::string containerd_content_store = "/var/lib/containerd/io.containerd.content.v1.content";
+    std::string containerd_images;  ///< its socket, to ask for names; empty: not asked
+    std::string containerd_namespace = "k8s.io";
+    Duration containerd_own_copy = std::chrono::minutes(10);
+    Duration scrub = std::chrono::hours(24 * 7);
+  } cache;
+  struct Kubernetes {
+    std::string events = "auto";
+    std::string namespace_name;
+    std::string pod;
+    std::string node;
+  } kubernetes;
+  struct Log {
+    std::string level = "info";
+    std::map<std::string, std::string> modules;
+    std::string format = "text";
+  } log;
+
+  [[nodiscard]] std::array<TlsListener*, 2> tls_listeners() { return {&huggingface, &objects}; }
+  [[nodiscard]] std::array<const TlsListener*, 2> tls_listeners() const {
+    return {&huggingface, &objects};
+  }
+};
+
+/// One thing wrong (or worth a warning) with where and what to do.
+struct ConfigNote {
+  std::string place;  ///< "file:line" or "env WAGGLE_..."; empty if the message has it
+  std::string key;    ///< dotted path; may be empty
+  std::string message;
+  /// One line of UTF-8: control characters are escaped, and the user and password of a URL are left
+  /// out.
+  [[nodiscard]] std::string to_string() const;
+};
+
+struct ConfigResult {
+  Config config;
+  std::vector<ConfigNote> errors;
+  std::vector<ConfigNote> warnings;
+  std::map<std::string, std::string> places;  ///< dotted path -> where it was set
+  /// For paths that lost blanks or quotes: the text as it was typed, which may name a file too.
+  std::map<std::string, std::string> typed_paths;
+  // Set by load_configuration(), which looks at the machine.
+  std::string file;                       ///< the path of the configuration
+  std::vector<ConfigNote> file_warnings;  ///< the doctor looks for these anew
+  KeyRing keys;                           ///< of cluster.key_files, which may be pipes
+
+  /// Where `key` was set, or "default".
+  [[nodiscard]] std::string place_of(const std::string& key) const;
+  [[nodiscard]] std::vector<ConfigNote> all_warnings() const;
+  /// Adds an error at the place of `key`.
+  void fail(const std::string& key, std::string message);
+  /// Adds a warning at the place of `key`.
+  void warn(const std::string& key, std::string message);
+};
+
+/// The dotted path of a registry's entry, or of one of its fields.
+[[nodiscard]] std::string registry_key(const std::string& name, const std::string& field = {});
+/// The same for a backed bucket.
+[[nodiscard]] std::string bucket_key(const std::string& name, const std::string& field = {});
+
+/// Every key's value as text, by dotted path. Equal values have equal texts, however they were
+/// typed.
+[[nodiscard]] std::map<std::string, std::string> config_values(const Config& config);
+
+/// Reads the file's bytes and the environment, brings the values into their plain form and checks
+/// all that does not depend on the machine. Never throws.
+/// @param file_name    for messages
+/// @param environment  names and values; see read_environment()
+[[nodiscard]] ConfigResult parse_config(std::string_view yaml, const std::string& file_name,
+                                        const std::map<std::string, std::string>& environment);
+
+}  // namespace waggle::node

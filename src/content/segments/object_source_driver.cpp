@@ -1,0 +1,84 @@
+// Every response is compared with the version, because not every server honours If-Match.
+#include "content/segments/object_source_driver.hpp"
+
+#include "base/io/async_driver.hpp"
+#include "content/small_blobs_driver.hpp"
+#include "http/client/upstream_body.hpp"
+#include "http/error.hpp"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+namespace waggle::mirror {
+
+RangeStream::RangeStream(SourcedVersion object, const ByteRange& range,
+                         std::unique_ptr<UpstreamRequest> started)
+    : object_(std::move(object)), rest_(range), request_(std::move(started)) {}
+
+boost::asio::awaitable<Result<std::size_t>> RangeStream::read(MutableByteView buffer) {
+  constexpr unsigned retries_max = 5;
+  // The cluster's own reading ahead may be what uses up the server's connections.
+  const TimePoint throttled_until = steady_now() + std::chrono::seconds(20);
+  buffer = buffer.first(std::min<std::uint64_t>(buffer.size(), rest_.size()));
+  for (unsigned retry = 0;; ++retry) {
+    if (is_canceled_) co_return MirrorError::canceled;
+    boost::system::error_code error;
+    if (!request_) error = co_await start();
+    if (!error) {
+      const std::size_t bytes_min = std::exchange(has_bytes_, true) ? buffer.size() : 1;
+      const auto count = co_await request_->read_batch(buffer, bytes_min);
+      if (count && *count > 0) {
+        rest_.first += *count;
+        object_.source->on_bytes(*count);
+        std::array<std::byte, 1> end{};
+        if (is_complete()) (void)co_await request_->read_some(end);  // frees the connection
+        co_return count;
+      }
+      error = count ? make_error_code(MirrorError::short_body) : count.error();
+    }
+    request_.reset();
+    // The servers behind one URL may give the same file different ETags.
+    const bool is_final =
+        error == MirrorError::changed ? object_.source->is_s3 : is_permanent(error);
+    const bool may_wait = std::exchange(is_throttled_, false) && steady_now() < throttled_until;
+    if (is_final || !may_retry_ || (retry >= retries_max && !may_wait)) co_return error;
+    const Duration backoff = std::chrono::milliseconds(25U << std::min(retry, 4U));
+    const Duration asked =
+        std::min<Duration>(retry_after_.value_or(backoff), std::chrono::seconds(2));
+    co_await sleep_for(std::max(backoff, asked));
+  }
+}
+
+void RangeStream::cancel() {
+  is_canceled_ = true;
+  if (request_) request_->cancel();
+}
+
+boost::asio::awaitable<boost::system::error_code> RangeStream::start() {
+  const ObjectSource& source = *object_.source;
+  const ObjectVersion& version = object_.known->version;
+  const bool is_conditional = source.is_s3 && version.has_strong_etag();
+  request_ = source.request(rest_, is_conditional ? version.etag : std::string());
+  const auto head = co_await request_->start();
+  source.on_response(head);
+  retry_after_ = head ? head->retry_after : std::nullopt;
+  is_throttled_ = head && (head->status == 429 || head->status == 503);
+  co_return check(head);
+}
+
+boost::system::error_code RangeStream::check(const Result<UpstreamHead>& head) const {
+  if (!head) return head.error();
+  if (head->status == 404 || head->status == 412 || head->status == 416)
+    return MirrorError::changed;
+  if (const auto error = error_of(head)) return error;
+  const auto body =
+      read_upstream_body(head->status, head->content_length, head->content_range, rest_);
+  if (!body) return body.error();
+  const ObjectVersion& version = object_.known->version;
+  if (head->etag != version.etag || body->total != version.size) return MirrorError::changed;
+  if (body->first != rest_.first) return MirrorError::rejected;
+  return {};
+}
+
+}  // namespace waggle::mirror

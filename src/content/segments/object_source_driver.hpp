@@ -1,0 +1,88 @@
+// Where an object without a known sha256 is read, and a range of one version of it as a stream.
+#pragma once
+
+#include "base/time.hpp"
+#include "content/read_report.hpp"
+#include "content/segments/object_version.hpp"
+#include "http/client/upstream_driver.hpp"
+
+#include <boost/asio/awaitable.hpp>
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+
+namespace waggle::mirror {
+
+/// Immutable. It may hold a signed URL or a client's credential, which only hashes of leave the
+/// node.
+struct ObjectSource {
+  /// Names the object. It is the same for everybody who may read it.
+  std::string identity;
+  /// The identity and the credential. Whoever has the same text may have the server's answer.
+  std::string question;
+  std::optional<Duration> revalidate;  ///< how long that answer holds; nullopt: for good
+  content::ContentLabel label;         ///< its name for users, and its protocol
+  content::Supply supply;
+  /// An S3 server has HEAD and honours If-Match. A signed URL is good for GET only.
+  bool is_s3 = false;
+  /// Other nodes ask with other signatures, so each of them gets its own answer from the server.
+  bool is_personal = false;
+  /// Even the smallest read fetches its segment, because other nodes will read the same bytes.
+  bool always_shares = false;
+
+  /// A GET that is not started yet, or without a range a HEAD. `etag` is empty or for If-Match.
+  std::function<std::unique_ptr<UpstreamRequest>(const std::optional<ByteRange>& range,
+                                                 const std::string& etag)>
+      request;
+  /// Is told every response, and every count of body bytes.
+  std::function<void(const Result<UpstreamHead>&)> on_response;
+  std::function<void(std::uint64_t)> on_bytes;
+  /// Is told the digest of each segment that this node has fetched.
+  std::function<void(const Digest&)> on_segment;
+};
+
+/// One version of an object, as all its readers on this node share it.
+struct KnownVersion {
+  ObjectVersion version;
+  std::string tag;  ///< ObjectVersion::tag()
+  ReadPattern pattern;
+};
+
+struct SourcedVersion {
+  std::shared_ptr<const ObjectSource> source;
+  std::shared_ptr<KnownVersion> known;
+};
+
+/// Retries failed requests briefly and throttled ones for longer, and resumes a body that breaks
+/// off. It never delivers a byte of another version. One read() at a time.
+class RangeStream {
+ public:
+  /// @param started  null, or a request whose response to this range and version has begun
+  RangeStream(SourcedVersion object, const ByteRange& range,
+              std::unique_ptr<UpstreamRequest> started = nullptr);
+
+  /// At least one byte; fails with MirrorError::changed if the server has another version or none.
+  /// @pre !is_complete()
+  boost::asio::awaitable<Result<std::size_t>> read(MutableByteView buffer);
+  /// From now on the first failure is final.
+  void forbid_retries() { may_retry_ = false; }
+  [[nodiscard]] bool is_complete() const { return rest_.first > rest_.last; }
+  void cancel();
+
+ private:
+  boost::asio::awaitable<boost::system::error_code> start();
+  [[nodiscard]] boost::system::error_code check(const Result<UpstreamHead>& head) const;
+
+  SourcedVersion object_;
+  ByteRange rest_;
+  std::unique_ptr<UpstreamRequest> request_;
+  std::optional<Duration> retry_after_;
+  bool is_throttled_ = false;  ///< the last response was 429 or 503
+  bool may_retry_ = true;
+  bool has_bytes_ = false;
+  bool is_canceled_ = false;
+};
+
+}  // namespace waggle::mirror

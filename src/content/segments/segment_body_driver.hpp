@@ -1,0 +1,73 @@
+// Reads a range of an object segment by segment: from the cache, from other nodes, from a fetch
+// that is under way, or straight from the server.
+#pragma once
+
+#include "content/segments/object_body_driver.hpp"
+#include "content/segments/piece_reader_driver.hpp"
+#include "content/segments/segment_fetches_driver.hpp"
+
+#include <deque>
+#include <functional>
+#include <memory>
+
+namespace waggle::mirror {
+
+class SegmentBody final : public ObjectBody {
+ public:
+  /// After so long without a byte, a little is read from the server to keep the client waiting.
+  static constexpr Duration silence_max = std::chrono::milliseconds(1200);
+  static constexpr std::size_t window_max = 16;  ///< segments that are read ahead
+
+  /// @param fetches  null: everything is read from the server. Otherwise it outlives the body.
+  /// @param on_piece  may be empty
+  SegmentBody(const boost::asio::any_io_executor& executor, content::BlobStore& store,
+              SegmentFetches* fetches, SourcedVersion object, const ByteRange& range,
+              std::function<void(const content::Piece&)> on_piece, std::function<void()> on_change,
+              content::ReadReport report);
+
+  boost::asio::awaitable<Result<BodyPart>> next() override;
+  void cancel() override;
+
+ private:
+  struct Slot {
+    ByteRange part;  ///< of the object
+    std::optional<content::Piece> piece;
+    std::shared_ptr<SegmentFetch> fetch;
+    std::unique_ptr<PieceReader> reader;  ///< with neither this nor a fetch, it is read directly
+    unsigned retries = 0;
+    unsigned silences = 0;
+
+    [[nodiscard]] std::uint64_t index() const { return part.first / segment_bytes; }
+    [[nodiscard]] std::uint64_t begin() const { return index() * segment_bytes; }
+  };
+
+  /// Drops the slots that are read, and opens further ones.
+  void slide_window();
+  void open_slot(Slot& slot);
+  void watch(Slot& slot, std::shared_ptr<SegmentFetch> fetch);
+  void open_reader(Slot& slot);
+  /// nullopt: wait, unless a direct read was begun.
+  [[nodiscard]] std::optional<Result<BodyPart>> poll(Slot& slot);
+  void retry(Slot& slot);
+  void break_silence(Slot& slot);
+  void begin_direct(std::uint64_t last);
+  boost::asio::awaitable<Result<BodyPart>> read_direct();
+
+  content::BlobStore& store_;
+  SegmentFetches* fetches_;
+  SourcedVersion object_;
+  ByteRange rest_;
+  std::function<void(const content::Piece&)> on_piece_;
+  std::function<void()> on_change_;
+  content::ReadReport report_;
+  bool is_bulk_;
+  bool is_canceled_ = false;
+  std::size_t window_;
+  std::shared_ptr<boost::asio::steady_timer> wake_;
+  std::deque<Slot> slots_;
+  Bytes buffer_;
+  std::unique_ptr<RangeStream> direct_;
+  bool is_stopgap_ = false;  ///< `direct_` only breaks a silence, so its failure does not matter
+};
+
+}  // namespace waggle::mirror

@@ -1,0 +1,173 @@
+// A shared lookup picks the node that fetches. Its answer, and later a kept name, is the digest.
+#include "content/segments/segment_fetches_driver.hpp"
+
+#include "content/small_blobs_driver.hpp"
+#include "http/callback_gate_driver.hpp"
+
+#include <boost/asio/co_spawn.hpp>
+
+#include <utility>
+
+namespace waggle::mirror {
+namespace {
+
+namespace asio = boost::asio;
+using Reach = content::SharedLookups::Reach;
+
+constexpr std::size_t segment_block_bytes = 512 * limits::KiB;
+/// A fetcher that renews its lease is waited for this long. Readers are not silent meanwhile.
+constexpr Duration segment_wait_max = std::chrono::seconds(60);
+/// By then the segment's name is in the index.
+constexpr Duration segment_answer_valid_for = std::chrono::seconds(5);
+constexpr auto no_deadline = std::chrono::steady_clock::time_point::max();
+
+std::string lookup_name(const SourcedVersion& object, std::uint64_t index) {
+  return segment_name(object.known->tag + object.source->identity, index);
+}
+
+void notify_watchers(const SegmentFetch& fetch) {
+  for (const auto& watcher : fetch.watchers) {
+    if (const auto timer = watcher.lock()) timer->cancel();
+  }
+}
+
+}  // namespace
+
+struct SegmentFetches::Flight : SegmentFetch {
+  SourcedVersion object;
+  std::uint64_t index = 0;
+  std::string lookup;
+  bool is_retry = false;
+  std::unique_ptr<RangeStream> stream;
+  TimePoint asked{};
+  std::optional<CallbackGate<std::optional<content::SharedAnswer>>> turn;
+
+  [[nodiscard]] std::uint64_t size() const { return object.known->version.segment(index).size(); }
+  [[nodiscard]] std::string name() const { return segment_name(object.source->identity, index); }
+};
+
+SegmentFetches::SegmentFetches(asio::any_io_executor executor, Deps deps)
+    : executor_(std::move(executor)), deps_(std::move(deps)) {}
+
+// The executor destroys the suspended coroutines later than what these two refer to.
+SegmentFetches::~SegmentFetches() {
+  for (const auto& [name, flight] : flights_) {
+    flight->writer.reset();
+    flight->stream.reset();
+  }
+}
+
+std::optional<content::Piece> SegmentFetches::held(const SourcedVersion& object,
+                                                   std::uint64_t index) {
+  const std::string name = segment_name(object.source->identity, index);
+  const auto named = deps_.lookups.last(name);
+  if (!named || named->media_type != object.known->tag ||
+      named->size != object.known->version.segment(index).size())
+    return std::nullopt;
+  const auto known = deps_.store.known(named->digest);
+  if (!known || (known->source != content::Source::local && deps_.store.paused()))
+    return std::nullopt;
+  if (known->source != content::Source::local) deps_.lookups.keep(name, *named, Reach::node);
+  return content::Piece{named->digest, named->size};
+}
+
+bool SegmentFetches::is_named(const ObjectSource& source, std::uint64_t index) const {
+  return deps_.lookups.last(segment_name(source.identity, index)).has_value();
+}
+
+std::shared_ptr<SegmentFetch> SegmentFetches::running(const SourcedVersion& object,
+                                                      std::uint64_t index) const {
+  if (flights_.empty()) return nullptr;
+  const auto found = flights_.find(lookup_name(object, index));
+  return found == flights_.end() ? nullptr : found->second;
+}
+
+std::shared_ptr<SegmentFetch> SegmentFetches::fetch(const SourcedVersion& object,
+                                                    std::uint64_t index, bool is_retry,
+                                                    std::unique_ptr<UpstreamRequest> started) {
+  if (auto present = running(object, index)) return present;
+  const auto flight = std::make_shared<Flight>();
+  flight->object = object;
+  flight->index = index;
+  flight->lookup = lookup_name(object, index);
+  flight->is_retry = is_retry;
+  flight->stream = std::make_unique<RangeStream>(object, object.known->version.segment(index),
+                                                 std::move(started));
+  flights_[flight->lookup] = flight;
+  // At once, so that a node whose request has begun asks before it tells others the version.
+  flight->asked = steady_now();
+  deps_.lookups.begin(
+      flight->lookup, segment_wait_max,
+      [done = flight->turn.emplace(executor_).callback()](
+          std::optional<content::SharedAnswer> shared) { done(std::move(shared)); });
+  asio::co_spawn(executor_, run(flight), rethrow);
+  return flight;
+}
+
+bool SegmentFetches::has_room() const {
+  return steady_now() >= full_until_ && !deps_.store.paused();
+}
+
+asio::awaitable<void> SegmentFetches::run(std::shared_ptr<Flight> flight) {
+  if (!co_await ask_cluster(flight)) {
+    ++fetching_;
+    const auto piece = co_await download(flight);
+    --fetching_;
+    std::optional<content::SharedAnswer> answer;
+    if (piece) {
+      flight->object.source->on_segment(piece->digest);
+      deps_.lookups.keep(flight->name(), {piece->digest, piece->size, flight->object.known->tag},
+                         Reach::cluster);
+      answer = {{piece->digest, piece->size, deps_.store.holder_name()}, segment_answer_valid_for};
+    } else {
+      flight->error = piece.error();
+      if (flight->error == MirrorError::not_stored)
+        full_until_ = steady_now() + std::chrono::seconds(5);
+    }
+    deps_.lookups.finish(flight->lookup, answer);
+  }
+  flight->stream.reset();
+  flights_.erase(flight->lookup);
+  notify_watchers(*flight);
+}
+
+asio::awaitable<bool> SegmentFetches::ask_cluster(std::shared_ptr<Flight> flight) {
+  const auto taken = co_await flight->turn->wait(no_deadline);
+  if (!taken || !*taken || (*taken)->value.size != flight->size()) co_return false;
+  content::SharedAnswer answer = **taken;
+  const TimePoint fetched = steady_now() + answer.valid_for - segment_answer_valid_for;
+  if (flight->is_retry && fetched <= flight->asked) co_return false;
+  // The fetcher's announcement may still be under way.
+  const std::string holder = std::exchange(answer.value.media_type, flight->object.known->tag);
+  deps_.store.expect_holder(answer.value.digest, answer.value.size, holder);
+  deps_.lookups.keep(flight->name(), answer.value, Reach::node);
+  flight->piece = {answer.value.digest, answer.value.size};
+  co_return true;
+}
+
+asio::awaitable<Result<content::Piece>> SegmentFetches::download(std::shared_ptr<Flight> flight) {
+  flight->writer = deps_.writers.create({});
+  const auto block = std::make_shared<Bytes>();
+  while (!flight->stream->is_complete()) {
+    block->resize(std::min<std::uint64_t>(
+        {segment_block_bytes, flight->size() - flight->filled, deps_.download_limit->step()}));
+    const auto count = co_await flight->stream->read(*block);
+    if (!count) co_return count.error();
+    block->resize(*count);
+    const TimePoint due = deps_.download_limit->spend(steady_now(), *count);
+    CallbackGate<void> written(executor_);
+    flight->writer->async_write(block, written.callback());
+    const auto result = co_await written.wait(no_deadline);
+    if (!result) co_return result.error();
+    flight->filled += *count;
+    if (flight->stream->is_complete()) flight->piece = flight->writer->written();
+    notify_watchers(*flight);
+    if (due > steady_now()) co_await sleep_for(due - steady_now());
+  }
+  deps_.store.note_supplier(flight->writer->written().digest, flight->object.source->supply);
+  CallbackGate<content::Piece> committed(executor_);
+  flight->writer->async_commit(committed.callback());
+  co_return co_await committed.wait(no_deadline);
+}
+
+}  // namespace waggle::mirror

@@ -1,0 +1,84 @@
+// Fetches each segment of an object once for the cluster, and makes it an ordinary blob.
+#pragma once
+
+#include "base/rate_limit.hpp"
+#include "content/blob_writer.hpp"
+#include "content/segments/object_source_driver.hpp"
+#include "content/shared_lookups.hpp"
+
+#include <boost/asio/any_io_executor.hpp>
+#include <boost/asio/steady_timer.hpp>
+
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace waggle::mirror {
+
+/// A segment that this node or another one is fetching. It ends with `piece` or with `error`.
+struct SegmentFetch {
+  /// If this node fetches, the first `filled` bytes are in the writer's file.
+  std::unique_ptr<content::BlobWriter> writer;
+  std::uint64_t filled = 0;
+  std::optional<content::Piece> piece;
+  boost::system::error_code error;
+  /// Are canceled after each change.
+  std::vector<std::weak_ptr<boost::asio::steady_timer>> watchers;
+};
+
+/// All calls on the executor's thread.
+class SegmentFetches {
+ public:
+  /// With so many fetches from origins, readers stop reading ahead.
+  static constexpr std::size_t busy_count = 48;
+
+  /// All must outlive the object.
+  struct Deps {
+    content::BlobStore& store;
+    content::BlobWriters& writers;
+    content::SharedLookups& lookups;
+    std::shared_ptr<RateLimit> download_limit;
+  };
+
+  SegmentFetches(boost::asio::any_io_executor executor, Deps deps);
+  ~SegmentFetches();
+  SegmentFetches(const SegmentFetches&) = delete;
+  SegmentFetches& operator=(const SegmentFetches&) = delete;
+
+  /// The segment's blob, if a live node holds it. Does no I/O.
+  [[nodiscard]] std::optional<content::Piece> held(const SourcedVersion& object,
+                                                   std::uint64_t index);
+  /// True if some version of the segment was ever fetched.
+  [[nodiscard]] bool is_named(const ObjectSource& source, std::uint64_t index) const;
+  /// This node's fetch of the segment, or null.
+  [[nodiscard]] std::shared_ptr<SegmentFetch> running(const SourcedVersion& object,
+                                                      std::uint64_t index) const;
+  /// Returns the running fetch, or starts one. It goes on without its readers.
+  /// @param started  as for RangeStream
+  /// @param is_retry  the holders have failed, so only a fetch that is still running counts
+  std::shared_ptr<SegmentFetch> fetch(const SourcedVersion& object, std::uint64_t index,
+                                      bool is_retry,
+                                      std::unique_ptr<UpstreamRequest> started = nullptr);
+
+  [[nodiscard]] bool is_busy() const { return fetching_ >= busy_count; }
+  /// False for a few seconds after the cache has refused a segment, and while the node is paused.
+  [[nodiscard]] bool has_room() const;
+
+ private:
+  struct Flight;
+
+  boost::asio::awaitable<void> run(std::shared_ptr<Flight> flight);
+  /// Returns true if another node has fetched the segment.
+  boost::asio::awaitable<bool> ask_cluster(std::shared_ptr<Flight> flight);
+  boost::asio::awaitable<Result<content::Piece>> download(std::shared_ptr<Flight> flight);
+
+  boost::asio::any_io_executor executor_;
+  Deps deps_;
+  std::map<std::string, std::shared_ptr<Flight>> flights_;  ///< by the name of the lookup
+  std::size_t fetching_ = 0;
+  TimePoint full_until_{};
+};
+
+}  // namespace waggle::mirror

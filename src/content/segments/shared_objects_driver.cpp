@@ -1,0 +1,178 @@
+// The body of an object whose blobs are known, and the wiring of the other kind.
+#include "content/segments/shared_objects_driver.hpp"
+
+#include "base/io/async_driver.hpp"
+#include "content/segments/segment_body_driver.hpp"
+#include "http/error.hpp"
+
+#include <algorithm>
+#include <deque>
+#include <utility>
+
+namespace waggle::mirror {
+namespace {
+
+namespace asio = boost::asio;
+
+class PiecesBody final : public ObjectBody {
+ public:
+  PiecesBody(const asio::any_io_executor& executor, content::BlobStore& store,
+             std::shared_ptr<const std::vector<content::Piece>> pieces, const ByteRange& range,
+             SharedObjects::PieceListener locate, SharedObjects::PieceListener on_piece,
+             content::ReadReport report)
+      : store_(store),
+        pieces_(std::move(pieces)),
+        rest_(range),
+        locate_(std::move(locate)),
+        on_piece_(std::move(on_piece)),
+        report_(std::move(report)),
+        wake_(executor) {}
+
+  asio::awaitable<Result<BodyPart>> next() override {
+    // Time for the cluster to find that a holder is dead, and to turn to another.
+    const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(15);
+    while (!is_canceled_) {
+      slide_window();
+      if (slots_.empty()) co_return BodyPart{};
+      Slot& slot = slots_.front();
+      if (!slot.reader) open(slot);
+      const auto part = slot.reader->poll(rest_.first - slot.begin);
+      if (part && *part) {
+        rest_.first += (*part)->size;
+        note_part(report_, *part);
+        co_return *part;
+      }
+      const auto now = std::chrono::steady_clock::now();
+      if (now >= deadline || (part && ++slot.failures > failures_max)) {
+        note_part(report_, MirrorError::unavailable);
+        co_return MirrorError::unavailable;
+      }
+      if (part) slot.reader.reset();
+      wake_.expires_at(part ? now + std::chrono::milliseconds(250) : deadline);
+      co_await wake_.async_wait(no_throw);
+    }
+    co_return MirrorError::canceled;
+  }
+
+  void cancel() override {
+    is_canceled_ = true;
+    wake_.cancel();
+  }
+
+ private:
+  static constexpr std::size_t window_pieces = 8;
+  static constexpr std::uint64_t window_bytes = 64 * limits::MiB;
+  static constexpr unsigned failures_max = 8;
+
+  struct Slot {
+    content::Piece piece;
+    std::uint64_t begin = 0;  ///< in the object
+    std::unique_ptr<PieceReader> reader;
+    unsigned failures = 0;
+  };
+
+  void slide_window() {
+    const bool is_complete = rest_.first > rest_.last;
+    for (; !slots_.empty(); slots_.pop_front()) {
+      const Slot& slot = slots_.front();
+      if (!is_complete && slot.begin + slot.piece.size > rest_.first) break;
+      if (on_piece_) on_piece_(slot.piece);
+    }
+    while (!is_complete && next_piece_ < pieces_->size() && slots_.size() < window_pieces &&
+           next_begin_ <= std::min(rest_.last, rest_.first + window_bytes)) {
+      const content::Piece& piece = (*pieces_)[next_piece_++];
+      const std::uint64_t begin = std::exchange(next_begin_, next_begin_ + piece.size);
+      if (next_begin_ > rest_.first) open(slots_.emplace_back(Slot{piece, begin, nullptr}));
+    }
+  }
+
+  void open(Slot& slot) {
+    locate_(slot.piece);
+    const ByteRange range{std::max(rest_.first, slot.begin) - slot.begin,
+                          std::min(rest_.last - slot.begin, slot.piece.size - 1)};
+    slot.reader = std::make_unique<PieceReader>(
+        store_, BlobOwner{report_.label().protocol, report_.label().name}, slot.piece, range,
+        wake_);
+  }
+
+  content::BlobStore& store_;
+  std::shared_ptr<const std::vector<content::Piece>> pieces_;
+  ByteRange rest_;
+  SharedObjects::PieceListener locate_;
+  SharedObjects::PieceListener on_piece_;
+  content::ReadReport report_;
+  asio::steady_timer wake_;
+  std::deque<Slot> slots_;
+  std::size_t next_piece_ = 0;
+  std::uint64_t next_begin_ = 0;
+  bool is_canceled_ = false;
+};
+
+}  // namespace
+
+SharedObjects::SharedObjects(const asio::any_io_executor& executor,
+                             const SegmentFetches::Deps& deps, Settings settings)
+    : executor_(executor),
+      store_(deps.store),
+      settings_(std::move(settings)),
+      fetches_(executor, deps),
+      versions_(executor, deps.lookups, settings_.is_shared ? &fetches_ : nullptr) {}
+
+std::shared_ptr<const ObjectSource> SharedObjects::counted(ObjectSource source) const {
+  // A backing store counts its own responses.
+  source.on_response = [this, is_counted = source.is_s3](const Result<UpstreamHead>& head) {
+    if (!is_counted) settings_.on_response(head);
+  };
+  const auto shared = std::make_shared<ObjectSource>(std::move(source));
+  const content::ContentLabel* label = &shared->label;  // lives as long as the callbacks
+  shared->on_bytes = [this, label](std::uint64_t bytes) {
+    settings_.on_bytes(label->protocol, content::Source::upstream, bytes);
+    if (const auto observer = settings_.observer.lock()) observer->upstream_bytes(*label, bytes);
+  };
+  shared->on_segment = [this, label](const Digest& digest) {
+    if (const auto observer = settings_.observer.lock()) observer->part_stored(*label, digest);
+  };
+  return shared;
+}
+
+std::unique_ptr<ObjectBody> SharedObjects::read(const SourcedVersion& object,
+                                                const ByteRange& range, PieceListener on_piece) {
+  auto on_change = [this, source = object.source] { versions_.forget(*source); };
+  content::ReadReport report(settings_.observer, object.source->label);
+  report.set_size(object.known->version.size);
+  return std::make_unique<SegmentBody>(executor_, store_, is_shared() ? &fetches_ : nullptr, object,
+                                       range, std::move(on_piece), std::move(on_change),
+                                       std::move(report));
+}
+
+std::unique_ptr<ObjectBody> SharedObjects::read(
+    content::ContentLabel label, std::shared_ptr<const std::vector<content::Piece>> pieces,
+    const ByteRange& range, PieceListener locate, PieceListener on_piece) {
+  return std::make_unique<PiecesBody>(executor_, store_, std::move(pieces), range,
+                                      std::move(locate), std::move(on_piece),
+                                      content::ReadReport(settings_.observer, std::move(label)));
+}
+
+asio::awaitable<SentBody> send_object_body(HttpExchange* exchange, std::unique_ptr<ObjectBody> body,
+                                           std::function<void(content::Source)> begin) {
+  SentBody sent;
+  exchange->on_client_gone([reading = body.get()] { reading->cancel(); });
+  while (!sent.error) {
+    const auto part = co_await body->next();
+    if (!part) sent.error = part.error();
+    if (!part || part->size == 0) break;
+    if (!exchange->begun()) begin(part->source);
+    auto writing = part->descriptor < 0
+                       ? exchange->write(part->memory)
+                       : exchange->write_file(part->descriptor, part->file_offset, part->size);
+    const auto written = co_await std::move(writing);
+    if (written) sent.bytes += part->size;
+    if (!written) sent.error = written.error();
+    sent.is_client_gone = !written;
+  }
+  exchange->on_client_gone(nullptr);
+  if (sent.error && exchange->begun()) exchange->cut();
+  co_return sent;
+}
+
+}  // namespace waggle::mirror

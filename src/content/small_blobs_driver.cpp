@@ -1,0 +1,159 @@
+// The store takes bytes only from origins, so bytes in memory are given one.
+#include "content/small_blobs_driver.hpp"
+
+#include "content/origin_driver.hpp"
+#include "http/callback_gate_driver.hpp"
+
+#include <boost/asio/post.hpp>
+#include <boost/asio/this_coro.hpp>
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+namespace waggle::mirror {
+namespace {
+
+namespace asio = boost::asio;
+
+class MemoryRequest final : public UpstreamRequest {
+ public:
+  MemoryRequest(SharedText bytes, const std::optional<RangeSpec>& range)
+      : bytes_(std::move(bytes)), range_(range) {}
+
+  asio::awaitable<Result<UpstreamHead>> start() override {
+    UpstreamHead head;
+    head.is_from_memory = true;
+    head.status = 404;
+    const auto part =
+        bytes_ ? resolve_range(range_.value_or(RangeSpec{}), bytes_->size()) : std::nullopt;
+    if (!part) co_return head;
+    rest_ = as_bytes(*bytes_).subspan(part->first, part->size());
+    head.status = 206;
+    head.content_length = part->size();
+    head.content_range = ContentRange{part, bytes_->size()};
+    co_return head;
+  }
+  asio::awaitable<Result<std::size_t>> read_some(MutableByteView buffer) override {
+    const std::size_t count = std::min(buffer.size(), rest_.size());
+    std::copy_n(rest_.begin(), count, buffer.begin());
+    rest_ = rest_.subspan(count);
+    co_await asio::post(co_await asio::this_coro::executor, asio::use_awaitable);
+    co_return count;
+  }
+  void cancel() override {}
+  [[nodiscard]] std::uint64_t unread() const override { return 0; }
+  [[nodiscard]] std::string refused() const override { return {}; }
+
+ private:
+  SharedText bytes_;
+  std::optional<RangeSpec> range_;
+  ByteView rest_;
+};
+
+/// Without bytes it has nothing, so the blob can come only from holders.
+class MemoryOrigin final : public content::Origin {
+ public:
+  MemoryOrigin(SharedText bytes, BlobOwner owner, bool is_part)
+      : bytes_(std::move(bytes)), owner_(std::move(owner)), is_part_(is_part) {}
+
+  /// A reader without bytes must not win the claim of a node that has them, so their ids differ.
+  [[nodiscard]] Result<std::string> id() const override {
+    return std::string(bytes_ ? "memory://writer:0" : "memory://reader:0");
+  }
+  [[nodiscard]] std::string host() const override { return "memory"; }
+  [[nodiscard]] std::string name() const override { return owner_.name; }
+  [[nodiscard]] content::Supply supply() const override { return owner_.supply; }
+  [[nodiscard]] content::Protocol protocol() const { return owner_.protocol; }
+  [[nodiscard]] bool is_part() const override { return is_part_; }
+  [[nodiscard]] bool is_server() const override { return false; }
+  [[nodiscard]] bool is_same(const content::Origin& other) const override { return &other == this; }
+  [[nodiscard]] asio::awaitable<Result<UpstreamHead>> head() const override {
+    co_return MirrorError::not_found;
+  }
+  [[nodiscard]] std::unique_ptr<UpstreamRequest> get(const std::optional<RangeSpec>& range,
+                                                     std::optional<std::uint64_t>) const override {
+    return std::make_unique<MemoryRequest>(bytes_, range);
+  }
+  [[nodiscard]] boost::system::error_code known_failure() const override {
+    return bytes_ ? boost::system::error_code() : make_error_code(MirrorError::not_found);
+  }
+
+ private:
+  SharedText bytes_;
+  BlobOwner owner_;
+  bool is_part_;
+};
+
+asio::awaitable<Result<SmallBlob>> read_whole_blob(content::BlobStore* store, content::BlobRef blob,
+                                                   Duration time_max) {
+  const auto executor = co_await asio::this_coro::executor;
+  const auto deadline = std::chrono::steady_clock::now() + time_max;
+  // Declared before the reader, which may write into it until it is destroyed.
+  const auto text = std::make_shared<std::string>(blob.size.value_or(0), '\0');
+  const auto reader = store->open(blob, std::nullopt);
+  CallbackGate<content::BlobInfo> opened(executor);
+  reader->async_open(opened.callback());
+  const auto info = co_await opened.wait(deadline);
+  if (!info) co_return info.error();
+  if (info->size != text->size()) co_return MirrorError::rejected;
+  for (std::size_t offset = 0; offset < text->size();) {
+    CallbackGate<std::size_t> read(executor);
+    reader->async_read(offset, std::as_writable_bytes(std::span(*text)).subspan(offset),
+                       read.callback());
+    const auto count = co_await read.wait(deadline);
+    if (!count) co_return count.error();
+    offset += *count;
+  }
+  co_return SmallBlob{text, info->source};
+}
+
+content::BlobRef memory_blob(const Digest& digest, std::uint64_t size, MemoryOrigin origin) {
+  const content::Protocol protocol = origin.protocol();
+  content::BlobRef blob{digest, size, std::make_shared<MemoryOrigin>(std::move(origin)), {}};
+  blob.policy.protocol = protocol;
+  blob.policy.can_fall_back = true;
+  return blob;
+}
+
+constexpr Duration index_poll_interval = std::chrono::milliseconds(2);
+
+}  // namespace
+
+content::BlobRef blob_of_holders(const Digest& digest, std::uint64_t size, BlobOwner owner) {
+  return memory_blob(digest, size, MemoryOrigin(nullptr, std::move(owner), true));
+}
+
+asio::awaitable<void> store_small_blob(content::BlobStore* store, BlobOwner owner,
+                                       SharedText bytes) {
+  constexpr Duration time_max = std::chrono::seconds(2);
+  const TimePoint deadline = steady_now() + time_max;
+  const Digest digest = sha256_of(as_bytes(*bytes));
+  const auto is_here = [&] {
+    const auto known = store->known(digest);
+    return known && known->source == content::Source::local;
+  };
+  store->note_supplier(digest, owner.supply);
+  if (is_here()) co_return;
+  const content::BlobRef blob =
+      memory_blob(digest, bytes->size(), MemoryOrigin(bytes, std::move(owner), false));
+  const auto proven = co_await read_whole_blob(store, blob, time_max);
+  while (proven && !is_here() && steady_now() < deadline) co_await sleep_for(index_poll_interval);
+}
+
+asio::awaitable<Result<SmallBlob>> read_small_blob(content::BlobStore* store, BlobOwner owner,
+                                                   content::NamedBlob blob, bool is_new) {
+  const TimePoint announced_by = steady_now() + std::chrono::seconds(1);
+  while (is_new && !store->known(blob.digest) && steady_now() < announced_by)
+    co_await sleep_for(index_poll_interval);
+  const content::BlobRef held =
+      memory_blob(blob.digest, blob.size, MemoryOrigin(nullptr, std::move(owner), false));
+  co_return co_await read_whole_blob(store, held, std::chrono::seconds(3));
+}
+
+asio::awaitable<void> sleep_for(Duration time) {
+  asio::steady_timer timer(co_await asio::this_coro::executor, time);
+  co_await timer.async_wait(no_throw);
+}
+
+}  // namespace waggle::mirror

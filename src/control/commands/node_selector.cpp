@@ -1,0 +1,67 @@
+// Names match without regard to letter case, as host names do; zones and labels match exactly.
+#include "control/commands/node_selector.hpp"
+
+#include "base/text.hpp"
+
+#include <algorithm>
+
+namespace waggle::node {
+
+std::optional<NodeSelector> NodeSelector::parse(std::string_view text, std::string& problem) {
+  constexpr std::string_view zone_prefix = "zone=";
+  constexpr std::string_view label_prefix = "label=";
+  NodeSelector selector;
+  for (std::size_t begin = 0; begin <= text.size();) {
+    const std::size_t end = std::min(text.find(',', begin), text.size());
+    const std::string_view term = mirror::trim_pasted(text.substr(begin, end - begin));
+    begin = end + 1;
+    const std::size_t key_end = term.find('=', label_prefix.size());
+    if (term.starts_with(zone_prefix) && term != zone_prefix) {
+      selector.zones_.emplace(term.substr(zone_prefix.size()));
+    } else if (term.starts_with(label_prefix) && key_end != std::string_view::npos &&
+               key_end > label_prefix.size()) {
+      const std::string key(term.substr(label_prefix.size(), key_end - label_prefix.size()));
+      selector.labels_[key].emplace(term.substr(key_end + 1));
+    } else if (!term.empty() && term.find('=') == std::string_view::npos) {
+      selector.names_.emplace(term);
+    } else {
+      problem = "'" + std::string(term) +
+                "' is not a valid node selector; use a name, a glob such as gpu-*, zone=X or "
+                "label=KEY=VALUE";
+      return std::nullopt;
+    }
+  }
+  return selector;
+}
+
+bool NodeSelector::matches_member(std::string_view name, std::string_view zone) const {
+  const auto names_it = [&](const std::string& glob) { return mirror::glob_matches(glob, name); };
+  return (names_.empty() || std::ranges::any_of(names_, names_it)) &&
+         (zones_.empty() || zones_.contains(zone));
+}
+
+bool NodeSelector::matches_labels(const std::map<std::string, std::string>& labels) const {
+  return std::ranges::all_of(labels_, [&](const auto& wanted) {
+    const auto label = labels.find(wanted.first);
+    return label != labels.end() && wanted.second.contains(label->second);
+  });
+}
+
+std::string NodeSelector::label_terms() const {
+  std::string text;
+  for (const auto& [key, values] : labels_) {
+    for (const std::string& value : values)
+      text.append(text.empty() ? "label=" : ",label=").append(key).append("=").append(value);
+  }
+  return text;
+}
+
+std::vector<std::string> NodeSelector::exact_names() const {
+  std::vector<std::string> names;
+  for (const std::string& name : names_) {
+    if (name.find_first_of("*?") == std::string::npos) names.push_back(name);
+  }
+  return names;
+}
+
+}  // namespace waggle::node

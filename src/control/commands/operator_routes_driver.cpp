@@ -1,0 +1,175 @@
+// Reads each route's parameters and writes its JSON. The fields: api/openapi.yaml.
+#include "control/commands/operator_routes_driver.hpp"
+
+#include "config/config_value.hpp"
+#include "control/admin/admin_server_driver.hpp"
+#include "control/commands/cluster_commands_driver.hpp"
+#include "control/commands/net_bench_driver.hpp"
+#include "control/commands/node_selector.hpp"
+#include "control/explain/explain_driver.hpp"
+#include "node/core_loop_driver.hpp"
+
+#include <nlohmann/json.hpp>
+
+#include <algorithm>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+namespace waggle::node {
+namespace {
+
+namespace asio = boost::asio;
+using RouteJson = nlohmann::ordered_json;
+
+ops::ApiResponse route_json(const RouteJson& body) {
+  return {200, "application/json",
+          body.dump(-1, ' ', false, RouteJson::error_handler_t::replace) + "\n"};
+}
+
+ops::ApiResponse route_error(unsigned status, std::string_view code, std::string_view message,
+                             std::string_view hint = {}) {
+  return {status, "application/json", ops::error_body(code, message, hint)};
+}
+
+/// The values of a parameter, joined by commas; nullopt if the request has none.
+std::optional<std::string> route_parameter(const ops::ApiRequest& request, std::string_view name) {
+  std::optional<std::string> joined;
+  for (const auto& [key, value] : request.parameters) {
+    if (key == name) joined = joined ? *joined + "," + value : value;
+  }
+  return joined;
+}
+
+RouteJson seconds_or_null(std::optional<Duration> time) {
+  return time ? RouteJson(to_seconds(*time)) : RouteJson(nullptr);
+}
+
+RouteJson bench_json(const NetBenchRun& run) {
+  RouteJson nodes = RouteJson::array();
+  bool has_succeeded = run.has_ended && run.problem.empty();
+  for (const auto& [node, zone] : run.targets) {
+    const ops::CommandProgress& progress = node.progress;
+    const auto left = progress.seconds_left();
+    has_succeeded = has_succeeded && progress.state == ops::CommandState::done;
+    nodes.push_back({{"name", node.name},
+                     {"id", node.id},
+                     {"zone", zone},
+                     {"state", to_text(progress.state)},
+                     {"problem", progress.problem},
+                     {"size", progress.size},
+                     {"have_bytes", progress.have_bytes},
+                     {"bytes_per_second", progress.bytes_per_second},
+                     {"seconds_left", left ? RouteJson(*left) : RouteJson(nullptr)},
+                     {"round_trip_seconds", seconds_or_null(node.round_trip)}});
+  }
+  return {{"id", run.id},
+          {"size", run.size},
+          {"prepared_bytes", run.prepared_bytes},
+          {"ended", run.has_ended},
+          {"succeeded", has_succeeded},
+          {"problem", run.problem},
+          {"nodes", nodes}};
+}
+
+}  // namespace
+
+class OperatorRoutes::Handlers {
+ public:
+  Handlers(const asio::any_io_executor& executor, const Deps& deps)
+      : deps_(deps), bench_(executor, deps) {}
+
+  asio::awaitable<void> explain(mirror::HttpExchange* exchange, const ops::ApiRequest* api) {
+    const auto& client = exchange->request().client;
+    ExplainRequest request{std::string(api->what)};
+    request.may_ask_upstream = api->access == ops::ApiRequest::Access::admin;
+    request.is_local = !client || client->is_loopback();
+    const ExplainDeps deps{deps_.config, deps_.core, deps_.content};
+    const ExplainResult result = co_await explain_content(deps, std::move(request));
+    ops::ApiResponse response;
+    const auto is_secret = [api](const ExplainedPart& part) {
+      return part.digest && api->redact.is_secret(part.digest->to_string());
+    };
+    if (api->redact.hides_name(result.explanation.what) ||
+        std::ranges::any_of(result.explanation.parts, is_secret)) {
+      response = ops::content_hidden();
+    } else if (result.problem.empty()) {
+      response.body = explanation_json(result.explanation);
+    } else {
+      response = route_error(400, "WHAT_INVALID", result.problem,
+                             "give an image, a digest, a URL, hf:REPO[@REV][/FILE] or "
+                             "s3://BUCKET/KEY");
+    }
+    co_await respond(exchange, std::move(response));
+  }
+
+  ops::ApiResponse pause(const ops::ApiRequest& request) {
+    const std::string resume = route_parameter(request, "resume").value_or("false");
+    if (resume != "true" && resume != "false")
+      return route_error(400, "NOT_BEGUN", "the parameter 'resume' must be true or false");
+    ops::Parameters parameters{{"verb", resume == "true" ? "resume" : "pause"}};
+    if (const auto time = route_parameter(request, "for")) parameters.emplace_back("for", *time);
+    std::string problem;
+    if (const auto command = ops::NodeCommand::parse(parameters, problem))
+      problem = deps_.commands.start(*command, {}).problem;
+    if (!problem.empty()) return route_error(400, "NOT_BEGUN", problem);
+    CoreLoop& core = deps_.core;
+    return route_json(
+        {{"paused", core.is_paused()},
+         {"pause_seconds_left", seconds_or_null(core.pause_switch().time_left(core.now()))}});
+  }
+
+  ops::ApiResponse start_bench(const ops::ApiRequest& request) {
+    Parsed<std::uint64_t> size = NetBench::default_bytes;
+    if (const auto text = route_parameter(request, "size")) size = parse_size(*text);
+    if (!size) return route_error(400, "NOT_BEGUN", "--size " + size.error().reason);
+    if (*size < NetBench::bytes_min || *size > NetBench::bytes_max)
+      return route_error(400, "NOT_BEGUN", "--size must be between 1MiB and 64GiB");
+    std::string problem;
+    std::optional<NodeSelector> selector;
+    if (const auto text = route_parameter(request, "nodes"))
+      selector = NodeSelector::parse(*text, problem);
+    if (!problem.empty()) return route_error(400, "NOT_BEGUN", problem);
+    const ops::CommandStart started = bench_.start(*size, selector);
+    if (!started.problem.empty()) return route_error(409, "NOT_DONE", started.problem);
+    return route_json({{"id", started.id}});
+  }
+
+  ops::ApiResponse poll_bench() {
+    if (const NetBenchRun* run = bench_.poll()) return route_json(bench_json(*run));
+    return route_error(404, "BENCH_UNKNOWN", "no network benchmark has run since waggled started",
+                       "run `waggle bench net`");
+  }
+
+ private:
+  Deps deps_;
+  NetBench bench_;
+};
+
+OperatorRoutes::OperatorRoutes(const asio::any_io_executor& executor, const Deps& deps,
+                               AdminServer& server)
+    : handlers_(std::make_unique<Handlers>(executor, deps)) {
+  using Access = ops::ApiRequest::Access;
+  using Exchange = mirror::HttpExchange;
+  server.add_route({"GET", "/api/v1/explain", Access::read,
+                    [this](Exchange& exchange, const ops::ApiRequest& request) {
+                      return handlers_->explain(&exchange, &request);
+                    }});
+  server.add_route({"POST", "/api/v1/pause", Access::admin,
+                    [this](Exchange& exchange, const ops::ApiRequest& request) {
+                      return respond(&exchange, handlers_->pause(request));
+                    }});
+  server.add_route({"POST", "/api/v1/bench/net", Access::admin,
+                    [this](Exchange& exchange, const ops::ApiRequest& request) {
+                      return respond(&exchange, handlers_->start_bench(request));
+                    }});
+  server.add_route({"GET", "/api/v1/bench/net", Access::read,
+                    [this](Exchange& exchange, const ops::ApiRequest& /*request*/) {
+                      return respond(&exchange, handlers_->poll_bench());
+                    }});
+}
+
+OperatorRoutes::~OperatorRoutes() = default;
+
+}  // namespace waggle::node

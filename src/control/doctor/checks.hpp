@@ -1,0 +1,44 @@
+// The doctor's checks by subject, and the helpers for their texts. Internal to
+// control/doctor/diagnosis.cpp.
+#pragma once
+
+#include "control/doctor/diagnosis.hpp"
+
+#include <algorithm>
+#include <cstddef>
+#include <string>
+#include <vector>
+
+namespace waggle::ops::doctor {
+
+using Level = Finding::Level;
+using Findings = std::vector<Finding>;
+
+/// members, hints, cluster, udp, tcp, mtu, versions.
+void check_network(const DoctorFacts& facts, Findings& out);
+/// data_dir, disk, store, replicas.
+void check_storage(const DoctorFacts& facts, Findings& out);
+/// upstream, pause, huggingface, buckets.
+void check_upstreams(const DoctorFacts& facts, Findings& out);
+
+inline std::string seconds_text(Duration duration) {
+  return std::to_string(std::chrono::duration_cast<std::chrono::seconds>(duration).count()) + " s";
+}
+
+/// "1 member", "2 members".
+inline std::string counted(std::size_t count, const std::string& noun) {
+  return std::to_string(count) + " " + noun + (count == 1 ? "" : "s");
+}
+
+/// "a, b, c", or the first few "and 12 more".
+inline std::string listed(const std::vector<std::string>& items) {
+  constexpr std::size_t shown_max = 10;
+  std::string text;
+  for (std::size_t i = 0; i < std::min(items.size(), shown_max); ++i)
+    text += (i == 0 ? "" : ", ") + items[i];
+  if (items.size() > shown_max)
+    text += " and " + std::to_string(items.size() - shown_max) + " more";
+  return text;
+}
+
+}  // namespace waggle::ops::doctor

@@ -1,0 +1,115 @@
+// Reads files and kernel state. The only write is a probe file in the data directory.
+#include "control/doctor/machine_facts_driver.hpp"
+
+#include "base/io/descriptor_driver.hpp"
+#include "base/io/socket_address_driver.hpp"
+#include "node/system/state_files_driver.hpp"
+
+#include <array>
+#include <cerrno>
+#include <filesystem>
+#include <string>
+#include <system_error>
+#include <utility>
+
+#include <netinet/in.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/timex.h>
+#include <unistd.h>
+
+namespace waggle::node {
+namespace {
+
+using ContentStoreFact = ops::DoctorFacts::ContentStore;
+
+/// containerd's root in a plain installation, k3s, RKE2, k0s and MicroK8s.
+constexpr std::array<const char*, 5> usual_containerd_roots = {
+    "/var/lib/containerd", "/var/lib/rancher/k3s/agent/containerd",
+    "/var/lib/rancher/rke2/agent/containerd", "/var/lib/k0s/containerd",
+    "/var/snap/microk8s/common/var/lib/containerd"};
+
+ops::DoctorFacts::KeyFile inspect_key_file(const std::string& file) {
+  ops::DoctorFacts::KeyFile key{file, {}, 0};
+  struct stat status {};
+  const bool exists = ::stat(file.c_str(), &status) == 0;
+  if (exists) key.mode = status.st_mode & 07777U;
+  if (exists && S_ISFIFO(status.st_mode)) return key;  // a second read would block the daemon
+  if (const auto read = read_key_file(file); !read) key.problem = read.error().reason;
+  return key;
+}
+
+bool is_clock_synchronized() {
+  timex clock{};
+  const int state = ::adjtimex(&clock);
+  return state < 0 || (state != TIME_ERROR && (clock.status & STA_UNSYNC) == 0);
+}
+
+void inspect_data_dir(ops::DoctorFacts& facts) {
+  const std::string probe = facts.data_dir + "/doctor-probe";
+  if (const auto written = write_file_atomically(probe, "x", 0600); !written) {
+    facts.data_dir_problem = written.error().message();
+    facts.is_disk_full = is_disk_full(written.error());
+  }
+  ::unlink(probe.c_str());
+}
+
+ContentStoreFact inspect_content_store(const std::string& path) {
+  using State = ContentStoreFact::State;
+  ContentStoreFact store;
+  store.path = path;
+  // containerd creates ingest/ when it starts, and blobs/ with the first blob.
+  for (const auto& [directory, state] :
+       {std::pair("/blobs/sha256", State::usable), std::pair("/ingest", State::usable),
+        std::pair("", State::empty)}) {
+    std::error_code error;
+    const std::filesystem::directory_iterator listing(path + directory, error);
+    if (error == std::errc::no_such_file_or_directory || error == std::errc::not_a_directory)
+      continue;
+    store.state = error ? State::unreadable : state;
+    if (error) store.problem = error.message();
+    return store;
+  }
+  store.state = State::missing;
+  return store;
+}
+
+ContentStoreFact find_content_store(const std::string& path) {
+  if (path.empty()) return {};
+  ContentStoreFact store = inspect_content_store(path);
+  store.is_default = path == Config::Cache().containerd_content_store;
+  if (store.state == ContentStoreFact::State::usable) return store;
+  for (const char* root : usual_containerd_roots) {
+    const std::string other = std::string(root) + "/io.containerd.content.v1.content";
+    if (inspect_content_store(other).state == ContentStoreFact::State::usable)
+      store.found_at = other;
+  }
+  return store;
+}
+
+}  // namespace
+
+void add_machine_facts(const Config& running, const Config& latest, ops::DoctorFacts& facts) {
+  for (const std::string& file : latest.cluster.key_files)
+    facts.keys.push_back(inspect_key_file(file));
+  facts.clock_synchronised = is_clock_synchronized();
+  facts.user_id = ::geteuid();
+  facts.data_dir = running.node.data_dir;
+  inspect_data_dir(facts);
+  facts.content_store = find_content_store(running.cache.containerd_content_store);
+}
+
+std::uint64_t path_mtu_towards(const Endpoint& to) {
+  const bool v4 = to.is_v4();
+  const Descriptor socket(::socket(v4 ? AF_INET : AF_INET6, SOCK_DGRAM | SOCK_CLOEXEC, 0));
+  if (!socket.is_open()) return 0;
+  SocketAddress address = to_socket_address(to);
+  if (::connect(socket.get(), address.get(), address.size) != 0) return 0;
+  int mtu = 0;
+  socklen_t size = sizeof(mtu);
+  const bool is_known = ::getsockopt(socket.get(), v4 ? IPPROTO_IP : IPPROTO_IPV6,
+                                     v4 ? IP_MTU : IPV6_MTU, &mtu, &size) == 0;
+  return is_known && mtu > 0 ? static_cast<std::uint64_t>(mtu) : 0;
+}
+
+}  // namespace waggle::node

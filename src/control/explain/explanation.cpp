@@ -1,0 +1,214 @@
+// The forecast tests its conditions in the order in which the mirrors and the BlobStore meet them.
+#include "control/explain/explanation.hpp"
+
+#include <nlohmann/json.hpp>
+
+#include <algorithm>
+#include <array>
+#include <map>
+#include <tuple>
+#include <utility>
+
+namespace waggle::node {
+namespace {
+
+using ExplainJson = nlohmann::ordered_json;
+using ExplainedKind = Explanation::Kind;
+
+constexpr std::size_t forecast_names_max = 3;
+
+struct HeldBytes {
+  std::string name;
+  std::uint64_t bytes = 0;
+  bool is_self = false;
+};
+
+bool is_nowhere(const ExplainedPart& part) { return !part.is_here && part.peers.empty(); }
+
+/// Most bytes first. @param only_missing  counts only the parts that this node lacks
+std::vector<HeldBytes> holders_of_parts(const Explanation& explanation, bool only_missing) {
+  std::map<NodeId, std::uint64_t> bytes;
+  std::optional<std::uint64_t> own_bytes;
+  for (const ExplainedPart& part : explanation.parts) {
+    if (part.is_here && only_missing) continue;
+    if (part.is_here) own_bytes = own_bytes.value_or(0) + part.size.value_or(0);
+    for (const NodeId& peer : part.peers) bytes[peer] += part.size.value_or(0);
+  }
+  std::vector<HeldBytes> holders;
+  for (const Explanation::Member& member : explanation.members) {
+    if (member.is_self && own_bytes) holders.push_back({member.name, *own_bytes, true});
+    if (const auto held = bytes.find(member.id); held != bytes.end())
+      holders.push_back({member.name, held->second, false});
+  }
+  std::ranges::sort(holders, [](const HeldBytes& a, const HeldBytes& b) {
+    return std::tie(b.bytes, a.name) < std::tie(a.bytes, b.name);
+  });
+  return holders;
+}
+
+/// "n1, n2, n3 and 5 more".
+std::string source_peer_names(const Explanation& explanation) {
+  const std::vector<HeldBytes> holders = holders_of_parts(explanation, true);
+  std::string names;
+  for (std::size_t i = 0; i < std::min(holders.size(), forecast_names_max); ++i)
+    names += (i == 0 ? "" : ", ") + holders[i].name;
+  if (holders.size() > forecast_names_max)
+    names += " and " + std::to_string(holders.size() - forecast_names_max) + " more";
+  return names;
+}
+
+/// Container runtimes ask the registry after the mirror's 404. Other clients have no second server.
+bool can_fall_back(const Explanation& explanation) {
+  return explanation.kind == ExplainedKind::image || explanation.kind == ExplainedKind::blob;
+}
+
+RequestForecast refused_request(const Explanation& explanation, const UpstreamObstacle& obstacle) {
+  if (!obstacle.is_certain) {
+    return {"unknown", obstacle.reason,
+            "depends on the client's own credential, because " + obstacle.text};
+  }
+  if (!can_fall_back(explanation))
+    return {"fail", obstacle.reason, "fails, because " + obstacle.text};
+  return {"bypass", obstacle.reason,
+          "bypasses waggle, and the client asks the registry itself, because " + obstacle.text};
+}
+
+RequestForecast direct_request(const Explanation& explanation, const UpstreamObstacle& cause) {
+  if (explanation.fetch_obstacle) return refused_request(explanation, *explanation.fetch_obstacle);
+  return {"upstream", cause.reason,
+          "gets what is not cached here straight from " + explanation.upstream +
+              ", without caching or sharing it, because " + cause.text};
+}
+
+std::optional<UpstreamObstacle> node_obstacle(const Explanation& explanation) {
+  if (explanation.is_draining &&
+      (can_fall_back(explanation) || explanation.kind == ExplainedKind::url))
+    return UpstreamObstacle{"draining", "this node is shutting down"};
+  if (!explanation.is_index_ready && can_fall_back(explanation))
+    return UpstreamObstacle{"not_ready", "this node is starting and has no content index yet"};
+  return std::nullopt;
+}
+
+/// For content of which some part is not known to be in the cluster.
+RequestForecast missing_request(const Explanation& explanation) {
+  if (explanation.upstream.empty()) {
+    return refused_request(
+        explanation,
+        {"no_holder", "no live node holds some of the data; see `waggle objects status`"});
+  }
+  const bool is_known_missing =
+      explanation.parts.empty() || std::ranges::any_of(explanation.parts, is_nowhere);
+  if (!is_known_missing) {
+    return {"unknown", "parts_unknown",
+            "gets the parts listed here from the cluster; this node does not know whether there "
+            "are more, which would come from " +
+                explanation.upstream};
+  }
+  if (!explanation.fetches_on_miss) {
+    const UpstreamObstacle cause{"on_miss",
+                                 "the cluster lacks some of it and mirror.on_miss is not_found"};
+    return can_fall_back(explanation) ? refused_request(explanation, cause)
+                                      : direct_request(explanation, cause);
+  }
+  if (explanation.fetch_obstacle) return refused_request(explanation, *explanation.fetch_obstacle);
+  const std::string peers = source_peer_names(explanation);
+  return {"upstream", "not_in_cluster",
+          "fetches what no node holds from " + explanation.upstream +
+              ", once for the whole cluster" +
+              (peers.empty() ? "" : ", and the rest from " + peers)};
+}
+
+template <typename T>
+ExplainJson value_or_null(const std::optional<T>& value) {
+  return value ? ExplainJson(*value) : ExplainJson(nullptr);
+}
+
+ExplainJson part_json(const ExplainedPart& part) {
+  const char* const elsewhere = part.peers.empty() ? "nowhere" : "peers";
+  return {{"name", part.name},
+          {"digest", part.digest ? ExplainJson(part.digest->to_string()) : ExplainJson(nullptr)},
+          {"size", value_or_null(part.size)},
+          {"location", part.is_here ? "here" : elsewhere},
+          {"have_bytes", part.have_bytes},
+          {"holder_count", part.peers.size() + (part.is_here ? 1U : 0U)}};
+}
+
+void add_sizes(ExplainJson& out, const Explanation& explanation) {
+  std::uint64_t here = 0;
+  std::uint64_t at_peers = 0;
+  std::uint64_t nowhere = 0;
+  bool is_size_known = explanation.has_all_parts;
+  for (const ExplainedPart& part : explanation.parts) {
+    const std::uint64_t size = std::max(part.size.value_or(0), part.have_bytes);
+    is_size_known = is_size_known && part.size;
+    here += part.have_bytes;
+    (part.peers.empty() ? nowhere : at_peers) += size - part.have_bytes;
+  }
+  out["size"] = is_size_known ? ExplainJson(here + at_peers + nowhere) : ExplainJson(nullptr);
+  out["bytes"] = {{"here", here}, {"peers", at_peers}, {"nowhere", nowhere}};
+}
+
+}  // namespace
+
+RequestForecast forecast_request(const Explanation& explanation) {
+  const auto& parts = explanation.parts;
+  const bool is_all_here =
+      explanation.has_all_parts && std::ranges::all_of(parts, &ExplainedPart::is_here);
+  // A node that is not ready still serves its blobs by digest, but it resolves no tag.
+  const bool is_by_digest =
+      can_fall_back(explanation) && explanation.what.find("sha256:") != std::string::npos;
+  if (const auto obstacle = node_obstacle(explanation); obstacle && !(is_all_here && is_by_digest))
+    return refused_request(explanation, *obstacle);
+  if (explanation.lookup_obstacle)
+    return refused_request(explanation, *explanation.lookup_obstacle);
+  if (!explanation.is_shared) {
+    return direct_request(explanation, {"not_shared", "this content is not shared; see the note"});
+  }
+  if (is_all_here) return {"local", "cached", "is served from this node's cache"};
+  if (explanation.is_paused && !explanation.upstream.empty()) {
+    const UpstreamObstacle cause{"paused", "this node is paused; `waggle resume` ends the pause"};
+    const bool is_refused = !explanation.fetches_on_miss && can_fall_back(explanation);
+    return is_refused ? refused_request(explanation, cause) : direct_request(explanation, cause);
+  }
+  if (!explanation.has_all_parts || std::ranges::any_of(parts, is_nowhere))
+    return missing_request(explanation);
+  return {"peers", "held_by_peers",
+          "fetches what this node lacks from " + source_peer_names(explanation)};
+}
+
+std::string explanation_json(const Explanation& explanation) {
+  constexpr std::array<const char*, 5> kinds = {"image", "blob", "model", "object", "url"};
+  ExplainJson out = {{"what", explanation.what},
+                     {"kind", kinds.at(static_cast<std::size_t>(explanation.kind))},
+                     {"version", nullptr}};
+  if (!explanation.version.empty()) out["version"] = explanation.version;
+  add_sizes(out, explanation);
+  ExplainJson listed = ExplainJson::array();
+  const std::vector<HeldBytes> holders = holders_of_parts(explanation, false);
+  for (const HeldBytes& holder : holders) {
+    if (listed.size() == Explanation::holders_listed_max) break;
+    listed.push_back({{"name", holder.name}, {"bytes", holder.bytes}, {"self", holder.is_self}});
+  }
+  out["holders"] = std::exchange(listed, ExplainJson::array());
+  out["holder_count"] = holders.size();
+  for (const ExplainedPart& part : explanation.parts) {
+    if (listed.size() == Explanation::parts_listed_max) break;
+    listed.push_back(part_json(part));
+  }
+  out["parts"] = std::move(listed);
+  out["part_count"] = explanation.parts.size();
+  const RequestForecast request = forecast_request(explanation);
+  out["request"] = {{"action", request.action},
+                    {"reason", request.reason},
+                    {"message", "a request " + request.message}};
+  out["notes"] = explanation.notes;
+  out["last_problem"] = nullptr;
+  if (const auto& problem = explanation.last_problem) {
+    out["last_problem"] = {{"time", problem->time},
+                           {"type", problem->is_fallback ? "fallback" : "download_failed"},
+                           {"message", problem->message}};
+  }
+  return out.dump(-1, ' ', false, ExplainJson::error_handler_t::replace) + "\n";
+}
+
+}  // namespace waggle::node

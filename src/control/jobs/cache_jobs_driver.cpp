@@ -1,0 +1,137 @@
+// Connects the pin and verify drivers to the core's catalog.
+#include "control/jobs/cache_jobs_driver.hpp"
+
+#include "content/small_blobs_driver.hpp"
+#include "node/blobs/local_blobs_driver.hpp"
+#include "node/content_path_driver.hpp"
+#include "node/core_loop_driver.hpp"
+#include "node/error.hpp"
+#include "node/store/data_store_driver.hpp"
+#include "node/system/log_driver.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <utility>
+
+namespace waggle::node {
+namespace {
+
+namespace asio = boost::asio;
+
+VerifyDriver::Callbacks verify_callbacks(const cache::Catalog& catalog, LocalBlobs& local) {
+  VerifyDriver::Callbacks callbacks;
+  callbacks.blobs = [&catalog] {
+    std::vector<VerifyDriver::Blob> blobs;
+    for (const auto& [key, copy] : catalog.copies()) {
+      const bool is_verifiable = key.digest.algorithm() == DigestAlgorithm::sha256;
+      if (!key.origin && is_verifiable) blobs.push_back({key.digest, copy.size});
+    }
+    return blobs;
+  };
+  callbacks.open = [&local](const Digest& digest) { return local.open(digest); };
+  callbacks.rotten = [&local](const Digest& digest, const cache::BlobFile& file) {
+    local.report_corrupt(digest, file);
+  };
+  callbacks.is_stored = [&catalog](const Digest& digest) {
+    return catalog.find_blob(digest) != nullptr;
+  };
+  return callbacks;
+}
+
+}  // namespace
+
+CacheJobs::CacheJobs(const asio::any_io_executor& executor, CoreLoop& core, DataStore& store,
+                     ContentPath& content)
+    : core_(core),
+      store_(store),
+      local_(content.local_blobs()),
+      pins_(executor, content.payload().committers(), store.files(),
+            [&core](const Digest& digest, bool pinned) {
+              core.distributor().set_pinned(digest, pinned);
+            }),
+      verify_(executor, content.payload(), verify_callbacks(core.distributor().catalog(), local_)),
+      scrub_(executor, content.payload(), core.distributor().catalog(),
+             verify_callbacks(core.distributor().catalog(), local_),
+             store.files().data_dir() + "/scrub") {}
+
+void CacheJobs::recover() {
+  auto recovered = store_.files().recover();
+  if (!recovered)
+    throw StartError(1, "cannot read the cache in node.data_dir: " + recovered.error().message());
+  const std::size_t blobs = recovered->blobs.size();
+  const std::size_t partials = recovered->partials.size();
+  recovery_ = restore_catalog(core_.now(), *std::move(recovered), core_.distributor(),
+                              [this](const std::vector<Digest>& pinned) { pins_.load(pinned); });
+  if (blobs + partials > 0)
+    logger(LogModule::cache)
+        .info("the cache holds {} blobs and {} partial downloads", blobs, partials);
+}
+
+void CacheJobs::start(Duration scrub_period) {
+  RecoveryWork work = std::exchange(recovery_, {});
+  // A period of 1 ns makes this a scrub without pauses, which `waggle verify` may replace.
+  if (!work.unproven.empty()) (void)verify_.start(std::move(work.unproven), Duration{1});
+  if (scrub_period > Duration::zero()) scrub_.start(scrub_period);
+  core_.distributor().disk_free(core_.now(), store_.free_bytes());
+  for (const auto& key : work.uncommitted) (void)core_.distributor().open(core_.now(), key);
+}
+
+void CacheJobs::upkeep() {
+  local_.sweep();
+  pins_.restore();
+  if (!store_.measure_free_space()) return;
+  core_.distributor().disk_free(core_.now(), store_.free_bytes());
+  core_.pump();
+}
+
+boost::asio::awaitable<void> CacheJobs::wait_until_removable() {
+  const TimePoint deadline = core_.now() + std::chrono::seconds(8);  // `waggle` waits for 10 s
+  while (!core_.distributor().knows_replicas() && core_.now() < deadline)
+    co_await mirror::sleep_for(std::chrono::milliseconds(20));
+}
+
+ops::CacheChange CacheJobs::remove_blob(const Digest& digest) {
+  const auto freed = core_.distributor().remove(core_.now(), digest);
+  core_.pump();
+  if (freed) {
+    drop_pins(digest);
+    return {{}, *freed};
+  }
+  if (core_.distributor().holds().is_replica(digest))
+    return {
+        "the blob is a replica of a local bucket's object; delete the object, or move the "
+        "replicas with `waggle drain`",
+        0};
+  if (core_.distributor().may_be_replica(digest) &&
+      core_.distributor().catalog().find_blob(digest) != nullptr)
+    return {"this node does not know yet which blobs are replicas of local buckets; try again", 0};
+  const bool is_containerds = core_.distributor().other_store().contains(digest);
+  return {is_containerds ? "the blob is in containerd's store; remove its image with containerd"
+                         : "this node has no copy of the blob, or is still downloading it",
+          0};
+}
+
+ops::CacheChange CacheJobs::collect_garbage() {
+  const std::uint64_t freed = core_.distributor().collect_garbage(core_.now());
+  core_.pump();
+  return {{}, freed};
+}
+
+std::string CacheJobs::start_verify(std::string_view digest) {
+  std::vector<VerifyDriver::Blob> blobs;
+  if (!digest.empty()) {
+    blobs.push_back({*Digest::parse(digest), 0});
+    if (core_.distributor().catalog().find_blob(blobs.front().digest) == nullptr)
+      return "this node's cache has no complete copy of the blob; see `waggle ls`";
+  }
+  return verify_.start(std::move(blobs), Duration::zero())
+             ? ""
+             : "another `waggle verify` is running; wait for it to end";
+}
+
+void CacheJobs::drop_pins(const Digest& digest) {
+  pins_.change([&](cache::PinTable& table) { table.remove_blob(digest); });
+  pins_.save();
+}
+
+}  // namespace waggle::node

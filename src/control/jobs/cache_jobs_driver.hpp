@@ -1,0 +1,64 @@
+// Maintenance of the cache: recovery at start-up, the periodic scrub, and the operator's commands
+// rm, gc and verify.
+#pragma once
+
+#include "control/jobs/pins_driver.hpp"
+#include "node/store/recovery_driver.hpp"
+#include "node/store/scrub_driver.hpp"
+#include "node/store/verify_driver.hpp"
+#include "ops/http_api.hpp"
+
+#include <boost/asio/any_io_executor.hpp>
+#include <boost/asio/awaitable.hpp>
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace waggle::node {
+
+class ContentPath;
+class CoreLoop;
+class DataStore;
+class LocalBlobs;
+
+/// The operator's commands behave as documented in ops::ApiSource. All calls on the executor's
+/// thread.
+class CacheJobs {
+ public:
+  /// @param core, store, content  must outlive the object  @pre content.open() was called
+  CacheJobs(const boost::asio::any_io_executor& executor, CoreLoop& core, DataStore& store,
+            ContentPath& content);
+
+  /// Scans the store and fills the catalog and the pin table. Blocks. Throws StartError.
+  void recover();
+  /// Starts the work that recover() found, and the scrub. The caller pumps the core afterwards.
+  /// @param scrub_period  time for one pass over all blobs; zero disables the scrub
+  void start(Duration scrub_period);
+  /// Periodic work: repairs what other programs changed in the store, and reports the free space.
+  void upkeep();
+
+  /// Right after a start nothing can be deleted, because the node does not know its replicas yet.
+  /// Waits for that, for 8 s at most.
+  boost::asio::awaitable<void> wait_until_removable();
+  [[nodiscard]] ops::CacheChange remove_blob(const Digest& digest);
+  [[nodiscard]] ops::CacheChange collect_garbage();
+  [[nodiscard]] std::string start_verify(std::string_view digest);
+  /// Releases the blob from all pins.
+  void drop_pins(const Digest& digest);
+
+  [[nodiscard]] ops::VerifyInfo verify_info() const { return verify_.info(); }
+  [[nodiscard]] const cache::PinTable& pins() const { return pins_.table(); }
+  [[nodiscard]] PinsDriver& pins_driver() { return pins_; }
+
+ private:
+  CoreLoop& core_;
+  DataStore& store_;
+  LocalBlobs& local_;
+  RecoveryWork recovery_;  ///< from recover() until start()
+  PinsDriver pins_;
+  VerifyDriver verify_;
+  ScrubDriver scrub_;
+};
+
+}  // namespace waggle::node

@@ -1,0 +1,126 @@
+// Every step checks for cancellation after it has waited.
+#include "control/jobs/job_driver.hpp"
+
+#include "base/io/async_driver.hpp"
+#include "base/limits.hpp"
+#include "control/jobs/pins_driver.hpp"
+#include "http/callback_gate_driver.hpp"
+
+#include <boost/asio/steady_timer.hpp>
+
+#include <utility>
+#include <vector>
+
+namespace waggle::node {
+namespace {
+
+namespace asio = boost::asio;
+
+constexpr std::size_t warm_read_bytes = 256 * limits::KiB;
+constexpr auto commit_poll_period = std::chrono::milliseconds(10);
+
+}  // namespace
+
+void end_when_pins_are_saved(PinsDriver& pins, std::shared_ptr<JobProgress> progress) {
+  pins.save([progress = std::move(progress)](const Result<void>& saved) {
+    if (!saved) progress->fail("cannot write the pins to disk", saved.error().message());
+    progress->end(steady_now());
+  });
+}
+
+std::optional<std::set<Digest>> remove_pins(PinsDriver& pins,
+                                            const cache::PinTable::Filter& matches) {
+  const std::vector<Digest> before = pins.table().blobs();
+  bool found = false;
+  pins.change([&](cache::PinTable& table) { found = table.remove(matches); });
+  if (!found) return std::nullopt;
+  std::set<Digest> released(before.begin(), before.end());
+  std::erase_if(released, [&](const Digest& blob) { return pins.table().is_pinned(blob); });
+  return released;
+}
+
+void unpin_matching(const JobDeps& deps, const cache::PinTable::Filter& matches,
+                    std::shared_ptr<JobProgress> progress) {
+  for (const Digest& blob : remove_pins(deps.pins, matches).value_or(std::set<Digest>())) {
+    const auto known = deps.store.known(blob);
+    if (!known || deps.storage_of(blob) == BlobStorage::absent) continue;
+    progress->add_size(known->size);
+    progress->add_present(known->size);
+  }
+  end_when_pins_are_saved(deps.pins, std::move(progress));
+}
+
+template <typename T, typename Operation>
+asio::awaitable<Result<T>> BlobPrefetcher::call(Operation operation) {
+  if (is_canceled_) co_return mirror::MirrorError::canceled;
+  mirror::CallbackGate<T> gate(deps_.executor);
+  operation(gate.callback());
+  auto result = co_await gate.wait(std::chrono::steady_clock::now() + warm_stall_time_max);
+  if (is_canceled_) co_return mirror::MirrorError::canceled;
+  co_return result;
+}
+
+asio::awaitable<Result<std::string>> BlobPrefetcher::read(
+    content::BlobRef blob, std::optional<std::uint64_t> text_bytes_max) {
+  if (is_canceled_) co_return mirror::MirrorError::canceled;
+  Bytes buffer(warm_read_bytes);
+  const auto place = readers_.insert(readers_.end(), deps_.store.open(blob, std::nullopt));
+  const auto close_reader = std::shared_ptr<void>(nullptr, [this, place](void*) {
+    if (!is_canceled_) readers_.erase(place);
+  });
+  content::BlobReader* const reader = place->get();
+  const auto open = [&](auto done) { reader->async_open(std::move(done)); };
+  const auto info = co_await call<content::BlobInfo>(open);
+  if (!info) co_return info.error();
+  if (text_bytes_max && info->size > *text_bytes_max) co_return mirror::MirrorError::too_large;
+  if (sizes_ == Sizes::known && blob.size != info->size) co_return mirror::MirrorError::rejected;
+  std::string text;
+  if (blob.policy.size_only) co_return text;
+  if (sizes_ == Sizes::added_on_open) progress_.add_size(info->size);
+  // A blob that is complete here need not be read.
+  if (!text_bytes_max && reader->complete_file_descriptor()) {
+    progress_.add_present(info->size);
+    co_return text;
+  }
+  for (std::uint64_t at = 0; at < info->size;) {
+    const auto read_some = [&](auto done) { reader->async_read(at, buffer, std::move(done)); };
+    const auto count = co_await call<std::size_t>(read_some);
+    if (!count) {
+      progress_.take_back(at);
+      co_return count.error();
+    }
+    if (text_bytes_max) text += as_text(ByteView(buffer).first(*count));
+    at += *count;
+    progress_.add_fetched(steady_now(), *count);
+  }
+  co_return text;
+}
+
+asio::awaitable<bool> BlobPrefetcher::wait_stored(Digest digest) {
+  asio::steady_timer timer(deps_.executor);
+  const TimePoint deadline = steady_now() + warm_stall_time_max;
+  while (!is_canceled_ && deps_.storage_of(digest) == BlobStorage::committing &&
+         steady_now() < deadline) {
+    timer.expires_after(commit_poll_period);
+    co_await timer.async_wait(no_throw);
+  }
+  if (is_canceled_ || deps_.storage_of(digest) != BlobStorage::complete) co_return false;
+  stored_.insert(digest);
+  co_return true;
+}
+
+void BlobPrefetcher::fail_if_evicted(std::string_view whole) {
+  for (const Digest& digest : stored_) {
+    if (deps_.storage_of(digest) != BlobStorage::absent) continue;
+    progress_.fail(digest.to_string(), "evicted during the download, because the whole " +
+                                           std::string(whole) +
+                                           " does not fit into the cache; raise cache.max_bytes");
+  }
+}
+
+void BlobPrefetcher::cancel() {
+  is_canceled_ = true;
+  readers_.clear();
+}
+
+}  // namespace waggle::node

@@ -1,0 +1,100 @@
+// What the jobs of `waggle warm`, `unpin` and `rm` have in common: their interface, what they use,
+// and reading blobs into the cache.
+#pragma once
+
+#include "base/digest.hpp"
+#include "cache/pin_table.hpp"
+#include "content/blob_store.hpp"
+#include "control/jobs/job_progress.hpp"
+
+#include <boost/asio/any_io_executor.hpp>
+#include <boost/asio/awaitable.hpp>
+
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <list>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+
+namespace waggle::node {
+
+class PinsDriver;
+
+/// The last resort for one read or commit. A download that has no source fails by itself earlier.
+inline constexpr Duration warm_stall_time_max = std::chrono::minutes(5);
+inline constexpr std::string_view warm_not_kept_problem =
+    "downloaded but not cached: the cache is full, the disk is failing, or the node was paused; "
+    "run `waggle doctor`";
+
+enum class BlobStorage : std::uint8_t { absent, committing, complete };
+
+/// What is referred to must outlive the jobs' cancel().
+struct JobDeps {
+  boost::asio::any_io_executor executor;
+  content::BlobStore& store;
+  PinsDriver& pins;
+  std::function<BlobStorage(const Digest&)> storage_of;
+};
+
+/// Its coroutines keep it alive. After cancel() they no longer use the dependencies.
+class CacheJob {
+ public:
+  virtual ~CacheJob() = default;
+  virtual void start() = 0;
+  virtual void cancel() = 0;
+};
+
+/// Ends a job once its changes of pins are on disk.
+void end_when_pins_are_saved(PinsDriver& pins, std::shared_ptr<JobProgress> progress);
+
+/// @return the blobs that have lost their last pin; nullopt if no pin matches
+[[nodiscard]] std::optional<std::set<Digest>> remove_pins(PinsDriver& pins,
+                                                          const cache::PinTable::Filter& matches);
+
+/// Removes the pins and ends `progress`, whose size is that of the blobs that lost their last pin.
+void unpin_matching(const JobDeps& deps, const cache::PinTable::Filter& matches,
+                    std::shared_ptr<JobProgress> progress);
+
+/// Reads blobs from the BlobStore like any client, so they are shared, verified and counted as
+/// usual. Several reads may run at once.
+class BlobPrefetcher {
+ public:
+  /// Whether read() adds each blob's size to the progress, or the job knows the sizes beforehand.
+  enum class Sizes : std::uint8_t { added_on_open, known };
+
+  /// @param progress  must outlive the object
+  BlobPrefetcher(JobDeps deps, JobProgress& progress, Sizes sizes)
+      : deps_(std::move(deps)), progress_(progress), sizes_(sizes) {}
+
+  /// Reads the blob to its end. A read that fails takes its bytes out of the progress again.
+  /// @param text_bytes_max  set: the blob is returned, and fails if it is larger
+  [[nodiscard]] boost::asio::awaitable<Result<std::string>> read(
+      content::BlobRef blob, std::optional<std::uint64_t> text_bytes_max);
+  /// Waits for the commit of a blob that was read. @return whether it is in the cache
+  [[nodiscard]] boost::asio::awaitable<bool> wait_stored(Digest digest);
+  /// The blobs for which wait_stored() was true.
+  [[nodiscard]] const std::set<Digest>& stored() const { return stored_; }
+  /// Fails the job if one of stored() has left the cache. @param whole  such as "image"
+  void fail_if_evicted(std::string_view whole);
+
+  void cancel();
+  [[nodiscard]] bool is_canceled() const { return is_canceled_; }
+
+ private:
+  template <typename T, typename Operation>
+  boost::asio::awaitable<Result<T>> call(Operation operation);
+
+  JobDeps deps_;
+  JobProgress& progress_;
+  Sizes sizes_;
+  std::set<Digest> stored_;
+  /// Owned here and not by the coroutines, which may outlive the BlobStore.
+  std::list<std::unique_ptr<content::BlobReader>> readers_;
+  bool is_canceled_ = false;
+};
+
+}  // namespace waggle::node

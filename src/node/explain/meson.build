@@ -1,4 +1,0 @@
-node_sources += files(
-  'explain_driver.cpp',
-  'explanation.cpp',
-)

@@ -1,0 +1,81 @@
+// Reads objects of local buckets, of backed buckets and at plain URLs: for GET and HEAD requests,
+// for copies, and for `waggle warm`.
+#pragma once
+
+#include "content/object_table.hpp"
+#include "content/segments/object_body_driver.hpp"
+#include "content/segments/object_source_driver.hpp"
+#include "objects/api/s3_call_driver.hpp"
+#include "objects/s3/listing.hpp"
+
+#include <boost/asio/awaitable.hpp>
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <variant>
+
+namespace waggle::mirror {
+class SharedObjects;
+class UpstreamDriver;
+}  // namespace waggle::mirror
+
+namespace waggle::mirror::s3 {
+
+class BackingStore;
+
+/// The space of the ObjectTable whose keys are the names of the local buckets.
+inline constexpr std::string_view bucket_space = "/buckets";
+
+using BackingStores = std::map<std::string, std::unique_ptr<BackingStore>, std::less<>>;
+
+/// One version of an object, ready to be read.
+struct OpenObject {
+  std::uint64_t size = 0;
+  std::string etag;  ///< as in the header, with quotes
+  std::int64_t modified_seconds = 0;
+  Fields headers;  ///< content type, user metadata and the like, with names in lower case
+  content::Source source = content::Source::local;  ///< of this description
+  /// Is told each blob that a body has read, when that blob is in this node's cache or about to be.
+  using PieceListener = std::function<void(const content::Piece&)>;
+  /// @pre the range lies inside the object. The listener may be empty.
+  std::function<std::unique_ptr<ObjectBody>(const ByteRange&, PieceListener)> read;
+};
+
+/// "s3://BUCKET/KEY"
+[[nodiscard]] std::string display_name(const ObjectName& name);
+
+/// All calls on the node's thread.
+class ObjectReads {
+ public:
+  using UrlSources = std::function<ObjectSource(const std::string& url)>;
+
+  /// All must outlive the object.
+  ObjectReads(SharedObjects& shared, content::ObjectTable& table, const BackingStores& stores,
+              UrlSources url_sources);
+
+  /// Answers GetObject and HeadObject. @pre the bucket exists
+  boost::asio::awaitable<void> serve(Call* call);
+  /// @param first_byte  where reading will begin, if it will; this saves a round trip
+  boost::asio::awaitable<std::variant<OpenObject, Error>> open(
+      ObjectName name, std::optional<RangeSpec> first_byte = std::nullopt);
+  /// The same for an http(s) URL. Fails with the code NotShareable if the server tells no size or
+  /// no strong ETag, or ignores ranges.
+  boost::asio::awaitable<std::variant<OpenObject, Error>> open_url(std::string url);
+  /// One page of the keys below a prefix, in either kind of bucket.
+  boost::asio::awaitable<std::variant<Listing, Error>> list(ObjectName prefix, std::string token);
+  /// ObjectSource::identity of an object in a backed bucket; empty for other buckets.
+  [[nodiscard]] std::string identity_of(const ObjectName& name) const;
+  /// The key was written at the store, so the next read asks there.
+  void forget(const ObjectName& name);
+
+ private:
+  SharedObjects& shared_;
+  content::ObjectTable& table_;
+  const BackingStores& stores_;
+  UrlSources url_sources_;
+};
+
+}  // namespace waggle::mirror::s3

@@ -1,0 +1,225 @@
+// Authenticates a request, and passes it to ObjectReads, a BackingStore or the local buckets.
+#include "objects/api/s3_handler_driver.hpp"
+
+#include "base/io/async_driver.hpp"
+#include "objects/api/local_buckets_driver.hpp"
+#include "objects/s3/authentication.hpp"
+#include "objects/s3/list_pages.hpp"
+#include "objects/s3/object_headers.hpp"
+#include "objects/s3/xml.hpp"
+#include "objects/stores/backing_store_driver.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <map>
+#include <utility>
+
+namespace waggle::mirror::s3 {
+namespace {
+
+namespace asio = boost::asio;
+
+/// Requests wait for the table until this long after the first did, and later only for a moment.
+constexpr Duration table_sync_timeout = std::chrono::seconds(8);
+constexpr Duration table_sync_timeout_min = std::chrono::milliseconds(500);
+
+bool is_object_read(Operation operation) {
+  return operation == Operation::get_object || operation == Operation::head_object;
+}
+
+/// Signatures for any region are accepted, so every bucket is in the default one.
+asio::awaitable<void> answer_location(Call* call) {
+  return call->respond(200, {}, flat_xml("LocationConstraint", {}));
+}
+
+}  // namespace
+
+/// A function that returns an error has not answered.
+struct Handler::Parts {
+  Deps deps;
+  HandlerConfig config;
+  ObjectWrites writes;
+  std::optional<TimePoint> first_wait{};
+
+  asio::awaitable<std::optional<Error>> answer(Call* call) {
+    const HttpRequest& http = call->exchange->request();
+    auto payload = admit(http);
+    if (const auto* error = std::get_if<Error>(&payload)) co_return *error;
+    auto parsed = parse_request(http.method, http.target, http.headers);
+    if (const auto* error = std::get_if<Error>(&parsed)) co_return *error;
+    call->request = std::get<Request>(std::move(parsed));
+    const auto body = open_request_body(*call->exchange, std::get<Payload>(std::move(payload)));
+    call->body = body.get();
+    if (call->request.operation == Operation::list_buckets) co_return co_await list_buckets(call);
+    const auto store = deps.stores.find(call->request.name.bucket);
+    if (store == deps.stores.end()) co_return co_await answer_local(call);
+    co_return co_await answer_backed(call, store->second.get());
+  }
+
+  [[nodiscard]] std::variant<Payload, Error> admit(const HttpRequest& http) const {
+    if (config.is_open_on_loopback && http.client && http.client->is_loopback())
+      return describe_payload(http.headers);
+    return authenticate({http.method, http.target, http.headers}, config.secret_of,
+                        static_cast<std::int64_t>(unix_now_ms() / 1000));
+  }
+
+  asio::awaitable<std::optional<Error>> await_table(Call* call) {
+    std::function<bool()> is_synced = [this] { return deps.table.is_synced(); };
+    if (!first_wait) first_wait = steady_now();
+    const Duration timeout =
+        std::max(table_sync_timeout_min, *first_wait + table_sync_timeout - steady_now());
+    const bool is_ready = co_await poll_until(call->exchange, std::move(is_synced), timeout);
+    if (is_ready) co_return std::nullopt;
+    co_return table_unsynced();
+  }
+
+  asio::awaitable<std::optional<Error>> list_buckets(Call* call) {
+    auto unready = co_await await_table(call);
+    if (unready && deps.stores.empty()) co_return unready;  // backed buckets need no other node
+    std::map<std::string, std::uint64_t> buckets;
+    for (const auto& store : deps.stores) buckets.emplace(store.first, 0);
+    deps.table.scan(bucket_space, "", [&](std::string_view name, const auto& bucket) {
+      buckets.emplace(name, bucket->modified_ms);
+      return true;
+    });
+    auto page = list_buckets_xml(buckets, call->request);
+    if (const auto* error = std::get_if<Error>(&page)) co_return *error;
+    const HeaderList no_headers;
+    co_await call->respond(200, no_headers, std::get<std::string>(std::move(page)));
+    co_return std::nullopt;
+  }
+
+  asio::awaitable<std::optional<Error>> answer_local(Call* call) {
+    const Request& request = call->request;
+    if (!deps.table.is_synced()) {
+      auto unready = co_await await_table(call);
+      if (unready) co_return unready;
+    }
+    if (request.operation != Operation::create_bucket &&
+        !deps.table.find(bucket_space, request.name.bucket)) {
+      const bool is_restored = co_await await_bucket(&deps.table, &writes, call);
+      if (!is_restored) co_return no_such_bucket(request.name.bucket);
+    }
+    if (auto error = check_version_id(request.parameter("versionId").value_or(""))) co_return error;
+    if (request.operation == Operation::get_bucket_location) {
+      co_await answer_location(call);
+    } else if (is_object_read(request.operation)) {
+      if (auto error = refuse_unsupported(request.operation, call->exchange->request().headers))
+        co_return error;
+      co_await deps.reads.serve(call);
+    } else {
+      const LocalServices services{deps.table, deps.reads, writes};
+      auto outcome = co_await run_local_operation(services, call);
+      if (const auto* error = std::get_if<Error>(&outcome)) co_return *error;
+      auto& reply = std::get<LocalReply>(outcome);
+      co_await call->respond(reply.status, std::move(reply.headers), std::move(reply.xml));
+    }
+    co_return std::nullopt;
+  }
+
+  /// The method decides, so that no operation can be overlooked.
+  [[nodiscard]] std::optional<Error> check_read_only(const Call& call,
+                                                     const StoreConfig& target) const {
+    const HttpRequest& http = call.exchange->request();
+    if (http.method == "GET" || http.is_head()) return std::nullopt;
+    // A store that resolves ".." in a key would write to another of its buckets.
+    const bool may_leave = ("/" + call.request.name.key + "/").find("/../") != std::string::npos;
+    for (const auto& [name, store] : deps.stores) {
+      const StoreConfig& other = store->config();
+      if (!other.is_read_only) continue;
+      if (name == target.name) {
+        return Error{
+            403, "AccessDenied",
+            "The bucket is read-only on this node (objects.buckets." + name + ".read_only)."};
+      }
+      if (may_leave && other.endpoint == target.endpoint)
+        return Error{403, "AccessDenied",
+                     "A key with a .. segment could reach a read-only bucket."};
+    }
+    return std::nullopt;
+  }
+
+  asio::awaitable<std::optional<Error>> answer_backed(Call* call, BackingStore* store) {
+    if (auto error = check_read_only(*call, store->config())) co_return error;
+    const Operation operation = call->request.operation;
+    if (operation == Operation::create_bucket)
+      co_return Error{409, "BucketAlreadyOwnedByYou", "The bucket is listed in objects.buckets."};
+    if (operation == Operation::delete_bucket) {
+      co_return Error{403, "AccessDenied",
+                      "A backed bucket cannot be deleted here; remove it from objects.buckets."};
+    }
+    if (operation == Operation::get_bucket_location) {
+      co_await answer_location(call);
+    } else if (is_object_read(operation)) {
+      co_await deps.reads.serve(call);
+    } else {
+      co_return co_await pass_to_store(call, store);
+    }
+    co_return std::nullopt;
+  }
+
+  asio::awaitable<std::optional<Error>> pass_to_store(Call* call, BackingStore* store) {
+    if (auto& source = call->request.copy_source) {
+      const auto other = deps.stores.find(source->bucket);
+      if (other == deps.stores.end() && !deps.table.find(bucket_space, source->bucket))
+        co_return no_such_bucket(source->bucket);
+      if (other == deps.stores.end() ||
+          other->second->config().endpoint != store->config().endpoint) {
+        co_return Error{501, "NotImplemented",
+                        "A backed bucket takes copies only from buckets at the same endpoint. "
+                        "Download the object and upload it instead."};
+      }
+      source->bucket = other->second->config().bucket;
+    }
+    std::function<void(const std::string&)> written = [this, store](const std::string& key) {
+      forget(store->config(), key);
+    };
+    co_await store->forward(call, std::move(written));
+    co_return std::nullopt;
+  }
+
+  /// Several backed buckets may be names for one bucket of a store.
+  void forget(const StoreConfig& changed, const std::string& key) const {
+    for (const auto& [name, store] : deps.stores) {
+      if (store->config().endpoint == changed.endpoint && store->config().bucket == changed.bucket)
+        deps.reads.forget({name, key});
+    }
+  }
+
+  void report(const Call& call, std::chrono::steady_clock::time_point start) const {
+    if (!config.on_served) return;
+    const HttpRequest& http = call.exchange->request();
+    ServedRequest served;
+    served.method = http.method;
+    served.target = split_target(http.target).path;
+    served.request_id = http.request_id;
+    served.status = call.status;
+    if (call.request.operation == Operation::get_object && call.status / 100 == 2)
+      served.source = call.answer_source;
+    served.body_bytes = call.body_bytes;
+    served.cut = call.is_cut;
+    served.failure = call.failure;
+    if (served.failure) served.failure->name = display_name(call.request.name);
+    if (call.begun_at) served.first_byte = *call.begun_at - start;
+    served.duration = std::chrono::steady_clock::now() - start;
+    config.on_served(served);
+  }
+};
+
+Handler::Handler(const Deps& deps, HandlerConfig config)
+    : parts_(std::make_unique<Parts>(
+          Parts{deps, std::move(config), ObjectWrites(deps.table, deps.writers)})) {}
+
+Handler::~Handler() = default;
+
+asio::awaitable<void> Handler::handle(HttpExchange* exchange) {
+  const auto start = std::chrono::steady_clock::now();
+  Call call;
+  call.exchange = exchange;
+  std::optional<Error> error = co_await parts_->answer(&call);
+  const HeaderList no_headers;
+  if (error) co_await call.fail(*std::move(error), no_headers);
+  parts_->report(call, start);
+}
+
+}  // namespace waggle::mirror::s3

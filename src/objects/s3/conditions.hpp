@@ -1,0 +1,34 @@
+// Conditional requests, and the date formats of S3.
+#pragma once
+
+#include "http/date.hpp"
+#include "objects/s3/s3_request.hpp"
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace waggle::mirror::s3 {
+
+enum class ConditionResult : std::uint8_t { holds, not_modified, failed };
+
+/// Evaluates If-Match, If-None-Match, If-Modified-Since and If-Unmodified-Since.
+/// @param etag    with or without quotes
+/// @param prefix  before the headers' names: empty, or "x-amz-copy-source-"
+/// @source RFC 9110 section 13.2.2
+[[nodiscard]] ConditionResult check_conditions(const Fields& headers, std::string_view etag,
+                                               std::int64_t modified_seconds,
+                                               std::string_view prefix = {});
+
+/// An ETag as headers and documents show it.
+[[nodiscard]] std::string quote_etag(std::string_view etag);
+[[nodiscard]] std::string_view unquote_etag(std::string_view etag);
+
+/// "19941106T084937Z".
+[[nodiscard]] std::string amz_date(std::int64_t unix_seconds);
+[[nodiscard]] std::optional<std::int64_t> parse_amz_date(std::string_view text);
+/// "1994-11-06T08:49:37.000Z". Like Last-Modified, it has whole seconds.
+[[nodiscard]] std::string xml_date(std::uint64_t unix_ms);
+
+}  // namespace waggle::mirror::s3

@@ -1,0 +1,27 @@
+// Answers the listings of local buckets from the ObjectTable, a page at a time.
+#pragma once
+
+#include "content/object_table.hpp"
+#include "objects/s3/s3_request.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <string>
+#include <variant>
+
+namespace waggle::mirror::s3 {
+
+inline constexpr std::size_t page_entries_max = 1000;
+
+/// ListObjects, ListObjectsV2, ListObjectVersions, ListMultipartUploads or ListParts.
+/// Cost O(entries of the page * log keys), however many keys a common prefix stands for.
+/// @pre for ListParts, the upload exists
+[[nodiscard]] std::variant<std::string, Error> list_page_xml(const content::ObjectTable& table,
+                                                             const Request& request);
+
+/// @param buckets  the time of creation [Unix ms] by name
+[[nodiscard]] std::variant<std::string, Error> list_buckets_xml(
+    const std::map<std::string, std::uint64_t>& buckets, const Request& request);
+
+}  // namespace waggle::mirror::s3

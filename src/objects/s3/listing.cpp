@@ -1,0 +1,45 @@
+// Listings and errors from an S3 server.
+#include "objects/s3/listing.hpp"
+
+#include "base/text.hpp"
+#include "http/error.hpp"
+#include "objects/s3/conditions.hpp"
+#include "objects/s3/xml_document.hpp"
+
+namespace waggle::mirror::s3 {
+
+Result<Listing> parse_listing(std::string_view xml) {
+  pugi::xml_document document;
+  const pugi::xml_node root = load_xml(document, xml);
+  if (std::string_view(root.name()) != "ListBucketResult") return MirrorError::malformed;
+  const bool is_encoded = text_of(root.child("EncodingType")) == "url";
+  Listing listing;
+  for (const pugi::xml_node entry : root.children("Contents")) {
+    ListedObject object;
+    object.key = text_of(entry.child("Key"));
+    if (is_encoded) object.key = decode_query_text(object.key);
+    unsigned long long size = 0;
+    if (object.key.empty() || !parse_decimal(trim_pasted(text_of(entry.child("Size"))), size))
+      return MirrorError::malformed;
+    object.size = size;
+    object.etag = unquote_etag(text_of(entry.child("ETag")));
+    listing.objects.push_back(std::move(object));
+  }
+  if (trim_pasted(text_of(root.child("IsTruncated"))) == "true") {
+    listing.next_token = text_of(root.child("NextContinuationToken"));
+    if (listing.next_token.empty()) return MirrorError::malformed;
+  }
+  return listing;
+}
+
+std::string describe_error_xml(std::string_view xml) {
+  pugi::xml_document document;
+  pugi::xml_node error = load_xml(document, xml);
+  if (std::string_view(error.name()) == "ErrorResponse") error = error.child("Error");  // STS
+  if (std::string_view(error.name()) != "Error") return {};
+  const std::string code = text_of(error.child("Code"));
+  if (code.empty()) return {};
+  return code + ": " + text_of(error.child("Message"));
+}
+
+}  // namespace waggle::mirror::s3

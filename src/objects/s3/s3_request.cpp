@@ -1,0 +1,288 @@
+// From a request's method, target and headers to an operation.
+#include "objects/s3/s3_request.hpp"
+
+#include "base/text.hpp"
+#include "http/url.hpp"
+#include "objects/s3/xml_document.hpp"
+
+#include <boost/url/encode.hpp>
+#include <boost/url/rfc/unreserved_chars.hpp>
+
+#include <algorithm>
+#include <charconv>
+#include <span>
+
+namespace waggle::mirror::s3 {
+namespace {
+
+/// Parameters that authenticate a request or only label it.
+constexpr std::string_view dropped_parameters[] = {"x-id",
+                                                   "X-Amz-Algorithm",
+                                                   "X-Amz-Credential",
+                                                   "X-Amz-Date",
+                                                   "X-Amz-Expires",
+                                                   "X-Amz-SignedHeaders",
+                                                   "X-Amz-Signature",
+                                                   "X-Amz-Security-Token",
+                                                   "X-Amz-Content-Sha256",
+                                                   "X-Amz-Region-Set",
+                                                   "AWSAccessKeyId",
+                                                   "Signature",
+                                                   "Expires",
+                                                   "content-type",
+                                                   "content-md5"};
+
+/// Parameters that turn a read into another operation. A read ignores unknown ones, as S3 does.
+constexpr std::string_view unsupported_subresources[] = {"abac",
+                                                         "accelerate",
+                                                         "acl",
+                                                         "analytics",
+                                                         "annotation",
+                                                         "attributes",
+                                                         "cors",
+                                                         "encryption",
+                                                         "intelligent-tiering",
+                                                         "inventory",
+                                                         "legal-hold",
+                                                         "lifecycle",
+                                                         "logging",
+                                                         "metadataConfiguration",
+                                                         "metadataTable",
+                                                         "metrics",
+                                                         "notification",
+                                                         "object-lock",
+                                                         "ownershipControls",
+                                                         "policy",
+                                                         "policyStatus",
+                                                         "publicAccessBlock",
+                                                         "replication",
+                                                         "requestPayment",
+                                                         "restore",
+                                                         "retention",
+                                                         "select",
+                                                         "session",
+                                                         "tagging",
+                                                         "torrent",
+                                                         "website"};
+
+/// A write with any other parameter is refused, because it could be taken for a PUT or a DELETE.
+constexpr std::string_view write_parameters[] = {"delete", "partNumber", "uploadId", "uploads",
+                                                 "versionId"};
+
+bool is_among(std::span<const std::string_view> names, std::string_view name) {
+  return std::any_of(names.begin(), names.end(),
+                     [&](std::string_view known) { return iequals(known, name); });
+}
+
+std::optional<Error> check_parameters(const Fields& query, bool is_read) {
+  for (const auto& [name, value] : query) {
+    if (value.find('\0') != std::string::npos)
+      return Error{400, "InvalidArgument", "The parameter " + name + " contains a NUL byte."};
+    const std::string lower = to_lower(name);
+    // Presigned URLs carry headers as x-amz-* parameters.
+    const bool is_header = lower.starts_with("x-") && !lower.starts_with("x-amz-copy-source");
+    const bool is_known_write = std::ranges::count(write_parameters, name) > 0;
+    if (is_read ? is_among(unsupported_subresources, name) : !is_header && !is_known_write)
+      return not_implemented("The operation with the parameter ?" + name);
+  }
+  return std::nullopt;
+}
+
+/// @param path  decoded: "bucket/key" or "/bucket/key"
+std::variant<ObjectName, Error> parse_object_name(std::string_view path) {
+  if (!is_utf8(path) || path.find('\0') != std::string_view::npos)
+    return Error{400, "InvalidURI", "A key must be percent-encoded UTF-8 without NUL bytes."};
+  if (path.starts_with('/')) path.remove_prefix(1);
+  const auto slash = path.find('/');
+  ObjectName name;
+  name.bucket = path.substr(0, slash);
+  if (slash != std::string_view::npos) name.key = path.substr(slash + 1);
+  if (name.bucket.empty() && !path.empty())
+    return Error{400, "InvalidBucketName", "The path must have the form /BUCKET/KEY."};
+  if (name.key.size() > key_bytes_max) {
+    return Error{400, "KeyTooLongError",
+                 "The key has " + std::to_string(name.key.size()) + " bytes; the limit is " +
+                     std::to_string(key_bytes_max) + "."};
+  }
+  return name;
+}
+
+std::variant<ObjectName, Error> parse_copy_source(std::string_view header) {
+  constexpr std::string_view version_mark = "?versionId=";
+  if (const auto at = header.rfind(version_mark); at != std::string_view::npos) {
+    if (header.substr(at + version_mark.size()) != "null")
+      return not_implemented("Copying a specific version");
+    header = header.substr(0, at);
+  }
+  auto source = parse_object_name(decode_query_text(header));  // s5cmd sends a space as `+`
+  if (const auto* name = std::get_if<ObjectName>(&source); name != nullptr && name->key.empty())
+    return Error{400, "InvalidArgument", "x-amz-copy-source must have the form BUCKET/KEY."};
+  return source;
+}
+
+std::optional<Operation> bucket_operation(std::string_view method, const Request& request) {
+  if (method == "HEAD") return Operation::head_bucket;
+  if (method == "POST" && request.parameter("delete")) return Operation::delete_objects;
+  if (method != "GET") {
+    if (!request.query.empty()) return std::nullopt;
+    if (method == "PUT") return Operation::create_bucket;
+    if (method == "DELETE") return Operation::delete_bucket;
+    return std::nullopt;
+  }
+  if (request.parameter("location")) return Operation::get_bucket_location;
+  if (request.parameter("versioning")) return Operation::get_bucket_versioning;
+  if (request.parameter("versions")) return Operation::list_object_versions;
+  if (request.parameter("uploads")) return Operation::list_multipart_uploads;
+  if (request.parameter("list-type") == "2") return Operation::list_objects_v2;
+  return Operation::list_objects;
+}
+
+std::optional<Operation> object_operation(std::string_view method, const Request& request) {
+  const bool is_copy = request.copy_source.has_value();
+  if (method == "HEAD") return Operation::head_object;
+  if (request.parameter("uploadId")) {
+    if (method == "GET") return Operation::list_parts;
+    if (method == "PUT") return is_copy ? Operation::upload_part_copy : Operation::upload_part;
+    if (method == "POST") return Operation::complete_multipart_upload;
+    if (method == "DELETE") return Operation::abort_multipart_upload;
+    return std::nullopt;
+  }
+  if (method == "GET") return Operation::get_object;
+  if (method == "POST" && request.parameter("uploads")) return Operation::create_multipart_upload;
+  if (request.parameter("partNumber") || request.parameter("uploads")) return std::nullopt;
+  if (method == "PUT") return is_copy ? Operation::copy_object : Operation::put_object;
+  if (method == "DELETE") return Operation::delete_object;
+  return std::nullopt;
+}
+
+std::optional<Operation> operation_of(std::string_view method, const Request& request) {
+  if (!request.name.key.empty()) return object_operation(method, request);
+  if (!request.name.bucket.empty()) return bucket_operation(method, request);
+  if (method == "GET" || method == "HEAD") return Operation::list_buckets;
+  return std::nullopt;
+}
+
+}  // namespace
+
+std::string_view header_of(const Fields& headers, std::string_view name) {
+  for (const auto& [field, value] : headers) {
+    if (iequals(field, name)) return value;
+  }
+  return {};
+}
+
+std::vector<std::string_view> split_list(std::string_view text, char separator) {
+  std::vector<std::string_view> items;
+  while (!text.empty()) {
+    const std::size_t end = std::min(text.find(separator), text.size());
+    if (const auto item = trim(text.substr(0, end)); !item.empty()) items.push_back(item);
+    text.remove_prefix(std::min(end + 1, text.size()));
+  }
+  return items;
+}
+
+std::optional<std::string_view> parameter_of(const Fields& query, std::string_view name) {
+  for (const auto& [field, value] : query) {
+    if (field == name) return value;
+  }
+  return std::nullopt;
+}
+
+std::optional<std::string_view> Request::parameter(std::string_view parameter_name) const {
+  return parameter_of(query, parameter_name);
+}
+
+std::variant<Request, Error> parse_request(std::string_view method, std::string_view target,
+                                           const Fields& headers) {
+  const TargetParts parts = split_target(target);
+  if (!parts.path.starts_with('/'))
+    return Error{400, "InvalidURI", "The path must have the form /BUCKET/KEY."};
+  auto name = parse_object_name(decode_path(parts.path));
+  if (const auto* error = std::get_if<Error>(&name)) return *error;
+  Request request;
+  request.name = std::get<ObjectName>(std::move(name));
+  request.query = decode_query(parts.query);
+  std::erase_if(request.query,
+                [](const auto& field) { return is_among(dropped_parameters, field.first); });
+  if (auto error = check_parameters(request.query, method == "GET" || method == "HEAD"))
+    return *std::move(error);
+  const auto source_header = header_of(headers, "x-amz-copy-source");
+  if (method == "PUT" && !request.name.key.empty() && !source_header.empty()) {
+    auto source = parse_copy_source(source_header);
+    if (const auto* error = std::get_if<Error>(&source)) return *error;
+    request.copy_source = std::get<ObjectName>(std::move(source));
+  }
+  const auto operation = operation_of(method, request);
+  if (!operation) return not_implemented("This " + std::string(method) + " request");
+  request.operation = *operation;
+  return request;
+}
+
+TargetParts split_target(std::string_view target) {
+  TargetParts parts;
+  const auto mark = target.find('?');
+  parts.path = target.substr(0, mark);
+  if (mark != std::string_view::npos) parts.query = target.substr(mark + 1);
+  const auto scheme_end = parts.path.find("://");
+  if (parts.path.starts_with('/') || scheme_end == std::string_view::npos) return parts;
+  const auto slash = parts.path.find('/', scheme_end + 3);
+  parts.path = slash == std::string_view::npos ? "/" : parts.path.substr(slash);
+  return parts;
+}
+
+std::string decode_path(std::string_view text) {
+  std::string decoded;
+  decoded.reserve(text.size());
+  for (std::size_t at = 0; at < text.size(); ++at) {
+    unsigned char value = 0;
+    const char* digits = text.data() + at + 1;
+    const bool is_escape = text[at] == '%' && at + 2 < text.size() &&
+                           std::from_chars(digits, digits + 2, value, 16).ptr == digits + 2;
+    decoded += is_escape ? static_cast<char>(value) : text[at];
+    if (is_escape) at += 2;
+  }
+  return decoded;
+}
+
+std::string decode_query_text(std::string_view text) {
+  std::string spaced(text);
+  std::replace(spaced.begin(), spaced.end(), '+', ' ');
+  return decode_path(spaced);
+}
+
+Fields decode_query(std::string_view query) {
+  Fields fields;
+  for (const std::string_view item : split_list(query, '&')) {
+    const auto equals = item.find('=');
+    fields.emplace_back(decode_query_text(item.substr(0, equals)), std::string());
+    if (equals != std::string_view::npos)
+      fields.back().second = decode_query_text(item.substr(equals + 1));
+  }
+  return fields;
+}
+
+std::string encode_path(std::string_view text) {
+  static constexpr auto kept = boost::urls::unreserved_chars + '/';
+  return boost::urls::encode({text.data(), text.size()}, kept);
+}
+
+std::string encode_query(const Fields& query) {
+  Fields encoded;
+  for (const auto& [name, value] : query)
+    encoded.emplace_back(encode_component(name), encode_component(value));
+  std::sort(encoded.begin(), encoded.end());
+  std::string text;
+  for (const auto& [name, value] : encoded)
+    text.append(text.empty() ? "" : "&").append(name).append("=").append(value);
+  return text;
+}
+
+std::string encode_target(const ObjectName& name, const Fields& query) {
+  std::string target = "/";
+  target += encode_component(name.bucket);
+  if (!name.key.empty()) target.append("/").append(encode_path(name.key));
+  if (!query.empty()) target.append("?").append(encode_query(query));
+  return target;
+}
+
+}  // namespace waggle::mirror::s3

@@ -1,0 +1,292 @@
+// A client's request goes to the store with the node's signature. Small bodies and documents pass
+// through memory, so that they can be sent again or read; objects are streamed.
+#include "objects/stores/backing_store_driver.hpp"
+
+#include "base/io/async_driver.hpp"
+#include "base/limits.hpp"
+#include "base/text.hpp"
+#include "objects/s3/xml.hpp"
+#include "objects/stores/multipart_put_driver.hpp"
+#include "objects/stores/store_client_driver.hpp"
+#include "objects/stores/store_messages.hpp"
+#include "objects/stores/upload_sources_driver.hpp"
+
+#include <chrono>
+#include <utility>
+#include <variant>
+#include <vector>
+
+namespace waggle::mirror::s3 {
+namespace {
+
+namespace asio = boost::asio;
+
+/// Up to here an upload is sent from memory, which saves the round trip of 100 Continue.
+constexpr std::size_t buffered_upload_bytes_max = 256 * limits::KiB;
+constexpr std::size_t forwarded_piece_bytes = 256 * limits::KiB;
+constexpr std::size_t document_piece_bytes = 16 * limits::KiB;
+/// From then on the blanks with which a store keeps a connection alive reach the client too.
+constexpr Duration document_wait_max = std::chrono::seconds(5);
+constexpr std::string_view early_declaration = R"(<?xml version="1.0" encoding="UTF-8"?>)";
+
+/// One client request on its way through the store.
+class ForwardedCall {
+ public:
+  ForwardedCall(StoreClient& client, Call& call, std::function<void(const std::string&)> written)
+      : client_(client), call_(call), written_(std::move(written)) {}
+
+  asio::awaitable<void> run() {
+    prepare_head();
+    auto error = co_await prepare_body();
+    if (error) co_return co_await call_.fail(*std::move(error));
+    if (multipart_) co_return co_await put_in_parts();
+    sent_ = client_.request(std::move(request_));
+    if (call_.exchange->client_gone()) sent_->cancel();
+    auto head = co_await sent_->start();
+    if (!head || (upload_ && !upload_->is_complete() && head->status < 300)) {
+      report_written();
+      Error failure = client_.failure(head ? make_error_code(MirrorError::protocol) : head.error());
+      if (upload_ && upload_->error()) failure = *upload_->error();
+      co_return co_await call_.fail(std::move(failure));
+    }
+    HttpResponseHead response{head->status, headers_for_client(head->headers),
+                              head->content_length};
+    // A client would take the store's redirect for one of this node.
+    if (head->status / 100 == 3 && head->status != 304) response.status = 502;
+    const bool is_object = call_.request.operation == Operation::get_object && head->status < 300;
+    if (is_object || call_.exchange->request().is_head())
+      co_return co_await relay_object(std::move(response));
+    co_await relay_document(std::move(response));
+  }
+
+  void cancel() {
+    if (sent_) sent_->cancel();
+    if (multipart_) multipart_->cancel();
+  }
+
+ private:
+  void prepare_head() {
+    const HttpRequest& http = call_.exchange->request();
+    const Request& asked = call_.request;
+    request_.method = http.method;
+    request_.key = asked.name.key;
+    request_.query = asked.query;
+    request_.headers = headers_for_store(http.headers);
+    request_.silence_max = store_silence_max;
+    for (auto& [name, value] : request_.headers) {
+      if (name != "x-amz-copy-source" || !asked.copy_source) continue;
+      const auto version = value.find("?versionId=");
+      value = encode_target(*asked.copy_source, {}) +
+              (version == std::string::npos ? "" : value.substr(version));
+    }
+    const Operation operation = asked.operation;
+    if (operation == Operation::put_object || operation == Operation::copy_object ||
+        operation == Operation::delete_object || operation == Operation::complete_multipart_upload)
+      changed_keys_ = {asked.name.key};
+  }
+
+  asio::awaitable<std::optional<Error>> prepare_body() {
+    if (request_.method != "PUT" && request_.method != "POST") co_return std::nullopt;
+    RequestBody& body = *call_.body;
+    const Operation operation = call_.request.operation;
+    const bool is_upload =
+        operation == Operation::put_object || operation == Operation::upload_part;
+    request_.payload_hash = body.payload_sha256();
+    if (is_upload && body.size().value_or(0) > buffered_upload_bytes_max) co_return stream_body();
+    const std::size_t bytes_max = is_upload ? MultipartPut::part_bytes : xml_bytes_max;
+    if (auto error = co_await read_body_up_to(&body, &buffered_, bytes_max)) co_return error;
+    if (buffered_.size() < bytes_max) co_return use_buffered_body();
+    if (!is_upload) co_return Error{400, "MaxMessageLengthExceeded", "the body is over 8 MiB"};
+    if (operation == Operation::upload_part)
+      co_return Error{411, "MissingContentLength", "a part of 8 MiB or more needs Content-Length"};
+    multipart_.emplace(client_, call_);
+    co_return std::nullopt;
+  }
+
+  std::optional<Error> stream_body() {
+    std::optional<TrailerFraming> framing;
+    if (const auto trailer = call_.exchange->request().header("x-amz-trailer"); !trailer.empty()) {
+      framing = TrailerFraming::create(trailer, call_.body->size().value_or(0));
+      if (!framing) {
+        return Error{
+            400, "InvalidRequest",
+            "x-amz-trailer must name one checksum: CRC32, CRC32C, CRC64NVME, SHA1, SHA256"};
+      }
+      framing->add_headers(request_.headers);
+      request_.payload_hash = TrailerFraming::payload_hash;
+    }
+    request_.source = &upload_.emplace(*call_.body, std::move(framing));
+    return std::nullopt;
+  }
+
+  std::optional<Error> use_buffered_body() {
+    if (const auto trailer = call_.exchange->request().header("x-amz-trailer"); !trailer.empty()) {
+      const std::string_view checksum = header_of(call_.body->trailers(), trim(trailer));
+      if (checksum.empty() || !to_lower(trim(trailer)).starts_with("x-amz-checksum-"))
+        return Error{400, "MalformedTrailerError",
+                     "the checksum that x-amz-trailer names is missing"};
+      request_.headers.emplace_back(to_lower(trim(trailer)), checksum);
+    }
+    if (call_.request.operation == Operation::delete_objects) {
+      auto parsed = parse_delete_request(buffered_);
+      if (auto* error = std::get_if<Error>(&parsed)) return std::move(*error);
+      for (Deletion& each : std::get<DeleteRequest>(parsed).objects)
+        changed_keys_.push_back(std::move(each.key));
+    }
+    if (buffered_.size() <= buffered_upload_bytes_max) {
+      request_.body = std::move(buffered_);
+    } else {
+      request_.source = &memory_.emplace(buffered_);
+    }
+    return std::nullopt;
+  }
+
+  asio::awaitable<void> put_in_parts() {
+    auto result = co_await multipart_->run(std::move(buffered_));
+    report_written();
+    if (auto* error = std::get_if<Error>(&result)) co_return co_await call_.fail(std::move(*error));
+    HttpResponseHead response{200, std::get<Fields>(std::move(result)), 0};
+    call_.begin(std::move(response), content::Source::upstream);
+  }
+
+  asio::awaitable<void> relay_object(HttpResponseHead response) {
+    call_.begin(std::move(response), content::Source::upstream);
+    if (call_.exchange->request().is_head()) co_return;
+    Bytes piece(forwarded_piece_bytes);
+    while (true) {
+      const auto count = co_await sent_->read_batch(piece, piece.size());
+      if (!count) co_return cut();
+      if (*count == 0) co_return;
+      if (!co_await write(as_text(ByteView(piece).first(*count)))) co_return;
+    }
+  }
+
+  /// A store may send the head of a copy or a completion first, and finish it with the document.
+  asio::awaitable<void> relay_document(HttpResponseHead response) {
+    const TimePoint patient_until = steady_now() + document_wait_max;
+    std::string document;
+    Bytes piece(document_piece_bytes);
+    Result<std::size_t> count = co_await sent_->read_some(piece);
+    while (count && *count > 0) {
+      document += as_text(ByteView(piece).first(*count));
+      if (response.status == 200 && steady_now() > patient_until) co_await keep_alive(&response);
+      count = MirrorError::too_large;
+      if (document.size() <= 4 * xml_bytes_max) count = co_await sent_->read_some(piece);
+    }
+    report_written();
+    const bool has_begun = call_.exchange->begun();
+    if (!count && has_begun) co_return cut();
+    if (!count) co_return co_await call_.fail(client_.failure(count.error()));
+    const StoreConfig& config = client_.config();
+    if (config.bucket != config.name) document = rename_bucket(document, config.name);
+    if (has_begun) {
+      const auto declaration = document.find("<?xml");
+      if (declaration != std::string::npos && declaration == document.find('<'))
+        document.erase(0, document.find('>') + 1);
+    } else {
+      response.content_length = document.size();
+      call_.begin(std::move(response), content::Source::upstream);
+    }
+    co_await write(document);
+  }
+
+  asio::awaitable<void> keep_alive(HttpResponseHead* response) {
+    if (!call_.exchange->begun()) {
+      response->content_length.reset();
+      call_.begin(*response, content::Source::upstream);
+      co_await write(early_declaration);
+    }
+    co_await write(" ");
+  }
+
+  /// @return false if the client is gone
+  asio::awaitable<bool> write(std::string_view bytes) {
+    const auto sent = co_await call_.exchange->write(as_bytes(bytes));
+    if (sent) {
+      call_.body_bytes += bytes.size();
+    } else {
+      cut();
+    }
+    co_return sent.has_value();
+  }
+
+  void cut() {
+    call_.is_cut = true;
+    call_.exchange->cut();
+  }
+
+  void report_written() {
+    for (const std::string& key : std::exchange(changed_keys_, {})) {
+      if (written_) written_(key);
+    }
+  }
+
+  StoreClient& client_;
+  Call& call_;
+  std::function<void(const std::string&)> written_;
+  std::vector<std::string> changed_keys_;
+  StoreRequest request_;
+  std::string buffered_;
+  std::optional<MemoryUpload> memory_;
+  std::optional<ClientUpload> upload_;
+  std::optional<MultipartPut> multipart_;
+  std::unique_ptr<UpstreamRequest> sent_;
+};
+
+class SigningStore final : public BackingStore {
+ public:
+  explicit SigningStore(std::shared_ptr<StoreClient> client) : client_(std::move(client)) {}
+  ~SigningStore() override { client_->stop(); }
+
+  [[nodiscard]] const StoreConfig& config() const override { return client_->config(); }
+  void reread_credentials() override { client_->reread_credentials(); }
+
+  [[nodiscard]] std::unique_ptr<UpstreamRequest> request(std::string method, std::string key,
+                                                         Fields query, Fields headers) override {
+    StoreRequest request;
+    request.method = std::move(method);
+    request.key = std::move(key);
+    request.query = std::move(query);
+    request.headers = std::move(headers);
+    return client_->request(std::move(request));
+  }
+
+  asio::awaitable<std::variant<Listing, Error>> list(std::string prefix,
+                                                     std::string token) override {
+    const std::shared_ptr<StoreClient> client = client_;
+    StoreRequest request;
+    request.method = "GET";
+    request.query = {{"list-type", "2"}, {"encoding-type", "url"}, {"prefix", std::move(prefix)}};
+    if (!token.empty()) request.query.emplace_back("continuation-token", std::move(token));
+    request.silence_max = std::chrono::minutes(1);
+    const auto sent = client->request(std::move(request));
+    const auto reply = co_await read_store_reply(sent.get());
+    if (!reply) co_return client->failure(reply.error());
+    if (auto error = error_in(*reply)) co_return *std::move(error);
+    auto listing = parse_listing(reply->body);
+    if (!listing) co_return client->failure(MirrorError::rejected);
+    co_return *std::move(listing);
+  }
+
+  asio::awaitable<void> forward(Call* call,
+                                std::function<void(const std::string&)> written) override {
+    const std::shared_ptr<StoreClient> client = client_;
+    const auto forwarded = std::make_shared<ForwardedCall>(*client, *call, std::move(written));
+    call->exchange->on_client_gone([weak = std::weak_ptr(forwarded)] {
+      if (const auto running = weak.lock()) running->cancel();
+    });
+    co_await forwarded->run();
+  }
+
+ private:
+  std::shared_ptr<StoreClient> client_;
+};
+
+}  // namespace
+
+std::unique_ptr<BackingStore> open_backing_store(StoreConfig config, StoreServices services) {
+  return std::make_unique<SigningStore>(
+      std::make_shared<StoreClient>(std::move(config), std::move(services)));
+}
+
+}  // namespace waggle::mirror::s3

@@ -1,0 +1,66 @@
+// The S3 server behind one backed bucket: signed requests to it, and requests that are passed on.
+#pragma once
+
+#include "base/time.hpp"
+#include "http/client/upstream_driver.hpp"
+#include "objects/api/s3_call_driver.hpp"
+#include "objects/s3/listing.hpp"
+
+#include <boost/asio/awaitable.hpp>
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+
+namespace waggle::mirror::s3 {
+
+/// One entry of `objects.buckets`.
+struct StoreConfig {
+  std::string name;  ///< that clients use
+  std::string endpoint;
+  std::string bucket;  ///< at the store; never empty
+  std::string region = "us-east-1";
+  std::string credentials_file;
+  bool uses_instance_role = false;
+  std::optional<Duration> revalidate = std::chrono::seconds(1);  ///< nullopt: never
+  bool is_read_only = false;
+};
+
+/// All calls on the node's thread. Requests may outlive the call that made them, not the store.
+class BackingStore {
+ public:
+  virtual ~BackingStore() = default;
+
+  [[nodiscard]] virtual const StoreConfig& config() const = 0;
+  /// The next request reads the credentials file again.
+  virtual void reread_credentials() = 0;
+  /// A GET or HEAD that is not started yet. start() gets credentials, signs, and returns the first
+  /// response whatever its status, with UpstreamHead::headers. It repeats the request by itself for
+  /// expired credentials, a wrong region or a skewed clock.
+  [[nodiscard]] virtual std::unique_ptr<UpstreamRequest> request(std::string method,
+                                                                 std::string key, Fields query,
+                                                                 Fields headers) = 0;
+  /// One page of the keys below `prefix`, or an error that can be shown to a user.
+  virtual boost::asio::awaitable<std::variant<Listing, Error>> list(std::string prefix,
+                                                                    std::string token) = 0;
+  /// Sends the client's request to the store, and the response to the client; both bodies are
+  /// streamed. `written` is called with each key that may have changed, before the client gets
+  /// the response. @pre a copy source is a bucket at the same endpoint, named as the store does
+  virtual boost::asio::awaitable<void> forward(Call* call,
+                                               std::function<void(const std::string&)> written) = 0;
+};
+
+struct StoreServices {
+  boost::asio::any_io_executor executor;
+  UpstreamDriver* upstream = nullptr;                            ///< outlives the stores
+  std::map<std::string, std::string> environment;                ///< the AWS_* variables
+  std::function<void(const Result<UpstreamHead>&)> on_response;  ///< for metrics
+  std::function<void(const std::string&)> warn;                  ///< writes a log line
+};
+
+[[nodiscard]] std::unique_ptr<BackingStore> open_backing_store(StoreConfig config,
+                                                               StoreServices services);
+
+}  // namespace waggle::mirror::s3

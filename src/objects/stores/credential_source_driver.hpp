@@ -1,0 +1,81 @@
+// The credentials of one backing store, kept current.
+#pragma once
+
+#include "base/time.hpp"
+#include "http/client/upstream_driver.hpp"
+#include "objects/stores/credential_formats.hpp"
+
+#include <boost/asio/any_io_executor.hpp>
+#include <boost/asio/awaitable.hpp>
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace waggle::mirror::s3 {
+
+/// Reads and parses a file of credentials. A problem begins with the path.
+[[nodiscard]] CredentialsOrProblem read_credentials_file(const std::string& path,
+                                                         const std::string& profile);
+
+/// A file is read again after a second. Temporary credentials are refreshed in the background when
+/// they are used near their end. While that fails, the last ones stay in use.
+/// Contract: owned by a shared_ptr; one thread.
+class CredentialSource : public std::enable_shared_from_this<CredentialSource> {
+ public:
+  /// Gets the credentials, or MirrorError::no_credential.
+  using Waiter = std::function<void(Result<Credentials>)>;
+
+  /// @param warn  is told once about each new problem
+  CredentialSource(boost::asio::any_io_executor executor, CredentialPlan plan,
+                   std::function<void(const std::string&)> warn);
+
+  /// The credentials if nothing has to be waited for. An empty access key: do not sign.
+  [[nodiscard]] std::optional<Result<Credentials>> current();
+  /// Calls `waiter` when the running refresh ends. @pre current() has just returned nullopt
+  void await_refresh(Waiter waiter) { waiters_.push_back(std::move(waiter)); }
+  /// The store has refused `used`, so current() looks for newer ones.
+  void note_refused(const Credentials& used);
+  /// If the source is a file, the next current() reads it.
+  void reread_file() {
+    if (plan_.kind == CredentialPlan::Kind::file) next_refresh_ = {};
+  }
+  /// Ends a running refresh; `warn` is not called again.
+  void stop();
+  [[nodiscard]] const std::string& description() const { return plan_.description; }
+
+ private:
+  struct Reply {
+    unsigned status = 0;
+    std::string body;
+    std::string problem;  ///< not empty: there is no response
+  };
+
+  static boost::asio::awaitable<void> refresh(std::shared_ptr<CredentialSource> self);
+  boost::asio::awaitable<Reply> ask(std::string method, UpstreamTarget target);
+  boost::asio::awaitable<CredentialsOrProblem> assume_role();
+  boost::asio::awaitable<CredentialsOrProblem> ask_container_endpoint();
+  boost::asio::awaitable<CredentialsOrProblem> ask_metadata_service();
+  void accept(CredentialsOrProblem fetched);
+  [[nodiscard]] Result<Credentials> held() const;
+
+  boost::asio::any_io_executor executor_;
+  CredentialPlan plan_;
+  std::function<void(const std::string&)> warn_;
+  /// Its own client: the node's must keep refusing the metadata address.
+  std::unique_ptr<UpstreamDriver> upstream_;
+  std::unique_ptr<UpstreamRequest> request_;
+  std::optional<ExpiringCredentials> held_;
+  std::string problem_;  ///< of the last attempt
+  TimePoint next_refresh_;
+  TimePoint next_forced_refresh_;
+  Duration retry_delay_{};
+  bool is_refreshing_ = false;
+  bool was_refused_ = false;
+  bool is_stopped_ = false;
+  std::vector<Waiter> waiters_;
+};
+
+}  // namespace waggle::mirror::s3

@@ -1,0 +1,289 @@
+// A refusal is read whole, to see whether new credentials, another region or the store's clock
+// would cure it. The caller then reads a copy that is safe to show.
+#include "objects/stores/store_client_driver.hpp"
+
+#include "base/digest.hpp"
+#include "base/io/async_driver.hpp"
+#include "base/limits.hpp"
+#include "http/callback_gate_driver.hpp"
+#include "http/client/bounded_body_driver.hpp"
+#include "objects/s3/conditions.hpp"
+#include "objects/s3/xml.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <cstdlib>
+#include <cstring>
+#include <ctime>
+#include <utility>
+
+namespace waggle::mirror::s3 {
+namespace {
+
+namespace asio = boost::asio;
+
+constexpr unsigned store_attempts_max = 4;  ///< one more for each of region, clock and credentials
+constexpr std::uint64_t store_refusal_bytes_max = 256 * limits::KiB;
+constexpr std::int64_t store_skew_seconds_max = 240;  ///< below what any store tolerates
+constexpr Duration store_warning_period = std::chrono::minutes(10);
+constexpr std::size_t store_warnings_max = 64;
+
+}  // namespace
+
+/// One request, sent until the response is final. Its coroutines keep it alive.
+class StoreClient::Attempts {
+ public:
+  Attempts(std::shared_ptr<StoreClient> client, StoreRequest request)
+      : client_(std::move(client)), request_(std::move(request)) {}
+
+  static asio::awaitable<Result<UpstreamHead>> start(std::shared_ptr<Attempts> self) {
+    StoreClient& client = *self->client_;
+    for (unsigned attempt = 1;; ++attempt) {
+      const auto credentials = co_await self->credentials();
+      if (!credentials) co_return credentials.error();
+      const Signing signing{*credentials, client.region_,
+                            std::time(nullptr) + client.clock_offset_seconds_};
+      auto head = co_await self->send(signing);
+      if (!head || !is_store_refusal(head->status)) co_return head;
+      std::string body;
+      static_cast<void>(co_await append_body(self->sent_.get(), &body, store_refusal_bytes_max));
+      const StoreRefusal refusal = read_store_refusal(head->status, head->headers, body);
+      bool is_cured = client.learn(refusal, *head, signing);
+      // The response to HEAD has no body that would tell an expired token from other faults.
+      if (!is_cured && (refusal.is_about_credentials || body.empty())) {
+        client.credentials_->note_refused(signing.credentials);
+        const auto newer = co_await self->credentials();
+        is_cured = newer && *newer != signing.credentials;
+      }
+      UploadSource* const source = self->request_.source;
+      if (is_cured && attempt < store_attempts_max && (source == nullptr || source->rewind()))
+        continue;
+      client.warn_refused(self->request_, refusal, !signing.credentials.access_key.empty());
+      self->substitute(*head, refusal.error);
+      co_return head;
+    }
+  }
+
+  static asio::awaitable<Result<std::size_t>> read_substitute(std::shared_ptr<Attempts> self,
+                                                              MutableByteView buffer) {
+    std::string& text = *self->substitute_;
+    const std::size_t count = std::min(buffer.size(), text.size());
+    if (count > 0) std::memcpy(buffer.data(), text.data(), count);
+    text.erase(0, count);
+    co_return count;
+  }
+
+  void cancel() {
+    is_canceled_ = true;
+    if (sent_) sent_->cancel();
+    if (const auto stop_waiting = std::exchange(cancel_wait_, nullptr)) stop_waiting();
+  }
+  [[nodiscard]] bool has_substitute() const { return substitute_.has_value(); }
+  /// The latest attempt; null before the first.
+  [[nodiscard]] UpstreamRequest* sent() const { return sent_.get(); }
+
+ private:
+  asio::awaitable<Result<Credentials>> credentials() {
+    if (is_canceled_) co_return MirrorError::canceled;
+    if (auto ready = client_->credentials_->current()) co_return *std::move(ready);
+    CallbackGate<Credentials> gate(client_->services_.executor);
+    cancel_wait_ = gate.canceler();
+    client_->credentials_->await_refresh(gate.callback());
+    // Each request of the refresh has its own timeout.
+    co_return co_await gate.wait(std::chrono::steady_clock::time_point::max());
+  }
+
+  asio::awaitable<Result<UpstreamHead>> send(Signing signing) {
+    const StoreServices& services = client_->services_;
+    if (is_canceled_ || services.upstream == nullptr) co_return MirrorError::canceled;
+    sent_ = services.upstream->request(request_.method, client_->signed_target(request_, signing));
+    auto head = co_await sent_->start();
+    if (services.on_response) services.on_response(head);
+    co_return head;
+  }
+
+  void substitute(UpstreamHead& head, const Error& error) {
+    substitute_.emplace();
+    if (request_.method == "HEAD") return;
+    substitute_ = error_xml(error, encode_target({client_->config_.name, request_.key}, {}), {});
+    head.content_length = substitute_->size();
+    head.content_type = "application/xml";
+    head.headers = {{"Content-Type", head.content_type}};
+  }
+
+  std::shared_ptr<StoreClient> client_;
+  StoreRequest request_;
+  std::unique_ptr<UpstreamRequest> sent_;
+  std::optional<std::string> substitute_;  ///< the unread rest of the body of a refusal
+  std::function<void()> cancel_wait_;
+  bool is_canceled_ = false;
+};
+
+class StoreClient::Handle final : public UpstreamRequest {
+ public:
+  explicit Handle(std::shared_ptr<Attempts> attempts) : attempts_(std::move(attempts)) {}
+  ~Handle() override { attempts_->cancel(); }
+  asio::awaitable<Result<UpstreamHead>> start() override { return Attempts::start(attempts_); }
+  asio::awaitable<Result<std::size_t>> read_some(MutableByteView buffer) override {
+    if (attempts_->has_substitute()) return Attempts::read_substitute(attempts_, buffer);
+    return attempts_->sent()->read_some(buffer);
+  }
+  asio::awaitable<Result<std::size_t>> read_batch(MutableByteView buffer,
+                                                  std::size_t bytes_min) override {
+    if (attempts_->has_substitute()) return read_some(buffer);
+    return attempts_->sent()->read_batch(buffer, bytes_min);
+  }
+  void cancel() override { attempts_->cancel(); }
+  [[nodiscard]] std::uint64_t unread() const override {
+    return attempts_->sent() != nullptr ? attempts_->sent()->unread() : 0;
+  }
+  [[nodiscard]] std::string refused() const override {
+    return attempts_->sent() != nullptr ? attempts_->sent()->refused() : std::string();
+  }
+
+ private:
+  std::shared_ptr<Attempts> attempts_;
+};
+
+StoreClient::StoreClient(StoreConfig config, StoreServices services)
+    : config_(std::move(config)), services_(std::move(services)), region_(config_.region) {
+  if (auto url = Url::parse(config_.endpoint)) endpoint_ = *std::move(url);
+  while (endpoint_.target.ends_with('/')) endpoint_.target.pop_back();
+  credentials_ = std::make_shared<CredentialSource>(
+      services_.executor,
+      plan_credentials(config_.credentials_file, config_.uses_instance_role, config_.region,
+                       services_.environment),
+      [this](const std::string& message) { warn(message, message); });
+}
+
+void StoreClient::reread_credentials() { credentials_->reread_file(); }
+
+void StoreClient::stop() {
+  credentials_->stop();
+  services_.upstream = nullptr;
+  services_.on_response = nullptr;
+  services_.warn = nullptr;
+}
+
+std::unique_ptr<UpstreamRequest> StoreClient::request(StoreRequest request) {
+  return std::make_unique<Handle>(
+      std::make_shared<Attempts>(shared_from_this(), std::move(request)));
+}
+
+UpstreamTarget StoreClient::signed_target(const StoreRequest& request,
+                                          const Signing& signing) const {
+  static const std::string empty_hash = sha256_of({}).hex();
+  const std::string path =
+      endpoint_.target + encode_target({config_.bucket, request.key}, request.query);
+  UpstreamTarget target;
+  target.url = endpoint_.origin.to_string() + path;
+  target.is_raw = target.ignores_pauses = true;
+  target.silence_max = request.silence_max;
+  target.headers = request.headers;
+  target.body = request.body;
+  if (UploadSource* const source = request.source) {
+    target.body_size = source->size();
+    target.body_source = [source](MutableByteView buffer) { return source->read(buffer); };
+  }
+  std::string_view hash = request.payload_hash;
+  if (hash.empty())
+    hash = request.body.empty() && request.source == nullptr ? empty_hash : unsigned_payload;
+  if (!signing.credentials.access_key.empty()) {
+    const std::string host = endpoint_.origin.host_header();
+    sign_request({request.method, host, path, hash, signing.region, signing.unix_seconds},
+                 signing.credentials, target.headers);
+  } else if (!request.payload_hash.empty()) {
+    target.headers.emplace_back("x-amz-content-sha256", request.payload_hash);
+  }
+  return target;
+}
+
+bool StoreClient::learn(const StoreRefusal& refusal, const UpstreamHead& head,
+                        const Signing& signing) {
+  if (!refusal.region.empty() && refusal.region != signing.region) {
+    region_ = refusal.region;
+    endpoint_.origin.host = regional_host(endpoint_.origin.host, region_);
+    warn("region", "the store says that its region is " + region_ + "; set that as its region");
+    return true;
+  }
+  if (head.status < 400) {
+    const std::string host = regional_host(endpoint_.origin.host, region_);
+    const auto asked = Url::parse(head.url);
+    endpoint_.origin.host = host;
+    return asked && asked->origin.host != host;
+  }
+  const auto store_time = parse_http_date(head.date);
+  if (!store_time || std::abs(*store_time - signing.unix_seconds) <= store_skew_seconds_max)
+    return false;
+  // After a long upload the time of signing is far back although the clocks agree.
+  const std::int64_t offset = *store_time - std::time(nullptr);
+  if (std::abs(offset) > store_skew_seconds_max) {
+    warn("clock", "the store's clock differs from this node's by " + std::to_string(offset) +
+                      " s; requests are signed with the store's time");
+  }
+  clock_offset_seconds_ = offset;
+  return true;
+}
+
+void StoreClient::warn(const std::string& subject, const std::string& message) {
+  const TimePoint now = steady_now();
+  std::erase_if(warned_, [&](const auto& entry) { return now >= entry.second; });
+  if (!services_.warn || warned_.size() >= store_warnings_max) return;
+  if (!warned_.emplace(subject, now + store_warning_period).second) return;
+  std::string line = "bucket " + config_.name + ": " + message;
+  std::ranges::replace_if(line, [](unsigned char c) { return c < ' '; }, ' ');
+  services_.warn(line);
+}
+
+void StoreClient::warn_refused(const StoreRequest& request, const StoreRefusal& refusal,
+                               bool is_signed) {
+  if (!refusal.is_about_credentials) return;
+  const std::string code = refusal.error.code.substr(0, 64);
+  const std::string what = config_.endpoint + " refuses a " + request.method + " (" + code + ")";
+  if (!is_signed) {
+    return warn("unsigned", what +
+                                ", and this node has no credentials for it; set objects.buckets." +
+                                config_.name + ".credentials_file");
+  }
+  warn(code, what + " with the credentials from " + credentials_->description() +
+                 "; check that they are valid and have access to bucket " + config_.bucket);
+}
+
+Error StoreClient::failure(boost::system::error_code error) const {
+  if (error == MirrorError::no_credential) {
+    return {503, "ServiceUnavailable",
+            "this node cannot get credentials for the backing store from " +
+                credentials_->description() + "; its log has the cause"};
+  }
+  std::string cause = error.message();
+  if (services_.upstream != nullptr && (is_connect_error(error) || is_permanent(error))) {
+    for (const UpstreamFailure& recent : services_.upstream->recent_failures()) {
+      if (recent.registry == endpoint_.origin.host_header()) cause = recent.cause;
+    }
+  }
+  return {503, "ServiceUnavailable",
+          "the request to the backing store " + config_.endpoint + " failed: " + cause};
+}
+
+asio::awaitable<Result<StoreReply>> read_store_reply(UpstreamRequest* request) {
+  auto head = co_await request->start();
+  if (!head) co_return head.error();
+  StoreReply reply{*std::move(head), {}};
+  if (const auto error = co_await append_body(request, &reply.body, xml_bytes_max)) co_return error;
+  co_return reply;
+}
+
+std::optional<Error> error_in(const StoreReply& reply) {
+  const unsigned status = reply.head.status;
+  const bool is_success = status / 100 == 2;
+  if (is_success && reply.body.find("<Error") == std::string::npos) return std::nullopt;
+  Error error{status, root_text(reply.body, "Code"), root_text(reply.body, "Message")};
+  if (status < 400) error.status = is_success ? 500 : 502;
+  if (!error.code.empty()) return error;
+  if (is_success) return std::nullopt;
+  error.code = "InternalError";
+  error.message = "the backing store answers " + std::to_string(status);
+  return error;
+}
+
+}  // namespace waggle::mirror::s3

@@ -1,0 +1,72 @@
+// What a node passes on between a client and a backing store, and what it reads in the store's
+// refusals.
+#pragma once
+
+#include "objects/s3/s3_request.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace waggle::mirror::s3 {
+
+/// The client's headers that mean something to the store, with names in lower case: none about
+/// the connection, the body's framing or the client's signature.
+[[nodiscard]] Fields headers_for_store(const Fields& client_headers);
+/// The store's headers that mean something to the client; never Content-Length.
+[[nodiscard]] Fields headers_for_client(const Fields& store_headers);
+
+/// The headers of one PutObject, divided among the requests of a multipart upload. Digests of the
+/// whole body go to none.
+struct MultipartHeaders {
+  Fields create;
+  Fields part;
+  Fields complete;
+};
+/// @param put_headers  from headers_for_store()
+[[nodiscard]] MultipartHeaders split_for_multipart(const Fields& put_headers);
+
+/// The text of the root's first child of that name; empty if there is none.
+[[nodiscard]] std::string root_text(std::string_view xml, const char* name);
+
+/// A store's 301, 307, 400, 401 or 403.
+struct StoreRefusal {
+  /// Has only the code and the message: the rest may show the node's key and its signed request.
+  Error error;
+  bool is_about_credentials = false;  ///< `error` has a message of our own then
+  std::string region;                 ///< that the store names for the bucket, or empty
+};
+[[nodiscard]] bool is_store_refusal(unsigned status);
+/// @param body  empty for HEAD
+[[nodiscard]] StoreRefusal read_store_refusal(unsigned status, const Fields& headers,
+                                              std::string_view body);
+/// AWS's S3 host for `region` if `host` is that of another region; otherwise `host`.
+[[nodiscard]] std::string regional_host(const std::string& host, const std::string& region);
+
+/// Frames a body as aws-chunked with unsigned chunks and one trailing checksum. The length is known
+/// in advance, because every chunk but the last has chunk_bytes.
+/// @source AWS, "Checking object integrity for data uploads in Amazon S3": trailing checksums
+class TrailerFraming {
+ public:
+  static constexpr std::size_t chunk_bytes = std::size_t{128} * 1024;
+  static constexpr std::string_view payload_hash = "STREAMING-UNSIGNED-PAYLOAD-TRAILER";
+
+  /// nullopt for a trailer whose value has no known length.
+  [[nodiscard]] static std::optional<TrailerFraming> create(std::string_view trailer_name,
+                                                            std::uint64_t body_bytes);
+  void add_headers(Fields& headers) const;
+  [[nodiscard]] std::uint64_t framed_bytes() const;
+  /// What precedes a chunk's bytes; CRLF follows them.
+  [[nodiscard]] static std::string chunk_head(std::uint64_t size);
+  /// What follows the last chunk; nullopt if `trailers` lack a value of the right length.
+  [[nodiscard]] std::optional<std::string> ending(const Fields& trailers) const;
+
+ private:
+  std::string name_;
+  std::size_t value_bytes_ = 0;
+  std::uint64_t body_bytes_ = 0;
+};
+
+}  // namespace waggle::mirror::s3

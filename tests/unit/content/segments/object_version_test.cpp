@@ -1,0 +1,46 @@
+// Versions of objects, and which reads are worth a segment.
+#include "content/segments/object_version.hpp"
+
+#include <doctest/doctest.h>
+
+#include <string>
+
+using namespace waggle;
+using namespace waggle::mirror;
+
+TEST_SUITE("content/object_version") {
+  TEST_CASE("a short description travels in the answer, and a long one only as its hash") {
+    ObjectVersion version{9, "\"9b2cf535f27731c974343645a3985328\"", 784111777, {}};
+    version.add_header("X-Amz-Meta-Mtime", "12:30");
+    version.add_header("Content-Type", "text/plain");
+    version.add_header("Date", "Sun, 06 Nov 1994 08:49:37 GMT");
+    version.add_header("x-amz-checksum-crc32", "AAAAAA==");
+    CHECK(version.headers.size() == 2);
+    CHECK((ObjectVersion::from_answer(version.to_answer()) == version));
+    const auto before = version.to_answer();
+    version.add_header("x-amz-meta-note", std::string(200, 'n'));
+    CHECK_FALSE(ObjectVersion::from_answer(version.to_answer()).has_value());
+    CHECK((version.to_answer().digest != before.digest));
+  }
+
+  TEST_CASE("a weak or missing ETag promises nothing") {
+    CHECK(ObjectVersion{1, "\"a\"", 0, {}}.has_strong_etag());
+    CHECK_FALSE(ObjectVersion{1, "W/\"a\"", 0, {}}.has_strong_etag());
+    CHECK_FALSE(ObjectVersion{1, "\"\"", 0, {}}.has_strong_etag());
+    CHECK_FALSE(ObjectVersion{1, "", 0, {}}.has_strong_etag());
+  }
+
+  TEST_CASE("scattered small reads fetch a segment only when they add up to an eighth of it") {
+    constexpr std::uint64_t size = limits::GiB;
+    constexpr std::uint64_t read = 128 * limits::KiB;
+    ReadPattern pattern;
+    for (std::uint64_t i = 0; i < 8; ++i) {
+      const ByteRange range{2 * i * read, (2 * i + 1) * read - 1};
+      CHECK_FALSE(pattern.is_bulk(range, size));
+      CHECK(pattern.fills_segment(range) == (i == 7));
+    }
+    CHECK(pattern.is_bulk({15 * read, 15 * read + 9}, size));  // it continues the last read
+    CHECK(pattern.is_bulk({0, 2 * limits::MiB}, size));
+    CHECK(pattern.is_bulk({5, 9}, segment_bytes));
+  }
+}

@@ -1,0 +1,51 @@
+// Which nodes a selector names.
+#include "control/commands/node_selector.hpp"
+
+#include <doctest/doctest.h>
+
+using waggle::node::NodeSelector;
+
+namespace {
+
+NodeSelector selector_of(std::string_view text) {
+  std::string problem;
+  return NodeSelector::parse(text, problem).value();
+}
+
+}  // namespace
+
+TEST_SUITE("control/commands/node_selector") {
+  TEST_CASE("names are alternatives, zones are alternatives, and both must hold") {
+    const NodeSelector selector = selector_of("gpu-*, cpu-1,zone=a,zone=b");
+    CHECK(selector.matches_member("gpu-7", "a"));
+    CHECK(selector.matches_member("CPU-1", "b"));
+    CHECK(!selector.matches_member("cpu-10", "a"));
+    CHECK(!selector.matches_member("gpu-7", "c"));
+    CHECK(!selector.matches_member("gpu-7", ""));
+    CHECK(selector.exact_names() == std::vector<std::string>{"cpu-1"});
+    CHECK(selector.label_terms().empty());
+    CHECK(selector_of("*").matches_member("any", ""));
+  }
+
+  TEST_CASE("values of one label are alternatives, and all labels must hold") {
+    const std::string terms =
+        selector_of("n*,label=gpu=h100,label=gpu=a100,label=k8s.io/pool=a=b").label_terms();
+    CHECK(terms == "label=gpu=a100,label=gpu=h100,label=k8s.io/pool=a=b");
+    const NodeSelector selector = selector_of(terms);
+    CHECK(selector.matches_member("any", "any"));
+    CHECK(selector.matches_labels({{"gpu", "a100"}, {"k8s.io/pool", "a=b"}, {"other", "x"}}));
+    CHECK(!selector.matches_labels({{"gpu", "a100"}}));
+    CHECK(!selector.matches_labels({{"gpu", "t4"}, {"k8s.io/pool", "a=b"}}));
+    CHECK(selector_of("label=spot=").matches_labels({{"spot", ""}}));
+    CHECK(!selector_of("label=spot=").matches_labels({}));
+  }
+
+  TEST_CASE("an empty or misspelt term is an error, and never means all nodes") {
+    for (const char* text : {"", ",", "n1,", "zone=", "label=gpu", "label==x", "gpu=h100"}) {
+      CAPTURE(text);
+      std::string problem;
+      CHECK(!NodeSelector::parse(text, problem));
+      CHECK(problem.find("label=KEY=VALUE") != std::string::npos);
+    }
+  }
+}

@@ -1,0 +1,159 @@
+// Credentials in their forms, the order of their sources, and what passes to and from a store.
+#include "objects/stores/credential_formats.hpp"
+#include "objects/stores/store_messages.hpp"
+
+#include <doctest/doctest.h>
+
+#include <map>
+#include <string>
+#include <variant>
+
+namespace waggle::mirror::s3 {
+namespace {
+
+/// "access secret token", or the problem.
+std::string shown_credentials(const CredentialsOrProblem& parsed) {
+  if (const auto* problem = std::get_if<std::string>(&parsed)) return *problem;
+  const Credentials& found = std::get<ExpiringCredentials>(parsed).credentials;
+  return found.access_key + " " + found.secret_key + " " + found.session_token;
+}
+
+std::string field_names(const Fields& fields) {
+  std::string names;
+  for (const auto& [name, value] : fields) names += name + " ";
+  return names;
+}
+
+}  // namespace
+
+TEST_SUITE("objects/stores") {
+  TEST_CASE("a credentials file is read as people save it") {
+    for (const char* text : {
+             "[default]\naws_access_key_id = AK\naws_secret_access_key = s/e+c=\n",
+             "\xEF\xBB\xBF[default]\r\naws_access_key_id=AK\r\naws_secret_access_key=s/e+c=\r\n",
+             "[b]\naws_access_key_id=B\n[default]\naws_access_key_id=AK # a\nsecret_key: s/e+c=",
+             "[default]\nregion=x\n[profile a]\naws_access_key_id=AK\naws_secret_access_key=s/e+c=",
+             "AK:s/e+c=",
+             "# the store\n \"AK:s/e+c=\" \r\n",
+             "'AK':'s/e+c='",
+             "“AK:s/e+c=” # the store",
+             "MINIO_ROOT_USER=AK\nMINIO_ROOT_PASSWORD=s/e+c=",
+             "export AWS_ACCESS_KEY_ID=\"AK\"\nexport AWS_SECRET_ACCESS_KEY='s/e+c='\n",
+             R"({"Version": 1, "AccessKeyId": "AK", "SecretAccessKey": "s/e+c="})",
+             R"({"Credentials": {"AccessKeyId": "AK", "SecretAccessKey": "s/e+c="}})",
+         }) {
+      CAPTURE(text);
+      CHECK(shown_credentials(parse_credentials_file(text, "")) == "AK s/e+c= ");
+    }
+  }
+
+  TEST_CASE("a profile is never guessed, and no problem quotes the file") {
+    const std::string two =
+        "[a]\naws_access_key_id=A\naws_secret_access_key=hidden\n"
+        "[b]\naws_access_key_id=B\naws_secret_access_key=S\naws_session_token=T\n";
+    CHECK(shown_credentials(parse_credentials_file(two, "b")) == "B S T");
+    CHECK(shown_credentials(parse_credentials_file(two, "c")).starts_with("has no key in profile"));
+    CHECK(shown_credentials(parse_credentials_file(two, "")).starts_with("has several profiles"));
+    for (const char* text : {"", "hidden", "hidden:", "a b:hidden", "{\"AccessKeyId\": hidden}",
+                             "aws_access_key_id = hidden", "aws_access_key_id: hidden",
+                             "aws_secret_access_key = hidden", "a:hidden\nb:hidden"}) {
+      CAPTURE(text);
+      const auto parsed = parse_credentials_file(text, "");
+      CHECK(std::holds_alternative<std::string>(parsed));
+      CHECK(shown_credentials(parsed).find("hidden") == std::string::npos);
+    }
+  }
+
+  TEST_CASE("temporary credentials carry their token and their end") {
+    const auto from_sts = parse_sts_response(
+        "<AssumeRoleWithWebIdentityResponse xmlns='https://sts.amazonaws.com/doc/2011-06-15/'>"
+        "<AssumeRoleWithWebIdentityResult><Credentials><SessionToken>T</SessionToken>"
+        "<SecretAccessKey>S</SecretAccessKey><Expiration>2001-09-09T01:46:40Z</Expiration>"
+        "<AccessKeyId>A</AccessKeyId></Credentials></AssumeRoleWithWebIdentityResult>"
+        "</AssumeRoleWithWebIdentityResponse>");
+    REQUIRE(shown_credentials(from_sts) == "A S T");
+    CHECK(std::get<ExpiringCredentials>(from_sts).expires == 1'000'000'000);
+    const auto from_role = parse_credentials_json(R"({"AccessKeyId": "A", "SecretAccessKey": "S",
+        "Token": "T", "Expiration": "2001-09-09T03:46:40.250+02:00"})");
+    REQUIRE(shown_credentials(from_role) == "A S T");
+    CHECK(std::get<ExpiringCredentials>(from_role).expires == 1'000'000'000);
+    CHECK(
+        shown_credentials(parse_sts_response(
+            "<ErrorResponse><Error><Code>C</Code><Message>M</Message></Error></ErrorResponse>")) ==
+        "is the error C: M");
+    CHECK(refresh_delay_seconds(3600) == 2700);
+    CHECK(refresh_delay_seconds(900) == 450);
+    CHECK(refresh_delay_seconds(-5) == 1);
+  }
+
+  TEST_CASE("the first source that is set counts, and a role only if it is asked for") {
+    using Kind = CredentialPlan::Kind;
+    std::map<std::string, std::string> set = {{"AWS_ACCESS_KEY_ID", "A\n"},
+                                              {"AWS_SECRET_ACCESS_KEY", "S"},
+                                              {"AWS_SHARED_CREDENTIALS_FILE", "/shared"},
+                                              {"AWS_WEB_IDENTITY_TOKEN_FILE", "/token"},
+                                              {"AWS_CONTAINER_CREDENTIALS_FULL_URI", "http://c"}};
+    const auto without = [&](const char* variable) {
+      set.erase(variable);
+      return plan_credentials("", true, "eu-west-1", set);
+    };
+    CHECK(plan_credentials("/own", true, "r", set).file == "/own");
+    CHECK(shown_credentials(without("").fixed) == "A S ");
+    CHECK(without("AWS_ACCESS_KEY_ID").file == "/shared");
+    CHECK(without("AWS_SHARED_CREDENTIALS_FILE").url == "https://sts.eu-west-1.amazonaws.com");
+    CHECK(without("AWS_WEB_IDENTITY_TOKEN_FILE").kind == Kind::container);
+    CHECK(plan_credentials("", false, "r", set).url.empty());
+    CHECK(shown_credentials(plan_credentials("", false, "r", set).fixed) == "  ");
+    CHECK(without("AWS_CONTAINER_CREDENTIALS_FULL_URI").kind == Kind::instance);
+  }
+
+  TEST_CASE("the client's signature and framing do not reach the store") {
+    const Fields passed = headers_for_store({{"Authorization", "a"},
+                                             {"Cookie", "c"},
+                                             {"X-Amz-Date", "d"},
+                                             {"X-Amz-Security-Token", "t"},
+                                             {"Content-Length", "1"},
+                                             {"X-Amz-Trailer", "x"},
+                                             {"Content-Encoding", "gzip, aws-chunked"},
+                                             {"Content-MD5", "m"},
+                                             {"If-None-Match", "*"},
+                                             {"X-Amz-Meta-A", "b"}});
+    CHECK(field_names(passed) == "content-encoding content-md5 if-none-match x-amz-meta-a ");
+    CHECK(header_of(passed, "content-encoding") == "gzip");
+    const MultipartHeaders split = split_for_multipart(passed);
+    CHECK(field_names(split.create) == "content-encoding x-amz-meta-a ");
+    CHECK(split.part.empty());
+    CHECK(field_names(split.complete) == "if-none-match ");
+  }
+
+  TEST_CASE("a refusal keeps its code and loses what it says about the node's key") {
+    const StoreRefusal denied = read_store_refusal(
+        403, {}, "<Error><Code>AccessDenied</Code><Message>User AKIA may not</Message></Error>");
+    CHECK(denied.is_about_credentials);
+    CHECK(denied.error.code == "AccessDenied");
+    CHECK(denied.error.message.find("AKIA") == std::string::npos);
+    const StoreRefusal digest =
+        read_store_refusal(400, {}, "<Error><Code>BadDigest</Code><Message>M</Message></Error>");
+    CHECK_FALSE(digest.is_about_credentials);
+    CHECK(digest.error.message == "M");
+    CHECK(read_store_refusal(301, {{"X-Amz-Bucket-Region", "eu-west-1"}}, "").region ==
+          "eu-west-1");
+    CHECK(read_store_refusal(400, {}, "<Error><Region>a.test/</Region></Error>").region.empty());
+    CHECK(regional_host("s3.amazonaws.com", "eu-west-1") == "s3.eu-west-1.amazonaws.com");
+    CHECK(regional_host("s3.us-east-1.amazonaws.com", "eu-west-1") == "s3.eu-west-1.amazonaws.com");
+    CHECK(regional_host("s3.example.com", "eu-west-1") == "s3.example.com");
+  }
+
+  TEST_CASE("the length of a body with a trailing checksum is known in advance") {
+    const auto framing = TrailerFraming::create("X-Amz-Checksum-CRC32", 0x20000 + 17);
+    REQUIRE(framing);
+    const std::string ending = "0\r\nx-amz-checksum-crc32:YABb/g==\r\n\r\n";
+    CHECK(framing->ending({{"x-amz-checksum-crc32", "YABb/g=="}}) == ending);
+    CHECK_FALSE(framing->ending({{"x-amz-checksum-crc32", "YABb"}}));
+    CHECK(framing->framed_bytes() ==
+          std::string("20000\r\n\r\n11\r\n\r\n").size() + 0x20000 + 17 + ending.size());
+    CHECK_FALSE(TrailerFraming::create("x-amz-checksum-other", 1));
+  }
+}
+
+}  // namespace waggle::mirror::s3
