@@ -50,6 +50,7 @@ paths:
         - { name: nonce, in: query, required: false, schema: { type: string } }
       responses:
         "200": { description: alive, content: { text/plain: { schema: { type: string } } } }
+        "503": { description: the core loop has stopped, content: { text/plain: { schema: { type: string } } } }
   /readyz:
     get:
       summary: The content index is ready and the node is not draining.

@@ -137,6 +137,28 @@ def rule_cores_include_no_driver(tree):
             if is_driver(target) or (name.startswith(CORES_ONLY) and re.match(r"boost/(asio|beast)", target))]
 
 
+def rule_spawn(tree):
+    """coroutines are started with spawn(), which drops no exception"""
+    found = []
+    for name in tree.code():
+        text = without_comments_and_strings(tree.text(name))
+        is_awaited_only = name.startswith("src/") and name != "src/base/io/async_driver.cpp"
+        for match in re.finditer(r"\bdetached\b|\bco_spawn\(", text):
+            if match[0] == "detached" or (is_awaited_only and not arguments_at(text, match.end()).endswith("use_awaitable")):
+                line = text.count("\n", 0, match.start()) + 1
+                found.append(f"{name}:{line}: uses {match[0].rstrip('(')}; see base/io/async_driver.hpp")
+    return found
+
+
+def arguments_at(text, start):
+    """The text from `start` up to the parenthesis that closes the one before it."""
+    depth, end = 1, start
+    while depth and end < len(text):
+        depth += {"(": 1, ")": -1}.get(text[end], 0)
+        end += 1
+    return text[start:end - 1]
+
+
 def rule_one_file_per_class(tree):
     """no class in src/ is implemented in more than one .cpp file"""
     files = collections.defaultdict(set)
@@ -222,8 +244,8 @@ def rule_tidy(tree):
     return linters.clang_tidy(tree.root, tree.files)
 
 
-RULES = (rule_format, rule_spokes, rule_world, rule_cores_include_no_driver, rule_one_file_per_class, rule_folder_size,
-         rule_leading_comment, rule_words, rule_whitespace, rule_wraps, rule_exemptions, rule_ruff, rule_mypy,
+RULES = (rule_format, rule_spokes, rule_world, rule_cores_include_no_driver, rule_spawn, rule_one_file_per_class,
+         rule_folder_size, rule_leading_comment, rule_words, rule_whitespace, rule_wraps, rule_exemptions, rule_ruff, rule_mypy,
          rule_shellcheck, rule_tidy)
 
 # One planted violation per rule: file, text, and what the finding has to name.
@@ -241,6 +263,8 @@ PLANTED = (
     (rule_spokes, "src/http/planted.hpp", '// p\n#include "content/origin.hpp"\n', "planted.hpp:2"),
     (rule_spokes, "src/node/planted.hpp", '// p\n#include "control/jobs/job_driver.hpp"\n', "planted.hpp:2"),
     (rule_one_file_per_class, "src/base/planted.cpp", "// p\nstd::vector<int> Table::Row::cells() const {\n", "Table::Row"),
+    (rule_spawn, "tests/planted.cpp", "// p\nasio::co_spawn(context, work(), asio::detached);\n", "planted.cpp:2"),
+    (rule_spawn, "src/http/planted_driver.cpp", "// p\nco_spawn(executor, work(), [](auto) {});\n", "co_spawn"),
     (rule_folder_size, "src/full/planted.hpp", "// p\n", "src/full: 33"),
     (rule_leading_comment, "src/base/planted.hpp", "#pragma once\n", "planted.hpp"),
     (rule_words, "docs/planted.md", "This is fine " + "for n" + "ow.\n", "planted.md:1"),

@@ -286,6 +286,9 @@ inline constexpr double log_lines_burst = 10;
 inline constexpr Duration log_line_interval = 10s;
 inline constexpr std::size_t log_text_bytes_max = 256;  ///< of a foreign text; the rest is cut
 
+/// Beyond this delay of its next timeout the core loop counts as stopped, and /livez fails.
+inline constexpr Duration core_timeout_delay_max = 10s;
+
 /// Holders in one record of a local object, and so the most that `objects.replicas` can ask for.
 inline constexpr std::size_t object_holders_max = 64;
 

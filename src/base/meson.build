@@ -27,6 +27,7 @@ base_dep = declare_dependency(link_with: base_lib, include_directories: src_incl
 asio_args = ['-DBOOST_ASIO_SEPARATE_COMPILATION']
 asio_lib = static_library('waggle_asio',
   'io/asio_driver.cpp',
+  'io/async_driver.cpp',
   'io/cpu_count_driver.cpp',
   'io/name_lookup_driver.cpp',
   'io/socket_address_driver.cpp',

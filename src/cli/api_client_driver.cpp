@@ -1,7 +1,7 @@
 // Beast over a unix or TCP stream; timeouts by the stream's own timer.
 #include "cli/api_client_driver.hpp"
+#include "http/spawn_driver.hpp"
 
-#include <boost/asio/co_spawn.hpp>
 #include <boost/asio/connect.hpp>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/ip/tcp.hpp>
@@ -98,20 +98,21 @@ Result<ApiReply> run_call(const std::string& api, ApiCall call,
                           const std::function<bool()>& is_cancelled) {
   std::optional<Result<ApiReply>> reply;
   asio::io_context context;
-  const auto keep = [&reply](const std::exception_ptr& thrown, Result<ApiReply> result) {
-    if (thrown) std::rethrow_exception(thrown);
-    reply = std::move(result);
+  const auto start = [&](asio::awaitable<Result<ApiReply>> work) {
+    mirror::spawn_with_callback<ApiReply>(
+        context.get_executor(), std::move(work), std::make_shared<bool>(true),
+        [&reply](Result<ApiReply> result) { reply = std::move(result); });
   };
   if (api.starts_with("http://")) {
     const auto url = boost::urls::parse_uri(api);
     if (!url || url->host().empty()) return BaseError::malformed;
     const std::string port = url->has_port() ? std::string(url->port()) : "80";
     call.authorization.clear();
-    asio::co_spawn(context, over_tcp(std::string(url->host_address()), port, &call), keep);
+    start(over_tcp(std::string(url->host_address()), port, &call));
   } else if (api.starts_with("/") || api.starts_with("./") || api.starts_with("unix:")) {
     const std::string socket_path = api.starts_with("unix:") ? api.substr(5) : api;
     if (socket_path.size() > 107) return BaseError::limit_exceeded;
-    asio::co_spawn(context, over_unix(socket_path, &call), keep);
+    start(over_unix(socket_path, &call));
   } else {
     return BaseError::malformed;
   }

@@ -1,5 +1,6 @@
 // waggle bench random, scan, pull: the same reads from upstream and through waggle, timed.
 #include "base/crypto/random_source.hpp"
+#include "base/io/async_driver.hpp"
 #include "base/io/text_file_driver.hpp"
 #include "base/limits.hpp"
 #include "base/prng.hpp"
@@ -23,8 +24,6 @@
 
 #include <fmt/chrono.h>
 #include <fmt/format.h>
-#include <boost/asio/co_spawn.hpp>
-#include <boost/asio/detached.hpp>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/redirect_error.hpp>
 #include <boost/asio/steady_timer.hpp>
@@ -115,10 +114,7 @@ class Bench {
 
   int run(asio::awaitable<void> (Bench::*work)()) {
     // Idle connections would keep the loop for a minute.
-    asio::co_spawn(context_, (this->*work)(), [this](const std::exception_ptr& thrown) {
-      context_.stop();
-      if (thrown) std::rethrow_exception(thrown);
-    });
+    spawn(context_.get_executor(), (this->*work)(), [this] { context_.stop(); });
     context_.run();
     progress_.clear();
     if (!problem_.empty()) {
@@ -173,7 +169,7 @@ class Bench {
       std::size_t running = layers_at_once;
       asio::steady_timer done(context_, SteadyClock::time_point::max());
       for (std::size_t i = 0; i < layers_at_once; ++i) {
-        asio::co_spawn(context_, pull_some(mode, left), [&](const std::exception_ptr&) {
+        spawn(context_.get_executor(), pull_some(mode, left), [&] {
           if (--running == 0) done.cancel();
         });
       }

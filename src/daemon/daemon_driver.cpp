@@ -29,8 +29,6 @@
 #include "node/system/notify_driver.hpp"
 #include "node/system/persistent_state_driver.hpp"
 
-#include <boost/asio/co_spawn.hpp>
-#include <boost/asio/detached.hpp>
 #include <boost/asio/post.hpp>
 #include <boost/asio/steady_timer.hpp>
 
@@ -75,6 +73,21 @@ void remove_ops_socket(const Config& config) {
 [[noreturn]] void exit_at_once(const Config& config, int code) {
   remove_ops_socket(config);
   std::_Exit(code);
+}
+
+/// Logs the exception that is being handled, if there is one.
+void log_internal_error() {
+  std::string cause = "its cause is unknown";
+  try {
+    if (const auto failure = std::current_exception()) std::rethrow_exception(failure);
+  } catch (const std::exception& error) {
+    cause = error.what();
+  } catch (...) {
+    cause = "an exception of an unknown type";
+  }
+  logger(LogModule::node)
+      .critical("waggled stops after an internal error: {}; the cache is kept for the next start",
+                cause);
 }
 
 }  // namespace
@@ -195,10 +208,15 @@ void Daemon::open_lifecycle() {
 int Daemon::run() {
   const Config& config = config_.config;
   const auto executor = context_.get_executor();
+  // For the core loop, and for exceptions on other threads.
+  std::set_terminate([] {
+    log_internal_error();
+    std::_Exit(1);
+  });
   lifecycle_->catch_signals();
   core_->start();
   discovery_->start();
-  asio::co_spawn(executor, upkeep(), asio::detached);
+  spawn(executor, upkeep());
   network_->start();
   lifecycle_->start();
   listeners_->start(executor, [this] { return core_->is_ready(); });
@@ -211,10 +229,8 @@ int Daemon::run() {
   notify_service_manager("READY=1");
   try {
     context_.run();
-  } catch (const std::exception& error) {
-    logger(LogModule::node)
-        .critical("waggled stops after an internal error: {}; the cache is kept for the next start",
-                  error.what());
+  } catch (...) {
+    log_internal_error();
     exit_at_once(config, 1);
   }
   return 0;

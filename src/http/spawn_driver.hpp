@@ -2,11 +2,10 @@
 #pragma once
 
 #include "base/error.hpp"
+#include "base/io/async_driver.hpp"
 
 #include <boost/asio/any_io_executor.hpp>
 #include <boost/asio/awaitable.hpp>
-#include <boost/asio/co_spawn.hpp>
-#include <boost/asio/detached.hpp>
 
 #include <functional>
 #include <memory>
@@ -19,14 +18,12 @@ template <typename T>
 void spawn_with_callback(const boost::asio::any_io_executor& executor,
                          boost::asio::awaitable<Result<T>> work, std::shared_ptr<const bool> alive,
                          std::function<void(Result<T>)> done) {
-  boost::asio::co_spawn(
-      executor,
-      [](boost::asio::awaitable<Result<T>> running, std::shared_ptr<const bool> is_wanted,
-         std::function<void(Result<T>)> callback) -> boost::asio::awaitable<void> {
-        auto result = co_await std::move(running);
-        if (*is_wanted) callback(std::move(result));
-      }(std::move(work), std::move(alive), std::move(done)),
-      boost::asio::detached);
+  spawn(executor,
+        [](boost::asio::awaitable<Result<T>> running, std::shared_ptr<const bool> is_wanted,
+           std::function<void(Result<T>)> callback) -> boost::asio::awaitable<void> {
+          auto result = co_await std::move(running);
+          if (*is_wanted) callback(std::move(result));
+        }(std::move(work), std::move(alive), std::move(done)));
 }
 
 }  // namespace waggle::mirror

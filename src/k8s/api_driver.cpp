@@ -1,10 +1,9 @@
 // Beast over TLS. Certificates are checked against the cluster's CA alone.
 #include "k8s/api_driver.hpp"
 
+#include "base/io/async_driver.hpp"
 #include "k8s/error.hpp"
 
-#include <boost/asio/co_spawn.hpp>
-#include <boost/asio/detached.hpp>
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/redirect_error.hpp>
 #include <boost/asio/ssl/context.hpp>
@@ -163,31 +162,28 @@ std::string ApiDriver::token() const { return read_line(state_->config.token_fil
 
 void ApiDriver::async_request(std::string method, std::string path, std::string body,
                               Callback done) {
-  asio::co_spawn(
-      state_->executor,
-      [](std::shared_ptr<State> state, std::string how, std::string where, std::string what,
-         Callback callback) -> asio::awaitable<void> {
-        auto answer = co_await State::ask(state, std::move(how), std::move(where), std::move(what));
-        if (state->alive) callback(std::move(answer));
-      }(state_, std::move(method), std::move(path), std::move(body), std::move(done)),
-      asio::detached);
+  spawn(state_->executor,
+        [](std::shared_ptr<State> state, std::string how, std::string where, std::string what,
+           Callback callback) -> asio::awaitable<void> {
+          auto answer =
+              co_await State::ask(state, std::move(how), std::move(where), std::move(what));
+          if (state->alive) callback(std::move(answer));
+        }(state_, std::move(method), std::move(path), std::move(body), std::move(done)));
 }
 
 void ApiDriver::async_watch(std::string path, std::string version,
                             std::function<void(Result<void>)> done) {
   path +=
       "&watch=true&timeoutSeconds=" + std::to_string(watch_seconds) + "&resourceVersion=" + version;
-  asio::co_spawn(
-      state_->executor,
-      [](std::shared_ptr<State> state, std::string where,
-         std::function<void(Result<void>)> callback) -> asio::awaitable<void> {
-        Error ignored;
-        asio::steady_timer pause(state->executor, watch_min);
-        const auto result = co_await State::watch(state, std::move(where));
-        co_await pause.async_wait(asio::redirect_error(asio::use_awaitable, ignored));
-        if (state->alive) callback(result);
-      }(state_, std::move(path), std::move(done)),
-      asio::detached);
+  spawn(state_->executor,
+        [](std::shared_ptr<State> state, std::string where,
+           std::function<void(Result<void>)> callback) -> asio::awaitable<void> {
+          Error ignored;
+          asio::steady_timer pause(state->executor, watch_min);
+          const auto result = co_await State::watch(state, std::move(where));
+          co_await pause.async_wait(asio::redirect_error(asio::use_awaitable, ignored));
+          if (state->alive) callback(result);
+        }(state_, std::move(path), std::move(done)));
 }
 
 }  // namespace waggle::k8s

@@ -8,9 +8,6 @@
 #include "mirror/oci/api_paths.hpp"
 #include "mirror/oci/oci_origin_driver.hpp"
 
-#include <boost/asio/co_spawn.hpp>
-#include <boost/asio/detached.hpp>
-
 #include <chrono>
 #include <utility>
 
@@ -67,7 +64,7 @@ void AccessDriver::async_ask(AccessQuestion question, Callback done) {
   auto& waiting = state_->waiting[key];
   waiting.push_back(std::move(done));
   if (waiting.size() > 1) return;
-  asio::co_spawn(state_->executor, ask(state_, key, std::move(question)), asio::detached);
+  spawn(state_->executor, ask(state_, key, std::move(question)));
 }
 
 std::vector<AccessQuestion> AccessDriver::questions_for(const content::Place& supplier,

@@ -3,14 +3,27 @@
 
 #include "base/io/async_driver.hpp"
 
-#include <boost/asio/co_spawn.hpp>
-#include <boost/asio/detached.hpp>
-
+#include <exception>
 #include <utility>
 
 namespace waggle::node {
 
 namespace asio = boost::asio;
+
+namespace {
+
+/// An exception leaves the core in an unknown state, so no caller may catch it and go on, as the
+/// HTTP server would.
+template <typename Step>
+void run_or_terminate(const Step& step) {
+  try {
+    step();
+  } catch (...) {
+    std::terminate();
+  }
+}
+
+}  // namespace
 
 CoreLoop::CoreLoop(const asio::any_io_executor& executor,
                    std::chrono::steady_clock::time_point started, const DistributorConfig& config,
@@ -20,9 +33,7 @@ CoreLoop::CoreLoop(const asio::any_io_executor& executor,
       outputs_(std::move(outputs)),
       timer_(executor) {}
 
-void CoreLoop::start() {
-  asio::co_spawn(timer_.get_executor(), deliver_timeouts(), asio::detached);
-}
+void CoreLoop::start() { spawn(timer_.get_executor(), deliver_timeouts()); }
 
 TimePoint CoreLoop::now() const {
   return TimePoint(
@@ -31,8 +42,10 @@ TimePoint CoreLoop::now() const {
 
 void CoreLoop::input(const std::function<void(TimePoint, transfer::Exchange&)>& apply) {
   const TimePoint at = now();
-  apply(at, distributor_.exchange());
-  distributor_.settle(at);
+  run_or_terminate([&] {
+    apply(at, distributor_.exchange());
+    distributor_.settle(at);
+  });
   pump();
 }
 
@@ -58,9 +71,25 @@ void CoreLoop::send_objects(const NodeId& to, ByteView payload) {
   pump();
 }
 
+bool CoreLoop::is_turning() const {
+  return !is_stopped_ &&
+         timer_.expiry() > std::chrono::steady_clock::now() - limits::core_timeout_delay_max;
+}
+
 void CoreLoop::pump() {
   if (is_pumping_ || is_stopped_) return;
   is_pumping_ = true;
+  run_or_terminate([this] { deliver_outputs(); });
+  is_pumping_ = false;
+  is_timer_stale_ = is_in_batch_;
+  if (is_in_batch_) return;
+  const auto deadline = distributor_.poll_timeout();
+  const auto wake =
+      deadline ? started_ + deadline->time_since_epoch() : asio::steady_timer::time_point::max();
+  if (timer_.expiry() != wake) timer_.expires_at(wake);
+}
+
+void CoreLoop::deliver_outputs() {
   for (bool moved = true; moved;) {
     moved = false;
     while (const auto transmit = distributor_.poll_transmit()) {
@@ -77,13 +106,6 @@ void CoreLoop::pump() {
       moved = true;
     }
   }
-  is_pumping_ = false;
-  is_timer_stale_ = is_in_batch_;
-  if (is_in_batch_) return;
-  const auto deadline = distributor_.poll_timeout();
-  const auto wake =
-      deadline ? started_ + deadline->time_since_epoch() : asio::steady_timer::time_point::max();
-  if (timer_.expiry() != wake) timer_.expires_at(wake);
 }
 
 asio::awaitable<void> CoreLoop::deliver_timeouts() {

@@ -15,7 +15,8 @@
 
 namespace waggle::node {
 
-/// Every input on distributor() must be followed by pump(). All calls on the executor's thread.
+/// Every input on distributor() must be followed by pump(). All calls on the executor's thread. An
+/// exception in input() or in an output calls std::terminate.
 class CoreLoop {
  public:
   struct Outputs {
@@ -56,6 +57,8 @@ class CoreLoop {
   void send_objects(const NodeId& to, ByteView payload);
 
   [[nodiscard]] TimePoint now() const;
+  /// False if a timeout of the core is overdue by limits::core_timeout_delay_max.
+  [[nodiscard]] bool is_turning() const;
   [[nodiscard]] Distributor& distributor() { return distributor_; }
   [[nodiscard]] const Distributor& distributor() const { return distributor_; }
 
@@ -69,6 +72,7 @@ class CoreLoop {
   [[nodiscard]] bool is_paused() const { return distributor_.pause_switch().is_paused(now()); }
 
  private:
+  void deliver_outputs();
   boost::asio::awaitable<void> deliver_timeouts();
 
   std::chrono::steady_clock::time_point started_;

@@ -32,6 +32,7 @@ mirror::RegistryClientConfig registry_client_config(const Config::Mirror& config
 
 mirror::HttpServerConfig mirror_http_config(const Config::Mirror& config, std::size_t workers) {
   mirror::HttpServerConfig server;
+  server.on_handler_error = log_handler_error;
   server.allow = config.allow;
   add_sendfile_workers(server, workers);
   // Their answers to repeated requests bypass the handlers, and so the access check.

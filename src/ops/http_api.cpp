@@ -410,6 +410,8 @@ ApiResponse drain_outcome(const DrainInfo& info) {
 ApiResponse handle_api(const ApiRequest& request, ApiSource& source) {
   const bool is_read = request.method == "GET" || request.method == "HEAD";
   if (is_read && request.path == "/livez") {
+    if (!source.live())
+      return {503, "text/plain; charset=utf-8", "the core loop has stopped; restart waggled\n"};
     return {200, "text/plain; charset=utf-8", "waggle " + std::string(request.nonce) + "\n"};
   }
   if (is_read && request.path == "/readyz") {

@@ -175,6 +175,8 @@ struct CacheChange {
 class ApiSource {
  public:
   virtual ~ApiSource() = default;
+  /// The core loop is turning.
+  [[nodiscard]] virtual bool live() const = 0;
   /// Ready: the index is ready and the node is not draining.
   [[nodiscard]] virtual bool ready() const = 0;
   [[nodiscard]] virtual StatusInfo status() = 0;

@@ -1,9 +1,9 @@
 // A connection of the HTTP server whose client sends anything, in two pieces, and leaves.
+#include "base/io/async_driver.hpp"
 #include "http/server/http_connection_driver.hpp"
 #include "target.hpp"
 
 #include <boost/asio/co_spawn.hpp>
-#include <boost/asio/detached.hpp>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/use_awaitable.hpp>
 

@@ -2,6 +2,7 @@
 #include "liar/liar_driver.hpp"
 
 #include "base/crypto/sha256.hpp"
+#include "base/io/async_driver.hpp"
 #include "node/blobs/payload_driver.hpp"
 #include "node/content_path_driver.hpp"
 #include "node/core_loop_driver.hpp"
@@ -24,6 +25,11 @@ constexpr std::uint32_t forged_from = 3;  ///< chunk
 constexpr std::size_t flood_blobs = 5000;
 constexpr std::size_t flood_swarms = 500;
 constexpr std::uint64_t flood_size = 3 * limits::MiB;
+
+boost::asio::awaitable<void> throw_fault() {
+  throw std::runtime_error("planted fault");
+  co_return;
+}
 
 void spoil(MutableByteView bytes) {
   for (std::byte& byte : bytes) byte = ~byte;
@@ -52,6 +58,9 @@ void LiarDriver::execute(node::Command command) {
   } else if (const auto* load = std::get_if<transfer::LoadMidstates>(&command)) {
     if (liar_.lie == Lie::midstate || liar_.lie == Lie::forged_list) return tell_list(load->digest);
   } else if (const auto* start = std::get_if<transfer::StartFetch>(&command)) {
+    if (liar_.lie == Lie::command_throws) throw std::runtime_error("planted fault");
+    if (liar_.lie == Lie::coroutine_throws) spawn(context().get_executor(), throw_fault());
+    if (liar_.lie == Lie::worker_throws) spawn(content().payload().workers(), throw_fault());
     if (liar_.lie == Lie::claims) return;
     if (liar_.lie == Lie::crec && start->key.digest == liar_.target) return make_up(*start);
   }

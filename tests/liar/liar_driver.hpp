@@ -20,6 +20,10 @@ enum class Lie : std::uint8_t {
   claims,       ///< takes claims and fetches nothing
   crec,         ///< signs and serves made-up chunks of `target`
   flood,        ///< announces and wants thousands of blobs that do not exist
+  // These are faults of the program, not lies. Each strikes when a download begins.
+  command_throws,    ///< in the core's command
+  coroutine_throws,  ///< in a coroutine on the event loop
+  worker_throws,     ///< on a worker's thread
 };
 
 struct LiarConfig {

@@ -21,7 +21,10 @@ const std::map<std::string, liar::Lie> lies = {{"bytes", liar::Lie::bytes},
                                                {"holdings", liar::Lie::holdings},
                                                {"claims", liar::Lie::claims},
                                                {"crec", liar::Lie::crec},
-                                               {"flood", liar::Lie::flood}};
+                                               {"flood", liar::Lie::flood},
+                                               {"command-throws", liar::Lie::command_throws},
+                                               {"coroutine-throws", liar::Lie::coroutine_throws},
+                                               {"worker-throws", liar::Lie::worker_throws}};
 
 constexpr std::size_t config_bytes_max = std::size_t{1} << 20U;
 
@@ -45,7 +48,7 @@ int main(int argc, char** argv) {
   std::string digest;
   liar::LiarConfig config;
   app.add_option("--config", path, "configuration file")->required();
-  app.add_option("--lie", lie, "bytes|midstate|forged-list|holdings|claims|crec|flood")->required();
+  app.add_option("--lie", lie, "see Lie, with - for _")->required();
   app.add_option("--digest", digest, "the blob to lie about");
   app.add_option("--size", config.size, "its size in bytes");
   CLI11_PARSE(app, argc, argv);

@@ -6,8 +6,6 @@
 #include "base/io/socket_address_driver.hpp"
 
 #include <boost/asio/awaitable.hpp>
-#include <boost/asio/co_spawn.hpp>
-#include <boost/asio/detached.hpp>
 
 #include <algorithm>
 #include <array>
@@ -174,9 +172,7 @@ void UdpSocket::start(std::shared_ptr<const Handler> handler, std::size_t bytes_
     }
   };
   // One byte more than is accepted, so that the handler can tell an over-long datagram.
-  asio::co_spawn(io_.get_executor(),
-                 receive_all(shared_from_this(), std::move(handler), bytes_max + 1),
-                 asio::detached);
+  spawn(io_.get_executor(), receive_all(shared_from_this(), std::move(handler), bytes_max + 1));
 }
 
 void UdpSocket::close() {

@@ -5,8 +5,6 @@
 #include "base/io/async_driver.hpp"
 #include "base/io/descriptor_driver.hpp"
 
-#include <boost/asio/co_spawn.hpp>
-#include <boost/asio/detached.hpp>
 #include <boost/asio/posix/stream_descriptor.hpp>
 #include <boost/asio/post.hpp>
 #include <boost/asio/steady_timer.hpp>
@@ -264,9 +262,7 @@ ContentStoreDriver::~ContentStoreDriver() {
   state_->events.close(ignored);
 }
 
-void ContentStoreDriver::start() {
-  asio::co_spawn(state_->executor, State::run(state_), asio::detached);
-}
+void ContentStoreDriver::start() { spawn(state_->executor, State::run(state_)); }
 
 Result<BlobHandle> ContentStoreDriver::open_blob(const std::string& root, const Digest& digest) {
   return BlobFile::open(posix_file_ops(), blobs_in(root) + "/" + digest.hex(),

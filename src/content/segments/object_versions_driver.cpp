@@ -1,11 +1,10 @@
 // An answer's validity counts from the moment at which the request was sent.
 #include "content/segments/object_versions_driver.hpp"
 
+#include "base/io/async_driver.hpp"
 #include "content/small_blobs_driver.hpp"
 #include "http/callback_gate_driver.hpp"
 #include "http/date.hpp"
-
-#include <boost/asio/co_spawn.hpp>
 
 #include <algorithm>
 #include <utility>
@@ -112,7 +111,7 @@ asio::awaitable<Resolution> ObjectVersions::resolve(std::shared_ptr<const Object
     flight->source = std::move(source);
     flight->wanted = wanted;
     flights_.emplace(key, flight);
-    asio::co_spawn(executor_, run(flight), rethrow);
+    spawn(executor_, run(flight));
   }
   const auto resolution = co_await gate.wait(std::chrono::steady_clock::time_point::max());
   co_return resolution.value();

@@ -1,10 +1,9 @@
 // A shared lookup picks the node that fetches. Its answer, and later a kept name, is the digest.
 #include "content/segments/segment_fetches_driver.hpp"
 
+#include "base/io/async_driver.hpp"
 #include "content/small_blobs_driver.hpp"
 #include "http/callback_gate_driver.hpp"
-
-#include <boost/asio/co_spawn.hpp>
 
 #include <utility>
 
@@ -100,7 +99,7 @@ std::shared_ptr<SegmentFetch> SegmentFetches::fetch(const SourcedVersion& object
       flight->lookup, segment_wait_max,
       [done = flight->turn.emplace(executor_).callback()](
           std::optional<content::SharedAnswer> shared) { done(std::move(shared)); });
-  asio::co_spawn(executor_, run(flight), rethrow);
+  spawn(executor_, run(flight));
   return flight;
 }
 

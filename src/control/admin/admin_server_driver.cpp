@@ -6,6 +6,7 @@
 #include "control/admin/api_access.hpp"
 #include "node/error.hpp"
 #include "node/system/listeners_driver.hpp"
+#include "node/system/log_driver.hpp"
 #include "node/system/state_files_driver.hpp"
 #include "ops/web/web_files.hpp"
 
@@ -25,6 +26,7 @@ namespace asio = boost::asio;
 
 mirror::HttpServerConfig admin_server_config() {
   mirror::HttpServerConfig config;
+  config.on_handler_error = log_handler_error;
   config.allow_all = true;  // api_access decides for each request
   config.browsers.serves_own_page = true;
   config.error_body = [](unsigned status, std::string_view message) {

@@ -50,6 +50,8 @@ AdminService::AdminService(const boost::asio::any_io_executor& executor, const D
       drain_(executor, core_, content_.objects().table(), config_.config.node.data_dir,
              std::move(drain)) {}
 
+bool AdminService::live() const { return core_.is_turning(); }
+
 bool AdminService::ready() const { return core_.is_ready(); }
 
 ops::StatusInfo AdminService::status() {

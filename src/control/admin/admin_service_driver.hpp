@@ -66,6 +66,7 @@ class AdminService final : public ops::ApiSource {
   [[nodiscard]] ops::Redaction redaction();
 
   // ops::ApiSource
+  [[nodiscard]] bool live() const override;
   [[nodiscard]] bool ready() const override;
   [[nodiscard]] ops::StatusInfo status() override;
   [[nodiscard]] std::vector<ops::MemberInfo> members() override;

@@ -11,8 +11,6 @@
 #include "node/system/log_driver.hpp"
 #include "node/system/log_limiter.hpp"
 
-#include <boost/asio/co_spawn.hpp>
-
 #include <algorithm>
 #include <array>
 #include <tuple>
@@ -42,7 +40,7 @@ ClusterCommands::ClusterCommands(const asio::any_io_executor& executor, const De
   deps_.core.on_app(AppKind::commands, [this](const NodeId& from, ByteView payload) {
     if (const auto message = CommandMessage::decode(payload)) receive(from, *message);
   });
-  asio::co_spawn(executor, deliver_timeouts(), rethrow);
+  spawn(executor, deliver_timeouts());
 }
 
 ops::CommandStart ClusterCommands::start(const ops::NodeCommand& command,

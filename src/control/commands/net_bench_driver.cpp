@@ -14,8 +14,6 @@
 #include "node/core_loop_driver.hpp"
 #include "node/store/data_store_driver.hpp"
 
-#include <boost/asio/co_spawn.hpp>
-
 #include <algorithm>
 #include <map>
 #include <tuple>
@@ -87,7 +85,7 @@ ops::CommandStart NetBench::start(std::uint64_t size, const std::optional<NodeSe
   if (room_bytes() < size) return {0, no_room_problem(size, room_bytes())};
   run_ = NetBenchRun{.id = run_ ? run_->id + 1 : 1, .size = size, .targets = std::move(targets)};
   polled_at_ = steady_now();
-  asio::co_spawn(executor_, run(selector ? selector->label_terms() : ""), rethrow);
+  spawn(executor_, run(selector ? selector->label_terms() : ""));
   return {run_->id};
 }
 

@@ -6,8 +6,6 @@
 
 #include <boost/asio/any_io_executor.hpp>
 #include <boost/asio/awaitable.hpp>
-#include <boost/asio/co_spawn.hpp>
-#include <boost/asio/detached.hpp>
 #include <boost/asio/steady_timer.hpp>
 
 #include <chrono>
@@ -32,8 +30,7 @@ class Examination : public std::enable_shared_from_this<Examination> {
   /// A running probe may start others.
   void start(boost::asio::awaitable<void> probe) {
     ++running_;
-    boost::asio::co_spawn(finished_.get_executor(), run(shared_from_this(), std::move(probe)),
-                          boost::asio::detached);
+    spawn(finished_.get_executor(), run(shared_from_this(), std::move(probe)));
   }
 
   /// Returns when all probes have ended, or `duration_max` after the construction.

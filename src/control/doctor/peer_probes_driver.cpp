@@ -9,8 +9,6 @@
 #include "transfer/session/handshake.hpp"
 
 #include <boost/asio/buffer.hpp>
-#include <boost/asio/co_spawn.hpp>
-#include <boost/asio/detached.hpp>
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/read.hpp>
 #include <boost/asio/steady_timer.hpp>
@@ -273,7 +271,7 @@ DialResult PeerProbes::poll_dial_back(const NodeId& member) {
   const gossip::Member* record = core_.distributor().gossip().find(member);
   if (record != nullptr && dial_backs_.size() < dial_backs_served_max) {
     dial_backs_.emplace(member, DialBack{});
-    asio::co_spawn(executor_, dial_back(member, record->endpoints), asio::detached);
+    spawn(executor_, dial_back(member, record->endpoints));
   }
   return DialResult::unknown;
 }

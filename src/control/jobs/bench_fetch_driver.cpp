@@ -9,8 +9,6 @@
 #include "node/blobs/fetch/bench_origin.hpp"
 #include "transfer/swarm/transient.hpp"
 
-#include <boost/asio/co_spawn.hpp>
-
 #include <chrono>
 #include <optional>
 #include <string>
@@ -59,7 +57,7 @@ class BenchFetch final : public CacheJob, public std::enable_shared_from_this<Be
 
   void start() override {
     reader_ = deps_.store.open(blob_, std::nullopt);
-    asio::co_spawn(deps_.executor, run(shared_from_this()), rethrow);
+    spawn(deps_.executor, run(shared_from_this()));
   }
   void cancel() override { reader_.reset(); }
 

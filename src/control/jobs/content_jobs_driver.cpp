@@ -15,8 +15,6 @@
 #include "node/hub_server_driver.hpp"
 #include "node/objects/object_server_driver.hpp"
 
-#include <boost/asio/co_spawn.hpp>
-
 #include <algorithm>
 #include <utility>
 #include <variant>
@@ -53,11 +51,7 @@ void remove_for_job(const Distributor& distributor, CacheJobs& cache, const Dige
 
 void when_removable(const boost::asio::any_io_executor& executor, CacheJobs& cache,
                     std::function<void()> remove) {
-  boost::asio::co_spawn(executor, cache.wait_until_removable(),
-                        [remove = std::move(remove)](const std::exception_ptr& error) {
-                          rethrow(error);
-                          remove();
-                        });
+  spawn(executor, cache.wait_until_removable(), std::move(remove));
 }
 
 ModelJobDeps model_job_deps(const JobDeps& job, CoreLoop& core, ContentPath& content,

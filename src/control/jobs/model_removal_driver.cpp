@@ -5,8 +5,6 @@
 #include "control/jobs/model_pins.hpp"
 #include "control/jobs/pins_driver.hpp"
 
-#include <boost/asio/co_spawn.hpp>
-
 #include <chrono>
 #include <set>
 #include <utility>
@@ -25,7 +23,7 @@ class ModelRemoval final : public CacheJob, public std::enable_shared_from_this<
   ModelRemoval(ModelJobDeps deps, ModelRequest request, std::shared_ptr<JobProgress> progress)
       : deps_(std::move(deps)), request_(std::move(request)), progress_(std::move(progress)) {}
 
-  void start() override { asio::co_spawn(deps_.job.executor, run(shared_from_this()), rethrow); }
+  void start() override { spawn(deps_.job.executor, run(shared_from_this())); }
   void cancel() override { is_canceled_ = true; }
 
  private:

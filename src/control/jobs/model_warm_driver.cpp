@@ -8,8 +8,6 @@
 #include "control/jobs/snapshot_writer_driver.hpp"
 #include "http/error.hpp"
 
-#include <boost/asio/co_spawn.hpp>
-
 #include <algorithm>
 #include <chrono>
 #include <tuple>
@@ -47,9 +45,7 @@ class ModelWarm final : public CacheJob, public std::enable_shared_from_this<Mod
     if (!job->blobs_.is_canceled()) co_await ((*job).*step)();
   }
 
-  void spawn(Step step) {
-    asio::co_spawn(deps_.job.executor, run(shared_from_this(), step), rethrow);
-  }
+  void spawn(Step step) { waggle::spawn(deps_.job.executor, run(shared_from_this(), step)); }
 
   [[nodiscard]] bool is_over() const { return blobs_.is_canceled() || progress_->has_failed(); }
 

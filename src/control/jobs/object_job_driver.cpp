@@ -11,8 +11,6 @@
 #include "mirror/huggingface/file_hasher_driver.hpp"
 #include "objects/api/object_reads_driver.hpp"
 
-#include <boost/asio/co_spawn.hpp>
-
 #include <chrono>
 #include <set>
 #include <string>
@@ -81,7 +79,7 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
     if (!job->is_canceled_) co_await ((*job).*step)();
   }
 
-  void spawn(Step step) { asio::co_spawn(deps_.executor, run(shared_from_this(), step), rethrow); }
+  void spawn(Step step) { waggle::spawn(deps_.executor, run(shared_from_this(), step)); }
 
   [[nodiscard]] bool is_over() const { return is_canceled_ || progress_->has_failed(); }
   /// A directory that is complete needs the cache no more.

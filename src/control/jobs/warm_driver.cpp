@@ -7,9 +7,6 @@
 #include "mirror/oci/image_walk_driver.hpp"
 #include "mirror/oci/oci.hpp"
 
-#include <boost/asio/co_spawn.hpp>
-#include <boost/asio/detached.hpp>
-
 #include <algorithm>
 #include <map>
 #include <optional>
@@ -65,9 +62,7 @@ class ImageJob final : public CacheJob,
     if (!job->is_canceled()) co_await ((*job).*step)();
   }
 
-  void spawn(Step step) {
-    asio::co_spawn(deps_.executor, run(shared_from_this(), step), asio::detached);
-  }
+  void spawn(Step step) { waggle::spawn(deps_.executor, run(shared_from_this(), step)); }
 
   void fail(const std::string& subject, const std::string& problem) {
     progress_->fail(subject, problem);

@@ -5,8 +5,6 @@
 #include "base/limits.hpp"
 #include "http/auth/credential_helper_driver.hpp"
 
-#include <boost/asio/co_spawn.hpp>
-#include <boost/asio/detached.hpp>
 #include <boost/asio/post.hpp>
 
 namespace waggle::mirror {
@@ -86,8 +84,7 @@ void UpstreamAuth::async_token(const UpstreamRoute& route, const AuthChallenge& 
   auto& waiters = token_waiters_[request.key];
   waiters.push_back(std::move(done));
   if (waiters.size() > 1) return;
-  asio::co_spawn(pool_->executor, fetch_token(shared_from_this(), std::move(request)),
-                 asio::detached);
+  spawn(pool_->executor, fetch_token(shared_from_this(), std::move(request)));
 }
 
 asio::awaitable<void> UpstreamAuth::fetch_token(std::shared_ptr<UpstreamAuth> self,

@@ -4,9 +4,6 @@
 #include "base/io/async_driver.hpp"
 #include "base/limits.hpp"
 
-#include <boost/asio/co_spawn.hpp>
-#include <boost/asio/detached.hpp>
-
 #include <algorithm>
 
 namespace waggle::mirror {
@@ -111,8 +108,7 @@ void UpstreamPool::begin_attempt(const UpstreamRoute& route, const Origin& origi
     });
     attempt.recheck->arm(recheck_wait);
   }
-  asio::co_spawn(executor, connect(shared_from_this(), attempts_.begin(), *std::move(how)),
-                 asio::detached);
+  spawn(executor, connect(shared_from_this(), attempts_.begin(), *std::move(how)));
 }
 
 asio::awaitable<void> UpstreamPool::connect(std::shared_ptr<UpstreamPool> self,

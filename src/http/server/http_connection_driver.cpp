@@ -203,7 +203,8 @@ asio::awaitable<void> HttpConnection::run_handler() {
   bool failed = false;
   try {
     co_await shared_->handler(exchange);
-  } catch (const std::exception&) {
+  } catch (const std::exception& error) {
+    if (shared_->config.on_handler_error) shared_->config.on_handler_error(error.what());
     failed = true;  // one request's bug must not end the daemon; its client sees a cut
   }
   if (failed && begun) cut = true;

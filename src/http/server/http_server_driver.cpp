@@ -3,6 +3,7 @@
 #include "http/server/http_server_driver.hpp"
 
 #include "base/crypto/random_source.hpp"
+#include "base/io/async_driver.hpp"
 #include "base/io/descriptor_driver.hpp"
 #include "base/io/socket_address_driver.hpp"
 #include "base/text.hpp"
@@ -12,8 +13,6 @@
 #include "http/server/server_certificate_driver.hpp"
 
 #include <boost/asio/basic_socket_acceptor.hpp>
-#include <boost/asio/co_spawn.hpp>
-#include <boost/asio/detached.hpp>
 #include <boost/asio/post.hpp>
 
 #include <netinet/in.h>
@@ -158,7 +157,7 @@ struct HttpServer::Impl : std::enable_shared_from_this<HttpServer::Impl> {
     static_cast<void>(owned.release());
     if (const auto name = name_of(descriptor, &::getsockname)) endpoints.push_back(*name);
     acceptors.push_back(acceptor);
-    asio::co_spawn(executor, accept_loop(shared_from_this(), acceptor), asio::detached);
+    spawn(executor, accept_loop(shared_from_this(), acceptor));
     return boost::system::in_place_value;
   }
 
@@ -188,7 +187,7 @@ struct HttpServer::Impl : std::enable_shared_from_this<HttpServer::Impl> {
     const auto id = next_connection++;
     auto connection = std::make_shared<HttpConnection>(std::move(socket), shared, client, allowed);
     connections.emplace(id, connection);
-    asio::co_spawn(executor, run(shared_from_this(), connection, id), asio::detached);
+    spawn(executor, run(shared_from_this(), connection, id));
   }
 
   static asio::awaitable<void> run(std::shared_ptr<Impl> self,

@@ -136,6 +136,8 @@ struct HttpServerConfig {
   std::string error_content_type = "application/json";  ///< of error_body
   /// The body (JSON) of answers the server gives by itself: 400, 403, 408, 431, 500, 503.
   std::function<std::string(unsigned status, std::string_view message)> error_body;
+  /// Is told the message of an exception that a handler has thrown. Only its request fails.
+  std::function<void(std::string_view message)> on_handler_error;
 };
 
 /// Contract: all calls on the executor's one thread. Whatever the handler refers to must outlive

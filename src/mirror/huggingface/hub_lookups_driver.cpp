@@ -1,9 +1,9 @@
 // One coroutine for each open question; callers wait for it with deadlines of their own.
 #include "mirror/huggingface/hub_lookups_driver.hpp"
 
+#include "base/io/async_driver.hpp"
 #include "http/callback_gate_driver.hpp"
 
-#include <boost/asio/co_spawn.hpp>
 #include <boost/asio/this_coro.hpp>
 
 #include <chrono>
@@ -49,7 +49,7 @@ asio::awaitable<Result<HubAnswer>> HubLookups::ask(HubQuestion question, Duratio
   if (is_new) flight = flights_[key] = std::make_shared<Flight>(Flight{question, {}, {}});
   CallbackGate<HubAnswer> gate(executor);
   flight->waiting.push_back({deadline, gate.callback()});
-  if (is_new) asio::co_spawn(executor, run(flight), rethrow);
+  if (is_new) spawn(executor, run(flight));
   auto answer = co_await gate.wait(std::chrono::steady_clock::now() + patience);
   if (!answer && answer.error() == MirrorError::timeout) failed_at_ = steady_now();
   // Another scope's failure says nothing about this caller.

@@ -5,8 +5,6 @@
 #include "http/error.hpp"
 #include "http/watchdog_driver.hpp"
 
-#include <boost/asio/co_spawn.hpp>
-#include <boost/asio/detached.hpp>
 #include <boost/asio/steady_timer.hpp>
 
 #include <algorithm>
@@ -71,7 +69,7 @@ void TagResolver::async_resolve(const TagRequest& request, content::Callback<Res
   if (lookup && !lookup->waiting.empty() && steady_now() - lookup->began <= shared_for)
     return lookup->waiting.push_back(std::move(done));
   lookup = std::make_shared<Lookup>(Lookup{request, steady_now(), last, {std::move(done)}});
-  asio::co_spawn(strand_, run(lookup), asio::detached);
+  spawn(strand_, run(lookup));
 }
 
 asio::awaitable<void> TagResolver::run(std::shared_ptr<Lookup> lookup) {

@@ -2,13 +2,12 @@
 // protected copy can appear while a swarm is running.
 #include "node/access/access_gate_driver.hpp"
 
+#include "base/io/async_driver.hpp"
 #include "content/origin_driver.hpp"
 #include "http/callback_gate_driver.hpp"
 #include "mirror/access_driver.hpp"
 #include "node/core_loop_driver.hpp"
 #include "transfer/swarm/scope.hpp"
-
-#include <boost/asio/co_spawn.hpp>
 
 #include <algorithm>
 #include <utility>
@@ -91,7 +90,7 @@ bool AccessGate::should_inquire(const content::BlobRef& blob, Grant grant,
 }
 
 void AccessGate::inquire(content::BlobRef blob, std::function<void(Grant)> done) {
-  asio::co_spawn(executor_, run_inquiry(std::move(blob), std::move(done)), rethrow);
+  spawn(executor_, run_inquiry(std::move(blob), std::move(done)));
 }
 
 asio::awaitable<void> AccessGate::run_inquiry(content::BlobRef blob,
@@ -220,7 +219,7 @@ void AccessGate::read_by_name(const content::BlobRef& blob) {
 }
 
 void AccessGate::fetch_record(const Digest& digest) {
-  asio::co_spawn(executor_, holders_.ask(digest, "", [] { return true; }), rethrow);
+  spawn(executor_, holders_.ask(digest, "", [] { return true; }));
 }
 
 bool AccessGate::is_isolated_swarm_running(const content::BlobRef& blob) const {

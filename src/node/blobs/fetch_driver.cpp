@@ -8,8 +8,6 @@
 #include "transfer/swarm/scope.hpp"
 #include "transfer/verify/proof.hpp"
 
-#include <boost/asio/co_spawn.hpp>
-#include <boost/asio/detached.hpp>
 #include <boost/asio/post.hpp>
 #include <boost/asio/redirect_error.hpp>
 #include <boost/asio/steady_timer.hpp>
@@ -159,7 +157,7 @@ void FetchDriver::start(const transfer::StartFetch& command) {
   auto fetch = std::make_shared<Fetch>(strand_, command,
                                        known ? ways->second.targets.front() : FetchTarget{});
   fetches_[command.fetch] = fetch;
-  asio::co_spawn(strand_, run(std::move(fetch)), asio::detached);
+  spawn(strand_, run(std::move(fetch)));
 }
 
 void FetchDriver::cancel(FetchId id) {

@@ -1,13 +1,11 @@
 // One upstream request per reader, as long as upstream does what it is asked.
 #include "node/blobs/origin_reader_driver.hpp"
 
+#include "base/io/async_driver.hpp"
 #include "base/limits.hpp"
 #include "http/error.hpp"
 #include "http/spawn_driver.hpp"
 #include "node/blobs/fetch_driver.hpp"
-
-#include <boost/asio/co_spawn.hpp>
-#include <boost/asio/detached.hpp>
 
 #include <algorithm>
 #include <utility>
@@ -50,36 +48,32 @@ OriginReader::~OriginReader() {
 }
 
 void OriginReader::async_open(content::Callback<content::BlobInfo> done) {
-  asio::co_spawn(
-      strand_,
-      [](std::shared_ptr<State> state,
-         content::Callback<content::BlobInfo> callback) -> asio::awaitable<void> {
-        auto info = co_await open(state);
-        if (!state->alive) co_return;
-        if (info) state->report->set_size(info->size);
-        if (!info) state->report->failed(info.error());
-        callback(std::move(info));
-      }(state_, std::move(done)),
-      asio::detached);
+  spawn(strand_,
+        [](std::shared_ptr<State> state,
+           content::Callback<content::BlobInfo> callback) -> asio::awaitable<void> {
+          auto info = co_await open(state);
+          if (!state->alive) co_return;
+          if (info) state->report->set_size(info->size);
+          if (!info) state->report->failed(info.error());
+          callback(std::move(info));
+        }(state_, std::move(done)));
 }
 
 void OriginReader::async_read(std::uint64_t offset, MutableByteView buffer,
                               content::Callback<std::size_t> done) {
-  asio::co_spawn(
-      strand_,
-      [](std::shared_ptr<State> state, std::uint64_t from, MutableByteView out,
-         content::Callback<std::size_t> callback) -> asio::awaitable<void> {
-        const auto bytes = co_await read(state, from, out.size());
-        if (!state->alive) co_return;
-        if (!bytes) {
-          state->report->failed(bytes.error());
-          co_return callback(bytes.error());
-        }
-        state->report->served(content::Source::upstream, bytes->size());
-        std::copy(bytes->begin(), bytes->end(), out.begin());
-        callback(bytes->size());
-      }(state_, offset, buffer, std::move(done)),
-      asio::detached);
+  spawn(strand_,
+        [](std::shared_ptr<State> state, std::uint64_t from, MutableByteView out,
+           content::Callback<std::size_t> callback) -> asio::awaitable<void> {
+          const auto bytes = co_await read(state, from, out.size());
+          if (!state->alive) co_return;
+          if (!bytes) {
+            state->report->failed(bytes.error());
+            co_return callback(bytes.error());
+          }
+          state->report->served(content::Source::upstream, bytes->size());
+          std::copy(bytes->begin(), bytes->end(), out.begin());
+          callback(bytes->size());
+        }(state_, offset, buffer, std::move(done)));
 }
 
 asio::awaitable<Result<content::BlobInfo>> OriginReader::open(std::shared_ptr<State> state) {

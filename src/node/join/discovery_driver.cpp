@@ -7,8 +7,6 @@
 #include "node/settings/core_config.hpp"
 #include "ops/metrics.hpp"
 
-#include <boost/asio/co_spawn.hpp>
-#include <boost/asio/detached.hpp>
 #include <boost/asio/steady_timer.hpp>
 
 #include <algorithm>
@@ -38,7 +36,7 @@ Discovery::Discovery(const asio::any_io_executor& executor, const Config& config
 
 void Discovery::start() {
   hints_.start();
-  if (kubernetes_.has_events()) asio::co_spawn(executor_, report_to_kubernetes(), asio::detached);
+  if (kubernetes_.has_events()) spawn(executor_, report_to_kubernetes());
 }
 
 bool Discovery::is_alone() const { return core_.distributor().gossip().live().size() <= 1; }

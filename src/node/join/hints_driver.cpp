@@ -5,8 +5,6 @@
 #include "base/io/async_driver.hpp"
 #include "node/system/log_driver.hpp"
 
-#include <boost/asio/co_spawn.hpp>
-#include <boost/asio/detached.hpp>
 #include <boost/asio/post.hpp>
 
 #include <algorithm>
@@ -43,7 +41,7 @@ HintsDriver::~HintsDriver() {
 }
 
 void HintsDriver::start() {
-  if (book_.has_names()) asio::co_spawn(executor_, wait_timer(), asio::detached);
+  if (book_.has_names()) spawn(executor_, wait_timer());
   pump();
 }
 

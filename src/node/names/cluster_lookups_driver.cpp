@@ -5,8 +5,6 @@
 #include "node/core_loop_driver.hpp"
 #include "node/system/state_files_driver.hpp"
 
-#include <boost/asio/co_spawn.hpp>
-
 #include <algorithm>
 #include <random>
 #include <utility>
@@ -27,10 +25,10 @@ ClusterLookups::ClusterLookups(const asio::any_io_executor& executor, CoreLoop& 
     if (const auto message = LookupMessage::decode(payload)) receive(from, *message);
     drain();
   });
-  asio::co_spawn(executor, deliver_timeouts(), rethrow);
+  spawn(executor, deliver_timeouts());
   if (!is_shared_) return;
-  asio::co_spawn(executor, announce_kept_names(&kept_), rethrow);
-  asio::co_spawn(executor, announce_kept_names(&kept_segments_), rethrow);
+  spawn(executor, announce_kept_names(&kept_));
+  spawn(executor, announce_kept_names(&kept_segments_));
 }
 
 void ClusterLookups::begin(std::string_view name, Duration wait_max, Turn turn) {

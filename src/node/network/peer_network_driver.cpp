@@ -9,8 +9,6 @@
 #include "node/network/member_name.hpp"
 #include "node/system/log_driver.hpp"
 
-#include <boost/asio/co_spawn.hpp>
-#include <boost/asio/detached.hpp>
 #include <boost/asio/steady_timer.hpp>
 
 #include <string>
@@ -42,7 +40,7 @@ PeerNetwork::PeerNetwork(const asio::any_io_executor& executor, ClusterSetup set
 
 PeerNetwork::~PeerNetwork() = default;
 
-void PeerNetwork::start() { asio::co_spawn(executor_, follow_addresses(), asio::detached); }
+void PeerNetwork::start() { spawn(executor_, follow_addresses()); }
 
 void PeerNetwork::upkeep() {
   links_.expire_early_frames();

@@ -65,6 +65,7 @@ mirror::s3::BackingStores open_backing_stores(const boost::asio::any_io_executor
 
 mirror::HttpServerConfig object_http_config(const Config::Objects& config, std::size_t workers) {
   mirror::HttpServerConfig server;
+  server.on_handler_error = log_handler_error;
   server.allow_all = true;  // off loopback the signature decides
   if (!config.bind.empty()) add_sendfile_workers(server, workers);
   server.lanes_answer_repeats = false;  // each request needs its signature and its version checked

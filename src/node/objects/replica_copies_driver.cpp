@@ -9,7 +9,6 @@
 #include "node/core_loop_driver.hpp"
 #include "node/objects/replica_restorer_driver.hpp"
 
-#include <boost/asio/co_spawn.hpp>
 #include <boost/asio/post.hpp>
 
 #include <algorithm>
@@ -46,14 +45,13 @@ void ReplicaCopies::start(objects::CopyId id, const content::Piece& piece,
 void ReplicaCopies::begin(objects::CopyId id, Copy& copy) {
   if (restorer_.is_verified(copy.piece)) return finish(id, objects::CopyResult::stored);
   if (!restorer_.has_material(copy.piece.digest)) return open(id, copy);
-  boost::asio::co_spawn(timer_.get_executor(), restorer_.salvage(copy.piece, copy.sources),
-                        [this, id](const std::exception_ptr& failure, bool is_good) {
-                          rethrow(failure);
-                          post(id, [this, id, is_good](Copy& same) {
-                            if (is_good) return finish(id, objects::CopyResult::stored);
-                            open(id, same);
-                          });
-                        });
+  spawn(timer_.get_executor(), restorer_.salvage(copy.piece, copy.sources),
+        [this, id](bool is_good) {
+          post(id, [this, id, is_good](Copy& same) {
+            if (is_good) return finish(id, objects::CopyResult::stored);
+            open(id, same);
+          });
+        });
 }
 
 // A reader's destructor feeds the core loop.

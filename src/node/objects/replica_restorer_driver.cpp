@@ -2,6 +2,7 @@
 // Chunks that lead from the initial state to the digest prove the whole blob.
 #include "node/objects/replica_restorer_driver.hpp"
 
+#include "base/io/async_driver.hpp"
 #include "cache/io/damaged_blob_driver.hpp"
 #include "cache/io/new_blob_driver.hpp"
 #include "content/small_blobs_driver.hpp"
@@ -10,8 +11,6 @@
 #include "node/core_loop_driver.hpp"
 #include "node/system/log_driver.hpp"
 #include "transfer/verify/link_hashes.hpp"
-
-#include <boost/asio/co_spawn.hpp>
 
 #include <algorithm>
 #include <chrono>
@@ -288,11 +287,7 @@ void ReplicaRestorer::serve(const NodeId& from, const objects::Message& request)
                              reply->answer = read_lent_block(files, payload, request, reply->bytes);
                              return true;
                            });
-  boost::asio::co_spawn(deps_.calls.executor(), std::move(read),
-                        [send](const std::exception_ptr& failure, bool /*has_run*/) {
-                          rethrow(failure);
-                          send();
-                        });
+  spawn(deps_.calls.executor(), std::move(read), [send](bool /*has_run*/) { send(); });
 }
 
 }  // namespace waggle::node

@@ -7,8 +7,6 @@
 #include "http/error.hpp"
 #include "node/blobs/blob_writers_driver.hpp"
 
-#include <boost/asio/co_spawn.hpp>
-
 #include <algorithm>
 #include <chrono>
 #include <string>
@@ -202,15 +200,12 @@ class UploadWriters::Writer final : public content::BlobWriter {
  private:
   void run_remote(std::shared_ptr<const Bytes> block, content::Callback<void> done) {
     if (!remote_) remote_ = std::make_shared<Remote>(owner_, *local_, expected_bytes_);
-    boost::asio::co_spawn(owner_.calls_.executor(),
-                          Remote::run(remote_, {std::move(block), observed_, size_}),
-                          [this, remote = remote_, done = std::move(done)](
-                              const std::exception_ptr& failure, bool is_good) {
-                            rethrow(failure);
-                            if (remote->is_closed()) return;
-                            local_.reset();
-                            done(is_good ? Result<void>() : mirror::MirrorError::not_stored);
-                          });
+    spawn(owner_.calls_.executor(), Remote::run(remote_, {std::move(block), observed_, size_}),
+          [this, remote = remote_, done = std::move(done)](bool is_good) {
+            if (remote->is_closed()) return;
+            local_.reset();
+            done(is_good ? Result<void>() : mirror::MirrorError::not_stored);
+          });
   }
 
   UploadWriters& owner_;

@@ -5,7 +5,6 @@
 #include "base/io/async_driver.hpp"
 
 #include <boost/asio/co_spawn.hpp>
-#include <boost/asio/detached.hpp>
 #include <boost/asio/post.hpp>
 #include <boost/asio/steady_timer.hpp>
 #include <boost/asio/use_awaitable.hpp>
@@ -139,8 +138,7 @@ bool VerifyDriver::start(std::vector<Blob> blobs, Duration period) {
   state.info.blobs = blobs.size();
   state.is_scrub = is_scrub;
   state.timer.cancel();
-  asio::co_spawn(state.executor, State::run(state_, std::move(blobs), period, ++state.pass),
-                 asio::detached);
+  spawn(state.executor, State::run(state_, std::move(blobs), period, ++state.pass));
   return true;
 }
 

@@ -8,8 +8,6 @@
 #include "node/system/log_driver.hpp"
 #include "node/system/notify_driver.hpp"
 
-#include <boost/asio/co_spawn.hpp>
-#include <boost/asio/detached.hpp>
 #include <boost/asio/steady_timer.hpp>
 
 #include <chrono>
@@ -43,15 +41,14 @@ void Lifecycle::catch_signals() {
 }
 
 void Lifecycle::start() {
-  if (const auto interval = watchdog_interval())
-    asio::co_spawn(executor_, notify_watchdog(*interval), asio::detached);
-  asio::co_spawn(executor_, handle_signals(), asio::detached);
+  if (const auto interval = watchdog_interval()) spawn(executor_, notify_watchdog(*interval));
+  spawn(executor_, handle_signals());
 }
 
 void Lifecycle::drain() {
   if (core_.is_draining()) return;
   core_.set_draining();
-  asio::co_spawn(executor_, shut_down(), asio::detached);
+  spawn(executor_, shut_down());
 }
 
 asio::awaitable<void> Lifecycle::notify_watchdog(Duration interval) {
@@ -60,7 +57,7 @@ asio::awaitable<void> Lifecycle::notify_watchdog(Duration interval) {
     timer.expires_after(interval);
     const auto [stopped] = co_await timer.async_wait(no_throw);
     if (stopped) co_return;
-    notify_service_manager("WATCHDOG=1");
+    if (core_.is_turning()) notify_service_manager("WATCHDOG=1");
   }
 }
 

@@ -8,8 +8,6 @@
 #include "node/settings/settings_driver.hpp"
 #include "node/system/log_driver.hpp"
 
-#include <boost/asio/co_spawn.hpp>
-#include <boost/asio/detached.hpp>
 #include <boost/asio/steady_timer.hpp>
 
 #include <algorithm>
@@ -65,7 +63,7 @@ void Listeners::close_unused() {
 
 void Listeners::start(const asio::any_io_executor& executor, std::function<bool()> is_ready) {
   if (held_.empty()) return;
-  asio::co_spawn(executor, release_held(executor, std::move(is_ready)), asio::detached);
+  spawn(executor, release_held(executor, std::move(is_ready)));
 }
 
 asio::awaitable<void> Listeners::release_held(asio::any_io_executor executor,

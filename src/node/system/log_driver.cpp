@@ -99,6 +99,10 @@ void on_logged_problem(std::function<void(const LogLine&)> listener) {
   module_logs().problems->set_listener(std::move(listener));
 }
 
+void log_handler_error(std::string_view message) {
+  logger(LogModule::node).error("a request failed with an internal error: {}", message);
+}
+
 void set_log_format(const std::string& format) {
   for (spdlog::logger& log : module_logs().loggers)
     log.sinks().front()->set_formatter(log_formatter(format == "json"));

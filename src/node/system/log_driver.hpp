@@ -16,6 +16,9 @@ namespace waggle::node {
 /// Usable from any thread. Control characters in a message are written as escapes.
 [[nodiscard]] spdlog::logger& logger(LogModule module);
 
+/// For mirror::HttpServerConfig::on_handler_error.
+void log_handler_error(std::string_view message);
+
 struct LogLine {
   std::string_view module;
   std::string_view level;    ///< "warning", "error" or "critical"

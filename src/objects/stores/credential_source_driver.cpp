@@ -9,8 +9,6 @@
 #include "http/client/bounded_body_driver.hpp"
 #include "http/url.hpp"
 
-#include <boost/asio/co_spawn.hpp>
-
 #include <algorithm>
 #include <chrono>
 #include <ctime>
@@ -85,7 +83,7 @@ std::optional<Result<Credentials>> CredentialSource::current() {
   }
   if (!is_refreshing_ && steady_now() >= next_refresh_) {
     is_refreshing_ = true;
-    asio::co_spawn(executor_, refresh(shared_from_this()), rethrow);
+    spawn(executor_, refresh(shared_from_this()));
   }
   const bool has_expired = held_ && held_->expires && *held_->expires <= std::time(nullptr);
   // While the source fails, a store may well accept credentials that have expired.

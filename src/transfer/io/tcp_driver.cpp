@@ -13,7 +13,6 @@
 
 #include <boost/asio/awaitable.hpp>
 #include <boost/asio/buffer.hpp>
-#include <boost/asio/co_spawn.hpp>
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/ip/v6_only.hpp>
 #include <boost/asio/post.hpp>
@@ -271,7 +270,7 @@ boost::system::result<void> TcpDriver::Core::start() {
     }
   }
   for (std::size_t i = 0; i < acceptors_.size(); ++i) {
-    asio::co_spawn(executor_, accept(shared_from_this(), i), rethrow);
+    spawn(executor_, accept(shared_from_this(), i));
   }
   return {};
 }
@@ -358,8 +357,7 @@ void TcpDriver::Core::admit(tcp::socket socket) {
   connections_.insert(connection);
   const std::uint64_t number = ++last_half_open_;
   half_open_.emplace(number, HalfOpen{connection, endpoint.address});
-  asio::co_spawn(executor_, answer(shared_from_this(), std::move(connection), endpoint, number),
-                 rethrow);
+  spawn(executor_, answer(shared_from_this(), std::move(connection), endpoint, number));
 }
 
 // An honest dialler sends its proof with the connection, so it is a stranger for a moment only:
@@ -412,9 +410,7 @@ void TcpDriver::Core::dial(const NodeId& expected, std::vector<Endpoint> endpoin
   }
   if (!expected.is_zero()) dialling_.insert(expected);
   ++dial_count_;
-  asio::co_spawn(executor_,
-                 run_dial(shared_from_this(), expected, std::move(endpoints), DialFor::connect),
-                 rethrow);
+  spawn(executor_, run_dial(shared_from_this(), expected, std::move(endpoints), DialFor::connect));
 }
 
 asio::awaitable<void> TcpDriver::Core::run_dial([[maybe_unused]] Self self, NodeId expected,
@@ -542,7 +538,7 @@ void TcpDriver::Core::supersede(const std::shared_ptr<SessionHandle>& old, const
   if (moved && old->outgoing()) {
     old->abandon();
     lingering_.insert(old);
-    asio::co_spawn(executor_, linger(shared_from_this(), old), rethrow);
+    spawn(executor_, linger(shared_from_this(), old));
   } else {
     old->close_silently();
   }
@@ -585,7 +581,7 @@ std::vector<NodeId> TcpDriver::Core::movable_peers() const {
 
 void TcpDriver::Core::start_moving() {
   if (stopped_ || rotation_.is_running() || !rotation_.begin_round(movable_peers())) return;
-  asio::co_spawn(executor_, move_sessions(shared_from_this()), rethrow);
+  spawn(executor_, move_sessions(shared_from_this()));
 }
 
 // A peer that is skipped or cannot be reached is tried again in the next round.

@@ -90,6 +90,15 @@ TEST_SUITE("node/core_loop") {
     CHECK(rig.removed == std::vector{a, b});
   }
 
+  TEST_CASE("the loop counts as turning only while its timer is ahead") {
+    LoopRig rig;
+    CHECK_FALSE(rig.loop.is_turning());  // an unset timer lies at the clock's epoch
+    rig.loop.pump();
+    CHECK(rig.loop.is_turning());
+    rig.loop.stop();
+    CHECK_FALSE(rig.loop.is_turning());
+  }
+
   TEST_CASE("a draining node is not ready") {
     LoopRig rig;
     rig.loop.distributor().set_hints(rig.loop.now(), {});

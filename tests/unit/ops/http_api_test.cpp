@@ -20,6 +20,8 @@ class Source final : public ApiSource {
   bool drained = false;
   DoctorReport report;
   DoctorReport doctor() override { return report; }
+  bool is_live = true;
+  bool live() const override { return is_live; }
   bool ready() const override { return is_ready; }
   StatusInfo status() override {
     StatusInfo info;
@@ -104,6 +106,8 @@ TEST_SUITE("ops/http_api") {
   TEST_CASE("health is for everyone, the rest is not") {
     Source source;
     CHECK(ask(source, "GET", "/livez", Access::health).body == "waggle n0nce\n");
+    source.is_live = false;
+    CHECK(ask(source, "GET", "/livez", Access::health).status == 503);
     CHECK(ask(source, "GET", "/readyz", Access::health).status == 200);
     source.is_ready = false;
     CHECK(ask(source, "GET", "/readyz", Access::health).status == 503);

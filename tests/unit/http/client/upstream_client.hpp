@@ -1,13 +1,13 @@
 // What the upstream client's tests share: a client on its own loop, and what one request came to.
 #pragma once
 
+#include "base/io/async_driver.hpp"
 #include "base/text.hpp"
 #include "http/client/upstream_driver.hpp"
 #include "unit/http/loopback.hpp"
 
 #include <doctest/doctest.h>
 #include <boost/asio/co_spawn.hpp>
-#include <boost/asio/detached.hpp>
 #include <boost/asio/executor_work_guard.hpp>
 #include <boost/asio/io_context.hpp>
 
@@ -63,7 +63,7 @@ struct Client {
   Outcome fetch(std::unique_ptr<UpstreamRequest> request) {
     Outcome outcome;
     ++running;
-    asio::co_spawn(context, run(std::move(request), outcome, running), asio::detached);
+    spawn(context.get_executor(), run(std::move(request), outcome, running));
     wait();
     return outcome;
   }

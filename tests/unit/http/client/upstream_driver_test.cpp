@@ -2,6 +2,7 @@
 // failures, TLS, proxies.
 #include "http/client/upstream_driver.hpp"
 
+#include "base/io/async_driver.hpp"
 #include "base/limits.hpp"
 #include "base/text.hpp"
 #include "http/auth/auth_challenge.hpp"
@@ -12,7 +13,6 @@
 
 #include <doctest/doctest.h>
 #include <boost/asio/co_spawn.hpp>
-#include <boost/asio/detached.hpp>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/post.hpp>
 
@@ -176,15 +176,13 @@ TEST_SUITE("mirror/upstream_driver") {
     UpstreamRequest* kept = request.get();
     std::string refused;
     int running = 1;
-    asio::co_spawn(
-        client.context,
-        [](UpstreamRequest* asked, std::string& out, int& left) -> asio::awaitable<void> {
-          const auto head = co_await asked->start();
-          CHECK(head.error() == MirrorError::refused_host);
-          out = asked->refused();
-          --left;
-        }(kept, refused, running),
-        asio::detached);
+    spawn(client.context.get_executor(),
+          [](UpstreamRequest* asked, std::string& out, int& left) -> asio::awaitable<void> {
+            const auto head = co_await asked->start();
+            CHECK(head.error() == MirrorError::refused_host);
+            out = asked->refused();
+            --left;
+          }(kept, refused, running));
     while (running > 0) client.context.run_one_for(100ms);
     CHECK(refused == storage.host());
     CHECK(storage.requests().empty());
@@ -262,9 +260,8 @@ TEST_SUITE("mirror/upstream_driver") {
     for (auto& outcome : outcomes) {
       ++client.running;
       UpstreamTarget target{"r.test", "team/app", "/v2/team/app/blobs/x", "", "", std::nullopt};
-      asio::co_spawn(client.context,
-                     Client::run(client.driver.get(target), outcome, client.running),
-                     asio::detached);
+      spawn(client.context.get_executor(),
+            Client::run(client.driver.get(target), outcome, client.running));
     }
     client.wait();
     for (const auto& outcome : outcomes) CHECK(outcome.body == "blob");
@@ -436,8 +433,8 @@ TEST_SUITE("mirror/upstream_driver") {
       const auto before = server.requests().size();
       Outcome outcome;
       ++client.running;
-      asio::co_spawn(client.context, Client::run(std::move(request), outcome, client.running),
-                     asio::detached);
+      spawn(client.context.get_executor(),
+            Client::run(std::move(request), outcome, client.running));
       while (server.requests().size() == before) client.context.run_one_for(10ms);
       while (path == std::string("/body") && outcome.body.empty()) client.context.run_one_for(10ms);
       handle->cancel();
@@ -467,7 +464,7 @@ TEST_SUITE("mirror/upstream_driver") {
       --client.running;
     };
     ++client.running;
-    asio::co_spawn(client.context, read_a_little(), asio::detached);
+    spawn(client.context.get_executor(), read_a_little());
     client.wait();
     while (request->unread() < 20'000) client.context.run_one_for(10ms);
     request->cancel();

@@ -173,8 +173,8 @@ void play(std::uint64_t seed, Tally& tally) {
   Client client(config);
   for (std::uint64_t caller = 1; caller <= 8; ++caller) {
     ++client.running;
-    asio::co_spawn(client.context, ask_in_turn(&client, seed * 10'000 + caller * 100, &tally),
-                   asio::detached);
+    spawn(client.context.get_executor(),
+          ask_in_turn(&client, seed * 10'000 + caller * 100, &tally));
   }
   client.wait();
 }

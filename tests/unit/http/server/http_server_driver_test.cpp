@@ -5,11 +5,13 @@
 #include "unit/http/loopback.hpp"
 
 #include <doctest/doctest.h>
+
 #include <boost/asio/co_spawn.hpp>
 #include <boost/asio/redirect_error.hpp>
 #include <boost/asio/steady_timer.hpp>
 #include <boost/asio/use_awaitable.hpp>
 #include <boost/asio/use_future.hpp>
+#include <future>
 
 #include <sys/socket.h>
 #include <sys/stat.h>
@@ -180,12 +182,22 @@ TEST_SUITE("mirror/http_server") {
   }
 
   TEST_CASE("a handler that throws or answers nothing is a 500") {
-    Server server([](HttpExchange& exchange) -> asio::awaitable<void> {
-      if (exchange.request().target == "/throw") throw std::runtime_error("bug");
-      co_return;
-    });
+    std::promise<std::string> reported;
+    HttpServerConfig config;
+    config.on_handler_error = [&](std::string_view message) {
+      reported.set_value(std::string(message));
+    };
+    Server server(
+        [](HttpExchange& exchange) -> asio::awaitable<void> {
+          if (exchange.request().target == "/throw") throw std::runtime_error("bug");
+          co_return;
+        },
+        config);
     TestClient first(server.endpoint);
     CHECK(first.get("/throw").status == 500);
+    auto message = reported.get_future();
+    REQUIRE(message.wait_for(std::chrono::seconds(0)) == std::future_status::ready);
+    CHECK(message.get() == "bug");
     TestClient second(server.endpoint);
     const auto response = second.get("/nothing");
     CHECK(response.status == 500);
