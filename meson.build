@@ -32,6 +32,10 @@ if get_option('b_sanitize').contains('undefined')
 endif
 # Line tables are what a backtrace and a profile need; the rest of -g is a quarter of the time to compile.
 add_project_arguments('-g1', language: 'cpp')
+# GCC spends a quarter of its time collecting garbage that is still in use. This costs a third more memory.
+if cpp.get_id() == 'gcc'
+  add_project_arguments('--param=ggc-min-heapsize=2000000', language: 'cpp')
+endif
 # A program's table of functions is read-only once it runs.
 add_project_link_arguments(cpp.get_supported_link_arguments('-Wl,-z,relro', '-Wl,-z,now'), language: 'cpp')
 add_project_arguments('-DWAGGLE_VERSION="@0@"'.format(meson.project_version()), language: 'cpp')

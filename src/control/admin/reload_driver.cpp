@@ -64,7 +64,7 @@ ops::ReloadResult Reloader::reload(bool force) {
   content_.hub().reread_files();
   content_.objects().reread_files();
   ops::ReloadResult result = apply(loader_(), force);
-  auto& log = logger(LogModule::config);
+  const Logger log = logger(LogModule::config);
   if (result.outcome != ReloadOutcome::done) {
     log.error("reload failed: {}; the running configuration stays", result.problem);
     return result;

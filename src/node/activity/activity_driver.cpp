@@ -39,8 +39,8 @@ void log_event(const ops::Event& event, std::string_view note) {
   if (event.type == ops::EventType::member) module = LogModule::gossip;
   const bool is_info = event.level == ops::EventLevel::info;
   is_logging_event = true;
-  logger(module).log(is_info ? spdlog::level::info : spdlog::level::warn, "{}{}", event.message,
-                     note);
+  logger(module).write(is_info ? Logger::Level::info : Logger::Level::warn, "{}{}",
+                       fmt::make_format_args(event.message, note));
   is_logging_event = false;
 }
 

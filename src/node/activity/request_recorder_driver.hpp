@@ -32,7 +32,7 @@ namespace waggle::node {
       failure.status = request.status;
       activity.request_failed(std::move(failure));
     }
-    if (!logger(module).should_log(spdlog::level::debug)) return;
+    if (!logger(module).is_enabled(Logger::Level::debug)) return;
     logger(module).debug(
         "{} {} -> {} {} bytes{} in {:.3f} s{}", request.method, loggable(request.target),
         request.status, request.body_bytes, request.cut ? " (cut)" : "",

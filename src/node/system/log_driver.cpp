@@ -4,6 +4,7 @@
 
 #include "base/user_text.hpp"
 
+#include <spdlog/logger.h>
 #include <spdlog/pattern_formatter.h>
 #include <spdlog/sinks/base_sink.h>
 #include <spdlog/sinks/stdout_sinks.h>
@@ -89,10 +90,21 @@ ModuleLogs& module_logs() {
   return logs;
 }
 
+spdlog::logger& spdlog_of(LogModule module) {
+  return module_logs().loggers[static_cast<std::size_t>(module)];
+}
+
 }  // namespace
 
-spdlog::logger& logger(LogModule module) {
-  return module_logs().loggers[static_cast<std::size_t>(module)];
+bool Logger::is_enabled(Level level) const {
+  return spdlog_of(module_).should_log(static_cast<spdlog::level::level_enum>(level));
+}
+
+void Logger::write(Level level, fmt::string_view format, fmt::format_args args) const {
+  if (!is_enabled(level)) return;
+  const std::string text = fmt::vformat(format, args);
+  spdlog_of(module_).log(static_cast<spdlog::level::level_enum>(level),
+                         spdlog::string_view_t(text));
 }
 
 void on_logged_problem(std::function<void(const LogLine&)> listener) {

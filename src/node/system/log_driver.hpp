@@ -3,7 +3,7 @@
 
 #include "config/log_modules.hpp"
 
-#include <spdlog/logger.h>
+#include <fmt/core.h>
 
 #include <cstdint>
 #include <functional>
@@ -13,8 +13,42 @@
 
 namespace waggle::node {
 
-/// Usable from any thread. Control characters in a message are written as escapes.
-[[nodiscard]] spdlog::logger& logger(LogModule module);
+/// Usable from any thread. Control characters in a message are written as escapes. It hides spdlog,
+/// whose templates would compile all of fmt again in each file that logs.
+class Logger {
+ public:
+  enum class Level : std::uint8_t { debug = 1, info, warn, error, critical };  ///< as in spdlog
+
+  explicit Logger(LogModule module) : module_(module) {}
+
+  [[nodiscard]] bool is_enabled(Level level) const;
+  void write(Level level, fmt::string_view format, fmt::format_args args) const;
+  template <typename... Args>
+  void debug(fmt::format_string<Args...> format, Args&&... args) const {
+    write(Level::debug, format, fmt::make_format_args(args...));
+  }
+  template <typename... Args>
+  void info(fmt::format_string<Args...> format, Args&&... args) const {
+    write(Level::info, format, fmt::make_format_args(args...));
+  }
+  template <typename... Args>
+  void warn(fmt::format_string<Args...> format, Args&&... args) const {
+    write(Level::warn, format, fmt::make_format_args(args...));
+  }
+  template <typename... Args>
+  void error(fmt::format_string<Args...> format, Args&&... args) const {
+    write(Level::error, format, fmt::make_format_args(args...));
+  }
+  template <typename... Args>
+  void critical(fmt::format_string<Args...> format, Args&&... args) const {
+    write(Level::critical, format, fmt::make_format_args(args...));
+  }
+
+ private:
+  LogModule module_;
+};
+
+[[nodiscard]] inline Logger logger(LogModule module) { return Logger(module); }
 
 /// For mirror::HttpServerConfig::on_handler_error.
 void log_handler_error(std::string_view message);
