@@ -221,12 +221,17 @@ const CopyEntry* Catalog::find_blob(const Digest& digest) const {
   return copy == copies_.end() ? nullptr : &copy->second;
 }
 
+std::ranges::subrange<Catalog::Copies::const_iterator> Catalog::copies_of(
+    const Digest& digest) const {
+  const auto first = copies_.lower_bound({digest, std::nullopt});
+  const auto is_other = [&](const auto& copy) { return copy.first.digest != digest; };
+  return {first, std::find_if(first, copies_.end(), is_other)};
+}
+
 bool Catalog::is_being_downloaded(const Digest& digest) const {
-  for (auto copy = copies_.upper_bound({digest, std::nullopt});
-       copy != copies_.end() && copy->first.digest == digest; ++copy) {
-    if (copy->second.users > 0) return true;
-  }
-  return false;
+  return std::ranges::any_of(copies_of(digest), [](const auto& copy) {
+    return copy.first.origin && copy.second.users > 0;
+  });
 }
 
 const CopyEntry* Catalog::find_partial(const Digest& digest, const std::string& origin) const {

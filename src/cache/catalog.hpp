@@ -14,6 +14,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <ranges>
 #include <set>
 #include <string>
 #include <tuple>
@@ -46,6 +47,8 @@ struct CopyEntry {
 /// otherwise. Deterministic.
 class Catalog {
  public:
+  using Copies = std::map<CopyKey, CopyEntry>;
+
   /// @param quota_bytes  of everything in the store; downloads that would pass it are refused
   /// @param block_bytes  the unit in which files take space; 0: only their content counts
   explicit Catalog(std::uint64_t quota_bytes, std::uint64_t block_bytes = 0)
@@ -113,7 +116,9 @@ class Catalog {
   /// True if a download is writing a partial of the blob.
   [[nodiscard]] bool is_being_downloaded(const Digest& digest) const;
   /// All copies, ordered by key: for lists and pages.
-  [[nodiscard]] const std::map<CopyKey, CopyEntry>& copies() const { return copies_; }
+  [[nodiscard]] const Copies& copies() const { return copies_; }
+  /// The complete copy of the blob, if any, then its partials.
+  [[nodiscard]] std::ranges::subrange<Copies::const_iterator> copies_of(const Digest& digest) const;
   [[nodiscard]] std::size_t blob_count() const { return blob_count_; }
 
   /// A copy in order of eviction among its equals.
@@ -134,7 +139,6 @@ class Catalog {
   void check_invariants() const;
 
  private:
-  using Copies = std::map<CopyKey, CopyEntry>;
   Copies::iterator find_begun(const Digest& digest, const std::string& origin);
   void insert(CopyKey key, CopyEntry entry);
   void use(Copies::iterator copy, TimePoint now);

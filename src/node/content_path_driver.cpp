@@ -63,13 +63,12 @@ ContentPath::ContentPath(asio::any_io_executor executor, const ConfigResult& con
   payload_ = std::make_unique<PayloadDriver>(
       executor_, store, worker_count(),
       containerd_opener(config.config.cache.containerd_content_store));
-  const auto distributor_input = [&core](const std::function<void(TimePoint)>& apply) {
+  const auto inventory_input = [&core](const std::function<void(TimePoint)>& apply) {
     apply(core.now());
     core.pump();
   };
   local_ = std::make_unique<LocalBlobs>(
-      executor_,
-      LocalBlobs::Deps{core.distributor(), *payload_, store, metrics, distributor_input});
+      executor_, LocalBlobs::Deps{core.inventory(), *payload_, store, metrics, inventory_input});
   writers_ = std::make_unique<CacheWriters>(executor_, core, *payload_, store);
 }
 

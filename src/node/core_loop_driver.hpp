@@ -15,8 +15,8 @@
 
 namespace waggle::node {
 
-/// Every input on distributor() must be followed by pump(). All calls on the executor's thread. An
-/// exception in input() or in an output calls std::terminate.
+/// Every input on distributor() or inventory() must be followed by pump(). All calls on the
+/// executor's thread. An exception in input() or in an output calls std::terminate.
 class CoreLoop {
  public:
   struct Outputs {
@@ -61,6 +61,7 @@ class CoreLoop {
   [[nodiscard]] bool is_turning() const;
   [[nodiscard]] Distributor& distributor() { return distributor_; }
   [[nodiscard]] const Distributor& distributor() const { return distributor_; }
+  [[nodiscard]] Inventory& inventory() { return distributor_.inventory(); }
 
   /// Marks the node as shutting down. The cluster learns of it through Distributor::drain.
   void set_draining() { is_draining_ = true; }

@@ -149,13 +149,13 @@ void LiarDriver::make_up_chunk(const transfer::StartFetch& start, ChunkIndex chu
 
 void LiarDriver::start_up() {
   if (liar_.lie == Lie::holdings && liar_.target) {
-    core().distributor().content_found(core().now(), *liar_.target, liar_.size, core().now());
+    core().inventory().content_found(core().now(), *liar_.target, liar_.size, core().now());
     core().input([](TimePoint, transfer::Exchange&) {});
   }
   if (liar_.lie != Lie::flood) return;
   for (std::size_t i = 0; i < flood_blobs; ++i) {
-    core().distributor().content_found(
-        core().now(), sha256_of(as_bytes("fake" + std::to_string(i))), flood_size, core().now());
+    core().inventory().content_found(core().now(), sha256_of(as_bytes("fake" + std::to_string(i))),
+                                     flood_size, core().now());
   }
   core().input([&](TimePoint at, transfer::Exchange& exchange) {
     for (std::size_t i = 0; i < flood_swarms; ++i) {

@@ -35,7 +35,7 @@ std::vector<Midstate> told_midstates(Lie lie, const Blob& blob) {
 
 void Node::pretend(const Blob& blob) {
   committed_.insert(blob.digest);
-  core_->content_found(sim_.now(), blob.digest, blob.size, sim_.now());
+  core_->inventory().content_found(sim_.now(), blob.digest, blob.size, sim_.now());
   pump();
 }
 

@@ -47,7 +47,7 @@ node::DistributorConfig make_config(const Simulator& sim, NodeIndex index, Disk&
   config.exchange.seed = mix_seed(config.gossip.seed);
   config.exchange.hash_lanes = index % 2 == 0 ? 1 : sha256_lanes_max;  // processors differ
   config.exchange.in_flight_per_host = sim.config().in_flight_per_host;
-  config.cache_quota_bytes = sim.config().cache_quota_bytes;
+  config.inventory.quota_bytes = sim.config().cache_quota_bytes;
   return config;
 }
 
@@ -67,16 +67,16 @@ Node::~Node() {
 
 void Node::start(const std::vector<Endpoint>& hints) {
   const TimePoint now = this->now();
-  core_->disk_free(now, std::uint64_t{1} << 50U);
+  core_->inventory().disk_free(now, std::uint64_t{1} << 50U);
   for (const auto& [digest, size] : disk_.blobs) {
-    core_->content_found(now, digest, size, now);
+    core_->inventory().content_found(now, digest, size, now);
     committed_.insert(digest);
   }
   core_->store_scanned(now);
   for (const auto& [key, partial] : disk_.partials) {
     Bitfield held(BlobLayout(partial.size).chunk_count());
     for (const auto& [chunk, stored] : partial.chunks) held.set(to_value(chunk));
-    core_->partial_found(key.digest, key.origin, partial.size, std::move(held), now);
+    core_->inventory().partial_found(key.digest, key.origin, partial.size, std::move(held), now);
   }
   core_->set_hints(now, hints);
   pump();

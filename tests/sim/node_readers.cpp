@@ -18,7 +18,7 @@ void Node::pull(const Blob& blob, const std::string& origin, const ReadPlan& pla
   pull.position = plan.begin;
   pull.started = pull.moved = sim_.now();
   pull.reader = ReaderId{next_reader_++};
-  if (core_->catalog().find_blob(blob.digest) != nullptr) {
+  if (core_->inventory().catalog().find_blob(blob.digest) != nullptr) {
     pull.first_chunk = pull.finished = sim_.now();
   } else {
     pull.swarm = core_->open(now(), {blob.digest, origin});

@@ -209,7 +209,7 @@ ops::ObjectsInfo AdminService::objects() {
       objects_view(config_.config.objects.buckets, local_buckets, table.status());
   for (const Endpoint& endpoint : content_.objects().server().endpoints())
     info.listeners.push_back(endpoint.to_string());
-  info.damaged_here = core_.distributor().holds().damaged_replica_count();
+  info.damaged_here = core_.inventory().holds().damaged_replica_count();
   if (info.lost > 0) info.lost_objects = table.lost(std::min(info.lost, lost_objects_max));
   return info;
 }

@@ -140,10 +140,10 @@ ops::CoreLevels core_levels(TimePoint now, const Distributor& distributor) {
   levels.claims_bypass = exchange.bypasses;
   levels.verify_failures_peer = exchange.verify_failures_peer;
   levels.peer_bans = exchange.bans;
-  levels.cache_bytes = distributor.catalog().bytes();
-  levels.other_store_bytes = distributor.other_store_bytes();
-  levels.replicas_damaged = distributor.holds().damaged_replica_count();
-  levels.evictions_quota = distributor.eviction_count();
+  levels.cache_bytes = distributor.inventory().catalog().bytes();
+  levels.other_store_bytes = distributor.inventory().other_store_bytes();
+  levels.replicas_damaged = distributor.inventory().holds().damaged_replica_count();
+  levels.evictions_quota = distributor.inventory().eviction_count();
   return levels;
 }
 
@@ -167,9 +167,9 @@ ops::StatusInfo status_view(TimePoint now, const Distributor& distributor, const
   status.state_hash = gossip.state_hash();
   status.swarms = distributor.exchange().stats().swarms;
   status.sessions = distributor.session_count();
-  status.cache_bytes = distributor.catalog().bytes();
-  status.cache_disk_bytes = distributor.catalog().disk_bytes();
-  status.cache_max_bytes = distributor.catalog().quota_bytes();
+  status.cache_bytes = distributor.inventory().catalog().bytes();
+  status.cache_disk_bytes = distributor.inventory().catalog().disk_bytes();
+  status.cache_max_bytes = distributor.inventory().catalog().quota_bytes();
   for (const Digest& digest : distributor.exchange().tainted(now))
     status.tainted.push_back(digest.to_string());
   for (const NodeId& node : distributor.exchange().banned(now))
@@ -215,8 +215,9 @@ ops::ObjectsInfo objects_view(const std::map<std::string, BucketConfig>& backed,
 
 std::set<Digest> local_digests(const Distributor& distributor) {
   std::set<Digest> digests;
-  for (const auto& [key, copy] : distributor.catalog().copies()) digests.insert(key.digest);
-  for (const auto& [digest, copy] : distributor.other_store()) digests.insert(digest);
+  for (const auto& [key, copy] : distributor.inventory().catalog().copies())
+    digests.insert(key.digest);
+  for (const auto& [digest, copy] : distributor.inventory().other_store()) digests.insert(digest);
   return digests;
 }
 
@@ -227,20 +228,17 @@ ops::BlobInfo blob_view(TimePoint now, const Distributor& distributor, const Dig
   info.size = indexed.size.value_or(0);
   info.size_known = indexed.size.has_value();
   // The fullest local copy counts: the complete one, or the partial one with the most bytes.
-  const auto& copies = distributor.catalog().copies();
-  for (auto copy = copies.lower_bound({digest, std::nullopt});
-       copy != copies.end() && copy->first.digest == digest; ++copy) {
-    info.size = copy->second.size;
+  for (const auto& [key, copy] : distributor.inventory().catalog().copies_of(digest)) {
+    info.size = copy.size;
     info.size_known = true;
-    info.complete = info.complete || !copy->first.origin;
-    info.pinned = info.pinned || copy->second.pinned;
-    if (copy->second.last_use > recovered_use_max)
-      info.idle_seconds = to_seconds(now - copy->second.last_use);
-    info.have_bytes = std::max(info.have_bytes, copy->second.bytes);
+    info.complete = info.complete || !key.origin;
+    info.pinned = info.pinned || copy.pinned;
+    if (copy.last_use > recovered_use_max) info.idle_seconds = to_seconds(now - copy.last_use);
+    info.have_bytes = std::max(info.have_bytes, copy.bytes);
   }
   if (info.have_bytes > 0 || info.complete) info.stores.emplace_back("waggle");
-  if (const auto other = distributor.other_store().find(digest);
-      other != distributor.other_store().end()) {
+  const auto& other_store = distributor.inventory().other_store();
+  if (const auto other = other_store.find(digest); other != other_store.end()) {
     info.size = info.have_bytes = other->second.size;
     info.size_known = info.complete = true;
     info.stores.emplace_back("containerd");

@@ -96,7 +96,7 @@ const NetBenchRun* NetBench::poll() {
 
 std::uint64_t NetBench::room_bytes() const {
   const auto left = [](std::uint64_t all, std::uint64_t used) { return all - std::min(all, used); };
-  const cache::Catalog& catalog = deps_.core.distributor().catalog();
+  const cache::Catalog& catalog = deps_.core.inventory().catalog();
   const std::uint64_t min_free = deps_.config.cache.min_free.resolve(deps_.store.total_bytes());
   const std::uint64_t unused = std::min(left(catalog.quota_bytes(), catalog.bytes()),
                                         left(deps_.store.free_bytes(), min_free));
@@ -130,7 +130,7 @@ asio::awaitable<void> NetBench::run(std::string label_terms) {
     target = is_skipped ? targets.erase(target) : target + 1;
   }
   writer_.reset();
-  if (is_written) (void)deps_.core.distributor().remove(deps_.core.now(), digest);
+  if (is_written) (void)deps_.core.inventory().remove(deps_.core.now(), digest);
   deps_.core.pump();
   if (targets.empty()) run_->problem = "no other live member has the labels of the selector";
   run_->has_ended = true;

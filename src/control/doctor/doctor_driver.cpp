@@ -56,8 +56,8 @@ void add_node_facts(const Doctor::Deps& deps, ops::DoctorFacts& facts) {
     facts.disk_free_bytes = disk->free_bytes;
     facts.min_free_bytes = deps.config.config.cache.min_free.resolve(disk->total_bytes);
   }
-  facts.cache_bytes = deps.core.distributor().catalog().disk_bytes();
-  facts.cache_max_bytes = deps.core.distributor().catalog().quota_bytes();
+  facts.cache_bytes = deps.core.inventory().catalog().disk_bytes();
+  facts.cache_max_bytes = deps.core.inventory().catalog().quota_bytes();
 }
 
 void start_upstream_probes(const Doctor::Deps& deps, const ProbePlan& plan,
@@ -107,7 +107,7 @@ boost::asio::awaitable<ops::DoctorReport> Doctor::examine(std::vector<Endpoint> 
   const objects::TableStatus status = table.status();
   facts.objects = {status.objects,   status.replicas,
                    status.lost,      status.under_replicated,
-                   status.misplaced, deps_.core.distributor().holds().damaged_replica_count(),
+                   status.misplaced, deps_.core.inventory().holds().damaged_replica_count(),
                    status.is_synced};
 
   ops::DoctorReport report;

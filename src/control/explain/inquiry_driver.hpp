@@ -163,18 +163,17 @@ class Inquiry {
   void locate(ExplainedPart& part, const Digest& digest) {
     Distributor& distributor = deps_.core.distributor();
     part.peers = distributor.holders_of(digest);
-    const auto size_here = distributor.size_here(digest);
+    const auto size_here = distributor.inventory().size_here(digest);
     part.is_here = size_here.has_value();
     if (!part.size) part.size = size_here ? size_here : distributor.gossip().content_size(digest);
-    const auto& copies = distributor.catalog().copies();
-    for (auto copy = copies.lower_bound({digest, std::nullopt});
-         !part.is_here && copy != copies.end() && copy->first.digest == digest; ++copy) {
-      part.have_bytes = std::max(part.have_bytes, copy->second.bytes);
-      if (!part.size) part.size = copy->second.size;
-      if (copy->second.users > 0 && part.size != part.have_bytes)
+    for (const auto& [key, copy] : distributor.inventory().catalog().copies_of(digest)) {
+      if (part.is_here) break;
+      part.have_bytes = std::max(part.have_bytes, copy.bytes);
+      if (!part.size) part.size = copy.size;
+      if (copy.users > 0 && part.size != part.have_bytes)
         note("this node is downloading it right now");
     }
-    if (!part.is_here && part.size > distributor.catalog().quota_bytes())
+    if (!part.is_here && part.size > distributor.inventory().catalog().quota_bytes())
       note(part.name + " is larger than cache.max_bytes, so this node does not cache it");
     if (std::ranges::binary_search(distributor.exchange().tainted(deps_.core.now()), digest)) {
       note(digest.to_string() +

@@ -47,11 +47,11 @@ CacheJobs::CacheJobs(const asio::any_io_executor& executor, CoreLoop& core, Data
       local_(content.local_blobs()),
       pins_(executor, content.payload().committers(), store.files(),
             [&core](const Digest& digest, bool pinned) {
-              core.distributor().set_pinned(digest, pinned);
+              core.inventory().set_pinned(digest, pinned);
             }),
-      verify_(executor, content.payload(), verify_callbacks(core.distributor().catalog(), local_)),
-      scrub_(executor, content.payload(), core.distributor().catalog(),
-             verify_callbacks(core.distributor().catalog(), local_),
+      verify_(executor, content.payload(), verify_callbacks(core.inventory().catalog(), local_)),
+      scrub_(executor, content.payload(), core.inventory().catalog(),
+             verify_callbacks(core.inventory().catalog(), local_),
              store.files().data_dir() + "/scrub") {}
 
 void CacheJobs::recover() {
@@ -72,7 +72,7 @@ void CacheJobs::start(Duration scrub_period) {
   // A period of 1 ns makes this a scrub without pauses, which `waggle verify` may replace.
   if (!work.unproven.empty()) (void)verify_.start(std::move(work.unproven), Duration{1});
   if (scrub_period > Duration::zero()) scrub_.start(scrub_period);
-  core_.distributor().disk_free(core_.now(), store_.free_bytes());
+  core_.inventory().disk_free(core_.now(), store_.free_bytes());
   for (const auto& key : work.uncommitted) (void)core_.distributor().open(core_.now(), key);
 }
 
@@ -80,39 +80,39 @@ void CacheJobs::upkeep() {
   local_.sweep();
   pins_.restore();
   if (!store_.measure_free_space()) return;
-  core_.distributor().disk_free(core_.now(), store_.free_bytes());
+  core_.inventory().disk_free(core_.now(), store_.free_bytes());
   core_.pump();
 }
 
 boost::asio::awaitable<void> CacheJobs::wait_until_removable() {
   const TimePoint deadline = core_.now() + std::chrono::seconds(8);  // `waggle` waits for 10 s
-  while (!core_.distributor().knows_replicas() && core_.now() < deadline)
+  while (!core_.inventory().knows_replicas() && core_.now() < deadline)
     co_await mirror::sleep_for(std::chrono::milliseconds(20));
 }
 
 ops::CacheChange CacheJobs::remove_blob(const Digest& digest) {
-  const auto freed = core_.distributor().remove(core_.now(), digest);
+  const auto freed = core_.inventory().remove(core_.now(), digest);
   core_.pump();
   if (freed) {
     drop_pins(digest);
     return {{}, *freed};
   }
-  if (core_.distributor().holds().is_replica(digest))
+  if (core_.inventory().holds().is_replica(digest))
     return {
         "the blob is a replica of a local bucket's object; delete the object, or move the "
         "replicas with `waggle drain`",
         0};
-  if (core_.distributor().may_be_replica(digest) &&
-      core_.distributor().catalog().find_blob(digest) != nullptr)
+  if (core_.inventory().may_be_replica(digest) &&
+      core_.inventory().catalog().find_blob(digest) != nullptr)
     return {"this node does not know yet which blobs are replicas of local buckets; try again", 0};
-  const bool is_containerds = core_.distributor().other_store().contains(digest);
+  const bool is_containerds = core_.inventory().other_store().contains(digest);
   return {is_containerds ? "the blob is in containerd's store; remove its image with containerd"
                          : "this node has no copy of the blob, or is still downloading it",
           0};
 }
 
 ops::CacheChange CacheJobs::collect_garbage() {
-  const std::uint64_t freed = core_.distributor().collect_garbage(core_.now());
+  const std::uint64_t freed = core_.inventory().collect_garbage(core_.now());
   core_.pump();
   return {{}, freed};
 }
@@ -121,7 +121,7 @@ std::string CacheJobs::start_verify(std::string_view digest) {
   std::vector<VerifyDriver::Blob> blobs;
   if (!digest.empty()) {
     blobs.push_back({*Digest::parse(digest), 0});
-    if (core_.distributor().catalog().find_blob(blobs.front().digest) == nullptr)
+    if (core_.inventory().catalog().find_blob(blobs.front().digest) == nullptr)
       return "this node's cache has no complete copy of the blob; see `waggle ls`";
   }
   return verify_.start(std::move(blobs), Duration::zero())

@@ -25,26 +25,24 @@ namespace {
 constexpr const char* too_many_jobs =
     "too many images, models and objects are being fetched; try again when some are done";
 
-BlobStorage storage_of(const Distributor& distributor, const Digest& digest) {
-  if (distributor.size_here(digest)) return BlobStorage::complete;
-  const auto& copies = distributor.catalog().copies();
-  for (auto copy = copies.lower_bound({digest, std::nullopt});
-       copy != copies.end() && copy->first.digest == digest; ++copy) {
-    if (copy->second.users > 0 && copy->second.held.all()) return BlobStorage::committing;
+BlobStorage storage_of(const Inventory& inventory, const Digest& digest) {
+  if (inventory.size_here(digest)) return BlobStorage::complete;
+  for (const auto& [key, copy] : inventory.catalog().copies_of(digest)) {
+    if (copy.users > 0 && copy.held.all()) return BlobStorage::committing;
   }
   return BlobStorage::absent;
 }
 
 /// A blob that is not here is no failure, because the command is for many nodes or many blobs.
-void remove_for_job(const Distributor& distributor, CacheJobs& cache, const Digest& digest,
+void remove_for_job(const Inventory& inventory, CacheJobs& cache, const Digest& digest,
                     JobProgress& progress) {
   const ops::CacheChange change = cache.remove_blob(digest);
   progress.add_size(change.freed_bytes);
   progress.add_present(change.freed_bytes);
   if (change.problem.empty()) return;
-  if (distributor.size_here(digest)) {
+  if (inventory.size_here(digest)) {
     progress.fail(digest.to_string(), change.problem);
-  } else if (distributor.catalog().is_being_downloaded(digest)) {
+  } else if (inventory.catalog().is_being_downloaded(digest)) {
     progress.fail(digest.to_string(), "the blob is being downloaded; try again afterwards");
   }
 }
@@ -64,16 +62,16 @@ ModelJobDeps model_job_deps(const JobDeps& job, CoreLoop& core, ContentPath& con
   };
   deps.cached_blobs = [&core] {
     std::multimap<std::uint64_t, Digest> blobs;
-    for (const auto& [key, copy] : core.distributor().catalog().copies()) {
+    for (const auto& [key, copy] : core.inventory().catalog().copies()) {
       if (!key.origin) blobs.emplace(copy.size, key.digest);
     }
     return blobs;
   };
   deps.is_downloading = [&core](const Digest& digest) {
-    return core.distributor().catalog().is_being_downloaded(digest);
+    return core.inventory().catalog().is_being_downloaded(digest);
   };
   deps.remove = [&core, &cache](const Digest& digest, JobProgress& progress) {
-    remove_for_job(core.distributor(), cache, digest, progress);
+    remove_for_job(core.inventory(), cache, digest, progress);
   };
   return deps;
 }
@@ -88,7 +86,7 @@ ContentJobs::ContentJobs(const boost::asio::any_io_executor& executor, CoreLoop&
       cache_(cache),
       warm_directories_(std::move(warm_directories)),
       deps_{executor, content.store(), cache.pins_driver(),
-            [&core](const Digest& digest) { return storage_of(core.distributor(), digest); }},
+            [&core](const Digest& digest) { return storage_of(core.inventory(), digest); }},
       pause_(std::make_unique<PauseControl>(executor, core, content.activity())) {}
 
 ContentJobs::~ContentJobs() {
@@ -114,7 +112,7 @@ JobStart ContentJobs::start(const ops::NodeCommand& command, std::string_view au
       entry.progress->end(steady_now());
     } else {
       when_removable(deps_.executor, cache_, [this, blob = *digest, progress = entry.progress] {
-        remove_for_job(core_.distributor(), cache_, blob, *progress);
+        remove_for_job(core_.inventory(), cache_, blob, *progress);
         progress->end(steady_now());
       });
     }

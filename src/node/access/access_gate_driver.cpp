@@ -82,7 +82,7 @@ bool AccessGate::should_inquire(const content::BlobRef& blob, Grant grant,
   if (grant == Grant::isolated)
     return core_.distributor().known_size(blob.digest) && !is_isolated_swarm_running(blob);
   if (grant != Grant::open || (!blob.policy.size_only && !range) ||
-      core_.distributor().size_here(blob.digest) || !store_.of(blob.digest).empty())
+      core_.inventory().size_here(blob.digest) || !store_.of(blob.digest).empty())
     return false;
   // The index answers these reads, so no holder could refuse them.
   const auto size = core_.distributor().known_size(blob.digest);
@@ -213,7 +213,7 @@ void AccessGate::read_by_name(const content::BlobRef& blob) {
   if (supply.place.name.empty() || store_.of(blob.digest).has(supply.place)) return;
   // Only the holders know whether it came in under `challenge`.
   if (Supplier::of(supply, store_.policy()).audience == Audience::everybody &&
-      !core_.distributor().size_here(blob.digest))
+      !core_.inventory().size_here(blob.digest))
     return fetch_record(blob.digest);
   store_.add(blob.digest, std::move(supply));
 }

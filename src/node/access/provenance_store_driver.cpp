@@ -112,8 +112,8 @@ const Provenance& ProvenanceStore::of(const Digest& digest) const {
   static const Provenance upload(Supplier{{content::Protocol::object}});
   if (const Provenance* recorded = table_.find(digest)) return *recorded;
   if (is_marked(digest)) return marked_;
-  if (core_.distributor().is_piece(digest)) return upload;
-  return core_.distributor().other_store().contains(digest) ? image : unknown;
+  if (core_.inventory().is_piece(digest)) return upload;
+  return core_.inventory().other_store().contains(digest) ? image : unknown;
 }
 
 void ProvenanceStore::add(const Digest& digest, const Supplier& supplier) {
@@ -137,21 +137,19 @@ bool ProvenanceStore::is_marked(const Digest& digest) const {
 }
 
 void ProvenanceStore::adopt_marks() {
-  const Distributor& distributor = core_.distributor();
-  for (const auto& [key, copy] : distributor.catalog().copies()) {
-    if (table_.find(key.digest) == nullptr && !distributor.holds().is_replica(key.digest) &&
+  const Inventory& inventory = core_.inventory();
+  for (const auto& [key, copy] : inventory.catalog().copies()) {
+    if (table_.find(key.digest) == nullptr && !inventory.holds().is_replica(key.digest) &&
         is_marked(key.digest))
       add(key.digest, marked_.suppliers().front());
   }
 }
 
 void ProvenanceStore::upkeep() {
-  const Distributor& distributor = core_.distributor();
-  const auto has_bytes = [&distributor](const Digest& digest) {
-    const auto& copies = distributor.catalog().copies();
-    const auto copy = copies.lower_bound({digest, std::nullopt});
-    return (copy != copies.end() && copy->first.digest == digest) ||
-           distributor.other_store().contains(digest);
+  const Inventory& inventory = core_.inventory();
+  const auto has_bytes = [&inventory](const Digest& digest) {
+    return !inventory.catalog().copies_of(digest).empty() ||
+           inventory.other_store().contains(digest);
   };
   if (table_.sweep(core_.now(), has_bytes) || journal_->is_incomplete()) {
     journal_->replace(table_.journal());

@@ -133,8 +133,8 @@ void ActivityDriver::tick() {
   Distributor& distributor = core_.distributor();
   activity_.downloads()->tick([&distributor](SwarmId swarm, const Digest& digest) {
     if (distributor.exchange().status(swarm)) return Downloads::SwarmState::running;
-    return distributor.size_here(digest) ? Downloads::SwarmState::complete_here
-                                         : Downloads::SwarmState::closed;
+    return distributor.inventory().size_here(digest) ? Downloads::SwarmState::complete_here
+                                                     : Downloads::SwarmState::closed;
   });
   const gossip::Gossip& gossip = distributor.gossip();
   const auto find = [&gossip](const NodeId& id) { return gossip.find(id); };

@@ -20,8 +20,7 @@ class CacheWriters::Writer final : public content::BlobWriter {
   ~Writer() override {
     *alive_ = false;
     owner_.uncommitted_bytes_ -= uncommitted_bytes_;
-    if (is_held_)
-      owner_.core_.distributor().release_hold(owner_.core_.now(), written_.digest, hold_);
+    if (is_held_) owner_.core_.inventory().release_hold(owner_.core_.now(), written_.digest, hold_);
     // Deleting a large file takes time.
     boost::asio::post(owner_.payload_.workers(), [file = std::move(file_)] {});
   }
@@ -32,7 +31,7 @@ class CacheWriters::Writer final : public content::BlobWriter {
     uncommitted_bytes_ += block->size();
     owner_.uncommitted_bytes_ += block->size();
     CoreLoop& core = owner_.core_;
-    const bool has_room = core.distributor().make_room(core.now(), owner_.uncommitted_bytes_);
+    const bool has_room = core.inventory().make_room(core.now(), owner_.uncommitted_bytes_);
     core.pump();
     auto job = [this, alive = alive_, executor = owner_.executor_, &store = owner_.store_,
                 file = file_, has_room, block = std::move(block),
@@ -53,13 +52,13 @@ class CacheWriters::Writer final : public content::BlobWriter {
   [[nodiscard]] content::Piece written() const override { return written_; }
 
   void async_commit(content::Callback<content::Piece> done) override {
-    owner_.core_.distributor().hold(written_.digest, hold_);
+    owner_.core_.inventory().hold(written_.digest, hold_);
     is_held_ = true;
     auto committed = [this, &core = owner_.core_, alive = alive_, piece = written_,
                       done = std::move(done)](bool is_stored) {
-      const cache::CopyEntry* listed = core.distributor().catalog().find_blob(piece.digest);
+      const cache::CopyEntry* listed = core.inventory().catalog().find_blob(piece.digest);
       if (is_stored && (listed == nullptr || listed->size != piece.size)) {
-        core.distributor().content_found(core.now(), piece.digest, piece.size, core.now());
+        core.inventory().content_found(core.now(), piece.digest, piece.size, core.now());
         core.pump();
       }
       if (!*alive) return;

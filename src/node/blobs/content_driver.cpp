@@ -141,7 +141,7 @@ bool ContentDriver::paused() const {
 }
 
 bool ContentDriver::still_serves(const Digest& digest) const {
-  return deps_.distributor.size_here(digest) || activity_.is_active(digest);
+  return deps_.distributor.inventory().size_here(digest) || activity_.is_active(digest);
 }
 
 bool ContentDriver::is_tainted(const content::BlobRef& blob) const {
@@ -158,7 +158,7 @@ void ContentDriver::swarm_tainted(const transfer::SwarmTainted& tainted) {
 
 std::optional<content::BlobInfo> ContentDriver::known(const Digest& digest) const {
   if (digest == empty_digest()) return content::BlobInfo{0, content::Source::local};
-  if (const auto here = deps_.distributor.size_here(digest)) {
+  if (const auto here = deps_.distributor.inventory().size_here(digest)) {
     return content::BlobInfo{*here, content::Source::local};
   }
   const TimePoint began = deps_.now();
@@ -284,8 +284,9 @@ ContentDriver::Reader ContentDriver::open_once(const content::BlobRef& blob, con
   note_place(blob);
   auto file = deps_.local.open(blob.digest);
   if (!file) return open_miss(blob, range, grant);
-  const LocalReader::Deps deps{activity_,   deps_.distributor, deps_.payload,
-                               deps_.local, deps_.metrics,     deps_.now};
+  const LocalReader::Deps deps{activity_,     deps_.distributor.inventory(),
+                               deps_.payload, deps_.local,
+                               deps_.metrics, deps_.now};
   return std::make_unique<LocalReader>(deps, std::move(file), blob,
                                        blob.policy.size_only ? std::nullopt : range);
 }
@@ -358,7 +359,7 @@ ContentDriver::Reader ContentDriver::open_unshared(const content::BlobRef& blob,
       open_direct(blob, asked, cause), blob.digest,
       blob.policy.hold_tail ? CheckedReader::Before::read : CheckedReader::Before::unread);
   // A copy that is here may serve this place's callers from now on.
-  if (deps_.distributor.size_here(blob.digest))
+  if (deps_.distributor.inventory().size_here(blob.digest))
     reader->on_proven([this, blob] { deps_.gate.delivered(blob.digest, blob.origin->supply()); });
   return reader;
 }

@@ -14,7 +14,7 @@ LocalBlobs::LocalBlobs(boost::asio::any_io_executor strand, Deps deps)
 
 cache::BlobHandle LocalBlobs::open(const Digest& digest) {
   using Store = cache::BlobFile::Store;
-  if (const cache::CopyEntry* own = deps_.distributor.catalog().find_blob(digest)) {
+  if (const cache::CopyEntry* own = deps_.inventory.catalog().find_blob(digest)) {
     const std::uint64_t size = own->size;
     auto file = deps_.payload.open_current(digest, size, Store::own);
     if (file) return *std::move(file);
@@ -23,8 +23,8 @@ cache::BlobHandle LocalBlobs::open(const Digest& digest) {
             file.error() == cache::CacheError::not_found ? "is missing" : "is damaged");
     sweep();  // files are seldom deleted one at a time
   }
-  const auto other = deps_.distributor.other_store().find(digest);
-  if (other == deps_.distributor.other_store().end()) return nullptr;
+  const auto other = deps_.inventory.other_store().find(digest);
+  if (other == deps_.inventory.other_store().end()) return nullptr;
   auto file = deps_.payload.open_current(digest, other->second.size, Store::containerd);
   if (file) return *std::move(file);
   if (file.error() == cache::CacheError::corrupt) discard(digest, Store::containerd, "is damaged");
@@ -40,24 +40,24 @@ void LocalBlobs::report_corrupt(const Digest& digest, const cache::BlobFile& fil
 void LocalBlobs::discard(const Digest& digest, cache::BlobFile::Store store,
                          std::string_view problem) {
   deps_.metrics.count_verify_failure_disk();
-  if (store == cache::BlobFile::Store::own && deps_.distributor.may_be_replica(digest)) {
+  if (store == cache::BlobFile::Store::own && deps_.inventory.may_be_replica(digest)) {
     logger(LogModule::cache)
         .error("replica {} {} on disk; keeping what is left of it until it is repaired",
                digest.to_string(), problem);
     deps_.payload.set_aside(digest);
-    deps_.input([&](TimePoint now) { deps_.distributor.content_damaged(now, digest); });
+    deps_.input([&](TimePoint now) { deps_.inventory.content_damaged(now, digest); });
     if (replica_lost_) replica_lost_(digest);
   } else if (store == cache::BlobFile::Store::own) {
     logger(LogModule::cache)
         .error("blob {} {} on disk; removed it from the cache", digest.to_string(), problem);
     deps_.payload.remove_blob(digest);
-    deps_.input([&](TimePoint now) { deps_.distributor.content_lost(now, digest); });
+    deps_.input([&](TimePoint now) { deps_.inventory.content_lost(now, digest); });
   } else {
     logger(LogModule::cache)
         .error("blob {} {} in containerd's store; no longer serving it from there",
                digest.to_string(), problem);
     deps_.payload.forget_blob(digest);
-    deps_.input([&](TimePoint now) { deps_.distributor.other_store_lost(now, digest); });
+    deps_.input([&](TimePoint now) { deps_.inventory.other_store_lost(now, digest); });
   }
 }
 
@@ -85,7 +85,7 @@ void LocalBlobs::check_chunk(const Digest& digest, ChunkIndex chunk,
 }
 
 std::vector<LocalBlobs::Expected> LocalBlobs::next_to_sweep() {
-  const auto& copies = deps_.distributor.catalog().copies();
+  const auto& copies = deps_.inventory.catalog().copies();
   std::vector<Expected> blobs;
   auto copy = copies.lower_bound(swept_until_);
   for (; copy != copies.end() && blobs.size() < sweep_blobs_max; ++copy) {
@@ -107,10 +107,10 @@ void LocalBlobs::sweep(std::function<void()> done) {
         strand, [this, alive, damaged = std::move(blobs), waiters = std::move(waiters)] {
           if (!*alive) return;
           // A blob may have been evicted or fetched again since: open() looks once more.
-          const std::size_t count = deps_.distributor.catalog().blob_count();
+          const std::size_t count = deps_.inventory.catalog().blob_count();
           for (const Expected& blob : damaged) (void)open(blob.digest);
           is_sweeping_ = false;
-          if (deps_.distributor.catalog().blob_count() < count || !sweep_waiters_.empty()) sweep();
+          if (deps_.inventory.catalog().blob_count() < count || !sweep_waiters_.empty()) sweep();
           for (const auto& waiter : waiters) waiter();
         });
   };

@@ -5,7 +5,7 @@
 #include "base/digest.hpp"
 #include "cache/io/store_driver.hpp"
 #include "node/blobs/payload_driver.hpp"
-#include "node/distributor.hpp"
+#include "node/store/inventory.hpp"
 #include "ops/metrics.hpp"
 
 #include <boost/asio/any_io_executor.hpp>
@@ -28,11 +28,11 @@ class LocalBlobs {
 
   /// All outlive the object.
   struct Deps {
-    Distributor& distributor;
+    Inventory& inventory;
     PayloadDriver& payload;
     cache::StoreDriver& store;
     ops::Metrics& metrics;
-    /// Runs an input of the distributor and carries out its commands.
+    /// Runs an input of the inventory and carries out its commands.
     std::function<void(const std::function<void(TimePoint)>&)> input;
   };
   LocalBlobs(boost::asio::any_io_executor strand, Deps deps);

@@ -15,14 +15,14 @@ LocalReader::LocalReader(const Deps& deps, cache::BlobHandle file, const content
       blob_(std::move(file)),
       digest_(blob.digest),
       asked_(mirror::resolve_range(range.value_or(mirror::RangeSpec{}), blob_->size())),
-      is_retained_(deps.distributor.retain(deps.now(), digest_)),
+      is_retained_(deps.inventory.retain(deps.now(), digest_)),
       protocol_(blob.policy.protocol) {
   if (is_retained_) deps_.payload.touch(digest_);
 }
 
 LocalReader::~LocalReader() {
   *alive_ = false;
-  if (is_retained_) deps_.distributor.release(deps_.now(), digest_);
+  if (is_retained_) deps_.inventory.release(deps_.now(), digest_);
 }
 
 bool LocalReader::is_sound(std::uint64_t offset, std::uint64_t size) const {

@@ -6,7 +6,7 @@
 #include "node/blobs/local_blobs_driver.hpp"
 #include "node/blobs/payload_driver.hpp"
 #include "node/blobs/read_activity.hpp"
-#include "node/distributor.hpp"
+#include "node/store/inventory.hpp"
 #include "ops/metrics.hpp"
 
 #include <functional>
@@ -23,7 +23,7 @@ class LocalReader final : public content::BlobReader {
   /// All must outlive the reader.
   struct Deps {
     ReadActivity& activity;
-    Distributor& distributor;
+    Inventory& inventory;
     PayloadDriver& payload;
     LocalBlobs& local;
     ops::Metrics& metrics;

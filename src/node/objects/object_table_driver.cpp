@@ -82,7 +82,7 @@ class ObjectTableDriver::Impl final : public objects::Host,
         timer_(executor, boost::asio::steady_timer::time_point::max()) {}
   ~Impl() override {
     loop_.on_app(AppKind::objects, [](const NodeId&, ByteView) {});
-    loop_.distributor().set_piece_test({});
+    loop_.inventory().set_piece_test({});
     local_.on_replica_lost({});
   }
 
@@ -98,8 +98,8 @@ class ObjectTableDriver::Impl final : public objects::Host,
       core_.handle_message(loop_.now(), from, payload);
       flush();
     });
-    loop_.distributor().set_knows_replicas(loop_.now(), false);
-    loop_.distributor().set_piece_test(
+    loop_.inventory().set_knows_replicas(loop_.now(), false);
+    loop_.inventory().set_piece_test(
         [this](const Digest& digest) { return !core_.table().holders_of(digest).empty(); });
     local_.on_replica_lost([this](const Digest& digest) {
       input_later(
@@ -144,7 +144,7 @@ class ObjectTableDriver::Impl final : public objects::Host,
     std::vector<NodeId> holders = core_.table().holders_of(piece.digest);
     if (holders.empty()) return;
     distributor.hint_holders(piece.digest, piece.size, std::move(holders));
-    if (!distributor.holds().is_replica(piece.digest)) return;
+    if (!distributor.inventory().holds().is_replica(piece.digest)) return;
     input_later([space = std::string(space), key = std::string(key)](
                     objects::TableCore& core, TimePoint now) { core.check_copy(now, space, key); });
   }
@@ -169,11 +169,9 @@ class ObjectTableDriver::Impl final : public objects::Host,
   [[nodiscard]] bool has(const content::Piece& piece) const override {
     return restorer_.is_stored(piece);
   }
-  void hold(const Digest& digest) override {
-    loop_.distributor().hold(digest, cache::Hold::replica);
-  }
+  void hold(const Digest& digest) override { loop_.inventory().hold(digest, cache::Hold::replica); }
   void release(const Digest& digest, std::uint64_t object_bytes) override {
-    loop_.distributor().release_hold(loop_.now(), digest, cache::Hold::replica, object_bytes);
+    loop_.inventory().release_hold(loop_.now(), digest, cache::Hold::replica, object_bytes);
   }
   void check_files() override {
     // Later, so that the core hears of the lost pieces first.
@@ -230,14 +228,14 @@ class ObjectTableDriver::Impl final : public objects::Host,
   /// Lets the cache evict once the table can tell which blobs are replicas.
   void unlock_eviction() {
     const TimePoint now = loop_.now();
-    Distributor& distributor = loop_.distributor();
+    Inventory& inventory = loop_.inventory();
     const bool is_cache_empty =
-        distributor.catalog().blob_count() == 0 && distributor.holds().damaged().empty();
+        inventory.catalog().blob_count() == 0 && inventory.holds().damaged().empty();
     if (knows_replicas_ || !(core_.is_synced() || is_cache_empty ||
                              (core_.table().entries().empty() && waited() >= empty_table_timeout)))
       return;
     knows_replicas_ = true;
-    distributor.set_knows_replicas(now, true);
+    inventory.set_knows_replicas(now, true);
     loop_.pump();
   }
 

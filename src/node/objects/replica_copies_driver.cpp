@@ -69,17 +69,16 @@ void ReplicaCopies::post(objects::CopyId id, Step step) {
 }
 
 void ReplicaCopies::open(objects::CopyId id, Copy& copy) {
-  Distributor& distributor = core_.distributor();
   const content::Piece& piece = copy.piece;
   if (restorer_.is_verified(piece)) return finish(id, objects::CopyResult::stored);
-  const bool is_here = distributor.size_here(piece.digest).has_value();
+  const bool is_here = core_.inventory().size_here(piece.digest).has_value();
   const bool has_room = (!is_here && store_.still_serves(piece.digest)) ||
-                        distributor.make_room(core_.now(), piece.size);
+                        core_.inventory().make_room(core_.now(), piece.size);
   core_.pump();
   if (!has_room) return finish(id, objects::CopyResult::no_room);
   // A reader would get the file that could not be verified or copied.
   if (is_here) return finish(id, objects::CopyResult::failed);
-  distributor.hint_holders(piece.digest, piece.size, copy.sources);
+  core_.distributor().hint_holders(piece.digest, piece.size, copy.sources);
   copy.deadline = core_.now() + copy_stall_max;
   copy.reader = store_.open(mirror::blob_of_holders(piece.digest, piece.size, {}), std::nullopt);
   copy.reader->async_open([this, id, size = piece.size](const Result<content::BlobInfo>& info) {
@@ -94,7 +93,7 @@ void ReplicaCopies::proceed(objects::CopyId id, boost::system::error_code error)
     if (!error) return read_next(id, copy);
     // After a store that failed, the reader reports the failure of its fallback instead.
     const bool has_room = error != mirror::MirrorError::not_stored &&
-                          core_.distributor().make_room(core_.now(), copy.piece.size);
+                          core_.inventory().make_room(core_.now(), copy.piece.size);
     core_.pump();
     finish(id, has_room ? objects::CopyResult::failed : objects::CopyResult::no_room);
   });
@@ -104,7 +103,7 @@ void ReplicaCopies::read_next(objects::CopyId id, Copy& copy) {
   const std::uint64_t size = copy.piece.size;
   // A reader that finds no room continues in memory, and stores nothing.
   if (copy.arrived_bytes == size && !restorer_.is_stored(copy.piece) &&
-      !core_.distributor().catalog().is_being_downloaded(copy.piece.digest))
+      !core_.inventory().catalog().is_being_downloaded(copy.piece.digest))
     return finish(id, objects::CopyResult::no_room);
   if (copy.arrived_bytes == size) return check();
   copy.arrived_bytes = std::min(size, copy.arrived_bytes + copy_step_bytes);

@@ -75,7 +75,7 @@ struct ReplicaRestorer::Job {
 };
 
 bool ReplicaRestorer::is_stored(const content::Piece& piece) const {
-  const cache::CopyEntry* own = deps_.core.distributor().catalog().find_blob(piece.digest);
+  const cache::CopyEntry* own = deps_.core.inventory().catalog().find_blob(piece.digest);
   return own != nullptr && own->size == piece.size;
 }
 
@@ -87,19 +87,19 @@ bool ReplicaRestorer::is_verified(const content::Piece& piece) const {
 }
 
 bool ReplicaRestorer::has_material(const Digest& digest) const {
-  const Distributor& distributor = deps_.core.distributor();
-  return distributor.size_here(digest) || distributor.holds().damaged().contains(digest);
+  const Inventory& inventory = deps_.core.inventory();
+  return inventory.size_here(digest) || inventory.holds().damaged().contains(digest);
 }
 
 boost::asio::awaitable<bool> ReplicaRestorer::salvage(content::Piece piece,
                                                       std::vector<NodeId> sources) {
   while (!in_progress_.insert(piece.digest).second)
     co_await mirror::sleep_for(restore_wait_interval);
-  const Distributor& distributor = deps_.core.distributor();
+  const Inventory& inventory = deps_.core.inventory();
   bool is_good = false;
-  if (distributor.catalog().find_blob(piece.digest) != nullptr)
+  if (inventory.catalog().find_blob(piece.digest) != nullptr)
     is_good = co_await verify(piece.digest);
-  if (!is_good && distributor.holds().damaged().contains(piece.digest)) {
+  if (!is_good && inventory.holds().damaged().contains(piece.digest)) {
     // The index knows other caches, but does not list every piece.
     const std::vector<NodeId> members = deps_.calls.members(piece.digest.hex());
     for (const auto& more : {deps_.core.distributor().holders_of(piece.digest), members}) {
@@ -111,15 +111,14 @@ boost::asio::awaitable<bool> ReplicaRestorer::salvage(content::Piece piece,
     auto job = std::make_shared<Job>(Job{piece, std::move(sources)});
     is_good = co_await restore(std::move(job));
   }
-  if (!is_good && distributor.other_store().contains(piece.digest))
-    is_good = co_await import(piece);
+  if (!is_good && inventory.other_store().contains(piece.digest)) is_good = co_await import(piece);
   in_progress_.erase(piece.digest);
   if (!is_good) co_return false;
   co_return is_stored(piece);
 }
 
 boost::asio::awaitable<bool> ReplicaRestorer::verify(Digest digest) {
-  const cache::Catalog& catalog = deps_.core.distributor().catalog();
+  const cache::Catalog& catalog = deps_.core.inventory().catalog();
   const BlobLayout layout(catalog.find_blob(digest)->size);
   for (std::uint32_t i = 0; i < layout.chunk_count(); ++i) {
     mirror::CallbackGate<bool> gate(deps_.calls.executor());
@@ -226,7 +225,7 @@ boost::asio::awaitable<bool> ReplicaRestorer::fetch_chunk(std::shared_ptr<Job> j
 // containerd deletes its files when it likes, so they are no replicas.
 boost::asio::awaitable<bool> ReplicaRestorer::import(content::Piece piece) {
   const cache::BlobHandle source = deps_.local.open(piece.digest);
-  const bool has_room = source && deps_.core.distributor().make_room(deps_.core.now(), piece.size);
+  const bool has_room = source && deps_.core.inventory().make_room(deps_.core.now(), piece.size);
   deps_.core.pump();
   if (!has_room) co_return false;
   const auto copy = std::make_shared<std::shared_ptr<cache::NewBlob>>();
@@ -260,7 +259,7 @@ void ReplicaRestorer::add_to_catalog(const content::Piece& piece) {
   if (is_stored(piece)) return;  // a client's read has fetched it meanwhile
   deps_.payload.forget_blob(piece.digest);
   const TimePoint now = deps_.core.now();
-  deps_.core.distributor().content_found(now, piece.digest, piece.size, now);
+  deps_.core.inventory().content_found(now, piece.digest, piece.size, now);
   deps_.core.pump();
 }
 

@@ -37,7 +37,7 @@ void UploadSpools::handle(const NodeId& from, objects::Message request) {
 void UploadSpools::open(const Key& key, const objects::Message& request) {
   const std::uint64_t size = request.value(1);
   const bool has_room = spools_.size() < spools_max && size <= limits::blob_bytes_max &&
-                        core_.distributor().make_room(core_.now(), size);
+                        core_.inventory().make_room(core_.now(), size);
   core_.pump();
   if (has_room) spools_[key] = {writers_.create_piece({}), core_.now()};
   calls_.reply(key.first, request.id, has_room ? objects::Answer::done : objects::Answer::no_room);

@@ -54,10 +54,10 @@ DistributorConfig core_config(const Config& config, std::uint64_t disk_total_byt
   core.exchange.mesh_members = config.transfer.mesh_members;
   core.exchange.extents_ahead_max = extents_ahead(config.mirror);
   core.exchange.in_flight_per_host = static_cast<std::uint32_t>(config.upstream.in_flight_per_host);
-  core.cache_quota_bytes = config.cache.max_bytes.resolve(disk_total_bytes);
-  core.cache_block_bytes = 4 * limits::KiB;
-  core.eviction.min_free_bytes = config.cache.min_free.resolve(disk_total_bytes);
-  core.double_copy_max = config.cache.containerd_own_copy;
+  core.inventory.quota_bytes = config.cache.max_bytes.resolve(disk_total_bytes);
+  core.inventory.block_bytes = 4 * limits::KiB;
+  core.inventory.eviction.min_free_bytes = config.cache.min_free.resolve(disk_total_bytes);
+  core.inventory.double_copy_max = config.cache.containerd_own_copy;
   return core;
 }
 

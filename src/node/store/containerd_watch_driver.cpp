@@ -78,13 +78,13 @@ void ContainerdWatch::blob_found(const Digest& digest, std::uint64_t size) {
             "image and pull it again",
             digest.to_string());
   }
-  core_.distributor().other_store_found(core_.now(), digest, size);
+  core_.inventory().other_store_found(core_.now(), digest, size);
   core_.pump();
 }
 
 void ContainerdWatch::blob_lost(const Digest& digest) {
   content_.payload().forget_blob(digest);
-  core_.distributor().other_store_lost(core_.now(), digest);
+  core_.inventory().other_store_lost(core_.now(), digest);
   core_.pump();
 }
 

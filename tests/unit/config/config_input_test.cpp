@@ -50,7 +50,7 @@ TEST_SUITE("config/config_input") {
         "cache: { max_bytes: 10Gi }\nupstream: { idle_timeout: 1m30s }\n"
         "transfer: { relay: False }\nmirror: { on_miss: Not-Found }\n");
     const DistributorConfig core = core_config(config, 1000);
-    CHECK(core.cache_quota_bytes == 10'737'418'240);
+    CHECK(core.inventory.quota_bytes == 10'737'418'240);
     CHECK_FALSE(core.exchange.relays);
     CHECK_FALSE(core.exchange.upstream_allowed);
     CHECK((config.upstream.idle_timeout == 90s));

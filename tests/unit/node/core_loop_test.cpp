@@ -38,8 +38,8 @@ struct LoopRig {
     on_removed();
   }
   void remove(const Digest& digest) {
-    loop.distributor().content_found(loop.now(), digest, 10, loop.now());
-    REQUIRE(loop.distributor().remove(loop.now(), digest).has_value());
+    loop.inventory().content_found(loop.now(), digest, 10, loop.now());
+    REQUIRE(loop.inventory().remove(loop.now(), digest).has_value());
   }
 };
 

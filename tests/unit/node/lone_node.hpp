@@ -19,7 +19,7 @@ inline node::DistributorConfig lone_node_config() {
   config.gossip.name = "n1";
   config.gossip.keys = {ClusterKey::generate(random)};
   config.gossip.advertise = {*Endpoint::parse("127.0.0.1:7947")};
-  config.cache_quota_bytes = 100'000'000;
+  config.inventory.quota_bytes = 100'000'000;
   return config;
 }
 

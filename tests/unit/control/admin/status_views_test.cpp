@@ -58,9 +58,9 @@ TEST_SUITE("control/status_views") {
     const BlobLayout layout(size);
     Bitfield held(layout.chunk_count());
     held.set(0);
-    node.distributor.partial_found(layer, "https://b:443", size, held, TimePoint{});
+    node.distributor.inventory().partial_found(layer, "https://b:443", size, held, TimePoint{});
     held.set(1);
-    node.distributor.partial_found(layer, "https://a:443", size, held, TimePoint{});
+    node.distributor.inventory().partial_found(layer, "https://a:443", size, held, TimePoint{});
     const auto info = blob_view(now, node.distributor, layer, {}, "n1");
     CHECK(info.size == size);
     CHECK(info.have_bytes == 2 * layout.chunk_size(ChunkIndex{0}));
@@ -72,8 +72,8 @@ TEST_SUITE("control/status_views") {
   TEST_CASE("idle time is shown only for a blob that was used since the start") {
     LoneNode node;
     const Digest recovered = digest_named("recovered");
-    node.distributor.content_found(now, recovered, 10, TimePoint{7ns});
-    node.distributor.content_found(now, layer, 10, TimePoint{45s});
+    node.distributor.inventory().content_found(now, recovered, 10, TimePoint{7ns});
+    node.distributor.inventory().content_found(now, layer, 10, TimePoint{45s});
     CHECK_FALSE(blob_view(now, node.distributor, recovered, {}, "n1").idle_seconds.has_value());
     CHECK(blob_view(now, node.distributor, layer, {}, "n1").idle_seconds.value_or(0) == 15.0);
   }
@@ -81,8 +81,8 @@ TEST_SUITE("control/status_views") {
   TEST_CASE("containerd's blobs are listed as complete, but do not count as cache") {
     LoneNode node;
     const Digest own = digest_named("own");
-    node.distributor.content_found(now, own, 300, now);
-    node.distributor.other_store_found(now, layer, 4000);
+    node.distributor.inventory().content_found(now, own, 300, now);
+    node.distributor.inventory().other_store_found(now, layer, 4000);
     CHECK(local_digests(node.distributor) == std::set{own, layer});
     const auto info = blob_view(now, node.distributor, layer, {}, "n1");
     CHECK(info.complete);
@@ -94,7 +94,7 @@ TEST_SUITE("control/status_views") {
     CHECK(levels.other_store_bytes == 4000);
     const ops::StatusInfo status = status_view(now, node.distributor, node.identity.node_id());
     CHECK(status.cache_bytes == 300);
-    CHECK(status.cache_max_bytes == testing::lone_node_config().cache_quota_bytes);
+    CHECK(status.cache_max_bytes == testing::lone_node_config().inventory.quota_bytes);
     CHECK(status.members_alive == 1);
     CHECK(status.uptime_seconds == 60.0);
   }

@@ -37,7 +37,8 @@ TEST_SUITE("node/recovery") {
     found.partials = {partial(d, false)};
     (void)restore_catalog(TimePoint{}, found, node.distributor, [](const auto&) {});
     std::vector<Digest> order;
-    for (const auto& use : node.distributor.catalog().by_use()) order.push_back(use.copy.digest);
+    for (const auto& use : node.distributor.inventory().catalog().by_use())
+      order.push_back(use.copy.digest);
     CHECK(order == std::vector{c, a, b, d});
   }
 
@@ -50,7 +51,7 @@ TEST_SUITE("node/recovery") {
     std::vector<Digest> pins;
     const RecoveryWork work =
         restore_catalog(TimePoint{}, found, node.distributor, [&](const auto& pinned) {
-          CHECK(node.distributor.catalog().blob_count() == 2);
+          CHECK(node.distributor.inventory().catalog().blob_count() == 2);
           pins = pinned;
         });
     CHECK(pins == std::vector{a});

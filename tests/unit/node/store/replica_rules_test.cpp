@@ -1,4 +1,4 @@
-// What the distributor does with replicas: it deletes none, frees former ones, and stays fast and
+// What the inventory does with replicas: it deletes none, frees former ones, and stays fast and
 // useful with very many.
 #include "unit/node/lone_node.hpp"
 
@@ -16,12 +16,13 @@ using namespace std::chrono_literals;
 using RemovedFiles = std::vector<RemoveBlob::Files>;
 
 struct ReplicaNode : testing::LoneNode {
+  Inventory& inventory = distributor.inventory();
   const Digest digest = testing::digest_named("piece");
 
-  ReplicaNode() { distributor.disk_free({}, limits::GiB); }
+  ReplicaNode() { inventory.disk_free({}, limits::GiB); }
   void store_replica(const Digest& piece, std::uint64_t size) {
-    distributor.hold(piece, cache::Hold::replica);
-    distributor.content_found({}, piece, size, {});
+    inventory.hold(piece, cache::Hold::replica);
+    inventory.content_found({}, piece, size, {});
   }
   RemovedFiles take_removals() {
     RemovedFiles files;
@@ -36,51 +37,51 @@ TEST_SUITE("node/replica_rules") {
   TEST_CASE("no command and no shortage removes a replica, although containerd has it too") {
     ReplicaNode node;
     node.store_replica(node.digest, 1000);
-    node.distributor.other_store_found({}, node.digest, 1000);
-    CHECK(!node.distributor.remove({}, node.digest));
-    CHECK(node.distributor.collect_garbage({}) == 0);
-    CHECK(!node.distributor.make_room({}, 100'000'000));
-    node.distributor.disk_free(TimePoint(24h), 0);
+    node.inventory.other_store_found({}, node.digest, 1000);
+    CHECK(!node.inventory.remove({}, node.digest));
+    CHECK(node.inventory.collect_garbage({}) == 0);
+    CHECK(!node.inventory.make_room({}, 100'000'000));
+    node.inventory.disk_free(TimePoint(24h), 0);
     CHECK(node.take_removals().empty());
   }
 
   TEST_CASE("nothing is removed until the node knows its replicas") {
     ReplicaNode node;
-    node.distributor.set_knows_replicas({}, false);
-    node.distributor.content_found({}, node.digest, 200'000'000, {});
-    node.distributor.content_damaged({}, testing::digest_named("other"));
-    node.distributor.disk_free(TimePoint(1h), limits::GiB);
-    CHECK(!node.distributor.make_room(TimePoint(1h), 1));
-    CHECK(!node.distributor.remove(TimePoint(1h), node.digest));
+    node.inventory.set_knows_replicas({}, false);
+    node.inventory.content_found({}, node.digest, 200'000'000, {});
+    node.inventory.content_damaged({}, testing::digest_named("other"));
+    node.inventory.disk_free(TimePoint(1h), limits::GiB);
+    CHECK(!node.inventory.make_room(TimePoint(1h), 1));
+    CHECK(!node.inventory.remove(TimePoint(1h), node.digest));
     CHECK(node.take_removals().empty());
-    node.distributor.set_knows_replicas(TimePoint(1h), true);
+    node.inventory.set_knows_replicas(TimePoint(1h), true);
     CHECK(node.take_removals().size() == 2);
   }
 
   TEST_CASE("a former replica goes with its sidecar, after the time for reads or at a gc") {
     ReplicaNode node;
     node.store_replica(node.digest, 10 * limits::MiB);
-    node.distributor.release_hold({}, node.digest, cache::Hold::replica, 10 * limits::MiB);
-    node.distributor.disk_free(TimePoint(39s), limits::GiB);
+    node.inventory.release_hold({}, node.digest, cache::Hold::replica, 10 * limits::MiB);
+    node.inventory.disk_free(TimePoint(39s), limits::GiB);
     CHECK(node.take_removals().empty());
-    SUBCASE("later") { node.distributor.disk_free(TimePoint(40s), limits::GiB); }
-    SUBCASE("gc") { CHECK(node.distributor.collect_garbage(TimePoint(39s)) == 10 * limits::MiB); }
+    SUBCASE("later") { node.inventory.disk_free(TimePoint(40s), limits::GiB); }
+    SUBCASE("gc") { CHECK(node.inventory.collect_garbage(TimePoint(39s)) == 10 * limits::MiB); }
     CHECK(node.take_removals() == RemovedFiles{RemoveBlob::Files::blob_and_sidecar});
   }
 
   TEST_CASE("a damaged replica stays until a good copy is stored, or its object is deleted") {
     ReplicaNode node;
     node.store_replica(node.digest, 1000);
-    node.distributor.content_damaged({}, node.digest);
-    node.distributor.collect_garbage(TimePoint(24h));
+    node.inventory.content_damaged({}, node.digest);
+    node.inventory.collect_garbage(TimePoint(24h));
     CHECK(node.take_removals().empty());
     SUBCASE("good copy") {
-      node.distributor.content_found(TimePoint(24h), node.digest, 1000, {});
+      node.inventory.content_found(TimePoint(24h), node.digest, 1000, {});
       CHECK(node.take_removals() == RemovedFiles{RemoveBlob::Files::replaced_damaged});
     }
     SUBCASE("deleted") {
-      node.distributor.release_hold(TimePoint(24h), node.digest, cache::Hold::replica);
-      node.distributor.disk_free(TimePoint(25h), limits::GiB);
+      node.inventory.release_hold(TimePoint(24h), node.digest, cache::Hold::replica);
+      node.inventory.disk_free(TimePoint(25h), limits::GiB);
       CHECK(node.take_removals() == RemovedFiles{RemoveBlob::Files::damaged});
     }
   }
@@ -102,8 +103,8 @@ TEST_SUITE("node/replica_rules") {
   TEST_CASE("a full cache evicts also when it has as many keepers as one eviction may test") {
     ReplicaNode node;
     for (int i = 0; i < 2000; ++i)
-      node.distributor.content_found({}, testing::digest_named(std::to_string(i)), 50'000, {});
-    CHECK(node.distributor.make_room({}, 60'000));
+      node.inventory.content_found({}, testing::digest_named(std::to_string(i)), 50'000, {});
+    CHECK(node.inventory.make_room({}, 60'000));
     CHECK(node.take_removals().size() == 2);
   }
 
@@ -111,9 +112,9 @@ TEST_SUITE("node/replica_rules") {
     ReplicaNode node;
     node.distributor.store_scanned({});
     for (std::size_t i = 0; i < limits::ids_per_origin_max; ++i)
-      node.distributor.content_found({}, testing::digest_named(std::to_string(i)), 1, {});
+      node.inventory.content_found({}, testing::digest_named(std::to_string(i)), 1, {});
     const Digest layer = testing::digest_named("layer");
-    node.distributor.content_found({}, layer, 1000, {});
+    node.inventory.content_found({}, layer, 1000, {});
     CHECK(node.distributor.gossip().content_size(layer) == 1000);
     node.store_replica(node.digest, 1000);
     CHECK(!node.distributor.gossip().content_size(node.digest));

@@ -1,0 +1,288 @@
+// A blob is withdrawn before the command that deletes it is issued.
+#include "node/store/inventory.hpp"
+
+#include "base/assert.hpp"
+#include "cache/keepers.hpp"
+#include "transfer/swarm/transient.hpp"
+
+#include <utility>
+
+namespace waggle::node {
+namespace {
+
+/// Each test reads all holders of a blob. Beyond this count, age alone decides.
+constexpr std::size_t keeper_tests_max = 2'000;
+constexpr Duration keeper_verdict_age_max = std::chrono::seconds(1);
+
+/// A former replica stays this long for reads under way, and as long as they take at this rate.
+constexpr Duration obsolete_time_min = std::chrono::seconds(30);
+constexpr std::uint64_t obsolete_bytes_per_second = limits::MiB;
+constexpr std::size_t obsolete_per_upkeep_max = 20'000;
+/// With more blobs than this, a node announces no further pieces of local objects.
+constexpr std::size_t announced_pieces_max = limits::ids_per_origin_max / 4;
+
+}  // namespace
+
+Inventory::Inventory(const InventoryConfig& config, const NodeId& self, const IdKey& id_key,
+                     Host& host)
+    : host_(host),
+      self_(self),
+      id_key_(id_key),
+      double_copy_max_(config.double_copy_max),
+      catalog_(config.quota_bytes, config.block_bytes),
+      eviction_(config.eviction) {}
+
+void Inventory::content_found(TimePoint now, const Digest& digest, std::uint64_t size,
+                              TimePoint last_use, bool pinned) {
+  if (pinned) holds_.set_pinned(digest, true);
+  catalog_.add_blob(digest, size, last_use, holds_.is_protected(digest));
+  host_.serve(now, digest, size);
+  blob_stored(now, digest, size);
+  host_.settle(now);
+}
+
+void Inventory::content_lost(TimePoint now, const Digest& digest) {
+  catalog_.erase({digest, std::nullopt});
+  forget_blob(now, digest);
+  host_.settle(now);
+}
+
+void Inventory::content_damaged(TimePoint now, const Digest& digest) {
+  holds_.set_damaged(digest, now);
+  content_lost(now, digest);
+}
+
+void Inventory::other_store_found(TimePoint now, const Digest& digest, std::uint64_t size) {
+  const cache::CopyEntry* own = catalog_.find_blob(digest);
+  if (own != nullptr && own->size != size) return;
+  OtherCopy& copy = other_store_[digest];
+  other_bytes_ += size - copy.size;
+  copy = {size, now};
+  update_flags(digest);
+  host_.serve(now, digest, size);
+  announce(now, digest, size);
+  host_.settle(now);
+}
+
+void Inventory::other_store_lost(TimePoint now, const Digest& digest) {
+  const auto copy = other_store_.find(digest);
+  if (copy == other_store_.end()) return;
+  other_bytes_ -= copy->second.size;
+  other_store_.erase(copy);
+  update_flags(digest);
+  if (catalog_.find_blob(digest) == nullptr) forget_blob(now, digest);
+  host_.settle(now);
+}
+
+bool Inventory::begin_download(TimePoint now, const transfer::CreateBlob& create) {
+  if (transfer::is_transient(create.key)) return true;
+  const auto& [digest, origin] = create.key;
+  const cache::CopyKey own{digest, origin};
+  const cache::CopyEntry* held = catalog_.find_partial(digest, origin);
+  const std::uint64_t missing =
+      create.size - (held != nullptr && held->size == create.size ? held->bytes : 0);
+  if (!evict_for(now, missing, &own) || !catalog_.begin(now, digest, origin, create.size))
+    return false;
+  partials_[create.swarm] = create.key;
+  return true;
+}
+
+void Inventory::chunk_ready(TimePoint now, const transfer::ChunkReady& ready) {
+  const auto partial = partials_.find(ready.swarm);
+  if (partial == partials_.end()) return;
+  catalog_.chunk_stored(now, partial->second.digest, partial->second.origin, ready.chunk);
+}
+
+void Inventory::committed(TimePoint now, const transfer::SwarmCommitted& done) {
+  const auto partial = partials_.find(done.swarm);
+  WAGGLE_ASSERT(partial != partials_.end());
+  catalog_.commit(now, partial->second.digest, partial->second.origin,
+                  holds_.is_protected(done.digest));
+  partials_.erase(partial);
+  blob_stored(now, done.digest, done.size);
+}
+
+void Inventory::close_blob(TimePoint now, const transfer::CloseBlob& close) {
+  const auto partial = partials_.find(close.swarm);
+  if (partial == partials_.end()) return;
+  const auto& [digest, origin] = partial->second;
+  catalog_.end(now, digest, origin);
+  if (close.discard) catalog_.erase({digest, origin});
+  partials_.erase(partial);
+}
+
+void Inventory::set_pinned(const Digest& digest, bool pinned) {
+  holds_.set_pinned(digest, pinned);
+  update_flags(digest);
+}
+
+void Inventory::hold(const Digest& digest, cache::Hold kind) {
+  holds_.hold(digest, kind);
+  update_flags(digest);
+}
+
+void Inventory::release_hold(TimePoint now, const Digest& digest, cache::Hold kind,
+                             std::uint64_t read_bytes) {
+  const auto reading = std::chrono::seconds(read_bytes / obsolete_bytes_per_second);
+  holds_.release(digest, kind, now + obsolete_time_min + reading);
+  update_flags(digest);
+}
+
+void Inventory::set_knows_replicas(TimePoint now, bool knows_replicas) {
+  if (std::exchange(knows_replicas_, knows_replicas) != knows_replicas && knows_replicas)
+    disk_free(now, disk_free_bytes_);
+}
+
+bool Inventory::make_room(TimePoint now, std::uint64_t bytes) {
+  const bool has_room = evict_for(now, bytes, nullptr);
+  host_.settle(now);
+  return has_room;
+}
+
+void Inventory::disk_free(TimePoint now, std::uint64_t bytes) {
+  disk_free_bytes_ = bytes;
+  if (knows_replicas_) {
+    evict(now, eviction_.relieve(catalog_, bytes, keeper_test(now)).victims);
+    drop_doubles(now);
+    drop_obsolete(now, now, obsolete_per_upkeep_max);
+  }
+  host_.settle(now);
+}
+
+std::optional<std::uint64_t> Inventory::remove(TimePoint now, const Digest& digest) {
+  std::vector<cache::Victim> victims;
+  for (const auto& [key, copy] : catalog_.copies_of(digest)) {
+    const bool under_way = key.origin && copy.users > 0;
+    const bool is_held = !key.origin && (holds_.is_held(digest) || !knows_replicas_);
+    if (!under_way && !is_held) victims.push_back({.copy = key, .bytes = copy.bytes});
+  }
+  if (victims.empty()) return std::nullopt;
+  const std::uint64_t freed = evict(now, victims);
+  host_.settle(now);
+  return freed;
+}
+
+std::uint64_t Inventory::collect_garbage(TimePoint now) {
+  std::vector<cache::Victim> victims;
+  for (const auto& [key, copy] : catalog_.copies()) {
+    const bool needless = key.origin || (copy.redundant && !copy.pinned && knows_replicas_);
+    if (needless && copy.users == 0) victims.push_back({.copy = key, .bytes = copy.bytes});
+  }
+  const std::uint64_t freed = evict(now, victims);
+  if (knows_replicas_) drop_obsolete(now, TimePoint::max(), SIZE_MAX);
+  host_.settle(now);
+  return freed;
+}
+
+std::optional<std::uint64_t> Inventory::size_here(const Digest& digest) const {
+  if (const auto* own = catalog_.find_blob(digest)) return own->size;
+  const auto other = other_store_.find(digest);
+  return other == other_store_.end() ? std::nullopt : std::optional(other->second.size);
+}
+
+void Inventory::update_flags(const Digest& digest) {
+  if (!catalog_.set_pinned(digest, holds_.is_protected(digest))) return;
+  catalog_.set_redundant(digest, other_store_.contains(digest) || holds_.is_obsolete(digest));
+}
+
+void Inventory::blob_stored(TimePoint now, const Digest& digest, std::uint64_t size) {
+  if (holds_.clear_damaged(digest))
+    host_.execute(RemoveBlob{digest, RemoveBlob::Files::replaced_damaged});
+  update_flags(digest);
+  const bool is_unlisted = catalog_.blob_count() > announced_pieces_max && is_piece(digest);
+  if (!is_unlisted) announce(now, digest, size);
+}
+
+void Inventory::forget_blob(TimePoint now, const Digest& digest) {
+  if (other_store_.contains(digest)) return;
+  host_.serve(now, digest, std::nullopt);
+  withdraw(now, digest);
+}
+
+void Inventory::announce(TimePoint now, const Digest& digest, std::uint64_t size) {
+  if (announced_.try_emplace(digest, next_serial_).second)
+    announced_by_age_.emplace(next_serial_++, digest);
+  if (announced_.size() > limits::ids_per_origin_max)
+    withdraw(now, announced_by_age_.begin()->second);
+  host_.announce(now, digest, size);
+}
+
+void Inventory::withdraw(TimePoint now, Digest digest) {
+  if (const auto entry = announced_.extract(digest)) announced_by_age_.erase(entry.mapped());
+  host_.announce(now, digest, std::nullopt);
+}
+
+bool Inventory::evict_for(TimePoint now, std::uint64_t bytes, const cache::CopyKey* spare) {
+  const auto room = eviction_.make_room(catalog_, bytes, disk_free_bytes_, keeper_test(now), spare);
+  if (!knows_replicas_) return room.possible && room.victims.empty();
+  evict(now, room.victims);
+  return room.possible;
+}
+
+std::uint64_t Inventory::evict(TimePoint now, const std::vector<cache::Victim>& victims) {
+  std::uint64_t freed = 0;
+  for (const auto& victim : victims) {
+    ++evictions_;
+    freed += victim.bytes;
+    WAGGLE_ASSERT(victim.copy.origin || !holds_.is_held(victim.copy.digest));
+    catalog_.erase(victim.copy);
+    if (victim.copy.origin) {
+      host_.execute(RemovePartial{victim.copy.digest, *victim.copy.origin});
+      continue;
+    }
+    const Digest& digest = victim.copy.digest;
+    forget_blob(now, digest);
+    // A sidecar saves hashing a large blob again if containerd has it, or gets it later.
+    const bool keeps_sidecar =
+        other_store_.contains(digest) ||
+        (victim.bytes >= limits::single_chunk_below && !holds_.is_obsolete(digest));
+    host_.execute(RemoveBlob{
+        digest, keeps_sidecar ? RemoveBlob::Files::blob : RemoveBlob::Files::blob_and_sidecar});
+  }
+  return freed;
+}
+
+void Inventory::drop_doubles(TimePoint now) {
+  std::vector<cache::Victim> victims;
+  for (const auto& [digest, other] : other_store_) {
+    if (now - other.since < double_copy_max_) continue;
+    const cache::CopyEntry* own = catalog_.find_blob(digest);
+    if (own != nullptr && own->users == 0 && !own->pinned)
+      victims.push_back({.copy = {digest, std::nullopt}, .bytes = own->bytes});
+  }
+  evict(now, victims);
+}
+
+void Inventory::drop_obsolete(TimePoint now, TimePoint due, std::size_t count_max) {
+  for (const Digest& digest : holds_.take_due(due, count_max)) {
+    const cache::CopyEntry* own = catalog_.find_blob(digest);
+    if (own != nullptr && own->users > 0) {
+      holds_.set_obsolete(digest, now + obsolete_time_min);
+      continue;
+    }
+    if (holds_.clear_damaged(digest)) host_.execute(RemoveBlob{digest, RemoveBlob::Files::damaged});
+    if (own == nullptr || own->pinned) {
+      update_flags(digest);
+      continue;
+    }
+    catalog_.erase({digest, std::nullopt});
+    forget_blob(now, digest);
+    host_.execute(RemoveBlob{digest, RemoveBlob::Files::blob_and_sidecar});
+  }
+}
+
+cache::KeeperTest Inventory::keeper_test(TimePoint now) {
+  if (now - keepers_since_ > keeper_verdict_age_max) {
+    keepers_ = {};
+    keepers_since_ = now;
+  }
+  return [this, tests = std::size_t{0}](const Digest& digest) mutable {
+    if (++tests > keeper_tests_max) return false;
+    if (keepers_.contains(digest)) return true;
+    if (!cache::is_keeper(id_key_, self_, host_.holders_of(digest), digest)) return false;
+    keepers_.insert(digest);
+    return true;
+  };
+}
+
+}  // namespace waggle::node

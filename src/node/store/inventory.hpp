@@ -1,0 +1,168 @@
+// The copies of blobs on this machine: which exist, which must stay, which are evicted, and which
+// are announced. A core: it touches no disk. The design is in docs/design/cache.md.
+#pragma once
+
+#include "base/crypto/siphash.hpp"
+#include "cache/eviction.hpp"
+#include "cache/holds.hpp"
+#include "transfer/exchange.hpp"
+
+#include <functional>
+#include <map>
+#include <unordered_set>
+
+namespace waggle::node {
+
+struct InventoryConfig {
+  std::uint64_t quota_bytes = 0;  ///< as for cache::Catalog
+  std::uint64_t block_bytes = 0;  ///< as for cache::Catalog
+  cache::EvictionConfig eviction;
+  /// How long a blob stays in both stores, since containerd may discard layers after unpacking.
+  Duration double_copy_max = std::chrono::minutes(10);
+};
+
+/// Delete a complete blob from the store; it was withdrawn already.
+struct RemoveBlob {
+  enum class Files : std::uint8_t {
+    blob,
+    blob_and_sidecar,
+    damaged,           ///< the file that was set aside
+    replaced_damaged,  ///< the same, but only if a good copy is in place
+  };
+  Digest digest;
+  Files files = Files::blob;
+};
+/// Delete an unfinished download from the store.
+struct RemovePartial {
+  Digest digest;
+  std::string origin;
+};
+
+/// Inputs call the host synchronously, so the host's outputs must be drained after each.
+class Inventory {
+ public:
+  class Host {
+   public:
+    virtual ~Host() = default;
+    /// Peers may have the complete blob of this size; nullopt: no longer.
+    virtual void serve(TimePoint now, const Digest& digest, std::optional<std::uint64_t> size) = 0;
+    /// Announces the blob to the cluster; nullopt withdraws it.
+    virtual void announce(TimePoint now, const Digest& digest,
+                          std::optional<std::uint64_t> size) = 0;
+    virtual void execute(RemoveBlob remove) = 0;
+    virtual void execute(RemovePartial remove) = 0;
+    [[nodiscard]] virtual std::vector<NodeId> holders_of(const Digest& digest) = 0;
+    /// Ends each input that may have made the calls above, except for the events of swarms.
+    virtual void settle(TimePoint now) = 0;
+  };
+
+  /// @param host  must outlive the object
+  Inventory(const InventoryConfig& config, const NodeId& self, const IdKey& id_key, Host& host);
+
+  /// The store has a complete blob that no swarm of this run has committed.
+  void content_found(TimePoint now, const Digest& digest, std::uint64_t size, TimePoint last_use,
+                     bool pinned = false);
+  void partial_found(const Digest& digest, const std::string& origin, std::uint64_t size,
+                     Bitfield held, TimePoint last_use) {
+    catalog_.add_partial(digest, origin, size, std::move(held), last_use);
+  }
+  /// A complete blob was deleted or is unreadable.
+  void content_lost(TimePoint now, const Digest& digest);
+  /// The same, and what is left of it was set aside: see cache::Holds::set_damaged.
+  void content_damaged(TimePoint now, const Digest& digest);
+  /// containerd's store has the complete blob. It is announced and served like one in the cache,
+  /// and a copy in the cache becomes redundant.
+  void other_store_found(TimePoint now, const Digest& digest, std::uint64_t size);
+  void other_store_lost(TimePoint now, const Digest& digest);
+
+  // Events of swarms.
+  /// Evicts and reserves what the download needs. False if it does not fit.
+  [[nodiscard]] bool begin_download(TimePoint now, const transfer::CreateBlob& create);
+  void chunk_ready(TimePoint now, const transfer::ChunkReady& ready);
+  void committed(TimePoint now, const transfer::SwarmCommitted& done);
+  void close_blob(TimePoint now, const transfer::CloseBlob& close);
+
+  /// A pinned blob is never evicted. Also applies to a copy that is stored later.
+  void set_pinned(const Digest& digest, bool pinned);
+  void hold(const Digest& digest, cache::Hold kind);
+  /// @param read_bytes  how much readers of a former replica may still have to read
+  void release_hold(TimePoint now, const Digest& digest, cache::Hold kind,
+                    std::uint64_t read_bytes = 0);
+  /// Keeps the complete blob for a reader until release(). False if the cache does not have it.
+  bool retain(TimePoint now, const Digest& digest) { return catalog_.retain(now, digest); }
+  void release(TimePoint now, const Digest& digest) { catalog_.release(now, digest); }
+  /// While the object table may lack records, any blob may be a replica, and none is evicted.
+  void set_knows_replicas(TimePoint now, bool knows_replicas);
+  /// Tells the pieces of local objects from other blobs. Their records name their holders, so a
+  /// node with many blobs does not announce them.
+  void set_piece_test(std::function<bool(const Digest&)> test) { is_piece_ = std::move(test); }
+
+  /// Evicts until `bytes` more fit into the cache. False if they cannot; nothing is reserved.
+  [[nodiscard]] bool make_room(TimePoint now, std::uint64_t bytes);
+  /// Reports the file system's free space. Evicts down to the quota and the minimum free space.
+  void disk_free(TimePoint now, std::uint64_t bytes);
+  /// Deletes the blob's copies in the cache, except for held ones and running downloads.
+  /// @return the bytes freed; nullopt if there is nothing to delete
+  std::optional<std::uint64_t> remove(TimePoint now, const Digest& digest);
+  /// Deletes idle partial downloads, former replicas and redundant copies. Returns the bytes freed.
+  std::uint64_t collect_garbage(TimePoint now);
+
+  struct OtherCopy {
+    std::uint64_t size = 0;
+    TimePoint since;
+  };
+  [[nodiscard]] const cache::Catalog& catalog() const { return catalog_; }
+  [[nodiscard]] const cache::Holds& holds() const { return holds_; }
+  [[nodiscard]] const std::map<Digest, OtherCopy>& other_store() const { return other_store_; }
+  [[nodiscard]] std::uint64_t other_store_bytes() const { return other_bytes_; }
+  /// The size of a complete blob in either store.
+  [[nodiscard]] std::optional<std::uint64_t> size_here(const Digest& digest) const;
+  [[nodiscard]] bool knows_replicas() const { return knows_replicas_; }
+  [[nodiscard]] bool may_be_replica(const Digest& digest) const {
+    return !knows_replicas_ || holds_.is_replica(digest);
+  }
+  [[nodiscard]] bool is_piece(const Digest& digest) const {
+    return holds_.is_replica(digest) || (is_piece_ && is_piece_(digest));
+  }
+  [[nodiscard]] std::uint64_t eviction_count() const { return evictions_; }
+
+ private:
+  /// Brings the catalog's `pinned` and `redundant` up to date.
+  void update_flags(const Digest& digest);
+  void blob_stored(TimePoint now, const Digest& digest, std::uint64_t size);
+  /// Stops serving and announcing a blob that has left the cache, unless the other store has it.
+  void forget_blob(TimePoint now, const Digest& digest);
+  /// The index takes only so many blobs of one node, so a new one may displace the oldest.
+  void announce(TimePoint now, const Digest& digest, std::uint64_t size);
+  void withdraw(TimePoint now, Digest digest);  ///< by value: it may be an erased entry
+  [[nodiscard]] bool evict_for(TimePoint now, std::uint64_t bytes, const cache::CopyKey* spare);
+  std::uint64_t evict(TimePoint now, const std::vector<cache::Victim>& victims);  ///< bytes freed
+  /// Evicts the blobs that the other store has had for double_copy_max.
+  void drop_doubles(TimePoint now);
+  /// Deletes the former replicas whose time is up at `due`.
+  void drop_obsolete(TimePoint now, TimePoint due, std::size_t count_max);
+  /// For one decision about room.
+  [[nodiscard]] cache::KeeperTest keeper_test(TimePoint now);
+
+  Host& host_;
+  NodeId self_;
+  IdKey id_key_;
+  Duration double_copy_max_;
+  cache::Catalog catalog_;
+  cache::Eviction eviction_;
+  cache::Holds holds_;
+  bool knows_replicas_ = true;
+  std::function<bool(const Digest&)> is_piece_;
+  std::map<SwarmId, transfer::SwarmKey> partials_;  ///< what each open swarm writes to
+  std::map<Digest, OtherCopy> other_store_;
+  std::uint64_t other_bytes_ = 0;
+  std::uint64_t disk_free_bytes_ = 0;
+  std::uint64_t evictions_ = 0;
+  std::unordered_set<Digest> keepers_;  ///< recent verdicts: every eviction tests the same blobs
+  TimePoint keepers_since_{};
+  std::map<Digest, std::uint64_t> announced_;  ///< with the serial number of the announcement
+  std::map<std::uint64_t, Digest> announced_by_age_;
+  std::uint64_t next_serial_ = 0;
+};
+
+}  // namespace waggle::node
