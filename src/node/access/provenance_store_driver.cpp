@@ -4,8 +4,8 @@
 #include "base/io/read_file_driver.hpp"
 #include "node/access/provenance_format.hpp"
 #include "node/core_loop_driver.hpp"
+#include "node/system/append_file_driver.hpp"
 #include "node/system/log_driver.hpp"
-#include "node/system/state_files_driver.hpp"
 
 #include <boost/asio/post.hpp>
 #include <boost/asio/strand.hpp>
@@ -27,7 +27,7 @@ std::string hub_mark_name(const Digest& digest) { return "restricted:" + digest.
 class ProvenanceStore::Journal : public std::enable_shared_from_this<Journal> {
  public:
   Journal(const boost::asio::any_io_executor& workers, std::string path, std::size_t size)
-      : strand_(workers), path_(std::move(path)), size_(size) {}
+      : strand_(workers), file_(std::move(path), 0600, size) {}
 
   void append(Bytes record, bool must_sync) {
     ++queued_;
@@ -38,18 +38,15 @@ class ProvenanceStore::Journal : public std::enable_shared_from_this<Journal> {
   void replace(std::string text) {
     is_incomplete_ = false;
     boost::asio::post(strand_, [self = shared_from_this(), text = std::move(text)] {
-      const auto written = write_file_atomically(self->path_, text, 0600);
-      if (!written) return self->fail(written.error());
-      self->size_ = text.size();
-      self->is_failing_ = false;
+      if (self->report(self->file_.replace(text))) self->is_failing_ = false;
     });
   }
   /// Looks whether another program has deleted or cut the file.
   void check() {
     boost::asio::post(strand_, [self = shared_from_this()] {
       struct stat file {};
-      if (::stat(self->path_.c_str(), &file) != 0) file.st_size = 0;
-      if (std::cmp_not_equal(file.st_size, self->size_)) self->is_incomplete_ = true;
+      if (::stat(self->file_.path().c_str(), &file) != 0) file.st_size = 0;
+      if (std::cmp_not_equal(file.st_size, self->file_.size())) self->is_incomplete_ = true;
     });
   }
   [[nodiscard]] bool is_incomplete() const { return is_incomplete_; }
@@ -59,27 +56,26 @@ class ProvenanceStore::Journal : public std::enable_shared_from_this<Journal> {
     const bool is_last = --queued_ == 0;
     must_sync_ = must_sync_ || must_sync;
     const std::string text =
-        std::string(size_ == 0 ? provenance_journal_header : "").append(record);
-    const Descriptor file(::open(path_.c_str(), O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0600));
-    if (!file.is_open() || ::write(file.get(), text.data(), text.size()) < 0)
-      return fail(last_system_error());
-    size_ += text.size();  // check() notices a short write
-    if (is_last && std::exchange(must_sync_, false) && ::fdatasync(file.get()) != 0)
-      fail(last_system_error());
+        std::string(file_.size() == 0 ? provenance_journal_header : "").append(record);
+    if (!report(file_.open())) return;  // each time, because the file may have been deleted
+    report(file_.append(as_bytes(text)));
+    if (is_last && std::exchange(must_sync_, false)) report(file_.sync());
   }
-  void fail(boost::system::error_code error) {
+  /// Logs the first of a run of failures. Returns true for a success.
+  bool report(const Result<void>& result) {
+    if (result) return true;
     is_incomplete_ = true;
-    if (std::exchange(is_failing_, true)) return;
+    if (std::exchange(is_failing_, true)) return false;
     logger(LogModule::cache)
         .warn(
             "cannot write {}: {}; until that works again, a restart loses the record of where "
             "new blobs came from. Check the disk",
-            path_, error.message());
+            file_.path(), result.error().message());
+    return false;
   }
 
   boost::asio::strand<boost::asio::any_io_executor> strand_;
-  std::string path_;
-  std::size_t size_;
+  AppendFile file_;
   std::atomic<std::size_t> queued_ = 0;
   std::atomic<bool> is_incomplete_ = false;
   bool must_sync_ = false;

@@ -2,8 +2,8 @@
 // the whole cluster.
 #pragma once
 
-#include "base/io/descriptor_driver.hpp"
 #include "node/names/name_journal.hpp"
+#include "node/system/append_file_driver.hpp"
 
 #include <cstddef>
 #include <map>
@@ -24,12 +24,11 @@ class KeptNames {
 
  private:
   void rewrite();
-  void report(boost::system::error_code error);
+  void report(const Result<void>& written);
 
-  std::string path_;
+  AppendFile file_;  ///< the first change rewrites it, which removes a torn end
   std::size_t names_max_;
   std::map<std::uint64_t, KeptName> names_;
-  Descriptor file_;            ///< closed until the first rewrite, which removes a torn end
   std::size_t appended_ = 0;   ///< since the last rewrite
   bool is_rewritten_ = false;  ///< in this run
   bool has_failed_ = false;

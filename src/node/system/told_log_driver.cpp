@@ -8,9 +8,6 @@
 
 #include <algorithm>
 
-#include <fcntl.h>
-#include <unistd.h>
-
 namespace waggle::node {
 namespace {
 
@@ -29,7 +26,7 @@ Bytes header_of(const std::string& cluster_name) {
 Result<ToldLogFile> ToldLogFile::open(const std::string& data_dir,
                                       const std::string& cluster_name) {
   ToldLogFile file(data_dir + "/told", header_of(cluster_name));
-  const auto content = read_file(file.path_, limits::told_file_bytes_max);
+  const auto content = read_file(file.file_.path(), limits::told_file_bytes_max);
   const bool is_absent =
       !content && content.error() == boost::system::errc::no_such_file_or_directory;
   if (!content && !is_absent && content.error() != BaseError::limit_exceeded) {
@@ -51,28 +48,16 @@ Result<ToldLogFile> ToldLogFile::open(const std::string& data_dir,
 Result<void> ToldLogFile::append(const gossip::LogTold& change) {
   state_.apply(change);
   const Bytes bytes = encode_told(change);
-  if (!file_.is_open() || bytes_ + bytes.size() > rewrite_at_) return rewrite();
-  if (::write(file_.get(), bytes.data(), bytes.size()) != static_cast<ssize_t>(bytes.size())) {
-    // What follows half a change would not be read: the whole is written at the next one.
-    const auto error = last_system_error();
-    file_.reset();
-    return error;
-  }
-  bytes_ += bytes.size();
-  return {};
+  // A change that follows a torn one would not be read.
+  if (!file_.is_intact() || file_.size() + bytes.size() > rewrite_at_) return rewrite();
+  return file_.append(bytes);
 }
 
 Result<void> ToldLogFile::rewrite() {
-  file_.reset();  // after an error the next change writes the whole again
-  Bytes content = header_;
-  if (state_.log()) waggle::append(content, encode_told(state_.whole()));
-  const std::string text(reinterpret_cast<const char*>(content.data()), content.size());
-  if (const auto written = write_file_atomically(path_, text, 0644); !written) return written;
-  file_.reset(::open(path_.c_str(), O_WRONLY | O_APPEND | O_CLOEXEC));
-  if (!file_.is_open()) return last_system_error();
-  bytes_ = content.size();
+  std::string content(as_text(header_));
+  if (state_.log()) content += as_text(encode_told(state_.whole()));
   rewrite_at_ = std::max(rewrite_bytes_min, growth_before_rewrite * content.size());
-  return {};
+  return file_.replace(content);
 }
 
 }  // namespace waggle::node

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "base/error.hpp"
-#include "base/io/descriptor_driver.hpp"
+#include "node/system/append_file_driver.hpp"
 #include "node/system/told_log.hpp"
 
 #include <string>
@@ -26,14 +26,12 @@ class ToldLogFile {
 
  private:
   ToldLogFile(std::string path, Bytes header)
-      : path_(std::move(path)), header_(std::move(header)) {}
+      : file_(std::move(path), 0644), header_(std::move(header)) {}
   [[nodiscard]] Result<void> rewrite();
 
-  std::string path_;
+  AppendFile file_;
   Bytes header_;
   ToldLogState state_;
-  Descriptor file_;
-  std::size_t bytes_ = 0;
   std::size_t rewrite_at_ = 0;
 };
 
