@@ -2,7 +2,6 @@
 #include "content/segments/object_version.hpp"
 
 #include "base/text.hpp"
-#include "content/shared_lookups.hpp"
 
 #include <algorithm>
 #include <array>
@@ -66,6 +65,13 @@ std::optional<ObjectVersion> ObjectVersion::from_answer(const content::NamedBlob
 std::string segment_name(std::string_view identity, std::uint64_t index) {
   return std::string(content::SharedLookups::segment_prefix) + std::to_string(index) + ":" +
          std::string(identity);
+}
+
+std::optional<SegmentRecord> SegmentRecord::last(const content::SharedLookups& lookups,
+                                                 std::string_view name) {
+  auto value = lookups.last(name);
+  if (!value) return std::nullopt;
+  return SegmentRecord{{value->digest, value->size}, std::move(value->media_type)};
 }
 
 bool ReadPattern::is_bulk(const ByteRange& request, std::uint64_t object_size) {

@@ -3,7 +3,8 @@
 #pragma once
 
 #include "base/limits.hpp"
-#include "content/name_service.hpp"
+#include "content/blob_writer.hpp"
+#include "content/shared_lookups.hpp"
 #include "http/range.hpp"
 
 #include <cstdint>
@@ -43,6 +44,29 @@ struct ObjectVersion {
 
 /// The name of a segment's blob. It is the same for all versions, so a new one replaces the old.
 [[nodiscard]] std::string segment_name(std::string_view identity, std::uint64_t index);
+
+/// The value that is kept under a segment's name.
+struct SegmentRecord {
+  content::Piece piece;
+  std::string version_tag;  ///< ObjectVersion::tag()
+
+  [[nodiscard]] content::NamedBlob encode() const {
+    return {piece.digest, piece.size, version_tag};
+  }
+  [[nodiscard]] static std::optional<SegmentRecord> last(const content::SharedLookups& lookups,
+                                                         std::string_view name);
+};
+
+/// What the node that fetched a segment answers to the nodes that wait for it.
+struct SegmentAnswer {
+  content::Piece piece;
+  std::string holder;  ///< content::BlobStore::holder_name()
+
+  [[nodiscard]] content::NamedBlob encode() const { return {piece.digest, piece.size, holder}; }
+  [[nodiscard]] static SegmentAnswer decode(const content::NamedBlob& value) {
+    return {{value.digest, value.size}, value.media_type};
+  }
+};
 
 /// Decides whether a read is worth a whole segment. Scattered small reads are not, which keeps the
 /// bytes fetched below ten times the bytes read.

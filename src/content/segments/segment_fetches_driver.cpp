@@ -43,6 +43,9 @@ struct SegmentFetches::Flight : SegmentFetch {
 
   [[nodiscard]] std::uint64_t size() const { return object.known->version.segment(index).size(); }
   [[nodiscard]] std::string name() const { return segment_name(object.source->identity, index); }
+  [[nodiscard]] content::NamedBlob record_of(const content::Piece& stored) const {
+    return SegmentRecord{stored, object.known->tag}.encode();
+  }
 };
 
 SegmentFetches::SegmentFetches(asio::any_io_executor executor, Deps deps)
@@ -59,15 +62,16 @@ SegmentFetches::~SegmentFetches() {
 std::optional<content::Piece> SegmentFetches::held(const SourcedVersion& object,
                                                    std::uint64_t index) {
   const std::string name = segment_name(object.source->identity, index);
-  const auto named = deps_.lookups.last(name);
-  if (!named || named->media_type != object.known->tag ||
-      named->size != object.known->version.segment(index).size())
+  const auto named = SegmentRecord::last(deps_.lookups, name);
+  if (!named || named->version_tag != object.known->tag ||
+      named->piece.size != object.known->version.segment(index).size())
     return std::nullopt;
-  const auto known = deps_.store.known(named->digest);
+  const auto known = deps_.store.known(named->piece.digest);
   if (!known || (known->source != content::Source::local && deps_.store.paused()))
     return std::nullopt;
-  if (known->source != content::Source::local) deps_.lookups.keep(name, *named, Reach::node);
-  return content::Piece{named->digest, named->size};
+  if (known->source != content::Source::local)
+    deps_.lookups.keep(name, named->encode(), Reach::node);
+  return named->piece;
 }
 
 bool SegmentFetches::is_named(const ObjectSource& source, std::uint64_t index) const {
@@ -115,9 +119,9 @@ asio::awaitable<void> SegmentFetches::run(std::shared_ptr<Flight> flight) {
     std::optional<content::SharedAnswer> answer;
     if (piece) {
       flight->object.source->on_segment(piece->digest);
-      deps_.lookups.keep(flight->name(), {piece->digest, piece->size, flight->object.known->tag},
-                         Reach::cluster);
-      answer = {{piece->digest, piece->size, deps_.store.holder_name()}, segment_answer_valid_for};
+      deps_.lookups.keep(flight->name(), flight->record_of(*piece), Reach::cluster);
+      answer = {SegmentAnswer{*piece, deps_.store.holder_name()}.encode(),
+                segment_answer_valid_for};
     } else {
       flight->error = piece.error();
       if (flight->error == MirrorError::not_stored)
@@ -132,15 +136,15 @@ asio::awaitable<void> SegmentFetches::run(std::shared_ptr<Flight> flight) {
 
 asio::awaitable<bool> SegmentFetches::ask_cluster(std::shared_ptr<Flight> flight) {
   const auto taken = co_await flight->turn->wait(no_deadline);
-  if (!taken || !*taken || (*taken)->value.size != flight->size()) co_return false;
-  content::SharedAnswer answer = **taken;
-  const TimePoint fetched = steady_now() + answer.valid_for - segment_answer_valid_for;
+  if (!taken || !*taken) co_return false;
+  const SegmentAnswer answer = SegmentAnswer::decode((*taken)->value);
+  if (answer.piece.size != flight->size()) co_return false;
+  const TimePoint fetched = steady_now() + (*taken)->valid_for - segment_answer_valid_for;
   if (flight->is_retry && fetched <= flight->asked) co_return false;
   // The fetcher's announcement may still be under way.
-  const std::string holder = std::exchange(answer.value.media_type, flight->object.known->tag);
-  deps_.store.expect_holder(answer.value.digest, answer.value.size, holder);
-  deps_.lookups.keep(flight->name(), answer.value, Reach::node);
-  flight->piece = {answer.value.digest, answer.value.size};
+  deps_.store.expect_holder(answer.piece.digest, answer.piece.size, answer.holder);
+  deps_.lookups.keep(flight->name(), flight->record_of(answer.piece), Reach::node);
+  flight->piece = answer.piece;
   co_return true;
 }
 

@@ -282,17 +282,18 @@ bool add_segments(Inquiry& inquiry, const std::string& identity, const std::stri
   for (std::uint64_t index = 0;
        version ? index * mirror::segment_bytes < version->size : index < added + segment_gap_max;
        ++index) {
-    auto named = inquiry.content().lookups().last(mirror::segment_name(identity, index));
-    if (named && tag.empty()) tag = named->media_type;
-    if (named && named->media_type != tag) named.reset();
+    auto named = mirror::SegmentRecord::last(inquiry.content().lookups(),
+                                             mirror::segment_name(identity, index));
+    if (named && tag.empty()) tag = named->version_tag;
+    if (named && named->version_tag != tag) named.reset();
     if (!named && !version) continue;
     for (; added < index; ++added) {
       const std::string name = label + "segment " + std::to_string(added);
       if (!inquiry.add_part({name, std::nullopt, mirror::segment_bytes})) return false;
     }
-    const std::uint64_t size = version ? version->segment(index).size() : named->size;
+    const std::uint64_t size = version ? version->segment(index).size() : named->piece.size;
     ExplainedPart part{label + "segment " + std::to_string(added++), std::nullopt, size};
-    if (named) part.digest = named->digest;
+    if (named) part.digest = named->piece.digest;
     if (!inquiry.add_part(std::move(part))) return false;
     if (!version) inquiry.note(last_known_note);
     if (size < mirror::segment_bytes) return true;

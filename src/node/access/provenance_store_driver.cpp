@@ -18,8 +18,12 @@
 namespace waggle::node {
 namespace {
 
-/// Nodes of gossip protocol 3 serve a blob with this name only on the Hub port.
-std::string hub_mark_name(const Digest& digest) { return "restricted:" + digest.to_string(); }
+/// Nodes of gossip protocol 3 serve a blob with this mark only on the Hub port. They read the
+/// protocol from the value's size; this node only asks whether the name exists.
+struct HubMark {
+  static std::string name(const Digest& digest) { return "restricted:" + digest.to_string(); }
+  static content::NamedBlob value() { return {{}, to_value(content::Protocol::huggingface), ""}; }
+};
 
 }  // namespace
 
@@ -124,12 +128,11 @@ void ProvenanceStore::add(const Digest& digest, content::Supply supply) {
   const bool is_personal = Supplier::of(supply, {}).audience == Audience::protocol;
   add(digest, Supplier::of(std::move(supply), settings_.policy));
   if (!is_personal || core_.distributor().gossip().cluster_version() >= provenance_version) return;
-  const content::NamedBlob mark{Digest(), to_value(content::Protocol::huggingface), ""};
-  lookups_.keep(hub_mark_name(digest), mark, content::SharedLookups::Reach::cluster);
+  lookups_.keep(HubMark::name(digest), HubMark::value(), content::SharedLookups::Reach::cluster);
 }
 
 bool ProvenanceStore::is_marked(const Digest& digest) const {
-  return lookups_.last(hub_mark_name(digest)).has_value();
+  return lookups_.last(HubMark::name(digest)).has_value();
 }
 
 void ProvenanceStore::adopt_marks() {
