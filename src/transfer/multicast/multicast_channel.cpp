@@ -11,7 +11,8 @@ namespace waggle::transfer {
 
 MulticastChannel::MulticastChannel(const LocalNode& node, const BlobState& blob,
                                    const CandidateSet& candidates, const RelayTable& relays,
-                                   MulticastGroup& group, const PeerBans& bans, OutputQueue& out)
+                                   MulticastGroup& group, const PeerBans& bans, OutputQueue& out,
+                                   const ReaderSet& readers)
     : blob_(blob),
       candidates_(candidates),
       relays_(relays),
@@ -19,12 +20,17 @@ MulticastChannel::MulticastChannel(const LocalNode& node, const BlobState& blob,
       bans_(bans),
       out_(out),
       tuning_(node.tuning().multicast),
+      readers_(readers),
       cast_(node.tuning().group_cast) {}
 
-bool MulticastChannel::is_sending(TimePoint now) const {
-  return cast_.is_flowing(now) && std::ranges::any_of(relays_.departing(), [](const auto& entry) {
-           return entry.second.stripes.front().cast_at.has_value();
-         });
+bool MulticastChannel::forbids_request(TimePoint now, const NodeId& node, ChunkIndex chunk,
+                                       bool has_other_source) const {
+  if (has_other_source && group_.is_uplink_full(now, node)) return true;
+  const auto is_cast = [](const auto& entry) {
+    return entry.second.stripes.front().cast_at.has_value();
+  };
+  return cast_.is_flowing(now) && std::ranges::any_of(relays_.departing(), is_cast) &&
+         !readers_.awaits(chunk);
 }
 
 bool MulticastChannel::takes_stripes(TimePoint now) const {

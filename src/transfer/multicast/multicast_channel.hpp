@@ -12,6 +12,7 @@
 #include "transfer/relay/relay_table.hpp"
 #include "transfer/swarm/blob_state.hpp"
 #include "transfer/swarm/local_node.hpp"
+#include "transfer/swarm/reader_set.hpp"
 #include "transfer/swarm/swarm_tuning.hpp"
 #include "transfer/verify/peer_bans.hpp"
 
@@ -23,15 +24,16 @@ class MulticastChannel {
  public:
   MulticastChannel(const LocalNode& node, const BlobState& blob, const CandidateSet& candidates,
                    const RelayTable& relays, MulticastGroup& group, const PeerBans& bans,
-                   OutputQueue& out);
+                   OutputQueue& out, const ReaderSet& readers);
 
   /// A frame of the blob came by multicast.
   void frame_heard(TimePoint now) { cast_.heard(now); }
   /// True while another node multicasts this blob.
   [[nodiscard]] bool is_heard(TimePoint now) const { return cast_.is_heard(now); }
-  /// True while this node multicasts what it fetches. Anything that it pulls then shares the link
-  /// by which everybody gets the blob.
-  [[nodiscard]] bool is_sending(TimePoint now) const;
+  /// True if a request for the chunk would delay a multicast: the node's, if another source will
+  /// do, or this node's, unless a reader waits for the chunk.
+  [[nodiscard]] bool forbids_request(TimePoint now, const NodeId& node, ChunkIndex chunk,
+                                     bool has_other_source) const;
   /// True if this node has sent to the group a moment ago.
   [[nodiscard]] bool has_sent(TimePoint now) const { return cast_.is_flowing(now); }
   /// True if the group's send queue accepts a stripe.
@@ -57,6 +59,7 @@ class MulticastChannel {
   const PeerBans& bans_;
   OutputQueue& out_;
   const SwarmTuning::Multicast& tuning_;
+  const ReaderSet& readers_;
 
   GroupCast cast_;
 };

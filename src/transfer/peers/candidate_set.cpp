@@ -2,10 +2,12 @@
 // order of those that want it.
 #include "transfer/peers/candidate_set.hpp"
 
+#include "transfer/claims/registrars.hpp"
 #include "transfer/swarm/scope.hpp"
 
 #include <algorithm>
 #include <array>
+#include <span>
 #include <utility>
 
 namespace waggle::transfer {
@@ -16,13 +18,14 @@ constexpr std::size_t holders_per_lookup = 64;  // the length of a buffer on the
 }  // namespace
 
 CandidateSet::CandidateSet(const LocalNode& node, const BlobState& blob, PendingWork& work,
-                           const PeerBans& bans, OutputQueue& out)
+                           const PeerBans& bans, OutputQueue& out, Prng& prng)
     : node_(node),
       blob_(blob),
       work_(work),
       bans_(bans),
       out_(out),
       tuning_(node.tuning().candidates),
+      prng_(prng),
       row_(
           blob.tag(), node.id(),
           [&view = node.view()](const NodeId& other) { return view.zone(other); },
@@ -57,7 +60,7 @@ void CandidateSet::refresh_holders() {
   for (const NodeId& node : holders_) candidates_.at(node).index_rank = UINT32_MAX;
   for (std::uint32_t i = 0; i < std::min(indexed_holders_, holders.size()); ++i) {
     add(holders[i], true);
-    if (PeerCandidate* candidate = find(holders[i])) candidate->index_rank = i;
+    if (PeerCandidate* candidate = find_in(candidates_, holders[i])) candidate->index_rank = i;
   }
 }
 
@@ -82,12 +85,14 @@ const NodeId* CandidateSet::resolve(HopName name) {
   return named(name);
 }
 
-void CandidateSet::mark_banned(const NodeId& node, bool is_refused) {
-  PeerCandidate* candidate = find(node);
-  if (candidate == nullptr) return;
-  candidate->slow = had_slow_ = true;
-  candidate->dead_end = candidate->dead_end || is_refused;
-  is_row_stale_ = true;
+bool CandidateSet::mark_banned(TimePoint now, const NodeId& node) {
+  const bool is_refused = bans_.is_refused(now, node);
+  if (PeerCandidate* candidate = find_in(candidates_, node)) {
+    candidate->slow = had_slow_ = true;
+    candidate->dead_end = candidate->dead_end || is_refused;
+    is_row_stale_ = true;
+  }
+  return is_refused;
 }
 
 void CandidateSet::mark_dead_end(const NodeId& node) {
@@ -96,7 +101,7 @@ void CandidateSet::mark_dead_end(const NodeId& node) {
 }
 
 bool CandidateSet::stop_awaiting(TimePoint now, const NodeId& node) {
-  PeerCandidate* candidate = find(node);
+  PeerCandidate* candidate = find_in(candidates_, node);
   if (candidate != nullptr) candidate->awaited_until = now;
   return candidate != nullptr;
 }
@@ -108,6 +113,60 @@ void CandidateSet::dial_failed(TimePoint now, const NodeId& node) {
       (std::int64_t{1} << std::min(candidate.failures, tuning_.dial_doublings_max));
   candidate.retry_at = now + std::min(tuning_.dial_backoff_max, backoff);
   ++candidate.failures;
+}
+
+bool CandidateSet::await_session(TimePoint now, const NodeId& node, Duration wait) {
+  auto& until = candidates_.at(node).awaited_until;
+  if (!until) until = now + wait;
+  return now < *until;
+}
+
+void CandidateSet::dial_hop(TimePoint now, const NodeId& node, Duration period) {
+  PeerCandidate& candidate = candidates_.at(node);
+  if (candidate.retry_at > now || candidate.relay_dial_at > now) return;
+  candidate.relay_dial_at = now + period;
+  out_.emit(EnsureSession{node});
+}
+
+void CandidateSet::rank(std::vector<NodeId>& holders, std::vector<NodeId>& wanters) {
+  prng_.shuffle(std::span(holders));
+  prng_.shuffle(std::span(wanters));
+  put_neighbours_first(wanters);
+  // The index knows the holders' load. Holders that it did not name come last.
+  std::stable_sort(holders.begin(), holders.end(), [&](const NodeId& a, const NodeId& b) {
+    return find(a)->index_rank < find(b)->index_rank;
+  });
+  mix_zones(holders);
+  mix_zones(wanters);
+}
+
+// Nodes that relay to each other should have sessions. Where not all nodes can have one, the swarms
+// of different blobs should choose the same peers.
+void CandidateSet::put_neighbours_first(std::vector<NodeId>& wanters) {
+  if (node_.is_cluster_large()) {
+    std::ranges::sort(wanters, {},
+                      [&](const NodeId& node) { return peer_distance(node_.id(), node); });
+    return;
+  }
+  if (!node_.config().relays) return;
+  const auto neighbours = refresh_row().neighbours();
+  std::stable_partition(wanters.begin(), wanters.end(), [&](const NodeId& node) {
+    return std::ranges::find(neighbours, node) != neighbours.end();
+  });
+}
+
+// Most bytes stay in this node's zone, and no zone becomes an island.
+void CandidateSet::mix_zones(std::vector<NodeId>& nodes) const {
+  const ClusterView& view = node_.view();
+  const std::uint64_t own = view.zone(node_.id());
+  const auto far = std::stable_partition(
+      nodes.begin(), nodes.end(), [&](const NodeId& node) { return view.zone(node) == own; });
+  std::vector<NodeId> mixed;
+  for (auto near = nodes.begin(), away = far; near != far || away != nodes.end();) {
+    const bool is_far_turn = (mixed.size() + 1) % node_.tuning().peers.other_zone_one_in == 0;
+    mixed.push_back(near == far || (away != nodes.end() && is_far_turn) ? *away++ : *near++);
+  }
+  nodes = std::move(mixed);
 }
 
 const RelayRow& CandidateSet::refresh_row() {

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "base/ids.hpp"
+#include "base/prng.hpp"
 #include "base/time.hpp"
 #include "transfer/claims/claims.hpp"
 #include "transfer/map_helpers.hpp"
@@ -40,7 +41,7 @@ struct PeerCandidate {
 class CandidateSet {
  public:
   CandidateSet(const LocalNode& node, const BlobState& blob, PendingWork& work,
-               const PeerBans& bans, OutputQueue& out);
+               const PeerBans& bans, OutputQueue& out, Prng& prng);
 
   /// Adds a candidate, or promotes one to a holder. A holder is never demoted.
   void add(const NodeId& node, bool holder);
@@ -52,7 +53,8 @@ class CandidateSet {
   /// The node with this short name, or nullptr. A member that is no candidate yet becomes one,
   /// because the sender of the name knows more wanters than this node does.
   const NodeId* resolve(HopName name);
-  void mark_banned(const NodeId& node, bool is_refused);
+  /// Returns true if the ban also refuses the node's requests.
+  bool mark_banned(TimePoint now, const NodeId& node);
   void mark_dead_end(const NodeId& node);
   /// The node's session has ended and it may be gone, so stripes do not wait for a new one. Returns
   /// false if it is no candidate.
@@ -60,6 +62,12 @@ class CandidateSet {
   void retry_at(const NodeId& node, TimePoint when) { candidates_[node].retry_at = when; }
   /// Backs off exponentially.
   void dial_failed(TimePoint now, const NodeId& node);
+  /// Stripes wait for the candidate's session for `wait` from the first call. True while they do.
+  bool await_session(TimePoint now, const NodeId& node, Duration wait);
+  /// Dials the candidate as a relay hop, at most once in `period`.
+  void dial_hop(TimePoint now, const NodeId& node, Duration period);
+  /// Sorts both lists of candidates into the order in which they are to become peers.
+  void rank(std::vector<NodeId>& holders, std::vector<NodeId>& wanters);
   void members_changed() { is_row_stale_ = true; }
   /// Brings row() up to date with the candidates and the membership, and returns it.
   const RelayRow& refresh_row();
@@ -67,7 +75,6 @@ class CandidateSet {
   /// The other live wanters as of the last refresh_row().
   [[nodiscard]] const RelayRow& row() const { return row_; }
   [[nodiscard]] const std::map<NodeId, PeerCandidate>& all() const { return candidates_; }
-  [[nodiscard]] PeerCandidate* find(const NodeId& node) { return find_in(candidates_, node); }
   [[nodiscard]] const PeerCandidate* find(const NodeId& node) const {
     return find_in(candidates_, node);
   }
@@ -75,6 +82,10 @@ class CandidateSet {
   [[nodiscard]] const NodeId* named(HopName name) const { return find_in(by_name_, name); }
   [[nodiscard]] const std::set<NodeId>& holders() const { return holders_; }
   [[nodiscard]] bool has_holders() const { return !holders_.empty(); }
+  /// True if the candidate has rejected this node or is banned here.
+  [[nodiscard]] bool is_excluded(TimePoint now, const NodeId& node) const {
+    return candidates_.at(node).dead_end || bans_.is_banned(now, node);
+  }
   /// True once a registrar has answered.
   [[nodiscard]] bool has_news() const { return has_news_; }
   /// A slow node cannot forward in time. Its own links tell it so too late, which is why the
@@ -86,6 +97,8 @@ class CandidateSet {
   [[nodiscard]] bool wanters_outnumber_holders(std::size_t complete_peers) const;
 
  private:
+  void put_neighbours_first(std::vector<NodeId>& wanters);
+  void mix_zones(std::vector<NodeId>& nodes) const;
   /// Returns true if the node was not slow before and is slow afterwards.
   bool update_slow(TimePoint now, const NodeId& node, bool is_called_slow);
 
@@ -95,6 +108,7 @@ class CandidateSet {
   const PeerBans& bans_;
   OutputQueue& out_;
   const SwarmTuning::Candidates& tuning_;
+  Prng& prng_;
 
   RelayRow row_;
   bool is_row_stale_ = true;

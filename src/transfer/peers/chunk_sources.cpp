@@ -7,16 +7,12 @@
 
 namespace waggle::transfer {
 
-ChunkSources::ChunkSources(const BlobState& blob, const ReaderSet& readers,
-                           const CandidateSet& candidates, const PeerSet& peers,
+ChunkSources::ChunkSources(const CandidateSet& candidates, const PeerSet& peers,
                            const ChunkAssembler& assembler, const TransferProgress& progress,
                            const RelayTable& relays, const BlameLedger& blame,
                            const MidstateList& list, const MulticastChannel& multicast,
-                           const RelayTimer& timer, const MulticastGroup& group,
-                           const PeerBans& bans, const SwarmTuning::Sources& tuning)
-    : blob_(blob),
-      readers_(readers),
-      candidates_(candidates),
+                           const RelayTimer& timer, const SwarmTuning::Sources& tuning)
+    : candidates_(candidates),
       peers_(peers),
       assembler_(assembler),
       progress_(progress),
@@ -25,8 +21,6 @@ ChunkSources::ChunkSources(const BlobState& blob, const ReaderSet& readers,
       list_(list),
       multicast_(multicast),
       timer_(timer),
-      group_(group),
-      bans_(bans),
       tuning_(tuning) {}
 
 bool ChunkSources::any_peer_has(TimePoint now, ChunkIndex chunk) const {
@@ -48,43 +42,30 @@ bool ChunkSources::will_come(TimePoint now, ChunkIndex chunk) const {
          (!relays_.failures().contains(chunk) || peers_.availability().count(chunk) > 1);
 }
 
-bool ChunkSources::may_request(TimePoint now, const NodeId& node, const SwarmPeer& peer,
-                               ChunkIndex chunk) const {
-  if (blob_.trusts_only_own_fetches() || !peer.has(chunk) || peer.unprovable.test(to_value(chunk)))
+bool ChunkSources::may_request(TimePoint now, const SwarmPeer& peer, ChunkIndex chunk) const {
+  if (!peer.has(chunk) || peer.unprovable.test(to_value(chunk)) || !list_.can_check(peer))
     return false;
-  if (!list_.has_links() && (peer.all || blob_.is_recovering())) return false;
-  if (blame_.is_set_aside(now, node) || timer_.expects_stripes(now, chunk)) return false;
-  if (group_.is_uplink_full(now, node)) {
-    // Other peers have the chunk, or will have it in a moment.
-    if (timer_.was_announced_within(now, chunk, tuning_.spare_multicaster_for) ||
-        peers_.availability().count(chunk) > 1)
-      return false;
-  }
-  if (multicast_.is_sending(now) && !readers_.awaits(chunk)) return false;
-  return !blame_.is_suspect(chunk, node) && assembler_.find(peer.session, chunk) == nullptr;
+  if (blame_.is_set_aside(now, peer.node) || timer_.expects_stripes(now, chunk)) return false;
+  // Other peers have the chunk, or will have it in a moment.
+  const bool has_other_source =
+      peers_.availability().count(chunk) > 1 ||
+      timer_.was_announced_within(now, chunk, tuning_.spare_multicaster_for);
+  if (multicast_.forbids_request(now, peer.node, chunk, has_other_source)) return false;
+  return !blame_.is_suspect(chunk, peer.node) && assembler_.find(peer.session, chunk) == nullptr;
 }
 
 bool ChunkSources::have_holders_failed(TimePoint now) const {
   if (!candidates_.has_holders()) return false;
   const bool all_refuse = std::ranges::all_of(candidates_.holders(), [&](const NodeId& node) {
-    const PeerCandidate& candidate = *candidates_.find(node);
-    return candidate.dead_end || blame_.is_set_aside(now, node) ||
-           (candidate.retry_at > now && peers_.find(node) == nullptr) || bans_.is_banned(now, node);
+    return candidates_.is_excluded(now, node) || blame_.is_set_aside(now, node) ||
+           (candidates_.find(node)->retry_at > now && peers_.find(node) == nullptr);
   });
   // While stripes come, a holder that has no room for this node yet has not failed.
   if (all_refuse && !timer_.saw_stripe_within(now, tuning_.holder_timeout)) return true;
   const bool is_crowded = candidates_.wanters_outnumber_holders(peers_.availability().complete());
   const int factor = is_crowded ? tuning_.crowded_timeout_factor : 1;
   if (now - progress_.last_from_peer() < factor * tuning_.holder_timeout) return false;
-  // A holder may have to hash the blob before it can send the list.
-  const Duration hashing =
-      std::chrono::milliseconds(blob_.size().value_or(0) / tuning_.list_bytes_per_ms);
-  const Duration list_timeout =
-      std::min(tuning_.list_timeout_max, tuning_.holder_timeout + hashing);
-  return std::ranges::none_of(peers_.all(), [&](const auto& entry) {
-    return entry.second.list_asked && !list_.current() &&
-           now - *entry.second.list_asked < list_timeout;
-  });
+  return !list_.is_awaited(now);
 }
 
 }  // namespace waggle::transfer

@@ -4,29 +4,24 @@
 #include "base/ids.hpp"
 #include "base/time.hpp"
 #include "transfer/multicast/multicast_channel.hpp"
-#include "transfer/multicast/multicast_group.hpp"
 #include "transfer/peers/candidate_set.hpp"
 #include "transfer/peers/peer_set.hpp"
 #include "transfer/pull/chunk_assembler.hpp"
 #include "transfer/relay/relay_table.hpp"
 #include "transfer/relay/relay_timer.hpp"
-#include "transfer/swarm/blob_state.hpp"
-#include "transfer/swarm/reader_set.hpp"
 #include "transfer/swarm/swarm_tuning.hpp"
 #include "transfer/swarm/transfer_progress.hpp"
 #include "transfer/verify/blame_ledger.hpp"
 #include "transfer/verify/midstate_list.hpp"
-#include "transfer/verify/peer_bans.hpp"
 
 namespace waggle::transfer {
 
 class ChunkSources {
  public:
-  ChunkSources(const BlobState& blob, const ReaderSet& readers, const CandidateSet& candidates,
-               const PeerSet& peers, const ChunkAssembler& assembler,
-               const TransferProgress& progress, const RelayTable& relays, const BlameLedger& blame,
-               const MidstateList& list, const MulticastChannel& multicast, const RelayTimer& timer,
-               const MulticastGroup& group, const PeerBans& bans,
+  ChunkSources(const CandidateSet& candidates, const PeerSet& peers,
+               const ChunkAssembler& assembler, const TransferProgress& progress,
+               const RelayTable& relays, const BlameLedger& blame, const MidstateList& list,
+               const MulticastChannel& multicast, const RelayTimer& timer,
                const SwarmTuning::Sources& tuning);
 
   /// True if a peer claims the chunk and could be asked for it. Without a midstate list a complete
@@ -34,8 +29,7 @@ class ChunkSources {
   [[nodiscard]] bool any_peer_has(TimePoint now, ChunkIndex chunk) const;
   /// True if the chunk need not be fetched from the origin.
   [[nodiscard]] bool will_come(TimePoint now, ChunkIndex chunk) const;
-  [[nodiscard]] bool may_request(TimePoint now, const NodeId& node, const SwarmPeer& peer,
-                                 ChunkIndex chunk) const;
+  [[nodiscard]] bool may_request(TimePoint now, const SwarmPeer& peer, ChunkIndex chunk) const;
   /// True if holders are known and all of them refuse or have stalled, so the origin may be asked.
   [[nodiscard]] bool have_holders_failed(TimePoint now) const;
   /// True if holders are known and have not failed.
@@ -44,8 +38,6 @@ class ChunkSources {
   }
 
  private:
-  const BlobState& blob_;
-  const ReaderSet& readers_;
   const CandidateSet& candidates_;
   const PeerSet& peers_;
   const ChunkAssembler& assembler_;
@@ -55,8 +47,6 @@ class ChunkSources {
   const MidstateList& list_;
   const MulticastChannel& multicast_;
   const RelayTimer& timer_;
-  const MulticastGroup& group_;
-  const PeerBans& bans_;
   const SwarmTuning::Sources& tuning_;
 };
 

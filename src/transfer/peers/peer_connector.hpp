@@ -17,7 +17,6 @@
 #include "transfer/swarm/pending_work.hpp"
 #include "transfer/swarm/swarm_tuning.hpp"
 #include "transfer/verify/midstate_list.hpp"
-#include "transfer/verify/peer_bans.hpp"
 
 #include <vector>
 
@@ -27,15 +26,21 @@ class PeerConnector {
  public:
   PeerConnector(const LocalNode& node, const BlobState& blob, PendingWork& work,
                 CandidateSet& candidates, PeerSet& peers, FetchTable& fetches,
-                ChunkAssembler& assembler, MidstateList& list, SeedingPolicy& seeding,
-                BlockRequests& blocks, const PeerBans& bans, OutputQueue& out, Prng& prng);
+                ChunkAssembler& assembler, MidstateList& list, BlockRequests& blocks,
+                OutputQueue& out);
 
-  /// Connects to more candidates if there is room and something has changed.
-  void fill(TimePoint now);
+  /// True, once, if something has changed and some candidates are not peers.
+  [[nodiscard]] bool take_fill_due() {
+    return work_.take_peers_wanted() && peers_.all().size() < candidates_.all().size();
+  }
+  /// Connects to more candidates if there is room. See SeedingPolicy::spares_holders.
+  void fill(TimePoint now, bool spares_holders);
   /// Drops peers that do not answer a dial or an OPEN, and periodically the slowest of a full set.
   void replace_worst(TimePoint now);
-  /// The peer that sent OPEN on this session; added if it is new. nullptr if there is no room.
-  SwarmPeer* accept(TimePoint now, SessionId session, const NodeId& node);
+  /// Answers an OPEN with this node's STATE and returns the peer, which is added if it is new.
+  /// Returns nullptr if there is no room for it.
+  const SwarmPeer* on_open(TimePoint now, SessionId session, const NodeId& node,
+                           const OpenMessage& message);
   void session_opened(TimePoint now, SessionId session, const NodeId& node);
   /// @param is_candidate  the node was one when the session ended
   /// @param needs_peers  the swarm goes on if the node has a second session
@@ -56,12 +61,11 @@ class PeerConnector {
  private:
   [[nodiscard]] bool is_eligible(TimePoint now, const NodeId& node,
                                  const PeerCandidate& candidate) const;
-  void put_neighbours_first(std::vector<NodeId>& wanters);
-  void mix_zones(std::vector<NodeId>& nodes) const;
   void connect(TimePoint now, const NodeId& node);
-  void send_open(TimePoint now, SwarmPeer& peer, SessionId session);
+  void send_open(TimePoint now, const SwarmPeer& peer, SessionId session);
   void drop(TimePoint now, const NodeId& node, bool send_close);
-  void stop_requesting(SwarmPeer& peer);
+  void stop_requesting(const SwarmPeer& peer);
+  [[nodiscard]] const SwarmTuning::Peers& tuning() const { return node_.tuning().peers; }
 
   const LocalNode& node_;
   const BlobState& blob_;
@@ -71,12 +75,8 @@ class PeerConnector {
   FetchTable& fetches_;
   ChunkAssembler& assembler_;
   MidstateList& list_;
-  SeedingPolicy& seeding_;
   BlockRequests& blocks_;
-  const PeerBans& bans_;
   OutputQueue& out_;
-  Prng& prng_;
-  const SwarmTuning::Peers& tuning_;
 
   TimePoint replace_at_;
 };

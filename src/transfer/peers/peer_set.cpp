@@ -9,12 +9,39 @@
 
 namespace waggle::transfer {
 
-SwarmPeer& PeerSet::add(TimePoint now, const NodeId& node, bool outgoing) {
-  return peers_
-      .emplace(
-          node,
-          SwarmPeer{.outgoing = outgoing, .since = now, .rate = RateMeter(node_.tuning().rates)})
-      .first->second;
+const SwarmPeer& PeerSet::add(TimePoint now, const NodeId& node, bool outgoing, SessionId session) {
+  SwarmPeer peer{.node = node,
+                 .session = session,
+                 .outgoing = outgoing,
+                 .since = now,
+                 .rate = RateMeter(node_.tuning().rates)};
+  return peers_.emplace(node, std::move(peer)).first->second;
+}
+
+void PeerSet::open_sent(TimePoint now, const NodeId& node, SessionId session) {
+  SwarmPeer& peer = peers_.at(node);
+  peer.link = SwarmPeer::Link::opening;
+  peer.session = session;
+  peer.since = now;
+}
+
+void PeerSet::set_state(TimePoint now, const NodeId& node, std::optional<std::uint64_t> size,
+                        const HaveMap& have) {
+  uncount(node);
+  SwarmPeer& peer = peers_.at(node);
+  peer.link = SwarmPeer::Link::ready;
+  peer.since = now;
+  peer.size = size;
+  peer.all = have.all;
+  peer.have = have.chunks;
+  peer.unprovable = {};  // it may have new proofs
+  peer.banned = bans_.is_banned(now, node);
+}
+
+void PeerSet::mark_banned(const NodeId& node) {
+  SwarmPeer& peer = peers_.at(node);
+  peer.banned = true;
+  peer.outgoing = false;
 }
 
 void PeerSet::count(SwarmPeer& peer) {
@@ -31,7 +58,8 @@ void PeerSet::count(SwarmPeer& peer) {
   peer.counted = true;
 }
 
-void PeerSet::uncount(SwarmPeer& peer) {
+void PeerSet::uncount(const NodeId& node) {
+  SwarmPeer& peer = peers_.at(node);
   if (!peer.counted) return;
   if (peer.all) {
     availability_.remove_complete();
@@ -50,19 +78,65 @@ void PeerSet::recount() {
   }
 }
 
-bool PeerSet::add_chunk(SwarmPeer& peer, ChunkIndex chunk) {
+bool PeerSet::add_chunk(const NodeId& node, ChunkIndex chunk) {
+  SwarmPeer& peer = peers_.at(node);
   if (!peer.have.set(to_value(chunk))) return false;
   peer.unprovable.reset(to_value(chunk));
   availability_.add(chunk);
   return true;
 }
 
-void PeerSet::remove_chunk(SwarmPeer& peer, ChunkIndex chunk) {
-  if (peer.all) {
+void PeerSet::chunk_rejected(const NodeId& node, ChunkIndex chunk, RejectReason reason) {
+  work_.wake_peer(node);
+  SwarmPeer& peer = peers_.at(node);
+  if (!peer.counted) return;
+  if (peer.all || reason == RejectReason::no_proof) {
     peer.unprovable.set(to_value(chunk));
   } else if (peer.have.reset(to_value(chunk))) {
     availability_.remove(chunk);
   }
+}
+
+void PeerSet::mark_unprovable(SessionId session, const NodeId& node, ChunkIndex chunk) {
+  SwarmPeer* peer = find_in(peers_, node);
+  if (peer != nullptr && peer->speaks_on(session) && peer->counted)
+    peer->unprovable.set(to_value(chunk));
+}
+
+SwarmPeer* PeerSet::record_response(SessionId session, const NodeId& node) {
+  SwarmPeer* peer = find_in(peers_, node);
+  if (peer == nullptr || !peer->speaks_on(session)) return nullptr;
+  peer->timeouts = 0;
+  work_.wake_peer(node);
+  return peer;
+}
+
+void PeerSet::delivered(TimePoint now, SessionId session, const NodeId& node, std::uint64_t bytes,
+                        TimePoint since) {
+  SwarmPeer* peer = record_response(session, node);
+  if (peer == nullptr) return;
+  peer->rate.add(bytes, now - std::max(since, peer->last_chunk));
+  peer->last_chunk = now;
+}
+
+void PeerSet::mark_busy(const NodeId& node, TimePoint until) {
+  peers_.at(node).busy_until = until;
+  work_.wake_all_peers();
+}
+
+void PeerSet::mark_late(SessionId session, TimePoint until) {
+  for (auto& [node, peer] : peers_) {
+    if (peer.session == session) peer.late_until = until;
+  }
+}
+
+std::vector<SessionId> PeerSet::list_adopted() {
+  std::vector<SessionId> waiting;
+  for (auto& [node, peer] : peers_) {
+    if (peer.counted && !peer.all) peer.unprovable = Bitfield(blob_.layout().chunk_count());
+    if (std::exchange(peer.awaits_list, false)) waiting.push_back(peer.session);
+  }
+  return waiting;
 }
 
 void PeerSet::broadcast_state() {
@@ -72,11 +146,9 @@ void PeerSet::broadcast_state() {
   }
 }
 
-SwarmPeer* PeerSet::on_session(SessionId session, const NodeId& node) {
-  SwarmPeer* peer = find(node);
-  const bool matches =
-      peer != nullptr && peer->link != SwarmPeer::Link::dialing && peer->session == session;
-  return matches ? peer : nullptr;
+const SwarmPeer* PeerSet::on_session(SessionId session, const NodeId& node) const {
+  const SwarmPeer* peer = find(node);
+  return peer != nullptr && peer->speaks_on(session) ? peer : nullptr;
 }
 
 std::vector<SessionId> PeerSet::sessions() const {

@@ -4,20 +4,15 @@
 #include "base/ids.hpp"
 #include "base/time.hpp"
 #include "transfer/origin/fetch_table.hpp"
-#include "transfer/output_queue.hpp"
 #include "transfer/peers/candidate_set.hpp"
 #include "transfer/peers/have_batcher.hpp"
-#include "transfer/peers/peer_connector.hpp"
 #include "transfer/peers/peer_set.hpp"
 #include "transfer/pull/chunk_assembler.hpp"
 #include "transfer/relay/relay_table.hpp"
 #include "transfer/relay/relay_timer.hpp"
 #include "transfer/swarm/blob_state.hpp"
-#include "transfer/swarm/local_node.hpp"
 #include "transfer/swarm/pending_work.hpp"
 #include "transfer/swarm/transfer_progress.hpp"
-#include "transfer/verify/chunk_verifier.hpp"
-#include "transfer/verify/peer_bans.hpp"
 
 #include <cstdint>
 #include <optional>
@@ -26,34 +21,27 @@
 namespace waggle::transfer {
 
 /// A peer's state may be the first news of the blob's size. The caller therefore takes the size
-/// between on_open() or on_state() and count().
+/// between replace_state() or on_state() and count().
 class PeerTracker {
  public:
-  PeerTracker(const LocalNode& node, const BlobState& blob, PendingWork& work,
-              CandidateSet& candidates, PeerSet& peers, FetchTable& fetches,
-              ChunkAssembler& assembler, TransferProgress& progress, const RelayTable& relays,
-              const ChunkVerifier& verifier, RelayTimer& timer, HaveBatcher& haves,
-              PeerConnector& connector, const PeerBans& bans, OutputQueue& out);
+  PeerTracker(const BlobState& blob, PendingWork& work, CandidateSet& candidates, PeerSet& peers,
+              FetchTable& fetches, ChunkAssembler& assembler, TransferProgress& progress,
+              const RelayTable& relays, RelayTimer& timer, HaveBatcher& haves);
 
-  /// Answers with this node's STATE. Returns the peer, or nullptr if it was rejected.
-  [[nodiscard]] SwarmPeer* on_open(TimePoint now, SessionId session, const NodeId& node,
-                                   const OpenMessage& message);
+  /// Takes the state from an OPEN or a STATE. Leaves the peer ready and uncounted.
+  void replace_state(TimePoint now, const SwarmPeer& peer, const std::optional<std::uint64_t>& size,
+                     const HaveMap& have);
   /// Returns the peer, or nullptr if the swarm is not open on this session.
-  [[nodiscard]] SwarmPeer* on_state(TimePoint now, SessionId session, const NodeId& node,
-                                    const StateMessage& message);
+  [[nodiscard]] const SwarmPeer* on_state(TimePoint now, SessionId session, const NodeId& node,
+                                          const StateMessage& message);
   /// Makes the chunks of the peer's new state available, and notes which are expected by relay.
-  void count(TimePoint now, const NodeId& node, SwarmPeer& peer);
+  void count(TimePoint now, const SwarmPeer& peer);
   void on_have(TimePoint now, SessionId session, const NodeId& node,
                std::span<const ChunkIndex> chunks);
   /// Acts as if the node had sent a HAVE for the chunk, if it is a peer.
   void assume_has(TimePoint now, const NodeId& node, ChunkIndex chunk);
 
  private:
-  /// Leaves the peer ready and uncounted.
-  void replace_state(TimePoint now, const NodeId& node, SwarmPeer& peer,
-                     const std::optional<std::uint64_t>& size, const HaveMap& have);
-
-  const LocalNode& node_;
   const BlobState& blob_;
   PendingWork& work_;
   CandidateSet& candidates_;
@@ -62,12 +50,8 @@ class PeerTracker {
   ChunkAssembler& assembler_;
   TransferProgress& progress_;
   const RelayTable& relays_;
-  const ChunkVerifier& verifier_;
   RelayTimer& timer_;
   HaveBatcher& haves_;
-  PeerConnector& connector_;
-  const PeerBans& bans_;
-  OutputQueue& out_;
 };
 
 }  // namespace waggle::transfer

@@ -24,25 +24,24 @@ BlockGatherer::BlockGatherer(const LocalNode& node, const BlobState& blob, const
       relays_(relays),
       timer_(timer),
       sources_(sources),
-      blocks_(blocks),
-      tuning_(node.tuning().pulls) {}
+      blocks_(blocks) {}
 
-bool BlockGatherer::gather(TimePoint now, const NodeId& node, SwarmPeer& peer) {
+bool BlockGatherer::gather(TimePoint now, const SwarmPeer& peer) {
   const bool is_link_full = timer_.saw_stripe_within(now, timer_.beat() / 2);
   // While many nodes pull a blob that nobody holds yet, every peer's uplink is full.
   const bool are_uplinks_full = !candidates_.has_holders() && !readers_.has_lazy();
   if (!is_link_full && !are_uplinks_full) return false;
-  return request_block(now, node, peer) && is_link_full && readers_.has_waited(now, timer_.beat());
+  return request_block(now, peer) && is_link_full && readers_.has_waited(now, timer_.beat());
 }
 
-bool BlockGatherer::request_block(TimePoint now, const NodeId& node, SwarmPeer& peer) {
+bool BlockGatherer::request_block(TimePoint now, const SwarmPeer& peer) {
   if (!node_.is_cluster_large() || !blob_.may_relay() || !relays_.failures().empty()) return false;
-  if (blob_.layout().chunk_bytes() < tuning_.gathered_chunk_bytes_min) return false;
+  if (blob_.layout().chunk_bytes() < tuning().gathered_chunk_bytes_min) return false;
   for (const auto& [id, reader] : readers_.all()) {
     const auto next = readers_.next_chunk(reader);
     if (!next) continue;
     const ChunkIndex chunk = *next;
-    const bool is_lagging = assembler_.is_lagging(now, chunk, tuning_.lagging_after);
+    const bool is_lagging = assembler_.is_lagging(now, chunk, tuning().lagging_after);
     const RelayedChunk* arriving = find_in(relays_.arriving(), chunk);
     if (arriving != nullptr) {
       // An overdue one got a few stripes long ago, when this node began to want the blob.
@@ -51,12 +50,12 @@ bool BlockGatherer::request_block(TimePoint now, const NodeId& node, SwarmPeer& 
     } else if (!assembler_.is_unassigned(chunk) && !is_lagging) {
       continue;
     }
-    if (!sources_.may_request(now, node, peer, chunk)) continue;
+    if (!sources_.may_request(now, peer, chunk)) continue;
     if (!peers_.availability().is_spreading(chunk)) return false;
     if (is_lagging) assembler_.cancel_all_sources(chunk);
     for (std::size_t block = 0; block < stripe_count(blob_.layout(), chunk); ++block) {
       if (arriving != nullptr && relays_.download(chunk)->received.test(block)) continue;
-      if (blocks_.is_requested(chunk, block, now - tuning_.block_hedged_after)) continue;
+      if (blocks_.is_requested(chunk, block, now - tuning().block_hedged_after)) continue;
       if (!blocks_.request(now, peer, chunk, block)) return false;
       RelayedChunk& relayed = relays_.arriving().at(chunk);
       if (!std::exchange(relayed.is_gathered, true)) relayed.touched = now;

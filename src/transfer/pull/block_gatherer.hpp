@@ -29,11 +29,12 @@ class BlockGatherer {
 
   /// Requests a block of an awaited chunk from the peer if gathering is called for. Returns true if
   /// the peer is not to be asked for whole chunks.
-  bool gather(TimePoint now, const NodeId& node, SwarmPeer& peer);
+  bool gather(TimePoint now, const SwarmPeer& peer);
 
  private:
   /// Returns false if the awaited chunk has to be requested whole.
-  bool request_block(TimePoint now, const NodeId& node, SwarmPeer& peer);
+  bool request_block(TimePoint now, const SwarmPeer& peer);
+  [[nodiscard]] const SwarmTuning::Pulls& tuning() const { return node_.tuning().pulls; }
 
   const LocalNode& node_;
   const BlobState& blob_;
@@ -45,7 +46,6 @@ class BlockGatherer {
   const RelayTimer& timer_;
   const ChunkSources& sources_;
   BlockRequests& blocks_;
-  const SwarmTuning::Pulls& tuning_;
 };
 
 }  // namespace waggle::transfer

@@ -9,12 +9,11 @@
 
 namespace waggle::transfer {
 
-BlockRequests::BlockRequests(const BlobState& blob, PendingWork& work, PeerSet& peers,
+BlockRequests::BlockRequests(const BlobState& blob, PeerSet& peers,
                              const TransferProgress& progress, RelayTable& relays,
                              MidstateList& list, OutputQueue& out,
                              const SwarmTuning::Seeding& tuning)
     : blob_(blob),
-      work_(work),
       peers_(peers),
       progress_(progress),
       relays_(relays),
@@ -32,7 +31,8 @@ bool BlockRequests::is_requested(ChunkIndex chunk, std::size_t block, TimePoint 
   });
 }
 
-bool BlockRequests::request(TimePoint now, SwarmPeer& peer, ChunkIndex chunk, std::size_t block) {
+bool BlockRequests::request(TimePoint now, const SwarmPeer& peer, ChunkIndex chunk,
+                            std::size_t block) {
   const Session& session = *out_.sessions().find(peer.session);
   const std::uint32_t step = out_.sessions().relay_frame_bytes();
   if (session.asked_blocks + block_bytes / step > limits::requests_per_peer_max) return false;
@@ -59,13 +59,8 @@ bool BlockRequests::frame_received(TimePoint now, SessionId session, const Block
   const TimePoint since = request->since;
   out_.free_request_slots(session, 1);
   if (--request->waiting == 0) requests_.erase(request);
-  const Session* sender = out_.sessions().find(session);
-  if (SwarmPeer* peer = sender == nullptr ? nullptr : peers_.on_session(session, sender->peer)) {
-    peer->rate.add(frame.length, now - std::max(since, peer->last_chunk));
-    peer->last_chunk = now;
-    peer->timeouts = 0;
-    work_.wake_peer(sender->peer);
-  }
+  if (const Session* sender = out_.sessions().find(session))
+    peers_.delivered(now, session, sender->peer, frame.length, since);
   return true;
 }
 
@@ -81,10 +76,10 @@ std::vector<NodeId> BlockRequests::expire(TimePoint now) {
   std::vector<NodeId> unresponsive;
   for (const SessionId id : late) {
     const Session* session = out_.sessions().find(id);
-    SwarmPeer* peer = session == nullptr ? nullptr : peers_.on_session(id, session->peer);
-    if (peer == nullptr) continue;
+    if (session == nullptr || peers_.on_session(id, session->peer) == nullptr) continue;
     ++out_.stats().request_timeouts;
-    if (++peer->timeouts >= tuning_.timeouts_max) unresponsive.push_back(session->peer);
+    if (peers_.count_timeout(session->peer) >= tuning_.timeouts_max)
+      unresponsive.push_back(session->peer);
   }
   return unresponsive;
 }

@@ -8,7 +8,6 @@
 #include "transfer/peers/peer_set.hpp"
 #include "transfer/relay/relay_table.hpp"
 #include "transfer/swarm/blob_state.hpp"
-#include "transfer/swarm/pending_work.hpp"
 #include "transfer/swarm/swarm_tuning.hpp"
 #include "transfer/swarm/transfer_progress.hpp"
 #include "transfer/verify/midstate_list.hpp"
@@ -23,16 +22,16 @@ namespace waggle::transfer {
 
 class BlockRequests {
  public:
-  BlockRequests(const BlobState& blob, PendingWork& work, PeerSet& peers,
-                const TransferProgress& progress, RelayTable& relays, MidstateList& list,
-                OutputQueue& out, const SwarmTuning::Seeding& tuning);
+  BlockRequests(const BlobState& blob, PeerSet& peers, const TransferProgress& progress,
+                RelayTable& relays, MidstateList& list, OutputQueue& out,
+                const SwarmTuning::Seeding& tuning);
 
   [[nodiscard]] std::size_t count(SessionId session) const;
   /// True if the block has an open request that was made at or after `since`.
   [[nodiscard]] bool is_requested(ChunkIndex chunk, std::size_t block,
                                   TimePoint since = TimePoint::min()) const;
   /// Returns false if the session has no room for the requests or the chunk cannot begin to arrive.
-  bool request(TimePoint now, SwarmPeer& peer, ChunkIndex chunk, std::size_t block);
+  bool request(TimePoint now, const SwarmPeer& peer, ChunkIndex chunk, std::size_t block);
   /// Counts a frame. Returns false if it belongs to none of these requests.
   bool frame_received(TimePoint now, SessionId session, const BlockFrame& frame);
   /// Forgets the requests that have timed out. Returns the peers that have done so too often.
@@ -53,7 +52,6 @@ class BlockRequests {
   void forget_if(const std::function<bool(const Request&)>& matches);
 
   const BlobState& blob_;
-  PendingWork& work_;
   PeerSet& peers_;
   const TransferProgress& progress_;
   RelayTable& relays_;

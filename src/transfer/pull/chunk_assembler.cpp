@@ -15,6 +15,7 @@ Download& ChunkAssembler::start(TimePoint now, SessionId source, const NodeId& n
   const auto size = static_cast<std::uint32_t>(blob_.layout().chunk_size(chunk));
   downloads_.start(source, node, chunk, size, now, deadline);
   buffered_bytes_ += size;
+  if (!unassigned_.reset(to_value(chunk)) && source != relay_source) ++out_.stats().hedges_peer;
   return *downloads_.find(source, chunk);
 }
 
@@ -26,6 +27,7 @@ Download ChunkAssembler::take(SessionId source, ChunkIndex chunk) {
 }
 
 void ChunkAssembler::make_late(SessionId source, ChunkIndex chunk) {
+  ++out_.stats().request_timeouts;
   out_.free_request_slots(source, downloads_.make_late(source, chunk));
   refresh(chunk);
 }
@@ -61,6 +63,36 @@ void ChunkAssembler::drop_all() {
     const auto [source, chunk] = downloads_.all().begin()->first;
     drop(source, chunk);
   }
+}
+
+bool ChunkAssembler::send_requests(TimePoint now, SessionId session, bool crec_wanted) {
+  const Session& entry = *out_.sessions().find(session);
+  while (entry.asked_blocks < limits::requests_per_peer_max) {
+    const auto block = downloads_.next_request(session);
+    if (!block) return true;
+    out_.send_request(now, session,
+                      {blob_.tag(), block->chunk, block->offset, block->length, crec_wanted});
+  }
+  return false;
+}
+
+Downloads::Block ChunkAssembler::receive_block(SessionId session, const BlockFrame& frame,
+                                               const Download& download) {
+  const bool was_active = download.state == Download::State::active;
+  const auto result = downloads_.block(session, frame.chunk, frame.offset, frame.length);
+  if (result == Downloads::Block::unwanted) {
+    ++out_.stats().duplicate_blocks;
+  } else if (was_active) {
+    out_.free_request_slots(session, 1);
+  }
+  return result;
+}
+
+bool ChunkAssembler::awaits_batch(SessionId session) const {
+  const Session* entry = out_.sessions().find(session);
+  WAGGLE_ASSERT(entry != nullptr);
+  return entry->asked_blocks > limits::requests_per_peer_max / 4 * 3 &&
+         downloads_.active_of(session) > 0;
 }
 
 void ChunkAssembler::refresh(ChunkIndex chunk) {

@@ -24,12 +24,12 @@ class ChunkAssembler {
   ChunkAssembler(const BlobState& blob, const FetchTable& fetches, PendingWork& work,
                  OutputQueue& out, std::uint64_t& buffered_bytes);
 
-  /// Starts a download of the chunk from a session or from relay_source.
+  /// Starts a download of the chunk from a session or from relay_source, and marks it as assigned.
   Download& start(TimePoint now, SessionId source, const NodeId& node, ChunkIndex chunk,
                   TimePoint deadline);
   /// Removes a download whose buffer the driver has taken, so no DropBuffer follows.
   Download take(SessionId source, ChunkIndex chunk);
-  /// Gives up on an active download. Blocks that still arrive are accepted.
+  /// An active download has timed out. Blocks that still arrive are accepted.
   void make_late(SessionId source, ChunkIndex chunk);
   /// Discards the download and its buffer, if there is one.
   void drop(SessionId source, ChunkIndex chunk);
@@ -39,10 +39,11 @@ class ChunkAssembler {
   /// Keeps the chunks that the driver is already hashing, because all their bytes are here.
   void drop_session(SessionId session);
   void drop_all();
-  /// See Downloads::next_request.
-  [[nodiscard]] std::optional<BlockRequest> next_request(SessionId session) {
-    return downloads_.next_request(session);
-  }
+  /// Requests blocks of the session's downloads. Returns true if request slots are left over.
+  bool send_requests(TimePoint now, SessionId session, bool crec_wanted);
+  /// Like add_block(), for a requested block of `download`. Frees its request slot.
+  Downloads::Block receive_block(SessionId session, const BlockFrame& frame,
+                                 const Download& download);
   /// See Downloads::block.
   Downloads::Block add_block(SessionId source, ChunkIndex chunk, std::uint32_t offset,
                              std::uint32_t length) {
@@ -78,6 +79,10 @@ class ChunkAssembler {
   /// True if one peer alone is asked for the chunk and has sent less than half of it in `patience`.
   /// Flows share a full link unevenly.
   [[nodiscard]] bool is_lagging(TimePoint now, ChunkIndex chunk, Duration patience) const;
+  /// True if the session's free slots are too few for a batch of requests, which costs both ends
+  /// fewer packets and wake-ups. They also let a blob with nothing under way there make a start.
+  [[nodiscard]] bool awaits_batch(SessionId session) const;
+
   void check_invariants() const;
 
  private:

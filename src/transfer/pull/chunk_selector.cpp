@@ -48,12 +48,9 @@ bool ChunkSelector::has_room(TimePoint now, const SwarmPeer& peer) const {
          assembler_.node_buffered_bytes() + chunk_bytes <= limits::download_buffer_bytes_max;
 }
 
-std::optional<ChunkIndex> ChunkSelector::pick(TimePoint now, const NodeId& node,
-                                              const SwarmPeer& peer) {
-  if (is_transient(blob_.key())) return pick_in_order(now, node, peer);
-  const auto allowed = [&](ChunkIndex chunk) {
-    return sources_.may_request(now, node, peer, chunk);
-  };
+std::optional<ChunkIndex> ChunkSelector::pick(TimePoint now, const SwarmPeer& peer) {
+  if (is_transient(blob_.key())) return pick_in_order(now, peer);
+  const auto allowed = [&](ChunkIndex chunk) { return sources_.may_request(now, peer, chunk); };
   const ChunkPicker& picker = readers_.picker();
   std::optional<ChunkIndex> chunk;
   const bool is_scarce = peer.all && peers_.are_seeders_scarce();
@@ -64,33 +61,31 @@ std::optional<ChunkIndex> ChunkSelector::pick(TimePoint now, const NodeId& node,
   if (!chunk && !(is_scarce && assembler_.downloads().active_of(peer.session) > 0)) {
     chunk = picker.pick(assembler_.unassigned(), allowed, peers_.availability(), prng_);
   }
-  return chunk ? chunk : pick_endgame(now, node, peer);
+  return chunk ? chunk : pick_endgame(now, peer);
 }
 
-std::optional<ChunkIndex> ChunkSelector::pick_in_order(TimePoint now, const NodeId& node,
-                                                       const SwarmPeer& peer) const {
+std::optional<ChunkIndex> ChunkSelector::pick_in_order(TimePoint now, const SwarmPeer& peer) const {
   const std::uint64_t end = readers_.lowest_offset() + transient_ahead_bytes;
   const Bitfield& unassigned = assembler_.unassigned();
   for (auto i = unassigned.find(true); i; i = unassigned.find(true, *i + 1)) {
     const ChunkIndex chunk{static_cast<std::uint32_t>(*i)};
     if (blob_.layout().chunk_offset(chunk) >= end) break;
-    if (sources_.may_request(now, node, peer, chunk)) return chunk;
+    if (sources_.may_request(now, peer, chunk)) return chunk;
   }
   return std::nullopt;
 }
 
-std::optional<ChunkIndex> ChunkSelector::pick_pull_only(TimePoint now, const NodeId& node,
+std::optional<ChunkIndex> ChunkSelector::pick_pull_only(TimePoint now,
                                                         const SwarmPeer& peer) const {
   for (const auto& [chunk, failures] : relays_.failures()) {
     if (relays_.is_pull_only(chunk) && !peers_.availability().is_spreading(chunk) &&
-        assembler_.is_unassigned(chunk) && sources_.may_request(now, node, peer, chunk))
+        assembler_.is_unassigned(chunk) && sources_.may_request(now, peer, chunk))
       return chunk;
   }
   return std::nullopt;
 }
 
-std::optional<ChunkIndex> ChunkSelector::pick_endgame(TimePoint now, const NodeId& node,
-                                                      const SwarmPeer& peer) const {
+std::optional<ChunkIndex> ChunkSelector::pick_endgame(TimePoint now, const SwarmPeer& peer) const {
   const Bitfield& have = blob_.have();
   if (have.size() - have.count() > tuning_.endgame_chunks_max || !assembler_.unassigned().none())
     return std::nullopt;
@@ -99,7 +94,7 @@ std::optional<ChunkIndex> ChunkSelector::pick_endgame(TimePoint now, const NodeI
       std::max(tuning_.endgame_wait_min, 2 * peer.rate.expected(blob_.layout().chunk_bytes()));
   for (auto i = have.find(false); i; i = have.find(false, *i + 1)) {
     const ChunkIndex chunk{static_cast<std::uint32_t>(*i)};
-    if (!sources_.may_request(now, node, peer, chunk)) continue;
+    if (!sources_.may_request(now, peer, chunk)) continue;
     if (relays_.arriving().contains(chunk)) continue;  // its gaps are repaired block by block
     if (downloads.live_sources_of(chunk) + (fetches_.covers(to_value(chunk)) ? 1 : 0) > 1) continue;
     TimePoint since = now;

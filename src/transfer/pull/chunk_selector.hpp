@@ -30,20 +30,17 @@ class ChunkSelector {
   void begin(TimePoint now);
   /// True if the peer's pipeline and the buffers have room for another chunk.
   [[nodiscard]] bool has_room(TimePoint now, const SwarmPeer& peer) const;
-  [[nodiscard]] std::optional<ChunkIndex> pick(TimePoint now, const NodeId& node,
-                                               const SwarmPeer& peer);
+  [[nodiscard]] std::optional<ChunkIndex> pick(TimePoint now, const SwarmPeer& peer);
   /// A chunk that failed as stripes and that only seeders have. It is requested whole, so that one
   /// sender answers for it.
-  [[nodiscard]] std::optional<ChunkIndex> pick_pull_only(TimePoint now, const NodeId& node,
+  [[nodiscard]] std::optional<ChunkIndex> pick_pull_only(TimePoint now,
                                                          const SwarmPeer& peer) const;
 
  private:
   /// For a transient swarm.
-  [[nodiscard]] std::optional<ChunkIndex> pick_in_order(TimePoint now, const NodeId& node,
-                                                        const SwarmPeer& peer) const;
+  [[nodiscard]] std::optional<ChunkIndex> pick_in_order(TimePoint now, const SwarmPeer& peer) const;
   /// Once all chunks are assigned: a chunk whose only source, a peer or the own fetch, is slow.
-  [[nodiscard]] std::optional<ChunkIndex> pick_endgame(TimePoint now, const NodeId& node,
-                                                       const SwarmPeer& peer) const;
+  [[nodiscard]] std::optional<ChunkIndex> pick_endgame(TimePoint now, const SwarmPeer& peer) const;
 
   const BlobState& blob_;
   const ReaderSet& readers_;

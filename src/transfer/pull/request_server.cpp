@@ -24,8 +24,7 @@ RequestServer::RequestServer(const LocalNode& node, const BlobState& blob,
       prover_(prover),
       verifier_(verifier),
       bans_(bans),
-      out_(out),
-      tuning_(node.tuning().serving) {}
+      out_(out) {}
 
 void RequestServer::on_request(TimePoint now, SessionId session, const NodeId& node,
                                const RequestMessage& message) {
@@ -59,10 +58,9 @@ void RequestServer::on_request(TimePoint now, SessionId session, const NodeId& n
 }
 
 void RequestServer::on_get_midstates(SessionId session, const NodeId& node) {
-  SwarmPeer* peer = peers_.on_session(session, node);
-  if (peer == nullptr) return;
+  if (peers_.on_session(session, node) == nullptr) return;
   const auto& list = list_.current();
-  peer->awaits_list = !blob_.is_proven() && !list;
+  peers_.set_awaits_list(node, !blob_.is_proven() && !list);
   const ListTarget target{.session = session, .tag = blob_.tag(), .size = blob_.size().value_or(0)};
   if (blob_.is_proven()) {
     send_own_list(out_, node_, target, blob_.key().digest, prover_.running().midstates());
@@ -80,10 +78,10 @@ bool RequestServer::is_busy_fetching(TimePoint now, ChunkIndex chunk, const Node
   if (!fetches_.is_fetching()) return false;
   // A banned node counts as slow too, but would turn to the origin.
   const bool is_slow = candidates_.is_slow(hop_name(asker)) && !bans_.is_banned(now, asker);
-  if (is_slow && blob_.may_relay() && candidates_.row().size() > tuning_.other_sources_min)
+  if (is_slow && blob_.may_relay() && candidates_.row().size() > tuning().other_sources_min)
     return true;
-  return peers_.availability().count(chunk) >= tuning_.other_sources_min &&
-         out_.sessions().has_relay_backlog(now, tuning_.backlog_max);
+  return peers_.availability().count(chunk) >= tuning().other_sources_min &&
+         out_.sessions().has_relay_backlog(now, tuning().backlog_max);
 }
 
 }  // namespace waggle::transfer

@@ -31,6 +31,7 @@ class RequestServer {
 
  private:
   [[nodiscard]] bool is_busy_fetching(TimePoint now, ChunkIndex chunk, const NodeId& asker) const;
+  [[nodiscard]] const SwarmTuning::Serving& tuning() const { return node_.tuning().serving; }
 
   const LocalNode& node_;
   const BlobState& blob_;
@@ -42,7 +43,6 @@ class RequestServer {
   ChunkVerifier& verifier_;
   const PeerBans& bans_;
   OutputQueue& out_;
-  const SwarmTuning::Serving& tuning_;
 };
 
 }  // namespace waggle::transfer

@@ -4,21 +4,17 @@
 
 #include "base/ids.hpp"
 #include "base/time.hpp"
-#include "transfer/output_queue.hpp"
 #include "transfer/peers/peer_connector.hpp"
 #include "transfer/peers/peer_set.hpp"
 #include "transfer/pull/block_requests.hpp"
 #include "transfer/pull/chunk_assembler.hpp"
 #include "transfer/relay/relay_table.hpp"
-#include "transfer/relay/stripe_receiver.hpp"
 #include "transfer/swarm/blob_state.hpp"
 #include "transfer/swarm/local_node.hpp"
-#include "transfer/swarm/pending_work.hpp"
 #include "transfer/swarm/swarm_tuning.hpp"
 #include "transfer/swarm/transfer_progress.hpp"
 #include "transfer/verify/chunk_verifier.hpp"
 #include "transfer/verify/midstate_list.hpp"
-#include "transfer/verify/peer_bans.hpp"
 
 #include <optional>
 
@@ -26,15 +22,14 @@ namespace waggle::transfer {
 
 class ResponseHandler {
  public:
-  ResponseHandler(const LocalNode& node, const BlobState& blob, PendingWork& work, PeerSet& peers,
+  ResponseHandler(const LocalNode& node, const BlobState& blob, PeerSet& peers,
                   ChunkAssembler& assembler, TransferProgress& progress, RelayTable& relays,
-                  MidstateList& list, ChunkVerifier& verifier, StripeReceiver& stripes,
-                  BlockRequests& blocks, PeerConnector& connector, const PeerBans& bans,
-                  OutputQueue& out);
+                  MidstateList& list, ChunkVerifier& verifier, BlockRequests& blocks,
+                  PeerConnector& connector);
 
-  /// See Exchange::block_received.
-  [[nodiscard]] std::optional<BlockBuffer> on_frame(TimePoint now, SessionId session,
-                                                    const BlockFrame& frame);
+  /// A block of a chunk that was requested whole. Returns where its bytes belong, if anywhere.
+  [[nodiscard]] std::optional<BlockBuffer> on_block(TimePoint now, SessionId session,
+                                                    const BlockFrame& frame, Download& download);
   /// An attestation that precedes requested blocks. @pre it states the blob's size
   void on_crec(TimePoint now, SessionId session, const NodeId& node, const CrecMessage& message);
   void on_vouch(SessionId session, const VouchMessage& message);
@@ -47,26 +42,18 @@ class ResponseHandler {
   void expire(TimePoint now);
 
  private:
-  /// A block of a chunk that was requested whole.
-  std::optional<BlockBuffer> on_block(TimePoint now, SessionId session, const BlockFrame& frame,
-                                      Download& download);
-  void mark_unprovable(SessionId session, const NodeId& node, ChunkIndex chunk);
+  [[nodiscard]] const SwarmTuning::Downloads& tuning() const { return node_.tuning().downloads; }
 
   const LocalNode& node_;
   const BlobState& blob_;
-  PendingWork& work_;
   PeerSet& peers_;
   ChunkAssembler& assembler_;
   TransferProgress& progress_;
   RelayTable& relays_;
   MidstateList& list_;
   ChunkVerifier& verifier_;
-  StripeReceiver& stripes_;
   BlockRequests& blocks_;
   PeerConnector& connector_;
-  const PeerBans& bans_;
-  OutputQueue& out_;
-  const SwarmTuning::Downloads& tuning_;
 };
 
 }  // namespace waggle::transfer

@@ -6,6 +6,7 @@
 #include "transfer/map_helpers.hpp"
 #include "transfer/relay/relay.hpp"
 #include "transfer/relay/stripe_layout.hpp"
+#include "transfer/swarm/transient.hpp"
 
 #include <algorithm>
 #include <cstdint>
@@ -13,51 +14,47 @@
 namespace waggle::transfer {
 
 SeedStriper::SeedStriper(const LocalNode& node, const BlobState& blob, const ReaderSet& readers,
-                         const CandidateSet& candidates, const PeerSet& peers,
-                         ChunkAssembler& assembler, const TransferProgress& progress,
-                         const RelayTable& relays, const RelayTimer& timer, SeedingPolicy& seeding,
-                         BlockRequests& blocks, Prng& prng)
+                         const PeerSet& peers, ChunkAssembler& assembler,
+                         const TransferProgress& progress, const RelayTable& relays,
+                         SeedingPolicy& seeding, BlockRequests& blocks, Prng& prng)
     : node_(node),
       blob_(blob),
       readers_(readers),
-      candidates_(candidates),
       peers_(peers),
       assembler_(assembler),
       progress_(progress),
       relays_(relays),
-      timer_(timer),
       seeding_(seeding),
       blocks_(blocks),
-      prng_(prng),
-      tuning_(node.tuning().seeding) {}
+      prng_(prng) {}
 
-bool SeedStriper::request_share(TimePoint now, SwarmPeer& seeder) {
+bool SeedStriper::request_share(TimePoint now, const SwarmPeer& seeder) {
   cancel_whole_chunks(seeder);
   // The blocks that the first chunks need do not wait for the random one.
   const bool is_random_pending = random_block_at_ &&
-                                 now - *random_block_at_ >= tuning_.rotation_known_after &&
+                                 now - *random_block_at_ >= tuning().rotation_known_after &&
                                  blob_.have().none();
   // The depth goes by the rate of all shares together. A node whose own share comes slowly would
   // otherwise ask for less than the others, and stay slow.
   const Duration round = progress_.time_for(seeding_.taker_count() * block_bytes);
   const Duration each = round > Duration() ? round : seeder.rate.expected(block_bytes);
   const std::size_t depth =
-      1 + (each > Duration() ? static_cast<std::size_t>(tuning_.request_ahead / each) : 0);
+      1 + (each > Duration() ? static_cast<std::size_t>(tuning().request_ahead / each) : 0);
   if (blocks_.count(seeder.session) >= depth + (is_random_pending ? 1 : 0)) return false;
   const auto next = next_block(now, seeder);
   return next && blocks_.request(now, seeder, next->first, next->second);
 }
 
-bool SeedStriper::request_random_block(TimePoint now, SwarmPeer& seeder) {
+bool SeedStriper::request_random_block(TimePoint now, const SwarmPeer& seeder) {
   const BlobLayout& layout = blob_.layout();
-  if (random_block_at_ || !blob_.may_relay() ||
-      layout.chunk_count() < tuning_.random_start_chunks_min)
+  if (random_block_at_ || is_transient(blob_.key()) || !blob_.may_relay() ||
+      layout.chunk_count() < tuning().random_start_chunks_min)
     return false;
   if (node_.is_cluster_large()) return false;  // there the node waits for the news instead
   if (!blob_.have().none() || !assembler_.downloads().empty()) return false;
   random_block_at_ = now;
   const std::uint64_t at =
-      (tuning_.random_start_offset + prng_.below(tuning_.random_start_bytes)) % layout.size();
+      (tuning().random_start_offset + prng_.below(tuning().random_start_bytes)) % layout.size();
   return blocks_.request(now, seeder, layout.chunk_at(at), at % layout.chunk_bytes() / block_bytes);
 }
 
@@ -85,8 +82,8 @@ std::optional<std::pair<ChunkIndex, std::size_t>> SeedStriper::next_block(TimePo
                                                                           const SwarmPeer& seeder) {
   const BlobLayout& layout = blob_.layout();
   const std::size_t takers = seeding_.taker_count();
-  const std::size_t rank = candidates_.row().rank();
-  const Duration step = std::max(tuning_.takeover_step, timer_.grace(now));
+  const std::size_t rank = seeding_.rank();
+  const Duration step = seeding_.takeover_step(now);
   const bool is_quiet = seeding_.is_quiet(now);
   std::optional<std::pair<ChunkIndex, std::size_t>> found;
   std::size_t found_place = SIZE_MAX;

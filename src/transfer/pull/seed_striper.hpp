@@ -5,13 +5,11 @@
 #include "base/ids.hpp"
 #include "base/prng.hpp"
 #include "base/time.hpp"
-#include "transfer/peers/candidate_set.hpp"
 #include "transfer/peers/peer_set.hpp"
 #include "transfer/pull/block_requests.hpp"
 #include "transfer/pull/chunk_assembler.hpp"
 #include "transfer/pull/seeding_policy.hpp"
 #include "transfer/relay/relay_table.hpp"
-#include "transfer/relay/relay_timer.hpp"
 #include "transfer/swarm/blob_state.hpp"
 #include "transfer/swarm/local_node.hpp"
 #include "transfer/swarm/reader_set.hpp"
@@ -27,15 +25,14 @@ namespace waggle::transfer {
 class SeedStriper {
  public:
   SeedStriper(const LocalNode& node, const BlobState& blob, const ReaderSet& readers,
-              const CandidateSet& candidates, const PeerSet& peers, ChunkAssembler& assembler,
-              const TransferProgress& progress, const RelayTable& relays, const RelayTimer& timer,
-              SeedingPolicy& seeding, BlockRequests& blocks, Prng& prng);
+              const PeerSet& peers, ChunkAssembler& assembler, const TransferProgress& progress,
+              const RelayTable& relays, SeedingPolicy& seeding, BlockRequests& blocks, Prng& prng);
 
   /// Requests the next block from the seeder. Returns false if none is due.
-  bool request_share(TimePoint now, SwarmPeer& seeder);
+  bool request_share(TimePoint now, const SwarmPeer& seeder);
   /// Starts a large blob with one random block, while the other wanters are still unknown. If all
   /// nodes began with the same block, the seeder would send it to each. Returns true if it did.
-  bool request_random_block(TimePoint now, SwarmPeer& seeder);
+  bool request_random_block(TimePoint now, const SwarmPeer& seeder);
   [[nodiscard]] bool has_requests(const SwarmPeer& peer) const {
     return blocks_.count(peer.session) > 0;
   }
@@ -48,20 +45,18 @@ class SeedStriper {
   /// should have taken; each node is next in line for different ones.
   [[nodiscard]] std::optional<std::pair<ChunkIndex, std::size_t>> next_block(
       TimePoint now, const SwarmPeer& seeder);
+  [[nodiscard]] const SwarmTuning::Seeding& tuning() const { return node_.tuning().seeding; }
 
   const LocalNode& node_;
   const BlobState& blob_;
   const ReaderSet& readers_;
-  const CandidateSet& candidates_;
   const PeerSet& peers_;
   ChunkAssembler& assembler_;
   const TransferProgress& progress_;
   const RelayTable& relays_;
-  const RelayTimer& timer_;
   SeedingPolicy& seeding_;
   BlockRequests& blocks_;
   Prng& prng_;
-  const SwarmTuning::Seeding& tuning_;
 
   std::optional<TimePoint> own_share_done_at_;  ///< no block of it has been open since
   std::optional<TimePoint> random_block_at_;

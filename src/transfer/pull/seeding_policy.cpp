@@ -37,7 +37,7 @@ bool SeedingPolicy::spares_holders(TimePoint now) {
   const bool is_early = now - blob_.began() < tuning_.takers_known_after;
   if (!candidates_.has_news()) return is_early;
   if (!is_striped()) return false;
-  return is_early || (candidates_.row().rank() >= taker_count() && !is_quiet(now));
+  return is_early || (rank() >= taker_count() && !is_quiet(now));
 }
 
 bool SeedingPolicy::is_quiet(TimePoint now) {

@@ -12,6 +12,7 @@
 #include "transfer/swarm/swarm_tuning.hpp"
 #include "transfer/verify/chunk_verifier.hpp"
 
+#include <algorithm>
 #include <cstddef>
 #include <optional>
 
@@ -30,8 +31,12 @@ class SeedingPolicy {
   /// How many nodes take shares. Hundreds of nodes do not all know each other, and a holder has no
   /// sessions for them all, so in a large cluster only the first few by id do.
   [[nodiscard]] std::size_t taker_count() const;
-  [[nodiscard]] bool takes_share() {
-    return is_striped() && candidates_.row().rank() < taker_count();
+  /// This node's place in the rotation.
+  [[nodiscard]] std::size_t rank() const { return candidates_.row().rank(); }
+  [[nodiscard]] bool takes_share() { return is_striped() && rank() < taker_count(); }
+  /// How long a share may stall before the next node in the rotation takes it.
+  [[nodiscard]] Duration takeover_step(TimePoint now) const {
+    return std::max(tuning_.takeover_step, timer_.grace(now));
   }
   /// True if this node should not ask holders: it gets the takers' stripes, and turns to a holder
   /// only when none come. Who the takers are shows a moment after all nodes have begun.

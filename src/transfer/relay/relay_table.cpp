@@ -92,7 +92,6 @@ Download& RelayTable::start_download(TimePoint now, ChunkIndex chunk) {
   relayed.touched = now;
   Download& started = assembler_.start(now, relay_source, NodeId{}, chunk, TimePoint::max());
   started.next_block = static_cast<std::uint32_t>(relayed.stripes.size());
-  assembler_.mark_assigned(chunk);
   return started;
 }
 

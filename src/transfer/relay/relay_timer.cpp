@@ -25,6 +25,23 @@ void RelayTimer::session_closed(SessionId session) {
   if (relays_.is_fed_by(session)) lag_ = Duration();
 }
 
+void RelayTimer::peer_counted(TimePoint now, const SwarmPeer& peer) {
+  const Bitfield& have = blob_.have();
+  // The fetcher of a blob that has just begun to come sends these chunks to joiners unasked.
+  if (!peer.all && peer.have.count() <= node_.tuning().peers.young_blob_chunks) {
+    for (auto i = peer.have.find(true); i; i = peer.have.find(true, *i + 1)) {
+      if (!have.test(*i)) chunk_announced(now, ChunkIndex{static_cast<std::uint32_t>(*i)});
+    }
+  }
+  // A fetcher is complete before its last stripes have left. Requests would delay them for all.
+  if (peer.all && verifier_.is_cold_pull() && are_stripes_flowing(now)) {
+    for (auto i = have.find(false); i; i = have.find(false, *i + 1)) {
+      const ChunkIndex chunk{static_cast<std::uint32_t>(*i)};
+      if (!peers_.availability().is_spreading(chunk)) chunk_announced(now, chunk);
+    }
+  }
+}
+
 void RelayTimer::chunk_finished(TimePoint now, ChunkIndex chunk) {
   const auto announced = announced_.extract(chunk);
   if (!announced || !relays_.arriving().contains(chunk)) return;

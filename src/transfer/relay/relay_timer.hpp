@@ -34,6 +34,8 @@ class RelayTimer {
   void session_closed(SessionId session);
   /// A peer has a fresh chunk that is missing here, so its stripes should be on their way.
   void chunk_announced(TimePoint now, ChunkIndex chunk) { announced_.try_emplace(chunk, now); }
+  /// Notes which chunks of the peer's new state are expected as stripes.
+  void peer_counted(TimePoint now, const SwarmPeer& peer);
   /// The chunk is here or given up. If it was arriving, its lag is measured.
   void chunk_finished(TimePoint now, ChunkIndex chunk);
   void reset() { announced_.clear(); }

@@ -35,18 +35,17 @@ void RelayTopology::dial_wanters(TimePoint now) {
   const RelayRow& row = candidates_.refresh_row();
   if (multicast_.is_usable(now)) return;  // nobody forwards anything
   for (const NodeId& node : row.others()) {
-    if (!out_.sessions().newest(node)) dial(now, node);
+    if (!out_.sessions().newest(node)) candidates_.dial_hop(now, node, tuning_.redial_after);
   }
 }
 
 bool RelayTopology::awaits_session(TimePoint now, HopName hop) {
   const NodeId* node = candidates_.resolve(hop);
   if (node == nullptr || out_.sessions().newest(*node)) return false;
-  PeerCandidate& candidate = *candidates_.find(*node);
+  const PeerCandidate& candidate = *candidates_.find(*node);
   if (candidate.holder || candidate.slow) return false;
-  if (!candidate.awaited_until) candidate.awaited_until = now + tuning_.dial_wait;
-  dial(now, *node);
-  return now < *candidate.awaited_until;
+  candidates_.dial_hop(now, *node, tuning_.redial_after);
+  return candidates_.await_session(now, *node, tuning_.dial_wait);
 }
 
 // Normally that is the first of the list. A leaf takes its place if the first has a backlog (TCP
@@ -75,7 +74,8 @@ std::optional<SessionId> RelayTopology::next_hop(TimePoint now, std::vector<HopN
     // Nobody would accept what a banned node forwards.
     if (rest.size() > 1 && bans_.is_banned(now, *node)) continue;
     const auto session = out_.sessions().newest(*node);
-    if (!session && ++dials <= tuning_.dials_per_stripe_max) dial(now, *node);
+    if (!session && ++dials <= tuning_.dials_per_stripe_max)
+      candidates_.dial_hop(now, *node, tuning_.redial_after);
     if (!session || !out_.sessions().find(*session)->takes_stripes(now)) continue;
     rest.erase(rest.begin() + static_cast<std::ptrdiff_t>(index));
     if (index > 0) std::ranges::rotate(rest, rest.begin() + 1);
@@ -189,13 +189,6 @@ void RelayTopology::move_slow_to_leaves(std::vector<HopName>& hops) const {
     if (end == inner) return;
     std::swap(hops[i], hops[--end]);
   }
-}
-
-void RelayTopology::dial(TimePoint now, const NodeId& node) {
-  PeerCandidate& candidate = *candidates_.find(node);
-  if (candidate.retry_at > now || candidate.relay_dial_at > now) return;
-  candidate.relay_dial_at = now + tuning_.redial_after;
-  out_.emit(EnsureSession{node});
 }
 
 std::vector<HopName> RelayTopology::take_late_joiners(TimePoint now, RelayStripe& stripe) {

@@ -64,7 +64,6 @@ class RelayTopology {
   std::size_t least_backlogged(const std::vector<HopName>& hops, std::size_t begin);
   /// Swaps slow hops that would forward the stripe with the last leaves.
   void move_slow_to_leaves(std::vector<HopName>& hops) const;
-  void dial(TimePoint now, const NodeId& node);
   /// Returns the wanters that the stripe was not routed to, and records them as recipients.
   [[nodiscard]] std::vector<HopName> take_late_joiners(TimePoint now, RelayStripe& stripe);
   static void add_branch(RelayStripe& stripe, std::vector<HopName> hops);

@@ -73,9 +73,7 @@ bool RepairScheduler::block_received(TimePoint now, SessionId session, RelayedCh
 
 void RepairScheduler::expire(TimePoint now, ChunkIndex chunk, RelayedChunk& relayed) {
   if (!relayed.repair || relayed.repair->deadline > now) return;
-  for (auto& [node, peer] : peers_.all()) {
-    if (peer.session == relayed.repair->session) peer.late_until = now + tuning_.late_for;
-  }
+  peers_.mark_late(relayed.repair->session, now + tuning_.late_for);
   out_.send(relayed.repair->session, CancelMessage{blob_.tag(), chunk});
   ++relayed.late_repairs;
   relays_.end_repair(relayed);
@@ -90,13 +88,12 @@ Duration RepairScheduler::timeout(const RelayedChunk& relayed) const {
 std::vector<const SwarmPeer*> RepairScheduler::find_sources(TimePoint now, ChunkIndex chunk) {
   std::vector<const SwarmPeer*> prompt, late, scarce;
   const bool is_striped = seeding_.is_striped();
-  for (auto& [node, peer] : peers_.all()) {
+  for (const auto& [node, peer] : peers_.all()) {
     if (!peer.has(chunk) || bans_.is_banned(now, node)) continue;
     if (peer.all && !list_.has_links()) list_.request(now, peer);
     const bool has_room =
         out_.sessions().find(peer.session)->asked_blocks < limits::requests_per_peer_max;
-    if (!has_room || peer.busy_until > now || !sources_.may_request(now, node, peer, chunk))
-      continue;
+    if (!has_room || peer.busy_until > now || !sources_.may_request(now, peer, chunk)) continue;
     (peer.all && is_striped ? scarce : peer.late_until <= now ? prompt : late).push_back(&peer);
   }
   if (!prompt.empty()) return prompt;

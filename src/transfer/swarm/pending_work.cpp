@@ -6,6 +6,7 @@ namespace waggle::transfer {
 std::vector<NodeId> PendingWork::take_woken_peers() {
   std::vector<NodeId> woken(woken_.begin(), woken_.end());
   woken_.clear();
+  prng_.shuffle(std::span(woken));
   return woken;
 }
 

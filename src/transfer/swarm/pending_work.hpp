@@ -3,6 +3,7 @@
 #pragma once
 
 #include "base/ids.hpp"
+#include "base/prng.hpp"
 
 #include <set>
 #include <utility>
@@ -12,6 +13,8 @@ namespace waggle::transfer {
 
 class PendingWork {
  public:
+  explicit PendingWork(Prng& prng) : prng_(prng) {}
+
   /// The peer may be able to take more requests.
   void wake_peer(const NodeId& node) { woken_.insert(node); }
   void wake_all_peers() { are_all_woken_ = true; }
@@ -26,12 +29,13 @@ class PendingWork {
   [[nodiscard]] bool has_parts() const { return has_parts_; }
   [[nodiscard]] bool take_claims_changed() { return std::exchange(have_claims_changed_, false); }
   [[nodiscard]] bool take_all_peers_woken() { return std::exchange(are_all_woken_, false); }
-  /// In ascending order.
+  /// In random order, so that the nodes do not all ask the same peer first.
   [[nodiscard]] std::vector<NodeId> take_woken_peers();
   void forget_woken_peers();
   [[nodiscard]] bool take_peers_wanted() { return std::exchange(are_peers_wanted_, false); }
 
  private:
+  Prng& prng_;
   std::set<NodeId> woken_;
   bool have_claims_changed_ = false;
   bool has_parts_ = false;

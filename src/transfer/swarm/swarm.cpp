@@ -21,6 +21,7 @@ TimePoint random_tick(TimePoint now, Prng& prng, Duration period) {
 
 Swarm::Swarm(ExchangeContext& context, SwarmId id, SwarmKey key, TimePoint now)
     : tuning_(context.node.tuning().timers),
+      bans_(context.bans),
       prng_(context.prng),
       tick_at_(random_tick(now, prng_, tuning_.tick_period)),
       close_at_(now + tuning_.linger),
@@ -117,9 +118,87 @@ void Swarm::session_closed(TimePoint now, SessionId session, const NodeId& node)
 
 void Swarm::handle(TimePoint now, SessionId session, const NodeId& node,
                    const SessionMessage& message) {
-  control_.router.dispatch(now, session, node, message);
-  // A small blob would be complete before the next tick.
-  if (std::holds_alternative<OpenMessage>(message)) relay_.forwarder.serve_joiners(now);
+  if (const auto* relay = std::get_if<RelayMessage>(&message)) {
+    if (bans_.is_banned(now, node) || blob().is_ended()) return;
+    hint_size(now, relay->size);
+    control_.relay_handler.on_relay(now, session, node, *relay);
+  } else if (const auto* have = std::get_if<HaveMessage>(&message)) {
+    pull_.tracker.on_have(now, session, node, have->chunks);
+  } else if (const auto* request = std::get_if<RequestMessage>(&message)) {
+    pull_.server.on_request(now, session, node, *request);
+  } else if (const auto* relay_vouch = std::get_if<RelayVouchMessage>(&message)) {
+    control_.mismatches.on_relay_vouch(now, node, *relay_vouch);
+  } else if (const auto* crec = std::get_if<CrecMessage>(&message)) {
+    on_crec(now, session, node, *crec);
+  } else if (const auto* open = std::get_if<OpenMessage>(&message)) {
+    on_open(now, session, node, *open);
+  } else if (const auto* state = std::get_if<StateMessage>(&message)) {
+    count_peer(now, pull_.tracker.on_state(now, session, node, *state));
+  } else if (const auto* head = std::get_if<HeadMessage>(&message)) {
+    if (!control_.relay_handler.wants_head(now, node, *head)) return;
+    hint_size(now, head->size);
+    control_.relay_handler.on_head(now, node, *head);
+  } else if (const auto* vouch = std::get_if<VouchMessage>(&message)) {
+    pull_.responses.on_vouch(session, *vouch);
+  } else if (const auto* reject = std::get_if<RejectMessage>(&message)) {
+    pull_.responses.on_reject(now, session, node, *reject);
+  } else if (const auto* busy = std::get_if<BusyMessage>(&message)) {
+    pull_.responses.on_busy(now, session, node, *busy);
+  } else if (std::holds_alternative<GetMidstatesMessage>(message)) {
+    pull_.server.on_get_midstates(session, node);
+  } else if (const auto* midstates = std::get_if<MidstatesMessage>(&message)) {
+    control_.proofs.on_midstates(now, session, node, *midstates);
+  } else if (const auto* follow = std::get_if<FollowMessage>(&message)) {
+    proof_.prover.on_follow(session, node, *follow);
+  } else if (const auto* reached = std::get_if<ReachedMessage>(&message)) {
+    control_.proofs.on_reached(now, session, node, *reached);
+  } else if (const auto* lost = std::get_if<LostMessage>(&message)) {
+    relay_.multicast.on_lost(now, node, *lost);
+  } else if (std::holds_alternative<CloseMessage>(message)) {
+    pull_.connector.closed(now, session, node);
+  }
+}
+
+void Swarm::on_open(TimePoint now, SessionId session, const NodeId& node,
+                    const OpenMessage& message) {
+  const SwarmPeer* peer = pull_.connector.on_open(now, session, node, message);
+  if (peer != nullptr) pull_.tracker.replace_state(now, *peer, message.size, message.have);
+  count_peer(now, peer);
+  relay_.forwarder.serve_joiners(now);  // a small blob would be complete before the next tick
+}
+
+void Swarm::count_peer(TimePoint now, const SwarmPeer* peer) {
+  if (peer == nullptr) return;
+  if (peer->size && !peer->banned) hint_size(now, *peer->size);
+  pull_.tracker.count(now, *peer);
+}
+
+void Swarm::on_crec(TimePoint now, SessionId session, const NodeId& node,
+                    const CrecMessage& message) {
+  // A relayed attestation may be the first news of the size.
+  if (message.next && !blob().is_ended()) hint_size(now, message.size);
+  if (blob().size() != message.size) return;
+  if (message.next) return control_.relay_handler.on_crec(now, node, message);
+  pull_.responses.on_crec(now, session, node, message);
+}
+
+std::optional<BlockBuffer> Swarm::block_received(TimePoint now, SessionId session,
+                                                 const BlockFrame& frame) {
+  std::optional<BlockBuffer> place;
+  if (frame.relayed) {
+    origin_.requests.window().relayed(now, frame.length);
+    place = relay_.stripes.on_relayed(now, session, frame);
+  } else if (Download* download = state_.assembler.find(session, frame.chunk)) {
+    place = pull_.responses.on_block(now, session, frame, *download);
+  } else if (pull_.blocks.frame_received(now, session, frame)) {
+    place = relay_.stripes.on_requested(now, session, frame);
+  } else {
+    place = relay_.stripes.on_repair(now, session, frame);
+  }
+  if (!place) return std::nullopt;
+  state_.progress.add_received(now, frame.length);
+  place->is_near_end = state_.progress.is_near_end();
+  return place;
 }
 
 void Swarm::blob_opened(TimePoint now, std::optional<std::vector<StoredChunk>> held) {
@@ -204,10 +283,12 @@ void Swarm::update_demand(TimePoint now) {
 void Swarm::start_transfers(TimePoint now) {
   if (control_.failures.is_locked_out())
     return control_.lifecycle.fail(now, SwarmError::unauthorized);
-  if (!state_.readers.empty()) pull_.connector.fill(now);
+  const bool has_readers = !state_.readers.empty();
+  if (has_readers && pull_.connector.take_fill_due())
+    pull_.connector.fill(now, relay_.seeding.spares_holders(now));
   if (blob().is_file_open()) origin_.bypass.serve_lazy(now);
   origin_.extents.advance(now);
-  if (blob().is_file_open()) pull_.pulls.run(now);
+  if (blob().is_file_open()) pull_.pulls.run(now, has_readers);
 }
 
 std::optional<TimePoint> Swarm::idle_until() const {

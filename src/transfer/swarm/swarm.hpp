@@ -50,12 +50,10 @@ class Swarm {
   void wake_peer(const NodeId& node) { state_.work.wake_peer(node); }
   /// Retries the stripes that no hop could take.
   void resume_relays(TimePoint now) { relay_.forwarder.resume(now); }
+  /// Ignores CANCEL and HEAR, which concern the session and not a swarm.
   void handle(TimePoint now, SessionId session, const NodeId& node, const SessionMessage& message);
   [[nodiscard]] std::optional<BlockBuffer> block_received(TimePoint now, SessionId session,
-                                                          const BlockFrame& frame) {
-    if (frame.relayed) origin_.requests.window().relayed(now, frame.length);
-    return pull_.responses.on_frame(now, session, frame);
-  }
+                                                          const BlockFrame& frame);
 
   // Results of commands.
   void blob_opened(TimePoint now, std::optional<std::vector<StoredChunk>> held);
@@ -88,11 +86,15 @@ class Swarm {
   void check_invariants() const;
 
  private:
+  void on_open(TimePoint now, SessionId session, const NodeId& node, const OpenMessage& message);
+  void count_peer(TimePoint now, const SwarmPeer* peer);
+  void on_crec(TimePoint now, SessionId session, const NodeId& node, const CrecMessage& message);
   void tick(TimePoint now);
   void start_transfers(TimePoint now);
   void update_demand(TimePoint now);
 
   const SwarmTuning::Timers& tuning_;
+  const PeerBans& bans_;
   Prng& prng_;
   TimePoint tick_at_;
   TimePoint holders_at_{};

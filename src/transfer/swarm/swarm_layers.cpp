@@ -6,10 +6,11 @@
 namespace waggle::transfer {
 
 StateLayer::StateLayer(ExchangeContext& context, SwarmId id, SwarmKey key, TimePoint now)
-    : blob(context.node, context.out, id, std::move(key), now),
+    : work(context.prng),
+      blob(context.node, context.out, id, std::move(key), now),
       readers(context.node, blob, context.prng),
-      candidates(context.node, blob, work, context.bans, context.out),
-      peers(context.node, blob, context.out),
+      candidates(context.node, blob, work, context.bans, context.out, context.prng),
+      peers(context.node, blob, context.out, work, context.bans),
       fetches(context.node),
       upstream(context.node, blob, context.origins, context.prng),
       held(blob, fetches, upstream, work, context.claims, context.routes),
@@ -29,12 +30,11 @@ ProofLayer::ProofLayer(ExchangeContext& context, StateLayer& state)
 
 RelayLayer::RelayLayer(ExchangeContext& context, StateLayer& state, ProofLayer& proof)
     : multicast(context.node, state.blob, state.candidates, state.relays, context.group,
-                context.bans, context.out),
+                context.bans, context.out, state.readers),
       timer(context.node, state.blob, state.readers, state.candidates, state.peers, state.progress,
             state.relays, proof.verifier),
-      sources(state.blob, state.readers, state.candidates, state.peers, state.assembler,
-              state.progress, state.relays, proof.blame, proof.list, multicast, timer,
-              context.group, context.bans, context.node.tuning().sources),
+      sources(state.candidates, state.peers, state.assembler, state.progress, state.relays,
+              proof.blame, proof.list, multicast, timer, context.node.tuning().sources),
       topology(context.node, state.blob, state.candidates, multicast, context.bans, context.out,
                context.prng),
       head(context.node, state.blob, state.relays, proof.verifier, topology, context.bans,
@@ -74,27 +74,22 @@ PullLayer::PullLayer(ExchangeContext& context, StateLayer& state, ProofLayer& pr
                      RelayLayer& relay)
     : haves(state.blob, state.peers, state.relays, proof.verifier, context.out, context.prng,
             context.node.tuning().haves),
-      blocks(state.blob, state.work, state.peers, state.progress, state.relays, proof.list,
-             context.out, context.node.tuning().seeding),
+      blocks(state.blob, state.peers, state.progress, state.relays, proof.list, context.out,
+             context.node.tuning().seeding),
       connector(context.node, state.blob, state.work, state.candidates, state.peers, state.fetches,
-                state.assembler, proof.list, relay.seeding, blocks, context.bans, context.out,
-                context.prng),
-      tracker(context.node, state.blob, state.work, state.candidates, state.peers, state.fetches,
-              state.assembler, state.progress, state.relays, proof.verifier, relay.timer, haves,
-              connector, context.bans, context.out),
-      striper(context.node, state.blob, state.readers, state.candidates, state.peers,
-              state.assembler, state.progress, state.relays, relay.timer, relay.seeding, blocks,
-              context.prng),
+                state.assembler, proof.list, blocks, context.out),
+      tracker(state.blob, state.work, state.candidates, state.peers, state.fetches, state.assembler,
+              state.progress, state.relays, relay.timer, haves),
+      striper(context.node, state.blob, state.readers, state.peers, state.assembler, state.progress,
+              state.relays, relay.seeding, blocks, context.prng),
       gatherer(context.node, state.blob, state.readers, state.candidates, state.peers,
                state.assembler, state.relays, relay.timer, relay.sources, blocks),
       selector(context.node, state.blob, state.readers, state.peers, state.fetches, state.assembler,
                state.relays, relay.timer, relay.sources, context.prng),
-      pulls(state.blob, state.work, state.readers, state.peers, state.assembler, state.progress,
-            proof.list, relay.seeding, relay.repairs, striper, gatherer, selector, context.out,
-            context.prng),
-      responses(context.node, state.blob, state.work, state.peers, state.assembler, state.progress,
-                state.relays, proof.list, proof.verifier, relay.stripes, blocks, connector,
-                context.bans, context.out),
+      pulls(state.work, state.peers, state.assembler, state.progress, proof.list, relay.seeding,
+            relay.repairs, striper, gatherer, selector),
+      responses(context.node, state.blob, state.peers, state.assembler, state.progress,
+                state.relays, proof.list, proof.verifier, blocks, connector),
       server(context.node, state.blob, state.candidates, state.peers, state.fetches, proof.list,
              proof.prover, proof.verifier, context.bans, context.out) {}
 
@@ -123,9 +118,6 @@ ControlLayer::ControlLayer(ExchangeContext& context, StateLayer& state, ProofLay
                     intake, context.node.tuning().upstream),
       failures(state.blob, state.readers, state.candidates, state.peers, state.fetches,
                state.upstream, state.assembler, state.progress, context.origins,
-               context.node.tuning().give_up),
-      router(state.blob, proof.prover, relay.multicast, pull.connector, pull.tracker,
-             pull.responses, pull.server, relay_handler, mismatches, lifecycle, proofs,
-             context.bans) {}
+               context.node.tuning().give_up) {}
 
 }  // namespace waggle::transfer

@@ -45,7 +45,6 @@
 #include "transfer/swarm/blob_state.hpp"
 #include "transfer/swarm/chunk_intake.hpp"
 #include "transfer/swarm/failure_detector.hpp"
-#include "transfer/swarm/message_router.hpp"
 #include "transfer/swarm/pending_work.hpp"
 #include "transfer/swarm/reader_set.hpp"
 #include "transfer/swarm/transfer_progress.hpp"
@@ -145,7 +144,6 @@ struct ControlLayer {
   ChunkIntake intake;
   FetchHandler fetch_handler;
   FailureDetector failures;
-  MessageRouter router;
 };
 
 }  // namespace waggle::transfer

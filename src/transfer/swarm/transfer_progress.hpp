@@ -56,6 +56,16 @@ class TransferProgress {
   /// The timeout for `bytes` from a peer with this rate. It also covers everything requested from
   /// anybody at the overall arrival rate, because this node's own link may be the bottleneck.
   [[nodiscard]] Duration request_timeout(const RateMeter& rate, std::uint64_t bytes) const;
+  /// The same for one more chunk behind those that the session is asked for.
+  [[nodiscard]] Duration chunk_timeout(const RateMeter& rate, SessionId session,
+                                       ChunkIndex chunk) const {
+    return request_timeout(
+        rate, assembler_.downloads().bytes_of(session) + blob_.layout().chunk_size(chunk));
+  }
+  /// See BlockBuffer::is_near_end.
+  [[nodiscard]] bool is_near_end() const {
+    return blob_.have().size() - blob_.have().count() <= node_.tuning().downloads.last_chunks;
+  }
   /// True if a download or an origin fetch exists.
   [[nodiscard]] bool is_under_way() const {
     return !assembler_.downloads().empty() || !fetches_.empty();

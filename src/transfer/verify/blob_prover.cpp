@@ -61,41 +61,40 @@ void BlobProver::hashed(ChunkIndex chunk, std::optional<Midstate> end,
   running_.hashed(chunk, end, digest);
   if (running_.is_hashing()) return;
   const std::size_t least = blob_.have().all() ? 1 : tuning_.states_per_report_min;
-  for (auto& [node, peer] : peers_.all()) report(peer, least);
+  for (const auto& [node, peer] : peers_.all()) report(peer, least);
 }
 
 void BlobProver::choose_leader(TimePoint now) {
   if (!blob_.size() || blob_.is_proven() || !may_follow(now)) return;
-  const NodeId* first = nullptr;
+  const SwarmPeer* next = nullptr;
   std::uint64_t first_place = blob_.turn();
   for (const auto& [node, peer] : peers_.all()) {
     const PeerCandidate* candidate = candidates_.find(node);
     if (!peer.counted || (candidate != nullptr && candidate->slow)) continue;
     const std::uint64_t place = swarm_order(blob_.tag(), node, {});
     if (place >= first_place) continue;
-    first = &node;
+    next = &peer;
     first_place = place;
   }
-  SwarmPeer* const next = first == nullptr ? nullptr : peers_.find(*first);
-  SwarmPeer* const before = leader();
+  const SwarmPeer* const before = leader();
   if (next != nullptr && next == before) return;
   if (before != nullptr) {
-    before->leads = false;
+    peers_.set_leads(before->node, false);
     out_.send(before->session, FollowMessage{blob_.tag(), limits::chunks_per_blob_max});
   }
   leader_.reset();
   awaiting_states_since_.reset();
   is_leader_silent_ = false;
   if (next == nullptr) return;
-  leader_ = *first;
-  next->leads = true;
+  leader_ = next->node;
+  peers_.set_leads(next->node, true);
   out_.send(next->session, FollowMessage{blob_.tag(), running_.prefix()});
 }
 
 void BlobProver::on_follow(SessionId session, const NodeId& node, const FollowMessage& message) {
-  SwarmPeer* peer = peers_.on_session(session, node);
+  const SwarmPeer* peer = peers_.on_session(session, node);
   if (peer == nullptr) return;
-  peer->follows_from = message.first;
+  peers_.follow_from(node, message.first);
   report(*peer, 1);
 }
 
@@ -115,19 +114,19 @@ bool BlobProver::may_follow(TimePoint now) const {
          !tainted_.contains(now, blob_.key().digest, blob_.key().origin);
 }
 
-SwarmPeer* BlobProver::leader() {
-  SwarmPeer* peer = leader_ ? peers_.find(*leader_) : nullptr;
+const SwarmPeer* BlobProver::leader() const {
+  const SwarmPeer* peer = leader_ ? peers_.find(*leader_) : nullptr;
   return peer != nullptr && peer->leads ? peer : nullptr;
 }
 
-void BlobProver::report(SwarmPeer& peer, std::size_t least) {
+void BlobProver::report(const SwarmPeer& peer, std::size_t least) {
   const auto reached = running_.midstates();
   while (peer.follows_from && reached.size() >= *peer.follows_from + least) {
     const auto rest = reached.subspan(*peer.follows_from);
     const auto part = rest.first(std::min(rest.size(), midstates_per_part_max));
     out_.send(peer.session,
               ReachedMessage{blob_.tag(), *peer.follows_from, {part.begin(), part.end()}});
-    *peer.follows_from += static_cast<std::uint32_t>(part.size());
+    peers_.follow_from(peer.node, *peer.follows_from + static_cast<std::uint32_t>(part.size()));
   }
 }
 

@@ -53,9 +53,9 @@ class BlobProver {
  private:
   [[nodiscard]] bool may_follow(TimePoint now) const;
   /// nullptr if there is none or its session has ended.
-  SwarmPeer* leader();
+  [[nodiscard]] const SwarmPeer* leader() const;
   /// Sends a follower the states that it lacks, if they are at least `least`.
-  void report(SwarmPeer& peer, std::size_t least);
+  void report(const SwarmPeer& peer, std::size_t least);
 
   const LocalNode& node_;
   const BlobState& blob_;

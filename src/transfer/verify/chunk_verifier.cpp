@@ -80,6 +80,16 @@ bool ChunkVerifier::check_signature(TimePoint now, const NodeId& sender, ChunkIn
   return false;
 }
 
+bool ChunkVerifier::offer_crec(TimePoint now, const NodeId& sender, SessionId source,
+                               const CrecMessage& message) {
+  if (bans_.is_banned(now, message.signer.node_id())) return list_.has_links();
+  const Crec offered{message.hash, message.signer, message.signature, message.link};
+  if (!check_signature(now, sender, message.chunk, offered)) return true;
+  assembler_.find(source, message.chunk)->crec = offered;
+  submit(source, message.chunk);
+  return true;
+}
+
 void ChunkVerifier::send_crec(SessionId session, ChunkIndex chunk,
                               std::optional<std::vector<HopName>> next,
                               std::vector<ChunkHash> blocks) {

@@ -64,6 +64,10 @@ class ChunkVerifier {
 
   /// Checks the signature. A bad one is scored against the sender, who should have checked it.
   bool check_signature(TimePoint now, const NodeId& sender, ChunkIndex chunk, const Crec& received);
+  /// Attaches a valid attestation to the download from `source`. Returns false if the bytes would
+  /// rest on a banned node's signature alone. @pre the download exists
+  bool offer_crec(TimePoint now, const NodeId& sender, SessionId source,
+                  const CrecMessage& message);
   /// @param next, blocks  for a relayed attestation: see CrecMessage
   /// @pre crec(chunk) != nullptr
   void send_crec(SessionId session, ChunkIndex chunk,

@@ -29,14 +29,23 @@ std::optional<LinkProof> MidstateList::link_of(ChunkIndex chunk) const {
   return std::nullopt;
 }
 
-void MidstateList::request(TimePoint now, SwarmPeer& peer) {
+bool MidstateList::is_awaited(TimePoint now) const {
+  const SwarmTuning::Sources& tuning = node_.tuning().sources;
+  const std::chrono::milliseconds hashing(blob_.size().value_or(0) / tuning.list_bytes_per_ms);
+  const auto timeout = std::min<Duration>(tuning.list_timeout_max, tuning.holder_timeout + hashing);
+  return !current_ && std::ranges::any_of(peers_.all(), [&](const auto& entry) {
+    return entry.second.list_asked && now - *entry.second.list_asked < timeout;
+  });
+}
+
+void MidstateList::request(TimePoint now, const SwarmPeer& peer) {
   if (peer.list_asked || current_) return;
-  peer.list_asked = now;
+  peers_.list_requested(now, peer.node);
   out_.send(peer.session, GetMidstatesMessage{blob_.tag()});
 }
 
 void MidstateList::request_from_next_peer(TimePoint now) {
-  for (auto& [node, peer] : peers_.all()) {
+  for (const auto& [node, peer] : peers_.all()) {
     if (peer.counted && !peer.list_asked) return request(now, peer);
   }
 }
@@ -68,12 +77,8 @@ void MidstateList::adopt(SignedList list) {
   linked_ = {list.hash, former_ ? former_->chunks : linked_.chunks};
   former_.reset();
   current_ = std::move(list);
-  for (auto& [node, peer] : peers_.all()) {
-    if (peer.counted && !peer.all) peer.unprovable = Bitfield(blob_.layout().chunk_count());
-    if (std::exchange(peer.awaits_list, false))
-      send_list(out_, {peer.session, blob_.tag(), *blob_.size()}, current_->states,
-                current_->signature);
-  }
+  for (const SessionId session : peers_.list_adopted())
+    send_list(out_, {session, blob_.tag(), *blob_.size()}, current_->states, current_->signature);
   work_.wake_all_peers();
 }
 
@@ -98,8 +103,8 @@ void MidstateList::drop(bool refuse) {
   if (!linked_.chunks.none()) former_ = linked_;
   linked_ = {.chunks = Bitfield(blob_.layout().chunk_count())};
   blame_.acquit_senders();
-  for (auto& [node, peer] : peers_.all()) {
-    if (!refuse || node != prover.node_id()) peer.list_asked.reset();
+  for (const auto& [node, peer] : peers_.all()) {
+    if (!refuse || node != prover.node_id()) peers_.allow_list_request(node);
   }
   work_.wake_all_peers();
 }

@@ -54,13 +54,20 @@ class MidstateList {
     return current_ && current_->signature.prover.node_id() == node;
   }
   [[nodiscard]] bool has_dropped_any() const { return !dropped_.empty(); }
+  /// True if the peer's chunks can be checked. A complete peer has no attestations to offer.
+  [[nodiscard]] bool can_check(const SwarmPeer& peer) const {
+    return !blob_.trusts_only_own_fetches() &&
+           (has_links() || (!peer.all && !blob_.is_recovering()));
+  }
+  /// True while a peer that was asked for the list may still be hashing the blob to make it.
+  [[nodiscard]] bool is_awaited(TimePoint now) const;
   /// True if chunks here rest on a dropped list that differs from `list`.
   [[nodiscard]] bool contradicts_former(const SignedList& list) const {
     return former_ && former_->hash != list.hash;
   }
 
   /// Asks the peer for the list, once, unless there is one.
-  void request(TimePoint now, SwarmPeer& peer);
+  void request(TimePoint now, const SwarmPeer& peer);
   /// Asks one more peer. Each answers as soon as it has the list.
   void request_from_next_peer(TimePoint now);
   /// Returns the list if this part completes it and it is acceptable. Unrequested parts are

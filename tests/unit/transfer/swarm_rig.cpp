@@ -55,22 +55,29 @@ void SwarmRig::add_wanter(std::uint64_t n) {
   state.candidates.refresh_row();
 }
 
-SwarmPeer& SwarmRig::add_peer(std::uint64_t n, const std::vector<std::uint32_t>& chunks) {
-  add_wanter(n);
+const SwarmPeer& SwarmRig::add_peer(std::uint64_t n, const std::vector<std::uint32_t>& chunks) {
   Bitfield have(state.blob.layout().chunk_count());
   for (const std::uint32_t chunk : chunks) have.set(chunk);
-  control.router.dispatch(
-      now, SessionId{n}, node(n),
-      OpenMessage{tag, key.digest, key.origin, state.blob.size(), {false, have}});
-  return *state.peers.find(node(n));
+  return open_from(n, {false, have});
 }
 
-SwarmPeer& SwarmRig::add_seeder(std::uint64_t n) {
-  add_wanter(n);
-  control.router.dispatch(now, SessionId{n}, node(n),
-                          OpenMessage{tag, key.digest, key.origin, state.blob.size(), {true, {}}});
+const SwarmPeer& SwarmRig::add_seeder(std::uint64_t n) {
+  const SwarmPeer& seeder = open_from(n, {true, {}});
   state.candidates.refresh_row();
-  return *state.peers.find(node(n));
+  return seeder;
+}
+
+const SwarmPeer& SwarmRig::open_from(std::uint64_t n, const HaveMap& have) {
+  add_wanter(n);
+  const OpenMessage open{tag, key.digest, key.origin, state.blob.size(), have};
+  const SwarmPeer& peer = *pull.connector.on_open(now, SessionId{n}, node(n), open);
+  pull.tracker.replace_state(now, peer, open.size, have);
+  pull.tracker.count(now, peer);
+  return peer;
+}
+
+void SwarmRig::measure(std::uint64_t n, std::uint64_t bytes, Duration time) {
+  state.peers.delivered(now + time, SessionId{n}, node(n), bytes, now);
 }
 
 void SwarmRig::add_reader(std::uint32_t chunk, bool lazy) {
@@ -136,9 +143,9 @@ void SwarmRig::relay_from(std::uint64_t n, std::uint32_t chunk, std::uint32_t st
 Download& SwarmRig::download_from(std::uint64_t n, std::uint32_t chunk) {
   Download& download =
       state.assembler.start(now, SessionId{n}, node(n), ChunkIndex{chunk}, now + 1s);
-  state.assembler.mark_assigned(ChunkIndex{chunk});
-  while (const auto block = state.assembler.next_request(SessionId{n})) {
-    state.assembler.add_block(SessionId{n}, block->chunk, block->offset, block->length);
+  while (download.next_block < download.received.size()) {
+    const std::uint32_t offset = download.next_block++ * block_bytes;
+    state.assembler.add_block(SessionId{n}, ChunkIndex{chunk}, offset, block_bytes);
   }
   return download;
 }

@@ -35,9 +35,12 @@ struct SwarmRig {
   /// A wanter with a session.
   void add_wanter(std::uint64_t n);
   /// A peer that has these chunks.
-  SwarmPeer& add_peer(std::uint64_t n, const std::vector<std::uint32_t>& chunks = {});
+  const SwarmPeer& add_peer(std::uint64_t n, const std::vector<std::uint32_t>& chunks = {});
   /// A peer that has the complete blob.
-  SwarmPeer& add_seeder(std::uint64_t n);
+  const SwarmPeer& add_seeder(std::uint64_t n);
+  const SwarmPeer& open_from(std::uint64_t n, const HaveMap& have);
+  /// Peer n has delivered `bytes` in `time`.
+  void measure(std::uint64_t n, std::uint64_t bytes, Duration time);
   void add_reader(std::uint32_t chunk, bool lazy = false);
   /// The chunk is here, as if this node had fetched it before anybody else wanted the blob.
   void store(std::uint32_t chunk);

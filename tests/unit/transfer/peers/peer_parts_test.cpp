@@ -48,12 +48,12 @@ TEST_SUITE("transfer/peer_set") {
   TEST_CASE("availability follows the peers' chunks and ignores a peer of another size") {
     SwarmRig rig;
     PeerSet& peers = rig.state.peers;
-    SwarmPeer& partial = rig.add_peer(2, {5});
-    SwarmPeer& seeder = rig.add_seeder(3);
+    rig.add_peer(2, {5});
+    rig.add_seeder(3);
     CHECK(peers.availability().count(ChunkIndex{5}) == 2);
-    peers.remove_chunk(partial, ChunkIndex{5});
+    peers.chunk_rejected(SwarmRig::node(2), ChunkIndex{5}, RejectReason::not_found);
     CHECK(peers.availability().count(ChunkIndex{5}) == 1);
-    seeder.size = 1;
+    peers.set_state(rig.now, SwarmRig::node(3), 1, {true, {}});
     peers.recount();
     CHECK(peers.availability().count(ChunkIndex{5}) == 0);
     peers.check_invariants();
@@ -62,9 +62,10 @@ TEST_SUITE("transfer/peer_set") {
   TEST_CASE("a peer is slow below a quarter of the median rate") {
     SwarmRig rig;
     PeerSet& peers = rig.state.peers;
-    for (const std::uint64_t n : {2, 3, 4}) rig.add_peer(n).rate.add(1000, 1s);
-    rig.add_peer(5).rate.add(250, 1s);
-    rig.add_peer(6).rate.add(249, 1s);
+    for (const std::uint64_t n : {2, 3, 4, 5, 6}) rig.add_peer(n);
+    for (const std::uint64_t n : {2, 3, 4}) rig.measure(n, 1000, 1s);
+    rig.measure(5, 250, 1s);
+    rig.measure(6, 249, 1s);
     CHECK(!peers.is_slow(*peers.find(SwarmRig::node(5))));
     CHECK(peers.is_slow(*peers.find(SwarmRig::node(6))));
   }
@@ -76,12 +77,12 @@ TEST_SUITE("transfer/chunk_sources") {
     ChunkSources& sources = rig.relay.sources;
     const SwarmPeer& seeder = rig.add_seeder(2);
     CHECK(!sources.any_peer_has(rig.now, ChunkIndex{5}));
-    CHECK(!sources.may_request(rig.now, SwarmRig::node(2), seeder, ChunkIndex{5}));
+    CHECK(!sources.may_request(rig.now, seeder, ChunkIndex{5}));
     rig.adopt_list(2);
     CHECK(sources.any_peer_has(rig.now, ChunkIndex{5}));
-    CHECK(sources.may_request(rig.now, SwarmRig::node(2), seeder, ChunkIndex{5}));
+    CHECK(sources.may_request(rig.now, seeder, ChunkIndex{5}));
     rig.proof.blame.suspect(ChunkIndex{5}, SwarmRig::node(2));
-    CHECK(!sources.may_request(rig.now, SwarmRig::node(2), seeder, ChunkIndex{5}));
+    CHECK(!sources.may_request(rig.now, seeder, ChunkIndex{5}));
   }
 
   TEST_CASE("holders fail after a second without progress, or at once if all refuse") {
@@ -151,8 +152,7 @@ TEST_SUITE("transfer/peer_connector") {
     PeerConnector& connector = rig.pull.connector;
     for (std::uint64_t n = 2; n <= 2 * limits::swarm_peers_out + 1; ++n)
       rig.state.candidates.add(SwarmRig::node(n), n % 2 == 0);
-    rig.add_reader(0, true);  // a lazy reader never spares the holders
-    connector.fill(rig.now);
+    connector.fill(rig.now, false);
     const auto dials = rig.emitted<EnsureSession>();
     CHECK(dials.size() == limits::swarm_peers_out);
     const auto holders = std::ranges::count_if(dials, [&](const EnsureSession& dial) {
@@ -165,7 +165,7 @@ TEST_SUITE("transfer/peer_connector") {
     SwarmRig rig;
     PeerConnector& connector = rig.pull.connector;
     rig.add_wanter(2);
-    connector.fill(rig.now);
+    connector.fill(rig.now, false);
     REQUIRE(rig.sent<OpenMessage>(2).size() == 1);
     connector.replace_worst(rig.now + 4999ms);
     CHECK(rig.state.peers.all().size() == 1);

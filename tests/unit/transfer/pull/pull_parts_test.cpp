@@ -17,10 +17,7 @@ TEST_SUITE("transfer/chunk_assembler") {
     ChunkAssembler& assembler = rig.state.assembler;
     rig.add_peer(2, {5});
     assembler.start(rig.now, SessionId{2}, SwarmRig::node(2), ChunkIndex{5}, rig.now + 1s);
-    assembler.mark_assigned(ChunkIndex{5});
-    while (const auto block = assembler.next_request(SessionId{2}))
-      rig.context.out.send_request(rig.now, SessionId{2},
-                                   {rig.tag, ChunkIndex{5}, block->offset, block->length, true});
+    CHECK(assembler.send_requests(rig.now, SessionId{2}, true));
     CHECK(rig.used_slots(2) == 4);
     assembler.make_late(SessionId{2}, ChunkIndex{5});
     CHECK(rig.used_slots(2) == 0);
@@ -88,7 +85,7 @@ TEST_SUITE("transfer/block_requests") {
   TEST_CASE("a silent seeder is reported at its second timeout") {
     SwarmRig rig;
     BlockRequests& blocks = rig.pull.blocks;
-    SwarmPeer& seeder = rig.add_seeder(2);
+    const SwarmPeer& seeder = rig.add_seeder(2);
     blocks.request(rig.now, seeder, ChunkIndex{5}, 0);
     CHECK(blocks.expire(rig.now + 4s).empty());
     CHECK(rig.used_slots(2) == 0);
@@ -102,13 +99,13 @@ TEST_SUITE("transfer/seed_striper") {
   TEST_CASE("with four takers a node's share is the block at its rank in every chunk") {
     SwarmRig rig;
     SeedStriper& striper = rig.pull.striper;
-    SwarmPeer& seeder = rig.add_seeder(2);
+    const SwarmPeer& seeder = rig.add_seeder(2);
     for (const std::uint64_t n : {3, 4, 5}) rig.add_wanter(n);
     const std::size_t rank = rig.state.candidates.row().rank();
     REQUIRE(striper.request_share(rig.now, seeder));
     CHECK(rig.pull.blocks.is_requested(ChunkIndex{0}, rank));
     CHECK(!striper.request_share(rig.now, seeder));  // one at a time while no rate is known
-    seeder.rate.add(block_bytes, 100ms);
+    rig.measure(2, block_bytes, 100ms);
     REQUIRE(striper.request_share(rig.now, seeder));
     CHECK(rig.pull.blocks.is_requested(ChunkIndex{1}, rank));
   }
@@ -116,7 +113,7 @@ TEST_SUITE("transfer/seed_striper") {
   TEST_CASE("a large blob starts, once, with a block between 2 and 14 MiB") {
     SwarmRig rig;
     SeedStriper& striper = rig.pull.striper;
-    SwarmPeer& seeder = rig.add_seeder(2);
+    const SwarmPeer& seeder = rig.add_seeder(2);
     REQUIRE(striper.request_random_block(rig.now, seeder));
     const std::uint32_t chunk = to_value(rig.sent<RequestMessage>(2).at(0).chunk);
     CHECK(chunk >= 8);
@@ -130,11 +127,11 @@ TEST_SUITE("transfer/block_gatherer") {
     SwarmRig rig({.size = 64 * limits::MiB, .members = limits::small_cluster_max + 1});
     BlockGatherer& gatherer = rig.pull.gatherer;
     rig.add_reader(0);
-    SwarmPeer& first = rig.add_peer(2, {0});
-    SwarmPeer& second = rig.add_peer(3, {0});
+    const SwarmPeer& first = rig.add_peer(2, {0});
+    const SwarmPeer& second = rig.add_peer(3, {0});
     rig.now += 300ms;  // no stripe has come in the grace period
-    gatherer.gather(rig.now, SwarmRig::node(2), first);
-    gatherer.gather(rig.now, SwarmRig::node(3), second);
+    gatherer.gather(rig.now, first);
+    gatherer.gather(rig.now, second);
     CHECK(rig.sent<RequestMessage>(2).at(0).offset == 0);
     CHECK(rig.sent<RequestMessage>(3).at(0).offset == block_bytes);
     CHECK(rig.state.relays.arriving().at(ChunkIndex{0}).is_gathered);
@@ -144,8 +141,8 @@ TEST_SUITE("transfer/block_gatherer") {
     SwarmRig rig({.size = 64 * limits::MiB});
     BlockGatherer& gatherer = rig.pull.gatherer;
     rig.add_reader(0);
-    SwarmPeer& peer = rig.add_peer(2, {0});
-    CHECK(!gatherer.gather(rig.now + 300ms, SwarmRig::node(2), peer));
+    const SwarmPeer& peer = rig.add_peer(2, {0});
+    CHECK(!gatherer.gather(rig.now + 300ms, peer));
     CHECK(rig.sent<RequestMessage>().empty());
   }
 }
@@ -172,8 +169,8 @@ TEST_SUITE("transfer/chunk_selector") {
     rig.adopt_list(2);
     rig.fetch(0, 4);
     selector.begin(rig.now);
-    CHECK(!selector.pick(rig.now + 199ms, SwarmRig::node(2), seeder));
-    CHECK(selector.pick(rig.now + 200ms, SwarmRig::node(2), seeder) == ChunkIndex{0});
+    CHECK(!selector.pick(rig.now + 199ms, seeder));
+    CHECK(selector.pick(rig.now + 200ms, seeder) == ChunkIndex{0});
   }
 }
 
@@ -184,12 +181,13 @@ TEST_SUITE("transfer/pull_scheduler") {
     rig.add_reader(0);
     rig.now += 1s;  // no stripe has come
     rig.state.work.wake_peer(SwarmRig::node(2));
-    rig.pull.pulls.run(rig.now);
+    rig.pull.pulls.run(rig.now, !rig.state.readers.empty());
     REQUIRE(rig.sent<RequestMessage>(2).size() == 32);
     for (std::uint32_t block = 0; block < 8; ++block) {
-      REQUIRE(rig.pull.responses.on_frame(
-          rig.now, SessionId{2}, {rig.tag, ChunkIndex{0}, block * block_bytes, block_bytes}));
-      rig.pull.pulls.run(rig.now);
+      REQUIRE(rig.pull.responses.on_block(
+          rig.now, SessionId{2}, {rig.tag, ChunkIndex{0}, block * block_bytes, block_bytes},
+          *rig.state.assembler.find(SessionId{2}, ChunkIndex{0})));
+      rig.pull.pulls.run(rig.now, !rig.state.readers.empty());
       CHECK(rig.sent<RequestMessage>(2).size() == (block < 7 ? 32 : 40));
     }
   }
@@ -200,13 +198,13 @@ TEST_SUITE("transfer/pull_scheduler") {
     PullScheduler& pulls = rig.pull.pulls;
     rig.add_seeder(2);
     rig.adopt_list(2);
-    pulls.run(rig.now);
+    pulls.run(rig.now, !rig.state.readers.empty());
     CHECK(rig.sent<RequestMessage>().empty());
     rig.add_reader(3);
-    pulls.run(rig.now);
+    pulls.run(rig.now, !rig.state.readers.empty());
     CHECK(rig.sent<RequestMessage>().empty());
     rig.state.work.wake_peer(SwarmRig::node(2));
-    pulls.run(rig.now);
+    pulls.run(rig.now, !rig.state.readers.empty());
     const auto requests = rig.sent<RequestMessage>(2);
     CHECK(requests.size() == 4);
     for (const RequestMessage& request : requests) CHECK(request.chunk == ChunkIndex{3});
@@ -220,7 +218,6 @@ TEST_SUITE("transfer/response_handler") {
     rig.add_peer(2, {5});
     rig.state.assembler.start(rig.now, SessionId{2}, SwarmRig::node(2), ChunkIndex{5},
                               rig.now + 1s);
-    rig.state.assembler.mark_assigned(ChunkIndex{5});
     responses.expire(rig.now + 1s);
     CHECK(rig.state.assembler.is_unassigned(ChunkIndex{5}));
     responses.expire(rig.now + 4999ms);

@@ -1,4 +1,5 @@
 // The parts that hold a swarm's blob, readers and progress, and that drive its life cycle.
+#include "transfer/swarm/swarm.hpp"
 #include "unit/transfer/swarm_rig.hpp"
 
 #include <doctest/doctest.h>
@@ -205,30 +206,30 @@ TEST_SUITE("transfer/failure_detector") {
   }
 }
 
-TEST_SUITE("transfer/message_router") {
+TEST_SUITE("transfer/swarm_messages") {
   TEST_CASE("a RELAY gives the size unless its sender is banned") {
     SwarmRig rig({.size = std::nullopt});
-    MessageRouter& router = rig.control.router;
+    Swarm swarm(rig.context, SwarmId{2}, rig.key, rig.now);
     rig.add_wanter(2);
     rig.add_wanter(3);
     rig.context.bans.score(rig.now, SwarmRig::node(2), PeerScores::wrong_bytes);
-    router.dispatch(rig.now, SessionId{2}, SwarmRig::node(2),
-                    RelayMessage{rig.tag, ChunkIndex{0}, 0, limits::MiB, 7, {}});
-    CHECK(!rig.state.blob.size());
-    router.dispatch(rig.now, SessionId{3}, SwarmRig::node(3),
-                    RelayMessage{rig.tag, ChunkIndex{0}, 0, 2 * limits::MiB, 7, {}});
-    CHECK(rig.state.blob.size() == 2 * limits::MiB);
-    CHECK(rig.state.relays.arriving().contains(ChunkIndex{0}));
+    swarm.handle(rig.now, SessionId{2}, SwarmRig::node(2),
+                 RelayMessage{rig.tag, ChunkIndex{0}, 0, limits::MiB, 7, {}});
+    CHECK(!swarm.state().blob.size());
+    swarm.handle(rig.now, SessionId{3}, SwarmRig::node(3),
+                 RelayMessage{rig.tag, ChunkIndex{0}, 0, 2 * limits::MiB, 7, {}});
+    CHECK(swarm.state().blob.size() == 2 * limits::MiB);
+    CHECK(swarm.state().relays.arriving().contains(ChunkIndex{0}));
   }
 
   TEST_CASE("the answer to an OPEN does not repeat a size that was learned from it") {
     SwarmRig rig({.size = std::nullopt});
-    MessageRouter& router = rig.control.router;
+    Swarm swarm(rig.context, SwarmId{2}, rig.key, rig.now);
     rig.add_wanter(2);
-    router.dispatch(rig.now, SessionId{2}, SwarmRig::node(2),
-                    OpenMessage{rig.tag, rig.key.digest, rig.key.origin, limits::MiB, {true, {}}});
+    swarm.handle(rig.now, SessionId{2}, SwarmRig::node(2),
+                 OpenMessage{rig.tag, rig.key.digest, rig.key.origin, limits::MiB, {true, {}}});
     CHECK(!rig.sent<StateMessage>(2).at(0).size);
-    CHECK(rig.state.peers.availability().complete() == 1);
+    CHECK(swarm.state().peers.availability().complete() == 1);
   }
 }
 

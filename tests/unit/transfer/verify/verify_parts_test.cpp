@@ -82,7 +82,7 @@ TEST_SUITE("transfer/midstate_list") {
   TEST_CASE("a list is accepted only on request and with a valid signature") {
     SwarmRig rig;
     MidstateList& list = rig.proof.list;
-    SwarmPeer& seeder = rig.add_seeder(2);
+    const SwarmPeer& seeder = rig.add_seeder(2);
     CHECK(!list.add_part(rig.now, SessionId{2}, SwarmRig::node(2), rig.list_from(2)));
     list.request(rig.now, seeder);
     MidstatesMessage altered = rig.list_from(2);
