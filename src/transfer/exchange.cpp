@@ -508,7 +508,7 @@ void Exchange::fetch_bytes(TimePoint now, FetchId fetch, ChunkIndex chunk, std::
 }
 
 void Exchange::head_hashed(TimePoint now, FetchId fetch, const ChunkHash& hash) {
-  if (Swarm* found = impl_->of_fetch(fetch)) found->publisher().head_hashed(now, fetch, hash);
+  if (Swarm* found = impl_->of_fetch(fetch)) found->head_hashed(now, fetch, hash);
   impl_->settle(now);
 }
 

@@ -13,16 +13,14 @@ namespace waggle::transfer {
 
 MulticastReceiver::MulticastReceiver(const BlobState& blob, const ReaderSet& readers,
                                      const PeerSet& peers, const FetchTable& fetches,
-                                     RelayTable& relays, const MulticastChannel& multicast,
-                                     const RelayTimer& timer, const ChunkSources& sources,
-                                     MulticastGroup& group, OutputQueue& out,
-                                     const SwarmTuning::Multicast& tuning)
+                                     RelayTable& relays, const RelayTimer& timer,
+                                     const ChunkSources& sources, MulticastGroup& group,
+                                     OutputQueue& out, const SwarmTuning::Multicast& tuning)
     : blob_(blob),
       readers_(readers),
       peers_(peers),
       fetches_(fetches),
       relays_(relays),
-      multicast_(multicast),
       timer_(timer),
       sources_(sources),
       group_(group),
@@ -30,11 +28,11 @@ MulticastReceiver::MulticastReceiver(const BlobState& blob, const ReaderSet& rea
       tuning_(tuning) {}
 
 void MulticastReceiver::stripe_announced(const NodeId& sender, const RelayMessage& message) {
-  sender_ = relays_.arriving().at(message.chunk).caster = sender;
+  sender_ = relays_.find_arriving(message.chunk)->caster = sender;
   const BlobLayout& layout = blob_.layout();
-  for (auto& [chunk, relayed] : relays_.arriving()) {
+  relays_.for_each_arriving([&](ChunkIndex chunk, RelayedChunk& relayed) {
     const bool is_same = chunk == message.chunk;
-    if (!is_same && layout.extent_of(chunk) != layout.extent_of(message.chunk)) continue;
+    if (!is_same && layout.extent_of(chunk) != layout.extent_of(message.chunk)) return;
     if (to_value(chunk) + tuning_.over_after_chunks <= to_value(message.chunk))
       relayed.is_over = true;
     for (std::size_t i = 0; is_same && i < message.offset / block_bytes; ++i) {
@@ -43,7 +41,7 @@ void MulticastReceiver::stripe_announced(const NodeId& sender, const RelayMessag
       if (feeder != nullptr && feeder->serial == message.serial)
         stripe.lost_until = stripe_length(layout, chunk, i);
     }
-  }
+  });
 }
 
 bool MulticastReceiver::request_lost(TimePoint now, ChunkIndex chunk, RelayedChunk& relayed) {
@@ -76,7 +74,7 @@ bool MulticastReceiver::request_lost(TimePoint now, ChunkIndex chunk, RelayedChu
 
 void MulticastReceiver::request_room_if_late(TimePoint now) {
   const auto session = group_.session_of_sender(now, sender_);
-  if (session && multicast_.is_heard(now) && has_joined_late(now))
+  if (session && has_joined_late(now))
     out_.send(*session, LostMessage{blob_.tag(), ChunkIndex{0}, {}});
 }
 

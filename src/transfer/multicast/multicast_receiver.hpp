@@ -4,7 +4,6 @@
 
 #include "base/ids.hpp"
 #include "base/time.hpp"
-#include "transfer/multicast/multicast_channel.hpp"
 #include "transfer/multicast/multicast_group.hpp"
 #include "transfer/origin/fetch_table.hpp"
 #include "transfer/output_queue.hpp"
@@ -22,8 +21,7 @@ namespace waggle::transfer {
 class MulticastReceiver {
  public:
   MulticastReceiver(const BlobState& blob, const ReaderSet& readers, const PeerSet& peers,
-                    const FetchTable& fetches, RelayTable& relays,
-                    const MulticastChannel& multicast, const RelayTimer& timer,
+                    const FetchTable& fetches, RelayTable& relays, const RelayTimer& timer,
                     const ChunkSources& sources, MulticastGroup& group, OutputQueue& out,
                     const SwarmTuning::Multicast& tuning);
 
@@ -47,7 +45,6 @@ class MulticastReceiver {
   const PeerSet& peers_;
   const FetchTable& fetches_;
   RelayTable& relays_;
-  const MulticastChannel& multicast_;
   const RelayTimer& timer_;
   const ChunkSources& sources_;
   MulticastGroup& group_;

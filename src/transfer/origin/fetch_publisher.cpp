@@ -14,8 +14,8 @@ namespace waggle::transfer {
 FetchPublisher::FetchPublisher(const BlobState& blob, CandidateSet& candidates, FetchTable& fetches,
                                const HeldClaims& held, TransferProgress& progress,
                                RelayTable& relays, const ChunkSources& sources,
-                               RelayTopology& topology, HeadAttestation& head,
-                               RelayForwarder& forwarder, FetcherProbe& probe)
+                               RelayTopology& topology, RelayForwarder& forwarder,
+                               FetcherProbe& probe)
     : blob_(blob),
       candidates_(candidates),
       fetches_(fetches),
@@ -24,7 +24,6 @@ FetchPublisher::FetchPublisher(const BlobState& blob, CandidateSet& candidates, 
       relays_(relays),
       sources_(sources),
       topology_(topology),
-      head_(head),
       forwarder_(forwarder),
       probe_(probe) {}
 
@@ -36,15 +35,14 @@ void FetchPublisher::bytes_fetched(TimePoint now, FetchId id, ChunkIndex chunk,
   if (is_new) {
     if (!is_published(now, fetch->kind, chunk) || probe_.holds_back(now, *fetch, chunk, filled))
       return;
-    RelayedChunk& added =
-        relays_.departing().emplace(chunk, relays_.new_entry(chunk)).first->second;
+    RelayedChunk& added = relays_.begin_departing(chunk);
     if (const auto* attempt = held_.attempt(fetch->extent))
       added.attempt = std::min(*attempt, relay_attempts_max);
   }
   // The first bytes come before the first news of other wanters.
   if (is_new || candidates_.row().size() == 0) candidates_.refresh_row();
   if (candidates_.row().size() == 0) return;
-  RelayedChunk& relayed = relays_.departing().at(chunk);
+  RelayedChunk& relayed = *relays_.find_departing(chunk);
   for (std::size_t i = 0; i < relayed.stripes.size() && i * block_bytes < filled; ++i) {
     if (relayed.stripes[i].received == block_bytes) continue;
     RelayStripe& stripe = relayed.stripes[i];
@@ -59,10 +57,6 @@ void FetchPublisher::bytes_fetched(TimePoint now, FetchId id, ChunkIndex chunk,
   }
 }
 
-void FetchPublisher::head_hashed(TimePoint now, FetchId id, const ChunkHash& hash) {
-  if (fetches_.find_running(id) != nullptr && head_.sign(hash)) forwarder_.forward_head(now);
-}
-
 bool FetchPublisher::is_published(TimePoint now, FetchKind kind, ChunkIndex chunk) const {
   return kind != FetchKind::bypass || relays_.departing().contains(chunk) ||
          (!relays_.arriving().contains(chunk) && !sources_.any_peer_has(now, chunk));
@@ -70,11 +64,12 @@ bool FetchPublisher::is_published(TimePoint now, FetchKind kind, ChunkIndex chun
 
 void FetchPublisher::chunk_stored(TimePoint now, ChunkIndex chunk, SessionId source,
                                   std::span<const ChunkHash> blocks) {
-  auto departed = relays_.departing().extract(chunk);
+  auto departed = relays_.take_departing(chunk);
+  if (!departed && source != fetch_source) return;
   // The chunk that proves the blob is published too, or its receivers would wait for the commit.
   if (blob_.is_ended() || !blob_.may_relay()) return;
   // There is no entry if the chunk came before the file was open.
-  RelayedChunk relayed = departed ? std::move(departed.mapped()) : relays_.new_entry(chunk);
+  RelayedChunk relayed = departed ? std::move(*departed) : relays_.new_entry(chunk);
   fetches_.window().departed(now, chunk, blob_.layout().chunk_bytes());
   relayed.blocks.assign(blocks.begin(), blocks.end());
   const bool sent_verified_bytes = relayed.source == source;

@@ -9,7 +9,6 @@
 #include "transfer/origin/held_claims.hpp"
 #include "transfer/peers/candidate_set.hpp"
 #include "transfer/peers/chunk_sources.hpp"
-#include "transfer/relay/head_attestation.hpp"
 #include "transfer/relay/relay_forwarder.hpp"
 #include "transfer/relay/relay_table.hpp"
 #include "transfer/relay/relay_topology.hpp"
@@ -25,17 +24,15 @@ class FetchPublisher {
  public:
   FetchPublisher(const BlobState& blob, CandidateSet& candidates, FetchTable& fetches,
                  const HeldClaims& held, TransferProgress& progress, RelayTable& relays,
-                 const ChunkSources& sources, RelayTopology& topology, HeadAttestation& head,
-                 RelayForwarder& forwarder, FetcherProbe& probe);
+                 const ChunkSources& sources, RelayTopology& topology, RelayForwarder& forwarder,
+                 FetcherProbe& probe);
 
   /// See Exchange::fetch_bytes.
   void bytes_fetched(TimePoint now, FetchId id, ChunkIndex chunk, std::uint32_t filled);
-  /// See Exchange::head_hashed.
-  void head_hashed(TimePoint now, FetchId id, const ChunkHash& hash);
   /// True if a chunk from a fetch of this kind is relayed. A bypass's chunk is not if the other
   /// nodes get it anyway.
   [[nodiscard]] bool is_published(TimePoint now, FetchKind kind, ChunkIndex chunk) const;
-  /// A published chunk is verified and stored.
+  /// A chunk is verified and stored. One from a peer is ignored unless a fetch began to relay it.
   /// @param source  of the bytes that were verified
   void chunk_stored(TimePoint now, ChunkIndex chunk, SessionId source,
                     std::span<const ChunkHash> blocks);
@@ -49,7 +46,6 @@ class FetchPublisher {
   RelayTable& relays_;
   const ChunkSources& sources_;
   RelayTopology& topology_;
-  HeadAttestation& head_;
   RelayForwarder& forwarder_;
   FetcherProbe& probe_;
 };

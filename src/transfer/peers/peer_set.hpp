@@ -134,6 +134,10 @@ class PeerSet {
     return peers_.size() - outgoing_count() < limits::swarm_peers_in_max;
   }
   [[nodiscard]] bool any_has_chunks() const;
+  /// Unlike SwarmPeer::has, this heeds a ban that the swarm has not applied yet.
+  [[nodiscard]] bool can_supply(TimePoint now, const SwarmPeer& peer, ChunkIndex chunk) const {
+    return peer.has(chunk) && !bans_.is_banned(now, peer.node);
+  }
   /// True with few complete peers and many partial ones: the few should send each chunk once.
   [[nodiscard]] bool are_seeders_scarce() const;
   /// True if the peer's measured rate is far below the median of all peers.

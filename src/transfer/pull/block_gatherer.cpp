@@ -57,7 +57,7 @@ bool BlockGatherer::request_block(TimePoint now, const SwarmPeer& peer) {
       if (arriving != nullptr && relays_.download(chunk)->received.test(block)) continue;
       if (blocks_.is_requested(chunk, block, now - tuning().block_hedged_after)) continue;
       if (!blocks_.request(now, peer, chunk, block)) return false;
-      RelayedChunk& relayed = relays_.arriving().at(chunk);
+      RelayedChunk& relayed = *relays_.find_arriving(chunk);
       if (!std::exchange(relayed.is_gathered, true)) relayed.touched = now;
       relayed.asked.insert(peer.session);
       return true;

@@ -19,8 +19,12 @@ Download& ChunkAssembler::start(TimePoint now, SessionId source, const NodeId& n
   return *downloads_.find(source, chunk);
 }
 
-Download ChunkAssembler::take(SessionId source, ChunkIndex chunk) {
-  Download download = *downloads_.find(source, chunk);
+std::optional<Download> ChunkAssembler::take_submitted(SessionId source, ChunkIndex chunk) {
+  const Download* found = downloads_.find(source, chunk);
+  // The driver keeps a relay buffer until it is told to drop it.
+  if (found == nullptr && source == relay_source) out_.emit(DropBuffer{blob_.id(), chunk, source});
+  if (found == nullptr || !found->submitted) return std::nullopt;
+  Download download = *found;
   buffered_bytes_ -= download.size;
   downloads_.erase(source, chunk);
   return download;

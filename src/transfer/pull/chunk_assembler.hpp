@@ -27,8 +27,9 @@ class ChunkAssembler {
   /// Starts a download of the chunk from a session or from relay_source, and marks it as assigned.
   Download& start(TimePoint now, SessionId source, const NodeId& node, ChunkIndex chunk,
                   TimePoint deadline);
-  /// Removes a download whose buffer the driver has taken, so no DropBuffer follows.
-  Download take(SessionId source, ChunkIndex chunk);
+  /// Removes a download whose buffer the driver has taken, so no DropBuffer follows. Empty if it
+  /// was dropped in the meantime, or the blob has started again.
+  [[nodiscard]] std::optional<Download> take_submitted(SessionId source, ChunkIndex chunk);
   /// An active download has timed out. Blocks that still arrive are accepted.
   void make_late(SessionId source, ChunkIndex chunk);
   /// Discards the download and its buffer, if there is one.

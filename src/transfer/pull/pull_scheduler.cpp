@@ -58,7 +58,8 @@ bool PullScheduler::assign_work(TimePoint now, const SwarmPeer& peer) {
   if (peer.all && !list_.has_links()) list_.request(now, peer);
   const auto chunk = pull_only ? pull_only : selector_.pick(now, peer);
   if (!chunk) {
-    repairs_.schedule_if_alone(now);
+    // No other node fills the chunk of the random first block, so it is completed last.
+    if (seeding_.taker_count() == 1) repairs_.schedule(now);
     return false;
   }
   const TimePoint deadline = now + progress_.chunk_timeout(peer.rate, peer.session, *chunk);

@@ -30,7 +30,7 @@ ResponseHandler::ResponseHandler(const LocalNode& node, const BlobState& blob, P
 void ResponseHandler::on_crec(TimePoint now, SessionId session, const NodeId& node,
                               const CrecMessage& message) {
   const ChunkIndex chunk = message.chunk;
-  RelayedChunk* relayed = find_in(relays_.arriving(), chunk);
+  RelayedChunk* relayed = relays_.find_arriving(chunk);
   const bool is_repair = assembler_.find(session, chunk) == nullptr && relayed != nullptr &&
                          relayed->asked.contains(session);
   const SessionId source = is_repair ? relay_source : session;
@@ -57,7 +57,7 @@ void ResponseHandler::on_reject(TimePoint now, SessionId session, const NodeId& 
   if (peer->counted && message.reason == RejectReason::no_proof) list_.request(now, *peer);
   assembler_.drop(session, chunk);
   blocks_.forget(session, chunk);
-  RelayedChunk* relayed = find_in(relays_.arriving(), chunk);
+  RelayedChunk* relayed = relays_.find_arriving(chunk);
   if (relayed != nullptr && relayed->repair && relayed->repair->session == session)
     relays_.end_repair(*relayed);
 }

@@ -29,8 +29,7 @@ void mark_complete(const BlobLayout& layout, ChunkIndex chunk, RelayedChunk& rel
 RelayForwarder::RelayForwarder(const BlobState& blob, CandidateSet& candidates,
                                const PeerSet& peers, RelayTable& relays, ChunkVerifier& verifier,
                                MulticastChannel& multicast, RelayTopology& topology,
-                               HeadAttestation& head, VouchQueue& vouches, OutputQueue& out,
-                               const SwarmTuning::Relay& tuning)
+                               HeadAttestation& head, VouchQueue& vouches, OutputQueue& out)
     : blob_(blob),
       candidates_(candidates),
       peers_(peers),
@@ -40,8 +39,7 @@ RelayForwarder::RelayForwarder(const BlobState& blob, CandidateSet& candidates,
       topology_(topology),
       head_(head),
       vouches_(vouches),
-      out_(out),
-      tuning_(tuning) {}
+      out_(out) {}
 
 void RelayForwarder::forward(TimePoint now, ChunkIndex chunk, std::size_t index,
                              RelayedChunk& relayed) {
@@ -108,12 +106,37 @@ void RelayForwarder::forward_from_store(TimePoint now, const RelayMessage& messa
   }
 }
 
+void RelayForwarder::route_requested(SessionId session, ChunkIndex chunk, std::size_t index,
+                                     RelayStripe& stripe) {
+  const RelayRow& row = candidates_.refresh_row();
+  // If other peers have the chunk, the block goes only to the hops that were announced for it.
+  const Session* sender = out_.sessions().find(session);
+  if (sender != nullptr && stripe.told.empty() && peers_.availability().is_spreading(chunk))
+    stripe.repaired_by = sender->peer;
+  if (row.size() > 0 && stripe.branches.empty() && !stripe.repaired_by)
+    topology_.start_tree(stripe, stripe_number(blob_.layout(), chunk, index));
+}
+
+std::vector<RelayBranch> RelayForwarder::pass_on(TimePoint now, const CrecMessage& message) {
+  std::vector<RelayBranch> branches = split_hops(*message.next);
+  for (RelayBranch& branch : branches) {
+    branch.to = topology_.next_hop(now, branch.rest);
+    if (!branch.to) continue;
+    CrecMessage onward = message;
+    onward.next = branch.rest;
+    out_.send(*branch.to, onward);
+  }
+  std::erase_if(branches,
+                [](const RelayBranch& branch) { return branch.to || branch.rest.empty(); });
+  return branches;
+}
+
 void RelayForwarder::forward_head(TimePoint now) {
   constexpr ChunkIndex first{0};
   if (!head_.is_current()) return;
   if (head_.is_own()) {
     if (candidates_.refresh_row().size() == 0) return;
-    RelayedChunk* departing = find_in(relays_.departing(), first);
+    RelayedChunk* departing = relays_.find_departing(first);
     for (std::size_t i = 0; departing != nullptr && i < departing->stripes.size(); ++i) {
       if (departing->stripes[i].received == 0) break;
       topology_.cover_wanters(now, first, i, *departing);
@@ -125,29 +148,30 @@ void RelayForwarder::forward_head(TimePoint now) {
 
 void RelayForwarder::finish_own(TimePoint now, ChunkIndex chunk, RelayedChunk relayed,
                                 bool sent_verified_bytes) {
-  if (!first_departed_) first_departed_ = now;
+  relays_.note_departure(now);
   relayed.is_own = true;
   mark_complete(blob_.layout(), chunk, relayed, sent_verified_bytes);
   forward_crec(now, chunk, relayed);
-  const bool is_kept = has_room_to_keep(relayed);
+  const bool is_kept = relays_.can_store(relayed);
   if (relayed.has_left() || !is_kept) vouches_.add(chunk, relayed);
-  if (is_kept) keep(now, chunk, std::move(relayed));
+  if (!is_kept) return;
+  relays_.store(now, chunk, std::move(relayed));
+  retry_stored(now);
 }
 
 void RelayForwarder::finish_relayed(TimePoint now, ChunkIndex chunk, RelayedChunk relayed,
                                     bool sent_verified_bytes) {
   mark_complete(blob_.layout(), chunk, relayed, sent_verified_bytes);
-  if (relayed.waits() && has_room_to_keep(relayed)) keep(now, chunk, std::move(relayed));
+  if (!relayed.waits() || !relays_.can_store(relayed)) return;
+  relays_.store(now, chunk, std::move(relayed));
+  retry_stored(now);
 }
 
 void RelayForwarder::retry_stored(TimePoint now) {
-  RelayedChunks& stored = relays_.stored();
-  if (stored.empty() || blob_.is_ended()) return;
+  if (relays_.stored().empty() || blob_.is_ended()) return;
   const RelayRow& row = candidates_.refresh_row();
-  // After the first moments a joiner's link has room only for fresh chunks.
-  const bool is_young = first_departed_ && now - *first_departed_ < tuning_.joiners_served_for;
-  for (auto it = stored.begin(); it != stored.end();) {
-    auto& [chunk, relayed] = *it;
+  const bool is_young = relays_.serves_joiners(now);
+  const auto retry = [&](ChunkIndex chunk, RelayedChunk& relayed) {
     if (relayed.waits_for_group() && !multicast_.is_usable(now)) relayed.leave_group(now);
     for (std::size_t i = 0; i < relayed.stripes.size() && row.size() > 0; ++i) {
       const RelayStripe& stripe = relayed.stripes[i];
@@ -156,11 +180,11 @@ void RelayForwarder::retry_stored(TimePoint now) {
       forward(now, chunk, i, relayed);
     }
     forward_crec(now, chunk, relayed);
-    const bool is_over = now - relayed.touched >= tuning_.stored_for && !relayed.waits_for_group();
-    if (is_over) vouches_.add(chunk, relayed);
-    if (is_over && chunk == ChunkIndex{0}) head_.drop_branches();
-    it = is_over ? stored.erase(it) : std::next(it);
-  }
+  };
+  relays_.sweep_stored(now, retry, [&](ChunkIndex chunk, RelayedChunk& relayed) {
+    vouches_.add(chunk, relayed);
+    if (chunk == ChunkIndex{0}) head_.drop_branches();
+  });
 }
 
 void RelayForwarder::resume(TimePoint now) {
@@ -187,15 +211,15 @@ void RelayForwarder::serve_joiners(TimePoint now) {
 void RelayForwarder::cover_late_joiners(TimePoint now) {
   if (relays_.departing().empty() && relays_.arriving().empty()) return;
   if (candidates_.refresh_row().size() == 0) return;
-  for (RelayedChunks* each : {&relays_.departing(), &relays_.arriving()}) {
-    for (auto& [chunk, relayed] : *each) {
-      for (std::size_t i = 0; i < relayed.stripes.size(); ++i) {
-        const RelayStripe& stripe = relayed.stripes[i];
-        const bool starts_here = stripe.received > 0 && !stripe.sender && !stripe.repaired_by;
-        if (starts_here) topology_.cover_wanters(now, chunk, i, relayed);
-      }
+  const auto cover = [&](ChunkIndex chunk, RelayedChunk& relayed) {
+    for (std::size_t i = 0; i < relayed.stripes.size(); ++i) {
+      const RelayStripe& stripe = relayed.stripes[i];
+      const bool starts_here = stripe.received > 0 && !stripe.sender && !stripe.repaired_by;
+      if (starts_here) topology_.cover_wanters(now, chunk, i, relayed);
     }
-  }
+  };
+  relays_.for_each_departing(cover);
+  relays_.for_each_arriving(cover);
 }
 
 // A hop whose session ended stays in line. Two nodes that dialled each other at once keep only one
@@ -232,11 +256,6 @@ void RelayForwarder::bypass_slow_hop(TimePoint now, const NodeId& node) {
   }
 }
 
-void RelayForwarder::reset() {
-  first_departed_.reset();
-  head_.reset();
-}
-
 void RelayForwarder::send_frame(TimePoint now, SendBlock block) {
   if (block.session == group_session) return multicast_.send(now, std::move(block));
   out_.send_relayed(now, std::move(block));
@@ -252,21 +271,6 @@ void RelayForwarder::forward_crec(TimePoint now, ChunkIndex chunk, RelayedChunk&
     branch.to = topology_.next_session(now, branch);
     if (branch.to) verifier_.send_crec(*branch.to, chunk, branch.rest, relayed.blocks);
   }
-}
-
-// On fast links a chunk is complete before a hop is dialled. If it were dropped, every node after
-// that hop would pull it.
-bool RelayForwarder::has_room_to_keep(const RelayedChunk& relayed) const {
-  const std::size_t kept = relays_.stored().size();
-  if (relayed.waits() && kept < tuning_.stored_chunks_max) return true;
-  return (kept + 1) * blob_.layout().chunk_bytes() <= tuning_.stored_bytes_max;
-}
-
-void RelayForwarder::keep(TimePoint now, ChunkIndex chunk, RelayedChunk relayed) {
-  relayed.source = stored_source;
-  relayed.touched = now;
-  relays_.stored().emplace(chunk, std::move(relayed));
-  retry_stored(now);
 }
 
 }  // namespace waggle::transfer

@@ -20,6 +20,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <vector>
 
 namespace waggle::transfer {
 
@@ -28,13 +29,17 @@ class RelayForwarder {
   RelayForwarder(const BlobState& blob, CandidateSet& candidates, const PeerSet& peers,
                  RelayTable& relays, ChunkVerifier& verifier, MulticastChannel& multicast,
                  RelayTopology& topology, HeadAttestation& head, VouchQueue& vouches,
-                 OutputQueue& out, const SwarmTuning::Relay& tuning);
+                 OutputQueue& out);
 
   /// Sends what has arrived of a stripe down each of its branches, in whole frames. On a fast link
   /// a frame is the whole stripe.
   void forward(TimePoint now, ChunkIndex chunk, std::size_t index, RelayedChunk& relayed);
   /// The announced stripe belongs to a chunk that is already here: it leaves whole, from the store.
   void forward_from_store(TimePoint now, const RelayMessage& message);
+  /// Starts a tree for a block that this node requested, if the other wanters need it too.
+  void route_requested(SessionId session, ChunkIndex chunk, std::size_t index, RelayStripe& stripe);
+  /// Forwards a relayed attestation. Returns the branches on which nobody could be reached.
+  [[nodiscard]] std::vector<RelayBranch> pass_on(TimePoint now, const CrecMessage& message);
   /// Sends the head's attestation. Its signer also sends what is here of the first chunk to nodes
   /// that joined while the chunk was coming; once it is stored, retry_stored() does that.
   void forward_head(TimePoint now);
@@ -59,15 +64,13 @@ class RelayForwarder {
   void reroute(TimePoint now, SessionId session, std::optional<HopName> closed_hop);
   /// Reassigns a slow node's forwarding to the next in line. The node still gets its own copy.
   void bypass_slow_hop(TimePoint now, const NodeId& node);
-  void reset();
+  void reset() { head_.reset(); }
 
  private:
   void cover_late_joiners(TimePoint now);
   void send_frame(TimePoint now, SendBlock block);
   /// Sends the chunk's attestation down its own branches.
   void forward_crec(TimePoint now, ChunkIndex chunk, RelayedChunk& relayed);
-  [[nodiscard]] bool has_room_to_keep(const RelayedChunk& relayed) const;
-  void keep(TimePoint now, ChunkIndex chunk, RelayedChunk relayed);
 
   const BlobState& blob_;
   CandidateSet& candidates_;
@@ -79,9 +82,7 @@ class RelayForwarder {
   HeadAttestation& head_;
   VouchQueue& vouches_;
   OutputQueue& out_;
-  const SwarmTuning::Relay& tuning_;
 
-  std::optional<TimePoint> first_departed_;
   std::uint64_t drains_seen_ = 0;
 };
 

@@ -13,10 +13,8 @@ namespace waggle::transfer {
 
 RelayHandler::RelayHandler(const BlobState& blob, CandidateSet& candidates, FetchTable& fetches,
                            RelayTable& relays, ChunkVerifier& verifier, RelayTimer& timer,
-                           RelayTopology& topology, HeadAttestation& head,
-                           RelayForwarder& forwarder, MulticastReceiver& multicast_receiver,
-                           RepairScheduler& repairs, FetcherProbe& probe, const PeerBans& bans,
-                           OutputQueue& out)
+                           RelayTopology& topology, RelayForwarder& forwarder,
+                           MulticastReceiver& multicast_receiver, FetcherProbe& probe)
     : blob_(blob),
       candidates_(candidates),
       fetches_(fetches),
@@ -24,13 +22,9 @@ RelayHandler::RelayHandler(const BlobState& blob, CandidateSet& candidates, Fetc
       verifier_(verifier),
       timer_(timer),
       topology_(topology),
-      head_(head),
       forwarder_(forwarder),
       multicast_receiver_(multicast_receiver),
-      repairs_(repairs),
-      probe_(probe),
-      bans_(bans),
-      out_(out) {}
+      probe_(probe) {}
 
 void RelayHandler::on_relay(TimePoint now, SessionId session, const NodeId& node,
                             const RelayMessage& message) {
@@ -53,7 +47,7 @@ void RelayHandler::on_relay(TimePoint now, SessionId session, const NodeId& node
   }
   const bool is_verifying = relays_.download(chunk)->submitted;
   if (has_bytes && is_verifying) return;
-  RelayedChunk& relayed = relays_.arriving().at(chunk);
+  RelayedChunk& relayed = *relays_.find_arriving(chunk);
   relayed.attempt = std::max(relayed.attempt, message.attempt);
   const std::size_t index = message.offset / block_bytes;
   RelayStripe& stripe = relayed.stripes[index];
@@ -67,45 +61,26 @@ void RelayHandler::on_relay(TimePoint now, SessionId session, const NodeId& node
   if (stripe.received > 0 && !is_verifying) forwarder_.forward(now, chunk, index, relayed);
 }
 
-void RelayHandler::on_crec(TimePoint now, const NodeId& sender, const CrecMessage& message) {
-  if (bans_.is_refused(now, sender))
-    return;  // a mere ban is no obstacle: the signer answers for it
-  if (bans_.is_banned(now, message.signer.node_id())) return;
+bool RelayHandler::on_crec(TimePoint now, const NodeId& sender, const CrecMessage& message) {
   const ChunkIndex chunk = message.chunk;
   const Crec crec{message.hash, message.signer, message.signature, message.link};
-  if (!verifier_.check_signature(now, sender, chunk, crec)) return;
-  std::vector<RelayBranch> branches = split_hops(*message.next);
-  for (RelayBranch& branch : branches) {
-    branch.to = topology_.next_hop(now, branch.rest);
-    if (!branch.to) continue;
-    CrecMessage onward = message;
-    onward.next = branch.rest;
-    out_.send(*branch.to, onward);
-  }
-  if (blob_.has(chunk) || !blob_.may_relay()) return;
-  // Branches on which nobody could be reached get the attestation when the chunk is here.
-  std::erase_if(branches,
-                [](const RelayBranch& branch) { return branch.to || branch.rest.empty(); });
+  if (!verifier_.check_relayed_crec(now, sender, chunk, crec)) return false;
+  std::vector<RelayBranch> unsent = forwarder_.pass_on(now, message);
+  if (blob_.has(chunk) || !blob_.may_relay()) return false;
   Download* download = relays_.download(chunk);
-  if (download == nullptr)
-    return relays_.keep_early_crec(chunk, {crec, message.blocks, std::move(branches)});
-  RelayedChunk& relayed = relays_.arriving().at(chunk);
-  if (relayed.proof.branches.empty()) relayed.proof.branches = std::move(branches);
+  if (download == nullptr) {
+    relays_.keep_early_crec(chunk, {crec, message.blocks, std::move(unsent)});
+    return false;
+  }
+  RelayedChunk& relayed = *relays_.find_arriving(chunk);
+  if (relayed.proof.branches.empty()) relayed.proof.branches = std::move(unsent);
   if (!download->submitted && !download->crec) {
     download->crec = crec;
     relayed.blocks = message.blocks;
     verifier_.submit(relay_source, chunk);
   }
-  if (sender.is_zero()) {  // a multicast attestation follows the chunk's last frame
-    relayed.is_over = true;
-    repairs_.schedule(now);
-  }
-}
-
-void RelayHandler::on_head(TimePoint now, const NodeId& sender, const HeadMessage& message) {
-  if (!head_.accept(now, sender, message)) return;
-  forwarder_.forward_head(now);
-  head_.release_to_readers();
+  if (sender.is_zero()) relayed.is_over = true;  // a multicast attestation follows the last frame
+  return sender.is_zero();
 }
 
 }  // namespace waggle::transfer

@@ -2,6 +2,7 @@
 // the relay's periodic work.
 #include "transfer/relay/relay_supervisor.hpp"
 
+#include "base/assert.hpp"
 #include "transfer/map_helpers.hpp"
 #include "transfer/relay/relay.hpp"
 
@@ -11,53 +12,46 @@
 
 namespace waggle::transfer {
 
-RelaySupervisor::RelaySupervisor(const BlobState& blob, FetchTable& fetches,
-                                 ChunkAssembler& assembler, RelayTable& relays,
-                                 StripeEvidence& evidence, ChunkVerifier& verifier,
-                                 RelayTimer& timer, const ChunkSources& sources,
-                                 VouchQueue& vouches, RelayForwarder& forwarder,
-                                 RepairScheduler& repairs, OutputQueue& out,
-                                 const SwarmTuning::Relay& tuning)
+RelaySupervisor::RelaySupervisor(const BlobState& blob, FetchTable& fetches, RelayTable& relays,
+                                 ChunkVerifier& verifier, RelayTimer& timer,
+                                 const ChunkSources& sources, VouchQueue& vouches,
+                                 RelayForwarder& forwarder, RepairScheduler& repairs,
+                                 OutputQueue& out)
     : blob_(blob),
       fetches_(fetches),
-      assembler_(assembler),
       relays_(relays),
-      evidence_(evidence),
       verifier_(verifier),
       timer_(timer),
       sources_(sources),
       vouches_(vouches),
       forwarder_(forwarder),
       repairs_(repairs),
-      out_(out),
-      tuning_(tuning) {}
+      out_(out) {}
 
-void RelaySupervisor::chunk_verified(TimePoint now, ChunkIndex chunk, SessionId source,
-                                     const Download& download, std::span<const ChunkHash> blocks) {
-  RelayedChunk* relayed = find_in(relays_.arriving(), chunk);
+void RelaySupervisor::chunk_verified(ChunkIndex chunk, SessionId source, const Download& download,
+                                     std::span<const ChunkHash> blocks) {
+  RelayedChunk* relayed = relays_.find_arriving(chunk);
   if (relayed != nullptr && !blocks.empty()) relayed->blocks.assign(blocks.begin(), blocks.end());
-  if (source == relay_source) vouches_.add(chunk, relays_.arriving().at(chunk));
-  if (source == relay_source && !relays_.arriving().at(chunk).is_gathered)
-    out_.stats().relayed_bytes += download.size;
-  evidence_.set_truth(now, chunk, blocks, proven_link(download.proof));
+  if (source != relay_source) return;
+  WAGGLE_ASSERT(relayed != nullptr);
+  vouches_.add(chunk, *relayed);
+  if (!relayed->is_gathered) out_.stats().relayed_bytes += download.size;
 }
 
 void RelaySupervisor::retire(TimePoint now, ChunkIndex chunk) {
   verifier_.dispute_pending(chunk);
   timer_.chunk_finished(now, chunk);
-  if (auto entry = relays_.arriving().extract(chunk)) {
-    relays_.end_repair(entry.mapped());
+  if (auto entry = relays_.take_arriving(chunk)) {
     // If the relay's download is still there, other bytes than the forwarded ones were verified.
     const bool sent_verified_bytes = relays_.download(chunk) == nullptr;
     if (blob_.has(chunk) && !blob_.is_proven())
-      forwarder_.finish_relayed(now, chunk, std::move(entry.mapped()), sent_verified_bytes);
+      forwarder_.finish_relayed(now, chunk, std::move(*entry), sent_verified_bytes);
   }
   relays_.forget_early_crec(chunk);
 }
 
 void RelaySupervisor::tick(TimePoint now) {
-  std::erase_if(relays_.departing(),
-                [&](const auto& entry) { return !fetches_.covers(to_value(entry.first)); });
+  relays_.drop_unfetched(fetches_);
   forwarder_.serve_joiners(now);
   if (!relays_.arriving().empty() || !relays_.departing().empty()) {
     for (const SessionId session : out_.sessions().rest_stalled(now))
@@ -77,17 +71,17 @@ void RelaySupervisor::reset() {
 
 void RelaySupervisor::expire(TimePoint now) {
   std::vector<ChunkIndex> abandoned;
-  for (auto& [chunk, relayed] : relays_.arriving()) {
-    if (relays_.download(chunk)->submitted) continue;
-    if (now - relayed.touched >= tuning_.abandoned_after && !sources_.any_peer_has(now, chunk)) {
+  relays_.for_each_arriving([&](ChunkIndex chunk, RelayedChunk& relayed) {
+    if (relays_.download(chunk)->submitted) return;
+    if (relays_.is_silent(now, relayed) && !sources_.any_peer_has(now, chunk)) {
       abandoned.push_back(chunk);
     } else {
       repairs_.expire(now, chunk, relayed);
     }
-  }
+  });
   for (const ChunkIndex chunk : abandoned) {
     retire(now, chunk);
-    assembler_.drop(relay_source, chunk);
+    relays_.drop_download(chunk);
   }
 }
 

@@ -7,7 +7,6 @@
 #include "transfer/origin/fetch_table.hpp"
 #include "transfer/output_queue.hpp"
 #include "transfer/peers/chunk_sources.hpp"
-#include "transfer/pull/chunk_assembler.hpp"
 #include "transfer/relay/relay_forwarder.hpp"
 #include "transfer/relay/relay_table.hpp"
 #include "transfer/relay/relay_timer.hpp"
@@ -16,7 +15,6 @@
 #include "transfer/swarm/blob_state.hpp"
 #include "transfer/swarm/swarm_tuning.hpp"
 #include "transfer/verify/chunk_verifier.hpp"
-#include "transfer/verify/stripe_evidence.hpp"
 
 #include <span>
 
@@ -24,14 +22,13 @@ namespace waggle::transfer {
 
 class RelaySupervisor {
  public:
-  RelaySupervisor(const BlobState& blob, FetchTable& fetches, ChunkAssembler& assembler,
-                  RelayTable& relays, StripeEvidence& evidence, ChunkVerifier& verifier,
-                  RelayTimer& timer, const ChunkSources& sources, VouchQueue& vouches,
-                  RelayForwarder& forwarder, RepairScheduler& repairs, OutputQueue& out,
-                  const SwarmTuning::Relay& tuning);
+  RelaySupervisor(const BlobState& blob, FetchTable& fetches, RelayTable& relays,
+                  ChunkVerifier& verifier, RelayTimer& timer, const ChunkSources& sources,
+                  VouchQueue& vouches, RelayForwarder& forwarder, RepairScheduler& repairs,
+                  OutputQueue& out);
 
   /// A download from any source has passed its proof, and the chunk is about to be marked as here.
-  void chunk_verified(TimePoint now, ChunkIndex chunk, SessionId source, const Download& download,
+  void chunk_verified(ChunkIndex chunk, SessionId source, const Download& download,
                       std::span<const ChunkHash> blocks);
   /// Stops expecting stripes of the chunk. If it is here, its successors get the rest from the
   /// store.
@@ -48,9 +45,7 @@ class RelaySupervisor {
 
   const BlobState& blob_;
   FetchTable& fetches_;
-  ChunkAssembler& assembler_;
   RelayTable& relays_;
-  StripeEvidence& evidence_;
   ChunkVerifier& verifier_;
   RelayTimer& timer_;
   const ChunkSources& sources_;
@@ -58,7 +53,6 @@ class RelaySupervisor {
   RelayForwarder& forwarder_;
   RepairScheduler& repairs_;
   OutputQueue& out_;
-  const SwarmTuning::Relay& tuning_;
 };
 
 }  // namespace waggle::transfer

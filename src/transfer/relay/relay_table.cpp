@@ -115,6 +115,37 @@ void RelayTable::drop_earlier_attempt(ChunkIndex chunk, std::uint32_t attempt) {
   assembler_.drop(relay_source, chunk);
 }
 
+std::optional<RelayedChunk> RelayTable::take_arriving(ChunkIndex chunk) {
+  auto entry = arriving_.extract(chunk);
+  if (!entry) return std::nullopt;
+  end_repair(entry.mapped());
+  return std::move(entry.mapped());
+}
+
+std::optional<RelayedChunk> RelayTable::take_departing(ChunkIndex chunk) {
+  auto entry = departing_.extract(chunk);
+  return entry ? std::optional(std::move(entry.mapped())) : std::nullopt;
+}
+
+void RelayTable::drop_unfetched(const FetchTable& fetches) {
+  std::erase_if(departing_,
+                [&](const auto& entry) { return !fetches.covers(to_value(entry.first)); });
+}
+
+// On fast links a chunk is complete before a hop is dialled. If it were dropped, every node after
+// that hop would pull it.
+bool RelayTable::can_store(const RelayedChunk& relayed) const {
+  const std::size_t kept = stored_.size();
+  if (relayed.waits() && kept < tuning_.stored_chunks_max) return true;
+  return (kept + 1) * blob_.layout().chunk_bytes() <= tuning_.stored_bytes_max;
+}
+
+void RelayTable::store(TimePoint now, ChunkIndex chunk, RelayedChunk relayed) {
+  relayed.source = stored_source;
+  relayed.touched = now;
+  stored_.emplace(chunk, std::move(relayed));
+}
+
 void RelayTable::keep_early_crec(ChunkIndex chunk, EarlyCrec early) {
   if (early_crecs_.size() < limits::relay_early_crecs_max)
     early_crecs_.try_emplace(chunk, std::move(early));
@@ -123,6 +154,41 @@ void RelayTable::keep_early_crec(ChunkIndex chunk, EarlyCrec early) {
 void RelayTable::count_failure(ChunkIndex chunk, bool are_blocks_known) {
   unsigned& failures = failures_[chunk];
   failures = are_blocks_known ? failures + 1 : tuning_.failures_max;
+}
+
+void RelayTable::start_repair(TimePoint now, ChunkIndex chunk, RelayedChunk::Repair repair,
+                              bool request_all_missing, bool crec_wanted) {
+  RelayedChunk& relayed = arriving_.at(chunk);
+  const Download& buffer = *download(chunk);
+  for (std::size_t i = 0; i < relayed.stripes.size(); ++i) {
+    const RelayStripe& stripe = relayed.stripes[i];
+    // A request at offset 0 brings the attestation. If only that is missing, one byte is enough.
+    const bool for_proof = i == 0 && crec_wanted && !buffer.crec;
+    if (buffer.received.test(i) && !for_proof) continue;
+    if (!request_all_missing && !stripe.is_missed()) continue;
+    if (out_.sessions().find(repair.session)->asked_blocks >= limits::requests_per_peer_max) break;
+    const std::uint32_t length = stripe_length(blob_.layout(), chunk, i);
+    const bool is_rest_expected = !request_all_missing && !stripe.is_overdue;
+    const std::uint32_t from = for_proof ? 0 : stripe.received;
+    const std::uint32_t to =
+        for_proof && buffer.received.test(0)
+            ? 1
+            : std::min(stripe.gap_end(length), is_rest_expected ? stripe.lost_until : length);
+    out_.send_request(now, repair.session,
+                      {blob_.tag(), chunk, static_cast<std::uint32_t>(i) * block_bytes + from,
+                       to - from, crec_wanted});
+    ++repair.waiting;
+  }
+  if (repair.waiting == 0) return;
+  out_.stats().relay_repairs += repair.waiting;
+  relayed.repair = repair;
+  relayed.asked.insert(repair.session);
+}
+
+void RelayTable::cancel_repair(ChunkIndex chunk, RelayedChunk& relayed) {
+  out_.send(relayed.repair->session, CancelMessage{blob_.tag(), chunk});
+  ++relayed.late_repairs;
+  end_repair(relayed);
 }
 
 void RelayTable::end_repair(RelayedChunk& relayed) {
@@ -148,6 +214,7 @@ void RelayTable::reset() {
   stored_.clear();
   early_crecs_.clear();
   failures_.clear();
+  first_departed_.reset();
 }
 
 void RelayTable::check_invariants() const {

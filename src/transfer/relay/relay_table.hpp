@@ -4,6 +4,7 @@
 #include "base/ids.hpp"
 #include "base/prng.hpp"
 #include "base/time.hpp"
+#include "transfer/origin/fetch_table.hpp"
 #include "transfer/output_queue.hpp"
 #include "transfer/pull/chunk_assembler.hpp"
 #include "transfer/relay/relay.hpp"
@@ -14,7 +15,9 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <iterator>
 #include <map>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -38,11 +41,20 @@ class RelayTable {
 
   /// Each has a download from relay_source.
   [[nodiscard]] const RelayedChunks& arriving() const { return arriving_; }
-  [[nodiscard]] RelayedChunks& arriving() { return arriving_; }
   [[nodiscard]] const RelayedChunks& departing() const { return departing_; }
-  [[nodiscard]] RelayedChunks& departing() { return departing_; }
   [[nodiscard]] const RelayedChunks& stored() const { return stored_; }
-  [[nodiscard]] RelayedChunks& stored() { return stored_; }
+  /// The chunk's entry, or nullptr.
+  [[nodiscard]] RelayedChunk* find_arriving(ChunkIndex chunk) { return find_in(arriving_, chunk); }
+  [[nodiscard]] RelayedChunk* find_departing(ChunkIndex chunk) {
+    return find_in(departing_, chunk);
+  }
+  /// Calls `visit(chunk, entry)` in ascending order. It must not add or remove entries.
+  void for_each_arriving(const auto& visit) {
+    for (auto& [chunk, relayed] : arriving_) visit(chunk, relayed);
+  }
+  void for_each_departing(const auto& visit) {
+    for (auto& [chunk, relayed] : departing_) visit(chunk, relayed);
+  }
   /// The download of an arriving chunk, or nullptr.
   [[nodiscard]] const Download* download(ChunkIndex chunk) const {
     return std::as_const(assembler_).find(relay_source, chunk);
@@ -58,6 +70,10 @@ class RelayTable {
   [[nodiscard]] const std::map<ChunkIndex, unsigned>& failures() const { return failures_; }
   /// True if the chunk failed too often: it is only accepted whole and by request.
   [[nodiscard]] bool is_pull_only(ChunkIndex chunk) const;
+  /// True if no byte of an arriving chunk has come for so long that it may be abandoned.
+  [[nodiscard]] bool is_silent(TimePoint now, const RelayedChunk& relayed) const {
+    return now - relayed.touched >= tuning_.abandoned_after;
+  }
   /// The arriving chunk that the frame fits, if the session may send that stripe; else nullptr.
   [[nodiscard]] RelayedChunk* target_of(SessionId session, const BlockFrame& frame);
   /// The chunks whose bytes can be forwarded from their buffers, and optionally the stored ones. A
@@ -77,11 +93,48 @@ class RelayTable {
   /// Drops what an earlier claimant sent of the chunk. The node that took the extent over fetches
   /// it anew; the old bytes may be wrong, and their attestation may never come.
   void drop_earlier_attempt(ChunkIndex chunk, std::uint32_t attempt);
+  /// Removes an arriving chunk and ends its repair. Its download stays until drop_download().
+  [[nodiscard]] std::optional<RelayedChunk> take_arriving(ChunkIndex chunk);
+  void drop_download(ChunkIndex chunk) { assembler_.drop(relay_source, chunk); }
+
+  RelayedChunk& begin_departing(ChunkIndex chunk) { return departing_[chunk] = new_entry(chunk); }
+  [[nodiscard]] std::optional<RelayedChunk> take_departing(ChunkIndex chunk);
+  /// Forgets the departing chunks that no fetch will complete.
+  void drop_unfetched(const FetchTable& fetches);
+  /// A chunk that this node fetched is complete.
+  void note_departure(TimePoint now) { first_departed_ = first_departed_.value_or(now); }
+  /// True for a moment after the first departure. Later a joiner's link has room only for fresh
+  /// chunks.
+  [[nodiscard]] bool serves_joiners(TimePoint now) const {
+    return first_departed_ && now - *first_departed_ < tuning_.joiners_served_for;
+  }
+
+  [[nodiscard]] bool can_store(const RelayedChunk& relayed) const;
+  void store(TimePoint now, ChunkIndex chunk, RelayedChunk relayed);
+  /// Calls `retry(chunk, entry)` for each stored chunk. If its time is then over, calls
+  /// `finish(chunk, entry)` and removes it.
+  void sweep_stored(TimePoint now, const auto& retry, const auto& finish) {
+    for (auto it = stored_.begin(); it != stored_.end();) {
+      auto& [chunk, relayed] = *it;
+      retry(chunk, relayed);
+      const bool is_over =
+          now - relayed.touched >= tuning_.stored_for && !relayed.waits_for_group();
+      if (is_over) finish(chunk, relayed);
+      it = is_over ? stored_.erase(it) : std::next(it);
+    }
+  }
+
   void keep_early_crec(ChunkIndex chunk, EarlyCrec early);
   void forget_early_crec(ChunkIndex chunk) { early_crecs_.erase(chunk); }
   /// @param are_blocks_known  false if the wrong blocks cannot be identified: the chunk becomes
   /// pull-only at once
   void count_failure(ChunkIndex chunk, bool are_blocks_known);
+  /// Requests missing stripes of an arriving chunk. No repair starts if nothing can be requested.
+  /// @param request_all_missing  else only the stripes that nobody will send unasked
+  void start_repair(TimePoint now, ChunkIndex chunk, RelayedChunk::Repair repair,
+                    bool request_all_missing, bool crec_wanted);
+  /// The repair has missed its deadline.
+  void cancel_repair(ChunkIndex chunk, RelayedChunk& relayed);
   /// Ends the chunk's repair, if it has one, and frees its request slots.
   void end_repair(RelayedChunk& relayed);
   void end_repairs(SessionId session);
@@ -102,6 +155,7 @@ class RelayTable {
   RelayedChunks stored_;
   std::map<ChunkIndex, EarlyCrec> early_crecs_;
   std::map<ChunkIndex, unsigned> failures_;
+  std::optional<TimePoint> first_departed_;
 };
 
 }  // namespace waggle::transfer

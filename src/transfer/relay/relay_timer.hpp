@@ -15,6 +15,7 @@
 #include "transfer/swarm/transfer_progress.hpp"
 #include "transfer/verify/chunk_verifier.hpp"
 
+#include <algorithm>
 #include <map>
 #include <optional>
 
@@ -53,6 +54,11 @@ class RelayTimer {
   [[nodiscard]] Duration lag() const { return lag_; }
   /// How long a missing stripe is waited for.
   [[nodiscard]] Duration grace(TimePoint now) const;
+  /// Shorter if a reader waits for the chunk, unless it is striped from a seeder: such blocks begin
+  /// at different moments.
+  [[nodiscard]] Duration repair_grace(TimePoint now, ChunkIndex chunk, bool is_striped) const {
+    return readers_.awaits(chunk) && !is_striped ? std::min(beat(), grace(now)) : grace(now);
+  }
   /// True if a peer has the chunk and its stripes are still expected down a longer chain.
   [[nodiscard]] bool expects_stripes(TimePoint now, ChunkIndex chunk) const;
   /// True if nothing more of the chunk will come by multicast, whose sender waits for nobody.

@@ -6,19 +6,15 @@
 #include "base/time.hpp"
 #include "transfer/multicast/multicast_receiver.hpp"
 #include "transfer/output_queue.hpp"
-#include "transfer/peers/candidate_set.hpp"
 #include "transfer/peers/chunk_sources.hpp"
 #include "transfer/peers/peer_set.hpp"
 #include "transfer/pull/seeding_policy.hpp"
 #include "transfer/relay/relay.hpp"
 #include "transfer/relay/relay_table.hpp"
 #include "transfer/relay/relay_timer.hpp"
-#include "transfer/swarm/blob_state.hpp"
 #include "transfer/swarm/local_node.hpp"
-#include "transfer/swarm/reader_set.hpp"
 #include "transfer/swarm/swarm_tuning.hpp"
 #include "transfer/verify/midstate_list.hpp"
-#include "transfer/verify/peer_bans.hpp"
 
 #include <cstdint>
 #include <vector>
@@ -27,17 +23,13 @@ namespace waggle::transfer {
 
 class RepairScheduler {
  public:
-  RepairScheduler(const LocalNode& node, const BlobState& blob, const ReaderSet& readers,
-                  const CandidateSet& candidates, PeerSet& peers, RelayTable& relays,
-                  MidstateList& list, const RelayTimer& timer, const ChunkSources& sources,
-                  MulticastReceiver& multicast_receiver, SeedingPolicy& seeding,
-                  const PeerBans& bans, OutputQueue& out, Prng& prng);
+  RepairScheduler(const LocalNode& node, PeerSet& peers, RelayTable& relays, MidstateList& list,
+                  const RelayTimer& timer, const ChunkSources& sources,
+                  MulticastReceiver& multicast_receiver, SeedingPolicy& seeding, OutputQueue& out,
+                  Prng& prng);
 
   /// Starts repairs for the chunks that are overdue, a few at a time.
   void schedule(TimePoint now);
-  /// The same, only if no other node wants the blob: the chunk of the random first block, which
-  /// nobody else will fill, is completed last.
-  void schedule_if_alone(TimePoint now);
   /// Counts a block from the session. Returns false if the chunk's repair is not on that session.
   bool block_received(TimePoint now, SessionId session, RelayedChunk& relayed);
   /// Cancels the chunk's repair if its deadline has passed. Other peers are then asked first.
@@ -49,14 +41,9 @@ class RepairScheduler {
   [[nodiscard]] std::vector<const SwarmPeer*> find_sources(TimePoint now, ChunkIndex chunk);
   /// @param request_all_missing  else only the stripes that nobody will send unasked
   void start(TimePoint now, ChunkIndex chunk, RelayedChunk& relayed, bool request_all_missing);
-  /// Returns how many requests were sent.
-  std::uint32_t send_requests(TimePoint now, SessionId session, ChunkIndex chunk,
-                              const RelayedChunk& relayed, bool request_all_missing);
+  [[nodiscard]] const SwarmTuning::Repair& tuning() const { return node_.tuning().repair; }
 
   const LocalNode& node_;
-  const BlobState& blob_;
-  const ReaderSet& readers_;
-  const CandidateSet& candidates_;
   PeerSet& peers_;
   RelayTable& relays_;
   MidstateList& list_;
@@ -64,10 +51,8 @@ class RepairScheduler {
   const ChunkSources& sources_;
   MulticastReceiver& multicast_receiver_;
   SeedingPolicy& seeding_;
-  const PeerBans& bans_;
   OutputQueue& out_;
   Prng& prng_;
-  const SwarmTuning::Repair& tuning_;
 };
 
 }  // namespace waggle::transfer

@@ -9,21 +9,15 @@
 
 namespace waggle::transfer {
 
-StripeReceiver::StripeReceiver(const BlobState& blob, CandidateSet& candidates,
-                               const PeerSet& peers, TransferProgress& progress, RelayTable& relays,
-                               ChunkVerifier& verifier, MulticastChannel& multicast,
-                               RelayTimer& timer, RelayTopology& topology, HeadAttestation& head,
-                               RelayForwarder& forwarder, RepairScheduler& repairs,
-                               const PeerBans& bans, OutputQueue& out)
+StripeReceiver::StripeReceiver(const BlobState& blob, TransferProgress& progress,
+                               RelayTable& relays, ChunkVerifier& verifier, RelayTimer& timer,
+                               HeadAttestation& head, RelayForwarder& forwarder,
+                               RepairScheduler& repairs, const PeerBans& bans, OutputQueue& out)
     : blob_(blob),
-      candidates_(candidates),
-      peers_(peers),
       progress_(progress),
       relays_(relays),
       verifier_(verifier),
-      multicast_(multicast),
       timer_(timer),
-      topology_(topology),
       head_(head),
       forwarder_(forwarder),
       repairs_(repairs),
@@ -33,13 +27,10 @@ StripeReceiver::StripeReceiver(const BlobState& blob, CandidateSet& candidates,
 std::optional<BlockBuffer> StripeReceiver::on_relayed(TimePoint now, SessionId session,
                                                       const BlockFrame& frame) {
   const ChunkIndex chunk = frame.chunk;
-  if (session == group_session) {
-    multicast_.frame_heard(now);
-    // A datagram needs no announcement, which may have been lost.
-    if (blob_.may_relay() && blob_.contains(chunk) && !blob_.has(chunk) &&
-        !relays_.arriving().contains(chunk))
-      relays_.begin_arriving(now, chunk);
-  }
+  // A datagram needs no announcement, which may have been lost.
+  if (session == group_session && blob_.may_relay() && blob_.contains(chunk) && !blob_.has(chunk) &&
+      !relays_.arriving().contains(chunk))
+    relays_.begin_arriving(now, chunk);
   RelayedChunk* const relayed = relays_.target_of(session, frame);
   if (relayed == nullptr) return std::nullopt;
   const std::size_t index = frame.offset / block_bytes;
@@ -69,7 +60,7 @@ std::optional<BlockBuffer> StripeReceiver::on_requested(TimePoint now, SessionId
                                                         const BlockFrame& frame) {
   const ChunkIndex chunk = frame.chunk;
   const std::size_t index = frame.offset / block_bytes;
-  RelayedChunk* const relayed = find_in(relays_.arriving(), chunk);
+  RelayedChunk* const relayed = relays_.find_arriving(chunk);
   const std::uint32_t within = frame.offset % block_bytes;
   const std::uint32_t length = relayed == nullptr ? 0 : stripe_length(blob_.layout(), chunk, index);
   if (relayed == nullptr || within + frame.length > length || !extends_stripe(*relayed, frame)) {
@@ -82,13 +73,7 @@ std::optional<BlockBuffer> StripeReceiver::on_requested(TimePoint now, SessionId
   const BlockBuffer place{blob_.id(), relay_source, stripe.received - within};
   stripe.is_mixed = stripe.is_mixed || stripe.sender;
   stripe.extend(within + frame.length, length);
-  const RelayRow& row = candidates_.refresh_row();
-  // If other peers have the chunk, the block goes only to the hops that were announced for it.
-  const Session* sender = out_.sessions().find(session);
-  if (sender != nullptr && stripe.told.empty() && peers_.availability().is_spreading(chunk))
-    stripe.repaired_by = sender->peer;
-  if (row.size() > 0 && stripe.branches.empty() && !stripe.repaired_by)
-    topology_.start_tree(stripe, stripe_number(blob_.layout(), chunk, index));
+  forwarder_.route_requested(session, chunk, index, stripe);
   stripe_grew(now, chunk, index, *relayed);
   return place;
 }
@@ -98,7 +83,7 @@ std::optional<BlockBuffer> StripeReceiver::on_repair(TimePoint now, SessionId se
   const ChunkIndex chunk = frame.chunk;
   const std::size_t index = frame.offset / block_bytes;
   const std::uint32_t within = frame.offset % block_bytes;
-  RelayedChunk* const relayed = find_in(relays_.arriving(), chunk);
+  RelayedChunk* const relayed = relays_.find_arriving(chunk);
   if (relayed == nullptr || !relayed->asked.contains(session) || index >= relayed->stripes.size() ||
       within + frame.length > stripe_length(blob_.layout(), chunk, index)) {
     ++out_.stats().duplicate_blocks;

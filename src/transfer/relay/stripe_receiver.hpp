@@ -4,16 +4,12 @@
 
 #include "base/ids.hpp"
 #include "base/time.hpp"
-#include "transfer/multicast/multicast_channel.hpp"
 #include "transfer/output_queue.hpp"
-#include "transfer/peers/candidate_set.hpp"
-#include "transfer/peers/peer_set.hpp"
 #include "transfer/relay/head_attestation.hpp"
 #include "transfer/relay/relay.hpp"
 #include "transfer/relay/relay_forwarder.hpp"
 #include "transfer/relay/relay_table.hpp"
 #include "transfer/relay/relay_timer.hpp"
-#include "transfer/relay/relay_topology.hpp"
 #include "transfer/relay/repair_scheduler.hpp"
 #include "transfer/swarm/blob_state.hpp"
 #include "transfer/swarm/transfer_progress.hpp"
@@ -28,11 +24,10 @@ namespace waggle::transfer {
 /// The `on_` functions return where the frame's bytes belong, or nothing if they are not wanted.
 class StripeReceiver {
  public:
-  StripeReceiver(const BlobState& blob, CandidateSet& candidates, const PeerSet& peers,
-                 TransferProgress& progress, RelayTable& relays, ChunkVerifier& verifier,
-                 MulticastChannel& multicast, RelayTimer& timer, RelayTopology& topology,
-                 HeadAttestation& head, RelayForwarder& forwarder, RepairScheduler& repairs,
-                 const PeerBans& bans, OutputQueue& out);
+  StripeReceiver(const BlobState& blob, TransferProgress& progress, RelayTable& relays,
+                 ChunkVerifier& verifier, RelayTimer& timer, HeadAttestation& head,
+                 RelayForwarder& forwarder, RepairScheduler& repairs, const PeerBans& bans,
+                 OutputQueue& out);
 
   /// A frame that a predecessor or the multicast group sent unasked.
   [[nodiscard]] std::optional<BlockBuffer> on_relayed(TimePoint now, SessionId session,
@@ -51,14 +46,10 @@ class StripeReceiver {
   void stripe_grew(TimePoint now, ChunkIndex chunk, std::size_t index, RelayedChunk& relayed);
 
   const BlobState& blob_;
-  CandidateSet& candidates_;
-  const PeerSet& peers_;
   TransferProgress& progress_;
   RelayTable& relays_;
   ChunkVerifier& verifier_;
-  MulticastChannel& multicast_;
   RelayTimer& timer_;
-  RelayTopology& topology_;
   HeadAttestation& head_;
   RelayForwarder& forwarder_;
   RepairScheduler& repairs_;

@@ -6,24 +6,18 @@
 
 namespace waggle::transfer {
 
-ChunkIntake::ChunkIntake(BlobState& blob, PendingWork& work, HeldClaims& held,
-                         ChunkAssembler& assembler, TransferProgress& progress,
-                         const RelayTable& relays, ChunkVerifier& verifier,
+ChunkIntake::ChunkIntake(BlobState& blob, HeldClaims& held, ChunkAssembler& assembler,
+                         TransferProgress& progress, ChunkVerifier& verifier,
                          FetchPublisher& publisher, HaveBatcher& haves, RelaySupervisor& supervisor,
-                         MismatchHandler& mismatches, BlobLifecycle& lifecycle,
                          ProofSupervisor& proofs, OutputQueue& out)
     : blob_(blob),
-      work_(work),
       held_(held),
       assembler_(assembler),
       progress_(progress),
-      relays_(relays),
       verifier_(verifier),
       publisher_(publisher),
       haves_(haves),
       supervisor_(supervisor),
-      mismatches_(mismatches),
-      lifecycle_(lifecycle),
       proofs_(proofs),
       out_(out) {}
 
@@ -38,31 +32,15 @@ void ChunkIntake::resume(TimePoint now, std::span<const StoredChunk> chunks) {
   haves_.send_state();
 }
 
-void ChunkIntake::verified(TimePoint now, ChunkIndex chunk, SessionId source, ChunkVerdict verdict,
-                           std::span<const ChunkHash> blocks) {
-  const Download* found = assembler_.find(source, chunk);
-  // The driver keeps a relay buffer until it is told to drop it.
-  if (found == nullptr && source == relay_source) out_.emit(DropBuffer{blob_.id(), chunk, source});
-  if (found == nullptr || !found->submitted) return;  // dropped, or from before a restart
-  const Download download = assembler_.take(source, chunk);
-  if (verdict == ChunkVerdict::store_failed) {
-    lifecycle_.fail(now, SwarmError::store_failed);
-  } else if (verdict == ChunkVerdict::contradiction) {
-    mismatches_.attestation_contradicts(now, chunk, source, download);
-  } else if (verdict == ChunkVerdict::mismatch && source == relay_source) {
-    mismatches_.relayed_chunk_failed(now, chunk, download, blocks);
-  } else if (verdict == ChunkVerdict::mismatch) {
-    mismatches_.pulled_chunk_failed(now, chunk, source, download, blocks);
-  } else if (!blob_.has(chunk)) {
-    verifier_.add_verified(chunk, download, blocks);
-    // The sender can then serve another node, and knows that the chunk has a second source.
-    if (out_.sessions().find(source) != nullptr)
-      out_.send(source, HaveMessage{blob_.tag(), {chunk}});
-    supervisor_.chunk_verified(now, chunk, source, download, blocks);
-    add(now, chunk, ChunkSource::peer);
-    if (relays_.departing().contains(chunk)) publisher_.chunk_stored(now, chunk, source, blocks);
-  }
-  work_.wake_peer(download.node);
+void ChunkIntake::verified(TimePoint now, ChunkIndex chunk, SessionId source,
+                           const Download& download, std::span<const ChunkHash> blocks) {
+  if (blob_.has(chunk)) return;
+  verifier_.add_verified(now, chunk, download, blocks);
+  // The sender can then serve another node, and knows that the chunk has a second source.
+  if (out_.sessions().find(source) != nullptr) out_.send(source, HaveMessage{blob_.tag(), {chunk}});
+  supervisor_.chunk_verified(chunk, source, download, blocks);
+  add(now, chunk, ChunkSource::peer);
+  publisher_.chunk_stored(now, chunk, source, blocks);
 }
 
 void ChunkIntake::fetched(TimePoint now, FetchKind kind, ChunkIndex chunk,

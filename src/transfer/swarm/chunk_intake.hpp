@@ -10,13 +10,9 @@
 #include "transfer/peers/have_batcher.hpp"
 #include "transfer/pull/chunk_assembler.hpp"
 #include "transfer/relay/relay_supervisor.hpp"
-#include "transfer/relay/relay_table.hpp"
-#include "transfer/swarm/blob_lifecycle.hpp"
 #include "transfer/swarm/blob_state.hpp"
-#include "transfer/swarm/pending_work.hpp"
 #include "transfer/swarm/transfer_progress.hpp"
 #include "transfer/verify/chunk_verifier.hpp"
-#include "transfer/verify/mismatch_handler.hpp"
 #include "transfer/verify/proof_supervisor.hpp"
 
 #include <optional>
@@ -26,16 +22,15 @@ namespace waggle::transfer {
 
 class ChunkIntake {
  public:
-  ChunkIntake(BlobState& blob, PendingWork& work, HeldClaims& held, ChunkAssembler& assembler,
-              TransferProgress& progress, const RelayTable& relays, ChunkVerifier& verifier,
-              FetchPublisher& publisher, HaveBatcher& haves, RelaySupervisor& supervisor,
-              MismatchHandler& mismatches, BlobLifecycle& lifecycle, ProofSupervisor& proofs,
+  ChunkIntake(BlobState& blob, HeldClaims& held, ChunkAssembler& assembler,
+              TransferProgress& progress, ChunkVerifier& verifier, FetchPublisher& publisher,
+              HaveBatcher& haves, RelaySupervisor& supervisor, ProofSupervisor& proofs,
               OutputQueue& out);
 
   /// The opened file holds these chunks.
   void resume(TimePoint now, std::span<const StoredChunk> chunks);
-  /// See Exchange::chunk_verified.
-  void verified(TimePoint now, ChunkIndex chunk, SessionId source, ChunkVerdict verdict,
+  /// A download has passed its proof.
+  void verified(TimePoint now, ChunkIndex chunk, SessionId source, const Download& download,
                 std::span<const ChunkHash> blocks);
   /// A fetch of this kind has stored the chunk.
   void fetched(TimePoint now, FetchKind kind, ChunkIndex chunk, std::span<const ChunkHash> blocks,
@@ -46,17 +41,13 @@ class ChunkIntake {
   void add(TimePoint now, ChunkIndex chunk, ChunkSource source);
 
   BlobState& blob_;
-  PendingWork& work_;
   HeldClaims& held_;
   ChunkAssembler& assembler_;
   TransferProgress& progress_;
-  const RelayTable& relays_;
   ChunkVerifier& verifier_;
   FetchPublisher& publisher_;
   HaveBatcher& haves_;
   RelaySupervisor& supervisor_;
-  MismatchHandler& mismatches_;
-  BlobLifecycle& lifecycle_;
   ProofSupervisor& proofs_;
   OutputQueue& out_;
 };

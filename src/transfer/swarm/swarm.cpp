@@ -135,9 +135,11 @@ void Swarm::handle(TimePoint now, SessionId session, const NodeId& node,
   } else if (const auto* state = std::get_if<StateMessage>(&message)) {
     count_peer(now, pull_.tracker.on_state(now, session, node, *state));
   } else if (const auto* head = std::get_if<HeadMessage>(&message)) {
-    if (!control_.relay_handler.wants_head(now, node, *head)) return;
+    if (!relay_.head.is_wanted(now, node, *head)) return;
     hint_size(now, head->size);
-    control_.relay_handler.on_head(now, node, *head);
+    if (!relay_.head.accept(now, node, *head)) return;
+    relay_.forwarder.forward_head(now);
+    relay_.head.release_to_readers();
   } else if (const auto* vouch = std::get_if<VouchMessage>(&message)) {
     pull_.responses.on_vouch(session, *vouch);
   } else if (const auto* reject = std::get_if<RejectMessage>(&message)) {
@@ -178,8 +180,8 @@ void Swarm::on_crec(TimePoint now, SessionId session, const NodeId& node,
   // A relayed attestation may be the first news of the size.
   if (message.next && !blob().is_ended()) hint_size(now, message.size);
   if (blob().size() != message.size) return;
-  if (message.next) return control_.relay_handler.on_crec(now, node, message);
-  pull_.responses.on_crec(now, session, node, message);
+  if (!message.next) return pull_.responses.on_crec(now, session, node, message);
+  if (control_.relay_handler.on_crec(now, node, message)) relay_.repairs.schedule(now);
 }
 
 std::optional<BlockBuffer> Swarm::block_received(TimePoint now, SessionId session,
@@ -187,6 +189,7 @@ std::optional<BlockBuffer> Swarm::block_received(TimePoint now, SessionId sessio
   std::optional<BlockBuffer> place;
   if (frame.relayed) {
     origin_.requests.window().relayed(now, frame.length);
+    if (session == group_session) relay_.multicast.frame_heard(now);
     place = relay_.stripes.on_relayed(now, session, frame);
   } else if (Download* download = state_.assembler.find(session, frame.chunk)) {
     place = pull_.responses.on_block(now, session, frame, *download);
@@ -209,6 +212,31 @@ void Swarm::blob_opened(TimePoint now, std::optional<std::vector<StoredChunk>> h
   origin_.extents.skip_resumed_chunks(now);
   proof_.verifier.submit_waiting();
   state_.work.sources_changed();
+}
+
+void Swarm::chunk_verified(TimePoint now, ChunkIndex chunk, SessionId source, ChunkVerdict verdict,
+                           std::span<const ChunkHash> blocks) {
+  const auto download = state_.assembler.take_submitted(source, chunk);
+  if (!download) return;
+  if (verdict == ChunkVerdict::store_failed) {
+    control_.lifecycle.fail(now, SwarmError::store_failed);
+  } else if (verdict == ChunkVerdict::contradiction) {
+    control_.mismatches.attestation_contradicts(now, chunk, source, *download);
+    origin_.extents.refetch_skipped(now);
+  } else if (verdict == ChunkVerdict::mismatch && source == relay_source) {
+    control_.mismatches.relayed_chunk_failed(now, chunk, *download, blocks);
+    origin_.extents.refetch_skipped(now);
+  } else if (verdict == ChunkVerdict::mismatch) {
+    control_.mismatches.pulled_chunk_failed(now, chunk, source, *download, blocks);
+  } else {
+    control_.intake.verified(now, chunk, source, *download, blocks);
+  }
+  state_.work.wake_peer(download->node);
+}
+
+void Swarm::head_hashed(TimePoint now, FetchId fetch, const ChunkHash& hash) {
+  if (state_.fetches.find_running(fetch) != nullptr && relay_.head.sign(hash))
+    relay_.forwarder.forward_head(now);
 }
 
 void Swarm::handle_timeout(TimePoint now) {
@@ -256,7 +284,7 @@ void Swarm::tick(TimePoint now) {
   if (!proof_.list.has_links() && relay_.seeding.spares_holders(now))
     proof_.list.request_from_next_peer(now);
   origin_.probe.tick(now);
-  relay_.multicast_receiver.request_room_if_late(now);
+  if (relay_.multicast.is_heard(now)) relay_.multicast_receiver.request_room_if_late(now);
   origin_.bypass.serve_all(now);
   pull_.connector.replace_worst(now);
   if (blob().is_ended()) return;

@@ -58,9 +58,8 @@ class Swarm {
   // Results of commands.
   void blob_opened(TimePoint now, std::optional<std::vector<StoredChunk>> held);
   void chunk_verified(TimePoint now, ChunkIndex chunk, SessionId source, ChunkVerdict verdict,
-                      std::span<const ChunkHash> blocks) {
-    control_.intake.verified(now, chunk, source, verdict, blocks);
-  }
+                      std::span<const ChunkHash> blocks);
+  void head_hashed(TimePoint now, FetchId fetch, const ChunkHash& hash);
   void link_hashed(TimePoint now, ChunkIndex chunk, std::optional<Midstate> end,
                    std::optional<Digest> digest) {
     control_.proofs.link_hashed(now, chunk, end, digest);

@@ -20,7 +20,7 @@ StateLayer::StateLayer(ExchangeContext& context, SwarmId id, SwarmKey key, TimeP
 
 ProofLayer::ProofLayer(ExchangeContext& context, StateLayer& state)
     : blame(context.node, state.blob, context.archive),
-      evidence(state.relays, context.bans),
+      evidence(state.relays, context.bans, blame),
       list(context.node, state.blob, state.work, state.peers, state.progress, blame, context.bans,
            context.out),
       prover(context.node, state.blob, state.candidates, state.peers, list, context.tainted,
@@ -41,18 +41,15 @@ RelayLayer::RelayLayer(ExchangeContext& context, StateLayer& state, ProofLayer& 
            context.out),
       vouches(state.blob, state.progress, proof.verifier, context.out),
       forwarder(state.blob, state.candidates, state.peers, state.relays, proof.verifier, multicast,
-                topology, head, vouches, context.out, context.node.tuning().relay),
-      multicast_receiver(state.blob, state.readers, state.peers, state.fetches, state.relays,
-                         multicast, timer, sources, context.group, context.out,
-                         context.node.tuning().multicast),
+                topology, head, vouches, context.out),
+      multicast_receiver(state.blob, state.readers, state.peers, state.fetches, state.relays, timer,
+                         sources, context.group, context.out, context.node.tuning().multicast),
       seeding(context.node, state.blob, state.readers, state.candidates, state.peers,
               proof.verifier, timer),
-      repairs(context.node, state.blob, state.readers, state.candidates, state.peers, state.relays,
-              proof.list, timer, sources, multicast_receiver, seeding, context.bans, context.out,
-              context.prng),
-      stripes(state.blob, state.candidates, state.peers, state.progress, state.relays,
-              proof.verifier, multicast, timer, topology, head, forwarder, repairs, context.bans,
-              context.out) {}
+      repairs(context.node, state.peers, state.relays, proof.list, timer, sources,
+              multicast_receiver, seeding, context.out, context.prng),
+      stripes(state.blob, state.progress, state.relays, proof.verifier, timer, head, forwarder,
+              repairs, context.bans, context.out) {}
 
 OriginLayer::OriginLayer(ExchangeContext& context, StateLayer& state, RelayLayer& relay)
     : requests(state.blob, state.peers, state.fetches, state.upstream, state.assembler,
@@ -68,7 +65,7 @@ OriginLayer::OriginLayer(ExchangeContext& context, StateLayer& state, RelayLayer
              relay.sources, probe, context.bans, context.origins, context.claims,
              context.node.tuning().extents),
       publisher(state.blob, state.candidates, state.fetches, state.held, state.progress,
-                state.relays, relay.sources, relay.topology, relay.head, relay.forwarder, probe) {}
+                state.relays, relay.sources, relay.topology, relay.forwarder, probe) {}
 
 PullLayer::PullLayer(ExchangeContext& context, StateLayer& state, ProofLayer& proof,
                      RelayLayer& relay)
@@ -96,23 +93,19 @@ PullLayer::PullLayer(ExchangeContext& context, StateLayer& state, ProofLayer& pr
 ControlLayer::ControlLayer(ExchangeContext& context, StateLayer& state, ProofLayer& proof,
                            RelayLayer& relay, OriginLayer& origin, PullLayer& pull)
     : relay_handler(state.blob, state.candidates, state.fetches, state.relays, proof.verifier,
-                    relay.timer, relay.topology, relay.head, relay.forwarder,
-                    relay.multicast_receiver, relay.repairs, origin.probe, context.bans,
-                    context.out),
-      supervisor(state.blob, state.fetches, state.assembler, state.relays, proof.evidence,
-                 proof.verifier, relay.timer, relay.sources, relay.vouches, relay.forwarder,
-                 relay.repairs, context.out, context.node.tuning().relay),
-      mismatches(state.blob, state.work, state.assembler, state.progress, state.relays, proof.blame,
-                 proof.evidence, proof.verifier, relay.repairs, origin.extents, pull.tracker,
-                 supervisor, context.bans, context.out),
+                    relay.timer, relay.topology, relay.forwarder, relay.multicast_receiver,
+                    origin.probe),
+      supervisor(state.blob, state.fetches, state.relays, proof.verifier, relay.timer,
+                 relay.sources, relay.vouches, relay.forwarder, relay.repairs, context.out),
+      mismatches(state.blob, state.work, state.assembler, state.progress, proof.evidence,
+                 proof.verifier, relay.repairs, pull.tracker, supervisor, context.out),
       lifecycle(state.blob, state.work, state.readers, state.peers, state.held, state.assembler,
                 proof.blame, proof.verifier, origin.requests, origin.demand, pull.haves,
                 pull.blocks, supervisor, context.complete, context.out),
       proofs(context.node, state.blob, state.held, state.progress, proof.blame, proof.list,
              proof.prover, proof.verifier, origin.demand, lifecycle, context.tainted, context.out),
-      intake(state.blob, state.work, state.held, state.assembler, state.progress, state.relays,
-             proof.verifier, origin.publisher, pull.haves, supervisor, mismatches, lifecycle,
-             proofs, context.out),
+      intake(state.blob, state.held, state.assembler, state.progress, proof.verifier,
+             origin.publisher, pull.haves, supervisor, proofs, context.out),
       fetch_handler(state.blob, state.work, state.peers, state.fetches, state.upstream, state.held,
                     state.assembler, state.progress, origin.requests, origin.probe, lifecycle,
                     intake, context.node.tuning().upstream),

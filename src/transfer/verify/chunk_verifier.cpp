@@ -142,7 +142,7 @@ void ChunkVerifier::add_fetched(ChunkIndex chunk, std::span<const ChunkHash> blo
   if (link) prover_.add_link(chunk, *link);
 }
 
-void ChunkVerifier::add_verified(ChunkIndex chunk, const Download& download,
+void ChunkVerifier::add_verified(TimePoint now, ChunkIndex chunk, const Download& download,
                                  std::span<const ChunkHash> blocks) {
   const auto link = proven_link(download.proof);
   if (link) prover_.add_link(chunk, *link);
@@ -154,6 +154,7 @@ void ChunkVerifier::add_verified(ChunkIndex chunk, const Download& download,
   }
   if ((!by_crec || blame_.is_disputed(chunk)) && !blocks.empty())
     blame_.note_hash(chunk, chunk_hash(blocks));
+  evidence_.set_truth(now, chunk, blocks, link);
 }
 
 void ChunkVerifier::chunk_stored(ChunkIndex chunk) {

@@ -62,8 +62,11 @@ class ChunkVerifier {
   /// True if this node may state that the chunk is a link of the current list.
   [[nodiscard]] bool is_verified_by_list(ChunkIndex chunk) const;
 
-  /// Checks the signature. A bad one is scored against the sender, who should have checked it.
-  bool check_signature(TimePoint now, const NodeId& sender, ChunkIndex chunk, const Crec& received);
+  /// True if a relayed attestation is valid. Its sender may be banned: the signer answers for it.
+  bool check_relayed_crec(TimePoint now, const NodeId& sender, ChunkIndex chunk, const Crec& crec) {
+    return !bans_.is_refused(now, sender) && !bans_.is_banned(now, crec.signer.node_id()) &&
+           check_signature(now, sender, chunk, crec);
+  }
   /// Attaches a valid attestation to the download from `source`. Returns false if the bytes would
   /// rest on a banned node's signature alone. @pre the download exists
   bool offer_crec(TimePoint now, const NodeId& sender, SessionId source,
@@ -84,7 +87,8 @@ class ChunkVerifier {
   void add_fetched(ChunkIndex chunk, std::span<const ChunkHash> blocks,
                    const std::optional<LinkProof>& link);
   /// A download passed its proof.
-  void add_verified(ChunkIndex chunk, const Download& download, std::span<const ChunkHash> blocks);
+  void add_verified(TimePoint now, ChunkIndex chunk, const Download& download,
+                    std::span<const ChunkHash> blocks);
   /// The chunk is in the store, whatever its source was.
   void chunk_stored(ChunkIndex chunk);
   /// A pulled chunk failed its proof. The sender is banned only if the bytes contradict its own
@@ -92,6 +96,10 @@ class ChunkVerifier {
   /// until the proven blob decides.
   void blame_sender(TimePoint now, ChunkIndex chunk, const Download& download,
                     std::span<const ChunkHash> blocks);
+  /// The attestation contradicts itself.
+  void blame_signer(TimePoint now, const Crec& crec) {
+    bans_.score(now, crec.signer.node_id(), PeerScores::wrong_bytes);
+  }
   /// The chunk's pending attestation is about to be forgotten. Links of later chunks may rest on
   /// it, so it is disputed unless the chunk is here with the same link.
   void dispute_pending(ChunkIndex chunk);
@@ -104,6 +112,8 @@ class ChunkVerifier {
   void check_invariants() const;
 
  private:
+  /// Checks the signature. A bad one is scored against the sender, who should have checked it.
+  bool check_signature(TimePoint now, const NodeId& sender, ChunkIndex chunk, const Crec& received);
   [[nodiscard]] std::optional<ChunkProof> proof_for(const Download& download,
                                                     ChunkIndex chunk) const;
   /// True if the bytes break what their sender itself stated, so no third party's lie explains

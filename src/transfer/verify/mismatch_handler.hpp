@@ -3,19 +3,15 @@
 
 #include "base/ids.hpp"
 #include "base/time.hpp"
-#include "transfer/origin/extent_fetcher.hpp"
 #include "transfer/output_queue.hpp"
 #include "transfer/peers/peer_tracker.hpp"
 #include "transfer/pull/chunk_assembler.hpp"
 #include "transfer/relay/relay_supervisor.hpp"
-#include "transfer/relay/relay_table.hpp"
 #include "transfer/relay/repair_scheduler.hpp"
 #include "transfer/swarm/blob_state.hpp"
 #include "transfer/swarm/pending_work.hpp"
 #include "transfer/swarm/transfer_progress.hpp"
-#include "transfer/verify/blame_ledger.hpp"
 #include "transfer/verify/chunk_verifier.hpp"
-#include "transfer/verify/peer_bans.hpp"
 #include "transfer/verify/proof.hpp"
 #include "transfer/verify/stripe_evidence.hpp"
 
@@ -27,10 +23,9 @@ namespace waggle::transfer {
 class MismatchHandler {
  public:
   MismatchHandler(const BlobState& blob, PendingWork& work, ChunkAssembler& assembler,
-                  TransferProgress& progress, RelayTable& relays, BlameLedger& blame,
-                  StripeEvidence& evidence, ChunkVerifier& verifier, RepairScheduler& repairs,
-                  ExtentFetcher& extents, PeerTracker& tracker, RelaySupervisor& supervisor,
-                  PeerBans& bans, OutputQueue& out);
+                  TransferProgress& progress, StripeEvidence& evidence, ChunkVerifier& verifier,
+                  RepairScheduler& repairs, PeerTracker& tracker, RelaySupervisor& supervisor,
+                  OutputQueue& out);
 
   /// A chunk from one peer was wrong.
   void pulled_chunk_failed(TimePoint now, ChunkIndex chunk, SessionId source,
@@ -49,22 +44,16 @@ class MismatchHandler {
 
  private:
   void count_failure();
-  void replace_wrong_blocks(TimePoint now, ChunkIndex chunk, const Crec& crec,
-                            std::span<const ChunkHash> blocks);
 
   const BlobState& blob_;
   PendingWork& work_;
   ChunkAssembler& assembler_;
   TransferProgress& progress_;
-  RelayTable& relays_;
-  BlameLedger& blame_;
   StripeEvidence& evidence_;
   ChunkVerifier& verifier_;
   RepairScheduler& repairs_;
-  ExtentFetcher& extents_;
   PeerTracker& tracker_;
   RelaySupervisor& supervisor_;
-  PeerBans& bans_;
   OutputQueue& out_;
 };
 

@@ -10,8 +10,49 @@
 #include <algorithm>
 #include <cstddef>
 #include <set>
+#include <variant>
+#include <vector>
 
 namespace waggle::transfer {
+
+bool StripeEvidence::chunk_failed(TimePoint now, ChunkIndex chunk, const Download& download,
+                                  std::span<const ChunkHash> blocks) {
+  record(chunk, blocks);
+  const std::vector<ChunkHash> truth = relays_.arriving().at(chunk).blocks;
+  const bool is_truth_known = std::holds_alternative<CrecProof>(download.proof) &&
+                              truth.size() == blocks.size() &&
+                              chunk_hash(truth) == download.crec->hash;
+  if (is_truth_known) set_truth(now, chunk, truth, std::nullopt);
+  relays_.count_failure(chunk, is_truth_known);
+  if (relays_.is_pull_only(chunk) || bans_.is_banned(now, download.crec->signer.node_id()))
+    return false;
+  replace_wrong_blocks(now, chunk, *download.crec, blocks);
+  return true;
+}
+
+void StripeEvidence::replace_wrong_blocks(TimePoint now, ChunkIndex chunk, const Crec& crec,
+                                          std::span<const ChunkHash> blocks) {
+  RelayedChunk& relayed = *relays_.find_arriving(chunk);
+  Download& again = relays_.start_download(now, chunk);
+  again.crec = crec;
+  const NodeId signer = crec.signer.node_id();
+  for (std::size_t i = 0; i < blocks.size(); ++i) {
+    RelayStripe& stripe = relayed.stripes[i];
+    if (blocks[i] == relayed.blocks[i]) {
+      again.received.set(i);
+      continue;
+    }
+    // A hop that forwarded the block in good faith will forward the right bytes too. No other will.
+    const bool was_requested = stripe.repaired_by.has_value();
+    const bool came_first_hand = std::ranges::any_of(stripe.feeders, [&](const auto& feeder) {
+      return feeder.session == group_session || feeder.node == signer ||
+             bans_.is_banned(now, feeder.node);
+    });
+    if (was_requested) blame_.set_aside(now, *stripe.repaired_by);
+    stripe.restart();
+    stripe.is_overdue = was_requested || came_first_hand || stripe.vouched != 0;
+  }
+}
 
 void StripeEvidence::record(ChunkIndex chunk, std::span<const ChunkHash> blocks) {
   const auto& stripes = relays_.arriving().at(chunk).stripes;
@@ -42,7 +83,7 @@ bool StripeEvidence::add_vouch(TimePoint now, const NodeId& node,
       if (is_meant) stripes[i].vouched = message.hash;
     }
   };
-  if (RelayedChunk* relayed = find_in(relays_.arriving(), message.chunk)) vouch(relayed->stripes);
+  if (RelayedChunk* relayed = relays_.find_arriving(message.chunk)) vouch(relayed->stripes);
   RelayEvidence* evidence = find_in(cases_, message.chunk);
   if (evidence == nullptr) return false;
   vouch(evidence->stripes);
@@ -74,7 +115,7 @@ void StripeEvidence::judge(TimePoint now, ChunkIndex chunk, const RelayEvidence&
     if (stripe.sender && is_meant && stripe.hash != evidence.truth[i]) liars.insert(*stripe.sender);
   }
   for (const NodeId& liar : liars) bans_.score(now, liar, PeerScores::wrong_bytes);
-  RelayedChunk* relayed = find_in(relays_.arriving(), chunk);
+  RelayedChunk* relayed = relays_.find_arriving(chunk);
   if (relayed == nullptr) return;
   for (RelayStripe& stripe : relayed->stripes) {
     // A sender that vouches for wrong bytes will send no others. A vouch by link leads to a ban

@@ -4,6 +4,7 @@
 #include "base/ids.hpp"
 #include "base/time.hpp"
 #include "transfer/relay/relay_table.hpp"
+#include "transfer/verify/blame_ledger.hpp"
 #include "transfer/verify/peer_bans.hpp"
 
 #include <map>
@@ -17,8 +18,13 @@ namespace waggle::transfer {
 /// node's attestation does not count against it.
 class StripeEvidence {
  public:
-  StripeEvidence(RelayTable& relays, PeerBans& bans) : relays_(relays), bans_(bans) {}
+  StripeEvidence(RelayTable& relays, PeerBans& bans, BlameLedger& blame)
+      : relays_(relays), bans_(bans), blame_(blame) {}
 
+  /// Opens a case for a chunk that failed, and clears its wrong stripes so that they come again.
+  /// Returns false if the whole chunk has to be replaced instead.
+  bool chunk_failed(TimePoint now, ChunkIndex chunk, const Download& download,
+                    std::span<const ChunkHash> blocks);
   /// Opens a case for an arriving chunk whose blocks had these hashes.
   void record(ChunkIndex chunk, std::span<const ChunkHash> blocks);
   /// Notes a sender's vouch. Returns true if the chunk has a case.
@@ -32,10 +38,13 @@ class StripeEvidence {
   void check_invariants() const;
 
  private:
+  void replace_wrong_blocks(TimePoint now, ChunkIndex chunk, const Crec& crec,
+                            std::span<const ChunkHash> blocks);
   void judge(TimePoint now, ChunkIndex chunk, const RelayEvidence& evidence);
 
   RelayTable& relays_;
   PeerBans& bans_;
+  BlameLedger& blame_;
 
   std::map<ChunkIndex, RelayEvidence> cases_;
 };

@@ -74,7 +74,7 @@ TEST_SUITE("transfer/multicast_receiver") {
       REQUIRE(rig.relay.stripes.on_relayed(rig.now, group_session, rig.frame(5, number)));
     message.offset = block_bytes;
     receiver.stripe_announced(SwarmRig::node(2), message);
-    RelayedChunk& relayed = rig.state.relays.arriving().at(ChunkIndex{5});
+    RelayedChunk& relayed = *rig.state.relays.find_arriving(ChunkIndex{5});
     CHECK(receiver.request_lost(rig.now, ChunkIndex{5}, relayed));
     CHECK(receiver.request_lost(rig.now + 399ms, ChunkIndex{5}, relayed));
     REQUIRE(rig.sent<LostMessage>(2).size() == 1);

@@ -206,7 +206,7 @@ TEST_SUITE("transfer/relay_forwarder") {
     RelayForwarder& forwarder = rig.relay.forwarder;
     for (const std::uint64_t n : {2, 3, 4}) rig.add_wanter(n);
     rig.relay_from(2, 5, 1, {SwarmRig::hop(3)});
-    rig.state.relays.arriving().at(ChunkIndex{5}).stripes[0].branches.at(0).rest = {
+    rig.state.relays.find_arriving(ChunkIndex{5})->stripes[0].branches.at(0).rest = {
         SwarmRig::hop(4)};
     rig.clear_outputs();
     forwarder.reroute(rig.now, SessionId{3}, std::nullopt);
@@ -230,7 +230,7 @@ TEST_SUITE("transfer/repair_scheduler") {
     REQUIRE(rig.sent<RequestMessage>(2).size() == 1);
     CHECK(rig.sent<RequestMessage>(2)[0].offset == 3 * block_bytes);
     SUBCASE("and after a timeout the next repair has twice as long") {
-      RelayedChunk& relayed = rig.state.relays.arriving().at(ChunkIndex{5});
+      RelayedChunk& relayed = *rig.state.relays.find_arriving(ChunkIndex{5});
       repairs.expire(rig.now + 1200ms, ChunkIndex{5}, relayed);
       CHECK(rig.sent<CancelMessage>(2).size() == 1);
       repairs.schedule(rig.now + 2s);
@@ -272,7 +272,7 @@ TEST_SUITE("transfer/stripe_receiver") {
     REQUIRE(stripes.on_relayed(rig.now, SessionId{2}, rig.frame(5, 0)));
     const BlockFrame block{rig.tag, ChunkIndex{5}, 0, block_bytes, false};
     CHECK(!stripes.on_repair(rig.now, SessionId{3}, block));
-    rig.state.relays.arriving().at(ChunkIndex{5}).asked.insert(SessionId{3});
+    rig.state.relays.find_arriving(ChunkIndex{5})->asked.insert(SessionId{3});
     CHECK(stripes.on_repair(rig.now, SessionId{3}, block).value().skip == frame_bytes);
     CHECK(rig.state.relays.download(ChunkIndex{5})->received.test(0));
   }

@@ -164,7 +164,8 @@ TEST_SUITE("transfer/chunk_intake") {
     rig.proof.verifier.submit(SessionId{2}, ChunkIndex{5});
     rig.state.assembler.start(rig.now, SessionId{3}, SwarmRig::node(3), ChunkIndex{5},
                               rig.now + 1s);
-    intake.verified(rig.now, ChunkIndex{5}, SessionId{2}, ChunkVerdict::ok, {});
+    const auto download = rig.state.assembler.take_submitted(SessionId{2}, ChunkIndex{5});
+    intake.verified(rig.now, ChunkIndex{5}, SessionId{2}, download.value(), {});
     CHECK(rig.emitted<ChunkReady>().at(0).source == ChunkSource::peer);
     CHECK(rig.sent<HaveMessage>(2).size() == 1);
     CHECK(rig.sent<CancelMessage>(3).size() == 1);
@@ -173,11 +174,10 @@ TEST_SUITE("transfer/chunk_intake") {
 
   TEST_CASE("a verdict for a chunk that was not submitted changes nothing") {
     SwarmRig rig;
-    ChunkIntake& intake = rig.control.intake;
     rig.add_peer(2, {5});
     rig.download_from(2, 5);
-    intake.verified(rig.now, ChunkIndex{5}, SessionId{2}, ChunkVerdict::ok, {});
-    CHECK(!rig.state.blob.has(ChunkIndex{5}));
+    CHECK(!rig.state.assembler.take_submitted(SessionId{2}, ChunkIndex{5}));
+    CHECK(rig.state.assembler.find(SessionId{2}, ChunkIndex{5}) != nullptr);
   }
 }
 

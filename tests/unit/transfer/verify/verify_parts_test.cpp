@@ -175,7 +175,8 @@ TEST_SUITE("transfer/mismatch_handler") {
     auto received = SwarmRig::blocks();
     received[2] = SwarmRig::blocks(1)[2];
     mismatches.relayed_chunk_failed(
-        rig.now, ChunkIndex{5}, rig.state.assembler.take(relay_source, ChunkIndex{5}), received);
+        rig.now, ChunkIndex{5},
+        rig.state.assembler.take_submitted(relay_source, ChunkIndex{5}).value(), received);
     REQUIRE(rig.sent<RequestMessage>(2).size() == 1);
     CHECK(rig.sent<RequestMessage>(2)[0].offset == 2 * block_bytes);
     CHECK(rig.emitted<DropBuffer>().empty());
