@@ -532,7 +532,7 @@ void Exchange::fetch_chunk(TimePoint now, FetchId fetch, ChunkIndex chunk,
 }
 
 void Exchange::fetch_ended(TimePoint now, FetchId fetch, const FetchEnd& end) {
-  if (Swarm* found = impl_->of_fetch(fetch)) found->fetch_handler().on_end(now, fetch, end);
+  if (Swarm* found = impl_->of_fetch(fetch)) found->fetch_ended(now, fetch, end);
   impl_->settle(now);
 }
 

@@ -22,8 +22,8 @@ ChunkRun chunks_of_extent(const BlobLayout& layout, ExtentIndex extent) {
 ExtentFetcher::ExtentFetcher(const LocalNode& node, const BlobState& blob, PendingWork& work,
                              const ReaderSet& readers, FetchTable& fetches,
                              const UpstreamStatus& upstream, HeldClaims& held,
-                             const TransferProgress& progress, const MulticastChannel& multicast,
-                             const ChunkSources& sources, OriginRequests& requests, Prng& prng)
+                             const MulticastChannel& multicast, const ChunkSources& sources,
+                             OriginRequests& requests)
     : node_(node),
       blob_(blob),
       work_(work),
@@ -31,15 +31,12 @@ ExtentFetcher::ExtentFetcher(const LocalNode& node, const BlobState& blob, Pendi
       fetches_(fetches),
       upstream_(upstream),
       held_(held),
-      progress_(progress),
       multicast_(multicast),
       sources_(sources),
-      requests_(requests),
-      prng_(prng),
-      tuning_(node.tuning().extents) {}
+      requests_(requests) {}
 
 void ExtentFetcher::granted(TimePoint now, ExtentIndex extent, std::uint32_t attempt) {
-  held_.note_attempt(extent, attempt);
+  held_.note_grant(extent, attempt);
   work_.claims_changed();
   if (blob_.is_ended() || blob_.is_proven() || readers_.empty() || upstream_.is_denied())
     return held_.decline(now, extent);
@@ -57,25 +54,14 @@ void ExtentFetcher::granted(TimePoint now, ExtentIndex extent, std::uint32_t att
 void ExtentFetcher::revoked(TimePoint now, ExtentIndex extent) {
   held_.forget(extent);
   const bool was_whole = blob_.is_recovering() && extent == whole_blob_claim;
-  for (auto& [id, fetch] : fetches_.all()) {
+  for (const auto& [id, fetch] : fetches_.all()) {
     const bool is_lost = was_whole ? fetch.kind == FetchKind::whole
                                    : fetch.extent == extent && fetch.kind == FetchKind::claimed;
     if (!is_lost || fetch.is_leased) continue;  // no other node fetches leased chunks
-    fetch.cancel_at_chunk = true;
+    fetches_.cancel_at_chunk(id);
     if (!was_whole && !fetch.has_bytes) requests_.cancel(now, id);
   }
   work_.claims_changed();
-}
-
-void ExtentFetcher::start_unclaimed() {
-  if (blob_.is_recovering()) return held_.own_whole();
-  if (!blob_.size()) return held_.take_unclaimed(ExtentIndex{0});
-  std::vector<ExtentIndex> missing;
-  for (auto extent = held_.next_missing(); extent && missing.size() < tuning_.unclaimed_choices;
-       extent = held_.next_missing(to_value(*extent) + 1)) {
-    missing.push_back(*extent);
-  }
-  if (!missing.empty()) held_.take_unclaimed(missing[prng_.below(missing.size())]);
 }
 
 void ExtentFetcher::advance(TimePoint now) {
@@ -99,7 +85,8 @@ std::size_t ExtentFetcher::room(TimePoint now) const {
   const std::size_t open = requests_.open_count();
   if (open == 0) return window.admits_blob(now, buffer_bytes) ? 1 : 0;
   if (!upstream_.serves_ranges()) return 0;
-  return std::min(requests_.room(now), tuning_.requests_max - std::min(open, tuning_.requests_max));
+  return std::min(requests_.room(now),
+                  tuning().requests_max - std::min(open, tuning().requests_max));
 }
 
 bool ExtentFetcher::start_next(TimePoint now, std::size_t room) {
@@ -215,7 +202,7 @@ void ExtentFetcher::shed_requests(TimePoint now) {
   const OriginWindow& window = requests_.window();
   while (window.limit().has_collapsed() && window.has_excess() && requests_.open_count() > 1) {
     std::optional<FetchId> cheapest;
-    std::uint64_t least = *blob_.size() / tuning_.shed_one_in - shed_bytes_;
+    std::uint64_t least = *blob_.size() / tuning().shed_one_in - shed_bytes_;
     for (const auto& [id, fetch] : fetches_.all()) {
       const std::uint64_t lost = fetch.received % blob_.layout().chunk_bytes();
       const bool is_storing =
@@ -232,10 +219,10 @@ void ExtentFetcher::shed_requests(TimePoint now) {
   }
 }
 
-void ExtentFetcher::tick(TimePoint now) {
+void ExtentFetcher::tick(TimePoint now, TimePoint last_from_peer) {
   requests_.report_permits(now);
   distrusts_peers_ = !held_.to_fetch().empty() && (distrusts_peers_ || !fetches_.is_fetching()) &&
-                     now - progress_.last_from_peer() >= tuning_.peers_silent_after;
+                     now - last_from_peer >= tuning().peers_silent_after;
   for (const ExtentIndex extent : std::set(held_.owned())) {
     if (upstream_.is_denied() && !held_.is_fetching(extent)) held_.release(now, extent);
   }

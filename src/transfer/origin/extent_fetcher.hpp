@@ -15,7 +15,6 @@
 #include "transfer/swarm/pending_work.hpp"
 #include "transfer/swarm/reader_set.hpp"
 #include "transfer/swarm/swarm_tuning.hpp"
-#include "transfer/swarm/transfer_progress.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -28,20 +27,16 @@ class ExtentFetcher {
  public:
   ExtentFetcher(const LocalNode& node, const BlobState& blob, PendingWork& work,
                 const ReaderSet& readers, FetchTable& fetches, const UpstreamStatus& upstream,
-                HeldClaims& held, const TransferProgress& progress,
-                const MulticastChannel& multicast, const ChunkSources& sources,
-                OriginRequests& requests, Prng& prng);
+                HeldClaims& held, const MulticastChannel& multicast, const ChunkSources& sources,
+                OriginRequests& requests);
 
   void granted(TimePoint now, ExtentIndex extent, std::uint32_t attempt);
   /// A fetch that has delivered bytes finishes its current chunk.
   void revoked(TimePoint now, ExtentIndex extent);
-  /// No registrar answers: fetches without a claim. The extent is random, because other nodes may
-  /// be in the same position.
-  void start_unclaimed();
   /// Starts the requests that are possible now. It is called after every input.
   void advance(TimePoint now);
   /// Reports the progress of the claims, and looks again for chunks that were expected from peers.
-  void tick(TimePoint now);
+  void tick(TimePoint now, TimePoint last_from_peer);
   /// Cancels fetches that began before the file was open and ask for chunks that it holds.
   void skip_resumed_chunks(TimePoint now);
   /// Cancels fetches that skipped a chunk which will not come from peers after all, because it was
@@ -71,6 +66,7 @@ class ExtentFetcher {
   /// The chunks of this node's extents that are neither here nor requested.
   [[nodiscard]] std::uint64_t backlog_chunks() const;
   [[nodiscard]] std::size_t room(TimePoint now) const;
+  [[nodiscard]] const SwarmTuning::Extents& tuning() const { return node_.tuning().extents; }
 
   const LocalNode& node_;
   const BlobState& blob_;
@@ -79,12 +75,9 @@ class ExtentFetcher {
   FetchTable& fetches_;
   const UpstreamStatus& upstream_;
   HeldClaims& held_;
-  const TransferProgress& progress_;
   const MulticastChannel& multicast_;
   const ChunkSources& sources_;
   OriginRequests& requests_;
-  Prng& prng_;
-  const SwarmTuning::Extents& tuning_;
 
   std::uint64_t shed_bytes_ = 0;
   bool distrusts_peers_ = false;  ///< they offer chunks of the claimed extents, but send nothing

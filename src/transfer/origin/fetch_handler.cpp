@@ -7,33 +7,28 @@
 
 namespace waggle::transfer {
 
-FetchHandler::FetchHandler(const BlobState& blob, PendingWork& work, const PeerSet& peers,
-                           FetchTable& fetches, UpstreamStatus& upstream, HeldClaims& held,
-                           ChunkAssembler& assembler, TransferProgress& progress,
+FetchHandler::FetchHandler(const BlobState& blob, PendingWork& work, FetchTable& fetches,
+                           UpstreamStatus& upstream, HeldClaims& held, TransferProgress& progress,
                            OriginRequests& requests, FetcherProbe& probe, BlobLifecycle& lifecycle,
-                           ChunkIntake& intake, const SwarmTuning::Upstream& tuning)
+                           ChunkIntake& intake)
     : blob_(blob),
       work_(work),
-      peers_(peers),
       fetches_(fetches),
       upstream_(upstream),
       held_(held),
-      assembler_(assembler),
       progress_(progress),
       requests_(requests),
       probe_(probe),
       lifecycle_(lifecycle),
-      intake_(intake),
-      tuning_(tuning) {}
+      intake_(intake) {}
 
 void FetchHandler::on_head(TimePoint now, FetchId id, const FetchHead& head) {
-  SwarmFetch* fetch = fetches_.find_running(id);
+  const SwarmFetch* fetch = fetches_.find_running(id);
   if (fetch == nullptr) return;
   if (head.status != 200 && head.status != 206) return;  // on_end() learns what it means
   upstream_.answered(head.logged_in);
   progress_.origin_responded(now);
-  fetch->last_progress = now;
-  fetch->answered_in = now - fetch->began;
+  fetches_.head_arrived(now, id);
   if (!head.total_size) {
     if (!blob_.size() || head.whole) lifecycle_.fail(now, SwarmError::unsupported);
     return;
@@ -48,33 +43,23 @@ void FetchHandler::on_head(TimePoint now, FetchId id, const FetchHead& head) {
     held_.report_size(now, *head.total_size);
   if (was_size_wrong)
     return;  // the restart has abandoned the fetch, and the extent is claimed again
-  if (head.whole) fetch->is_leased = false;
+  if (head.whole) fetches_.end_lease(id);
   requests_.answered(now, id);
   work_.claims_changed();
   if (fetch->canceled) return;
-  if (head.whole) {
-    // Only one node should stream the whole blob. One that asked for the middle gives way, unless
-    // it already knew that the origin ignores ranges.
-    if (is_range_news && fetch->extent != ExtentIndex{0}) {
-      requests_.cancel(now, id);
-      return held_.release(now, fetch->extent);
-    }
-    for (const auto& [other, running] : fetches_.all()) {
-      if (other != id && running.kind != FetchKind::bypass && fetch->kind != FetchKind::bypass)
-        requests_.cancel(now, other);
-    }
-    fetch->first = fetch->next = 0;
-    fetch->end = blob_.layout().chunk_count();
+  // Only one node should stream the whole blob. One that asked for the middle gives way, unless it
+  // already knew that the origin ignores ranges.
+  if (is_range_news && fetch->extent != ExtentIndex{0}) {
+    requests_.cancel(now, id);
+    return held_.release(now, fetch->extent);
   }
-  assembler_.refresh(fetch->next, fetch->end);
+  requests_.assign_chunks(now, id, head.whole);
 }
 
 void FetchHandler::on_progress(TimePoint now, FetchId id, std::uint64_t bytes) {
-  SwarmFetch* fetch = fetches_.find_running(id);
+  const SwarmFetch* fetch = fetches_.find_running(id);
   if (fetch == nullptr) return;
   progress_.origin_responded(now);
-  fetch->last_progress = now;
-  fetch->has_bytes = true;
   if (fetch->kind != FetchKind::bypass) probe_.note_own_fetch(now);
   if (requests_.received(now, id, bytes)) work_.claims_changed();
   if (fetch->kind == FetchKind::whole && held_.owns_whole()) {
@@ -87,13 +72,10 @@ void FetchHandler::on_progress(TimePoint now, FetchId id, std::uint64_t bytes) {
 void FetchHandler::on_chunk(TimePoint now, FetchId id, ChunkIndex chunk,
                             std::span<const ChunkHash> blocks, ChunkVerdict verdict,
                             const std::optional<LinkProof>& link) {
-  SwarmFetch* fetch = fetches_.find(id);
+  const SwarmFetch* fetch = fetches_.find(id);
   if (fetch == nullptr || !blob_.contains(chunk)) return;
   if (verdict != ChunkVerdict::ok) return lifecycle_.fail(now, SwarmError::store_failed);
-  fetch->last_progress = now;
-  const std::uint32_t skipped = fetch->next;
-  fetch->next = std::max(fetch->next, to_value(chunk) + 1);
-  assembler_.refresh(skipped, to_value(chunk));
+  requests_.chunk_stored(now, id, chunk);
   upstream_.delivered(blob_.layout().chunk_size(chunk));
   intake_.fetched(now, fetch->kind, chunk, blocks, link);
   if (blob_.is_ended()) return;
@@ -102,31 +84,33 @@ void FetchHandler::on_chunk(TimePoint now, FetchId id, ChunkIndex chunk,
   work_.claims_changed();
 }
 
-void FetchHandler::on_end(TimePoint now, FetchId id, const FetchEnd& end) {
+bool FetchHandler::on_end(TimePoint now, FetchId id, const FetchEnd& end) {
   using Kind = FetchEnd::Kind;
   const auto fetch = requests_.remove(now, id);
-  if (!fetch) return;
+  if (!fetch) return false;
   work_.sources_changed();
-  if (fetch->canceled) return;
+  if (fetch->canceled) return false;
   // After a complete fetch the claim stays: chunks before its start may still come from peers.
-  if (end.kind == Kind::complete && fetch->end > 0 && fetch->next >= fetch->end) return;
+  if (end.kind == Kind::complete && fetch->end > 0 && fetch->next >= fetch->end) return false;
   const bool is_throttled = end.kind == Kind::throttled;
   if (is_throttled && end.was_sent) requests_.window().refused(now);
   // The claims stay while other requests deliver, and through a pause that the whole cluster keeps.
   const Duration pause = end.retry_after.value_or(Duration());
-  const bool is_brief = !end.was_sent && pause <= tuning_.brief_pause && upstream_.serves_ranges();
-  if (is_throttled && (requests_.open_count() > 0 || is_brief)) return upstream_.pause(now, pause);
+  const bool is_brief = !end.was_sent && upstream_.is_brief(pause);
+  if (is_throttled && (requests_.open_count() > 0 || is_brief)) {
+    upstream_.pause(now, pause);
+    return false;
+  }
   if (fetch->kind != FetchKind::bypass && requests_.open_count() == 0) held_.release_idle(now);
   if (fetch->kind == FetchKind::whole) held_.release_whole(now);
   if (end.kind == Kind::unauthorized) {
     upstream_.mark_unauthorized();  // the swarm fails once a reader depends on the origin
   } else if (end.kind == Kind::not_found) {
     upstream_.mark_not_found();
-    if (!peers_.any_has_chunks() && assembler_.downloads().empty())
-      lifecycle_.fail(now, SwarmError::not_found);
   } else if (end.kind != Kind::canceled) {
     upstream_.failed(now, end.retry_after);
   }
+  return end.kind == Kind::not_found;
 }
 
 }  // namespace waggle::transfer

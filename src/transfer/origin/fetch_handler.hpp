@@ -9,8 +9,6 @@
 #include "transfer/origin/held_claims.hpp"
 #include "transfer/origin/origin_requests.hpp"
 #include "transfer/origin/upstream_status.hpp"
-#include "transfer/peers/peer_set.hpp"
-#include "transfer/pull/chunk_assembler.hpp"
 #include "transfer/swarm/blob_lifecycle.hpp"
 #include "transfer/swarm/blob_state.hpp"
 #include "transfer/swarm/chunk_intake.hpp"
@@ -26,31 +24,29 @@ namespace waggle::transfer {
 /// The functions correspond to Exchange::fetch_head, fetch_progress, fetch_chunk and fetch_ended.
 class FetchHandler {
  public:
-  FetchHandler(const BlobState& blob, PendingWork& work, const PeerSet& peers, FetchTable& fetches,
-               UpstreamStatus& upstream, HeldClaims& held, ChunkAssembler& assembler,
-               TransferProgress& progress, OriginRequests& requests, FetcherProbe& probe,
-               BlobLifecycle& lifecycle, ChunkIntake& intake, const SwarmTuning::Upstream& tuning);
+  FetchHandler(const BlobState& blob, PendingWork& work, FetchTable& fetches,
+               UpstreamStatus& upstream, HeldClaims& held, TransferProgress& progress,
+               OriginRequests& requests, FetcherProbe& probe, BlobLifecycle& lifecycle,
+               ChunkIntake& intake);
 
   void on_head(TimePoint now, FetchId id, const FetchHead& head);
   void on_progress(TimePoint now, FetchId id, std::uint64_t bytes);
   void on_chunk(TimePoint now, FetchId id, ChunkIndex chunk, std::span<const ChunkHash> blocks,
                 ChunkVerdict verdict, const std::optional<LinkProof>& link);
-  void on_end(TimePoint now, FetchId id, const FetchEnd& end);
+  /// Returns true if the origin does not have the blob.
+  bool on_end(TimePoint now, FetchId id, const FetchEnd& end);
 
  private:
   const BlobState& blob_;
   PendingWork& work_;
-  const PeerSet& peers_;
   FetchTable& fetches_;
   UpstreamStatus& upstream_;
   HeldClaims& held_;
-  ChunkAssembler& assembler_;
   TransferProgress& progress_;
   OriginRequests& requests_;
   FetcherProbe& probe_;
   BlobLifecycle& lifecycle_;
   ChunkIntake& intake_;
-  const SwarmTuning::Upstream& tuning_;
 };
 
 }  // namespace waggle::transfer

@@ -3,11 +3,51 @@
 #include "transfer/origin/fetch_table.hpp"
 
 #include <algorithm>
+#include <utility>
 
 namespace waggle::transfer {
 
-SwarmFetch* FetchTable::find_running(FetchId id) {
-  SwarmFetch* fetch = find(id);
+FetchId FetchTable::add(const SwarmFetch& fetch) {
+  return fetches_.emplace(routes_.add_fetch(blob_.id()), fetch).first->first;
+}
+
+std::optional<SwarmFetch> FetchTable::remove(FetchId id) {
+  routes_.remove_fetch(id);
+  const auto removed = fetches_.extract(id);
+  return removed ? std::optional(removed.mapped()) : std::nullopt;
+}
+
+void FetchTable::clear() {
+  while (!fetches_.empty()) remove(fetches_.begin()->first);
+}
+
+void FetchTable::head_arrived(TimePoint now, FetchId id) {
+  SwarmFetch& fetch = fetches_.at(id);
+  fetch.last_progress = now;
+  fetch.answered_in = now - fetch.began;
+}
+
+std::uint64_t FetchTable::bytes_arrived(TimePoint now, FetchId id, std::uint64_t bytes) {
+  SwarmFetch& fetch = fetches_.at(id);
+  fetch.last_progress = now;
+  fetch.has_bytes = true;
+  return std::exchange(fetch.received, bytes);
+}
+
+void FetchTable::chunk_stored(TimePoint now, FetchId id, ChunkIndex chunk) {
+  SwarmFetch& fetch = fetches_.at(id);
+  fetch.last_progress = now;
+  fetch.next = std::max(fetch.next, to_value(chunk) + 1);
+}
+
+void FetchTable::cover_blob(FetchId id) {
+  SwarmFetch& fetch = fetches_.at(id);
+  fetch.first = fetch.next = 0;
+  fetch.end = blob_.layout().chunk_count();
+}
+
+const SwarmFetch* FetchTable::find_running(FetchId id) const {
+  const SwarmFetch* fetch = find(id);
   return fetch != nullptr && !fetch->canceled ? fetch : nullptr;
 }
 

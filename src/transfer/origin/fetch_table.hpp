@@ -5,7 +5,9 @@
 #include "base/time.hpp"
 #include "transfer/claims/claim_wire.hpp"
 #include "transfer/map_helpers.hpp"
+#include "transfer/origin/swarm_routes.hpp"
 #include "transfer/relay/fetch_window.hpp"
+#include "transfer/swarm/blob_state.hpp"
 #include "transfer/swarm/local_node.hpp"
 
 #include <cstdint>
@@ -45,21 +47,39 @@ struct SwarmFetch {
 
 class FetchTable {
  public:
-  explicit FetchTable(const LocalNode& node) : node_(node), window_(node.tuning().fetch_window) {}
+  FetchTable(const LocalNode& node, const BlobState& blob, SwarmRoutes& routes)
+      : node_(node), blob_(blob), routes_(routes), window_(node.tuning().fetch_window) {}
 
-  void add(FetchId id, const SwarmFetch& fetch) { fetches_[id] = fetch; }
-  void erase(FetchId id) { fetches_.erase(id); }
-  void clear() { fetches_.clear(); }
+  /// Returns the fetch's id, under which the driver's reports reach this swarm.
+  FetchId add(const SwarmFetch& fetch);
+  /// Returns the removed fetch, if it was known.
+  std::optional<SwarmFetch> remove(FetchId id);
+  void clear();
+
+  // The transitions of a fetch that is in the table.
+  void head_arrived(TimePoint now, FetchId id);
+  /// Returns the previous number of body bytes.
+  std::uint64_t bytes_arrived(TimePoint now, FetchId id, std::uint64_t bytes);
+  void chunk_stored(TimePoint now, FetchId id, ChunkIndex chunk);
+  /// The response of a fetch that began without the size shows where it ends.
+  void set_end(FetchId id, std::uint32_t end) { fetches_.at(id).end = end; }
+  /// The origin has ignored the range.
+  void cover_blob(FetchId id);
+  void lease_renewed(TimePoint now, FetchId id) { fetches_.at(id).renewed = now; }
+  void end_lease(FetchId id) { fetches_.at(id).is_leased = false; }
+  void mark_read(FetchId id) { fetches_.at(id).is_read = true; }
+  void cancel_at_chunk(FetchId id) { fetches_.at(id).cancel_at_chunk = true; }
+  void mark_canceled(FetchId id) { fetches_.at(id).canceled = true; }
+
   [[nodiscard]] FetchWindow& window() { return window_; }
   void reset_window() { window_ = FetchWindow(node_.tuning().fetch_window); }
 
   /// Includes canceled fetches whose end the driver has not reported yet.
   [[nodiscard]] const std::map<FetchId, SwarmFetch>& all() const { return fetches_; }
-  [[nodiscard]] std::map<FetchId, SwarmFetch>& all() { return fetches_; }
   [[nodiscard]] bool empty() const { return fetches_.empty(); }
-  [[nodiscard]] SwarmFetch* find(FetchId id) { return find_in(fetches_, id); }
+  [[nodiscard]] const SwarmFetch* find(FetchId id) const { return find_in(fetches_, id); }
   /// nullptr if the fetch is unknown or canceled.
-  [[nodiscard]] SwarmFetch* find_running(FetchId id);
+  [[nodiscard]] const SwarmFetch* find_running(FetchId id) const;
   /// True if a running fetch is still to deliver the chunk.
   [[nodiscard]] bool covers(std::uint32_t chunk) const;
   [[nodiscard]] bool is_fetching() const;
@@ -74,6 +94,8 @@ class FetchTable {
 
  private:
   const LocalNode& node_;
+  const BlobState& blob_;
+  SwarmRoutes& routes_;
 
   FetchWindow window_;
   std::map<FetchId, SwarmFetch> fetches_;

@@ -6,18 +6,21 @@
 #include "base/bitfield.hpp"
 
 #include <utility>
+#include <vector>
 
 namespace waggle::transfer {
 
 HeldClaims::HeldClaims(const BlobState& blob, const FetchTable& fetches,
                        const UpstreamStatus& upstream, PendingWork& work, Claims& claims,
-                       SwarmRoutes& routes)
+                       SwarmRoutes& routes, const LocalNode& node, Prng& prng)
     : blob_(blob),
       fetches_(fetches),
       upstream_(upstream),
       work_(work),
       claims_(claims),
       routes_(routes),
+      node_(node),
+      prng_(prng),
       key_(blob.key()),
       tag_(blob.tag()) {
   routes_.add_claimant(tag_, blob_.id());
@@ -30,6 +33,34 @@ std::optional<ExtentIndex> HeldClaims::next_missing(std::size_t from) const {
     if (!to_fetch_.contains(extent) && !is_fetching(extent)) return extent;
   }
   return std::nullopt;
+}
+
+void HeldClaims::take_unclaimed() {
+  if (blob_.is_recovering()) return own_whole();
+  std::vector<ExtentIndex> missing;
+  for (auto extent = next_missing();
+       extent && missing.size() < node_.tuning().extents.unclaimed_choices;
+       extent = next_missing(to_value(*extent) + 1))
+    missing.push_back(*extent);
+  if (blob_.size() && missing.empty()) return;
+  to_fetch_.insert(blob_.size() ? missing[prng_.below(missing.size())] : ExtentIndex{0});
+  work_.claims_changed();
+}
+
+void HeldClaims::want(TimePoint now, const WantState& state) {
+  const bool is_unchanged =
+      want_ && state.size == want_->size && state.extents_done == want_->extents_done &&
+      state.demand == want_->demand && state.holders_failed == want_->holders_failed &&
+      state.banned == want_->banned &&
+      state.upstream_bytes / limits::extent_bytes == want_->upstream_bytes / limits::extent_bytes;
+  if (!std::exchange(is_want_stale_, false) && is_unchanged) return;
+  want_ = state;
+  claims_.want(now, key_, state);
+}
+
+void HeldClaims::withdraw(TimePoint now, bool completed) {
+  if (want_) claims_.unwant(now, tag_, completed);
+  want_.reset();
 }
 
 void HeldClaims::forget(ExtentIndex extent) {
@@ -83,7 +114,8 @@ void HeldClaims::use_recovery_key() {
   routes_.add_claimant(tag_, blob_.id());
 }
 
-void HeldClaims::close() {
+void HeldClaims::close(TimePoint now) {
+  withdraw(now, false);
   routes_.remove_claimant(tag_);
   owned_.clear();
   to_fetch_.clear();

@@ -2,6 +2,7 @@
 // registrars.
 #pragma once
 
+#include "base/prng.hpp"
 #include "base/time.hpp"
 #include "transfer/claims/claims.hpp"
 #include "transfer/map_helpers.hpp"
@@ -9,6 +10,7 @@
 #include "transfer/origin/swarm_routes.hpp"
 #include "transfer/origin/upstream_status.hpp"
 #include "transfer/swarm/blob_state.hpp"
+#include "transfer/swarm/local_node.hpp"
 #include "transfer/swarm/pending_work.hpp"
 
 #include <cstddef>
@@ -25,11 +27,12 @@ inline constexpr ExtentIndex whole_blob_claim{0};
 class HeldClaims {
  public:
   HeldClaims(const BlobState& blob, const FetchTable& fetches, const UpstreamStatus& upstream,
-             PendingWork& work, Claims& claims, SwarmRoutes& routes);
+             PendingWork& work, Claims& claims, SwarmRoutes& routes, const LocalNode& node,
+             Prng& prng);
 
-  /// The key under which the swarm claims: the blob's own, or a separate one during recovery.
-  [[nodiscard]] const SwarmKey& key() const { return key_; }
+  /// The tag under which the swarm claims: the blob's own, or a separate one during recovery.
   [[nodiscard]] const SwarmTag& tag() const { return tag_; }
+  [[nodiscard]] bool has_want() const { return want_.has_value(); }
   /// Granted, and neither done nor given back.
   [[nodiscard]] const std::set<ExtentIndex>& owned() const { return owned_; }
   /// These, and extents that the node fetches without a claim.
@@ -44,15 +47,22 @@ class HeldClaims {
   /// The first extent at or after `from` that is neither done, to be fetched nor being fetched.
   [[nodiscard]] std::optional<ExtentIndex> next_missing(std::size_t from = 0) const;
 
-  void note_attempt(ExtentIndex extent, std::uint32_t attempt) { attempts_[extent] = attempt; }
+  /// Sends the WANT if anything in it has changed.
+  void want(TimePoint now, const WantState& state);
+  /// Withdraws the WANT, if one was sent. See Claims::unwant.
+  void withdraw(TimePoint now, bool completed);
+  /// A grant has used up a part of the demand, so the next want() states it again.
+  void note_grant(ExtentIndex extent, std::uint32_t attempt) {
+    attempts_[extent] = attempt;
+    is_want_stale_ = true;
+  }
   void own(ExtentIndex extent) {
     owned_.insert(extent);
     to_fetch_.insert(extent);
   }
-  void take_unclaimed(ExtentIndex extent) {
-    to_fetch_.insert(extent);
-    work_.claims_changed();
-  }
+  /// No registrar answers: fetches without a claim. The extent is random, because other nodes may
+  /// be in the same position.
+  void take_unclaimed();
   void own_whole() { owns_whole_ = true; }
   /// Gives back a grant that this node never took up.
   void decline(TimePoint now, ExtentIndex extent) { claims_.release(now, tag_, extent); }
@@ -70,7 +80,7 @@ class HeldClaims {
   /// Claims from here on go by a separate key, which the claims of the failed round do not block.
   void use_recovery_key();
   /// The swarm ends.
-  void close();
+  void close(TimePoint now);
 
   void report_done(TimePoint now, ExtentIndex extent) { claims_.extent_done(now, tag_, extent); }
   /// See Claims::progress.
@@ -91,6 +101,8 @@ class HeldClaims {
   PendingWork& work_;
   Claims& claims_;
   SwarmRoutes& routes_;
+  const LocalNode& node_;
+  Prng& prng_;
 
   SwarmKey key_;
   SwarmTag tag_;
@@ -98,6 +110,8 @@ class HeldClaims {
   std::set<ExtentIndex> to_fetch_;
   std::map<ExtentIndex, std::uint32_t> attempts_;  ///< of every claim that this node ever had
   bool owns_whole_ = false;
+  std::optional<WantState> want_;  ///< as last sent
+  bool is_want_stale_ = false;
 };
 
 }  // namespace waggle::transfer

@@ -11,8 +11,8 @@ namespace waggle::transfer {
 OriginRequests::OriginRequests(const BlobState& blob, const PeerSet& peers, FetchTable& fetches,
                                const UpstreamStatus& upstream, ChunkAssembler& assembler,
                                const RelayTable& relays, std::shared_ptr<OriginWindow> window,
-                               Claims& claims, Leases& leases, SwarmRoutes& routes,
-                               OutputQueue& out, const SwarmTuning::Slices& tuning)
+                               Claims& claims, Leases& leases, OutputQueue& out,
+                               const SwarmTuning::Slices& tuning)
     : blob_(blob),
       peers_(peers),
       fetches_(fetches),
@@ -20,9 +20,7 @@ OriginRequests::OriginRequests(const BlobState& blob, const PeerSet& peers, Fetc
       assembler_(assembler),
       relays_(relays),
       window_(std::move(window)),
-      claims_(claims),
       leases_(leases),
-      routes_(routes),
       out_(out),
       tuning_(tuning),
       permits_(blob, claims),
@@ -53,8 +51,7 @@ OriginWindow::Request OriginRequests::describe(const SwarmFetch& fetch) const {
 
 void OriginRequests::open(TimePoint now, const SwarmFetch& fetch, std::uint64_t offset,
                           std::uint64_t length) {
-  const FetchId id = routes_.add_fetch(blob_.id());
-  fetches_.add(id, fetch);
+  const FetchId id = fetches_.add(fetch);
   if (fetch.permit) permits_.take(*fetch.permit);
   if (fetch.kind != FetchKind::bypass) ++open_count_;
   window_->opened(now, id, describe(fetch));
@@ -65,7 +62,7 @@ void OriginRequests::close(TimePoint now, FetchId id, const SwarmFetch& fetch) {
   if (!fetch.is_open()) return;
   if (fetch.kind != FetchKind::bypass) --open_count_;
   window_->closed(now, id);
-  if (fetch.permit) claims_.end_permit(now, *fetch.permit, fetch.received);
+  if (fetch.permit) permits_.end(now, *fetch.permit, fetch.received);
 }
 
 void OriginRequests::start(TimePoint now, FetchKind kind, ExtentIndex extent, ChunkRun chunks,
@@ -98,48 +95,65 @@ void OriginRequests::start_unsized(TimePoint now, FetchKind kind,
 }
 
 void OriginRequests::answered(TimePoint now, FetchId id) {
-  SwarmFetch& fetch = *fetches_.find(id);
+  const SwarmFetch& fetch = *fetches_.find(id);
   window_->answered(now, id, describe(fetch));
   if (fetch.end > 0) return;
   const BlobLayout& layout = blob_.layout();
   if (fetch.is_leased && layout.chunk_size(ChunkIndex{0}) > fetch.unsized_bytes)
     return cancel(now, id);
   const std::uint64_t bytes = std::clamp<std::uint64_t>(layout.size(), 1, fetch.unsized_bytes);
-  fetch.end = to_value(layout.chunk_at(bytes - 1)) + 1;
-  fetch.renewed = now;
+  fetches_.set_end(id, to_value(layout.chunk_at(bytes - 1)) + 1);
+  fetches_.lease_renewed(now, id);
   if (fetch.is_leased) leases_.renew(now, leased_blob(), {0, fetch.end});
 }
 
 bool OriginRequests::received(TimePoint now, FetchId id, std::uint64_t bytes) {
-  SwarmFetch& fetch = *fetches_.find(id);
-  const std::uint64_t before = std::exchange(fetch.received, bytes);
+  const SwarmFetch& fetch = *fetches_.find(id);
+  const std::uint64_t before = fetches_.bytes_arrived(now, id, bytes);
   const bool has_room = window_->received(now, id, bytes - std::min(bytes, before));
   if (fetch.is_read) return has_room;
   if (fetch.end == 0 || bytes < bytes_of(fetch)) {
     // After a pause of the host, other nodes wait until the first request delivers.
     if (fetch.permit && before < limits::block_bytes && bytes >= limits::block_bytes)
-      claims_.permit_progress(now, *fetch.permit, bytes);
+      permits_.report(now, *fetch.permit, bytes);
     return has_room;
   }
   if (fetch.is_leased && fetch.answered_in && bytes > 0)
     pace_.measure(*fetch.answered_in, now - fetch.began - *fetch.answered_in, bytes);
   close(now, id, fetch);
-  fetch.is_read = true;
+  fetches_.mark_read(id);
   return true;
+}
+
+void OriginRequests::assign_chunks(TimePoint now, FetchId id, bool is_whole) {
+  const SwarmFetch& fetch = *fetches_.find(id);
+  if (is_whole) {
+    for (const auto& [other, running] : fetches_.all()) {
+      if (other != id && running.kind != FetchKind::bypass && fetch.kind != FetchKind::bypass)
+        cancel(now, other);
+    }
+    fetches_.cover_blob(id);
+  }
+  assembler_.refresh(fetch.next, fetch.end);
+}
+
+void OriginRequests::chunk_stored(TimePoint now, FetchId id, ChunkIndex chunk) {
+  const std::uint32_t skipped = fetches_.find(id)->next;
+  fetches_.chunk_stored(now, id, chunk);
+  assembler_.refresh(skipped, to_value(chunk));
 }
 
 void OriginRequests::report_permits(TimePoint now) {
   for (const auto& [id, fetch] : fetches_.all()) {
-    if (fetch.permit && fetch.is_open())
-      claims_.permit_progress(now, *fetch.permit, fetch.received);
+    if (fetch.permit && fetch.is_open()) permits_.report(now, *fetch.permit, fetch.received);
   }
 }
 
 void OriginRequests::cancel(TimePoint now, FetchId id) {
-  SwarmFetch* fetch = fetches_.find_running(id);
+  const SwarmFetch* fetch = fetches_.find_running(id);
   if (fetch == nullptr) return;
   close(now, id, *fetch);
-  fetch->canceled = true;
+  fetches_.mark_canceled(id);
   out_.emit(CancelFetch{id});
   assembler_.refresh(fetch->next, fetch->end);
 }
@@ -148,7 +162,6 @@ void OriginRequests::abandon_all(TimePoint now) {
   for (const auto& [id, fetch] : fetches_.all()) {
     close(now, id, fetch);
     if (!fetch.canceled) out_.emit(CancelFetch{id});
-    routes_.remove_fetch(id);
   }
   fetches_.clear();
   permits_.resize(now, 0);
@@ -157,15 +170,12 @@ void OriginRequests::abandon_all(TimePoint now) {
 }
 
 std::optional<SwarmFetch> OriginRequests::remove(TimePoint now, FetchId id) {
-  routes_.remove_fetch(id);
-  const SwarmFetch* found = fetches_.find(id);
-  if (found == nullptr) return std::nullopt;
-  const SwarmFetch fetch = *found;
-  close(now, id, fetch);
-  fetches_.erase(id);
-  assembler_.refresh(fetch.next, fetch.end);
-  if (fetch.is_leased && fetch.next < fetch.end)
-    leases_.release(now, leased_blob(), {fetch.next, fetch.end});
+  auto fetch = fetches_.remove(id);
+  if (!fetch) return std::nullopt;
+  close(now, id, *fetch);
+  assembler_.refresh(fetch->next, fetch->end);
+  if (fetch->is_leased && fetch->next < fetch->end)
+    leases_.release(now, leased_blob(), {fetch->next, fetch->end});
   return fetch;
 }
 
@@ -178,9 +188,9 @@ std::optional<ChunkRun> OriginRequests::lease(TimePoint now, ChunkRun run) {
 }
 
 void OriginRequests::renew_leases(TimePoint now) {
-  for (auto& [id, fetch] : fetches_.all()) {
+  for (const auto& [id, fetch] : fetches_.all()) {
     if (!fetch.is_leased || fetch.canceled || now - fetch.renewed < Leases::renew_period) continue;
-    fetch.renewed = now;
+    fetches_.lease_renewed(now, id);
     leases_.renew(now, leased_blob(), {fetch.next, fetch.end});
   }
 }

@@ -7,7 +7,6 @@
 #include "transfer/origin/fetch_table.hpp"
 #include "transfer/origin/request_permits.hpp"
 #include "transfer/origin/slice_pace.hpp"
-#include "transfer/origin/swarm_routes.hpp"
 #include "transfer/origin/upstream_status.hpp"
 #include "transfer/output_queue.hpp"
 #include "transfer/peers/peer_set.hpp"
@@ -30,8 +29,7 @@ class OriginRequests {
   OriginRequests(const BlobState& blob, const PeerSet& peers, FetchTable& fetches,
                  const UpstreamStatus& upstream, ChunkAssembler& assembler,
                  const RelayTable& relays, std::shared_ptr<OriginWindow> window, Claims& claims,
-                 Leases& leases, SwarmRoutes& routes, OutputQueue& out,
-                 const SwarmTuning::Slices& tuning);
+                 Leases& leases, OutputQueue& out, const SwarmTuning::Slices& tuning);
 
   void note_lazy_reader() { had_lazy_reader_ = true; }
   [[nodiscard]] bool had_lazy_reader() const { return had_lazy_reader_; }
@@ -71,6 +69,10 @@ class OriginRequests {
                      const std::optional<PermitId>& permit = std::nullopt);
   /// The response header has come, and the blob's size is known.
   void answered(TimePoint now, FetchId id);
+  /// Marks the answered fetch's chunks as assigned. One of the whole blob replaces the others.
+  void assign_chunks(TimePoint now, FetchId id, bool is_whole);
+  /// Frees the chunks that the fetch has skipped.
+  void chunk_stored(TimePoint now, FetchId id, ChunkIndex chunk);
   /// `bytes` of the body have come so far. Returns true if there is room for another request now.
   /// @pre the fetch is running
   bool received(TimePoint now, FetchId id, std::uint64_t bytes);
@@ -100,9 +102,7 @@ class OriginRequests {
   ChunkAssembler& assembler_;
   const RelayTable& relays_;
   const std::shared_ptr<OriginWindow> window_;
-  Claims& claims_;
   Leases& leases_;
-  SwarmRoutes& routes_;
   OutputQueue& out_;
   const SwarmTuning::Slices& tuning_;
 

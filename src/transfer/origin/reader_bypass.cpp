@@ -11,15 +11,14 @@ namespace waggle::transfer {
 
 ReaderBypass::ReaderBypass(const BlobState& blob, ReaderSet& readers, const FetchTable& fetches,
                            const UpstreamStatus& upstream, HeldClaims& held,
-                           const ChunkAssembler& assembler, const TransferProgress& progress,
-                           const ChunkSources& sources, OriginRequests& requests, OutputQueue& out,
+                           const TransferProgress& progress, const ChunkSources& sources,
+                           OriginRequests& requests, OutputQueue& out,
                            const SwarmTuning::Bypass& tuning)
     : blob_(blob),
       readers_(readers),
       fetches_(fetches),
       upstream_(upstream),
       held_(held),
-      assembler_(assembler),
       progress_(progress),
       sources_(sources),
       requests_(requests),
@@ -31,13 +30,13 @@ void ReaderBypass::serve_all(TimePoint now) {
   if (blob_.is_recovering()) return take_over_recovery(now);
   if (!blob_.size()) return serve_unsized(now);
   if (!blob_.is_file_open()) return;
-  for (auto& [id, reader] : readers_.all()) serve(now, reader);
+  for (const auto& [id, reader] : readers_.all()) serve(now, id, reader);
 }
 
 void ReaderBypass::serve_lazy(TimePoint now) {
   if (!upstream_.is_usable(now)) return;
-  for (auto& [id, reader] : readers_.all()) {
-    if (reader.lazy) serve(now, reader);
+  for (const auto& [id, reader] : readers_.all()) {
+    if (reader.lazy) serve(now, id, reader);
   }
 }
 
@@ -65,7 +64,7 @@ void ReaderBypass::serve_unsized(TimePoint now) {
   });
   if (!has_waited || is_covered) return;
   ++out_.stats().bypasses;
-  for (auto& [id, reader] : readers_.all()) reader.bypass_chunks = 1;  // they go on as bypassed
+  for (const auto& [id, reader] : readers_.all()) readers_.begin_bypass(id, 1);
   requests_.start_unsized(now, FetchKind::bypass);
 }
 
@@ -97,7 +96,7 @@ bool ReaderBypass::is_being_fetched(TimePoint now, const SwarmReader& reader, st
 
 // After a bypass no peer has the following chunk either, so the reader does not wait again. Each
 // bypass asks for twice as much, so that a lost extent does not become one request per chunk.
-void ReaderBypass::serve(TimePoint now, SwarmReader& reader) {
+void ReaderBypass::serve(TimePoint now, ReaderId id, const SwarmReader& reader) {
   const auto chunk = readers_.next_chunk(reader);
   if (!chunk) return;
   const BlobLayout& layout = blob_.layout();
@@ -109,7 +108,7 @@ void ReaderBypass::serve(TimePoint now, SwarmReader& reader) {
   const bool is_overdue = is_leased && now - reader.verified_since >= lazy_timeout;
   const auto began_after = is_overdue ? std::optional(now - lazy_timeout) : std::nullopt;
   if (blob_.has(*chunk) || is_being_fetched(now, reader, first, began_after)) {
-    reader.waiting_since = now;
+    readers_.restart_wait(now, id);
     return;
   }
   const bool continues = reader.bypass_chunks > 0 && !sources_.any_peer_has(now, *chunk) &&
@@ -123,16 +122,14 @@ void ReaderBypass::serve(TimePoint now, SwarmReader& reader) {
   const std::uint32_t limit = std::min(first + chunks, to_value(layout.extent_first_chunk(extent)) +
                                                            layout.extent_chunk_count(extent));
   std::uint32_t end = first + 1;
-  while (end < limit && assembler_.is_unassigned(ChunkIndex{end}) &&
-         !sources_.any_peer_has(now, ChunkIndex{end}))
-    ++end;
+  while (end < limit && sources_.needs_origin(now, ChunkIndex{end})) ++end;
   if (is_leased && !is_overdue) {
     const auto granted = requests_.lease(now, {first, end});
     if (!granted) return;
     end = granted->end;
   }
-  reader.waiting_since = now;
-  reader.bypass_chunks = chunks;
+  readers_.restart_wait(now, id);
+  readers_.begin_bypass(id, chunks);
   ++out_.stats().bypasses;
   if (is_hedge) ++out_.stats().hedges_upstream;
   requests_.start(now, FetchKind::bypass, extent, {first, end});

@@ -9,7 +9,6 @@
 #include "transfer/origin/upstream_status.hpp"
 #include "transfer/output_queue.hpp"
 #include "transfer/peers/chunk_sources.hpp"
-#include "transfer/pull/chunk_assembler.hpp"
 #include "transfer/swarm/blob_state.hpp"
 #include "transfer/swarm/reader_set.hpp"
 #include "transfer/swarm/swarm_tuning.hpp"
@@ -23,9 +22,9 @@ namespace waggle::transfer {
 class ReaderBypass {
  public:
   ReaderBypass(const BlobState& blob, ReaderSet& readers, const FetchTable& fetches,
-               const UpstreamStatus& upstream, HeldClaims& held, const ChunkAssembler& assembler,
-               const TransferProgress& progress, const ChunkSources& sources,
-               OriginRequests& requests, OutputQueue& out, const SwarmTuning::Bypass& tuning);
+               const UpstreamStatus& upstream, HeldClaims& held, const TransferProgress& progress,
+               const ChunkSources& sources, OriginRequests& requests, OutputQueue& out,
+               const SwarmTuning::Bypass& tuning);
 
   /// Checks all readers; due at every tick.
   void serve_all(TimePoint now);
@@ -42,14 +41,13 @@ class ReaderBypass {
   /// @param began_after  if set, only bypasses and fetches that began later count
   [[nodiscard]] bool is_being_fetched(TimePoint now, const SwarmReader& reader, std::uint32_t chunk,
                                       std::optional<TimePoint> began_after) const;
-  void serve(TimePoint now, SwarmReader& reader);
+  void serve(TimePoint now, ReaderId id, const SwarmReader& reader);
 
   const BlobState& blob_;
   ReaderSet& readers_;
   const FetchTable& fetches_;
   const UpstreamStatus& upstream_;
   HeldClaims& held_;
-  const ChunkAssembler& assembler_;
   const TransferProgress& progress_;
   const ChunkSources& sources_;
   OriginRequests& requests_;

@@ -1,4 +1,4 @@
-// The host permits that one swarm has asked for and not used yet.
+// The host permits that one swarm has asked for, and the reports on their use.
 #pragma once
 
 #include "base/ids.hpp"
@@ -35,6 +35,13 @@ class RequestPermits {
   }
   /// A request uses the permit, and ends it.
   void take(const PermitId& permit) { std::erase(spare_, permit); }
+  /// A request that uses the permit has received `bytes`.
+  void report(TimePoint now, const PermitId& permit, std::uint64_t bytes) {
+    claims_.permit_progress(now, permit, bytes);
+  }
+  void end(TimePoint now, const PermitId& permit, std::uint64_t bytes) {
+    claims_.end_permit(now, permit, bytes);
+  }
 
  private:
   const BlobState& blob_;

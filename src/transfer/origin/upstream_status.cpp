@@ -10,12 +10,7 @@ namespace waggle::transfer {
 
 UpstreamStatus::UpstreamStatus(const LocalNode& node, const BlobState& blob, OriginLedger& origins,
                                Prng& prng)
-    : node_(node),
-      blob_(blob),
-      origins_(origins),
-      prng_(prng),
-      tuning_(node.tuning().upstream),
-      is_not_found_(is_forbidden()) {}
+    : node_(node), blob_(blob), origins_(origins), prng_(prng), is_not_found_(is_forbidden()) {}
 
 bool UpstreamStatus::is_forbidden() const {
   return !node_.config().upstream_allowed || is_transient(blob_.key());
@@ -35,13 +30,13 @@ void UpstreamStatus::delivered(std::uint64_t bytes) {
 void UpstreamStatus::failed(TimePoint now, std::optional<Duration> retry_after) {
   if (now >= paused_until_) {
     const Duration backoff = std::min(
-        tuning_.backoff_max,
-        tuning_.backoff_first * (std::int64_t{1} << std::min(failures_, tuning_.doublings_max)));
+        tuning().backoff_max,
+        tuning().backoff_first * (std::int64_t{1} << std::min(failures_, tuning().doublings_max)));
     ++failures_;
-    const double factor = 1 - tuning_.jitter + 2 * tuning_.jitter * prng_.unit();
+    const double factor = 1 - tuning().jitter + 2 * tuning().jitter * prng_.unit();
     pause(now, from_seconds(to_seconds(backoff) * factor));
   }
-  if (retry_after) pause(now, std::min(tuning_.retry_after_max, *retry_after));
+  if (retry_after) pause(now, std::min(tuning().retry_after_max, *retry_after));
 }
 
 void UpstreamStatus::forget_denials() {

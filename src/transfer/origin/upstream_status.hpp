@@ -46,15 +46,19 @@ class UpstreamStatus {
   [[nodiscard]] std::uint32_t failures() const { return failures_; }
   [[nodiscard]] TimePoint paused_until() const { return paused_until_; }
   [[nodiscard]] bool is_usable(TimePoint now) const { return !is_denied() && now >= paused_until_; }
+  /// True if claims are worth keeping through a pause of this length.
+  [[nodiscard]] bool is_brief(Duration pause) const {
+    return pause <= tuning().brief_pause && serves_ranges();
+  }
 
  private:
   [[nodiscard]] bool is_forbidden() const;
+  [[nodiscard]] const SwarmTuning::Upstream& tuning() const { return node_.tuning().upstream; }
 
   const LocalNode& node_;
   const BlobState& blob_;
   OriginLedger& origins_;
   Prng& prng_;
-  const SwarmTuning::Upstream& tuning_;
 
   bool is_not_found_;
   bool is_unauthorized_ = false;

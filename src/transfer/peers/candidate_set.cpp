@@ -24,7 +24,6 @@ CandidateSet::CandidateSet(const LocalNode& node, const BlobState& blob, Pending
       work_(work),
       bans_(bans),
       out_(out),
-      tuning_(node.tuning().candidates),
       prng_(prng),
       row_(
           blob.tag(), node.id(),
@@ -35,7 +34,7 @@ void CandidateSet::add(const NodeId& node, bool holder) {
   if (node == node_.id()) return;
   const auto it = candidates_.find(node);
   if (it == candidates_.end()) {
-    if (candidates_.size() >= tuning_.candidates_max) return;
+    if (candidates_.size() >= tuning().candidates_max) return;
     by_name_.try_emplace(hop_name(node), node);
   } else if (it->second.holder || !holder) {
     return;
@@ -109,9 +108,9 @@ bool CandidateSet::stop_awaiting(TimePoint now, const NodeId& node) {
 void CandidateSet::dial_failed(TimePoint now, const NodeId& node) {
   PeerCandidate& candidate = candidates_[node];
   const Duration backoff =
-      tuning_.dial_backoff_first *
-      (std::int64_t{1} << std::min(candidate.failures, tuning_.dial_doublings_max));
-  candidate.retry_at = now + std::min(tuning_.dial_backoff_max, backoff);
+      tuning().dial_backoff_first *
+      (std::int64_t{1} << std::min(candidate.failures, tuning().dial_doublings_max));
+  candidate.retry_at = now + std::min(tuning().dial_backoff_max, backoff);
   ++candidate.failures;
 }
 
@@ -187,7 +186,7 @@ bool CandidateSet::is_slow(HopName name) const {
 
 bool CandidateSet::wanters_outnumber_holders(std::size_t complete_peers) const {
   return row_.size() >
-         tuning_.wanters_per_scarce_holder * std::max(complete_peers, indexed_holders_);
+         tuning().wanters_per_scarce_holder * std::max(complete_peers, indexed_holders_);
 }
 
 bool CandidateSet::update_slow(TimePoint now, const NodeId& node, bool is_called_slow) {
@@ -195,10 +194,10 @@ bool CandidateSet::update_slow(TimePoint now, const NodeId& node, bool is_called
   if (is_called_slow) {
     candidate.called_slow = now;
     if (const auto session = out_.sessions().newest(node))
-      out_.sessions().find(*session)->slow_until = now + tuning_.slow_for;
+      out_.sessions().find(*session)->slow_until = now + tuning().slow_for;
   }
   const bool was_called_slow =
-      candidate.called_slow && now - *candidate.called_slow < tuning_.slow_for;
+      candidate.called_slow && now - *candidate.called_slow < tuning().slow_for;
   const bool was_slow =
       std::exchange(candidate.slow, was_called_slow || bans_.is_banned(now, node));
   had_slow_ = had_slow_ || candidate.slow;

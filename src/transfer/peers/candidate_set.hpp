@@ -101,13 +101,13 @@ class CandidateSet {
   void mix_zones(std::vector<NodeId>& nodes) const;
   /// Returns true if the node was not slow before and is slow afterwards.
   bool update_slow(TimePoint now, const NodeId& node, bool is_called_slow);
+  [[nodiscard]] const SwarmTuning::Candidates& tuning() const { return node_.tuning().candidates; }
 
   const LocalNode& node_;
   const BlobState& blob_;
   PendingWork& work_;
   const PeerBans& bans_;
   OutputQueue& out_;
-  const SwarmTuning::Candidates& tuning_;
   Prng& prng_;
 
   RelayRow row_;

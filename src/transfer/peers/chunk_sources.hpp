@@ -29,6 +29,10 @@ class ChunkSources {
   [[nodiscard]] bool any_peer_has(TimePoint now, ChunkIndex chunk) const;
   /// True if the chunk need not be fetched from the origin.
   [[nodiscard]] bool will_come(TimePoint now, ChunkIndex chunk) const;
+  /// True if the chunk is missing, is not on its way, and no peer has it.
+  [[nodiscard]] bool needs_origin(TimePoint now, ChunkIndex chunk) const {
+    return assembler_.is_unassigned(chunk) && !any_peer_has(now, chunk);
+  }
   [[nodiscard]] bool may_request(TimePoint now, const SwarmPeer& peer, ChunkIndex chunk) const;
   /// True if holders are known and all of them refuse or have stalled, so the origin may be asked.
   [[nodiscard]] bool have_holders_failed(TimePoint now) const;

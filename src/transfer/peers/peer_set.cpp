@@ -146,6 +146,10 @@ void PeerSet::broadcast_state() {
   }
 }
 
+void PeerSet::broadcast_close() {
+  for (const SessionId session : sessions()) out_.send(session, CloseMessage{blob_.tag()});
+}
+
 const SwarmPeer* PeerSet::on_session(SessionId session, const NodeId& node) const {
   const SwarmPeer* peer = find(node);
   return peer != nullptr && peer->speaks_on(session) ? peer : nullptr;
@@ -179,7 +183,7 @@ bool PeerSet::any_has_chunks() const {
 
 bool PeerSet::are_seeders_scarce() const {
   return availability_.complete() > 0 &&
-         partial_count() > tuning_.partial_per_scarce_seeder * availability_.complete();
+         partial_count() > tuning().partial_per_scarce_seeder * availability_.complete();
 }
 
 bool PeerSet::is_slow(const SwarmPeer& peer) const {
@@ -189,7 +193,7 @@ bool PeerSet::is_slow(const SwarmPeer& peer) const {
   for (const auto& [node, other] : peers_) {
     if (const auto rate = other.rate.rate()) rates.push_back(*rate);
   }
-  return *own < tuning_.slow_share * median(std::move(rates));
+  return *own < tuning().slow_share * median(std::move(rates));
 }
 
 void PeerSet::check_invariants() const {

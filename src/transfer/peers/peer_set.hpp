@@ -63,12 +63,7 @@ class PeerSet {
  public:
   PeerSet(const LocalNode& node, const BlobState& blob, OutputQueue& out, PendingWork& work,
           const PeerBans& bans)
-      : node_(node),
-        blob_(blob),
-        out_(out),
-        tuning_(node.tuning().peers),
-        work_(work),
-        bans_(bans) {}
+      : node_(node), blob_(blob), out_(out), work_(work), bans_(bans) {}
 
   /// Adds a peer in state `dialing`. @pre the node is not a peer
   const SwarmPeer& add(TimePoint now, const NodeId& node, bool outgoing, SessionId session = {});
@@ -118,6 +113,7 @@ class PeerSet {
 
   /// Sends this node's STATE to every ready peer.
   void broadcast_state();
+  void broadcast_close();
 
   [[nodiscard]] const std::map<NodeId, SwarmPeer>& all() const { return peers_; }
   [[nodiscard]] const SwarmPeer* find(const NodeId& node) const { return find_in(peers_, node); }
@@ -147,11 +143,11 @@ class PeerSet {
  private:
   void count(SwarmPeer& peer);
   SwarmPeer* record_response(SessionId session, const NodeId& node);
+  [[nodiscard]] const SwarmTuning::Peers& tuning() const { return node_.tuning().peers; }
 
   const LocalNode& node_;
   const BlobState& blob_;
   OutputQueue& out_;
-  const SwarmTuning::Peers& tuning_;
   PendingWork& work_;
   const PeerBans& bans_;
 

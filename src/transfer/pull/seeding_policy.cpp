@@ -17,8 +17,7 @@ SeedingPolicy::SeedingPolicy(const LocalNode& node, const BlobState& blob, const
       candidates_(candidates),
       peers_(peers),
       verifier_(verifier),
-      timer_(timer),
-      tuning_(node.tuning().seeding) {}
+      timer_(timer) {}
 
 bool SeedingPolicy::is_striped() {
   if (!blob_.may_relay() || verifier_.is_cold_pull()) return false;
@@ -34,7 +33,7 @@ std::size_t SeedingPolicy::taker_count() const {
 bool SeedingPolicy::spares_holders(TimePoint now) {
   if (!node_.is_cluster_large() || !candidates_.has_holders() || !blob_.may_relay()) return false;
   if (blob_.layout().chunk_count() == 1 || readers_.has_lazy()) return false;
-  const bool is_early = now - blob_.began() < tuning_.takers_known_after;
+  const bool is_early = now - blob_.began() < tuning().takers_known_after;
   if (!candidates_.has_news()) return is_early;
   if (!is_striped()) return false;
   return is_early || (rank() >= taker_count() && !is_quiet(now));
@@ -43,8 +42,8 @@ bool SeedingPolicy::spares_holders(TimePoint now) {
 bool SeedingPolicy::is_quiet(TimePoint now) {
   if (!watching_since_) watching_since_ = now;
   const auto& last_stripe = timer_.last_stripe();
-  return last_stripe ? now - std::max(*last_stripe, *watching_since_) >= tuning_.silence_max
-                     : now - *watching_since_ >= tuning_.first_silence_max;
+  return last_stripe ? now - std::max(*last_stripe, *watching_since_) >= tuning().silence_max
+                     : now - *watching_since_ >= tuning().first_silence_max;
 }
 
 }  // namespace waggle::transfer

@@ -36,7 +36,7 @@ class SeedingPolicy {
   [[nodiscard]] bool takes_share() { return is_striped() && rank() < taker_count(); }
   /// How long a share may stall before the next node in the rotation takes it.
   [[nodiscard]] Duration takeover_step(TimePoint now) const {
-    return std::max(tuning_.takeover_step, timer_.grace(now));
+    return std::max(tuning().takeover_step, timer_.grace(now));
   }
   /// True if this node should not ask holders: it gets the takers' stripes, and turns to a holder
   /// only when none come. Who the takers are shows a moment after all nodes have begun.
@@ -46,6 +46,8 @@ class SeedingPolicy {
   [[nodiscard]] bool is_quiet(TimePoint now);
 
  private:
+  [[nodiscard]] const SwarmTuning::Seeding& tuning() const { return node_.tuning().seeding; }
+
   const LocalNode& node_;
   const BlobState& blob_;
   const ReaderSet& readers_;
@@ -53,7 +55,6 @@ class SeedingPolicy {
   const PeerSet& peers_;
   const ChunkVerifier& verifier_;
   const RelayTimer& timer_;
-  const SwarmTuning::Seeding& tuning_;
 
   std::optional<TimePoint> watching_since_;  ///< the first call of is_quiet()
 };

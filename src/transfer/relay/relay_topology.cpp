@@ -26,8 +26,7 @@ RelayTopology::RelayTopology(const LocalNode& node, const BlobState& blob, Candi
       multicast_(multicast),
       bans_(bans),
       out_(out),
-      prng_(prng),
-      tuning_(node.tuning().topology) {}
+      prng_(prng) {}
 
 void RelayTopology::dial_wanters(TimePoint now) {
   if (!node_.config().relays || blob_.is_proven()) return;
@@ -35,7 +34,7 @@ void RelayTopology::dial_wanters(TimePoint now) {
   const RelayRow& row = candidates_.refresh_row();
   if (multicast_.is_usable(now)) return;  // nobody forwards anything
   for (const NodeId& node : row.others()) {
-    if (!out_.sessions().newest(node)) candidates_.dial_hop(now, node, tuning_.redial_after);
+    if (!out_.sessions().newest(node)) candidates_.dial_hop(now, node, tuning().redial_after);
   }
 }
 
@@ -44,8 +43,8 @@ bool RelayTopology::awaits_session(TimePoint now, HopName hop) {
   if (node == nullptr || out_.sessions().newest(*node)) return false;
   const PeerCandidate& candidate = *candidates_.find(*node);
   if (candidate.holder || candidate.slow) return false;
-  candidates_.dial_hop(now, *node, tuning_.redial_after);
-  return candidates_.await_session(now, *node, tuning_.dial_wait);
+  candidates_.dial_hop(now, *node, tuning().redial_after);
+  return candidates_.await_session(now, *node, tuning().dial_wait);
 }
 
 // Normally that is the first of the list. A leaf takes its place if the first has a backlog (TCP
@@ -74,8 +73,8 @@ std::optional<SessionId> RelayTopology::next_hop(TimePoint now, std::vector<HopN
     // Nobody would accept what a banned node forwards.
     if (rest.size() > 1 && bans_.is_banned(now, *node)) continue;
     const auto session = out_.sessions().newest(*node);
-    if (!session && ++dials <= tuning_.dials_per_stripe_max)
-      candidates_.dial_hop(now, *node, tuning_.redial_after);
+    if (!session && ++dials <= tuning().dials_per_stripe_max)
+      candidates_.dial_hop(now, *node, tuning().redial_after);
     if (!session || !out_.sessions().find(*session)->takes_stripes(now)) continue;
     rest.erase(rest.begin() + static_cast<std::ptrdiff_t>(index));
     if (index > 0) std::ranges::rotate(rest, rest.begin() + 1);
@@ -93,7 +92,7 @@ std::optional<SessionId> RelayTopology::next_session(TimePoint now, RelayBranch&
 // it feeds. Such a node sends the stripe once, to a leaf that does its work.
 std::vector<RelayBranch> RelayTopology::split(TimePoint now, std::vector<HopName> hops) {
   move_slow_to_leaves(hops);
-  if (hops.size() < 2 || !out_.sessions().has_relay_backlog(now, leeway() * tuning_.backlog_usual,
+  if (hops.size() < 2 || !out_.sessions().has_relay_backlog(now, leeway() * tuning().backlog_usual,
                                                             leeway() * relay_fan * block_bytes))
     return split_hops(hops);
   const auto heir =
@@ -173,7 +172,7 @@ std::size_t RelayTopology::least_backlogged(const std::vector<HopName>& hops, st
   const auto draw = [&] { return begin + prng_.below(hops.size() - begin); };
   const auto backlog = [&](std::size_t i) { return backlog_of(hops[i]).value_or(UINT64_MAX); };
   std::size_t best = draw();
-  for (int i = 1; i < tuning_.hops_compared; ++i) {
+  for (int i = 1; i < tuning().hops_compared; ++i) {
     const std::size_t other = draw();
     if (backlog(other) < backlog(best)) best = other;
   }
@@ -194,7 +193,7 @@ void RelayTopology::move_slow_to_leaves(std::vector<HopName>& hops) const {
 std::vector<HopName> RelayTopology::take_late_joiners(TimePoint now, RelayStripe& stripe) {
   std::vector<HopName> names;
   // A listener may have heard the stripe before this node learned that it wants the blob.
-  if (stripe.cast_at && now - *stripe.cast_at < tuning_.wanter_known_after) {
+  if (stripe.cast_at && now - *stripe.cast_at < tuning().wanter_known_after) {
     multicast_.add_listeners(now, stripe);
     return names;
   }
@@ -206,7 +205,7 @@ std::vector<HopName> RelayTopology::take_late_joiners(TimePoint now, RelayStripe
     // That news may even come seconds after the node began to listen.
     const bool has_heard =
         stripe.cast_at &&
-        multicast_.has_listened_since(node, *stripe.cast_at + tuning_.wanter_known_after);
+        multicast_.has_listened_since(node, *stripe.cast_at + tuning().wanter_known_after);
     if (!has_heard) names.push_back(hop_name(node));
   }
   stripe.told_row = row.version();

@@ -54,7 +54,7 @@ class RelayTopology {
  private:
   /// The factor on the backlog that a hop may have before another node does its work.
   [[nodiscard]] int leeway() const {
-    return node_.is_cluster_large() ? tuning_.large_cluster_leeway : 1;
+    return node_.is_cluster_large() ? tuning().large_cluster_leeway : 1;
   }
   /// True for this node and for holders.
   bool needs_nothing(HopName hop);
@@ -70,6 +70,7 @@ class RelayTopology {
   /// A random earlier recipient of the stripe that can forward it.
   std::optional<SessionId> random_recipient(TimePoint now, const RelayStripe& stripe,
                                             const std::vector<HopName>& joiners);
+  [[nodiscard]] const SwarmTuning::Topology& tuning() const { return node_.tuning().topology; }
 
   const LocalNode& node_;
   const BlobState& blob_;
@@ -78,7 +79,6 @@ class RelayTopology {
   const PeerBans& bans_;
   OutputQueue& out_;
   Prng& prng_;
-  const SwarmTuning::Topology& tuning_;
 };
 
 }  // namespace waggle::transfer

@@ -3,30 +3,23 @@
 
 #include "base/ids.hpp"
 #include "base/limits.hpp"
-#include "transfer/swarm/transient.hpp"
 
 namespace waggle::transfer {
 
-BlobLifecycle::BlobLifecycle(BlobState& blob, PendingWork& work, ReaderSet& readers, PeerSet& peers,
-                             HeldClaims& held, ChunkAssembler& assembler, BlameLedger& blame,
-                             ChunkVerifier& verifier, OriginRequests& requests, ClaimDemand& demand,
-                             HaveBatcher& haves, BlockRequests& blocks, RelaySupervisor& supervisor,
-                             std::map<Digest, std::uint64_t>& complete, OutputQueue& out)
+BlobLifecycle::BlobLifecycle(BlobState& blob, ReaderSet& readers, PeerSet& peers, HeldClaims& held,
+                             ChunkAssembler& assembler, ChunkVerifier& verifier,
+                             OriginRequests& requests, HaveBatcher& haves, BlockRequests& blocks,
+                             RelaySupervisor& supervisor)
     : blob_(blob),
-      work_(work),
       readers_(readers),
       peers_(peers),
       held_(held),
       assembler_(assembler),
-      blame_(blame),
       verifier_(verifier),
       requests_(requests),
-      demand_(demand),
       haves_(haves),
       blocks_(blocks),
-      supervisor_(supervisor),
-      complete_(complete),
-      out_(out) {}
+      supervisor_(supervisor) {}
 
 void BlobLifecycle::hint_size(TimePoint now, std::uint64_t size) {
   if (!blob_.size()) change_size(now, size, false);
@@ -53,26 +46,20 @@ void BlobLifecycle::prove(TimePoint now) {
   blob_.mark_proven();
   assembler_.drop_all();
   requests_.abandon_all(now);
-  const auto midstates = verifier_.ban_liars(now);
-  out_.emit(SwarmProven{blob_.id()});
-  if (is_transient(blob_.key())) return;
-  out_.emit(CommitBlob{blob_.id(), {midstates.begin(), midstates.end()}});
-  work_.claims_changed();
+  blob_.commit(verifier_.ban_liars(now));
 }
 
 void BlobLifecycle::committed(TimePoint now, bool ok) {
   if (!blob_.is_proven() || blob_.is_committed()) return;
   if (!ok) return fail(now, SwarmError::store_failed);
   blob_.mark_committed();
-  demand_.withdraw(now, true);
-  complete_[blob_.key().digest] = *blob_.size();
-  out_.emit(SwarmCommitted{blob_.id(), blob_.key().digest, *blob_.size()});
+  held_.withdraw(now, true);
   haves_.send_state();
 }
 
 void BlobLifecycle::fail(TimePoint now, SwarmError error) {
   if (blob_.is_ended()) return;
-  out_.emit(SwarmFailed{blob_.id(), error});
+  blob_.report_failure(error);
   close(now, error == SwarmError::bad_upstream);
 }
 
@@ -81,16 +68,11 @@ void BlobLifecycle::close(TimePoint now, bool discard) {
   supervisor_.stop();
   assembler_.drop_all();
   requests_.abandon_all(now);
-  demand_.withdraw(now, false);
-  held_.close();
-  if (!blob_.is_committed()) blame_.archive_disputes();
+  held_.close(now);
+  verifier_.close();
   // The peers of a blob that stays in the cache go on being served from there.
-  if (!blob_.is_committed() || !complete_.contains(blob_.key().digest)) {
-    for (const SessionId session : peers_.sessions()) out_.send(session, CloseMessage{blob_.tag()});
-  }
-  blob_.close_file(discard);
-  work_.claims_changed();
-  blob_.mark_ended();
+  if (!blob_.is_cached()) peers_.broadcast_close();
+  blob_.end(discard);
 }
 
 void BlobLifecycle::change_size(TimePoint now, std::uint64_t size, bool is_confirmed) {
@@ -112,7 +94,6 @@ void BlobLifecycle::start_empty() {
   peers_.recount();
   verifier_.reset();
   blob_.create_file();
-  work_.sources_changed();
 }
 
 }  // namespace waggle::transfer

@@ -3,33 +3,26 @@
 #pragma once
 
 #include "base/time.hpp"
-#include "transfer/origin/claim_demand.hpp"
 #include "transfer/origin/held_claims.hpp"
 #include "transfer/origin/origin_requests.hpp"
-#include "transfer/output_queue.hpp"
 #include "transfer/peers/have_batcher.hpp"
 #include "transfer/peers/peer_set.hpp"
 #include "transfer/pull/block_requests.hpp"
 #include "transfer/pull/chunk_assembler.hpp"
 #include "transfer/relay/relay_supervisor.hpp"
 #include "transfer/swarm/blob_state.hpp"
-#include "transfer/swarm/pending_work.hpp"
 #include "transfer/swarm/reader_set.hpp"
-#include "transfer/verify/blame_ledger.hpp"
 #include "transfer/verify/chunk_verifier.hpp"
 
 #include <cstdint>
-#include <map>
 
 namespace waggle::transfer {
 
 class BlobLifecycle {
  public:
-  BlobLifecycle(BlobState& blob, PendingWork& work, ReaderSet& readers, PeerSet& peers,
-                HeldClaims& held, ChunkAssembler& assembler, BlameLedger& blame,
-                ChunkVerifier& verifier, OriginRequests& requests, ClaimDemand& demand,
-                HaveBatcher& haves, BlockRequests& blocks, RelaySupervisor& supervisor,
-                std::map<Digest, std::uint64_t>& complete, OutputQueue& out);
+  BlobLifecycle(BlobState& blob, ReaderSet& readers, PeerSet& peers, HeldClaims& held,
+                ChunkAssembler& assembler, ChunkVerifier& verifier, OriginRequests& requests,
+                HaveBatcher& haves, BlockRequests& blocks, RelaySupervisor& supervisor);
 
   /// Takes a size from the index, a peer or a registrar. The first hint stays until the origin
   /// speaks.
@@ -53,20 +46,15 @@ class BlobLifecycle {
   void start_empty();
 
   BlobState& blob_;
-  PendingWork& work_;
   ReaderSet& readers_;
   PeerSet& peers_;
   HeldClaims& held_;
   ChunkAssembler& assembler_;
-  BlameLedger& blame_;
   ChunkVerifier& verifier_;
   OriginRequests& requests_;
-  ClaimDemand& demand_;
   HaveBatcher& haves_;
   BlockRequests& blocks_;
   RelaySupervisor& supervisor_;
-  std::map<Digest, std::uint64_t>& complete_;
-  OutputQueue& out_;
 };
 
 }  // namespace waggle::transfer

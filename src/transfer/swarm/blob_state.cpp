@@ -3,6 +3,7 @@
 
 #include "base/assert.hpp"
 #include "transfer/swarm/scope.hpp"
+#include "transfer/swarm/transient.hpp"
 
 #include <utility>
 
@@ -17,9 +18,11 @@ SwarmName name_of(SwarmId id, SwarmKey key, const NodeId& self, TimePoint now) {
 }  // namespace
 
 BlobState::BlobState(const LocalNode& node, OutputQueue& out, SwarmId id, SwarmKey key,
-                     TimePoint now)
+                     TimePoint now, PendingWork& work, std::map<Digest, std::uint64_t>& complete)
     : node_(node),
       out_(out),
+      work_(work),
+      complete_(complete),
       name_(name_of(id, std::move(key), node.id(), now)),
       server_(server_of(name_.key.origin)) {}
 
@@ -64,12 +67,32 @@ void BlobState::create_file() {
   close_file(true);
   file_ = {.opens_pending = file_.opens_pending + 1, .is_created = true, .is_open = false};
   out_.emit(CreateBlob{name_.id, name_.key, *size_});
+  work_.sources_changed();
 }
 
 bool BlobState::file_answered(bool is_open) {
   if (file_.opens_pending == 0 || --file_.opens_pending > 0) return false;
   file_.is_open = is_open;
   return true;
+}
+
+void BlobState::commit(std::span<const Midstate> midstates) {
+  out_.emit(SwarmProven{name_.id});
+  if (is_transient(name_.key)) return;
+  out_.emit(CommitBlob{name_.id, {midstates.begin(), midstates.end()}});
+  work_.claims_changed();
+}
+
+void BlobState::mark_committed() {
+  is_committed_ = true;
+  complete_[name_.key.digest] = *size_;
+  out_.emit(SwarmCommitted{name_.id, name_.key.digest, *size_});
+}
+
+void BlobState::end(bool discard) {
+  close_file(discard);
+  work_.claims_changed();
+  is_ended_ = true;
 }
 
 void BlobState::close_file(bool discard) {

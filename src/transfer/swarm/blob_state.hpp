@@ -7,9 +7,12 @@
 #include "base/time.hpp"
 #include "transfer/output_queue.hpp"
 #include "transfer/swarm/local_node.hpp"
+#include "transfer/swarm/pending_work.hpp"
 
 #include <cstdint>
+#include <map>
 #include <optional>
+#include <span>
 
 namespace waggle::transfer {
 
@@ -22,11 +25,12 @@ struct SwarmName {
   TimePoint began{};
 };
 
-/// The lowest layer of a swarm: every other part reads it. It also creates and closes the blob's
-/// partial file.
+/// The lowest layer of a swarm: every other part reads it. It also creates, commits and closes
+/// the blob's partial file.
 class BlobState {
  public:
-  BlobState(const LocalNode& node, OutputQueue& out, SwarmId id, SwarmKey key, TimePoint now);
+  BlobState(const LocalNode& node, OutputQueue& out, SwarmId id, SwarmKey key, TimePoint now,
+            PendingWork& work, std::map<Digest, std::uint64_t>& complete);
 
   [[nodiscard]] SwarmId id() const { return name_.id; }
   [[nodiscard]] const SwarmKey& key() const { return name_.key; }
@@ -64,6 +68,7 @@ class BlobState {
   [[nodiscard]] bool is_file_open() const { return file_.is_open; }
   [[nodiscard]] bool is_proven() const { return is_proven_; }
   [[nodiscard]] bool is_committed() const { return is_committed_; }
+  [[nodiscard]] bool is_cached() const { return is_committed_ && complete_.contains(key().digest); }
   /// True once the swarm has failed or closed.
   [[nodiscard]] bool is_ended() const { return is_ended_; }
   /// True after a digest mismatch: only midstate links and this node's own origin bytes count, and
@@ -90,12 +95,16 @@ class BlobState {
   void create_file();
   /// Counts the driver's answer to create_file(). Returns false if it concerns a discarded file.
   bool file_answered(bool is_open);
-  void close_file(bool discard);
 
   void lower_trust() { trust_ = is_recovering() ? Trust::own_fetches_only : Trust::links_only; }
   void mark_proven() { is_proven_ = true; }
-  void mark_committed() { is_committed_ = true; }
-  void mark_ended() { is_ended_ = true; }
+  /// Reports the proof, and asks the driver to commit the file unless the swarm is transient.
+  void commit(std::span<const Midstate> midstates);
+  /// The driver has committed the file, so the node serves the blob from its cache.
+  void mark_committed();
+  void report_failure(SwarmError error) { out_.emit(SwarmFailed{name_.id, error}); }
+  /// @param discard  delete the partial file; otherwise it is kept for a resume
+  void end(bool discard);
   void check_invariants() const;
 
  private:
@@ -107,8 +116,12 @@ class BlobState {
     bool is_open = false;
   };
 
+  void close_file(bool discard);
+
   const LocalNode& node_;
   OutputQueue& out_;
+  PendingWork& work_;
+  std::map<Digest, std::uint64_t>& complete_;
 
   const SwarmName name_;
   const std::string server_;

@@ -55,8 +55,7 @@ bool FailureDetector::has_other_source() const {
   const bool has_holder = std::ranges::any_of(candidates_.holders(), [this](const NodeId& node) {
     return !candidates_.find(node)->dead_end;
   });
-  return !assembler_.downloads().empty() || has_holder || fetches_.is_fetching() ||
-         peers_.any_has_chunks();
+  return has_holder || fetches_.is_fetching() || do_peers_offer();
 }
 
 }  // namespace waggle::transfer

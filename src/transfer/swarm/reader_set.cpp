@@ -27,7 +27,6 @@ ReaderSet::ReaderSet(const LocalNode& node, const BlobState& blob, Prng& prng)
     : node_(node),
       blob_(blob),
       prng_(prng),
-      tuning_(node.tuning().readers),
       patience_(draw_patience(node, prng)),
       picker_(node.tuning().picker) {}
 
@@ -41,7 +40,7 @@ void ReaderSet::add(TimePoint now, ReaderId id, std::uint64_t offset, bool lazy,
            .patience = patience_};
   if (lazy) {
     const Duration jitter =
-        std::min<Duration>(tuning_.lazy_jitter_max, tuning_.lazy_jitter_per_peer * rivals);
+        std::min<Duration>(tuning().lazy_jitter_max, tuning().lazy_jitter_per_peer * rivals);
     added.patience = random_delay(prng_, jitter + Duration(1));
   }
   update_windows();
@@ -72,7 +71,7 @@ void ReaderSet::update_windows() {
   std::ranges::sort(windows, {}, &PlaybackWindow::first);
   const auto repeated = std::ranges::unique(windows, {}, &PlaybackWindow::first);
   windows.erase(repeated.begin(), repeated.end());
-  if (windows.size() > tuning_.windows_max) windows.resize(tuning_.windows_max);
+  if (windows.size() > tuning().windows_max) windows.resize(tuning().windows_max);
   picker_.set_windows(std::move(windows));
 }
 

@@ -48,6 +48,8 @@ class ReaderSet {
   void note_progress(TimePoint now, ChunkIndex chunk, bool is_verified);
   /// Forgets the progress that unverified blocks made.
   void roll_back();
+  void restart_wait(TimePoint now, ReaderId id) { readers_.at(id).waiting_since = now; }
+  void begin_bypass(ReaderId id, std::uint32_t chunks) { readers_.at(id).bypass_chunks = chunks; }
   /// A peer delivered the chunk, so the next bypass of its readers starts small again.
   void end_bypass(ChunkIndex chunk);
   /// The wait for the blob's size must not make the chunk of a lazy reader overdue.
@@ -55,7 +57,6 @@ class ReaderSet {
 
   [[nodiscard]] bool empty() const { return readers_.empty(); }
   [[nodiscard]] const std::map<ReaderId, SwarmReader>& all() const { return readers_; }
-  [[nodiscard]] std::map<ReaderId, SwarmReader>& all() { return readers_; }
   [[nodiscard]] const ChunkPicker& picker() const { return picker_; }
   /// How long a sequential reader waits without progress before a bypass. Drawn once per swarm.
   [[nodiscard]] Duration patience() const { return patience_; }
@@ -70,10 +71,11 @@ class ReaderSet {
   [[nodiscard]] bool has_lazy() const;
 
  private:
+  [[nodiscard]] const SwarmTuning::Readers& tuning() const { return node_.tuning().readers; }
+
   const LocalNode& node_;
   const BlobState& blob_;
   Prng& prng_;
-  const SwarmTuning::Readers& tuning_;
 
   const Duration patience_;
   ChunkPicker picker_;

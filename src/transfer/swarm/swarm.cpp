@@ -99,8 +99,7 @@ void Swarm::handle_news(TimePoint now, const SwarmNews& news) {
 }
 
 void Swarm::trio_unreachable(TimePoint now) {
-  if (origin_.demand.appetite(now, origin_.extents.extents_wanted(now)) > 0)
-    origin_.extents.start_unclaimed();
+  if (appetite(now) > 0) state_.held.take_unclaimed();
 }
 
 void Swarm::session_opened(TimePoint now, SessionId session, const NodeId& node) {
@@ -239,6 +238,11 @@ void Swarm::head_hashed(TimePoint now, FetchId fetch, const ChunkHash& hash) {
     relay_.forwarder.forward_head(now);
 }
 
+void Swarm::fetch_ended(TimePoint now, FetchId fetch, const FetchEnd& end) {
+  if (control_.fetch_handler.on_end(now, fetch, end) && !control_.failures.do_peers_offer())
+    control_.lifecycle.fail(now, SwarmError::not_found);
+}
+
 void Swarm::handle_timeout(TimePoint now) {
   const auto is_due = [now](std::optional<TimePoint> deadline) {
     return deadline && *deadline <= now;
@@ -274,7 +278,7 @@ void Swarm::tick(TimePoint now) {
   control_.proofs.advance(now);  // the leader that it waited for may be gone or replaced
   state_.work.want_peers();
   state_.work.sources_changed();
-  origin_.extents.tick(now);
+  origin_.extents.tick(now, state_.progress.last_from_peer());
   if (state_.readers.empty() || blob().is_proven()) return;
   // The reader goes on in an ordinary swarm, which can also turn to the origin.
   if (is_transient(blob().key()) && !relay_.sources.do_holders_serve(now) &&
@@ -300,8 +304,13 @@ void Swarm::settle(TimePoint now) {
   if (state_.work.take_claims_changed() && !blob().is_ended()) update_demand(now);
 }
 
+std::uint32_t Swarm::appetite(TimePoint now) const {
+  if (origin_.probe.blocks_claims(now)) return 0;
+  return origin_.demand.appetite(now, origin_.extents.extents_wanted(now));
+}
+
 void Swarm::update_demand(TimePoint now) {
-  const std::uint32_t extents = origin_.demand.appetite(now, origin_.extents.extents_wanted(now));
+  const std::uint32_t extents = appetite(now);
   const bool is_claiming = !blob().is_proven() && (extents > 0 || !state_.held.to_fetch().empty());
   const bool is_admitted = origin_.requests.window().set_claiming(blob().id(), is_claiming);
   origin_.demand.update(now, is_admitted ? extents : 0);

@@ -36,7 +36,6 @@ class Swarm {
   void node_banned(TimePoint now, const NodeId& node);
   void handle_news(TimePoint now, const SwarmNews& news);
   void extent_granted(TimePoint now, ExtentIndex extent, std::uint32_t attempt) {
-    origin_.demand.note_grant();
     origin_.extents.granted(now, extent, attempt);
   }
   void extent_revoked(TimePoint now, ExtentIndex extent) { origin_.extents.revoked(now, extent); }
@@ -60,6 +59,7 @@ class Swarm {
   void chunk_verified(TimePoint now, ChunkIndex chunk, SessionId source, ChunkVerdict verdict,
                       std::span<const ChunkHash> blocks);
   void head_hashed(TimePoint now, FetchId fetch, const ChunkHash& hash);
+  void fetch_ended(TimePoint now, FetchId fetch, const FetchEnd& end);
   void link_hashed(TimePoint now, ChunkIndex chunk, std::optional<Midstate> end,
                    std::optional<Digest> digest) {
     control_.proofs.link_hashed(now, chunk, end, digest);
@@ -90,6 +90,8 @@ class Swarm {
   void on_crec(TimePoint now, SessionId session, const NodeId& node, const CrecMessage& message);
   void tick(TimePoint now);
   void start_transfers(TimePoint now);
+  /// How many extents the swarm would take if it were granted them.
+  [[nodiscard]] std::uint32_t appetite(TimePoint now) const;
   void update_demand(TimePoint now);
 
   const SwarmTuning::Timers& tuning_;

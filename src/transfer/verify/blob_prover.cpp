@@ -11,7 +11,7 @@
 namespace waggle::transfer {
 
 BlobProver::BlobProver(const LocalNode& node, const BlobState& blob, const CandidateSet& candidates,
-                       PeerSet& peers, const MidstateList& list, const TaintedDigests& tainted,
+                       PeerSet& peers, const MidstateList& list, TaintedDigests& tainted,
                        OutputQueue& out)
     : node_(node),
       blob_(blob),
@@ -19,21 +19,20 @@ BlobProver::BlobProver(const LocalNode& node, const BlobState& blob, const Candi
       peers_(peers),
       list_(list),
       tainted_(tainted),
-      out_(out),
-      tuning_(node.tuning().prover) {}
+      out_(out) {}
 
 std::optional<TimePoint> BlobProver::deadline() const {
   if (!awaiting_states_since_) return std::nullopt;
-  if (!blob_.have().all()) return *awaiting_states_since_ + tuning_.leader_timeout;
+  if (!blob_.have().all()) return *awaiting_states_since_ + tuning().leader_timeout;
   const std::uint64_t rest =
       (blob_.have().size() - running_.prefix()) * blob_.layout().chunk_bytes();
   return *awaiting_states_since_ +
-         from_seconds(static_cast<double>(rest) / static_cast<double>(tuning_.waited_bytes_per_s));
+         from_seconds(static_cast<double>(rest) / static_cast<double>(tuning().waited_bytes_per_s));
 }
 
 void BlobProver::reset() {
   running_ = RunningProof(blob_.key().digest, blob_.layout(), node_.config().hash_lanes,
-                          tuning_.job_bytes_max);
+                          tuning().job_bytes_max);
   leader_.reset();
   awaiting_states_since_.reset();
 }
@@ -60,8 +59,13 @@ void BlobProver::hashed(ChunkIndex chunk, std::optional<Midstate> end,
                         std::optional<Digest> digest) {
   running_.hashed(chunk, end, digest);
   if (running_.is_hashing()) return;
-  const std::size_t least = blob_.have().all() ? 1 : tuning_.states_per_report_min;
+  const std::size_t least = blob_.have().all() ? 1 : tuning().states_per_report_min;
   for (const auto& [node, peer] : peers_.all()) report(peer, least);
+}
+
+void BlobProver::taint(TimePoint now, Taint reason) {
+  tainted_.mark(now, blob_.key().digest, reason, blob_.key().origin);
+  out_.emit(SwarmTainted{blob_.id(), blob_.key().digest, blob_.key().origin});
 }
 
 void BlobProver::choose_leader(TimePoint now) {

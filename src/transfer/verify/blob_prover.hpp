@@ -25,8 +25,7 @@ namespace waggle::transfer {
 class BlobProver {
  public:
   BlobProver(const LocalNode& node, const BlobState& blob, const CandidateSet& candidates,
-             PeerSet& peers, const MidstateList& list, const TaintedDigests& tainted,
-             OutputQueue& out);
+             PeerSet& peers, const MidstateList& list, TaintedDigests& tainted, OutputQueue& out);
 
   [[nodiscard]] const RunningProof& running() const { return running_; }
   /// When to go on without the leader's midstates.
@@ -44,6 +43,8 @@ class BlobProver {
   RunningProof::Verdict advance(TimePoint now);
   /// The driver's answer for one chunk of a job. After the last, the followers hear of it.
   void hashed(ChunkIndex chunk, std::optional<Midstate> end, std::optional<Digest> digest);
+  /// Records that wrong bytes may have been given to readers.
+  void taint(TimePoint now, Taint reason);
   /// Follows the first peer in the blob's order that precedes this node and is not slow.
   void choose_leader(TimePoint now);
   void on_follow(SessionId session, const NodeId& node, const FollowMessage& message);
@@ -56,15 +57,15 @@ class BlobProver {
   [[nodiscard]] const SwarmPeer* leader() const;
   /// Sends a follower the states that it lacks, if they are at least `least`.
   void report(const SwarmPeer& peer, std::size_t least);
+  [[nodiscard]] const SwarmTuning::Prover& tuning() const { return node_.tuning().prover; }
 
   const LocalNode& node_;
   const BlobState& blob_;
   const CandidateSet& candidates_;
   PeerSet& peers_;
   const MidstateList& list_;
-  const TaintedDigests& tainted_;
+  TaintedDigests& tainted_;
   OutputQueue& out_;
-  const SwarmTuning::Prover& tuning_;
 
   RunningProof running_;
   std::optional<NodeId> leader_;

@@ -109,6 +109,10 @@ class ChunkVerifier {
   std::span<const Midstate> ban_liars(TimePoint now);
   /// The blob starts from nothing: resets all proof state for the current layout.
   void reset();
+  /// The swarm ends. If the blob is not committed, a later swarm decides the open disputes.
+  void close() {
+    if (!blob_.is_committed()) blame_.archive_disputes();
+  }
   void check_invariants() const;
 
  private:

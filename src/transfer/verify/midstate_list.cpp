@@ -20,8 +20,7 @@ MidstateList::MidstateList(const LocalNode& node, const BlobState& blob, Pending
       progress_(progress),
       blame_(blame),
       bans_(bans),
-      out_(out),
-      tuning_(node.tuning().list) {}
+      out_(out) {}
 
 std::optional<LinkProof> MidstateList::link_of(ChunkIndex chunk) const {
   if (blob_.layout().chunk_count() == 1) return link_proof({}, blob_.layout(), chunk);
@@ -90,14 +89,14 @@ void MidstateList::chunk_passed(ChunkIndex chunk, const LinkProof& link) {
 
 void MidstateList::chunk_failed(std::size_t failed_senders) {
   ++linked_.failures;
-  const bool is_hopeless = linked_.successes == 0 && linked_.failures >= tuning_.failures_max;
-  if (failed_senders >= tuning_.failed_senders_max || is_hopeless) drop(true);
+  const bool is_hopeless = linked_.successes == 0 && linked_.failures >= tuning().failures_max;
+  if (failed_senders >= tuning().failed_senders_max || is_hopeless) drop(true);
 }
 
 void MidstateList::drop(bool refuse) {
   if (!current_) return;
   const NodePublicKey prover = current_->signature.prover;
-  if (dropped_.size() == tuning_.dropped_max) dropped_.erase(dropped_.begin());
+  if (dropped_.size() == tuning().dropped_max) dropped_.erase(dropped_.begin());
   dropped_.push_back({current_->hash, prover, refuse});
   current_.reset();
   if (!linked_.chunks.none()) former_ = linked_;

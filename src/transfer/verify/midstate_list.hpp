@@ -111,6 +111,7 @@ class MidstateList {
 
   /// Scores the sender if the signature is invalid.
   [[nodiscard]] bool is_acceptable(TimePoint now, const NodeId& sender, const SignedList& list);
+  [[nodiscard]] const SwarmTuning::List& tuning() const { return node_.tuning().list; }
 
   const LocalNode& node_;
   const BlobState& blob_;
@@ -120,7 +121,6 @@ class MidstateList {
   BlameLedger& blame_;
   PeerBans& bans_;
   OutputQueue& out_;
-  const SwarmTuning::List& tuning_;
 
   std::optional<SignedList> current_;
   Linked linked_;

@@ -9,9 +9,8 @@ namespace waggle::transfer {
 
 ProofSupervisor::ProofSupervisor(const LocalNode& node, BlobState& blob, HeldClaims& held,
                                  TransferProgress& progress, BlameLedger& blame, MidstateList& list,
-                                 BlobProver& prover, ChunkVerifier& verifier, ClaimDemand& demand,
-                                 BlobLifecycle& lifecycle, TaintedDigests& tainted,
-                                 OutputQueue& out)
+                                 BlobProver& prover, ChunkVerifier& verifier,
+                                 BlobLifecycle& lifecycle, const TaintedDigests& tainted)
     : node_(node),
       blob_(blob),
       held_(held),
@@ -20,10 +19,8 @@ ProofSupervisor::ProofSupervisor(const LocalNode& node, BlobState& blob, HeldCla
       list_(list),
       prover_(prover),
       verifier_(verifier),
-      demand_(demand),
       lifecycle_(lifecycle),
-      tainted_(tainted),
-      out_(out) {}
+      tainted_(tainted) {}
 
 void ProofSupervisor::resume_recovery(TimePoint now) {
   if (tainted_.is_refuted(now, blob_.key().digest, blob_.key().origin)) enter_recovery(now);
@@ -49,7 +46,7 @@ void ProofSupervisor::on_midstates(TimePoint now, SessionId session, const NodeI
   if (!list) return;
   // Chunks that passed the former list need not pass this one. The digest will show which is true.
   if (list_.contradicts_former(*list)) {
-    taint(now, Taint::convicted);
+    prover_.taint(now, Taint::convicted);
     lifecycle_.restart(now);
   }
   prover_.use_list(list->states);
@@ -65,27 +62,22 @@ void ProofSupervisor::on_reached(TimePoint now, SessionId session, const NodeId&
 void ProofSupervisor::node_banned(TimePoint now, const NodeId& node) {
   if (!list_.is_signed_by(node)) return;
   if (list_.linked().none() || blob_.is_proven() || blob_.is_ended()) return list_.drop(false);
-  taint(now, Taint::convicted);
+  prover_.taint(now, Taint::convicted);
   lifecycle_.restart(now);
 }
 
 // Every chunk passed its proof and yet the whole is wrong: a node signed a lie, or the origin sent
 // wrong bytes.
 void ProofSupervisor::digest_mismatched(TimePoint now) {
-  taint(now, Taint::refuted);
+  prover_.taint(now, Taint::refuted);
   const bool is_origin_at_fault = blob_.is_recovering() && !blob_.has_foreign_chunks();
   if (++mismatches_ == node_.tuning().prover.mismatches_max || is_origin_at_fault)
     return lifecycle_.fail(now, SwarmError::bad_upstream);
   verifier_.dispute_all();
-  demand_.withdraw(now, false);
+  held_.withdraw(now, false);
   enter_recovery(now);
   lifecycle_.restart(now);
   list_.forgive_refused();
-}
-
-void ProofSupervisor::taint(TimePoint now, Taint reason) {
-  tainted_.mark(now, blob_.key().digest, reason, blob_.key().origin);
-  out_.emit(SwarmTainted{blob_.id(), blob_.key().digest, blob_.key().origin});
 }
 
 // In recovery attestations do not count. One node fetches the whole blob under a separate claim,

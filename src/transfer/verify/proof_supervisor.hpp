@@ -4,9 +4,7 @@
 
 #include "base/ids.hpp"
 #include "base/time.hpp"
-#include "transfer/origin/claim_demand.hpp"
 #include "transfer/origin/held_claims.hpp"
-#include "transfer/output_queue.hpp"
 #include "transfer/swarm/blob_lifecycle.hpp"
 #include "transfer/swarm/blob_state.hpp"
 #include "transfer/swarm/local_node.hpp"
@@ -26,8 +24,8 @@ class ProofSupervisor {
  public:
   ProofSupervisor(const LocalNode& node, BlobState& blob, HeldClaims& held,
                   TransferProgress& progress, BlameLedger& blame, MidstateList& list,
-                  BlobProver& prover, ChunkVerifier& verifier, ClaimDemand& demand,
-                  BlobLifecycle& lifecycle, TaintedDigests& tainted, OutputQueue& out);
+                  BlobProver& prover, ChunkVerifier& verifier, BlobLifecycle& lifecycle,
+                  const TaintedDigests& tainted);
 
   /// Enters recovery at once if the digest failed in an earlier swarm a short while ago.
   void resume_recovery(TimePoint now);
@@ -47,8 +45,6 @@ class ProofSupervisor {
 
  private:
   void digest_mismatched(TimePoint now);
-  /// Records that wrong bytes may have been given to readers.
-  void taint(TimePoint now, Taint reason);
   void enter_recovery(TimePoint now);
 
   const LocalNode& node_;
@@ -59,10 +55,8 @@ class ProofSupervisor {
   MidstateList& list_;
   BlobProver& prover_;
   ChunkVerifier& verifier_;
-  ClaimDemand& demand_;
   BlobLifecycle& lifecycle_;
-  TaintedDigests& tainted_;
-  OutputQueue& out_;
+  const TaintedDigests& tainted_;
 
   std::uint32_t mismatches_ = 0;
 };

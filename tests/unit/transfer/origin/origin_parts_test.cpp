@@ -42,13 +42,13 @@ TEST_SUITE("transfer/fetch_table") {
       "fetch") {
     SwarmRig rig;
     FetchTable& fetches = rig.state.fetches;
-    fetches.add(FetchId{1}, {.kind = FetchKind::bypass, .first = 2, .next = 3, .end = 5});
+    const FetchId id = fetches.add({.kind = FetchKind::bypass, .first = 2, .next = 3, .end = 5});
     CHECK(!fetches.covers(2));
     CHECK(fetches.covers(4));
     CHECK(!fetches.covers(5));
     CHECK(fetches.is_fetching());
     CHECK(!fetches.is_fetching(ExtentIndex{0}));
-    fetches.find(FetchId{1})->canceled = true;
+    fetches.mark_canceled(id);
     CHECK(!fetches.covers(4));
   }
 }
@@ -170,10 +170,10 @@ TEST_SUITE("transfer/extent_fetcher") {
   TEST_CASE("a revoked fetch that has bytes finishes its chunk") {
     SwarmRig rig;
     ExtentFetcher& extents = rig.origin.extents;
-    SwarmFetch& fetch = *rig.state.fetches.find(rig.fetch(0, 64));
-    fetch.has_bytes = true;
+    const FetchId id = rig.fetch(0, 64);
+    rig.state.fetches.bytes_arrived(rig.now, id, 1);
     extents.revoked(rig.now, ExtentIndex{0});
-    CHECK(fetch.cancel_at_chunk);
+    CHECK(rig.state.fetches.find(id)->cancel_at_chunk);
     CHECK(rig.emitted<CancelFetch>().empty());
   }
 
@@ -247,7 +247,7 @@ TEST_SUITE("transfer/fetch_publisher") {
     SwarmRig rig;
     FetchPublisher& publisher = rig.origin.publisher;
     rig.add_wanter(2);
-    rig.state.held.note_attempt(ExtentIndex{0}, 3);
+    rig.state.held.note_grant(ExtentIndex{0}, 3);
     publisher.bytes_fetched(rig.now, rig.fetch(0, 64), ChunkIndex{0}, block_bytes + frame_bytes);
     CHECK(rig.sent<RelayMessage>(2).size() == 2);
     CHECK(rig.sent<RelayMessage>(2).at(0).attempt == 3);
