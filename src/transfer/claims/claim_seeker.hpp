@@ -50,7 +50,6 @@ class ClaimSeeker {
 
   [[nodiscard]] std::optional<Output> poll_output();
   [[nodiscard]] std::optional<TimePoint> poll_timeout() const { return timers_.next(); }
-  [[nodiscard]] std::size_t held_count() const { return held_.size(); }
   [[nodiscard]] std::uint64_t granted() const { return granted_; }
   [[nodiscard]] std::uint64_t waited() const { return waited_; }
   void check_invariants() const;

@@ -507,11 +507,6 @@ std::vector<NodeId> Claims::registrars(const Digest& digest) const {
   return impl_->ranked(digest, 1);
 }
 
-std::size_t Claims::granted_count(const SwarmTag& tag) const {
-  const auto found = impl_->seekers.find(tag);
-  return found == impl_->seekers.end() ? 0 : found->second.core.held_count();
-}
-
 bool Claims::holds_permit(const PermitId& permit) const { return impl_->permits.holds(permit); }
 
 std::vector<NodeId> Claims::host_registrars(const std::string& origin) const {

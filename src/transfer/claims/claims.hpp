@@ -158,8 +158,6 @@ class Claims {
 
   // Memory reads.
   [[nodiscard]] std::vector<NodeId> registrars(const Digest& digest) const;
-  /// Extents of `tag` that some node is known to be fetching or to have: for hedging and tests.
-  [[nodiscard]] std::size_t granted_count(const SwarmTag& tag) const;
   [[nodiscard]] bool holds_permit(const PermitId& permit) const;
   [[nodiscard]] std::vector<NodeId> host_registrars(const std::string& origin) const;
   struct Stats {

@@ -40,9 +40,8 @@ void FetcherProbe::finish(TimePoint now) {
   const bool is_useless = trial_.end(now, node_.id(), progress_.received_bytes(), probed_bytes_);
   if (!is_useless || !multicast_.is_heard(now)) return;
   is_own_turn_ = false;
-  for (const auto& [id, fetch] : fetches_.all()) {
-    if (fetch.kind == FetchKind::claimed) requests_.cancel(now, id);
-  }
+  requests_.cancel_if(now,
+                      [](const SwarmFetch& fetch) { return fetch.kind == FetchKind::claimed; });
   held_.release_all(now);
 }
 

@@ -7,7 +7,6 @@
 
 #include <algorithm>
 #include <set>
-#include <vector>
 
 namespace waggle::transfer {
 namespace {
@@ -224,7 +223,7 @@ void ExtentFetcher::tick(TimePoint now, TimePoint last_from_peer) {
   distrusts_peers_ = !held_.to_fetch().empty() && (distrusts_peers_ || !fetches_.is_fetching()) &&
                      now - last_from_peer >= tuning().peers_silent_after;
   for (const ExtentIndex extent : std::set(held_.owned())) {
-    if (upstream_.is_denied() && !held_.is_fetching(extent)) held_.release(now, extent);
+    if (upstream_.is_denied() && !fetches_.is_fetching(extent)) held_.release(now, extent);
   }
   const BlobLayout& layout = blob_.layout();
   for (const ExtentIndex extent : held_.owned()) {
@@ -258,7 +257,7 @@ void ExtentFetcher::continue_whole(TimePoint now) {
 
 void ExtentFetcher::skip_resumed_chunks(TimePoint now) {
   if (upstream_.lacks_ranges()) return;
-  cancel_if(now, [&](const SwarmFetch& fetch) {
+  requests_.cancel_if(now, [&](const SwarmFetch& fetch) {
     return fetch.next < fetch.end && blob_.have().test(fetch.next);
   });
 }
@@ -267,17 +266,10 @@ void ExtentFetcher::refetch_skipped(TimePoint now) {
   work_.claims_changed();
   const auto part = room(now) == 0 && !held_.to_fetch().empty() ? next_part(now) : std::nullopt;
   if (!part || !blob_.size()) return;
-  cancel_if(now, [&](const SwarmFetch& fetch) {
+  requests_.cancel_if(now, [&](const SwarmFetch& fetch) {
     return fetch.kind == FetchKind::claimed && fetch.extent == part->extent &&
            fetch.first > part->chunks.first;
   });
-}
-
-void ExtentFetcher::cancel_if(TimePoint now,
-                              const std::function<bool(const SwarmFetch&)>& matches) {
-  for (const auto& [id, fetch] : fetches_.all()) {
-    if (!fetch.canceled && matches(fetch)) requests_.cancel(now, id);
-  }
 }
 
 }  // namespace waggle::transfer

@@ -2,7 +2,6 @@
 // the origin's window and the host's permits allow.
 #pragma once
 
-#include "base/prng.hpp"
 #include "base/time.hpp"
 #include "transfer/multicast/multicast_channel.hpp"
 #include "transfer/origin/fetch_table.hpp"
@@ -18,7 +17,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <functional>
 #include <optional>
 
 namespace waggle::transfer {
@@ -59,7 +57,6 @@ class ExtentFetcher {
   bool start_next(TimePoint now, std::size_t room);
   /// Cancels requests that do more harm than good, as far as few bytes are lost.
   void shed_requests(TimePoint now);
-  void cancel_if(TimePoint now, const std::function<bool(const SwarmFetch&)>& matches);
   [[nodiscard]] bool is_needed(TimePoint now, std::uint32_t chunk) const;
   [[nodiscard]] std::optional<Part> next_part(TimePoint now) const;
   [[nodiscard]] std::uint32_t part_chunks() const;

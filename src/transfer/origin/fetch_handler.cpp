@@ -3,8 +3,6 @@
 
 #include "base/blob_layout.hpp"
 
-#include <algorithm>
-
 namespace waggle::transfer {
 
 FetchHandler::FetchHandler(const BlobState& blob, PendingWork& work, FetchTable& fetches,

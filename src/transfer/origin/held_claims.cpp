@@ -30,7 +30,7 @@ std::optional<ExtentIndex> HeldClaims::next_missing(std::size_t from) const {
   const Bitfield& done = blob_.extents_done();
   for (auto i = done.find(false, from); i; i = done.find(false, *i + 1)) {
     const ExtentIndex extent{static_cast<std::uint32_t>(*i)};
-    if (!to_fetch_.contains(extent) && !is_fetching(extent)) return extent;
+    if (!to_fetch_.contains(extent) && !fetches_.is_fetching(extent)) return extent;
   }
   return std::nullopt;
 }
@@ -89,7 +89,7 @@ void HeldClaims::release_all(TimePoint now) {
 
 void HeldClaims::release_idle(TimePoint now) {
   for (const ExtentIndex extent : std::set(to_fetch_)) {
-    if (!is_fetching(extent) && !blob_.is_proven()) release(now, extent);
+    if (!fetches_.is_fetching(extent) && !blob_.is_proven()) release(now, extent);
   }
 }
 

@@ -43,7 +43,6 @@ class HeldClaims {
   [[nodiscard]] const std::uint32_t* attempt(ExtentIndex extent) const {
     return find_in(attempts_, extent);
   }
-  [[nodiscard]] bool is_fetching(ExtentIndex extent) const { return fetches_.is_fetching(extent); }
   /// The first extent at or after `from` that is neither done, to be fetched nor being fetched.
   [[nodiscard]] std::optional<ExtentIndex> next_missing(std::size_t from = 0) const;
 

@@ -127,13 +127,11 @@ bool OriginRequests::received(TimePoint now, FetchId id, std::uint64_t bytes) {
 
 void OriginRequests::assign_chunks(TimePoint now, FetchId id, bool is_whole) {
   const SwarmFetch& fetch = *fetches_.find(id);
-  if (is_whole) {
-    for (const auto& [other, running] : fetches_.all()) {
-      if (other != id && running.kind != FetchKind::bypass && fetch.kind != FetchKind::bypass)
-        cancel(now, other);
-    }
-    fetches_.cover_blob(id);
-  }
+  if (is_whole && fetch.kind != FetchKind::bypass)
+    cancel_if(now, [&](const SwarmFetch& other) {
+      return &other != &fetch && other.kind != FetchKind::bypass;
+    });
+  if (is_whole) fetches_.cover_blob(id);
   assembler_.refresh(fetch.next, fetch.end);
 }
 

@@ -80,6 +80,11 @@ class OriginRequests {
   void report_permits(TimePoint now);
   /// The fetch stays in the table until the driver reports its end.
   void cancel(TimePoint now, FetchId id);
+  void cancel_if(TimePoint now, const auto& matches) {
+    for (const auto& [id, fetch] : fetches_.all()) {
+      if (!fetch.canceled && matches(fetch)) cancel(now, id);
+    }
+  }
   /// Cancels and forgets all fetches, so that whatever they still deliver is ignored.
   void abandon_all(TimePoint now);
   /// Removes a fetch that has ended and frees its undelivered chunks. Returns it, if it was known.

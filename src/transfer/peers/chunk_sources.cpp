@@ -3,7 +3,6 @@
 #include "transfer/peers/chunk_sources.hpp"
 
 #include <algorithm>
-#include <chrono>
 
 namespace waggle::transfer {
 

@@ -6,10 +6,7 @@
 
 #include <algorithm>
 #include <cstddef>
-#include <cstdint>
 #include <optional>
-#include <span>
-#include <utility>
 
 namespace waggle::transfer {
 

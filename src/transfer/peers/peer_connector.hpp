@@ -3,7 +3,6 @@
 #pragma once
 
 #include "base/ids.hpp"
-#include "base/prng.hpp"
 #include "base/time.hpp"
 #include "transfer/origin/fetch_table.hpp"
 #include "transfer/output_queue.hpp"
@@ -11,7 +10,6 @@
 #include "transfer/peers/peer_set.hpp"
 #include "transfer/pull/block_requests.hpp"
 #include "transfer/pull/chunk_assembler.hpp"
-#include "transfer/pull/seeding_policy.hpp"
 #include "transfer/swarm/blob_state.hpp"
 #include "transfer/swarm/local_node.hpp"
 #include "transfer/swarm/pending_work.hpp"

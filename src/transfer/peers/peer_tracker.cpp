@@ -64,13 +64,10 @@ void PeerTracker::assume_has(TimePoint now, const NodeId& node, ChunkIndex chunk
 void PeerTracker::replace_state(TimePoint now, const SwarmPeer& peer,
                                 const std::optional<std::uint64_t>& size, const HaveMap& have) {
   peers_.set_state(now, peer.node, size, have);
-  if (have.all) candidates_.add(peer.node, true);
-  for (const ChunkIndex chunk : assembler_.downloads().chunks_of(peer.session)) {
-    const bool still_has =
-        have.all || (have.chunks.size() > to_value(chunk) && have.chunks.test(to_value(chunk)));
-    if (!still_has && !assembler_.find(peer.session, chunk)->submitted)
-      assembler_.drop(peer.session, chunk);
-  }
+  if (have.all) return candidates_.add(peer.node, true);
+  assembler_.drop_if(peer.session, [&](ChunkIndex chunk, const Download&) {
+    return to_value(chunk) >= have.chunks.size() || !have.chunks.test(to_value(chunk));
+  });
 }
 
 }  // namespace waggle::transfer

@@ -56,12 +56,6 @@ void ChunkAssembler::cancel_all_sources(ChunkIndex chunk) {
   for (const SessionId source : downloads_.sources_of(chunk)) cancel(source, chunk);
 }
 
-void ChunkAssembler::drop_session(SessionId session) {
-  for (const ChunkIndex chunk : downloads_.chunks_of(session)) {
-    if (!downloads_.find(session, chunk)->submitted) drop(session, chunk);
-  }
-}
-
 void ChunkAssembler::drop_all() {
   while (!downloads_.empty()) {
     const auto [source, chunk] = downloads_.all().begin()->first;

@@ -37,8 +37,17 @@ class ChunkAssembler {
   /// Like drop(), and sends CANCEL if blocks are outstanding. @pre the download exists
   void cancel(SessionId source, ChunkIndex chunk);
   void cancel_all_sources(ChunkIndex chunk);
-  /// Keeps the chunks that the driver is already hashing, because all their bytes are here.
-  void drop_session(SessionId session);
+  /// Drops the session's downloads for which `matches(chunk, download)` is true. Keeps the chunks
+  /// that the driver is already hashing, because all their bytes are here.
+  void drop_if(SessionId session, const auto& matches) {
+    for (const ChunkIndex chunk : downloads_.chunks_of(session)) {
+      const Download& download = *find(session, chunk);
+      if (!download.submitted && matches(chunk, download)) drop(session, chunk);
+    }
+  }
+  void drop_session(SessionId session) {
+    drop_if(session, [](ChunkIndex, const Download&) { return true; });
+  }
   void drop_all();
   /// Requests blocks of the session's downloads. Returns true if request slots are left over.
   bool send_requests(TimePoint now, SessionId session, bool crec_wanted);

@@ -2,17 +2,13 @@
 // gathered blocks.
 #include "transfer/pull/pull_scheduler.hpp"
 
-#include "base/assert.hpp"
 #include "base/limits.hpp"
 
-#include <cstdint>
 #include <optional>
-#include <span>
-#include <vector>
 
 namespace waggle::transfer {
 
-PullScheduler::PullScheduler(PendingWork& work, PeerSet& peers, ChunkAssembler& assembler,
+PullScheduler::PullScheduler(PendingWork& work, const PeerSet& peers, ChunkAssembler& assembler,
                              const TransferProgress& progress, MidstateList& list,
                              SeedingPolicy& seeding, RepairScheduler& repairs, SeedStriper& striper,
                              BlockGatherer& gatherer, ChunkSelector& selector)

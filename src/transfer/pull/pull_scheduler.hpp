@@ -3,7 +3,6 @@
 #pragma once
 
 #include "base/ids.hpp"
-#include "base/prng.hpp"
 #include "base/time.hpp"
 #include "transfer/peers/peer_set.hpp"
 #include "transfer/pull/block_gatherer.hpp"
@@ -20,7 +19,7 @@ namespace waggle::transfer {
 
 class PullScheduler {
  public:
-  PullScheduler(PendingWork& work, PeerSet& peers, ChunkAssembler& assembler,
+  PullScheduler(PendingWork& work, const PeerSet& peers, ChunkAssembler& assembler,
                 const TransferProgress& progress, MidstateList& list, SeedingPolicy& seeding,
                 RepairScheduler& repairs, SeedStriper& striper, BlockGatherer& gatherer,
                 ChunkSelector& selector);
@@ -34,7 +33,7 @@ class PullScheduler {
   bool assign_work(TimePoint now, const SwarmPeer& peer);
 
   PendingWork& work_;
-  PeerSet& peers_;
+  const PeerSet& peers_;
   ChunkAssembler& assembler_;
   const TransferProgress& progress_;
   MidstateList& list_;

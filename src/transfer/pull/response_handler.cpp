@@ -1,12 +1,9 @@
 // ResponseHandler: handles what peers answer to this node's requests.
 #include "transfer/pull/response_handler.hpp"
 
-#include "transfer/map_helpers.hpp"
 #include "transfer/pull/downloads.hpp"
 #include "transfer/relay/relay.hpp"
-#include "transfer/verify/proof.hpp"
 
-#include <algorithm>
 #include <chrono>
 #include <cstdint>
 
@@ -68,10 +65,9 @@ void ResponseHandler::on_busy(TimePoint now, SessionId session, const NodeId& no
   peers_.mark_busy(node, now + std::chrono::milliseconds(message.retry_ms));
   blocks_.forget(session);
   relays_.end_repairs(session);
-  for (const ChunkIndex chunk : assembler_.downloads().chunks_of(session)) {
-    if (assembler_.find(session, chunk)->state != Download::State::verifying)
-      assembler_.drop(session, chunk);
-  }
+  assembler_.drop_if(session, [](ChunkIndex, const Download& download) {
+    return download.state != Download::State::verifying;
+  });
 }
 
 void ResponseHandler::expire(TimePoint now) {

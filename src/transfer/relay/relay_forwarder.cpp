@@ -3,12 +3,10 @@
 #include "transfer/relay/relay_forwarder.hpp"
 
 #include "base/blob_layout.hpp"
-#include "transfer/map_helpers.hpp"
 #include "transfer/relay/stripe_layout.hpp"
 
 #include <algorithm>
 #include <cstdint>
-#include <iterator>
 #include <utility>
 
 namespace waggle::transfer {

@@ -14,7 +14,6 @@
 #include "transfer/relay/relay_topology.hpp"
 #include "transfer/relay/vouch_queue.hpp"
 #include "transfer/swarm/blob_state.hpp"
-#include "transfer/swarm/swarm_tuning.hpp"
 #include "transfer/verify/chunk_verifier.hpp"
 
 #include <cstddef>

@@ -3,7 +3,6 @@
 #include "transfer/relay/relay_supervisor.hpp"
 
 #include "base/assert.hpp"
-#include "transfer/map_helpers.hpp"
 #include "transfer/relay/relay.hpp"
 
 #include <optional>

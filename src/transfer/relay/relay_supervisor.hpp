@@ -13,7 +13,6 @@
 #include "transfer/relay/repair_scheduler.hpp"
 #include "transfer/relay/vouch_queue.hpp"
 #include "transfer/swarm/blob_state.hpp"
-#include "transfer/swarm/swarm_tuning.hpp"
 #include "transfer/verify/chunk_verifier.hpp"
 
 #include <span>

@@ -4,7 +4,6 @@
 
 #include "base/limits.hpp"
 #include "transfer/map_helpers.hpp"
-#include "transfer/relay/stripe_layout.hpp"
 
 #include <algorithm>
 #include <cstddef>

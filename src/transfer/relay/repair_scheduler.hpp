@@ -16,7 +16,6 @@
 #include "transfer/swarm/swarm_tuning.hpp"
 #include "transfer/verify/midstate_list.hpp"
 
-#include <cstdint>
 #include <vector>
 
 namespace waggle::transfer {

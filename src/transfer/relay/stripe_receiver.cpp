@@ -2,7 +2,6 @@
 // submits a chunk when it is complete.
 #include "transfer/relay/stripe_receiver.hpp"
 
-#include "transfer/map_helpers.hpp"
 #include "transfer/relay/stripe_layout.hpp"
 
 #include <cstdint>

@@ -6,6 +6,7 @@
 #include "base/prng.hpp"
 
 #include <set>
+#include <span>
 #include <utility>
 #include <vector>
 
@@ -30,8 +31,16 @@ class PendingWork {
   [[nodiscard]] bool take_claims_changed() { return std::exchange(have_claims_changed_, false); }
   [[nodiscard]] bool take_all_peers_woken() { return std::exchange(are_all_woken_, false); }
   /// In random order, so that the nodes do not all ask the same peer first.
-  [[nodiscard]] std::vector<NodeId> take_woken_peers();
-  void forget_woken_peers();
+  [[nodiscard]] std::vector<NodeId> take_woken_peers() {
+    std::vector<NodeId> woken(woken_.begin(), woken_.end());
+    woken_.clear();
+    prng_.shuffle(std::span(woken));
+    return woken;
+  }
+  void forget_woken_peers() {
+    are_all_woken_ = false;
+    woken_.clear();
+  }
   [[nodiscard]] bool take_peers_wanted() { return std::exchange(are_peers_wanted_, false); }
 
  private:

@@ -2,10 +2,6 @@
 #include "transfer/verify/mismatch_handler.hpp"
 
 #include "transfer/relay/relay.hpp"
-#include "transfer/verify/peer_scores.hpp"
-
-#include <cstddef>
-#include <optional>
 
 namespace waggle::transfer {
 

@@ -12,7 +12,6 @@
 #include "transfer/swarm/pending_work.hpp"
 #include "transfer/swarm/transfer_progress.hpp"
 #include "transfer/verify/chunk_verifier.hpp"
-#include "transfer/verify/proof.hpp"
 #include "transfer/verify/stripe_evidence.hpp"
 
 #include <span>
