@@ -290,7 +290,8 @@ struct FetchEnd {
     not_found,
     unauthorized,
     throttled,
-    failed
+    failed,
+    gave_up,  ///< a failure that this node does not retry; the swarm treats it like a denial
   } kind{};
   std::optional<Duration> retry_after;
   bool was_sent = true;  ///< false: throttled by a pause that the host had asked for before

@@ -43,7 +43,8 @@ content::ContentLabel label_of(const content::BlobRef& blob) {
 
 Downloads::Role role_of(const content::BlobRef& blob, std::string_view origin_id) {
   if (blob.origin->is_part()) return Downloads::Role::part;
-  if (origin_id.ends_with(transfer::transient_suffix)) return Downloads::Role::transient;
+  if (transfer::mode_of(origin_id) == transfer::SwarmMode::transient)
+    return Downloads::Role::transient;
   return blob.policy.lazy ? Downloads::Role::lazy : Downloads::Role::whole;
 }
 
@@ -236,9 +237,9 @@ ContentDriver::Reader ContentDriver::open_in_memory(const content::BlobRef& blob
   // The window holds too little for a reader that waits for the proof.
   if (!id || withholds_peer_bytes(blob) || (paused() && blob.origin->is_server())) return nullptr;
   // The window follows one reader, so each reader has a swarm of its own.
-  const std::string origin = deps_.gate.swarm_origin(blob, grant, *id) + " " +
-                             std::to_string(++transient_count_) +
-                             std::string(transfer::transient_suffix);
+  const std::string origin = transfer::with_mode(
+      deps_.gate.swarm_origin(blob, grant, *id) + " " + std::to_string(++transient_count_),
+      transfer::SwarmMode::transient);
   if (origin.size() > limits::origin_bytes_max || transfer::is_isolated(origin)) return nullptr;
   std::erase_if(transient_bytes_, [this](const auto& entry) {
     return !deps_.distributor.exchange().status(entry.first);

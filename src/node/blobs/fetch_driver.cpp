@@ -279,16 +279,16 @@ FetchEnd FetchDriver::end_of_status(const Fetch& fetch, const mirror::UpstreamHe
     note(fetch.target, "the server is overloaded or rate limits requests",
          status + ", Retry-After " + std::to_string(static_cast<unsigned>(seconds)) + " s",
          "raise its rate limit, or configure a credential with a higher one");
-    return {fetch.gave_up ? FetchEnd::Kind::unauthorized : FetchEnd::Kind::throttled,
-            head.retry_after, !head.paused};
+    return {fetch.gave_up ? FetchEnd::Kind::gave_up : FetchEnd::Kind::throttled, head.retry_after,
+            !head.paused};
   }
   note(fetch.target, "the server answered with an error", status + ", " + blob,
        "check the server's log");
-  return {fetch.gave_up ? FetchEnd::Kind::unauthorized : FetchEnd::Kind::failed, {}};
+  return {fetch.gave_up ? FetchEnd::Kind::gave_up : FetchEnd::Kind::failed, {}};
 }
 
 FetchEnd FetchDriver::end_of_error(const Fetch& fetch, const boost::system::error_code& error) {
-  const auto kind = fetch.gave_up ? FetchEnd::Kind::unauthorized : kind_of(error);
+  const auto kind = fetch.gave_up ? FetchEnd::Kind::gave_up : kind_of(error);
   // The upstream client logs the hosts that it refuses or cannot connect.
   const bool is_logged = fetch.request && !fetch.request->refused().empty();
   if (kind == FetchEnd::Kind::canceled || is_logged) return {kind, {}};

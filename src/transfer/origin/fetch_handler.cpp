@@ -101,7 +101,7 @@ bool FetchHandler::on_end(TimePoint now, FetchId id, const FetchEnd& end) {
   }
   if (fetch->kind != FetchKind::bypass && requests_.open_count() == 0) held_.release_idle(now);
   if (fetch->kind == FetchKind::whole) held_.release_whole(now);
-  if (end.kind == Kind::unauthorized) {
+  if (end.kind == Kind::unauthorized || end.kind == Kind::gave_up) {
     upstream_.mark_unauthorized();  // the swarm fails once a reader depends on the origin
   } else if (end.kind == Kind::not_found) {
     upstream_.mark_not_found();

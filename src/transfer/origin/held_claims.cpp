@@ -4,6 +4,7 @@
 
 #include "base/assert.hpp"
 #include "base/bitfield.hpp"
+#include "transfer/swarm/scope.hpp"
 
 #include <utility>
 #include <vector>
@@ -109,7 +110,7 @@ void HeldClaims::extent_completed(TimePoint now, ExtentIndex extent) {
 
 void HeldClaims::use_recovery_key() {
   routes_.remove_claimant(tag_);
-  key_.origin = blob_.key().origin + " again";
+  key_.origin = with_mode(blob_.key().origin, SwarmMode::recovery);
   tag_ = key_.tag();
   routes_.add_claimant(tag_, blob_.id());
 }

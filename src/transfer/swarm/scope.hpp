@@ -1,7 +1,9 @@
-// The scope of a swarm follows the server in its key's origin, and limits where its bytes may come
-// from. Swarms of different scopes exchange nothing. Reasons: docs/design/security.md.
+// The origin in a swarm's key is a server, optionally followed by a scope and a mode. The scope
+// limits where the bytes may come from, and swarms of different scopes exchange nothing. Reasons:
+// docs/design/security.md.
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <string_view>
 
@@ -33,6 +35,27 @@ inline constexpr std::string_view place_scope_prefix = "place:";
 /// that nobody can disturb other callers by naming a server that sends them.
 [[nodiscard]] inline std::string_view isolation_of(std::string_view origin) {
   return is_isolated(origin) ? scope_of(origin) : std::string_view();
+}
+
+/// Gives a swarm its own key. Holders serve a blob under any origin, while wanters and claims of
+/// other modes do not meet the swarm.
+enum class SwarmMode : std::uint8_t {
+  normal,
+  transient,  ///< see transient.hpp
+  recovery,   ///< the claims after a digest mismatch
+};
+inline constexpr std::string_view transient_suffix = " transient";
+inline constexpr std::string_view recovery_suffix = " again";
+
+[[nodiscard]] inline std::string with_mode(std::string origin, SwarmMode mode) {
+  if (mode == SwarmMode::transient) origin += transient_suffix;
+  if (mode == SwarmMode::recovery) origin += recovery_suffix;
+  return origin;
+}
+
+[[nodiscard]] inline SwarmMode mode_of(std::string_view origin) {
+  if (origin.ends_with(transient_suffix)) return SwarmMode::transient;
+  return origin.ends_with(recovery_suffix) ? SwarmMode::recovery : SwarmMode::normal;
 }
 
 }  // namespace waggle::transfer

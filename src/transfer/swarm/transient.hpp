@@ -4,15 +4,12 @@
 
 #include "base/limits.hpp"
 #include "transfer/claims/claims.hpp"
+#include "transfer/swarm/scope.hpp"
 
 #include <cstdint>
-#include <string_view>
 
 namespace waggle::transfer {
 
-/// Ends the origin in such a swarm's key. Holders serve a blob under any origin, while other
-/// wanters do not find the swarm.
-inline constexpr std::string_view transient_suffix = " transient";
 /// Only chunks that begin less than this far ahead of the reader are requested.
 inline constexpr std::uint64_t transient_ahead_bytes = 8 * limits::MiB;
 /// So what lies further than this before an arriving chunk has been read.
@@ -20,7 +17,7 @@ inline constexpr std::uint64_t transient_kept_bytes =
     transient_ahead_bytes + limits::http_span_bytes;
 
 [[nodiscard]] inline bool is_transient(const SwarmKey& key) {
-  return key.origin.ends_with(transient_suffix);
+  return mode_of(key.origin) == SwarmMode::transient;
 }
 
 }  // namespace waggle::transfer

@@ -290,6 +290,13 @@ TEST_SUITE("transfer/fetch_handler") {
     CHECK(rig.origin.requests.window().room(rig.now, SwarmRig::chunk_bytes) == 0);
   }
 
+  TEST_CASE("a driver that gives up closes the origin and counts no failure") {
+    SwarmRig rig;
+    rig.control.fetch_handler.on_end(rig.now, rig.fetch(0, 64), {.kind = FetchEnd::Kind::gave_up});
+    CHECK(rig.state.upstream.is_denied());
+    CHECK(rig.state.upstream.failures() == 0);
+  }
+
   TEST_CASE("a response that ends early is a failure and gives the claim back") {
     SwarmRig rig;
     FetchHandler& handler = rig.control.fetch_handler;

@@ -1,10 +1,12 @@
 // The parts that hold a swarm's blob, readers and progress, and that drive its life cycle.
+#include "transfer/swarm/scope.hpp"
 #include "transfer/swarm/swarm.hpp"
 #include "unit/transfer/swarm_rig.hpp"
 
 #include <doctest/doctest.h>
 
 #include <optional>
+#include <string>
 #include <vector>
 
 using namespace waggle;
@@ -43,6 +45,19 @@ TEST_SUITE("transfer/blob_state") {
     CHECK(!blob.trusts_only_own_fetches());
     blob.lower_trust();
     CHECK(blob.trusts_only_own_fetches());
+  }
+}
+
+TEST_SUITE("transfer/swarm_mode") {
+  TEST_CASE("a mode is a fixed suffix of the origin and leaves the scope as it is") {
+    CHECK(with_mode("r @a", SwarmMode::normal) == "r @a");
+    CHECK(with_mode("r @a", SwarmMode::transient) == "r @a transient");
+    CHECK(with_mode("r @a", SwarmMode::recovery) == "r @a again");
+    for (const SwarmMode mode : {SwarmMode::normal, SwarmMode::transient, SwarmMode::recovery}) {
+      const std::string origin = with_mode("r @a", mode);
+      CHECK(mode_of(origin) == mode);
+      CHECK(scope_of(origin) == "a");
+    }
   }
 }
 
