@@ -2,7 +2,6 @@
 // the origin's window and the host's permits allow.
 #pragma once
 
-#include "base/prng.hpp"
 #include "base/time.hpp"
 #include "transfer/multicast/multicast_channel.hpp"
 #include "transfer/origin/fetch_table.hpp"
@@ -15,11 +14,9 @@
 #include "transfer/swarm/pending_work.hpp"
 #include "transfer/swarm/reader_set.hpp"
 #include "transfer/swarm/swarm_tuning.hpp"
-#include "transfer/swarm/transfer_progress.hpp"
 
 #include <cstddef>
 #include <cstdint>
-#include <functional>
 #include <optional>
 
 namespace waggle::transfer {
@@ -28,20 +25,16 @@ class ExtentFetcher {
  public:
   ExtentFetcher(const LocalNode& node, const BlobState& blob, PendingWork& work,
                 const ReaderSet& readers, FetchTable& fetches, const UpstreamStatus& upstream,
-                HeldClaims& held, const TransferProgress& progress,
-                const MulticastChannel& multicast, const ChunkSources& sources,
-                OriginRequests& requests, Prng& prng);
+                HeldClaims& held, const MulticastChannel& multicast, const ChunkSources& sources,
+                OriginRequests& requests);
 
   void granted(TimePoint now, ExtentIndex extent, std::uint32_t attempt);
   /// A fetch that has delivered bytes finishes its current chunk.
   void revoked(TimePoint now, ExtentIndex extent);
-  /// No registrar answers: fetches without a claim. The extent is random, because other nodes may
-  /// be in the same position.
-  void start_unclaimed();
   /// Starts the requests that are possible now. It is called after every input.
   void advance(TimePoint now);
   /// Reports the progress of the claims, and looks again for chunks that were expected from peers.
-  void tick(TimePoint now);
+  void tick(TimePoint now, TimePoint last_from_peer);
   /// Cancels fetches that began before the file was open and ask for chunks that it holds.
   void skip_resumed_chunks(TimePoint now);
   /// Cancels fetches that skipped a chunk which will not come from peers after all, because it was
@@ -64,13 +57,13 @@ class ExtentFetcher {
   bool start_next(TimePoint now, std::size_t room);
   /// Cancels requests that do more harm than good, as far as few bytes are lost.
   void shed_requests(TimePoint now);
-  void cancel_if(TimePoint now, const std::function<bool(const SwarmFetch&)>& matches);
   [[nodiscard]] bool is_needed(TimePoint now, std::uint32_t chunk) const;
   [[nodiscard]] std::optional<Part> next_part(TimePoint now) const;
   [[nodiscard]] std::uint32_t part_chunks() const;
   /// The chunks of this node's extents that are neither here nor requested.
   [[nodiscard]] std::uint64_t backlog_chunks() const;
   [[nodiscard]] std::size_t room(TimePoint now) const;
+  [[nodiscard]] const SwarmTuning::Extents& tuning() const { return node_.tuning().extents; }
 
   const LocalNode& node_;
   const BlobState& blob_;
@@ -79,12 +72,9 @@ class ExtentFetcher {
   FetchTable& fetches_;
   const UpstreamStatus& upstream_;
   HeldClaims& held_;
-  const TransferProgress& progress_;
   const MulticastChannel& multicast_;
   const ChunkSources& sources_;
   OriginRequests& requests_;
-  Prng& prng_;
-  const SwarmTuning::Extents& tuning_;
 
   std::uint64_t shed_bytes_ = 0;
   bool distrusts_peers_ = false;  ///< they offer chunks of the claimed extents, but send nothing

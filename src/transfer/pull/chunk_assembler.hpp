@@ -24,25 +24,36 @@ class ChunkAssembler {
   ChunkAssembler(const BlobState& blob, const FetchTable& fetches, PendingWork& work,
                  OutputQueue& out, std::uint64_t& buffered_bytes);
 
-  /// Starts a download of the chunk from a session or from relay_source.
+  /// Starts a download of the chunk from a session or from relay_source, and marks it as assigned.
   Download& start(TimePoint now, SessionId source, const NodeId& node, ChunkIndex chunk,
                   TimePoint deadline);
-  /// Removes a download whose buffer the driver has taken, so no DropBuffer follows.
-  Download take(SessionId source, ChunkIndex chunk);
-  /// Gives up on an active download. Blocks that still arrive are accepted.
+  /// Removes a download whose buffer the driver has taken, so no DropBuffer follows. Empty if it
+  /// was dropped in the meantime, or the blob has started again.
+  [[nodiscard]] std::optional<Download> take_submitted(SessionId source, ChunkIndex chunk);
+  /// An active download has timed out. Blocks that still arrive are accepted.
   void make_late(SessionId source, ChunkIndex chunk);
   /// Discards the download and its buffer, if there is one.
   void drop(SessionId source, ChunkIndex chunk);
   /// Like drop(), and sends CANCEL if blocks are outstanding. @pre the download exists
   void cancel(SessionId source, ChunkIndex chunk);
   void cancel_all_sources(ChunkIndex chunk);
-  /// Keeps the chunks that the driver is already hashing, because all their bytes are here.
-  void drop_session(SessionId session);
-  void drop_all();
-  /// See Downloads::next_request.
-  [[nodiscard]] std::optional<BlockRequest> next_request(SessionId session) {
-    return downloads_.next_request(session);
+  /// Drops the session's downloads for which `matches(chunk, download)` is true. Keeps the chunks
+  /// that the driver is already hashing, because all their bytes are here.
+  void drop_if(SessionId session, const auto& matches) {
+    for (const ChunkIndex chunk : downloads_.chunks_of(session)) {
+      const Download& download = *find(session, chunk);
+      if (!download.submitted && matches(chunk, download)) drop(session, chunk);
+    }
   }
+  void drop_session(SessionId session) {
+    drop_if(session, [](ChunkIndex, const Download&) { return true; });
+  }
+  void drop_all();
+  /// Requests blocks of the session's downloads. Returns true if request slots are left over.
+  bool send_requests(TimePoint now, SessionId session, bool crec_wanted);
+  /// Like add_block(), for a requested block of `download`. Frees its request slot.
+  Downloads::Block receive_block(SessionId session, const BlockFrame& frame,
+                                 const Download& download);
   /// See Downloads::block.
   Downloads::Block add_block(SessionId source, ChunkIndex chunk, std::uint32_t offset,
                              std::uint32_t length) {
@@ -78,6 +89,10 @@ class ChunkAssembler {
   /// True if one peer alone is asked for the chunk and has sent less than half of it in `patience`.
   /// Flows share a full link unevenly.
   [[nodiscard]] bool is_lagging(TimePoint now, ChunkIndex chunk, Duration patience) const;
+  /// True if the session's free slots are too few for a batch of requests, which costs both ends
+  /// fewer packets and wake-ups. They also let a blob with nothing under way there make a start.
+  [[nodiscard]] bool awaits_batch(SessionId session) const;
+
   void check_invariants() const;
 
  private:

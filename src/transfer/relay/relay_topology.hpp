@@ -54,7 +54,7 @@ class RelayTopology {
  private:
   /// The factor on the backlog that a hop may have before another node does its work.
   [[nodiscard]] int leeway() const {
-    return node_.is_cluster_large() ? tuning_.large_cluster_leeway : 1;
+    return node_.is_cluster_large() ? tuning().large_cluster_leeway : 1;
   }
   /// True for this node and for holders.
   bool needs_nothing(HopName hop);
@@ -64,13 +64,13 @@ class RelayTopology {
   std::size_t least_backlogged(const std::vector<HopName>& hops, std::size_t begin);
   /// Swaps slow hops that would forward the stripe with the last leaves.
   void move_slow_to_leaves(std::vector<HopName>& hops) const;
-  void dial(TimePoint now, const NodeId& node);
   /// Returns the wanters that the stripe was not routed to, and records them as recipients.
   [[nodiscard]] std::vector<HopName> take_late_joiners(TimePoint now, RelayStripe& stripe);
   static void add_branch(RelayStripe& stripe, std::vector<HopName> hops);
   /// A random earlier recipient of the stripe that can forward it.
   std::optional<SessionId> random_recipient(TimePoint now, const RelayStripe& stripe,
                                             const std::vector<HopName>& joiners);
+  [[nodiscard]] const SwarmTuning::Topology& tuning() const { return node_.tuning().topology; }
 
   const LocalNode& node_;
   const BlobState& blob_;
@@ -79,7 +79,6 @@ class RelayTopology {
   const PeerBans& bans_;
   OutputQueue& out_;
   Prng& prng_;
-  const SwarmTuning::Topology& tuning_;
 };
 
 }  // namespace waggle::transfer

@@ -21,6 +21,7 @@ TimePoint random_tick(TimePoint now, Prng& prng, Duration period) {
 
 Swarm::Swarm(ExchangeContext& context, SwarmId id, SwarmKey key, TimePoint now)
     : tuning_(context.node.tuning().timers),
+      bans_(context.bans),
       prng_(context.prng),
       tick_at_(random_tick(now, prng_, tuning_.tick_period)),
       close_at_(now + tuning_.linger),
@@ -98,8 +99,7 @@ void Swarm::handle_news(TimePoint now, const SwarmNews& news) {
 }
 
 void Swarm::trio_unreachable(TimePoint now) {
-  if (origin_.demand.appetite(now, origin_.extents.extents_wanted(now)) > 0)
-    origin_.extents.start_unclaimed();
+  if (appetite(now) > 0) state_.held.take_unclaimed();
 }
 
 void Swarm::session_opened(TimePoint now, SessionId session, const NodeId& node) {
@@ -117,9 +117,90 @@ void Swarm::session_closed(TimePoint now, SessionId session, const NodeId& node)
 
 void Swarm::handle(TimePoint now, SessionId session, const NodeId& node,
                    const SessionMessage& message) {
-  control_.router.dispatch(now, session, node, message);
-  // A small blob would be complete before the next tick.
-  if (std::holds_alternative<OpenMessage>(message)) relay_.forwarder.serve_joiners(now);
+  if (const auto* relay = std::get_if<RelayMessage>(&message)) {
+    if (bans_.is_banned(now, node) || blob().is_ended()) return;
+    hint_size(now, relay->size);
+    control_.relay_handler.on_relay(now, session, node, *relay);
+  } else if (const auto* have = std::get_if<HaveMessage>(&message)) {
+    pull_.tracker.on_have(now, session, node, have->chunks);
+  } else if (const auto* request = std::get_if<RequestMessage>(&message)) {
+    pull_.server.on_request(now, session, node, *request);
+  } else if (const auto* relay_vouch = std::get_if<RelayVouchMessage>(&message)) {
+    control_.mismatches.on_relay_vouch(now, node, *relay_vouch);
+  } else if (const auto* crec = std::get_if<CrecMessage>(&message)) {
+    on_crec(now, session, node, *crec);
+  } else if (const auto* open = std::get_if<OpenMessage>(&message)) {
+    on_open(now, session, node, *open);
+  } else if (const auto* state = std::get_if<StateMessage>(&message)) {
+    count_peer(now, pull_.tracker.on_state(now, session, node, *state));
+  } else if (const auto* head = std::get_if<HeadMessage>(&message)) {
+    if (!relay_.head.is_wanted(now, node, *head)) return;
+    hint_size(now, head->size);
+    if (!relay_.head.accept(now, node, *head)) return;
+    relay_.forwarder.forward_head(now);
+    relay_.head.release_to_readers();
+  } else if (const auto* vouch = std::get_if<VouchMessage>(&message)) {
+    pull_.responses.on_vouch(session, *vouch);
+  } else if (const auto* reject = std::get_if<RejectMessage>(&message)) {
+    pull_.responses.on_reject(now, session, node, *reject);
+  } else if (const auto* busy = std::get_if<BusyMessage>(&message)) {
+    pull_.responses.on_busy(now, session, node, *busy);
+  } else if (std::holds_alternative<GetMidstatesMessage>(message)) {
+    pull_.server.on_get_midstates(session, node);
+  } else if (const auto* midstates = std::get_if<MidstatesMessage>(&message)) {
+    control_.proofs.on_midstates(now, session, node, *midstates);
+  } else if (const auto* follow = std::get_if<FollowMessage>(&message)) {
+    proof_.prover.on_follow(session, node, *follow);
+  } else if (const auto* reached = std::get_if<ReachedMessage>(&message)) {
+    control_.proofs.on_reached(now, session, node, *reached);
+  } else if (const auto* lost = std::get_if<LostMessage>(&message)) {
+    relay_.multicast.on_lost(now, node, *lost);
+  } else if (std::holds_alternative<CloseMessage>(message)) {
+    pull_.connector.closed(now, session, node);
+  }
+}
+
+void Swarm::on_open(TimePoint now, SessionId session, const NodeId& node,
+                    const OpenMessage& message) {
+  const SwarmPeer* peer = pull_.connector.on_open(now, session, node, message);
+  if (peer != nullptr) pull_.tracker.replace_state(now, *peer, message.size, message.have);
+  count_peer(now, peer);
+  relay_.forwarder.serve_joiners(now);  // a small blob would be complete before the next tick
+}
+
+void Swarm::count_peer(TimePoint now, const SwarmPeer* peer) {
+  if (peer == nullptr) return;
+  if (peer->size && !peer->banned) hint_size(now, *peer->size);
+  pull_.tracker.count(now, *peer);
+}
+
+void Swarm::on_crec(TimePoint now, SessionId session, const NodeId& node,
+                    const CrecMessage& message) {
+  // A relayed attestation may be the first news of the size.
+  if (message.next && !blob().is_ended()) hint_size(now, message.size);
+  if (blob().size() != message.size) return;
+  if (!message.next) return pull_.responses.on_crec(now, session, node, message);
+  if (control_.relay_handler.on_crec(now, node, message)) relay_.repairs.schedule(now);
+}
+
+std::optional<BlockBuffer> Swarm::block_received(TimePoint now, SessionId session,
+                                                 const BlockFrame& frame) {
+  std::optional<BlockBuffer> place;
+  if (frame.relayed) {
+    origin_.requests.window().relayed(now, frame.length);
+    if (session == group_session) relay_.multicast.frame_heard(now);
+    place = relay_.stripes.on_relayed(now, session, frame);
+  } else if (Download* download = state_.assembler.find(session, frame.chunk)) {
+    place = pull_.responses.on_block(now, session, frame, *download);
+  } else if (pull_.blocks.frame_received(now, session, frame)) {
+    place = relay_.stripes.on_requested(now, session, frame);
+  } else {
+    place = relay_.stripes.on_repair(now, session, frame);
+  }
+  if (!place) return std::nullopt;
+  state_.progress.add_received(now, frame.length);
+  place->is_near_end = state_.progress.is_near_end();
+  return place;
 }
 
 void Swarm::blob_opened(TimePoint now, std::optional<std::vector<StoredChunk>> held) {
@@ -130,6 +211,36 @@ void Swarm::blob_opened(TimePoint now, std::optional<std::vector<StoredChunk>> h
   origin_.extents.skip_resumed_chunks(now);
   proof_.verifier.submit_waiting();
   state_.work.sources_changed();
+}
+
+void Swarm::chunk_verified(TimePoint now, ChunkIndex chunk, SessionId source, ChunkVerdict verdict,
+                           std::span<const ChunkHash> blocks) {
+  const auto download = state_.assembler.take_submitted(source, chunk);
+  if (!download) return;
+  if (verdict == ChunkVerdict::store_failed) {
+    control_.lifecycle.fail(now, SwarmError::store_failed);
+  } else if (verdict == ChunkVerdict::contradiction) {
+    control_.mismatches.attestation_contradicts(now, chunk, source, *download);
+    origin_.extents.refetch_skipped(now);
+  } else if (verdict == ChunkVerdict::mismatch && source == relay_source) {
+    control_.mismatches.relayed_chunk_failed(now, chunk, *download, blocks);
+    origin_.extents.refetch_skipped(now);
+  } else if (verdict == ChunkVerdict::mismatch) {
+    control_.mismatches.pulled_chunk_failed(now, chunk, source, *download, blocks);
+  } else {
+    control_.intake.verified(now, chunk, source, *download, blocks);
+  }
+  state_.work.wake_peer(download->node);
+}
+
+void Swarm::head_hashed(TimePoint now, FetchId fetch, const ChunkHash& hash) {
+  if (state_.fetches.find_running(fetch) != nullptr && relay_.head.sign(hash))
+    relay_.forwarder.forward_head(now);
+}
+
+void Swarm::fetch_ended(TimePoint now, FetchId fetch, const FetchEnd& end) {
+  if (control_.fetch_handler.on_end(now, fetch, end) && !control_.failures.do_peers_offer())
+    control_.lifecycle.fail(now, SwarmError::not_found);
 }
 
 void Swarm::handle_timeout(TimePoint now) {
@@ -167,7 +278,7 @@ void Swarm::tick(TimePoint now) {
   control_.proofs.advance(now);  // the leader that it waited for may be gone or replaced
   state_.work.want_peers();
   state_.work.sources_changed();
-  origin_.extents.tick(now);
+  origin_.extents.tick(now, state_.progress.last_from_peer());
   if (state_.readers.empty() || blob().is_proven()) return;
   // The reader goes on in an ordinary swarm, which can also turn to the origin.
   if (is_transient(blob().key()) && !relay_.sources.do_holders_serve(now) &&
@@ -177,7 +288,7 @@ void Swarm::tick(TimePoint now) {
   if (!proof_.list.has_links() && relay_.seeding.spares_holders(now))
     proof_.list.request_from_next_peer(now);
   origin_.probe.tick(now);
-  relay_.multicast_receiver.request_room_if_late(now);
+  if (relay_.multicast.is_heard(now)) relay_.multicast_receiver.request_room_if_late(now);
   origin_.bypass.serve_all(now);
   pull_.connector.replace_worst(now);
   if (blob().is_ended()) return;
@@ -193,8 +304,13 @@ void Swarm::settle(TimePoint now) {
   if (state_.work.take_claims_changed() && !blob().is_ended()) update_demand(now);
 }
 
+std::uint32_t Swarm::appetite(TimePoint now) const {
+  if (origin_.probe.blocks_claims(now)) return 0;
+  return origin_.demand.appetite(now, origin_.extents.extents_wanted(now));
+}
+
 void Swarm::update_demand(TimePoint now) {
-  const std::uint32_t extents = origin_.demand.appetite(now, origin_.extents.extents_wanted(now));
+  const std::uint32_t extents = appetite(now);
   const bool is_claiming = !blob().is_proven() && (extents > 0 || !state_.held.to_fetch().empty());
   const bool is_admitted = origin_.requests.window().set_claiming(blob().id(), is_claiming);
   origin_.demand.update(now, is_admitted ? extents : 0);
@@ -204,10 +320,12 @@ void Swarm::update_demand(TimePoint now) {
 void Swarm::start_transfers(TimePoint now) {
   if (control_.failures.is_locked_out())
     return control_.lifecycle.fail(now, SwarmError::unauthorized);
-  if (!state_.readers.empty()) pull_.connector.fill(now);
+  const bool has_readers = !state_.readers.empty();
+  if (has_readers && pull_.connector.take_fill_due())
+    pull_.connector.fill(now, relay_.seeding.spares_holders(now));
   if (blob().is_file_open()) origin_.bypass.serve_lazy(now);
   origin_.extents.advance(now);
-  if (blob().is_file_open()) pull_.pulls.run(now);
+  if (blob().is_file_open()) pull_.pulls.run(now, has_readers);
 }
 
 std::optional<TimePoint> Swarm::idle_until() const {

@@ -36,7 +36,6 @@ class Swarm {
   void node_banned(TimePoint now, const NodeId& node);
   void handle_news(TimePoint now, const SwarmNews& news);
   void extent_granted(TimePoint now, ExtentIndex extent, std::uint32_t attempt) {
-    origin_.demand.note_grant();
     origin_.extents.granted(now, extent, attempt);
   }
   void extent_revoked(TimePoint now, ExtentIndex extent) { origin_.extents.revoked(now, extent); }
@@ -50,19 +49,17 @@ class Swarm {
   void wake_peer(const NodeId& node) { state_.work.wake_peer(node); }
   /// Retries the stripes that no hop could take.
   void resume_relays(TimePoint now) { relay_.forwarder.resume(now); }
+  /// Ignores CANCEL and HEAR, which concern the session and not a swarm.
   void handle(TimePoint now, SessionId session, const NodeId& node, const SessionMessage& message);
   [[nodiscard]] std::optional<BlockBuffer> block_received(TimePoint now, SessionId session,
-                                                          const BlockFrame& frame) {
-    if (frame.relayed) origin_.requests.window().relayed(now, frame.length);
-    return pull_.responses.on_frame(now, session, frame);
-  }
+                                                          const BlockFrame& frame);
 
   // Results of commands.
   void blob_opened(TimePoint now, std::optional<std::vector<StoredChunk>> held);
   void chunk_verified(TimePoint now, ChunkIndex chunk, SessionId source, ChunkVerdict verdict,
-                      std::span<const ChunkHash> blocks) {
-    control_.intake.verified(now, chunk, source, verdict, blocks);
-  }
+                      std::span<const ChunkHash> blocks);
+  void head_hashed(TimePoint now, FetchId fetch, const ChunkHash& hash);
+  void fetch_ended(TimePoint now, FetchId fetch, const FetchEnd& end);
   void link_hashed(TimePoint now, ChunkIndex chunk, std::optional<Midstate> end,
                    std::optional<Digest> digest) {
     control_.proofs.link_hashed(now, chunk, end, digest);
@@ -88,11 +85,17 @@ class Swarm {
   void check_invariants() const;
 
  private:
+  void on_open(TimePoint now, SessionId session, const NodeId& node, const OpenMessage& message);
+  void count_peer(TimePoint now, const SwarmPeer* peer);
+  void on_crec(TimePoint now, SessionId session, const NodeId& node, const CrecMessage& message);
   void tick(TimePoint now);
   void start_transfers(TimePoint now);
+  /// How many extents the swarm would take if it were granted them.
+  [[nodiscard]] std::uint32_t appetite(TimePoint now) const;
   void update_demand(TimePoint now);
 
   const SwarmTuning::Timers& tuning_;
+  const PeerBans& bans_;
   Prng& prng_;
   TimePoint tick_at_;
   TimePoint holders_at_{};

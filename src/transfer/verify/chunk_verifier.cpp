@@ -80,6 +80,16 @@ bool ChunkVerifier::check_signature(TimePoint now, const NodeId& sender, ChunkIn
   return false;
 }
 
+bool ChunkVerifier::offer_crec(TimePoint now, const NodeId& sender, SessionId source,
+                               const CrecMessage& message) {
+  if (bans_.is_banned(now, message.signer.node_id())) return list_.has_links();
+  const Crec offered{message.hash, message.signer, message.signature, message.link};
+  if (!check_signature(now, sender, message.chunk, offered)) return true;
+  assembler_.find(source, message.chunk)->crec = offered;
+  submit(source, message.chunk);
+  return true;
+}
+
 void ChunkVerifier::send_crec(SessionId session, ChunkIndex chunk,
                               std::optional<std::vector<HopName>> next,
                               std::vector<ChunkHash> blocks) {
@@ -132,7 +142,7 @@ void ChunkVerifier::add_fetched(ChunkIndex chunk, std::span<const ChunkHash> blo
   if (link) prover_.add_link(chunk, *link);
 }
 
-void ChunkVerifier::add_verified(ChunkIndex chunk, const Download& download,
+void ChunkVerifier::add_verified(TimePoint now, ChunkIndex chunk, const Download& download,
                                  std::span<const ChunkHash> blocks) {
   const auto link = proven_link(download.proof);
   if (link) prover_.add_link(chunk, *link);
@@ -144,6 +154,7 @@ void ChunkVerifier::add_verified(ChunkIndex chunk, const Download& download,
   }
   if ((!by_crec || blame_.is_disputed(chunk)) && !blocks.empty())
     blame_.note_hash(chunk, chunk_hash(blocks));
+  evidence_.set_truth(now, chunk, blocks, link);
 }
 
 void ChunkVerifier::chunk_stored(ChunkIndex chunk) {

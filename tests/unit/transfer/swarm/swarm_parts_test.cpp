@@ -1,9 +1,12 @@
 // The parts that hold a swarm's blob, readers and progress, and that drive its life cycle.
+#include "transfer/swarm/scope.hpp"
+#include "transfer/swarm/swarm.hpp"
 #include "unit/transfer/swarm_rig.hpp"
 
 #include <doctest/doctest.h>
 
 #include <optional>
+#include <string>
 #include <vector>
 
 using namespace waggle;
@@ -42,6 +45,19 @@ TEST_SUITE("transfer/blob_state") {
     CHECK(!blob.trusts_only_own_fetches());
     blob.lower_trust();
     CHECK(blob.trusts_only_own_fetches());
+  }
+}
+
+TEST_SUITE("transfer/swarm_mode") {
+  TEST_CASE("a mode is a fixed suffix of the origin and leaves the scope as it is") {
+    CHECK(with_mode("r @a", SwarmMode::normal) == "r @a");
+    CHECK(with_mode("r @a", SwarmMode::transient) == "r @a transient");
+    CHECK(with_mode("r @a", SwarmMode::recovery) == "r @a again");
+    for (const SwarmMode mode : {SwarmMode::normal, SwarmMode::transient, SwarmMode::recovery}) {
+      const std::string origin = with_mode("r @a", mode);
+      CHECK(mode_of(origin) == mode);
+      CHECK(scope_of(origin) == "a");
+    }
   }
 }
 
@@ -163,7 +179,8 @@ TEST_SUITE("transfer/chunk_intake") {
     rig.proof.verifier.submit(SessionId{2}, ChunkIndex{5});
     rig.state.assembler.start(rig.now, SessionId{3}, SwarmRig::node(3), ChunkIndex{5},
                               rig.now + 1s);
-    intake.verified(rig.now, ChunkIndex{5}, SessionId{2}, ChunkVerdict::ok, {});
+    const auto download = rig.state.assembler.take_submitted(SessionId{2}, ChunkIndex{5});
+    intake.verified(rig.now, ChunkIndex{5}, SessionId{2}, download.value(), {});
     CHECK(rig.emitted<ChunkReady>().at(0).source == ChunkSource::peer);
     CHECK(rig.sent<HaveMessage>(2).size() == 1);
     CHECK(rig.sent<CancelMessage>(3).size() == 1);
@@ -172,11 +189,10 @@ TEST_SUITE("transfer/chunk_intake") {
 
   TEST_CASE("a verdict for a chunk that was not submitted changes nothing") {
     SwarmRig rig;
-    ChunkIntake& intake = rig.control.intake;
     rig.add_peer(2, {5});
     rig.download_from(2, 5);
-    intake.verified(rig.now, ChunkIndex{5}, SessionId{2}, ChunkVerdict::ok, {});
-    CHECK(!rig.state.blob.has(ChunkIndex{5}));
+    CHECK(!rig.state.assembler.take_submitted(SessionId{2}, ChunkIndex{5}));
+    CHECK(rig.state.assembler.find(SessionId{2}, ChunkIndex{5}) != nullptr);
   }
 }
 
@@ -205,30 +221,30 @@ TEST_SUITE("transfer/failure_detector") {
   }
 }
 
-TEST_SUITE("transfer/message_router") {
+TEST_SUITE("transfer/swarm_messages") {
   TEST_CASE("a RELAY gives the size unless its sender is banned") {
     SwarmRig rig({.size = std::nullopt});
-    MessageRouter& router = rig.control.router;
+    Swarm swarm(rig.context, SwarmId{2}, rig.key, rig.now);
     rig.add_wanter(2);
     rig.add_wanter(3);
     rig.context.bans.score(rig.now, SwarmRig::node(2), PeerScores::wrong_bytes);
-    router.dispatch(rig.now, SessionId{2}, SwarmRig::node(2),
-                    RelayMessage{rig.tag, ChunkIndex{0}, 0, limits::MiB, 7, {}});
-    CHECK(!rig.state.blob.size());
-    router.dispatch(rig.now, SessionId{3}, SwarmRig::node(3),
-                    RelayMessage{rig.tag, ChunkIndex{0}, 0, 2 * limits::MiB, 7, {}});
-    CHECK(rig.state.blob.size() == 2 * limits::MiB);
-    CHECK(rig.state.relays.arriving().contains(ChunkIndex{0}));
+    swarm.handle(rig.now, SessionId{2}, SwarmRig::node(2),
+                 RelayMessage{rig.tag, ChunkIndex{0}, 0, limits::MiB, 7, {}});
+    CHECK(!swarm.state().blob.size());
+    swarm.handle(rig.now, SessionId{3}, SwarmRig::node(3),
+                 RelayMessage{rig.tag, ChunkIndex{0}, 0, 2 * limits::MiB, 7, {}});
+    CHECK(swarm.state().blob.size() == 2 * limits::MiB);
+    CHECK(swarm.state().relays.arriving().contains(ChunkIndex{0}));
   }
 
   TEST_CASE("the answer to an OPEN does not repeat a size that was learned from it") {
     SwarmRig rig({.size = std::nullopt});
-    MessageRouter& router = rig.control.router;
+    Swarm swarm(rig.context, SwarmId{2}, rig.key, rig.now);
     rig.add_wanter(2);
-    router.dispatch(rig.now, SessionId{2}, SwarmRig::node(2),
-                    OpenMessage{rig.tag, rig.key.digest, rig.key.origin, limits::MiB, {true, {}}});
+    swarm.handle(rig.now, SessionId{2}, SwarmRig::node(2),
+                 OpenMessage{rig.tag, rig.key.digest, rig.key.origin, limits::MiB, {true, {}}});
     CHECK(!rig.sent<StateMessage>(2).at(0).size);
-    CHECK(rig.state.peers.availability().complete() == 1);
+    CHECK(swarm.state().peers.availability().complete() == 1);
   }
 }
 
