@@ -3,8 +3,7 @@
 
 jobs=${WAGGLE_JOBS:-$(nproc)}
 # A unity build parses and instantiates the headers once for many files, which more than halves a fresh build.
-# gRPC support is left out so that every machine builds the same programs.
-unity_options=(--unity=on --unity-size=64 -Dcontainerd_images=disabled)
+unity_options=(--unity=on --unity-size=64)
 
 usage_error() {
   echo "dev: $*; see ./dev help" >&2

@@ -13,6 +13,7 @@ import tempfile
 import time
 
 import linters
+import transfer_rules
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 VENV = os.path.join(ROOT, ".deps", "venv", "bin")
@@ -170,6 +171,12 @@ def rule_one_file_per_class(tree):
             for (_, owner), names in sorted(files.items()) if len(names) > 1]
 
 
+def rule_transfer_state(tree):
+    """no class in src/transfer holds more than ten references, or hands out a container mutably"""
+    files = {name: tree.text(name) for name in tree.code("src/transfer")}
+    return transfer_rules.too_many_references(files) + transfer_rules.mutable_container_accessors(files)
+
+
 def rule_folder_size(tree):
     """no folder holds more than 32 source files"""
     counts = collections.Counter(os.path.dirname(name) for name in tree.files if name.endswith((*CODE, ".py", ".sh")))
@@ -245,8 +252,8 @@ def rule_tidy(tree):
 
 
 RULES = (rule_format, rule_spokes, rule_world, rule_cores_include_no_driver, rule_spawn, rule_one_file_per_class,
-         rule_folder_size, rule_leading_comment, rule_words, rule_whitespace, rule_wraps, rule_exemptions, rule_ruff, rule_mypy,
-         rule_shellcheck, rule_tidy)
+         rule_transfer_state, rule_folder_size, rule_leading_comment, rule_words, rule_whitespace, rule_wraps,
+         rule_exemptions, rule_ruff, rule_mypy, rule_shellcheck, rule_tidy)
 
 # One planted violation per rule: file, text, and what the finding has to name.
 PLANTED = (
@@ -265,6 +272,9 @@ PLANTED = (
     (rule_one_file_per_class, "src/base/planted.cpp", "// p\nstd::vector<int> Table::Row::cells() const {\n", "Table::Row"),
     (rule_spawn, "tests/planted.cpp", "// p\nasio::co_spawn(context, work(), asio::detached);\n", "planted.cpp:2"),
     (rule_spawn, "src/http/planted_driver.cpp", "// p\nco_spawn(executor, work(), [](auto) {});\n", "co_spawn"),
+    (rule_transfer_state, "src/transfer/planted.hpp",
+     "// p\nclass Part {\n" + "".join(f"  Peer& peer{n}_;\n" for n in range(11)) + "};\n", "11 references"),
+    (rule_transfer_state, "src/transfer/planted.hpp", "// p\nclass Table {\n public:\n  std::map<int, int>& rows();\n};\n", "rows"),
     (rule_folder_size, "src/full/planted.hpp", "// p\n", "src/full: 33"),
     (rule_leading_comment, "src/base/planted.hpp", "#pragma once\n", "planted.hpp"),
     (rule_words, "docs/planted.md", "This is fine " + "for n" + "ow.\n", "planted.md:1"),

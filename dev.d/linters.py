@@ -17,8 +17,6 @@ import combine_tests
 EXEMPT = "dev.d/lint-exempt.txt"
 VENV = Path(__file__).resolve().parent.parent / ".deps" / "venv" / "bin"
 CLANG_TIDY = "clang-tidy-22"  # skips the declarations of system headers, which halves its time
-# Needs generated gRPC code, which only `./dev soak names` builds.
-GRPC_INCLUDE = "#include <grpcpp/"
 FINDING = re.compile(r"^(/\S+?):\d+:\d+: (?:warning|error): .*$", re.M)
 
 
@@ -120,7 +118,7 @@ def tidy_unit(root: str, group: str, names: list[str], flags: list[str]) -> list
 def clang_tidy(root: str, files: list[str]) -> list[str]:
     groups = collections.defaultdict(list)
     for name in new_files(root, files):
-        if name.endswith((".cpp", ".hpp")) and GRPC_INCLUDE not in Path(root, name).read_text():
+        if name.endswith((".cpp", ".hpp")):
             groups[tidy_group(root, name)].append(name)
     flags = compiler_flags(root)
     with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:

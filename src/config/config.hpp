@@ -132,7 +132,7 @@ struct Config {
     SizeOrPercent max_bytes{.bytes = 0, .percent = 20, .is_percent = true};
     SizeOrPercent min_free{.bytes = 0, .percent = 20, .is_percent = true};
     std::string containerd_content_store = "/var/lib/containerd/io.containerd.content.v1.content";
-    std::string containerd_images;  ///< its socket, to ask for names; empty: not asked
+    std::string containerd_images;  ///< ignored, like the next; releases up to 0.2 had them
     std::string containerd_namespace = "k8s.io";
     Duration containerd_own_copy = std::chrono::minutes(10);
     Duration scrub = std::chrono::hours(24 * 7);

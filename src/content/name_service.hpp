@@ -21,17 +21,12 @@ struct NamedBlob {
 /// "tag:". Only a hash of the name leaves the node. All calls on the node's thread.
 class NameService {
  public:
-  /// When the origin confirmed the name. The cluster keeps the latest observation.
-  enum class Observed : std::uint8_t {
-    now,
-    long_ago,  ///< at an unknown time: loses against every `now`
-  };
-
   virtual ~NameService() = default;
 
   /// The latest observation that has reached this node, which may be stale. Does no I/O.
   [[nodiscard]] virtual std::optional<NamedBlob> resolve(std::string_view name) const = 0;
-  virtual void publish(std::string_view name, const NamedBlob& blob, Observed observed) = 0;
+  /// The origin has just confirmed the name. The cluster keeps the latest observation.
+  virtual void publish(std::string_view name, const NamedBlob& blob) = 0;
 };
 
 }  // namespace waggle::content

@@ -187,10 +187,6 @@ mirror::HttpServer& ContentPath::server() { return mirror_->server(); }
 
 void ContentPath::relay_moved() { fetches_->relay_moved(); }
 
-void ContentPath::set_image_names(const std::vector<mirror::NamedImage>& images) {
-  mirror_->registries().tags().set_image_names(images);
-}
-
 std::map<Digest, std::set<std::string>> ContentPath::names() const {
   return mirror_->registries().tags().names();
 }

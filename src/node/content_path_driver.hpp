@@ -34,7 +34,6 @@ class AccessDriver;
 class Registries;
 class SharedObjects;
 class UpstreamDriver;
-struct NamedImage;
 }  // namespace waggle::mirror
 
 namespace waggle::node {
@@ -90,8 +89,6 @@ class ContentPath {
 
   /// Relayed bytes were sent, so a fetch that waits for the relay may continue.
   void relay_moved();
-  /// Takes containerd's image list as a source of tags.
-  void set_image_names(const std::vector<mirror::NamedImage>& images);
   /// The known tags of manifests and indexes, as "registry/repository:tag".
   [[nodiscard]] std::map<Digest, std::set<std::string>> names() const;
   /// See ContentDriver::place_of().

@@ -21,28 +21,9 @@ node_core_lib = static_library('waggle_node_core',
   dependencies: [content_dep, gossip_core_dep, transfer_core_dep, cache_core_dep, config_dep, xxhash_dep])
 node_core_dep = declare_dependency(link_with: node_core_lib, dependencies: [content_dep, gossip_core_dep, transfer_core_dep, cache_core_dep, config_dep, xxhash_dep])
 
-# gRPC for one question of containerd's: its library is as large as waggled.
-names_deps = []
-names_sources = files('names/no_image_names_driver.cpp')
-grpc_dep = dependency('grpc++', required: get_option('containerd_images'))
-protobuf_dep = dependency('protobuf', required: get_option('containerd_images'))
-protoc = find_program('protoc', required: get_option('containerd_images'))
-grpc_plugin = find_program('grpc_cpp_plugin', required: get_option('containerd_images'))
-if grpc_dep.found() and protobuf_dep.found() and protoc.found() and grpc_plugin.found()
-  images_proto = custom_target('images_proto', input: 'names/images.proto',
-    output: ['images.pb.cc', 'images.pb.h', 'images.grpc.pb.cc', 'images.grpc.pb.h'],
-    command: [protoc, '--proto_path=@CURRENT_SOURCE_DIR@/names', '--cpp_out=@OUTDIR@', '--grpc_out=@OUTDIR@',
-              '--plugin=protoc-gen-grpc=' + grpc_plugin.full_path(), '@INPUT@'])
-  images_lib = static_library('waggle_images_proto', images_proto, dependencies: [grpc_dep, protobuf_dep],
-    override_options: ['werror=false', 'warning_level=0', 'unity=off'])
-  names_deps = declare_dependency(link_with: images_lib, sources: images_proto[3],
-    dependencies: [grpc_dep, protobuf_dep])
-  names_sources = files('names/image_names_driver.cpp')
-endif
-
 node_deps = [node_core_dep, config_dep, gossip_dep, transfer_dep, cache_dep, watch_dep, mirror_dep, objects_dep,
-  object_table_dep, k8s_dep, ops_core_dep, spdlog_dep, fmt_dep, json_dep, names_deps]
-node_lib = static_library('waggle_node', names_sources,
+  object_table_dep, k8s_dep, ops_core_dep, spdlog_dep, fmt_dep, json_dep]
+node_lib = static_library('waggle_node',
   'content_commands_driver.cpp',
   'content_path_driver.cpp',
   'core_loop_driver.cpp',

@@ -15,7 +15,7 @@ import traceback
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, HERE)
 
-from harness.cases import CASES, Context, Skip, daemon_is_in_this_build  # noqa: E402
+from harness.cases import CASES, Context, Skip  # noqa: E402
 from harness.cluster import ROOT  # noqa: E402
 from harness.process import Scratch, end_in_order  # noqa: E402
 
@@ -65,14 +65,10 @@ def main():
 
     chosen = [entry for entry in load_cases() if options.name in entry[0]]
     if options.list:
-        print("\n".join(name for name, _, _ in chosen))
+        print("\n".join(name for name, _ in chosen))
         return 0
     results = []
-    for name, needs_daemon, function in chosen:
-        if needs_daemon and not daemon_is_in_this_build():
-            print(f"SKIP {name}: waggled is not in this build", flush=True)
-            results.append({"name": name, "status": "skipped", "seconds": 0})
-            continue
+    for name, function in chosen:
         status, seconds, reason = run_case(name, function)
         word = {"passed": "PASS", "skipped": "SKIP", "failed": "FAIL"}[status]
         print(f"{word} {name} ({seconds:.1f} s)" + (f"\n  {reason}" if reason else ""), flush=True)

@@ -14,7 +14,6 @@ namespace waggle::mirror {
 namespace {
 
 namespace asio = boost::asio;
-using Observed = content::NameService::Observed;
 
 /// A known tag's lookup that failed within `retried_within` is repeated before it counts as an
 /// outage.
@@ -128,7 +127,7 @@ void TagResolver::note_observed(const Lookup& lookup, const ResolvedTag& tag) {
   if (was_overtaken) return;
   if (observed_.size() >= entries_max) observed_.clear();
   observed_.insert_or_assign(tag_text(lookup.request), tag.digest);
-  announce(lookup.request, tag, Observed::now);
+  names_.publish(cluster_name_of(lookup.request), {tag.digest, tag.size, tag.media_type});
 }
 
 void TagResolver::answer_during_outage(Lookup& lookup, boost::system::error_code why) {
@@ -143,40 +142,14 @@ void TagResolver::answer_during_outage(Lookup& lookup, boost::system::error_code
   lookup.answer(*last);
 }
 
-void TagResolver::announce(const TagRequest& request, const ResolvedTag& tag, Observed observed) {
-  names_.publish(cluster_name_of(request), {tag.digest, tag.size, tag.media_type}, observed);
-}
-
 std::optional<ResolvedTag> TagResolver::known(const TagRequest& request) const {
   if (const auto name = names_.resolve(cluster_name_of(request)))
     return ResolvedTag{name->digest, name->size, name->media_type, content::Source::peer};
-  const auto image = image_names_.find(tag_text(request));
-  if (image == image_names_.end()) return std::nullopt;
-  return image->second;
-}
-
-void TagResolver::set_image_names(const std::vector<NamedImage>& images) {
-  image_names_.clear();
-  for (const auto& image : images) {
-    const auto slash = image.name.find('/');
-    const auto colon = image.name.rfind(':');
-    const bool has_tag = slash != std::string::npos && colon != std::string::npos &&
-                         colon > slash && image.name.find('@') == std::string::npos;
-    if (!has_tag || image_names_.size() >= entries_max) continue;
-    const ResolvedTag tag{image.digest, image.size, image.media_type, content::Source::local};
-    image_names_[image.name] = tag;
-    const TagRequest request{image.name.substr(0, slash),
-                             image.name.substr(slash + 1, colon - slash - 1),
-                             image.name.substr(colon + 1),
-                             {}};
-    // containerd may have pulled it long ago, so every observation at the registry wins.
-    if (!names_.resolve(cluster_name_of(request))) announce(request, tag, Observed::long_ago);
-  }
+  return std::nullopt;
 }
 
 std::map<Digest, std::set<std::string>> TagResolver::names() const {
   std::map<Digest, std::set<std::string>> names;
-  for (const auto& [name, image] : image_names_) names[image.digest].insert(name);
   for (const auto& [name, digest] : observed_) names[digest].insert(name);
   return names;
 }

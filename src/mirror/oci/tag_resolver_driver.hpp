@@ -5,7 +5,6 @@
 #include "content/name_service.hpp"
 #include "http/client/trouble_log.hpp"
 #include "http/client/upstream_driver.hpp"
-#include "mirror/oci/named_image.hpp"
 #include "mirror/oci/registries.hpp"
 #include "mirror/oci/tag_lookup_driver.hpp"
 
@@ -57,8 +56,6 @@ class TagResolver {
   ~TagResolver();
 
   void async_resolve(const TagRequest& request, content::Callback<ResolvedTag> done);
-  /// containerd's image names: known tags where nobody has asked the registry.
-  void set_image_names(const std::vector<NamedImage>& images);
   /// "registry/repository:tag" by digest, of this node's lookups and of containerd.
   [[nodiscard]] std::map<Digest, std::set<std::string>> names() const;
 
@@ -69,8 +66,6 @@ class TagResolver {
   void note_observed(const Lookup& lookup, const ResolvedTag& tag);
   /// Answers the waiters with the known tag, if there is one.
   void answer_during_outage(Lookup& lookup, boost::system::error_code why);
-  void announce(const TagRequest& request, const ResolvedTag& tag,
-                content::NameService::Observed observed);
   [[nodiscard]] std::optional<ResolvedTag> known(const TagRequest& request) const;
 
   boost::asio::any_io_executor strand_;
@@ -80,7 +75,6 @@ class TagResolver {
   std::map<std::string, std::shared_ptr<Lookup>>
       running_;  ///< the newest of each tag and credential
   std::map<std::string, Digest> observed_;
-  std::map<std::string, ResolvedTag> image_names_;
   std::map<std::string, TimePoint> silent_registries_;
   TroubleLog troubles_;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);

@@ -15,11 +15,10 @@ std::optional<content::NamedBlob> ClusterNames::resolve(std::string_view name) c
   return content::NamedBlob{record->digest, record->size, std::move(record->media_type)};
 }
 
-void ClusterNames::publish(std::string_view name, const content::NamedBlob& blob,
-                           Observed observed) {
-  // Time 0 means "long ago", so a real observation is at least 1 even if the clock is unset.
-  const std::uint64_t observed_ms =
-      observed == Observed::now ? std::max<std::uint64_t>(1, callbacks_.wall_ms()) : 0;
+void ClusterNames::publish(std::string_view name, const content::NamedBlob& blob) {
+  // Older nodes announce time 0 for "long ago", so an observation is at least 1 even if the clock
+  // is unset.
+  const std::uint64_t observed_ms = std::max<std::uint64_t>(1, callbacks_.wall_ms());
   callbacks_.announce({siphash(id_key_, as_bytes(name)), blob.digest, blob.size, blob.media_type},
                       observed_ms);
 }

@@ -24,7 +24,7 @@ class ClusterNames final : public content::NameService {
   ClusterNames(std::string_view cluster_name, Callbacks callbacks);
 
   [[nodiscard]] std::optional<content::NamedBlob> resolve(std::string_view name) const override;
-  void publish(std::string_view name, const content::NamedBlob& blob, Observed observed) override;
+  void publish(std::string_view name, const content::NamedBlob& blob) override;
 
  private:
   IdKey id_key_;

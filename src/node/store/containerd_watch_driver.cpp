@@ -1,4 +1,4 @@
-// Passes changes in containerd's content store and image list on to the core and the content path.
+// Passes changes in containerd's content store on to the core.
 #include "node/store/containerd_watch_driver.hpp"
 
 #include "base/crypto/sha256.hpp"
@@ -7,12 +7,10 @@
 #include "node/blobs/payload_driver.hpp"
 #include "node/content_path_driver.hpp"
 #include "node/core_loop_driver.hpp"
-#include "node/names/image_names_driver.hpp"
 #include "node/system/log_driver.hpp"
 
 #include <string>
 #include <utility>
-#include <vector>
 
 namespace waggle::node {
 
@@ -20,7 +18,8 @@ ContainerdWatch::ContainerdWatch(const boost::asio::any_io_executor& executor, c
                                  CoreLoop& core, cache::StoreDriver& store, ContentPath& content)
     : core_(core), store_(store), content_(content) {
   if (!config.cache.containerd_content_store.empty()) watch_content_store(executor, config);
-  if (!config.cache.containerd_images.empty()) watch_image_names(executor, config);
+  if (!config.cache.containerd_images.empty())
+    logger(LogModule::cache).warn("cache.containerd.images is ignored; remove the key");
 }
 
 ContainerdWatch::~ContainerdWatch() = default;
@@ -43,29 +42,6 @@ void ContainerdWatch::watch_content_store(const boost::asio::any_io_executor& ex
   content_store_ = std::make_unique<cache::ContentStoreDriver>(
       executor, content_.payload().workers(), root, std::move(callbacks));
   content_store_->start();
-}
-
-void ContainerdWatch::watch_image_names(const boost::asio::any_io_executor& executor,
-                                        const Config& config) {
-  const std::string& socket = config.cache.containerd_images;
-  ImageNamesDriver::Callbacks callbacks;
-  callbacks.images = [this](const std::vector<NamedImage>& images) {
-    content_.set_image_names(images);
-  };
-  callbacks.state = [socket](const std::string& problem) {
-    if (problem.empty())
-      return logger(LogModule::cache).info("reading image names from containerd at {}", socket);
-    logger(LogModule::cache)
-        .warn("cannot read image names from containerd at {}: {}; check cache.containerd.images",
-              socket, problem);
-  };
-  image_names_ = make_image_names_driver(executor, socket, config.cache.containerd_namespace,
-                                         std::move(callbacks));
-  if (!image_names_)
-    logger(LogModule::cache)
-        .warn(
-            "cache.containerd.images is ignored: this waggled was built without gRPC; remove the "
-            "key, or build with the Meson option containerd_images");
 }
 
 void ContainerdWatch::blob_found(const Digest& digest, std::uint64_t size) {

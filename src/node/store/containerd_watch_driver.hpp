@@ -1,5 +1,4 @@
-// Follows containerd on this machine: shares the blobs of its content store with the cluster, and
-// learns tags from its image list.
+// Follows containerd on this machine: shares the blobs of its content store with the cluster.
 #pragma once
 
 #include "base/digest.hpp"
@@ -18,11 +17,9 @@ namespace waggle::node {
 
 class ContentPath;
 class CoreLoop;
-class ImageNamesDriver;
 struct Config;
 
-/// Each of the two sources is followed only if it is configured. All calls on the executor's
-/// thread.
+/// All calls on the executor's thread.
 class ContainerdWatch {
  public:
   /// Starts at once. @param core, store, content  must outlive the object
@@ -32,14 +29,12 @@ class ContainerdWatch {
 
  private:
   void watch_content_store(const boost::asio::any_io_executor& executor, const Config& config);
-  void watch_image_names(const boost::asio::any_io_executor& executor, const Config& config);
   void blob_found(const Digest& digest, std::uint64_t size);
   void blob_lost(const Digest& digest);
 
   CoreLoop& core_;
   cache::StoreDriver& store_;
   ContentPath& content_;
-  std::unique_ptr<ImageNamesDriver> image_names_;
   std::unique_ptr<cache::ContentStoreDriver> content_store_;
 };
 

@@ -23,7 +23,7 @@ def _blob_url(registry, image, blob):
     return f"{registry.endpoint}/v2/{image.repo}/blobs/{blob.digest}"
 
 
-@case("a pull straight from the registry is counted to the byte", needs_daemon=False)
+@case("a pull straight from the registry is counted to the byte")
 def _(context):
     registry = context.registry()
     image = context.image(registry, 3 * MIB, 5 * MIB + 17)
@@ -33,7 +33,7 @@ def _(context):
     expect_equal(registry.log.body_bytes(), image.blob_bytes + image.manifest.size, "all body bytes")
 
 
-@case("ranges, HEAD and unknown digests pass the registry's front unchanged", needs_daemon=False)
+@case("ranges, HEAD and unknown digests pass the registry's front unchanged")
 def _(context):
     registry = context.registry()
     image = context.image(registry, 2 * MIB)
@@ -50,7 +50,7 @@ def _(context):
     expect_equal(registry.log.bytes_of(image.biggest.digest), 200, "bytes of the blob in the log")
 
 
-@case("a private registry opens a repository to who may pull it, and to nobody else", needs_daemon=False)
+@case("a private registry opens a repository to who may pull it, and to nobody else")
 def _(context):
     registry = PrivateRegistry(context.scratch, {"puller": ("secret", ["team/app"])})
     image = context.image(registry, MIB)
@@ -73,7 +73,7 @@ def _(context):
     expect_equal(registry.tokens.tokens_given("puller"), 2, "tokens")
 
 
-@case("the rate limit holds for all connections together", needs_daemon=False)
+@case("the rate limit holds for all connections together")
 def _(context):
     registry = context.registry(rate=20 * MIB)
     image = context.image(registry, 5 * MIB, 5 * MIB, 5 * MIB, 5 * MIB)
@@ -88,7 +88,7 @@ def _(context):
     expect(0.95 <= seconds, f"20 MiB at 20 MiB/s took only {seconds:.2f} s")
 
 
-@case("an aborted download is counted by the bytes that left, not by its length", needs_daemon=False)
+@case("an aborted download is counted by the bytes that left, not by its length")
 def _(context):
     registry = context.registry(rate=20 * MIB)
     image = context.image(registry, 20 * MIB)
@@ -104,7 +104,7 @@ def _(context):
     expect_equal(registry.log.records()[-1]["complete"], False, "complete")
 
 
-@case("faults cut, corrupt and refuse, and end when they are switched off", needs_daemon=False)
+@case("faults cut, corrupt and refuse, and end when they are switched off")
 def _(context):
     registry = context.registry()
     image = context.image(registry, 4 * MIB)
@@ -127,7 +127,7 @@ def _(context):
     clients.http_pull(registry.endpoint, image)
 
 
-@case("a stopped registry refuses connections and comes back on its port", needs_daemon=False)
+@case("a stopped registry refuses connections and comes back on its port")
 def _(context):
     registry = context.registry()
     image = context.image(registry, MIB)
@@ -142,7 +142,7 @@ def _(context):
     clients.http_pull(endpoint, image)
 
 
-@case("skopeo pulls such an image without changing a digest", needs_daemon=False)
+@case("skopeo pulls such an image without changing a digest")
 def _(context):
     registry = context.registry()
     image = context.image(registry, 2 * MIB, MIB)
@@ -151,7 +151,7 @@ def _(context):
     client.verify(image)
 
 
-@case("a private containerd pulls and unpacks such an image through hosts.toml", needs_daemon=False)
+@case("a private containerd pulls and unpacks such an image through hosts.toml")
 def _(context):
     expect(clients.Containerd.can_be_tried(), "containerd and ctr are needed, and root")
     registry = context.registry()
@@ -162,7 +162,7 @@ def _(context):
     client.verify(image)
 
 
-@case("leaving a scratch directory ends its processes and removes it, also on SIGTERM", needs_daemon=False)
+@case("leaving a scratch directory ends its processes and removes it, also on SIGTERM")
 def _(context):
     script = ("import signal, sys; sys.path.insert(0, sys.argv[1])\n"
               "from harness.process import Scratch\n"
@@ -180,7 +180,7 @@ def _(context):
     expect(not os.path.exists(path), "the directory is gone")
 
 
-@case("a failed case keeps its logs", needs_daemon=False)
+@case("a failed case keeps its logs")
 def _(context):
     kept = os.path.join(context.scratch.path, "kept")
     try:
@@ -193,7 +193,7 @@ def _(context):
         expect_equal(log.read(), "last words\n", "the kept log")
 
 
-@case("the metrics parser reads labels, escapes and values", needs_daemon=False)
+@case("the metrics parser reads labels, escapes and values")
 def _(_context):
     metrics = Metrics('# HELP a b\na_total{x="1",y="q\\"}"} 3\na_total{x="2"} 4.5e1\nplain 7 1700000000000\n')
     expect_equal(metrics.total("a_total"), 48.0, "sum over labels")
@@ -202,7 +202,7 @@ def _(_context):
     expect_equal(metrics.total("absent"), 0, "absent")
 
 
-@case("configurations are written as YAML, changes laid over the base", needs_daemon=False)
+@case("configurations are written as YAML, changes laid over the base")
 def _(_context):
     config = merged({"mirror": {"bind": ["a"], "on_miss": "fetch"}}, {"mirror": {"on_miss": "not_found"}})
     config["upstream"] = {"registries": {"registry.test": {"endpoint": "http://x"}}}

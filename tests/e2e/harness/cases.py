@@ -2,17 +2,17 @@
 
 import os
 
-from .cluster import ROOT, Cluster
+from .cluster import Cluster
 from .image import make_image
 from .registry import Registry
 
 CASES = []
 
 
-def case(name, needs_daemon=True):
+def case(name):
     """Registers `function(context)` under `name`, a sentence of behaviour."""
     def register(function):
-        CASES.append((f"{function.__module__.rpartition('.')[2]}: {name}", needs_daemon, function))
+        CASES.append((f"{function.__module__.rpartition('.')[2]}: {name}", function))
         return function
     return register
 
@@ -42,11 +42,6 @@ def expect(condition, message):
 
 def expect_equal(found, wanted, what):
     expect(found == wanted, f"{what}: {found!r}, expected {wanted!r}")
-
-
-def daemon_is_in_this_build():
-    """True with a WAGGLE_BUILD of the caller's own, too."""
-    return "WAGGLE_BUILD" in os.environ or os.path.exists(os.path.join(ROOT, "src", "node", "main.cpp"))
 
 
 class Context:

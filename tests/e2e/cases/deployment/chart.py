@@ -99,7 +99,7 @@ def _(_context):
     expect_equal(mounts({"configure": False}), {}, "without configuration")
 
 
-@case("the chart leads pods to their node's Hugging Face mirror only when asked, and mounts the token", needs_daemon=False)
+@case("the chart leads pods to their node's Hugging Face mirror only when asked, and mounts the token")
 def _(_context):
     fixed_key = {"key": {"existingSecret": "mine"}}
     plain = render(fixed_key)[1]
@@ -123,7 +123,7 @@ def _(_context):
     expect("{ port: huggingface }" in render(DEPLOYMENTS["models on the pod network"])[1], "the network policy")
 
 
-@case("the chart leads pods to their node's S3 API only when asked, and mounts each file that it names", needs_daemon=False)
+@case("the chart leads pods to their node's S3 API only when asked, and mounts each file that it names")
 def _(_context):
     fixed_key = {"key": {"existingSecret": "mine"}}
     plain = render(fixed_key)[1]
@@ -163,7 +163,7 @@ def _(_context):
     expect("30006" not in private and "waggle-objects" not in private, "buckets alone open no port")
 
 
-@case("multiTenant sets challenge for every protocol and role, and the notes say what is exposed", needs_daemon=False)
+@case("multiTenant sets challenge for every protocol and role, and the notes say what is exposed")
 def _(context):
     manifests = render(TENANTS)[1]
     expect_equal([text.count("\n  access: challenge\n") for text in configurations(manifests)], [3, 3], "protocols")
@@ -182,7 +182,7 @@ def _(context):
         expect(all(words in notes for words in said) and unsaid not in notes, notes)
 
 
-@case("the chart preloads each role's models, and one that fails holds up no other", needs_daemon=False)
+@case("the chart preloads each role's models, and one that fails holds up no other")
 def _(context):
     scripts = re.findall(r"name: preload\n.*?- \|\n(.*?)\n +resources:", render(MODELS)[1], re.S)
     expect(len(scripts) == 2 and "hf:org/small" in scripts[0], f"one for all nodes and one for gpu: {scripts}")
@@ -204,7 +204,7 @@ def _(context):
     expect_equal(container.stop(), 0, "exit code after SIGTERM")
 
 
-@case("the plain manifests are those of the chart as it is", needs_daemon=False)
+@case("the plain manifests are those of the chart as it is")
 def _(_context):
     done = subprocess.run([os.path.join(ROOT, "dev.d", "manifests.sh"), "--check"], capture_output=True, text=True, timeout=60)
     expect_equal(done.returncode, 0, done.stdout[-2000:] + done.stderr)

@@ -105,7 +105,7 @@ def _(context):
     expect("udp" not in doctor(context, one)[1], "without TCP it is just gone")
 
 
-@case("a port that somebody else answers is not taken for ours", needs_daemon=False)
+@case("a port that somebody else answers is not taken for ours")
 def _(context):
     api, thief = Store(context.scratch), Store(context.scratch)
     thief.answer = b"waggle\n"

@@ -142,17 +142,17 @@ def check_script(scratch, install):
     root.expect_kept(output, f"{DATA}/old")
 
 
-@case("a purge keeps undrained local buckets with key and user, and says how to delete them", needs_daemon=False)
+@case("a purge keeps undrained local buckets with key and user, and says how to delete them")
 def _(context):
     check_script(context.scratch, install_package)
 
 
-@case("uninstall.sh keeps undrained local buckets with key and user, and says how to delete them", needs_daemon=False)
+@case("uninstall.sh keeps undrained local buckets with key and user, and says how to delete them")
 def _(context):
     check_script(context.scratch, install_tarball)
 
 
-@case("install.sh prepares the first start also where an earlier removal kept the user", needs_daemon=False)
+@case("install.sh prepares the first start also where an earlier removal kept the user")
 def _(context):
     root = Root(context.scratch, OBJECTS)
     root.write("/tmp/tarball/usr/lib/waggle/first-start", "#!/bin/sh\necho first start\n", 0o755)
@@ -166,7 +166,7 @@ def _(context):
 
 def ansible_case(name):
     """A case for ./dev soak package alone, which installs Ansible."""
-    return case(name, needs_daemon=False) if "WAGGLE_PACKAGE" in os.environ else lambda function: function
+    return case(name) if "WAGGLE_PACKAGE" in os.environ else lambda function: function
 
 
 def play(root, playbook, code=0, **variables):
@@ -248,8 +248,7 @@ def clean_up(scratch, manifests, files, data_dir=f"{DATA}/data", objects_mode=0o
     return root, root.run(*as_user, *last, script.partition("while sleep")[0])
 
 
-@case("the clean-up pod keeps undrained local buckets and logs how to delete them, unless cleanUpObjects is set",
-      needs_daemon=False)
+@case("the clean-up pod keeps undrained local buckets and logs how to delete them, unless cleanUpObjects is set")
 def _(context):
     def rendered(**values):
         code, manifests, complaint = render({"cleanUp": True, **values})

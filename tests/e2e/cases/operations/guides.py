@@ -209,7 +209,7 @@ def _(context):
         output_of(run(first, page))
 
 
-@case("each command that is not run has a reason, and each ./dev verb that is named exists", needs_daemon=False)
+@case("each command that is not run has a reason, and each ./dev verb that is named exists")
 def _(_context):
     used = {exemption(command) for page in pages() for command in commands(page)}
     expect_equal([entry for entry in NOT_RUN if entry not in used], [], "entries of NOT_RUN that match no command")
@@ -221,7 +221,7 @@ def _(_context):
             expect(verb in verbs and (verb != "kube" or step in steps), f"{page}: there is no ./dev {verb} {step}")
 
 
-@case("each row of coming-from.md names a test, and every test that is cited exists", needs_daemon=False)
+@case("each row of coming-from.md names a test, and every test that is cited exists")
 def _(_context):
     cited = [test for _, _, _, test in NOT_RUN if test]
     tables = re.findall(r"^(\|.*)\n\|[-|]+\n((?:\|.*\n)+)", pages()["coming-from.md"].read_text(), re.M)

@@ -113,7 +113,7 @@ def _(context):
     expect_alerts_fit(prometheus)
 
 
-@case("promtool accepts the rules; each alert fires in a test, says what to do, and is in the guide", needs_daemon=False)
+@case("promtool accepts the rules; each alert fires in a test, says what to do, and is in the guide")
 def _(_context):
     promtool("check", "rules", "--lint=all", "--lint-fatal", ALERTS, f"{ROOT}/deploy/prometheus/coming-from.rules.yaml")
     promtool("test", "rules", ALERT_TESTS, ALERT_TESTS.with_name("prometheus_rules_test.yaml"))
@@ -126,7 +126,7 @@ def _(_context):
         expect(all(f"{key}: " in rule for key in ("severity", "summary", "description")), f"{name} is incomplete")
 
 
-@case("the chart offers the dashboard, the alerts and both kinds of scraping only when asked", needs_daemon=False)
+@case("the chart offers the dashboard, the alerts and both kinds of scraping only when asked")
 def _(_context):
     def objects(monitoring, *options, **values):
         code, manifests, complaint = render({"key": {"existingSecret": "mine"}, "monitoring": monitoring, **values}, *options)

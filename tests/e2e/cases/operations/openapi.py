@@ -45,7 +45,7 @@ def paths_in_code():
     return found
 
 
-@case("every path in the daemon's code is described", needs_daemon=False)
+@case("every path in the daemon's code is described")
 def _(_context):
     described = {re.sub(r"\{\w+\}", "", path) for _, path in described_operations()}
     embedded_files = {"/", "/web/", "/openapi.yaml"}

@@ -390,7 +390,7 @@ def _(context):
         expect(re.fullmatch(r'299 - "[^"]*"', warning) and len(warning) <= 4096, f"{path}: {warning[:100]}")
 
 
-@case("a clause without a test that ran and passed is named", needs_daemon=False)
+@case("a clause without a test that ran and passed is named")
 def _(_context):
     sys.path.insert(0, os.path.join(ROOT, "dev.d"))
     from conformance import problems

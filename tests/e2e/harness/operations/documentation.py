@@ -40,7 +40,7 @@ def commands(page):
 
 def test_names():
     """The names of all end-to-end, Kubernetes, unit and scenario tests, including those that only the soak runs."""
-    names = {name for name, _, _ in CASES}
+    names = {name for name, _ in CASES}
     for path in [*TREE.glob("tests/e2e/cases/**/*.py"), *TREE.glob("tests/kube/*_cases.py")]:
         names.update(f"{path.stem}: {name}" for name in re.findall(r'^@\w+\("([^"]+)"', path.read_text(), re.M))
     for path in [*TREE.glob("tests/unit/**/*.cpp"), *TREE.glob("tests/scenario/**/*.cpp")]:

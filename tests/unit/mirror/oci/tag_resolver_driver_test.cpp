@@ -26,13 +26,11 @@ class MemoryNames final : public content::NameService {
     const auto found = records.find(std::string(name));
     return found == records.end() ? std::nullopt : std::optional(found->second);
   }
-  void publish(std::string_view name, const content::NamedBlob& blob, Observed observed) override {
+  void publish(std::string_view name, const content::NamedBlob& blob) override {
     records[std::string(name)] = blob;
-    last_observed = observed;
   }
 
   std::map<std::string, content::NamedBlob> records;
-  std::optional<Observed> last_observed;
 };
 
 /// A resolver whose registry answers every lookup with `status`; a 200 names new_image.
@@ -73,7 +71,6 @@ TEST_SUITE("mirror/tag_resolver") {
     fixture.names.records[tag_name] = {old_image, 3, ""};
     CHECK(fixture.resolve().value().digest == new_image);
     CHECK(fixture.names.records.at(tag_name).digest == new_image);
-    CHECK(fixture.names.last_observed == content::NameService::Observed::now);
   }
 
   TEST_CASE("during an outage a known tag is served, with a warning") {
@@ -101,15 +98,5 @@ TEST_SUITE("mirror/tag_resolver") {
     off.names.records[tag_name] = {old_image, 3, ""};
     CHECK(off.resolve().error() == MirrorError::not_found);
     CHECK(off.server.requests().empty());
-  }
-
-  TEST_CASE("containerd's names are published as old, and only where the cluster has none") {
-    TagFixture fixture("200 OK");
-    fixture.names.records[tag_name] = {new_image, 3, ""};
-    fixture.resolver.set_image_names(
-        {{"r.test/team/app:v1", old_image, 3, ""}, {"r.test/team/app:v0", old_image, 3, ""}});
-    CHECK(fixture.names.records.at(tag_name).digest == new_image);
-    CHECK(fixture.names.records.at("tag:r.test/team/app:v0").digest == old_image);
-    CHECK(fixture.names.last_observed == content::NameService::Observed::long_ago);
   }
 }

@@ -10,8 +10,6 @@ using namespace waggle::node;
 
 namespace {
 
-using Observed = content::NameService::Observed;
-
 /// The records that several ClusterNames share.
 struct RecordIndex {
   ClusterNames names_of(std::string_view cluster) {
@@ -38,7 +36,7 @@ TEST_SUITE("node/cluster_names") {
   TEST_CASE("a name resolves on other nodes of the same cluster only") {
     RecordIndex index;
     const Digest digest = sha256_of(as_bytes("x"));
-    index.names_of("a").publish("tag:x", {digest, 7, "text/plain"}, Observed::now);
+    index.names_of("a").publish("tag:x", {digest, 7, "text/plain"});
     const auto found = index.names_of("a").resolve("tag:x");
     REQUIRE(found);
     CHECK(found->digest == digest);
@@ -51,12 +49,10 @@ TEST_SUITE("node/cluster_names") {
   TEST_CASE("a current observation beats an old one, even when the clock is unset") {
     RecordIndex index;
     ClusterNames names = index.names_of("a");
-    names.publish("x", {}, Observed::now);
+    names.publish("x", {});
     CHECK(index.last_observed_ms == 5000);
-    names.publish("x", {}, Observed::long_ago);
-    CHECK(index.last_observed_ms == 0);
     index.wall_ms = 0;
-    names.publish("x", {}, Observed::now);
+    names.publish("x", {});
     CHECK(index.last_observed_ms == 1);
   }
 }
