@@ -2,7 +2,7 @@
 // own, what containerd is configured to do, and what containerd keeps of wrong bytes.
 #pragma once
 
-#include "cli/api_client_driver.hpp"
+#include "cli/http_client_driver.hpp"
 #include "cli/verb.hpp"
 
 #include <chrono>

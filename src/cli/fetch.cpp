@@ -1,7 +1,7 @@
 // Calls of the API with errors a person can act on.
 #include "base/text.hpp"
-#include "cli/api_client_driver.hpp"
 #include "cli/arguments.hpp"
+#include "cli/http_client_driver.hpp"
 #include "cli/terminal/progress_driver.hpp"
 #include "cli/terminal/terminal_driver.hpp"
 #include "cli/terminal/terminal_text.hpp"

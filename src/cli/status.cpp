@@ -1,6 +1,6 @@
 // waggle status: this node and the cluster in a few lines.
 #include "base/user_text.hpp"
-#include "cli/api_client_driver.hpp"
+#include "cli/http_client_driver.hpp"
 #include "cli/status_text.hpp"
 #include "cli/table.hpp"
 #include "cli/terminal/progress_driver.hpp"

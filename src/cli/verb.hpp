@@ -2,7 +2,7 @@
 // usage).
 #pragma once
 
-#include "cli/api_client_driver.hpp"
+#include "cli/http_client_driver.hpp"
 
 #include <nlohmann/json.hpp>
 

@@ -1,10 +1,10 @@
 // `waggle get DIGEST`: the registry mirror serves any blob that the cluster holds, whatever
 // repository a request names.
 #include "base/text.hpp"
-#include "cli/api_client_driver.hpp"
 #include "cli/get/get_options.hpp"
 #include "cli/get/local_node_driver.hpp"
 #include "cli/get/mirror_client_driver.hpp"
+#include "cli/http_client_driver.hpp"
 #include "cli/terminal/terminal_driver.hpp"
 #include "mirror/oci/api_paths.hpp"
 

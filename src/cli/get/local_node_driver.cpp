@@ -3,8 +3,8 @@
 
 #include "base/endpoint.hpp"
 #include "base/text.hpp"
-#include "cli/api_client_driver.hpp"
 #include "cli/arguments.hpp"
+#include "cli/http_client_driver.hpp"
 
 #include <fmt/format.h>
 

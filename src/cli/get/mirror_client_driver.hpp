@@ -2,7 +2,7 @@
 // one client.
 #pragma once
 
-#include "cli/get/mirror_connection_driver.hpp"
+#include "cli/http_client_driver.hpp"
 #include "cli/terminal/progress_driver.hpp"
 #include "mirror/huggingface/snapshot_directory_driver.hpp"
 

@@ -1,6 +1,6 @@
 // waggle events. Each connection begins with the list of recent events, which shows whether the
 // daemon has restarted, and continues with the stream after the last of them.
-#include "cli/api_client_driver.hpp"
+#include "cli/http_client_driver.hpp"
 #include "cli/live/event_feed.hpp"
 #include "cli/live/live_verbs.hpp"
 #include "cli/terminal/terminal_driver.hpp"

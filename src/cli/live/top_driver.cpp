@@ -1,5 +1,5 @@
 // waggle top: polls the ops API, and shows each sample on the whole screen or prints it.
-#include "cli/api_client_driver.hpp"
+#include "cli/http_client_driver.hpp"
 #include "cli/live/event_feed.hpp"
 #include "cli/live/live_verbs.hpp"
 #include "cli/live/top_view.hpp"

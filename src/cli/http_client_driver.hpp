@@ -1,6 +1,5 @@
-// A blocking HTTP connection to one of waggled's listeners, or to an S3 server. It uses no proxy
-// and follows no redirect, so a token goes nowhere else. Unlike UpstreamDriver it waits out a
-// stalled body: the mirror stalls while the cluster changes fetchers or proves a file.
+// The blocking HTTP client of `waggle`, for the ops API, waggled's listeners and S3 servers. It
+// uses no proxy and follows no redirect, so a token goes nowhere else.
 #pragma once
 
 #include "base/bytes.hpp"
@@ -15,9 +14,32 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 namespace waggle::cli {
+
+struct ApiReply {
+  unsigned status = 0;
+  std::string body;
+};
+
+/// One request, at most 10 s. @param api  "/run/waggle/waggle.sock" or "http://127.0.0.1:30004"
+/// Errors: whatever the system says of connecting, reading and writing; malformed for an `api` of
+/// neither form. @param authorization  the header's value; sent over a unix socket only
+/// @param is_cancelled  asked while waiting; true fails the call with operation_aborted
+[[nodiscard]] Result<ApiReply> call_api(const std::string& api, const std::string& method,
+                                        const std::string& path,
+                                        const std::string& authorization = {},
+                                        const std::function<bool()>& is_cancelled = {});
+
+/// GETs a stream of server-sent events. After the status 200, `take` gets an empty piece and then
+/// each piece of the body, until it returns false or nothing arrives for 45 s. The body of any
+/// other status is returned. Errors as for call_api.
+[[nodiscard]] Result<ApiReply> stream_api(const std::string& api, const std::string& path,
+                                          const std::string& last_event_id,
+                                          const std::function<bool(std::string_view)>& take,
+                                          const std::function<bool()>& is_cancelled);
 
 struct MirrorAccess {
   mirror::Url url;
@@ -63,6 +85,10 @@ struct MirrorHead {
   [[nodiscard]] std::string header(const std::string& name) const;
 };
 
+class HttpStream;
+
+/// A connection to one of waggled's listeners, or to an S3 server. Unlike UpstreamDriver it waits
+/// out a stalled body: the mirror stalls while the cluster changes fetchers or verifies a file.
 class MirrorConnection {
  public:
   /// @param is_cancelled  asked while waiting; true fails the call with operation_aborted
@@ -78,8 +104,8 @@ class MirrorConnection {
   [[nodiscard]] Result<ByteView> read();
 
  private:
-  class Stream;
-  std::unique_ptr<Stream> stream_;
+  MirrorAccess access_;
+  std::unique_ptr<HttpStream> stream_;
 };
 
 }  // namespace waggle::cli
