@@ -189,7 +189,7 @@ subdir('src')
 # The two programs, at the top of the build directory.
 waggled = executable('waggled', 'src/daemon/main.cpp', include_directories: src_include, implicit_include_directories: false,
   override_options: control_options, dependencies: [daemon_dep, cli11_dep, fmt_dep, spdlog_dep], install: true)
-waggle = executable('waggle', 'src/cli/main.cpp', include_directories: src_include, implicit_include_directories: false,
+waggle = executable('waggle', cli_main_sources, include_directories: src_include, implicit_include_directories: false,
   override_options: control_options, dependencies: [cli_dep, cli11_dep, fmt_dep], install: true)
 configure_file(input: 'api/openapi.yaml', output: 'openapi.yaml', copy: true)
 configure_file(input: 'deploy/systemd/waggled.service', output: 'waggled.service', copy: true)

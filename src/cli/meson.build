@@ -21,10 +21,8 @@ cli_lib = static_library('waggle_cli', cli_sources,
   'get/get_model_driver.cpp',
   'get/get_objects_driver.cpp',
   'command_line/completion.cpp',
-  'command_line/parser.cpp',
   'commands/node_command_driver.cpp',
   'commands/progress_table.cpp',
-  'get/get_verb.cpp',
   'get/hub_home_driver.cpp',
   'get/local_node_driver.cpp',
   'get/mirror_client_driver.cpp',
@@ -61,5 +59,8 @@ cli_lib = static_library('waggle_cli', cli_sources,
   'terminal/terminal_driver.cpp',
   'terminal/terminal_text.cpp',
   override_options: control_options, implicit_include_directories: false,
-  dependencies: [base_dep, mirror_dep, s3_dep, asio_dep, boost_dep, cli11_dep, fmt_dep, json_dep])
+  dependencies: [base_dep, mirror_dep, s3_dep, asio_dep, boost_dep, fmt_dep, json_dep])
 cli_dep = declare_dependency(link_with: cli_lib, dependencies: [base_dep, mirror_dep, s3_dep, fmt_dep, json_dep])
+
+# The files that include CLI11. They belong to the executable, so that a unity build compiles CLI11 once.
+cli_main_sources = files('command_line/parser.cpp', 'get/get_verb.cpp', 'main.cpp')
