@@ -96,13 +96,12 @@ bool PodEvents::handle_answer(const boost::system::error_code& error) {
   }
   // One that exists is ours: its answer was lost.
   if (error && error != K8sError::exists) {
-    retry_at_ = now_ + backoff_;
-    backoff_ = std::min(2 * backoff_, retry_max);
+    retry_at_ = now_ + backoff_.next_delay();
     return false;
   }
   event.told = asked.count;
   event.due = now_ + repeat_after;
-  backoff_ = retry_min;
+  backoff_.reset();
   return true;
 }
 

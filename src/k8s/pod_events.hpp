@@ -2,6 +2,7 @@
 // P2PConnected read them. Names are peerd's. A core: api_driver sends them.
 #pragma once
 
+#include "base/backoff.hpp"
 #include "base/time.hpp"
 #include "k8s/pod_identity.hpp"
 
@@ -45,8 +46,7 @@ class PodEvents {
  public:
   static constexpr Duration repeat_after = std::chrono::minutes(1);
   static constexpr Duration patience = std::chrono::minutes(1);
-  static constexpr Duration retry_min = std::chrono::seconds(2);  ///< doubles with each failure
-  static constexpr Duration retry_max = std::chrono::minutes(5);
+  static constexpr BackoffPolicy retry_policy{std::chrono::seconds(2), std::chrono::minutes(5)};
 
   /// @param suffix  tells the events of two runs apart: a few random characters of [a-z0-9]
   PodEvents(PodIdentity pod, std::string suffix);
@@ -82,7 +82,7 @@ class PodEvents {
   bool active_ = false;
   std::map<PodEventKind, Event> events_;
   std::optional<Asked> asked_;
-  Duration backoff_ = retry_min;
+  Backoff backoff_{retry_policy};
   TimePoint retry_at_;
 };
 

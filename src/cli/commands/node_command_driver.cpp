@@ -1,5 +1,6 @@
 // Images and digests on this node alone take the routes of release 0.1, which a daemon that has not
 // been restarted since an upgrade also has. All else goes to /api/v1/commands.
+#include "base/backoff.hpp"
 #include "cli/commands/node_command.hpp"
 
 #include "base/text.hpp"
@@ -27,8 +28,8 @@ namespace {
 
 using CommandJson = nlohmann::ordered_json;
 
-constexpr std::chrono::milliseconds command_poll_first{10};
-constexpr std::chrono::milliseconds command_poll_max{250};
+constexpr BackoffPolicy command_polls{std::chrono::milliseconds(10),
+                                      std::chrono::milliseconds(250)};
 constexpr std::size_t progress_rows_max = 40;
 
 bool names_objects(const std::string& typed) {
@@ -77,11 +78,11 @@ std::string command_target(const std::string& verb, const std::string& subject,
 /// @param show  gets the list of nodes each time
 std::optional<CommandJson> poll_command(const Options& options, const std::string& id,
                                         const std::function<void(const CommandJson&)>& show) {
-  for (auto pause = command_poll_first;; pause = std::min(2 * pause, command_poll_max)) {
+  for (Backoff backoff(command_polls);;) {
     auto reply = fetch(options, "/api/v1/commands/" + id);
     if (!reply || reply->at("ended").get<bool>()) return reply;
     show(reply->at("nodes"));
-    std::this_thread::sleep_for(pause);
+    std::this_thread::sleep_for(backoff.next_delay());
   }
 }
 

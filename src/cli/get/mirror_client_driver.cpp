@@ -61,7 +61,7 @@ MirrorClient::MirrorClient(const MirrorAccess& access, Progress& progress,
       is_cancelled_(is_cancelled),
       connection_(access, is_cancelled) {}
 
-bool MirrorClient::sleeps(std::chrono::milliseconds duration) const {
+bool MirrorClient::sleeps(Duration duration) const {
   const auto end = std::chrono::steady_clock::now() + duration;
   while (!is_cancelled_ || !is_cancelled_()) {
     if (std::chrono::steady_clock::now() >= end) return true;
@@ -71,8 +71,7 @@ bool MirrorClient::sleeps(std::chrono::milliseconds duration) const {
 }
 
 bool MirrorClient::backs_off(unsigned failures_max) {
-  return failure_count_ < failures_max &&
-         sleeps(std::chrono::milliseconds(100 << failure_count_++));
+  return backoff_.retry_count() < failures_max && sleeps(backoff_.next_delay());
 }
 
 Result<void> MirrorClient::read_body(std::string& body) {
@@ -129,7 +128,7 @@ mirror::ModelResult<MirrorHead> MirrorClient::start(const MirrorRequest& request
 }
 
 mirror::ModelResult<MirrorHead> MirrorClient::head(const std::string& target) {
-  failure_count_ = 0;
+  backoff_.reset();
   return start({"HEAD", target});
 }
 
@@ -149,7 +148,7 @@ mirror::ModelResult<MirrorDocument> MirrorClient::document(const std::string& ta
 }
 
 mirror::ModelResult<MirrorDocument> MirrorClient::call(const MirrorRequest& request) {
-  for (failure_count_ = 0;;) {
+  for (backoff_.reset();;) {
     const auto head = start(request);
     if (!head) return head.error();
     MirrorDocument document{*head, {}};
@@ -190,7 +189,7 @@ mirror::ModelResult<void> MirrorClient::resume(const std::string& target, std::u
 mirror::ModelResult<void> MirrorClient::download(const std::string& target, std::uint64_t size,
                                                  const DownloadSink& file,
                                                  const std::optional<std::string>& etag) {
-  failure_count_ = 0;
+  backoff_.reset();
   for (std::uint64_t furthest = file.size(); file.size() < size;) {
     if (auto resumed = resume(target, size, file, etag); !resumed) return resumed;
     auto piece = connection_.read();
@@ -201,7 +200,7 @@ mirror::ModelResult<void> MirrorClient::download(const std::string& target, std:
       if (!appended) return appended;
       progress_.add_fetched(piece->size());
     }
-    if (file.size() > furthest) failure_count_ = 0;
+    if (file.size() > furthest) backoff_.reset();
     furthest = std::max(furthest, file.size());
     if (file.size() < size && !backs_off(server_failures_max)) {
       return mirror::ModelError{fmt::format(

@@ -2,6 +2,7 @@
 // one client.
 #pragma once
 
+#include "base/backoff.hpp"
 #include "cli/http_client_driver.hpp"
 #include "cli/terminal/progress_driver.hpp"
 #include "mirror/huggingface/snapshot_directory_driver.hpp"
@@ -65,13 +66,14 @@ class MirrorClient {
   [[nodiscard]] mirror::ModelError refusal(const MirrorHead& head);
   /// Counts a failure and waits before the next attempt; false if there is to be none.
   [[nodiscard]] bool backs_off(unsigned failures_max);
-  [[nodiscard]] bool sleeps(std::chrono::milliseconds duration) const;
+  [[nodiscard]] bool sleeps(Duration duration) const;
 
   MirrorAccess access_;
   Progress& progress_;
   std::function<bool()> is_cancelled_;
   MirrorConnection connection_;
-  unsigned failure_count_ = 0;  ///< since the last call began or brought new bytes
+  /// Is reset when a call begins or brings new bytes.
+  Backoff backoff_{BackoffPolicy{std::chrono::milliseconds(100)}};
 };
 
 }  // namespace waggle::cli

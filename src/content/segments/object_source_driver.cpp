@@ -1,6 +1,7 @@
 // Every response is compared with the version, because not every server honours If-Match.
 #include "content/segments/object_source_driver.hpp"
 
+#include "base/backoff.hpp"
 #include "base/io/async_driver.hpp"
 #include "content/small_blobs_driver.hpp"
 #include "http/client/upstream_body.hpp"
@@ -17,11 +18,13 @@ RangeStream::RangeStream(SourcedVersion object, const ByteRange& range,
     : object_(std::move(object)), rest_(range), request_(std::move(started)) {}
 
 boost::asio::awaitable<Result<std::size_t>> RangeStream::read(MutableByteView buffer) {
-  constexpr unsigned retries_max = 5;
+  Backoff backoff({.delay_min = std::chrono::milliseconds(25),
+                   .delay_max = std::chrono::milliseconds(400),
+                   .retries_max = 5});
   // The cluster's own reading ahead may be what uses up the server's connections.
   const TimePoint throttled_until = steady_now() + std::chrono::seconds(20);
   buffer = buffer.first(std::min<std::uint64_t>(buffer.size(), rest_.size()));
-  for (unsigned retry = 0;; ++retry) {
+  for (;;) {
     if (is_canceled_) co_return MirrorError::canceled;
     boost::system::error_code error;
     if (!request_) error = co_await start();
@@ -42,11 +45,11 @@ boost::asio::awaitable<Result<std::size_t>> RangeStream::read(MutableByteView bu
     const bool is_final =
         error == MirrorError::changed ? object_.source->is_s3 : is_permanent(error);
     const bool may_wait = std::exchange(is_throttled_, false) && steady_now() < throttled_until;
-    if (is_final || !may_retry_ || (retry >= retries_max && !may_wait)) co_return error;
-    const Duration backoff = std::chrono::milliseconds(25U << std::min(retry, 4U));
+    if (is_final || !may_retry_ || (backoff.is_exhausted() && !may_wait)) co_return error;
     const Duration asked =
-        std::min<Duration>(retry_after_.value_or(backoff), std::chrono::seconds(2));
-    co_await sleep_for(std::max(backoff, asked));
+        std::min<Duration>(retry_after_.value_or(Duration::zero()), std::chrono::seconds(2));
+    const Duration delay = std::max(backoff.next_delay(), asked);
+    co_await sleep_for(delay);
   }
 }
 

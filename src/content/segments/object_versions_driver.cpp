@@ -1,6 +1,7 @@
 // An answer's validity counts from the moment at which the request was sent.
 #include "content/segments/object_versions_driver.hpp"
 
+#include "base/backoff.hpp"
 #include "base/io/async_driver.hpp"
 #include "content/small_blobs_driver.hpp"
 #include "http/callback_gate_driver.hpp"
@@ -184,10 +185,10 @@ asio::awaitable<bool> ObjectVersions::ask_cluster(std::shared_ptr<Flight> flight
 }
 
 asio::awaitable<void> ObjectVersions::ask_server(std::shared_ptr<Flight> flight) {
-  constexpr unsigned retries_max = 3;
+  Backoff backoff({.delay_min = std::chrono::milliseconds(50), .retries_max = 3});
   const ObjectSource& source = *flight->source;
   auto opening = opening_segment(*flight);
-  for (unsigned retry = 0;; ++retry) {
+  for (;;) {
     std::optional<ByteRange> range;
     if (!source.is_s3) range = ByteRange{0, 0};
     if (opening) range = ByteRange{*opening * segment_bytes, (*opening + 1) * segment_bytes - 1};
@@ -212,11 +213,14 @@ asio::awaitable<void> ObjectVersions::ask_server(std::shared_ptr<Flight> flight)
       if (resolution.error) resolution.detail = std::move(body);
     }
     // The object may end before the segment begins.
-    if (resolution.status == 416 && std::exchange(opening, std::nullopt)) continue;
-    if (resolution.error != MirrorError::unavailable || retry >= retries_max || !head ||
+    if (resolution.status == 416 && std::exchange(opening, std::nullopt)) {
+      backoff.next_delay();  // counts as a retry, but needs no delay
+      continue;
+    }
+    if (resolution.error != MirrorError::unavailable || backoff.is_exhausted() || !head ||
         head->retry_after)
       co_return;
-    co_await sleep_for(std::chrono::milliseconds(50U << retry));
+    co_await sleep_for(backoff.next_delay());
   }
 }
 

@@ -1,6 +1,7 @@
 // The request loop: send, then follow a redirect, try the next login, retry, or finish.
 #include "http/client/upstream_request_driver.hpp"
 
+#include "base/backoff.hpp"
 #include "base/io/async_driver.hpp"
 #include "base/limits.hpp"
 #include "base/text.hpp"
@@ -16,8 +17,8 @@ namespace {
 namespace asio = boost::asio;
 
 /// A 408, or a 429 without Retry-After, is retried this often; containerd makes five attempts too.
-constexpr unsigned quick_retries_max = 4;
-constexpr Duration quick_retry_delay = std::chrono::milliseconds(20);  ///< doubles each time
+constexpr BackoffPolicy quick_retry_policy{.delay_min = std::chrono::milliseconds(20),
+                                           .retries_max = 4};
 
 /// The seconds in `RateLimit: "api";r=0;t=55`, which Hugging Face sends instead of Retry-After.
 /// @source draft-ietf-httpapi-ratelimit-headers
@@ -243,12 +244,12 @@ class RunningRequest {
     const std::string location = head.header("Location");
     const bool is_refusal = head.status == 401 || head.status == 403;
     const bool is_retried = (head.status == 408 || (head.status == 429 && !retry_after(head))) &&
-                            quick_retries_ < quick_retries_max;
+                            !quick_retries_.is_exhausted();
     if (!is_redirect(head.status) && !is_refusal && !is_retried) co_return NextStep::finish;
     co_await channel_.discard_body();
     if (is_refusal) co_return co_await answer_refusal(std::move(head));
     if (is_retried) {
-      delay_.expires_after(quick_retry_delay * (1U << quick_retries_++));
+      delay_.expires_after(quick_retries_.next_delay());
       co_await delay_.async_wait(no_throw);
       co_return NextStep::send_again;
     }
@@ -414,7 +415,7 @@ class RunningRequest {
   bool at_known_redirect_ = false;  ///< url_ is from the RedirectCache and has not answered yet
   std::string redirect_key_;        ///< empty unless redirects are reused
   std::size_t redirects_ = 0;
-  unsigned quick_retries_ = 0;
+  Backoff quick_retries_{quick_retry_policy};
   RateFloor rate_;
   std::string blocked_at_;
 };

@@ -1,6 +1,7 @@
 // One coroutine for each open question; callers wait for it with deadlines of their own.
 #include "mirror/huggingface/hub_lookups_driver.hpp"
 
+#include "base/backoff.hpp"
 #include "base/io/async_driver.hpp"
 #include "http/callback_gate_driver.hpp"
 
@@ -117,8 +118,8 @@ asio::awaitable<std::optional<Result<HubAnswer>>> HubLookups::attempt(
 }
 
 asio::awaitable<Result<HubAnswer>> HubLookups::fetch_with_retries(std::shared_ptr<Flight> flight) {
-  constexpr unsigned retries_max = 3;
-  for (unsigned retry = 0;; ++retry) {
+  Backoff backoff({.delay_min = std::chrono::milliseconds(50), .retries_max = 3});
+  for (;;) {
     if (endpoint_.pause_left(flight->question.scope) > Duration::zero()) {
       HubAnswer paused;
       paused.record.status = 429;
@@ -128,11 +129,11 @@ asio::awaitable<Result<HubAnswer>> HubLookups::fetch_with_retries(std::shared_pt
     const auto error = answer ? boost::system::error_code() : answer.error();
     const bool may_pass = error == MirrorError::unavailable || error == MirrorError::short_body ||
                           error == MirrorError::protocol;
-    if (!may_pass || retry == retries_max) {
+    if (!may_pass || backoff.is_exhausted()) {
       failed_at_ = error ? std::optional(steady_now()) : std::nullopt;
       co_return answer;
     }
-    co_await sleep_for(std::chrono::milliseconds(50U << retry));
+    co_await sleep_for(backoff.next_delay());
   }
 }
 

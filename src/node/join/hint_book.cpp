@@ -85,10 +85,9 @@ void HintBook::settle(TimePoint now, Name& name, bool failed) {
   name.failing = failed;
   Duration wait = interval;
   if (failed || alone_) {
-    wait = name.backoff;
-    name.backoff = std::min(2 * name.backoff, interval);
+    wait = name.backoff.next_delay();
   } else {
-    name.backoff = backoff_min;
+    name.backoff.reset();
   }
   name.due = now + from_seconds(to_seconds(wait) * (1 - jitter * prng_.unit()));
 }
@@ -96,7 +95,7 @@ void HintBook::settle(TimePoint now, Name& name, bool failed) {
 void HintBook::set_alone(TimePoint now, bool alone) {
   if (alone && !alone_) {
     for (Name& name : names_) {
-      name.backoff = backoff_min;
+      name.backoff.reset();
       if (name.due) name.due = std::min(*name.due, now);
     }
   }

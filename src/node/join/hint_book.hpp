@@ -2,6 +2,7 @@
 // asks the system's resolver and knows the time.
 #pragma once
 
+#include "base/backoff.hpp"
 #include "base/endpoint.hpp"
 #include "base/prng.hpp"
 #include "base/time.hpp"
@@ -41,7 +42,7 @@ struct HintNotice {
 class HintBook {
  public:
   static constexpr Duration interval = std::chrono::seconds(30);
-  static constexpr Duration backoff_min = std::chrono::seconds(1);
+  static constexpr BackoffPolicy retry_policy{std::chrono::seconds(1), interval};
 
   /// The first list, of the static addresses, is there at once, and a query for each name.
   /// @param hints  addresses and names; others are ignored
@@ -71,7 +72,7 @@ class HintBook {
   struct Name {
     JoinHint hint;
     std::optional<TimePoint> due;  ///< empty: being looked up
-    Duration backoff = backoff_min;
+    Backoff backoff{retry_policy};
     bool answered = false;
     bool failing = false;
     std::vector<Endpoint> addresses;

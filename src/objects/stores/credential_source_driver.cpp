@@ -23,7 +23,6 @@ namespace asio = boost::asio;
 using CredentialKind = CredentialPlan::Kind;
 
 constexpr Duration credentials_read_period = std::chrono::seconds(1);
-constexpr Duration credentials_retry_max = std::chrono::seconds(30);
 /// A store also says 403 for what the key may not do, which no refresh cures.
 constexpr Duration forced_refresh_period = std::chrono::seconds(30);
 constexpr std::int64_t credentials_kept_seconds_max = 3600;
@@ -115,12 +114,11 @@ void CredentialSource::accept(CredentialsOrProblem fetched) {
             (held_ ? "; the previous ones stay in use" : ""));
     }
     problem_ = std::move(*problem);
-    retry_delay_ = std::clamp(2 * retry_delay_, credentials_read_period, credentials_retry_max);
-    if (plan_.kind != CredentialKind::file) delay = retry_delay_;
+    if (plan_.kind != CredentialKind::file) delay = backoff_.next_delay();
   } else {
     held_ = std::get<ExpiringCredentials>(std::move(fetched));
     problem_.clear();
-    retry_delay_ = {};
+    backoff_.reset();
     std::int64_t seconds = credentials_kept_seconds_max;
     if (held_->expires)
       seconds = std::min(seconds, refresh_delay_seconds(*held_->expires - std::time(nullptr)));

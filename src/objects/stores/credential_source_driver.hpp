@@ -1,6 +1,7 @@
 // The credentials of one backing store, kept current.
 #pragma once
 
+#include "base/backoff.hpp"
 #include "base/time.hpp"
 #include "http/client/upstream_driver.hpp"
 #include "objects/stores/credential_formats.hpp"
@@ -71,7 +72,7 @@ class CredentialSource : public std::enable_shared_from_this<CredentialSource> {
   std::string problem_;  ///< of the last attempt
   TimePoint next_refresh_;
   TimePoint next_forced_refresh_;
-  Duration retry_delay_{};
+  Backoff backoff_{BackoffPolicy{std::chrono::seconds(1), std::chrono::seconds(30)}};
   bool is_refreshing_ = false;
   bool was_refused_ = false;
   bool is_stopped_ = false;

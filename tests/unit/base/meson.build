@@ -1,4 +1,5 @@
 unit_programs += {'base': {'sources': files(
+  'backoff_test.cpp',
   'bitfield_test.cpp',
   'blob_layout_test.cpp',
   'bytes_test.cpp',
