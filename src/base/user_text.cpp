@@ -5,6 +5,8 @@
 
 #include <boost/locale/utf.hpp>
 
+#include <array>
+#include <charconv>
 #include <cstddef>
 #include <cstdint>
 #include <iterator>
@@ -83,6 +85,34 @@ std::string decode_user_text(std::string_view bytes) {
     return with_lf_line_ends(utf16_to_utf8(bytes.substr(2), big_endian));
   if (bytes.starts_with("\xef\xbb\xbf")) bytes.remove_prefix(3);
   return with_lf_line_ends(bytes);
+}
+
+std::string format_bytes(std::uint64_t bytes, UnitStyle style) {
+  constexpr std::array<const char*, 4> units = {" KiB", " MiB", " GiB", " TiB"};
+  if (style == UnitStyle::fixed) return std::to_string(bytes >> 20U) + " MiB";
+  if (bytes < 1024) return std::to_string(bytes) + " B";
+  double value = static_cast<double>(bytes) / 1024;
+  std::size_t unit = 0;
+  for (; value >= 1024 && unit + 1 < units.size(); ++unit) value /= 1024;
+  std::array<char, 16> digits{};
+  char* const end = std::to_chars(digits.data(), digits.data() + digits.size(), value,
+                                  std::chars_format::fixed, 1)
+                        .ptr;
+  return std::string(digits.data(), end) + units.at(unit);
+}
+
+std::string format_seconds(double seconds, UnitStyle style) {
+  if (style == UnitStyle::fixed) return std::to_string(static_cast<std::int64_t>(seconds)) + " s";
+  const auto whole = static_cast<std::uint64_t>(seconds);
+  const auto two_units = [](std::uint64_t large, char large_unit, std::uint64_t small,
+                            char small_unit) {
+    return std::to_string(large) + large_unit + (small < 10 ? "0" : "") + std::to_string(small) +
+           small_unit;
+  };
+  if (whole < 60) return std::to_string(whole) + "s";
+  if (whole < 3600) return two_units(whole / 60, 'm', whole % 60, 's');
+  if (whole < 86400) return two_units(whole / 3600, 'h', whole / 60 % 60, 'm');
+  return two_units(whole / 86400, 'd', whole / 3600 % 24, 'h');
 }
 
 }  // namespace waggle

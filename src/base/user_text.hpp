@@ -1,7 +1,8 @@
-// Text files as editors save them: with a byte order mark, in UTF-16, with any line ends.
+// Text that people write or read: files as editors save them, safe output, sizes and durations.
 // Every reader of a file that a person writes decodes it here first.
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <string_view>
 
@@ -15,5 +16,14 @@ namespace waggle {
 /// Returns `text` as one line of valid UTF-8 that is safe for a log or a terminal. Each byte of a
 /// control character, a line separator, a bidirectional override or broken UTF-8 becomes "\xNN".
 [[nodiscard]] std::string printable_text(std::string_view text);
+
+enum class UnitStyle : std::uint8_t {
+  scaled,  ///< the unit depends on the value
+  fixed,   ///< always MiB or seconds, rounded down
+};
+/// Scaled: "0 B", "640.0 KiB", "1.5 GiB". Fixed: "1536 MiB".
+[[nodiscard]] std::string format_bytes(std::uint64_t bytes, UnitStyle style = UnitStyle::scaled);
+/// Scaled: "4s", "3m12s", "5h04m", "2d03h". Fixed: "192 s".
+[[nodiscard]] std::string format_seconds(double seconds, UnitStyle style = UnitStyle::scaled);
 
 }  // namespace waggle

@@ -1,7 +1,7 @@
 // waggle rm, gc, verify, warm, unpin: what an operator does with this node's cache.
 #include "base/text.hpp"
+#include "base/user_text.hpp"
 #include "cli/arguments.hpp"
-#include "cli/table.hpp"
 #include "cli/terminal/progress_driver.hpp"
 #include "cli/terminal/terminal_driver.hpp"
 #include "cli/verb.hpp"

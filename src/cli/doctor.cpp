@@ -1,8 +1,8 @@
 // waggle doctor: what is wrong with this node, and what to do about it.
+#include "base/user_text.hpp"
 #include "cli/doctor_driver.hpp"
 #include "cli/http_client_driver.hpp"
 #include "cli/runtimes/containerd_config.hpp"
-#include "cli/table.hpp"
 #include "cli/terminal/progress_driver.hpp"
 #include "cli/terminal/terminal_driver.hpp"
 #include "cli/terminal/terminal_text.hpp"

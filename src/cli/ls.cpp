@@ -1,4 +1,5 @@
 // waggle ls: the blobs of this node, complete and partial.
+#include "base/user_text.hpp"
 #include "cli/table.hpp"
 #include "cli/terminal/terminal_driver.hpp"
 #include "cli/verb.hpp"

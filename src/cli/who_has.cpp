@@ -1,5 +1,5 @@
 // waggle who-has: the holders of a digest, from this node's memory.
-#include "cli/table.hpp"
+#include "base/user_text.hpp"
 #include "cli/terminal/terminal_driver.hpp"
 #include "cli/verb.hpp"
 

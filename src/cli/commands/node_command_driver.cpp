@@ -1,13 +1,13 @@
 // Images and digests on this node alone take the routes of release 0.1, which a daemon that has not
 // been restarted since an upgrade also has. All else goes to /api/v1/commands.
 #include "base/backoff.hpp"
+#include "base/user_text.hpp"
 #include "cli/commands/node_command.hpp"
 
 #include "base/text.hpp"
 #include "cli/arguments.hpp"
 #include "cli/commands/progress_table.hpp"
 #include "cli/get/hub_home_driver.hpp"
-#include "cli/table.hpp"
 #include "cli/terminal/progress_driver.hpp"
 #include "cli/terminal/terminal_driver.hpp"
 #include "http/url.hpp"

@@ -1,6 +1,7 @@
 // Rows for format_table.
 #include "cli/commands/progress_table.hpp"
 
+#include "base/user_text.hpp"
 #include "cli/table.hpp"
 
 #include <fmt/format.h>

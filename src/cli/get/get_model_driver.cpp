@@ -1,9 +1,9 @@
 // `waggle get hf:...`: resolves the revision once, and takes listing and files from that commit.
+#include "base/user_text.hpp"
 #include "cli/get/get_options.hpp"
 #include "cli/get/hub_home_driver.hpp"
 #include "cli/get/local_node_driver.hpp"
 #include "cli/get/mirror_client_driver.hpp"
-#include "cli/table.hpp"
 #include "cli/terminal/terminal_driver.hpp"
 #include "mirror/huggingface/hub_document.hpp"
 #include "mirror/huggingface/hub_record.hpp"

@@ -1,9 +1,9 @@
 // `waggle get s3://...` and `waggle get URL`. This content has no hash, so a file is known by its
 // ETag, and every response must have the one that the download began with.
+#include "base/user_text.hpp"
 #include "cli/get/get_options.hpp"
 #include "cli/get/local_node_driver.hpp"
 #include "cli/objects/s3_client_driver.hpp"
-#include "cli/table.hpp"
 #include "cli/terminal/terminal_driver.hpp"
 
 #include <fmt/format.h>

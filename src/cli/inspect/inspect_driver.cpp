@@ -1,10 +1,10 @@
 // waggled reads the arguments and does the work; these functions ask, wait and print.
+#include "base/user_text.hpp"
 #include "cli/inspect/inspect_verbs.hpp"
 
 #include "cli/arguments.hpp"
 #include "cli/commands/node_command.hpp"
 #include "cli/inspect/inspect_text.hpp"
-#include "cli/table.hpp"
 #include "cli/terminal/progress_driver.hpp"
 #include "cli/terminal/terminal_driver.hpp"
 #include "http/url.hpp"

@@ -1,6 +1,6 @@
 // waggle drain: starts the hand-over of the node's replicas, and follows it to its end.
+#include "base/user_text.hpp"
 #include "cli/objects/object_verbs.hpp"
-#include "cli/table.hpp"
 #include "cli/terminal/progress_driver.hpp"
 #include "cli/terminal/terminal_driver.hpp"
 

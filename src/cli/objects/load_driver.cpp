@@ -1,11 +1,11 @@
 // waggle bench objects: each worker is a thread with one connection and one request at a time.
 // Measured requests are never repeated. No two PUTs have the same bytes, since waggle stores equal
 // bytes once.
+#include "base/user_text.hpp"
 #include "cli/get/local_node_driver.hpp"
 #include "cli/objects/load_report.hpp"
 #include "cli/objects/object_verbs.hpp"
 #include "cli/objects/s3_client_driver.hpp"
-#include "cli/table.hpp"
 #include "cli/terminal/terminal_driver.hpp"
 
 #include <fmt/format.h>

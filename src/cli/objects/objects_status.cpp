@@ -1,4 +1,5 @@
 // waggle objects status: the buckets, and the replication of local ones.
+#include "base/user_text.hpp"
 #include "cli/objects/object_verbs.hpp"
 #include "cli/table.hpp"
 #include "cli/terminal/terminal_driver.hpp"

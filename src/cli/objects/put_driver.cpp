@@ -1,11 +1,11 @@
 // waggle put: one PUT, or a multipart upload with several parts at once. A regular file is read as
 // it is sent; each part of a pipe is held in memory, so that it can be sent again.
 #include "base/io/descriptor_driver.hpp"
+#include "base/user_text.hpp"
 #include "cli/arguments.hpp"
 #include "cli/get/local_node_driver.hpp"
 #include "cli/objects/object_verbs.hpp"
 #include "cli/objects/s3_client_driver.hpp"
-#include "cli/table.hpp"
 #include "cli/terminal/terminal_driver.hpp"
 
 #include <fcntl.h>

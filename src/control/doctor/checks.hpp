@@ -21,10 +21,6 @@ void check_storage(const DoctorFacts& facts, Findings& out);
 /// upstream, pause, huggingface, buckets.
 void check_upstreams(const DoctorFacts& facts, Findings& out);
 
-inline std::string seconds_text(Duration duration) {
-  return std::to_string(std::chrono::duration_cast<std::chrono::seconds>(duration).count()) + " s";
-}
-
 /// "1 member", "2 members".
 inline std::string counted(std::size_t count, const std::string& noun) {
   return std::to_string(count) + " " + noun + (count == 1 ? "" : "s");

@@ -102,11 +102,13 @@ void check_clock(const DoctorFacts& facts, Findings& out) {
   if (worst != facts.skews.end() && std::chrono::abs(worst->ahead) >= skew_warn) {
     const bool fatal = std::chrono::abs(worst->ahead) >= skew_fail;
     const bool is_ahead = worst->ahead > Duration::zero();
-    out.push_back({fatal ? Level::fail : Level::warn, "clock",
-                   "this node's clock is " + seconds_text(std::chrono::abs(worst->ahead)) +
-                       (is_ahead ? " ahead of " : " behind ") + worst->of,
-                   "start a time service (chrony, systemd-timesyncd); tokens, signatures and "
-                   "certificates need the right time"});
+    out.push_back(
+        {fatal ? Level::fail : Level::warn, "clock",
+         "this node's clock is " +
+             format_seconds(to_seconds(std::chrono::abs(worst->ahead)), UnitStyle::fixed) +
+             (is_ahead ? " ahead of " : " behind ") + worst->of,
+         "start a time service (chrony, systemd-timesyncd); tokens, signatures and "
+         "certificates need the right time"});
   } else if (!facts.clock_synchronised) {
     out.push_back({Level::warn, "clock", "the kernel reports that the clock is not synchronized",
                    "start a time service (chrony, systemd-timesyncd), unless a hypervisor sets the "
@@ -128,11 +130,14 @@ void check_index(const DoctorFacts& facts, Findings& out) {
 
 void check_paused(const DoctorFacts& facts, Findings& out) {
   if (!facts.is_paused) return out.push_back({Level::ok, "paused", "this node is not paused", ""});
-  out.push_back({Level::warn, "paused",
-                 "an operator has paused this node" +
-                     (facts.pause_left ? " for another " + seconds_text(*facts.pause_left) : "") +
-                     ": it starts no transfers with peers, and fetches cache misses from upstream",
-                 "run `waggle resume` to end the pause"});
+  out.push_back(
+      {Level::warn, "paused",
+       "an operator has paused this node" +
+           (facts.pause_left
+                ? " for another " + format_seconds(to_seconds(*facts.pause_left), UnitStyle::fixed)
+                : "") +
+           ": it starts no transfers with peers, and fetches cache misses from upstream",
+       "run `waggle resume` to end the pause"});
 }
 
 }  // namespace

@@ -1,4 +1,5 @@
 // Findings about the data directory, its disk, containerd's content store, and local buckets.
+#include "base/user_text.hpp"
 #include "control/doctor/checks.hpp"
 
 #include <cstdint>
@@ -6,8 +7,6 @@
 
 namespace waggle::ops::doctor {
 namespace {
-
-std::string mib_text(std::uint64_t bytes) { return std::to_string(bytes >> 20U) + " MiB"; }
 
 std::string free_space_advice(const DoctorFacts& facts) {
   return "free space on the file system of " + facts.data_dir +
@@ -26,14 +25,14 @@ Finding judge_data_dir(const DoctorFacts& facts) {
 }
 
 Finding judge_disk(const DoctorFacts& facts) {
-  const std::string usage = "the cache uses " + mib_text(facts.cache_bytes) + " of at most " +
-                            mib_text(facts.cache_max_bytes);
-  const std::string available = mib_text(facts.disk_free_bytes) + " free";
+  const std::string usage = "the cache uses " + format_bytes(facts.cache_bytes, UnitStyle::fixed) +
+                            " of at most " + format_bytes(facts.cache_max_bytes, UnitStyle::fixed);
+  const std::string available = format_bytes(facts.disk_free_bytes, UnitStyle::fixed) + " free";
   if (facts.disk_free_bytes >= facts.min_free_bytes)
     return {Level::ok, "disk", available + "; " + usage, ""};
   return {Level::warn, "disk",
           "the disk is too full to cache new content: " + available + ", below cache.min_free (" +
-              mib_text(facts.min_free_bytes) + "); " + usage,
+              format_bytes(facts.min_free_bytes, UnitStyle::fixed) + "); " + usage,
           free_space_advice(facts) + (facts.is_disk_full ? "" : ", or lower cache.min_free")};
 }
 

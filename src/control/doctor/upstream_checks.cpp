@@ -1,4 +1,5 @@
 // Findings about registries, the Hugging Face Hub and the stores behind backed buckets.
+#include "base/user_text.hpp"
 #include "control/doctor/checks.hpp"
 
 #include <algorithm>
@@ -37,7 +38,10 @@ void check_registries(const DoctorFacts& facts, Findings& out) {
   for (const auto& registry : facts.registries) {
     if (registry.status == 429 || (registry.status == 503 && registry.retry_after)) {
       const std::string wait =
-          registry.retry_after ? "; requests wait for " + seconds_text(*registry.retry_after) : "";
+          registry.retry_after
+              ? "; requests wait for " +
+                    format_seconds(to_seconds(*registry.retry_after), UnitStyle::fixed)
+              : "";
       pauses.push_back({Level::warn, "pause",
                         "registry " + registry.name + " is rate limiting this node (HTTP " +
                             std::to_string(registry.status) + ")" + wait,

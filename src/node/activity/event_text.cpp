@@ -1,22 +1,14 @@
 // One sentence pattern for each outcome.
 #include "node/activity/event_text.hpp"
 
+#include "base/user_text.hpp"
+
 #include <fmt/format.h>
 
-#include <array>
 #include <string>
 
 namespace waggle::node {
 namespace {
-
-std::string event_size_text(std::uint64_t bytes) {
-  constexpr std::array<const char*, 4> units = {"KiB", "MiB", "GiB", "TiB"};
-  if (bytes < 1024) return fmt::format("{} B", bytes);
-  double value = static_cast<double>(bytes) / 1024;
-  std::size_t unit = 0;
-  for (; value >= 1024 && unit + 1 < units.size(); ++unit) value /= 1024;
-  return fmt::format("{:.1f} {}", value, units.at(unit));
-}
 
 /// "docker.io/library/nginx:1 (sha256:1b930d010525)"
 std::string event_subject(const std::string& name, const std::optional<Digest>& digest) {
@@ -29,13 +21,13 @@ std::string event_subject(const std::string& name, const std::optional<Digest>& 
 /// "3.0 MiB of 8.0 MiB in 0.25 s (2.0 MiB from peers, 1.0 MiB from upstream)"
 std::string download_figures(const Download& download) {
   const ops::SourceBytes& bytes = download.bytes;
-  std::string text = event_size_text(bytes.total());
+  std::string text = format_bytes(bytes.total());
   if (download.label.size && bytes.total() < *download.label.size)
-    text += " of " + event_size_text(*download.label.size);
+    text += " of " + format_bytes(*download.label.size);
   text += fmt::format(" in {:.2f} s", to_seconds(download.progressed - download.began));
   std::string sources;
   const auto add = [&sources](std::uint64_t count, const char* source) {
-    if (count > 0) sources += (sources.empty() ? "" : ", ") + event_size_text(count) + source;
+    if (count > 0) sources += (sources.empty() ? "" : ", ") + format_bytes(count) + source;
   };
   add(bytes.peer, " from peers");
   add(bytes.upstream, " from upstream");

@@ -47,4 +47,18 @@ TEST_SUITE("base/user_text") {
     // A lead byte must not swallow the line feed after it; an overlong one; a cut character.
     CHECK(printable_text("\xc3\n\xc0\x8a\xe2\x82") == R"(\xc3\x0a\xc0\x8a\xe2\x82)");
   }
+
+  TEST_CASE("sizes and durations have a scaled or a fixed unit") {
+    CHECK(format_bytes(0) == "0 B");
+    CHECK(format_bytes(1023) == "1023 B");
+    CHECK(format_bytes(1536) == "1.5 KiB");
+    CHECK(format_bytes(std::uint64_t{5} << 40U) == "5.0 TiB");
+    CHECK(format_seconds(4.9) == "4s");
+    CHECK(format_seconds(192) == "3m12s");
+    CHECK(format_seconds(90061) == "1d01h");
+    CHECK(format_seconds(18240) == "5h04m");
+    CHECK(format_bytes(UINT64_MAX) == "16777216.0 TiB");
+    CHECK(format_bytes((std::uint64_t{2} << 30U) - 1, UnitStyle::fixed) == "2047 MiB");
+    CHECK(format_seconds(192.9, UnitStyle::fixed) == "192 s");
+  }
 }
