@@ -270,7 +270,6 @@ inline constexpr std::size_t upstream_idle_max = 256;
 inline constexpr Duration upstream_idle_kept = 60s;
 inline constexpr std::size_t upstream_tokens_max = 1024;  ///< earliest expiry goes first
 inline constexpr std::uint64_t token_body_bytes_max = 1 * MiB;
-inline constexpr std::uint64_t docker_config_bytes_max = 4 * MiB;
 inline constexpr Duration upstream_body_gap = 2500ms;  ///< without a byte of a body: it has stalled
 inline constexpr std::uint64_t upstream_rate_bytes_min =
     20 * KiB;  ///< what such a gap's worth of waiting brings, or it is dead

@@ -42,7 +42,6 @@ files_lib = static_library('waggle_files',
   'files/json_document.cpp',
   'files/secret_text.cpp',
   'files/toml_document.cpp',
-  'io/text_file_driver.cpp',
   override_options: control_options, implicit_include_directories: false,
   dependencies: [base_dep, json_dep, toml_dep])
 files_dep = declare_dependency(link_with: files_lib, dependencies: [base_dep])

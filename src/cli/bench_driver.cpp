@@ -1,7 +1,7 @@
 // waggle bench random, scan, pull: the same reads from upstream and through waggle, timed.
 #include "base/crypto/random_source.hpp"
 #include "base/io/async_driver.hpp"
-#include "base/io/text_file_driver.hpp"
+#include "base/io/read_file_driver.hpp"
 #include "base/limits.hpp"
 #include "base/prng.hpp"
 #include "base/text.hpp"
@@ -57,7 +57,7 @@ std::string host_name() {
 
 std::string first_line(const std::string& file) {
   if (file.empty()) return {};
-  const auto content = mirror::read_text_file(file);
+  const auto content = read_text_file(file);
   if (!content.problem.empty())
     print_error(fmt::format("--password-file: {}: {}", file, content.problem));
   const std::string text = decode_user_text(content.bytes);

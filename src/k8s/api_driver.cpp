@@ -2,6 +2,7 @@
 #include "k8s/api_driver.hpp"
 
 #include "base/io/async_driver.hpp"
+#include "base/io/read_file_driver.hpp"
 #include "k8s/error.hpp"
 
 #include <boost/asio/ip/tcp.hpp>
@@ -20,7 +21,6 @@
 #include <array>
 #include <chrono>
 #include <cstdlib>
-#include <fstream>
 #include <utility>
 
 namespace waggle::k8s {
@@ -38,10 +38,8 @@ constexpr auto watch_min =
     std::chrono::seconds(1);  ///< what changes all the time is listed so often
 
 std::string read_line(const std::string& path) {
-  std::ifstream file(path);
-  std::string line;
-  std::getline(file, line);
-  return line;
+  const std::string text = read_text_file(path).bytes;
+  return text.substr(0, text.find('\n'));
 }
 
 Error error_of(unsigned status) {

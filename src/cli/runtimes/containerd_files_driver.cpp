@@ -34,19 +34,18 @@ std::vector<fs::path> expand_import(const fs::path& directory, const std::string
 
 struct ConfigFile {
   fs::path path;
-  mirror::TextFile content;
+  TextFile content;
 };
 
 /// `file` and all that it imports, breadth first, each file once.
 std::vector<ConfigFile> read_with_imports(const fs::path& file) {
-  std::vector<ConfigFile> files{{file, mirror::read_text_file(file)}};
+  std::vector<ConfigFile> files{{file, read_text_file(file)}};
   std::set<fs::path> seen{real_path(file)};
   for (std::size_t i = 0; i < files.size(); ++i) {
     const auto config = parse_containerd_config(files[i].content.bytes);
     for (const auto& name : config.imports) {
       for (const auto& path : expand_import(files[i].path.parent_path(), name)) {
-        if (seen.insert(real_path(path)).second)
-          files.push_back({path, mirror::read_text_file(path)});
+        if (seen.insert(real_path(path)).second) files.push_back({path, read_text_file(path)});
       }
     }
   }
@@ -86,7 +85,7 @@ HostDirectory load_directory(std::size_t root, const fs::path& path) {
   if (error) directory.read_problem = "cannot be read: " + error.message();
   const fs::path file = path / "hosts.toml";
   if (!fs::exists(file, ignored)) return directory;
-  const auto content = mirror::read_text_file(file);
+  const auto content = read_text_file(file);
   directory.hosts_toml = content.bytes;
   if (!content.problem.empty()) directory.read_problem = content.problem;
   directory.is_private = !others_may(file, fs::perms::others_read) ||

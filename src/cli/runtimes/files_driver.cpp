@@ -12,7 +12,7 @@
 namespace waggle::cli {
 namespace fs = std::filesystem;
 
-std::string read_text(const fs::path& path) { return mirror::read_text_file(path).bytes; }
+std::string read_text(const fs::path& path) { return read_text_file(path).bytes; }
 
 Result<void> replace_text(const fs::path& path, const std::string& text, unsigned mode) {
   std::error_code ignored;

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "base/error.hpp"
-#include "base/io/text_file_driver.hpp"
+#include "base/io/read_file_driver.hpp"
 
 #include <filesystem>
 #include <string>
@@ -10,7 +10,7 @@
 
 namespace waggle::cli {
 
-/// Empty when it cannot be read; mirror::read_text_file also says why.
+/// Empty when it cannot be read; read_text_file also says why.
 [[nodiscard]] std::string read_text(const std::filesystem::path& path);
 
 inline constexpr unsigned public_file_mode = 0644;

@@ -43,7 +43,7 @@ std::optional<std::string> read_config(const std::string& file) {
         "{} does not exist\n  Install overlaybd first, or name its file with --file", file));
     return std::nullopt;
   }
-  auto content = mirror::read_text_file(file);
+  auto content = read_text_file(file);
   if (content.problem.empty()) (void)p2p_address(content.bytes, content.problem);
   if (content.problem.empty()) return std::move(content.bytes);
   fail(file, content.problem);

@@ -35,7 +35,7 @@ RegistriesFiles load_registries_files(const RegistriesOptions& options) {
 
   const auto add = [&](RegistriesConf& conf, const fs::path& file) {
     if (file == ours || !fs::exists(file, error)) return;
-    const auto content = mirror::read_text_file(file);
+    const auto content = read_text_file(file);
     const std::string problem =
         content.problem.empty() ? conf.add(file.string(), content.bytes) : content.problem;
     if (files.problem.empty() && !problem.empty()) files.problem = file.string() + ": " + problem;

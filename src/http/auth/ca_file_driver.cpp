@@ -2,7 +2,7 @@
 #include "http/auth/ca_file_driver.hpp"
 
 #include "base/bytes.hpp"
-#include "base/io/text_file_driver.hpp"
+#include "base/io/read_file_driver.hpp"
 #include "base/user_text.hpp"
 
 #include <openssl/err.h>

@@ -2,7 +2,7 @@
 #include "http/auth/certs_dir_driver.hpp"
 
 #include "base/files/toml_document.hpp"
-#include "base/io/text_file_driver.hpp"
+#include "base/io/read_file_driver.hpp"
 #include "http/auth/registry_endpoint.hpp"
 
 #include <filesystem>

@@ -2,7 +2,6 @@
 #include "http/auth/credential_store_driver.hpp"
 
 #include "base/io/read_file_driver.hpp"
-#include "base/io/text_file_driver.hpp"
 #include "base/user_text.hpp"
 
 #include <filesystem>

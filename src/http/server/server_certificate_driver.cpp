@@ -3,7 +3,7 @@
 
 #include "base/bytes.hpp"
 #include "base/digest.hpp"
-#include "base/io/text_file_driver.hpp"
+#include "base/io/read_file_driver.hpp"
 #include "base/user_text.hpp"
 
 #include <openssl/err.h>

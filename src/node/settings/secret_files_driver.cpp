@@ -2,7 +2,7 @@
 #include "node/settings/secret_files_driver.hpp"
 
 #include "base/digest.hpp"
-#include "base/io/text_file_driver.hpp"
+#include "base/io/read_file_driver.hpp"
 #include "http/auth/ca_file_driver.hpp"
 #include "http/auth/credential_store_driver.hpp"
 #include "http/server/server_certificate_driver.hpp"
@@ -26,7 +26,7 @@ SecretFile& add_secret_file(SecretFiles& files, const std::string& key, const st
   SecretFile& file = files[key];
   file.path = path;
   if (is_pipe(path)) return file;
-  const mirror::TextFile text = mirror::read_text_file(path);
+  const TextFile text = read_text_file(path);
   if (text.problem.empty()) file.fingerprint = sha256_of(as_bytes(text.bytes)).hex();
   return file;
 }
@@ -116,7 +116,7 @@ mirror::ParsedToken read_node_token(const std::string& path) {
 
 mirror::s3::ParsedAccessKeys read_access_keys(const std::string& path,
                                               const mirror::s3::AccessKeys& in_use) {
-  const mirror::TextFile text = mirror::read_text_file(path);
+  const TextFile text = read_text_file(path);
   mirror::s3::ParsedAccessKeys parsed = mirror::s3::parse_access_keys(text.bytes, in_use);
   for (std::string& problem : parsed.problems) problem.insert(0, path + ": ");
   for (std::string& doubt : parsed.doubts) doubt.insert(0, path + ": ");

@@ -2,7 +2,7 @@
 #include "objects/stores/credential_source_driver.hpp"
 
 #include "base/io/async_driver.hpp"
-#include "base/io/text_file_driver.hpp"
+#include "base/io/read_file_driver.hpp"
 #include "base/limits.hpp"
 #include "base/text.hpp"
 #include "base/user_text.hpp"
