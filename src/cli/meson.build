@@ -2,7 +2,6 @@
 cli_sources = []
 subdir('inspect')
 cli_lib = static_library('waggle_cli', cli_sources,
-  'api_client_driver.cpp',
   'arguments.cpp',
   'bench_driver.cpp',
   'bench_report.cpp',
@@ -10,6 +9,7 @@ cli_lib = static_library('waggle_cli', cli_sources,
   'doctor.cpp',
   'doctor_driver.cpp',
   'fetch.cpp',
+  'http_client_driver.cpp',
   'keygen_driver.cpp',
   'ls.cpp',
   'members.cpp',
@@ -21,14 +21,11 @@ cli_lib = static_library('waggle_cli', cli_sources,
   'get/get_model_driver.cpp',
   'get/get_objects_driver.cpp',
   'command_line/completion.cpp',
-  'command_line/parser.cpp',
   'commands/node_command_driver.cpp',
   'commands/progress_table.cpp',
-  'get/get_verb.cpp',
   'get/hub_home_driver.cpp',
   'get/local_node_driver.cpp',
   'get/mirror_client_driver.cpp',
-  'get/mirror_connection_driver.cpp',
   'live/event_feed.cpp',
   'live/events_driver.cpp',
   'live/top_driver.cpp',
@@ -62,5 +59,8 @@ cli_lib = static_library('waggle_cli', cli_sources,
   'terminal/terminal_driver.cpp',
   'terminal/terminal_text.cpp',
   override_options: control_options, implicit_include_directories: false,
-  dependencies: [base_dep, mirror_dep, s3_dep, asio_dep, boost_dep, cli11_dep, fmt_dep, json_dep])
+  dependencies: [base_dep, mirror_dep, s3_dep, asio_dep, boost_dep, fmt_dep, json_dep])
 cli_dep = declare_dependency(link_with: cli_lib, dependencies: [base_dep, mirror_dep, s3_dep, fmt_dep, json_dep])
+
+# The files that include CLI11. They belong to the executable, so that a unity build compiles CLI11 once.
+cli_main_sources = files('command_line/parser.cpp', 'get/get_verb.cpp', 'main.cpp')
