@@ -43,8 +43,11 @@ add_project_arguments('-DWAGGLE_VERSION="@0@"'.format(meson.project_version()), 
 src_include = include_directories('src')
 # Under sanitizers only what tests run long is optimised: the rest compiles in half the time.
 core_options = get_option('b_sanitize') == 'none' ? [] : ['optimization=1']
-# Code that moves no payload compiles a third faster with less optimisation.
-control_options = get_option('optimization') in ['2', '3'] ? ['optimization=1'] : []
+# -O2 is for the code that moves payload. Code that runs once for each request or packet compiles a fifth faster with
+# -O1, and code that runs only at the start or for an operator a third faster with -Og.
+is_optimised = get_option('optimization') in ['2', '3']
+request_options = is_optimised ? ['optimization=1'] : []
+control_options = is_optimised ? ['optimization=g'] : []
 # And the tests themselves do without the checks at every dereference: AddressSanitizer sees what matters of them, and
 # they compile in two thirds of the time.
 test_check_args = get_option('b_sanitize').contains('undefined') ? ['-fno-sanitize=null,vptr,alignment,object-size'] : []
@@ -191,7 +194,9 @@ summary({
 subdir('src')
 
 # The two programs, at the top of the build directory.
+# Of several copies of an inline function the linker keeps the first, so the libraries built with -O2 lead.
 waggled = executable('waggled', 'src/daemon/main.cpp', include_directories: src_include, implicit_include_directories: false,
+  link_whole: [transfer_core_lib, transfer_lib, node_lib, http_lib, asio_lib, gossip_core_lib, mirror_lib, objects_lib],
   override_options: control_options, dependencies: [daemon_dep, cli11_dep, fmt_dep, spdlog_dep], install: true)
 waggle = executable('waggle', cli_main_sources, include_directories: src_include, implicit_include_directories: false,
   override_options: control_options, dependencies: [cli_dep, cli11_dep, fmt_dep], install: true)

@@ -13,7 +13,7 @@ import tempfile
 import time
 
 import linters
-import transfer_rules
+from lint_rules import transfer as transfer_rules
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 VENV = os.path.join(ROOT, ".deps", "venv", "bin")

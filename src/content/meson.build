@@ -16,6 +16,6 @@ content_driver_lib = static_library('waggle_content_driver',
   'segments/segment_body_driver.cpp',
   'segments/segment_fetches_driver.cpp',
   'segments/shared_objects_driver.cpp',
-  implicit_include_directories: false,
+  override_options: request_options, implicit_include_directories: false,
   dependencies: [content_dep, http_dep, fmt_dep])
 content_driver_dep = declare_dependency(link_with: content_driver_lib, dependencies: [content_dep, http_dep, fmt_dep])

@@ -44,7 +44,7 @@ gossip_core_lib = static_library('waggle_gossip_core',
   'transport/replay_window.cpp',
   'transport/sessions.cpp',
   'transport/wire.cpp',
-  include_directories: src_include, override_options: core_options, implicit_include_directories: false, dependencies: base_dep)
+  include_directories: src_include, override_options: core_options + request_options, implicit_include_directories: false, dependencies: base_dep)
 gossip_core_dep = declare_dependency(link_with: gossip_core_lib, include_directories: src_include,
   dependencies: base_dep)
 gossip_lib = static_library('waggle_gossip', 'io/udp_driver.cpp',

@@ -19,7 +19,7 @@ http_core_lib = static_library('waggle_http_core',
   'client/upstream_pauses.cpp',
   'server/browser_guard.cpp',
   'server/repeat_request.cpp',
-  implicit_include_directories: false, dependencies: [files_dep, boost_dep, json_dep])
+  override_options: request_options, implicit_include_directories: false, dependencies: [files_dep, boost_dep, json_dep])
 http_core_dep = declare_dependency(link_with: http_core_lib, dependencies: [files_dep, boost_dep])
 
 http_lib = static_library('waggle_http',

@@ -1,4 +1,5 @@
-// Beast over TLS. Certificates are checked against the cluster's CA alone.
+// Beast over TLS, with one parser and one read operation, since each takes seconds to compile.
+// Certificates are checked against the cluster's CA alone.
 #include "k8s/api_driver.hpp"
 
 #include "base/io/async_driver.hpp"
@@ -9,16 +10,18 @@
 #include <boost/asio/redirect_error.hpp>
 #include <boost/asio/ssl/context.hpp>
 #include <boost/asio/ssl/host_name_verification.hpp>
+#include <boost/asio/ssl/stream.hpp>
 #include <boost/asio/steady_timer.hpp>
 #include <boost/asio/use_awaitable.hpp>
+#include <boost/asio/write.hpp>
 #include <boost/beast/core/flat_buffer.hpp>
 #include <boost/beast/core/tcp_stream.hpp>
-#include <boost/beast/http.hpp>
-#include <boost/beast/ssl.hpp>
+#include <boost/beast/http/parser.hpp>
+#include <boost/beast/http/read.hpp>
+#include <boost/beast/http/string_body.hpp>
 
 #include <openssl/ssl.h>
 
-#include <array>
 #include <chrono>
 #include <cstdlib>
 #include <utility>
@@ -30,7 +33,7 @@ namespace asio = boost::asio;
 namespace beast = boost::beast;
 namespace http = beast::http;
 using Error = boost::system::error_code;
-using Stream = beast::ssl_stream<beast::tcp_stream>;
+using Stream = asio::ssl::stream<beast::tcp_stream>;
 
 constexpr std::uint64_t answer_bytes_max = 16 * 1024 * 1024;
 constexpr int watch_seconds = 300;
@@ -39,7 +42,7 @@ constexpr auto watch_min =
 
 std::string read_line(const std::string& path) {
   const std::string text = read_text_file(path).bytes;
-  return text.substr(0, text.find('\n'));
+  return text.substr(0, text.find_first_of("\r\n"));
 }
 
 Error error_of(unsigned status) {
@@ -56,6 +59,21 @@ Error error_of(unsigned status) {
 struct ApiDriver::State {
   State(asio::any_io_executor executor_in, ApiConfig config_in)
       : executor(std::move(executor_in)), config(std::move(config_in)) {}
+
+  [[nodiscard]] std::string request_text(const std::string& method, const std::string& path,
+                                         const std::string& body) const {
+    std::string text = method + " " + path + " HTTP/1.1\r\nHost: " + config.host + ":" +
+                       config.port +
+                       "\r\nUser-Agent: waggled/" WAGGLE_VERSION
+                       "\r\nAccept: application/json\r\nAuthorization: Bearer " +
+                       read_line(config.token_file);
+    if (!body.empty()) {
+      text += method == "PATCH" ? "\r\nContent-Type: application/merge-patch+json"
+                                : "\r\nContent-Type: application/json";
+      text += "\r\nContent-Length: " + std::to_string(body.size());
+    }
+    return text + "\r\n\r\n" + body;
+  }
 
   /// A connection on which the request was sent.
   static asio::awaitable<Result<std::unique_ptr<Stream>>> send(std::shared_ptr<State> self,
@@ -81,18 +99,8 @@ struct ApiDriver::State {
     co_await stream->async_handshake(asio::ssl::stream_base::client, token);
     if (error) co_return error;
 
-    http::request<http::string_body> request(http::string_to_verb(method), path, 11);
-    request.set(http::field::host, self->config.host + ":" + self->config.port);
-    request.set(http::field::user_agent, "waggled/" WAGGLE_VERSION);
-    request.set(http::field::accept, "application/json");
-    request.set(http::field::authorization, "Bearer " + read_line(self->config.token_file));
-    if (!body.empty()) {
-      request.set(http::field::content_type,
-                  method == "PATCH" ? "application/merge-patch+json" : "application/json");
-      request.body() = std::move(body);
-    }
-    request.prepare_payload();
-    co_await http::async_write(*stream, request, token);
+    const std::string request = self->request_text(method, path, body);
+    co_await asio::async_write(*stream, asio::buffer(request), token);
     if (error) co_return error;
     co_return stream;
   }
@@ -106,7 +114,8 @@ struct ApiDriver::State {
     beast::flat_buffer buffer;
     http::response_parser<http::string_body> parser;
     parser.body_limit(answer_bytes_max);
-    co_await http::async_read(**stream, buffer, parser, token);
+    while (!error && !parser.is_done())
+      co_await http::async_read_some(**stream, buffer, parser, token);
     if (error) co_return error;
     const unsigned status = parser.get().result_int();
     if (const auto refused = error_of(status)) co_return refused;
@@ -119,19 +128,18 @@ struct ApiDriver::State {
     Error error;
     auto token = asio::redirect_error(asio::use_awaitable, error);
     beast::flat_buffer buffer;
-    http::response_parser<http::buffer_body> parser;
-    parser.body_limit(boost::none);
-    co_await http::async_read_header(**stream, buffer, parser, token);
+    http::response_parser<http::string_body> parser;
+    parser.body_limit(answer_bytes_max);
+    while (!error && !parser.is_header_done())
+      co_await http::async_read_some(**stream, buffer, parser, token);
     if (error) co_return error;
     if (const auto refused = error_of(parser.get().result_int())) co_return refused;
     beast::get_lowest_layer(**stream).expires_after(std::chrono::seconds(watch_seconds) +
                                                     self->config.timeout);
-    std::array<char, 4096> piece{};
-    parser.get().body().data = piece.data();
-    parser.get().body().size = piece.size();
+    if (parser.is_done()) co_return boost::system::in_place_value;
     co_await http::async_read_some(**stream, buffer, parser, token);
     // What changed does not matter: the list is read anew.
-    if (error && error != http::error::need_buffer && error != http::error::end_of_stream)
+    if (error && error != http::error::body_limit && error != http::error::end_of_stream)
       co_return error;
     co_return boost::system::in_place_value;
   }

@@ -15,7 +15,7 @@ mirror_core_lib = static_library('waggle_mirror_core',
   'oci/pull_hints.cpp',
   'oci/router.cpp',
   'overlaybd/blob_url.cpp',
-  implicit_include_directories: false,
+  override_options: request_options, implicit_include_directories: false,
   dependencies: [content_dep, json_dep])
 mirror_core_dep = declare_dependency(link_with: mirror_core_lib, dependencies: [content_dep])
 
@@ -37,6 +37,6 @@ mirror_lib = static_library('waggle_mirror',
   'oci/tag_resolver_driver.cpp',
   'overlaybd/blobs_driver.cpp',
   'overlaybd/url_origin_driver.cpp',
-  implicit_include_directories: false,
+  override_options: request_options, implicit_include_directories: false,
   dependencies: [mirror_core_dep, content_driver_dep, json_dep])
 mirror_dep = declare_dependency(link_with: mirror_lib, dependencies: [mirror_core_dep, content_driver_dep])

@@ -17,7 +17,7 @@ node_core_lib = static_library('waggle_node_core',
   'store/inventory.cpp',
   'system/log_limiter.cpp',
   'system/told_log.cpp',
-  override_options: core_options, implicit_include_directories: false,
+  override_options: core_options + request_options, implicit_include_directories: false,
   dependencies: [content_dep, gossip_core_dep, transfer_core_dep, cache_core_dep, config_dep, xxhash_dep])
 node_core_dep = declare_dependency(link_with: node_core_lib, dependencies: [content_dep, gossip_core_dep, transfer_core_dep, cache_core_dep, config_dep, xxhash_dep])
 
@@ -96,5 +96,5 @@ node_upkeep_lib = static_library('waggle_node_upkeep',
   'system/persistent_state_driver.cpp',
   'system/state_files_driver.cpp',
   'system/told_log_driver.cpp',
-  override_options: control_options, implicit_include_directories: false, dependencies: node_deps)
+  override_options: request_options, implicit_include_directories: false, dependencies: node_deps)
 node_dep = declare_dependency(link_with: [node_lib, node_upkeep_lib], dependencies: node_deps)

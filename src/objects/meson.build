@@ -21,7 +21,7 @@ object_table_lib = static_library('waggle_object_table',
   'table/repair/repair_planner.cpp',
   'table/repair/repairer.cpp',
   'table/repair/replication.cpp',
-  override_options: core_options, implicit_include_directories: false,
+  override_options: core_options + request_options, implicit_include_directories: false,
   dependencies: [content_dep, xxhash_dep])
 object_table_dep = declare_dependency(link_with: object_table_lib, dependencies: [content_dep, xxhash_dep])
 
@@ -41,7 +41,7 @@ s3_lib = static_library('waggle_s3',
   's3/signer.cpp',
   's3/xml.cpp',
   's3/xml_document.cpp',
-  implicit_include_directories: false,
+  override_options: request_options, implicit_include_directories: false,
   dependencies: [content_dep, xml_dep, zlib_dep, crypto_dep, fmt_dep])
 s3_dep = declare_dependency(link_with: s3_lib, dependencies: [content_dep, xml_dep, zlib_dep, crypto_dep, fmt_dep])
 
@@ -59,6 +59,6 @@ objects_lib = static_library('waggle_objects',
   'stores/store_client_driver.cpp',
   'stores/store_messages.cpp',
   'stores/upload_sources_driver.cpp',
-  implicit_include_directories: false,
+  override_options: request_options, implicit_include_directories: false,
   dependencies: [s3_dep, content_driver_dep, json_dep])
 objects_dep = declare_dependency(link_with: objects_lib, dependencies: [s3_dep, content_driver_dep])
