@@ -2,7 +2,7 @@
 # work in, so there the tests are built too, and each file is compiled by itself.
 project('waggle', 'cpp',
   version: '0.3.0', license: 'Apache-2.0', meson_version: '>=1.0',
-  default_options: ['cpp_std=c++20', 'warning_level=3', 'b_ndebug=false', 'buildtype=debugoptimized',
+  default_options: ['cpp_std=c++20', 'warning_level=3', 'b_ndebug=false', 'buildtype=custom', 'optimization=2', 'debug=false',
                     'default_library=static', 'b_staticpic=false', 'unity_size=16'] +
     (run_command('sh', '-c', 'test -d "$MESON_SOURCE_ROOT/.deps"', check: false).returncode() == 0 ? ['tests=true'] : ['unity=on']))
 
@@ -30,11 +30,16 @@ endif
 if get_option('b_sanitize').contains('undefined')
   add_project_arguments(cpp.get_supported_arguments('-fno-sanitize=function'), language: 'cpp')
 endif
-# Line tables are what a backtrace and a profile need; the rest of -g is a quarter of the time to compile.
-add_project_arguments('-g1', language: 'cpp')
-# GCC spends a quarter of its time collecting garbage that is still in use. This costs a third more memory.
+# Backtraces and profiles name functions without debug information. -Ddebug=true and distributions' own flags get line
+# tables, which add a tenth to the time to compile; the rest of -g would add a quarter.
+if get_option('debug') or get_option('buildtype') == 'plain'
+  add_project_arguments('-g1', language: 'cpp')
+endif
+# GCC saves a tenth of its time with fewer garbage collections, for a third more memory, and a sixth by inlining small
+# functions only.
 if cpp.get_id() == 'gcc'
-  add_project_arguments('--param=ggc-min-heapsize=2000000', language: 'cpp')
+  add_project_arguments('--param=ggc-min-heapsize=2000000', '--param=max-inline-insns-single=35',
+    '-fno-inline-functions', '-fno-inline-functions-called-once', language: 'cpp')
 endif
 # A program's table of functions is read-only once it runs.
 add_project_link_arguments(cpp.get_supported_link_arguments('-Wl,-z,relro', '-Wl,-z,now'), language: 'cpp')
