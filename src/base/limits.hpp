@@ -1,4 +1,4 @@
-// Every maximum, named, with the answer when it is reached; docs/reference/limits.md lists those
+// Most maxima, named, with the answer when it is reached; docs/reference/limits.md lists those
 // that operators meet.
 #pragma once
 
