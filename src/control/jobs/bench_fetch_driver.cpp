@@ -28,7 +28,7 @@ class BenchOrigin final : public content::Origin {
   explicit BenchOrigin(std::shared_ptr<const content::Origin> empty) : empty_(std::move(empty)) {}
 
   [[nodiscard]] Result<std::string> id() const override {
-    return std::string(bench_origin).append(transfer::transient_suffix);
+    return transfer::with_mode(std::string(bench_origin), transfer::SwarmMode::transient);
   }
   [[nodiscard]] std::string host() const override { return "waggle bench net"; }
   [[nodiscard]] content::Supply supply() const override { return {}; }

@@ -80,8 +80,8 @@ TEST_SUITE("objects/s3/request") {
     const auto check = [](const Fields& headers) {
       return check_conditions(headers, "e", 784111778);
     };
-    CHECK(http_date(784111777) == date);
-    CHECK(parse_http_date("Sun Nov  6 08:49:37 1994") == 784111777);
+    CHECK(waggle::mirror::http_date(784111777) == date);
+    CHECK(waggle::mirror::parse_http_date("Sun Nov  6 08:49:37 1994") == 784111777);
     CHECK(check({{"If-Unmodified-Since", date}}) == ConditionResult::failed);
     CHECK(check({{"If-Unmodified-Since", date}, {"If-Match", "\"x\", \"e\""}}) ==
           ConditionResult::holds);
