@@ -12,16 +12,29 @@ namespace {
 
 using HubValue = nlohmann::ordered_json;
 
-/// @return false if `value` is nested deeper than `levels`
-// NOLINTNEXTLINE(misc-no-recursion): bounded by `levels`
-bool erase_xet_hashes(HubValue& value, unsigned levels, std::size_t& erased) {
-  if (!value.is_structured()) return true;
-  if (levels == 0) return false;
-  if (value.is_object()) erased += value.erase("xetHash");
-  for (HubValue& member : value) {
-    if (!erase_xet_hashes(member, levels - 1, erased)) return false;
+constexpr std::ptrdiff_t hub_json_levels_max = 128;
+
+/// Must be known before parsing, because an ordered object copies its members recursively.
+bool is_nested_too_deep(std::string_view text) {
+  std::ptrdiff_t levels = 0;
+  bool is_in_string = false;
+  for (std::size_t at = 0; at < text.size() && levels <= hub_json_levels_max; ++at) {
+    const char c = text[at];
+    if (c == '\\') ++at;
+    if (c == '"') is_in_string = !is_in_string;
+    if (!is_in_string && (c == '[' || c == '{')) ++levels;
+    if (!is_in_string && (c == ']' || c == '}')) --levels;
   }
-  return true;
+  return levels > hub_json_levels_max;
+}
+
+/// @return how many it has erased
+// NOLINTNEXTLINE(misc-no-recursion): bounded by hub_json_levels_max
+std::size_t erase_xet_hashes(HubValue& value) {
+  if (!value.is_structured()) return 0;
+  std::size_t erased = value.is_object() ? value.erase("xetHash") : 0;
+  for (HubValue& member : value) erased += erase_xet_hashes(member);
+  return erased;
 }
 
 }  // namespace
@@ -33,10 +46,10 @@ HubDocument HubDocument::from_blob(std::string_view blob) {
 }
 
 std::optional<HubJson> clean_hub_json(std::string_view text) {
+  if (is_nested_too_deep(text)) return std::nullopt;
   HubValue value = HubValue::parse(text, nullptr, false);
-  std::size_t erased = 0;
-  if (value.is_discarded() || !erase_xet_hashes(value, 128, erased)) return std::nullopt;
-  HubJson json{erased > 0 ? value.dump() : std::string(text), {}, {}};
+  if (value.is_discarded()) return std::nullopt;
+  HubJson json{erase_xet_hashes(value) > 0 ? value.dump() : std::string(text), {}, {}};
   if (!value.is_object()) return json;
   const HubValue sha = value.value("sha", HubValue());
   if (sha.is_string() && is_commit(sha.get<std::string>())) json.commit = sha.get<std::string>();

@@ -53,9 +53,10 @@ TEST_SUITE("mirror/repeat_request") {
           line + "If-Range: \"x\"\r\nRange: bytes=0-1\r\n\r\n", line + "X-Request-Id: 7\r\n\r\n",
           line + "Range: bytes=0-1\r\nRange: bytes=2-3\r\n\r\n",
           line + "Range: bytes=0-1,4-5\r\n\r\n", line + "Range : bytes=0-1\r\n\r\n",
-          line + " Accept: folded\r\n\r\n", line + "User-Agent: Mozilla/5.0\r\n\r\n",
-          line + "Origin: null\r\n\r\n", line + "no colon\r\n\r\n",
-          line + "Accept: a\nContent-Length: 3\r\n\r\n", std::string("\r\n") + line + "\r\n"}) {
+          line + " Accept: folded\r\n\r\n", line + "User-Agent: Mozilla/5.0 (X11)\r\n\r\n",
+          line + "Accept-Language: en\r\n\r\n", line + "Origin: null\r\n\r\n",
+          line + "no colon\r\n\r\n", line + "Accept: a\nContent-Length: 3\r\n\r\n",
+          std::string("\r\n") + line + "\r\n"}) {
       CAPTURE(text);
       CHECK(read_repeat(text, target).kind == Kind::other);
     }

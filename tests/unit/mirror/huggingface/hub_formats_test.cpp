@@ -47,6 +47,9 @@ TEST_SUITE("mirror/hub_formats") {
     CHECK(clean_hub_json(R"({ "b": 1.0e3 })").value().text == R"({ "b": 1.0e3 })");
     CHECK_FALSE(clean_hub_json("<html>"));
     CHECK_FALSE(clean_hub_json(std::string(200, '[') + std::string(200, ']')));
+    const std::string deep = std::string(1'000'000, '[') + std::string(1'000'000, ']');
+    CHECK_FALSE(clean_hub_json(R"({"a":)" + deep + R"(,"b":1,"c":2})"));
+    CHECK(clean_hub_json(R"({"a":"\")" + deep + R"("})"));
   }
 
   TEST_CASE("a repository is public only if it is neither private nor gated") {
