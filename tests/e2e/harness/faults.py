@@ -27,6 +27,7 @@ class Fault:
     client: str = ""           # "waggle/" spares clients that come past it
     first: int | None = None   # so many requests; None: for ever
     after: int = 0
+    delay: float = 0           # seconds before the body begins
     rate: int = 1000
     code: int = 503
     headers: dict = dataclasses.field(default_factory=dict)

@@ -221,6 +221,8 @@ class _Handler(http.server.BaseHTTPRequestHandler):
         if rule and rule.kind == "length_short":
             left = max(0, int(response.getheader("Content-Length")) - 1000)
         breaks = rule is not None and rule.kind in ("stall_body", "drip", "reset")
+        if rule:
+            self.owner.stopping.wait(rule.delay)
         while True:
             block = response.read(min(BLOCK, max(0, rule.after - record["bytes"])) if breaks else BLOCK)
             if not block:

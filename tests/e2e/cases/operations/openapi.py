@@ -37,7 +37,7 @@ def described_operations():
 def paths_in_code():
     """The paths that the daemon's code compares requests with. One that takes a parameter ends with a slash."""
     found = set()
-    for file in [*Path(ROOT, "src", "ops").rglob("*pp"), *Path(ROOT, "src", "node").rglob("*pp")]:
+    for file in (file for module in ("ops", "node", "control", "daemon") for file in Path(ROOT, "src", module).rglob("*pp")):
         code = file.read_text()
         found.update(re.findall(r'"(/api/v1/[\w/-]+)"', code), re.findall(r'add_route\(\s*\{\s*"\w+",\s*"(/[^"]*)"', code))
         if file.name == "http_api.cpp":

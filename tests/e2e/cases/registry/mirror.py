@@ -77,7 +77,8 @@ def _(context):
     registry = context.registry()
     image = context.image(registry, 20 * MIB)
     cluster = context.cluster(registry, 2)
-    registry.faults.add("stall_body", after=100_000, client="waggle/")  # of 262,144; resumed after 2.5 s
+    # A node that asks after the bytes have passed gets the chunk only when it is whole, hence the delay.
+    registry.faults.add("stall_body", after=100_000, delay=0.5, client="waggle/")  # of 262,144; resumed after 2.5 s
     with open(image.biggest.path, "rb") as file:
         head = file.read(16384)
     answers = []
