@@ -203,11 +203,12 @@ void ExtentFetcher::shed_requests(TimePoint now) {
     std::optional<FetchId> cheapest;
     std::uint64_t least = *blob_.size() / tuning().shed_one_in - shed_bytes_;
     for (const auto& [id, fetch] : fetches_.all()) {
-      const std::uint64_t lost = fetch.received % blob_.layout().chunk_bytes();
+      if (!fetch.is_open() || fetch.kind != FetchKind::claimed) continue;
+      const std::uint64_t lost =
+          fetch.received % blob_.layout().chunk_bytes() + window.unread_bytes_max();
       const bool is_storing =
           fetch.received / blob_.layout().chunk_bytes() > fetch.next - fetch.first;
-      if (!fetch.is_open() || fetch.kind != FetchKind::claimed || is_storing || lost > least)
-        continue;
+      if (is_storing || lost > least) continue;
       if (fetch.began == now) continue;  // or starting and shedding could alternate without end
       cheapest = id;
       least = lost;

@@ -76,6 +76,7 @@ bool OriginWindow::received(TimePoint now, FetchId id, std::uint64_t bytes) {
   if (!sample) return has_room;
   const bool were_short = are_short();
   rate_ = sample->request_rate();
+  peak_rate_ = std::max(peak_rate_, *rate_);
   meter_.set_requests_short(are_short());
   // A round without the waits for responses cannot be compared with the rounds that follow.
   if (is_ramping() || (are_short() && !were_short)) return has_room;
@@ -167,6 +168,10 @@ std::size_t OriginWindow::room(TimePoint now, std::uint64_t buffer_bytes,
 std::uint64_t OriginWindow::bytes_in(Duration time) const {
   const double bytes = rate_.value_or(0) * to_seconds(time);
   return static_cast<std::uint64_t>(std::min(bytes, static_cast<double>(limits::extent_bytes)));
+}
+
+std::uint64_t OriginWindow::unread_bytes_max() const {
+  return static_cast<std::uint64_t>(peak_rate_ * to_seconds(tuning_.round_min));
 }
 
 // Requests get shorter towards a blob's end, so that they end together.

@@ -65,6 +65,9 @@ class OriginWindow {
   [[nodiscard]] std::uint64_t part_bytes(std::uint64_t missing_bytes) const;
   /// The length of a request that is to learn the blob's size: whole chunks of any blob.
   [[nodiscard]] std::uint64_t first_part_bytes() const;
+  /// What the origin may have sent of a request beyond what was read. Socket buffers grow with a
+  /// connection's best rate, and are full when the reading has slowed down.
+  [[nodiscard]] std::uint64_t unread_bytes_max() const;
   /// True if bytes of the origin have reached this node just now, directly or by relay.
   [[nodiscard]] bool is_delivering(TimePoint now) const { return now < delivering_until_; }
   [[nodiscard]] const ConcurrencyLimit& limit() const { return limit_; }
@@ -106,6 +109,7 @@ class OriginWindow {
   Ramp ramp_;
   std::optional<Duration> latency_;           ///< of a request on an open connection
   std::optional<double> rate_;                ///< of one request [bytes/s]
+  double peak_rate_ = 0;                      ///< the highest that was measured
   std::optional<std::size_t> refused_above_;  ///< binds all requests while the limit is capped
   TimePoint delivering_until_{};
 };
