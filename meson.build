@@ -35,11 +35,16 @@ endif
 if get_option('debug') or get_option('buildtype') == 'plain'
   add_project_arguments('-g1', language: 'cpp')
 endif
-# GCC saves a tenth of its time with fewer garbage collections, for a third more memory, and a sixth by inlining small
-# functions only.
+# GCC saves a tenth of its time with fewer garbage collections, for a third more memory.
 if cpp.get_id() == 'gcc'
-  add_project_arguments('--param=ggc-min-heapsize=2000000', '--param=max-inline-insns-single=35',
-    '-fno-inline-functions', '-fno-inline-functions-called-once', language: 'cpp')
+  add_project_arguments('--param=ggc-min-heapsize=2000000', language: 'cpp')
+endif
+# It saves a quarter by inlining small functions only, and by skipping passes that gain little in this code. Builds with
+# a build type, such as distributions', keep them.
+if cpp.get_id() == 'gcc' and get_option('buildtype') == 'custom'
+  add_project_arguments('--param=max-inline-insns-single=35', '-fno-inline-functions', '-fno-inline-functions-called-once',
+    '-fno-partial-inlining', '-fno-devirtualize-speculatively', '-fno-ipa-cp', '-fno-ipa-icf', '-fno-ipa-modref', '-fno-ipa-sra',
+    '-fno-reorder-blocks-and-partition', '-fno-schedule-insns2', '-fno-thread-jumps', '-fno-tree-pta', language: 'cpp')
 endif
 # A program's table of functions is read-only once it runs.
 add_project_link_arguments(cpp.get_supported_link_arguments('-Wl,-z,relro', '-Wl,-z,now'), language: 'cpp')
@@ -48,7 +53,7 @@ add_project_arguments('-DWAGGLE_VERSION="@0@"'.format(meson.project_version()), 
 src_include = include_directories('src')
 # Under sanitizers only what tests run long is optimised: the rest compiles in half the time.
 core_options = get_option('b_sanitize') == 'none' ? [] : ['optimization=1']
-# -O2 is for the code that moves payload. Code that runs once for each request or packet compiles a fifth faster with
+# -O2 is for code that runs for each frame. Code that runs once for each request or chunk compiles a fifth faster with
 # -O1, and code that runs only at the start or for an operator a third faster with -Og.
 is_optimised = get_option('optimization') in ['2', '3']
 request_options = is_optimised ? ['optimization=1'] : []
@@ -201,10 +206,10 @@ subdir('src')
 # The two programs, at the top of the build directory.
 # Of several copies of an inline function the linker keeps the first, so the libraries built with -O2 lead.
 waggled = executable('waggled', 'src/daemon/main.cpp', include_directories: src_include, implicit_include_directories: false,
-  link_whole: [transfer_core_lib, transfer_lib, node_lib, http_lib, asio_lib, gossip_core_lib, mirror_lib, objects_lib],
-  override_options: control_options, dependencies: [daemon_dep, cli11_dep, fmt_dep, spdlog_dep], install: true)
-waggle = executable('waggle', cli_main_sources, include_directories: src_include, implicit_include_directories: false,
-  override_options: control_options, dependencies: [cli_dep, cli11_dep, fmt_dep], install: true)
+  link_whole: [transfer_core_lib, transfer_lib, asio_lib, http_lib, node_lib, gossip_core_lib, handlers_lib],
+  override_options: control_options, dependencies: [daemon_dep, cli11_dep], install: true)
+waggle = executable('waggle', 'src/cli/main.cpp', include_directories: src_include, implicit_include_directories: false,
+  override_options: control_options, dependencies: cli_dep, install: true)
 configure_file(input: 'api/openapi.yaml', output: 'openapi.yaml', copy: true)
 configure_file(input: 'deploy/systemd/waggled.service', output: 'waggled.service', copy: true)
 programs_dir = meson.current_build_dir()

@@ -3,7 +3,10 @@
 
 jobs=${WAGGLE_JOBS:-$(nproc)}
 # A unity build parses and instantiates the headers once for many files, which more than halves a fresh build.
-unity_options=(--unity=on --unity-size=64)
+unity_options=(--unity=on --unity-size=128)
+
+# ccache then reads the compiler's list of headers, and does not run the preprocessor a second time.
+export CCACHE_DEPEND=1
 
 usage_error() {
   echo "dev: $*; see ./dev help" >&2

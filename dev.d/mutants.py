@@ -40,7 +40,7 @@ def refresh_copy():
     if not os.path.exists(os.path.join(COPY, ".deps")):
         os.symlink(os.path.join(ROOT, ".deps"), os.path.join(COPY, ".deps"))
     if not os.path.exists(PROGRAMS):
-        run("meson", "setup", "build", "--unity=on", "--unity-size=64")
+        run("meson", "setup", "build", "--unity=on", "--unity-size=128")
 
 
 def run(*command):

@@ -32,16 +32,17 @@ asio_lib = static_library('waggle_asio',
   'io/name_lookup_driver.cpp',
   'io/socket_address_driver.cpp',
   'io/udp_socket_driver.cpp',
-  cpp_args: asio_args,
+  cpp_args: asio_args, override_options: request_options,
   include_directories: src_include, implicit_include_directories: false, dependencies: [base_dep, boost_dep, ssl_dep, threads_dep])
 asio_dep = declare_dependency(link_with: asio_lib, compile_args: asio_args,
   dependencies: [boost_dep, ssl_dep, threads_dep])
 
-# Files as people write them.
+# JSON, and files as people write them.
 files_lib = static_library('waggle_files',
   'files/json_document.cpp',
+  'files/json_text.cpp',
   'files/secret_text.cpp',
   'files/toml_document.cpp',
-  override_options: control_options, implicit_include_directories: false,
+  override_options: request_options, implicit_include_directories: false,
   dependencies: [base_dep, json_dep, toml_dep])
 files_dep = declare_dependency(link_with: files_lib, dependencies: [base_dep])

@@ -25,9 +25,7 @@
 #include <fmt/chrono.h>
 #include <fmt/format.h>
 #include <boost/asio/io_context.hpp>
-#include <boost/asio/redirect_error.hpp>
 #include <boost/asio/steady_timer.hpp>
-#include <boost/asio/use_awaitable.hpp>
 
 #include <algorithm>
 #include <cstdlib>
@@ -173,8 +171,7 @@ class Bench {
           if (--running == 0) done.cancel();
         });
       }
-      boost::system::error_code woken;
-      if (running > 0) co_await done.async_wait(asio::redirect_error(asio::use_awaitable, woken));
+      if (running > 0) co_await done.async_wait(no_throw);
       sides_.back().seconds = seconds_since(start);
     }
   }

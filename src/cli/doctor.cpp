@@ -1,4 +1,5 @@
 // waggle doctor: what is wrong with this node, and what to do about it.
+#include "base/files/json_text.hpp"
 #include "base/user_text.hpp"
 #include "cli/doctor_driver.hpp"
 #include "cli/http_client_driver.hpp"
@@ -42,7 +43,7 @@ std::optional<Json> ask_daemon(const Options& options, const std::string& path,
          "listens elsewhere, give its socket or ops address with --api"});
     return std::nullopt;
   }
-  auto document = Json::parse(reply->body, nullptr, false);
+  auto document = parse_ordered_json(reply->body);
   if (reply->status != 200 || !document.is_object()) {
     findings.push_back(
         {"fail", "daemon",

@@ -1,4 +1,5 @@
 // Calls of the API with errors a person can act on.
+#include "base/files/json_text.hpp"
 #include "base/text.hpp"
 #include "cli/arguments.hpp"
 #include "cli/http_client_driver.hpp"
@@ -30,7 +31,7 @@ std::string unreachable_text(const Options& options, const boost::system::error_
 }
 
 std::string refusal_text(const Options& options, const ApiReply& reply) {
-  const auto body = nlohmann::ordered_json::parse(reply.body, nullptr, false);
+  const auto body = parse_ordered_json(reply.body);
   if (!body.is_object() || !body.contains("error") || !body["error"].is_object()) {
     return fmt::format(
         "{} answered with HTTP {}, but not with waggled's JSON\n"
@@ -56,7 +57,7 @@ std::optional<nlohmann::ordered_json> ask(const Options& options, const std::str
 
 std::optional<nlohmann::ordered_json> api_object(const Result<ApiReply>& reply) {
   if (!reply || reply->status != 200) return std::nullopt;
-  auto body = nlohmann::ordered_json::parse(reply->body, nullptr, false);
+  auto body = parse_ordered_json(reply->body);
   if (!body.is_object()) return std::nullopt;
   return body;
 }

@@ -1,7 +1,5 @@
-# The `waggle` command; builds to build/waggle.
-cli_sources = []
-subdir('inspect')
-cli_lib = static_library('waggle_cli', cli_sources,
+# The `waggle` command. The files that include CLI11 come first, so that they share a unity file.
+cli_lib = static_library('waggle_cli', 'command_line/parser.cpp', 'command_line/verbs.cpp', 'get/get_verb.cpp',
   'arguments.cpp',
   'bench_driver.cpp',
   'bench_report.cpp',
@@ -16,16 +14,18 @@ cli_lib = static_library('waggle_cli', cli_sources,
   'status.cpp',
   'table.cpp',
   'who_has.cpp',
+  'command_line/completion.cpp',
+  'commands/node_command_driver.cpp',
+  'commands/progress_table.cpp',
   'get/downloads_driver.cpp',
   'get/get_blob_driver.cpp',
   'get/get_model_driver.cpp',
   'get/get_objects_driver.cpp',
-  'command_line/completion.cpp',
-  'commands/node_command_driver.cpp',
-  'commands/progress_table.cpp',
   'get/hub_home_driver.cpp',
   'get/local_node_driver.cpp',
   'get/mirror_client_driver.cpp',
+  'inspect/inspect_driver.cpp',
+  'inspect/inspect_text.cpp',
   'live/event_feed.cpp',
   'live/events_driver.cpp',
   'live/top_driver.cpp',
@@ -58,9 +58,5 @@ cli_lib = static_library('waggle_cli', cli_sources,
   'terminal/progress_line.cpp',
   'terminal/terminal_driver.cpp',
   'terminal/terminal_text.cpp',
-  override_options: control_options, implicit_include_directories: false,
-  dependencies: [base_dep, mirror_dep, s3_dep, asio_dep, boost_dep, fmt_dep, json_dep])
-cli_dep = declare_dependency(link_with: cli_lib, dependencies: [base_dep, mirror_dep, s3_dep, fmt_dep, json_dep])
-
-# The files that include CLI11. They belong to the executable, so that a unity build compiles CLI11 once.
-cli_main_sources = files('command_line/parser.cpp', 'get/get_verb.cpp', 'main.cpp')
+  override_options: control_options, implicit_include_directories: false, dependencies: [handlers_dep, cli11_dep, json_dep])
+cli_dep = declare_dependency(link_with: cli_lib, dependencies: [handlers_dep, json_dep])

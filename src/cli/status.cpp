@@ -1,4 +1,5 @@
 // waggle status: this node and the cluster in a few lines.
+#include "base/files/json_text.hpp"
 #include "base/user_text.hpp"
 #include "cli/http_client_driver.hpp"
 #include "cli/status_text.hpp"
@@ -14,7 +15,7 @@ namespace waggle::cli {
 namespace {
 
 /// "2 (1-2: 4 members, 1-1: 1 member)"
-std::string protocol_text(const nlohmann::json& protocol) {
+std::string protocol_text(const nlohmann::ordered_json& protocol) {
   std::string mix;
   for (const auto& [version, members] : protocol.at("members").items()) {
     const auto count = members.get<std::uint64_t>();
@@ -136,7 +137,7 @@ int run_reload(const Options& options, bool force) {
     const Progress progress(options, "waiting for waggled at " + options.api);
     return call_api(options.api, "POST", force ? "/api/v1/reload?force=true" : "/api/v1/reload");
   }();
-  const auto body = nlohmann::ordered_json::parse(reply ? reply->body : "", nullptr, false);
+  const auto body = parse_ordered_json(reply ? reply->body : "");
   if (options.json && body.is_object()) print_json(body);
   if (!body.contains("reloaded")) {
     print_api_failure(options, reply);

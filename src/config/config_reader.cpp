@@ -1,7 +1,6 @@
 // A section may appear more than once, and its parts add up. Of a repeated key the last one counts.
 #include "config/config_reader.hpp"
 
-#include <optional>
 #include <utility>
 
 namespace waggle::node {

@@ -6,7 +6,7 @@ content_lib = static_library('waggle_content',
 content_dep = declare_dependency(link_with: content_lib, dependencies: http_core_dep)
 
 # What the handlers share: responses with blobs, small blobs, and objects in segments.
-content_driver_lib = static_library('waggle_content_driver',
+content_driver_sources = files(
   'blob_answer_driver.cpp',
   'small_blobs_driver.cpp',
   'segments/object_source_driver.cpp',
@@ -16,6 +16,4 @@ content_driver_lib = static_library('waggle_content_driver',
   'segments/segment_body_driver.cpp',
   'segments/segment_fetches_driver.cpp',
   'segments/shared_objects_driver.cpp',
-  override_options: request_options, implicit_include_directories: false,
-  dependencies: [content_dep, http_dep, fmt_dep])
-content_driver_dep = declare_dependency(link_with: content_driver_lib, dependencies: [content_dep, http_dep, fmt_dep])
+)

@@ -1,6 +1,7 @@
 // The store takes bytes only from origins, so bytes in memory are given one.
 #include "content/small_blobs_driver.hpp"
 
+#include "base/io/async_driver.hpp"
 #include "content/origin_driver.hpp"
 #include "http/callback_gate_driver.hpp"
 
@@ -149,11 +150,6 @@ asio::awaitable<Result<SmallBlob>> read_small_blob(content::BlobStore* store, Bl
   const content::BlobRef held =
       memory_blob(blob.digest, blob.size, MemoryOrigin(nullptr, std::move(owner), false));
   co_return co_await read_whole_blob(store, held, std::chrono::seconds(3));
-}
-
-asio::awaitable<void> sleep_for(Duration time) {
-  asio::steady_timer timer(co_await asio::this_coro::executor, time);
-  co_await timer.async_wait(no_throw);
 }
 
 }  // namespace waggle::mirror

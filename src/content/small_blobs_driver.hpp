@@ -42,7 +42,4 @@ boost::asio::awaitable<Result<SmallBlob>> read_small_blob(content::BlobStore* st
                                                           BlobOwner owner, content::NamedBlob blob,
                                                           bool is_new);
 
-/// Suspends the calling coroutine.
-boost::asio::awaitable<void> sleep_for(Duration time);
-
 }  // namespace waggle::mirror

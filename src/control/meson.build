@@ -5,7 +5,7 @@ control_core_lib = static_library('waggle_control_core',
   dependencies: [node_core_dep])
 control_core_dep = declare_dependency(link_with: control_core_lib, dependencies: [node_core_dep])
 
-control_lib = static_library('waggle_control',
+control_sources = files(
   'admin/admin_server_driver.cpp',
   'admin/admin_service_driver.cpp',
   'admin/config_changes.cpp',
@@ -45,6 +45,4 @@ control_lib = static_library('waggle_control',
   'jobs/snapshot_writer_driver.cpp',
   'jobs/warm_directory.cpp',
   'jobs/warm_driver.cpp',
-  override_options: control_options, implicit_include_directories: false,
-  dependencies: [control_core_dep, node_dep])
-control_dep = declare_dependency(link_with: control_lib, dependencies: [control_core_dep, node_dep])
+)

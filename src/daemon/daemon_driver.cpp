@@ -29,7 +29,6 @@
 #include "node/system/notify_driver.hpp"
 #include "node/system/persistent_state_driver.hpp"
 
-#include <boost/asio/post.hpp>
 #include <boost/asio/steady_timer.hpp>
 
 #include <array>
@@ -198,7 +197,7 @@ void Daemon::open_lifecycle() {
   Lifecycle::Callbacks callbacks;
   callbacks.reload = [this] { (void)admin_->reload(false); };  // it logs its outcome
   // Posted, so that the sessions that were just closed release their sockets first.
-  callbacks.drained = [this] { asio::post(context_, [this] { context_.stop(); }); };
+  callbacks.drained = [this] { post_task(context_.get_executor(), [this] { context_.stop(); }); };
   callbacks.exit_at_once = [this] { exit_at_once(config_.config, 0); };
   lifecycle_ = std::make_unique<Lifecycle>(context_.get_executor(),
                                            drain_plan(listeners_->is_socket_activated()), *core_,

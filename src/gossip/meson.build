@@ -47,7 +47,4 @@ gossip_core_lib = static_library('waggle_gossip_core',
   include_directories: src_include, override_options: core_options + request_options, implicit_include_directories: false, dependencies: base_dep)
 gossip_core_dep = declare_dependency(link_with: gossip_core_lib, include_directories: src_include,
   dependencies: base_dep)
-gossip_lib = static_library('waggle_gossip', 'io/udp_driver.cpp',
-  include_directories: src_include, implicit_include_directories: false,
-  dependencies: [gossip_core_dep, asio_dep])
-gossip_dep = declare_dependency(link_with: gossip_lib, dependencies: [gossip_core_dep, asio_dep])
+gossip_io_sources = files('io/udp_driver.cpp')

@@ -50,5 +50,5 @@ http_lib = static_library('waggle_http',
   'socket/socket_runner_driver.cpp',
   'socket/socket_stream_driver.cpp',
   'socket/tls_session_driver.cpp',
-  implicit_include_directories: false, dependencies: [http_core_dep, asio_dep, json_dep])
+  override_options: request_options, implicit_include_directories: false, dependencies: [http_core_dep, asio_dep, json_dep])
 http_dep = declare_dependency(link_with: http_lib, dependencies: [http_core_dep, asio_dep])

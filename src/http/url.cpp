@@ -3,7 +3,12 @@
 
 #include "base/text.hpp"
 
-#include <boost/url.hpp>
+#include <boost/url/authority_view.hpp>
+#include <boost/url/encode.hpp>
+#include <boost/url/parse.hpp>
+#include <boost/url/rfc/pchars.hpp>
+#include <boost/url/rfc/unreserved_chars.hpp>
+#include <boost/url/url.hpp>
 
 namespace waggle::mirror {
 namespace {

@@ -1,6 +1,7 @@
 // One timer that is moved only when a deadline comes closer; later deadlines are noticed when it
 // fires.
 #include "http/watchdog_driver.hpp"
+#include "base/io/async_driver.hpp"
 
 namespace waggle::mirror {
 
@@ -37,7 +38,7 @@ void Watchdog::disarm() { state_->deadline = SteadyTime::max(); }
 void Watchdog::wait(const std::shared_ptr<State>& state) {
   state->waiting = true;
   state->timer.expires_at(state->deadline);
-  state->timer.async_wait([weak = std::weak_ptr<State>(state)](boost::system::error_code) {
+  on_timer(state->timer, [weak = std::weak_ptr<State>(state)](boost::system::error_code) {
     const auto current = weak.lock();
     if (!current) return;
     current->waiting = false;

@@ -11,7 +11,6 @@
 #include <boost/asio/ssl/context.hpp>
 #include <boost/asio/ssl/host_name_verification.hpp>
 #include <boost/asio/ssl/stream.hpp>
-#include <boost/asio/steady_timer.hpp>
 #include <boost/asio/use_awaitable.hpp>
 #include <boost/asio/write.hpp>
 #include <boost/beast/core/flat_buffer.hpp>
@@ -75,10 +74,9 @@ struct ApiDriver::State {
     return text + "\r\n\r\n" + body;
   }
 
-  /// A connection on which the request was sent.
-  static asio::awaitable<Result<std::unique_ptr<Stream>>> send(std::shared_ptr<State> self,
-                                                               std::string method, std::string path,
-                                                               std::string body) {
+  /// @param is_watch  the answer ends with the first piece of its body, whatever that says
+  static asio::awaitable<Result<ApiAnswer>> ask(std::shared_ptr<State> self, std::string request,
+                                                bool is_watch) {
     Error error;
     auto token = asio::redirect_error(asio::use_awaitable, error);
     asio::ssl::context trust(asio::ssl::context::tls_client);
@@ -99,49 +97,30 @@ struct ApiDriver::State {
     co_await stream->async_handshake(asio::ssl::stream_base::client, token);
     if (error) co_return error;
 
-    const std::string request = self->request_text(method, path, body);
     co_await asio::async_write(*stream, asio::buffer(request), token);
-    if (error) co_return error;
-    co_return stream;
-  }
-
-  static asio::awaitable<Result<ApiAnswer>> ask(std::shared_ptr<State> self, std::string method,
-                                                std::string path, std::string body) {
-    const auto stream = co_await send(self, std::move(method), std::move(path), std::move(body));
-    if (!stream) co_return stream.error();
-    Error error;
-    auto token = asio::redirect_error(asio::use_awaitable, error);
     beast::flat_buffer buffer;
     http::response_parser<http::string_body> parser;
     parser.body_limit(answer_bytes_max);
-    while (!error && !parser.is_done())
-      co_await http::async_read_some(**stream, buffer, parser, token);
+    while (!error && !(is_watch ? parser.is_header_done() : parser.is_done()))
+      co_await http::async_read_some(*stream, buffer, parser, token);
     if (error) co_return error;
     const unsigned status = parser.get().result_int();
     if (const auto refused = error_of(status)) co_return refused;
+    if (!parser.is_done()) {
+      lowest.expires_after(std::chrono::seconds(watch_seconds) + self->config.timeout);
+      co_await http::async_read_some(*stream, buffer, parser, token);
+      if (error && error != http::error::body_limit && error != http::error::end_of_stream)
+        co_return error;
+    }
     co_return ApiAnswer{status, std::move(parser.get().body())};
   }
 
-  static asio::awaitable<Result<void>> watch(std::shared_ptr<State> self, std::string path) {
-    const auto stream = co_await send(self, "GET", std::move(path), {});
-    if (!stream) co_return stream.error();
-    Error error;
-    auto token = asio::redirect_error(asio::use_awaitable, error);
-    beast::flat_buffer buffer;
-    http::response_parser<http::string_body> parser;
-    parser.body_limit(answer_bytes_max);
-    while (!error && !parser.is_header_done())
-      co_await http::async_read_some(**stream, buffer, parser, token);
-    if (error) co_return error;
-    if (const auto refused = error_of(parser.get().result_int())) co_return refused;
-    beast::get_lowest_layer(**stream).expires_after(std::chrono::seconds(watch_seconds) +
-                                                    self->config.timeout);
-    if (parser.is_done()) co_return boost::system::in_place_value;
-    co_await http::async_read_some(**stream, buffer, parser, token);
-    // What changed does not matter: the list is read anew.
-    if (error && error != http::error::body_limit && error != http::error::end_of_stream)
-      co_return error;
-    co_return boost::system::in_place_value;
+  static asio::awaitable<void> run(std::shared_ptr<State> self, std::string request, bool is_watch,
+                                   Callback done) {
+    const TimePoint began = steady_now();
+    auto answer = co_await ask(self, std::move(request), is_watch);
+    if (is_watch) co_await sleep_for(began + watch_min - steady_now());
+    if (self->alive) done(std::move(answer));
   }
 
   asio::any_io_executor executor;
@@ -169,27 +148,17 @@ std::string ApiDriver::token() const { return read_line(state_->config.token_fil
 void ApiDriver::async_request(std::string method, std::string path, std::string body,
                               Callback done) {
   spawn(state_->executor,
-        [](std::shared_ptr<State> state, std::string how, std::string where, std::string what,
-           Callback callback) -> asio::awaitable<void> {
-          auto answer =
-              co_await State::ask(state, std::move(how), std::move(where), std::move(what));
-          if (state->alive) callback(std::move(answer));
-        }(state_, std::move(method), std::move(path), std::move(body), std::move(done)));
+        State::run(state_, state_->request_text(method, path, body), false, std::move(done)));
 }
 
 void ApiDriver::async_watch(std::string path, std::string version,
                             std::function<void(Result<void>)> done) {
   path +=
       "&watch=true&timeoutSeconds=" + std::to_string(watch_seconds) + "&resourceVersion=" + version;
-  spawn(state_->executor,
-        [](std::shared_ptr<State> state, std::string where,
-           std::function<void(Result<void>)> callback) -> asio::awaitable<void> {
-          Error ignored;
-          asio::steady_timer pause(state->executor, watch_min);
-          const auto result = co_await State::watch(state, std::move(where));
-          co_await pause.async_wait(asio::redirect_error(asio::use_awaitable, ignored));
-          if (state->alive) callback(result);
-        }(state_, std::move(path), std::move(done)));
+  const Callback ended = [done = std::move(done)](const Result<ApiAnswer>& answer) {
+    done(answer ? Result<void>() : answer.error());
+  };
+  spawn(state_->executor, State::run(state_, state_->request_text("GET", path, {}), true, ended));
 }
 
 }  // namespace waggle::k8s

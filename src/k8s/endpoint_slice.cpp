@@ -1,5 +1,6 @@
 // nlohmann_json; whatever is missing or odd in one slice leaves the others alone.
 #include "k8s/endpoint_slice.hpp"
+#include "base/files/json_text.hpp"
 
 #include <nlohmann/json.hpp>
 
@@ -32,7 +33,7 @@ std::uint16_t port_of(const json& slice, std::uint16_t standard) {
 }  // namespace
 
 Result<ServiceEndpoints> parse_endpoint_slices(std::string_view text, std::uint16_t port) {
-  const auto document = json::parse(text.begin(), text.end(), nullptr, false);
+  const auto document = parse_json(text);
   const json& items = member(document, "items");
   if (!items.is_array()) return K8sError::malformed;
   ServiceEndpoints found;

@@ -1,6 +1,7 @@
 // core/v1 Events, which `kubectl describe` shows.
 #include "k8s/pod_events.hpp"
 
+#include "base/files/json_text.hpp"
 #include "k8s/error.hpp"
 
 #include <nlohmann/json.hpp>
@@ -112,8 +113,7 @@ PodEventRequest PodEvents::request_for(PodEventKind kind, const Event& event) co
   if (event.told > 0) {
     const json change = {
         {"count", event.count}, {"lastTimestamp", event.last}, {"message", event.message}};
-    return {"PATCH", events + "/" + name,
-            change.dump(-1, ' ', false, json::error_handler_t::replace)};
+    return {"PATCH", events + "/" + name, dump_json(change)};
   }
   json object = {{"apiVersion", "v1"},
                  {"kind", "Pod"},
@@ -134,7 +134,7 @@ PodEventRequest PodEvents::request_for(PodEventKind kind, const Event& event) co
                       {"firstTimestamp", event.first},
                       {"lastTimestamp", event.last},
                       {"count", event.count}};
-  return {"POST", events, whole.dump(-1, ' ', false, json::error_handler_t::replace)};
+  return {"POST", events, dump_json(whole)};
 }
 
 }  // namespace waggle::k8s

@@ -2,6 +2,7 @@
 #include "k8s/pod_identity.hpp"
 
 #include "base/bytes.hpp"
+#include "base/files/json_text.hpp"
 
 #include <nlohmann/json.hpp>
 
@@ -31,7 +32,7 @@ std::optional<PodIdentity> identity_of_token(std::string_view token) {
   const auto decoded = from_base64(encoded);
   if (!decoded) return std::nullopt;
   const auto text = as_text(*decoded);
-  const auto claims = json::parse(text.begin(), text.end(), nullptr, false);
+  const auto claims = parse_json(text);
   if (!claims.is_object()) return std::nullopt;
   PodIdentity identity{
       text_at(claims, "/kubernetes.io/namespace"), text_at(claims, "/kubernetes.io/pod/name"),

@@ -8,7 +8,6 @@
 #include "mirror/oci/api_paths.hpp"
 #include "mirror/oci/oci_origin_driver.hpp"
 
-#include <chrono>
 #include <utility>
 
 namespace waggle::mirror {

@@ -25,7 +25,13 @@ object_table_lib = static_library('waggle_object_table',
   dependencies: [content_dep, xxhash_dep])
 object_table_dep = declare_dependency(link_with: object_table_lib, dependencies: [content_dep, xxhash_dep])
 
-s3_lib = static_library('waggle_s3',
+objects_sources = files(
+  'api/bucket_janitor_driver.cpp',
+  'api/local_buckets_driver.cpp',
+  'api/object_reads_driver.cpp',
+  'api/object_writes_driver.cpp',
+  'api/s3_call_driver.cpp',
+  'api/s3_handler_driver.cpp',
   's3/access_keys.cpp',
   's3/authentication.cpp',
   's3/aws_chunked.cpp',
@@ -41,17 +47,6 @@ s3_lib = static_library('waggle_s3',
   's3/signer.cpp',
   's3/xml.cpp',
   's3/xml_document.cpp',
-  override_options: request_options, implicit_include_directories: false,
-  dependencies: [content_dep, xml_dep, zlib_dep, crypto_dep, fmt_dep])
-s3_dep = declare_dependency(link_with: s3_lib, dependencies: [content_dep, xml_dep, zlib_dep, crypto_dep, fmt_dep])
-
-objects_lib = static_library('waggle_objects',
-  'api/bucket_janitor_driver.cpp',
-  'api/local_buckets_driver.cpp',
-  'api/object_reads_driver.cpp',
-  'api/object_writes_driver.cpp',
-  'api/s3_call_driver.cpp',
-  'api/s3_handler_driver.cpp',
   'stores/backing_store_driver.cpp',
   'stores/credential_formats.cpp',
   'stores/credential_source_driver.cpp',
@@ -59,6 +54,4 @@ objects_lib = static_library('waggle_objects',
   'stores/store_client_driver.cpp',
   'stores/store_messages.cpp',
   'stores/upload_sources_driver.cpp',
-  override_options: request_options, implicit_include_directories: false,
-  dependencies: [s3_dep, content_driver_dep, json_dep])
-objects_dep = declare_dependency(link_with: objects_lib, dependencies: [s3_dep, content_driver_dep])
+)

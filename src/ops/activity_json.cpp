@@ -1,5 +1,6 @@
 // Field names are part of the API: see api/openapi.yaml.
 #include "ops/activity_json.hpp"
+#include "base/files/json_text.hpp"
 
 #include <array>
 #include <cmath>
@@ -43,9 +44,7 @@ Json event_object(const Event& event) {
 
 }  // namespace
 
-std::string json_text(const Json& value) {
-  return value.dump(-1, ' ', false, Json::error_handler_t::replace);
-}
+std::string json_text(const Json& value) { return dump_json(value); }
 
 Json text_or_null(const std::string& text) { return text.empty() ? Json(nullptr) : Json(text); }
 

@@ -1,13 +1,13 @@
 # Decoders under fuzzing: fuzz_NAME for each with -Dfuzz=true (clang), and one program that runs all kept inputs.
 fuzz_targets = {
-  'announcement_wire': gossip_core_dep, 'auth_challenge': mirror_core_dep, 'claim_wire': transfer_core_dep,
-  'config': config_dep, 'datagram': gossip_core_dep, 'docker_config': mirror_core_dep,
+  'announcement_wire': gossip_core_dep, 'auth_challenge': handlers_dep, 'claim_wire': transfer_core_dep,
+  'config': config_dep, 'datagram': gossip_core_dep, 'docker_config': handlers_dep,
   'exchange': transfer_core_dep, 'gossip_session': gossip_core_dep, 'gossip_wire': gossip_core_dep, 'handshake': transfer_core_dep,
-  'http_server': mirror_dep, 'journal': cache_core_dep, 'range': mirror_core_dep, 'repeat_request': mirror_core_dep, 'router': mirror_core_dep,
+  'http_server': handlers_dep, 'journal': cache_dep, 'range': handlers_dep, 'repeat_request': handlers_dep, 'router': handlers_dep,
   'object_table': object_table_dep,
-  'session_frames': transfer_core_dep, 'session_message': transfer_core_dep, 'sidecar': cache_core_dep,
-  'state_files': node_core_dep, 'text': node_core_dep, 'url': mirror_core_dep,
-  'aws_chunked': s3_dep, 's3_xml': s3_dep, 'sigv4': s3_dep,
+  'session_frames': transfer_core_dep, 'session_message': transfer_core_dep, 'sidecar': cache_dep,
+  'state_files': node_core_dep, 'text': node_core_dep, 'url': handlers_dep,
+  'aws_chunked': handlers_dep, 's3_xml': handlers_dep, 'sigv4': handlers_dep,
 }
 # Two files of the daemon's, without its other drivers.
 state_files_source = files(

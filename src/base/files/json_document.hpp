@@ -8,11 +8,9 @@
 #include <string>
 #include <string_view>
 #include <vector>
+#include "base/files/json_text.hpp"
 
 namespace waggle::mirror {
-
-/// Deeper documents are refused, because copying a value recurses.
-inline constexpr std::size_t json_depth_max = 128;
 
 struct JsonDocument {
   nlohmann::json root = nlohmann::json::object();  ///< always an object

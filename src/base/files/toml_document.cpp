@@ -1,6 +1,7 @@
 // Converts toml++'s tree. JSON's syntax for strings, numbers and booleans is also valid TOML.
 #include "base/files/toml_document.hpp"
 
+#include "base/files/json_text.hpp"
 #include "base/text.hpp"
 #include "base/user_text.hpp"
 
@@ -193,8 +194,7 @@ std::string toml_string(const TomlValue& table, std::string_view key) {
 }
 
 std::string format_toml(const TomlValue& value) {
-  if (!value.is_structured())
-    return value.dump(-1, ' ', false, TomlValue::error_handler_t::replace);
+  if (!value.is_structured()) return dump_json(value);
   std::string items;
   for (auto it = value.begin(); it != value.end(); ++it) {
     if (!items.empty()) items += ", ";

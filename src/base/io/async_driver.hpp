@@ -8,9 +8,15 @@
 #include <boost/asio/awaitable.hpp>
 #include <boost/asio/use_awaitable.hpp>
 
+#include <boost/asio/steady_timer.hpp>
 #include <chrono>
 #include <functional>
+#include <memory>
 #include <utility>
+
+namespace boost::asio {
+class thread_pool;
+}
 
 namespace waggle {
 
@@ -26,6 +32,33 @@ void spawn(const boost::asio::any_io_executor& executor, boost::asio::awaitable<
            std::function<void()> then);
 void spawn(const boost::asio::any_io_executor& executor, boost::asio::awaitable<bool> work,
            std::function<void(bool)> then);
+
+/// A callable that runs once. Unlike std::function it may own what cannot be copied.
+class Task {
+ public:
+  template <typename Work>
+  Task(Work work)
+      : work_(new Work(std::move(work)), [](void* own) { delete static_cast<Work*>(own); }),
+        run_([](void* own) { (*static_cast<Work*>(own))(); }) {}
+  void operator()() const { run_(work_.get()); }
+
+ private:
+  std::unique_ptr<void, void (*)(void*)> work_;
+  void (*run_)(void*);
+};
+
+// Asio's post, async_wait and make_strand, which it would compile anew for each caller.
+void post_task(const boost::asio::any_io_executor& executor, Task task);
+void post_task(boost::asio::thread_pool& threads, Task task);
+void on_timer(boost::asio::steady_timer& timer,
+              std::function<void(boost::system::error_code)> done);
+[[nodiscard]] boost::asio::any_io_executor strand_of(const boost::asio::any_io_executor& executor);
+
+/// Runs `job` on `workers`, and resumes the caller with its result.
+boost::asio::awaitable<bool> run_blocking(const boost::asio::any_io_executor& workers,
+                                          std::function<bool()> job);
+/// Suspends the calling coroutine.
+boost::asio::awaitable<void> sleep_for(Duration time);
 
 /// The monotonic clock in the unit of the cores.
 inline TimePoint steady_now() {

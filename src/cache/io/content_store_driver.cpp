@@ -6,7 +6,6 @@
 #include "base/io/descriptor_driver.hpp"
 
 #include <boost/asio/posix/stream_descriptor.hpp>
-#include <boost/asio/post.hpp>
 #include <boost/asio/steady_timer.hpp>
 
 #include <dirent.h>
@@ -183,9 +182,9 @@ struct ContentStoreDriver::State : std::enable_shared_from_this<ContentStoreDriv
   }
 
   void verify(const Digest& digest) {
-    asio::post(workers, [self = shared_from_this(), digest, change = change_count] {
-      asio::post(self->executor, [self, digest, change,
-                                  size = verified_size(self->directory, digest)] {
+    post_task(workers, [self = shared_from_this(), digest, change = change_count] {
+      post_task(self->executor, [self, digest, change,
+                                 size = verified_size(self->directory, digest)] {
         const auto suspect = self->suspects.find(digest);
         if (!self->alive || !size || suspect == self->suspects.end() || suspect->second != change)
           return;
@@ -209,9 +208,9 @@ struct ContentStoreDriver::State : std::enable_shared_from_this<ContentStoreDriv
   /// On a worker: a store of a hundred thousand blobs takes a moment.
   void rescan() {
     touched.clear();
-    asio::post(workers, [self = shared_from_this()] {
+    post_task(workers, [self = shared_from_this()] {
       auto found = scan(self->directory);
-      asio::post(self->executor, [self, found = std::move(found)]() mutable {
+      post_task(self->executor, [self, found = std::move(found)]() mutable {
         if (self->alive && found) self->replace(std::move(*found));
       });
     });

@@ -11,7 +11,6 @@
 #include <atomic>
 #include <future>
 #include <mutex>
-#include <optional>
 #include <random>
 #include <utility>
 

@@ -2,6 +2,7 @@
 #include "cli/get/local_node_driver.hpp"
 
 #include "base/endpoint.hpp"
+#include "base/files/json_text.hpp"
 #include "base/text.hpp"
 #include "cli/arguments.hpp"
 #include "cli/http_client_driver.hpp"
@@ -45,10 +46,10 @@ ModelResult<mirror::Url> endpoint_url(const std::string& text) {
 }
 
 /// Prefers loopback, where the node's own token applies.
-ModelResult<mirror::Url> listener_url_of(const nlohmann::json& listeners, MirrorKind kind) {
+ModelResult<mirror::Url> listener_url_of(const nlohmann::ordered_json& listeners, MirrorKind kind) {
   const MirrorFacts facts = facts_of(kind);
   std::optional<Endpoint> chosen;
-  for (const nlohmann::json& listener : listeners) {
+  for (const nlohmann::ordered_json& listener : listeners) {
     auto endpoint = Endpoint::parse(listener.get<std::string>());
     if (!endpoint) continue;
     if (endpoint->is_unspecified())
@@ -123,10 +124,10 @@ ModelResult<DownloadSettings> find_local_node(const Options& options, const GetO
       return settings;
     }
   }
-  nlohmann::json status = nlohmann::json::object();
+  nlohmann::ordered_json status = nlohmann::ordered_json::object();
   if (is_on_this_machine(options.api)) {
     const auto reply = call_api(options.api, "GET", "/api/v1/status");
-    if (reply && reply->status == 200) status = nlohmann::json::parse(reply->body);
+    if (reply && reply->status == 200) status = parse_ordered_json(reply->body);
     if (!reply && get.endpoint.empty() && options.api != Options().api) {
       return ModelError{fmt::format("cannot reach waggled at {}: {}\n  Is it running?", options.api,
                                     reply.error().message())};
@@ -135,7 +136,8 @@ ModelResult<DownloadSettings> find_local_node(const Options& options, const GetO
     return ModelError{fmt::format(
         "--api names another machine; give that node's {}.bind with --endpoint", section)};
   }
-  const nlohmann::json listeners = status.value("listeners", nlohmann::json::object());
+  const nlohmann::ordered_json listeners =
+      status.value("listeners", nlohmann::ordered_json::object());
   const auto url = !get.endpoint.empty()         ? endpoint_url(get.endpoint)
                    : listeners.contains(section) ? listener_url_of(listeners[section], kind)
                                                  : probed_url(kind);

@@ -1,6 +1,7 @@
 // The pause after a failure starts at 0.1 s and doubles.
 #include "cli/get/mirror_client_driver.hpp"
 
+#include "base/files/json_text.hpp"
 #include "base/text.hpp"
 #include "http/range.hpp"
 #include "mirror/huggingface/hub_document.hpp"
@@ -25,9 +26,9 @@ constexpr std::chrono::seconds rate_limit_wait_max{900};
 /// The message of a Hub error, {"error": TEXT}, of a registry's, {"errors": [{"message": TEXT}]},
 /// of /blobs, {"error": {"message": TEXT, "hint": TEXT}}, or of S3.
 std::string server_message(const MirrorHead& head, const std::string& body) {
-  const auto json = nlohmann::json::parse(body, nullptr, false);
+  const auto json = parse_ordered_json(body);
   for (const char* place : {"/error", "/errors/0/message"}) {
-    const nlohmann::json::json_pointer pointer(place);
+    const nlohmann::ordered_json::json_pointer pointer(place);
     if (json.contains(pointer) && json[pointer].is_string()) return json[pointer];
   }
   if (json.contains("error") && json["error"].is_object()) {

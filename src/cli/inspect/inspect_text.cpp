@@ -1,6 +1,7 @@
 // Rows for format_table.
 #include "cli/inspect/inspect_text.hpp"
 
+#include "base/files/json_text.hpp"
 #include "base/user_text.hpp"
 #include "cli/table.hpp"
 
@@ -69,7 +70,7 @@ std::string parts_text(const InspectJson& explanation) {
       where += ", " + bytes_or_unknown(part.at("have_bytes")) + " here";
     rows.push_back({part.value("name", ""),
                     digest.is_null() ? "-" : digest.get<std::string>().substr(0, short_digest_size),
-                    bytes_or_unknown(part.at("size")), where, part.at("holder_count").dump()});
+                    bytes_or_unknown(part.at("size")), where, dump_json(part.at("holder_count"))});
   }
   const std::size_t more = explanation.at("part_count").get<std::size_t>() - parts.size();
   return "\n" + format_table(rows) + (more == 0 ? "" : fmt::format("and {} more parts\n", more));

@@ -1,5 +1,6 @@
 // waggle events. Each connection begins with the list of recent events, which shows whether the
 // daemon has restarted, and continues with the stream after the last of them.
+#include "base/files/json_text.hpp"
 #include "cli/http_client_driver.hpp"
 #include "cli/live/event_feed.hpp"
 #include "cli/live/live_verbs.hpp"
@@ -11,7 +12,6 @@
 
 #include <algorithm>
 #include <csignal>
-#include <optional>
 #include <string>
 #include <utility>
 
@@ -62,7 +62,7 @@ class EventFollower {
       const auto events = parser.add(bytes);
       if (!events) return false;
       for (const std::string& data : *events) {
-        const auto event = nlohmann::ordered_json::parse(data, nullptr, false);
+        const auto event = parse_ordered_json(data);
         if (!event.is_object()) continue;
         cursor_.move_to(event);
         print(event);

@@ -1,6 +1,7 @@
 // A summary, then three lists that share the remaining rows: transfers, members and events.
 #include "cli/live/top_view.hpp"
 
+#include "base/files/json_text.hpp"
 #include "base/user_text.hpp"
 #include "cli/live/event_feed.hpp"
 #include "cli/status_text.hpp"
@@ -161,7 +162,7 @@ TopList transfer_list(const TopJson& transfers, const std::optional<TopScreen>& 
                          size == 0 ? "-" : fmt::format("{}%", static_cast<int>(100 * fraction)),
                          size == 0 ? "-" : format_bytes(size),
                          rate.is_number() ? format_rate(rate.get<double>()) : "-",
-                         peers.is_number() ? peers.dump() : "-")}};
+                         peers.is_number() ? dump_json(peers) : "-")}};
     add_chunk_map(line, transfer, fraction, cells);
     list.lines.push_back(std::move(line));
   }

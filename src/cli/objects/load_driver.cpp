@@ -1,6 +1,7 @@
 // waggle bench objects: each worker is a thread with one connection and one request at a time.
 // Measured requests are never repeated. No two PUTs have the same bytes, since waggle stores equal
 // bytes once.
+#include "base/files/json_text.hpp"
 #include "base/user_text.hpp"
 #include "cli/get/local_node_driver.hpp"
 #include "cli/objects/load_report.hpp"
@@ -284,8 +285,8 @@ bool print_load_report(const Options& options, const nlohmann::ordered_json& rep
     print_json(report, -1);
   } else {
     fmt::print("{}/{}: {} objects, {} workers, {:.1f} s\n{}", report.value("endpoint", ""),
-               report.value("bucket", ""), report.at("objects").dump(), report.at("workers").dump(),
-               report.value("seconds", 0.0), load_table(report));
+               report.value("bucket", ""), dump_json(report.at("objects")),
+               dump_json(report.at("workers")), report.value("seconds", 0.0), load_table(report));
   }
   bool is_clean = true;
   for (const char* method : {"get", "put"}) {

@@ -1,6 +1,7 @@
 // The table is made from the JSON, so that both say the same.
 #include "cli/objects/load_report.hpp"
 
+#include "base/files/json_text.hpp"
 #include "cli/table.hpp"
 
 #include <fmt/format.h>
@@ -54,10 +55,10 @@ std::string load_table(const nlohmann::ordered_json& report) {
   for (const auto& [member, method] : {std::pair("get", "GET"), std::pair("put", "PUT")}) {
     const auto& figures = report.at(member);
     if (figures.at("operations") == 0 && figures.at("errors") == 0) continue;
-    rows.push_back({method, figures.at("operations").dump(),
+    rows.push_back({method, dump_json(figures.at("operations")),
                     fmt::format("{:.1f}", figures.value("operations_per_second", 0.0)),
                     fmt::format("{:.1f}", figures.value("mb_per_second", 0.0)),
-                    figures.at("errors").dump()});
+                    dump_json(figures.at("errors"))});
     for (const auto& latency : figures.at("latency_ms"))
       rows.back().push_back(latency.is_null() ? "-" : fmt::format("{:.2f}", latency.get<double>()));
   }

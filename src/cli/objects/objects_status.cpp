@@ -1,4 +1,5 @@
 // waggle objects status: the buckets, and the replication of local ones.
+#include "base/files/json_text.hpp"
 #include "base/user_text.hpp"
 #include "cli/objects/object_verbs.hpp"
 #include "cli/table.hpp"
@@ -15,7 +16,7 @@ std::vector<std::string> bucket_cells(const nlohmann::ordered_json& bucket) {
   if (bucket.at("kind") == "local") {
     return {bucket.value("name", ""),
             "local",
-            bucket.at("objects").dump(),
+            dump_json(bucket.at("objects")),
             format_bytes(bucket.at("bytes").get<std::uint64_t>()),
             "-",
             "-"};

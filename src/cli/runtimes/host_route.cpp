@@ -3,6 +3,7 @@
 #include "cli/runtimes/host_route.hpp"
 #include "base/text.hpp"
 
+#include "base/files/json_text.hpp"
 #include "base/files/toml_document.hpp"
 
 #include <fmt/format.h>
@@ -171,7 +172,7 @@ class RouteReader {
     const auto& capabilities = mirror::toml_member(table, "capabilities");
     route.others_resolve_tags |=
         capabilities.empty() ||
-        mirror::to_lower(capabilities.dump()).find("\"resolve\"") != std::string::npos;
+        mirror::to_lower(dump_json(capabilities)).find("\"resolve\"") != std::string::npos;
   }
 
   /// True if the top-level settings name every Docker-style certificate file.

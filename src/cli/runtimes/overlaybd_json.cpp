@@ -3,6 +3,7 @@
 #include "cli/runtimes/overlaybd_json.hpp"
 
 #include "base/files/json_document.hpp"
+#include "base/files/json_text.hpp"
 #include "base/text.hpp"
 #include "base/user_text.hpp"
 
@@ -51,7 +52,8 @@ class Scanner {
       Member member;
       member.begin = at_;
       skip_value();
-      member.name = Json::parse(text_.substr(member.begin, at_ - member.begin)).get<std::string>();
+      member.name =
+          parse_ordered_json(text_.substr(member.begin, at_ - member.begin)).get<std::string>();
       skip_blanks();
       ++at_;  // the colon
       skip_blanks();
@@ -140,7 +142,7 @@ JsonEdit set_p2p_address(std::string_view json, const std::string& address) {
   const std::string text = as_overlaybd_reads(json);
   if (is_set) return {text, {}};
   const Json value = {{"enable", true}, {"address", address}};
-  return {with_p2p(text, value.dump(-1, ' ', false, Json::error_handler_t::replace)), {}};
+  return {with_p2p(text, dump_json(value)), {}};
 }
 
 JsonEdit restore_p2p(std::string_view json, std::string_view original) {

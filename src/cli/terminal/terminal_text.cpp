@@ -1,6 +1,7 @@
 // Widths are those of {fmt}, which also pads the cells of tables.
 #include "cli/terminal/terminal_text.hpp"
 
+#include "base/files/json_text.hpp"
 #include "base/user_text.hpp"
 
 #include <fmt/format.h>
@@ -48,8 +49,7 @@ void make_printable(nlohmann::ordered_json& value) {
 }
 
 std::string json_text(const nlohmann::ordered_json& value, int indent) {
-  const std::string dumped =
-      value.dump(indent, ' ', false, nlohmann::ordered_json::error_handler_t::replace);
+  const std::string dumped = dump_json(value, indent);
   std::string text;
   // dump() has escaped C0; the other control characters can only stand inside strings.
   for (std::string_view rest = dumped; !rest.empty();) {

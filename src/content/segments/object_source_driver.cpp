@@ -3,7 +3,6 @@
 
 #include "base/backoff.hpp"
 #include "base/io/async_driver.hpp"
-#include "content/small_blobs_driver.hpp"
 #include "http/client/upstream_body.hpp"
 #include "http/error.hpp"
 

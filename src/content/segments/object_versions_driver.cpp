@@ -3,7 +3,6 @@
 
 #include "base/backoff.hpp"
 #include "base/io/async_driver.hpp"
-#include "content/small_blobs_driver.hpp"
 #include "http/callback_gate_driver.hpp"
 #include "http/date.hpp"
 

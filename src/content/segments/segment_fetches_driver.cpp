@@ -2,7 +2,6 @@
 #include "content/segments/segment_fetches_driver.hpp"
 
 #include "base/io/async_driver.hpp"
-#include "content/small_blobs_driver.hpp"
 #include "http/callback_gate_driver.hpp"
 
 #include <utility>

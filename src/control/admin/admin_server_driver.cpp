@@ -1,7 +1,7 @@
 // Translates between HTTP exchanges and ops::handle_api, and serves the web page.
 #include "control/admin/admin_server_driver.hpp"
 
-#include "content/small_blobs_driver.hpp"
+#include "base/io/async_driver.hpp"
 #include "control/admin/admin_service_driver.hpp"
 #include "control/admin/api_access.hpp"
 #include "node/error.hpp"
@@ -10,7 +10,6 @@
 #include "node/system/state_files_driver.hpp"
 #include "ops/web/web_files.hpp"
 
-#include <boost/asio/use_awaitable.hpp>
 #include <boost/url/parse.hpp>
 #include <boost/url/url_view.hpp>
 
@@ -65,7 +64,7 @@ asio::awaitable<void> drain_and_wait(mirror::HttpExchange* exchange, AdminServic
                                      bool stays) {
   ops::DrainInfo info = service->drain(stays);
   while (info.state == "running") {
-    co_await mirror::sleep_for(std::chrono::milliseconds(50));
+    co_await sleep_for(std::chrono::milliseconds(50));
     if (exchange->client_gone()) co_return;
     info = service->drain_progress();
   }

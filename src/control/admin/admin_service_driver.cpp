@@ -18,8 +18,6 @@
 #include "node/store/data_store_driver.hpp"
 #include "objects/api/object_reads_driver.hpp"
 
-#include <boost/asio/use_awaitable.hpp>
-
 #include <algorithm>
 #include <unordered_map>
 #include <utility>

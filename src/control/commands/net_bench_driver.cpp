@@ -5,7 +5,6 @@
 #include "base/io/async_driver.hpp"
 #include "base/text.hpp"
 #include "config/config.hpp"
-#include "content/small_blobs_driver.hpp"
 #include "control/commands/cluster_commands_driver.hpp"
 #include "control/commands/node_selector.hpp"
 #include "control/jobs/content_jobs_driver.hpp"
@@ -169,7 +168,7 @@ asio::awaitable<void> NetBench::measure(ops::NodeProgress* node, ops::NodeComman
   const ops::CommandStart started = deps_.commands.start_on(*NodeId::parse(node->id), command);
   if (!started.problem.empty()) node->progress = {ops::CommandState::failed, started.problem};
   while (!node->progress.has_ended() && !must_end()) {
-    co_await mirror::sleep_for(bench_poll_period);
+    co_await sleep_for(bench_poll_period);
     const auto info = deps_.commands.find(started.id);
     if (!info) {
       node->progress = {ops::CommandState::failed, "too many other commands displaced this one"};

@@ -1,6 +1,7 @@
 // Reads each route's parameters and writes its JSON. The fields: api/openapi.yaml.
 #include "control/commands/operator_routes_driver.hpp"
 
+#include "base/files/json_text.hpp"
 #include "config/config_value.hpp"
 #include "control/admin/admin_server_driver.hpp"
 #include "control/commands/cluster_commands_driver.hpp"
@@ -24,8 +25,7 @@ namespace asio = boost::asio;
 using RouteJson = nlohmann::ordered_json;
 
 ops::ApiResponse route_json(const RouteJson& body) {
-  return {200, "application/json",
-          body.dump(-1, ' ', false, RouteJson::error_handler_t::replace) + "\n"};
+  return {200, "application/json", dump_json(body) + "\n"};
 }
 
 ops::ApiResponse route_error(unsigned status, std::string_view code, std::string_view message,

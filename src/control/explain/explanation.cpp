@@ -1,5 +1,6 @@
 // The forecast tests its conditions in the order in which the mirrors and the BlobStore meet them.
 #include "control/explain/explanation.hpp"
+#include "base/files/json_text.hpp"
 
 #include <nlohmann/json.hpp>
 
@@ -208,7 +209,7 @@ std::string explanation_json(const Explanation& explanation) {
                            {"type", problem->is_fallback ? "fallback" : "download_failed"},
                            {"message", problem->message}};
   }
-  return out.dump(-1, ' ', false, ExplainJson::error_handler_t::replace) + "\n";
+  return dump_json(out) + "\n";
 }
 
 }  // namespace waggle::node

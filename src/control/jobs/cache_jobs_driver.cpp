@@ -1,7 +1,7 @@
 // Connects the pin and verify drivers to the core's catalog.
 #include "control/jobs/cache_jobs_driver.hpp"
 
-#include "content/small_blobs_driver.hpp"
+#include "base/io/async_driver.hpp"
 #include "node/blobs/local_blobs_driver.hpp"
 #include "node/content_path_driver.hpp"
 #include "node/core_loop_driver.hpp"
@@ -87,7 +87,7 @@ void CacheJobs::upkeep() {
 boost::asio::awaitable<void> CacheJobs::wait_until_removable() {
   const TimePoint deadline = core_.now() + std::chrono::seconds(8);  // `waggle` waits for 10 s
   while (!core_.inventory().knows_replicas() && core_.now() < deadline)
-    co_await mirror::sleep_for(std::chrono::milliseconds(20));
+    co_await sleep_for(std::chrono::milliseconds(20));
 }
 
 ops::CacheChange CacheJobs::remove_blob(const Digest& digest) {

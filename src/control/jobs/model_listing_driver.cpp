@@ -31,7 +31,7 @@ asio::awaitable<mirror::ModelResult<ModelSnapshot>> list_model(const ModelJobDep
                                                                const ModelRequest* request) {
   const TimePoint deadline = steady_now() + model_index_wait_max;
   while (!deps->job.store.ready() && steady_now() < deadline)
-    co_await mirror::sleep_for(std::chrono::milliseconds(50));
+    co_await sleep_for(std::chrono::milliseconds(50));
   ModelSnapshot snapshot;
   mirror::HubRoute route = request->model.info_route();
   const auto info = co_await read_model_document(deps, request, route, &snapshot);

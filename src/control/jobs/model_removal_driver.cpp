@@ -68,7 +68,7 @@ class ModelRemoval final : public CacheJob, public std::enable_shared_from_this<
       co_await mirror::store_small_blob(&deps_.job.store, owner, document.second);
       const TimePoint deadline = steady_now() + warm_stall_time_max;
       while (!is_canceled_ && deps_.is_downloading(document.first) && steady_now() < deadline)
-        co_await mirror::sleep_for(std::chrono::milliseconds(10));
+        co_await sleep_for(std::chrono::milliseconds(10));
       if (is_canceled_) co_return "";
       blobs_.insert(document.first);
     }

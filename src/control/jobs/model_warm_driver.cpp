@@ -125,7 +125,7 @@ class ModelWarm final : public CacheJob, public std::enable_shared_from_this<Mod
       const Duration pause = deps_.hub.endpoint().pause_left(request_.caller.scope());
       if (pause > Duration::zero() ? ++pauses > model_pauses_max : ++failures == model_attempts_max)
         co_return mirror::ModelError{deps_.hub.endpoint().url() + ": " + read.error().message()};
-      co_await mirror::sleep_for(std::max<Duration>(pause, std::chrono::seconds(failures)));
+      co_await sleep_for(std::max<Duration>(pause, std::chrono::seconds(failures)));
     }
     const bool is_stored = co_await blobs_.wait_stored(blob.digest);
     if (!is_stored) co_return mirror::ModelError{std::string(warm_not_kept_problem)};

@@ -4,7 +4,6 @@
 
 #include "base/io/async_driver.hpp"
 #include "base/limits.hpp"
-#include "content/small_blobs_driver.hpp"
 #include "control/jobs/pins_driver.hpp"
 #include "control/jobs/snapshot_writer_driver.hpp"
 #include "http/error.hpp"
@@ -158,7 +157,7 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
       progress_->take_back(reading.read_bytes);
       reading.body.reset();
       const Duration pause = std::chrono::seconds(attempt);
-      co_await mirror::sleep_for(pause);
+      co_await sleep_for(pause);
       if (is_over()) co_return problem;
     }
   }
@@ -245,7 +244,7 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
           deps_.storage_of(piece.digest) == BlobStorage::absent)
         co_return std::string(objects_evicted_problem);
       while (!is_over() && may_still_arrive(piece.digest, steady_now() - began))
-        co_await mirror::sleep_for(piece_poll_period);
+        co_await sleep_for(piece_poll_period);
       if (is_over() || deps_.storage_of(piece.digest) != BlobStorage::complete) continue;
       kept_bytes += piece.size;
       stored_.insert(piece.digest);

@@ -1,6 +1,7 @@
 // Sets the node's pause switch, and reports each change as an event and in the log.
 #pragma once
 
+#include "base/io/async_driver.hpp"
 #include "base/time.hpp"
 #include "node/activity/activity.hpp"
 #include "node/core_loop_driver.hpp"
@@ -31,7 +32,7 @@ class PauseControl {
     expiry_.cancel();
     if (!duration) return;
     expiry_.expires_after(*duration);
-    expiry_.async_wait([this](const boost::system::error_code& canceled) {
+    on_timer(expiry_, [this](const boost::system::error_code& canceled) {
       if (!canceled && !core_.is_paused()) report("the pause has expired; transfers resume");
     });
   }

@@ -1,10 +1,9 @@
 // Loading and saving pin files.
 #include "control/jobs/pins_driver.hpp"
 
+#include "base/io/async_driver.hpp"
 #include "base/limits.hpp"
 #include "mirror/oci/image.hpp"
-
-#include <boost/asio/post.hpp>
 
 #include <map>
 #include <optional>
@@ -48,7 +47,7 @@ PinsDriver::PinsDriver(boost::asio::any_io_executor executor,
                        const boost::asio::any_io_executor& disk, cache::StoreDriver& store,
                        SetPinned set_pinned)
     : executor_(std::move(executor)),
-      disk_(disk),
+      disk_(strand_of(disk)),
       store_(store),
       set_pinned_(std::move(set_pinned)) {}
 
@@ -77,8 +76,8 @@ void PinsDriver::save(Saved done) {
   for (const Digest& blob : std::exchange(unsaved_, {})) {
     files[blob] = table_.is_pinned(blob) ? std::optional(table_.text_of(blob)) : std::nullopt;
   }
-  boost::asio::post(disk_, [this, alive = alive_, executor = executor_, &store = store_,
-                            files = std::move(files), done = std::move(done)]() mutable {
+  post_task(disk_, [this, alive = alive_, executor = executor_, &store = store_,
+                    files = std::move(files), done = std::move(done)]() mutable {
     Result<void> result;
     std::vector<Digest> failed;
     for (const auto& [blob, text] : files) {
@@ -87,12 +86,11 @@ void PinsDriver::save(Saved done) {
       result = written;
       failed.push_back(blob);
     }
-    boost::asio::post(executor,
-                      [this, alive, result, failed = std::move(failed), done = std::move(done)] {
-                        if (!*alive) return;
-                        unsaved_.insert(failed.begin(), failed.end());
-                        if (done) done(result);
-                      });
+    post_task(executor, [this, alive, result, failed = std::move(failed), done = std::move(done)] {
+      if (!*alive) return;
+      unsaved_.insert(failed.begin(), failed.end());
+      if (done) done(result);
+    });
   });
 }
 

@@ -7,7 +7,6 @@
 #include "cache/pin_table.hpp"
 
 #include <boost/asio/any_io_executor.hpp>
-#include <boost/asio/strand.hpp>
 
 #include <functional>
 #include <memory>
@@ -42,7 +41,7 @@ class PinsDriver {
 
  private:
   boost::asio::any_io_executor executor_;
-  boost::asio::strand<boost::asio::any_io_executor> disk_;
+  boost::asio::any_io_executor disk_;
   cache::StoreDriver& store_;
   SetPinned set_pinned_;
   cache::PinTable table_;

@@ -1,11 +1,11 @@
 // Posts each call to the pool and its result back to the caller's executor.
 #include "control/jobs/snapshot_writer_driver.hpp"
 
+#include "base/io/async_driver.hpp"
 #include "base/limits.hpp"
 #include "http/callback_gate_driver.hpp"
 
 #include <unistd.h>
-#include <boost/asio/post.hpp>
 #include <boost/asio/this_coro.hpp>
 
 #include <algorithm>
@@ -106,8 +106,8 @@ asio::awaitable<SnapshotWriter::Outcome> SnapshotWriter::publish(
 asio::awaitable<SnapshotWriter::Outcome> SnapshotWriter::on_worker(std::function<Outcome()> work) {
   const auto executor = co_await asio::this_coro::executor;
   mirror::CallbackGate<Outcome> gate(executor);
-  asio::post(threads_, [executor, work = std::move(work), done = gate.callback()]() mutable {
-    asio::post(executor, [outcome = work(), done = std::move(done)] { done(outcome); });
+  post_task(threads_, [executor, work = std::move(work), done = gate.callback()]() mutable {
+    post_task(executor, [outcome = work(), done = std::move(done)] { done(outcome); });
   });
   const auto outcome = co_await gate.wait(std::chrono::steady_clock::time_point::max());
   co_return outcome ? *outcome : mirror::ModelError{outcome.error().message()};

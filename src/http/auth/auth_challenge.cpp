@@ -3,6 +3,7 @@
 #include "http/auth/auth_challenge.hpp"
 
 #include "base/bytes.hpp"
+#include "base/files/json_text.hpp"
 #include "base/text.hpp"
 
 #include <nlohmann/json.hpp>
@@ -119,7 +120,7 @@ Result<std::vector<AuthChallenge>> parse_challenges(std::string_view header) {
 }
 
 Result<TokenResponse> parse_token_response(std::string_view json) {
-  const auto document = nlohmann::json::parse(json.begin(), json.end(), nullptr, false);
+  const auto document = parse_json(json);
   if (!document.is_object()) return MirrorError::malformed;
   TokenResponse response;
   for (const char* name : {"token", "access_token"}) {

@@ -3,6 +3,7 @@
 
 #include "base/bytes.hpp"
 #include "base/files/json_document.hpp"
+#include "base/files/json_text.hpp"
 #include "base/text.hpp"
 
 #include <nlohmann/json.hpp>
@@ -54,8 +55,7 @@ class MemberProblems {
     for (const std::string& key : path) {
       // A key that is a URL may hold a password.
       const std::string shown = key.substr(key.rfind('@') + 1, key_bytes_shown);
-      first_ += (&key == path.data() ? "" : ".") +
-                json(shown).dump(-1, ' ', false, json::error_handler_t::replace);
+      first_ += (&key == path.data() ? "" : ".") + json_quoted(shown);
     }
     first_ += " " + cause;
   }
@@ -175,7 +175,7 @@ std::map<std::string, std::string> read_helpers(const json& document, MemberProb
 }  // namespace
 
 Result<Credential> parse_helper_answer(std::string_view text) {
-  const auto document = json::parse(text.begin(), text.end(), nullptr, false);
+  const auto document = parse_json(text);
   if (!document.is_object()) return MirrorError::no_credential;
   const std::string username = string_member(document, "Username");
   std::string secret = string_member(document, "Secret");

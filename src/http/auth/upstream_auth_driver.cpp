@@ -5,8 +5,6 @@
 #include "base/limits.hpp"
 #include "http/auth/credential_helper_driver.hpp"
 
-#include <boost/asio/post.hpp>
-
 namespace waggle::mirror {
 namespace {
 
@@ -108,8 +106,8 @@ void UpstreamAuth::async_ask_helper(const std::string& helper, const std::string
   waiters.push_back(std::move(done));
   if (waiters.size() > 1) return;
   if (!helpers_) helpers_.emplace(1);
-  asio::post(*helpers_, [weak = weak_from_this(), executor = pool_->executor, key] {
-    asio::post(executor, [weak, key, found = ask_credential_helper(key.first, key.second)] {
+  post_task(*helpers_, [weak = weak_from_this(), executor = pool_->executor, key] {
+    post_task(executor, [weak, key, found = ask_credential_helper(key.first, key.second)] {
       if (const auto self = weak.lock()) answer_all(self->helper_waiters_, key, found);
     });
   });

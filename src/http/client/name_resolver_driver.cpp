@@ -5,8 +5,6 @@
 #include "base/io/name_lookup_driver.hpp"
 #include "http/watchdog_driver.hpp"
 
-#include <boost/asio/post.hpp>
-
 #include <algorithm>
 #include <map>
 #include <optional>
@@ -82,8 +80,8 @@ void NameResolver::async_resolve(const std::string& name, std::uint16_t port, Re
   if (host.is_slow && host.has_answer()) host.answer_waiters();
   if (std::exchange(host.looking, true)) return;
   host.slow.arm(stale_after);
-  boost::asio::post(threads_, [executor = executor_, weak = std::weak_ptr(table_), name] {
-    boost::asio::post(executor, [weak, name, answer = look_up_name(name, 0)]() mutable {
+  post_task(threads_, [executor = executor_, weak = std::weak_ptr(table_), name] {
+    post_task(executor, [weak, name, answer = look_up_name(name, 0)]() mutable {
       if (const auto table = weak.lock())
         table->hosts.at(name).end_lookup(std::move(answer.endpoints));
     });

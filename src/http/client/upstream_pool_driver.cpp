@@ -189,7 +189,7 @@ void UpstreamPool::keep_idle(const Key& key, std::unique_ptr<UpstreamConnection>
 void UpstreamPool::wait_for_sweep() {
   sweeping_ = true;
   sweep_timer_.expires_after(limits::upstream_idle_kept / 2);
-  sweep_timer_.async_wait([weak = weak_from_this()](error_code error) {
+  on_timer(sweep_timer_, [weak = weak_from_this()](error_code error) {
     const auto self = weak.lock();
     if (!self) return;
     self->sweeping_ = false;

@@ -3,6 +3,7 @@
 #include "http/server/http_connection_driver.hpp"
 
 #include "base/assert.hpp"
+#include "base/io/async_driver.hpp"
 #include "base/text.hpp"
 #include "http/callback_gate_driver.hpp"
 #include "http/error.hpp"
@@ -262,7 +263,7 @@ asio::awaitable<LaneReturn> HttpConnection::visit_lane(LaneLoan loan) {
   CallbackGate<LaneReturn> gate(executor);
   shared_->lanes->lend(
       std::move(loan), [executor, done = gate.callback()](LaneReturn back) mutable {
-        asio::post(executor, [done = std::move(done), back = std::move(back)]() mutable {
+        post_task(executor, [done = std::move(done), back = std::move(back)]() mutable {
           done(std::move(back));
         });
       });

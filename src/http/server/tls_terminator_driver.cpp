@@ -2,11 +2,11 @@
 // on, and then waits for the sockets. It lives as long as it waits for one.
 #include "http/server/tls_terminator_driver.hpp"
 
+#include "base/io/async_driver.hpp"
 #include "base/limits.hpp"
 #include "http/watchdog_driver.hpp"
 
 #include <boost/asio/posix/stream_descriptor.hpp>
-#include <boost/asio/post.hpp>
 
 #include <openssl/err.h>
 #include <openssl/ssl.h>
@@ -79,7 +79,7 @@ class TlsRelay : public std::enable_shared_from_this<TlsRelay> {
       if (input_.has_ended && output_.has_ended) return close();
       if (!moved_in && !moved_out) return;
     }
-    asio::post(client_.socket.get_executor(), [self = shared_from_this()] { self->advance(); });
+    post_task(client_.socket.get_executor(), [self = shared_from_this()] { self->advance(); });
   }
 
   bool handshake() {
@@ -209,8 +209,8 @@ Result<Descriptor> TlsTerminator::accept(Descriptor client,
     return last_system_error();
   }
   const asio::any_io_executor executor = threads_.next();
-  asio::post(executor, [executor, context, timeouts = timeouts_, outer = std::move(client),
-                        inner = Descriptor(ends[0])]() mutable {
+  post_task(executor, [executor, context, timeouts = timeouts_, outer = std::move(client),
+                       inner = Descriptor(ends[0])]() mutable {
     std::make_shared<TlsRelay>(executor, timeouts)
         ->start(std::move(outer), std::move(inner), context.get());
   });

@@ -1,6 +1,7 @@
 // Text without a hint is passed on byte for byte.
 #include "mirror/huggingface/hub_document.hpp"
 
+#include "base/files/json_text.hpp"
 #include "mirror/huggingface/hub_route.hpp"
 
 #include <nlohmann/json.hpp>
@@ -12,24 +13,8 @@ namespace {
 
 using HubValue = nlohmann::ordered_json;
 
-constexpr std::ptrdiff_t hub_json_levels_max = 128;
-
-/// Must be known before parsing, because an ordered object copies its members recursively.
-bool is_nested_too_deep(std::string_view text) {
-  std::ptrdiff_t levels = 0;
-  bool is_in_string = false;
-  for (std::size_t at = 0; at < text.size() && levels <= hub_json_levels_max; ++at) {
-    const char c = text[at];
-    if (c == '\\') ++at;
-    if (c == '"') is_in_string = !is_in_string;
-    if (!is_in_string && (c == '[' || c == '{')) ++levels;
-    if (!is_in_string && (c == ']' || c == '}')) --levels;
-  }
-  return levels > hub_json_levels_max;
-}
-
 /// @return how many it has erased
-// NOLINTNEXTLINE(misc-no-recursion): bounded by hub_json_levels_max
+// NOLINTNEXTLINE(misc-no-recursion): bounded by json_depth_max
 std::size_t erase_xet_hashes(HubValue& value) {
   if (!value.is_structured()) return 0;
   std::size_t erased = value.is_object() ? value.erase("xetHash") : 0;
@@ -46,10 +31,9 @@ HubDocument HubDocument::from_blob(std::string_view blob) {
 }
 
 std::optional<HubJson> clean_hub_json(std::string_view text) {
-  if (is_nested_too_deep(text)) return std::nullopt;
-  HubValue value = HubValue::parse(text, nullptr, false);
+  HubValue value = parse_ordered_json(text);
   if (value.is_discarded()) return std::nullopt;
-  HubJson json{erase_xet_hashes(value) > 0 ? value.dump() : std::string(text), {}, {}};
+  HubJson json{erase_xet_hashes(value) > 0 ? dump_json(value) : std::string(text), {}, {}};
   if (!value.is_object()) return json;
   const HubValue sha = value.value("sha", HubValue());
   if (sha.is_string() && is_commit(sha.get<std::string>())) json.commit = sha.get<std::string>();

@@ -1,6 +1,8 @@
 // From a request to its answer.
 #include "mirror/huggingface/hub_handler_driver.hpp"
 
+#include "base/files/json_text.hpp"
+#include "base/io/async_driver.hpp"
 #include "base/limits.hpp"
 #include "mirror/huggingface/hub_document.hpp"
 #include "mirror/huggingface/hub_proxy_driver.hpp"
@@ -283,7 +285,7 @@ asio::awaitable<void> HubHandler::handle(HttpExchange& exchange) {
 
 std::string HubHandler::error_body(unsigned /*status*/, std::string_view message) {
   const nlohmann::json body = {{"error", message}};
-  return body.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+  return dump_json(body);
 }
 
 }  // namespace waggle::mirror

@@ -1,6 +1,7 @@
 // An entry of a tree is {"type", "path", "size", "oid"}, and for an LFS file "lfs": {"oid",
 // "size"}.
 #include "mirror/huggingface/model_listing.hpp"
+#include "base/files/json_text.hpp"
 
 #include <nlohmann/json.hpp>
 
@@ -38,7 +39,7 @@ std::optional<Digest> ModelFile::digest() const {
 }
 
 ModelResult<std::string> parse_model_commit(std::string_view info_json) {
-  std::string commit = listed_text(nlohmann::json::parse(info_json, nullptr, false), "sha");
+  std::string commit = listed_text(parse_json(info_json), "sha");
   if (!is_commit(commit)) return ModelError{"the Hub's answer about the revision names no commit"};
   return {boost::system::in_place_value, std::move(commit)};
 }
@@ -53,7 +54,7 @@ bool ModelListing::selects(const std::string& path) const {
 ModelResult<void> ModelListing::add_page(std::string_view tree_json) {
   if (++page_count_ > model_pages_max)
     return ModelError{"the list of files has more than the limit of 100000 pages"};
-  const auto page = nlohmann::json::parse(tree_json, nullptr, false);
+  const auto page = parse_json(tree_json);
   if (!page.is_array()) return ModelError{"the Hub's answer is not a list of files"};
   for (const nlohmann::json& entry : page) {
     const std::string type = listed_text(entry, "type");

@@ -2,6 +2,7 @@
 #include "mirror/oci/image.hpp"
 
 #include "base/digest.hpp"
+#include "base/files/json_text.hpp"
 #include "base/text.hpp"
 #include "http/auth/registry_name.hpp"
 #include "mirror/oci/router.hpp"
@@ -178,7 +179,7 @@ std::string ImageName::to_string() const {
 
 std::optional<ImageDocument> read_image_document(std::string_view json,
                                                  std::string_view architecture) {
-  const auto document = Json::parse(json.begin(), json.end(), nullptr, false);
+  const auto document = parse_json(json);
   if (!document.is_object()) return std::nullopt;
   ImageDocument out;
   read_index_entries(json_array(document, "manifests"), architecture, out);

@@ -1,6 +1,7 @@
 // nlohmann_json reads and writes the documents; parse errors stay values.
 #include "mirror/oci/oci.hpp"
 
+#include "base/files/json_text.hpp"
 #include "base/limits.hpp"
 #include "base/text.hpp"
 
@@ -40,7 +41,7 @@ std::string oci_error_json(std::string_view code, std::string_view message,
   json error = {{"code", code}, {"message", message}};
   if (!detail.empty()) error["detail"] = detail;
   const json document = {{"errors", json::array({std::move(error)})}};
-  return document.dump(-1, ' ', false, json::error_handler_t::replace);
+  return dump_json(document);
 }
 
 OciError oci_error_of(boost::system::error_code error, OciSubject subject) {
@@ -85,7 +86,7 @@ std::string link_through_mirror(std::string_view link, std::string_view registry
 
 std::string manifest_media_type(ByteView manifest) {
   const auto text = as_text(manifest);
-  const auto document = json::parse(text.begin(), text.end(), nullptr, false);
+  const auto document = parse_json(text);
   if (!document.is_object()) return "application/octet-stream";
   if (const auto type = document.find("mediaType"); type != document.end() && type->is_string()) {
     const auto& name = type->get_ref<const std::string&>();

@@ -4,7 +4,7 @@
 #include "base/limits.hpp"
 #include "http/url.hpp"
 
-#include <boost/url.hpp>
+#include <boost/url/parse.hpp>
 
 #include <algorithm>
 

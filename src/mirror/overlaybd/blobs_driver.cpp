@@ -1,6 +1,7 @@
 // From a /blobs/ request to an answer.
 #include "mirror/overlaybd/blobs_driver.hpp"
 
+#include "base/files/json_text.hpp"
 #include "base/limits.hpp"
 #include "content/segments/shared_objects_driver.hpp"
 #include "mirror/overlaybd/blob_url.hpp"
@@ -37,7 +38,7 @@ BlobsError blobs_error_of(boost::system::error_code error) {
 std::string error_body(std::string_view code, std::string_view message, std::string_view hint) {
   const nlohmann::ordered_json body = {
       {"error", {{"code", code}, {"message", message}, {"hint", hint}}}};
-  return body.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace) + "\n";
+  return dump_json(body) + "\n";
 }
 
 class OverlaybdAnswer final : private BlobAnswer {

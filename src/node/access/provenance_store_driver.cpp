@@ -1,14 +1,12 @@
 // Workers write the journal. A record that a crash loses costs one more download.
 #include "node/access/provenance_store_driver.hpp"
 
+#include "base/io/async_driver.hpp"
 #include "base/io/read_file_driver.hpp"
 #include "node/access/provenance_format.hpp"
 #include "node/core_loop_driver.hpp"
 #include "node/system/append_file_driver.hpp"
 #include "node/system/log_driver.hpp"
-
-#include <boost/asio/post.hpp>
-#include <boost/asio/strand.hpp>
 
 #include <atomic>
 #include <utility>
@@ -31,23 +29,23 @@ struct HubMark {
 class ProvenanceStore::Journal : public std::enable_shared_from_this<Journal> {
  public:
   Journal(const boost::asio::any_io_executor& workers, std::string path, std::size_t size)
-      : strand_(workers), file_(std::move(path), 0600, size) {}
+      : strand_(strand_of(workers)), file_(std::move(path), 0600, size) {}
 
   void append(Bytes record, bool must_sync) {
     ++queued_;
-    boost::asio::post(strand_, [self = shared_from_this(), record = std::move(record), must_sync] {
+    post_task(strand_, [self = shared_from_this(), record = std::move(record), must_sync] {
       self->write(as_text(record), must_sync);
     });
   }
   void replace(std::string text) {
     is_incomplete_ = false;
-    boost::asio::post(strand_, [self = shared_from_this(), text = std::move(text)] {
+    post_task(strand_, [self = shared_from_this(), text = std::move(text)] {
       if (self->report(self->file_.replace(text))) self->is_failing_ = false;
     });
   }
   /// Looks whether another program has deleted or cut the file.
   void check() {
-    boost::asio::post(strand_, [self = shared_from_this()] {
+    post_task(strand_, [self = shared_from_this()] {
       struct stat file {};
       if (::stat(self->file_.path().c_str(), &file) != 0) file.st_size = 0;
       if (std::cmp_not_equal(file.st_size, self->file_.size())) self->is_incomplete_ = true;
@@ -78,7 +76,7 @@ class ProvenanceStore::Journal : public std::enable_shared_from_this<Journal> {
     return false;
   }
 
-  boost::asio::strand<boost::asio::any_io_executor> strand_;
+  boost::asio::any_io_executor strand_;
   AppendFile file_;
   std::atomic<std::size_t> queued_ = 0;
   std::atomic<bool> is_incomplete_ = false;

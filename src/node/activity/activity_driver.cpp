@@ -2,7 +2,6 @@
 #include "node/activity/activity_driver.hpp"
 
 #include "base/io/async_driver.hpp"
-#include "content/small_blobs_driver.hpp"
 #include "http/server/http_server_driver.hpp"
 #include "node/core_loop_driver.hpp"
 #include "node/system/log_driver.hpp"
@@ -10,8 +9,6 @@
 #include "ops/api_response_driver.hpp"
 #include "ops/http_api.hpp"
 #include "ops/metrics.hpp"
-
-#include <boost/asio/post.hpp>
 
 #include <charconv>
 #include <optional>
@@ -101,7 +98,7 @@ void ActivityDriver::listen_for_problems() {
     ops::Event event;
     event.level = line.level == "warning" ? ops::EventLevel::warning : ops::EventLevel::error;
     event.message = line.message.substr(0, problem_bytes_max);
-    asio::post(executor, [this, weak, event = std::move(event)] {
+    post_task(executor, [this, weak, event = std::move(event)] {
       if (weak.expired()) return;
       --*queued_problems_;
       activity_.publish(event);
@@ -121,12 +118,12 @@ void ActivityDriver::schedule_tick() {
   // The intervals stay equal, but ticks that a stall has missed are not made up for.
   const auto next = tick_timer_.expiry() + activity_tick;
   tick_timer_.expires_at(next > now ? next : now + activity_tick);
-  tick_timer_.async_wait(
-      [this, weak = std::weak_ptr(queued_problems_)](const boost::system::error_code& error) {
-        if (error || weak.expired() || is_stopped_) return;
-        tick();
-        schedule_tick();
-      });
+  on_timer(tick_timer_,
+           [this, weak = std::weak_ptr(queued_problems_)](const boost::system::error_code& error) {
+             if (error || weak.expired() || is_stopped_) return;
+             tick();
+             schedule_tick();
+           });
 }
 
 void ActivityDriver::tick() {
@@ -201,7 +198,7 @@ asio::awaitable<void> ActivityDriver::stream_events(mirror::HttpExchange* exchan
     }
     const auto written = co_await exchange->write(as_bytes(text));
     if (!written) co_return exchange->cut();
-    if (!is_stopped_) co_await mirror::sleep_for(event_batch_time);
+    if (!is_stopped_) co_await sleep_for(event_batch_time);
   }
 }
 

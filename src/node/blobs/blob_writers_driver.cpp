@@ -1,12 +1,11 @@
 // A blob is held from before its commit, so that no eviction can come between.
 #include "node/blobs/blob_writers_driver.hpp"
 
+#include "base/io/async_driver.hpp"
 #include "cache/io/new_blob_driver.hpp"
 #include "http/error.hpp"
 #include "node/blobs/payload_driver.hpp"
 #include "node/core_loop_driver.hpp"
-
-#include <boost/asio/post.hpp>
 
 #include <utility>
 
@@ -22,7 +21,7 @@ class CacheWriters::Writer final : public content::BlobWriter {
     owner_.uncommitted_bytes_ -= uncommitted_bytes_;
     if (is_held_) owner_.core_.inventory().release_hold(owner_.core_.now(), written_.digest, hold_);
     // Deleting a large file takes time.
-    boost::asio::post(owner_.payload_.workers(), [file = std::move(file_)] {});
+    post_task(owner_.payload_.workers(), [file = std::move(file_)] {});
   }
   Writer(const Writer&) = delete;
   Writer& operator=(const Writer&) = delete;
@@ -37,7 +36,7 @@ class CacheWriters::Writer final : public content::BlobWriter {
                 file = file_, has_room, block = std::move(block),
                 done = std::move(done)]() mutable {
       const bool is_written = has_room && file->append(store, *block);
-      boost::asio::post(executor, [this, alive, is_written, done = std::move(done)] {
+      post_task(executor, [this, alive, is_written, done = std::move(done)] {
         if (!*alive) return;
         if (!is_written) return done(mirror::MirrorError::not_stored);
         written_ = {file_->blob->hash().finish(), file_->blob->hash().length()};
@@ -45,7 +44,7 @@ class CacheWriters::Writer final : public content::BlobWriter {
         done({});
       });
     };
-    boost::asio::post(owner_.payload_.workers(), std::move(job));
+    post_task(owner_.payload_.workers(), std::move(job));
   }
 
   [[nodiscard]] int descriptor() const override { return descriptor_; }

@@ -9,7 +9,6 @@
 #include "transfer/verify/proof.hpp"
 
 #include <boost/asio/post.hpp>
-#include <boost/asio/redirect_error.hpp>
 #include <boost/asio/steady_timer.hpp>
 #include <boost/asio/use_awaitable.hpp>
 
@@ -184,9 +183,8 @@ void FetchDriver::stop() {
 
 asio::awaitable<bool> FetchDriver::wait(std::shared_ptr<Fetch> fetch, std::function<bool()> ready) {
   while (!fetch->canceled && !fetch->store_failed && !ready()) {
-    boost::system::error_code woken;
     fetch->wake.expires_at(asio::steady_timer::time_point::max());
-    co_await fetch->wake.async_wait(asio::redirect_error(asio::use_awaitable, woken));
+    co_await fetch->wake.async_wait(no_throw);
   }
   co_return !fetch->canceled && !fetch->store_failed;
 }
@@ -360,9 +358,8 @@ asio::awaitable<std::optional<FetchEnd>> FetchDriver::open_body(std::shared_ptr<
 
 asio::awaitable<void> FetchDriver::wait_until(std::shared_ptr<Fetch> fetch, TimePoint due) {
   while (!fetch->canceled && steady_now() < due) {
-    boost::system::error_code woken;
     fetch->wake.expires_at(SteadyClock::time_point(due.time_since_epoch()));
-    co_await fetch->wake.async_wait(asio::redirect_error(asio::use_awaitable, woken));
+    co_await fetch->wake.async_wait(no_throw);
   }
 }
 
@@ -401,11 +398,10 @@ asio::awaitable<std::optional<FetchEnd>> FetchDriver::resume(std::shared_ptr<Fet
     co_return end_of_error(*fetch, why);
   }
   fetch->request.reset();
-  boost::system::error_code woken;
   asio::steady_timer delay(strand_);
   delay.expires_after(from_seconds(to_seconds(resume_delay) * (0.5 + prng_.unit()) *
                                    static_cast<double>(1U << fetch->vain_resumes)));
-  co_await delay.async_wait(asio::redirect_error(asio::use_awaitable, woken));
+  co_await delay.async_wait(no_throw);
   if (fetch->canceled) co_return FetchEnd{FetchEnd::Kind::canceled, {}};
   const mirror::ByteRange asked{next, fetch->stop - 1};
   const auto head = co_await ask(fetch, asked);
@@ -486,9 +482,8 @@ asio::awaitable<std::optional<FetchEnd>> FetchDriver::fill_chunk(std::shared_ptr
 // Not faster than it can be passed on: TCP's window slows upstream.
 asio::awaitable<void> FetchDriver::wait_for_relay(std::shared_ptr<Fetch> fetch) {
   while (!fetch->canceled && !fetch->store_failed && waits_for_relay(*fetch)) {
-    boost::system::error_code woken;
     fetch->wake.expires_after(relay_look);
-    co_await fetch->wake.async_wait(asio::redirect_error(asio::use_awaitable, woken));
+    co_await fetch->wake.async_wait(no_throw);
   }
   fetch->relay_turn.reset();
 }

@@ -1,9 +1,8 @@
 // Opening, discarding and sweeping complete blobs.
 #include "node/blobs/local_blobs_driver.hpp"
 
+#include "base/io/async_driver.hpp"
 #include "node/system/log_driver.hpp"
-
-#include <boost/asio/post.hpp>
 
 #include <utility>
 
@@ -103,19 +102,18 @@ void LocalBlobs::sweep(std::function<void()> done) {
     (void)store.restore_layout();  // a failure shows when the next blob is stored
     std::erase_if(blobs,
                   [&store](const Expected& blob) { return store.holds(blob.digest, blob.size); });
-    boost::asio::post(
-        strand, [this, alive, damaged = std::move(blobs), waiters = std::move(waiters)] {
-          if (!*alive) return;
-          // A blob may have been evicted or fetched again since: open() looks once more.
-          const std::size_t count = deps_.inventory.catalog().blob_count();
-          for (const Expected& blob : damaged) (void)open(blob.digest);
-          is_sweeping_ = false;
-          if (deps_.inventory.catalog().blob_count() < count || !sweep_waiters_.empty()) sweep();
-          for (const auto& waiter : waiters) waiter();
-        });
+    post_task(strand, [this, alive, damaged = std::move(blobs), waiters = std::move(waiters)] {
+      if (!*alive) return;
+      // A blob may have been evicted or fetched again since: open() looks once more.
+      const std::size_t count = deps_.inventory.catalog().blob_count();
+      for (const Expected& blob : damaged) (void)open(blob.digest);
+      is_sweeping_ = false;
+      if (deps_.inventory.catalog().blob_count() < count || !sweep_waiters_.empty()) sweep();
+      for (const auto& waiter : waiters) waiter();
+    });
   };
-  boost::asio::post(deps_.payload.workers(), std::move(job));
-  boost::asio::post(deps_.payload.committers(), [&store = deps_.store] { store.limit_sidecars(); });
+  post_task(deps_.payload.workers(), std::move(job));
+  post_task(deps_.payload.committers(), [&store = deps_.store] { store.limit_sidecars(); });
 }
 
 }  // namespace waggle::node

@@ -8,8 +8,6 @@
 #include "transfer/swarm/transient.hpp"
 #include "transfer/verify/link_hashes.hpp"
 
-#include <boost/asio/post.hpp>
-
 #include <algorithm>
 #include <mutex>
 #include <thread>
@@ -151,7 +149,7 @@ PayloadDriver::PayloadDriver(asio::any_io_executor strand, cache::StoreDriver& s
       join_buffers_(std::make_unique<JoinBuffers>()),
       pool_(std::max<std::size_t>(1, threads)),
       committers_(std::max<std::size_t>(1, threads)),
-      lifecycle_(asio::make_strand(pool_)) {}
+      lifecycle_(strand_of(pool_.get_executor())) {}
 
 PayloadDriver::~PayloadDriver() {
   *alive_ = false;
@@ -176,10 +174,10 @@ void PayloadDriver::run_for(SwarmId swarm, Job job, Done done) {
 
 template <typename Executor, typename Job, typename Done>
 void PayloadDriver::run_on(const Executor& executor, Job job, Done done) {
-  asio::post(executor, [strand = strand_, alive = alive_, job = std::move(job),
-                        done = std::move(done)]() mutable {
+  post_task(executor, [strand = strand_, alive = alive_, job = std::move(job),
+                       done = std::move(done)]() mutable {
     auto result = job();
-    asio::post(strand, [alive, done = std::move(done), result = std::move(result)]() mutable {
+    post_task(strand, [alive, done = std::move(done), result = std::move(result)]() mutable {
       if (*alive) done(std::move(result));
     });
   });
@@ -263,7 +261,7 @@ void PayloadDriver::verify_chunk(
   const auto partial = this->partial(command.swarm);
   const auto buffer = buffers_.find({command.swarm, command.chunk, command.source});
   if (!partial || (buffer == buffers_.end() && partial->layout().size() != 0)) {
-    asio::post(strand_, [alive = alive_, done = std::move(done)] {
+    post_task(strand_, [alive = alive_, done = std::move(done)] {
       if (*alive) done(ChunkVerdict::store_failed, {});
     });
     return;
@@ -419,18 +417,18 @@ void PayloadDriver::forget_blob(const Digest& digest) {
 void PayloadDriver::remove_blob(const Digest& digest, bool keeps_sidecar) {
   forget_blob(digest);
   // The next create_blob finds it gone.
-  asio::post(lifecycle_, [&store = store_, digest, keeps_sidecar] {
+  post_task(lifecycle_, [&store = store_, digest, keeps_sidecar] {
     (void)store.remove(digest, keeps_sidecar);
   });
 }
 
 void PayloadDriver::set_aside(const Digest& digest) {
   forget_blob(digest);
-  asio::post(lifecycle_, [&store = store_, digest] { (void)store.set_aside(digest); });
+  post_task(lifecycle_, [&store = store_, digest] { (void)store.set_aside(digest); });
 }
 
 void PayloadDriver::remove_damaged(const Digest& digest, bool only_if_replaced) {
-  asio::post(lifecycle_, [&store = store_, digest, only_if_replaced] {
+  post_task(lifecycle_, [&store = store_, digest, only_if_replaced] {
     (void)store.remove_damaged(digest, only_if_replaced);
   });
 }

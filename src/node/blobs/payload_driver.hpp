@@ -16,7 +16,6 @@
 #include "transfer/verify/proof.hpp"
 
 #include <boost/asio/any_io_executor.hpp>
-#include <boost/asio/strand.hpp>
 #include <boost/asio/thread_pool.hpp>
 
 #include <array>
@@ -186,7 +185,7 @@ class PayloadDriver {
   boost::asio::thread_pool committers_;
   /// Begins and ends of partials in the order they were asked for: a key that is closed and opened
   /// again must not meet itself.
-  boost::asio::strand<boost::asio::thread_pool::executor_type> lifecycle_;
+  boost::asio::any_io_executor lifecycle_;
 };
 
 }  // namespace waggle::node

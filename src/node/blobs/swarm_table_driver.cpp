@@ -1,8 +1,7 @@
 // Readers are woken through the executor, because events arrive while the exchange is being drained
 // and a woken reader may give it new input.
 #include "node/blobs/swarm_table_driver.hpp"
-
-#include <boost/asio/post.hpp>
+#include "base/io/async_driver.hpp"
 
 #include <utility>
 
@@ -19,7 +18,7 @@ SwarmTable::~SwarmTable() { *alive_ = false; }
 
 template <typename Action>
 void SwarmTable::post(ReaderId reader, Action action) {
-  boost::asio::post(executor_, [this, alive = alive_, reader, action = std::move(action)] {
+  post_task(executor_, [this, alive = alive_, reader, action = std::move(action)] {
     if (!*alive) return;
     const auto listener = listeners_.find(reader);
     if (listener != listeners_.end()) action(*listener->second);

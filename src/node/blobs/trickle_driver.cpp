@@ -1,6 +1,7 @@
 // Each request waits, takes a new sample if the last one is used up, and releases one step.
 #include "node/blobs/trickle_driver.hpp"
 
+#include "base/io/async_driver.hpp"
 #include "node/blobs/origin_reader_driver.hpp"
 
 #include <algorithm>
@@ -25,7 +26,7 @@ void Trickle::request(cache::PartialHandle file, std::uint64_t offset, std::uint
   offset_ = offset;
   release_ = std::move(release);
   timer_.expires_after(interval_);
-  timer_.async_wait([this, alive = alive_, end](boost::system::error_code) {
+  on_timer(timer_, [this, alive = alive_, end](boost::system::error_code) {
     if (!*alive) return;
     if (offset_ >= sample_begin_ && offset_ < sample_begin_ + sample_.size()) return release_step();
     fetch_sample(std::min(end, offset_ + sample_bytes));

@@ -5,8 +5,6 @@
 #include "base/io/async_driver.hpp"
 #include "node/system/log_driver.hpp"
 
-#include <boost/asio/post.hpp>
-
 #include <algorithm>
 #include <mutex>
 #include <string>
@@ -97,7 +95,7 @@ void HintsDriver::look_up(const HintQuery& query) {
     NameAnswer answer = look_up_name(query.host, query.port);
     const std::lock_guard lock(mailbox->mutex);
     if (!mailbox->open) return;
-    asio::post(executor, [this, mailbox, name = query.name, answer = std::move(answer)]() mutable {
+    post_task(executor, [this, mailbox, name = query.name, answer = std::move(answer)]() mutable {
       if (mailbox->open) handle_answer(name, std::move(answer));  // the driver's own thread
     });
   };

@@ -2,6 +2,7 @@
 // success from a crash.
 #include "node/objects/drain_control_driver.hpp"
 
+#include "base/io/async_driver.hpp"
 #include "base/user_text.hpp"
 #include "node/core_loop_driver.hpp"
 #include "node/objects/journal_file_driver.hpp"
@@ -99,7 +100,7 @@ void DrainControl::follow(bool is_watched) {
     return;
   }
   timer_.expires_after(drain_follow_interval);
-  timer_.async_wait([this](boost::system::error_code cancelled) {
+  on_timer(timer_, [this](boost::system::error_code cancelled) {
     if (!cancelled) follow(false);
   });
 }

@@ -2,6 +2,7 @@
 #include "node/objects/object_table_driver.hpp"
 
 #include "base/crypto/siphash.hpp"
+#include "base/io/async_driver.hpp"
 #include "config/config.hpp"
 #include "node/blobs/local_blobs_driver.hpp"
 #include "node/blobs/payload_driver.hpp"
@@ -16,7 +17,6 @@
 #include "node/system/state_files_driver.hpp"
 #include "objects/table/table_core.hpp"
 
-#include <boost/asio/post.hpp>
 #include <boost/asio/steady_timer.hpp>
 
 #include <algorithm>
@@ -160,11 +160,10 @@ class ObjectTableDriver::Impl final : public objects::Host,
     return is_new ? objects::Message::format_version : 1;
   }
   void handle_transfer(const NodeId& from, objects::Message message) override {
-    boost::asio::post(timer_.get_executor(),
-                      [weak = weak_from_this(), from, message = std::move(message)]() mutable {
-                        if (const auto self = weak.lock())
-                          self->route_transfer(from, std::move(message));
-                      });
+    post_task(timer_.get_executor(),
+              [weak = weak_from_this(), from, message = std::move(message)]() mutable {
+                if (const auto self = weak.lock()) self->route_transfer(from, std::move(message));
+              });
   }
   [[nodiscard]] bool has(const content::Piece& piece) const override {
     return restorer_.is_stored(piece);
@@ -186,16 +185,15 @@ class ObjectTableDriver::Impl final : public objects::Host,
   }
   void cancel_copy(objects::CopyId id) override { copies_.cancel(id); }
   void write_journal(objects::JournalWrite step) override {
-    boost::asio::post(payload_.committers(),
-                      [weak = weak_from_this(), file = file_, executor = timer_.get_executor(),
-                       step = std::move(step)] {
-                        boost::asio::post(executor, [weak, result = file->write(step)] {
-                          const auto self = weak.lock();
-                          if (!self) return;
-                          self->core_.journal_written(self->loop_.now(), result);
-                          self->flush();
-                        });
-                      });
+    post_task(payload_.committers(), [weak = weak_from_this(), file = file_,
+                                      executor = timer_.get_executor(), step = std::move(step)] {
+      post_task(executor, [weak, result = file->write(step)] {
+        const auto self = weak.lock();
+        if (!self) return;
+        self->core_.journal_written(self->loop_.now(), result);
+        self->flush();
+      });
+    });
   }
 
  private:
@@ -244,7 +242,7 @@ class ObjectTableDriver::Impl final : public objects::Host,
 
   template <typename Action>
   void later(Action action) {
-    boost::asio::post(timer_.get_executor(), [weak = weak_from_this(), action = std::move(action)] {
+    post_task(timer_.get_executor(), [weak = weak_from_this(), action = std::move(action)] {
       if (!weak.expired()) action();
     });
   }
@@ -301,7 +299,7 @@ class ObjectTableDriver::Impl final : public objects::Host,
     if (wake_ <= time) return;
     wake_ = time;
     timer_.expires_after(time - loop_.now());
-    timer_.async_wait([weak = weak_from_this()](boost::system::error_code cancelled) {
+    on_timer(timer_, [weak = weak_from_this()](boost::system::error_code cancelled) {
       const auto self = weak.lock();
       if (cancelled || !self) return;
       self->wake_ = objects::never;

@@ -3,17 +3,9 @@
 
 #include "http/callback_gate_driver.hpp"
 
-#include <boost/asio/co_spawn.hpp>
-#include <boost/asio/use_awaitable.hpp>
-
 #include <chrono>
 
 namespace waggle::node {
-namespace {
-
-boost::asio::awaitable<bool> run_here(std::function<bool()> job) { co_return job(); }
-
-}  // namespace
 
 boost::asio::awaitable<Result<objects::Message>> PeerCalls::call(NodeId to,
                                                                  objects::Message request,
@@ -45,11 +37,6 @@ std::vector<NodeId> PeerCalls::members(std::string_view placement) const {
 void PeerCalls::handle_reply(const NodeId& from, objects::Message message) {
   const auto found = waiting_.find({from, message.id});
   if (found != waiting_.end()) found->second(std::move(message));
-}
-
-boost::asio::awaitable<bool> run_blocking(boost::asio::any_io_executor workers,
-                                          std::function<bool()> job) {
-  return boost::asio::co_spawn(workers, run_here(std::move(job)), boost::asio::use_awaitable);
 }
 
 }  // namespace waggle::node

@@ -58,8 +58,4 @@ class PeerCalls {
       waiting_;
 };
 
-/// Runs a blocking job on `workers`, and returns its result on the caller's executor.
-boost::asio::awaitable<bool> run_blocking(boost::asio::any_io_executor workers,
-                                          std::function<bool()> job);
-
 }  // namespace waggle::node

@@ -9,8 +9,6 @@
 #include "node/core_loop_driver.hpp"
 #include "node/objects/replica_restorer_driver.hpp"
 
-#include <boost/asio/post.hpp>
-
 #include <algorithm>
 #include <chrono>
 #include <utility>
@@ -60,12 +58,12 @@ void ReplicaCopies::cancel(objects::CopyId id) {
 }
 
 void ReplicaCopies::post(objects::CopyId id, Step step) {
-  boost::asio::post(timer_.get_executor(),
-                    [this, alive = std::weak_ptr(alive_), id, step = std::move(step)] {
-                      if (alive.expired()) return;
-                      const auto copy = copies_.find(id);
-                      if (copy != copies_.end()) step(copy->second);
-                    });
+  post_task(timer_.get_executor(),
+            [this, alive = std::weak_ptr(alive_), id, step = std::move(step)] {
+              if (alive.expired()) return;
+              const auto copy = copies_.find(id);
+              if (copy != copies_.end()) step(copy->second);
+            });
 }
 
 void ReplicaCopies::open(objects::CopyId id, Copy& copy) {
@@ -140,7 +138,7 @@ void ReplicaCopies::check_within(Duration delay) {
   const auto wake = std::chrono::steady_clock::now() + delay;
   if (timer_.expiry() <= wake) return;
   timer_.expires_at(wake);
-  timer_.async_wait([this, alive = std::weak_ptr(alive_)](boost::system::error_code cancelled) {
+  on_timer(timer_, [this, alive = std::weak_ptr(alive_)](boost::system::error_code cancelled) {
     if (cancelled || alive.expired()) return;
     timer_.expires_at(boost::asio::steady_timer::time_point::max());
     check();

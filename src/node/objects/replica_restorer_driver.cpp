@@ -5,7 +5,6 @@
 #include "base/io/async_driver.hpp"
 #include "cache/io/damaged_blob_driver.hpp"
 #include "cache/io/new_blob_driver.hpp"
-#include "content/small_blobs_driver.hpp"
 #include "http/callback_gate_driver.hpp"
 #include "node/blobs/local_blobs_driver.hpp"
 #include "node/core_loop_driver.hpp"
@@ -93,8 +92,7 @@ bool ReplicaRestorer::has_material(const Digest& digest) const {
 
 boost::asio::awaitable<bool> ReplicaRestorer::salvage(content::Piece piece,
                                                       std::vector<NodeId> sources) {
-  while (!in_progress_.insert(piece.digest).second)
-    co_await mirror::sleep_for(restore_wait_interval);
+  while (!in_progress_.insert(piece.digest).second) co_await sleep_for(restore_wait_interval);
   const Inventory& inventory = deps_.core.inventory();
   bool is_good = false;
   if (inventory.catalog().find_blob(piece.digest) != nullptr)

@@ -1,10 +1,9 @@
 // After an absence the scrub catches up in small stretches, at a bounded rate.
 #include "node/store/scrub_driver.hpp"
 
+#include "base/io/async_driver.hpp"
 #include "base/io/read_file_driver.hpp"
 #include "node/system/state_files_driver.hpp"
-
-#include <boost/asio/post.hpp>
 
 #include <algorithm>
 #include <array>
@@ -101,14 +100,14 @@ std::vector<VerifyDriver::Blob> ScrubDriver::due_until(std::uint64_t end_ms) con
 
 // If this fails, the next start verifies some blobs again.
 void ScrubDriver::save() {
-  boost::asio::post(payload_.ordered_workers(), [path = path_, time_ms = done_ms_] {
+  post_task(payload_.ordered_workers(), [path = path_, time_ms = done_ms_] {
     (void)write_file_atomically(path, std::to_string(time_ms) + "\n", 0644);
   });
 }
 
 void ScrubDriver::step_after(Duration delay) {
   timer_.expires_after(delay);
-  timer_.async_wait([this](boost::system::error_code cancelled) {
+  on_timer(timer_, [this](boost::system::error_code cancelled) {
     if (!cancelled) step();
   });
 }

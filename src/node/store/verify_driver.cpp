@@ -4,10 +4,7 @@
 #include "base/crypto/sha256.hpp"
 #include "base/io/async_driver.hpp"
 
-#include <boost/asio/co_spawn.hpp>
-#include <boost/asio/post.hpp>
 #include <boost/asio/steady_timer.hpp>
-#include <boost/asio/use_awaitable.hpp>
 
 #include <algorithm>
 #include <utility>
@@ -87,13 +84,11 @@ struct VerifyDriver::State {
     check->digest = digest;
     while (check->verdict == Verdict::unknown) {
       const std::uint64_t from = check->at;
-      co_await asio::co_spawn(
-          self->payload.workers(),
-          [](std::shared_ptr<Check> shared) -> asio::awaitable<void> {
-            read_piece(*shared);
-            co_return;
-          }(check),
-          asio::use_awaitable);
+      auto reading = run_blocking(self->payload.workers(), [check] {
+        read_piece(*check);
+        return true;
+      });
+      co_await std::move(reading);
       if (!self->goes_on(pass)) co_return;
       self->info.checked_bytes += check->at - from;
       if (ns_per_byte == 0) continue;

@@ -2,13 +2,13 @@
 // listener for problems, which gets every warning.
 #include "node/system/log_driver.hpp"
 
+#include "base/files/json_text.hpp"
 #include "base/user_text.hpp"
 
 #include <spdlog/logger.h>
 #include <spdlog/pattern_formatter.h>
 #include <spdlog/sinks/base_sink.h>
 #include <spdlog/sinks/stdout_sinks.h>
-#include <nlohmann/json.hpp>
 
 #include <algorithm>
 #include <memory>
@@ -29,7 +29,7 @@ class PrintableMessage final : public spdlog::custom_flag_formatter {
   void format(const spdlog::details::log_msg& message, const std::tm&,
               spdlog::memory_buf_t& out) override {
     std::string text = printable_text(std_view_of(message.payload));
-    if (as_json_) text = nlohmann::json(text).dump();
+    if (as_json_) text = json_quoted(text);
     out.append(text.data(), text.data() + text.size());
   }
   [[nodiscard]] std::unique_ptr<spdlog::custom_flag_formatter> clone() const override {

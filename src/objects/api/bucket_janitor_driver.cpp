@@ -2,6 +2,7 @@
 // number of uploads, so that they take a constant share of the time.
 #include "objects/api/bucket_janitor_driver.hpp"
 
+#include "base/io/async_driver.hpp"
 #include "objects/api/object_reads_driver.hpp"
 #include "objects/s3/multipart.hpp"
 
@@ -31,7 +32,7 @@ BucketJanitor::BucketJanitor(const boost::asio::any_io_executor& executor,
 
 void BucketJanitor::pass_after(Duration delay) {
   timer_.expires_after(delay);
-  timer_.async_wait([this](boost::system::error_code cancelled) {
+  on_timer(timer_, [this](boost::system::error_code cancelled) {
     if (cancelled) return;
     work_ = 0;
     if (table_.is_synced()) pass();

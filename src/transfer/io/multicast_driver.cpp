@@ -6,7 +6,6 @@
 #include "base/limits.hpp"
 
 #include <boost/asio/error.hpp>
-#include <boost/asio/post.hpp>
 
 #include <algorithm>
 #include <array>
@@ -97,7 +96,7 @@ void MulticastDriver::send_payload(const PayloadHeader& header, PayloadSource so
 void MulticastDriver::write_soon() {
   if (is_writing_ || !socket_) return;
   is_writing_ = true;
-  boost::asio::post(executor_, [this, alive = alive_] {
+  post_task(executor_, [this, alive = alive_] {
     if (*alive) write();
   });
 }
@@ -129,7 +128,7 @@ void MulticastDriver::write() {
 
 void MulticastDriver::write_at(TimePoint due) {
   turn_.expires_after(due - steady_now());
-  turn_.async_wait([this, alive = alive_](const auto& error) {
+  on_timer(turn_, [this, alive = alive_](const auto& error) {
     if (!error && *alive) write();
   });
 }

@@ -5,7 +5,6 @@
 #include "base/limits.hpp"
 
 #include <boost/asio/dispatch.hpp>
-#include <boost/asio/post.hpp>
 #include <boost/asio/steady_timer.hpp>
 
 #include <algorithm>
@@ -71,7 +70,7 @@ void SessionInbox::expect(SessionId session, std::size_t frames) {
   if (hold.blocks > 0 && hold.blocks >= blocks_max) is_due_ = true;
   if (blocks_max <= 1) holds_.erase(session);
   if (is_due_ && !std::exchange(is_awake_, true))
-    boost::asio::post(home_, [self = shared_from_this()] { self->deliver(); });
+    post_task(home_, [self = shared_from_this()] { self->deliver(); });
 }
 
 void SessionInbox::close() {
@@ -89,7 +88,7 @@ void SessionInbox::wake(std::unique_lock<std::mutex> lock) {
 
 void SessionInbox::watch(const boost::asio::any_io_executor& executor, TimePoint until) {
   const auto timer = std::make_shared<boost::asio::steady_timer>(executor, until - steady_now());
-  timer->async_wait([self = shared_from_this(), timer](boost::system::error_code) {
+  on_timer(*timer, [self = shared_from_this(), timer](boost::system::error_code) {
     self->check_delay(timer->get_executor());
   });
 }
@@ -118,7 +117,7 @@ void SessionInbox::deliver() {
   lock.lock();
   // Posted, so that timers and other sockets get their turn between two batches.
   is_awake_ = is_due_;
-  if (is_awake_) boost::asio::post(home_, [self = shared_from_this()] { self->deliver(); });
+  if (is_awake_) post_task(home_, [self = shared_from_this()] { self->deliver(); });
 }
 
 }  // namespace waggle::transfer

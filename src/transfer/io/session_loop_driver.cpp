@@ -1,11 +1,11 @@
 // Calls that cross from the driver's thread to a session's socket.
 #include "transfer/io/session_loop_driver.hpp"
 
+#include "base/io/async_driver.hpp"
 #include "transfer/error.hpp"
 #include "transfer/io/tcp_session_driver.hpp"
 
 #include <boost/asio/dispatch.hpp>
-#include <boost/asio/post.hpp>
 
 #include <utility>
 
@@ -23,8 +23,8 @@ SessionLoop::SessionLoop(boost::asio::any_io_executor home,
 void SessionLoop::open(SessionId id, Descriptor socket, const SessionSecrets& secrets,
                        std::shared_ptr<SendQueue> queue) {
   ++session_count_;
-  boost::asio::post(executor_, [self = shared_from_this(), id, socket = std::move(socket), secrets,
-                                queue = std::move(queue)]() mutable {
+  post_task(executor_, [self = shared_from_this(), id, socket = std::move(socket), secrets,
+                        queue = std::move(queue)]() mutable {
     const auto session = std::make_shared<TcpSession>(id, std::move(socket), secrets,
                                                       std::move(queue), self->resources_);
     self->sessions_.emplace(id, session);
@@ -36,7 +36,7 @@ void SessionLoop::wake(SessionId id) {
   woken_.push_back(id);
   if (woken_.size() > 1) return;
   // Not an owner: the driver's event loop may hold this handler until the loop's thread is gone.
-  boost::asio::post(home_, [weak = weak_from_this()] {
+  post_task(home_, [weak = weak_from_this()] {
     if (const auto self = weak.lock()) self->pass_wake_ups();
   });
 }
@@ -51,13 +51,12 @@ void SessionLoop::pass_wake_ups() {
 }
 
 void SessionLoop::abandon(SessionId id) {
-  boost::asio::post(executor_,
-                    [self = shared_from_this(), id] { self->sessions_.at(id)->abandon(); });
+  post_task(executor_, [self = shared_from_this(), id] { self->sessions_.at(id)->abandon(); });
 }
 
 void SessionLoop::close(SessionId id) {
   --session_count_;
-  boost::asio::post(executor_, [self = shared_from_this(), id] {
+  post_task(executor_, [self = shared_from_this(), id] {
     self->sessions_.at(id)->close();
     self->sessions_.erase(id);
   });

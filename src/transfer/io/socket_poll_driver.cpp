@@ -95,7 +95,7 @@ void SocketPoll::wait_readable() {
   if (const Duration pause = pace_.pause(steady_now()); pause > Duration::zero()) {
     if (readers_.is_open()) paused_readers_.reset(readers_.release());
     pause_.expires_after(pause);
-    pause_.async_wait(look);
+    on_timer(pause_, look);
   } else {
     if (!readers_.is_open()) readers_.assign(paused_readers_.release());
     readers_.async_wait(asio::posix::stream_descriptor::wait_read, look);

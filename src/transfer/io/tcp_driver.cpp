@@ -15,7 +15,6 @@
 #include <boost/asio/buffer.hpp>
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/ip/v6_only.hpp>
-#include <boost/asio/post.hpp>
 #include <boost/asio/read.hpp>
 #include <boost/asio/steady_timer.hpp>
 #include <boost/asio/thread_pool.hpp>
@@ -236,7 +235,7 @@ void arm(const ConnectionPtr& connection, Duration timeout) {
   connection->armed = true;
   connection->timer.expires_after(
       std::chrono::duration_cast<std::chrono::steady_clock::duration>(timeout));
-  connection->timer.async_wait([connection](error_code error) {
+  on_timer(connection->timer, [connection](error_code error) {
     if (error || !connection->armed) return;
     connection->closed_for = TransferError::handshake_timeout;
     connection->close();
@@ -253,8 +252,8 @@ void TcpDriver::Core::make_loops(Threads& threads) {
                                      });
   for (std::size_t i = 0; i < shared_->config.socket_threads; ++i) {
     asio::thread_pool& thread = threads.loops.emplace_back(1);
-    asio::post(thread,
-               [] { static_cast<void>(::pthread_setname_np(::pthread_self(), "sessions")); });
+    post_task(thread,
+              [] { static_cast<void>(::pthread_setname_np(::pthread_self(), "sessions")); });
     loops_.push_back(std::make_shared<SessionLoop>(executor_, thread.get_executor(), shared_));
   }
   if (loops_.empty())
@@ -402,7 +401,7 @@ void TcpDriver::Core::dial(const NodeId& expected, std::vector<Endpoint> endpoin
   if (dial_count_ >= limits::dials_max || endpoints.empty()) {
     const auto reason =
         endpoints.empty() ? TransferError::unreachable : TransferError::too_many_dials;
-    asio::post(executor_, [self = shared_from_this(), expected, reason] {
+    post_task(executor_, [self = shared_from_this(), expected, reason] {
       const auto& failed = self->callbacks_.on_dial_failed;
       if (!self->stopped_ && failed) failed(expected, reason);
     });
@@ -631,7 +630,7 @@ void TcpDriver::Core::deliver(SessionEvent& event) {
 }
 
 void TcpDriver::Core::end_soon(SessionId id, error_code reason) {
-  asio::post(executor_, [self = shared_from_this(), id, reason] { self->ended(id, reason); });
+  post_task(executor_, [self = shared_from_this(), id, reason] { self->ended(id, reason); });
 }
 
 void TcpDriver::Core::ended(SessionId id, error_code reason) {

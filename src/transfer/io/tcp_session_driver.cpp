@@ -6,7 +6,6 @@
 
 #include <boost/asio/error.hpp>
 #include <boost/asio/execution/outstanding_work.hpp>
-#include <boost/asio/post.hpp>
 #include <boost/asio/prefer.hpp>
 
 #include <algorithm>
@@ -106,7 +105,7 @@ void TcpSession::want_read(bool wanted) {
 void TcpSession::read_later(TimePoint due) {
   want_read(false);
   read_more_.expires_at(steady(due));
-  read_more_.async_wait([self = shared_from_this()](boost::system::error_code error) {
+  on_timer(read_more_, [self = shared_from_this()](boost::system::error_code error) {
     if (!error) self->want_read(true);
   });
 }
@@ -114,7 +113,7 @@ void TcpSession::read_later(TimePoint due) {
 void TcpSession::read_when_room() {
   want_read(false);
   shared_.inbox->wait_for_room([executor = loop_->executor, weak = weak_from_this()] {
-    asio::post(executor, [weak] {
+    post_task(executor, [weak] {
       if (const auto self = weak.lock()) self->want_read(true);
     });
   });
@@ -172,7 +171,7 @@ void TcpSession::write() {
       continue;
     }
     if (writes >= writes_per_turn)
-      return asio::post(loop_->executor, [self = shared_from_this()] { self->write(); });
+      return post_task(loop_->executor, [self = shared_from_this()] { self->write(); });
     if (!push(*write_)) return;
     Batch written = std::move(write_->batch);
     const Duration took = steady_now() - write_->begin;
@@ -227,7 +226,7 @@ bool TcpSession::rest() {
   if (!queue_->rest(!sealing_ && !waits_for_turn)) return false;
   if (waits_for_turn && turn_.expiry() != steady(payload_at_)) {
     turn_.expires_at(steady(payload_at_));
-    turn_.async_wait([self = shared_from_this()](boost::system::error_code error) {
+    on_timer(turn_, [self = shared_from_this()](boost::system::error_code error) {
       if (!error) self->wake();
     });
   }
@@ -261,10 +260,10 @@ void TcpSession::seal_ahead() {
   sealing_ = true;
   // The socket's thread must not end before the batch has returned to it.
   auto executor = asio::prefer(loop_->executor, asio::execution::outstanding_work_t::tracked);
-  asio::post(shared_.config.workers, [self = shared_from_this(), executor = std::move(executor),
-                                      batch = std::move(batch)]() mutable {
+  post_task(shared_.config.workers, [self = shared_from_this(), executor = std::move(executor),
+                                     batch = std::move(batch)]() mutable {
     self->seal(batch);
-    asio::post(executor, [self = std::move(self), batch = std::move(batch)]() mutable {
+    post_task(executor, [self = std::move(self), batch = std::move(batch)]() mutable {
       self->sealing_ = false;
       self->sealed_ = std::move(batch);
       self->wake();

@@ -9,4 +9,4 @@ unit_programs += {'control': {'sources': files(
   'doctor/doctor_parts_test.cpp',
   'explain/explanation_test.cpp',
   'jobs/job_parts_test.cpp',
-), 'dependencies': [control_dep]}}
+), 'dependencies': [daemon_dep]}}

@@ -48,7 +48,7 @@ unit_programs += {'gossip': {'sources': files(
 ), 'dependencies': [gossip_core_dep]}}
 unit_programs += {'gossip_driver': {'sources': files(
   'io/udp_driver_test.cpp',
-), 'dependencies': [gossip_dep]}}
+), 'dependencies': [node_dep]}}
 # A program of its own: it counts every allocation.
 unit_programs += {'gossip_lookup': {'sources': files(
   'index/lookup_test.cpp',

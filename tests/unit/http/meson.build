@@ -27,4 +27,4 @@ unit_programs += {'http_driver': {'sources': files(
   'client/upstream_property_test.cpp',
   'server/file_lanes_driver_test.cpp',
   'server/http_server_driver_test.cpp',
-), 'dependencies': [mirror_dep, loopback_dep]}}
+), 'dependencies': [handlers_dep, loopback_dep]}}

@@ -2,4 +2,4 @@ unit_programs += {'k8s': {'sources': files(
   'endpoint_slice_test.cpp',
   'pod_events_test.cpp',
   'pod_identity_test.cpp',
-), 'dependencies': [k8s_dep]}}
+), 'dependencies': [node_dep]}}

@@ -9,7 +9,7 @@ unit_programs += {'mirror': {'sources': files(
   'oci/oci_test.cpp',
   'oci/router_test.cpp',
   'overlaybd/blob_url_test.cpp',
-), 'dependencies': [mirror_core_dep]}}
+), 'dependencies': [handlers_dep]}}
 unit_programs += {'mirror_driver': {'sources': files(
   'access_driver_test.cpp',
   'huggingface/snapshot_directory_driver_test.cpp',
@@ -19,4 +19,4 @@ unit_programs += {'mirror_driver': {'sources': files(
   'oci/tag_resolver_driver_test.cpp',
   'overlaybd/blobs_driver_test.cpp',
   'overlaybd/url_origin_driver_test.cpp',
-), 'dependencies': [mirror_dep, loopback_dep]}}
+), 'dependencies': [handlers_dep, loopback_dep]}}

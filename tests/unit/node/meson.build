@@ -27,7 +27,7 @@ unit_programs += {'node': {'sources': files(
 ), 'dependencies': [node_dep]}}
 test_cluster_lib = static_library('test_cluster', 'test_cluster.cpp', override_options: unit_options,
   dependencies: [daemon_dep, unit_header_deps])
-test_cluster_dep = declare_dependency(link_with: test_cluster_lib, dependencies: control_dep)
+test_cluster_dep = declare_dependency(link_with: test_cluster_lib, dependencies: daemon_dep)
 unit_programs += {'node_driver': {'sources': files(
   'blobs/content_driver_test.cpp',
 ), 'dependencies': [test_cluster_dep]}}

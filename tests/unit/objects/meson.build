@@ -9,4 +9,4 @@ unit_programs += {'s3': {'sources': files(
   's3/documents_test.cpp',
   's3/requests_test.cpp',
   'stores/store_formats_test.cpp',
-), 'dependencies': [objects_dep]}}
+), 'dependencies': [handlers_dep]}}

@@ -1,9 +1,8 @@
 // A buffer's deleter puts it among the spares, if they still exist.
 #include "node/blobs/fetch/chunk_buffers_driver.hpp"
 
+#include "base/io/async_driver.hpp"
 #include "http/callback_gate_driver.hpp"
-
-#include <boost/asio/post.hpp>
 
 #include <algorithm>
 #include <bit>
@@ -53,7 +52,7 @@ ChunkBuffers::ChunkBuffers(asio::any_io_executor home, asio::any_io_executor wor
       workers_(std::move(workers)),
       spares_(std::make_shared<Spares>()),
       idle_(home_, [this] {
-        asio::post(workers_, [freed = std::exchange(spares_, std::make_shared<Spares>())] {});
+        post_task(workers_, [freed = std::exchange(spares_, std::make_shared<Spares>())] {});
       }) {}
 
 std::size_t ChunkBuffers::spare_bytes() const { return spares_->bytes(); }
@@ -63,8 +62,8 @@ asio::awaitable<std::shared_ptr<Bytes>> ChunkBuffers::take(std::size_t size) {
   Bytes buffer = spares_->take(size);
   if (buffer.empty()) {
     mirror::CallbackGate<Bytes> made(home_);
-    asio::post(workers_, [home = home_, size, done = made.callback()]() mutable {
-      asio::post(home, [done = std::move(done), fresh = Bytes(size)]() mutable {
+    post_task(workers_, [home = home_, size, done = made.callback()]() mutable {
+      post_task(home, [done = std::move(done), fresh = Bytes(size)]() mutable {
         done(std::move(fresh));
       });
     });

@@ -1,4 +1,0 @@
-cli_sources += files(
-  'inspect_driver.cpp',
-  'inspect_text.cpp',
-)
