@@ -26,7 +26,8 @@ bool TaintedDigests::mark(TimePoint now, const Digest& digest, Taint taint,
     }));
   }
   Mark& mark = marks_[key];
-  mark = {now + limits::tainted_for, std::max(mark.taint, taint)};
+  mark.until = now + limits::tainted_for;
+  if (taint == Taint::refuted) mark.refuted_at = origin.substr(0, origin.find(' '));
   return is_new;
 }
 
@@ -38,7 +39,7 @@ bool TaintedDigests::contains(TimePoint now, const Digest& digest, std::string_v
 bool TaintedDigests::is_refuted(TimePoint now, const Digest& digest,
                                 std::string_view origin) const {
   return contains(now, digest, origin) &&
-         marks_.at(taint_key(digest, origin)).taint == Taint::refuted;
+         marks_.at(taint_key(digest, origin)).refuted_at == origin.substr(0, origin.find(' '));
 }
 
 std::vector<Digest> TaintedDigests::list(TimePoint now) const {

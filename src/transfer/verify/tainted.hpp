@@ -8,6 +8,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -39,7 +40,8 @@ class TaintedDigests {
  private:
   struct Mark {
     TimePoint until;
-    Taint taint{};
+    /// The server of the last refuted download. Its wrong bytes say nothing about other servers.
+    std::optional<std::string> refuted_at;
   };
   std::map<std::pair<Digest, std::string>, Mark> marks_;
 };

@@ -177,6 +177,26 @@ TEST_SUITE("transfer/extent_fetcher") {
     CHECK(rig.emitted<CancelFetch>().empty());
   }
 
+  TEST_CASE("a collapse cancels slow requests, but not those whose bytes lie in socket buffers") {
+    for (const std::uint64_t per_second : {limits::MiB, 64 * limits::MiB}) {
+      CAPTURE(per_second);
+      SwarmRig rig;
+      OriginWindow& window = rig.origin.requests.window();
+      const auto open = [&](std::uint32_t first) {
+        const FetchId id = rig.fetch(first, first + 16);
+        window.answered(rig.now, id, {SwarmRig::chunk_bytes, true, SwarmId{1}, limits::GiB});
+        return id;
+      };
+      const FetchId first = open(0);
+      window.received(rig.now += 1s, first, per_second);
+      for (const std::uint32_t chunk : {16U, 32U, 48U}) open(chunk);
+      for (int round = 0; round < 2; ++round) window.received(rig.now += 1s, first, per_second / 4);
+      REQUIRE(window.limit().has_collapsed());
+      rig.origin.extents.advance(rig.now);
+      CHECK(rig.emitted<CancelFetch>().empty() == (per_second > limits::MiB));
+    }
+  }
+
   TEST_CASE("an extent is fetched in parts, at first one at a time") {
     for (const bool is_lazy : {false, true}) {
       CAPTURE(is_lazy);

@@ -38,6 +38,15 @@ TEST_SUITE("transfer/tainted") {
     CHECK(tainted.list(now).size() == 1);
   }
 
+  TEST_CASE("one server's wrong bytes do not put the download from another into recovery") {
+    transfer::TaintedDigests tainted;
+    const TimePoint now{};
+    tainted.mark(now, digest_of(1), Taint::refuted, "https://a:443");
+    CHECK(tainted.contains(now, digest_of(1), "https://b:443"));
+    CHECK_FALSE(tainted.is_refuted(now, digest_of(1), "https://b:443"));
+    CHECK(tainted.is_refuted(now, digest_of(1), "https://a:443 @approved"));
+  }
+
   TEST_CASE("what was refuted stays so, whatever comes after it") {
     transfer::TaintedDigests tainted;
     const TimePoint begin{};
