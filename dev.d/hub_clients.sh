@@ -1,7 +1,7 @@
 #!/bin/bash
 # Hugging Face's own clients for the end-to-end cases, each in a virtual environment below .deps/hub, and a small real
 # model (90 MB) in .deps/hub/model. Does nothing when they are there.
-#   hub_clients.sh [transformers]    with the argument, also that library (without PyTorch)
+#   hub_clients.sh [transformers | pyarrow]    with an argument, also that library (transformers without PyTorch)
 set -euo pipefail
 cd "$(dirname "$0")/.."
 root=$PWD/.deps/hub
@@ -21,6 +21,7 @@ environment 0.36 'huggingface_hub==0.36.*'
 environment 1 'huggingface_hub==1.*'
 environment 2 'huggingface_hub==2.*' safetensors numpy
 if [ "${1:-}" = transformers ]; then environment transformers 'transformers==5.*'; fi
+if [ "${1:-}" = pyarrow ]; then environment pyarrow 'huggingface_hub==2.*' 'pyarrow==21.*'; fi
 
 if [ ! -e "$root/model.ready" ]; then
   HF_HUB_DISABLE_PROGRESS_BARS=1 HF_HOME=$root/home "$root/2/bin/python" - "$root/model" <<'PYTHON'

@@ -184,6 +184,7 @@ class MockHub:
         self.rate = None
         self._repositories, self._cuts, self._flips = {}, {}, {}
         self._throttled_until, self._allowance, self._held_offset = 0, math.inf, math.inf
+        self._held_end = math.inf
         self._changed = threading.Condition()
         self._key = os.urandom(16)
         self._address, self._ports, self._servers = address, {"hub": 0, "cdn": 0, "xet": 0}, []
@@ -235,9 +236,9 @@ class MockHub:
         """Bodies of LFS files stall once `size` more bytes are sent, until release(). See `holding`."""
         self._allowance = size
 
-    def hold_beyond(self, offset):
-        """Bodies of LFS files stall at this offset in the file, until release()."""
-        self._held_offset = offset
+    def hold_beyond(self, offset, end=math.inf):
+        """Bodies of LFS files stall at this offset in the file, until release(). Ranges from `end` on are served."""
+        self._held_offset, self._held_end = offset, end
 
     @property
     def holding(self):
@@ -267,7 +268,7 @@ class MockHub:
             block = range(start, min(start + BLOCK, span.stop))
             with self._changed:
                 if isinstance(file, Lfs):
-                    while self.holding or start >= self._held_offset:
+                    while self.holding or self._held_offset <= start < self._held_end:
                         self._changed.wait()
                     self._allowance -= len(block)
                 cut, flip = (self._take_fault(faults, file, block) for faults in (self._cuts, self._flips))

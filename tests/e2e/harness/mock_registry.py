@@ -29,6 +29,7 @@ class Request:
     body: bytes = b""
     status: int = 0  # of the response
     sent: int = 0  # body bytes written to the socket
+    target: str = ""  # path and query as they arrived
 
     @property
     def agent(self):
@@ -41,6 +42,7 @@ class Response:
     headers: dict = dataclasses.field(default_factory=dict)
     body: bytes = b""
     framing: str = "length"  # or "chunked", or "close": neither sends a Content-Length, also for HEAD
+    before_piece: object = None  # called with the offset in `body` of each piece before it is sent; it may block
 
 
 def error(status, code, **headers):
@@ -102,7 +104,7 @@ class _Handler(http.server.BaseHTTPRequestHandler):
         place = urllib.parse.urlsplit(self.path)
         request = Request(self.command, place.path, urllib.parse.parse_qs(place.query),
                           {name.lower(): value for name, value in self.headers.items()},
-                          self.rfile.read(int(self.headers.get("Content-Length", 0))))
+                          self.rfile.read(int(self.headers.get("Content-Length", 0))), target=self.path)
         registry.requests.append(request)
         response = registry.answer(dataclasses.replace(request, headers=dict(request.headers)))
         if response is None or registry.stopped.is_set():
@@ -124,6 +126,8 @@ class _Handler(http.server.BaseHTTPRequestHandler):
             return
         chunked, step = response.framing == "chunked", 256 * 1024
         for start in range(0, len(response.body), step):
+            if response.before_piece:
+                response.before_piece(start)
             piece = response.body[start:start + step]
             request.sent += len(piece)
             self.wfile.write(b"%x\r\n%s\r\n" % (len(piece), piece) if chunked else piece)

@@ -1,0 +1,1 @@
+"""Helpers for the cases that compare a node with its origin."""
