@@ -26,14 +26,63 @@ asio::awaitable<void> BlobAnswer::send_blob(content::BlobReader& reader, std::ui
 asio::awaitable<void> BlobAnswer::send_file(content::BlobReader& reader, int descriptor,
                                             std::uint64_t size,
                                             const std::optional<ByteRange>& range) {
+  const bool is_whole_body = !exchange_.begun();
+  if (is_whole_body) {
+    note_first_byte();
+    begin(size, range);
+  }
+  for (ByteRange rest = range.value_or(ByteRange{0, size - 1}); rest.first <= rest.last;) {
+    if (must_stall_ && served_.body_bytes > 0 && must_stall_()) co_return co_await stall();
+    const std::uint64_t bytes =
+        must_stall_ ? std::min(rest.size(), limits::extent_bytes) : rest.size();
+    const auto sent = co_await exchange_.write_file(descriptor, rest.first, bytes);
+    if (!sent) co_return cut();
+    served_.body_bytes += bytes;
+    reader.file_bytes_sent(bytes);
+    rest.first += bytes;
+  }
+  if (is_whole_body && exchange_.repeats()) offer_file(reader);
+}
+
+asio::awaitable<void> BlobAnswer::stall() {
+  (void)co_await call<std::size_t>(std::chrono::steady_clock::now() + first_byte_, [](auto) {});
+  cut();
+}
+
+asio::awaitable<void> BlobAnswer::send_ranges(
+    std::uint64_t size, std::vector<ByteRange> ranges,
+    std::function<std::unique_ptr<content::BlobReader>(const RangeSpec&)> open) {
+  const std::string boundary = sha256_of(as_bytes(exchange_.request().request_id)).hex();
+  const std::string closing = "\r\n--" + boundary + "--\r\n";
+  HttpResponseHead head{206, content_headers(), closing.size()};
+  std::string type = "multipart/byteranges; boundary=" + boundary;
+  for (auto& [name, value] : head.headers) {
+    if (name == "Content-Type") value.swap(type);
+  }
+  Bytes buffer;                                               // outlives the readers
+  std::vector<std::unique_ptr<content::BlobReader>> readers;  // all fetch at once
+  std::vector<std::string> openings;
+  for (const ByteRange& range : ranges) {
+    readers.push_back(open({RangeSpec::Kind::closed, range.first, range.last, 0}));
+    openings.push_back("\r\n--" + boundary + "\r\nContent-Type: " + type +
+                       "\r\nContent-Range: " + content_range_text(range, size) + "\r\n\r\n");
+    *head.content_length += openings.back().size() + range.size();
+  }
+  for (const auto& reader : readers) {
+    const auto info = co_await call<content::BlobInfo>(
+        first_byte_deadline(), [&](auto done) { reader->async_open(std::move(done)); });
+    if (!info) co_return co_await fail(info.error());
+    if (info->size != size) co_return co_await fail(MirrorError::rejected);
+  }
   note_first_byte();
-  begin(size, range);
-  const auto body = range.value_or(ByteRange{0, size - 1});
-  const auto sent = co_await exchange_.write_file(descriptor, body.first, body.size());
-  if (!sent) co_return cut();
-  served_.body_bytes = body.size();
-  reader.file_bytes_sent(body.size());
-  if (exchange_.repeats()) offer_file(reader);
+  served_.status = head.status;
+  exchange_.begin(std::move(head));
+  for (std::size_t i = 0; i < ranges.size() && !served_.cut; ++i) {
+    const std::optional<ByteRange> range = ranges[i];
+    const bool is_sent = co_await send(as_bytes(openings[i]));
+    if (is_sent) co_await send_blob(*readers[i], size, range, buffer);
+  }
+  if (!served_.cut) co_await send(as_bytes(closing));
 }
 
 void BlobAnswer::offer_file(const content::BlobReader& reader) {
@@ -64,6 +113,7 @@ asio::awaitable<void> BlobAnswer::send_stream(content::BlobReader& reader, std::
                                               Bytes& buffer) {
   const auto body = range.value_or(ByteRange{0, size - 1});
   for (auto offset = body.first; offset <= body.last;) {
+    if (must_stall_ && served_.body_bytes > 0 && must_stall_()) co_return co_await stall();
     if (reader.is_in_file()) {
       buffer = {};
     } else if (buffer.size() < limits::http_write_bytes) {

@@ -69,6 +69,12 @@ class BlobAnswer {
     exchange_.on_client_gone(gate.canceler());
     if (exchange_.client_gone()) co_return MirrorError::canceled;
     operation(gate.callback());
+    // A client that gave up would meet the same quota.
+    for (const SteadyTime end = deadline + limits::upstream_pause_max; !gate.is_done();
+         deadline += first_byte_) {
+      const bool is_done = co_await gate.is_done_by(deadline);
+      if (is_done || deadline >= end || upstream_error() != MirrorError::rate_limited) break;
+    }
     co_return co_await gate.wait(deadline);
   }
 
@@ -76,6 +82,11 @@ class BlobAnswer {
   /// @pre size > 0; `reader` and `buffer` outlive the coroutine
   boost::asio::awaitable<void> send_blob(content::BlobReader& reader, std::uint64_t size,
                                          const std::optional<ByteRange>& range, Bytes& buffer);
+  /// A multipart/byteranges body. @param open  gives a reader of one range
+  /// @pre `ranges` is not empty @source RFC 9110 section 14.6
+  boost::asio::awaitable<void> send_ranges(
+      std::uint64_t size, std::vector<ByteRange> ranges,
+      std::function<std::unique_ptr<content::BlobReader>(const RangeSpec&)> open);
   void begin(std::uint64_t size, const std::optional<ByteRange>& range);
   boost::asio::awaitable<bool> send(ByteView bytes);
   boost::asio::awaitable<void> respond(unsigned status, HeaderList headers, std::string body);
@@ -88,8 +99,16 @@ class BlobAnswer {
   /// Ends the account and hands it over.
   void report();
 
+  [[nodiscard]] error_code upstream_error() const {
+    return reader_ != nullptr ? reader_->upstream_error() : error_code();
+  }
+
   HttpExchange& exchange_;
   ServedRequest served_;
+  const content::BlobReader* reader_ = nullptr;  ///< while one is open
+  /// If set, it is asked between pieces of the body. After true nothing more is sent, and the
+  /// connection stays open until the client leaves.
+  std::function<bool()> must_stall_;
 
  private:
   boost::asio::awaitable<void> send_file(content::BlobReader& reader, int descriptor,
@@ -103,6 +122,7 @@ class BlobAnswer {
       std::uint64_t offset, MutableByteView buffer);
   boost::asio::awaitable<bool> send_span(content::FileSpan span, std::uint64_t offset);
 
+  boost::asio::awaitable<void> stall();
   void offer_file(const content::BlobReader& reader);
 
   const Duration first_byte_;

@@ -27,6 +27,9 @@ struct ReadPolicy {
   /// The client reads scattered ranges on demand: the range is fetched first, and a short range is
   /// complete before async_open finishes. Subject to `mirror.lazy_reads`.
   bool lazy = false;
+  /// With `lazy`: only the ranges that clients ask for are fetched, until they read on in sequence
+  /// or have asked for much of the blob. `hold_tail` then spares a footer.
+  bool sparse = false;
   /// Only async_open will be called, so nothing is fetched.
   bool size_only = false;
   /// The client can ask the origin itself. With `mirror.on_miss: not_found` a miss then fails with
@@ -34,6 +37,11 @@ struct ReadPolicy {
   bool can_fall_back = false;
   /// The client is containerd, which writes the blob to its own store.
   bool is_containerd = false;
+
+  /// Makes the read lazy and sparse if the client asks for a short range.
+  void follow_range(const std::optional<mirror::RangeSpec>& range, std::uint64_t bytes_max) {
+    lazy = sparse = range && range->is_within(bytes_max);
+  }
 };
 
 struct BlobRef {

@@ -36,6 +36,14 @@ class CallbackGate {
     };
   }
 
+  /// False if there is no result at `deadline`. May be repeated before wait().
+  boost::asio::awaitable<bool> is_done_by(TimePointSteady deadline) {
+    state_->timer.expires_at(deadline);
+    if (!state_->result) co_await state_->timer.async_wait(no_throw);
+    co_return state_->result.has_value();
+  }
+  [[nodiscard]] bool is_done() const { return state_->result.has_value(); }
+
   /// The callback's result, or MirrorError::timeout at `deadline`.
   boost::asio::awaitable<Result<T>> wait(TimePointSteady deadline) {
     const auto state = state_;

@@ -64,6 +64,10 @@ class MirrorCategory final : public boost::system::error_category {
         return "upstream rejected the request or sent an unusable response";
       case MirrorError::changed:
         return "the object was overwritten or deleted while it was read";
+      case MirrorError::rate_limited:
+        return "upstream limits the rate of requests";
+      case MirrorError::signed_manifest:
+        return "a signed schema 1 manifest cannot be cached";
     }
     return "unknown error";
   }
@@ -87,9 +91,10 @@ boost::system::error_code error_of_status(unsigned status) noexcept {
       return MirrorError::not_found;
     case 413:
       return MirrorError::too_large;
+    case 429:
+      return MirrorError::rate_limited;
     case 408:
     case 425:
-    case 429:
       return MirrorError::unavailable;
     default:
       return status >= 500 ? MirrorError::unavailable : MirrorError::rejected;
@@ -110,7 +115,7 @@ bool is_permanent(boost::system::error_code error) noexcept {
   return is_unauthorized(error) || error == MirrorError::refused_host ||
          error == MirrorError::refused_address || error == MirrorError::proxy_failed ||
          error == MirrorError::tls_failed || error == MirrorError::too_many_redirects ||
-         error == MirrorError::rejected;
+         error == MirrorError::rejected || error == MirrorError::signed_manifest;
 }
 
 std::optional<Refusal> refusal_of(boost::system::error_code error, const std::string& refused,

@@ -43,6 +43,8 @@ enum class MirrorError {
   credential_refused,  ///< the registry refused this node's credential; not retried
   rejected,            ///< upstream is up, but its answer is of no use and would be the same again
   changed,             ///< the object was overwritten or deleted while it was read; read it anew
+  rate_limited,        ///< upstream is up and says 429; wait, or tell the client
+  signed_manifest,     ///< schema 1, whose digest is not that of its bytes; pass it through
 };
 
 [[nodiscard]] const boost::system::error_category& mirror_category() noexcept;
@@ -52,7 +54,8 @@ inline boost::system::error_code make_error_code(MirrorError error) noexcept {
 }
 
 /// Non-2xx answers of upstream as an error: 401 and 403 no_credential, 404 and 410 not_found, 413
-/// too_large; 408, 425, 429 and 5xx unavailable; everything else rejected. Success for 2xx.
+/// too_large; 429 rate_limited; 408, 425 and 5xx unavailable; everything else rejected. Success for
+/// 2xx.
 [[nodiscard]] boost::system::error_code error_of_status(unsigned status) noexcept;
 
 /// Upstream wants a credential, or another one.

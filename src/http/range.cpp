@@ -79,21 +79,25 @@ std::string RangeSpec::to_string() const {
   return "bytes=-" + std::to_string(length);
 }
 
-std::optional<RangeSpec> parse_range(std::string_view header) {
+std::vector<RangeSpec> parse_ranges(std::string_view header) {
   auto set = behind_unit(header, '=');
-  if (!set) return std::nullopt;
-  std::optional<RangeSpec> only;
-  while (true) {
+  if (!set) return {};
+  for (std::vector<RangeSpec> specs;;) {
     const auto comma = set->find(',');
     const auto part = trim(set->substr(0, comma));
     if (!part.empty()) {  // RFC 9110 section 5.6.1: empty list elements are ignored
-      if (only) return std::nullopt;
-      only = parse_one(part);
-      if (!only) return std::nullopt;
+      const auto spec = parse_one(part);
+      if (!spec) return {};
+      specs.push_back(*spec);
     }
-    if (comma == std::string_view::npos) return only;
+    if (comma == std::string_view::npos) return specs;
     set->remove_prefix(comma + 1);
   }
+}
+
+std::optional<RangeSpec> parse_range(std::string_view header) {
+  const auto specs = parse_ranges(header);
+  return specs.size() == 1 ? std::optional(specs.front()) : std::nullopt;
 }
 
 std::optional<ByteRange> resolve_range(const RangeSpec& spec, std::uint64_t size) {

@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace waggle::mirror {
 
@@ -31,6 +32,10 @@ struct RangeSpec {
   std::uint64_t length = 0;  ///< suffix only
   bool operator==(const RangeSpec&) const = default;
 
+  /// True if it selects at most `bytes`, whatever the blob's size is.
+  [[nodiscard]] bool is_within(std::uint64_t bytes) const {
+    return kind == Kind::closed ? last - first < bytes : kind == Kind::suffix && length <= bytes;
+  }
   /// The header's value: "bytes=0-99".
   [[nodiscard]] std::string to_string() const;
 };
@@ -40,6 +45,8 @@ struct RangeSpec {
 /// that no blob satisfies: registries refuse it, and whoever asked for a part gets no whole.
 /// @source RFC 9110 sections 14.1 and 14.2
 [[nodiscard]] std::optional<RangeSpec> parse_range(std::string_view header);
+/// The same for any number of ranges; empty if the header is to be ignored.
+[[nodiscard]] std::vector<RangeSpec> parse_ranges(std::string_view header);
 
 /// The bytes `spec` selects of a blob of `size` bytes, clamped to its end; nullopt: not
 /// satisfiable, answer 416.

@@ -42,6 +42,12 @@ std::uint16_t port_of(boost::core::string_view digits) {
   return is_valid ? static_cast<std::uint16_t>(port) : std::uint16_t{0};
 }
 
+std::string with_replaced(std::string text, std::string_view from, std::string_view to) {
+  for (auto at = text.find(from); at != std::string::npos; at = text.find(from, at + to.size()))
+    text.replace(at, from.size(), to);
+  return text;
+}
+
 Result<Url> from_view(const urls::url_view& view) {
   if (!view.has_authority()) return MirrorError::malformed;
   Url url;
@@ -91,21 +97,33 @@ Result<Url> Url::parse(std::string_view text) {
   return from_view(*parsed);
 }
 
-Result<Url> Url::resolve(std::string_view location) const {
-  // Servers send spaces, bars and the like unescaped, and other clients accept them.
+std::string escape_illegal(std::string_view text, std::string_view delimiters) {
   std::string escaped;
-  for (const char c : location) {
-    const bool is_kept =
-        urls::pchars(c) || std::string_view("/?#%[]").find(c) != std::string_view::npos;
+  for (const char c : text) {
+    const bool is_kept = urls::pchars(c) || delimiters.find(c) != std::string_view::npos;
     escaped += is_kept ? std::string(1, c) : encode_component({&c, 1});
   }
+  return escaped;
+}
+
+Result<Url> Url::resolve(std::string_view location) const {
+  // Servers send spaces, bars and the like unescaped, and other clients accept them. Brackets are
+  // legal around an IPv6 address only.
+  const bool has_ipv6 =
+      location.substr(0, location.find('?')).find("//[") != std::string_view::npos;
+  std::string escaped = escape_illegal(location, has_ipv6 ? "/?#%[]" : "/?#%");
+  // Resolving normalizes escapes, but a signature covers their spelling. So they are hidden from
+  // it.
+  escaped = with_replaced(std::move(escaped), "%", "%25");
   const auto reference = urls::parse_uri_reference(escaped);
-  const std::string base_text = to_string();
+  const std::string base_text = with_replaced(to_string(), "%", "%25");
   const auto base = urls::parse_uri(base_text);
   if (!reference || !base) return MirrorError::malformed;
   urls::url target;
   if (!urls::resolve(*base, *reference, target)) return MirrorError::malformed;
-  return from_view(target);
+  auto resolved = from_view(target);
+  if (resolved) resolved->target = with_replaced(std::move(resolved->target), "%25", "%");
+  return resolved;
 }
 
 std::string Url::to_string() const {

@@ -52,4 +52,8 @@ struct Url {
 /// Percent-encodes everything but RFC 3986 unreserved characters.
 [[nodiscard]] std::string encode_component(std::string_view text);
 
+/// Escapes what is neither a character of a path segment nor one of `delimiters`.
+[[nodiscard]] std::string escape_illegal(std::string_view text,
+                                         std::string_view delimiters = "/?#%");
+
 }  // namespace waggle::mirror

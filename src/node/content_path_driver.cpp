@@ -41,9 +41,9 @@ PayloadDriver::BlobOpener containerd_opener(const std::string& root) {
 }
 
 /// An operator who has raised cache.containerd.own_copy wants the second copy.
-std::string sole_copy_store(const Config::Cache& cache) {
-  const bool wants_copy = cache.containerd_own_copy > Config::Cache().containerd_own_copy;
-  return wants_copy ? std::string() : cache.containerd_content_store;
+std::optional<Duration> containerd_keeps_after(const Config::Cache& cache) {
+  if (cache.containerd_own_copy > Config::Cache().containerd_own_copy) return std::nullopt;
+  return std::min<Duration>(cache.containerd_own_copy, std::chrono::minutes(1));
 }
 
 bool shares_plain_urls(const Config::Mirror& mirror) {
@@ -97,7 +97,7 @@ void ContentPath::open(std::shared_ptr<RateLimit> download_limit, mirror::HttpHa
       executor_, config.mirror,
       ContentDeps{core_.distributor(), *payload_, *local_, *fetches_, metrics_, input,
                   [this] { return core_.now(); }, *lookups_, activity(), *gate_,
-                  sole_copy_store(config.cache), config.transfer.early_bytes == "own"});
+                  containerd_keeps_after(config.cache), config.transfer.early_bytes == "own"});
   commands_ = std::make_unique<ContentCommands>(core_, *payload_, *local_, *upstream_, *fetches_,
                                                 *content_, *activity().downloads());
   open_names();

@@ -192,10 +192,11 @@ void Distributor::announce_name(TimePoint now, const gossip::NameRecord& name,
   settle(now);
 }
 
-std::optional<SwarmId> Distributor::open(TimePoint now, const transfer::SwarmKey& key) {
+std::optional<SwarmId> Distributor::open(TimePoint now, const transfer::SwarmKey& key,
+                                         std::optional<std::uint64_t> size_hint) {
   now_ = now;
   const cache::CopyEntry* partial = inventory_.catalog().find_partial(key.digest, key.origin);
-  const auto size_hint = partial == nullptr ? std::nullopt : std::optional(partial->size);
+  if (partial != nullptr) size_hint = partial->size;
   const auto swarm = exchange_.open(now, key, size_hint);
   settle(now);
   return swarm;

@@ -128,7 +128,8 @@ class Distributor final : private transfer::ClusterView, private Inventory::Host
   void send_objects(TimePoint now, const NodeId& to, ByteView payload);
 
   /// Opens the swarm of `key` for a reader; nullopt when too many swarms are open.
-  [[nodiscard]] std::optional<SwarmId> open(TimePoint now, const transfer::SwarmKey& key);
+  [[nodiscard]] std::optional<SwarmId> open(TimePoint now, const transfer::SwarmKey& key,
+                                            std::optional<std::uint64_t> size_hint = std::nullopt);
 
   /// The exchange, for results of its commands and readers' positions. Call settle() after each
   /// input on it, except for those that only count.

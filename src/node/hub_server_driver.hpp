@@ -33,6 +33,7 @@ class HubServer {
   HubServer(const boost::asio::any_io_executor& executor, const Config::HuggingFace& config,
             const Deps& deps);
 
+  [[nodiscard]] mirror::HubHandler& handler() { return handler_; }
   [[nodiscard]] mirror::HttpServer& server() { return server_; }
   /// False if the certificate cannot be used. That is logged, and the server must not listen.
   [[nodiscard]] bool may_listen() const { return may_listen_; }

@@ -288,8 +288,8 @@ std::optional<SwarmId> Exchange::open(TimePoint now, const SwarmKey& key,
 }
 
 void Exchange::add_reader(TimePoint now, SwarmId swarm, ReaderId reader, std::uint64_t offset,
-                          bool lazy) {
-  if (Swarm* found = impl_->find(swarm)) found->add_reader(now, reader, offset, lazy);
+                          bool lazy, std::uint64_t end) {
+  if (Swarm* found = impl_->find(swarm)) found->add_reader(now, reader, offset, lazy, end);
   impl_->settle(now);
 }
 

@@ -174,6 +174,11 @@ struct StartFetch {
   SwarmKey key;
   std::uint64_t offset = 0;
   std::uint64_t length = 0;
+  /// Not 0: later fetches will go on up to this offset, which may lie beyond the blob. The driver
+  /// asks for all of it, and serves them from the same response.
+  std::uint64_t stream_end = 0;
+  /// So many bytes between two such fetches are read and dropped, which saves a request.
+  static constexpr std::uint64_t stream_gap_max = 4 * limits::MiB;
 };
 struct CancelFetch {
   FetchId fetch{};
@@ -294,7 +299,8 @@ struct FetchEnd {
     gave_up,  ///< a failure that this node does not retry; the swarm treats it like a denial
   } kind{};
   std::optional<Duration> retry_after;
-  bool was_sent = true;  ///< false: throttled by a pause that the host had asked for before
+  bool was_sent = true;   ///< false: throttled by a pause that the host had asked for before
+  bool is_quota = false;  ///< throttled by a 429, so the origin is up
 };
 
 struct ExchangeStats {
@@ -337,8 +343,9 @@ class Exchange {
                                             std::optional<std::uint64_t> size_hint = std::nullopt);
   /// @param lazy  it reads a piece at any place and goes (overlaybd): a chunk that nobody near has
   /// is fetched for it under a lease, and its leaving does not close the swarm at once
+  /// @param end  not 0: a *sparse* lazy reader, for which nothing beyond this offset is fetched
   void add_reader(TimePoint now, SwarmId swarm, ReaderId reader, std::uint64_t offset,
-                  bool lazy = false);
+                  bool lazy = false, std::uint64_t end = 0);
   void move_reader(TimePoint now, SwarmId swarm, ReaderId reader, std::uint64_t offset);
   /// The last reader's leaving lets begun requests finish, releases the rest, and closes the swarm
   /// after 30 s (or at once when nothing is under way).
@@ -455,7 +462,7 @@ class Exchange {
                                 std::string_view origin = {}) const;
   /// Nodes that this one asks nothing and answers nothing now, ascending. Nobody else is told.
   [[nodiscard]] std::vector<NodeId> banned(TimePoint now) const;
-  /// True if bytes of the origin have reached this node just now, directly or by relay.
+  /// True if bytes of the origin have reached this node lately, directly or by relay.
   [[nodiscard]] bool is_origin_delivering(TimePoint now, const std::string& origin);
   /// Who keeps the permits of this host, in rank order.
   [[nodiscard]] std::vector<NodeId> host_registrars(const std::string& origin) const;

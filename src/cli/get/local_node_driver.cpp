@@ -128,6 +128,10 @@ ModelResult<DownloadSettings> find_local_node(const Options& options, const GetO
   if (is_on_this_machine(options.api)) {
     const auto reply = call_api(options.api, "GET", "/api/v1/status");
     if (reply && reply->status == 200) status = parse_ordered_json(reply->body);
+    if (!status.is_object())
+      return ModelError{options.api +
+                        " answered, but not with waggled's JSON\n  Check that --api names "
+                        "waggled's socket or ops address."};
     if (!reply && get.endpoint.empty() && options.api != Options().api) {
       return ModelError{fmt::format("cannot reach waggled at {}: {}\n  Is it running?", options.api,
                                     reply.error().message())};

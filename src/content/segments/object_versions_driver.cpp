@@ -216,9 +216,8 @@ asio::awaitable<void> ObjectVersions::ask_server(std::shared_ptr<Flight> flight)
       backoff.next_delay();  // counts as a retry, but needs no delay
       continue;
     }
-    if (resolution.error != MirrorError::unavailable || backoff.is_exhausted() || !head ||
-        head->retry_after)
-      co_return;
+    const bool may_pass = resolution.error == MirrorError::unavailable || resolution.status == 429;
+    if (!may_pass || backoff.is_exhausted() || !head || head->retry_after) co_return;
     co_await sleep_for(backoff.next_delay());
   }
 }

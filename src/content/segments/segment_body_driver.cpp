@@ -28,6 +28,7 @@ SegmentBody::SegmentBody(const boost::asio::any_io_executor& executor, content::
 
 boost::asio::awaitable<Result<BodyPart>> SegmentBody::next() {
   auto deadline = std::chrono::steady_clock::now() + silence_max;
+  bool is_extended = false;
   while (!is_canceled_) {
     slide_window();
     if (rest_.first > rest_.last) co_return BodyPart{};
@@ -45,6 +46,11 @@ boost::asio::awaitable<Result<BodyPart>> SegmentBody::next() {
       note_part(report_, *part);
       co_return *part;
     }
+    const SegmentFetch* fetch = slots_.front().fetch.get();
+    // A second request would not be answered before this node's own.
+    if (fetch != nullptr && fetch->writer && fetch->filled == 0 &&
+        !std::exchange(is_extended, true))
+      deadline += silence_max;
     if (std::chrono::steady_clock::now() >= deadline) {
       break_silence(slots_.front());
     } else {

@@ -81,7 +81,8 @@ struct DoctorFacts {
     std::string problem;  ///< why it is unreachable
     bool gossips = true;  ///< UDP passes in both directions
     bool is_self = false;
-    std::string dial_back_problem;  ///< why it could not connect to this node
+    std::string dial_back_problem;    ///< why it could not connect to this node
+    bool loses_full_packets = false;  ///< it answers only small datagrams
   };
   std::vector<Peer> peers;
   /// A node whose attempt to join this node failed authentication.

@@ -233,6 +233,13 @@ void check_mtu(const DoctorFacts& facts, Findings& out) {
                        " bytes, less than cluster.packet_bytes (" + packet + ")",
                    "set cluster.packet_bytes to " + mtu + " on all nodes, or raise the path MTU"});
   }
+  for (const auto& peer : facts.peers) {
+    if (!peer.loses_full_packets) continue;
+    out.push_back({Level::warn, "mtu",
+                   "small packets reach " + (peer.name.empty() ? peer.address : peer.name) +
+                       ", but those of " + packet + " bytes do not",
+                   "lower the interfaces' MTU and cluster.packet_bytes to what the path carries"});
+  }
   if (out.size() == before)
     out.push_back(
         {Level::ok, "mtu", "every known path carries packets of " + packet + " bytes", ""});

@@ -31,6 +31,7 @@ constexpr Duration probe_connect_timeout = std::chrono::milliseconds(1500);  ///
 constexpr Duration probe_handshake_timeout = std::chrono::milliseconds(1500);
 constexpr Duration probe_udp_timeout = std::chrono::milliseconds(2500);
 constexpr Duration probe_udp_interval = std::chrono::milliseconds(100);
+constexpr unsigned full_packets_max = 10;
 constexpr Duration dial_back_result_kept_for = std::chrono::seconds(1);
 /// Well below limits::half_open_handshakes_max, because they all connect at once.
 constexpr std::size_t dial_backs_requested_max = 16;
@@ -239,7 +240,24 @@ asio::awaitable<void> PeerProbes::probe_udp(Shared examination, std::size_t inde
   ProbedPeer& peer = examination->facts().peers[index];
   peer.gossips = gossips || reply.has_value();
   peer.dial_back_problem = dial_problem(reply.value_or(DialResult::unknown));
+  const bool has_echo = reply.has_value();
   replies_.erase(message.id);
+  if (has_echo) co_await probe_full_packets(std::move(examination), index, node);
+}
+
+// The kernel's path MTU knows nothing of a hop that drops large packets without a word.
+asio::awaitable<void> PeerProbes::probe_full_packets(Shared examination, std::size_t index,
+                                                     NodeId node) {
+  const ProbeMessage echo{ProbeMessage::Type::echo, DialResult::unknown, ++last_request_};
+  Bytes padded = echo.encode();
+  padded.resize(core_.distributor().gossip().app_payload_bytes_max());
+  const std::optional<DialResult>& reply = replies_[echo.id];
+  for (unsigned sent = 0; sent < full_packets_max && !reply; ++sent) {
+    core_.send_app(node, AppKind::doctor, padded);
+    co_await sleep_for(probe_udp_interval);
+  }
+  examination->facts().peers[index].loses_full_packets = !reply;
+  replies_.erase(echo.id);
 }
 
 void PeerProbes::receive(const NodeId& from, ByteView payload) {

@@ -55,6 +55,8 @@ class PeerProbes {
   boost::asio::awaitable<TcpAnswer> try_handshake(std::vector<Endpoint> endpoints);
   boost::asio::awaitable<void> probe_udp(Shared examination, std::size_t index, NodeId node,
                                          ProbeMessage::Type request);
+  boost::asio::awaitable<void> probe_full_packets(Shared examination, std::size_t index,
+                                                  NodeId node);
 
   void receive(const NodeId& from, ByteView payload);
   /// Starts an attempt unless one is running. A result is handed out once.

@@ -99,7 +99,7 @@ asio::awaitable<Result<TokenResponse>> request_token(std::shared_ptr<UpstreamPoo
   if (!reply) co_return reply.error();
   if (reply->status == 401) co_return MirrorError::credential_refused;
   const auto error = error_of_status(reply->status);
-  if (error == MirrorError::unavailable) co_return error;
+  if (error == MirrorError::unavailable || error == MirrorError::rate_limited) co_return error;
   auto response = parse_token_response(reply->body);
   if (error || !response) co_return MirrorError::no_credential;
   co_return response;

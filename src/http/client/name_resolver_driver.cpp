@@ -38,7 +38,8 @@ struct NameResolver::Host {
   }
   void end_lookup(std::vector<Endpoint> found) {
     slow.disarm();
-    looking = is_slow = false;
+    looking = false;
+    is_slow = steady_now() - asked >= stale_after;
     if (!found.empty()) {
       addresses = std::move(found);
       answered = steady_now();
@@ -48,11 +49,11 @@ struct NameResolver::Host {
 
   std::vector<Endpoint> addresses;
   std::optional<Endpoint> preferred;
-  TimePoint answered;
+  TimePoint asked, answered;
   std::vector<std::pair<std::uint16_t, Resolved>> waiters;
   Watchdog slow;
   bool looking = false;
-  bool is_slow = false;  ///< the running lookup has taken longer than stale_after
+  bool is_slow = false;  ///< the running lookup or the last took longer than stale_after
 };
 
 struct NameResolver::Table {
@@ -79,6 +80,7 @@ void NameResolver::async_resolve(const std::string& name, std::uint16_t port, Re
   host.waiters.emplace_back(port, std::move(done));
   if (host.is_slow && host.has_answer()) host.answer_waiters();
   if (std::exchange(host.looking, true)) return;
+  host.asked = steady_now();
   host.slow.arm(stale_after);
   post_task(threads_, [executor = executor_, weak = std::weak_ptr(table_), name] {
     post_task(executor, [weak, name, answer = look_up_name(name, 0)]() mutable {

@@ -43,6 +43,10 @@ class UpstreamChannel {
   /// Reads a short unwanted body, so that its connection can be reused.
   boost::asio::awaitable<void> discard_body();
 
+  /// For the rest of this response; see UpstreamTarget::silence_max.
+  void allow_silence(Duration silence_max) {
+    if (lease_) lease_->allow_silence(silence_max);
+  }
   /// Ends the running operation and all later ones with MirrorError::canceled.
   void cancel();
   /// See UpstreamRequest::unread().

@@ -89,6 +89,13 @@ std::optional<AuthChallenge> UpstreamDriver::last_challenge(const std::string& r
   return services_->auth->registry_challenge(canonical_registry(registry), repository);
 }
 
+std::string UpstreamDriver::limit_text(const std::string& registry,
+                                       const std::string& authorization) const {
+  const auto& texts = services_->pauses->limit_texts;
+  const auto found = texts.find(HostPauses::text_key(canonical_registry(registry), authorization));
+  return found == texts.end() ? std::string() : found->second;
+}
+
 void UpstreamDriver::note_served(const std::string& registry, const std::string& repository) {
   services_->pool->failures.note_success(
       repository_subject(canonical_registry(registry), repository));

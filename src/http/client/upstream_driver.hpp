@@ -43,7 +43,7 @@ struct UpstreamConfig {
   std::map<std::string, RegistryConfig> registries;  ///< by registry name as in `ns`
   std::string docker_config;                         ///< path of a docker config.json; empty: none
   std::vector<std::string> certs_dirs;  ///< where runtimes keep CAs and client certificates
-  Duration connect_timeout = std::chrono::seconds(3);  ///< each of: DNS, TCP, proxy, TLS
+  Duration connect_timeout = std::chrono::seconds(3);  ///< TCP, proxy, TLS each; DNS twice
   Duration idle_timeout = std::chrono::seconds(10);    ///< until the head is complete; then between
                                                        ///< two reads, limits::upstream_body_gap at
                                                        ///< most
@@ -96,6 +96,8 @@ struct UpstreamTarget {
   /// The content never changes, so this range may go straight to where the same request was lately
   /// redirected. The registry then does not check the credential again.
   bool reuses_redirect = false;
+  /// The body of a 429 is read and kept for UpstreamDriver::limit_text().
+  bool keeps_limit_text = false;
 };
 
 /// Head of the final answer, whatever its status (see error_of_status()).
@@ -195,6 +197,10 @@ class UpstreamDriver {
   /// What the registry last asked for when it refused the repository; nullopt when it has not.
   [[nodiscard]] std::optional<AuthChallenge> last_challenge(const std::string& registry,
                                                             const std::string& repository) const;
+
+  /// The body of the registry's last 429 to callers with this Authorization; may be empty.
+  [[nodiscard]] std::string limit_text(const std::string& registry,
+                                       const std::string& authorization) const;
 
   /// A client was served from the repository, so no credential is missing for it.
   void note_served(const std::string& registry, const std::string& repository);

@@ -20,6 +20,9 @@ namespace asio = boost::asio;
 constexpr BackoffPolicy quick_retry_policy{.delay_min = std::chrono::milliseconds(20),
                                            .retries_max = 4};
 
+constexpr Duration quota_known_for = std::chrono::seconds(10);
+constexpr std::uint64_t limit_text_bytes_max = 4 * limits::KiB;
+
 /// The seconds in `RateLimit: "api";r=0;t=55`, which Hugging Face sends instead of Retry-After.
 /// @source draft-ietf-httpapi-ratelimit-headers
 std::string rate_limit_reset(const ResponseHead& head) {
@@ -99,7 +102,9 @@ class RunningRequest {
       if (self->target_.is_raw) co_return self->finish(*head);
       const auto again = co_await self->prepare_next(*head);
       if (!again) co_return again.error();
-      if (*again == NextStep::finish) co_return self->finish(*head);
+      if (*again != NextStep::finish) continue;
+      if (head->status == 429 && self->target_.keeps_limit_text) co_await self->keep_limit_text();
+      co_return self->finish(*head);
     }
   }
 
@@ -108,7 +113,9 @@ class RunningRequest {
                                                         std::size_t batch_bytes) {
     const TimePoint asked = steady_now();
     auto read = co_await self->channel_.read_some(buffer, batch_bytes);
-    const bool may_trickle = self->target_.silence_max > Duration::zero();
+    self->channel_.allow_silence(self->target_.silence_max);
+    const bool is_first = !std::exchange(self->has_read_, true);
+    const bool may_trickle = is_first || self->target_.silence_max > Duration::zero();
     if (read && *read > 0 && !may_trickle && self->rate_.too_slow(steady_now() - asked, *read)) {
       self->channel_.cancel();
       read = MirrorError::timeout;
@@ -239,12 +246,33 @@ class RunningRequest {
     return result;
   }
 
+  /// A 429 that a retry does not help shows a quota, which further retries would only load.
+  bool may_retry_at_once(const ResponseHead& head) {
+    if (head.status == 408) return !quick_retries_.is_exhausted();
+    if (head.status != 429 || retry_after(head)) return false;
+    UpstreamPauses& quotas = services_.pauses->quotas;
+    const bool is_retry = quick_retries_.retry_count() > 0;
+    // A later range is refused because of the requests before it, and has a backoff of its own.
+    const bool is_known = (target_.range && target_.range->first > 0) ||
+                          (!is_retry && quotas.remaining(steady_now(), pause_key()));
+    if (is_known || is_retry) quotas.pause(steady_now(), pause_key(), quota_known_for);
+    return !is_known && !quick_retries_.is_exhausted();
+  }
+
+  /// A storage's text is not kept, because it may quote a signature.
+  asio::awaitable<void> keep_limit_text() {
+    auto text = co_await channel_.read_all(limit_text_bytes_max);
+    if (!text || text->empty() || !at_registry_) co_return;
+    auto& texts = services_.pauses->limit_texts;
+    if (texts.size() >= limits::upstream_pauses_max) texts.clear();
+    texts[HostPauses::text_key(route_.registry, target_.authorization)] = *std::move(text);
+  }
+
   /// Unless the response is final, makes the next request ready to be sent.
   asio::awaitable<Result<NextStep>> prepare_next(ResponseHead head) {
     const std::string location = head.header("Location");
     const bool is_refusal = head.status == 401 || head.status == 403;
-    const bool is_retried = (head.status == 408 || (head.status == 429 && !retry_after(head))) &&
-                            !quick_retries_.is_exhausted();
+    const bool is_retried = may_retry_at_once(head);
     if (!is_redirect(head.status) && !is_refusal && !is_retried) co_return NextStep::finish;
     co_await channel_.discard_body();
     if (is_refusal) co_return co_await answer_refusal(std::move(head));
@@ -317,6 +345,11 @@ class RunningRequest {
     head.login_refused = is_refusal && logins_ && logins_->challenged() && at_registry_;
     head.credential_refused = head.login_refused && logins_->node_credential_refused();
     remember_redirect(head);
+    // A whole body cannot be resumed, so its pauses are waited out. So is a pause before a body's
+    // first byte, which is where a resumed request meets the last one's pause again.
+    const Duration patience = std::max(target_.silence_max, route_.rules->config.idle_timeout);
+    if (target_.range && head.status == 200) target_.silence_max = patience;
+    if (head.status < 300) channel_.allow_silence(patience);
     return head;
   }
 
@@ -412,6 +445,7 @@ class RunningRequest {
   bool sends_callers_ = false;           ///< without logins_: the caller's Authorization is sent
   bool logged_in_ = false;
   bool asked_again_ = false;
+  bool has_read_ = false;
   bool at_known_redirect_ = false;  ///< url_ is from the RedirectCache and has not answered yet
   std::string redirect_key_;        ///< empty unless redirects are reused
   std::size_t redirects_ = 0;

@@ -14,13 +14,19 @@ namespace waggle::mirror {
 
 /// The pauses that hosts have asked one driver for.
 struct HostPauses {
-  explicit HostPauses(std::uint64_t seed) : table(seed) {}
+  explicit HostPauses(std::uint64_t seed) : table(seed), quotas(seed) {}
   /// The table's key for a credential that other nodes may use too.
   [[nodiscard]] static std::string shared_name(const std::string& origin,
                                                std::uint64_t credential) {
     return origin + " #" + std::to_string(credential);
   }
+  [[nodiscard]] static Digest text_key(const std::string& registry,
+                                       const std::string& authorization) {
+    return sha256_of(as_bytes(registry + " " + authorization));
+  }
   UpstreamPauses table;
+  UpstreamPauses quotas;                      ///< while one lasts, a 429 is not retried at once
+  std::map<Digest, std::string> limit_texts;  ///< see UpstreamDriver::limit_text()
   UpstreamDriver::PauseListener listener;
 };
 

@@ -29,6 +29,8 @@ class SizedRequest final : public UpstreamRequest {
                      head->content_encoding == "deflate")) {
       co_return MirrorError::rejected;
     }
+    if (!is_url_ && head->content_type.find("+prettyjws") != std::string::npos)
+      co_return MirrorError::signed_manifest;
     const bool is_part = head->status == 206 && head->content_range;
     std::optional<std::uint64_t>& size =
         is_part ? head->content_range->total : head->content_length;

@@ -94,7 +94,7 @@ asio::awaitable<Result<HubAnswer>> HubClient::git_file(HubRoute file, HubCaller 
                                                        HubRecord described, Duration patience) {
   HubQuestion question;
   question.name = git_name(file, described.git_sha1, described.size);
-  question.scope = caller.scope();
+  question.scope = question.quota = caller.scope();
   question.valid_for = token_valid_for;
   question.owner = owner_of(file, caller);
   question.is_for_all_scopes = true;
@@ -135,6 +135,7 @@ std::string HubClient::name_of(const HubRoute& route, const std::string& scope) 
 HubQuestion HubClient::question_about(const HubRoute& route, const HubCaller& caller) const {
   HubQuestion question;
   question.scope = caller.scope();
+  question.quota = caller.quota_of(route.target());
   question.name = name_of(route, question.scope);
   question.valid_for = is_commit(route.revision) ? token_valid_for : settings_.revalidate;
   return question;
@@ -210,7 +211,12 @@ asio::awaitable<Result<HubAnswer>> HubClient::ask(HubRoute route, HubCaller call
   // A slow Hub is still right, so it gets most of a client's 10 s, unless it has just failed.
   const Duration hub_time = std::chrono::seconds(lookups_.is_hub_failing() ? 1 : 6);
   if (last_known(route, caller)) patience = std::min(patience, hub_time);
-  auto answer = co_await lookups_.ask(std::move(question), patience);
+  auto answer = co_await lookups_.ask(question, patience);
+  // A pause may stem from another request, so the Hub itself has to refuse before a branch is
+  // stale.
+  if (answer && answer->record.status == 429 && !is_commit(route.revision) &&
+      last_known(route, caller))
+    answer = co_await question.fetch();
   if (answer && answer->record.status != 429) {
     keep_implied(route, caller, *answer);
     co_return answer;

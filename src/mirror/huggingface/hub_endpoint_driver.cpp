@@ -28,6 +28,7 @@ class FileDescription {
  public:
   void add(const UpstreamHead& head) {
     record_.status = head.status;
+    record_.message = head.header("X-Error-Message");
     const auto code = head.header("X-Error-Code");
     record_.set_error_code(
         code.empty() ? implied_hub_error_code(head.status, head.header("X-Error-Message")) : code);
@@ -90,14 +91,16 @@ asio::awaitable<Result<HubResponse>> HubEndpoint::ask(std::string method, std::s
   for (std::size_t redirects = 0; redirects <= limits::upstream_redirects_max; ++redirects) {
     UpstreamTarget raw;
     raw.url = url->to_string();
-    raw.is_raw = true;
+    raw.is_raw = raw.ignores_pauses = true;
+    // Later callers join a running lookup, so a dead connection must not hold it for long.
+    if (target.starts_with("/api/")) raw.silence_max = std::chrono::minutes(1);
     if (url->origin == hub) raw.authorization = caller.authorization;
     auto request = upstream_.request(method, std::move(raw));
     auto head = co_await request->start();
     count_(head);
     if (!head) co_return head.error();
     if (head->status == 408 || head->status >= 500) co_return MirrorError::unavailable;
-    if (head->status == 429) pause(caller.scope(), head->retry_after);
+    if (head->status == 429) pause(caller.quota_of(target), head->retry_after);
     file.add(*head);
     if (!is_redirect(head->status) || (method == "HEAD" && file.is_complete()))
       co_return HubResponse{file.record(), *std::move(head), std::move(request)};

@@ -14,6 +14,9 @@
 
 namespace waggle::mirror {
 
+/// Clients do not time API calls out, and a large listing or commit takes long.
+inline constexpr Duration hub_api_silence_max = std::chrono::minutes(5);
+
 /// Who asks the Hub.
 struct HubCaller {
   std::string authorization;  ///< the header's value; empty: nobody
@@ -22,6 +25,10 @@ struct HubCaller {
 
   /// A hash that stands for the token in names. Callers of one scope share the Hub's answers.
   [[nodiscard]] std::string scope() const;
+  /// The scope of pauses for a request. The Hub limits API calls apart from downloads.
+  [[nodiscard]] std::string quota_of(std::string_view target) const {
+    return target.starts_with("/api/") ? scope() + " api" : scope();
+  }
 };
 
 /// A response with what the redirects before it said.

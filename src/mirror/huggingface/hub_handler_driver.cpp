@@ -23,18 +23,19 @@ constexpr Duration hub_head_patience = std::chrono::seconds(9);
 /// It neither times API calls out nor repeats them. A download that stalls it resumes by itself,
 /// whereas version 0.36 fails for good if the connection is closed.
 constexpr Duration hub_patience = std::chrono::seconds(70);
-/// A closed range up to this size is fetched before the rest of its file.
+/// A range up to this size is fetched before the rest of its file.
 constexpr std::uint64_t lazy_range_bytes_max = 16 * limits::MiB;
-/// The end of a larger file would be proven too late for a client that reads only the end.
-constexpr std::uint64_t quick_proof_bytes_max = 128 * limits::MiB;
+/// The cache makes room for all of a file, so a scan of larger files' footers would empty it.
+constexpr std::uint64_t kept_footer_file_bytes_max = 128 * limits::MiB;
 
 class HubExchange final : private BlobAnswer {
  public:
   HubExchange(content::BlobStore& store, HubClient& hub, const HubHandlerConfig& config,
-              HttpExchange& exchange)
+              const std::shared_ptr<HubHandler::Restart>& restart, HttpExchange& exchange)
       : BlobAnswer(exchange, hub_patience, config.on_served),
         store_(store),
         hub_(hub),
+        restart_(restart),
         route_(parse_hub_route(exchange.request().method, exchange.request().target)),
         caller_{std::string(exchange.request().header("Authorization")), true} {
     if (!caller_.authorization.empty()) return;
@@ -136,6 +137,14 @@ class HubExchange final : private BlobAnswer {
 
   asio::awaitable<void> send_lfs_file(std::optional<RangeSpec> spec,
                                       std::optional<ByteRange> range) {
+    std::shared_ptr<const HubHandler::Restart> counted;
+    if (resumes_only_after_timeout(exchange_.request().header("User-Agent"))) {
+      if (restart_->stall_from) co_return co_await send_back_later();
+      counted = restart_;
+      must_stall_ = [this] {
+        return steady_now() >= restart_->stall_from.value_or(TimePoint::max());
+      };
+    }
     Bytes buffer;  // outlives the reader, which may be writing into it until it is destroyed
     for (;;) {
       const auto reader = open_lfs_file(spec, range);
@@ -162,14 +171,21 @@ class HubExchange final : private BlobAnswer {
   std::unique_ptr<content::BlobReader> open_lfs_file(const std::optional<RangeSpec>& spec,
                                                      const std::optional<ByteRange>& range) {
     content::BlobRef blob = hub_.lfs_file(route_, caller_, file_);
-    blob.policy.lazy =
-        range && spec->kind != RangeSpec::Kind::open && range->size() <= lazy_range_bytes_max;
-    const bool reads_footer = blob.policy.lazy && file_.size > quick_proof_bytes_max &&
-                              range->last >= file_.size - limits::held_tail_bytes;
-    const auto known = store_.known(blob.digest);
-    if (reads_footer && !known && !store_.still_serves(blob.digest))
+    blob.policy.follow_range(spec, lazy_range_bytes_max);
+    const bool reads_footer = blob.policy.lazy && file_.size > kept_footer_file_bytes_max &&
+                              range->first >= file_.size - limits::MiB;
+    if (reads_footer && !store_.known(blob.digest) && !store_.still_serves(blob.digest))
       return store_.pass_through(blob.origin, blob.policy.protocol, spec);
     return store_.open(blob, spec);
+  }
+
+  /// The client comes back on a new connection, in the end to the next process.
+  asio::awaitable<void> send_back_later() {
+    co_await sleep_for(std::chrono::seconds(1));
+    HeaderList headers;
+    headers.emplace_back("Location", mirror_url() + exchange_.request().target);
+    headers.emplace_back("Connection", "close");
+    co_await respond(307, std::move(headers), "");
   }
 
   void begin_without_body(unsigned status, std::optional<std::uint64_t> size) {
@@ -206,7 +222,7 @@ class HubExchange final : private BlobAnswer {
     if (!record.error_code.empty()) headers.emplace_back("X-Error-Code", record.error_code);
     if (!record.commit.empty()) headers.emplace_back("X-Repo-Commit", record.commit);
     if (record.status == 429) {
-      const auto left = hub_.endpoint().pause_left(caller_.scope());
+      const auto left = hub_.endpoint().pause_left(caller_.quota_of(route_.target()));
       const std::string seconds = std::to_string(left / std::chrono::seconds(1) + 1);
       headers.emplace_back("Retry-After", seconds);
       headers.emplace_back("RateLimit", "\"api\";r=0;t=" + seconds);
@@ -266,6 +282,7 @@ class HubExchange final : private BlobAnswer {
 
   content::BlobStore& store_;
   HubClient& hub_;
+  const std::shared_ptr<HubHandler::Restart>& restart_;
   HubRoute route_;
   HubCaller caller_;
   HubRecord file_;  ///< once it is described
@@ -279,8 +296,16 @@ HubHandler::HubHandler(content::BlobStore& store, HubClient& hub, HubHandlerConf
 // The server owns the exchange for as long as this coroutine runs.
 // NOLINTNEXTLINE(cppcoreguidelines-avoid-reference-coroutine-parameters)
 asio::awaitable<void> HubHandler::handle(HttpExchange& exchange) {
-  HubExchange answer(store_, hub_, config_, exchange);
+  HubExchange answer(store_, hub_, config_, restart_, exchange);
   co_await answer.run();
+}
+
+asio::awaitable<void> HubHandler::prepare_restart(Duration grace) {
+  constexpr Duration stall_time_max =
+      std::chrono::seconds(13);  // the client's 10 s, and its buffers
+  const TimePoint deadline = restart_->stall_from.emplace(steady_now() + grace) + stall_time_max;
+  while (restart_.use_count() > 1 && steady_now() < deadline)
+    co_await sleep_for(std::chrono::milliseconds(20));
 }
 
 std::string HubHandler::error_body(unsigned /*status*/, std::string_view message) {

@@ -27,6 +27,13 @@ class HubHandler {
 
   boost::asio::awaitable<void> handle(HttpExchange& exchange);
 
+  /// Ends the downloads of clients that fail if their connection is closed, but resume after a
+  /// timeout: those that outlast `grace` stall until the client leaves. New ones are put off.
+  boost::asio::awaitable<void> prepare_restart(Duration grace);
+  struct Restart {
+    std::optional<TimePoint> stall_from;
+  };
+
   /// The Hub's form of an error.
   [[nodiscard]] static std::string error_body(unsigned status, std::string_view message);
 
@@ -34,6 +41,8 @@ class HubHandler {
   content::BlobStore& store_;
   HubClient& hub_;
   HubHandlerConfig config_;
+  std::shared_ptr<Restart> restart_ =
+      std::make_shared<Restart>();  ///< each such download owns it too
 };
 
 }  // namespace waggle::mirror

@@ -29,6 +29,7 @@ struct HubLookups::Flight {
   void turn_away(TimePoint end) {
     HubAnswer throttled;
     throttled.record.status = 429;
+    throttled.record.message = limit_message;
     std::erase_if(waiting, [&](const Waiter& waiter) {
       if (waiter.deadline <= end) waiter.done(throttled);
       return waiter.deadline <= end;
@@ -38,6 +39,7 @@ struct HubLookups::Flight {
   HubQuestion question;
   std::vector<Waiter> waiting;
   std::optional<Result<HubAnswer>> result;  ///< set while its body is being stored
+  std::string limit_message{};              ///< of the last 429
 };
 
 asio::awaitable<Result<HubAnswer>> HubLookups::ask(HubQuestion question, Duration patience) {
@@ -74,7 +76,7 @@ asio::awaitable<void> HubLookups::run(std::shared_ptr<Flight> flight) {
       flight->answer(*answer);
       break;
     }
-    for (Duration left; (left = endpoint_.pause_left(question.scope)) > Duration::zero();) {
+    for (Duration left; (left = endpoint_.pause_left(question.quota)) > Duration::zero();) {
       flight->turn_away(steady_now() + left);
       if (flight->waiting.empty()) break;
       co_await sleep_for(std::min<Duration>(left, std::chrono::milliseconds(100)));
@@ -101,6 +103,10 @@ asio::awaitable<std::optional<Result<HubAnswer>>> HubLookups::attempt(
       co_await sleep_for(std::min<Duration>(known->valid_for, std::chrono::milliseconds(100)));
       co_return std::nullopt;
     }
+    if (record->needs_message()) {
+      auto own = co_await question.fetch();
+      if (own && own->record.status == record->status) co_return own;
+    }
     if (record->is_about_content())
       shared_.keep(question.name, known->value, content::SharedLookups::Reach::node);
     const auto source = known->is_local ? content::Source::local : content::Source::peer;
@@ -113,14 +119,15 @@ asio::awaitable<std::optional<Result<HubAnswer>>> HubLookups::attempt(
     co_await store_small_blob(&store_, question.owner, answer->body);
   }
   share(question, answer);
-  if (is_throttled) co_return std::nullopt;
-  co_return answer;
+  if (!is_throttled) co_return answer;
+  flight->limit_message = answer->record.message;
+  co_return std::nullopt;
 }
 
 asio::awaitable<Result<HubAnswer>> HubLookups::fetch_with_retries(std::shared_ptr<Flight> flight) {
   Backoff backoff({.delay_min = std::chrono::milliseconds(50), .retries_max = 3});
   for (;;) {
-    if (endpoint_.pause_left(flight->question.scope) > Duration::zero()) {
+    if (endpoint_.pause_left(flight->question.quota) > Duration::zero()) {
       HubAnswer paused;
       paused.record.status = 429;
       co_return paused;
@@ -143,7 +150,7 @@ void HubLookups::share(const HubQuestion& question, const Result<HubAnswer>& ans
   const HubRecord& record = answer->record;
   content::SharedAnswer shared{record.to_name(), refusals_valid_for_};
   if (record.status == 429) {
-    shared.valid_for = endpoint_.pause_left(question.scope);
+    shared.valid_for = endpoint_.pause_left(question.quota);
   } else if (record.is_about_content() || shared_.last(question.name)) {
     // A refusal replaces what was kept, so that it also holds while the Hub is down.
     shared_.keep(question.name, shared.value, content::SharedLookups::Reach::cluster);

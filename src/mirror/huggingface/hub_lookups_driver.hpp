@@ -27,6 +27,7 @@ struct HubQuestion {
   std::string name;
   BlobOwner owner;       ///< of the answer's body
   std::string scope;     ///< of the caller whom `fetch` asks as
+  std::string quota;     ///< see HubCaller::quota_of()
   Duration valid_for{};  ///< of an answer about content
   /// The name does not hold the scope, so only a 200 is shared.
   bool is_for_all_scopes = false;

@@ -77,8 +77,9 @@ asio::awaitable<Result<unsigned>> proxy_to_hub(HttpExchange* exchange, HubEndpoi
   auto body = co_await exchange->read_body(hub_request_bytes_max);
   if (!body) co_return body.error();
   UpstreamTarget target;
-  target.url = endpoint->url() + asked.target;
-  target.is_raw = true;
+  target.url = endpoint->url() + escape_illegal(asked.target);
+  target.is_raw = target.ignores_pauses = true;
+  target.silence_max = hub_api_silence_max;
   const bool has_node_token = !options.caller.is_clients && !options.caller.authorization.empty();
   if (!has_node_token || !overrides_method(*body))
     target.authorization = options.caller.authorization;
@@ -92,7 +93,8 @@ asio::awaitable<Result<unsigned>> proxy_to_hub(HttpExchange* exchange, HubEndpoi
   exchange->on_client_gone([request] { request->cancel(); });
   const auto answer = co_await request->start();
   if (!answer) co_return answer.error();
-  if (answer->status == 429) endpoint->pause(options.caller.scope(), answer->retry_after);
+  if (answer->status == 429 && options.is_about_repository)
+    endpoint->pause(options.caller.quota_of(asked.target), answer->retry_after);
   HttpResponseHead head = proxied_head(*answer, *endpoint, options);
 
   std::string text;

@@ -20,6 +20,7 @@ struct HubRecord {
   /// whose ETag is no hash.
   std::optional<Digest> digest;
   std::uint64_t size = 0;  ///< bytes
+  std::string message{};   ///< X-Error-Message; a name has no room for it
   bool operator==(const HubRecord&) const = default;
 
   /// Takes an ETag or X-Linked-Etag: 64 hex digits are a sha256, 40 a git sha1.
@@ -31,6 +32,11 @@ struct HubRecord {
   /// True if it says what a commit holds or lacks, and so nothing about the caller.
   [[nodiscard]] bool is_about_content() const {
     return status == 200 || (status == 404 && error_code == "EntryNotFound");
+  }
+
+  /// True for a refusal whose message says more than its code.
+  [[nodiscard]] bool needs_message() const {
+    return status >= 400 && !error_code.ends_with("NotFound");
   }
 
   [[nodiscard]] content::NamedBlob to_name() const;

@@ -176,7 +176,7 @@ HubRoute parse_hub_route(std::string_view method, std::string_view target) {
     if (is_read) route = parse_hub_file(segments);
   } else if (segments.size() >= 3 && is_repository_type(segments[1])) {
     route.type = segments[1];
-    route.query = canonical_hub_query(query);
+    route.query = canonical_hub_query(escape_illegal(query));
     route = parse_hub_api(std::move(route), is_read, HubSegments(segments).subspan(2));
   }
   return is_certain_repository(route.repository, is_read) ? route : HubRoute{};

@@ -24,6 +24,7 @@ std::string_view implied_hub_error_code(unsigned status, std::string_view messag
 }
 
 std::string hub_refusal_message(const HubRecord& record, const HubRoute& route) {
+  if (!record.message.empty() && record.needs_message()) return record.message;
   const std::string& code = record.error_code;
   const std::string& repository = route.repository;
   if (code == "EntryNotFound") return repository + " has no entry " + route.path;

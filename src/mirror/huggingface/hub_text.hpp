@@ -26,4 +26,10 @@ enum class HubSizeRule : std::uint8_t {
 /// The text of a refusal. Nodes share its status and code, but not the Hub's message.
 [[nodiscard]] std::string hub_refusal_message(const HubRecord& record, const HubRoute& route);
 
+/// huggingface_hub before 1.0 resumes a download that is silent for 10 s, but not one that is
+/// closed.
+[[nodiscard]] inline bool resumes_only_after_timeout(std::string_view user_agent) {
+  return user_agent.find("hf_hub/0.") != std::string_view::npos;
+}
+
 }  // namespace waggle::mirror

@@ -77,7 +77,8 @@ asio::awaitable<std::optional<ImageDocument>> ImageWalk::read_entry(ImageBlob en
   std::optional<ImageDocument> document;
   if (text) {
     document = read_image_document(*text, own_architecture);
-  } else if (root.is_signed || text.error() == MirrorError::unavailable) {
+  } else if (root.is_signed || text.error() == MirrorError::signed_manifest ||
+             text.error() == MirrorError::unavailable) {
     const bool is_root = digest && *digest == root.digest;
     std::string reference = is_root ? image_.reference : entry.digest;
     document = co_await read_signed(std::move(reference));

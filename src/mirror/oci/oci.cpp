@@ -8,6 +8,7 @@
 #include <nlohmann/json.hpp>
 
 #include <algorithm>
+#include <array>
 
 namespace waggle::mirror {
 namespace {
@@ -42,6 +43,24 @@ std::string oci_error_json(std::string_view code, std::string_view message,
   if (!detail.empty()) error["detail"] = detail;
   const json document = {{"errors", json::array({std::move(error)})}};
   return dump_json(document);
+}
+
+std::string oci_error_message(std::string_view body) {
+  const json document = parse_json(body);
+  const auto errors = document.find("errors");
+  if (errors != document.end() && errors->is_array() && !errors->empty()) {
+    const auto message = errors->front().find("message");
+    if (message != errors->front().end() && message->is_string())
+      return message->get<std::string>();
+  }
+  return std::string(body);
+}
+
+bool is_runtime(std::string_view user_agent) {
+  const std::string product = to_lower(user_agent.substr(0, user_agent.find('/')));
+  constexpr std::array runtimes = {"buildah", "buildkit", "containerd", "containers",
+                                   "cri-o",   "docker",   "libpod",     "skopeo"};
+  return std::ranges::find(runtimes, product) != runtimes.end();
 }
 
 OciError oci_error_of(boost::system::error_code error, OciSubject subject) {

@@ -43,4 +43,9 @@ enum class OciSubject : std::uint8_t { blob, manifest, name };
 /// manifest_bytes_max
 [[nodiscard]] std::string manifest_media_type(ByteView manifest);
 
+/// The message of a registry's error body, or all of `body` if it has another form.
+[[nodiscard]] std::string oci_error_message(std::string_view body);
+/// True for the clients that use a node as a mirror, and ask the registry when it fails.
+[[nodiscard]] bool is_runtime(std::string_view user_agent);
+
 }  // namespace waggle::mirror

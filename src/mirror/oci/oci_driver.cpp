@@ -15,6 +15,11 @@ namespace {
 namespace asio = boost::asio;
 using boost::system::error_code;
 
+/// In one request; each may cost a request upstream.
+constexpr std::size_t ranges_max = 8;
+/// Lazy snapshotters read up to this much at once. A longer range is part of a whole download.
+constexpr std::uint64_t lazy_span_bytes_max = 4 * limits::MiB;
+
 OciSubject subject_of(const Route& route) {
   switch (route.kind) {
     case Route::Kind::manifest:
@@ -215,7 +220,9 @@ class Answer final : private BlobAnswer {
   asio::awaitable<void> serve(Digest digest, OciLocation::Kind kind,
                               std::optional<std::uint64_t> size) {
     const bool size_only = exchange_.request().is_head() && kind == OciLocation::Kind::blob;
-    const auto spec = wanted_range(digest);
+    const std::vector<RangeSpec> specs = wanted_ranges(digest, kind);
+    if (specs.size() > ranges_max) co_return co_await refuse_many_ranges();
+    const auto spec = specs.empty() ? std::nullopt : std::optional(specs.front());
     content::BlobRef blob = blob_ref(digest, kind);
     blob.size = size;
     blob.tag = tag_;
@@ -223,20 +230,40 @@ class Answer final : private BlobAnswer {
     blob.policy.size_only = size_only;
     blob.policy.is_containerd = kind == OciLocation::Kind::blob &&
                                 exchange_.request().header("User-Agent").starts_with("containerd/");
-    // A client that begins at the first byte may take what it gets for the whole blob.
-    blob.policy.hold_tail = !spec || (spec->kind != RangeSpec::Kind::suffix && spec->first == 0);
+    const auto open = [&](const std::optional<RangeSpec>& range) {
+      // A client that begins at the first byte may take what it gets for the whole blob.
+      blob.policy.hold_tail =
+          !range || (range->kind != RangeSpec::Kind::suffix && range->first == 0);
+      // containerd's ranges are parts of a whole download.
+      if (kind == OciLocation::Kind::blob && !blob.policy.is_containerd)
+        blob.policy.follow_range(range, lazy_span_bytes_max);
+      return store_.open(blob, range);
+    };
     Bytes buffer;  // outlives the reader, which may be writing into it until it is destroyed
-    const auto reader = store_.open(blob, spec);
+    const auto reader = open(spec);
     reader_ = reader.get();
     const auto info = co_await call<content::BlobInfo>(
         first_byte_deadline(), [&](auto done) { reader->async_open(std::move(done)); });
+    if (info) served_.source = info->source;
     if (!info) {
       co_await fail(info.error());
+    } else if (specs.size() > 1 && info->size > 0) {
+      describe(digest, octet_stream);
+      auto sending = serve_ranges(specs, info->size, open);
+      co_await std::move(sending);
     } else {
-      served_.source = info->source;
       co_await serve_opened(digest, kind, *reader, info->size, spec, buffer);
     }
     reader_ = nullptr;
+  }
+
+  asio::awaitable<void> serve_ranges(const std::vector<RangeSpec>& specs, std::uint64_t size,
+                                     const auto& open) {
+    std::vector<ByteRange> ranges;
+    for (const RangeSpec& spec : specs) {
+      if (const auto range = resolve_range(spec, size)) ranges.push_back(*range);
+    }
+    return ranges.empty() ? refuse_range(size) : send_ranges(size, std::move(ranges), open);
   }
 
   [[nodiscard]] content::BlobRef blob_ref(const Digest& digest, OciLocation::Kind kind) const {
@@ -294,9 +321,13 @@ class Answer final : private BlobAnswer {
       const AccessVerdict refusal{false, answer->status, answer->challenge};
       co_return co_await deny(refusal, "the registry denies access with these credentials");
     }
-    if (const auto error = error_of_status(answer->status)) co_return co_await fail_list(error);
-    served_.source = content::Source::upstream;
+    // Clients tell a missing API from a missing repository by the text of the 404.
+    const bool is_verbatim = answer->status >= 400 && answer->status < 500 && !has_second_reading_;
+    const auto error = error_of_status(answer->status);
+    if (error && (!is_verbatim || is_unauthorized(error))) co_return co_await fail_list(error);
+    if (!error) served_.source = content::Source::upstream;
     HeaderList headers;
+    if (!answer->digest.empty()) headers.emplace_back("Docker-Content-Digest", answer->digest);
     if (!answer->link.empty())
       headers.emplace_back("Link", link_through_mirror(answer->link, named_registry_));
     if (!answer->filters.empty()) headers.emplace_back("OCI-Filters-Applied", answer->filters);
@@ -320,12 +351,14 @@ class Answer final : private BlobAnswer {
   }
 
   /// The Range header, if it is to be heeded.
-  std::optional<RangeSpec> wanted_range(const Digest& digest) const {
+  std::vector<RangeSpec> wanted_ranges(const Digest& digest, OciLocation::Kind kind) const {
     const auto& request = exchange_.request();
-    if (request.is_head()) return std::nullopt;  // RFC 9110 section 14.2: GET only
+    if (request.is_head()) return {};  // RFC 9110 section 14.2: GET only
     const auto condition = request.header("If-Range");
-    if (!condition.empty() && condition != entity_tag(digest)) return std::nullopt;
-    return parse_range(request.header("Range"));
+    if (!condition.empty() && condition != entity_tag(digest)) return {};
+    auto specs = parse_ranges(request.header("Range"));
+    if (specs.size() > 1 && kind == OciLocation::Kind::manifest) return {};
+    return specs;
   }
 
   static std::string entity_tag(const Digest& digest) { return '"' + digest.to_string() + '"'; }
@@ -393,7 +426,14 @@ class Answer final : private BlobAnswer {
 
   asio::awaitable<void> fail(error_code error) override {
     served_.source.reset();
+    if (error == MirrorError::signed_manifest && subject_ == OciSubject::manifest) {
+      return forward({registry_, repository_,
+                      manifest_path(repository_, asked_digest_ ? asked_digest_->to_string() : tag_),
+                      manifest_accept, authorization(), config_.access != nullptr});
+    }
     if (has_second_reading_) return leave_unanswered();
+    if (error == MirrorError::rate_limited || upstream_error() == MirrorError::rate_limited)
+      return pass_on_rate_limit();
     // A refusal says more than the deadline that passed while others were asked.
     if (error == MirrorError::timeout && reader_ != nullptr &&
         (!reader_->refused().empty() || is_unauthorized(reader_->upstream_error()))) {
@@ -413,6 +453,34 @@ class Answer final : private BlobAnswer {
     note_failure(content::Failure::Kind::fallback, fallback_cause(error));
     return respond_typed(answer.status, "application/json", std::move(headers),
                          oci_error_json(answer.code, explain(error)));
+  }
+
+  asio::awaitable<void> refuse_many_ranges() {
+    return respond_typed(
+        400, "application/json", {},
+        OciHandler::error_body(
+            400, "the request has more ranges than the limit of " + std::to_string(ranges_max)));
+  }
+
+  /// A runtime that has the registry as its next source gets there soonest after a 404.
+  asio::awaitable<void> pass_on_rate_limit() {
+    std::string text =
+        config_.upstream != nullptr ? config_.upstream->limit_text(registry_, authorization()) : "";
+    text = text.empty() ? explain(MirrorError::rate_limited) : oci_error_message(text);
+    note_failure(content::Failure::Kind::fallback, registry_ + " answered 429");
+    if (is_runtime(exchange_.request().header("User-Agent"))) {
+      return respond_typed(
+          404, "application/json", {},
+          oci_error_json(oci_error_of(MirrorError::not_found, subject_).code, text));
+    }
+    HeaderList headers;
+    const auto server = config_.upstream != nullptr ? config_.upstream->origin_of(registry_)
+                                                    : MirrorError::not_found;
+    if (const Duration left = server ? config_.upstream->pause_left(*server) : Duration();
+        left > Duration())
+      headers.emplace_back("Retry-After", std::to_string(left / std::chrono::seconds(1) + 1));
+    return respond_typed(429, "application/json", std::move(headers),
+                         oci_error_json("TOOMANYREQUESTS", text));
   }
 
   asio::awaitable<void> refuse_range(std::uint64_t size) {
@@ -440,8 +508,7 @@ class Answer final : private BlobAnswer {
   std::string tag_;  ///< as asked, or of the image that refers to the digest; may be empty
   std::optional<Digest> asked_digest_;
   std::optional<std::uint64_t> size_hint_;
-  std::string named_registry_;                   ///< `ns` as the client wrote it
-  const content::BlobReader* reader_ = nullptr;  ///< while one is open
+  std::string named_registry_;  ///< `ns` as the client wrote it
   Digest digest_;
   std::string media_type_;
 };

@@ -62,6 +62,7 @@ UpstreamTarget OciOrigin::target() const {
   target.registry = location_.registry;
   target.repository = location_.repository;
   target.authorization = location_.authorization;
+  target.keeps_limit_text = true;
   target.node_credentials_first = node_credentials_first_;
   if (location_.kind == OciLocation::Kind::manifest) {
     target.path_and_query = manifest_path(location_.repository, location_.digest.to_string());

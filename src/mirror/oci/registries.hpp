@@ -37,7 +37,7 @@ struct ResolvedTag {
   content::Source source = content::Source::upstream;
 };
 
-/// A request that is passed on to the registry as it is: tags/list and referrers.
+/// A request that is passed on to the registry as it is: tags/list, referrers and signed manifests.
 struct ForwardRequest {
   std::string registry;
   std::string repository;
@@ -54,6 +54,7 @@ struct ForwardResponse {
   std::string body;       ///< at most limits::forward_body_bytes_max
   std::string challenge;  ///< of a 401: WWW-Authenticate
   std::string filters;    ///< OCI-Filters-Applied, of referrers
+  std::string digest{};   ///< Docker-Content-Digest
 };
 
 /// Contract for the async_ functions: the callback runs exactly once, on the node's thread, inside

@@ -18,8 +18,9 @@ asio::awaitable<Result<ForwardResponse>> read_forwarded(std::unique_ptr<Upstream
   const auto head = co_await request->start();
   observe(head);
   if (!head) co_return head.error();
-  ForwardResponse response{head->status, head->content_type,     head->link,
-                           {},           head->www_authenticate, head->filters};
+  ForwardResponse response{
+      head->status,  head->content_type,         head->link, {}, head->www_authenticate,
+      head->filters, head->docker_content_digest};
   const auto error =
       co_await append_body(request.get(), &response.body, limits::forward_body_bytes_max);
   if (error) co_return error;

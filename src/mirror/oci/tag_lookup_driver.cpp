@@ -17,9 +17,8 @@ std::string media_type_of(const UpstreamHead& head) {
 
 Result<ResolvedTag> describe_manifest(const UpstreamHead& head, ByteView manifest) {
   const std::string type = manifest_media_type(manifest);
-  // Neither a sign-in page nor a signed schema 1 manifest, whose digest is not that of its bytes.
-  if (type == "application/octet-stream" || type.ends_with("+prettyjws"))
-    return MirrorError::rejected;
+  if (type == "application/octet-stream") return MirrorError::rejected;  // a sign-in page
+  if (type.ends_with("+prettyjws")) return MirrorError::signed_manifest;
   const auto named = Digest::parse(head.docker_content_digest);
   const bool is_other_algorithm = named && named->algorithm() != DigestAlgorithm::sha256;
   return ResolvedTag{is_other_algorithm ? *named : sha256_of(manifest), manifest.size(), type,
@@ -44,14 +43,17 @@ asio::awaitable<Result<ResolvedTag>> run_tag_lookup(std::unique_ptr<UpstreamRequ
   const auto head = co_await by_head->start();
   observe(head);
   const auto error = error_of(head);
-  if (error && (!head || !refuses_head_method(*head))) co_return error;
+  // Only the answer to a GET has the text of a rate limit.
+  if (error && (!head || (!refuses_head_method(*head) && head->status != 429))) co_return error;
   const auto digest = Digest::parse(head->docker_content_digest);
   if (!error && digest && head->content_length.value_or(0) > 0)
     co_return ResolvedTag{*digest, *head->content_length, media_type_of(*head),
                           content::Source::upstream};
   auto fetched = co_await fetch_and_hash(std::move(by_get), std::move(observe));
-  const bool is_explained =
-      fetched || is_unauthorized(fetched.error()) || fetched.error() == MirrorError::too_large;
+  const bool is_explained = fetched || is_unauthorized(fetched.error()) ||
+                            fetched.error() == MirrorError::too_large ||
+                            fetched.error() == MirrorError::signed_manifest ||
+                            fetched.error() == MirrorError::rate_limited;
   if (!is_explained && !error) co_return MirrorError::rejected;
   co_return fetched;
 }

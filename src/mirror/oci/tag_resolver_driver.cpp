@@ -52,6 +52,7 @@ struct TagResolver::Lookup {
   TimePoint began;
   std::optional<ResolvedTag> known_before;
   std::vector<content::Callback<ResolvedTag>> waiting;
+  bool is_gathering = false;  ///< not sent yet, so further requests may share it
 };
 
 TagResolver::TagResolver(asio::any_io_executor strand, UpstreamDriver& upstream,
@@ -65,14 +66,17 @@ void TagResolver::async_resolve(const TagRequest& request, content::Callback<Res
   const auto last = known(request);
   if (config_.tags == TagMode::peers && last) return done(*last);
   auto& lookup = running_[lookup_key(request)];
-  if (lookup && !lookup->waiting.empty() && steady_now() - lookup->began <= shared_for)
-    return lookup->waiting.push_back(std::move(done));
-  lookup = std::make_shared<Lookup>(Lookup{request, steady_now(), last, {std::move(done)}});
+  if (lookup && lookup->is_gathering) return lookup->waiting.push_back(std::move(done));
+  lookup = std::make_shared<Lookup>(
+      Lookup{request, steady_now(), last, {std::move(done)}, lookup != nullptr});
   spawn(strand_, run(lookup));
 }
 
 asio::awaitable<void> TagResolver::run(std::shared_ptr<Lookup> lookup) {
   const auto alive = alive_;
+  if (lookup->is_gathering) co_await sleep_for(gather_time);
+  if (!*alive) co_return;
+  lookup->is_gathering = false;
   const std::string registry = lookup->request.registry;
   Watchdog silence(strand_, [this, alive, lookup, registry] {
     if (!*alive) return;
@@ -83,6 +87,8 @@ asio::awaitable<void> TagResolver::run(std::shared_ptr<Lookup> lookup) {
   silence.arm(patience_with(registry));
   UpstreamTarget target = tag_target(lookup->request);
   target.node_credentials_first = config_.node_credentials_first;
+  // Only the registry can say whether it is down, and a pause may be about something else.
+  target.ignores_pauses = target.keeps_limit_text = true;
   const HeadObserver count = [this, alive](const auto& head) {
     if (*alive) config_.on_head(head);
   };

@@ -43,8 +43,9 @@ struct RegistryClientConfig {
 /// Every request asks the registry, so a moved tag is seen at once. All calls on the strand.
 class TagResolver {
  public:
-  /// Requests with the same tag and credential share a lookup that began at most this long ago.
-  static constexpr Duration shared_for = std::chrono::milliseconds(250);
+  /// A lookup that was sent may miss a later push. Requests with the same tag and credential that
+  /// arrive meanwhile are gathered for this long, and share the next one.
+  static constexpr Duration gather_time = std::chrono::milliseconds(50);
   /// After a registry was silent, a known tag waits only this long for it, until it answers again.
   static constexpr Duration silent_wait = std::chrono::seconds(1);
   static constexpr Duration silent_for = std::chrono::seconds(30);

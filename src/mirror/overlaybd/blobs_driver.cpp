@@ -219,8 +219,7 @@ class OverlaybdAnswer final : private BlobAnswer {
 
   asio::awaitable<void> fail(error_code error) override {
     // The deadline is ours; what upstream said before it tells the client more.
-    if (error == MirrorError::timeout && reader_ != nullptr && reader_->upstream_error())
-      error = reader_->upstream_error();
+    if (error == MirrorError::timeout && upstream_error()) error = upstream_error();
     const auto answer = blobs_error_of(error);
     served_.source.reset();
     HeaderList headers;
@@ -265,7 +264,6 @@ class OverlaybdAnswer final : private BlobAnswer {
   AccessVerdict verdict_;  ///< of the URL's server about this caller, if it was asked
   std::string etag_;       ///< the server's, of shared content without a digest
   std::string refused_host_;
-  const content::BlobReader* reader_ = nullptr;  ///< while one is open
 };
 
 }  // namespace

@@ -17,8 +17,6 @@
 #include <algorithm>
 #include <utility>
 
-#include <unistd.h>
-
 namespace waggle::node {
 namespace {
 
@@ -216,7 +214,7 @@ ContentDriver::Reader ContentDriver::open_transient(const content::BlobRef& blob
                                                     const Range& range, Grant grant) {
   const bool is_whole =
       !range || (range->kind == mirror::RangeSpec::Kind::open && range->first == 0);
-  if (!blob.policy.is_containerd || deps_.containerd_store.empty() || blob.policy.size_only ||
+  if (!blob.policy.is_containerd || !deps_.containerd_keeps_after || blob.policy.size_only ||
       !is_whole || blob.digest.algorithm() != DigestAlgorithm::sha256 ||
       still_serves(blob.digest) || is_tainted(blob))
     return nullptr;
@@ -224,7 +222,9 @@ ContentDriver::Reader ContentDriver::open_transient(const content::BlobRef& blob
   const std::size_t holders = deps_.distributor.holders_of(blob.digest).size();
   const auto size = gossip.content_size(blob.digest);
   if (holders < transient_holders_min || holders * transient_holders_min < gossip.live().size() ||
-      !size || ::access(deps_.containerd_store.c_str(), F_OK) != 0)
+      !size ||
+      !deps_.distributor.inventory().does_other_store_keep(deps_.now(),
+                                                           *deps_.containerd_keeps_after))
     return nullptr;
   return open_in_memory(blob, range, grant, *size);
 }
@@ -271,8 +271,11 @@ ContentDriver::Reader ContentDriver::open_direct(const content::BlobRef& blob, c
   // Without a server the read fails, and its caller turns elsewhere.
   auto report = blob.origin->is_server() ? deps_.activity.direct_read(label_of(blob), cause)
                                          : content::ReadReport();
-  return std::make_unique<OriginReader>(strand_, deps_.metrics, blob.origin, blob.policy.protocol,
-                                        range, std::move(beside), std::move(report));
+  auto reader =
+      std::make_unique<OriginReader>(strand_, deps_.metrics, blob.origin, blob.policy.protocol,
+                                     range, std::move(beside), std::move(report));
+  reader->allow_resume();
+  return reader;
 }
 
 ContentDriver::Reader ContentDriver::open_once(const content::BlobRef& blob, const Range& range,
@@ -345,7 +348,8 @@ ContentDriver::Reader ContentDriver::open_shared(const content::BlobRef& blob, c
     trickle = std::make_unique<Trickle>(strand_, deps_.payload, deps_.metrics, blob, interval);
   }
   Reader reader = std::make_unique<SwarmReader>(deps, *swarm, blob, range, std::move(trickle));
-  if (!blob.policy.lazy || !(lazy_reads_from_upstream_ || withholds)) return reader;
+  if (!blob.policy.lazy || blob.policy.can_fall_back || !(lazy_reads_from_upstream_ || withholds))
+    return reader;
   // The swarm reader is not read. It keeps the download going, so that the blob gets proven.
   const char* cause = withholds ? "transfer.early_bytes is own" : "mirror.lazy_reads is upstream";
   return open_direct(blob, range, cause, std::move(reader));
@@ -353,7 +357,7 @@ ContentDriver::Reader ContentDriver::open_shared(const content::BlobRef& blob, c
 
 ContentDriver::Reader ContentDriver::open_unshared(const content::BlobRef& blob, const Range& range,
                                                    std::string_view cause) {
-  if (blob.policy.lazy) return open_direct(blob, range, cause);
+  if (blob.policy.lazy && !blob.policy.can_fall_back) return open_direct(blob, range, cause);
   const Range asked = blob.origin->serves_ranges() ? range : std::nullopt;
   // A held tail needs the digest, and so also the bytes that an earlier reader has served.
   auto reader = std::make_unique<CheckedReader>(
@@ -369,7 +373,12 @@ std::optional<SwarmId> ContentDriver::join_swarm(const content::BlobRef& blob,
                                                  const std::string& origin_id) {
   std::optional<SwarmId> swarm;
   deps_.input([&](TimePoint now, transfer::Exchange& exchange) {
-    swarm = deps_.distributor.open(now, {blob.digest, origin_id});
+    // With the size, the first request can be for the reader's range. Only the Hub vouches for it:
+    // any client's manifest may have named a layer's.
+    const bool has_size =
+        blob.policy.sparse && blob.policy.protocol == content::Protocol::huggingface;
+    swarm =
+        deps_.distributor.open(now, {blob.digest, origin_id}, has_size ? blob.size : std::nullopt);
     if (!swarm) return;
     if (is_bench_origin(origin_id)) {
       bench_swarm_ = swarm;

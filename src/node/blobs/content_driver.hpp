@@ -41,8 +41,9 @@ struct ContentDeps {
   content::SharedLookups& lookups;
   Activity& activity;
   AccessGate& gate;
-  /// containerd's content store, if a blob in it needs no second copy; otherwise empty.
-  std::string containerd_store{};
+  /// containerd is seen to keep layers once it has had one for this long. Not set: waggle stores
+  /// every layer.
+  std::optional<Duration> containerd_keeps_after{};
   bool is_own_only = false;  ///< transfer.early_bytes is `own`
 };
 

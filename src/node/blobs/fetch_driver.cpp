@@ -64,8 +64,10 @@ struct FetchDriver::Fetch {
   std::map<ChunkIndex, std::function<void()>> in_store;
   std::uint64_t awaited_bytes = 0;  ///< of the chunk for which it waits in FetchDriver::waiting_
   BlobLayout layout;
-  std::uint64_t at = 0;        ///< next byte of the blob
-  std::uint64_t stop = 0;      ///< where the body ends
+  std::uint64_t at = 0;           ///< next byte of the blob
+  std::uint64_t stop = 0;         ///< where the fetch ends
+  std::uint64_t request_end = 0;  ///< beyond `stop` if the next fetch continues the response
+  bool logged_in = false;
   std::uint64_t received = 0;  ///< body bytes
   bool whole = false;          ///< upstream knows no ranges: a body that breaks off is lost
   std::size_t resumes = 0;
@@ -124,7 +126,7 @@ bool FetchDriver::is_final(const Fetch& fetch, const Result<mirror::UpstreamHead
   if (payload_.partial(fetch.command.swarm) != nullptr) return false;
   if (!head) return !fetch.request->refused().empty();
   if (head->status != 429 || head->retry_after) return false;
-  // An origin that serves the cluster's other requests only limits how many run at once.
+  // An origin that has just served the cluster will do so again.
   bool serves_others = false;
   input_([&](TimePoint now, transfer::Exchange& exchange) {
     serves_others =
@@ -174,6 +176,7 @@ void FetchDriver::blob_opened(SwarmId swarm) {
 }
 
 void FetchDriver::stop() {
+  for (auto& [swarm, ways] : ways_) ways.stream = {};
   for (auto& [id, fetch] : fetches_) {
     fetch->canceled = true;
     if (fetch->request) fetch->request->cancel();
@@ -210,6 +213,8 @@ asio::awaitable<Result<mirror::UpstreamHead>> FetchDriver::ask(std::shared_ptr<F
   std::optional<mirror::RangeSpec> asked;
   if (target.origin->serves_ranges())
     asked = mirror::RangeSpec{mirror::RangeSpec::Kind::closed, range.first, range.last, 0};
+  if (asked && range.last + 1 >= limits::blob_bytes_max)
+    asked->kind = mirror::RangeSpec::Kind::open;
   while (true) {
     fetch->request = target.origin->get(asked, target.expected_size);
     auto head = co_await fetch->request->start();
@@ -246,7 +251,8 @@ asio::awaitable<Result<mirror::UpstreamHead>> FetchDriver::ask_all_ways(
     if (!error && ways != ways_.end() && !ways->second.targets.empty()) ways->second.failure = {};
     if (fetch->canceled || !error || (head && head->status == 416)) co_return head;
     fetch->gave_up = is_final(*fetch, head);
-    const bool is_exact = head && fetch->gave_up && error != mirror::MirrorError::no_credential;
+    const bool is_exact = (head || error == mirror::MirrorError::signed_manifest) &&
+                          fetch->gave_up && error != mirror::MirrorError::no_credential;
     if (!next_way(*fetch,
                   {error, is_exact ? fetch->target.origin->host() : fetch->request->refused()}))
       co_return head;
@@ -276,7 +282,7 @@ FetchEnd FetchDriver::end_of_status(const Fetch& fetch, const mirror::UpstreamHe
          status + ", Retry-After " + std::to_string(static_cast<unsigned>(seconds)) + " s",
          "raise its rate limit, or configure a credential with a higher one");
     return {fetch.gave_up ? FetchEnd::Kind::gave_up : FetchEnd::Kind::throttled, head.retry_after,
-            !head.paused};
+            !head.paused, head.status == 429};
   }
   note(fetch.target, "the server answered with an error", status + ", " + blob,
        "check the server's log");
@@ -287,7 +293,9 @@ FetchEnd FetchDriver::end_of_error(const Fetch& fetch, const boost::system::erro
   const auto kind = fetch.gave_up ? FetchEnd::Kind::gave_up : kind_of(error);
   // The upstream client logs the hosts that it refuses or cannot connect.
   const bool is_logged = fetch.request && !fetch.request->refused().empty();
-  if (kind == FetchEnd::Kind::canceled || is_logged) return {kind, {}};
+  if (kind == FetchEnd::Kind::canceled || is_logged ||
+      error == mirror::MirrorError::signed_manifest)
+    return {kind, {}};
   on_failure_(fetch.command.swarm, fetch.target.origin->host() + ": " + error.message());
   const std::string blob = fetch.command.key.digest.to_string();
   if (error == mirror::MirrorError::protocol) {
@@ -315,6 +323,30 @@ void FetchDriver::note_wrong_bytes(SwarmId swarm) {
        "check the blob on the server, and any cache or proxy in front of it");
 }
 
+asio::awaitable<Result<mirror::UpstreamHead>> FetchDriver::begin_response(
+    std::shared_ptr<Fetch> fetch, mirror::ByteRange range) {
+  const auto ways = ways_.find(fetch->command.swarm);
+  if (fetch->command.stream_end > 0 && ways != ways_.end()) {
+    OpenResponse stream = std::move(ways->second.stream);
+    if (stream.continues_with(range)) {
+      fetch->request = std::move(stream.request);
+      fetch->request_end = stream.unread.last + 1;
+      co_await asio::post(strand_, asio::use_awaitable);  // out of the input that began this
+      for (Bytes gap; stream.unread.first < range.first;) {
+        gap.resize(std::min<std::uint64_t>(read_bytes, range.first - stream.unread.first));
+        const auto count = co_await read(fetch, gap);
+        if (!count) co_return count.error();
+        metrics_.add_bytes(fetch->target.protocol, ops::ByteSource::upstream, *count);
+        stream.unread.first += *count;
+      }
+      co_return stream.head();
+    }
+  }
+  fetch->request_end = std::max(range.last + 1, fetch->command.stream_end);
+  range.last = fetch->request_end - 1;
+  co_return co_await ask_all_ways(fetch, range);
+}
+
 // The head, the size it teaches, and the file to write to. nullopt: the body may follow.
 asio::awaitable<std::optional<FetchEnd>> FetchDriver::open_body(std::shared_ptr<Fetch> fetch) {
   const auto& command = fetch->command;
@@ -326,7 +358,7 @@ asio::awaitable<std::optional<FetchEnd>> FetchDriver::open_body(std::shared_ptr<
   }
   const std::uint64_t length = std::max<std::uint64_t>(1, command.length);
   const mirror::ByteRange asked{command.offset, command.offset + length - 1};
-  const auto started = co_await ask_all_ways(fetch, asked);
+  const auto started = co_await begin_response(fetch, asked);
   if (!started) co_return end_of_error(*fetch, started.error());
   // An empty blob has no first byte: that range cannot be satisfied, and the answer says why.
   const bool empty =
@@ -334,14 +366,15 @@ asio::awaitable<std::optional<FetchEnd>> FetchDriver::open_body(std::shared_ptr<
   if (started->status != 200 && started->status != 206 && !empty) {
     co_return end_of_status(*fetch, *started);
   }
-  const auto body = mirror::read_upstream_body(started->status, started->content_length,
-                                               started->content_range, asked);
+  const auto body =
+      mirror::read_upstream_body(started->status, started->content_length, started->content_range,
+                                 {asked.first, fetch->request_end - 1});
   if (!body) co_return end_of_error(*fetch, body.error());
   transfer::FetchHead head;
   head.status = started->status;
   head.whole = fetch->whole = body->whole;
   head.total_size = body->total;
-  head.logged_in = started->logged_in;
+  head.logged_in = fetch->logged_in = started->logged_in;
   input_([&](TimePoint now, transfer::Exchange& exchange) {
     exchange.fetch_head(now, command.fetch, head);
   });
@@ -353,6 +386,7 @@ asio::awaitable<std::optional<FetchEnd>> FetchDriver::open_body(std::shared_ptr<
   // Whole chunks only: the ranges asked for begin and end at chunk boundaries.
   fetch->at = body->first;
   fetch->stop = head.whole ? *head.total_size : std::min(*head.total_size, asked.last + 1);
+  fetch->request_end = std::clamp(fetch->request_end, fetch->stop, *head.total_size);
   co_return std::nullopt;
 }
 
@@ -403,7 +437,7 @@ asio::awaitable<std::optional<FetchEnd>> FetchDriver::resume(std::shared_ptr<Fet
                                    static_cast<double>(1U << fetch->vain_resumes)));
   co_await delay.async_wait(no_throw);
   if (fetch->canceled) co_return FetchEnd{FetchEnd::Kind::canceled, {}};
-  const mirror::ByteRange asked{next, fetch->stop - 1};
+  const mirror::ByteRange asked{next, fetch->request_end - 1};
   const auto head = co_await ask(fetch, asked);
   if (!head) co_return end_of_error(*fetch, head.error());
   if (head->status != 206) co_return end_of_status(*fetch, *head);
@@ -469,9 +503,14 @@ asio::awaitable<std::optional<FetchEnd>> FetchDriver::fill_chunk(std::shared_ptr
       continue;
     }
     filled += *count;
-    if (fetch->at + filled == fetch->stop) {  // gives the connection back: the next may wait
+    if (fetch->at + filled == fetch->request_end) {  // frees the connection: the next may wait
       std::array<std::byte, 1> rest{};
       (void)co_await fetch->request->read_some(rest);
+    } else if (fetch->at + filled == fetch->stop && ways_.contains(fetch->command.swarm)) {
+      ways_[fetch->command.swarm].stream = {std::move(fetch->request),
+                                            {fetch->stop, fetch->request_end - 1},
+                                            fetch->layout.size(),
+                                            fetch->logged_in};
     }
     if (!fetch->canceled) payload_.lend_buffer(fetch->command.swarm, chunk, buffer, filled);
     if (note_received(*fetch, chunk, bytes.first(filled), *count)) co_await wait_for_relay(fetch);

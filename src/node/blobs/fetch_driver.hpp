@@ -11,6 +11,7 @@
 #include "http/error.hpp"
 #include "node/blobs/fetch/chunk_budget.hpp"
 #include "node/blobs/fetch/chunk_buffers_driver.hpp"
+#include "node/blobs/fetch/open_response_driver.hpp"
 #include "node/blobs/fetch/read_batching.hpp"
 #include "node/blobs/payload_driver.hpp"
 #include "ops/metrics.hpp"
@@ -86,6 +87,7 @@ class FetchDriver {
   struct Ways {
     std::deque<FetchTarget> targets;  ///< newest first
     FetchFailure failure;             ///< of the last one that failed
+    OpenResponse stream;              ///< see StartFetch::stream_end
   };
   /// What upstream said of a client's URL a moment ago; nullopt: it may be tried.
   [[nodiscard]] std::optional<FetchFailure> denial_of(const FetchTarget& target);
@@ -96,6 +98,9 @@ class FetchDriver {
                                                            mirror::ByteRange range);
   boost::asio::awaitable<Result<mirror::UpstreamHead>> ask_all_ways(std::shared_ptr<Fetch> fetch,
                                                                     mirror::ByteRange range);
+  /// Continues the swarm's open response if that has `range` next; otherwise sends a request.
+  boost::asio::awaitable<Result<mirror::UpstreamHead>> begin_response(std::shared_ptr<Fetch> fetch,
+                                                                      mirror::ByteRange range);
   boost::asio::awaitable<std::optional<transfer::FetchEnd>> open_body(std::shared_ptr<Fetch> fetch);
   boost::asio::awaitable<std::optional<transfer::FetchEnd>> resume(std::shared_ptr<Fetch> fetch,
                                                                    std::uint64_t next,

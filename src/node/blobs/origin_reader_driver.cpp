@@ -118,15 +118,17 @@ asio::awaitable<Result<Bytes>> OriginReader::read(std::shared_ptr<State> state,
           skip > 0 ? origin_read_bytes : std::min(origin_read_bytes, bytes_max);
       buffer.resize(skip > 0 ? std::min<std::uint64_t>(skip, wanted) : wanted);
       const auto count = co_await read_body(state, buffer);
-      if (!count) co_return count.error();
-      if (*count == 0) break;
+      if (!count && (!state->is_immutable || asked_again)) co_return count.error();
+      if (!count || *count == 0) break;
       buffer.resize(*count);
       if (skip == 0) co_return buffer;
     }
     if (!state->alive) co_return MirrorError::canceled;
     if (asked_again) co_return MirrorError::unavailable;
     asked_again = true;
-    const std::uint64_t end = offset + bytes_max;
+    const bool has_end = state->range && state->range->kind == mirror::RangeSpec::Kind::closed;
+    const std::uint64_t end =
+        std::max(offset + bytes_max, has_end ? state->range->last + 1 : *state->size);
     state->range = mirror::RangeSpec{mirror::RangeSpec::Kind::closed, offset, end - 1, 0};
     const auto opened = co_await open(state);
     if (!opened) co_return opened.error();

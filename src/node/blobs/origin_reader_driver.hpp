@@ -27,6 +27,8 @@ class OriginReader final : public content::BlobReader {
                std::shared_ptr<const content::Origin> origin, ops::Protocol protocol,
                const std::optional<mirror::RangeSpec>& range,
                std::unique_ptr<content::BlobReader> beside, content::ReadReport report = {});
+  /// The content has a digest, so a body that breaks off can be resumed.
+  void allow_resume() { state_->is_immutable = true; }
   /// Cancels.
   ~OriginReader() override;
   void async_open(content::Callback<content::BlobInfo> done) override;
@@ -46,6 +48,7 @@ class OriginReader final : public content::BlobReader {
     std::optional<std::uint64_t> size;
     std::uint64_t at = 0;  ///< the next byte of the body
     bool alive = true;
+    bool is_immutable = false;
     content::ReadReport* report = nullptr;  ///< valid while `alive`
   };
   static boost::asio::awaitable<Result<content::BlobInfo>> open(std::shared_ptr<State> state);

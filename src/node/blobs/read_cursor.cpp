@@ -29,7 +29,7 @@ bool ReadCursor::seek_suffix(std::uint64_t size) {
 EarlyRule ReadCursor::early_rule(const SwarmProgress& progress) const {
   if (progress.is_proven()) return EarlyRule::all;
   if (progress.is_tainted()) return EarlyRule::nothing;
-  return policy_.hold_tail ? EarlyRule::all_but_tail : EarlyRule::all;
+  return policy_.hold_tail && !held_from_ ? EarlyRule::all_but_tail : EarlyRule::all;
 }
 
 std::uint64_t ReadCursor::readable_until(const SwarmProgress& progress) const {
@@ -44,11 +44,13 @@ std::uint64_t ReadCursor::readable_until(const SwarmProgress& progress) const {
 
 std::uint64_t ReadCursor::verified_until(const SwarmProgress& progress) const {
   if (!progress.layout()) return offset_;
-  return early_until(*progress.layout(), progress.present(), offset_, early_rule(progress));
+  const std::uint64_t end =
+      early_until(*progress.layout(), progress.present(), offset_, early_rule(progress));
+  return held_from_ && !progress.is_proven() ? std::clamp(*held_from_, offset_, end) : end;
 }
 
 std::uint64_t ReadCursor::needed_until(std::uint64_t size) const {
-  const bool is_short = policy_.lazy && has_range(RangeKind::closed) &&
+  const bool is_short = policy_.lazy && !policy_.sparse && has_range(RangeKind::closed) &&
                         range_->last - range_->first < whole_answer_bytes_max;
   // Once the response head is sent, the client can no longer be told that its URL has expired.
   return is_short ? std::min(range_->last + 1, size) : offset_ + 1;
@@ -57,7 +59,7 @@ std::uint64_t ReadCursor::needed_until(std::uint64_t size) const {
 bool ReadCursor::offer_first(const SwarmProgress& progress, std::uint64_t offset, ByteView bytes,
                              content::Source source) {
   const auto& layout = progress.layout();
-  if (has_served_ || policy_.lazy || has_first() || !layout) return false;
+  if (has_served_ || policy_.lazy || held_from_ || has_first() || !layout) return false;
   if (is_own_only_ && source != content::Source::upstream) return false;
   // A blob of one chunk waits for its digest. Otherwise a wrong answer from upstream, such as a
   // sign-in page, would reach the client.

@@ -36,6 +36,9 @@ class ReadCursor {
   /// @return false for any other range
   bool seek_suffix(std::uint64_t size);
 
+  /// Withholds the bytes from `offset` on until the proof, in place of the blob's tail.
+  void hold_from(std::uint64_t offset) { held_from_ = offset; }
+
   /// The end of the file bytes that may be served from offset() on; offset() if there are none.
   [[nodiscard]] std::uint64_t readable_until(const SwarmProgress& progress) const;
   /// As readable_until(), wherever the bytes came from.
@@ -67,6 +70,7 @@ class ReadCursor {
   content::ReadPolicy policy_;
   bool is_own_only_;
   std::pair<std::uint64_t, std::uint64_t> confirmed_;
+  std::optional<std::uint64_t> held_from_;
   std::uint64_t offset_ = 0;
   Bytes first_;  ///< the bytes at offset_, served before anything from a file
   content::Source first_source_ = content::Source::upstream;

@@ -10,6 +10,9 @@ namespace waggle::node {
 
 using mirror::MirrorError;
 
+/// The longest footer: so many bytes, or one byte in so many of a large file.
+constexpr std::uint64_t footer_bytes = limits::MiB, footer_one_in = 16;
+
 SwarmReader::SwarmReader(const Deps& deps, SwarmId swarm, const content::BlobRef& blob,
                          const std::optional<mirror::RangeSpec>& range,
                          std::unique_ptr<Trickle> trickle)
@@ -21,9 +24,41 @@ SwarmReader::SwarmReader(const Deps& deps, SwarmId swarm, const content::BlobRef
       cursor_(range, blob.policy, trickle_ != nullptr),
       reported_offset_(cursor_.offset()) {
   if (deps_.swarms.find(swarm)->is_proven()) local_hit_ = blob.policy.protocol;
+  const std::uint64_t end = range ? plan_range(blob, *range) : 0;
   deps_.input([&](TimePoint now, transfer::Exchange& exchange) {
-    exchange.add_reader(now, swarm_, id_, reported_offset_, blob.policy.lazy);
+    exchange.add_reader(now, swarm_, id_, reported_offset_, blob.policy.lazy, end);
   });
+}
+
+// The range with the blob's last byte waits for the proof, unless it is a footer. Since the client
+// may then read all the rest, the range that leaves no chunk unread waits too.
+std::uint64_t SwarmReader::plan_range(const content::BlobRef& blob, const mirror::RangeSpec& spec) {
+  const SwarmProgress& progress = *deps_.swarms.find(swarm_);
+  // A reader that needs the proof needs all of the blob.
+  const bool is_sparse = blob.policy.sparse && !progress.is_tainted() && !trickle_;
+  const auto size = progress.layout() ? progress.layout()->size() : blob.size;
+  const auto range = size ? mirror::resolve_range(spec, *size) : std::nullopt;
+  is_range_pending_ = is_sparse && !size;
+  if (!range) return is_sparse ? spec.last + 1 : 0;
+  const std::uint64_t end = range->last + 1;
+  reported_offset_ = range->first;
+  // A registry's clients verify the digest themselves, and a piece of an object is not a file.
+  if (!blob.policy.hold_tail || blob.policy.can_fall_back || !blob.origin->is_server())
+    return is_sparse ? end : 0;
+  if (spec.kind == mirror::RangeSpec::Kind::open) return 0;
+  // A large file's footer may have been passed through, or read in an earlier swarm.
+  if (*size > footer_one_in * footer_bytes)
+    deps_.swarms.add_requested(swarm_, {*size - footer_bytes, *size - 1}, *size);
+  const double requested = deps_.swarms.add_requested(swarm_, *range, *size);
+  const bool is_footer = is_sparse && requested < 0.5 &&
+                         range->size() <= std::max(footer_bytes, *size / footer_one_in);
+  if (end == *size && !is_footer) return 0;
+  if (requested < 1) {
+    if (is_sparse) cursor_.hold_from(*size);
+    return is_sparse ? end : 0;
+  }
+  cursor_.hold_from(end - std::min(end, limits::held_tail_bytes));
+  return 0;
 }
 
 SwarmReader::~SwarmReader() {
@@ -122,7 +157,14 @@ void SwarmReader::report_position(std::uint64_t offset) {
 
 void SwarmReader::finish_open(const SwarmProgress& progress) {
   content::BlobInfo info{progress.layout()->size(), content::Source::local};
-  if (cursor_.seek_suffix(info.size)) report_position(cursor_.offset());
+  if (cursor_.seek_suffix(info.size)) {
+    if (std::exchange(is_range_pending_, false)) {
+      deps_.input([&](TimePoint now, transfer::Exchange& exchange) {
+        exchange.add_reader(now, swarm_, id_, cursor_.offset(), true, info.size);
+      });
+    }
+    report_position(cursor_.offset());
+  }
   // A range beyond the end needs only the size, and an empty blob only its proof.
   if (cursor_.offset() < info.size) {
     const std::uint64_t end = cursor_.readable_until(progress);

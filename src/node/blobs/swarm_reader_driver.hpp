@@ -63,6 +63,8 @@ class SwarmReader final : public content::BlobReader, private SwarmListener {
                    content::Source source) override;
   void discarded() override;
 
+  /// Applies a sparse read's policy. @return the `end` for Exchange::add_reader
+  std::uint64_t plan_range(const content::BlobRef& blob, const mirror::RangeSpec& spec);
   void fail_with(boost::system::error_code error);
   void answer_error(boost::system::error_code error);
   void seek(std::uint64_t offset);
@@ -89,9 +91,10 @@ class SwarmReader final : public content::BlobReader, private SwarmListener {
   std::uint64_t reported_offset_;  ///< this reader's position in the exchange
   Pending pending_;
   std::optional<SwarmFailure> failure_;
-  cache::PartialHandle partial_;  ///< kept because the swarm may close before the reader is done
-  cache::PartialHandle located_;  ///< keeps the descriptor of the last FileSpan open
-  bool is_busy_ = false;          ///< a worker is reading or checking the file
+  cache::PartialHandle partial_;   ///< kept because the swarm may close before the reader is done
+  cache::PartialHandle located_;   ///< keeps the descriptor of the last FileSpan open
+  bool is_range_pending_ = false;  ///< the exchange learns a sparse suffix once the size is known
+  bool is_busy_ = false;           ///< a worker is reading or checking the file
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 

@@ -61,6 +61,10 @@ class SwarmTable {
   void set_size(SwarmId swarm, std::uint64_t size);
   std::uint64_t add_chunk(SwarmId swarm, ChunkIndex chunk, content::Source source);
   void set_head(SwarmId swarm, Bytes head);
+  /// See SwarmProgress::add_requested.
+  double add_requested(SwarmId swarm, const mirror::ByteRange& range, std::uint64_t size) {
+    return swarms_[swarm].progress.add_requested(range, size);
+  }
   void set_proven(SwarmId swarm);
   void set_tainted(SwarmId swarm);
   /// Offers bytes that are in no file yet to the swarm's readers.

@@ -5,9 +5,15 @@
 #include "cache/keepers.hpp"
 #include "transfer/swarm/transient.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace waggle::node {
+
+/// Smaller blobs may be manifests and configurations, which containerd always keeps.
+constexpr std::uint64_t layer_bytes_min = limits::MiB;
+constexpr Duration pull_time_max = std::chrono::minutes(10);
+constexpr Duration discard_known_for = std::chrono::hours(24);
 namespace {
 
 /// Each test reads all holders of a blob. Beyond this count, age alone decides.
@@ -64,9 +70,18 @@ void Inventory::other_store_found(TimePoint now, const Digest& digest, std::uint
   host_.settle(now);
 }
 
+bool Inventory::does_other_store_keep(TimePoint now, Duration time) const {
+  return now >= other_store_discards_until_ &&
+         std::ranges::any_of(other_store_, [&](const auto& entry) {
+           return entry.second.size >= layer_bytes_min && now - entry.second.since >= time;
+         });
+}
+
 void Inventory::other_store_lost(TimePoint now, const Digest& digest) {
   const auto copy = other_store_.find(digest);
   if (copy == other_store_.end()) return;
+  if (copy->second.size >= layer_bytes_min && now - copy->second.since < pull_time_max)
+    other_store_discards_until_ = now + discard_known_for;
   other_bytes_ -= copy->second.size;
   other_store_.erase(copy);
   update_flags(digest);

@@ -114,6 +114,9 @@ class Inventory {
   [[nodiscard]] const cache::Catalog& catalog() const { return catalog_; }
   [[nodiscard]] const cache::Holds& holds() const { return holds_; }
   [[nodiscard]] const std::map<Digest, OtherCopy>& other_store() const { return other_store_; }
+  /// True if containerd has had a layer for `time`, and has not lately dropped one soon after its
+  /// pull, as it does with discard_unpacked_layers.
+  [[nodiscard]] bool does_other_store_keep(TimePoint now, Duration time) const;
   [[nodiscard]] std::uint64_t other_store_bytes() const { return other_bytes_; }
   /// The size of a complete blob in either store.
   [[nodiscard]] std::optional<std::uint64_t> size_here(const Digest& digest) const;
@@ -155,6 +158,7 @@ class Inventory {
   std::function<bool(const Digest&)> is_piece_;
   std::map<SwarmId, transfer::SwarmKey> partials_;  ///< what each open swarm writes to
   std::map<Digest, OtherCopy> other_store_;
+  TimePoint other_store_discards_until_{};
   std::uint64_t other_bytes_ = 0;
   std::uint64_t disk_free_bytes_ = 0;
   std::uint64_t evictions_ = 0;

@@ -4,6 +4,7 @@
 #include "base/io/async_driver.hpp"
 #include "node/content_path_driver.hpp"
 #include "node/core_loop_driver.hpp"
+#include "node/hub_server_driver.hpp"
 #include "node/network/peer_network_driver.hpp"
 #include "node/system/log_driver.hpp"
 #include "node/system/notify_driver.hpp"
@@ -93,6 +94,8 @@ asio::awaitable<void> Lifecycle::shut_down() {
   core_.distributor().drain(core_.now());
   core_.pump();
   if (plan_.finishes_readers) co_await wait_for_readers();
+  if (!plan_.finishes_readers)
+    co_await content_.hub().handler().prepare_restart(plan_.response_grace);
   co_await content_.stop(plan_.response_grace);
   core_.distributor().leave(core_.now());
   core_.pump();

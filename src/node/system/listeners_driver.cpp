@@ -55,7 +55,8 @@ void Listeners::close_unused() {
     logger(LogModule::node)
         .warn(
             "closed a socket from the service manager ({}) that is in neither mirror.bind nor "
-            "ops.bind; make ListenStream in waggled.socket match one of them",
+            "ops.bind, huggingface.bind or objects.bind; make ListenStream in waggled.socket match "
+            "one of them",
             address);
   }
   inherited_ = {};

@@ -33,9 +33,14 @@ std::uint32_t ClaimDemand::appetite(TimePoint now, std::uint32_t most) const {
   if (blob_.is_recovering()) return held_.owns_whole() || !fetches_.empty() ? 0 : 1;
   if (!blob_.size()) return fetches_.empty() ? 1 : 0;
   // Some node streams the whole blob. A second stream pays only when the first has dried up.
-  if (upstream_.lacks_ranges())
-    return fetches_.empty() && now - progress_.last() >= readers_.patience() ? 1 : 0;
-  if (!blob_.is_file_open()) return 0;
+  if (upstream_.lacks_ranges()) {
+    const bool has_own_failed =
+        upstream_.failures() > 0 && progress_.last_from_peer() < progress_.last();
+    return fetches_.empty() && (has_own_failed || now - progress_.last() >= readers_.patience())
+               ? 1
+               : 0;
+  }
+  if (!blob_.is_file_open() || readers_.are_sparse()) return 0;
   std::uint32_t missing = 0;
   for (auto extent = held_.next_missing(); extent && missing < most;
        extent = held_.next_missing(to_value(*extent) + 1))

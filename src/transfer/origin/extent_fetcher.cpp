@@ -68,6 +68,7 @@ void ExtentFetcher::advance(TimePoint now) {
   continue_whole(now);
   const bool may_fetch =
       !held_.to_fetch().empty() && !blob_.is_proven() && upstream_.is_usable(now);
+  if (may_fetch) requests_.choose_streaming(now);
   if (may_fetch && blob_.size()) shed_requests(now);
   // Without leases a part appears only through an event that wakes the fetcher.
   const bool may_have_part = may_fetch && (work_.has_parts() || requests_.uses_leases());
@@ -83,19 +84,20 @@ std::size_t ExtentFetcher::room(TimePoint now) const {
   const std::uint64_t buffer_bytes = blob_.layout().chunk_bytes();
   const std::size_t open = requests_.open_count();
   if (open == 0) return window.admits_blob(now, buffer_bytes) ? 1 : 0;
-  if (!upstream_.serves_ranges()) return 0;
+  if (!upstream_.serves_ranges() || requests_.is_streaming()) return 0;
   return std::min(requests_.room(now),
                   tuning().requests_max - std::min(open, tuning().requests_max));
 }
 
 bool ExtentFetcher::start_next(TimePoint now, std::size_t room) {
   // Lazy readers come and go. Other readers have left for good.
-  const bool is_wanted = !readers_.empty() || requests_.had_lazy_reader();
+  const bool is_wanted =
+      (!readers_.empty() || requests_.had_lazy_reader()) && !readers_.are_sparse();
   const auto part = is_wanted ? next_part(now) : std::nullopt;
   if (!part) {
     work_.no_parts_left();
     requests_.permits().resize(now, 0);
-    if (readers_.empty()) held_.release_idle(now);
+    if (readers_.empty() || readers_.are_sparse()) held_.release_idle(now);
     return false;
   }
   const bool is_claimed = held_.owned().contains(part->extent);
@@ -161,7 +163,8 @@ std::uint32_t ExtentFetcher::part_chunks() const {
   if (requests_.uses_leases()) return requests_.pace().slice_chunks(layout.chunk_bytes());
   const std::uint64_t missing =
       (layout.chunk_count() - blob_.have().count()) * layout.chunk_bytes();
-  const std::uint64_t bytes = requests_.window().part_bytes(missing);
+  const std::uint64_t bytes =
+      requests_.is_streaming() ? limits::extent_bytes : requests_.window().part_bytes(missing);
   return static_cast<std::uint32_t>((bytes + layout.chunk_bytes() - 1) / layout.chunk_bytes());
 }
 

@@ -47,6 +47,9 @@ void FetchHandler::on_head(TimePoint now, FetchId id, const FetchHead& head) {
   if (fetch->canceled) return;
   // Only one node should stream the whole blob. One that asked for the middle gives way, unless it
   // already knew that the origin ignores ranges.
+  if (head.whole && fetch->kind == FetchKind::bypass && fetch->first > 0 &&
+      (is_range_news || fetches_.covers(0)))
+    return requests_.cancel(now, id);
   if (is_range_news && fetch->extent != ExtentIndex{0}) {
     requests_.cancel(now, id);
     return held_.release(now, fetch->extent);
@@ -95,6 +98,11 @@ bool FetchHandler::on_end(TimePoint now, FetchId id, const FetchEnd& end) {
   // The claims stay while other requests deliver, and through a pause that the whole cluster keeps.
   const Duration pause = end.retry_after.value_or(Duration());
   const bool is_brief = !end.was_sent && upstream_.is_brief(pause);
+  if (is_throttled && end.is_quota && requests_.open_count() == 0 && !end.retry_after &&
+      requests_.window().is_delivering(now)) {
+    upstream_.pause(now, requests_.window().next_attempt(now) - now);
+    return false;
+  }
   if (is_throttled && (requests_.open_count() > 0 || is_brief)) {
     upstream_.pause(now, pause);
     return false;

@@ -40,6 +40,7 @@ struct SwarmFetch {
   std::optional<Duration> answered_in{};  ///< time to the response head
   std::uint64_t unsized_bytes = 0;        ///< what it asked for while the size was unknown
   std::optional<PermitId> permit{};
+  bool is_streamed = false;  ///< see StartFetch::stream_end
 
   /// True while it occupies a connection.
   [[nodiscard]] bool is_open() const { return !canceled && !is_read; }

@@ -38,6 +38,13 @@ bool OriginRequests::is_fetched_elsewhere(TimePoint now, std::uint32_t chunk) co
          is_lease_denied(chunk);
 }
 
+void OriginRequests::choose_streaming(TimePoint now) {
+  if (is_streaming_ || (uses_leases() && !blob_.size())) return;
+  is_streaming_ = window_->has_quota(now) ||
+                  (blob_.size() && !uses_leases() &&
+                   window_->is_one_request_quicker(*blob_.size() - blob_.have_bytes()));
+}
+
 void OriginRequests::set_starving(bool is_starving) {
   if (std::exchange(is_starving_, is_starving) != is_starving)
     window_->set_starving(blob_.id(), is_starving);
@@ -45,17 +52,33 @@ void OriginRequests::set_starving(bool is_starving) {
 
 OriginWindow::Request OriginRequests::describe(const SwarmFetch& fetch) const {
   const BlobLayout& layout = blob_.layout();
-  return {layout.chunk_bytes(), fetch.kind != FetchKind::bypass && layout.chunk_count() > 1,
-          blob_.id(), fetch.end > 0 ? bytes_of(fetch) : fetch.unsized_bytes};
+  return {layout.chunk_bytes(),
+          fetch.kind != FetchKind::bypass && layout.chunk_count() > 1 && !fetch.is_streamed,
+          blob_.id(), fetch.end > 0 ? bytes_of(fetch) : fetch.unsized_bytes, fetch.is_streamed};
 }
 
-void OriginRequests::open(TimePoint now, const SwarmFetch& fetch, std::uint64_t offset,
+std::uint64_t OriginRequests::stream_end(const SwarmFetch& fetch) const {
+  if (fetch.end == 0) return limits::blob_bytes_max;
+  const Bitfield& have = blob_.have();
+  const std::uint64_t chunk_bytes = blob_.layout().chunk_bytes();
+  for (auto held = have.find(true, fetch.end); held;) {
+    const auto missing = have.find(false, *held);
+    if (!missing || (*missing - *held) * chunk_bytes > StartFetch::stream_gap_max)
+      return *held * chunk_bytes;
+    held = have.find(true, *missing);
+  }
+  return *blob_.size();
+}
+
+void OriginRequests::open(TimePoint now, SwarmFetch fetch, std::uint64_t offset,
                           std::uint64_t length) {
+  fetch.is_streamed = is_streaming_ && fetch.kind != FetchKind::bypass;
   const FetchId id = fetches_.add(fetch);
   if (fetch.permit) permits_.take(*fetch.permit);
   if (fetch.kind != FetchKind::bypass) ++open_count_;
   window_->opened(now, id, describe(fetch));
-  out_.emit(StartFetch{id, blob_.id(), blob_.key(), offset, length});
+  out_.emit(StartFetch{id, blob_.id(), blob_.key(), offset, length,
+                       fetch.is_streamed ? stream_end(fetch) : 0});
 }
 
 void OriginRequests::close(TimePoint now, FetchId id, const SwarmFetch& fetch) {

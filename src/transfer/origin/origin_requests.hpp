@@ -41,6 +41,9 @@ class OriginRequests {
   [[nodiscard]] bool are_leases_effective() const {
     return uses_leases() && !leases_.is_registrar_silent(blob_.key().digest);
   }
+  /// Turns to one long request for the rest of the blob, if requests cost more than they gain.
+  void choose_streaming(TimePoint now);
+  [[nodiscard]] bool is_streaming() const { return is_streaming_; }
   [[nodiscard]] const SlicePace& pace() const { return pace_; }
   /// The length of a fetch's chunks in bytes. @pre fetch.end > 0
   [[nodiscard]] std::uint64_t bytes_of(const SwarmFetch& fetch) const;
@@ -96,7 +99,8 @@ class OriginRequests {
  private:
   [[nodiscard]] Leases::Blob leased_blob() const { return {blob_.tag(), blob_.key().digest}; }
   [[nodiscard]] OriginWindow::Request describe(const SwarmFetch& fetch) const;
-  void open(TimePoint now, const SwarmFetch& fetch, std::uint64_t offset, std::uint64_t length);
+  [[nodiscard]] std::uint64_t stream_end(const SwarmFetch& fetch) const;
+  void open(TimePoint now, SwarmFetch fetch, std::uint64_t offset, std::uint64_t length);
   /// Frees the place and the permit of a fetch that is about to stop being open.
   void close(TimePoint now, FetchId id, const SwarmFetch& fetch);
 
@@ -116,6 +120,7 @@ class OriginRequests {
   std::size_t open_count_ = 0;
   bool is_starving_ = false;
   bool had_lazy_reader_ = false;
+  bool is_streaming_ = false;
 };
 
 }  // namespace waggle::transfer

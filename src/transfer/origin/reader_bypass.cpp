@@ -89,8 +89,10 @@ bool ReaderBypass::is_being_fetched(TimePoint now, const SwarmReader& reader, st
     const bool can_overtake = reader.lazy && !fetch.is_leased && !upstream_.lacks_ranges();
     const std::uint32_t end =
         can_overtake ? std::min(fetch.end, fetch.next + tuning_.lazy_lead_chunks) : fetch.end;
+    // Without ranges a second request would start at the first byte again.
     return !fetch.canceled && chunk >= fetch.next && chunk < end &&
-           now - fetch.last_progress < readers_.patience();
+           (upstream_.lacks_ranges() ||
+            now - fetch.last_progress < readers_.patience() + requests_.window().latency());
   });
 }
 
@@ -103,7 +105,8 @@ void ReaderBypass::serve(TimePoint now, ReaderId id, const SwarmReader& reader) 
   const std::uint32_t first = to_value(*chunk);
   // One connection may be slow while others are not, so an overdue chunk is requested a second
   // time.
-  const Duration lazy_timeout = requests_.pace().reader_patience(layout.chunk_bytes());
+  const Duration lazy_timeout =
+      requests_.pace().reader_patience(layout.chunk_bytes()) + requests_.window().latency();
   const bool is_leased = reader.lazy && requests_.uses_leases();
   const bool is_overdue = is_leased && now - reader.verified_since >= lazy_timeout;
   const auto began_after = is_overdue ? std::optional(now - lazy_timeout) : std::nullopt;
@@ -111,13 +114,18 @@ void ReaderBypass::serve(TimePoint now, ReaderId id, const SwarmReader& reader) 
     readers_.restart_wait(now, id);
     return;
   }
+  // Without ranges a bypass is a second download, which starts behind the one that peers relay.
+  if (upstream_.lacks_ranges() && progress_.received_bytes() > 0 &&
+      now - progress_.last_from_peer() < readers_.patience())
+    return;
   const bool continues = reader.bypass_chunks > 0 && !sources_.any_peer_has(now, *chunk) &&
                          now - progress_.last_from_peer() >= readers_.patience();
   const bool is_hedge = is_overdue && fetches_.covers(first);
   if (!continues && !is_hedge && now - reader.waiting_since < patience_of(now, reader, *chunk))
     return;
-  const std::uint32_t chunks =
-      continues ? std::min(2 * reader.bypass_chunks, tuning_.chunks_max) : 1;
+  std::uint32_t chunks = continues ? std::min(2 * reader.bypass_chunks, tuning_.chunks_max) : 1;
+  if (reader.end > reader.offset && !is_hedge)
+    chunks = to_value(layout.chunk_at(std::min(reader.end, layout.size()) - 1)) + 1 - first;
   const ExtentIndex extent = layout.extent_of(*chunk);
   const std::uint32_t limit = std::min(first + chunks, to_value(layout.extent_first_chunk(extent)) +
                                                            layout.extent_chunk_count(extent));

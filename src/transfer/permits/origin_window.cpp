@@ -47,21 +47,27 @@ void OriginWindow::answered(TimePoint now, FetchId id, const Request& request) {
   Open& open = found->second;
   // New connections and logins take longer, so the estimate falls at once and rises slowly.
   const Duration took = now - open.began;
-  latency_ = std::min(took, latency_.value_or(took) + (took - latency_.value_or(took)) / 16);
+  if (!request.is_streamed)
+    latency_ = std::min(took, latency_.value_or(took) + (took - latency_.value_or(took)) / 16);
   count(now, open, false);
   open.request = request;
   open.is_answered = true;
+  open.answered = now;
   count(now, open, true);
   stop_awaiting(now, open);
 }
 
 bool OriginWindow::received(TimePoint now, FetchId id, std::uint64_t bytes) {
-  delivering_until_ = now + tuning_.slow_round;
+  delivering_until_ = now + tuning_.quota_wait_max;
   const auto found = open_.find(id);
   if (bytes == 0 || found == open_.end() || !found->second.request.is_bulk) return false;
   const bool was_ending = is_sole_request_ending();
   std::uint64_t& left = found->second.request.bytes;
   left -= std::min(left, bytes);
+  found->second.received += bytes;
+  if (left == 0 && now > found->second.answered)
+    body_rate_ =
+        static_cast<double>(found->second.received) / to_seconds(now - found->second.answered);
   const bool has_room = !was_ending && is_sole_request_ending();
   const Duration latency = latency_.value_or(Duration());
   const auto are_short = [&] {
@@ -103,15 +109,27 @@ void OriginWindow::closed(TimePoint now, FetchId id) {
 }
 
 void OriginWindow::relayed(TimePoint now, std::uint64_t bytes) {
-  delivering_until_ = now + tuning_.slow_round;
+  delivering_until_ = now + tuning_.quota_wait_max;
   meter_.add_relayed(bytes);
 }
 
-// If no request is left, the origin limits their rate rather than their number, and the pause that
-// it asks for is the remedy.
+TimePoint OriginWindow::next_attempt(TimePoint now) {
+  last_attempt_ = std::max(last_attempt_, now) + quota_backoff_.next_delay();
+  return last_attempt_ = std::min(last_attempt_, now + tuning_.quota_wait_max / 3);
+}
+
+bool OriginWindow::is_one_request_quicker(std::uint64_t bytes) const {
+  const double rate = body_rate_ > 0 ? body_rate_ : rate_.value_or(0);
+  return limit_.limit() == 1 && latency() >= tuning_.round_min &&
+         static_cast<double>(bytes) <= rate * to_seconds(tuning_.search_latencies * latency());
+}
+
+// If no request is left, the origin limits their rate rather than their number.
 void OriginWindow::refused(TimePoint now) {
+  if (!has_quota(now)) quota_backoff_.reset();
   refused_above_.reset();
   if (!open_.empty()) refused_above_ = open_.size();
+  if (open_.empty()) quota_until_ = now + tuning_.quota_known_for;
   limit_.cap(now, static_cast<std::uint32_t>(refused_above_.value_or(1)));
 }
 

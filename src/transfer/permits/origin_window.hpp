@@ -24,7 +24,8 @@ class OriginWindow {
     std::uint64_t buffer_bytes = 0;  ///< the memory that it needs: one chunk
     bool is_bulk = false;            ///< it is measured, and counts against the limit
     SwarmId swarm{};
-    std::uint64_t bytes = 0;  ///< what is still to come, once that is known
+    std::uint64_t bytes = 0;   ///< what is still to come, once that is known
+    bool is_streamed = false;  ///< it may continue an open response, so it shows no latency
   };
 
   /// @param tuning  must outlive the window
@@ -44,6 +45,8 @@ class OriginWindow {
   void relayed(TimePoint now, std::uint64_t bytes);
   /// The origin answered a request, which is closed by now, with 429 or 503.
   void refused(TimePoint now);
+  /// When a swarm that met the origin's quota may try again. Swarms take turns.
+  [[nodiscard]] TimePoint next_attempt(TimePoint now);
   /// The origin refused another node. It may limit the cluster's requests together.
   void refused_elsewhere(TimePoint now);
   /// Whether a swarm has no request and waits for room. Such swarms go before all others.
@@ -65,10 +68,16 @@ class OriginWindow {
   [[nodiscard]] std::uint64_t part_bytes(std::uint64_t missing_bytes) const;
   /// The length of a request that is to learn the blob's size: whole chunks of any blob.
   [[nodiscard]] std::uint64_t first_part_bytes() const;
+  /// True if the origin has lately refused a request although none was open: it counts requests.
+  [[nodiscard]] bool has_quota(TimePoint now) const { return now < quota_until_; }
+  /// True if one request brings `bytes` sooner than a search for the best number of requests would.
+  [[nodiscard]] bool is_one_request_quicker(std::uint64_t bytes) const;
+  /// The time to a response header; zero before the first.
+  [[nodiscard]] Duration latency() const { return latency_.value_or(Duration()); }
   /// What the origin may have sent of a request beyond what was read. Socket buffers grow with a
   /// connection's best rate, and are full when the reading has slowed down.
   [[nodiscard]] std::uint64_t unread_bytes_max() const;
-  /// True if bytes of the origin have reached this node just now, directly or by relay.
+  /// True if bytes of the origin have reached this node lately, directly or by relay.
   [[nodiscard]] bool is_delivering(TimePoint now) const { return now < delivering_until_; }
   [[nodiscard]] const ConcurrencyLimit& limit() const { return limit_; }
 
@@ -78,6 +87,8 @@ class OriginWindow {
     TimePoint began;
     bool is_answered = false;
     bool is_awaited = false;  ///< see ramp_
+    TimePoint answered{};
+    std::uint64_t received = 0;
   };
   /// After the limit has risen, measuring waits until the added requests have been answered.
   struct Ramp {
@@ -111,7 +122,9 @@ class OriginWindow {
   std::optional<double> rate_;                ///< of one request [bytes/s]
   double peak_rate_ = 0;                      ///< the highest that was measured
   std::optional<std::size_t> refused_above_;  ///< binds all requests while the limit is capped
-  TimePoint delivering_until_{};
+  double body_rate_ = 0;  ///< of the last complete body, which may be shorter than a round
+  TimePoint delivering_until_{}, quota_until_{}, last_attempt_{};
+  Backoff quota_backoff_{tuning_.quota_backoff};
 };
 
 }  // namespace waggle::transfer

@@ -2,6 +2,7 @@
 // (transfer/tuning.hpp).
 #pragma once
 
+#include "base/backoff.hpp"
 #include "base/limits.hpp"
 #include "base/time.hpp"
 
@@ -43,6 +44,14 @@ struct ConcurrencyTuning {
   Duration cap_time_max = std::chrono::minutes(5);
   /// A request lasts about this long, so that a lower limit soon takes effect.
   Duration part_time = std::chrono::seconds(1);
+  /// Finding the limit takes about so many latencies: two for each step.
+  int search_latencies = 4;
+  /// For this long after an origin showed a request quota, each blob takes one long request.
+  Duration quota_known_for = std::chrono::minutes(1);
+  /// Between the attempts of all swarms at an exhausted quota.
+  BackoffPolicy quota_backoff{std::chrono::milliseconds(250), std::chrono::seconds(1)};
+  /// They end when the origin has sent nothing for this long.
+  Duration quota_wait_max = std::chrono::seconds(15);
   /// Shorter requests would mainly load the origin.
   std::uint64_t part_bytes_min = limits::MiB;
 };

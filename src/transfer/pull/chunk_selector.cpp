@@ -50,7 +50,9 @@ bool ChunkSelector::has_room(TimePoint now, const SwarmPeer& peer) const {
 
 std::optional<ChunkIndex> ChunkSelector::pick(TimePoint now, const SwarmPeer& peer) {
   if (is_transient(blob_.key())) return pick_in_order(now, peer);
-  const auto allowed = [&](ChunkIndex chunk) { return sources_.may_request(now, peer, chunk); };
+  const auto allowed = [&](ChunkIndex chunk) {
+    return readers_.wants(chunk) && sources_.may_request(now, peer, chunk);
+  };
   const ChunkPicker& picker = readers_.picker();
   std::optional<ChunkIndex> chunk;
   const bool is_scarce = peer.all && peers_.are_seeders_scarce();
@@ -64,15 +66,22 @@ std::optional<ChunkIndex> ChunkSelector::pick(TimePoint now, const SwarmPeer& pe
   return chunk ? chunk : pick_endgame(now, peer);
 }
 
-std::optional<ChunkIndex> ChunkSelector::pick_in_order(TimePoint now, const SwarmPeer& peer) const {
+std::optional<ChunkIndex> ChunkSelector::pick_in_order(TimePoint now, const SwarmPeer& peer) {
   const std::uint64_t end = readers_.lowest_offset() + transient_ahead_bytes;
   const Bitfield& unassigned = assembler_.unassigned();
   for (auto i = unassigned.find(true); i; i = unassigned.find(true, *i + 1)) {
     const ChunkIndex chunk{static_cast<std::uint32_t>(*i)};
-    if (blob_.layout().chunk_offset(chunk) >= end) break;
+    if (blob_.layout().chunk_offset(chunk) >= end || overtaken_.contains(peer.session)) break;
     if (sources_.may_request(now, peer, chunk)) return chunk;
   }
-  return std::nullopt;
+  // The window is all assigned, and cannot move beyond its slowest chunk.
+  if (!peer.rate.rate()) return std::nullopt;
+  const auto overdue = pick_overdue(now, peer, end / blob_.layout().chunk_bytes());
+  if (!overdue) return std::nullopt;
+  for (const SessionId source : assembler_.downloads().sources_of(*overdue))
+    overtaken_.insert(source);
+  overtaken_.erase(peer.session);
+  return overdue;
 }
 
 std::optional<ChunkIndex> ChunkSelector::pick_pull_only(TimePoint now,
@@ -89,10 +98,16 @@ std::optional<ChunkIndex> ChunkSelector::pick_endgame(TimePoint now, const Swarm
   const Bitfield& have = blob_.have();
   if (have.size() - have.count() > tuning_.endgame_chunks_max || !assembler_.unassigned().none())
     return std::nullopt;
+  return pick_overdue(now, peer, have.size());
+}
+
+std::optional<ChunkIndex> ChunkSelector::pick_overdue(TimePoint now, const SwarmPeer& peer,
+                                                      std::size_t end) const {
+  const Bitfield& have = blob_.have();
   const Downloads& downloads = assembler_.downloads();
   const Duration wait =
       std::max(tuning_.endgame_wait_min, 2 * peer.rate.expected(blob_.layout().chunk_bytes()));
-  for (auto i = have.find(false); i; i = have.find(false, *i + 1)) {
+  for (auto i = have.find(false); i && *i < end; i = have.find(false, *i + 1)) {
     const ChunkIndex chunk{static_cast<std::uint32_t>(*i)};
     if (!sources_.may_request(now, peer, chunk)) continue;
     if (relays_.arriving().contains(chunk)) continue;  // its gaps are repaired block by block

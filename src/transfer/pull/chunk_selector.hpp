@@ -16,6 +16,7 @@
 #include "transfer/swarm/swarm_tuning.hpp"
 
 #include <optional>
+#include <set>
 
 namespace waggle::transfer {
 
@@ -38,8 +39,11 @@ class ChunkSelector {
 
  private:
   /// For a transient swarm.
-  [[nodiscard]] std::optional<ChunkIndex> pick_in_order(TimePoint now, const SwarmPeer& peer) const;
-  /// Once all chunks are assigned: a chunk whose only source, a peer or the own fetch, is slow.
+  [[nodiscard]] std::optional<ChunkIndex> pick_in_order(TimePoint now, const SwarmPeer& peer);
+  /// A chunk before `end` whose only source, a peer or the own fetch, is slow.
+  [[nodiscard]] std::optional<ChunkIndex> pick_overdue(TimePoint now, const SwarmPeer& peer,
+                                                       std::size_t end) const;
+  /// The same once all chunks are assigned.
   [[nodiscard]] std::optional<ChunkIndex> pick_endgame(TimePoint now, const SwarmPeer& peer) const;
 
   const BlobState& blob_;
@@ -54,6 +58,8 @@ class ChunkSelector {
   const SwarmTuning::Pulls& tuning_;
 
   std::optional<TimePoint> pulling_since_;
+  std::set<SessionId>
+      overtaken_;  ///< held up a transient swarm, and now serve only as second sources
 };
 
 }  // namespace waggle::transfer

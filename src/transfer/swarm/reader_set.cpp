@@ -30,14 +30,21 @@ ReaderSet::ReaderSet(const LocalNode& node, const BlobState& blob, Prng& prng)
       patience_(draw_patience(node, prng)),
       picker_(node.tuning().picker) {}
 
-void ReaderSet::add(TimePoint now, ReaderId id, std::uint64_t offset, bool lazy,
-                    std::size_t rivals) {
+void ReaderSet::add(TimePoint now, ReaderId id, std::uint64_t offset, bool lazy, std::size_t rivals,
+                    std::uint64_t end) {
+  const std::uint64_t bytes = end - std::min(end, offset);
+  asked_.bytes += bytes;
+  asked_.continued_bytes = std::exchange(asked_.last_end, end) == offset && offset > 0
+                               ? asked_.continued_bytes + bytes
+                               : 0;
+  if (end == 0 || asked_.continued_bytes >= tuning().sequential_bytes) asked_.wants_all = true;
   SwarmReader& added = readers_[id];
   added = {.offset = offset,
            .waiting_since = now,
            .verified_since = now,
            .lazy = lazy,
-           .patience = patience_};
+           .patience = patience_,
+           .end = end + tuning().read_ahead_factor * asked_.continued_bytes};
   if (lazy) {
     const Duration jitter =
         std::min<Duration>(tuning().lazy_jitter_max, tuning().lazy_jitter_per_peer * rivals);
@@ -118,6 +125,18 @@ std::uint64_t ReaderSet::lowest_offset() const {
   std::uint64_t lowest = UINT64_MAX;
   for (const auto& [id, reader] : readers_) lowest = std::min(lowest, reader.offset);
   return lowest;
+}
+
+bool ReaderSet::are_sparse() const {
+  return asked_.bytes > 0 && !asked_.wants_all && blob_.size() && asked_.bytes < *blob_.size() / 2;
+}
+
+bool ReaderSet::wants(ChunkIndex chunk) const {
+  return !are_sparse() || std::ranges::any_of(readers_, [&](const auto& entry) {
+    const auto next = next_chunk(entry.second);
+    return next == chunk ||
+           (next && *next < chunk && blob_.layout().chunk_offset(chunk) < entry.second.end);
+  });
 }
 
 bool ReaderSet::has_lazy() const {

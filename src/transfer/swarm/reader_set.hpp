@@ -23,7 +23,8 @@ struct SwarmReader {
   TimePoint verified_since{};       ///< the same, without blocks that are not verified yet
   std::uint32_t bypass_chunks = 0;  ///< length of its last bypass; 0 once a peer has served it
   bool lazy = false;
-  Duration patience{};  ///< before a bypass; for a lazy reader only if no peer has the chunk
+  Duration patience{};    ///< before a bypass; for a lazy reader only if no peer has the chunk
+  std::uint64_t end = 0;  ///< of a sparse reader's range
 };
 
 /// Uniform in [0, bound).
@@ -37,7 +38,9 @@ class ReaderSet {
   ReaderSet(const LocalNode& node, const BlobState& blob, Prng& prng);
 
   /// @param rivals  for a lazy reader, the nodes that may fetch the same chunk at the same moment
-  void add(TimePoint now, ReaderId id, std::uint64_t offset, bool lazy, std::size_t rivals);
+  /// @param end  see Exchange::add_reader
+  void add(TimePoint now, ReaderId id, std::uint64_t offset, bool lazy, std::size_t rivals,
+           std::uint64_t end = 0);
   void move(TimePoint now, ReaderId id, std::uint64_t offset);
   /// Returns the removed reader, if there was one.
   std::optional<SwarmReader> remove(ReaderId id);
@@ -69,6 +72,10 @@ class ReaderSet {
   /// UINT64_MAX without readers.
   [[nodiscard]] std::uint64_t lowest_offset() const;
   [[nodiscard]] bool has_lazy() const;
+  /// True while all readers so far have asked for scattered ranges, and for little of the blob.
+  [[nodiscard]] bool are_sparse() const;
+  /// False only if the readers are sparse, and the chunk is in none of their ranges.
+  [[nodiscard]] bool wants(ChunkIndex chunk) const;
 
  private:
   [[nodiscard]] const SwarmTuning::Readers& tuning() const { return node_.tuning().readers; }
@@ -80,6 +87,12 @@ class ReaderSet {
   const Duration patience_;
   ChunkPicker picker_;
   std::map<ReaderId, SwarmReader> readers_;
+  struct {
+    std::uint64_t bytes = 0;
+    std::uint64_t last_end = 0;
+    std::uint64_t continued_bytes = 0;  ///< of ranges in a row that each began where the last ended
+    bool wants_all = false;
+  } asked_;
 };
 
 }  // namespace waggle::transfer

@@ -42,12 +42,13 @@ Swarm::Swarm(ExchangeContext& context, SwarmId id, SwarmKey key, TimePoint now)
   if (const auto size = context.node.view().announced_size(digest)) hint_size(now, *size);
 }
 
-void Swarm::add_reader(TimePoint now, ReaderId reader, std::uint64_t offset, bool lazy) {
+void Swarm::add_reader(TimePoint now, ReaderId reader, std::uint64_t offset, bool lazy,
+                       std::uint64_t end) {
   const bool is_first = state_.readers.empty();
   if (lazy) origin_.requests.note_lazy_reader();
   // Without leases only a random delay keeps nodes from fetching the same chunk at once.
   const bool has_rivals = lazy && !origin_.requests.are_leases_effective();
-  state_.readers.add(now, reader, offset, lazy, has_rivals ? state_.peers.all().size() : 0);
+  state_.readers.add(now, reader, offset, lazy, has_rivals ? state_.peers.all().size() : 0, end);
   close_at_.reset();
   if (is_first) {
     state_.progress.restart(now);
@@ -58,7 +59,7 @@ void Swarm::add_reader(TimePoint now, ReaderId reader, std::uint64_t offset, boo
 
 void Swarm::move_reader(TimePoint now, ReaderId reader, std::uint64_t offset) {
   state_.readers.move(now, reader, offset);
-  if (is_transient(blob().key())) state_.work.wake_all_peers();
+  if (is_transient(blob().key()) || state_.readers.are_sparse()) state_.work.wake_all_peers();
 }
 
 void Swarm::remove_reader(TimePoint now, ReaderId reader) {
@@ -280,6 +281,11 @@ void Swarm::tick(TimePoint now) {
   state_.work.sources_changed();
   origin_.extents.tick(now, state_.progress.last_from_peer());
   if (state_.readers.empty() || blob().is_proven()) return;
+  // Nothing is asked of the holders while the reader leaves its window full.
+  if (is_transient(blob().key()) && blob().size() &&
+      blob().have().run_length(0) * blob().layout().chunk_bytes() >=
+          state_.readers.lowest_offset() + transient_ahead_bytes)
+    state_.progress.restart(now);
   // The reader goes on in an ordinary swarm, which can also turn to the origin.
   if (is_transient(blob().key()) && !relay_.sources.do_holders_serve(now) &&
       state_.readers.has_waited(now, tuning_.transient_patience))

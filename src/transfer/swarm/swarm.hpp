@@ -23,7 +23,8 @@ class Swarm {
 
   // Readers and life cycle.
   void hint_size(TimePoint now, std::uint64_t size) { control_.lifecycle.hint_size(now, size); }
-  void add_reader(TimePoint now, ReaderId reader, std::uint64_t offset, bool lazy = false);
+  void add_reader(TimePoint now, ReaderId reader, std::uint64_t offset, bool lazy = false,
+                  std::uint64_t end = 0);
   void move_reader(TimePoint now, ReaderId reader, std::uint64_t offset);
   void remove_reader(TimePoint now, ReaderId reader);
   void retry_upstream(TimePoint now);

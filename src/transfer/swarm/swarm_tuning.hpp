@@ -60,6 +60,10 @@ struct SwarmTuning {
     Duration lazy_jitter_per_peer = std::chrono::milliseconds(20);
     /// The bound of that delay: a container is blocked meanwhile.
     Duration lazy_jitter_max = std::chrono::milliseconds(500);
+    /// Sparse readers that go on in sequence for this much will want the whole blob.
+    std::uint64_t sequential_bytes = 8 * limits::MiB;
+    /// Until then, so many times what they have continued is fetched ahead of them.
+    std::uint64_t read_ahead_factor = 8;
     /// Playback windows that the picker considers; each costs a scan.
     std::size_t windows_max = 16;
   } readers{};

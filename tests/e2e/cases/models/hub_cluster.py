@@ -187,8 +187,10 @@ def _(context):
     answer = http_request("HEAD", file_url(second.huggingface, other, "vocab.txt"))
     expect_equal(answer.status, 429, "status on the second node")
     expect(0 < int(answer.headers["retry-after"]) <= 201, f"Retry-After: {answer.headers['retry-after']}")
-    expect_snapshot(second.huggingface, held)
     expect_equal(hub.count(status=429), 1, "requests that reached the Hub during the pause")
+    expect_snapshot(second.huggingface, held)
+    # The API has its own quota, and the Hub must confirm the limit before a branch's old commit is served.
+    expect_equal(hub.count(status=429), 3, "requests after a snapshot of a branch")
 
 
 def peak_memory(node):

@@ -101,7 +101,7 @@ def _(context, version):
         raised = result.get("error", [])
         expect(error in raised and "LocalEntryNotFoundError" not in raised, f"{call}: {result}, expected {error}")
     [result] = client.attempt("hf.model_info('org/model', token='hf_expired')")
-    expect(result["error"][0] == "HfHubHTTPError" and "accept the token" in result["message"], f"a bad token: {result}")
+    expect(result["error"][0] == "HfHubHTTPError" and "Invalid credentials" in result["message"], f"a bad token: {result}")
     expect(any(pathlib.Path(client.home).rglob(".no_exist/*/absent.json")), "the client cannot cache the 404")
 
 

@@ -13,9 +13,9 @@ from harness.process import wait_for
 CONTAINERD = {"User-Agent": "containerd/v1.7.0"}
 
 
-def add_content_store(context, node):
+def add_content_store(context, node, **settings):
     context.scratch.dir(node.name, "store", "blobs", "sha256")
-    node.change_config({"cache": {"containerd": {"content_store": context.scratch.dir(node.name, "store")}}})
+    node.change_config({"cache": {"containerd": {"content_store": context.scratch.dir(node.name, "store"), **settings}}})
 
 
 def pull_into_store(node, layer):
@@ -37,38 +37,17 @@ def fill(holders, layer, reader):
 
 
 def unstored_layer(context, size, last_holder_config=None):
-    """(a layer, its three holders, a node whose containerd has kept layers until the node stopped storing them)"""
+    """(a layer, its three holders, a node whose containerd has kept an earlier layer)"""
     registry = MockRegistry(context.scratch)
     cluster = context.idle_cluster(registry, 4)
     *holders, node = cluster.nodes
     holders[-1].change_config(last_holder_config or {})
-    add_content_store(context, node)
+    add_content_store(context, node, own_copy="10ms")
     cluster.start()
-
-    def skips_write():
-        kept = Layer(registry, 2 * MIB)
-        fill(holders, kept, node)
-        pull_into_store(node, kept)
-        return kept.state(node, "stores") == ["containerd"]
-
-    wait_for(skips_write, 150, "the node stops storing layers that containerd keeps", every=3)
+    pull_into_store(node, Layer(registry, 2 * MIB))
     layer = Layer(registry, size)
     fill(holders, layer, node)
     return layer, holders, node
-
-
-@long_case("most of a layer comes from a fast registry if its only holder gives 2 MB/s")
-def _(context):
-    registry = MockRegistry(context.scratch)
-    layer = Layer(registry, 24 * MIB)
-    cluster = context.idle_cluster(registry, 2)
-    cluster.nodes[0].change_config({"transfer": {"max_upload": "2MB"}})
-    holder, node = cluster.start().nodes
-    fill([holder], layer, node)
-    before = layer.origin_bytes()
-    layer.expect_read(node)
-    expect_at_most(node.source_bytes()["peer"], layer.size / 2, "bytes from the slow holder")
-    expect_at_most(layer.origin_bytes() - before, 1.1 * layer.size, "bytes from the registry")
 
 
 @long_case("a layer that is not stored does not wait for the one of three holders that gives 100 KB/s")

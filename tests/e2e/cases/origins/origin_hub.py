@@ -61,3 +61,26 @@ def _(context):
     direct, mirrored = ([in_background(call, endpoint, *each) for each in calls] for endpoint in (hub.endpoint, node.huggingface))
     expect_equal([answer.result() for answer in mirrored], [answer.result() for answer in direct], "answers")
     expect_equal([hub.count(path=path) for _, path in calls], [2, 2], "requests at the Hub, including the direct ones")
+
+
+@case("a branch that moves during the pause after one 429 gives its new content")
+def _(context):
+    hub = MockHub(context.scratch)
+    hub.add("org/model", {"config.json": b"old"})
+    node = context.cluster(hub, 1, hub.config(revalidate="1ms")).nodes[0]
+    url = node.huggingface + "/org/model/resolve/main/"
+    expect_equal(http_get(url + "config.json").body, b"old", "before the limit")
+    hub.filters.append(lambda request, proceed: Response(429, {"Retry-After": "50"})
+                       if request.path.endswith("limited") else proceed(request))
+    expect_equal(http_request("HEAD", url + "limited").status, 429, "status of the limited file")
+    moved = hub.add("org/model", {"config.json": b"newer"})
+    expect_equal(http_request("HEAD", url + "config.json").headers.get("x-repo-commit"), moved.resolve(), "commit")
+
+
+@case("brackets and bars in a query reach the Hub")
+def _(context):
+    hub = MockHub(context.scratch)
+    hub.add("org/model", {"config.json": b"{}"})
+    node = context.cluster(hub, 1, hub.config()).nodes[0]
+    for path in ("/api/models/org/model?expand[]=sha", "/api/models/org/model/refs?x=a|b"):
+        expect_equal(http_get(node.huggingface + path).status, http_get(hub.endpoint + path).status, path)

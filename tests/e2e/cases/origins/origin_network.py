@@ -33,9 +33,9 @@ def _(context):
     pathlib.Path(context.scratch.dir("namespace"), "resolv.conf").write_text(
         f"nameserver {SILENT_ADDRESS}\nnameserver {DNS_ADDRESS}\n")
     registry.endpoint = f"http://slow.test:{registry.port}"
-    first, second = Layer(registry, 100_000), Layer(registry, 100_000)
+    direct, first, second = (Layer(registry, 100_000) for _ in range(3))
     node = context.cluster(registry, 1).nodes[0]
-    control = context.scratch.start("curl", ["curl", "--silent", "--fail", "--output", os.devnull, first.url()])
+    control = context.scratch.start("curl", ["curl", "--silent", "--fail", "--output", os.devnull, direct.url()])
     first.get(node)  # this client may have to fall back
     for layer in (second, first):
         layer.expect_read(node)

@@ -42,6 +42,20 @@ def _(context):
     expect_at_most(hub.count(kind="cdn"), 6, "requests for three ranges")
 
 
+@case("a short range is kept and shared, and a reader that goes on in sequence has the rest fetched")
+def _(context):
+    registry = MockRegistry(context.scratch)
+    layer = Layer(registry, 32 * MIB)
+    first, second = context.cluster(registry, 2).nodes
+    for node in (first, first, second):
+        layer.expect_read(node, range(20 * MIB, 22 * MIB))
+    expect(second.source_bytes()["peer"] >= MIB, f"the second node's sources: {second.source_bytes()}")
+    expect_at_most(layer.origin_bytes(), 5 * MIB, "bytes from the registry for one range")
+    for start in range(0, 12 * MIB, 2 * MIB):
+        layer.expect_read(first, range(start, start + 2 * MIB))
+    wait_for(lambda: layer.origin_bytes() >= 18 * MIB, 10, "the node reads ahead")
+
+
 @case("two ranges in one request get a multipart response or 400, not the whole layer")
 def _(context):
     registry = MockRegistry(context.scratch)
@@ -80,6 +94,27 @@ def read_or_none(file, node, span=None):
     except (http.client.IncompleteRead, ConnectionError):
         return None
     return answer.body if answer.status in (200, 206) else None
+
+
+@case("a corrupt Hub file does not complete if each of its ranges is read through another node")
+def _(context):
+    hub = MockHub(context.scratch)
+    file = HubFile(hub, 6 * MIB)
+    hub.corrupt(file.lfs, MIB, times=100)
+    first, second = context.cluster(hub, 2, hub.config()).nodes
+    read_or_none(file, first, range(4 * MIB))
+    expect(read_or_none(file, second, range(4 * MIB, file.size)) is None, "the last range succeeded")
+
+
+@case("a range that is read again and again does not wait for the rest of its Hub file")
+def _(context):
+    hub = MockHub(context.scratch)
+    file = HubFile(hub, 4 * MIB)
+    node = context.cluster(hub, 1, hub.config()).nodes[0]
+    hub.hold_beyond(2 * MIB)
+    for _ in range(6):
+        file.expect_read(node, range(MIB), timeout=5)
+    hub.release()
 
 
 def expect_peer_cannot_corrupt(context, size, reader_config):

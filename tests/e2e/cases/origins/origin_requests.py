@@ -61,7 +61,8 @@ def _(context):
         client = Skopeo(context.scratch, name)
         client.pull(endpoint, image, deadline=60)
         client.verify(image)
-        expect_at_most(len(registry.requests), 40, f"{name}: requests, including refused ones")
+        # The quota, one refused round of parallel requests, and an attempt each second after that.
+        expect_at_most(len(registry.requests), 20 + 24 + 12, f"{name}: requests, including refused ones")
         expect_at_most(registry.blob_bytes(), 1.25 * image.blob_bytes, f"{name}: bytes from the registry")
 
 

@@ -206,7 +206,7 @@ def _(context):
             answer = http_get(url, {"Range": "bytes=" + header})
             found = answer.status, answer.headers.get("content-range")
             expect_equal(found, (416, "bytes */2048"), f"{header} of a {algorithm}")
-    for header in ("lines=0-1", "bytes=a-b", "bytes=0-1,5-6"):
+    for header in ("lines=0-1", "bytes=a-b"):
         answer = http_get(url, {"Range": header})
         expect(answer.status == 200 and answer.body == content, f"{header}: {answer.status}")
 
@@ -364,7 +364,8 @@ def _(context):
     referrers = {"schemaVersion": 2, "mediaType": INDEX_TYPE, "manifests": [listed]}
     index = push_manifest(registry, referrers, INDEX_TYPE, tag)
     base = mirror_of(context, registry)
-    expect_error(f"{base}/referrers/{subject['digest']}", 404, "NAME_UNKNOWN")
+    answer = http_get(f"{base}/referrers/{subject['digest']}")
+    expect_equal((answer.status, answer.body), (404, b"404 page not found\n"), "the registry's own answer")
     expect_content(f"{base}/manifests/{tag}", index, INDEX_TYPE, "the referrers tag", ANY_MANIFEST)
     expect_content(f"{base}/manifests/{listed['digest']}", entry, MANIFEST_TYPE, "the referrer", ANY_MANIFEST)
 

@@ -7,7 +7,7 @@ import subprocess
 import types
 
 from harness.cases import case, expect, expect_equal
-from harness.clients import HOST, http_pull
+from harness.clients import HOST, http_get, http_pull
 from harness.mock_pulls import (
     ask,
     containerd_behind,
@@ -89,14 +89,16 @@ def _(context):
     http_pull(node.mirror, image)
 
 
-@case("a 429 without Retry-After gets five attempts, then the client falls back")
+@case("a 429 without Retry-After gets five attempts, and later ones get one; a runtime then falls back")
 def _(context):
     registry, image = mock_with_image(context)
     registry.filters.append(lambda *_: error(429, "TOOMANYREQUESTS"))
     node = context.cluster(registry, 1).nodes[0]
-    for what in ("manifests/v1", "blobs/" + image.biggest.digest):
+    for what, requests in (("blobs/" + image.biggest.digest, 5), ("manifests/v1", 2)):  # a tag: HEAD, and GET for the text
         registry.requests.clear()
-        expect_equal((ask(node, image, what).status, len(registry.requests)), (404, 5), f"{what}: status, requests")
+        answer = http_get(f"{node.mirror}/v2/{image.repo}/{what}", {"User-Agent": "containerd/v1.7.0"})
+        expect_equal((answer.status, len(registry.requests)), (404, requests), f"{what}: status, requests")
+        expect(b"toomanyrequests" in answer.body, f"{what}: the registry's text is not in {answer.body!r}")
     registry.filters = []
     http_pull(node.mirror, image)
 

@@ -63,7 +63,11 @@ def written_bytes(node):
 def three_holders(context, registry, image, store):
     """(holders, a fourth node that watches `store`)."""
     cluster = context.idle_cluster(registry, 4)
-    cluster.nodes[3].change_config({"cache": {"containerd": {"content_store": store}}})
+    kept = bytes(MIB)  # shows that this containerd keeps layers
+    os.makedirs(f"{store}/blobs/sha256", exist_ok=True)
+    with open(f"{store}/blobs/sha256/{hashlib.sha256(kept).hexdigest()}", "wb") as file:
+        file.write(kept)
+    cluster.nodes[3].change_config({"cache": {"containerd": {"content_store": store, "own_copy": "10ms"}}})
     *holders, node = cluster.start().nodes
     for holder in holders:
         http_pull(holder.mirror, image)

@@ -38,7 +38,7 @@ TEST_SUITE("mirror/upstream_driver") {
       CHECK(answer.retry_after.value() >= low);
       CHECK(answer.retry_after.value() <= high);
     }
-    CHECK(error_of_status(429) == MirrorError::unavailable);
+    CHECK(error_of_status(429) == MirrorError::rate_limited);
   }
 
   TEST_CASE("Retry-After is heeded: a paused host is not asked, another one is") {

@@ -131,7 +131,14 @@ TEST_SUITE("mirror/oci_driver") {
     response = get("bytes=5000-10000");
     CHECK(response.status == 416);
     CHECK(response.header("Content-Range") == "bytes */4000");
-    CHECK(get("bytes=0-0,5-6").status == 200);
+    response = get("bytes=0-0,5-6,4000-");
+    CHECK(response.status == 206);
+    CHECK(response.header("Content-Type").starts_with("multipart/byteranges; boundary="));
+    CHECK(response.body.find("Content-Range: bytes 5-6/4000\r\n\r\n") != std::string::npos);
+    CHECK(get("bytes=4000-4001,5000-").status == 416);
+    std::string many = "bytes=0-0";
+    for (int i = 0; i < 8; ++i) many += ",1-1";
+    CHECK(get(many.c_str()).status == 400);
     CHECK(get("bytes=500-0").status == 416);
   }
 
@@ -146,8 +153,9 @@ TEST_SUITE("mirror/oci_driver") {
     CHECK(holds_tail(""));
     CHECK(holds_tail("Range: bytes=0-\r\n"));
     CHECK_FALSE(holds_tail("Range: bytes=1-\r\n"));
-    CHECK_FALSE(holds_tail("Range: bytes=-10\r\n"));
     CHECK_FALSE(node.source.last_request.policy.lazy);
+    CHECK_FALSE(holds_tail("Range: bytes=-10\r\n"));
+    CHECK(node.source.last_request.policy.sparse);
     CHECK(node.source.last_request.policy.can_fall_back);
   }
 
@@ -397,7 +405,7 @@ TEST_SUITE("mirror/oci_driver") {
     TestClient client(node.endpoint);
     CHECK(client.get("/v2/app/tags/list?ns=r.test").status == 503);
     for (const auto& [theirs, ours] :
-         {std::pair(429U, 503U), {500U, 503U}, {403U, 403U}, {404U, 404U}}) {
+         {std::pair(429U, 429U), {500U, 503U}, {403U, 403U}, {404U, 404U}}) {
       const ForwardResponse refusal{theirs, "text/plain", "", "no"};
       node.loop.run([&] { node.source.forward = refusal; });
       CHECK(client.get("/v2/app/tags/list?ns=r.test").status == ours);
