@@ -189,7 +189,9 @@ std::uint64_t OriginWindow::bytes_in(Duration time) const {
 }
 
 std::uint64_t OriginWindow::unread_bytes_max() const {
-  return static_cast<std::uint64_t>(peak_rate_ * to_seconds(tuning_.round_min));
+  const auto bytes = static_cast<std::uint64_t>(peak_rate_ * to_seconds(tuning_.round_min));
+  // A connection that never filled a round is limited by the origin, and is read as it arrives.
+  return bytes < tuning_.round_bytes_min ? 0 : bytes;
 }
 
 // Requests get shorter towards a blob's end, so that they end together.
