@@ -30,6 +30,8 @@ struct ReadPolicy {
   /// With `lazy`: only the ranges that clients ask for are fetched, until they read on in sequence
   /// or have asked for much of the blob. `hold_tail` then spares a footer.
   bool sparse = false;
+  /// With `sparse`: the client will be back for more, so the rest is fetched while it pauses.
+  bool prefetches = false;
   /// Only async_open will be called, so nothing is fetched.
   bool size_only = false;
   /// The client can ask the origin itself. With `mirror.on_miss: not_found` a miss then fails with

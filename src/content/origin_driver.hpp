@@ -55,8 +55,9 @@ class Origin {
   [[nodiscard]] virtual std::unique_ptr<mirror::UpstreamRequest> get(
       const std::optional<mirror::RangeSpec>& range, std::optional<std::uint64_t> size) const = 0;
 
-  /// False for a stand-in: content that is in memory or only at its holders. Its reader may have
-  /// every copy, so its digest must not be one that a client or a server has merely claimed.
+  /// False for a stand-in: content whose digest a node has computed, such as a segment. Its reader
+  /// may have every copy, so its digest must not be one that a client or a server has merely
+  /// claimed.
   [[nodiscard]] virtual bool is_server() const { return true; }
   /// False if the blob must be requested whole. A broken download is then not resumed.
   [[nodiscard]] virtual bool serves_ranges() const { return true; }

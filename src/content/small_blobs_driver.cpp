@@ -24,7 +24,7 @@ class MemoryRequest final : public UpstreamRequest {
 
   asio::awaitable<Result<UpstreamHead>> start() override {
     UpstreamHead head;
-    head.is_from_memory = true;
+    head.is_counted = true;
     head.status = 404;
     const auto part =
         bytes_ ? resolve_range(range_.value_or(RangeSpec{}), bytes_->size()) : std::nullopt;
@@ -122,7 +122,11 @@ constexpr Duration index_poll_interval = std::chrono::milliseconds(2);
 }  // namespace
 
 content::BlobRef blob_of_holders(const Digest& digest, std::uint64_t size, BlobOwner owner) {
-  return memory_blob(digest, size, MemoryOrigin(nullptr, std::move(owner), true));
+  content::BlobRef blob = memory_blob(digest, size, MemoryOrigin(nullptr, owner, true));
+  if (owner.fallback) blob.origin = std::move(owner.fallback);
+  blob.policy.lazy = blob.policy.sparse = owner.is_sparse;
+  blob.policy.hold_tail = !owner.is_sparse;
+  return blob;
 }
 
 asio::awaitable<void> store_small_blob(content::BlobStore* store, BlobOwner owner,

@@ -25,6 +25,9 @@ struct BlobOwner {
   content::Protocol protocol = content::Protocol::object;
   std::string name{};        ///< see content::Origin::name()
   content::Supply supply{};  ///< see content::Origin::supply()
+  /// Null, or where the blob is fetched if its holders fail or are slow.
+  std::shared_ptr<const content::Origin> fallback{};
+  bool is_sparse = false;  ///< see content::ReadPolicy::sparse
 };
 
 /// A blob that can come only from the cache or from its holders, as a part of an object.

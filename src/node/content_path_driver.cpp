@@ -125,7 +125,7 @@ void ContentPath::open_shared_objects(std::shared_ptr<RateLimit> download_limit)
   settings.on_bytes = [this](content::Protocol protocol, content::Source source,
                              std::uint64_t bytes) { metrics_.add_bytes(protocol, source, bytes); };
   settings.observer = activity().downloads();
-  const mirror::SegmentFetches::Deps deps{*content_, *writers_, *lookups_,
+  const mirror::SegmentFetches::Deps deps{*content_, *writers_, *lookups_, fetches_->segments(),
                                           std::move(download_limit)};
   shared_ = std::make_unique<mirror::SharedObjects>(executor_, deps, std::move(settings));
 }

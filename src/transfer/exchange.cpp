@@ -6,6 +6,7 @@
 #include "base/timer_table.hpp"
 #include "transfer/exchange_context.hpp"
 #include "transfer/map_helpers.hpp"
+#include "transfer/permits/segment_requests.hpp"
 #include "transfer/pull/blob_server.hpp"
 #include "transfer/session/session_keeper.hpp"
 #include "transfer/swarm/swarm.hpp"
@@ -78,6 +79,7 @@ struct Exchange::Impl {
   std::map<SwarmId, std::unique_ptr<Swarm>> swarms;
   std::map<SwarmTag, SwarmId> tags;
   BlobServer server;
+  SegmentRequests segments{context.origins, claims, context.routes, context.out};
   std::uint64_t next_swarm = 1;
   SessionKeeper session_keeper;
   bool is_in_batch = false;
@@ -108,6 +110,7 @@ void Exchange::Impl::settle(TimePoint now) {
   do {
     drop_banned(now);
     for (auto& [id, swarm] : swarms) swarm->settle(now);
+    segments.settle(now);
     sweep();
   } while (drain_claims(now) || context.bans.has_unapplied());
 }
@@ -293,6 +296,27 @@ void Exchange::add_reader(TimePoint now, SwarmId swarm, ReaderId reader, std::ui
   impl_->settle(now);
 }
 
+void Exchange::prefetch_when_idle(SwarmId swarm) {
+  if (Swarm* found = impl_->find(swarm)) found->prefetch_when_idle();
+}
+
+FetchId Exchange::ask_segment_request(TimePoint now, const content::SegmentRequest& request) {
+  const FetchId id = impl_->segments.ask(now, request);
+  impl_->settle(now);
+  return id;
+}
+
+content::OriginAdvice Exchange::advise(TimePoint now, const std::string& origin,
+                                       std::uint64_t bytes) {
+  const auto window = impl_->context.origins.window(origin);
+  return {window->pace(), impl_->segments.room(now, origin),
+          window->has_quota(now) || window->is_one_request_quicker(bytes)};
+}
+
+void Exchange::set_rate_limits(std::uint64_t upload, std::uint64_t download) {
+  impl_->context.paces.set_limits(upload, download);
+}
+
 void Exchange::retry_upstream(TimePoint now, SwarmId swarm) {
   if (Swarm* found = impl_->find(swarm)) found->retry_upstream(now);
   impl_->settle(now);
@@ -318,6 +342,7 @@ void Exchange::members_changed(TimePoint now) {
 void Exchange::member_gone(TimePoint now, const NodeId& node) {
   impl_->claims.member_gone(now, node);
   impl_->leases.member_gone(node);
+  impl_->context.paces.member_gone(node);
   impl_->context.group.member_gone(node);
   for (auto& [id, swarm] : impl_->swarms) swarm->member_gone(now, node);
   impl_->settle(now);
@@ -326,7 +351,11 @@ void Exchange::member_gone(TimePoint now, const NodeId& node) {
 void Exchange::handle_claim(TimePoint now, const NodeId& from, ByteView payload) {
   if (impl_->context.bans.is_refused(now, from)) return;
   const bool is_banned = impl_->context.bans.is_banned(now, from);
-  if (const auto lease = decode_lease(payload)) {
+  if (const auto pace = PaceMessage::decode(payload)) {
+    if (is_banned) return;
+    impl_->context.paces.handle(now, from, *pace);
+    for (auto& [id, swarm] : impl_->swarms) swarm->pace_heard(now);
+  } else if (const auto lease = decode_lease(payload)) {
     if (!is_banned) impl_->leases.handle_message(now, from, *lease);
   } else {
     impl_->claims.handle_message(now, from, payload, !is_banned);
@@ -438,6 +467,7 @@ std::optional<BlockBuffer> Exchange::block_received(TimePoint now, SessionId ses
   entry->last_used = now;
   Swarm* swarm = impl_->find(frame.tag);
   if (swarm == nullptr) return std::nullopt;
+  impl_->context.paces.add_received(frame.length);
   const bool was_full = entry->asked_blocks >= limits::requests_per_peer_max;
   const NodeId peer = entry->peer;
   const auto place = swarm->block_received(now, session, frame);
@@ -493,11 +523,13 @@ void Exchange::chunk_verified(TimePoint now, SwarmId swarm, ChunkIndex chunk, Se
 
 void Exchange::fetch_head(TimePoint now, FetchId fetch, const FetchHead& head) {
   if (Swarm* found = impl_->of_fetch(fetch)) found->fetch_handler().on_head(now, fetch, head);
+  impl_->segments.answered(now, fetch, head);
   impl_->settle(now);
 }
 
 void Exchange::fetch_progress(TimePoint now, FetchId fetch, std::uint64_t bytes) {
   if (Swarm* found = impl_->of_fetch(fetch)) found->fetch_handler().on_progress(now, fetch, bytes);
+  impl_->segments.received(now, fetch, bytes);
   impl_->settle(now);
 }
 
@@ -533,6 +565,7 @@ void Exchange::fetch_chunk(TimePoint now, FetchId fetch, ChunkIndex chunk,
 
 void Exchange::fetch_ended(TimePoint now, FetchId fetch, const FetchEnd& end) {
   if (Swarm* found = impl_->of_fetch(fetch)) found->fetch_ended(now, fetch, end);
+  impl_->segments.ended(now, fetch, end);
   impl_->settle(now);
 }
 

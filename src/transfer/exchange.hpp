@@ -12,6 +12,7 @@
 #include "base/digest.hpp"
 #include "base/ids.hpp"
 #include "base/time.hpp"
+#include "content/origin_pace.hpp"
 #include "transfer/claims/claims.hpp"
 #include "transfer/relay/relay.hpp"
 #include "transfer/tuning.hpp"
@@ -177,6 +178,8 @@ struct StartFetch {
   /// Not 0: later fetches will go on up to this offset, which may lie beyond the blob. The driver
   /// asks for all of it, and serves them from the same response.
   std::uint64_t stream_end = 0;
+  /// Not 0: a reader waits at this offset, so the bytes from there on are requested first.
+  std::uint64_t focus = 0;
   /// So many bytes between two such fetches are read and dropped, which saves a request.
   static constexpr std::uint64_t stream_gap_max = 4 * limits::MiB;
 };
@@ -346,6 +349,9 @@ class Exchange {
   /// @param end  not 0: a *sparse* lazy reader, for which nothing beyond this offset is fetched
   void add_reader(TimePoint now, SwarmId swarm, ReaderId reader, std::uint64_t offset,
                   bool lazy = false, std::uint64_t end = 0);
+  /// Whenever the swarm's sparse readers have left for a moment, up to config.extents_ahead_max
+  /// further extents of the blob are downloaded.
+  void prefetch_when_idle(SwarmId swarm);
   void move_reader(TimePoint now, SwarmId swarm, ReaderId reader, std::uint64_t offset);
   /// The last reader's leaving lets begun requests finish, releases the rest, and closes the swarm
   /// after 30 s (or at once when nothing is under way).
@@ -353,7 +359,17 @@ class Exchange {
   /// A client brought a new way to upstream (URL, credential): what was denied before may work now.
   void retry_upstream(TimePoint now, SwarmId swarm);
 
+  // Segments. A StartFetch with the returned id and no swarm allows the request, and a CancelFetch
+  // asks to resume it with a new one. Answers: fetch_head with the body's length as the size,
+  // fetch_progress, and always fetch_ended.
+  [[nodiscard]] FetchId ask_segment_request(TimePoint now, const content::SegmentRequest& request);
+  /// @param bytes  what the reader has still to fetch
+  [[nodiscard]] content::OriginAdvice advise(TimePoint now, const std::string& origin,
+                                             std::uint64_t bytes);
+
   // Cluster.
+  /// transfer.max_upload and max_download [bytes/s]; 0: none. The drivers enforce them.
+  void set_rate_limits(std::uint64_t upload, std::uint64_t download);
   void members_changed(TimePoint now);  ///< re-reads the view; claims of the dead are freed
   void member_gone(TimePoint now, const NodeId& node);
   void handle_claim(TimePoint now, const NodeId& from, ByteView payload);

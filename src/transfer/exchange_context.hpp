@@ -10,6 +10,7 @@
 #include "transfer/origin/swarm_routes.hpp"
 #include "transfer/output_queue.hpp"
 #include "transfer/permits/leases.hpp"
+#include "transfer/permits/peer_paces.hpp"
 #include "transfer/session/session_table.hpp"
 #include "transfer/swarm/local_node.hpp"
 #include "transfer/verify/blame_ledger.hpp"
@@ -45,6 +46,7 @@ struct ExchangeContext {
   OutputQueue out;
   PeerBans bans;
   OriginLedger origins;
+  PeerPaces paces{origins, out};
   MulticastGroup group;
   SwarmRoutes routes;
   TaintedDigests tainted;

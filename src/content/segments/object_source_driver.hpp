@@ -2,6 +2,8 @@
 #pragma once
 
 #include "base/time.hpp"
+#include "content/origin_control_driver.hpp"
+#include "content/origin_driver.hpp"
 #include "content/read_report.hpp"
 #include "content/segments/object_version.hpp"
 #include "http/client/upstream_driver.hpp"
@@ -25,11 +27,13 @@ struct ObjectSource {
   std::optional<Duration> revalidate;  ///< how long that answer holds; nullopt: for good
   content::ContentLabel label;         ///< its name for users, and its protocol
   content::Supply supply;
+  std::string server;                         ///< see content::Origin::id()
+  content::OriginControl* control = nullptr;  ///< outlives all requests
   /// An S3 server has HEAD and honours If-Match. A signed URL is good for GET only.
   bool is_s3 = false;
   /// Other nodes ask with other signatures, so each of them gets its own answer from the server.
   bool is_personal = false;
-  /// Even the smallest read fetches its segment, because other nodes will read the same bytes.
+  /// Even small reads fetch their segment unless the server is slow: other nodes will read it too.
   bool always_shares = false;
 
   /// A GET that is not started yet, or without a range a HEAD. `etag` is empty or for If-Match.
@@ -55,12 +59,17 @@ struct SourcedVersion {
   std::shared_ptr<KnownVersion> known;
 };
 
+/// Where a segment whose digest is known can be fetched again, if its holders fail or are slow.
+[[nodiscard]] std::shared_ptr<const content::Origin> segment_origin(SourcedVersion object,
+                                                                    std::uint64_t index);
+
 /// Retries failed requests briefly and throttled ones for longer, and resumes a body that breaks
 /// off. It never delivers a byte of another version. One read() at a time.
 class RangeStream {
  public:
   /// @param started  null, or a request whose response to this range and version has begun
-  RangeStream(SourcedVersion object, const ByteRange& range,
+  /// @param reader  see content::SegmentRequest; nullopt: the bytes are for one client alone
+  RangeStream(SourcedVersion object, const ByteRange& range, std::optional<std::uint64_t> reader,
               std::unique_ptr<UpstreamRequest> started = nullptr);
 
   /// At least one byte; fails with MirrorError::changed if the server has another version or none.
@@ -69,14 +78,16 @@ class RangeStream {
   /// From now on the first failure is final.
   void forbid_retries() { may_retry_ = false; }
   [[nodiscard]] bool is_complete() const { return rest_.first > rest_.last; }
+  [[nodiscard]] const ByteRange& rest() const { return rest_; }
+  [[nodiscard]] std::optional<std::uint64_t> reader() const { return reader_; }
   void cancel();
 
  private:
   boost::asio::awaitable<boost::system::error_code> start();
-  [[nodiscard]] boost::system::error_code check(const Result<UpstreamHead>& head) const;
 
   SourcedVersion object_;
   ByteRange rest_;
+  std::optional<std::uint64_t> reader_;
   std::unique_ptr<UpstreamRequest> request_;
   std::optional<Duration> retry_after_;
   bool is_throttled_ = false;  ///< the last response was 429 or 503

@@ -79,9 +79,9 @@ bool ReadPattern::is_bulk(const ByteRange& request, std::uint64_t object_size) {
   return is_sequential || request.size() >= 2 * small_bytes || object_size <= segment_bytes;
 }
 
-bool ReadPattern::fills_segment(const ByteRange& part) {
+std::uint64_t ReadPattern::add_part(const ByteRange& part) {
   if (read_bytes_.size() >= segments_max) read_bytes_.clear();
-  return (read_bytes_[part.first / segment_bytes] += part.size()) >= small_bytes;
+  return read_bytes_[part.first / segment_bytes] += part.size();
 }
 
 }  // namespace waggle::mirror

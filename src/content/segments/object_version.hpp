@@ -76,9 +76,9 @@ class ReadPattern {
 
   /// Records a request. Returns true if all of its segments should be fetched.
   bool is_bulk(const ByteRange& request, std::uint64_t object_size);
-  /// Records the part of another request that lies in one segment. Returns true once the parts of
-  /// that segment add up to small_bytes.
-  bool fills_segment(const ByteRange& part);
+  /// Records the part of a request that lies in one segment. Returns the sum of that segment's
+  /// parts; small_bytes of them are worth the segment.
+  std::uint64_t add_part(const ByteRange& part);
 
  private:
   static constexpr std::size_t segments_max = 256;  ///< beyond this the counts start over

@@ -192,7 +192,9 @@ asio::awaitable<void> ObjectVersions::ask_server(std::shared_ptr<Flight> flight)
     if (!source.is_s3) range = ByteRange{0, 0};
     if (opening) range = ByteRange{*opening * segment_bytes, (*opening + 1) * segment_bytes - 1};
     const TimePoint sent = steady_now();
-    flight->request = source.request(range, {});
+    const std::uint64_t reader = opening ? fetches_->new_reader() : 0;
+    flight->request = source.control->govern(
+        {source.server, reader, range ? range->size() : 0, !opening}, source.request(range, {}));
     const auto head = co_await flight->request->start();
     source.on_response(head);
     Resolution& resolution = flight->resolution;
@@ -203,7 +205,10 @@ asio::awaitable<void> ObjectVersions::ask_server(std::shared_ptr<Flight> flight)
     flight->set_validity(sent, source.revalidate);
     if (resolution.known && opening && resolution.known->version.size > 0) {
       const SourcedVersion object{flight->source, resolution.known};
-      (void)fetches_->fetch(object, *opening, false, std::move(flight->request));
+      const ByteRange segment = resolution.known->version.segment(*opening);
+      (void)fetches_->fetch(
+          object, *opening, false,
+          std::make_unique<RangeStream>(object, segment, reader, std::move(flight->request)));
       co_return;
     }
     // A body that is read to its end leaves the connection to the next request.

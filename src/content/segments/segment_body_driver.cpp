@@ -20,11 +20,19 @@ SegmentBody::SegmentBody(const boost::asio::any_io_executor& executor, content::
       on_piece_(std::move(on_piece)),
       on_change_(std::move(on_change)),
       report_(std::move(report)),
-      is_bulk_(object_.source->always_shares ||
-               object_.known->pattern.is_bulk(range, object_.known->version.size)),
-      // Clients often abandon a read to the object's end, so its window starts small.
-      window_(range.last + 1 == object_.known->version.size ? 2 : window_max),
+      is_bulk_(object_.known->pattern.is_bulk(range, object_.known->version.size)),
+      range_(range),
+      reader_(fetches != nullptr ? fetches->new_reader() : 0),
       wake_(std::make_shared<boost::asio::steady_timer>(executor)) {}
+
+SegmentBody::~SegmentBody() {
+  for (std::size_t i = 1; i < slots_.size(); ++i) {
+    const SegmentFetch* ahead = slots_[i].fetch.get();
+    if (ahead != nullptr && ahead->stream && ahead->watchers.size() == 1 &&
+        ahead->filled < segment_bytes / 2)
+      ahead->stream->cancel();
+  }
+}
 
 boost::asio::awaitable<Result<BodyPart>> SegmentBody::next() {
   auto deadline = std::chrono::steady_clock::now() + silence_max;
@@ -47,10 +55,11 @@ boost::asio::awaitable<Result<BodyPart>> SegmentBody::next() {
       co_return *part;
     }
     const SegmentFetch* fetch = slots_.front().fetch.get();
-    // A second request would not be answered before this node's own.
-    if (fetch != nullptr && fetch->writer && fetch->filled == 0 &&
-        !std::exchange(is_extended, true))
-      deadline += silence_max;
+    // A second request would not be answered before the one that is under way.
+    if (std::chrono::steady_clock::now() >= deadline && !std::exchange(is_extended, true)) {
+      deadline += fetches_->advise(*object_.source, 0).pace.latency;
+      if (fetch != nullptr && fetch->writer) deadline += silence_max;
+    }
     if (std::chrono::steady_clock::now() >= deadline) {
       break_silence(slots_.front());
     } else {
@@ -68,19 +77,25 @@ void SegmentBody::cancel() {
 }
 
 void SegmentBody::slide_window() {
+  if (!slots_.empty() && streams_on(slots_.back()) && slots_.back().fetch->piece)
+    carried_ = std::move(slots_.back().fetch->stream);
   for (; !slots_.empty() && slots_.front().part.last < rest_.first; slots_.pop_front()) {
     const Slot& done = slots_.front();
     const auto piece = done.fetch && done.fetch->piece ? done.fetch->piece : done.piece;
     if (piece && on_piece_) on_piece_(*piece);
-    window_ = std::min(window_ + 2, window_max);
   }
-  while (!direct_ && slots_.size() < window_) {
+  // Clients often abandon a read to the object's end, so its window grows with what they take.
+  const bool is_open_ended = range_.last + 1 == object_.known->version.size;
+  const std::uint64_t step = range_.first == 0 ? 64 * limits::KiB : 2 * limits::MiB;
+  const std::uint64_t window = is_open_ended ? 2 + (rest_.first - range_.first) / step : window_max;
+  while (!direct_ && (slots_.empty() || (!streams_on(slots_.back()) &&
+                                         slots_.size() < std::min(window, window_max)))) {
     const std::uint64_t first = slots_.empty() ? rest_.first : slots_.back().part.last + 1;
-    const bool may_read_ahead = fetches_ != nullptr && fetches_->has_room() && !fetches_->is_busy();
-    if (first > rest_.last || (!slots_.empty() && !may_read_ahead)) break;
-    Slot& slot = slots_.emplace_back();
-    slot.part = {first, std::min(rest_.last, (first / segment_bytes + 1) * segment_bytes - 1)};
-    open_slot(slot);
+    if (first > rest_.last) break;
+    Slot slot{{first, std::min(rest_.last, (first / segment_bytes + 1) * segment_bytes - 1)}};
+    if (!open_slot(slot)) break;
+
+    slots_.push_back(std::move(slot));
   }
   for (Slot& slot : slots_) {
     if (!slot.fetch || slot.fetch->writer || !slot.fetch->piece) continue;
@@ -89,14 +104,48 @@ void SegmentBody::slide_window() {
   }
 }
 
-void SegmentBody::open_slot(Slot& slot) {
-  if (fetches_ == nullptr) return;
-  if (auto running = fetches_->running(object_, slot.index()))
-    return watch(slot, std::move(running));
+bool SegmentBody::streams_on(const Slot& slot) const {
+  const RangeStream* stream = slot.fetch ? slot.fetch->stream.get() : nullptr;
+  return stream != nullptr && stream->reader() == reader_ &&
+         stream->rest().last >= slot.begin() + segment_bytes;
+}
+
+bool SegmentBody::open_slot(Slot& slot) {
+  const bool is_ahead = !slots_.empty();
+  if (fetches_ == nullptr || (is_ahead && !fetches_->has_room())) return !is_ahead;
+  if (auto running = fetches_->running(object_, slot.index())) {
+    watch(slot, std::move(running));
+    return true;
+  }
   slot.piece = fetches_->held(object_, slot.index());
-  if (slot.piece) return open_reader(slot);
-  if (fetches_->has_room() && (is_bulk_ || object_.known->pattern.fills_segment(slot.part)))
-    watch(slot, fetches_->fetch(object_, slot.index(), false));
+  if (slot.piece) {
+    if (slots_.size() >= held_window_max) return false;
+    open_reader(slot);
+    return true;
+  }
+  if (!fetches_->has_room()) return true;
+  const auto advice = fetches_->advise(*object_.source, rest_.last + 1 - slot.part.first);
+  if (is_ahead && advice.room == 0 && !carried_) return false;
+  if (is_worth_fetching(slot, advice.pace)) fetch(slot, false, advice.wants_one_request);
+  return true;
+}
+
+bool SegmentBody::is_worth_fetching(const Slot& slot, const content::OriginPace& pace) {
+  const std::uint64_t asked = object_.known->pattern.add_part(slot.part);
+  const bool expects_more = is_bulk_ || asked >= ReadPattern::small_bytes;
+  if (!expects_more && !object_.source->always_shares) return false;
+  const std::uint64_t unasked = expects_more ? slot.part.first - slot.begin() : segment_bytes;
+  return pace.time_for(unasked) <= unasked_time_max + pace.time_for(std::max(asked, range_.size()));
+}
+
+void SegmentBody::fetch(Slot& slot, bool is_retry, bool takes_rest) {
+  std::unique_ptr<RangeStream> stream = std::move(carried_);
+  if (!stream || stream->rest().first != slot.begin()) {
+    const std::uint64_t last = takes_rest ? rest_.last / segment_bytes : slot.index();
+    stream = std::make_unique<RangeStream>(
+        object_, ByteRange{slot.begin(), object_.known->version.segment(last).last}, reader_);
+  }
+  watch(slot, fetches_->fetch(object_, slot.index(), is_retry, std::move(stream)));
 }
 
 void SegmentBody::watch(Slot& slot, std::shared_ptr<SegmentFetch> fetch) {
@@ -109,7 +158,10 @@ void SegmentBody::open_reader(Slot& slot) {
   const ByteRange range{slot.part.first - slot.begin(), slot.part.last - slot.begin()};
   if (slot.piece) {
     const ObjectSource& source = *object_.source;
-    BlobOwner owner{source.label.protocol, source.label.name, source.supply};
+    BlobOwner owner{
+        source.label.protocol, source.label.name, source.supply,
+        segment_origin(object_, slot.index()),
+        range_.size() <= ReadPattern::small_bytes && 2 * range.size() < slot.piece->size};
     slot.reader =
         std::make_unique<PieceReader>(store_, std::move(owner), *slot.piece, range, *wake_);
   }
@@ -129,9 +181,12 @@ std::optional<Result<BodyPart>> SegmentBody::poll(Slot& slot) {
   }
   if (slot.fetch && slot.fetch->error == MirrorError::changed)
     return Result<BodyPart>(slot.fetch->error);
-  if (slot.fetch && slot.fetch->error) {
-    window_ = std::max<std::size_t>(1, window_ / 2);  // the server may limit its connections
-    retry(slot);
+  if (slot.fetch && slot.fetch->error) retry(slot);
+  if (slot.fetch && slot.fetch->writer && slot.fetch->filled < offset) {
+    const content::OriginPace pace = fetches_->advise(*object_.source, 0).pace;
+    if (pace.time_for(offset - slot.fetch->filled) >
+        pace.latency + std::max(stream_wait_max, pace.time_for(range_.size() / 2)))
+      begin_direct(slot.part.last);
   }
   if (!slot.fetch) {
     const bool can_keep = fetches_ != nullptr && fetches_->has_room();
@@ -144,8 +199,7 @@ void SegmentBody::retry(Slot& slot) {
   slot.reader.reset();
   slot.fetch.reset();
   slot.piece.reset();
-  if (slot.retries++ == 0 && fetches_->has_room())
-    watch(slot, fetches_->fetch(object_, slot.index(), true));
+  if (slot.retries++ == 0 && fetches_->has_room()) fetch(slot, true, false);
 }
 
 // The amount doubles, so a segment that never comes costs a few silences.
@@ -159,7 +213,7 @@ void SegmentBody::break_silence(Slot& slot) {
 
 void SegmentBody::begin_direct(std::uint64_t last) {
   report_.needs_network();
-  direct_ = std::make_unique<RangeStream>(object_, ByteRange{rest_.first, last});
+  direct_ = std::make_unique<RangeStream>(object_, ByteRange{rest_.first, last}, std::nullopt);
   is_stopgap_ = false;
   buffer_.resize(std::min(last + 1 - rest_.first, limits::http_write_bytes));
 }

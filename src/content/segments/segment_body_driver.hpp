@@ -16,7 +16,14 @@ class SegmentBody final : public ObjectBody {
  public:
   /// After so long without a byte, a little is read from the server to keep the client waiting.
   static constexpr Duration silence_max = std::chrono::milliseconds(1200);
-  static constexpr std::size_t window_max = 16;  ///< segments that are read ahead
+  /// Segments that are read ahead, as far as the origin's concurrency limit has room for them.
+  static constexpr std::size_t window_max = 32;
+  static constexpr std::size_t held_window_max = 16;  ///< of segments that nodes hold
+  /// A reader asks the server itself if its segment's stream is this much further away.
+  static constexpr Duration stream_wait_max = std::chrono::milliseconds(100);
+  /// A segment is fetched if the bytes that nobody asked for take this long, or as long as those
+  /// that were asked for.
+  static constexpr Duration unasked_time_max = std::chrono::milliseconds(500);
 
   /// @param fetches  null: everything is read from the server. Otherwise it outlives the body.
   /// @param on_piece  may be empty
@@ -25,6 +32,8 @@ class SegmentBody final : public ObjectBody {
               std::function<void(const content::Piece&)> on_piece, std::function<void()> on_change,
               content::ReadReport report);
 
+  /// Cancels the fetches that read ahead for this body alone.
+  ~SegmentBody() override;
   boost::asio::awaitable<Result<BodyPart>> next() override;
   void cancel() override;
 
@@ -43,7 +52,12 @@ class SegmentBody final : public ObjectBody {
 
   /// Drops the slots that are read, and opens further ones.
   void slide_window();
-  void open_slot(Slot& slot);
+  /// True if this body's request for the slot goes on into the next segment.
+  [[nodiscard]] bool streams_on(const Slot& slot) const;
+  /// Returns false if the slot would read ahead, and has to wait for room.
+  bool open_slot(Slot& slot);
+  [[nodiscard]] bool is_worth_fetching(const Slot& slot, const content::OriginPace& pace);
+  void fetch(Slot& slot, bool is_retry, bool takes_rest);
   void watch(Slot& slot, std::shared_ptr<SegmentFetch> fetch);
   void open_reader(Slot& slot);
   /// nullopt: wait, unless a direct read was begun.
@@ -62,7 +76,9 @@ class SegmentBody final : public ObjectBody {
   content::ReadReport report_;
   bool is_bulk_;
   bool is_canceled_ = false;
-  std::size_t window_;
+  const ByteRange range_;
+  const std::uint64_t reader_;
+  std::unique_ptr<RangeStream> carried_;  ///< a long response, between two of its segments
   std::shared_ptr<boost::asio::steady_timer> wake_;
   std::deque<Slot> slots_;
   Bytes buffer_;

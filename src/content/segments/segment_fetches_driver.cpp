@@ -36,7 +36,6 @@ struct SegmentFetches::Flight : SegmentFetch {
   std::uint64_t index = 0;
   std::string lookup;
   bool is_retry = false;
-  std::unique_ptr<RangeStream> stream;
   TimePoint asked{};
   std::optional<CallbackGate<std::optional<content::SharedAnswer>>> turn;
 
@@ -86,15 +85,14 @@ std::shared_ptr<SegmentFetch> SegmentFetches::running(const SourcedVersion& obje
 
 std::shared_ptr<SegmentFetch> SegmentFetches::fetch(const SourcedVersion& object,
                                                     std::uint64_t index, bool is_retry,
-                                                    std::unique_ptr<UpstreamRequest> started) {
+                                                    std::unique_ptr<RangeStream> stream) {
   if (auto present = running(object, index)) return present;
   const auto flight = std::make_shared<Flight>();
   flight->object = object;
   flight->index = index;
   flight->lookup = lookup_name(object, index);
   flight->is_retry = is_retry;
-  flight->stream = std::make_unique<RangeStream>(object, object.known->version.segment(index),
-                                                 std::move(started));
+  flight->stream = std::move(stream);
   flights_[flight->lookup] = flight;
   // At once, so that a node whose request has begun asks before it tells others the version.
   flight->asked = steady_now();
@@ -104,6 +102,17 @@ std::shared_ptr<SegmentFetch> SegmentFetches::fetch(const SourcedVersion& object
           std::optional<content::SharedAnswer> shared) { done(std::move(shared)); });
   spawn(executor_, run(flight));
   return flight;
+}
+
+content::OriginAdvice SegmentFetches::advise(const ObjectSource& source,
+                                             std::uint64_t bytes) const {
+  content::OriginAdvice advice = deps_.control.advise(source.server, bytes);
+  if (fetching_ >= busy_count) advice.room = 0;
+  for (const auto& [name, flight] : flights_) {
+    if (advice.room > 0 && !flight->writer && flight->object.source->server == source.server)
+      --advice.room;
+  }
+  return advice;
 }
 
 bool SegmentFetches::has_room() const {
@@ -128,7 +137,8 @@ asio::awaitable<void> SegmentFetches::run(std::shared_ptr<Flight> flight) {
     }
     deps_.lookups.finish(flight->lookup, answer);
   }
-  flight->stream.reset();
+  if (!flight->writer || flight->error || (flight->stream && flight->stream->is_complete()))
+    flight->stream.reset();
   flights_.erase(flight->lookup);
   notify_watchers(*flight);
 }
@@ -150,7 +160,7 @@ asio::awaitable<bool> SegmentFetches::ask_cluster(std::shared_ptr<Flight> flight
 asio::awaitable<Result<content::Piece>> SegmentFetches::download(std::shared_ptr<Flight> flight) {
   flight->writer = deps_.writers.create({});
   const auto block = std::make_shared<Bytes>();
-  while (!flight->stream->is_complete()) {
+  while (!flight->piece) {
     block->resize(std::min<std::uint64_t>(
         {segment_block_bytes, flight->size() - flight->filled, deps_.download_limit->step()}));
     const auto count = co_await flight->stream->read(*block);
@@ -162,7 +172,7 @@ asio::awaitable<Result<content::Piece>> SegmentFetches::download(std::shared_ptr
     const auto result = co_await written.wait(no_deadline);
     if (!result) co_return result.error();
     flight->filled += *count;
-    if (flight->stream->is_complete()) flight->piece = flight->writer->written();
+    if (flight->filled == flight->size()) flight->piece = flight->writer->written();
     notify_watchers(*flight);
     if (due > steady_now()) co_await sleep_for(due - steady_now());
   }

@@ -24,6 +24,8 @@ struct SegmentFetch {
   std::uint64_t filled = 0;
   std::optional<content::Piece> piece;
   boost::system::error_code error;
+  /// If it reaches beyond the segment, the reader may take it for the next one once `piece` is set.
+  std::unique_ptr<RangeStream> stream;
   /// Are canceled after each change.
   std::vector<std::weak_ptr<boost::asio::steady_timer>> watchers;
 };
@@ -39,6 +41,7 @@ class SegmentFetches {
     content::BlobStore& store;
     content::BlobWriters& writers;
     content::SharedLookups& lookups;
+    content::OriginControl& control;
     std::shared_ptr<RateLimit> download_limit;
   };
 
@@ -56,13 +59,16 @@ class SegmentFetches {
   [[nodiscard]] std::shared_ptr<SegmentFetch> running(const SourcedVersion& object,
                                                       std::uint64_t index) const;
   /// Returns the running fetch, or starts one. It goes on without its readers.
-  /// @param started  as for RangeStream
+  /// @param stream  begins with the segment
   /// @param is_retry  the holders have failed, so only a fetch that is still running counts
   std::shared_ptr<SegmentFetch> fetch(const SourcedVersion& object, std::uint64_t index,
-                                      bool is_retry,
-                                      std::unique_ptr<UpstreamRequest> started = nullptr);
+                                      bool is_retry, std::unique_ptr<RangeStream> stream);
 
-  [[nodiscard]] bool is_busy() const { return fetching_ >= busy_count; }
+  /// For content::SegmentRequest::reader.
+  [[nodiscard]] std::uint64_t new_reader() { return ++readers_; }
+  /// As OriginControl::advise. Segments that other nodes are fetching take room too, so the node
+  /// that leads a read fetches all of it, and one concurrency limit governs it.
+  [[nodiscard]] content::OriginAdvice advise(const ObjectSource& source, std::uint64_t bytes) const;
   /// False for a few seconds after the cache has refused a segment, and while the node is paused.
   [[nodiscard]] bool has_room() const;
 
@@ -78,6 +84,7 @@ class SegmentFetches {
   Deps deps_;
   std::map<std::string, std::shared_ptr<Flight>> flights_;  ///< by the name of the lookup
   std::size_t fetching_ = 0;
+  std::uint64_t readers_ = 0;
   TimePoint full_until_{};
 };
 

@@ -114,6 +114,7 @@ SharedObjects::SharedObjects(const asio::any_io_executor& executor,
                              const SegmentFetches::Deps& deps, Settings settings)
     : executor_(executor),
       store_(deps.store),
+      control_(deps.control),
       settings_(std::move(settings)),
       fetches_(executor, deps),
       versions_(executor, deps.lookups, settings_.is_shared ? &fetches_ : nullptr) {}
@@ -123,6 +124,7 @@ std::shared_ptr<const ObjectSource> SharedObjects::counted(ObjectSource source) 
   source.on_response = [this, is_counted = source.is_s3](const Result<UpstreamHead>& head) {
     if (!is_counted) settings_.on_response(head);
   };
+  source.control = &control_;
   const auto shared = std::make_shared<ObjectSource>(std::move(source));
   const content::ContentLabel* label = &shared->label;  // lives as long as the callbacks
   shared->on_bytes = [this, label](std::uint64_t bytes) {

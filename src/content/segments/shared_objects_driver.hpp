@@ -34,7 +34,7 @@ class SharedObjects {
   [[nodiscard]] bool is_shared() const { return settings_.is_shared; }
   [[nodiscard]] ObjectVersions& versions() { return versions_; }
 
-  /// Completes a source with the counting of its traffic.
+  /// Completes a source with the counting and the control of its traffic.
   [[nodiscard]] std::shared_ptr<const ObjectSource> counted(ObjectSource source) const;
   /// Counts bytes of an object that is kept in the object table itself.
   void count_inline(std::uint64_t bytes) const {
@@ -52,6 +52,7 @@ class SharedObjects {
  private:
   boost::asio::any_io_executor executor_;
   content::BlobStore& store_;
+  content::OriginControl& control_;
   Settings settings_;
   SegmentFetches fetches_;
   ObjectVersions versions_;

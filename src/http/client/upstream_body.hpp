@@ -2,6 +2,8 @@
 // No I/O: the fetch driver asks before it takes a byte.
 #pragma once
 
+#include "base/backoff.hpp"
+
 #include "base/error.hpp"
 #include "base/limits.hpp"
 #include "base/time.hpp"
@@ -26,6 +28,11 @@ struct UpstreamBody {
 [[nodiscard]] Result<UpstreamBody> read_upstream_body(
     unsigned status, const std::optional<std::uint64_t>& content_length,
     const std::optional<ContentRange>& content_range, const ByteRange& asked);
+
+/// Between the requests that continue a body which broke off, or repeat one that failed.
+inline constexpr BackoffPolicy resume_policy{.delay_min = std::chrono::milliseconds(50),
+                                             .delay_max = std::chrono::seconds(1),
+                                             .retries_max = 4};
 
 /// Tells a body that trickles from one that is merely slow: limits::upstream_body_gap of waiting
 /// has to bring limits::upstream_rate_bytes_min. Time the reader spends elsewhere is not counted.

@@ -121,7 +121,7 @@ struct UpstreamHead {
   bool paused = false;         ///< a 429 of our own: the host asked for a pause, nothing was sent
   bool login_refused = false;  ///< a 401 or 403 of the registry after every login was tried
   bool credential_refused = false;  ///< and it rejected a credential of this node
-  bool is_from_memory = false;      ///< nothing was sent, because this node had the bytes
+  bool is_counted = false;          ///< the metrics have the request already, or none was sent
   std::vector<std::pair<std::string, std::string>> headers;  ///< all, of a raw request
 
   /// The first of `headers` with that name, in any letter case; empty if there is none.

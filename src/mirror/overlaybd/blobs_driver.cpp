@@ -16,6 +16,8 @@ namespace asio = boost::asio;
 
 constexpr const char* resolve_hint = "request a new URL: this one's signature may have expired";
 
+constexpr std::uint64_t sparse_range_bytes_max = 4 * limits::MiB;
+
 struct BlobsError {
   unsigned status = 503;
   const char* code = "UNAVAILABLE";
@@ -186,7 +188,8 @@ class OverlaybdAnswer final : private BlobAnswer {
     blob.policy.protocol = protocol;
     blob.policy.size_only = head;
     // A container waits for each range, so it cannot wait for the proof of the whole blob.
-    blob.policy.lazy = range.has_value();
+    blob.policy.follow_range(range, sparse_range_bytes_max);
+    blob.policy.lazy = blob.policy.prefetches = range.has_value();
     blob.policy.hold_tail = !range;
     blob.policy.can_fall_back = false;  // overlaybd has no other server to ask
     return store_.open(blob, range);

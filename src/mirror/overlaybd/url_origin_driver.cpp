@@ -77,6 +77,7 @@ ObjectSource url_source(UpstreamDriver& upstream, const std::string& url,
   source.revalidate = url_revalidate;
   source.label = {shown_url(url), protocol};
   source.supply = UrlOrigin(upstream, {url, authorization}).supply();
+  if (const auto server = upstream.origin_of_url(url)) source.server = *server;
   source.is_personal = source.identity != url || !authorization.empty();
   source.always_shares = true;
   source.request = [&upstream, url, authorization](const std::optional<ByteRange>& range,

@@ -138,7 +138,8 @@ asio::awaitable<bool> AccessGate::ask_suppliers(content::BlobRef blob,
 
 std::string AccessGate::swarm_origin(const content::BlobRef& blob, Grant grant,
                                      const std::string& server) const {
-  if (!blob.origin->is_server()) return server;
+  if (!blob.origin->is_server())
+    return server.starts_with("http") ? scoped(server, approved_scope) : server;
   if (grant == Grant::open) {
     const bool is_guest =
         server == store_.hub_server() && blob.policy.protocol != content::Protocol::huggingface;

@@ -4,6 +4,7 @@
 #include "base/io/async_driver.hpp"
 #include "base/limits.hpp"
 #include "http/client/upstream_body.hpp"
+#include "node/blobs/fetch/focused_request_driver.hpp"
 #include "node/system/log_driver.hpp"
 #include "transfer/swarm/scope.hpp"
 #include "transfer/verify/proof.hpp"
@@ -30,7 +31,6 @@ constexpr std::size_t read_bytes = 256 * limits::KiB;
 constexpr auto relay_look = std::chrono::milliseconds(5);
 constexpr Duration denied_for = std::chrono::seconds(10);  ///< a client's URL is not tried again
 constexpr std::size_t denied_max = 64;
-constexpr Duration resume_delay = std::chrono::milliseconds(100);  ///< doubled while in vain
 
 FetchEnd::Kind kind_of(const boost::system::error_code& error) {
   if (error == mirror::MirrorError::canceled) return FetchEnd::Kind::canceled;
@@ -71,8 +71,8 @@ struct FetchDriver::Fetch {
   std::uint64_t received = 0;  ///< body bytes
   bool whole = false;          ///< upstream knows no ranges: a body that breaks off is lost
   std::size_t resumes = 0;
-  std::size_t vain_resumes = 0;     ///< in a row that brought next to nothing
-  std::uint64_t before_resume = 0;  ///< `received` at the last one
+  Backoff vain_resumes{mirror::resume_policy};  ///< in a row that brought next to nothing
+  std::uint64_t before_resume = 0;              ///< `received` at the last one
 };
 
 FetchDriver::FetchDriver(asio::any_io_executor strand, PayloadDriver& payload,
@@ -83,11 +83,10 @@ FetchDriver::FetchDriver(asio::any_io_executor strand, PayloadDriver& payload,
       metrics_(metrics),
       download_(std::move(download)),
       input_(std::move(input)),
-      buffers_(strand_, payload.workers()),
-      prng_(static_cast<std::uint64_t>(steady_now().time_since_epoch().count())) {}
+      buffers_(strand_, payload.workers()) {}
 
 void count_answer(ops::Metrics& metrics, const Result<mirror::UpstreamHead>& head) {
-  if (head && (head->paused || head->is_from_memory)) return;
+  if (head && (head->paused || head->is_counted)) return;
   metrics.count_upstream_request(head ? head->status : 0);
 }
 
@@ -153,6 +152,7 @@ bool FetchDriver::next_way(Fetch& fetch, const FetchFailure& failure) {
 }
 
 void FetchDriver::start(const transfer::StartFetch& command) {
+  if (command.swarm == SwarmId{}) return segments_.start(command.fetch);
   const auto ways = ways_.find(command.swarm);
   const bool known = ways != ways_.end() && !ways->second.targets.empty();
   auto fetch = std::make_shared<Fetch>(strand_, command,
@@ -163,7 +163,7 @@ void FetchDriver::start(const transfer::StartFetch& command) {
 
 void FetchDriver::cancel(FetchId id) {
   const auto found = fetches_.find(id);
-  if (found == fetches_.end()) return;
+  if (found == fetches_.end()) return segments_.cancel(id);
   found->second->canceled = true;
   if (found->second->request) found->second->request->cancel();
   found->second->wake.cancel();
@@ -176,6 +176,7 @@ void FetchDriver::blob_opened(SwarmId swarm) {
 }
 
 void FetchDriver::stop() {
+  segments_.stop();
   for (auto& [swarm, ways] : ways_) ways.stream = {};
   for (auto& [id, fetch] : fetches_) {
     fetch->canceled = true;
@@ -216,7 +217,16 @@ asio::awaitable<Result<mirror::UpstreamHead>> FetchDriver::ask(std::shared_ptr<F
   if (asked && range.last + 1 >= limits::blob_bytes_max)
     asked->kind = mirror::RangeSpec::Kind::open;
   while (true) {
-    fetch->request = target.origin->get(asked, target.expected_size);
+    const std::uint64_t focus = std::exchange(fetch->command.focus, 0);
+    if (asked && focus > range.first && focus <= range.last) {
+      fetch->request = std::make_unique<FocusedRequest>(
+          target.origin, range, focus, metrics_,
+          [this, swarm = fetch->command.swarm, focus](ByteView bytes) {
+            if (fresh_) fresh_(swarm, focus, bytes);
+          });
+    } else {
+      fetch->request = target.origin->get(asked, target.expected_size);
+    }
     auto head = co_await fetch->request->start();
     count_answer(metrics_, head);
     report_answer(*fetch, head);
@@ -423,19 +433,16 @@ asio::awaitable<std::optional<FetchEnd>> FetchDriver::resume(std::shared_ptr<Fet
   if (fetch->canceled || why == mirror::MirrorError::canceled) co_return end_of_error(*fetch, why);
   const bool in_vain = fetch->resumes > 0 &&
                        fetch->received - fetch->before_resume < limits::upstream_rate_bytes_min;
-  fetch->vain_resumes = in_vain ? fetch->vain_resumes + 1 : 0;
+  if (!in_vain) fetch->vain_resumes.reset();
   fetch->before_resume = fetch->received;
   // A server without ranges would begin again.
   if (fetch->whole || !fetch->target.origin->serves_ranges() ||
       ++fetch->resumes > limits::upstream_resumes_max ||
-      fetch->vain_resumes >= limits::upstream_vain_resumes_max) {
+      fetch->vain_resumes.retry_count() >= limits::upstream_vain_resumes_max) {
     co_return end_of_error(*fetch, why);
   }
   fetch->request.reset();
-  asio::steady_timer delay(strand_);
-  delay.expires_after(from_seconds(to_seconds(resume_delay) * (0.5 + prng_.unit()) *
-                                   static_cast<double>(1U << fetch->vain_resumes)));
-  co_await delay.async_wait(no_throw);
+  co_await sleep_for(fetch->vain_resumes.next_delay());
   if (fetch->canceled) co_return FetchEnd{FetchEnd::Kind::canceled, {}};
   const mirror::ByteRange asked{next, fetch->request_end - 1};
   const auto head = co_await ask(fetch, asked);

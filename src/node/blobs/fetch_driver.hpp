@@ -13,6 +13,7 @@
 #include "node/blobs/fetch/chunk_buffers_driver.hpp"
 #include "node/blobs/fetch/open_response_driver.hpp"
 #include "node/blobs/fetch/read_batching.hpp"
+#include "node/blobs/fetch/segment_control_driver.hpp"
 #include "node/blobs/payload_driver.hpp"
 #include "ops/metrics.hpp"
 #include "transfer/exchange.hpp"
@@ -49,9 +50,6 @@ struct FetchFailure {
 /// Counts the request that `head` answers; a pause kept by this node was none.
 void count_answer(ops::Metrics& metrics, const Result<mirror::UpstreamHead>& head);
 
-/// Runs an input on the core at the present time, then drains it.
-using CoreInput = std::function<void(const std::function<void(TimePoint, transfer::Exchange&)>&)>;
-
 /// What has come of a chunk, while it fills: bytes of the blob from `offset` on.
 using FreshBytes = std::function<void(SwarmId, std::uint64_t offset, ByteView bytes)>;
 
@@ -71,6 +69,7 @@ class FetchDriver {
   /// @return true when it is new and the ways before it had failed: the core may try again
   bool add_target(SwarmId swarm, FetchTarget target);
   [[nodiscard]] FetchFailure failure(SwarmId swarm) const;
+  [[nodiscard]] content::OriginControl& segments() { return segments_; }
   void start(const transfer::StartFetch& command);
   void cancel(FetchId fetch);
   /// The swarm's file is open: a fetch that waited for the size may go on.
@@ -138,6 +137,7 @@ class FetchDriver {
   ops::Metrics& metrics_;
   std::shared_ptr<RateLimit> download_;
   CoreInput input_;
+  SegmentControl segments_{strand_, input_};
   FreshBytes fresh_;
   FailureListener on_failure_ = [](SwarmId, const std::string&) {};
   ReadBatching batching_;
@@ -153,7 +153,6 @@ class FetchDriver {
   };
   std::deque<Denied> denied_;  ///< clients' URLs, lately, by upstream; newest last
   mirror::TroubleLog troubles_;
-  Prng prng_;  ///< for the jitter of resumes
 };
 
 }  // namespace waggle::node

@@ -9,7 +9,10 @@ using RangeKind = mirror::RangeSpec::Kind;
 
 ReadCursor::ReadCursor(const std::optional<mirror::RangeSpec>& range,
                        const content::ReadPolicy& policy, bool is_own_only)
-    : range_(range), policy_(policy), is_own_only_(is_own_only) {
+    : range_(range),
+      policy_(policy),
+      is_own_only_(is_own_only),
+      awaits_size_(has_range(RangeKind::suffix)) {
   if (range_ && !has_range(RangeKind::suffix)) offset_ = range_->first;
 }
 
@@ -23,6 +26,7 @@ void ReadCursor::seek(std::uint64_t offset) {
 bool ReadCursor::seek_suffix(std::uint64_t size) {
   if (!has_range(RangeKind::suffix)) return false;
   seek(size - std::min(size, range_->length));
+  awaits_size_ = false;
   return true;
 }
 
@@ -50,7 +54,8 @@ std::uint64_t ReadCursor::verified_until(const SwarmProgress& progress) const {
 }
 
 std::uint64_t ReadCursor::needed_until(std::uint64_t size) const {
-  const bool is_short = policy_.lazy && !policy_.sparse && has_range(RangeKind::closed) &&
+  const bool is_short = policy_.lazy && (!policy_.sparse || policy_.prefetches) &&
+                        has_range(RangeKind::closed) &&
                         range_->last - range_->first < whole_answer_bytes_max;
   // Once the response head is sent, the client can no longer be told that its URL has expired.
   return is_short ? std::min(range_->last + 1, size) : offset_ + 1;
@@ -59,17 +64,24 @@ std::uint64_t ReadCursor::needed_until(std::uint64_t size) const {
 bool ReadCursor::offer_first(const SwarmProgress& progress, std::uint64_t offset, ByteView bytes,
                              content::Source source) {
   const auto& layout = progress.layout();
-  if (has_served_ || policy_.lazy || held_from_ || has_first() || !layout) return false;
+  if (!layout || awaits_size_) return false;
+  const bool is_short = policy_.lazy && range_ && range_->is_within(short_range_bytes_max);
+  if (is_short ? source != content::Source::upstream
+               : has_served_ || policy_.lazy || held_from_ || has_first())
+    return false;
   if (is_own_only_ && source != content::Source::upstream) return false;
   // A blob of one chunk waits for its digest. Otherwise a wrong answer from upstream, such as a
   // sign-in page, would reach the client.
   if (layout->chunk_count() == 1) return false;
-  if (has_range(RangeKind::suffix)) return false;  // offset_ may still move
-  if (offset_ < offset || offset_ - offset >= bytes.size()) return false;
-  const std::uint64_t available = std::min(offset + bytes.size(), offset_ + first_bytes_max);
-  const std::uint64_t end = cut_early(*layout, offset_, available, early_rule(progress));
-  const ByteView taken = bytes.subspan(offset_ - offset, end - offset_);
-  first_.assign(taken.begin(), taken.end());
+  const std::uint64_t next = first_end();
+  const std::uint64_t wanted = !is_short                      ? offset_ + first_bytes_max
+                               : has_range(RangeKind::closed) ? range_->last + 1
+                                                              : layout->size();
+  const std::uint64_t available =
+      std::min({offset + bytes.size(), wanted, held_from_.value_or(wanted)});
+  if (next < offset || next >= available) return false;
+  const std::uint64_t end = cut_early(*layout, next, available, early_rule(progress));
+  append(first_, bytes.subspan(next - offset, end - next));
   first_source_ = source;
   return has_first();
 }

@@ -20,6 +20,8 @@ namespace waggle::node {
 class ReadCursor {
  public:
   static constexpr std::size_t first_bytes_max = limits::block_bytes;
+  /// A lazy range up to this size gets all of this node's own upstream bytes that way.
+  static constexpr std::uint64_t short_range_bytes_max = limits::MiB;
   /// A lazy range up to this size is complete before its answer begins; a longer one begins with
   /// its first chunk. overlaybd asks for 1 MiB at most.
   static constexpr std::uint64_t whole_answer_bytes_max = 8 * limits::MiB;
@@ -53,6 +55,7 @@ class ReadCursor {
   bool offer_first(const SwarmProgress& progress, std::uint64_t offset, ByteView bytes,
                    content::Source source);
   [[nodiscard]] bool has_first() const { return !first_.empty(); }
+  [[nodiscard]] std::uint64_t first_end() const { return offset_ + first_.size(); }
   /// Moves buffered first bytes into `buffer` and advances. @return their count
   std::size_t take_first(MutableByteView buffer);
   /// Where the byte at offset() comes from. @pre offset() is inside the blob's layout
@@ -75,6 +78,7 @@ class ReadCursor {
   Bytes first_;  ///< the bytes at offset_, served before anything from a file
   content::Source first_source_ = content::Source::upstream;
   bool has_served_ = false;
+  bool awaits_size_;  ///< the range is a suffix, so offset_ will still move
 };
 
 }  // namespace waggle::node

@@ -26,6 +26,7 @@ SwarmReader::SwarmReader(const Deps& deps, SwarmId swarm, const content::BlobRef
   if (deps_.swarms.find(swarm)->is_proven()) local_hit_ = blob.policy.protocol;
   const std::uint64_t end = range ? plan_range(blob, *range) : 0;
   deps_.input([&](TimePoint now, transfer::Exchange& exchange) {
+    if (blob.policy.prefetches) exchange.prefetch_when_idle(swarm_);
     exchange.add_reader(now, swarm_, id_, reported_offset_, blob.policy.lazy, end);
   });
 }
@@ -39,6 +40,8 @@ std::uint64_t SwarmReader::plan_range(const content::BlobRef& blob, const mirror
   const auto size = progress.layout() ? progress.layout()->size() : blob.size;
   const auto range = size ? mirror::resolve_range(spec, *size) : std::nullopt;
   is_range_pending_ = is_sparse && !size;
+  if (is_range_pending_ && spec.kind == mirror::RangeSpec::Kind::suffix)
+    return (reported_offset_ = limits::blob_bytes_max) + 1;
   if (!range) return is_sparse ? spec.last + 1 : 0;
   const std::uint64_t end = range->last + 1;
   reported_offset_ = range->first;
@@ -168,7 +171,7 @@ void SwarmReader::finish_open(const SwarmProgress& progress) {
   // A range beyond the end needs only the size, and an empty blob only its proof.
   if (cursor_.offset() < info.size) {
     const std::uint64_t end = cursor_.readable_until(progress);
-    if (end < cursor_.needed_until(info.size) && !cursor_.has_first()) {
+    if (std::max(end, cursor_.first_end()) < cursor_.needed_until(info.size)) {
       keep_client_alive(progress);
       return report_position(end);
     }

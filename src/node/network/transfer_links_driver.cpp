@@ -176,6 +176,8 @@ void TransferLinks::set_rates(const Config& config) {
   upload_->set(config.transfer.max_upload);
   download_->set(config.transfer.max_download);
   session_download_->set(config.transfer.max_download);
+  core_.distributor().exchange().set_rate_limits(config.transfer.max_upload,
+                                                 config.transfer.max_download);
 }
 
 void TransferLinks::expire_early_frames() { early_frames_.expire(core_.now()); }

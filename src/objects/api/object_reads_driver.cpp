@@ -5,6 +5,7 @@
 #include "content/blob_answer_driver.hpp"
 #include "content/segments/shared_objects_driver.hpp"
 #include "http/error.hpp"
+#include "http/url.hpp"
 #include "objects/api/local_buckets_driver.hpp"
 #include "objects/s3/conditions.hpp"
 #include "objects/stores/backing_store_driver.hpp"
@@ -48,6 +49,7 @@ std::shared_ptr<const ObjectSource> store_source(const SharedObjects& shared, Ba
   source.supply = {content::Place::of(content::Protocol::object, store.config().endpoint,
                                       "s3://" + store.config().bucket),
                    content::Credential::node};
+  if (const auto url = Url::parse(store.config().endpoint)) source.server = url->origin.to_string();
   source.is_s3 = true;
   source.request = [&store, key](const std::optional<ByteRange>& range, const std::string& etag) {
     Fields headers;

@@ -36,9 +36,9 @@ std::uint32_t ClaimDemand::appetite(TimePoint now, std::uint32_t most) const {
   if (upstream_.lacks_ranges()) {
     const bool has_own_failed =
         upstream_.failures() > 0 && progress_.last_from_peer() < progress_.last();
-    return fetches_.empty() && (has_own_failed || now - progress_.last() >= readers_.patience())
-               ? 1
-               : 0;
+    const bool has_dried_up = now - progress_.last() >= readers_.patience();
+    return fetches_.empty() && (has_own_failed || has_dried_up || sources_.are_holders_slow()) ? 1
+                                                                                               : 0;
   }
   if (!blob_.is_file_open() || readers_.are_sparse()) return 0;
   std::uint32_t missing = 0;

@@ -112,7 +112,8 @@ bool ExtentFetcher::start_next(TimePoint now, std::size_t room) {
   }
   const FetchKind kind = is_claimed ? FetchKind::claimed : FetchKind::unclaimed;
   if (!blob_.size()) {
-    requests_.start_unsized(now, kind, permit);
+    requests_.start_unsized(now, kind, permit,
+                            readers_.are_all_sparse() ? readers_.lowest_offset() : 0);
   } else {
     const auto run = requests_.uses_leases() ? requests_.lease(now, part->chunks) : part->chunks;
     // A denial is known at once if this node is the registrar.

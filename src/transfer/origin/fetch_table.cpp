@@ -51,10 +51,11 @@ const SwarmFetch* FetchTable::find_running(FetchId id) const {
   return fetch != nullptr && !fetch->canceled ? fetch : nullptr;
 }
 
-bool FetchTable::covers(std::uint32_t chunk) const {
+bool FetchTable::covers(std::uint32_t chunk, bool counts_hedges) const {
   return std::ranges::any_of(fetches_, [&](const auto& entry) {
     const SwarmFetch& fetch = entry.second;
-    return !fetch.canceled && chunk >= fetch.next && chunk < fetch.end;
+    return !fetch.canceled && chunk >= fetch.next && chunk < fetch.end &&
+           (counts_hedges || !fetch.is_hedge);
   });
 }
 

@@ -41,6 +41,7 @@ struct SwarmFetch {
   std::uint64_t unsized_bytes = 0;        ///< what it asked for while the size was unknown
   std::optional<PermitId> permit{};
   bool is_streamed = false;  ///< see StartFetch::stream_end
+  bool is_hedge = false;     ///< it races slow holders, which are still asked for its chunks
 
   /// True while it occupies a connection.
   [[nodiscard]] bool is_open() const { return !canceled && !is_read; }
@@ -82,7 +83,7 @@ class FetchTable {
   /// nullptr if the fetch is unknown or canceled.
   [[nodiscard]] const SwarmFetch* find_running(FetchId id) const;
   /// True if a running fetch is still to deliver the chunk.
-  [[nodiscard]] bool covers(std::uint32_t chunk) const;
+  [[nodiscard]] bool covers(std::uint32_t chunk, bool counts_hedges = true) const;
   [[nodiscard]] bool is_fetching() const;
   /// True if a request for the extent occupies a connection.
   [[nodiscard]] bool is_open(ExtentIndex extent) const;

@@ -13,6 +13,11 @@ std::shared_ptr<OriginWindow> OriginLedger::window(const std::string& origin) {
   return windows_[origin] = std::make_shared<OriginWindow>(tuning_, requests_max_);
 }
 
+content::OriginPace OriginLedger::pace(const std::string& origin) const {
+  const auto* known = find_in(windows_, origin);
+  return known == nullptr ? content::OriginPace() : (*known)->pace();
+}
+
 std::uint64_t OriginLedger::bytes(const std::string& origin) const {
   const std::uint64_t* bytes = find_in(bytes_, origin);
   return bytes == nullptr ? 0 : *bytes;

@@ -20,6 +20,8 @@ class OriginLedger {
 
   /// Creates the window if there is none. Beyond limits::host_books_max, unused ones are forgotten.
   [[nodiscard]] std::shared_ptr<OriginWindow> window(const std::string& origin);
+  /// See OriginWindow::pace. Creates no window.
+  [[nodiscard]] content::OriginPace pace(const std::string& origin) const;
 
   void add_bytes(const std::string& origin, std::uint64_t bytes) { bytes_[origin] += bytes; }
   [[nodiscard]] std::uint64_t bytes(const std::string& origin) const;

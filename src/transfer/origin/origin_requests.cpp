@@ -8,13 +8,15 @@
 
 namespace waggle::transfer {
 
-OriginRequests::OriginRequests(const BlobState& blob, const PeerSet& peers, FetchTable& fetches,
+OriginRequests::OriginRequests(const BlobState& blob, const PeerSet& peers,
+                               const ChunkSources& sources, FetchTable& fetches,
                                const UpstreamStatus& upstream, ChunkAssembler& assembler,
                                const RelayTable& relays, std::shared_ptr<OriginWindow> window,
                                Claims& claims, Leases& leases, OutputQueue& out,
                                const SwarmTuning::Slices& tuning)
     : blob_(blob),
       peers_(peers),
+      sources_(sources),
       fetches_(fetches),
       upstream_(upstream),
       assembler_(assembler),
@@ -39,10 +41,10 @@ bool OriginRequests::is_fetched_elsewhere(TimePoint now, std::uint32_t chunk) co
 }
 
 void OriginRequests::choose_streaming(TimePoint now) {
-  if (is_streaming_ || (uses_leases() && !blob_.size())) return;
-  is_streaming_ = window_->has_quota(now) ||
-                  (blob_.size() && !uses_leases() &&
-                   window_->is_one_request_quicker(*blob_.size() - blob_.have_bytes()));
+  if (is_one_request_quicker_ || (uses_leases() && !blob_.size())) return;
+  has_quota_ = window_->has_quota(now);
+  is_one_request_quicker_ = blob_.size() && !uses_leases() &&
+                            window_->is_one_request_quicker(*blob_.size() - blob_.have_bytes());
 }
 
 void OriginRequests::set_starving(bool is_starving) {
@@ -71,14 +73,15 @@ std::uint64_t OriginRequests::stream_end(const SwarmFetch& fetch) const {
 }
 
 void OriginRequests::open(TimePoint now, SwarmFetch fetch, std::uint64_t offset,
-                          std::uint64_t length) {
-  fetch.is_streamed = is_streaming_ && fetch.kind != FetchKind::bypass;
+                          std::uint64_t length, std::uint64_t focus) {
+  fetch.is_hedge = sources_.are_holders_slow();
+  fetch.is_streamed = is_streaming() && fetch.kind != FetchKind::bypass;
   const FetchId id = fetches_.add(fetch);
   if (fetch.permit) permits_.take(*fetch.permit);
   if (fetch.kind != FetchKind::bypass) ++open_count_;
   window_->opened(now, id, describe(fetch));
   out_.emit(StartFetch{id, blob_.id(), blob_.key(), offset, length,
-                       fetch.is_streamed ? stream_end(fetch) : 0});
+                       fetch.is_streamed ? stream_end(fetch) : 0, focus});
 }
 
 void OriginRequests::close(TimePoint now, FetchId id, const SwarmFetch& fetch) {
@@ -89,7 +92,7 @@ void OriginRequests::close(TimePoint now, FetchId id, const SwarmFetch& fetch) {
 }
 
 void OriginRequests::start(TimePoint now, FetchKind kind, ExtentIndex extent, ChunkRun chunks,
-                           const std::optional<PermitId>& permit) {
+                           const std::optional<PermitId>& permit, std::uint64_t focus) {
   const SwarmFetch fetch{.kind = kind,
                          .extent = extent,
                          .first = chunks.first,
@@ -100,20 +103,22 @@ void OriginRequests::start(TimePoint now, FetchKind kind, ExtentIndex extent, Ch
                          .last_progress = now,
                          .began = now,
                          .permit = permit};
-  open(now, fetch, blob_.layout().chunk_offset(ChunkIndex{chunks.first}), bytes_of(fetch));
+  open(now, fetch, blob_.layout().chunk_offset(ChunkIndex{chunks.first}), bytes_of(fetch), focus);
   assembler_.refresh(chunks.first, chunks.end);
 }
 
 void OriginRequests::start_unsized(TimePoint now, FetchKind kind,
-                                   const std::optional<PermitId>& permit) {
-  const SwarmFetch fetch{
-      .kind = kind,
-      .cancel_at_chunk = kind == FetchKind::bypass,
-      .is_leased = uses_leases(),
-      .last_progress = now,
-      .began = now,
-      .unsized_bytes = uses_leases() ? tuning_.first_bytes : window_->first_part_bytes(),
-      .permit = permit};
+                                   const std::optional<PermitId>& permit,
+                                   std::uint64_t lowest_offset) {
+  // Lazy readers further on need only the size.
+  const std::uint64_t lazy_bytes = lowest_offset < tuning_.first_bytes ? tuning_.first_bytes : 1;
+  const SwarmFetch fetch{.kind = kind,
+                         .cancel_at_chunk = kind == FetchKind::bypass,
+                         .is_leased = uses_leases(),
+                         .last_progress = now,
+                         .began = now,
+                         .unsized_bytes = uses_leases() ? lazy_bytes : window_->first_part_bytes(),
+                         .permit = permit};
   open(now, fetch, 0, fetch.unsized_bytes);
 }
 

@@ -9,6 +9,7 @@
 #include "transfer/origin/slice_pace.hpp"
 #include "transfer/origin/upstream_status.hpp"
 #include "transfer/output_queue.hpp"
+#include "transfer/peers/chunk_sources.hpp"
 #include "transfer/peers/peer_set.hpp"
 #include "transfer/permits/leases.hpp"
 #include "transfer/permits/origin_window.hpp"
@@ -26,8 +27,8 @@ namespace waggle::transfer {
 
 class OriginRequests {
  public:
-  OriginRequests(const BlobState& blob, const PeerSet& peers, FetchTable& fetches,
-                 const UpstreamStatus& upstream, ChunkAssembler& assembler,
+  OriginRequests(const BlobState& blob, const PeerSet& peers, const ChunkSources& sources,
+                 FetchTable& fetches, const UpstreamStatus& upstream, ChunkAssembler& assembler,
                  const RelayTable& relays, std::shared_ptr<OriginWindow> window, Claims& claims,
                  Leases& leases, OutputQueue& out, const SwarmTuning::Slices& tuning);
 
@@ -43,7 +44,7 @@ class OriginRequests {
   }
   /// Turns to one long request for the rest of the blob, if requests cost more than they gain.
   void choose_streaming(TimePoint now);
-  [[nodiscard]] bool is_streaming() const { return is_streaming_; }
+  [[nodiscard]] bool is_streaming() const { return has_quota_ || is_one_request_quicker_; }
   [[nodiscard]] const SlicePace& pace() const { return pace_; }
   /// The length of a fetch's chunks in bytes. @pre fetch.end > 0
   [[nodiscard]] std::uint64_t bytes_of(const SwarmFetch& fetch) const;
@@ -65,11 +66,14 @@ class OriginRequests {
   void set_starving(bool is_starving);
 
   /// @param permit  one of permits(); it ends with the request
+  /// @param focus  see StartFetch
   void start(TimePoint now, FetchKind kind, ExtentIndex extent, ChunkRun chunks,
-             const std::optional<PermitId>& permit = std::nullopt);
+             const std::optional<PermitId>& permit = std::nullopt, std::uint64_t focus = 0);
   /// Requests the start of a blob whose size is unknown.
+  /// @param lowest_offset  of the readers
   void start_unsized(TimePoint now, FetchKind kind,
-                     const std::optional<PermitId>& permit = std::nullopt);
+                     const std::optional<PermitId>& permit = std::nullopt,
+                     std::uint64_t lowest_offset = 0);
   /// The response header has come, and the blob's size is known.
   void answered(TimePoint now, FetchId id);
   /// Marks the answered fetch's chunks as assigned. One of the whole blob replaces the others.
@@ -100,12 +104,14 @@ class OriginRequests {
   [[nodiscard]] Leases::Blob leased_blob() const { return {blob_.tag(), blob_.key().digest}; }
   [[nodiscard]] OriginWindow::Request describe(const SwarmFetch& fetch) const;
   [[nodiscard]] std::uint64_t stream_end(const SwarmFetch& fetch) const;
-  void open(TimePoint now, SwarmFetch fetch, std::uint64_t offset, std::uint64_t length);
+  void open(TimePoint now, SwarmFetch fetch, std::uint64_t offset, std::uint64_t length,
+            std::uint64_t focus = 0);
   /// Frees the place and the permit of a fetch that is about to stop being open.
   void close(TimePoint now, FetchId id, const SwarmFetch& fetch);
 
   const BlobState& blob_;
   const PeerSet& peers_;
+  const ChunkSources& sources_;
   FetchTable& fetches_;
   const UpstreamStatus& upstream_;
   ChunkAssembler& assembler_;
@@ -120,7 +126,8 @@ class OriginRequests {
   std::size_t open_count_ = 0;
   bool is_starving_ = false;
   bool had_lazy_reader_ = false;
-  bool is_streaming_ = false;
+  bool has_quota_ = false;  ///< as of choose_streaming()
+  bool is_one_request_quicker_ = false;
 };
 
 }  // namespace waggle::transfer

@@ -140,7 +140,16 @@ void ReaderBypass::serve(TimePoint now, ReaderId id, const SwarmReader& reader) 
   readers_.begin_bypass(id, chunks);
   ++out_.stats().bypasses;
   if (is_hedge) ++out_.stats().hedges_upstream;
-  requests_.start(now, FetchKind::bypass, extent, {first, end});
+  requests_.start(now, FetchKind::bypass, extent, {first, end}, std::nullopt,
+                  is_leased && end - first <= 2 ? focus_of(now, reader) : 0);
+}
+
+std::uint64_t ReaderBypass::focus_of(TimePoint now, const SwarmReader& reader) const {
+  const OriginWindow& window = requests_.window();
+  const content::OriginPace pace = window.pace();
+  const Duration gain = pace.time_for(reader.offset % blob_.layout().chunk_bytes());
+  const bool pays = gain > tuning_.focus_gain_min + pace.latency / 2 && !window.has_quota(now);
+  return pays ? reader.offset : 0;
 }
 
 }  // namespace waggle::transfer

@@ -42,6 +42,8 @@ class ReaderBypass {
   [[nodiscard]] bool is_being_fetched(TimePoint now, const SwarmReader& reader, std::uint32_t chunk,
                                       std::optional<TimePoint> began_after) const;
   void serve(TimePoint now, ReaderId id, const SwarmReader& reader);
+  /// See StartFetch::focus.
+  [[nodiscard]] std::uint64_t focus_of(TimePoint now, const SwarmReader& reader) const;
 
   const BlobState& blob_;
   ReaderSet& readers_;

@@ -11,10 +11,9 @@ namespace waggle::transfer {
 
 class SwarmRoutes {
  public:
+  FetchId new_fetch_id() { return FetchId{next_fetch_++}; }
   /// Returns a new id for a request of this swarm.
-  FetchId add_fetch(SwarmId swarm) {
-    return fetches_.emplace(FetchId{next_fetch_++}, swarm).first->first;
-  }
+  FetchId add_fetch(SwarmId swarm) { return fetches_.emplace(new_fetch_id(), swarm).first->first; }
   void remove_fetch(FetchId fetch) { fetches_.erase(fetch); }
   void remove_fetches_of(SwarmId swarm) {
     std::erase_if(fetches_, [&](const auto& entry) { return entry.second == swarm; });

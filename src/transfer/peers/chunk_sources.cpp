@@ -26,7 +26,7 @@ bool ChunkSources::any_peer_has(TimePoint now, ChunkIndex chunk) const {
   if (blame_.has_suspects(chunk)) return false;
   return std::ranges::any_of(peers_.all(), [&](const auto& entry) {
     const SwarmPeer& peer = entry.second;
-    return peer.has(chunk) && (!peer.all || list_.has_links()) &&
+    return peer.has(chunk) && (!peer.all || (list_.has_links() && !are_holders_slow_)) &&
            !peer.unprovable.test(to_value(chunk)) && !blame_.is_set_aside(now, entry.first);
   });
 }
@@ -55,6 +55,7 @@ bool ChunkSources::may_request(TimePoint now, const SwarmPeer& peer, ChunkIndex 
 
 bool ChunkSources::have_holders_failed(TimePoint now) const {
   if (!candidates_.has_holders()) return false;
+  if (are_holders_slow_) return true;
   const bool all_refuse = std::ranges::all_of(candidates_.holders(), [&](const NodeId& node) {
     return candidates_.is_excluded(now, node) || blame_.is_set_aside(now, node) ||
            (candidates_.find(node)->retry_at > now && peers_.find(node) == nullptr);

@@ -24,6 +24,10 @@ class ChunkSources {
                const MulticastChannel& multicast, const RelayTimer& timer,
                const SwarmTuning::Sources& tuning);
 
+  /// Slow holders are still asked for chunks, but nothing waits for them.
+  void set_holders_slow(bool are_slow) { are_holders_slow_ = are_slow; }
+  [[nodiscard]] bool are_holders_slow() const { return are_holders_slow_; }
+
   /// True if a peer claims the chunk and could be asked for it. Without a midstate list a complete
   /// peer cannot be asked, and its claim proves nothing.
   [[nodiscard]] bool any_peer_has(TimePoint now, ChunkIndex chunk) const;
@@ -31,10 +35,13 @@ class ChunkSources {
   [[nodiscard]] bool will_come(TimePoint now, ChunkIndex chunk) const;
   /// True if the chunk is missing, is not on its way, and no peer has it.
   [[nodiscard]] bool needs_origin(TimePoint now, ChunkIndex chunk) const {
-    return assembler_.is_unassigned(chunk) && !any_peer_has(now, chunk);
+    return (assembler_.is_unassigned(chunk) ||
+            (are_holders_slow_ && assembler_.is_pulled_only(chunk))) &&
+           !any_peer_has(now, chunk);
   }
   [[nodiscard]] bool may_request(TimePoint now, const SwarmPeer& peer, ChunkIndex chunk) const;
-  /// True if holders are known and all of them refuse or have stalled, so the origin may be asked.
+  /// True if holders are known and all of them refuse, have stalled or are slow, so the origin may
+  /// be asked.
   [[nodiscard]] bool have_holders_failed(TimePoint now) const;
   /// True if holders are known and have not failed.
   [[nodiscard]] bool do_holders_serve(TimePoint now) const {
@@ -52,6 +59,7 @@ class ChunkSources {
   const MulticastChannel& multicast_;
   const RelayTimer& timer_;
   const SwarmTuning::Sources& tuning_;
+  bool are_holders_slow_ = false;
 };
 
 }  // namespace waggle::transfer

@@ -52,15 +52,33 @@ void OriginWindow::answered(TimePoint now, FetchId id, const Request& request) {
   count(now, open, false);
   open.request = request;
   open.is_answered = true;
-  open.answered = now;
+  open.answered = open.last_bytes = now;
   count(now, open, true);
   stop_awaiting(now, open);
+}
+
+void OriginWindow::measure_pace(TimePoint now, Open& open, std::uint64_t bytes) {
+  if (!open.is_answered) return;
+  body_bytes_ += static_cast<double>(bytes);
+  body_seconds_ += to_seconds(now - std::exchange(open.last_bytes, now));
+  if (body_bytes_ < tuning_.pace_bytes_max && body_seconds_ < to_seconds(tuning_.pace_time_max))
+    return;
+  body_bytes_ /= 2;
+  body_seconds_ /= 2;
+}
+
+content::OriginPace OriginWindow::pace() const {
+  if (body_bytes_ < tuning_.pace_bytes_min && body_seconds_ < to_seconds(tuning_.round_min))
+    return {latency_.value_or(heard_pace_.latency), heard_pace_.rate};
+  return {latency(), body_bytes_ / std::max(body_seconds_, 1e-4)};
 }
 
 bool OriginWindow::received(TimePoint now, FetchId id, std::uint64_t bytes) {
   delivering_until_ = now + tuning_.quota_wait_max;
   const auto found = open_.find(id);
-  if (bytes == 0 || found == open_.end() || !found->second.request.is_bulk) return false;
+  if (bytes == 0 || found == open_.end()) return false;
+  measure_pace(now, found->second, bytes);
+  if (!found->second.request.is_bulk) return false;
   const bool was_ending = is_sole_request_ending();
   std::uint64_t& left = found->second.request.bytes;
   left -= std::min(left, bytes);
@@ -167,8 +185,9 @@ std::size_t OriginWindow::requests_max(TimePoint now) const {
   return std::min<std::size_t>(requests_max_, is_refusing ? *refused_above_ : SIZE_MAX);
 }
 
-bool OriginWindow::admits_blob(TimePoint now, std::uint64_t buffer_bytes) const {
-  return open_.size() < requests_max(now) &&
+bool OriginWindow::admits_blob(TimePoint now, std::uint64_t buffer_bytes,
+                               std::size_t promised) const {
+  return open_.size() + promised < requests_max(now) &&
          buffer_bytes_ + buffer_bytes <= tuning_.buffer_bytes_max;
 }
 

@@ -4,6 +4,7 @@
 
 #include "base/ids.hpp"
 #include "base/time.hpp"
+#include "content/origin_pace.hpp"
 #include "transfer/permits/concurrency_limit.hpp"
 #include "transfer/permits/permits_tuning.hpp"
 #include "transfer/permits/throughput_meter.hpp"
@@ -43,6 +44,8 @@ class OriginWindow {
   void closed(TimePoint now, FetchId id);
   /// Bytes that another node fetched from the origin have arrived here.
   void relayed(TimePoint now, std::uint64_t bytes);
+  /// Another node's measurement, which counts until this node has its own.
+  void hear(const content::OriginPace& pace) { heard_pace_ = pace; }
   /// The origin answered a request, which is closed by now, with 429 or 503.
   void refused(TimePoint now);
   /// When a swarm that met the origin's quota may try again. Swarms take turns.
@@ -57,7 +60,9 @@ class OriginWindow {
   bool set_claiming(SwarmId swarm, bool is_claiming);
 
   /// True if a blob without a request may start one.
-  [[nodiscard]] bool admits_blob(TimePoint now, std::uint64_t buffer_bytes) const;
+  /// @param promised  requests that are admitted but not open yet
+  [[nodiscard]] bool admits_blob(TimePoint now, std::uint64_t buffer_bytes,
+                                 std::size_t promised = 0) const;
   /// How many further requests blobs may start that already have one.
   /// @param other_bytes  the memory of chunks that are arriving from other nodes
   [[nodiscard]] std::size_t room(TimePoint now, std::uint64_t buffer_bytes,
@@ -74,6 +79,7 @@ class OriginWindow {
   [[nodiscard]] bool is_one_request_quicker(std::uint64_t bytes) const;
   /// The time to a response header; zero before the first.
   [[nodiscard]] Duration latency() const { return latency_.value_or(Duration()); }
+  [[nodiscard]] content::OriginPace pace() const;
   /// What the origin may have sent of a request beyond what was read. Socket buffers grow with a
   /// connection's best rate, and are full when the reading has slowed down.
   [[nodiscard]] std::uint64_t unread_bytes_max() const;
@@ -88,6 +94,7 @@ class OriginWindow {
     bool is_answered = false;
     bool is_awaited = false;  ///< see ramp_
     TimePoint answered{};
+    TimePoint last_bytes{};
     std::uint64_t received = 0;
   };
   /// After the limit has risen, measuring waits until the added requests have been answered.
@@ -99,6 +106,7 @@ class OriginWindow {
   /// Adds the request to the sums, or removes it.
   void count(TimePoint now, const Open& open, bool is_added);
   void stop_awaiting(TimePoint now, Open& open);
+  void measure_pace(TimePoint now, Open& open, std::uint64_t bytes);
   [[nodiscard]] bool is_ramping() const {
     return ramp_.is_starting || 4 * ramp_.awaited > ramp_.added;
   }
@@ -125,6 +133,8 @@ class OriginWindow {
   double body_rate_ = 0;  ///< of the last complete body, which may be shorter than a round
   TimePoint delivering_until_{}, quota_until_{}, last_attempt_{};
   Backoff quota_backoff_{tuning_.quota_backoff};
+  double body_bytes_ = 0, body_seconds_ = 0;  ///< recent sums over all requests, for pace()
+  content::OriginPace heard_pace_;
 };
 
 }  // namespace waggle::transfer

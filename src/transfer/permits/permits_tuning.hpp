@@ -54,6 +54,11 @@ struct ConcurrencyTuning {
   Duration quota_wait_max = std::chrono::seconds(15);
   /// Shorter requests would mainly load the origin.
   std::uint64_t part_bytes_min = limits::MiB;
+  /// The pace of one connection is known after so many bytes, or after `round_min`.
+  double pace_bytes_min = 32 * limits::KiB;
+  /// Older measurements of it count half after so many bytes, or so much time in bodies.
+  double pace_bytes_max = limits::extent_bytes;
+  Duration pace_time_max = std::chrono::seconds(2);
 };
 
 /// The cluster-wide permits for requests to one registry host (HostPermits, HostBook).

@@ -125,7 +125,7 @@ void ChunkAssembler::check_invariants() const {
 
 bool ChunkAssembler::has_source(ChunkIndex chunk) const {
   const std::uint32_t i = to_value(chunk);
-  return blob_.have().test(i) || downloads_.live_sources_of(chunk) > 0 || fetches_.covers(i);
+  return blob_.have().test(i) || downloads_.live_sources_of(chunk) > 0 || fetches_.covers(i, false);
 }
 
 }  // namespace waggle::transfer

@@ -84,6 +84,11 @@ class ChunkAssembler {
   [[nodiscard]] bool is_unassigned(ChunkIndex chunk) const {
     return unassigned_.test(to_value(chunk));
   }
+  /// True if the chunk is missing, and neither a fetch nor the relay brings it.
+  [[nodiscard]] bool is_pulled_only(ChunkIndex chunk) const {
+    return !blob_.has(chunk) && !fetches_.covers(to_value(chunk)) &&
+           find(relay_source, chunk) == nullptr;
+  }
   /// Bytes of the chunk buffers of all swarms of this node.
   [[nodiscard]] std::uint64_t node_buffered_bytes() const { return buffered_bytes_; }
   /// True if one peer alone is asked for the chunk and has sent less than half of it in `patience`.

@@ -50,6 +50,7 @@ bool ChunkSelector::has_room(TimePoint now, const SwarmPeer& peer) const {
 
 std::optional<ChunkIndex> ChunkSelector::pick(TimePoint now, const SwarmPeer& peer) {
   if (is_transient(blob_.key())) return pick_in_order(now, peer);
+  if (const auto blocking = pick_blocking(now, peer)) return blocking;
   const auto allowed = [&](ChunkIndex chunk) {
     return readers_.wants(chunk) && sources_.may_request(now, peer, chunk);
   };
@@ -82,6 +83,21 @@ std::optional<ChunkIndex> ChunkSelector::pick_in_order(TimePoint now, const Swar
     overtaken_.insert(source);
   overtaken_.erase(peer.session);
   return overdue;
+}
+
+std::optional<ChunkIndex> ChunkSelector::pick_blocking(TimePoint now, const SwarmPeer& peer) const {
+  if (!peer.all || peers_.availability().complete() < 2 || peers_.are_seeders_scarce() ||
+      (!peer.rate.rate() && !readers_.are_sparse()))
+    return std::nullopt;
+  const Duration wait =
+      std::max(tuning_.endgame_wait_min,
+               tuning_.hedge_factor * peer.rate.expected(blob_.layout().chunk_bytes()));
+  for (const PlaybackWindow& window : readers_.picker().windows()) {
+    const ChunkIndex chunk{window.first};
+    if (assembler_.is_lagging(now, chunk, wait) && sources_.may_request(now, peer, chunk))
+      return chunk;
+  }
+  return std::nullopt;
 }
 
 std::optional<ChunkIndex> ChunkSelector::pick_pull_only(TimePoint now,

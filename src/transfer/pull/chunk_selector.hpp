@@ -38,6 +38,8 @@ class ChunkSelector {
                                                          const SwarmPeer& peer) const;
 
  private:
+  /// A reader's next chunk that another holder is slow to send.
+  [[nodiscard]] std::optional<ChunkIndex> pick_blocking(TimePoint now, const SwarmPeer& peer) const;
   /// For a transient swarm.
   [[nodiscard]] std::optional<ChunkIndex> pick_in_order(TimePoint now, const SwarmPeer& peer);
   /// A chunk before `end` whose only source, a peer or the own fetch, is slow.

@@ -32,6 +32,11 @@ ReaderSet::ReaderSet(const LocalNode& node, const BlobState& blob, Prng& prng)
 
 void ReaderSet::add(TimePoint now, ReaderId id, std::uint64_t offset, bool lazy, std::size_t rivals,
                     std::uint64_t end) {
+  if (id == prefetch_reader) {
+    readers_[id] = {
+        .offset = UINT64_MAX, .waiting_since = now, .verified_since = now, .lazy = true};
+    return;
+  }
   const std::uint64_t bytes = end - std::min(end, offset);
   asked_.bytes += bytes;
   asked_.continued_bytes = std::exchange(asked_.last_end, end) == offset && offset > 0
@@ -128,7 +133,26 @@ std::uint64_t ReaderSet::lowest_offset() const {
 }
 
 bool ReaderSet::are_sparse() const {
-  return asked_.bytes > 0 && !asked_.wants_all && blob_.size() && asked_.bytes < *blob_.size() / 2;
+  return asked_.bytes > 0 && !asked_.wants_all && blob_.size() &&
+         asked_.bytes < *blob_.size() / 2 && !readers_.contains(prefetch_reader);
+}
+
+bool ReaderSet::is_any_blocked() const {
+  return std::ranges::any_of(readers_, [this](const auto& entry) {
+    const auto next = next_chunk(entry.second);
+    return next && !blob_.has(*next);
+  });
+}
+
+std::uint64_t ReaderSet::missing_bytes() const {
+  if (lowest_offset() >= *blob_.size()) return 0;
+  if (!are_sparse()) return *blob_.size() - blob_.have_bytes();
+  std::uint64_t bytes = 0;
+  for (auto i = blob_.have().find(false); i; i = blob_.have().find(false, *i + 1)) {
+    const ChunkIndex chunk{static_cast<std::uint32_t>(*i)};
+    if (wants(chunk)) bytes += blob_.layout().chunk_size(chunk);
+  }
+  return bytes;
 }
 
 bool ReaderSet::wants(ChunkIndex chunk) const {

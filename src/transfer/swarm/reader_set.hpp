@@ -33,6 +33,9 @@ struct SwarmReader {
       static_cast<Duration::rep>(prng.below(static_cast<std::uint64_t>(bound.count()))));
 }
 
+/// Stands for the rest of the blob while it is prefetched. It waits for no chunk.
+inline constexpr ReaderId prefetch_reader{UINT64_MAX};
+
 class ReaderSet {
  public:
   ReaderSet(const LocalNode& node, const BlobState& blob, Prng& prng);
@@ -72,6 +75,12 @@ class ReaderSet {
   /// UINT64_MAX without readers.
   [[nodiscard]] std::uint64_t lowest_offset() const;
   [[nodiscard]] bool has_lazy() const;
+  /// True if some reader's next chunk is missing.
+  [[nodiscard]] bool is_any_blocked() const;
+  /// What the readers still need, in whole chunks. @pre the size is known
+  [[nodiscard]] std::uint64_t missing_bytes() const;
+  /// As are_sparse(), whatever the blob's size turns out to be.
+  [[nodiscard]] bool are_all_sparse() const { return !asked_.wants_all; }
   /// True while all readers so far have asked for scattered ranges, and for little of the blob.
   [[nodiscard]] bool are_sparse() const;
   /// False only if the readers are sparse, and the chunk is in none of their ranges.

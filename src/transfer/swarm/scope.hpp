@@ -13,9 +13,9 @@ inline constexpr std::string_view scope_separator = " @";
 /// Begins the scope of a swarm that takes only what one place has supplied; its key follows.
 inline constexpr std::string_view place_scope_prefix = "place:";
 
-/// The origin without its scope. Connection limits, permits and pauses belong to this.
+/// The origin without scope and mode. Connection limits, permits and pauses belong to this.
 [[nodiscard]] inline std::string server_of(std::string_view origin) {
-  return std::string(origin.substr(0, origin.find(scope_separator)));
+  return std::string(origin.substr(0, origin.find(' ')));
 }
 
 /// Empty if the origin has none.

@@ -21,6 +21,7 @@ TimePoint random_tick(TimePoint now, Prng& prng, Duration period) {
 
 Swarm::Swarm(ExchangeContext& context, SwarmId id, SwarmKey key, TimePoint now)
     : tuning_(context.node.tuning().timers),
+      prefetch_bytes_(context.node.config().extents_ahead_max * limits::extent_bytes),
       bans_(context.bans),
       prng_(context.prng),
       tick_at_(random_tick(now, prng_, tuning_.tick_period)),
@@ -44,6 +45,9 @@ Swarm::Swarm(ExchangeContext& context, SwarmId id, SwarmKey key, TimePoint now)
 
 void Swarm::add_reader(TimePoint now, ReaderId reader, std::uint64_t offset, bool lazy,
                        std::uint64_t end) {
+  state_.readers.remove(prefetch_reader);
+  prefetch_at_.reset();
+  if (prefetches_ && ++sparse_reads_ > tuning_.prefetch_after_reads) end = 0;
   const bool is_first = state_.readers.empty();
   if (lazy) origin_.requests.note_lazy_reader();
   // Without leases only a random delay keeps nodes from fetching the same chunk at once.
@@ -71,9 +75,17 @@ void Swarm::remove_reader(TimePoint now, ReaderId reader) {
   state_.held.release_idle(now);
   if (state_.progress.is_under_way() || blob().is_proven() || removed->lazy) {
     close_at_ = now + tuning_.linger;
+    if (prefetches_ && reader != prefetch_reader) prefetch_at_ = now + tuning_.prefetch_after;
   } else {
     close(now);
   }
+}
+
+void Swarm::begin_prefetch(TimePoint now) {
+  prefetch_at_.reset();
+  if (!blob().is_file_open() || blob().is_proven() || state_.upstream.is_denied()) return;
+  prefetch_until_bytes_ = blob().have_bytes() + prefetch_bytes_;
+  add_reader(now, prefetch_reader, 0, true);
 }
 
 void Swarm::retry_upstream(TimePoint now) {
@@ -250,6 +262,7 @@ void Swarm::handle_timeout(TimePoint now) {
   };
   if (is_due(pull_.haves.deadline())) pull_.haves.flush(now);
   if (is_due(proof_.prover.deadline())) control_.proofs.advance(now);
+  if (is_due(prefetch_at_)) begin_prefetch(now);
   if (is_due(close_at_) && state_.readers.empty()) {
     if (idle_until()) return close(now);
     close_at_ = now + tuning_.linger;  // the commit is still running
@@ -262,7 +275,8 @@ void Swarm::handle_timeout(TimePoint now) {
 
 std::optional<TimePoint> Swarm::poll_timeout() const {
   if (blob().is_ended()) return std::nullopt;
-  const auto next = earliest(earliest(pull_.haves.deadline(), proof_.prover.deadline()), close_at_);
+  const auto next = earliest(earliest(pull_.haves.deadline(), proof_.prover.deadline()),
+                             earliest(close_at_, prefetch_at_));
   return state_.progress.is_active() ? earliest(next, tick_at_) : next;
 }
 
@@ -281,6 +295,7 @@ void Swarm::tick(TimePoint now) {
   state_.work.sources_changed();
   origin_.extents.tick(now, state_.progress.last_from_peer());
   if (state_.readers.empty() || blob().is_proven()) return;
+  origin_.slow_holders.tick(now);
   // Nothing is asked of the holders while the reader leaves its window full.
   if (is_transient(blob().key()) && blob().size() &&
       blob().have().run_length(0) * blob().layout().chunk_bytes() >=
@@ -288,7 +303,8 @@ void Swarm::tick(TimePoint now) {
     state_.progress.restart(now);
   // The reader goes on in an ordinary swarm, which can also turn to the origin.
   if (is_transient(blob().key()) && !relay_.sources.do_holders_serve(now) &&
-      state_.readers.has_waited(now, tuning_.transient_patience))
+      (relay_.sources.are_holders_slow() ||
+       state_.readers.has_waited(now, tuning_.transient_patience)))
     return control_.lifecycle.fail(now, SwarmError::not_found);
   // A node that has no session with a holder gets the list from its other peers.
   if (!proof_.list.has_links() && relay_.seeding.spares_holders(now))
@@ -304,6 +320,9 @@ void Swarm::tick(TimePoint now) {
 
 void Swarm::settle(TimePoint now) {
   if (blob().is_ended()) return;
+  if (prefetches_ && (blob().is_proven() || state_.upstream.is_denied() ||
+                      blob().have_bytes() >= prefetch_until_bytes_))
+    remove_reader(now, prefetch_reader);
   relay_.forwarder.resume_if_drained(now);
   if (!blob().is_proven()) start_transfers(now);
   if (!blob().is_file_open() || blob().is_proven()) state_.work.forget_woken_peers();

@@ -25,6 +25,7 @@ class Swarm {
   void hint_size(TimePoint now, std::uint64_t size) { control_.lifecycle.hint_size(now, size); }
   void add_reader(TimePoint now, ReaderId reader, std::uint64_t offset, bool lazy = false,
                   std::uint64_t end = 0);
+  void prefetch_when_idle() { prefetches_ = true; }
   void move_reader(TimePoint now, ReaderId reader, std::uint64_t offset);
   void remove_reader(TimePoint now, ReaderId reader);
   void retry_upstream(TimePoint now);
@@ -41,6 +42,10 @@ class Swarm {
   }
   void extent_revoked(TimePoint now, ExtentIndex extent) { origin_.extents.revoked(now, extent); }
   void trio_unreachable(TimePoint now);
+  /// A holder has stated its pace.
+  void pace_heard(TimePoint now) {
+    if (origin_.slow_holders.judge(now)) state_.work.sources_changed();
+  }
 
   // Sessions.
   void session_opened(TimePoint now, SessionId session, const NodeId& node);
@@ -90,17 +95,23 @@ class Swarm {
   void count_peer(TimePoint now, const SwarmPeer* peer);
   void on_crec(TimePoint now, SessionId session, const NodeId& node, const CrecMessage& message);
   void tick(TimePoint now);
+  void begin_prefetch(TimePoint now);
   void start_transfers(TimePoint now);
   /// How many extents the swarm would take if it were granted them.
   [[nodiscard]] std::uint32_t appetite(TimePoint now) const;
   void update_demand(TimePoint now);
 
   const SwarmTuning::Timers& tuning_;
+  const std::uint64_t prefetch_bytes_;
   const PeerBans& bans_;
   Prng& prng_;
   TimePoint tick_at_;
   TimePoint holders_at_{};
   std::optional<TimePoint> close_at_;
+  bool prefetches_ = false;
+  std::uint32_t sparse_reads_ = 0;
+  std::optional<TimePoint> prefetch_at_;
+  std::uint64_t prefetch_until_bytes_ = 0;  ///< it ends when so much of the blob is here
   StateLayer state_;
   ProofLayer proof_;
   RelayLayer relay_;

@@ -53,13 +53,15 @@ RelayLayer::RelayLayer(ExchangeContext& context, StateLayer& state, ProofLayer& 
               repairs, context.bans, context.out) {}
 
 OriginLayer::OriginLayer(ExchangeContext& context, StateLayer& state, RelayLayer& relay)
-    : requests(state.blob, state.peers, state.fetches, state.upstream, state.assembler,
-               state.relays, context.origins.window(state.blob.server()), context.claims,
-               context.leases, context.out, context.node.tuning().slices),
+    : requests(state.blob, state.peers, relay.sources, state.fetches, state.upstream,
+               state.assembler, state.relays, context.origins.window(state.blob.server()),
+               context.claims, context.leases, context.out, context.node.tuning().slices),
       extents(context.node, state.blob, state.work, state.readers, state.fetches, state.upstream,
               state.held, relay.multicast, relay.sources, requests),
       bypass(state.blob, state.readers, state.fetches, state.upstream, state.held, state.progress,
              relay.sources, requests, context.out, context.node.tuning().bypass),
+      slow_holders(state.blob, state.readers, state.candidates, state.upstream, relay.sources,
+                   requests, context.paces, context.node.tuning().slow_holders),
       probe(context.node, state.blob, state.candidates, state.fetches, state.held, state.progress,
             relay.multicast, requests),
       demand(state.blob, state.readers, state.fetches, state.upstream, state.held, state.progress,

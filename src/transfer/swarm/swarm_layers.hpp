@@ -15,6 +15,7 @@
 #include "transfer/origin/held_claims.hpp"
 #include "transfer/origin/origin_requests.hpp"
 #include "transfer/origin/reader_bypass.hpp"
+#include "transfer/origin/slow_holders.hpp"
 #include "transfer/origin/upstream_status.hpp"
 #include "transfer/peers/candidate_set.hpp"
 #include "transfer/peers/chunk_sources.hpp"
@@ -110,6 +111,7 @@ struct OriginLayer {
   OriginRequests requests;
   ExtentFetcher extents;
   ReaderBypass bypass;
+  SlowHolders slow_holders;
   FetcherProbe probe;
   ClaimDemand demand;
   FetchPublisher publisher;

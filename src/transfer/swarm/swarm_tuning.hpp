@@ -3,6 +3,7 @@
 
 #include "base/limits.hpp"
 #include "base/time.hpp"
+#include "content/origin_pace.hpp"
 
 #include <chrono>
 #include <cstddef>
@@ -23,6 +24,10 @@ struct SwarmTuning {
     Duration linger = std::chrono::seconds(30);
     /// A transient swarm gives up when its holders have failed and its reader has waited this long.
     Duration transient_patience = std::chrono::seconds(1);
+    /// Prefetching for sparse readers begins when none has been there for this long.
+    Duration prefetch_after = std::chrono::milliseconds(500);
+    /// After so many reads it saves more requests than it costs, and goes on beside the readers.
+    std::uint32_t prefetch_after_reads = 32;
   } timers{};
 
   /// TransferProgress. The beat is the unit of the relay's and the puller's waits: the time in
@@ -168,6 +173,9 @@ struct SwarmTuning {
     std::size_t endgame_chunks_max = 16;
     /// A younger download gets no second source.
     Duration endgame_wait_min = std::chrono::milliseconds(200);
+    /// Before that, a second holder is asked for a reader's next chunk if it would have sent it so
+    /// many times by now.
+    int hedge_factor = 4;
   } pulls{};
 
   /// ResponseHandler and TransferProgress.
@@ -492,11 +500,29 @@ struct SwarmTuning {
     std::uint64_t extra_wait_chunks = 4;
     /// A lazy reader waits for a running fetch only if its chunk is among the next so many.
     std::uint32_t lazy_lead_chunks = 2;
+    /// Its request begins at its own offset if that saves this much, and half of a latency.
+    Duration focus_gain_min = std::chrono::milliseconds(15);
     /// During recovery a node fetches without the claim after this long without progress.
     Duration recovery_timeout = std::chrono::seconds(10);
     /// The blob's size at this rate is added to that timeout.
     std::uint64_t recovery_bytes_per_ms = 20'000;
   } bypass{};
+
+  /// SlowHolders.
+  struct SlowHolders {
+    /// The origin is used if the holders take so many times as long, and this much longer.
+    int factor = 4;
+    Duration gain_min = std::chrono::milliseconds(30);
+    /// No more is expected of an origin [bytes/s], so holders that give a quarter of it are kept.
+    double origin_rate_max = 100e6;
+    /// What is expected of an origin that no node has measured.
+    content::OriginPace assumed{std::chrono::milliseconds(200), 8e6};
+    /// Holders are asked about their pace if a swarm is this old, and if they are so few.
+    Duration ask_after = std::chrono::milliseconds(30);
+    std::size_t asked_max = 4;
+    /// The time that readers wait during one sample. It takes two slow samples in a row.
+    Duration sample_time = std::chrono::milliseconds(400);
+  } slow_holders{};
 
   /// BlobProver, ChunkVerifier and ProofSupervisor.
   struct Prover {

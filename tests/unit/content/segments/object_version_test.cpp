@@ -37,7 +37,7 @@ TEST_SUITE("content/object_version") {
     for (std::uint64_t i = 0; i < 8; ++i) {
       const ByteRange range{2 * i * read, (2 * i + 1) * read - 1};
       CHECK_FALSE(pattern.is_bulk(range, size));
-      CHECK(pattern.fills_segment(range) == (i == 7));
+      CHECK((pattern.add_part(range) >= ReadPattern::small_bytes) == (i == 7));
     }
     CHECK(pattern.is_bulk({15 * read, 15 * read + 9}, size));  // it continues the last read
     CHECK(pattern.is_bulk({0, 2 * limits::MiB}, size));

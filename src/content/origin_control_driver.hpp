@@ -1,0 +1,25 @@
+// Puts requests for segments under the concurrency limit and the permits that blobs have at the
+// same origin. The node implements it. Everything runs on the node's one thread.
+#pragma once
+
+#include "content/origin_pace.hpp"
+#include "http/client/upstream_driver.hpp"
+
+#include <memory>
+#include <string>
+
+namespace waggle::content {
+
+class OriginControl {
+ public:
+  virtual ~OriginControl() = default;
+
+  /// @param bytes  what the reader has still to fetch
+  [[nodiscard]] virtual OriginAdvice advise(const std::string& origin, std::uint64_t bytes) = 0;
+  /// The result's start() waits for its turn. Its body may break off if the origin is overloaded,
+  /// and is then to be resumed with a new request.
+  [[nodiscard]] virtual std::unique_ptr<mirror::UpstreamRequest> govern(
+      SegmentRequest purpose, std::unique_ptr<mirror::UpstreamRequest> request) = 0;
+};
+
+}  // namespace waggle::content
