@@ -4,6 +4,7 @@ Each function takes the checkout's root and its files, and returns one line per 
 
 import collections
 import concurrent.futures
+import functools
 import hashlib
 import json
 import os
@@ -91,15 +92,33 @@ def tidy_group(root: str, name: str) -> str:
     return "/".join(parts[:-1][:3])
 
 
+@functools.cache
+def project_includes(root: str, path: Path) -> list[Path]:
+    folders = [path.parent, *(Path(root, folder) for folder in ("src", "tests", "bench"))]
+    targets = [folder / target for _, target in combine_tests.INCLUDE.findall(path.read_text()) for folder in folders]
+    return [target.resolve() for target in targets if target.is_file()]
+
+
+def with_includes(root: str, names: list[str]) -> list[Path]:
+    """The files, and all files of the project that they include. The preprocessor would take seconds for that."""
+    waiting, found = [Path(root, name).resolve() for name in names], set()
+    while waiting:
+        path = waiting.pop()
+        if path not in found:
+            found.add(path)
+            waiting += project_includes(root, path)
+    return sorted(found)
+
+
 def tidy_unit(root: str, group: str, names: list[str], flags: list[str]) -> list[str]:
-    """Checks one group. A clean result is cached under a hash of the preprocessed code and the files' text."""
+    """Checks one group. A clean result is cached under a hash of the flags and of the project's files that it reads."""
     cache = Path(root, "build", "tidy")
     cache.mkdir(exist_ok=True)
     unit = cache / (group.replace("/", "-") + ".cpp")
     unit.write_text(combine_tests.combine([Path(root, name) for name in names]))
-    key = hashlib.sha256(subprocess.run(["g++", "-E", "-P", *flags, str(unit)], capture_output=True).stdout)
-    for name in (".clang-tidy", *names):
-        key.update(Path(root, name).read_bytes())
+    key = hashlib.sha256(" ".join([CLANG_TIDY, *flags]).encode())
+    for path in (Path(root, ".clang-tidy"), *with_includes(root, names)):
+        key.update(path.read_bytes())
     stamp = cache / key.hexdigest()
     if stamp.exists():
         return []

@@ -111,7 +111,8 @@ void OriginRequests::start_unsized(TimePoint now, FetchKind kind,
                                    const std::optional<PermitId>& permit,
                                    std::uint64_t lowest_offset) {
   // Lazy readers further on need only the size.
-  const std::uint64_t lazy_bytes = lowest_offset < tuning_.first_bytes ? tuning_.first_bytes : 1;
+  const std::uint64_t lazy_bytes =
+      lowest_offset < limits::chunk_bytes_min ? tuning_.first_bytes : 1;
   const SwarmFetch fetch{.kind = kind,
                          .cancel_at_chunk = kind == FetchKind::bypass,
                          .is_leased = uses_leases(),

@@ -147,9 +147,11 @@ void ReaderBypass::serve(TimePoint now, ReaderId id, const SwarmReader& reader) 
 std::uint64_t ReaderBypass::focus_of(TimePoint now, const SwarmReader& reader) const {
   const OriginWindow& window = requests_.window();
   const content::OriginPace pace = window.pace();
-  const Duration gain = pace.time_for(reader.offset % blob_.layout().chunk_bytes());
-  const bool pays = gain > tuning_.focus_gain_min + pace.latency / 2 && !window.has_quota(now);
-  return pays ? reader.offset : 0;
+  const std::uint64_t skipped = reader.offset % blob_.layout().chunk_bytes();
+  const bool pays = pace.rate > 0
+                        ? pace.time_for(skipped) > tuning_.focus_gain_min + pace.latency / 2
+                        : skipped >= tuning_.focus_bytes_min;
+  return pays && !window.has_quota(now) ? reader.offset : 0;
 }
 
 }  // namespace waggle::transfer

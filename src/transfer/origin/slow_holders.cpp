@@ -19,14 +19,21 @@ SlowHolders::SlowHolders(const BlobState& blob, const ReaderSet& readers,
       paces_(paces),
       tuning_(tuning) {}
 
-void SlowHolders::tick(TimePoint now) {
+bool SlowHolders::has_choice() const {
+  return candidates_.has_holders() && blob_.server().starts_with("http") &&
+         (!upstream_.is_denied() || is_transient(blob_.key()));
+}
+
+void SlowHolders::ask(TimePoint now) {
   if (!began_with_holders_) began_with_holders_ = candidates_.has_holders();
-  if (!blob_.server().starts_with("http") || !blob_.is_file_open()) return;
-  if (*began_with_holders_ && !sources_.are_holders_slow()) measure(now);
-  if (now - blob_.began() >= tuning_.ask_after &&
-      candidates_.holders().size() <= tuning_.asked_max && readers_.is_any_blocked()) {
-    for (const NodeId& holder : candidates_.holders()) paces_.ask(now, holder, blob_.server());
-  }
+  if (!has_choice() || candidates_.holders().size() > tuning_.asked_max) return;
+  for (const NodeId& holder : candidates_.holders()) paces_.ask(now, holder, blob_.server());
+}
+
+void SlowHolders::tick(TimePoint now) {
+  if (!has_choice() && !sources_.are_holders_slow()) return;
+  if (began_with_holders_ == true && !sources_.are_holders_slow()) measure(now);
+  if (readers_.is_any_blocked()) ask(now);
   judge(now);
 }
 
@@ -60,9 +67,8 @@ bool SlowHolders::judge(TimePoint now) {
   const std::uint64_t bytes = blob_.is_file_open() ? readers_.missing_bytes() : 0;
   if (bytes == 0) return false;
   const bool was_slow = sources_.are_holders_slow();
-  const bool has_choice = candidates_.has_holders() && blob_.server().starts_with("http") &&
-                          (!upstream_.is_denied() || is_transient(blob_.key()));
-  const auto rate = has_choice ? holder_rate(now) : std::nullopt;
+
+  const auto rate = has_choice() ? holder_rate(now) : std::nullopt;
   content::OriginPace origin = requests_.window().pace();
   if (origin.rate == 0) origin = tuning_.assumed;
   // Without waggle the wanters would share the origin. Once it is in use, all requests count.

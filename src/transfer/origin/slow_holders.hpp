@@ -22,12 +22,16 @@ class SlowHolders {
               const UpstreamStatus& upstream, ChunkSources& sources, const OriginRequests& requests,
               PeerPaces& paces, const SwarmTuning::SlowHolders& tuning);
 
-  /// Measures the holders while readers wait, asks them about their pace, and judges them.
+  /// Asks the holders about their pace; due when the first reader comes.
+  void ask(TimePoint now);
+  /// Measures the holders while readers wait, and judges them.
   void tick(TimePoint now);
   /// Sets ChunkSources::are_holders_slow(). @return true if that has changed
   bool judge(TimePoint now);
 
  private:
+  /// True if there are both holders and an origin to turn to.
+  [[nodiscard]] bool has_choice() const;
   void measure(TimePoint now);
   /// The sum of the holders' upload limits, or what they were seen to deliver [bytes/s].
   [[nodiscard]] std::optional<double> holder_rate(TimePoint now) const;

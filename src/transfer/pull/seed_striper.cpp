@@ -47,8 +47,8 @@ bool SeedStriper::request_share(TimePoint now, const SwarmPeer& seeder) {
 
 bool SeedStriper::request_random_block(TimePoint now, const SwarmPeer& seeder) {
   const BlobLayout& layout = blob_.layout();
-  if (random_block_at_ || is_transient(blob_.key()) || !blob_.may_relay() ||
-      layout.chunk_count() < tuning().random_start_chunks_min)
+  if (random_block_at_ || is_transient(blob_.key()) || readers_.are_sparse() ||
+      !blob_.may_relay() || layout.chunk_count() < tuning().random_start_chunks_min)
     return false;
   if (node_.is_cluster_large()) return false;  // there the node waits for the news instead
   if (!blob_.have().none() || !assembler_.downloads().empty()) return false;

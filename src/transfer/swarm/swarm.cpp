@@ -56,6 +56,7 @@ void Swarm::add_reader(TimePoint now, ReaderId reader, std::uint64_t offset, boo
   close_at_.reset();
   if (is_first) {
     state_.progress.restart(now);
+    origin_.slow_holders.ask(now);
     tick_at_ = std::min(tick_at_, random_tick(now, prng_, tuning_.tick_period));
   }
   state_.work.sources_changed();
@@ -223,6 +224,7 @@ void Swarm::blob_opened(TimePoint now, std::optional<std::vector<StoredChunk>> h
   control_.intake.resume(now, *held);
   origin_.extents.skip_resumed_chunks(now);
   proof_.verifier.submit_waiting();
+  origin_.slow_holders.judge(now);
   state_.work.sources_changed();
 }
 

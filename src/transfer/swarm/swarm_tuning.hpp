@@ -502,6 +502,8 @@ struct SwarmTuning {
     std::uint32_t lazy_lead_chunks = 2;
     /// Its request begins at its own offset if that saves this much, and half of a latency.
     Duration focus_gain_min = std::chrono::milliseconds(15);
+    /// While the origin's rate is unknown, it does so if that skips this much.
+    std::uint64_t focus_bytes_min = 96 * limits::KiB;
     /// During recovery a node fetches without the claim after this long without progress.
     Duration recovery_timeout = std::chrono::seconds(10);
     /// The blob's size at this rate is added to that timeout.
@@ -517,8 +519,7 @@ struct SwarmTuning {
     double origin_rate_max = 100e6;
     /// What is expected of an origin that no node has measured.
     content::OriginPace assumed{std::chrono::milliseconds(200), 8e6};
-    /// Holders are asked about their pace if a swarm is this old, and if they are so few.
-    Duration ask_after = std::chrono::milliseconds(30);
+    /// Holders are asked about their pace if they are so few.
     std::size_t asked_max = 4;
     /// The time that readers wait during one sample. It takes two slow samples in a row.
     Duration sample_time = std::chrono::milliseconds(400);

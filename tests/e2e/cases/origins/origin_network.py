@@ -10,7 +10,7 @@ from harness.cluster import GOSSIP_PORT
 from harness.mock_registry import MockRegistry
 from harness.namespace import DNS_ADDRESS, LyingDns, enter_private_network
 from harness.operations.doctor import doctor
-from harness.origins.content import Layer
+from harness.origins.content import Layer, expect_at_most
 
 SILENT_ADDRESS = "127.0.0.54"
 
@@ -39,7 +39,8 @@ def _(context):
     first.get(node)  # this client may have to fall back
     for layer in (second, first):
         layer.expect_read(node)
-        expect_equal(layer.origin_bytes(), layer.size, "bytes from the registry")
+        # The first layer had no response header for 3 s, so it was requested a second time.
+        expect_at_most(layer.origin_bytes(), (2 if layer is first else 1) * layer.size, "bytes from the registry")
     expect_equal(control.wait(30), 0, "exit code of curl")
 
 
