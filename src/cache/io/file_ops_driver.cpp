@@ -255,6 +255,15 @@ Result<void> File::pread_exactly(MutableByteView out, std::uint64_t offset) cons
   return {};
 }
 
+Result<Bytes> File::read_all(std::uint64_t bytes_max) const {
+  const auto status = stat();
+  if (!status) return status.error();
+  if (!status->regular || status->size > bytes_max) return CacheError::corrupt;
+  Bytes bytes(status->size);
+  if (const auto read = pread_exactly(bytes, 0); !read) return read.error();
+  return bytes;
+}
+
 Result<void> File::pwrite(ByteView bytes, std::uint64_t offset) const {
   return ops_->pwrite(descriptor_, bytes, offset);
 }

@@ -117,6 +117,8 @@ class File {
   Result<std::size_t> pread(MutableByteView out, std::uint64_t offset) const;
   /// `corrupt` when the file ends before `out` is full.
   Result<void> pread_exactly(MutableByteView out, std::uint64_t offset) const;
+  /// All of the file; `corrupt` when it is not a plain file of at most `bytes_max`.
+  [[nodiscard]] Result<Bytes> read_all(std::uint64_t bytes_max) const;
   Result<void> pwrite(ByteView bytes, std::uint64_t offset) const;
   Result<void> truncate(std::uint64_t size) const;
   Result<void> sync() const;

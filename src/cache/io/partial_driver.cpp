@@ -12,24 +12,11 @@
 #include <sys/mman.h>
 
 namespace waggle::cache {
-namespace {
-
-Result<Bytes> read_whole(FileOps& ops, const std::string& path, std::uint64_t size_max) {
-  auto file = File::open(ops, path, OpenMode::read);
-  if (!file) return file.error();
-  const auto stat = ops.stat(path);
-  if (!stat) return stat.error();
-  if (!stat->regular || stat->size > size_max) return CacheError::corrupt;
-  Bytes bytes(stat->size);
-  const auto read = file->pread_exactly(bytes, 0);
-  if (!read) return read.error();
-  return bytes;
-}
-
-}  // namespace
 
 Result<JournalState> read_partial(FileOps& ops, const std::string& directory) {
-  const auto bytes = read_whole(ops, directory + partial_journal_name, limits::journal_bytes_max);
+  const auto journal = File::open(ops, directory + partial_journal_name, OpenMode::read);
+  if (!journal) return journal.error();
+  const auto bytes = journal->read_all(limits::journal_bytes_max);
   if (!bytes) return bytes.error();
   auto state = replay_journal(*bytes);
   if (!state) return CacheError::corrupt;

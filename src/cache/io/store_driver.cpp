@@ -120,6 +120,12 @@ Result<void> StoreDriver::rename_over(const std::string& from, const std::string
   return ops_.rename(from, to);
 }
 
+Result<File> StoreDriver::create_file(const std::string& path) {
+  auto file = File::open(ops_, path, OpenMode::truncate);
+  if (file || file.error() != CacheError::not_found || !restore_layout()) return file;
+  return File::open(ops_, path, OpenMode::truncate);
+}
+
 Result<void> StoreDriver::make_layout() {
   for (const auto& directory : paths_.directories()) {
     if (const auto made = ops_.make_directory(directory); !made) return made.error();
@@ -217,9 +223,7 @@ Result<void> StoreDriver::publish(Partial& partial) {
 // Its name is that of an unfinished sidecar, which every release deletes when it starts.
 Result<std::shared_ptr<NewBlob>> StoreDriver::begin_new() {
   std::string path = paths_.sidecar(sha256_of({})) + ".tmp" + std::to_string(++temporary_count_);
-  auto file = File::open(ops_, path, OpenMode::truncate);
-  if (!file && file.error() == CacheError::not_found && restore_layout())
-    file = File::open(ops_, path, OpenMode::truncate);
+  auto file = create_file(path);
   if (!file) return file.error();
   return std::make_shared<NewBlob>(*std::move(file), std::move(path));
 }
@@ -365,27 +369,21 @@ Result<std::string> StoreDriver::read_pin(const Digest& digest) {
   constexpr std::uint64_t bytes_max = 16 * limits::MiB;
   const auto file = File::open(ops_, paths_.pin(digest), OpenMode::read);
   if (!file) return file.error();
-  const auto stat = file->stat();
-  if (!stat) return stat.error();
-  if (!stat->regular || stat->size > bytes_max) return CacheError::corrupt;
-  Bytes bytes(stat->size);
-  if (const auto read = file->pread_exactly(bytes, 0); !read) return read.error();
-  return std::string(as_text(bytes));
+  const auto bytes = file->read_all(bytes_max);
+  if (!bytes) return bytes.error();
+  return std::string(as_text(*bytes));
 }
 
 Result<MidstateList> StoreDriver::read_midstates(const Digest& digest) {
   const std::string path = paths_.sidecar(digest);
   auto file = File::open(ops_, path, OpenMode::read);
   if (!file) return file.error();
-  const auto stat = ops_.stat(path);
-  if (!stat) return stat.error();
   constexpr std::uint64_t bytes_max =
       sidecar_head_bytes_max + 8 + limits::chunks_per_blob_max * sizeof(Midstate::bytes);
-  if (stat->regular && stat->size <= bytes_max) {
-    Bytes bytes(stat->size);
-    const auto read = file->pread_exactly(bytes, 0);
-    if (!read && read.error() != CacheError::corrupt) return read.error();
-    auto list = decode_sidecar(bytes);
+  const auto bytes = file->read_all(bytes_max);
+  if (!bytes && bytes.error() != CacheError::corrupt) return bytes.error();
+  if (bytes) {
+    auto list = decode_sidecar(*bytes);
     if (list && list->digest == digest) return std::move(*list);
   }
   static_cast<void>(ops_.unlink(path));
@@ -421,10 +419,7 @@ Result<void> StoreDriver::write_sidecar(const MidstateList& list) {
 
 Result<void> StoreDriver::replace_file(const std::string& path, ByteView bytes) {
   const std::string temporary = path + ".tmp" + std::to_string(++temporary_count_);
-  auto file = File::open(ops_, temporary, OpenMode::truncate);
-  if (!file && file.error() == CacheError::not_found && restore_layout()) {
-    file = File::open(ops_, temporary, OpenMode::truncate);
-  }
+  auto file = create_file(temporary);
   if (!file) return file.error();
   auto written = file->pwrite(bytes, 0);
   if (written) written = file->sync();

@@ -174,6 +174,8 @@ class StoreDriver {
   StoreDriver(const std::string& root, FileOps& ops) : paths_(root), ops_(ops) {}
 
   Result<void> make_layout();
+  /// An empty file. If its directory is gone, the layout is restored first.
+  Result<File> create_file(const std::string& path);
   [[nodiscard]] Result<PartialHandle> open_partial(const PartialKey& key, std::uint64_t size);
   Result<void> publish(Partial& partial);
   /// Deletes the files of a closed partial, unless a newer one has its name; `commit_mutex_` is

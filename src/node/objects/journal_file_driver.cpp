@@ -29,11 +29,9 @@ void JournalFile::load(const Reader& read) {
   auto file = cache::File::open(ops_, path_, cache::OpenMode::update);
   if (!file && file.error() == cache::CacheError::not_found) return;
   check(file);
-  const auto stat = file->stat();
-  check(stat);
-  Bytes bytes(stat->size);
-  check(file->pread_exactly(bytes, 0));
-  const auto summary = read(bytes);
+  const auto bytes = file->read_all(UINT64_MAX);
+  check(bytes);
+  const auto summary = read(*bytes);
   if (!summary && summary.error() == BaseError::unsupported)
     throw StartError(
         1, path_ + " has a newer format than version " + std::to_string(objects::journal_version) +
@@ -44,13 +42,13 @@ void JournalFile::load(const Reader& read) {
                             "restart, and this node copies the object table from other members");
   if (summary->damaged_bytes > 0) {
     const bool is_kept =
-        write_file_atomically(path_ + ".damaged", std::string(as_text(bytes)), 0644).has_value();
+        write_file_atomically(path_ + ".damaged", std::string(as_text(*bytes)), 0644).has_value();
     logger(LogModule::objects)
         .error(
             "{}: skipped {} damaged bytes; their records are lost unless another node has them{}",
             path_, summary->damaged_bytes, is_kept ? ". A copy is kept as journal.damaged" : "");
   }
-  if (summary->valid_bytes < bytes.size()) check(file->truncate(summary->valid_bytes));
+  if (summary->valid_bytes < bytes->size()) check(file->truncate(summary->valid_bytes));
   // The last run may have been killed before its sync.
   check(file->sync());
   journal_ = {*std::move(file), summary->valid_bytes};
