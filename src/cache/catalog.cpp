@@ -145,16 +145,6 @@ void Catalog::chunk_stored(TimePoint now, const Digest& digest, const std::strin
   use(copy, now);
 }
 
-void Catalog::chunk_dropped(const Digest& digest, const std::string& origin, ChunkIndex chunk) {
-  CopyEntry& entry = find_begun(digest, origin)->second;
-  if (!entry.held.reset(to_value(chunk))) return;
-  const std::uint64_t size = BlobLayout(entry.size).chunk_size(chunk);
-  entry.bytes -= size;
-  entry.reserved += size;
-  bytes_ -= size;
-  reserved_ += size;
-}
-
 void Catalog::end(TimePoint now, const Digest& digest, const std::string& origin) {
   const auto copy = copies_.find({digest, origin});
   if (copy == copies_.end() || copy->second.users == 0) return;

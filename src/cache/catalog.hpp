@@ -88,8 +88,6 @@ class Catalog {
   /// @pre the partial is begun and has that chunk
   void chunk_stored(TimePoint now, const Digest& digest, const std::string& origin,
                     ChunkIndex chunk);
-  /// The chunk was found corrupt. @pre as chunk_stored
-  void chunk_dropped(const Digest& digest, const std::string& origin, ChunkIndex chunk);
   /// The download pauses: its reservation ends, its chunks stay for a resume. No-op when there is
   /// none.
   void end(TimePoint now, const Digest& digest, const std::string& origin);

@@ -13,8 +13,6 @@ class K8sCategory final : public boost::system::error_category {
     switch (static_cast<K8sError>(value)) {
       case K8sError::malformed:
         return "the Kubernetes API sent an unexpected response";
-      case K8sError::not_in_a_pod:
-        return "no service account is mounted; set automountServiceAccountToken on the pod";
       case K8sError::unauthorized:
         return "the Kubernetes API rejected the service account's token";
       case K8sError::forbidden:

@@ -7,7 +7,6 @@ namespace waggle::k8s {
 
 enum class K8sError {
   malformed = 1,  ///< not the JSON that the API documents; drop it
-  not_in_a_pod,   ///< no service account: there is no API to speak to
   unauthorized,   ///< 401: the token is not taken (expired, or another cluster's); read it again
                   ///< later
   forbidden,      ///< 403: the service account lacks this right; say which, go on without

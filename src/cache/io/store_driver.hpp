@@ -89,17 +89,6 @@ class StoreDriver {
   [[nodiscard]] Result<PartialHandle> begin(const Digest& digest, const std::string& origin,
                                             std::uint64_t size,
                                             Existing existing = Existing::refuse);
-  // The calls on a partial, for callers that hold only the store.
-  Result<void> write_chunk(const PartialHandle& partial, ChunkIndex chunk, ByteView bytes,
-                           ProofKind kind, ByteView proof) {
-    return partial->write_chunk(chunk, bytes, kind, proof);
-  }
-  Result<void> read(const PartialHandle& partial, std::uint64_t offset, MutableByteView out) {
-    return partial->read(offset, out);
-  }
-  Result<void> add_link(const PartialHandle& partial, ChunkIndex chunk, const Midstate& end) {
-    return partial->add_link(chunk, end);
-  }
   /// Makes the blob complete and durable: checks resumed chunks nobody has read yet, syncs the
   /// data, writes the sidecar, renames into blobs/, syncs the directories. Reads through the handle
   /// go on working, writes are closed. May be called again after an error other than closed.

@@ -22,7 +22,6 @@ struct AnnouncementStats {
   std::uint64_t sets_served = 0;
   std::uint64_t snapshots_taken = 0;  ///< completed imports
   std::uint64_t snapshot_parts_taken = 0;
-  std::uint64_t snapshot_parts_served = 0;
   std::uint64_t refused_parts = 0;  ///< unsolicited or inconsistent snapshot parts
 };
 

@@ -38,7 +38,6 @@ std::optional<SnapshotPart> SnapshotServer::serve(TimePoint now, const SnapshotP
     ++stats_.refused_questions;
     return std::nullopt;
   }
-  ++stats_.snapshot_parts_served;
   SnapshotPart part;
   part.from = request.from;
   const auto row_of_slot = add_table(part);

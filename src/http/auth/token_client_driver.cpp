@@ -59,7 +59,6 @@ struct TokenReply {
 
 asio::awaitable<Result<TokenReply>> ask_token_server(std::shared_ptr<UpstreamPool> pool,
                                                      UpstreamRoute route, UpstreamMessage message) {
-  ++pool->stats.token_requests;
   UpstreamChannel channel(pool);
   for (std::size_t redirects = 0; redirects <= limits::upstream_redirects_max; ++redirects) {
     const auto head = co_await channel.send(route, message);

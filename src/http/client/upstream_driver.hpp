@@ -243,7 +243,6 @@ class UpstreamDriver {
     std::uint64_t connects = 0;  ///< TCP connections made
     std::uint64_t requests = 0;  ///< HTTP requests sent, redirects and token requests included
     std::uint64_t redirects = 0;
-    std::uint64_t token_requests = 0;
     std::size_t idle_connections = 0;
   };
   [[nodiscard]] Stats stats() const;

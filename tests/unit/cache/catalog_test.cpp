@@ -85,8 +85,6 @@ TEST_SUITE("cache/catalog") {
     CHECK(catalog.bytes() == 256 * limits::KiB);
     REQUIRE(catalog.begin(at(3), digest_of(1), "o", 2 * MiB));
     CHECK(catalog.reserved() == 2 * MiB - 256 * limits::KiB);
-    catalog.chunk_dropped(digest_of(1), "o", ChunkIndex{0});
-    CHECK(catalog.reserved() == 2 * MiB);
     catalog.check_invariants();
   }
 
@@ -143,7 +141,7 @@ TEST_SUITE("cache/catalog") {
         const TimePoint now = at(step);
         const CopyEntry* partial = catalog.find_partial(digest, origin);
         const bool begun = partial != nullptr && partial->users > 0;
-        switch (prng.below(8)) {
+        switch (prng.below(7)) {
           case 0:
             static_cast<void>(catalog.begin(now, digest, origin, prng.below(3) * MiB));
             break;
@@ -159,12 +157,9 @@ TEST_SUITE("cache/catalog") {
             }
             break;
           case 4:
-            if (begun) catalog.chunk_dropped(digest, origin, ChunkIndex{0});
-            break;
-          case 5:
             if (begun && partial->held.all()) catalog.commit(now, digest, origin);
             break;
-          case 6:
+          case 5:
             catalog.touch(now, digest);
             break;
           default:
