@@ -3,6 +3,7 @@
 #include "gossip/gossip.hpp"
 
 #include "base/assert.hpp"
+#include "base/containers/queue.hpp"
 #include "base/limits.hpp"
 #include "gossip/announce/announcement_wire.hpp"
 #include "gossip/announce/announcements.hpp"
@@ -424,12 +425,7 @@ std::optional<Transmit> Gossip::poll_transmit() {
   return next;
 }
 
-std::optional<GossipEvent> Gossip::poll_event() {
-  if (impl_->events.empty()) return std::nullopt;
-  GossipEvent next = std::move(impl_->events.front());
-  impl_->events.pop_front();
-  return next;
-}
+std::optional<GossipEvent> Gossip::poll_event() { return take_front(impl_->events); }
 
 std::optional<TimePoint> Gossip::poll_timeout() const {
   return earliest(earliest(impl_->membership.poll_timeout(), impl_->courier.poll_timeout()),

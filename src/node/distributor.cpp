@@ -2,6 +2,7 @@
 #include "node/distributor.hpp"
 
 #include "base/assert.hpp"
+#include "base/containers/queue.hpp"
 #include "base/limits.hpp"
 #include "base/timer_table.hpp"
 #include "transfer/session/session_message.hpp"
@@ -222,10 +223,7 @@ void Distributor::send_objects(TimePoint now, const NodeId& to, ByteView payload
 }
 
 std::optional<gossip::AppMessage> Distributor::poll_app_message() {
-  if (app_messages_.empty()) return std::nullopt;
-  gossip::AppMessage message = std::move(app_messages_.front());
-  app_messages_.pop_front();
-  return message;
+  return take_front(app_messages_);
 }
 
 bool Distributor::route_gossip() {
@@ -368,12 +366,7 @@ void Distributor::expire_bulk() {
   std::erase_if(waiting_bulk_, [](const auto& entry) { return entry.second.empty(); });
 }
 
-std::optional<Command> Distributor::poll_command() {
-  if (commands_.empty()) return std::nullopt;
-  Command command = std::move(commands_.front());
-  commands_.pop_front();
-  return command;
-}
+std::optional<Command> Distributor::poll_command() { return take_front(commands_); }
 
 std::optional<TimePoint> Distributor::poll_timeout() const {
   return earliest(gossip_.poll_timeout(), exchange_.poll_timeout());

@@ -2,6 +2,8 @@
 // for its session and for the statistics.
 #include "transfer/output_queue.hpp"
 
+#include "base/containers/queue.hpp"
+
 #include <algorithm>
 
 namespace waggle::transfer {
@@ -41,11 +43,6 @@ bool OutputQueue::admit_request(TimePoint now, SessionId session, const RequestM
   return true;
 }
 
-std::optional<ExchangeOutput> OutputQueue::poll() {
-  if (outputs_.empty()) return std::nullopt;
-  ExchangeOutput output = std::move(outputs_.front());
-  outputs_.pop_front();
-  return output;
-}
+std::optional<ExchangeOutput> OutputQueue::poll() { return take_front(outputs_); }
 
 }  // namespace waggle::transfer

@@ -1,6 +1,8 @@
 // Only queries are repeated: a lost challenge, order or report is made up for by the next one.
 #include "control/commands/command_sender.hpp"
 
+#include "base/containers/queue.hpp"
+
 #include <algorithm>
 
 namespace waggle::node {
@@ -54,12 +56,7 @@ void CommandSender::give_up(const NodeId& node, const std::string& reason) {
   progress.bytes_per_second = 0;
 }
 
-std::optional<CommandSend> CommandSender::poll_send() {
-  if (sends_.empty()) return std::nullopt;
-  CommandSend send = std::move(sends_.front());
-  sends_.pop_front();
-  return send;
-}
+std::optional<CommandSend> CommandSender::poll_send() { return take_front(sends_); }
 
 std::optional<TimePoint> CommandSender::poll_timeout() const {
   if (due_.empty()) return std::nullopt;

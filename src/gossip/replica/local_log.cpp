@@ -1,6 +1,7 @@
 // Admission of local records, the clock of names, and journal entries.
 #include "gossip/replica/local_log.hpp"
 
+#include "base/containers/queue.hpp"
 #include "base/limits.hpp"
 
 #include <algorithm>
@@ -116,11 +117,6 @@ void LocalLog::queue_journal_entry(const ReplicaSet& replicas, std::uint64_t fir
   }
 }
 
-std::optional<LogTold> LocalLog::poll_journal_entry() {
-  if (journal_entries_.empty()) return std::nullopt;
-  LogTold entry = std::move(journal_entries_.front());
-  journal_entries_.pop_front();
-  return entry;
-}
+std::optional<LogTold> LocalLog::poll_journal_entry() { return take_front(journal_entries_); }
 
 }  // namespace waggle::gossip

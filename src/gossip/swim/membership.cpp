@@ -3,6 +3,7 @@
 #include "gossip/swim/membership.hpp"
 
 #include "base/assert.hpp"
+#include "base/containers/queue.hpp"
 #include "base/limits.hpp"
 
 #include <algorithm>
@@ -559,19 +560,9 @@ void Membership::housekeep(TimePoint now) {
 
 // --- outputs -------------------------------------------------------------------------------------
 
-std::optional<Outgoing> Membership::poll_outgoing() {
-  if (outgoing_.empty()) return std::nullopt;
-  Outgoing next = std::move(outgoing_.front());
-  outgoing_.pop_front();
-  return next;
-}
+std::optional<Outgoing> Membership::poll_outgoing() { return take_front(outgoing_); }
 
-std::optional<MembershipEvent> Membership::poll_event() {
-  if (events_.empty()) return std::nullopt;
-  MembershipEvent next = events_.front();
-  events_.pop_front();
-  return next;
-}
+std::optional<MembershipEvent> Membership::poll_event() { return take_front(events_); }
 
 std::optional<TimePoint> Membership::poll_timeout() const {
   auto next = earliest(timers_.next(), prober_.poll_timeout());

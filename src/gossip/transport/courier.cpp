@@ -2,6 +2,7 @@
 #include "gossip/transport/courier.hpp"
 
 #include "base/assert.hpp"
+#include "base/containers/queue.hpp"
 #include "base/limits.hpp"
 #include "gossip/error.hpp"
 
@@ -422,10 +423,7 @@ void Courier::transmit(const Endpoint& to, const std::optional<Destination>& des
 
 std::optional<Transmit> Courier::poll_transmit() {
   auto& queue = probes_.empty() ? others_ : probes_;
-  if (queue.empty()) return std::nullopt;
-  Transmit next = std::move(queue.front());
-  queue.pop_front();
-  return next;
+  return take_front(queue);
 }
 
 std::optional<TimePoint> Courier::poll_timeout() const {

@@ -2,6 +2,7 @@
 #include "node/join/hint_book.hpp"
 
 #include "base/assert.hpp"
+#include "base/containers/queue.hpp"
 #include "base/limits.hpp"
 #include "base/timer_table.hpp"
 
@@ -137,21 +138,11 @@ void HintBook::make_list() {
   list_ = std::move(list);
 }
 
-std::optional<HintQuery> HintBook::poll_query() {
-  if (queries_.empty()) return std::nullopt;
-  HintQuery next = std::move(queries_.front());
-  queries_.pop_front();
-  return next;
-}
+std::optional<HintQuery> HintBook::poll_query() { return take_front(queries_); }
 
 std::optional<HintList> HintBook::poll_list() { return std::exchange(list_, std::nullopt); }
 
-std::optional<HintNotice> HintBook::poll_notice() {
-  if (notices_.empty()) return std::nullopt;
-  HintNotice next = std::move(notices_.front());
-  notices_.pop_front();
-  return next;
-}
+std::optional<HintNotice> HintBook::poll_notice() { return take_front(notices_); }
 
 std::optional<TimePoint> HintBook::poll_timeout() const {
   std::optional<TimePoint> next;

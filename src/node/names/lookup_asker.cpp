@@ -1,20 +1,11 @@
 // All open lookups repeat their request on one timer.
 #include "node/names/lookup_asker.hpp"
 
+#include "base/containers/queue.hpp"
+
 #include <utility>
 
 namespace waggle::node {
-namespace {
-
-template <typename T>
-std::optional<T> take_front(std::deque<T>& queue) {
-  if (queue.empty()) return std::nullopt;
-  std::optional<T> first = std::move(queue.front());
-  queue.pop_front();
-  return first;
-}
-
-}  // namespace
 
 void LookupAsker::begin(TimePoint now, std::uint64_t key, const std::vector<NodeId>& registrars,
                         Duration wait_max) {

@@ -2,6 +2,7 @@
 // to send a message.
 #pragma once
 
+#include "base/containers/queue.hpp"
 #include "base/crypto/siphash.hpp"
 #include "base/ids.hpp"
 #include "base/prng.hpp"
@@ -86,12 +87,7 @@ class Context {
       host_.send(node, route, bytes);
     }
   }
-  [[nodiscard]] std::optional<Message> poll_own_message() {
-    if (to_self_.empty()) return std::nullopt;
-    Message message = std::move(to_self_.front());
-    to_self_.pop_front();
-    return message;
-  }
+  [[nodiscard]] std::optional<Message> poll_own_message() { return take_front(to_self_); }
 
  private:
   TableConfig config_;

@@ -2,6 +2,7 @@
 #include "transfer/claims/claim_seeker.hpp"
 
 #include "base/assert.hpp"
+#include "base/containers/queue.hpp"
 #include "transfer/claims/registrars.hpp"
 
 #include <algorithm>
@@ -404,12 +405,7 @@ void ClaimSeeker::handle_timeout(TimePoint now) {
   }
 }
 
-std::optional<ClaimSeeker::Output> ClaimSeeker::poll_output() {
-  if (outputs_.empty()) return std::nullopt;
-  Output output = std::move(outputs_.front());
-  outputs_.pop_front();
-  return output;
-}
+std::optional<ClaimSeeker::Output> ClaimSeeker::poll_output() { return take_front(outputs_); }
 
 void ClaimSeeker::check_invariants() const {
   for (const auto& [extent, pending] : pending_)

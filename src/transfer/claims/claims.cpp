@@ -3,6 +3,7 @@
 #include "transfer/claims/claims.hpp"
 
 #include "base/assert.hpp"
+#include "base/containers/queue.hpp"
 #include "base/crypto/keys.hpp"
 #include "base/timer_table.hpp"
 #include "transfer/claims/claim_seeker.hpp"
@@ -494,12 +495,7 @@ void Claims::host_paused(TimePoint now, const std::string& origin, std::uint64_t
   impl_->settle(now);
 }
 
-std::optional<ClaimsEvent> Claims::poll_event() {
-  if (impl_->events.empty()) return std::nullopt;
-  ClaimsEvent event = std::move(impl_->events.front());
-  impl_->events.pop_front();
-  return event;
-}
+std::optional<ClaimsEvent> Claims::poll_event() { return take_front(impl_->events); }
 
 std::optional<TimePoint> Claims::poll_timeout() const { return impl_->deadline; }
 
