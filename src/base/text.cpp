@@ -93,4 +93,35 @@ bool glob_matches(std::string_view pattern, std::string_view text) {
   return pattern.find_first_not_of('*', p) == std::string_view::npos;
 }
 
+std::vector<std::string_view> split_at(std::string_view text, char separator) {
+  std::vector<std::string_view> parts(
+      1 + static_cast<std::size_t>(std::ranges::count(text, separator)));
+  for (std::string_view& part : parts) part = take_until(text, separator);
+  return parts;
+}
+
+std::string without_final_slashes(std::string_view text) {
+  return std::string(text.substr(0, text.find_last_not_of('/') + 1));
+}
+
+std::string percent_decoded(std::string_view text) {
+  std::string decoded;
+  decoded.reserve(text.size());
+  for (std::size_t at = 0; at < text.size(); ++at) {
+    unsigned char value = 0;
+    const char* digits = text.data() + at + 1;
+    const bool is_escape = text[at] == '%' && at + 2 < text.size() &&
+                           std::from_chars(digits, digits + 2, value, 16).ptr == digits + 2;
+    decoded += is_escape ? static_cast<char>(value) : text[at];
+    if (is_escape) at += 2;
+  }
+  return decoded;
+}
+
+std::string request_start(const std::string& method, const std::string& target,
+                          const std::string& host, const std::string& user_agent) {
+  return method + " " + target + " HTTP/1.1\r\nHost: " + host + "\r\nUser-Agent: " + user_agent +
+         "\r\n";
+}
+
 }  // namespace waggle::mirror

@@ -3,6 +3,7 @@
 
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace waggle::mirror {
 
@@ -28,5 +29,13 @@ std::string_view take_until(std::string_view& text, char separator);
 /// `*` matches any text, `?` one character, the rest itself, case-insensitive. Cost O(text *
 /// pattern).
 [[nodiscard]] bool glob_matches(std::string_view pattern, std::string_view text);
+/// The parts between the separators, empty ones too: always at least one.
+[[nodiscard]] std::vector<std::string_view> split_at(std::string_view text, char separator);
+[[nodiscard]] std::string without_final_slashes(std::string_view text);
+/// Replaces each %XX by its byte. Any other % stays, where Boost.URL would refuse the text.
+[[nodiscard]] std::string percent_decoded(std::string_view text);
+/// The request line and the fields Host and User-Agent, each with its line end.
+[[nodiscard]] std::string request_start(const std::string& method, const std::string& target,
+                                        const std::string& host, const std::string& user_agent);
 
 }  // namespace waggle::mirror

@@ -115,4 +115,13 @@ std::string format_seconds(double seconds, UnitStyle style) {
   return two_units(whole / 86400, 'd', whole / 3600 % 24, 'h');
 }
 
+std::string comma_list(const std::vector<std::string>& items, std::size_t shown_max) {
+  std::string text;
+  for (std::size_t i = 0; i < items.size() && i < shown_max; ++i)
+    text += (i == 0 ? "" : ", ") + items[i];
+  if (items.size() > shown_max)
+    text += " and " + std::to_string(items.size() - shown_max) + " more";
+  return text;
+}
+
 }  // namespace waggle

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace waggle {
 
@@ -25,5 +26,9 @@ enum class UnitStyle : std::uint8_t {
 [[nodiscard]] std::string format_bytes(std::uint64_t bytes, UnitStyle style = UnitStyle::scaled);
 /// Scaled: "4s", "3m12s", "5h04m", "2d03h". Fixed: "192 s".
 [[nodiscard]] std::string format_seconds(double seconds, UnitStyle style = UnitStyle::scaled);
+
+/// "a, b, c", or the first `shown_max` of them "and 12 more".
+[[nodiscard]] std::string comma_list(const std::vector<std::string>& items,
+                                     std::size_t shown_max = SIZE_MAX);
 
 }  // namespace waggle

@@ -73,8 +73,7 @@ std::optional<std::string> parse_listener_url(std::string_view typed) {
   if (!url || text.find_first_of("?#") != std::string::npos ||
       !mirror::HostPort::parse(text.substr(host, path_begin - host)))
     return std::nullopt;
-  std::string path = url->target;
-  while (path.ends_with('/')) path.pop_back();
+  std::string path = mirror::without_final_slashes(url->target);
   if (path == "/v2") path.clear();
   return mirror::to_lower(text.substr(0, path_begin)) + path;
 }

@@ -282,8 +282,7 @@ constexpr std::size_t socket_path_size_max = 107;
 /// The request line and the headers, except those that describe the body.
 std::string request_head(const std::string& method, const std::string& target,
                          const std::string& host, const mirror::s3::Fields& headers) {
-  std::string text = method + " " + target + " HTTP/1.1\r\nHost: " + host +
-                     "\r\nUser-Agent: waggle/" WAGGLE_VERSION "\r\n";
+  std::string text = mirror::request_start(method, target, host, "waggle/" WAGGLE_VERSION);
   for (const auto& [name, value] : headers) text.append(name).append(": ").append(value) += "\r\n";
   return text;
 }

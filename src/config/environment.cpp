@@ -2,6 +2,7 @@
 #include "config/environment.hpp"
 
 #include "base/endpoint.hpp"
+#include "base/text.hpp"
 #include "config/config_reader.hpp"
 #include "config/yaml_document.hpp"
 
@@ -67,9 +68,8 @@ bool starts_with_ipv6_address(std::string_view text) {
 YamlNode comma_separated(std::string_view text) {
   YamlNode list{YamlNode::Kind::list, 1, {}, {}};
   while (!text.empty()) {
-    const std::size_t comma = std::min(text.find(','), text.size());
-    list.entries.push_back({{}, 1, std::make_shared<YamlNode>(scalar_node(text.substr(0, comma)))});
-    text.remove_prefix(std::min(comma + 1, text.size()));
+    const std::string_view item = mirror::take_until(text, ',');
+    list.entries.push_back({{}, 1, std::make_shared<YamlNode>(scalar_node(item))});
   }
   return list;
 }

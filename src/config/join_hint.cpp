@@ -31,14 +31,9 @@ bool is_label(std::string_view label) {
 bool is_host_name(std::string_view name) {
   if (name.ends_with('.')) name.remove_suffix(1);
   if (name.empty() || name.size() > name_bytes_max) return false;
-  std::string_view last;
-  for (std::size_t from = 0; from <= name.size();) {
-    const auto dot = std::min(name.find('.', from), name.size());
-    last = name.substr(from, dot - from);
-    if (!is_label(last)) return false;
-    from = dot + 1;
-  }
-  return !std::all_of(last.begin(), last.end(), is_digit);
+  const auto labels = mirror::split_at(name, '.');
+  if (!std::ranges::all_of(labels, is_label)) return false;
+  return !std::ranges::all_of(labels.back(), is_digit);
 }
 
 /// Removes `prefix`, in any letter case, unless it is a host name before a port.

@@ -4,6 +4,7 @@
 
 #include "base/io/async_driver.hpp"
 #include "base/io/read_file_driver.hpp"
+#include "base/text.hpp"
 #include "k8s/error.hpp"
 
 #include <boost/asio/ip/tcp.hpp>
@@ -61,11 +62,9 @@ struct ApiDriver::State {
 
   [[nodiscard]] std::string request_text(const std::string& method, const std::string& path,
                                          const std::string& body) const {
-    std::string text = method + " " + path + " HTTP/1.1\r\nHost: " + config.host + ":" +
-                       config.port +
-                       "\r\nUser-Agent: waggled/" WAGGLE_VERSION
-                       "\r\nAccept: application/json\r\nAuthorization: Bearer " +
-                       read_line(config.token_file);
+    std::string text = mirror::request_start(method, path, config.host + ":" + config.port,
+                                             "waggled/" WAGGLE_VERSION);
+    text += "Accept: application/json\r\nAuthorization: Bearer " + read_line(config.token_file);
     if (!body.empty()) {
       text += method == "PATCH" ? "\r\nContent-Type: application/merge-patch+json"
                                 : "\r\nContent-Type: application/json";

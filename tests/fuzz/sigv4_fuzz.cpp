@@ -1,4 +1,5 @@
 // The target, headers and signature of an S3 request.
+#include "base/text.hpp"
 #include "objects/s3/access_keys.hpp"
 #include "objects/s3/body_checks.hpp"
 #include "objects/s3/conditions.hpp"
@@ -17,7 +18,7 @@ std::vector<examples::SignedRequest> signed_requests() {
 }
 
 std::string method_and_path(const examples::SignedRequest& request) {
-  return request.method + '\n' + decode_path(split_target(request.target).path);
+  return request.method + '\n' + mirror::percent_decoded(split_target(request.target).path);
 }
 
 void check_signature(const examples::SignedRequest& request) {

@@ -136,11 +136,9 @@ ContainerdRelease parse_containerd_release(std::string_view text) {
 std::vector<std::string> split_paths(std::string_view list) {
   std::vector<std::string> paths;
   while (!list.empty()) {
-    const auto colon = std::min(list.find(':'), list.size());
-    std::string path = std::filesystem::path(list.substr(0, colon)).lexically_normal();
+    std::string path = std::filesystem::path(mirror::take_until(list, ':')).lexically_normal();
     while (path.size() > 1 && path.ends_with('/')) path.pop_back();
     if (!path.empty()) paths.emplace_back(path);
-    list.remove_prefix(std::min(colon + 1, list.size()));
   }
   return paths;
 }
@@ -257,9 +255,9 @@ HostsFile parse_hosts_toml(std::string_view text) {
   for (const auto& [key, table] : hosts.items()) {
     if (!table.is_object()) continue;
     // A table that only its subtables define begins where the first of them does.
-    HostEntry host{key, strings_of(mirror::toml_member(table, "capabilities")),
+    HostEntry host{mirror::without_final_slashes(key),
+                   strings_of(mirror::toml_member(table, "capabilities")),
                    document.lines.of("host").of(key).line};
-    while (host.url.ends_with('/')) host.url.pop_back();
     file.hosts.push_back(std::move(host));
   }
   return file;

@@ -8,22 +8,17 @@
 namespace waggle::cli {
 namespace {
 
-std::string without_final_slashes(std::string text) {
-  while (text.ends_with('/')) text.pop_back();
-  return text;
-}
-
 std::vector<std::string> names_in(const mirror::TomlValue& list) {
   std::vector<std::string> names;
   for (const auto& item : list) {
-    if (item.is_string()) names.push_back(without_final_slashes(item.get<std::string>()));
+    if (item.is_string()) names.push_back(mirror::without_final_slashes(item.get<std::string>()));
   }
   return names;
 }
 
 RegistryEntry read_entry(const mirror::TomlValue& table) {
-  RegistryEntry entry{without_final_slashes(mirror::toml_string(table, "prefix")),
-                      without_final_slashes(mirror::toml_string(table, "location"))};
+  RegistryEntry entry{mirror::without_final_slashes(mirror::toml_string(table, "prefix")),
+                      mirror::without_final_slashes(mirror::toml_string(table, "location"))};
   if (entry.prefix.empty()) entry.prefix = entry.location;
   for (const auto& [key, value] : table.items()) {
     const auto name = mirror::to_lower(key);
@@ -32,7 +27,7 @@ RegistryEntry read_entry(const mirror::TomlValue& table) {
   for (const auto& mirror : mirror::toml_member(table, "mirror")) {
     mirror::TomlValue copy = mirror::TomlValue::object();
     for (const auto& [key, value] : mirror.items()) copy[mirror::to_lower(key)] = value;
-    copy["location"] = without_final_slashes(mirror::toml_string(copy, "location"));
+    copy["location"] = mirror::without_final_slashes(mirror::toml_string(copy, "location"));
     entry.mirrors.push_back(std::move(copy));
   }
   return entry;

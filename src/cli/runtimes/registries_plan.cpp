@@ -205,11 +205,7 @@ std::optional<std::string> mirror_path(std::string_view name) {
     return std::nullopt;
   }
   std::string path = host + std::string(rest);
-  for (std::size_t begin = 0; begin <= path.size();) {
-    const auto end = std::min(path.find('/', begin), path.size());
-    if (!is_path_component(std::string_view(path).substr(begin, end - begin))) return std::nullopt;
-    begin = end + 1;
-  }
+  if (!std::ranges::all_of(mirror::split_at(path, '/'), is_path_component)) return std::nullopt;
   return path;
 }
 

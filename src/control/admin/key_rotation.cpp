@@ -2,6 +2,7 @@
 #include "control/admin/key_rotation.hpp"
 
 #include "base/limits.hpp"
+#include "base/user_text.hpp"
 
 #include <algorithm>
 #include <set>
@@ -106,15 +107,6 @@ std::string KeyLoss::to_string(const KeyNames& fresh) const {
   return text;
 }
 
-std::string few_of(const std::vector<std::string>& names) {
-  std::string text;
-  for (std::size_t i = 0; i < std::min(names.size(), names_told); ++i) {
-    text += (i == 0 ? "" : ", ") + names[i];
-  }
-  if (names.size() > names_told) {
-    text += " and " + std::to_string(names.size() - names_told) + " more";
-  }
-  return text;
-}
+std::string few_of(const std::vector<std::string>& names) { return comma_list(names, names_told); }
 
 }  // namespace waggle::node

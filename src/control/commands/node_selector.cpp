@@ -11,10 +11,8 @@ std::optional<NodeSelector> NodeSelector::parse(std::string_view text, std::stri
   constexpr std::string_view zone_prefix = "zone=";
   constexpr std::string_view label_prefix = "label=";
   NodeSelector selector;
-  for (std::size_t begin = 0; begin <= text.size();) {
-    const std::size_t end = std::min(text.find(',', begin), text.size());
-    const std::string_view term = mirror::trim_pasted(text.substr(begin, end - begin));
-    begin = end + 1;
+  for (const std::string_view part : mirror::split_at(text, ',')) {
+    const std::string_view term = mirror::trim_pasted(part);
     const std::size_t key_end = term.find('=', label_prefix.size());
     if (term.starts_with(zone_prefix) && term != zone_prefix) {
       selector.zones_.emplace(term.substr(zone_prefix.size()));

@@ -2,9 +2,9 @@
 // control/doctor/diagnosis.cpp.
 #pragma once
 
+#include "base/user_text.hpp"
 #include "control/doctor/diagnosis.hpp"
 
-#include <algorithm>
 #include <cstddef>
 #include <string>
 #include <vector>
@@ -29,12 +29,7 @@ inline std::string counted(std::size_t count, const std::string& noun) {
 /// "a, b, c", or the first few "and 12 more".
 inline std::string listed(const std::vector<std::string>& items) {
   constexpr std::size_t shown_max = 10;
-  std::string text;
-  for (std::size_t i = 0; i < std::min(items.size(), shown_max); ++i)
-    text += (i == 0 ? "" : ", ") + items[i];
-  if (items.size() > shown_max)
-    text += " and " + std::to_string(items.size() - shown_max) + " more";
-  return text;
+  return comma_list(items, shown_max);
 }
 
 }  // namespace waggle::ops::doctor

@@ -1,6 +1,7 @@
 // The forecast tests its conditions in the order in which the mirrors and the BlobStore meet them.
 #include "control/explain/explanation.hpp"
 #include "base/files/json_text.hpp"
+#include "base/user_text.hpp"
 
 #include <nlohmann/json.hpp>
 
@@ -49,13 +50,9 @@ std::vector<HeldBytes> holders_of_parts(const Explanation& explanation, bool onl
 
 /// "n1, n2, n3 and 5 more".
 std::string source_peer_names(const Explanation& explanation) {
-  const std::vector<HeldBytes> holders = holders_of_parts(explanation, true);
-  std::string names;
-  for (std::size_t i = 0; i < std::min(holders.size(), forecast_names_max); ++i)
-    names += (i == 0 ? "" : ", ") + holders[i].name;
-  if (holders.size() > forecast_names_max)
-    names += " and " + std::to_string(holders.size() - forecast_names_max) + " more";
-  return names;
+  std::vector<std::string> names;
+  for (const HeldBytes& holder : holders_of_parts(explanation, true)) names.push_back(holder.name);
+  return comma_list(names, forecast_names_max);
 }
 
 /// Container runtimes ask the registry after the mirror's 404. Other clients have no second server.

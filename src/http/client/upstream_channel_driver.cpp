@@ -2,6 +2,7 @@
 #include "http/client/upstream_channel_driver.hpp"
 
 #include "base/limits.hpp"
+#include "base/text.hpp"
 #include "http/callback_gate_driver.hpp"
 #include "http/client/bounded_body_driver.hpp"
 
@@ -16,9 +17,9 @@ std::string request_text(const UpstreamMessage& message, const ConnectionLease& 
                          const std::string& user_agent) {
   const bool absolute = lease->wants_absolute_target();
   const Url& url = message.url;
-  std::string text = message.method + " " + (absolute ? url.to_string() : url.target) +
-                     " HTTP/1.1\r\nHost: " + url.origin.host_header() +
-                     "\r\nUser-Agent: " + user_agent + "\r\nAccept-Encoding: identity\r\n";
+  std::string text = request_start(message.method, absolute ? url.to_string() : url.target,
+                                   url.origin.host_header(), user_agent);
+  text += "Accept-Encoding: identity\r\n";
   if (absolute && !lease->proxy()->authorization.empty())
     text += "Proxy-Authorization: " + lease->proxy()->authorization + "\r\n";
   if (message.streamed.size > 0) {

@@ -16,30 +16,14 @@ namespace {
 using HubSegments = std::span<const std::string>;
 
 std::vector<std::string> split_hub_text(std::string_view text, char separator) {
-  std::vector<std::string> parts;
-  for (std::size_t begin = 0; begin <= text.size();) {
-    const std::size_t end = std::min(text.find(separator, begin), text.size());
-    parts.emplace_back(text.substr(begin, end - begin));
-    begin = end + 1;
-  }
-  return parts;
+  const auto parts = split_at(text, separator);
+  return {parts.begin(), parts.end()};
 }
 
 std::string join_hub_text(HubSegments parts, std::string_view separator) {
   std::string text;
   for (const std::string& part : parts) text.append(text.empty() ? "" : separator).append(part);
   return text;
-}
-
-std::string percent_decoded(std::string_view text) {
-  std::string plain;
-  for (std::size_t i = 0; i < text.size(); ++i) {
-    const auto escaped = text[i] == '%' ? from_hex(text.substr(i + 1, 2)) : std::nullopt;
-    const bool is_escape = escaped && escaped->size() == 1;
-    plain += is_escape ? static_cast<char>(escaped->front()) : text[i];
-    if (is_escape) i += 2;
-  }
-  return plain;
 }
 
 bool is_repository_type(std::string_view text) {

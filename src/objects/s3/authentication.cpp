@@ -136,7 +136,7 @@ bool matches_signature(const ReceivedRequest& request, const SignatureClaim& cla
   Fields query = decode_query(target.query);
   std::erase_if(query, [](const auto& field) { return field.first == "X-Amz-Signature"; });
   // Some clients, such as curl 7, sign the path or the query as they send it.
-  return matches(encode_path(decode_path(target.path)), encode_query(query)) ||
+  return matches(encode_path(percent_decoded(target.path)), encode_query(query)) ||
          matches(std::string(target.path), encode_query(query)) ||
          matches(std::string(target.path), std::string(target.query));
 }
@@ -228,7 +228,7 @@ std::variant<Payload, Error> verify_version_2(const ReceivedRequest& request, co
                              parameter_of(query, "Signature").value_or(""));
   };
   // boto3 signs "/bucket/" and sends "/bucket".
-  const bool is_bucket = std::ranges::count(decode_path(path), '/') == 1;
+  const bool is_bucket = std::ranges::count(percent_decoded(path), '/') == 1;
   if (!matches("") && !(is_bucket && matches("/"))) return wrong_signature();
   return describe_payload(request.headers);
 }

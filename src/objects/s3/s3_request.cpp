@@ -9,7 +9,6 @@
 #include <boost/url/rfc/unreserved_chars.hpp>
 
 #include <algorithm>
-#include <charconv>
 #include <span>
 
 namespace waggle::mirror::s3 {
@@ -174,9 +173,7 @@ std::string_view header_of(const Fields& headers, std::string_view name) {
 std::vector<std::string_view> split_list(std::string_view text, char separator) {
   std::vector<std::string_view> items;
   while (!text.empty()) {
-    const std::size_t end = std::min(text.find(separator), text.size());
-    if (const auto item = trim(text.substr(0, end)); !item.empty()) items.push_back(item);
-    text.remove_prefix(std::min(end + 1, text.size()));
+    if (const auto item = trim(take_until(text, separator)); !item.empty()) items.push_back(item);
   }
   return items;
 }
@@ -197,7 +194,7 @@ std::variant<Request, Error> parse_request(std::string_view method, std::string_
   const TargetParts parts = split_target(target);
   if (!parts.path.starts_with('/'))
     return Error{400, "InvalidURI", "The path must have the form /BUCKET/KEY."};
-  auto name = parse_object_name(decode_path(parts.path));
+  auto name = parse_object_name(percent_decoded(parts.path));
   if (const auto* error = std::get_if<Error>(&name)) return *error;
   Request request;
   request.name = std::get<ObjectName>(std::move(name));
@@ -230,24 +227,10 @@ TargetParts split_target(std::string_view target) {
   return parts;
 }
 
-std::string decode_path(std::string_view text) {
-  std::string decoded;
-  decoded.reserve(text.size());
-  for (std::size_t at = 0; at < text.size(); ++at) {
-    unsigned char value = 0;
-    const char* digits = text.data() + at + 1;
-    const bool is_escape = text[at] == '%' && at + 2 < text.size() &&
-                           std::from_chars(digits, digits + 2, value, 16).ptr == digits + 2;
-    decoded += is_escape ? static_cast<char>(value) : text[at];
-    if (is_escape) at += 2;
-  }
-  return decoded;
-}
-
 std::string decode_query_text(std::string_view text) {
   std::string spaced(text);
   std::replace(spaced.begin(), spaced.end(), '+', ' ');
-  return decode_path(spaced);
+  return percent_decoded(spaced);
 }
 
 Fields decode_query(std::string_view query) {

@@ -78,9 +78,7 @@ struct TargetParts {
 };
 [[nodiscard]] TargetParts split_target(std::string_view target);
 
-/// A `%` that begins no escape stands for itself.
-[[nodiscard]] std::string decode_path(std::string_view text);
-/// The same, and `+` is a space.
+/// As percent_decoded, and `+` is a space.
 [[nodiscard]] std::string decode_query_text(std::string_view text);
 [[nodiscard]] Fields decode_query(std::string_view query);
 /// Percent-encodes everything but unreserved characters and `/`.

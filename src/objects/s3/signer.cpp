@@ -91,7 +91,7 @@ void sign_request(const RequestToSign& request, const Credentials& credentials, 
     signed_headers.append(signed_headers.empty() ? "" : ";").append(name);
 
   const TargetParts target = split_target(request.target);
-  const CanonicalRequest canonical{request.method, encode_path(decode_path(target.path)),
+  const CanonicalRequest canonical{request.method, encode_path(percent_decoded(target.path)),
                                    encode_query(decode_query(target.query)), signed_headers,
                                    request.payload_hash};
   const SigningKey key(credentials.secret_key, time, scope);

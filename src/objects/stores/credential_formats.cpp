@@ -109,11 +109,6 @@ CredentialsOrProblem read_key_pair(const std::vector<SecretLine>& lines) {
   return read;
 }
 
-std::string without_final_slash(std::string url) {
-  while (url.ends_with('/')) url.pop_back();
-  return url;
-}
-
 void plan_web_identity(CredentialPlan& plan, const NamedValues& environment, std::string region) {
   const std::string role = first_value(environment, {"AWS_ROLE_ARN"});
   const std::string session = first_value(environment, {"AWS_ROLE_SESSION_NAME"});
@@ -149,7 +144,7 @@ void plan_instance_role(CredentialPlan& plan, const NamedValues& environment) {
     return;
   }
   plan.kind = CredentialPlan::Kind::instance;
-  plan.url = without_final_slash(first_value(environment, {"AWS_EC2_METADATA_SERVICE_ENDPOINT"}));
+  plan.url = without_final_slashes(first_value(environment, {"AWS_EC2_METADATA_SERVICE_ENDPOINT"}));
   if (plan.url.empty()) plan.url = "http://169.254.169.254";
 }
 

@@ -27,10 +27,8 @@ std::string codings_without_framing(std::string_view codings) {
   if (to_lower(codings).find("aws-chunked") == std::string::npos) return std::string(codings);
   std::string kept;
   while (!codings.empty()) {
-    const std::size_t end = std::min(codings.find(','), codings.size());
-    const std::string_view coding = trim(codings.substr(0, end));
+    const std::string_view coding = trim(take_until(codings, ','));
     if (!iequals(coding, "aws-chunked")) kept.append(kept.empty() ? "" : ",").append(coding);
-    codings.remove_prefix(std::min(end + 1, codings.size()));
   }
   return kept;
 }
