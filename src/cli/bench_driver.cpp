@@ -103,12 +103,7 @@ class Bench {
         image_(std::move(image)),
         direct_(context_.get_executor(), registry_config(image_.registry, bench)),
         through_(context_.get_executor(), mirror_config()),
-        progress_(options, "asking " + image_.registry) {
-    SystemRandomSource random;
-    std::array<std::byte, 8> seed{};
-    random.fill(seed);
-    prng_ = Prng(load_le<std::uint64_t>(seed));
-  }
+        progress_(options, "asking " + image_.registry) {}
 
   int run(asio::awaitable<void> (Bench::*work)()) {
     // Idle connections would keep the loop for a minute.
@@ -379,7 +374,7 @@ class Bench {
   mirror::UpstreamDriver direct_;
   mirror::UpstreamDriver through_;
   Progress progress_;
-  Prng prng_{0};
+  Prng prng_{SystemRandomSource().next_number()};
   std::vector<BenchSide> sides_;
   std::string problem_;
 };

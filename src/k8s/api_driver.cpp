@@ -3,6 +3,7 @@
 #include "k8s/api_driver.hpp"
 
 #include "base/io/async_driver.hpp"
+#include "base/io/environment_driver.hpp"
 #include "base/io/read_file_driver.hpp"
 #include "base/text.hpp"
 #include "k8s/error.hpp"
@@ -23,7 +24,6 @@
 #include <openssl/ssl.h>
 
 #include <chrono>
-#include <cstdlib>
 #include <utility>
 
 namespace waggle::k8s {
@@ -128,12 +128,11 @@ struct ApiDriver::State {
 };
 
 std::optional<ApiConfig> api_of_this_pod() {
-  const char* host = std::getenv("KUBERNETES_SERVICE_HOST");
-  const char* port = std::getenv("KUBERNETES_SERVICE_PORT");
-  if (host == nullptr || *host == '\0') return std::nullopt;
   ApiConfig config;
-  config.host = host;
-  if (port != nullptr && *port != '\0') config.port = port;
+  config.host = first_variable({"KUBERNETES_SERVICE_HOST"});
+  if (config.host.empty()) return std::nullopt;
+  if (auto port = first_variable({"KUBERNETES_SERVICE_PORT"}); !port.empty())
+    config.port = std::move(port);
   return config;
 }
 

@@ -3,7 +3,15 @@
 
 #include <sodium.h>
 
+#include <array>
+
 namespace waggle {
+
+std::uint64_t RandomSource::next_number() {
+  std::array<std::byte, 8> bytes{};
+  fill(bytes);
+  return load_le<std::uint64_t>(bytes);
+}
 
 void SystemRandomSource::fill(MutableByteView out) { randombytes_buf(out.data(), out.size()); }
 

@@ -12,6 +12,8 @@ class RandomSource {
  public:
   virtual ~RandomSource() = default;
   virtual void fill(MutableByteView out) = 0;
+  /// Eight bytes of fill(), read as a little-endian number.
+  [[nodiscard]] std::uint64_t next_number();
 };
 
 /// The operating system's generator, through libsodium. Cost about 1 us per call.

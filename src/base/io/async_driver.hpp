@@ -65,4 +65,10 @@ inline TimePoint steady_now() {
   return TimePoint(std::chrono::steady_clock::now().time_since_epoch());
 }
 
+/// The wall clock [ms since the epoch].
+inline std::uint64_t unix_now_ms() {
+  const auto now = std::chrono::system_clock::now().time_since_epoch();
+  return static_cast<std::uint64_t>(now / std::chrono::milliseconds(1));
+}
+
 }  // namespace waggle

@@ -38,6 +38,15 @@ SocketAddress to_socket_address(const Endpoint& endpoint) {
   return endpoint.is_v4() ? to_v4_socket_address(endpoint) : to_v6_socket_address(endpoint);
 }
 
+boost::asio::ip::tcp::endpoint to_asio(const Endpoint& endpoint) {
+  namespace ip = boost::asio::ip;
+  ip::address_v6::bytes_type bytes{};
+  std::memcpy(bytes.data(), endpoint.address.data(), bytes.size());
+  const ip::address_v6 v6(bytes);
+  if (endpoint.is_v4()) return {ip::make_address_v4(ip::v4_mapped, v6), endpoint.port};
+  return {v6, endpoint.port};
+}
+
 std::optional<Endpoint> endpoint_of(const sockaddr& address) {
   if (address.sa_family == AF_INET) {
     sockaddr_in v4{};

@@ -3,6 +3,8 @@
 
 #include "base/endpoint.hpp"
 
+#include <boost/asio/ip/tcp.hpp>
+
 #include <netinet/in.h>
 #include <sys/socket.h>
 
@@ -25,6 +27,7 @@ struct SocketAddress {
 [[nodiscard]] SocketAddress to_v6_socket_address(const Endpoint& endpoint, unsigned scope = 0);
 /// Of the endpoint's own family.
 [[nodiscard]] SocketAddress to_socket_address(const Endpoint& endpoint);
+[[nodiscard]] boost::asio::ip::tcp::endpoint to_asio(const Endpoint& endpoint);
 
 /// nullopt for what is no IP address, a unix socket's for one.
 [[nodiscard]] std::optional<Endpoint> endpoint_of(const sockaddr& address);

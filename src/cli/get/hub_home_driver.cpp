@@ -2,6 +2,7 @@
 #include "cli/get/hub_home_driver.hpp"
 
 #include "base/files/secret_text.hpp"
+#include "base/io/environment_driver.hpp"
 #include "base/io/read_file_driver.hpp"
 #include "base/limits.hpp"
 #include "base/text.hpp"
@@ -23,14 +24,6 @@ using mirror::ModelError;
 using mirror::ModelResult;
 
 constexpr std::size_t token_file_bytes_max = 64 * limits::KiB;
-
-std::string first_variable(std::initializer_list<const char*> names) {
-  for (const char* name : names) {
-    const char* value = std::getenv(name);
-    if (value != nullptr && *value != '\0') return value;
-  }
-  return {};
-}
 
 /// Expands "~", $NAME and ${NAME} as huggingface_hub does, since a pod's `env` has no shell.
 std::string expanded_path(std::string path) {

@@ -3,6 +3,7 @@
 
 #include "base/endpoint.hpp"
 #include "base/files/json_text.hpp"
+#include "base/io/environment_driver.hpp"
 #include "base/text.hpp"
 #include "cli/arguments.hpp"
 #include "cli/http_client_driver.hpp"
@@ -90,8 +91,7 @@ ModelResult<mirror::Url> probed_url(MirrorKind kind) {
 }
 
 std::string aws_variable(const char* name) {
-  const char* value = std::getenv(name);
-  return std::string(mirror::trim_pasted(value != nullptr ? value : ""));
+  return std::string(mirror::trim_pasted(first_variable({name})));
 }
 
 ModelResult<void> add_aws_credentials(MirrorAccess& access) {

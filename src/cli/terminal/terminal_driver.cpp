@@ -1,6 +1,7 @@
 // Standard error has one progress area, so its state belongs to the process.
 #include "cli/terminal/terminal_driver.hpp"
 
+#include "base/io/environment_driver.hpp"
 #include "base/text.hpp"
 #include "base/user_text.hpp"
 #include "cli/terminal/terminal_text.hpp"
@@ -13,7 +14,6 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstdio>
-#include <cstdlib>
 #include <mutex>
 #include <system_error>
 #include <utility>
@@ -24,17 +24,8 @@ namespace {
 std::mutex progress_area_mutex;
 std::size_t progress_area_lines = 0;
 
-std::string_view terminal_variable(const char* name) {
-  const char* const value = std::getenv(name);
-  return value != nullptr ? value : "";
-}
-
 bool is_locale_utf8() {
-  for (const char* name : {"LC_ALL", "LC_CTYPE", "LANG"}) {
-    const std::string_view locale = terminal_variable(name);
-    if (!locale.empty()) return mirror::glob_matches("*utf*8*", locale);
-  }
-  return false;
+  return mirror::glob_matches("*utf*8*", first_variable({"LC_ALL", "LC_CTYPE", "LANG"}));
 }
 
 /// Erases the progress area and writes `text` in its place.
@@ -50,9 +41,9 @@ void replace_progress_area(const std::string& text, std::size_t new_lines) {
 
 TerminalTraits terminal_traits(int descriptor) {
   TerminalTraits traits;
-  traits.can_redraw = ::isatty(descriptor) == 1 && terminal_variable("TERM") != "dumb";
+  traits.can_redraw = ::isatty(descriptor) == 1 && first_variable({"TERM"}) != "dumb";
   if (!traits.can_redraw) return traits;
-  traits.has_color = terminal_variable("NO_COLOR").empty();
+  traits.has_color = first_variable({"NO_COLOR"}).empty();
   traits.has_unicode = is_locale_utf8();
   winsize window{};
   if (::ioctl(descriptor, TIOCGWINSZ, &window) == 0 && window.ws_row > 0 && window.ws_col > 0) {

@@ -12,7 +12,6 @@
 #include "node/system/log_limiter.hpp"
 
 #include <algorithm>
-#include <array>
 #include <tuple>
 #include <utility>
 
@@ -33,7 +32,7 @@ ops::NodeProgress missing_node(const std::string& name) {
 
 ClusterCommands::ClusterCommands(const asio::any_io_executor& executor, const Deps& deps)
     : deps_(deps),
-      receiver_({deps.identity.node_id(), draw_number(), deps.config.node.labels,
+      receiver_({deps.identity.node_id(), deps.random.next_number(), deps.config.node.labels,
                  deps.config.cluster.accept},
                 receiver_callbacks()),
       timer_(executor, asio::steady_timer::time_point::max()) {
@@ -47,7 +46,7 @@ ops::CommandStart ClusterCommands::start(const ops::NodeCommand& command,
                                          std::string_view authorization) {
   if (std::string problem = command_problem(command); !problem.empty()) return {0, problem};
   if (!make_room()) return {0, too_many_commands};
-  Started started{draw_number(), command};
+  Started started{deps_.random.next_number(), command};
   if (command.nodes.empty()) {
     const JobStart job = deps_.jobs.start(command, authorization);
     if (!job.progress) return {0, job.refusal};
@@ -64,7 +63,7 @@ ops::CommandStart ClusterCommands::start_on(const NodeId& node, const ops::NodeC
   const gossip::Member* member = deps_.core.distributor().gossip().find(node);
   if (member == nullptr) return {0, "the node left the cluster"};
   if (!make_room()) return {0, too_many_commands};
-  Started started{draw_number(), command};
+  Started started{deps_.random.next_number(), command};
   add_remote(*member, started);
   if (std::string problem = begin_sending(command, started); !problem.empty()) return {0, problem};
   started_.push_back(std::move(started));
@@ -76,12 +75,6 @@ std::optional<ops::CommandInfo> ClusterCommands::find(std::uint64_t id) const {
   const auto started = std::ranges::find(started_, id, &Started::id);
   if (started == started_.end()) return std::nullopt;
   return info_of(*started);
-}
-
-std::uint64_t ClusterCommands::draw_number() {
-  std::array<std::byte, 8> bytes{};
-  deps_.random.fill(bytes);
-  return load_le<std::uint64_t>(bytes);
 }
 
 CommandReceiver::Callbacks ClusterCommands::receiver_callbacks() {

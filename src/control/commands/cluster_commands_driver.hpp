@@ -75,7 +75,6 @@ class ClusterCommands {
     std::unique_ptr<CommandSender> sender{};
   };
 
-  [[nodiscard]] std::uint64_t draw_number();
   [[nodiscard]] CommandReceiver::Callbacks receiver_callbacks();
   [[nodiscard]] std::string origin_of(const NodeId& sender) const;
   [[nodiscard]] bool make_room();

@@ -4,6 +4,7 @@
 #include "control/doctor/peer_probes_driver.hpp"
 
 #include "base/io/async_driver.hpp"
+#include "base/io/socket_address_driver.hpp"
 #include "node/core_loop_driver.hpp"
 #include "node/join/address_driver.hpp"
 #include "transfer/session/handshake.hpp"
@@ -58,9 +59,7 @@ asio::awaitable<DialResult> connect_to_any(boost::beast::tcp_stream* stream,
                                            std::vector<Endpoint> endpoints) {
   DialResult result = DialResult::unreachable;
   for (const Endpoint& endpoint : endpoints) {
-    boost::system::error_code ignored;
-    const asio::ip::tcp::endpoint address(
-        asio::ip::make_address(endpoint.address_string(), ignored), endpoint.port);
+    const asio::ip::tcp::endpoint address = to_asio(endpoint);
     stream->close();
     stream->expires_after(probe_connect_timeout / endpoints.size());
     const auto [error] = co_await stream->async_connect(address, no_throw);
@@ -220,7 +219,6 @@ asio::awaitable<void> PeerProbes::probe_udp(Shared examination, std::size_t inde
   const ProbeMessage message{request, DialResult::unknown, ++last_request_};
   const std::optional<DialResult>& reply = replies_[message.id];
   const TimePoint deadline = core_.now() + probe_udp_timeout;
-  asio::steady_timer timer(executor_);
   bool gossips = false;
   while (core_.now() < deadline) {
     const gossip::Member* member = core_.distributor().gossip().find(node);
@@ -234,8 +232,7 @@ asio::awaitable<void> PeerProbes::probe_udp(Shared examination, std::size_t inde
     if (gossips && !awaits_dial) break;
     if (member != nullptr && gossip::is_live(member->state) && answers_echo(*member))
       core_.send_app(node, AppKind::doctor, message.encode());
-    timer.expires_after(probe_udp_interval);
-    co_await timer.async_wait(no_throw);
+    co_await sleep_for(probe_udp_interval);
   }
   ProbedPeer& peer = examination->facts().peers[index];
   peer.gossips = gossips || reply.has_value();

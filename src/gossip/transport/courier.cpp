@@ -21,12 +21,6 @@ constexpr Duration parked_retry = limits::parked_for / 32;
 /// A member whose multicasts cannot be read yet is asked for its boot this often.
 constexpr Duration boot_question_interval = std::chrono::seconds(1);
 
-Boot fresh_boot(RandomSource& random) {
-  std::array<std::byte, 8> bytes{};
-  random.fill(bytes);
-  return load_le<Boot>(bytes);
-}
-
 bool has_endpoint(const Member& member, const Endpoint& endpoint) {
   return std::find(member.endpoints.begin(), member.endpoints.end(), endpoint) !=
          member.endpoints.end();
@@ -61,7 +55,7 @@ Courier::Courier(const GossipConfig& config, Membership& membership, RandomSourc
       self_(membership.table().self().id),
       body_bytes_max_(body_bytes_max(config.packet_bytes)),
       sessions_(random),
-      seal_(config.keys, config.cluster_name, self_, fresh_boot(random)),
+      seal_(config.keys, config.cluster_name, self_, random.next_number()),
       group_(config.multicast_group),
       introductions_(limits::introductions_per_second, limits::introductions_per_second),
       boot_questions_(limits::boot_questions_per_second, limits::boot_questions_per_second) {}

@@ -2,11 +2,11 @@
 #include "http/client/tcp_race_driver.hpp"
 
 #include "base/io/async_driver.hpp"
+#include "base/io/socket_address_driver.hpp"
 
 #include <boost/asio/steady_timer.hpp>
 
 #include <algorithm>
-#include <cstring>
 #include <list>
 #include <optional>
 
@@ -14,17 +14,6 @@ namespace waggle::mirror {
 namespace {
 
 namespace asio = boost::asio;
-
-asio::ip::tcp::endpoint to_asio(const Endpoint& endpoint) {
-  if (endpoint.is_v4()) {
-    asio::ip::address_v4::bytes_type bytes;
-    std::memcpy(bytes.data(), endpoint.address.data() + 12, bytes.size());
-    return {asio::ip::address_v4(bytes), endpoint.port};
-  }
-  asio::ip::address_v6::bytes_type bytes;
-  std::memcpy(bytes.data(), endpoint.address.data(), bytes.size());
-  return {asio::ip::address_v6(bytes), endpoint.port};
-}
 
 /// Keeps the order within each address family.
 void alternate_families(std::vector<Endpoint>& addresses) {

@@ -2,29 +2,21 @@
 #include "http/client/upstream_driver.hpp"
 
 #include "base/io/async_driver.hpp"
+#include "base/io/environment_driver.hpp"
 #include "base/text.hpp"
 #include "http/client/upstream_request_driver.hpp"
-
-#include <cstdlib>
 
 namespace waggle::mirror {
 namespace {
 
 namespace asio = boost::asio;
 
-std::string environment(const char* lower, const char* upper) {
-  for (const char* name : {lower, upper}) {
-    if (const char* value = std::getenv(name); value != nullptr && *value != '\0') return value;
-  }
-  return {};
-}
-
 }  // namespace
 
 void read_proxy_environment(UpstreamConfig& config) {
-  config.https_proxy = environment("https_proxy", "HTTPS_PROXY");
-  config.http_proxy = environment("http_proxy", "HTTP_PROXY");
-  config.no_proxy = environment("no_proxy", "NO_PROXY");
+  config.https_proxy = first_variable({"https_proxy", "HTTPS_PROXY"});
+  config.http_proxy = first_variable({"http_proxy", "HTTP_PROXY"});
+  config.no_proxy = first_variable({"no_proxy", "NO_PROXY"});
 }
 
 std::string_view UpstreamHead::header(std::string_view name) const {

@@ -1,6 +1,7 @@
 // A pause is a name whose size is its length in milliseconds and whose media type is its end.
 #include "mirror/huggingface/hub_endpoint_driver.hpp"
 
+#include "base/io/async_driver.hpp"
 #include "base/limits.hpp"
 #include "base/text.hpp"
 #include "http/client/bounded_body_driver.hpp"
@@ -16,11 +17,6 @@ namespace waggle::mirror {
 namespace {
 
 namespace asio = boost::asio;
-
-std::uint64_t unix_time_ms() {
-  const auto now = std::chrono::system_clock::now().time_since_epoch();
-  return static_cast<std::uint64_t>(now / std::chrono::milliseconds(1));
-}
 
 /// Collects what the responses of a chain of redirects say about a file. The first to say it
 /// counts, because a CDN's ETag is not the file's hash.
@@ -119,13 +115,13 @@ void HubEndpoint::pause(const std::string& scope, std::optional<Duration> retry_
   if (length < pause_left(scope) + shortest) return;
   const auto ms = static_cast<std::uint64_t>(length / std::chrono::milliseconds(1));
   lookups_.keep("hf-pause:" + url_ + " " + scope,
-                {Digest(), ms, std::to_string(unix_time_ms() + ms)},
+                {Digest(), ms, std::to_string(unix_now_ms() + ms)},
                 content::SharedLookups::Reach::cluster);
 }
 
 Duration HubEndpoint::pause_left(const std::string& scope) const {
   const auto pause = lookups_.last("hf-pause:" + url_ + " " + scope);
-  const std::uint64_t now = unix_time_ms();
+  const std::uint64_t now = unix_now_ms();
   unsigned long long end = 0;
   if (!pause || !parse_decimal(pause->media_type, end) || end <= now) return {};
   // An end far beyond the pause's length comes from a clock that is ahead.

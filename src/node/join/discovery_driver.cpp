@@ -7,8 +7,6 @@
 #include "node/settings/core_config.hpp"
 #include "ops/metrics.hpp"
 
-#include <boost/asio/steady_timer.hpp>
-
 #include <algorithm>
 #include <chrono>
 #include <utility>
@@ -57,7 +55,6 @@ HintsDeps Discovery::hints_deps(BoundEndpoints bound) {
 }
 
 asio::awaitable<void> Discovery::report_to_kubernetes() {
-  asio::steady_timer timer(executor_);
   for (;;) {
     const gossip::Gossip& gossip = core_.distributor().gossip();
     const bool names_settle = hints_.has_names() && core_.now() < TimePoint(names_settle_time);
@@ -65,9 +62,7 @@ asio::awaitable<void> Discovery::report_to_kubernetes() {
                                   .ready = core_.is_ready(),
                                   .expects_others = gossip.expects_members() || names_settle,
                                   .from_peers = metrics_.peer_bytes()});
-    timer.expires_after(kubernetes_interval);
-    const auto [stopped] = co_await timer.async_wait(no_throw);
-    if (stopped) co_return;
+    co_await sleep_for(kubernetes_interval);
   }
 }
 

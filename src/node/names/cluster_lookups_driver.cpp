@@ -134,10 +134,8 @@ asio::awaitable<void> ClusterLookups::announce_kept_names(const KeptNames* kept)
   std::vector<std::uint64_t> keys;
   for (const auto& [key, name] : kept->all()) keys.push_back(key);
   std::shuffle(keys.begin(), keys.end(), std::minstd_rand(std::random_device()()));
-  asio::steady_timer timer(timer_.get_executor());
   while (!keys.empty()) {
-    timer.expires_after(std::chrono::milliseconds(100));
-    co_await timer.async_wait(no_throw);
+    co_await sleep_for(std::chrono::milliseconds(100));
     for (std::size_t count = 0; core_.is_ready() && count < names_per_round && !keys.empty();) {
       const auto name = kept->all().find(keys.back());
       keys.pop_back();

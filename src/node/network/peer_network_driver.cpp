@@ -9,8 +9,6 @@
 #include "node/network/member_name.hpp"
 #include "node/system/log_driver.hpp"
 
-#include <boost/asio/steady_timer.hpp>
-
 #include <string>
 #include <utility>
 
@@ -100,12 +98,10 @@ Result<void> PeerNetwork::open_gossip_sockets() {
 }
 
 asio::awaitable<void> PeerNetwork::follow_addresses() {
-  asio::steady_timer timer(executor_);
   boost::system::error_code logged;
   for (;;) {
-    timer.expires_after(AddressWatch::interval);
-    const auto [stopped] = co_await timer.async_wait(no_throw);
-    if (stopped || core_.is_draining()) co_return;
+    co_await sleep_for(AddressWatch::interval);
+    if (core_.is_draining()) co_return;
     const auto change = addresses_.poll();
     if (!change) continue;
     // A new IPv6 address cannot be bound until duplicate address detection has passed.

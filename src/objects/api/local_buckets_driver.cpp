@@ -1,6 +1,7 @@
 // One function for each operation. The rules that need no I/O are in mirror/s3.
 #include "objects/api/local_buckets_driver.hpp"
 
+#include "base/io/async_driver.hpp"
 #include "base/text.hpp"
 #include "objects/s3/conditions.hpp"
 #include "objects/s3/list_pages.hpp"

@@ -1,6 +1,7 @@
 // Reads the body of an S3 request, and writes the head of its response.
 #include "objects/api/s3_call_driver.hpp"
 
+#include "base/io/async_driver.hpp"
 #include "objects/s3/authentication.hpp"
 #include "objects/s3/conditions.hpp"
 
@@ -115,12 +116,6 @@ boost::asio::awaitable<void> Call::fail(Error error, HeaderList headers) {
   const HttpRequest& http = exchange->request();
   return respond(error.status, std::move(headers),
                  error_xml(error, split_target(http.target).path, http.request_id));
-}
-
-std::uint64_t unix_now_ms() {
-  const auto now = std::chrono::system_clock::now().time_since_epoch();
-  return static_cast<std::uint64_t>(
-      std::chrono::duration_cast<std::chrono::milliseconds>(now).count());
 }
 
 }  // namespace waggle::mirror::s3

@@ -62,6 +62,4 @@ struct Call {
   boost::asio::awaitable<void> fail(Error error, HeaderList headers = {});
 };
 
-[[nodiscard]] std::uint64_t unix_now_ms();
-
 }  // namespace waggle::mirror::s3

@@ -4,6 +4,7 @@
 #include "base/assert.hpp"
 #include "base/io/async_driver.hpp"
 #include "base/io/congestion_driver.hpp"
+#include "base/io/socket_address_driver.hpp"
 #include "transfer/io/session_inbox_driver.hpp"
 #include "transfer/io/session_loop_driver.hpp"
 #include "transfer/session/handshake.hpp"
@@ -23,7 +24,6 @@
 #include <algorithm>
 #include <array>
 #include <chrono>
-#include <cstring>
 #include <deque>
 #include <map>
 #include <memory>
@@ -185,23 +185,8 @@ class TcpDriver::Core : public std::enable_shared_from_this<TcpDriver::Core> {
 
 namespace {
 
-tcp::endpoint to_asio(const Endpoint& endpoint) {
-  asio::ip::address_v6::bytes_type bytes{};
-  std::memcpy(bytes.data(), endpoint.address.data(), bytes.size());
-  const asio::ip::address_v6 v6(bytes);
-  if (endpoint.is_v4()) return {asio::ip::make_address_v4(asio::ip::v4_mapped, v6), endpoint.port};
-  return {v6, endpoint.port};
-}
-
 Endpoint from_asio(const tcp::endpoint& endpoint) {
-  const asio::ip::address address = endpoint.address();
-  const auto bytes =
-      address.is_v4() ? asio::ip::make_address_v6(asio::ip::v4_mapped, address.to_v4()).to_bytes()
-                      : address.to_v6().to_bytes();
-  Endpoint out;
-  std::memcpy(out.address.data(), bytes.data(), bytes.size());
-  out.port = endpoint.port();
-  return out;
+  return endpoint_of(*endpoint.data()).value_or(Endpoint{});
 }
 
 /// Options are advice: a kernel without one of them still carries the session.

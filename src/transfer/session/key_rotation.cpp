@@ -5,7 +5,6 @@
 #include "base/bytes.hpp"
 
 #include <algorithm>
-#include <array>
 #include <cstddef>
 #include <utility>
 
@@ -43,9 +42,7 @@ std::optional<KeyRotation::Move> KeyRotation::next_move() {
 }
 
 std::uint64_t KeyRotation::random_below(std::uint64_t bound) {
-  std::array<std::byte, 8> bytes{};
-  random_.fill(bytes);
-  return load_le<std::uint64_t>(bytes) % bound;
+  return random_.next_number() % bound;
 }
 
 }  // namespace waggle::transfer
