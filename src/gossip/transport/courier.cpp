@@ -325,7 +325,8 @@ void Courier::park(TimePoint now, const NodeId& to, GossipMessage&& message) {
       ++dropped_;
       return;
     }
-    it = parked_.emplace(to, Parked{now + limits::parked_for, {}, parked_retry, {}}).first;
+    it = parked_.emplace(to, Parked{now + limits::parked_for, {}, Backoff({parked_retry}), {}})
+             .first;
     ask_for_session(now, *it);
   }
   if (it->second.messages.size() >= limits::parked_payloads_per_member) {
@@ -337,8 +338,7 @@ void Courier::park(TimePoint now, const NodeId& to, GossipMessage&& message) {
 
 void Courier::ask_for_session(TimePoint now, std::pair<const NodeId, Parked>& waiting) {
   Parked& parked = waiting.second;
-  parked.ask_at = std::min(now + parked.ask_again, parked.until);
-  parked.ask_again *= 2;
+  parked.ask_at = std::min(now + parked.backoff.next_delay(), parked.until);
   parked_due_.emplace(parked.ask_at, waiting.first);
   send_ping(now, {waiting.first, std::nullopt, true, {}}, membership_.make_ping(waiting.first),
             false);

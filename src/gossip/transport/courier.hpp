@@ -2,6 +2,7 @@
 // the way. Sits between the facade and packet_seal + sessions; says nothing about members itself.
 #pragma once
 
+#include "base/backoff.hpp"
 #include "base/crypto/random_source.hpp"
 #include "base/endpoint.hpp"
 #include "base/error.hpp"
@@ -81,8 +82,8 @@ class Courier {
  private:
   struct Parked {
     TimePoint until;
-    TimePoint ask_at;    ///< in parked_due_
-    Duration ask_again;  ///< after the next time
+    TimePoint ask_at;  ///< in parked_due_
+    Backoff backoff;
     std::deque<GossipMessage> messages;
   };
   [[nodiscard]] Result<std::optional<Received>> read(TimePoint now, const Endpoint& from,
