@@ -24,13 +24,9 @@ std::string with(const std::string& path, const std::string& what) {
 }
 
 int show_freed(const Options& options, const std::optional<Json>& reply) {
-  if (!reply) return exit_failed;
-  if (options.json) {
-    print_json(*reply);
-  } else {
-    fmt::print("{} freed\n", format_bytes(reply->value("freed_bytes", std::uint64_t{0})));
-  }
-  return exit_ok;
+  return show_reply(options, reply, [](const Json& change) {
+    fmt::print("{} freed\n", format_bytes(change.value("freed_bytes", std::uint64_t{0})));
+  });
 }
 
 /// Asks until `ended` says so of the answer; nullopt when waggled did not answer.

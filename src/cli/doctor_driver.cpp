@@ -69,12 +69,9 @@ bool check_hosts_file(const HostsTree& tree, const HostDirectory& directory,
 }
 
 std::string hex_nonce() {
-  SystemRandomSource random;
   std::array<std::byte, 16> bytes{};
-  random.fill(bytes);
-  std::string text;
-  for (const auto byte : bytes) text += fmt::format("{:02x}", std::to_integer<unsigned>(byte));
-  return text;
+  SystemRandomSource().fill(bytes);
+  return to_hex(bytes);
 }
 
 /// Where a listener on every address is asked.

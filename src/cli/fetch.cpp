@@ -79,6 +79,17 @@ std::optional<nlohmann::ordered_json> remove(const Options& options, const std::
   return ask(options, "DELETE", path);
 }
 
+int show_reply(const Options& options, const std::optional<nlohmann::ordered_json>& reply,
+               const std::function<void(const nlohmann::ordered_json&)>& print_text) {
+  if (!reply) return exit_failed;
+  if (options.json) {
+    print_json(*reply);
+  } else {
+    print_text(*reply);
+  }
+  return exit_ok;
+}
+
 std::optional<std::string> resolve_digest(const Options& options, const std::string& typed) {
   const auto digest = parse_digest_argument(typed);
   if (!digest) {

@@ -35,12 +35,8 @@ std::string key_line(const nlohmann::ordered_json& key) {
     line += fmt::format(", {} sessions", key.value("sessions", std::uint64_t{0}));
   }
   if (lacking == 0) return line;
-  std::string names;
-  std::uint64_t named = 0;
-  for (const auto& name : key.at("not_accepted_by")) {
-    names += (names.empty() ? "" : ", ") + name.get<std::string>();
-    ++named;
-  }
+  std::string names = format_strings(key.at("not_accepted_by"));
+  const std::uint64_t named = key.at("not_accepted_by").size();
   if (named < lacking) names += fmt::format(" and {} more", lacking - named);
   return line + "; NOT by " + names;
 }
@@ -79,57 +75,58 @@ std::string savings_text(const nlohmann::ordered_json& status) {
   return fmt::format("{} ({}% of {})", text, static_cast<int>(100 * share), format_bytes(total));
 }
 
-int run_status(const Options& options) {
-  const auto status = fetch(options, "/api/v1/status");
-  if (!status) return exit_failed;
-  if (options.json) {
-    print_json(*status);
-    return exit_ok;
-  }
-  const auto& cache = status->at("cache");
+namespace {
+
+void print_status(const nlohmann::ordered_json& status) {
+  const auto& cache = status.at("cache");
   const auto number = [](const auto& value) { return value.template get<std::uint64_t>(); };
   std::vector<std::vector<std::string>> rows = {
       {"node",
-       fmt::format("{} ({})", status->value("name", ""), status->value("id", "").substr(0, 8))},
-      {"cluster", status->value("cluster", "")},
-      {"version", status->value("version", "")},
-      {"state", node_state_text(*status)},
-      {"up", format_seconds(status->value("uptime_seconds", 0.0))},
-      {"members", member_counts_text(*status)},
-      {"protocol", protocol_text(status->at("protocol"))},
+       fmt::format("{} ({})", status.value("name", ""), status.value("id", "").substr(0, 8))},
+      {"cluster", status.value("cluster", "")},
+      {"version", status.value("version", "")},
+      {"state", node_state_text(status)},
+      {"up", format_seconds(status.value("uptime_seconds", 0.0))},
+      {"members", member_counts_text(status)},
+      {"protocol", protocol_text(status.at("protocol"))},
       {"index",
-       fmt::format("{} digests, {} facts, root {}", number(status->at("index").at("digests")),
-                   number(status->at("index").at("facts")), status->at("index").value("root", ""))},
-      {"state hash", status->value("state_hash", "")},
+       fmt::format("{} digests, {} facts, root {}", number(status.at("index").at("digests")),
+                   number(status.at("index").at("facts")), status.at("index").value("root", ""))},
+      {"state hash", status.value("state_hash", "")},
       {"cache", fmt::format("{} of {}, {} free on disk",
                             format_bytes(cache.value("disk_bytes", number(cache.at("bytes")))),
                             format_bytes(number(cache.at("max_bytes"))),
                             format_bytes(number(cache.at("disk_free_bytes"))))},
-      {"swarms", fmt::format("{} open, {} sessions", number(status->at("swarms")),
-                             number(status->at("sessions")))},
+      {"swarms", fmt::format("{} open, {} sessions", number(status.at("swarms")),
+                             number(status.at("sessions")))},
   };
-  if (const std::string pause = pause_text(*status); !pause.empty())
+  if (const std::string pause = pause_text(status); !pause.empty())
     rows.push_back({"paused", pause});
-  if (status->contains("bytes")) {
+  if (status.contains("bytes")) {
     const auto bytes = [&](const char* kind) {
-      return format_bytes(number(status->at("bytes").at(kind)));
+      return format_bytes(number(status.at("bytes").at(kind)));
     };
     rows.push_back({"sources", fmt::format("{} local, {} from peers, {} from upstream",
                                            bytes("local"), bytes("peer"), bytes("upstream"))});
-    rows.push_back({"saved", savings_text(*status)});
+    rows.push_back({"saved", savings_text(status)});
     rows.push_back({"uploaded", bytes("uploaded") + " to peers"});
   }
-  for (const auto& key : status->value("keys", nlohmann::ordered_json::array())) {
+  for (const auto& key : status.value("keys", nlohmann::ordered_json::array())) {
     rows.push_back({"key", key_line(key)});
   }
-  for (const auto& clone : status->value("clones", nlohmann::ordered_json::array())) {
+  for (const auto& clone : status.value("clones", nlohmann::ordered_json::array())) {
     rows.push_back(
         {"CLONED", fmt::format("{} at {} and at {} {}: see waggle doctor", clone.value("name", ""),
                                clone.value("address", ""), clone.value("other_address", ""),
                                clone.value("other_name", ""))});
   }
   fmt::print("{}", format_table(rows));
-  return exit_ok;
+}
+
+}  // namespace
+
+int run_status(const Options& options) {
+  return show_reply(options, fetch(options, "/api/v1/status"), print_status);
 }
 
 int run_reload(const Options& options, bool force) {

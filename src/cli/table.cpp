@@ -5,6 +5,7 @@
 #include "cli/terminal/terminal_text.hpp"
 
 #include <fmt/format.h>
+#include <nlohmann/json.hpp>
 
 #include <algorithm>
 
@@ -26,6 +27,12 @@ std::string format_table(const std::vector<std::vector<std::string>>& rows) {
     out += line + "\n";
   }
   return out;
+}
+
+std::string format_strings(const nlohmann::ordered_json& array, const char* separator) {
+  std::string text;
+  for (const auto& item : array) text += (text.empty() ? "" : separator) + item.get<std::string>();
+  return text;
 }
 
 std::string format_rate(double bytes_per_second) {

@@ -1,6 +1,8 @@
 // Plain text tables and numbers for people.
 #pragma once
 
+#include <nlohmann/json_fwd.hpp>
+
 #include <string>
 #include <vector>
 
@@ -9,6 +11,9 @@ namespace waggle::cli {
 /// Columns padded to their widest cell, two spaces apart; the first row is the heading. Control
 /// characters in cells are escaped.
 [[nodiscard]] std::string format_table(const std::vector<std::vector<std::string>>& rows);
+/// The strings of a JSON array, with `separator` between them.
+[[nodiscard]] std::string format_strings(const nlohmann::ordered_json& array,
+                                         const char* separator = ", ");
 /// "1.5 MiB/s".
 [[nodiscard]] std::string format_rate(double bytes_per_second);
 

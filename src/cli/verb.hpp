@@ -7,6 +7,7 @@
 #include <nlohmann/json.hpp>
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <vector>
@@ -86,6 +87,12 @@ struct BenchOptions {
 /// DELETE `path`; as post.
 [[nodiscard]] std::optional<nlohmann::ordered_json> remove(const Options& options,
                                                            const std::string& path);
+
+/// Prints the reply as JSON if that is asked for, else with `print_text`.
+/// @return exit_failed if there is no reply
+[[nodiscard]] int show_reply(const Options& options,
+                             const std::optional<nlohmann::ordered_json>& reply,
+                             const std::function<void(const nlohmann::ordered_json&)>& print_text);
 
 /// The body of a reply with the status 200, if it is a JSON object.
 [[nodiscard]] std::optional<nlohmann::ordered_json> api_object(const Result<ApiReply>& reply);

@@ -4,7 +4,7 @@
 #include "cli/terminal/progress_display_driver.hpp"
 #include "cli/verb.hpp"
 
-#include <optional>
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -29,9 +29,10 @@ struct NodeCommandOptions {
 /// Shows a row for each node. @param nodes  as in the API's answer about a command
 void show_node_progress(ProgressDisplay& display, const nlohmann::ordered_json& nodes);
 
-/// Shows a command's progress, and returns the API's answer once it has ended; nullopt after the
-/// user was told what failed.
-[[nodiscard]] std::optional<nlohmann::ordered_json> wait_for_command(const Options& options,
-                                                                     const std::string& id);
+/// Starts the command of the API's `target`, and shows its progress and then its outcome.
+/// @param outcome_text  formats the API's list of nodes
+[[nodiscard]] int run_on_nodes(
+    const Options& options, const std::string& target,
+    const std::function<std::string(const nlohmann::ordered_json&)>& outcome_text);
 
 }  // namespace waggle::cli

@@ -101,22 +101,6 @@ std::optional<CommandJson> run_with_bar(const Options& options, const std::strin
   });
 }
 
-int run_on_nodes(const Options& options, const std::string& target) {
-  const auto started = post(options, target);
-  if (!started) return exit_failed;
-  const auto reply = wait_for_command(options, started->at("id").get<std::string>());
-  if (!reply) return exit_failed;
-  const CommandJson& nodes = reply->at("nodes");
-  if (options.json) {
-    print_json(*reply);
-  } else if (nodes.empty()) {
-    print_error("no live node matches the selector; see `waggle members`");
-  } else {
-    fmt::print("{}", format_outcome(nodes));
-  }
-  return reply->at("succeeded").get<bool>() ? exit_ok : exit_failed;
-}
-
 std::string job_outcome_text(const std::string& verb, const NodeCommandOptions& command) {
   if (verb != "warm") return verb == "rm" ? "freed" : "unpinned";
   return std::string(command.pin ? "cached and pinned" : "cached") +
@@ -182,11 +166,24 @@ void show_node_progress(ProgressDisplay& display, const nlohmann::ordered_json& 
   });
 }
 
-std::optional<nlohmann::ordered_json> wait_for_command(const Options& options,
-                                                       const std::string& id) {
-  ProgressDisplay display(options);
-  return poll_command(options, id,
-                      [&](const CommandJson& nodes) { show_node_progress(display, nodes); });
+int run_on_nodes(const Options& options, const std::string& target,
+                 const std::function<std::string(const CommandJson&)>& outcome_text) {
+  auto reply = post(options, target);
+  if (reply) {
+    ProgressDisplay display(options);
+    reply = poll_command(options, reply->at("id").get<std::string>(),
+                         [&](const CommandJson& nodes) { show_node_progress(display, nodes); });
+  }
+  if (!reply) return exit_failed;
+  const CommandJson& nodes = reply->at("nodes");
+  if (options.json) {
+    print_json(*reply);
+  } else if (nodes.empty()) {
+    print_error("no live node matches the selector; see `waggle members`");
+  } else {
+    fmt::print("{}", outcome_text(nodes));
+  }
+  return reply->at("succeeded").get<bool>() ? exit_ok : exit_failed;
 }
 
 int run_node_command(const Options& options, const std::string& verb,
@@ -203,7 +200,7 @@ int run_node_command(const Options& options, const std::string& verb,
   const auto subject = resolve_subject(options, verb, command.what);
   if (!subject) return exit_failed;
   return is_local ? run_job_here(options, verb, *subject, command)
-                  : run_on_nodes(options, command_target(verb, *subject, command));
+                  : run_on_nodes(options, command_target(verb, *subject, command), format_outcome);
 }
 
 }  // namespace waggle::cli

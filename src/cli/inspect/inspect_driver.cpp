@@ -41,20 +41,17 @@ int pause_this_node(const Options& options, const PauseOptions& pause) {
   std::string target = "/api/v1/pause";
   add_query(target, "for", pause.duration);
   if (pause.resume) add_query(target, "resume", "true");
-  const InspectReply reply = post(options, target);
-  if (!reply) return exit_failed;
-  const auto& left = reply->at("pause_seconds_left");
-  if (options.json) {
-    print_json(*reply);
-  } else if (!reply->at("paused").get<bool>()) {
-    fmt::print("not paused: this node transfers with peers\n");
-  } else {
-    // The API has the time left, which is a moment less than the time asked for.
-    const std::string end = left.is_number() ? "for " + format_seconds(left.get<double>() + 0.5)
-                                             : "until `waggle resume` or a restart";
-    fmt::print("paused {}: clients get this node's cache and upstream, but no peers\n", end);
-  }
-  return exit_ok;
+  return show_reply(options, post(options, target), [](const nlohmann::ordered_json& reply) {
+    const auto& left = reply.at("pause_seconds_left");
+    if (!reply.at("paused").get<bool>()) {
+      fmt::print("not paused: this node transfers with peers\n");
+    } else {
+      // The API has the time left, which is a moment less than the time asked for.
+      const std::string end = left.is_number() ? "for " + format_seconds(left.get<double>() + 0.5)
+                                               : "until `waggle resume` or a restart";
+      fmt::print("paused {}: clients get this node's cache and upstream, but no peers\n", end);
+    }
+  });
 }
 
 /// @param step  the label of the step that is shown; is updated
@@ -96,16 +93,11 @@ int run_explain(const Options& options, const std::string& what) {
   std::optional<std::string> subject = what;
   if (names_blob(what)) subject = resolve_digest(options, what);
   if (!subject) return exit_failed;
-  const InspectReply reply =
-      fetch(options, "/api/v1/explain?what=" + mirror::encode_component(*subject));
-  if (!reply) return exit_failed;
-  if (options.json) {
-    print_json(*reply);
-    return exit_ok;
-  }
-  const std::chrono::duration<double> now = std::chrono::system_clock::now().time_since_epoch();
-  fmt::print("{}", format_explanation(*reply, now.count()));
-  return exit_ok;
+  const auto answer = fetch(options, "/api/v1/explain?what=" + mirror::encode_component(*subject));
+  return show_reply(options, answer, [](const nlohmann::ordered_json& reply) {
+    const std::chrono::duration<double> now = std::chrono::system_clock::now().time_since_epoch();
+    fmt::print("{}", format_explanation(reply, now.count()));
+  });
 }
 
 int run_pause(const Options& options, const PauseOptions& pause) {
@@ -114,17 +106,9 @@ int run_pause(const Options& options, const PauseOptions& pause) {
   add_query(target, "verb", pause.resume ? "resume" : "pause");
   add_query(target, "for", pause.duration);
   add_selectors(target, pause.nodes, pause.all);
-  InspectReply reply = post(options, target);
-  if (reply) reply = wait_for_command(options, reply->at("id").get<std::string>());
-  if (!reply) return exit_failed;
-  if (options.json) {
-    print_json(*reply);
-  } else if (reply->at("nodes").empty()) {
-    print_error("no live node matches the selector; see `waggle members`");
-  } else {
-    fmt::print("{}", format_pause_outcome(reply->at("nodes"), pause.resume ? "resumed" : "paused"));
-  }
-  return reply->at("succeeded").get<bool>() ? exit_ok : exit_failed;
+  return run_on_nodes(options, target, [&](const nlohmann::ordered_json& nodes) {
+    return format_pause_outcome(nodes, pause.resume ? "resumed" : "paused");
+  });
 }
 
 int run_bench_net(const Options& options, const NetBenchOptions& bench) {

@@ -35,9 +35,7 @@ std::vector<std::string> bucket_cells(const nlohmann::ordered_json& bucket) {
 std::string object_table_text(const nlohmann::ordered_json& reply) {
   const auto& table = reply.at("table");
   const auto number = [&](const char* name) { return table.value(name, std::uint64_t{0}); };
-  std::string listeners;
-  for (const auto& listener : reply.at("listeners"))
-    listeners += (listeners.empty() ? "" : ", ") + listener.get<std::string>();
+  const std::string listeners = format_strings(reply.at("listeners"));
   return format_table(
       {{"listens on", listeners.empty() ? "nothing; set objects.bind" : listeners},
        {"table",
@@ -70,18 +68,14 @@ std::string lost_objects_text(const nlohmann::ordered_json& reply) {
 }  // namespace
 
 int run_objects_status(const Options& options) {
-  const auto reply = fetch(options, "/api/v1/objects");
-  if (!reply) return exit_failed;
-  if (options.json) {
-    print_json(*reply);
-    return exit_ok;
-  }
-  std::vector<std::vector<std::string>> rows{
-      {"BUCKET", "KIND", "OBJECTS", "SIZE", "STORE", "REVALIDATE"}};
-  for (const auto& bucket : reply->at("buckets")) rows.push_back(bucket_cells(bucket));
-  fmt::print("{}\n{}{}", object_table_text(*reply),
-             rows.size() > 1 ? format_table(rows) : "no buckets\n", lost_objects_text(*reply));
-  return exit_ok;
+  const auto answer = fetch(options, "/api/v1/objects");
+  return show_reply(options, answer, [](const nlohmann::ordered_json& reply) {
+    std::vector<std::vector<std::string>> rows{
+        {"BUCKET", "KIND", "OBJECTS", "SIZE", "STORE", "REVALIDATE"}};
+    for (const auto& bucket : reply.at("buckets")) rows.push_back(bucket_cells(bucket));
+    fmt::print("{}\n{}{}", object_table_text(reply),
+               rows.size() > 1 ? format_table(rows) : "no buckets\n", lost_objects_text(reply));
+  });
 }
 
 }  // namespace waggle::cli
