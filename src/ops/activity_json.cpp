@@ -44,13 +44,7 @@ Json event_object(const Event& event) {
 
 }  // namespace
 
-std::string json_text(const Json& value) { return dump_json(value); }
-
 Json text_or_null(const std::string& text) { return text.empty() ? Json(nullptr) : Json(text); }
-
-Json number_or_null(const std::optional<double>& number) {
-  return number ? Json(*number) : Json(nullptr);
-}
 
 Json traffic_json(const Traffic& traffic) {
   Json out = source_bytes_json(traffic.received);
@@ -61,7 +55,7 @@ Json traffic_json(const Traffic& traffic) {
 Json download_json(const DownloadInfo& download) {
   return {{"name", text_or_null(download.name)},
           {"protocol", text_or_null(download.protocol ? protocol_label(*download.protocol) : "")},
-          {"size", download.size ? Json(*download.size) : Json(nullptr)},
+          {"size", value_or_null(download.size)},
           {"bytes", source_bytes_json(download.bytes)},
           {"bytes_per_second", std::round(download.bytes_per_second)},
           {"seconds", to_whole_milliseconds(download.seconds)}};
@@ -81,7 +75,7 @@ Json content_json(const ContentInfo& content) {
                       {"bytes", group.bytes},
                       {"complete", group.complete},
                       {"pinned", group.pinned},
-                      {"idle_seconds", number_or_null(group.idle_seconds)}});
+                      {"idle_seconds", value_or_null(group.idle_seconds)}});
   }
   return {{"content", std::move(groups)},
           {"names", content.names},
@@ -104,6 +98,6 @@ Json recent_json(const std::vector<Event>& events) {
   return {{"events", std::move(list)}};
 }
 
-std::string event_json(const Event& event) { return json_text(event_object(event)); }
+std::string event_json(const Event& event) { return dump_json(event_object(event)); }
 
 }  // namespace waggle::ops

@@ -13,10 +13,11 @@ namespace waggle::ops {
 
 using Json = nlohmann::ordered_json;
 
-/// One line. Names from other nodes and from files need not be valid UTF-8.
-[[nodiscard]] std::string json_text(const Json& value);
 [[nodiscard]] Json text_or_null(const std::string& text);
-[[nodiscard]] Json number_or_null(const std::optional<double>& number);
+template <typename T>
+[[nodiscard]] Json value_or_null(const std::optional<T>& value) {
+  return value ? Json(*value) : Json(nullptr);
+}
 
 [[nodiscard]] Json traffic_json(const Traffic& traffic);
 /// Without the chunks.

@@ -2,6 +2,7 @@
 #include "ops/http_api.hpp"
 
 #include "base/digest.hpp"
+#include "base/files/json_text.hpp"
 #include "ops/activity_json.hpp"
 
 #include <nlohmann/json.hpp>
@@ -15,7 +16,7 @@ using Access = ApiRequest::Access;
 
 constexpr std::string_view redaction_hint = "use `waggle` on the node, or set ops.expose: all";
 
-ApiResponse json(const Json& body) { return {200, "application/json", json_text(body) + "\n"}; }
+ApiResponse json(const Json& body) { return {200, "application/json", dump_json(body) + "\n"}; }
 
 ApiResponse fail(unsigned status, std::string_view code, std::string_view message,
                  std::string_view hint) {
@@ -56,7 +57,7 @@ Json to_json(const BlobInfo& blob) {
   out["source"] = text_or_null(blob.source);
   out["name"] = text_or_null(blob.name);
   out["names"] = blob.names;
-  out["idle_seconds"] = blob.idle_seconds ? Json(*blob.idle_seconds) : Json(nullptr);
+  out["idle_seconds"] = value_or_null(blob.idle_seconds);
   out["pinned"] = blob.pinned;
   out["pinned_by"] = blob.pinned_by;
   out["provenance"] = Json::array();
@@ -73,7 +74,7 @@ Json to_json(const SwarmInfo& swarm) {
   Json out = download_json(swarm.download);
   out.update({{"digest", swarm.digest},
               {"origin", swarm.origin},
-              {"size", swarm.size ? Json(*swarm.size) : Json(nullptr)},
+              {"size", value_or_null(swarm.size)},
               {"have_bytes", swarm.have_bytes},
               {"peers", swarm.peers},
               {"readers", swarm.readers},
@@ -105,8 +106,7 @@ void add_progress(Json& out, const CommandProgress& progress) {
   out["size"] = progress.size;
   out["have_bytes"] = progress.have_bytes;
   out["bytes_per_second"] = progress.bytes_per_second;
-  const auto left = progress.seconds_left();
-  out["seconds_left"] = left ? Json(*left) : Json(nullptr);
+  out["seconds_left"] = value_or_null(progress.seconds_left());
   if (!progress.commit.empty()) out["commit"] = progress.commit;
 }
 
@@ -177,19 +177,18 @@ Json to_json(const StatusInfo& status) {
       {"bytes", bytes},
       {"hides_names", status.hides_names},
       {"paused", status.paused},
-      {"pause_seconds_left", number_or_null(status.pause_seconds_left)}};
+      {"pause_seconds_left", value_or_null(status.pause_seconds_left)}};
 }
 
 Json to_json(const ObjectsInfo& info) {
   Json buckets = Json::array();
   for (const BackedBucketInfo& bucket : info.backed) {
-    const auto& seconds = bucket.revalidate_seconds;
     buckets.push_back({{"name", bucket.name},
                        {"kind", "backed"},
                        {"endpoint", bucket.endpoint},
                        {"bucket", bucket.bucket},
                        {"region", bucket.region},
-                       {"revalidate_seconds", seconds ? Json(*seconds) : Json(nullptr)}});
+                       {"revalidate_seconds", value_or_null(bucket.revalidate_seconds)}});
   }
   for (const LocalBucketInfo& bucket : info.local) {
     buckets.push_back({{"name", bucket.name},
@@ -351,7 +350,7 @@ ApiResponse reload(const ApiRequest& request, ApiSource& source) {
   body["error"] = {{"code", "NOT_APPLIED"},
                    {"message", result.not_applied.front()},
                    {"hint", "everything else was applied"}};
-  return {409, "application/json", json_text(body) + "\n"};
+  return {409, "application/json", dump_json(body) + "\n"};
 }
 
 ApiResponse changed(const CacheChange& change) {
@@ -393,7 +392,7 @@ ApiResponse admin(const ApiRequest& request, ApiSource& source) {
 
 std::string error_body(std::string_view code, std::string_view message, std::string_view hint) {
   const Json body = {{"error", {{"code", code}, {"message", message}, {"hint", hint}}}};
-  return json_text(body) + "\n";
+  return dump_json(body) + "\n";
 }
 
 ApiResponse content_hidden() {

@@ -22,4 +22,11 @@ inline constexpr std::size_t json_depth_max = 128;
 [[nodiscard]] std::string dump_json(const nlohmann::json& value);
 [[nodiscard]] std::string json_quoted(std::string_view text);
 
+/// The member `name` of a JSON object if it is a string; else empty.
+template <typename Json>
+[[nodiscard]] std::string text_in(const Json& object, const char* name) {
+  const auto found = object.find(name);
+  return found != object.end() && found->is_string() ? found->template get<std::string>() : "";
+}
+
 }  // namespace waggle

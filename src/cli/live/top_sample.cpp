@@ -1,6 +1,8 @@
 // Rates use the daemon's own clock, its uptime, so a slow answer does not distort them.
 #include "cli/live/top_sample.hpp"
 
+#include "base/files/json_text.hpp"
+
 #include <algorithm>
 #include <cmath>
 #include <utility>
@@ -22,11 +24,6 @@ std::uint64_t count_in(const nlohmann::ordered_json& object, const char* name) {
   const auto found = object.find(name);
   if (found == object.end() || !found->is_number() || found->get<double>() < 0) return 0;
   return found->get<std::uint64_t>();
-}
-
-std::string text_in(const nlohmann::ordered_json& object, const char* name) {
-  const auto found = object.find(name);
-  return found != object.end() && found->is_string() ? found->get<std::string>() : "";
 }
 
 nlohmann::ordered_json traffic_rates(const TopSample& now,

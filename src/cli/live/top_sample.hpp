@@ -31,8 +31,6 @@ struct TopSample {
 
 /// A count that may be absent or null; then 0.
 [[nodiscard]] std::uint64_t count_in(const nlohmann::ordered_json& object, const char* name);
-/// A string that may be absent or null; then empty.
-[[nodiscard]] std::string text_in(const nlohmann::ordered_json& object, const char* name);
 
 /// Bytes per second for each of traffic_kinds, since the earlier status. If there is none, or the
 /// daemon has restarted, the last interval of the history counts. Empty for an older daemon.

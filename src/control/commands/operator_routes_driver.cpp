@@ -9,6 +9,7 @@
 #include "control/commands/node_selector.hpp"
 #include "control/explain/explain_driver.hpp"
 #include "node/core_loop_driver.hpp"
+#include "ops/activity_json.hpp"
 
 #include <nlohmann/json.hpp>
 
@@ -51,7 +52,6 @@ RouteJson bench_json(const NetBenchRun& run) {
   bool has_succeeded = run.has_ended && run.problem.empty();
   for (const auto& [node, zone] : run.targets) {
     const ops::CommandProgress& progress = node.progress;
-    const auto left = progress.seconds_left();
     has_succeeded = has_succeeded && progress.state == ops::CommandState::done;
     nodes.push_back({{"name", node.name},
                      {"id", node.id},
@@ -61,7 +61,7 @@ RouteJson bench_json(const NetBenchRun& run) {
                      {"size", progress.size},
                      {"have_bytes", progress.have_bytes},
                      {"bytes_per_second", progress.bytes_per_second},
-                     {"seconds_left", left ? RouteJson(*left) : RouteJson(nullptr)},
+                     {"seconds_left", ops::value_or_null(progress.seconds_left())},
                      {"round_trip_seconds", seconds_or_null(node.round_trip)}});
   }
   return {{"id", run.id},

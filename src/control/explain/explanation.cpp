@@ -2,6 +2,7 @@
 #include "control/explain/explanation.hpp"
 #include "base/files/json_text.hpp"
 #include "base/user_text.hpp"
+#include "ops/activity_json.hpp"
 
 #include <nlohmann/json.hpp>
 
@@ -116,16 +117,11 @@ RequestForecast missing_request(const Explanation& explanation) {
               (peers.empty() ? "" : ", and the rest from " + peers)};
 }
 
-template <typename T>
-ExplainJson value_or_null(const std::optional<T>& value) {
-  return value ? ExplainJson(*value) : ExplainJson(nullptr);
-}
-
 ExplainJson part_json(const ExplainedPart& part) {
   const char* const elsewhere = part.peers.empty() ? "nowhere" : "peers";
   return {{"name", part.name},
           {"digest", part.digest ? ExplainJson(part.digest->to_string()) : ExplainJson(nullptr)},
-          {"size", value_or_null(part.size)},
+          {"size", ops::value_or_null(part.size)},
           {"location", part.is_here ? "here" : elsewhere},
           {"have_bytes", part.have_bytes},
           {"holder_count", part.peers.size() + (part.is_here ? 1U : 0U)}};

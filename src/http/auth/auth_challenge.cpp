@@ -123,12 +123,8 @@ Result<TokenResponse> parse_token_response(std::string_view json) {
   const auto document = parse_json(json);
   if (!document.is_object()) return MirrorError::malformed;
   TokenResponse response;
-  for (const char* name : {"token", "access_token"}) {
-    const auto token = document.find(name);
-    if (token != document.end() && token->is_string() && response.token.empty()) {
-      response.token = token->get<std::string>();
-    }
-  }
+  response.token = text_in(document, "token");
+  if (response.token.empty()) response.token = text_in(document, "access_token");
   const bool printable = std::all_of(response.token.begin(), response.token.end(),
                                      [](char c) { return c > ' ' && c < '\x7f'; });
   if (response.token.empty() || !printable) return MirrorError::malformed;

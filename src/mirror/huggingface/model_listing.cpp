@@ -10,11 +10,6 @@
 namespace waggle::mirror {
 namespace {
 
-std::string listed_text(const nlohmann::json& object, const char* key) {
-  const auto member = object.find(key);
-  return member != object.end() && member->is_string() ? member->get<std::string>() : "";
-}
-
 ModelResult<ModelFile> listed_file(const nlohmann::json& entry, const std::string& path) {
   if (!is_safe_path(path)) {
     return ModelError{"the repository has a file named " + quote_name(path) +
@@ -26,7 +21,7 @@ ModelResult<ModelFile> listed_file(const nlohmann::json& entry, const std::strin
   const auto size = sized.find("size");
   if (size == sized.end() || !size->is_number_unsigned())
     return ModelError{"the Hub lists " + quote_name(path) + " without a size"};
-  const std::string hash = listed_text(is_lfs ? *lfs : entry, "oid");
+  const std::string hash = text_in(is_lfs ? *lfs : entry, "oid");
   return ModelFile{path, size->get<std::uint64_t>(),
                    is_lower_hex(hash, is_lfs ? 64 : 40) ? hash : ""};
 }
@@ -39,7 +34,7 @@ std::optional<Digest> ModelFile::digest() const {
 }
 
 ModelResult<std::string> parse_model_commit(std::string_view info_json) {
-  std::string commit = listed_text(parse_json(info_json), "sha");
+  std::string commit = text_in(parse_json(info_json), "sha");
   if (!is_commit(commit)) return ModelError{"the Hub's answer about the revision names no commit"};
   return {boost::system::in_place_value, std::move(commit)};
 }
@@ -57,11 +52,11 @@ ModelResult<void> ModelListing::add_page(std::string_view tree_json) {
   const auto page = parse_json(tree_json);
   if (!page.is_array()) return ModelError{"the Hub's answer is not a list of files"};
   for (const nlohmann::json& entry : page) {
-    const std::string type = listed_text(entry, "type");
+    const std::string type = text_in(entry, "type");
     if (type.empty()) return ModelError{"the Hub's list of files has an entry without a type"};
     if (type != "file") continue;
     ++listed_count_;
-    const std::string path = listed_text(entry, "path");
+    const std::string path = text_in(entry, "path");
     if (!selects(path)) continue;
     const auto file = listed_file(entry, path);
     if (!file) return file.error();

@@ -18,11 +18,6 @@ namespace {
 
 using Json = nlohmann::json;
 
-std::string text_of(const Json& object, const char* name) {
-  const auto found = object.find(name);
-  return found != object.end() && found->is_string() ? found->get<std::string>() : std::string();
-}
-
 /// Of the two bytes `{}`. @source OCI image-spec manifest.md, "Guidance for an Empty Descriptor"
 constexpr std::string_view empty_json_digest =
     "sha256:44136fa355b3678a1146ad16f7e8649e94fb4fc21fe77e8310c060f61caaff8a";
@@ -41,11 +36,11 @@ const Json& json_array(const Json& object, const char* name) {
 }
 
 bool media_type_has(const Json& descriptor, std::string_view word) {
-  return text_of(descriptor, "mediaType").find(word) != std::string::npos;
+  return text_in(descriptor, "mediaType").find(word) != std::string::npos;
 }
 
 std::string inline_data_of(const Json& descriptor) {
-  const std::string encoded = text_of(descriptor, "data");
+  const std::string encoded = text_in(descriptor, "data");
   std::string data(encoded.size(), '\0');
   std::size_t size = 0;
   const int failed =
@@ -56,7 +51,7 @@ std::string inline_data_of(const Json& descriptor) {
 }
 
 void add_blob(const Json& descriptor, std::vector<ImageBlob>& blobs, const char* key = "digest") {
-  ImageBlob blob{.digest = text_of(descriptor, key), .data = inline_data_of(descriptor)};
+  ImageBlob blob{.digest = text_in(descriptor, key), .data = inline_data_of(descriptor)};
   if (blob.digest.empty()) return;
   const Json& size = json_member(descriptor, "size");
   if (size.is_number_unsigned()) blob.size = size.get<std::uint64_t>();
@@ -72,13 +67,13 @@ enum class PlatformFit : std::uint8_t { exact, newer_variant, unspecified, other
 
 PlatformFit platform_fit(const Json& entry, std::string_view architecture) {
   const Json& platform = json_member(entry, "platform");
-  const std::string os = text_of(platform, "os");
-  const std::string named = text_of(platform, "architecture");
-  const std::string role = text_of(json_member(entry, "annotations"), "vnd.docker.reference.type");
+  const std::string os = text_in(platform, "os");
+  const std::string named = text_in(platform, "architecture");
+  const std::string role = text_in(json_member(entry, "annotations"), "vnd.docker.reference.type");
   if (os == "unknown" || role == "attestation-manifest") return PlatformFit::attestation;
   if (os.empty() && named.empty()) return PlatformFit::unspecified;
   if (os != "linux" || named != architecture) return PlatformFit::other;
-  const std::string variant = text_of(platform, "variant");
+  const std::string variant = text_in(platform, "variant");
   const bool is_baseline = variant.empty() || variant == "v1" || variant == "v8";
   return is_baseline ? PlatformFit::exact : PlatformFit::newer_variant;
 }
@@ -87,9 +82,9 @@ void read_index_entries(const Json& entries, std::string_view architecture, Imag
   std::vector<std::pair<PlatformFit, const Json*>> manifests;
   PlatformFit best = PlatformFit::attestation;
   for (const Json& entry : entries) {
-    if (text_of(entry, "digest").empty()) continue;
+    if (text_in(entry, "digest").empty()) continue;
     // BuildKit's cache export lists layers in an index.
-    if (!text_of(entry, "mediaType").empty() && !media_type_has(entry, "manifest") &&
+    if (!text_in(entry, "mediaType").empty() && !media_type_has(entry, "manifest") &&
         !media_type_has(entry, "index")) {
       add_blob(entry, out.blobs);
       continue;
