@@ -91,22 +91,22 @@ MsgReader MsgReader::parse(ByteView input, const MsgLimits& limits) {
   return reader;
 }
 
-const void* MsgReader::element() {
+const void* MsgReader::element(int type) {
   if (error_) return nullptr;
   if (next_ >= size_) {
     fail(BaseError::truncated);
     return nullptr;
   }
-  return static_cast<const msgpack::object*>(elements_) + next_++;
+  const auto* object = static_cast<const msgpack::object*>(elements_) + next_++;
+  if (object->type == type) return object;
+  fail(BaseError::malformed);
+  return nullptr;
 }
 
 std::uint64_t MsgReader::uint(std::uint64_t max) {
-  const auto* object = static_cast<const msgpack::object*>(element());
+  const auto* object =
+      static_cast<const msgpack::object*>(element(msgpack::type::POSITIVE_INTEGER));
   if (object == nullptr) return 0;
-  if (object->type != msgpack::type::POSITIVE_INTEGER) {
-    fail(BaseError::malformed);
-    return 0;
-  }
   if (object->via.u64 > max) {
     fail(BaseError::limit_exceeded);
     return 0;
@@ -115,10 +115,8 @@ std::uint64_t MsgReader::uint(std::uint64_t max) {
 }
 
 bool MsgReader::boolean() {
-  const auto* object = static_cast<const msgpack::object*>(element());
-  if (object == nullptr) return false;
-  if (object->type != msgpack::type::BOOLEAN) fail(BaseError::malformed);
-  return ok() && object->via.boolean;
+  const auto* object = static_cast<const msgpack::object*>(element(msgpack::type::BOOLEAN));
+  return object != nullptr && object->via.boolean;
 }
 
 bool MsgReader::next_is_nil() {
@@ -130,30 +128,21 @@ bool MsgReader::next_is_nil() {
 }
 
 std::string_view MsgReader::str() {
-  const auto* object = static_cast<const msgpack::object*>(element());
+  const auto* object = static_cast<const msgpack::object*>(element(msgpack::type::STR));
   if (object == nullptr) return {};
-  if (object->type != msgpack::type::STR) {
-    fail(BaseError::malformed);
-    return {};
-  }
   return {object->via.str.ptr, object->via.str.size};
 }
 
 ByteView MsgReader::bin() {
-  const auto* object = static_cast<const msgpack::object*>(element());
+  const auto* object = static_cast<const msgpack::object*>(element(msgpack::type::BIN));
   if (object == nullptr) return {};
-  if (object->type != msgpack::type::BIN) {
-    fail(BaseError::malformed);
-    return {};
-  }
   return as_bytes({object->via.bin.ptr, object->via.bin.size});
 }
 
 MsgReader MsgReader::array() {
   MsgReader child;
-  const auto* object = static_cast<const msgpack::object*>(element());
-  if (object == nullptr || object->type != msgpack::type::ARRAY) {
-    fail(BaseError::malformed);
+  const auto* object = static_cast<const msgpack::object*>(element(msgpack::type::ARRAY));
+  if (object == nullptr) {
     child.fail(BaseError::malformed);
     return child;
   }

@@ -87,7 +87,8 @@ class MsgReader {
 
  private:
   struct Document;
-  const void* element();
+  /// The next element. Null, and the reader has failed, unless it has this msgpack type.
+  const void* element(int type);
 
   std::shared_ptr<Document> document_;
   const void* elements_ = nullptr;

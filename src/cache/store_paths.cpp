@@ -1,11 +1,9 @@
 // Path building and parsing.
 #include "cache/store_paths.hpp"
 
-#include "base/assert.hpp"
+#include "base/crypto/keys.hpp"
 
 #include <array>
-
-#include <sodium.h>
 
 namespace waggle::cache {
 namespace {
@@ -37,10 +35,7 @@ std::string StorePaths::blob(const Digest& digest) const {
 
 std::string StorePaths::partial(const Digest& digest, std::string_view origin) const {
   std::array<std::byte, origin_hash_bytes> hash{};
-  const ByteView text = as_bytes(origin);
-  const int failed = crypto_generichash(as_uchar(MutableByteView(hash)), hash.size(),
-                                        as_uchar(text), text.size(), nullptr, 0);
-  WAGGLE_ASSERT(failed == 0);
+  blake2b(hash, as_bytes(origin));
   return partials() + "/" + digest.hex() + "-" + to_hex(hash);
 }
 

@@ -2,6 +2,7 @@
 #include "node/activity/activity_driver.hpp"
 
 #include "base/io/async_driver.hpp"
+#include "base/text.hpp"
 #include "http/server/http_server_driver.hpp"
 #include "node/core_loop_driver.hpp"
 #include "node/system/log_driver.hpp"
@@ -10,7 +11,6 @@
 #include "ops/http_api.hpp"
 #include "ops/metrics.hpp"
 
-#include <charconv>
 #include <optional>
 #include <string>
 #include <utility>
@@ -59,10 +59,8 @@ std::optional<std::uint64_t> stream_start(const mirror::HttpRequest& http,
   }
   if (const auto header = http.header("Last-Event-ID"); !header.empty()) text = header;
   if (!text) return last_id;
-  std::uint64_t id = 0;
-  const char* end = text->data() + text->size();
-  const auto parsed = std::from_chars(text->data(), end, id);
-  if (parsed.ec != std::errc() || parsed.ptr != end) return std::nullopt;
+  unsigned long long id = 0;
+  if (!mirror::parse_decimal(*text, id)) return std::nullopt;
   return id > last_id ? 0 : id;  // an id from before a restart
 }
 

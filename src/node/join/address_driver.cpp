@@ -3,6 +3,7 @@
 
 #include "base/io/descriptor_driver.hpp"
 #include "base/io/socket_address_driver.hpp"
+#include "http/cidr.hpp"
 
 #include <algorithm>
 #include <charconv>
@@ -42,14 +43,6 @@ std::vector<LocalAddress> local_addresses() {
   return found;
 }
 
-bool matches_prefix(const Endpoint& address, const Endpoint& network, unsigned bits) {
-  for (unsigned i = 0; i < bits; ++i) {
-    const auto mask = static_cast<std::byte>(0x80U >> (i % 8));
-    if ((address.address[i / 8] & mask) != (network.address[i / 8] & mask)) return false;
-  }
-  return true;
-}
-
 std::optional<std::uint16_t> parse_port(std::string_view digits) {
   std::uint16_t port = 0;
   const auto [end, error] = std::from_chars(digits.data(), digits.data() + digits.size(), port);
@@ -86,12 +79,12 @@ Result<std::vector<Endpoint>> resolve_bind(const std::string& entry) {
     std::string bits_text = host.substr(slash + 1);
     if (bits_text.ends_with("]")) bits_text.pop_back();
     const auto network = Endpoint::parse_address(network_text, 0);
-    const auto bits = parse_port(bits_text);
-    if (!network || !bits || *bits > (network->is_v4() ? 32 : 128)) return BaseError::malformed;
-    const unsigned prefix = *bits + (network->is_v4() ? 96U : 0U);
-    return matching(*port, [&](const LocalAddress& local) {
-      return matches_prefix(local.endpoint, *network, prefix);
-    });
+    if (!network) return BaseError::malformed;
+    // The length of an IPv4-mapped network counts IPv4 bits.
+    const auto block = mirror::Cidr::parse(network->address_string() + "/" + bits_text);
+    if (!block) return BaseError::malformed;
+    return matching(*port,
+                    [&](const LocalAddress& local) { return block->contains(local.endpoint); });
   }
   const auto endpoint = Endpoint::parse(entry);
   if (!endpoint) return endpoint.error();

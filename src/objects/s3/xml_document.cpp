@@ -3,6 +3,8 @@
 
 #include "objects/s3/xml.hpp"
 
+#include <boost/locale/utf.hpp>
+
 #include <charconv>
 #include <cstdint>
 #include <utility>
@@ -14,20 +16,10 @@ constexpr std::uint32_t code_point_max = 0x10FFFF;
 
 /// The length of the first character; 0 if it is not UTF-8. @source RFC 3629 section 4
 std::size_t utf8_length(std::string_view text) {
-  const auto first = static_cast<unsigned char>(text[0]);
-  if (first < 0x80) return 1;
-  if (first < 0xC2 || first > 0xF4) return 0;
-  const std::size_t length = first < 0xE0 ? 2 : first < 0xF0 ? 3 : 4;
-  if (text.size() < length) return 0;
-  unsigned low = first == 0xE0 ? 0xA0 : first == 0xF0 ? 0x90 : 0x80;
-  unsigned high = first == 0xED ? 0x9F : first == 0xF4 ? 0x8F : 0xBF;
-  for (const char c : text.substr(1, length - 1)) {
-    const auto next = static_cast<unsigned char>(c);
-    if (next < low || next > high) return 0;
-    low = 0x80;
-    high = 0xBF;
-  }
-  return length;
+  namespace utf = boost::locale::utf;
+  const char* end = text.data();
+  if (!utf::is_valid_codepoint(utf::utf_traits<char>::decode(end, end + text.size()))) return 0;
+  return static_cast<std::size_t>(end - text.data());
 }
 
 /// pugixml turns "&#0;", and numbers that overflow to 0, into the end of the string. A request to
