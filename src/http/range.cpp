@@ -80,19 +80,16 @@ std::string RangeSpec::to_string() const {
 }
 
 std::vector<RangeSpec> parse_ranges(std::string_view header) {
-  auto set = behind_unit(header, '=');
-  if (!set) return {};
-  for (std::vector<RangeSpec> specs;;) {
-    const auto comma = set->find(',');
-    const auto part = trim(set->substr(0, comma));
-    if (!part.empty()) {  // RFC 9110 section 5.6.1: empty list elements are ignored
-      const auto spec = parse_one(part);
-      if (!spec) return {};
-      specs.push_back(*spec);
-    }
-    if (comma == std::string_view::npos) return specs;
-    set->remove_prefix(comma + 1);
+  auto set = behind_unit(header, '=').value_or("");
+  std::vector<RangeSpec> specs;
+  while (!set.empty()) {
+    const auto part = trim(take_until(set, ','));
+    if (part.empty()) continue;  // RFC 9110 section 5.6.1: empty list elements are ignored
+    const auto spec = parse_one(part);
+    if (!spec) return {};
+    specs.push_back(*spec);
   }
+  return specs;
 }
 
 std::optional<RangeSpec> parse_range(std::string_view header) {

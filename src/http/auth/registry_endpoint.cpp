@@ -1,6 +1,8 @@
 // The API root has two parts: the path up to "v2", and a repository prefix behind it.
 #include "http/auth/registry_endpoint.hpp"
 
+#include "base/text.hpp"
+
 namespace waggle::mirror {
 namespace {
 
@@ -17,8 +19,7 @@ Result<RegistryEndpoint> RegistryEndpoint::parse(std::string_view text) {
   const bool has_scheme = text.find("://") != std::string_view::npos;
   const auto url = Url::parse(has_scheme ? std::string(text) : "https://" + std::string(text));
   if (!url) return url.error();
-  std::string root = url->target.substr(0, url->target.find('?'));
-  while (root.ends_with('/')) root.pop_back();
+  std::string root = without_final_slashes(url->target.substr(0, url->target.find('?')));
   if (root == "/v1") root.clear();  // Docker's files still write "https://index.docker.io/v1/"
   if ((root + "/").find(spec_root) == std::string::npos) root += "/v2";
   return RegistryEndpoint{url->origin, std::move(root)};

@@ -73,10 +73,8 @@ bool ProxySettings::is_excluded(const Origin& origin) const {
   if (origin.host == "localhost" || (address && address->is_loopback())) return true;
   std::string_view rest = no_proxy_;
   while (!rest.empty()) {
-    const auto comma = rest.find(',');
-    const auto entry = trim(rest.substr(0, comma));
+    const auto entry = trim(take_until(rest, ','));
     if (!entry.empty() && matches(entry, origin)) return true;
-    rest.remove_prefix(comma == std::string_view::npos ? rest.size() : comma + 1);
   }
   return false;
 }

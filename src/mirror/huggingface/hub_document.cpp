@@ -2,6 +2,7 @@
 #include "mirror/huggingface/hub_document.hpp"
 
 #include "base/files/json_text.hpp"
+#include "base/text.hpp"
 #include "mirror/huggingface/hub_route.hpp"
 
 #include <nlohmann/json.hpp>
@@ -25,9 +26,8 @@ std::size_t erase_xet_hashes(HubValue& value) {
 }  // namespace
 
 HubDocument HubDocument::from_blob(std::string_view blob) {
-  const std::size_t end = std::min(blob.find('\n'), blob.size());
-  return {std::string(blob.substr(std::min(end + 1, blob.size()))),
-          std::string(blob.substr(0, end))};
+  const std::string_view first_line = take_until(blob, '\n');
+  return {std::string(blob), std::string(first_line)};
 }
 
 std::optional<HubJson> clean_hub_json(std::string_view text) {

@@ -37,11 +37,7 @@ content::NamedBlob HubRecord::to_name() const {
 std::optional<HubRecord> HubRecord::from_name(const content::NamedBlob& name) {
   if (std::ranges::count(name.media_type, ',') != 3) return std::nullopt;
   std::string_view rest = name.media_type;
-  const auto next = [&rest] {
-    const std::string_view field = rest.substr(0, rest.find(','));
-    rest.remove_prefix(std::min(field.size() + 1, rest.size()));
-    return field;
-  };
+  const auto next = [&rest] { return take_until(rest, ','); };
   unsigned long long status = 0;
   if (!parse_decimal(next(), status) || status < 200 || status > 599) return std::nullopt;
   HubRecord record;
