@@ -3,7 +3,9 @@
 #include "k8s/api_driver.hpp"
 
 #include "base/io/async_driver.hpp"
+#include "base/io/environment_driver.hpp"
 #include "base/io/read_file_driver.hpp"
+#include "base/text.hpp"
 #include "k8s/error.hpp"
 
 #include <boost/asio/ip/tcp.hpp>
@@ -22,7 +24,6 @@
 #include <openssl/ssl.h>
 
 #include <chrono>
-#include <cstdlib>
 #include <utility>
 
 namespace waggle::k8s {
@@ -61,11 +62,9 @@ struct ApiDriver::State {
 
   [[nodiscard]] std::string request_text(const std::string& method, const std::string& path,
                                          const std::string& body) const {
-    std::string text = method + " " + path + " HTTP/1.1\r\nHost: " + config.host + ":" +
-                       config.port +
-                       "\r\nUser-Agent: waggled/" WAGGLE_VERSION
-                       "\r\nAccept: application/json\r\nAuthorization: Bearer " +
-                       read_line(config.token_file);
+    std::string text = mirror::request_start(method, path, config.host + ":" + config.port,
+                                             "waggled/" WAGGLE_VERSION);
+    text += "Accept: application/json\r\nAuthorization: Bearer " + read_line(config.token_file);
     if (!body.empty()) {
       text += method == "PATCH" ? "\r\nContent-Type: application/merge-patch+json"
                                 : "\r\nContent-Type: application/json";
@@ -129,12 +128,11 @@ struct ApiDriver::State {
 };
 
 std::optional<ApiConfig> api_of_this_pod() {
-  const char* host = std::getenv("KUBERNETES_SERVICE_HOST");
-  const char* port = std::getenv("KUBERNETES_SERVICE_PORT");
-  if (host == nullptr || *host == '\0') return std::nullopt;
   ApiConfig config;
-  config.host = host;
-  if (port != nullptr && *port != '\0') config.port = port;
+  config.host = first_variable({"KUBERNETES_SERVICE_HOST"});
+  if (config.host.empty()) return std::nullopt;
+  if (auto port = first_variable({"KUBERNETES_SERVICE_PORT"}); !port.empty())
+    config.port = std::move(port);
   return config;
 }
 

@@ -1,6 +1,8 @@
 // The forecast tests its conditions in the order in which the mirrors and the BlobStore meet them.
 #include "control/explain/explanation.hpp"
 #include "base/files/json_text.hpp"
+#include "base/user_text.hpp"
+#include "ops/activity_json.hpp"
 
 #include <nlohmann/json.hpp>
 
@@ -49,13 +51,9 @@ std::vector<HeldBytes> holders_of_parts(const Explanation& explanation, bool onl
 
 /// "n1, n2, n3 and 5 more".
 std::string source_peer_names(const Explanation& explanation) {
-  const std::vector<HeldBytes> holders = holders_of_parts(explanation, true);
-  std::string names;
-  for (std::size_t i = 0; i < std::min(holders.size(), forecast_names_max); ++i)
-    names += (i == 0 ? "" : ", ") + holders[i].name;
-  if (holders.size() > forecast_names_max)
-    names += " and " + std::to_string(holders.size() - forecast_names_max) + " more";
-  return names;
+  std::vector<std::string> names;
+  for (const HeldBytes& holder : holders_of_parts(explanation, true)) names.push_back(holder.name);
+  return comma_list(names, forecast_names_max);
 }
 
 /// Container runtimes ask the registry after the mirror's 404. Other clients have no second server.
@@ -119,16 +117,11 @@ RequestForecast missing_request(const Explanation& explanation) {
               (peers.empty() ? "" : ", and the rest from " + peers)};
 }
 
-template <typename T>
-ExplainJson value_or_null(const std::optional<T>& value) {
-  return value ? ExplainJson(*value) : ExplainJson(nullptr);
-}
-
 ExplainJson part_json(const ExplainedPart& part) {
   const char* const elsewhere = part.peers.empty() ? "nowhere" : "peers";
   return {{"name", part.name},
           {"digest", part.digest ? ExplainJson(part.digest->to_string()) : ExplainJson(nullptr)},
-          {"size", value_or_null(part.size)},
+          {"size", ops::value_or_null(part.size)},
           {"location", part.is_here ? "here" : elsewhere},
           {"have_bytes", part.have_bytes},
           {"holder_count", part.peers.size() + (part.is_here ? 1U : 0U)}};

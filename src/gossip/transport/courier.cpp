@@ -2,6 +2,7 @@
 #include "gossip/transport/courier.hpp"
 
 #include "base/assert.hpp"
+#include "base/containers/queue.hpp"
 #include "base/limits.hpp"
 #include "gossip/error.hpp"
 
@@ -19,12 +20,6 @@ constexpr std::size_t packet_bytes_min = 1280;
 constexpr Duration parked_retry = limits::parked_for / 32;
 /// A member whose multicasts cannot be read yet is asked for its boot this often.
 constexpr Duration boot_question_interval = std::chrono::seconds(1);
-
-Boot fresh_boot(RandomSource& random) {
-  std::array<std::byte, 8> bytes{};
-  random.fill(bytes);
-  return load_le<Boot>(bytes);
-}
 
 bool has_endpoint(const Member& member, const Endpoint& endpoint) {
   return std::find(member.endpoints.begin(), member.endpoints.end(), endpoint) !=
@@ -60,7 +55,7 @@ Courier::Courier(const GossipConfig& config, Membership& membership, RandomSourc
       self_(membership.table().self().id),
       body_bytes_max_(body_bytes_max(config.packet_bytes)),
       sessions_(random),
-      seal_(config.keys, config.cluster_name, self_, fresh_boot(random)),
+      seal_(config.keys, config.cluster_name, self_, random.next_number()),
       group_(config.multicast_group),
       introductions_(limits::introductions_per_second, limits::introductions_per_second),
       boot_questions_(limits::boot_questions_per_second, limits::boot_questions_per_second) {}
@@ -330,7 +325,8 @@ void Courier::park(TimePoint now, const NodeId& to, GossipMessage&& message) {
       ++dropped_;
       return;
     }
-    it = parked_.emplace(to, Parked{now + limits::parked_for, {}, parked_retry, {}}).first;
+    it = parked_.emplace(to, Parked{now + limits::parked_for, {}, Backoff({parked_retry}), {}})
+             .first;
     ask_for_session(now, *it);
   }
   if (it->second.messages.size() >= limits::parked_payloads_per_member) {
@@ -342,8 +338,7 @@ void Courier::park(TimePoint now, const NodeId& to, GossipMessage&& message) {
 
 void Courier::ask_for_session(TimePoint now, std::pair<const NodeId, Parked>& waiting) {
   Parked& parked = waiting.second;
-  parked.ask_at = std::min(now + parked.ask_again, parked.until);
-  parked.ask_again *= 2;
+  parked.ask_at = std::min(now + parked.backoff.next_delay(), parked.until);
   parked_due_.emplace(parked.ask_at, waiting.first);
   send_ping(now, {waiting.first, std::nullopt, true, {}}, membership_.make_ping(waiting.first),
             false);
@@ -422,10 +417,7 @@ void Courier::transmit(const Endpoint& to, const std::optional<Destination>& des
 
 std::optional<Transmit> Courier::poll_transmit() {
   auto& queue = probes_.empty() ? others_ : probes_;
-  if (queue.empty()) return std::nullopt;
-  Transmit next = std::move(queue.front());
-  queue.pop_front();
-  return next;
+  return take_front(queue);
 }
 
 std::optional<TimePoint> Courier::poll_timeout() const {
