@@ -95,7 +95,7 @@ Daemon::Daemon(ConfigResult config, ConfigLoader loader)
     : config_(with_node_name(std::move(config))) {
   const auto started = std::chrono::steady_clock::now();
   const auto executor = context_.get_executor();
-  listeners_ = std::make_unique<Listeners>();
+  listeners_ = std::make_unique<Listeners>(config_);
   store_ = std::make_unique<DataStore>(config_);
   state_ = std::make_unique<PersistentState>(config_.config.node.data_dir, random_);
   ClusterSetup cluster = resolve_cluster_setup(config_);
@@ -200,7 +200,7 @@ void Daemon::open_lifecycle() {
   callbacks.drained = [this] { post_task(context_.get_executor(), [this] { context_.stop(); }); };
   callbacks.exit_at_once = [this] { exit_at_once(config_.config, 0); };
   lifecycle_ = std::make_unique<Lifecycle>(context_.get_executor(),
-                                           drain_plan(listeners_->is_socket_activated()), *core_,
+                                           drain_plan(listeners_->outlive_process()), *core_,
                                            *content_, *network_, std::move(callbacks));
 }
 

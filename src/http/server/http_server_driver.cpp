@@ -273,12 +273,14 @@ void HttpServer::reread_certificate() {
   if (const auto& certificate = impl_->shared->config.certificate) certificate->reread();
 }
 
-Result<Endpoint> HttpServer::listen(const Endpoint& endpoint) {
+Result<Endpoint> HttpServer::listen(const Endpoint& endpoint,
+                                    const std::function<void(int)>& on_bound) {
   if (impl_->config_error) return impl_->config_error;
   const auto descriptor = open_tcp_listener(endpoint);
   if (!descriptor) return descriptor.error();
   const auto accepting = impl_->accept_on(*descriptor);
   if (!accepting) return accepting.error();
+  if (on_bound) on_bound(*descriptor);
   return impl_->endpoints.back();
 }
 

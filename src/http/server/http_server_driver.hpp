@@ -156,7 +156,8 @@ class HttpServer {
   void reread_certificate();
 
   /// Binds and accepts. Port 0 takes a free one; [::] is dual stack. Fails with the system's error.
-  Result<Endpoint> listen(const Endpoint& endpoint);
+  /// @param on_bound  is shown the listening socket, which the server closes but never shuts down
+  Result<Endpoint> listen(const Endpoint& endpoint, const std::function<void(int)>& on_bound = {});
   /// Replaces a stale socket file; `mode` are its permissions.
   Result<void> listen_unix(const std::string& path, unsigned mode);
   /// Takes over, and owns from now on, a socket that already listens (socket activation); TCP or

@@ -10,6 +10,9 @@
 
 #include <boost/asio/steady_timer.hpp>
 
+#include <netinet/in.h>
+#include <sys/socket.h>
+
 #include <algorithm>
 #include <chrono>
 #include <utility>
@@ -22,27 +25,66 @@ namespace asio = boost::asio;
 constexpr Duration held_time_max = std::chrono::seconds(3);
 constexpr Duration ready_poll_interval = std::chrono::milliseconds(10);
 
+bool is_ipv6_only(int descriptor) {
+  int only = 0;
+  socklen_t size = sizeof(only);
+  return ::getsockopt(descriptor, IPPROTO_IPV6, IPV6_V6ONLY, &only, &size) == 0 && only != 0;
+}
+
+/// True if another of `endpoints` also serves `endpoint`: the server's "[::]" takes IPv4 too.
+bool is_served_by_another(const std::vector<Endpoint>& endpoints, const Endpoint& endpoint) {
+  return std::ranges::any_of(endpoints, [&](const Endpoint& other) {
+    return other != endpoint && covers(other, endpoint);
+  });
+}
+
 }  // namespace
+
+Listeners::Listeners(const ConfigResult& config)
+    : inherited_(InheritedSockets::from_environment()) {
+  for (const auto& [key, entries] : {std::pair("mirror.bind", &config.config.mirror.bind),
+                                     std::pair("huggingface.bind", &config.config.huggingface.bind),
+                                     std::pair("objects.bind", &config.config.objects.bind)}) {
+    try {
+      const std::vector<Endpoint> endpoints = bind_endpoints(config, key, *entries);
+      for (const Endpoint& endpoint : endpoints) {
+        if (endpoint.port != 0 && !is_served_by_another(endpoints, endpoint))
+          storable_.push_back(endpoint);
+      }
+    } catch (const StartError&) {
+      continue;  // listen() reports it
+    }
+  }
+  discard_stored(storable_);
+}
+
+void Listeners::discard_stored(const std::vector<Endpoint>& wanted) {
+  for (const auto& address : inherited_.discard_stored(wanted))
+    logger(LogModule::node).info("closed the previous process's listener on {}", address);
+}
 
 void Listeners::listen(mirror::HttpServer& server, const ConfigResult& config, const char* key,
                        const std::vector<std::string>& entries) {
   server.set_host_names(browser_host_names(config.config));
   std::vector<Endpoint> own;
+  std::vector<Endpoint> dual_stack;  // a socket unit's "[::]" may be for IPv6 only
   for (const auto& endpoint : bind_endpoints(config, key, entries)) {
     if (const auto inherited = inherited_.take(endpoint)) {
       held_.push_back({&server, Descriptor(*inherited)});
-      is_socket_activated_ = true;
+      outlive_process_ = true;
+      if (is_ipv6_only(*inherited)) continue;
     } else {
       own.push_back(endpoint);
     }
+    dual_stack.push_back(endpoint);
   }
   for (const Endpoint& endpoint : own) {
-    // The server's "[::]" takes IPv4 too.
-    const auto takes_it = [&](const Endpoint& other) {
-      return other != endpoint && covers(other, endpoint);
+    if (is_served_by_another(dual_stack, endpoint)) continue;
+    const auto store = [&](int descriptor) {
+      if (std::ranges::count(storable_, endpoint) > 0 && store_listener(endpoint, descriptor))
+        outlive_process_ = true;
     };
-    if (std::ranges::any_of(own, takes_it)) continue;
-    if (const auto bound = server.listen(endpoint); !bound) {
+    if (const auto bound = server.listen(endpoint, store); !bound) {
       throw StartError(1, std::string("cannot bind ") + key + " " + endpoint.to_string() + ": " +
                               bound.error().message() +
                               "; stop the program that uses it, or choose another address");
@@ -51,6 +93,7 @@ void Listeners::listen(mirror::HttpServer& server, const ConfigResult& config, c
 }
 
 void Listeners::close_unused() {
+  discard_stored({});
   for (const auto& address : inherited_.unused()) {
     logger(LogModule::node)
         .warn(

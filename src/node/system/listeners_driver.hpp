@@ -1,5 +1,6 @@
 // Gives the HTTP servers their listening sockets: inherited from the service manager where it
-// passed one (socket activation), bound here otherwise.
+// passed one, bound here otherwise. Those for clients that are bound here go into the service
+// manager's file descriptor store, so that they stay open during a restart.
 #pragma once
 
 #include "base/io/descriptor_driver.hpp"
@@ -22,8 +23,9 @@ struct ConfigResult;
 
 class Listeners {
  public:
-  /// Takes over the sockets that the environment names.
-  Listeners() : inherited_(InheritedSockets::from_environment()) {}
+  /// Takes over the sockets that the environment names, and closes the stored ones that `config`
+  /// no longer has. @pre nothing is bound yet, because such a socket may occupy its port
+  explicit Listeners(const ConfigResult& config);
 
   /// Makes `server` listen on `entries`, the value of the configuration key `key`. An inherited
   /// socket is held back until start(). Throws StartError.
@@ -38,7 +40,7 @@ class Listeners {
   void start(const boost::asio::any_io_executor& executor, std::function<bool()> is_ready);
 
   /// True if the service manager keeps a socket open, so clients can wait for the next process.
-  [[nodiscard]] bool is_socket_activated() const { return is_socket_activated_; }
+  [[nodiscard]] bool outlive_process() const { return outlive_process_; }
 
  private:
   struct Held {
@@ -46,12 +48,14 @@ class Listeners {
     Descriptor socket;
   };
 
+  void discard_stored(const std::vector<Endpoint>& wanted);
   boost::asio::awaitable<void> release_held(boost::asio::any_io_executor executor,
                                             std::function<bool()> is_ready);
 
   InheritedSockets inherited_;
+  std::vector<Endpoint> storable_;  ///< what is bound for the mirror, Hub and S3 ports
   std::vector<Held> held_;
-  bool is_socket_activated_ = false;
+  bool outlive_process_ = false;
 };
 
 }  // namespace waggle::node

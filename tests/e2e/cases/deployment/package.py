@@ -174,6 +174,7 @@ def _(context):
             while not stop.is_set():
                 try:
                     answers.append(http_get(f"{MIRROR}/v2/", timeout=20).status)
+                    answers.append(http_get("http://127.0.0.1:30006/", timeout=20).status)  # from the descriptor store
                 except OSError as error:
                     answers.append(str(error))
                 time.sleep(0.01)

@@ -1,20 +1,23 @@
-"""A restart under socket activation, for the clients that have no fallback."""
+"""A restart under systemd, for the clients that have no fallback."""
 
+import errno
 import http.client
 import os
+import socket
 import urllib.parse
 
-from harness.activation import Activated
-from harness.cases import case, expect, expect_equal, long_case
-from harness.cluster import HUGGINGFACE_PORT, MIRROR_PORT
+from harness.activation import Activated, Storing
+from harness.cases import Skip, case, expect, expect_equal, long_case
+from harness.cluster import HUGGINGFACE_PORT, MIRROR_PORT, ROOT, merged
 from harness.hub_clients import HubClient, hashes_in, hashes_of, in_background
 from harness.image import MIB
 from harness.mock_hub import Lfs, MockHub
 from harness.origins.content import HubFile, expect_at_most
-from harness.process import wait_for
+from harness.process import free_port, wait_for
 
 OBJECTS_PORT = 30006
-STOP_SECONDS_MAX = 90  # systemd's default
+CLIENT_PORTS = (MIRROR_PORT, HUGGINGFACE_PORT, OBJECTS_PORT)
+STOP_SECONDS_MAX = 90  # TimeoutStopSec in waggled.service
 
 
 def activated_node(context, hub):
@@ -24,6 +27,40 @@ def activated_node(context, hub):
     return node, service
 
 
+def storing_node(context, hub, ports=(MIRROR_PORT,), config=None):
+    """As the package runs it: the socket unit has the mirror port, and the service has a store."""
+    node = context.idle_cluster(hub, 1, merged(hub.config(), config or {})).nodes[0]
+    service = Storing(context.scratch, node, ports)
+    service.start().wait_ready()
+    return node, service
+
+
+def send_request(context, address, port, path):
+    connection = http.client.HTTPConnection(address, port, timeout=20)
+    context.scratch.defer(connection.close)
+    connection.request("GET", path)
+    return connection
+
+
+def is_refused(address, port):
+    with socket.socket() as probe:
+        return probe.connect_ex((address, port)) == errno.ECONNREFUSED
+
+
+def expect_next_process_serves(context, node, service, file, waggled=None):
+    """Sends a request to each port while no waggled runs, and then starts one."""
+    waiting = []
+    for port, path, content in ((MIRROR_PORT, "/v2/", b"{}"), (OBJECTS_PORT, "/", b"<ListAllMyBucketsResult"),
+                                (HUGGINGFACE_PORT, urllib.parse.urlsplit(file.url()).path, file.body)):
+        waiting.append((send_request(context, node.address, port, path), content))
+    service.start(waggled)
+    for connection, content in waiting:
+        response = connection.getresponse()
+        body = response.read()
+        expect(response.status == 200 and content in body, f"port {connection.port}: {response.status} {body[:200]!r}")
+        connection.close()
+
+
 @case("requests to all three ports that arrive while no waggled runs are served by the next one")
 def _(context):
     hub = MockHub(context.scratch)
@@ -31,19 +68,74 @@ def _(context):
     node, service = activated_node(context, hub)
     file.expect_read(node, timeout=5)
     expect_equal(node.terminate(), 0, "exit code")
-    waiting = []
-    for port, path, content in ((MIRROR_PORT, "/v2/", b"{}"), (OBJECTS_PORT, "/", b"<ListAllMyBucketsResult"),
-                                (HUGGINGFACE_PORT, urllib.parse.urlsplit(file.url()).path, file.body)):
-        connection = http.client.HTTPConnection(node.address, port, timeout=20)
-        context.scratch.defer(connection.close)
-        connection.request("GET", path, headers={"Connection": "close"})
-        waiting.append((connection, content))
-    service.start()
-    for connection, content in waiting:
-        response = connection.getresponse()
-        body = response.read()
-        expect(response.status == 200 and content in body, f"port {connection.port}: {response.status} {body[:200]!r}")
+    expect_next_process_serves(context, node, service, file)
     expect_equal(file.origin_bytes(), file.size, "bytes from the Hub")
+
+
+@case("stored listeners stay open across a restart and a crash, and close with the service")
+def _(context):
+    hub = MockHub(context.scratch)
+    file = HubFile(hub, 100_000)
+    node, service = storing_node(context, hub, ports=())
+    expect_equal(node.terminate(), 0, "exit code")
+    expect_next_process_serves(context, node, service, file)
+    node.kill9()
+    expect_next_process_serves(context, node, service, file)
+    node.kill9()
+    expect_equal(service.stored(), [(node.address, port) for port in CLIENT_PORTS], "the store")
+    service.deactivate()
+    expect(all(is_refused(node.address, port) for port in CLIENT_PORTS), "a port is open after the service has stopped")
+
+
+@case("a stored listener that the configuration no longer has makes room for the new address")
+def _(context):
+    hub = MockHub(context.scratch)
+    port = free_port("0.0.0.0")
+    node, service = storing_node(context, hub, config={"huggingface": {"bind": [f"127.0.0.1:{port}"]}})
+    expect_equal(service.stored(), sorted([("127.0.0.1", port), (node.address, OBJECTS_PORT)]), "the first store")
+    node.kill9()
+    node.change_config({"huggingface": {"bind": [f"0.0.0.0:{port}"]}, "objects": {"bind": []}})
+    service.start().wait_ready()
+    expect(is_refused(node.address, OBJECTS_PORT), "the S3 port is still open")
+    path = urllib.parse.urlsplit(HubFile(hub, 1000).url()).path
+    expect_equal(send_request(context, node.address, port, path).getresponse().status, 200, "status on the new address")
+    expect_equal((service.stored(), service.removals), ([("0.0.0.0", port)], 2), "the second store, and removals")
+
+
+@case("a stored listener that serves two configured addresses is used again")
+def _(context):
+    hub = MockHub(context.scratch)
+    port = free_port("0.0.0.0")
+    node, service = storing_node(context, hub, ports=(), config={"mirror": {"bind": [f"0.0.0.0:{port}", f"[::]:{port}"]}})
+    node.kill9()
+    waiting = send_request(context, node.address, port, "/v2/")
+    service.start()
+    expect_equal(waiting.getresponse().status, 200, "status")
+
+
+@case("without a store or a notification socket, waggled stores nothing and drains as without systemd")
+def _(context):
+    for node, store_max in zip(context.idle_cluster(MockHub(context.scratch), 2).nodes, (0, 64), strict=True):
+        service = Storing(context.scratch, node, (), store_max)
+        if store_max:
+            del service.environment["NOTIFY_SOCKET"]
+        wait_for(service.start().alive, 20, "waggled listens")
+        expect_equal(node.terminate(), 0, "exit code")
+        expect_equal((service.stored(), service.offers), ([], 0), "the store, and offers")
+        expect(all(is_refused(node.address, port) for port in CLIENT_PORTS), "a port is still open")
+
+
+@long_case("the listeners stay open across a rollback to the last release and the next upgrade")
+def _(context):
+    release = os.path.join(ROOT, ".deps", "release", "f09dcbf5", "waggled")
+    if not os.path.exists(release):
+        raise Skip("run dev.d/release.sh f09dcbf5")
+    hub = MockHub(context.scratch)
+    file = HubFile(hub, 100_000)
+    node, service = storing_node(context, hub)
+    for waggled in (release, None):
+        expect_equal(node.terminate(), 0, "exit code")
+        expect_next_process_serves(context, node, service, file, waggled)
 
 
 def expect_snapshot_across_restart(context, sizes):
@@ -57,7 +149,7 @@ def expect_snapshot_across_restart(context, sizes):
     expect_equal(hashes_in(direct), hashes_of(repo), "the files of the direct download")
     hub.requests.clear()
     hub.rate = MIB
-    node, service = activated_node(context, hub)
+    node, service = storing_node(context, hub)
     download = in_background(HubClient(context.scratch, "0.36", node.huggingface).evaluate, snapshot)
     wait_for(lambda: download.done() or hub.file_bytes() >= 1.5 * MIB, 30, "the download is under way")
     expect_equal(node.terminate(STOP_SECONDS_MAX), 0, "exit code")
