@@ -34,6 +34,7 @@ namespace http = boost::beast::http;
 using boost::system::error_code;
 
 constexpr Duration linger_timeout = std::chrono::seconds(1);
+constexpr Duration tls_flush_poll_interval = std::chrono::milliseconds(5);
 constexpr std::uint64_t linger_bytes_max = limits::MiB;
 /// Many clients read the response only after they have sent their whole body.
 constexpr Duration body_linger_max = std::chrono::seconds(30);
@@ -86,7 +87,7 @@ HttpConnection::HttpConnection(Socket socket_in, std::shared_ptr<HttpServerShare
       shared_(std::move(shared)),
       allowed_(allowed),
       buffer_(shared_->config.header_bytes_max + limits::http_target_bytes_max),
-      watchdog_(socket.get_executor(), [this] { close(); }) {
+      watchdog_(socket.get_executor(), [this] { expire(); }) {
   request.client = client;
 }
 
@@ -95,7 +96,7 @@ asio::awaitable<void> HttpConnection::run() {
     idle_ = buffer_.size() == 0;
     if (idle_) {
       const HttpServerConfig& config = shared_->config;
-      watchdog_.arm(shared_->stopping ? config.first_request : config.idle_timeout);
+      watchdog_.arm(is_ending() ? config.first_request : config.idle_timeout);
       const auto [error] = co_await socket.async_wait(Socket::wait_read, no_throw);
       if (error || closed_) break;
       if (is_new_ && start_tls()) continue;
@@ -108,6 +109,9 @@ asio::awaitable<void> HttpConnection::run() {
     if (auto offered = std::exchange(offer, std::nullopt); offered && buffer_.size() == 0)
       co_await lend(*std::move(offered));
   }
+  if (is_retired_ && request.is_tls && !cut && !has_unread_body()) co_await flush_tls();
+  is_finished_ = true;
+  if (is_retired_ && shared_->on_finished) shared_->on_finished();
   if (!closed_ && !cut) co_await linger();
   close();
 }
@@ -120,8 +124,10 @@ bool HttpConnection::start_tls() {
   if (size != 1 || byte != handshake_record) return false;
   request.is_tls = true;
   error_code error;
+  auto sending = std::make_shared<bool>();
+  tls_sending_ = sending;
   auto plain = shared_->tls->accept(Descriptor(socket.release(error)),
-                                    shared_->config.certificate->context());
+                                    shared_->config.certificate->context(), std::move(sending));
   if (plain) socket.assign(Socket::protocol_type(AF_UNIX, 0), plain->get(), error);
   if (plain && !error) {
     static_cast<void>(plain->release());
@@ -171,7 +177,7 @@ void HttpConnection::take_request() {
   request.request_id = is_plain_request_id(id) ? std::string(id) : shared_->next_request_id();
   http_1_0_ = message.version() < 11;
   expects_continue_ = !http_1_0_ && iequals(request.header("Expect"), "100-continue");
-  keep_alive_ = !http_1_0_ && message.keep_alive() && !shared_->stopping;
+  keep_alive_ = !http_1_0_ && message.keep_alive() && !is_ending();
   begun = cut = chunked_ = bodiless_ = false;
   remaining_ = 0;
   head_text_.clear();
@@ -236,6 +242,20 @@ asio::awaitable<void> HttpConnection::refuse(unsigned status, std::string_view m
   co_await flush_head(false);
 }
 
+asio::awaitable<void> HttpConnection::flush_tls() {
+  idle_ = false;
+  watchdog_.disarm();  // the terminator has the write timeout
+  error_code ignored;
+  socket.shutdown(Socket::shutdown_send, ignored);
+  while (!closed_ && !tls_sending_.expired()) co_await sleep_for(tls_flush_poll_interval);
+}
+
+void HttpConnection::expire() {
+  if (!is_retired_ || !idle_ || !request.is_tls) return close();
+  error_code ignored;
+  socket.cancel(ignored);  // run() goes on to flush_tls()
+}
+
 /// Closing with unread input would reset the connection and could destroy the answer on its way.
 asio::awaitable<void> HttpConnection::linger() {
   error_code ignored;
@@ -247,7 +267,7 @@ asio::awaitable<void> HttpConnection::linger() {
   for (std::uint64_t total = 0; total < linger_bytes_max && !closed_;) {
     const auto [error, size] = co_await socket.async_read_some(asio::buffer(scratch), no_throw);
     if (error) break;
-    if (drains_body && !shared_->stopping && steady_now() < drain_until) {
+    if (drains_body && !is_ending() && steady_now() < drain_until) {
       watchdog_.arm(linger_timeout);
     } else {
       total += size;
@@ -324,6 +344,11 @@ void HttpConnection::close_when_idle() {
   if (!idle_ || is_asked()) return;
   if (is_new_) return watchdog_.arm(shared_->config.first_request);
   close();
+}
+
+void HttpConnection::retire() {
+  is_retired_ = true;
+  if (idle_) watchdog_.arm(shared_->config.first_request);
 }
 
 void HttpConnection::watch_client() {
@@ -423,7 +448,7 @@ void HttpConnection::begin(HttpResponseHead head) {
   chunked_ = !head.content_length && !empty_status;
   remaining_ = head.content_length.value_or(0);
   if (has_unread_body() || (chunked_ && http_1_0_)) keep_alive_ = false;
-  if (shared_->stopping) keep_alive_ = false;
+  if (is_ending()) keep_alive_ = false;
   const auto reason = http::obsolete_reason(static_cast<http::status>(head.status));
   // botocore misreads the next response on a connection if it got no 100 for an empty body.
   const bool owes_continue = std::exchange(expects_continue_, false) && keep_alive_;

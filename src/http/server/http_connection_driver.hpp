@@ -24,6 +24,7 @@ struct HttpServerShared {
   std::unique_ptr<FileLanes> lanes;    ///< null: there are none
   std::unique_ptr<TlsTerminator> tls;  ///< null without a certificate
   bool stopping = false;
+  std::function<void()> on_finished;  ///< see HttpServer::resume()
   std::uint64_t request_counter = 0;
   std::uint64_t request_salt = 0;  ///< so that ids of two processes differ
 
@@ -43,6 +44,9 @@ struct HttpConnection : std::enable_shared_from_this<HttpConnection> {
   void close();
   /// Closes if no request is being answered, else after the answer.
   void close_when_idle();
+  /// As close_when_idle(), but a client that was told that it may ask again gets a moment to do so.
+  void retire();
+  [[nodiscard]] bool is_finishing() const { return is_retired_ && !is_finished_; }
 
   // What HttpExchange offers.
   boost::asio::awaitable<Result<std::string>> read_body(std::size_t bytes_max);
@@ -63,6 +67,7 @@ struct HttpConnection : std::enable_shared_from_this<HttpConnection> {
   std::optional<FileOffer> offer;
 
  private:
+  [[nodiscard]] bool is_ending() const { return is_retired_ || shared_->stopping; }
   /// A request has come, or its begin.
   [[nodiscard]] bool is_asked();
   /// If the first byte begins a TLS handshake, replaces the socket with that of the plain text.
@@ -77,7 +82,10 @@ struct HttpConnection : std::enable_shared_from_this<HttpConnection> {
   boost::asio::awaitable<void> run_handler();
   boost::asio::awaitable<void> finish_answer();
   boost::asio::awaitable<void> refuse(unsigned status, std::string_view message);
+  /// Ends the output and waits until it has passed TLS, whose buffers end with the process.
+  boost::asio::awaitable<void> flush_tls();
   boost::asio::awaitable<void> linger();
+  void expire();
   boost::asio::awaitable<Result<void>> flush_head(bool more_follows);
   boost::asio::awaitable<LaneReturn> visit_lane(LaneLoan loan);
   /// Until something else is asked, a lane answers.
@@ -90,11 +98,14 @@ struct HttpConnection : std::enable_shared_from_this<HttpConnection> {
   bool allowed_;
   bool idle_ = true;
   bool is_new_ = true;  ///< nothing has been asked on it
+  bool is_retired_ = false;
+  bool is_finished_ = false;  ///< it answers no more requests
   bool closed_ = false;
   boost::beast::flat_buffer buffer_;
   std::optional<RequestParser> parser_;
   std::optional<RequestBodyDecoder> body_;  ///< once read_some() was called
   bool expects_continue_ = false;
+  std::weak_ptr<void> tls_sending_;  ///< see TlsTerminator::accept()
   Watchdog watchdog_;
   boost::asio::cancellation_signal client_watch_;
   int lent_ = -1;  ///< the socket's descriptor while a lane has it, which must stay open

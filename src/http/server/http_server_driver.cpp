@@ -142,6 +142,7 @@ struct HttpServer::Impl : std::enable_shared_from_this<HttpServer::Impl> {
   std::vector<std::string> unix_paths;
   std::map<std::uint64_t, std::shared_ptr<HttpConnection>> connections;
   std::uint64_t next_connection = 0;
+  bool is_paused = false;
   asio::steady_timer drained;
 
   Result<void> accept_on(int descriptor) {
@@ -163,7 +164,7 @@ struct HttpServer::Impl : std::enable_shared_from_this<HttpServer::Impl> {
 
   static asio::awaitable<void> accept_loop(std::shared_ptr<Impl> self,
                                            std::shared_ptr<Acceptor> acceptor) {
-    while (!self->shared->stopping) {
+    while (!self->shared->stopping && !self->is_paused) {
       auto [error, socket] = co_await acceptor->async_accept(no_throw);
       if (!error) {  // the last may be one that came while the server stopped
         self->start(std::move(socket));
@@ -186,6 +187,7 @@ struct HttpServer::Impl : std::enable_shared_from_this<HttpServer::Impl> {
     const bool allowed = is_allowed(client, name_of(descriptor, &::getsockname));
     const auto id = next_connection++;
     auto connection = std::make_shared<HttpConnection>(std::move(socket), shared, client, allowed);
+    if (is_paused) connection->retire();
     connections.emplace(id, connection);
     spawn(executor, run(shared_from_this(), connection, id));
   }
@@ -295,6 +297,26 @@ Result<void> HttpServer::listen_unix(const std::string& path, unsigned mode) {
 Result<void> HttpServer::adopt(int descriptor) {
   if (impl_->config_error) return impl_->config_error;
   return impl_->accept_on(descriptor);
+}
+
+void HttpServer::pause() {
+  impl_->is_paused = true;
+  error_code ignored;
+  for (const auto& acceptor : impl_->acceptors) acceptor->cancel(ignored);
+  if (impl_->shared->lanes) impl_->shared->lanes->recall();
+  for (const auto& [id, connection] : impl_->connections) connection->retire();
+}
+
+void HttpServer::resume(std::function<void()> on_finished) {
+  impl_->shared->on_finished = std::move(on_finished);
+  if (!std::exchange(impl_->is_paused, false)) return;
+  for (const auto& acceptor : impl_->acceptors)
+    spawn(impl_->executor, Impl::accept_loop(impl_, acceptor));
+}
+
+bool HttpServer::is_finishing() const {
+  return std::ranges::any_of(impl_->connections,
+                             [](const auto& entry) { return entry.second->is_finishing(); });
 }
 
 asio::awaitable<void> HttpServer::stop(Duration deadline) {

@@ -122,7 +122,7 @@ struct HttpServerConfig {
   Duration idle_timeout = limits::http_idle_timeout;  ///< between requests of a connection
   Duration write_timeout =
       limits::http_write_timeout;  ///< a client that takes no byte for so long is cut
-  /// From stop() on, for the first request of who has just connected.
+  /// After stop() or pause(), the wait for a request that the client may be about to send.
   Duration first_request = std::chrono::milliseconds(250);
   /// Threads that send files (file_lanes_driver.hpp); 0: none.
   std::size_t file_lanes = 0;
@@ -163,6 +163,15 @@ class HttpServer {
   /// Takes over, and owns from now on, a socket that already listens (socket activation); TCP or
   /// unix.
   Result<void> adopt(int descriptor);
+
+  /// Leaves new connections in the listeners' backlog, and retires the open ones: each ends with
+  /// the first response that can announce it, or after config.first_request without a request.
+  void pause();
+  /// Accepts again after pause(). Retired connections stay retired.
+  /// @param on_finished  is called whenever a retired connection has no more to send
+  void resume(std::function<void()> on_finished);
+  /// True while a retired connection has more to send, or may get another request.
+  [[nodiscard]] bool is_finishing() const;
 
   /// Stops accepting, ends idle connections, answers what has been asked by now or is by who has
   /// just connected (config.first_request), cuts what is left after `deadline`. Returns when the

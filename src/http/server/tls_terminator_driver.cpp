@@ -28,10 +28,12 @@ using boost::system::error_code;
 
 class TlsRelay : public std::enable_shared_from_this<TlsRelay> {
  public:
-  TlsRelay(const asio::any_io_executor& executor, TlsTerminator::Timeouts timeouts)
+  TlsRelay(const asio::any_io_executor& executor, TlsTerminator::Timeouts timeouts,
+           std::shared_ptr<void> sending)
       : client_(executor),
         server_(executor),
         timeouts_(timeouts),
+        sending_(std::move(sending)),
         watchdog_(executor, [this] { close(); }) {}
 
   void start(Descriptor client, Descriptor server, SSL_CTX* context) {
@@ -153,6 +155,7 @@ class TlsRelay : public std::enable_shared_from_this<TlsRelay> {
 
   void end_output() {
     output_.has_ended = true;
+    sending_.reset();
     SSL_shutdown(tls_.get());
     ERR_clear_error();
     ::shutdown(client_.socket.native_handle(), SHUT_WR);
@@ -182,6 +185,7 @@ class TlsRelay : public std::enable_shared_from_this<TlsRelay> {
 
   void close() {
     is_closed_ = true;
+    sending_.reset();
     error_code ignored;
     client_.socket.close(ignored);
     server_.socket.close(ignored);
@@ -190,6 +194,7 @@ class TlsRelay : public std::enable_shared_from_this<TlsRelay> {
   Side client_;
   Side server_;
   TlsTerminator::Timeouts timeouts_;
+  std::shared_ptr<void> sending_;
   Watchdog watchdog_;
   std::unique_ptr<SSL, decltype(&SSL_free)> tls_{nullptr, &SSL_free};
   Direction input_;
@@ -201,8 +206,8 @@ class TlsRelay : public std::enable_shared_from_this<TlsRelay> {
 
 }  // namespace
 
-Result<Descriptor> TlsTerminator::accept(Descriptor client,
-                                         const std::shared_ptr<SSL_CTX>& context) {
+Result<Descriptor> TlsTerminator::accept(Descriptor client, const std::shared_ptr<SSL_CTX>& context,
+                                         std::shared_ptr<void> sending) {
   std::array<int, 2> ends{};
   if (::fcntl(client.get(), F_SETFL, O_NONBLOCK) != 0 ||
       ::socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0, ends.data()) != 0) {
@@ -210,8 +215,8 @@ Result<Descriptor> TlsTerminator::accept(Descriptor client,
   }
   const asio::any_io_executor executor = threads_.next();
   post_task(executor, [executor, context, timeouts = timeouts_, outer = std::move(client),
-                       inner = Descriptor(ends[0])]() mutable {
-    std::make_shared<TlsRelay>(executor, timeouts)
+                       inner = Descriptor(ends[0]), sending = std::move(sending)]() mutable {
+    std::make_shared<TlsRelay>(executor, timeouts, std::move(sending))
         ->start(std::move(outer), std::move(inner), context.get());
   });
   return Descriptor(ends[1]);

@@ -28,9 +28,12 @@ class TlsTerminator {
       : threads_(home, thread_count), timeouts_(timeouts) {}
 
   /// Takes over a client's socket before its handshake.
+  /// @param sending  is released when the server has ended its output and the kernel has all of it,
+  ///                 or when the connection fails
   /// @return a non-blocking Unix socket that stands for the client, or the system's error
   [[nodiscard]] Result<Descriptor> accept(Descriptor client,
-                                          const std::shared_ptr<SSL_CTX>& context);
+                                          const std::shared_ptr<SSL_CTX>& context,
+                                          std::shared_ptr<void> sending);
 
  private:
   IoThreads threads_;

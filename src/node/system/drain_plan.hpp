@@ -16,12 +16,24 @@ struct DrainPlan {
   Duration response_grace{};
 };
 
-/// With socket activation, new clients wait for the next process, so this one must exit soon. The
-/// next process continues the downloads, and aborted responses resume there at their next byte.
-[[nodiscard]] constexpr DrainPlan drain_plan(bool is_socket_activated) {
-  if (is_socket_activated) return {false, std::chrono::seconds(2)};
+/// If the listeners outlive the process, responses get the times of `restart_wait` instead.
+[[nodiscard]] constexpr DrainPlan drain_plan(bool listeners_outlive_process) {
+  if (listeners_outlive_process) return {false, Duration::zero()};
   return {true, std::chrono::milliseconds(500)};
 }
+
+/// The process pauses accepting, and exits if all responses end within `pause`. Otherwise it
+/// serves new clients until those responses have ended, and tries again.
+namespace restart_wait {
+/// The longest that a new connection waits for a process that then does not exit.
+inline constexpr Duration pause = std::chrono::seconds(2);
+/// No attempt but the last begins later. With the Hub's 13 s for stalled downloads and
+/// `last_pause`, this stays below TimeoutStopSec in waggled.service.
+inline constexpr Duration time_max = std::chrono::seconds(60);
+/// Then responses are cut. With the next process's start, this stays below the 10 s that
+/// huggingface_hub waits for a response.
+inline constexpr Duration last_pause = std::chrono::seconds(5);
+}  // namespace restart_wait
 
 /// Waits until no client has read for `quiet_time`, but no longer than `time_max`.
 class ReaderWait {

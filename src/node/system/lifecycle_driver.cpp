@@ -6,13 +6,18 @@
 #include "node/core_loop_driver.hpp"
 #include "node/hub_server_driver.hpp"
 #include "node/network/peer_network_driver.hpp"
+#include "node/objects/object_server_driver.hpp"
 #include "node/system/log_driver.hpp"
 #include "node/system/notify_driver.hpp"
 
 #include <boost/asio/steady_timer.hpp>
+#include <boost/asio/this_coro.hpp>
 
+#include <algorithm>
+#include <array>
 #include <chrono>
 #include <csignal>
+#include <memory>
 #include <utility>
 
 namespace waggle::node {
@@ -22,6 +27,32 @@ namespace asio = boost::asio;
 
 /// Lets the kernel send the departure message and the last blocks for peers.
 constexpr Duration leave_time = std::chrono::milliseconds(300);
+
+using ClientServers = std::array<mirror::HttpServer*, 3>;
+
+/// False if a connection is still open after `time_max`.
+asio::awaitable<bool> pause_until_idle(ClientServers servers, Duration time_max) {
+  const TimePoint deadline = steady_now() + time_max;
+  for (mirror::HttpServer* server : servers) server->pause();
+  for (;;) {
+    // First, so that a connection that is being accepted is counted.
+    co_await sleep_for(ReaderWait::poll_interval);
+    if (std::ranges::none_of(servers, &mirror::HttpServer::connection_count)) co_return true;
+    if (steady_now() >= deadline) co_return false;
+  }
+}
+
+/// Serves new clients until the responses that outlasted a pause have ended. It does not poll, so
+/// that the next pause begins before their clients start another download.
+asio::awaitable<void> serve_while_finishing(ClientServers servers, TimePoint deadline) {
+  const auto timer = std::make_shared<asio::steady_timer>(co_await asio::this_coro::executor);
+  for (mirror::HttpServer* server : servers) server->resume([timer] { timer->cancel(); });
+  while (std::ranges::any_of(servers, &mirror::HttpServer::is_finishing) &&
+         steady_now() < deadline) {
+    timer->expires_after(deadline - steady_now());
+    (void)co_await timer->async_wait(no_throw);
+  }
+}
 
 }  // namespace
 
@@ -87,15 +118,33 @@ asio::awaitable<void> Lifecycle::wait_for_readers() {
   }
 }
 
+asio::awaitable<void> Lifecycle::finish_responses() {
+  const ClientServers servers{&content_.server(), &content_.hub().server(),
+                              &content_.objects().server()};
+  const TimePoint deadline = steady_now() + restart_wait::time_max;
+  while (steady_now() < deadline) {
+    const bool is_idle = co_await pause_until_idle(servers, restart_wait::pause);
+    if (is_idle) co_return;
+    co_await serve_while_finishing(servers, deadline);
+  }
+  co_await content_.hub().handler().prepare_restart(Duration::zero());
+  const bool is_idle = co_await pause_until_idle(servers, restart_wait::last_pause);
+  if (!is_idle)
+    logger(LogModule::node).warn("cutting the responses that have not finished in time");
+}
+
 asio::awaitable<void> Lifecycle::shut_down() {
   logger(LogModule::node).info("draining: finishing running responses before shutdown");
   notify_service_manager("STOPPING=1");
-  if (plan_.finishes_readers) content_.refuse_new_downloads();
+  if (plan_.finishes_readers) {
+    content_.refuse_new_downloads();
+  } else {
+    co_await finish_responses();  // as a full member: a draining one takes no replicas of new
+                                  // objects
+  }
   core_.distributor().drain(core_.now());
   core_.pump();
   if (plan_.finishes_readers) co_await wait_for_readers();
-  if (!plan_.finishes_readers)
-    co_await content_.hub().handler().prepare_restart(plan_.response_grace);
   co_await content_.stop(plan_.response_grace);
   core_.distributor().leave(core_.now());
   core_.pump();

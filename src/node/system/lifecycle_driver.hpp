@@ -42,6 +42,8 @@ class Lifecycle {
   boost::asio::awaitable<void> handle_signals();
   boost::asio::awaitable<void> shut_down();
   boost::asio::awaitable<void> wait_for_readers();
+  /// Returns with the servers paused, and without a running response unless time has run out.
+  boost::asio::awaitable<void> finish_responses();
 
   boost::asio::any_io_executor executor_;
   DrainPlan plan_;

@@ -1,19 +1,27 @@
 """A restart under systemd, for the clients that have no fallback."""
 
+import contextlib
 import errno
 import http.client
 import os
+import pathlib
+import signal
 import socket
+import ssl
 import urllib.parse
 
 from harness.activation import Activated, Storing
 from harness.cases import Skip, case, expect, expect_equal, long_case
+from harness.clients import http_get
 from harness.cluster import HUGGINGFACE_PORT, MIRROR_PORT, ROOT, merged
 from harness.hub_clients import HubClient, hashes_in, hashes_of, in_background
 from harness.image import MIB
 from harness.mock_hub import Lfs, MockHub
-from harness.origins.content import HubFile, expect_at_most
-from harness.process import free_port, wait_for
+from harness.mock_registry import MockRegistry
+from harness.namespace import enter_private_network
+from harness.objects import tls_config
+from harness.origins.content import HubFile, Layer, expect_at_most
+from harness.process import Timeout, free_port, wait_for
 
 OBJECTS_PORT = 30006
 CLIENT_PORTS = (MIRROR_PORT, HUGGINGFACE_PORT, OBJECTS_PORT)
@@ -125,6 +133,60 @@ def _(context):
         expect(all(is_refused(node.address, port) for port in CLIENT_PORTS), "a port is still open")
 
 
+@case("responses on all ports outlast a restart, and new requests are served meanwhile")
+def _(context):
+    hub, registry = MockHub(context.scratch), MockRegistry(context.scratch)
+    size = 16 * MIB  # more than the socket buffers hold
+    file, layer = HubFile(hub, size), Layer(registry, size)
+    node, service = storing_node(context, hub, config={"objects": {"replicas": 1}, "upstream": {"allow_local": ["127.0.0.1"]}})
+    bucket = f"http://{node.address}:{OBJECTS_PORT}/bucket"
+
+    def put(url, body):
+        connection = http.client.HTTPConnection(node.address, OBJECTS_PORT, timeout=20)
+        with contextlib.closing(connection):
+            connection.request("PUT", urllib.parse.urlsplit(url).path, body)
+            expect_equal(connection.getresponse().status, 200, f"status of PUT {url}")
+
+    put(bucket, b"")
+    put(f"{bucket}/large", file.body)
+    downloads = [(MIRROR_PORT, f"/blobs/{layer.url()}", layer.body), (OBJECTS_PORT, "/bucket/large", file.body),
+                 (HUGGINGFACE_PORT, urllib.parse.urlsplit(file.url()).path, file.body)]
+    running = [(send_request(context, node.address, port, path).getresponse(), body) for port, path, body in downloads]
+    expect_equal([response.status for response, _ in running], [200] * 3, "statuses")
+    node.process.signal(signal.SIGTERM)
+    wait_for(lambda: not node.ready(), 20, "the drain begins")
+    put(f"{bucket}/small", b"written during the drain")
+    HubFile(hub, 100_000, "org/other").expect_read(node)
+    for response, body in running:
+        expect(response.read() == body, "wrong bytes")
+    expect_equal(node.process.wait(20), 0, "exit code")
+    service.start()
+    expect_equal(http_get(f"{bucket}/small").body, b"written during the drain", "the object")
+
+
+@long_case("a TLS client that pauses gets the end of its response before waggled exits")
+def _(context):
+    if os.geteuid() != 0:
+        raise Skip("a network namespace needs root")
+    enter_private_network(context.scratch)
+    for name in ("tcp_rmem", "tcp_wmem"):
+        pathlib.Path("/proc/sys/net/ipv4", name).write_text("4096 16384 16384")
+    hub = MockHub(context.scratch)
+    file = HubFile(hub, 150_000)  # fits into waggled's buffers for TLS, but not into those of TCP
+    pair = tls_config(context.scratch, ["127.0.0.1"])["objects"]
+    port = free_port()
+    node, _ = storing_node(context, hub, config={"huggingface": {**pair, "bind": [f"127.0.0.1:{port}"]}})
+    connection = http.client.HTTPSConnection("127.0.0.1", port, timeout=20,
+                                             context=ssl.create_default_context(cafile=pair["tls_cert"]))
+    context.scratch.defer(connection.close)
+    connection.request("GET", urllib.parse.urlsplit(file.url()).path)
+    response = connection.getresponse()
+    with contextlib.suppress(Timeout):
+        node.terminate(4)
+    expect(response.read() == file.body, "wrong bytes")
+    expect_equal(node.process.wait(20), 0, "exit code")
+
+
 @long_case("the listeners stay open across a rollback to the last release and the next upgrade")
 def _(context):
     release = os.path.join(ROOT, ".deps", "release", "f09dcbf5", "waggled")
@@ -167,3 +229,8 @@ def _(context):
 @long_case("huggingface_hub 0.36 completes a file that needs another 20 s when waggled restarts")
 def _(context):
     expect_snapshot_across_restart(context, [22 * MIB, MIB])
+
+
+@long_case("huggingface_hub 0.36 completes a file that needs longer than a stopping waggled waits")
+def _(context):
+    expect_snapshot_across_restart(context, [100 * MIB])
