@@ -6,47 +6,107 @@
 #include <algorithm>
 
 namespace waggle::mirror {
+namespace {
+
 namespace asio = boost::asio;
+
+/// Awaits `operation(deadline)` of the reader, and cancels it if the client leaves.
+template <typename T, typename Operation>
+content::Async<T> read_for_client(HttpExchange* exchange, content::BlobReader* reader,
+                                  Patience patience, Operation operation) {
+  const content::Deadline deadline = exchange->begun() && patience.gap
+                                         ? std::chrono::steady_clock::now() + *patience.gap
+                                         : patience.first_byte;
+  for (Duration extension{}; !exchange->client_gone(); extension += *patience.gap) {
+    exchange->on_client_gone([reader] { reader->cancel(); });
+    const Result<T> result = co_await operation(deadline + extension);
+    exchange->on_client_gone(nullptr);
+    if (result || result.error() != MirrorError::timeout || patience.limited == nullptr ||
+        extension >= limits::upstream_pause_max ||
+        patience.limited->upstream_error() != MirrorError::rate_limited)
+      co_return result;
+  }
+  co_return MirrorError::canceled;
+}
+
+content::Async<content::BodyPart> next_for_client(HttpExchange* exchange,
+                                                  content::BlobReader* reader, Patience patience,
+                                                  ByteRange rest) {
+  return read_for_client<content::BodyPart>(
+      exchange, reader, patience, [=](content::Deadline by) { return reader->next(rest, by); });
+}
+
+}  // namespace
 
 std::string cut_cause(std::uint64_t sent_bytes, boost::system::error_code error) {
   return "the response was aborted after " + std::to_string(sent_bytes) +
          " bytes: " + error.message();
 }
 
-// The handler that awaits these owns what they refer to.
-// NOLINTBEGIN(cppcoreguidelines-avoid-reference-coroutine-parameters)
-asio::awaitable<void> BlobAnswer::send_blob(content::BlobReader& reader, std::uint64_t size,
-                                            const std::optional<ByteRange>& range, Bytes& buffer) {
-  if (const auto descriptor = reader.complete_file_descriptor()) {
-    return send_file(reader, *descriptor, size, range);
+asio::awaitable<SentBody> send_body(HttpExchange* exchange, content::BlobReader* reader,
+                                    ByteRange range, std::function<void(content::Source)> begin,
+                                    Patience patience, const std::function<bool()>* must_stop) {
+  SentBody sent;
+  const std::optional<int> file = reader->complete_file_descriptor();
+  const bool may_stop = must_stop != nullptr && *must_stop;
+  for (ByteRange rest = range; rest.first <= rest.last; rest.first = range.first + sent.bytes) {
+    if (may_stop && sent.bytes > 0 && (*must_stop)()) break;
+    const std::uint64_t bytes =
+        may_stop ? std::min(rest.size(), limits::extent_bytes) : rest.size();
+    Result<content::BodyPart> part = content::BodyPart{bytes, file.value_or(-1), rest.first};
+    if (!file) {
+      const TimePoint asked = steady_now();
+      part = co_await next_for_client(exchange, reader, patience, rest);
+      sent.error = part.error();
+      if (!part) break;
+      if (exchange->begun()) sent.longest_gap = std::max(sent.longest_gap, steady_now() - asked);
+    }
+    if (!exchange->begun()) begin(part->source);
+    auto writing = part->descriptor < 0
+                       ? exchange->write(part->memory)
+                       : exchange->write_file(part->descriptor, part->file_offset, part->size);
+    const auto written = co_await std::move(writing);
+    sent.error = written.error();
+    sent.is_client_gone = !written;
+    if (!written) break;
+    sent.bytes += part->size;
+    if (file) reader->file_bytes_sent(part->size);
   }
-  return send_stream(reader, size, range, buffer);
+  if (sent.error && exchange->begun()) exchange->cut();
+  co_return sent;
 }
 
-asio::awaitable<void> BlobAnswer::send_file(content::BlobReader& reader, int descriptor,
-                                            std::uint64_t size,
-                                            const std::optional<ByteRange>& range) {
-  const bool is_whole_body = !exchange_.begun();
-  if (is_whole_body) {
+content::Async<content::BlobInfo> BlobAnswer::open_reader(content::BlobReader* reader) {
+  return read_for_client<content::BlobInfo>(&exchange_, reader, patience(),
+                                            [=](content::Deadline by) { return reader->open(by); });
+}
+
+content::Async<content::BodyPart> BlobAnswer::read_part(content::BlobReader* reader,
+                                                        ByteRange rest) {
+  return next_for_client(&exchange_, reader, patience(), rest);
+}
+
+asio::awaitable<void> BlobAnswer::send_blob(content::BlobReader* reader, std::uint64_t size,
+                                            std::optional<ByteRange> range) {
+  const ByteRange body = range.value_or(ByteRange{0, size - 1});
+  const bool may_offer =
+      !exchange_.begun() && exchange_.repeats() && reader->complete_file_descriptor();
+  const auto on_first_bytes = [&](content::Source) {
     note_first_byte();
     begin(size, range);
+  };
+  auto sending =
+      send_body(&exchange_, reader, body, std::cref(on_first_bytes), patience(), &must_stall_);
+  const SentBody sent = co_await std::move(sending);
+  if (!exchange_.request().is_head()) served_.body_bytes += sent.bytes;
+  served_.longest_gap = std::max(served_.longest_gap, sent.longest_gap);
+  if (!exchange_.begun()) co_return co_await fail(sent.error);
+  if (sent.error) co_return cut(sent.is_client_gone ? error_code() : sent.error);
+  if (sent.bytes < body.size()) {  // stalled
+    (void)co_await call<std::size_t>(std::chrono::steady_clock::now() + first_byte_, [](auto) {});
+    co_return cut();
   }
-  for (ByteRange rest = range.value_or(ByteRange{0, size - 1}); rest.first <= rest.last;) {
-    if (must_stall_ && served_.body_bytes > 0 && must_stall_()) co_return co_await stall();
-    const std::uint64_t bytes =
-        must_stall_ ? std::min(rest.size(), limits::extent_bytes) : rest.size();
-    const auto sent = co_await exchange_.write_file(descriptor, rest.first, bytes);
-    if (!sent) co_return cut();
-    served_.body_bytes += bytes;
-    reader.file_bytes_sent(bytes);
-    rest.first += bytes;
-  }
-  if (is_whole_body && exchange_.repeats()) offer_file(reader);
-}
-
-asio::awaitable<void> BlobAnswer::stall() {
-  (void)co_await call<std::size_t>(std::chrono::steady_clock::now() + first_byte_, [](auto) {});
-  cut();
+  if (may_offer) offer_file(*reader);
 }
 
 asio::awaitable<void> BlobAnswer::send_ranges(
@@ -59,7 +119,6 @@ asio::awaitable<void> BlobAnswer::send_ranges(
   for (auto& [name, value] : head.headers) {
     if (name == "Content-Type") value.swap(type);
   }
-  Bytes buffer;                                               // outlives the readers
   std::vector<std::unique_ptr<content::BlobReader>> readers;  // all fetch at once
   std::vector<std::string> openings;
   for (const ByteRange& range : ranges) {
@@ -69,8 +128,7 @@ asio::awaitable<void> BlobAnswer::send_ranges(
     *head.content_length += openings.back().size() + range.size();
   }
   for (const auto& reader : readers) {
-    const auto info = co_await call<content::BlobInfo>(
-        first_byte_deadline(), [&](auto done) { reader->async_open(std::move(done)); });
+    const auto info = co_await open_reader(reader.get());
     if (!info) co_return co_await fail(info.error());
     if (info->size != size) co_return co_await fail(MirrorError::rejected);
   }
@@ -80,7 +138,7 @@ asio::awaitable<void> BlobAnswer::send_ranges(
   for (std::size_t i = 0; i < ranges.size() && !served_.cut; ++i) {
     const std::optional<ByteRange> range = ranges[i];
     const bool is_sent = co_await send(as_bytes(openings[i]));
-    if (is_sent) co_await send_blob(*readers[i], size, range, buffer);
+    if (is_sent) co_await send_blob(readers[i].get(), size, range);
   }
   if (!served_.cut) co_await send(as_bytes(closing));
 }
@@ -107,72 +165,6 @@ void BlobAnswer::offer_file(const content::BlobReader& reader) {
   headers.emplace_back("Accept-Ranges", "bytes");
   exchange_.offer({*std::move(file), std::move(headers), account});
 }
-
-asio::awaitable<void> BlobAnswer::send_stream(content::BlobReader& reader, std::uint64_t size,
-                                              const std::optional<ByteRange>& range,
-                                              Bytes& buffer) {
-  const auto body = range.value_or(ByteRange{0, size - 1});
-  for (auto offset = body.first; offset <= body.last;) {
-    if (must_stall_ && served_.body_bytes > 0 && must_stall_()) co_return co_await stall();
-    if (reader.is_in_file()) {
-      buffer = {};
-    } else if (buffer.size() < limits::http_write_bytes) {
-      // Few bytes are no file's: a thousand clients that wait for more should not cost much.
-      buffer.resize(std::max(2 * buffer.size(), limits::http_first_write_bytes));
-    }
-    const auto sent = co_await send_piece(reader, size, range, offset, buffer);
-    if (!sent) co_return;
-    offset += *sent;
-  }
-}
-
-asio::awaitable<std::optional<std::uint64_t>> BlobAnswer::send_piece(
-    content::BlobReader& reader, std::uint64_t size, const std::optional<ByteRange>& range,
-    std::uint64_t offset, MutableByteView buffer) {
-  const auto rest = range.value_or(ByteRange{0, size - 1}).last - offset + 1;
-  const auto asked = std::chrono::steady_clock::now();
-  const auto deadline = exchange_.begun() ? asked + first_byte_ : first_byte_deadline();
-  const bool in_file = reader.is_in_file();
-  Result<content::FileSpan> found = content::FileSpan{};
-  if (in_file) {
-    found = co_await call<content::FileSpan>(deadline, [&](auto done) {
-      reader.async_locate(offset, std::min(rest, limits::http_span_bytes), std::move(done));
-    });
-  } else {
-    buffer = buffer.first(std::min<std::uint64_t>(rest, buffer.size()));
-    const auto read = co_await call<std::size_t>(
-        deadline, [&](auto done) { reader.async_read(offset, buffer, std::move(done)); });
-    found = read ? Result<content::FileSpan>(content::FileSpan{-1, *read}) : read.error();
-  }
-  if (!found) {
-    if (!exchange_.begun()) {
-      co_await fail(found.error());
-    } else {
-      cut(found.error());
-    }
-    co_return std::nullopt;
-  }
-  if (in_file && found->size == 0) co_return 0;
-  if (exchange_.begun()) {
-    served_.longest_gap =
-        std::max<Duration>(served_.longest_gap, std::chrono::steady_clock::now() - asked);
-  } else {
-    note_first_byte();
-    begin(size, range);
-  }
-  const bool sent = in_file ? co_await send_span(*found, offset)
-                            : co_await send(ByteView(buffer).first(found->size));
-  if (!sent) co_return std::nullopt;
-  co_return found->size;
-}
-
-asio::awaitable<bool> BlobAnswer::send_span(content::FileSpan span, std::uint64_t offset) {
-  const auto sent = co_await exchange_.write_file(span.descriptor, offset, span.size);
-  if (sent && !exchange_.request().is_head()) served_.body_bytes += span.size;
-  if (!sent) cut();
-  co_return sent.has_value();
-}
-// NOLINTEND(cppcoreguidelines-avoid-reference-coroutine-parameters)
 
 void BlobAnswer::begin(std::uint64_t size, const std::optional<ByteRange>& range) {
   served_.status = range ? 206 : 200;

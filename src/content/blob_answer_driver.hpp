@@ -4,7 +4,7 @@
 #pragma once
 
 #include "base/time.hpp"
-#include "content/blob_reader.hpp"
+#include "content/blob_reader_driver.hpp"
 #include "content/failure.hpp"
 #include "http/callback_gate_driver.hpp"
 #include "http/server/http_server_driver.hpp"
@@ -38,6 +38,33 @@ using ServedCallback = std::function<void(const ServedRequest&)>;
 inline constexpr const char* client_gone_cause = "the client closed the connection";
 [[nodiscard]] std::string cut_cause(std::uint64_t sent_bytes, boost::system::error_code error);
 
+/// How long a client waits for a reader. By default only the reader's own deadlines apply.
+struct Patience {
+  content::Deadline first_byte = content::no_deadline;
+  std::optional<Duration> gap{};  ///< for each later byte
+  /// While upstream limits this reader's requests, a wait is extended by `gap`, for
+  /// limits::upstream_pause_max at most: a client that gave up would meet the same quota.
+  const content::BlobReader* limited = nullptr;
+};
+
+struct SentBody {
+  std::uint64_t bytes = 0;
+  Duration longest_gap{};           ///< between two reads after the first byte
+  boost::system::error_code error;  ///< if the response has begun, it was cut
+  bool is_client_gone = false;      ///< the error is the client's
+};
+
+/// Sends a range of an open reader. After an error before the first byte the caller can still
+/// answer.
+/// @param begin  unless the response has begun, it is called with the source of the first bytes
+///               once they are there, and must begin it
+/// @param must_stop  if set, it is asked between parts; after true the rest is not sent
+boost::asio::awaitable<SentBody> send_body(HttpExchange* exchange, content::BlobReader* reader,
+                                           ByteRange range,
+                                           std::function<void(content::Source)> begin,
+                                           Patience patience = {},
+                                           const std::function<bool()>* must_stop = nullptr);
+
 /// One request on its way through a handler.
 class BlobAnswer {
  protected:
@@ -69,19 +96,16 @@ class BlobAnswer {
     exchange_.on_client_gone(gate.canceler());
     if (exchange_.client_gone()) co_return MirrorError::canceled;
     operation(gate.callback());
-    // A client that gave up would meet the same quota.
-    for (const SteadyTime end = deadline + limits::upstream_pause_max; !gate.is_done();
-         deadline += first_byte_) {
-      const bool is_done = co_await gate.is_done_by(deadline);
-      if (is_done || deadline >= end || upstream_error() != MirrorError::rate_limited) break;
-    }
     co_return co_await gate.wait(deadline);
   }
 
-  /// The body from a file or through the reader; a failure after the first byte cuts.
-  /// @pre size > 0; `reader` and `buffer` outlive the coroutine
-  boost::asio::awaitable<void> send_blob(content::BlobReader& reader, std::uint64_t size,
-                                         const std::optional<ByteRange>& range, Bytes& buffer);
+  /// These two wait like call(), until the first byte is due.
+  content::Async<content::BlobInfo> open_reader(content::BlobReader* reader);
+  content::Async<content::BodyPart> read_part(content::BlobReader* reader, ByteRange rest);
+
+  /// The body of an open reader; a failure after the first byte cuts. @pre size > 0
+  boost::asio::awaitable<void> send_blob(content::BlobReader* reader, std::uint64_t size,
+                                         std::optional<ByteRange> range);
   /// A multipart/byteranges body. @param open  gives a reader of one range
   /// @pre `ranges` is not empty @source RFC 9110 section 14.6
   boost::asio::awaitable<void> send_ranges(
@@ -111,18 +135,7 @@ class BlobAnswer {
   std::function<bool()> must_stall_;
 
  private:
-  boost::asio::awaitable<void> send_file(content::BlobReader& reader, int descriptor,
-                                         std::uint64_t size, const std::optional<ByteRange>& range);
-  boost::asio::awaitable<void> send_stream(content::BlobReader& reader, std::uint64_t size,
-                                           const std::optional<ByteRange>& range, Bytes& buffer);
-  /// Waits for bytes from `offset` on, at most to the end of `body`, and sends them. How many went:
-  /// none when the reader wants to be asked again, nullopt when the answer has ended.
-  boost::asio::awaitable<std::optional<std::uint64_t>> send_piece(
-      content::BlobReader& reader, std::uint64_t size, const std::optional<ByteRange>& range,
-      std::uint64_t offset, MutableByteView buffer);
-  boost::asio::awaitable<bool> send_span(content::FileSpan span, std::uint64_t offset);
-
-  boost::asio::awaitable<void> stall();
+  [[nodiscard]] Patience patience() const { return {first_byte_deadline(), first_byte_, reader_}; }
   void offer_file(const content::BlobReader& reader);
 
   const Duration first_byte_;

@@ -25,13 +25,15 @@ struct ReadPolicy {
   /// client never completes a wrong blob. Otherwise each chunk is served once it is verified.
   bool hold_tail = true;
   /// The client reads scattered ranges on demand: the range is fetched first, and a short range is
-  /// complete before async_open finishes. Subject to `mirror.lazy_reads`.
+  /// complete before the reader is open. Subject to `mirror.lazy_reads`.
   bool lazy = false;
   /// With `lazy`: only the ranges that clients ask for are fetched, until they read on in sequence
   /// or have asked for much of the blob. `hold_tail` then spares a footer.
   bool sparse = false;
-  /// Only async_open will be called, so nothing is fetched.
+  /// The reader will only be opened, so nothing is fetched.
   bool size_only = false;
+  /// The caller looks at the bytes, so all parts are in memory. A worker reads them from the file.
+  bool needs_copy = false;
   /// The client can ask the origin itself. With `mirror.on_miss: not_found` a miss then fails with
   /// not_found; for other clients the blob is passed through.
   bool can_fall_back = false;

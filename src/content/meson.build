@@ -8,11 +8,11 @@ content_dep = declare_dependency(link_with: content_lib, dependencies: http_core
 # What the handlers share: responses with blobs, small blobs, and objects in segments.
 content_driver_sources = files(
   'blob_answer_driver.cpp',
+  'blob_reader_driver.cpp',
   'small_blobs_driver.cpp',
   'segments/object_source_driver.cpp',
   'segments/object_version.cpp',
   'segments/object_versions_driver.cpp',
-  'segments/piece_reader_driver.cpp',
   'segments/segment_body_driver.cpp',
   'segments/segment_fetches_driver.cpp',
   'segments/shared_objects_driver.cpp',

@@ -2,8 +2,8 @@
 #include "content/small_blobs_driver.hpp"
 
 #include "base/io/async_driver.hpp"
+#include "content/blob_reader_driver.hpp"
 #include "content/origin_driver.hpp"
-#include "http/callback_gate_driver.hpp"
 
 #include <boost/asio/post.hpp>
 #include <boost/asio/this_coro.hpp>
@@ -88,25 +88,16 @@ class MemoryOrigin final : public content::Origin {
 
 asio::awaitable<Result<SmallBlob>> read_whole_blob(content::BlobStore* store, content::BlobRef blob,
                                                    Duration time_max) {
-  const auto executor = co_await asio::this_coro::executor;
   const auto deadline = std::chrono::steady_clock::now() + time_max;
-  // Declared before the reader, which may write into it until it is destroyed.
-  const auto text = std::make_shared<std::string>(blob.size.value_or(0), '\0');
+  blob.policy.needs_copy = true;
   const auto reader = store->open(blob, std::nullopt);
-  CallbackGate<content::BlobInfo> opened(executor);
-  reader->async_open(opened.callback());
-  const auto info = co_await opened.wait(deadline);
+  const std::uint64_t size = blob.size.value_or(0);
+  const auto info = co_await reader->open(deadline);
   if (!info) co_return info.error();
-  if (info->size != text->size()) co_return MirrorError::rejected;
-  for (std::size_t offset = 0; offset < text->size();) {
-    CallbackGate<std::size_t> read(executor);
-    reader->async_read(offset, std::as_writable_bytes(std::span(*text)).subspan(offset),
-                       read.callback());
-    const auto count = co_await read.wait(deadline);
-    if (!count) co_return count.error();
-    offset += *count;
-  }
-  co_return SmallBlob{text, info->source};
+  if (info->size != size) co_return MirrorError::rejected;
+  auto text = co_await content::read_text(reader.get(), 0, size, deadline);
+  if (!text) co_return text.error();
+  co_return SmallBlob{std::make_shared<std::string>(*std::move(text)), info->source};
 }
 
 content::BlobRef memory_blob(const Digest& digest, std::uint64_t size, MemoryOrigin origin) {

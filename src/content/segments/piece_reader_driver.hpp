@@ -1,43 +1,70 @@
-// Reads one blob of an object from the cache or from its holders, without ever waiting.
+// Reads one blob of an object from the cache or from its holders.
 #pragma once
 
+#include "content/blob_reader_driver.hpp"
+#include "content/blob_writer.hpp"
 #include "content/read_report.hpp"
-#include "content/segments/object_body_driver.hpp"
 #include "content/small_blobs_driver.hpp"
-
-#include <boost/asio/steady_timer.hpp>
-
-#include <memory>
-#include <optional>
 
 namespace waggle::mirror {
 
-/// The download begins with the object, so one that is not polled yet reads ahead.
-class PieceReader {
+using content::BodyPart;
+
+inline void note_part(content::ReadReport& report, const Result<BodyPart>& part) {
+  if (part) return report.served(part->source, part->size);
+  report.needs_network();
+  report.failed(part.error());
+}
+
+/// Opens its blob when it is created, so one that is not read yet reads ahead.
+class PieceReader final : public content::WrappingReader {
  public:
   /// @param range  of the piece: what will be read
-  /// @param wake   is canceled when poll() may have a result; must outlive the object
-  PieceReader(content::BlobStore& store, BlobOwner object, const content::Piece& piece,
-              const ByteRange& range, boost::asio::steady_timer& wake);
-  PieceReader(const PieceReader&) = delete;
-  PieceReader& operator=(const PieceReader&) = delete;
+  PieceReader(const boost::asio::any_io_executor& executor, content::BlobStore& store,
+              BlobOwner object, const content::Piece& piece, const ByteRange& range)
+      : size_(piece.size) {
+    std::optional<RangeSpec> spec;
+    if (range.size() < piece.size) spec = {RangeSpec::Kind::closed, range.first, range.last, 0};
+    inner_ = store.open(blob_of_holders(piece.digest, piece.size, std::move(object)), spec);
+    is_cached_ = inner_->complete_file_descriptor().has_value();
+    if (is_cached_) return;
+    start<content::BlobInfo>(executor, inner_->open(content::no_deadline),
+                             [this](const Result<content::BlobInfo>& info) { opened(info); });
+  }
 
-  /// Bytes from `offset` on, or nullopt if they have not come yet. The offset must not decrease.
-  [[nodiscard]] std::optional<Result<BodyPart>> poll(std::uint64_t offset);
+  content::Async<content::BlobInfo> open(content::Deadline deadline) override {
+    if (is_cached_ && !info_) {
+      const auto info = co_await inner_->open(deadline);
+      if (content::is_interruption(info.error())) co_return info;
+      opened(info);
+    }
+    while (!info_) {
+      if (const auto error = co_await wait(deadline)) co_return error;
+    }
+    co_return *info_;
+  }
+
+  content::Async<BodyPart> next(ByteRange rest, content::Deadline deadline) override {
+    const auto info = co_await open(deadline);
+    if (!info) co_return info.error();
+    if (const auto descriptor = complete_file_descriptor()) {
+      file_bytes_sent(rest.size());
+      co_return BodyPart{rest.size(), *descriptor, rest.first, {}, info->source};
+    }
+    auto part = co_await inner_->next(rest, deadline);
+    if (part) part->source = info->source;
+    co_return part;
+  }
 
  private:
-  void request(std::uint64_t offset);
-  void complete(const Result<BodyPart>& part);
+  void opened(const Result<content::BlobInfo>& info) {
+    info_ = info && info->size != size_ ? MirrorError::rejected : info;
+    wake();
+  }
 
-  content::Piece piece_;
-  std::uint64_t end_;
-  boost::asio::steady_timer& wake_;
-  std::optional<content::Source> source_;  ///< set once the blob is open
-  boost::system::error_code error_;
-  std::optional<BodyPart> ready_;  ///< its file_offset is its place in the blob
-  bool is_pending_ = true;
-  Bytes buffer_;  ///< outlives the reader, which may be writing into it
-  std::unique_ptr<content::BlobReader> reader_;
+  std::uint64_t size_;
+  bool is_cached_ = false;  ///< so there is nothing to do ahead
+  std::optional<Result<content::BlobInfo>> info_;
 };
 
 }  // namespace waggle::mirror

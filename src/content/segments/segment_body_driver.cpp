@@ -26,14 +26,16 @@ SegmentBody::SegmentBody(const boost::asio::any_io_executor& executor, content::
       window_(range.last + 1 == object_.known->version.size ? 2 : window_max),
       wake_(std::make_shared<boost::asio::steady_timer>(executor)) {}
 
-boost::asio::awaitable<Result<BodyPart>> SegmentBody::next() {
+content::Async<BodyPart> SegmentBody::next(ByteRange rest, content::Deadline) {
+  rest_ = rest;
   auto deadline = std::chrono::steady_clock::now() + silence_max;
   bool is_extended = false;
-  while (!is_canceled_) {
+  while (!is_canceled()) {
     slide_window();
     if (rest_.first > rest_.last) co_return BodyPart{};
     std::optional<Result<BodyPart>> part;
-    if (!direct_) part = poll(slots_.front());
+    if (!direct_ && slots_.front().reader) part = co_await read_piece(deadline);
+    if (!direct_ && !slots_.front().reader) part = poll(slots_.front());
     if (direct_) part = co_await read_direct();
     if (part && !*part && direct_ && is_stopgap_) {
       direct_.reset();
@@ -41,7 +43,6 @@ boost::asio::awaitable<Result<BodyPart>> SegmentBody::next() {
       continue;
     }
     if (part) {
-      if (*part) rest_.first += (*part)->size;
       if (!*part && part->error() == MirrorError::changed) on_change_();
       note_part(report_, *part);
       co_return *part;
@@ -54,16 +55,15 @@ boost::asio::awaitable<Result<BodyPart>> SegmentBody::next() {
     if (std::chrono::steady_clock::now() >= deadline) {
       break_silence(slots_.front());
     } else {
-      wake_->expires_at(deadline);
-      co_await wake_->async_wait(no_throw);
+      co_await wait(deadline);
     }
   }
   co_return MirrorError::canceled;
 }
 
 void SegmentBody::cancel() {
-  is_canceled_ = true;
-  wake_->cancel();
+  BlobReader::cancel();
+  if (!slots_.empty() && slots_.front().reader) slots_.front().reader->cancel();
   if (direct_) direct_->cancel();
 }
 
@@ -82,11 +82,24 @@ void SegmentBody::slide_window() {
     slot.part = {first, std::min(rest_.last, (first / segment_bytes + 1) * segment_bytes - 1)};
     open_slot(slot);
   }
+  open_fetched();
+}
+
+void SegmentBody::open_fetched() {
   for (Slot& slot : slots_) {
     if (!slot.fetch || slot.fetch->writer || !slot.fetch->piece) continue;
     slot.piece = std::exchange(slot.fetch, nullptr)->piece;
     open_reader(slot);
   }
+}
+
+void SegmentBody::follow_fetches() {
+  wake_->expires_at(content::no_deadline);
+  on_timer(*wake_, unless_canceled([this](boost::system::error_code) {
+    follow_fetches();
+    open_fetched();
+    wake();
+  }));
 }
 
 void SegmentBody::open_slot(Slot& slot) {
@@ -101,6 +114,7 @@ void SegmentBody::open_slot(Slot& slot) {
 
 void SegmentBody::watch(Slot& slot, std::shared_ptr<SegmentFetch> fetch) {
   report_.needs_network();
+  if (!std::exchange(is_following_, true)) follow_fetches();
   fetch->watchers.push_back(wake_);
   slot.fetch = std::move(fetch);
 }
@@ -110,18 +124,23 @@ void SegmentBody::open_reader(Slot& slot) {
   if (slot.piece) {
     const ObjectSource& source = *object_.source;
     BlobOwner owner{source.label.protocol, source.label.name, source.supply};
-    slot.reader =
-        std::make_unique<PieceReader>(store_, std::move(owner), *slot.piece, range, *wake_);
+    slot.reader = std::make_unique<PieceReader>(wake_->get_executor(), store_, std::move(owner),
+                                                *slot.piece, range);
   }
+}
+
+boost::asio::awaitable<std::optional<Result<BodyPart>>> SegmentBody::read_piece(
+    content::Deadline deadline) {
+  Slot& slot = slots_.front();
+  const ByteRange rest{rest_.first - slot.begin(), slot.part.last - slot.begin()};
+  const auto part = co_await slot.reader->next(rest, deadline);
+  if (part) co_return part;
+  if (!content::is_interruption(part.error())) retry(slot);
+  co_return std::nullopt;
 }
 
 std::optional<Result<BodyPart>> SegmentBody::poll(Slot& slot) {
   const std::uint64_t offset = rest_.first - slot.begin();
-  if (slot.reader) {
-    const auto part = slot.reader->poll(offset);
-    if (!part || *part) return part;
-    retry(slot);
-  }
   if (slot.fetch && slot.fetch->filled > offset) {
     const std::uint64_t size =
         std::min(slot.fetch->filled - offset, slot.part.last + 1 - rest_.first);

@@ -2,7 +2,6 @@
 // that is under way, or straight from the server.
 #pragma once
 
-#include "content/segments/object_body_driver.hpp"
 #include "content/segments/piece_reader_driver.hpp"
 #include "content/segments/segment_fetches_driver.hpp"
 
@@ -12,7 +11,7 @@
 
 namespace waggle::mirror {
 
-class SegmentBody final : public ObjectBody {
+class SegmentBody final : public content::BlobReader {
  public:
   /// After so long without a byte, a little is read from the server to keep the client waiting.
   static constexpr Duration silence_max = std::chrono::milliseconds(1200);
@@ -25,7 +24,10 @@ class SegmentBody final : public ObjectBody {
               std::function<void(const content::Piece&)> on_piece, std::function<void()> on_change,
               content::ReadReport report);
 
-  boost::asio::awaitable<Result<BodyPart>> next() override;
+  content::Async<content::BlobInfo> open(content::Deadline) override {
+    co_return content::BlobInfo{object_.known->version.size};
+  }
+  content::Async<BodyPart> next(ByteRange rest, content::Deadline) override;
   void cancel() override;
 
  private:
@@ -43,9 +45,15 @@ class SegmentBody final : public ObjectBody {
 
   /// Drops the slots that are read, and opens further ones.
   void slide_window();
+  /// Opens the segments that other nodes have fetched.
+  void open_fetched();
+  /// Does so after each change of a fetch, also while next() waits for a piece.
+  void follow_fetches();
   void open_slot(Slot& slot);
   void watch(Slot& slot, std::shared_ptr<SegmentFetch> fetch);
   void open_reader(Slot& slot);
+  /// Reads from the first slot's reader. nullopt: it is silent, or has failed and was dropped.
+  boost::asio::awaitable<std::optional<Result<BodyPart>>> read_piece(content::Deadline deadline);
   /// nullopt: wait, unless a direct read was begun.
   [[nodiscard]] std::optional<Result<BodyPart>> poll(Slot& slot);
   void retry(Slot& slot);
@@ -61,7 +69,7 @@ class SegmentBody final : public ObjectBody {
   std::function<void()> on_change_;
   content::ReadReport report_;
   bool is_bulk_;
-  bool is_canceled_ = false;
+  bool is_following_ = false;
   std::size_t window_;
   std::shared_ptr<boost::asio::steady_timer> wake_;
   std::deque<Slot> slots_;

@@ -14,49 +14,49 @@ namespace {
 
 namespace asio = boost::asio;
 
-class PiecesBody final : public ObjectBody {
+class PiecesBody final : public content::BlobReader {
  public:
   PiecesBody(const asio::any_io_executor& executor, content::BlobStore& store,
-             std::shared_ptr<const std::vector<content::Piece>> pieces, const ByteRange& range,
+             std::shared_ptr<const std::vector<content::Piece>> pieces,
              SharedObjects::PieceListener locate, SharedObjects::PieceListener on_piece,
              content::ReadReport report)
       : store_(store),
         pieces_(std::move(pieces)),
-        rest_(range),
         locate_(std::move(locate)),
         on_piece_(std::move(on_piece)),
         report_(std::move(report)),
-        wake_(executor) {}
+        executor_(executor) {}
 
-  asio::awaitable<Result<BodyPart>> next() override {
+  content::Async<content::BlobInfo> open(content::Deadline) override {
+    co_return content::BlobInfo{report_.label().size.value_or(0)};
+  }
+
+  content::Async<BodyPart> next(ByteRange rest, content::Deadline) override {
     // Time for the cluster to find that a holder is dead, and to turn to another.
     const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(15);
-    while (!is_canceled_) {
+    rest_ = rest;
+    while (!is_canceled()) {
       slide_window();
       if (slots_.empty()) co_return BodyPart{};
       Slot& slot = slots_.front();
-      if (!slot.reader) open(slot);
-      const auto part = slot.reader->poll(rest_.first - slot.begin);
-      if (part && *part) {
-        rest_.first += (*part)->size;
-        note_part(report_, *part);
-        co_return *part;
-      }
+      if (!slot.reader) open_slot(slot);
+      auto part = co_await slot.reader->next(rest_of(slot), deadline);
+      if (is_canceled()) break;
       const auto now = std::chrono::steady_clock::now();
-      if (now >= deadline || (part && ++slot.failures > failures_max)) {
-        note_part(report_, MirrorError::unavailable);
-        co_return MirrorError::unavailable;
+      if (part || now >= deadline || ++slot.failures > failures_max) {
+        if (!part) part = MirrorError::unavailable;
+        note_part(report_, part);
+        co_return part;
       }
-      if (part) slot.reader.reset();
-      wake_.expires_at(part ? now + std::chrono::milliseconds(250) : deadline);
-      co_await wake_.async_wait(no_throw);
+      slot.reader.reset();
+      co_await wait(now + std::chrono::milliseconds(250));
     }
     co_return MirrorError::canceled;
   }
 
   void cancel() override {
-    is_canceled_ = true;
-    wake_.cancel();
+    BlobReader::cancel();
+    if (!slots_.empty() && slots_.front().reader) slots_.front().reader->cancel();
   }
 
  private:
@@ -82,17 +82,20 @@ class PiecesBody final : public ObjectBody {
            next_begin_ <= std::min(rest_.last, rest_.first + window_bytes)) {
       const content::Piece& piece = (*pieces_)[next_piece_++];
       const std::uint64_t begin = std::exchange(next_begin_, next_begin_ + piece.size);
-      if (next_begin_ > rest_.first) open(slots_.emplace_back(Slot{piece, begin, nullptr}));
+      if (next_begin_ > rest_.first) open_slot(slots_.emplace_back(Slot{piece, begin, nullptr}));
     }
   }
 
-  void open(Slot& slot) {
+  [[nodiscard]] ByteRange rest_of(const Slot& slot) const {
+    return {std::max(rest_.first, slot.begin) - slot.begin,
+            std::min(rest_.last - slot.begin, slot.piece.size - 1)};
+  }
+
+  void open_slot(Slot& slot) {
     locate_(slot.piece);
-    const ByteRange range{std::max(rest_.first, slot.begin) - slot.begin,
-                          std::min(rest_.last - slot.begin, slot.piece.size - 1)};
     slot.reader = std::make_unique<PieceReader>(
-        store_, BlobOwner{report_.label().protocol, report_.label().name}, slot.piece, range,
-        wake_);
+        executor_, store_, BlobOwner{report_.label().protocol, report_.label().name}, slot.piece,
+        rest_of(slot));
   }
 
   content::BlobStore& store_;
@@ -101,11 +104,10 @@ class PiecesBody final : public ObjectBody {
   SharedObjects::PieceListener locate_;
   SharedObjects::PieceListener on_piece_;
   content::ReadReport report_;
-  asio::steady_timer wake_;
+  asio::any_io_executor executor_;
   std::deque<Slot> slots_;
   std::size_t next_piece_ = 0;
   std::uint64_t next_begin_ = 0;
-  bool is_canceled_ = false;
 };
 
 }  // namespace
@@ -135,8 +137,9 @@ std::shared_ptr<const ObjectSource> SharedObjects::counted(ObjectSource source) 
   return shared;
 }
 
-std::unique_ptr<ObjectBody> SharedObjects::read(const SourcedVersion& object,
-                                                const ByteRange& range, PieceListener on_piece) {
+std::unique_ptr<content::BlobReader> SharedObjects::read(const SourcedVersion& object,
+                                                         const ByteRange& range,
+                                                         PieceListener on_piece) {
   auto on_change = [this, source = object.source] { versions_.forget(*source); };
   content::ReadReport report(settings_.observer, object.source->label);
   report.set_size(object.known->version.size);
@@ -145,34 +148,12 @@ std::unique_ptr<ObjectBody> SharedObjects::read(const SourcedVersion& object,
                                        std::move(report));
 }
 
-std::unique_ptr<ObjectBody> SharedObjects::read(
+std::unique_ptr<content::BlobReader> SharedObjects::read(
     content::ContentLabel label, std::shared_ptr<const std::vector<content::Piece>> pieces,
-    const ByteRange& range, PieceListener locate, PieceListener on_piece) {
-  return std::make_unique<PiecesBody>(executor_, store_, std::move(pieces), range,
-                                      std::move(locate), std::move(on_piece),
+    PieceListener locate, PieceListener on_piece) {
+  return std::make_unique<PiecesBody>(executor_, store_, std::move(pieces), std::move(locate),
+                                      std::move(on_piece),
                                       content::ReadReport(settings_.observer, std::move(label)));
-}
-
-asio::awaitable<SentBody> send_object_body(HttpExchange* exchange, std::unique_ptr<ObjectBody> body,
-                                           std::function<void(content::Source)> begin) {
-  SentBody sent;
-  exchange->on_client_gone([reading = body.get()] { reading->cancel(); });
-  while (!sent.error) {
-    const auto part = co_await body->next();
-    if (!part) sent.error = part.error();
-    if (!part || part->size == 0) break;
-    if (!exchange->begun()) begin(part->source);
-    auto writing = part->descriptor < 0
-                       ? exchange->write(part->memory)
-                       : exchange->write_file(part->descriptor, part->file_offset, part->size);
-    const auto written = co_await std::move(writing);
-    if (written) sent.bytes += part->size;
-    if (!written) sent.error = written.error();
-    sent.is_client_gone = !written;
-  }
-  exchange->on_client_gone(nullptr);
-  if (sent.error && exchange->begun()) exchange->cut();
-  co_return sent;
 }
 
 }  // namespace waggle::mirror

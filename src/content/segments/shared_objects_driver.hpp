@@ -2,10 +2,10 @@
 // whose blobs are known.
 #pragma once
 
-#include "content/segments/object_body_driver.hpp"
+#include "content/blob_reader_driver.hpp"
+#include "content/read_report.hpp"
 #include "content/segments/object_versions_driver.hpp"
 #include "content/segments/segment_fetches_driver.hpp"
-#include "http/server/http_server_driver.hpp"
 
 #include <functional>
 #include <memory>
@@ -41,13 +41,20 @@ class SharedObjects {
     settings_.on_bytes(content::Protocol::object, content::Source::local, bytes);
   }
 
-  [[nodiscard]] std::unique_ptr<ObjectBody> read(const SourcedVersion& object,
-                                                 const ByteRange& range, PieceListener on_piece);
+  /// The reader needs no open(), sets its own deadlines, and must outlive its operations. Each
+  /// next() is given the rest of `range`. MirrorError::changed: the object was overwritten or
+  /// deleted, and the rest of this version cannot be had.
+  /// @param on_piece  may be empty. It learns of a piece in the next() after the piece's last byte,
+  ///                  so an empty rest is allowed, and gives an empty part.
+  [[nodiscard]] std::unique_ptr<content::BlobReader> read(const SourcedVersion& object,
+                                                          const ByteRange& range,
+                                                          PieceListener on_piece);
+  /// The same for any range of an object whose blobs are known.
   /// @param pieces  the object's blobs, in order
   /// @param locate  is called before a piece is opened
-  [[nodiscard]] std::unique_ptr<ObjectBody> read(
+  [[nodiscard]] std::unique_ptr<content::BlobReader> read(
       content::ContentLabel label, std::shared_ptr<const std::vector<content::Piece>> pieces,
-      const ByteRange& range, PieceListener locate, PieceListener on_piece);
+      PieceListener locate, PieceListener on_piece);
 
  private:
   boost::asio::any_io_executor executor_;
@@ -56,17 +63,5 @@ class SharedObjects {
   SegmentFetches fetches_;
   ObjectVersions versions_;
 };
-
-struct SentBody {
-  std::uint64_t bytes = 0;
-  boost::system::error_code error;  ///< if the response has begun, it was cut
-  bool is_client_gone = false;      ///< the error is the client's
-};
-
-/// Sends the body as a response. `begin` is called with the source of the first bytes once they are
-/// there, and must begin the response. After an earlier error the caller can still answer.
-boost::asio::awaitable<SentBody> send_object_body(HttpExchange* exchange,
-                                                  std::unique_ptr<ObjectBody> body,
-                                                  std::function<void(content::Source)> begin);
 
 }  // namespace waggle::mirror

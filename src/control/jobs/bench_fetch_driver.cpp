@@ -2,10 +2,8 @@
 #include "control/jobs/bench_fetch_driver.hpp"
 
 #include "base/io/async_driver.hpp"
-#include "base/limits.hpp"
 #include "content/origin_driver.hpp"
 #include "content/small_blobs_driver.hpp"
-#include "http/callback_gate_driver.hpp"
 #include "node/blobs/fetch/bench_origin.hpp"
 #include "transfer/swarm/transient.hpp"
 
@@ -20,7 +18,6 @@ namespace {
 namespace asio = boost::asio;
 
 constexpr Duration bench_stall_time_max = std::chrono::seconds(10);
-constexpr std::size_t bench_buffer_bytes = 64 * limits::KiB;
 
 /// An origin that has nothing, under an id that makes the swarm transient.
 class BenchOrigin final : public content::Origin {
@@ -70,7 +67,6 @@ class BenchFetch final : public CacheJob, public std::enable_shared_from_this<Be
     }
     job->progress_->end(steady_now());
     job->reader_.reset();
-    job->buffer_ = Bytes();
   }
 
   static std::chrono::steady_clock::time_point stall_deadline() {
@@ -82,40 +78,20 @@ class BenchFetch final : public CacheJob, public std::enable_shared_from_this<Be
     const std::uint64_t size = blob_.size.value_or(0);
     progress_->add_size(size);
     progress_->begin_fetching();
-    mirror::CallbackGate<content::BlobInfo> opened(deps_.executor);
-    reader_->async_open(opened.callback());
-    const auto info = co_await opened.wait(stall_deadline());
+    const auto info = co_await reader_->open(stall_deadline());
     if (!info || info->size != size) co_return false;
     for (std::uint64_t offset = 0; offset < size;) {
-      const std::uint64_t count = co_await read_some(offset);
-      if (count == 0) co_return false;
-      offset += count;
-      progress_->add_fetched(steady_now(), count);
+      const auto part = co_await reader_->next({offset, size - 1}, stall_deadline());
+      if (!part) co_return false;
+      offset += part->size;
+      progress_->add_fetched(steady_now(), part->size);
     }
     co_return true;
-  }
-
-  /// @return 0 after a failure or cancel()
-  asio::awaitable<std::uint64_t> read_some(std::uint64_t offset) {
-    if (reader_ && reader_->is_in_file()) {
-      mirror::CallbackGate<content::FileSpan> located(deps_.executor);
-      reader_->async_locate(offset, limits::http_span_bytes, located.callback());
-      const auto span = co_await located.wait(stall_deadline());
-      if (!span) co_return 0;
-      if (span->size > 0) co_return span->size;
-    }
-    if (!reader_) co_return 0;
-    mirror::CallbackGate<std::size_t> read(deps_.executor);
-    reader_->async_read(offset, buffer_, read.callback());
-    const auto count = co_await read.wait(stall_deadline());
-    if (!count) co_return 0;
-    co_return *count;
   }
 
   JobDeps deps_;
   content::BlobRef blob_;
   std::shared_ptr<JobProgress> progress_;
-  Bytes buffer_ = Bytes(bench_buffer_bytes);
   std::unique_ptr<content::BlobReader> reader_;  ///< null after cancel()
 };
 

@@ -2,9 +2,7 @@
 #include "control/jobs/job_driver.hpp"
 
 #include "base/io/async_driver.hpp"
-#include "base/limits.hpp"
 #include "control/jobs/pins_driver.hpp"
-#include "http/callback_gate_driver.hpp"
 
 #include <boost/asio/steady_timer.hpp>
 
@@ -16,7 +14,6 @@ namespace {
 
 namespace asio = boost::asio;
 
-constexpr std::size_t warm_read_bytes = 256 * limits::KiB;
 constexpr auto commit_poll_period = std::chrono::milliseconds(10);
 
 }  // namespace
@@ -50,27 +47,17 @@ void unpin_matching(const JobDeps& deps, const cache::PinTable::Filter& matches,
   end_when_pins_are_saved(deps.pins, std::move(progress));
 }
 
-template <typename T, typename Operation>
-asio::awaitable<Result<T>> BlobPrefetcher::call(Operation operation) {
-  if (is_canceled_) co_return mirror::MirrorError::canceled;
-  mirror::CallbackGate<T> gate(deps_.executor);
-  operation(gate.callback());
-  auto result = co_await gate.wait(std::chrono::steady_clock::now() + warm_stall_time_max);
-  if (is_canceled_) co_return mirror::MirrorError::canceled;
-  co_return result;
-}
-
 asio::awaitable<Result<std::string>> BlobPrefetcher::read(
     content::BlobRef blob, std::optional<std::uint64_t> text_bytes_max) {
   if (is_canceled_) co_return mirror::MirrorError::canceled;
-  Bytes buffer(warm_read_bytes);
+  const auto deadline = [] { return std::chrono::steady_clock::now() + warm_stall_time_max; };
+  blob.policy.needs_copy = text_bytes_max.has_value();
   const auto place = readers_.insert(readers_.end(), deps_.store.open(blob, std::nullopt));
   const auto close_reader = std::shared_ptr<void>(nullptr, [this, place](void*) {
     if (!is_canceled_) readers_.erase(place);
   });
   content::BlobReader* const reader = place->get();
-  const auto open = [&](auto done) { reader->async_open(std::move(done)); };
-  const auto info = co_await call<content::BlobInfo>(open);
+  const auto info = co_await reader->open(deadline());
   if (!info) co_return info.error();
   if (text_bytes_max && info->size > *text_bytes_max) co_return mirror::MirrorError::too_large;
   if (sizes_ == Sizes::known && blob.size != info->size) co_return mirror::MirrorError::rejected;
@@ -83,15 +70,14 @@ asio::awaitable<Result<std::string>> BlobPrefetcher::read(
     co_return text;
   }
   for (std::uint64_t at = 0; at < info->size;) {
-    const auto read_some = [&](auto done) { reader->async_read(at, buffer, std::move(done)); };
-    const auto count = co_await call<std::size_t>(read_some);
-    if (!count) {
+    const auto part = co_await reader->next({at, info->size - 1}, deadline());
+    if (!part) {
       progress_.take_back(at);
-      co_return count.error();
+      co_return part.error();
     }
-    if (text_bytes_max) text += as_text(ByteView(buffer).first(*count));
-    at += *count;
-    progress_.add_fetched(steady_now(), *count);
+    if (text_bytes_max) text += as_text(part->memory);
+    at += part->size;
+    progress_.add_fetched(steady_now(), part->size);
   }
   co_return text;
 }

@@ -4,6 +4,7 @@
 
 #include "base/digest.hpp"
 #include "cache/pin_table.hpp"
+#include "content/blob_reader_driver.hpp"
 #include "content/blob_store.hpp"
 #include "control/jobs/job_progress.hpp"
 
@@ -85,9 +86,6 @@ class BlobPrefetcher {
   [[nodiscard]] bool is_canceled() const { return is_canceled_; }
 
  private:
-  template <typename T, typename Operation>
-  boost::asio::awaitable<Result<T>> call(Operation operation);
-
   JobDeps deps_;
   JobProgress& progress_;
   Sizes sizes_;

@@ -66,7 +66,7 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
   struct Reading {
     mirror::s3::OpenObject object;
     mirror::ModelFile file;
-    std::unique_ptr<mirror::ObjectBody> body;
+    std::unique_ptr<content::BlobReader> body;
     std::shared_ptr<Pieces> pieces = std::make_shared<Pieces>();
     std::size_t seen_count = 0;  ///< of `pieces`: the first so many were seen in the cache
     std::uint64_t read_bytes = 0;
@@ -191,7 +191,8 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
     if (!is_over() && reading->file.size > 0)
       reading->body = reading->object.read({0, reading->file.size - 1}, piece_listener(*reading));
     while (reading->body && !is_over()) {
-      const auto part = co_await reading->body->next();
+      const mirror::ByteRange rest{reading->read_bytes, reading->file.size - 1};
+      const auto part = co_await reading->body->next(rest, content::no_deadline);
       reading->may_retry = part.has_error();
       if (!part) co_return part.error().message();
       if (part->size == 0 || is_over()) break;

@@ -23,7 +23,7 @@ SnapshotWriter::Outcome snapshot_outcome(const mirror::ModelResult<T>& result) {
 }
 
 mirror::ModelResult<void> append_body_part(mirror::SnapshotFile& file,
-                                           const mirror::BodyPart& part) {
+                                           const content::BodyPart& part) {
   if (part.descriptor < 0) return file.append(part.memory);
   Bytes buffer(std::min<std::uint64_t>(part.size, 256 * limits::KiB));
   for (std::uint64_t done = 0; done < part.size;) {
@@ -85,7 +85,7 @@ asio::awaitable<SnapshotWriter::Outcome> SnapshotWriter::begin(mirror::ModelFile
 }
 
 asio::awaitable<SnapshotWriter::Outcome> SnapshotWriter::append(Stream* stream,
-                                                                mirror::BodyPart part) {
+                                                                content::BodyPart part) {
   return on_worker([stream, part] {
     return *stream ? snapshot_outcome(append_body_part(**stream, part)) : Outcome();
   });

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "cache/io/store_driver.hpp"
-#include "content/segments/object_body_driver.hpp"
+#include "content/blob_reader_driver.hpp"
 #include "control/jobs/warm_directory.hpp"
 #include "mirror/huggingface/snapshot_directory_driver.hpp"
 
@@ -36,7 +36,7 @@ class SnapshotWriter {
   [[nodiscard]] boost::asio::awaitable<Outcome> add(mirror::ModelFile file, cache::BlobHandle blob);
   /// The same in steps. What the pointers and `part` refer to must outlive each call.
   [[nodiscard]] boost::asio::awaitable<Outcome> begin(mirror::ModelFile file, Stream* stream);
-  [[nodiscard]] boost::asio::awaitable<Outcome> append(Stream* stream, mirror::BodyPart part);
+  [[nodiscard]] boost::asio::awaitable<Outcome> append(Stream* stream, content::BodyPart part);
   [[nodiscard]] boost::asio::awaitable<Outcome> finish(Stream* stream);
   /// The last call. @pre all of `files` were added
   [[nodiscard]] boost::asio::awaitable<Outcome> publish(std::vector<mirror::ModelFile> files);

@@ -145,11 +145,9 @@ class HubExchange final : private BlobAnswer {
         return steady_now() >= restart_->stall_from.value_or(TimePoint::max());
       };
     }
-    Bytes buffer;  // outlives the reader, which may be writing into it until it is destroyed
     for (;;) {
       const auto reader = open_lfs_file(spec, range);
-      const auto info = co_await call<content::BlobInfo>(
-          first_byte_deadline(), [&](auto done) { reader->async_open(std::move(done)); });
+      const auto info = co_await open_reader(reader.get());
       if (range && !range_to_serve()) {  // the blob became tainted during the wait
         spec.reset();
         range.reset();
@@ -157,7 +155,7 @@ class HubExchange final : private BlobAnswer {
       }
       if (info && info->size == file_.size) {
         served_.source = info->source;
-        co_return co_await send_blob(*reader, file_.size, range, buffer);
+        co_return co_await send_blob(reader.get(), file_.size, range);
       }
       const Duration pause = hub_.endpoint().pause_left(caller_.scope());
       const auto error = info ? make_error_code(MirrorError::rejected) : info.error();

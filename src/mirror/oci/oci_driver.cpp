@@ -2,6 +2,7 @@
 // afterwards.
 #include "mirror/oci/oci_driver.hpp"
 
+#include "base/assert.hpp"
 #include "base/io/async_driver.hpp"
 #include "base/limits.hpp"
 #include "mirror/oci/api_paths.hpp"
@@ -228,6 +229,7 @@ class Answer final : private BlobAnswer {
     blob.tag = tag_;
     blob.is_approved = is_approved_;
     blob.policy.size_only = size_only;
+    blob.policy.needs_copy = kind == OciLocation::Kind::manifest;
     blob.policy.is_containerd = kind == OciLocation::Kind::blob &&
                                 exchange_.request().header("User-Agent").starts_with("containerd/");
     const auto open = [&](const std::optional<RangeSpec>& range) {
@@ -239,11 +241,9 @@ class Answer final : private BlobAnswer {
         blob.policy.follow_range(range, lazy_span_bytes_max);
       return store_.open(blob, range);
     };
-    Bytes buffer;  // outlives the reader, which may be writing into it until it is destroyed
     const auto reader = open(spec);
     reader_ = reader.get();
-    const auto info = co_await call<content::BlobInfo>(
-        first_byte_deadline(), [&](auto done) { reader->async_open(std::move(done)); });
+    const auto info = co_await open_reader(reader.get());
     if (info) served_.source = info->source;
     if (!info) {
       co_await fail(info.error());
@@ -252,7 +252,7 @@ class Answer final : private BlobAnswer {
       auto sending = serve_ranges(specs, info->size, open);
       co_await std::move(sending);
     } else {
-      co_await serve_opened(digest, kind, *reader, info->size, spec, buffer);
+      co_await serve_opened(digest, kind, reader.get(), info->size, spec);
     }
     reader_ = nullptr;
   }
@@ -270,38 +270,33 @@ class Answer final : private BlobAnswer {
     return registries_.blob_at({registry_, repository_, kind, digest, authorization()});
   }
 
-  // Each of these is awaited in place by serve(), whose frame owns what they refer to.
-  // NOLINTBEGIN(cppcoreguidelines-avoid-reference-coroutine-parameters)
-  asio::awaitable<void> serve_opened(const Digest& digest, OciLocation::Kind kind,
-                                     content::BlobReader& reader, std::uint64_t size,
-                                     const std::optional<RangeSpec>& spec, Bytes& buffer) {
+  asio::awaitable<void> serve_opened(Digest digest, OciLocation::Kind kind,
+                                     content::BlobReader* reader, std::uint64_t size,
+                                     std::optional<RangeSpec> spec) {
     std::optional<ByteRange> range;
     if (spec && size > 0) {  // containerd sends bytes=0- for everything, empty blobs included
       range = resolve_range(*spec, size);
       if (!range) co_return co_await refuse_range(size);
     }
     if (kind == OciLocation::Kind::manifest) {
-      co_await serve_manifest(digest, reader, size, range, buffer);
+      co_await serve_manifest(digest, reader, size, range);
     } else if (exchange_.request().is_head() || size == 0) {
       begin_content(digest, octet_stream, size, {});
     } else {
       describe(digest, octet_stream);
-      co_await send_blob(reader, size, range, buffer);
+      co_await send_blob(reader, size, range);
     }
   }
 
-  asio::awaitable<void> serve_manifest(const Digest& digest, content::BlobReader& reader,
-                                       std::uint64_t size, const std::optional<ByteRange>& range,
-                                       Bytes& buffer) {
+  asio::awaitable<void> serve_manifest(Digest digest, content::BlobReader* reader,
+                                       std::uint64_t size, std::optional<ByteRange> range) {
     if (size > limits::manifest_bytes_max) co_return co_await fail(MirrorError::too_large);
-    buffer.resize(size);
-    for (std::uint64_t offset = 0; offset < size;) {
-      const auto rest = MutableByteView(buffer).subspan(offset);
-      const auto read = co_await call<std::size_t>(first_byte_deadline(), [&](auto done) {
-        reader.async_read(offset, rest, std::move(done));
-      });
-      if (!read) co_return co_await fail(read.error());
-      offset += *read;
+    Bytes buffer;
+    while (buffer.size() < size) {
+      const auto part = co_await read_part(reader, {buffer.size(), size - 1});
+      if (!part) co_return co_await fail(part.error());
+      WAGGLE_ASSERT(part->descriptor < 0);
+      buffer.insert(buffer.end(), part->memory.begin(), part->memory.end());
     }
     note_first_byte();
     if (!exchange_.request().is_head()) hints_.note_manifest(digest, buffer);
@@ -310,7 +305,6 @@ class Answer final : private BlobAnswer {
         range ? ByteView(buffer).subspan(range->first, range->size()) : ByteView(buffer);
     co_await send(body);
   }
-  // NOLINTEND(cppcoreguidelines-avoid-reference-coroutine-parameters)
 
   asio::awaitable<void> forward(ForwardRequest request) {
     const auto answer = co_await call<ForwardResponse>(first_byte_deadline(), [&](auto done) {

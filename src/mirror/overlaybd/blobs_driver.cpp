@@ -94,11 +94,9 @@ class OverlaybdAnswer final : private BlobAnswer {
       if (is_answered) co_return;
     }
     if (ranged && !condition_holds()) co_return co_await refuse_condition();
-    Bytes buffer;  // outlives the reader, which may be writing into it until it is destroyed
     const auto reader = open(spec);
     reader_ = reader.get();
-    const auto info = co_await call<content::BlobInfo>(
-        first_byte_deadline(), [&](auto done) { reader->async_open(std::move(done)); });
+    const auto info = co_await open_reader(reader.get());
     if (!info) {
       co_await fail(info.error());
     } else {
@@ -109,7 +107,7 @@ class OverlaybdAnswer final : private BlobAnswer {
       } else if (head || info->size == 0) {
         begin(info->size, {});
       } else {
-        co_await send_blob(*reader, info->size, range, buffer);
+        co_await send_blob(reader.get(), info->size, range);
       }
     }
     reader_ = nullptr;
@@ -156,14 +154,15 @@ class OverlaybdAnswer final : private BlobAnswer {
 
   asio::awaitable<error_code> send_shared(SourcedVersion object, std::optional<ByteRange> range) {
     const std::uint64_t size = object.known->version.size;
-    auto body = config_.shared->read(object, range.value_or(ByteRange{0, size - 1}), {});
+    const ByteRange body = range.value_or(ByteRange{0, size - 1});
+    const auto reader = config_.shared->read(object, body, {});
     std::function<void(content::Source)> on_first_bytes = [&](content::Source source) {
       served_.source = source;
       note_first_byte();
       begin(size, range);
     };
     const SentBody sent =
-        co_await send_object_body(&exchange_, std::move(body), std::move(on_first_bytes));
+        co_await send_body(&exchange_, reader.get(), body, std::move(on_first_bytes));
     served_.body_bytes = sent.bytes;
     if (sent.error && exchange_.begun()) cut(sent.is_client_gone ? error_code() : sent.error);
     co_return sent.error;

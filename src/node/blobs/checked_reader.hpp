@@ -5,7 +5,7 @@
 #include "base/bytes.hpp"
 #include "base/crypto/sha256.hpp"
 #include "base/digest.hpp"
-#include "content/blob_reader.hpp"
+#include "content/blob_reader_driver.hpp"
 
 #include <sodium.h>
 
@@ -19,29 +19,21 @@ namespace waggle::node {
 /// of it has its digest; wrong bytes end in MirrorError::unavailable, so the client never has a
 /// complete wrong blob. Reads that begin elsewhere pass unchecked (their client checks the whole),
 /// unless somebody else gave out what is before them: then that is read too, for the digest.
-/// @pre  reads follow each other
-class CheckedReader final : public content::BlobReader {
+/// @pre  reads follow each other, and the inner reader's parts are in memory
+class CheckedReader final : public content::WrappingReader {
  public:
   enum class Before : std::uint8_t { unread, read };
   CheckedReader(std::unique_ptr<content::BlobReader> inner, const Digest& digest,
                 Before before = Before::unread);
   /// Is told when all bytes have passed and match the digest.
   void on_proven(std::function<void()> listener) { on_proven_ = std::move(listener); }
-  void async_open(content::Callback<content::BlobInfo> done) override;
-  void async_read(std::uint64_t offset, MutableByteView buffer,
-                  content::Callback<std::size_t> done) override;
-  [[nodiscard]] std::string refused() const override { return inner_->refused(); }
-  [[nodiscard]] boost::system::error_code upstream_error() const override {
-    return inner_->upstream_error();
-  }
+  content::Async<content::BlobInfo> open(content::Deadline deadline) override;
+  content::Async<content::BodyPart> next(mirror::ByteRange rest,
+                                         content::Deadline deadline) override;
 
  private:
-  void read_tail(content::Callback<std::size_t> done, MutableByteView out);
-  void give_tail(std::uint64_t offset, MutableByteView out,
-                 const content::Callback<std::size_t>& done);
-  /// Reads and hashes what is before `offset`, then goes on.
-  void catch_up(std::uint64_t offset, MutableByteView buffer, content::Callback<std::size_t> done);
-  void hash(ByteView bytes);
+  /// Reads and hashes the next bytes, up to `last` at most.
+  content::Async<content::BodyPart> hash_next(std::uint64_t last, content::Deadline deadline);
   /// Ends the hash. True when all that was hashed is the blob.
   [[nodiscard]] bool has_digest();
 
@@ -51,11 +43,9 @@ class CheckedReader final : public content::BlobReader {
   Sha256 sha256_;
   crypto_hash_sha512_state sha512_{};
   Before before_;
-  Bytes skipped_;
   Bytes tail_;  ///< read so far, then proven
   bool proven_ = false;
   std::function<void()> on_proven_;
-  std::unique_ptr<content::BlobReader> inner_;  ///< last: its callbacks touch the rest
 };
 
 }  // namespace waggle::node

@@ -72,17 +72,7 @@ std::string taint_name(const Digest& digest, std::string_view origin) {
 }
 
 /// Fails every operation with one error.
-class FailedReader final : public content::BlobReader {
- public:
-  explicit FailedReader(boost::system::error_code error) : error_(error) {}
-  void async_open(content::Callback<content::BlobInfo> done) override { done(error_); }
-  void async_read(std::uint64_t, MutableByteView, content::Callback<std::size_t> done) override {
-    done(error_);
-  }
-
- private:
-  boost::system::error_code error_;
-};
+using FailedReader = content::FixedReader;
 
 /// The empty blob is served without a file or a fetch.
 const Digest& empty_digest() {
@@ -91,17 +81,7 @@ const Digest& empty_digest() {
 }
 
 /// For the empty blob, and for a client that wants only a size that is known.
-class BodylessReader final : public content::BlobReader {
- public:
-  explicit BodylessReader(content::BlobInfo info) : info_(info) {}
-  void async_open(content::Callback<content::BlobInfo> done) override { done(info_); }
-  void async_read(std::uint64_t, MutableByteView, content::Callback<std::size_t> done) override {
-    done(std::size_t{0});
-  }
-
- private:
-  content::BlobInfo info_;
-};
+using BodylessReader = content::FixedReader;
 
 }  // namespace
 

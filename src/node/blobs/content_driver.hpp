@@ -3,6 +3,7 @@
 #pragma once
 
 #include "config/config.hpp"
+#include "content/blob_reader_driver.hpp"
 #include "content/blob_store.hpp"
 #include "content/shared_lookups.hpp"
 #include "node/access/access_gate_driver.hpp"

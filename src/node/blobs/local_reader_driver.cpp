@@ -1,6 +1,7 @@
 // Checks and reads run on the worker pool; sendfile gets the descriptor.
 #include "node/blobs/local_reader_driver.hpp"
 
+#include "base/limits.hpp"
 #include "http/error.hpp"
 
 #include <algorithm>
@@ -16,12 +17,12 @@ LocalReader::LocalReader(const Deps& deps, cache::BlobHandle file, const content
       digest_(blob.digest),
       asked_(mirror::resolve_range(range.value_or(mirror::RangeSpec{}), blob_->size())),
       is_retained_(deps.inventory.retain(deps.now(), digest_)),
-      protocol_(blob.policy.protocol) {
+      protocol_(blob.policy.protocol),
+      needs_copy_(blob.policy.needs_copy) {
   if (is_retained_) deps_.payload.touch(digest_);
 }
 
 LocalReader::~LocalReader() {
-  *alive_ = false;
   if (is_retained_) deps_.inventory.release(deps_.now(), digest_);
 }
 
@@ -29,57 +30,41 @@ bool LocalReader::is_sound(std::uint64_t offset, std::uint64_t size) const {
   return deps_.payload.is_checked(digest_, *blob_, offset, size);
 }
 
-void LocalReader::check(std::uint64_t offset,
-                        const std::function<void(Result<std::uint64_t>)>& next) {
-  const BlobLayout layout(blob_->size());
-  const ChunkIndex chunk = layout.chunk_at(offset);
-  const std::uint64_t end = layout.chunk_offset(chunk) + layout.chunk_size(chunk);
-  if (is_sound(offset, 1)) return next(end);
-  deps_.payload.check(digest_, blob_, offset,
-                      [this, alive = alive_, next, end](Result<void> checked) {
-                        if (!*alive) return;
-                        if (checked) return next(end);
-                        deps_.local.report_corrupt(digest_, *blob_);
-                        next(mirror::MirrorError::rotten);
-                      });
+content::Async<void> LocalReader::ask_worker(std::uint64_t offset, std::shared_ptr<Bytes> copy,
+                                             content::Deadline deadline) {
+  const auto result = co_await call<void>(deadline, [&](auto done) {
+    if (!copy) return deps_.payload.check(digest_, blob_, offset, done);
+    deps_.payload.read(blob_, offset, *copy, [copy, done](Result<void> read) { done(read); });
+  });
+  if (result || content::is_interruption(result.error())) co_return result;
+  deps_.local.report_corrupt(digest_, *blob_);
+  co_return mirror::MirrorError::rotten;
 }
 
-void LocalReader::async_open(content::Callback<content::BlobInfo> done) {
-  const content::BlobInfo info{blob_->size(), content::Source::local};
+content::Async<content::BlobInfo> LocalReader::open(content::Deadline deadline) {
+  const std::uint64_t size = blob_->size();
   // A range beyond the end is refused because of the size, and the last chunk proves the size.
-  check(asked_ ? asked_->first : std::max<std::uint64_t>(info.size, 1) - 1,
-        [info, done = std::move(done)](Result<std::uint64_t> end) {
-          done(end ? Result<content::BlobInfo>(info) : end.error());
-        });
+  const std::uint64_t offset = asked_ ? asked_->first : std::max<std::uint64_t>(size, 1) - 1;
+  Result<void> checked;
+  if (!is_sound(offset, 1)) checked = co_await ask_worker(offset, nullptr, deadline);
+  if (!checked) co_return checked.error();
+  co_return content::BlobInfo{size, content::Source::local};
 }
 
-void LocalReader::async_read(std::uint64_t offset, MutableByteView buffer,
-                             content::Callback<std::size_t> done) {
-  check(offset, [this, offset, buffer, done = std::move(done)](Result<std::uint64_t> end) {
-    if (!end) return done(end.error());
-    auto scratch = std::make_shared<Bytes>(std::min<std::uint64_t>(buffer.size(), *end - offset));
-    deps_.payload.read(blob_, offset, *scratch,
-                       [this, alive = alive_, scratch, buffer, done](Result<void> read) {
-                         if (!*alive) return;
-                         if (!read) {
-                           deps_.local.report_corrupt(digest_, *blob_);
-                           return done(mirror::MirrorError::rotten);
-                         }
-                         std::copy(scratch->begin(), scratch->end(), buffer.begin());
-                         file_bytes_sent(scratch->size());
-                         done(scratch->size());
-                       });
-  });
-}
-
-void LocalReader::async_locate(std::uint64_t offset, std::uint64_t size_max,
-                               content::Callback<content::FileSpan> done) {
-  check(offset, [this, offset, size_max, done = std::move(done)](Result<std::uint64_t> end) {
-    if (!end) return done(end.error());
-    const content::FileSpan span{blob_->fd(), std::min(size_max, *end - offset)};
-    file_bytes_sent(span.size);
-    done(span);
-  });
+content::Async<content::BodyPart> LocalReader::next(mirror::ByteRange rest,
+                                                    content::Deadline deadline) {
+  const BlobLayout layout(blob_->size());
+  const ChunkIndex chunk = layout.chunk_at(rest.first);
+  const std::uint64_t end = layout.chunk_offset(chunk) + layout.chunk_size(chunk);
+  const std::uint64_t bytes = std::min({rest.size(), end - rest.first, limits::http_span_bytes});
+  if (needs_copy_) copy_ = std::make_shared<Bytes>(bytes);
+  Result<void> result;
+  if (!is_sound(rest.first, 1)) result = co_await ask_worker(rest.first, nullptr, deadline);
+  if (result && copy_) result = co_await ask_worker(rest.first, copy_, deadline);
+  if (!result) co_return result.error();
+  file_bytes_sent(bytes);
+  if (copy_) co_return content::BodyPart::of(*copy_);
+  co_return content::BodyPart{bytes, blob_->fd(), rest.first};
 }
 
 std::optional<int> LocalReader::complete_file_descriptor() const {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "cache/io/store_driver.hpp"
+#include "content/blob_reader_driver.hpp"
 #include "content/blob_store.hpp"
 #include "node/blobs/local_blobs_driver.hpp"
 #include "node/blobs/payload_driver.hpp"
@@ -35,20 +36,18 @@ class LocalReader final : public content::BlobReader {
               const std::optional<mirror::RangeSpec>& range);
   ~LocalReader() override;
 
-  void async_open(content::Callback<content::BlobInfo> done) override;
-  void async_read(std::uint64_t offset, MutableByteView buffer,
-                  content::Callback<std::size_t> done) override;
-  [[nodiscard]] bool is_in_file() const override { return true; }
-  void async_locate(std::uint64_t offset, std::uint64_t size_max,
-                    content::Callback<content::FileSpan> done) override;
+  content::Async<content::BlobInfo> open(content::Deadline deadline) override;
+  content::Async<content::BodyPart> next(mirror::ByteRange rest,
+                                         content::Deadline deadline) override;
   [[nodiscard]] std::optional<int> complete_file_descriptor() const override;
   [[nodiscard]] std::optional<mirror::LastingFile> lasting_file() const override;
   void file_bytes_sent(std::uint64_t bytes) override;
 
  private:
   [[nodiscard]] bool is_sound(std::uint64_t offset, std::uint64_t size) const;
-  /// Checks the chunk that holds `offset`, then calls `next` with the end of that chunk.
-  void check(std::uint64_t offset, const std::function<void(Result<std::uint64_t>)>& next);
+  /// Checks the chunk that holds `offset`, or with `copy` fills that from `offset` on.
+  content::Async<void> ask_worker(std::uint64_t offset, std::shared_ptr<Bytes> copy,
+                                  content::Deadline deadline);
 
   Deps deps_;
   ReadActivity::Reading reading_;
@@ -57,7 +56,8 @@ class LocalReader final : public content::BlobReader {
   std::optional<mirror::ByteRange> asked_;  ///< nullopt: the range is not satisfiable
   bool is_retained_;                        ///< false for a blob in containerd's store
   ops::Protocol protocol_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  bool needs_copy_;
+  std::shared_ptr<Bytes> copy_;  ///< shared with the worker that fills it
 };
 
 }  // namespace waggle::node

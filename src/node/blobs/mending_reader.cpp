@@ -9,56 +9,38 @@ namespace waggle::node {
 
 MendingReader::MendingReader(std::unique_ptr<content::BlobReader> first, Reopen reopen)
     : reopen_(std::move(reopen)) {
-  readers_.push_back(std::move(first));
+  inner_ = std::move(first);
 }
 
 bool MendingReader::replace(boost::system::error_code error) {
   const bool can_be_mended =
       error == mirror::MirrorError::rotten || error == mirror::MirrorError::not_stored;
-  if (!can_be_mended || readers_.size() >= readers_max) return false;
-  auto next = reopen_(error);
-  if (!next) return false;
-  readers_.push_back(std::move(next));
+  if (!can_be_mended || is_canceled() || failed_.size() + 1 >= readers_max) return false;
+  auto other = reopen_(error);
+  if (!other) return false;
+  failed_.push_back(std::exchange(inner_, std::move(other)));
+  is_open_ = false;
   return true;
 }
 
-template <typename T>
-void MendingReader::mend(boost::system::error_code error, const content::Callback<T>& done,
-                         std::function<void()> again) {
-  if (!replace(error)) return done(error);
-  now().async_open([this, done, again = std::move(again)](Result<content::BlobInfo> info) {
-    if (info) return again();
-    mend(info.error(), done, again);
-  });
+content::Async<content::BlobInfo> MendingReader::open(content::Deadline deadline) {
+  for (;;) {
+    const auto info = co_await inner_->open(deadline);
+    if (info) is_open_ = true;
+    if (info || content::is_interruption(info.error()) || !replace(info.error())) co_return info;
+  }
 }
 
-void MendingReader::async_open(content::Callback<content::BlobInfo> done) {
-  now().async_open([this, done = std::move(done)](Result<content::BlobInfo> info) {
-    if (info || !replace(info.error())) return done(std::move(info));
-    async_open(done);
-  });
-}
-
-void MendingReader::async_read(std::uint64_t offset, MutableByteView buffer,
-                               content::Callback<std::size_t> done) {
-  now().async_read(offset, buffer,
-                   [this, offset, buffer, done = std::move(done)](Result<std::size_t> read) {
-                     if (read) return done(read);
-                     mend(read.error(), done,
-                          [this, offset, buffer, done] { async_read(offset, buffer, done); });
-                   });
-}
-
-void MendingReader::async_locate(std::uint64_t offset, std::uint64_t size_max,
-                                 content::Callback<content::FileSpan> done) {
-  if (!now().is_in_file()) return done(content::FileSpan{});
-  now().async_locate(
-      offset, size_max,
-      [this, offset, size_max, done = std::move(done)](Result<content::FileSpan> found) {
-        if (found) return done(found);
-        mend(found.error(), done,
-             [this, offset, size_max, done] { async_locate(offset, size_max, done); });
-      });
+content::Async<content::BodyPart> MendingReader::next(mirror::ByteRange rest,
+                                                      content::Deadline deadline) {
+  for (;;) {
+    if (!is_open_) {
+      const auto info = co_await open(deadline);
+      if (!info) co_return info.error();
+    }
+    const auto part = co_await inner_->next(rest, deadline);
+    if (part || content::is_interruption(part.error()) || !replace(part.error())) co_return part;
+  }
 }
 
 }  // namespace waggle::node

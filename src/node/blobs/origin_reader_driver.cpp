@@ -4,7 +4,6 @@
 #include "base/io/async_driver.hpp"
 #include "base/limits.hpp"
 #include "http/error.hpp"
-#include "http/spawn_driver.hpp"
 #include "node/blobs/fetch_driver.hpp"
 
 #include <algorithm>
@@ -43,40 +42,34 @@ OriginReader::OriginReader(asio::any_io_executor strand, ops::Metrics& metrics,
 }
 
 OriginReader::~OriginReader() {
-  state_->alive = false;
+  state_->report = nullptr;
   if (state_->request) state_->request->cancel();
 }
 
-void OriginReader::async_open(content::Callback<content::BlobInfo> done) {
-  spawn(strand_,
-        [](std::shared_ptr<State> state,
-           content::Callback<content::BlobInfo> callback) -> asio::awaitable<void> {
-          auto info = co_await open(state);
-          if (!state->alive) co_return;
-          if (info) state->report->set_size(info->size);
-          if (!info) state->report->failed(info.error());
-          callback(std::move(info));
-        }(state_, std::move(done)));
+template <typename T>
+content::Async<T> OriginReader::run_reported(content::Async<T> work, content::Deadline deadline) {
+  co_return co_await call<T>(deadline, [&](auto done) {
+    start<T>(strand_, std::move(work), [this, done](const Result<T>& result) {
+      if (!result) report_.failed(result.error());
+      done(result);
+    });
+  });
 }
 
-void OriginReader::async_read(std::uint64_t offset, MutableByteView buffer,
-                              content::Callback<std::size_t> done) {
-  spawn(strand_,
-        [](std::shared_ptr<State> state, std::uint64_t from, MutableByteView out,
-           content::Callback<std::size_t> callback) -> asio::awaitable<void> {
-          const auto bytes = co_await read(state, from, out.size());
-          if (!state->alive) co_return;
-          if (!bytes) {
-            state->report->failed(bytes.error());
-            co_return callback(bytes.error());
-          }
-          state->report->served(content::Source::upstream, bytes->size());
-          std::copy(bytes->begin(), bytes->end(), out.begin());
-          callback(bytes->size());
-        }(state_, offset, buffer, std::move(done)));
+content::Async<content::BlobInfo> OriginReader::open(content::Deadline deadline) {
+  const auto info = co_await run_reported(request(state_), deadline);
+  if (info) report_.set_size(info->size);
+  co_return info;
 }
 
-asio::awaitable<Result<content::BlobInfo>> OriginReader::open(std::shared_ptr<State> state) {
+content::Async<content::BodyPart> OriginReader::next(mirror::ByteRange rest,
+                                                     content::Deadline deadline) {
+  const auto part = co_await run_reported(read(state_, rest), deadline);
+  if (part) report_.served(content::Source::upstream, part->size);
+  co_return part;
+}
+
+content::Async<content::BlobInfo> OriginReader::request(std::shared_ptr<State> state) {
   state->request = state->origin->get(state->range, std::nullopt);
   const auto head = co_await state->request->start();
   count_answer(state->metrics, head);
@@ -108,57 +101,35 @@ Result<void> OriginReader::adopt(State& state, const mirror::UpstreamHead& head)
   return boost::system::in_place_value;
 }
 
-asio::awaitable<Result<Bytes>> OriginReader::read(std::shared_ptr<State> state,
-                                                  std::uint64_t offset, std::size_t bytes_max) {
-  Bytes buffer;
-  for (bool asked_again = false;;) {
-    while (state->alive && state->at <= offset) {
-      const std::uint64_t skip = offset - state->at;
-      const std::size_t wanted =
-          skip > 0 ? origin_read_bytes : std::min(origin_read_bytes, bytes_max);
-      buffer.resize(skip > 0 ? std::min<std::uint64_t>(skip, wanted) : wanted);
-      const auto count = co_await read_body(state, buffer);
+content::Async<content::BodyPart> OriginReader::read(std::shared_ptr<State> state,
+                                                     mirror::ByteRange rest) {
+  for (bool asked_again = false;; asked_again = true) {
+    while (state->report != nullptr && state->at <= rest.first) {
+      const std::uint64_t skip = rest.first - state->at;
+      state->buffer.resize(
+          std::min<std::uint64_t>(origin_read_bytes, skip > 0 ? skip : rest.size()));
+      const auto count = co_await state->request->read_some(state->buffer);
       if (!count && (!state->is_immutable || asked_again)) co_return count.error();
       if (!count || *count == 0) break;
-      buffer.resize(*count);
-      if (skip == 0) co_return buffer;
+      state->at += *count;
+      state->metrics.add_bytes(state->protocol, ops::ByteSource::upstream, *count);
+      if (state->report != nullptr) state->report->received_from_upstream(*count);
+      if (skip == 0) co_return content::BodyPart::of(ByteView(state->buffer).first(*count));
     }
-    if (!state->alive) co_return MirrorError::canceled;
+    if (state->report == nullptr) co_return MirrorError::canceled;
     if (asked_again) co_return MirrorError::unavailable;
-    asked_again = true;
     const bool has_end = state->range && state->range->kind == mirror::RangeSpec::Kind::closed;
-    const std::uint64_t end =
-        std::max(offset + bytes_max, has_end ? state->range->last + 1 : *state->size);
-    state->range = mirror::RangeSpec{mirror::RangeSpec::Kind::closed, offset, end - 1, 0};
-    const auto opened = co_await open(state);
+    const std::uint64_t last = std::max(rest.last, has_end ? state->range->last : *state->size - 1);
+    state->range = mirror::RangeSpec{mirror::RangeSpec::Kind::closed, rest.first, last, 0};
+    const auto opened = co_await request(state);
     if (!opened) co_return opened.error();
   }
 }
 
-asio::awaitable<Result<std::size_t>> OriginReader::read_body(
-    // The awaiting coroutine owns it.
-    // NOLINTNEXTLINE(cppcoreguidelines-avoid-reference-coroutine-parameters)
-    std::shared_ptr<State> state, Bytes& buffer) {
-  const auto count = co_await state->request->read_some(buffer);
-  if (!count) co_return count;
-  state->at += *count;
-  state->metrics.add_bytes(state->protocol, ops::ByteSource::upstream, *count);
-  if (state->alive) state->report->received_from_upstream(*count);
-  co_return count;
-}
-
-SizeReader::SizeReader(asio::any_io_executor strand, ops::Metrics& metrics,
-                       std::shared_ptr<const content::Origin> origin)
-    : strand_(std::move(strand)), metrics_(metrics), origin_(std::move(origin)) {}
-
-SizeReader::~SizeReader() { *alive_ = false; }
-
-void SizeReader::async_open(content::Callback<content::BlobInfo> done) {
-  mirror::spawn_with_callback(strand_, ask_size(origin_, &metrics_), alive_, std::move(done));
-}
-
-void SizeReader::async_read(std::uint64_t, MutableByteView, content::Callback<std::size_t> done) {
-  done(MirrorError::unavailable);
+content::Async<content::BlobInfo> SizeReader::open(content::Deadline deadline) {
+  return call<content::BlobInfo>(deadline, [this](auto done) {
+    start<content::BlobInfo>(strand_, ask_size(origin_, &metrics_), done);
+  });
 }
 
 }  // namespace waggle::node

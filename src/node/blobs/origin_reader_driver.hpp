@@ -3,7 +3,7 @@
 #pragma once
 
 #include "base/bytes.hpp"
-#include "content/blob_reader.hpp"
+#include "content/blob_reader_driver.hpp"
 #include "content/origin_driver.hpp"
 #include "content/read_report.hpp"
 #include "ops/metrics.hpp"
@@ -31,13 +31,14 @@ class OriginReader final : public content::BlobReader {
   void allow_resume() { state_->is_immutable = true; }
   /// Cancels.
   ~OriginReader() override;
-  void async_open(content::Callback<content::BlobInfo> done) override;
-  void async_read(std::uint64_t offset, MutableByteView buffer,
-                  content::Callback<std::size_t> done) override;
+  content::Async<content::BlobInfo> open(content::Deadline deadline) override;
+  content::Async<content::BodyPart> next(mirror::ByteRange rest,
+                                         content::Deadline deadline) override;
   [[nodiscard]] std::string refused() const override { return state_->refused; }
 
  private:
-  /// Outlives the reader while a request is being cancelled.
+  /// A request runs in a coroutine of its own, because not each of its steps can be canceled at
+  /// once. This outlives the reader until then.
   struct State {
     ops::Metrics& metrics;
     std::shared_ptr<const content::Origin> origin;
@@ -47,16 +48,17 @@ class OriginReader final : public content::BlobReader {
     std::string refused;
     std::optional<std::uint64_t> size;
     std::uint64_t at = 0;  ///< the next byte of the body
-    bool alive = true;
+    Bytes buffer;
     bool is_immutable = false;
-    content::ReadReport* report = nullptr;  ///< valid while `alive`
+    content::ReadReport* report = nullptr;  ///< null once the reader is destroyed
   };
-  static boost::asio::awaitable<Result<content::BlobInfo>> open(std::shared_ptr<State> state);
+  static content::Async<content::BlobInfo> request(std::shared_ptr<State> state);
   static Result<void> adopt(State& state, const mirror::UpstreamHead& head);
-  static boost::asio::awaitable<Result<Bytes>> read(std::shared_ptr<State> state,
-                                                    std::uint64_t offset, std::size_t bytes_max);
-  static boost::asio::awaitable<Result<std::size_t>> read_body(std::shared_ptr<State> state,
-                                                               Bytes& buffer);
+  static content::Async<content::BodyPart> read(std::shared_ptr<State> state,
+                                                mirror::ByteRange rest);
+  /// Runs `work` and reports its failure.
+  template <typename T>
+  content::Async<T> run_reported(content::Async<T> work, content::Deadline deadline);
 
   boost::asio::any_io_executor strand_;
   std::shared_ptr<State> state_;
@@ -69,17 +71,17 @@ class SizeReader final : public content::BlobReader {
  public:
   /// @param metrics  must outlive the executor's work
   SizeReader(boost::asio::any_io_executor strand, ops::Metrics& metrics,
-             std::shared_ptr<const content::Origin> origin);
-  ~SizeReader() override;
-  void async_open(content::Callback<content::BlobInfo> done) override;
-  void async_read(std::uint64_t offset, MutableByteView buffer,
-                  content::Callback<std::size_t> done) override;
+             std::shared_ptr<const content::Origin> origin)
+      : strand_(std::move(strand)), metrics_(metrics), origin_(std::move(origin)) {}
+  content::Async<content::BlobInfo> open(content::Deadline deadline) override;
+  content::Async<content::BodyPart> next(mirror::ByteRange, content::Deadline) override {
+    co_return mirror::MirrorError::unavailable;
+  }
 
  private:
   boost::asio::any_io_executor strand_;
   ops::Metrics& metrics_;
   std::shared_ptr<const content::Origin> origin_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 
 }  // namespace waggle::node

@@ -1,4 +1,4 @@
-// Every change ends in advance(), which finishes the client's pending operation if it can.
+// Every change ends in advance(), which wakes the client's operation to look at the progress again.
 #include "node/blobs/swarm_reader_driver.hpp"
 
 #include "http/error.hpp"
@@ -22,7 +22,8 @@ SwarmReader::SwarmReader(const Deps& deps, SwarmId swarm, const content::BlobRef
       id_(deps.swarms.add_reader(swarm, *this)),
       trickle_(std::move(trickle)),
       cursor_(range, blob.policy, trickle_ != nullptr),
-      reported_offset_(cursor_.offset()) {
+      reported_offset_(cursor_.offset()),
+      needs_copy_(blob.policy.needs_copy) {
   if (deps_.swarms.find(swarm)->is_proven()) local_hit_ = blob.policy.protocol;
   const std::uint64_t end = range ? plan_range(blob, *range) : 0;
   deps_.input([&](TimePoint now, transfer::Exchange& exchange) {
@@ -62,30 +63,45 @@ std::uint64_t SwarmReader::plan_range(const content::BlobRef& blob, const mirror
 }
 
 SwarmReader::~SwarmReader() {
-  *alive_ = false;
   deps_.swarms.remove_reader(swarm_, id_);
   deps_.input([this](TimePoint now, transfer::Exchange& exchange) {
     exchange.remove_reader(now, swarm_, id_);
   });
 }
 
-void SwarmReader::async_open(content::Callback<content::BlobInfo> done) {
-  pending_.open = std::move(done);
-  advance();
+content::Async<content::BlobInfo> SwarmReader::open(content::Deadline deadline) {
+  for (;;) {
+    const auto progress = current_progress();
+    if (!progress) co_return progress.error();
+    if (*progress != nullptr) {
+      if (const auto info = try_open(**progress)) co_return *info;
+    }
+    if (const auto error = co_await wait(deadline)) co_return error;
+  }
 }
 
-void SwarmReader::async_read(std::uint64_t offset, MutableByteView buffer,
-                             content::Callback<std::size_t> done) {
-  pending_.read_buffer = buffer;
-  pending_.read = std::move(done);
-  seek(offset);
-}
-
-void SwarmReader::async_locate(std::uint64_t offset, std::uint64_t size_max,
-                               content::Callback<content::FileSpan> done) {
-  pending_.locate_bytes_max = size_max;
-  pending_.locate = std::move(done);
-  seek(offset);
+content::Async<content::BodyPart> SwarmReader::next(mirror::ByteRange rest,
+                                                    content::Deadline deadline) {
+  copy_.reset();
+  cursor_.seek(rest.first);
+  report_position(rest.first);
+  for (;;) {
+    const auto progress = current_progress();
+    if (!progress) co_return progress.error();
+    if (*progress != nullptr && cursor_.has_first()) {
+      copy_ = std::make_shared<Bytes>(
+          std::min<std::uint64_t>(rest.size(), ReadCursor::first_bytes_max));
+      co_return content::BodyPart::of(ByteView(*copy_).first(cursor_.take_first(*copy_)));
+    }
+    if (*progress != nullptr) {
+      const std::uint64_t readable = cursor_.readable_until(**progress);
+      const std::uint64_t end =
+          std::min({readable, rest.last + 1, rest.first + limits::http_span_bytes});
+      if (end > rest.first) co_return co_await serve_file(end - rest.first, deadline);
+      keep_client_alive(**progress);
+    }
+    if (const auto error = co_await wait(deadline)) co_return error;
+  }
 }
 
 std::string SwarmReader::refused() const {
@@ -97,20 +113,16 @@ boost::system::error_code SwarmReader::upstream_error() const {
 }
 
 void SwarmReader::advance() {
-  if (is_busy_) return;
-  if (failure_) return answer_error(failure_->error);
+  hold_partial();  // the swarm may end before the operation resumes
+  wake();
+}
+
+Result<const SwarmProgress*> SwarmReader::current_progress() {
+  if (failure_) return failure_->error;
   const SwarmProgress* progress = deps_.swarms.find(swarm_);
-  if (progress == nullptr) return answer_error(MirrorError::unavailable);
-  if (!progress->layout()) return;
+  if (progress == nullptr) return MirrorError::unavailable;
   cursor_.offer_first(*progress, 0, progress->head(), content::Source::peer);
-  if (pending_.open) return finish_open(*progress);
-  if (!pending_.read && !pending_.locate) return;
-  if (cursor_.has_first()) return serve_first();
-  const std::uint64_t end = cursor_.readable_until(*progress);
-  if (end <= cursor_.offset()) return keep_client_alive(*progress);
-  const std::uint64_t bytes = end - cursor_.offset();
-  if (pending_.read) return start_read(std::min<std::uint64_t>(bytes, pending_.read_buffer.size()));
-  start_locate(std::min(bytes, pending_.locate_bytes_max));
+  return progress->layout() ? progress : nullptr;
 }
 
 void SwarmReader::fail(SwarmFailure failure) {
@@ -118,7 +130,7 @@ void SwarmReader::fail(SwarmFailure failure) {
   if (failure.error == MirrorError::no_credential && !failure.refused.empty())
     failure.error = failure.upstream_error;
   if (!failure_) failure_ = std::move(failure);
-  advance();
+  wake();
 }
 
 bool SwarmReader::offer_first(const SwarmProgress& progress, std::uint64_t offset, ByteView bytes,
@@ -134,20 +146,6 @@ void SwarmReader::discarded() {
     failure_ = SwarmFailure{MirrorError::unavailable, {}, {}};
 }
 
-void SwarmReader::fail_with(boost::system::error_code error) { fail({error, {}, {}}); }
-
-void SwarmReader::answer_error(boost::system::error_code error) {
-  if (pending_.open) return std::exchange(pending_.open, nullptr)(error);
-  if (pending_.read) return std::exchange(pending_.read, nullptr)(error);
-  if (pending_.locate) std::exchange(pending_.locate, nullptr)(error);
-}
-
-void SwarmReader::seek(std::uint64_t offset) {
-  cursor_.seek(offset);
-  report_position(offset);
-  advance();
-}
-
 void SwarmReader::report_position(std::uint64_t offset) {
   if (std::exchange(reported_offset_, offset) == offset) return;
   deps_.input([this](TimePoint now, transfer::Exchange& exchange) {
@@ -155,7 +153,7 @@ void SwarmReader::report_position(std::uint64_t offset) {
   });
 }
 
-void SwarmReader::finish_open(const SwarmProgress& progress) {
+std::optional<content::BlobInfo> SwarmReader::try_open(const SwarmProgress& progress) {
   content::BlobInfo info{progress.layout()->size(), content::Source::local};
   if (cursor_.seek_suffix(info.size)) {
     if (std::exchange(is_range_pending_, false)) {
@@ -170,21 +168,15 @@ void SwarmReader::finish_open(const SwarmProgress& progress) {
     const std::uint64_t end = cursor_.readable_until(progress);
     if (end < cursor_.needed_until(info.size) && !cursor_.has_first()) {
       keep_client_alive(progress);
-      return report_position(end);
+      report_position(end);
+      return std::nullopt;
     }
     if (!local_hit_) info.source = cursor_.source(progress);
   } else if (info.size == 0 && !progress.is_proven()) {
-    return;
+    return std::nullopt;
   }
   hold_partial();  // the swarm may end before the first read, and fail() comes a moment later
-  std::exchange(pending_.open, nullptr)(info);
-}
-
-void SwarmReader::serve_first() {
-  // The first bytes are in no file. An empty span makes the client ask again with async_read.
-  if (pending_.locate) return std::exchange(pending_.locate, nullptr)(content::FileSpan{});
-  const std::size_t size = cursor_.take_first(pending_.read_buffer);
-  std::exchange(pending_.read, nullptr)(size);
+  return info;
 }
 
 void SwarmReader::keep_client_alive(const SwarmProgress& progress) {
@@ -195,7 +187,7 @@ void SwarmReader::keep_client_alive(const SwarmProgress& progress) {
   trickle_->request(partial_, cursor_.offset(), withheld,
                     [this](std::uint64_t begin, std::uint64_t end) {
                       cursor_.confirm(begin, end);
-                      advance();
+                      wake();
                     });
 }
 
@@ -203,48 +195,30 @@ void SwarmReader::hold_partial() {
   if (auto current = deps_.payload.partial(swarm_)) partial_ = std::move(current);
 }
 
-void SwarmReader::start_read(std::uint64_t bytes) {
+content::Async<content::BodyPart> SwarmReader::serve_file(std::uint64_t bytes,
+                                                          content::Deadline deadline) {
   hold_partial();
-  if (!partial_) return fail_with(MirrorError::unavailable);
-  is_busy_ = true;
-  // The client's buffer may be gone before the worker is done.
-  auto scratch = std::make_shared<Bytes>(bytes);
-  deps_.payload.read(partial_, cursor_.offset(), *scratch,
-                     [this, alive = alive_, scratch](Result<void> read) {
-                       if (!*alive) return;
-                       is_busy_ = false;
-                       if (!read) return fail_with(MirrorError::not_stored);
-                       if (failure_) return advance();
-                       std::copy(scratch->begin(), scratch->end(), pending_.read_buffer.begin());
-                       note_served(scratch->size());
-                       std::exchange(pending_.read, nullptr)(scratch->size());
-                     });
-}
-
-void SwarmReader::start_locate(std::uint64_t bytes) {
-  hold_partial();
-  if (!partial_) return fail_with(MirrorError::unavailable);
-  if (partial_->is_checked(cursor_.offset(), bytes)) return finish_locate({}, bytes);
-  is_busy_ = true;
-  deps_.payload.check(partial_, cursor_.offset(), bytes,
-                      [this, alive = alive_, bytes](Result<void> checked) {
-                        if (!*alive) return;
-                        is_busy_ = false;
-                        finish_locate(checked, bytes);
-                      });
-}
-
-void SwarmReader::finish_locate(Result<void> checked, std::uint64_t bytes) {
-  if (!checked) return fail_with(MirrorError::not_stored);
-  if (failure_) return advance();
-  note_served(bytes);
   located_ = partial_;
-  std::exchange(pending_.locate, nullptr)(content::FileSpan{located_->fd(), bytes});
-}
-
-void SwarmReader::note_served(std::uint64_t bytes) {
+  const std::uint64_t offset = cursor_.offset();
+  if (!located_) fail({MirrorError::unavailable, {}, {}});
+  if (needs_copy_) copy_ = std::make_shared<Bytes>(bytes);
+  if (located_ && (copy_ || !located_->is_checked(offset, bytes))) {
+    is_busy_ = true;
+    const auto result = co_await call<void>(deadline, [&](auto done) {
+      if (!copy_) return deps_.payload.check(located_, offset, bytes, done);
+      deps_.payload.read(located_, offset, *copy_,
+                         [copy = copy_, done](Result<void> read) { done(read); });
+    });
+    if (result.error() == MirrorError::canceled) co_return result.error();
+    is_busy_ = false;
+    if (result.error() == MirrorError::timeout) co_return result.error();
+    if (!result) fail({MirrorError::not_stored, {}, {}});
+  }
+  if (failure_) co_return failure_->error;
   cursor_.note_served();
   if (local_hit_) deps_.metrics.add_bytes(*local_hit_, ops::ByteSource::local, bytes);
+  if (copy_) co_return content::BodyPart::of(*copy_);
+  co_return content::BodyPart{bytes, located_->fd(), offset};
 }
 
 }  // namespace waggle::node

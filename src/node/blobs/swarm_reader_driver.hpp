@@ -2,6 +2,7 @@
 #pragma once
 
 #include "cache/io/store_driver.hpp"
+#include "content/blob_reader_driver.hpp"
 #include "content/blob_store.hpp"
 #include "node/blobs/fetch_driver.hpp"
 #include "node/blobs/payload_driver.hpp"
@@ -37,25 +38,13 @@ class SwarmReader final : public content::BlobReader, private SwarmListener {
               std::unique_ptr<Trickle> trickle = nullptr);
   ~SwarmReader() override;
 
-  void async_open(content::Callback<content::BlobInfo> done) override;
-  void async_read(std::uint64_t offset, MutableByteView buffer,
-                  content::Callback<std::size_t> done) override;
-  [[nodiscard]] bool is_in_file() const override { return !cursor_.has_first(); }
-  void async_locate(std::uint64_t offset, std::uint64_t size_max,
-                    content::Callback<content::FileSpan> done) override;
+  content::Async<content::BlobInfo> open(content::Deadline deadline) override;
+  content::Async<content::BodyPart> next(mirror::ByteRange rest,
+                                         content::Deadline deadline) override;
   [[nodiscard]] std::string refused() const override;
   [[nodiscard]] boost::system::error_code upstream_error() const override;
 
  private:
-  /// The client's operation: at most one of the callbacks is set.
-  struct Pending {
-    content::Callback<content::BlobInfo> open;
-    content::Callback<std::size_t> read;
-    MutableByteView read_buffer;
-    content::Callback<content::FileSpan> locate;
-    std::uint64_t locate_bytes_max = 0;
-  };
-
   // SwarmListener
   void advance() override;
   void fail(SwarmFailure failure) override;
@@ -65,19 +54,16 @@ class SwarmReader final : public content::BlobReader, private SwarmListener {
 
   /// Applies a sparse read's policy. @return the `end` for Exchange::add_reader
   std::uint64_t plan_range(const content::BlobRef& blob, const mirror::RangeSpec& spec);
-  void fail_with(boost::system::error_code error);
-  void answer_error(boost::system::error_code error);
-  void seek(std::uint64_t offset);
+  /// Null while the size is unknown. Offers the blob's head to the cursor.
+  [[nodiscard]] Result<const SwarmProgress*> current_progress();
   void report_position(std::uint64_t offset);
-  void finish_open(const SwarmProgress& progress);
-  void serve_first();
+  /// nullopt: the answer cannot begin yet.
+  [[nodiscard]] std::optional<content::BlobInfo> try_open(const SwarmProgress& progress);
   void keep_client_alive(const SwarmProgress& progress);
   /// Takes the swarm's current file. Keeps the previous one if the swarm has ended.
   void hold_partial();
-  void start_read(std::uint64_t bytes);
-  void start_locate(std::uint64_t bytes);
-  void finish_locate(Result<void> checked, std::uint64_t bytes);
-  void note_served(std::uint64_t bytes);
+  /// Gives out so many bytes at the cursor.
+  content::Async<content::BodyPart> serve_file(std::uint64_t bytes, content::Deadline deadline);
 
   Deps deps_;
   ReadActivity::Reading reading_;
@@ -89,13 +75,13 @@ class SwarmReader final : public content::BlobReader, private SwarmListener {
   std::unique_ptr<Trickle> trickle_;
   ReadCursor cursor_;
   std::uint64_t reported_offset_;  ///< this reader's position in the exchange
-  Pending pending_;
+  bool needs_copy_;
+  std::shared_ptr<Bytes> copy_;  ///< the last part, if in memory; a worker may be filling it
   std::optional<SwarmFailure> failure_;
   cache::PartialHandle partial_;   ///< kept because the swarm may close before the reader is done
-  cache::PartialHandle located_;   ///< keeps the descriptor of the last FileSpan open
+  cache::PartialHandle located_;   ///< keeps the descriptor of the last part open
   bool is_range_pending_ = false;  ///< the exchange learns a sparse suffix once the size is known
   bool is_busy_ = false;           ///< a worker is reading or checking the file
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 
 }  // namespace waggle::node

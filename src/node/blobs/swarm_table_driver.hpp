@@ -27,7 +27,7 @@ class SwarmListener {
  public:
   virtual ~SwarmListener() = default;
 
-  // Called from the executor, outside any event. The listener may destroy itself.
+  // Called from the executor, outside any event.
   virtual void advance() = 0;
   virtual void fail(SwarmFailure failure) = 0;
 

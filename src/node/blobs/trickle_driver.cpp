@@ -8,6 +8,16 @@
 #include <utility>
 
 namespace waggle::node {
+namespace {
+
+content::Async<std::string> read_sample(content::BlobReader* reader, std::uint64_t begin,
+                                        std::uint64_t end) {
+  const auto info = co_await reader->open(content::no_deadline);
+  if (!info) co_return info.error();
+  co_return co_await content::read_text(reader, begin, end, content::no_deadline);
+}
+
+}  // namespace
 
 Trickle::Trickle(const boost::asio::any_io_executor& executor, PayloadDriver& payload,
                  ops::Metrics& metrics, content::BlobRef blob, Duration interval)
@@ -35,28 +45,22 @@ void Trickle::request(cache::PartialHandle file, std::uint64_t offset, std::uint
 
 void Trickle::fetch_sample(std::uint64_t end) {
   sample_begin_ = offset_;
-  sample_.resize(end - offset_);
   const mirror::RangeSpec range{mirror::RangeSpec::Kind::closed, offset_, end - 1, 0};
   upstream_ = std::make_unique<OriginReader>(timer_.get_executor(), metrics_, blob_.origin,
                                              blob_.policy.protocol, range, nullptr);
-  upstream_->async_open([this](const Result<content::BlobInfo>& info) {
-    if (info) read_sample(0);
-  });
-}
-
-void Trickle::read_sample(std::size_t filled) {
-  if (filled == sample_.size()) return compare_sample();
-  upstream_->async_read(sample_begin_ + filled, MutableByteView(sample_).subspan(filled),
-                        [this, filled](const Result<std::size_t>& count) {
-                          if (count && *count > 0) read_sample(filled + *count);
-                        });
+  upstream_->start<std::string>(timer_.get_executor(), read_sample(upstream_.get(), offset_, end),
+                                [this](const Result<std::string>& sample) {
+                                  if (!sample) return;
+                                  sample_ = *sample;
+                                  compare_sample();
+                                });
 }
 
 void Trickle::compare_sample() {
   const auto stored = std::make_shared<Bytes>(sample_.size());
   payload_.read(file_, sample_begin_, *stored,
                 [this, alive = alive_, stored](const Result<void>& read) {
-                  if (*alive && read && *stored == sample_) release_step();
+                  if (*alive && read && as_text(*stored) == sample_) release_step();
                 });
 }
 

@@ -4,6 +4,7 @@
 #include "base/bytes.hpp"
 #include "base/time.hpp"
 #include "cache/io/store_driver.hpp"
+#include "content/blob_reader_driver.hpp"
 #include "content/blob_store.hpp"
 #include "node/blobs/payload_driver.hpp"
 #include "ops/metrics.hpp"
@@ -14,6 +15,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <string>
 
 namespace waggle::node {
 
@@ -40,7 +42,6 @@ class Trickle {
 
  private:
   void fetch_sample(std::uint64_t end);
-  void read_sample(std::size_t filled);
   void compare_sample();
   void release_step();
 
@@ -53,8 +54,8 @@ class Trickle {
   std::uint64_t offset_ = 0;
   Release release_;  ///< set while a request is pending, and after giving up
   std::uint64_t sample_begin_ = 0;
-  Bytes sample_;
-  std::unique_ptr<content::BlobReader> upstream_;  ///< after sample_, which it writes to
+  std::string sample_;
+  std::unique_ptr<content::BlobReader> upstream_;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 

@@ -79,38 +79,44 @@ void ReplicaCopies::open(objects::CopyId id, Copy& copy) {
   core_.distributor().hint_holders(piece.digest, piece.size, copy.sources);
   copy.deadline = core_.now() + copy_stall_max;
   copy.reader = store_.open(mirror::blob_of_holders(piece.digest, piece.size, {}), std::nullopt);
-  copy.reader->async_open([this, id, size = piece.size](const Result<content::BlobInfo>& info) {
-    if (info && info->size != size) return proceed(id, mirror::MirrorError::rejected);
-    proceed(id, info.error());
+  copy.reader->start<void>(timer_.get_executor(), download(&copy), [this, id](Result<void> result) {
+    post(id, [this, id, result](Copy& same) { download_ended(id, same, result.error()); });
   });
   check_within(copy_stall_check_interval);
 }
 
-void ReplicaCopies::proceed(objects::CopyId id, boost::system::error_code error) {
-  post(id, [this, id, error](Copy& copy) {
-    if (!error) return read_next(id, copy);
+// The copy owns the reader, so it exists for as long as the operations succeed.
+content::Async<void> ReplicaCopies::download(Copy* copy) {
+  const std::uint64_t size = copy->piece.size;
+  const auto info = co_await copy->reader->open(content::no_deadline);
+  if (!info) co_return info.error();
+  if (info->size != size) co_return mirror::MirrorError::rejected;
+  while (copy->arrived_bytes < size) {
+    copy->arrived_bytes = std::min(size, copy->arrived_bytes + copy_step_bytes);
+    copy->deadline = core_.now() + copy_stall_max;
+    if (copy->arrived_bytes == size)
+      copy->deadline += from_seconds(static_cast<double>(size) / copy_sync_bytes_per_second);
+    const std::uint64_t last = copy->arrived_bytes - 1;
+    const auto part = co_await copy->reader->next({last, last}, content::no_deadline);
+    if (!part) co_return part.error();
+  }
+  co_return Result<void>();
+}
+
+void ReplicaCopies::download_ended(objects::CopyId id, const Copy& copy,
+                                   boost::system::error_code error) {
+  if (error) {
     // After a store that failed, the reader reports the failure of its fallback instead.
     const bool has_room = error != mirror::MirrorError::not_stored &&
                           core_.inventory().make_room(core_.now(), copy.piece.size);
     core_.pump();
-    finish(id, has_room ? objects::CopyResult::failed : objects::CopyResult::no_room);
-  });
-}
-
-void ReplicaCopies::read_next(objects::CopyId id, Copy& copy) {
-  const std::uint64_t size = copy.piece.size;
+    return finish(id, has_room ? objects::CopyResult::failed : objects::CopyResult::no_room);
+  }
   // A reader that finds no room continues in memory, and stores nothing.
-  if (copy.arrived_bytes == size && !restorer_.is_stored(copy.piece) &&
+  if (!restorer_.is_stored(copy.piece) &&
       !core_.inventory().catalog().is_being_downloaded(copy.piece.digest))
     return finish(id, objects::CopyResult::no_room);
-  if (copy.arrived_bytes == size) return check();
-  copy.arrived_bytes = std::min(size, copy.arrived_bytes + copy_step_bytes);
-  copy.deadline = core_.now() + copy_stall_max;
-  if (copy.arrived_bytes == size)
-    copy.deadline += from_seconds(static_cast<double>(size) / copy_sync_bytes_per_second);
-  copy.reader->async_read(
-      copy.arrived_bytes - 1, copy.byte,
-      [this, id](const Result<std::size_t>& count) { proceed(id, count.error()); });
+  check();
 }
 
 void ReplicaCopies::finish(objects::CopyId id, objects::CopyResult result) {

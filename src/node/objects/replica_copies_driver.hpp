@@ -4,6 +4,7 @@
 
 #include "base/ids.hpp"
 #include "base/time.hpp"
+#include "content/blob_reader_driver.hpp"
 #include "content/blob_store.hpp"
 #include "content/blob_writer.hpp"
 #include "objects/table/host.hpp"
@@ -11,8 +12,6 @@
 #include <boost/asio/any_io_executor.hpp>
 #include <boost/asio/steady_timer.hpp>
 
-#include <array>
-#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -40,7 +39,6 @@ class ReplicaCopies {
   struct Copy {
     content::Piece piece;
     std::vector<NodeId> sources;
-    std::array<std::byte, 1> byte{};
     std::unique_ptr<content::BlobReader> reader{};
     std::uint64_t arrived_bytes = 0;
     TimePoint deadline = TimePoint::max();  ///< of the next progress
@@ -52,9 +50,8 @@ class ReplicaCopies {
   void begin(objects::CopyId id, Copy& copy);
   /// Begins the download.
   void open(objects::CopyId id, Copy& copy);
-  /// Continues after an operation of the reader.
-  void proceed(objects::CopyId id, boost::system::error_code error);
-  void read_next(objects::CopyId id, Copy& copy);
+  content::Async<void> download(Copy* copy);
+  void download_ended(objects::CopyId id, const Copy& copy, boost::system::error_code error);
   void finish(objects::CopyId id, objects::CopyResult result);
   /// Ends the copies that are stored or stalled, and sets the timer.
   void check();

@@ -378,7 +378,7 @@ class LocalOperation {
       range = std::get<ByteRange>(parsed);
     }
     const auto body = open_copied_body(*call_.exchange, range ? source->read(*range, {}) : nullptr,
-                                       range ? range->size() : 0);
+                                       range ? range->first : 0, range ? range->size() : 0);
     const Fields no_digests;
     co_return co_await writes_.receive(call_.exchange, body.get(), no_digests, algorithm,
                                        may_inline);

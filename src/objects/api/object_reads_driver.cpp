@@ -20,21 +20,6 @@ using Opened = std::variant<OpenObject, Error>;
 
 constexpr std::string_view not_shareable = "NotShareable";
 
-class InlineBody final : public ObjectBody {
- public:
-  explicit InlineBody(std::string bytes) : bytes_(std::move(bytes)) {}
-
-  asio::awaitable<Result<BodyPart>> next() override {
-    if (std::exchange(is_read_, true)) co_return BodyPart{};
-    co_return BodyPart{bytes_.size(), -1, 0, as_bytes(bytes_)};
-  }
-  void cancel() override {}
-
- private:
-  std::string bytes_;
-  bool is_read_ = false;
-};
-
 Error missing_key_error() { return {404, "NoSuchKey", "The specified key does not exist."}; }
 
 std::shared_ptr<const ObjectSource> store_source(const SharedObjects& shared, BackingStore& store,
@@ -109,16 +94,17 @@ OpenObject open_stored(SharedObjects& shared, content::ObjectTable& table, const
                     {}};
   object.read = [&shared, &table, name, stored](
                     const ByteRange& range,
-                    OpenObject::PieceListener on_piece) -> std::unique_ptr<ObjectBody> {
+                    OpenObject::PieceListener on_piece) -> std::unique_ptr<content::BlobReader> {
     if (stored->pieces.empty()) {
       shared.count_inline(range.size());
-      return std::make_unique<InlineBody>(stored->inline_bytes.substr(range.first, range.size()));
+      return std::make_unique<content::FixedReader>(content::BlobInfo{stored->size},
+                                                    stored->inline_bytes);
     }
     const auto locate = [&table, name](const content::Piece& piece) {
       table.locate(name.bucket, name.key, piece);
     };
     return shared.read({display_name(name), content::Protocol::object, std::nullopt, stored->size},
-                       {stored, &stored->pieces}, range, locate, std::move(on_piece));
+                       {stored, &stored->pieces}, locate, std::move(on_piece));
   };
   return object;
 }
@@ -192,12 +178,12 @@ asio::awaitable<boost::system::error_code> answer_with_object(Call* call, OpenOb
   } else if (request.is_head() || object.size == 0) {
     call->begin(object_head(*call, object, range), object.source);
   } else {
-    auto body = object.read(range.value_or(ByteRange{0, object.size - 1}), {});
+    const ByteRange body = range.value_or(ByteRange{0, object.size - 1});
+    const auto reader = object.read(body, {});
     std::function<void(content::Source)> begin = [&](content::Source source) {
       call->begin(object_head(*call, object, range), source);
     };
-    const SentBody sent =
-        co_await send_object_body(call->exchange, std::move(body), std::move(begin));
+    const SentBody sent = co_await send_body(call->exchange, reader.get(), body, std::move(begin));
     call->body_bytes += sent.bytes;
     if (!call->exchange->begun()) co_return sent.error;
     call->is_cut = sent.error.failed();

@@ -2,8 +2,9 @@
 // for copies, and for `waggle warm`.
 #pragma once
 
+#include "content/blob_reader_driver.hpp"
+#include "content/blob_writer.hpp"
 #include "content/object_table.hpp"
-#include "content/segments/object_body_driver.hpp"
 #include "content/segments/object_source_driver.hpp"
 #include "objects/api/s3_call_driver.hpp"
 #include "objects/s3/listing.hpp"
@@ -41,7 +42,7 @@ struct OpenObject {
   /// Is told each blob that a body has read, when that blob is in this node's cache or about to be.
   using PieceListener = std::function<void(const content::Piece&)>;
   /// @pre the range lies inside the object. The listener may be empty.
-  std::function<std::unique_ptr<ObjectBody>(const ByteRange&, PieceListener)> read;
+  std::function<std::unique_ptr<content::BlobReader>(const ByteRange&, PieceListener)> read;
 };
 
 /// "s3://BUCKET/KEY"

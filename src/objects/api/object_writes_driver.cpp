@@ -109,8 +109,13 @@ asio::awaitable<std::variant<SpooledBytes, Error>> spool_body(
 
 class CopiedBody final : public RequestBody {
  public:
-  CopiedBody(HttpExchange& exchange, std::unique_ptr<ObjectBody> source, std::uint64_t size)
-      : exchange_(exchange), source_(std::move(source)), size_(size), remaining_(size) {}
+  CopiedBody(HttpExchange& exchange, std::unique_ptr<content::BlobReader> source,
+             std::uint64_t offset, std::uint64_t size)
+      : exchange_(exchange),
+        source_(std::move(source)),
+        size_(size),
+        remaining_(size),
+        unread_{offset, offset + size - 1} {}
 
   [[nodiscard]] std::optional<std::uint64_t> size() const override { return size_; }
   [[nodiscard]] std::string payload_sha256() const override { return {}; }
@@ -122,11 +127,12 @@ class CopiedBody final : public RequestBody {
       if (exchange_.client_gone()) co_return source_error(MirrorError::canceled);
       if (part_.size == 0) {
         exchange_.on_client_gone([this] { source_->cancel(); });
-        const Result<BodyPart> next = co_await source_->next();
+        const auto next = co_await source_->next(unread_, content::no_deadline);
         exchange_.on_client_gone(nullptr);
         if (!next) co_return source_error(next.error());
         if (next->size == 0) co_return source_error(MirrorError::short_body);
         part_ = *next;
+        unread_.first += part_.size;
       }
       const Result<std::size_t> count =
           take(rest.first(std::min<std::uint64_t>(rest.size(), part_.size)));
@@ -162,10 +168,11 @@ class CopiedBody final : public RequestBody {
   }
 
   HttpExchange& exchange_;
-  std::unique_ptr<ObjectBody> source_;
+  std::unique_ptr<content::BlobReader> source_;
   const std::uint64_t size_;
   std::uint64_t remaining_;
-  BodyPart part_;
+  ByteRange unread_;  ///< of the source
+  content::BodyPart part_;
   const Fields no_trailers_;
 };
 
@@ -250,9 +257,9 @@ asio::awaitable<content::ObjectTable::Lock> ObjectWrites::lock(HttpExchange* exc
 Error connection_closed() { return {400, "RequestTimeout", "The connection was closed."}; }
 
 std::unique_ptr<RequestBody> open_copied_body(HttpExchange& exchange,
-                                              std::unique_ptr<ObjectBody> source,
-                                              std::uint64_t size) {
-  return std::make_unique<CopiedBody>(exchange, std::move(source), size);
+                                              std::unique_ptr<content::BlobReader> source,
+                                              std::uint64_t offset, std::uint64_t size) {
+  return std::make_unique<CopiedBody>(exchange, std::move(source), offset, size);
 }
 
 asio::awaitable<std::variant<std::string, Error>> read_document(Call* call) {

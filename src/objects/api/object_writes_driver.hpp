@@ -2,8 +2,9 @@
 #pragma once
 
 #include "base/time.hpp"
+#include "content/blob_reader_driver.hpp"
+#include "content/blob_writer.hpp"
 #include "content/object_table.hpp"
-#include "content/segments/object_body_driver.hpp"
 #include "objects/api/s3_call_driver.hpp"
 #include "objects/s3/body_checks.hpp"
 
@@ -74,10 +75,11 @@ class ObjectWrites {
 /// For a request whose client has gone.
 [[nodiscard]] Error connection_closed();
 
-/// Presents `size` bytes of an object as a request's body. @param source  null if size is 0
-[[nodiscard]] std::unique_ptr<RequestBody> open_copied_body(HttpExchange& exchange,
-                                                            std::unique_ptr<ObjectBody> source,
-                                                            std::uint64_t size);
+/// Presents `size` bytes of an object, from `offset` on, as a request's body.
+/// @param source  null if size is 0
+[[nodiscard]] std::unique_ptr<RequestBody> open_copied_body(
+    HttpExchange& exchange, std::unique_ptr<content::BlobReader> source, std::uint64_t offset,
+    std::uint64_t size);
 
 /// Reads and checks a body of at most xml_bytes_max.
 boost::asio::awaitable<std::variant<std::string, Error>> read_document(Call* call);

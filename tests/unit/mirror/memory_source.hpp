@@ -1,6 +1,8 @@
 // A BlobStore and registries in memory, whose readers can be slow, stuck or broken on demand.
 #pragma once
 
+#include "base/limits.hpp"
+#include "content/blob_reader_driver.hpp"
 #include "content/blob_store.hpp"
 #include "http/error.hpp"
 #include "mirror/oci/registries.hpp"
@@ -17,7 +19,6 @@ namespace waggle::mirror::test {
 using content::BlobInfo;
 using content::BlobReader;
 using content::Callback;
-using content::FileSpan;
 using content::Source;
 
 /// Bytes of which no two neighbouring pages are alike.
@@ -72,7 +73,8 @@ class MemorySource final : public content::BlobStore, public Registries {
     last_request.policy = blob.policy;
     last_range = range ? range->to_string() : std::string();
     const auto found = blobs.find(blob.digest);
-    return std::make_unique<Reader>(*this, found == blobs.end() ? nullptr : &found->second);
+    return std::make_unique<Reader>(*this, found == blobs.end() ? nullptr : &found->second,
+                                    blob.policy.needs_copy);
   }
   [[nodiscard]] std::unique_ptr<BlobReader> pass_through(
       std::shared_ptr<const content::Origin> origin, content::Protocol,
@@ -80,7 +82,7 @@ class MemorySource final : public content::BlobStore, public Registries {
     last_url = dynamic_cast<const UrlOrigin&>(*origin).source();
     last_range = range ? range->to_string() : std::string();
     const auto found = urls.find(last_url.url);
-    return std::make_unique<Reader>(*this, found == urls.end() ? nullptr : &found->second);
+    return std::make_unique<Reader>(*this, found == urls.end() ? nullptr : &found->second, false);
   }
   /// Null: this store fetches nothing.
   [[nodiscard]] std::shared_ptr<const content::Origin> origin_of(OciLocation location) override {
@@ -116,34 +118,25 @@ class MemorySource final : public content::BlobStore, public Registries {
  private:
   class Reader final : public BlobReader {
    public:
-    Reader(MemorySource& owner, const MemoryBlob* blob) : owner_(owner), blob_(blob) {
+    Reader(MemorySource& owner, const MemoryBlob* blob, bool needs_copy)
+        : owner_(owner), blob_(blob), needs_copy_(needs_copy) {
       ++owner_.readers_alive;
       ++owner_.readers_opened;
     }
     ~Reader() override { --owner_.readers_alive; }
-    void async_open(Callback<BlobInfo> done) override {
-      if (blob_ == nullptr) return done(MirrorError::unavailable);
-      if (blob_->open_error) return done(*blob_->open_error);
-      if (!blob_->open_hangs) done(BlobInfo{blob_->bytes.size(), blob_->source});
+    content::Async<BlobInfo> open(content::Deadline deadline) override {
+      if (blob_ == nullptr) co_return MirrorError::unavailable;
+      if (blob_->open_error) co_return *blob_->open_error;
+      if (blob_->open_hangs) co_return co_await wait(deadline);
+      co_return BlobInfo{blob_->bytes.size(), blob_->source};
     }
-    void async_read(std::uint64_t offset, MutableByteView buffer,
-                    Callback<std::size_t> done) override {
-      const auto found = find(offset, buffer.size());
-      if (!found) return done(found.error());
-      const std::size_t size = *found;
-      if (size == 0) return;
-      std::copy_n(as_bytes(blob_->bytes).begin() + static_cast<std::ptrdiff_t>(offset), size,
-                  buffer.begin());
-      done(size);
-    }
-    [[nodiscard]] bool is_in_file() const override {
-      return blob_ != nullptr && blob_->growing_descriptor >= 0;
-    }
-    void async_locate(std::uint64_t offset, std::uint64_t size_max,
-                      Callback<FileSpan> done) override {
-      const auto found = find(offset, size_max);
-      if (!found) return done(found.error());
-      if (*found > 0) done(FileSpan{blob_->growing_descriptor, *found});
+    content::Async<content::BodyPart> next(ByteRange rest, content::Deadline deadline) override {
+      const auto size = find(rest.first, std::min(rest.size(), limits::http_write_bytes));
+      if (!size) co_return size.error();
+      if (*size == 0) co_return co_await wait(deadline);
+      if (blob_->growing_descriptor >= 0 && !needs_copy_)
+        co_return content::BodyPart{*size, blob_->growing_descriptor, rest.first};
+      co_return content::BodyPart::of(as_bytes(blob_->bytes).subspan(rest.first, *size));
     }
     [[nodiscard]] boost::system::error_code upstream_error() const override {
       if (blob_ == nullptr || blob_->upstream_said == MirrorError{}) return {};
@@ -176,6 +169,7 @@ class MemorySource final : public content::BlobStore, public Registries {
     }
     MemorySource& owner_;
     const MemoryBlob* blob_;
+    bool needs_copy_;
   };
 };
 

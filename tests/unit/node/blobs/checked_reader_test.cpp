@@ -3,6 +3,7 @@
 
 #include "base/limits.hpp"
 #include "http/error.hpp"
+#include "unit/node/blobs/run_operation.hpp"
 
 #include <doctest/doctest.h>
 #include <sodium.h>
@@ -11,6 +12,7 @@
 #include <optional>
 
 using namespace waggle;
+using node::test::run_operation;
 
 namespace {
 
@@ -18,18 +20,20 @@ namespace {
 class Inner final : public content::BlobReader {
  public:
   explicit Inner(Bytes bytes) : bytes_(std::move(bytes)) {}
-  void async_open(content::Callback<content::BlobInfo> done) override {
-    done(content::BlobInfo{bytes_.size(), content::Source::upstream});
+  content::Async<content::BlobInfo> open(content::Deadline) override {
+    co_return content::BlobInfo{bytes_.size(), content::Source::upstream};
   }
-  void async_read(std::uint64_t offset, MutableByteView out,
-                  content::Callback<std::size_t> done) override {
-    const auto size = std::min<std::size_t>({out.size(), bytes_.size() - offset, 50'000});
-    std::copy_n(bytes_.begin() + static_cast<std::ptrdiff_t>(offset), size, out.begin());
-    done(size);
+  content::Async<content::BodyPart> next(mirror::ByteRange rest, content::Deadline) override {
+    if (has_timeouts && std::exchange(is_late_, !is_late_)) co_return mirror::MirrorError::timeout;
+    const auto size = std::min<std::size_t>(rest.size(), 50'000);
+    co_return content::BodyPart::of(ByteView(bytes_).subspan(rest.first, size));
   }
+
+  bool has_timeouts = false;  ///< every second read times out
 
  private:
   Bytes bytes_;
+  bool is_late_ = false;
 };
 
 Bytes sample_bytes(std::size_t size) {
@@ -48,22 +52,22 @@ Digest sha512_of(const Bytes& bytes) {
 
 /// What a client gets that reads on from `offset`, and why it ended.
 std::pair<Bytes, boost::system::error_code> read_all(const Bytes& bytes, const Digest& digest,
-                                                     std::uint64_t offset = 0) {
-  node::CheckedReader reader(std::make_unique<Inner>(bytes), digest);
-  std::uint64_t size = 0;
-  reader.async_open([&](auto info) { size = info->size; });
+                                                     std::uint64_t offset = 0,
+                                                     bool has_timeouts = false) {
+  boost::asio::io_context context;
+  auto inner = std::make_unique<Inner>(bytes);
+  inner->has_timeouts = has_timeouts;
+  node::CheckedReader reader(std::move(inner), digest);
+  const std::uint64_t size = run_operation(context, reader.open(content::no_deadline))->size;
   CHECK(size == bytes.size());
   Bytes got;
-  Bytes buffer(30'000);
   boost::system::error_code error;
   while (!error && offset + got.size() < size) {
-    reader.async_read(offset + got.size(), buffer, [&](Result<std::size_t> read) {
-      if (!read) {
-        error = read.error();
-      } else {
-        got.insert(got.end(), buffer.begin(), buffer.begin() + static_cast<std::ptrdiff_t>(*read));
-      }
-    });
+    const std::uint64_t first = offset + got.size();
+    const mirror::ByteRange rest{first, std::min(size, first + 30'000) - 1};
+    const auto part = run_operation(context, reader.next(rest, content::no_deadline));
+    if (part) got.insert(got.end(), part->memory.begin(), part->memory.end());
+    if (part.error() != mirror::MirrorError::timeout) error = part.error();
   }
   return {std::move(got), error};
 }
@@ -94,14 +98,22 @@ TEST_SUITE("node/checked_reader") {
     }
   }
 
+  TEST_CASE("a read that is repeated after a timeout still holds the tail") {
+    auto bytes = sample_bytes(400'000);
+    const auto digest = sha512_of(bytes);
+    CHECK((read_all(bytes, digest, 0, true).first == bytes));
+    bytes.back() ^= std::byte{1};
+    const auto [got, error] = read_all(bytes, digest, 0, true);
+    CHECK(error == mirror::MirrorError::unavailable);
+    CHECK(got.size() == bytes.size() - limits::held_tail_bytes);
+  }
+
   TEST_CASE("an empty answer is the blob only if its digest says so") {
     for (const bool right : {true, false}) {
+      boost::asio::io_context context;
       node::CheckedReader reader(std::make_unique<Inner>(Bytes()),
                                  sha512_of(right ? Bytes() : Bytes(1)));
-      std::optional<Result<content::BlobInfo>> info;
-      reader.async_open([&](auto result) { info = result; });
-      REQUIRE(info.has_value());
-      CHECK(info->has_value() == right);
+      CHECK(run_operation(context, reader.open(content::no_deadline)).has_value() == right);
     }
   }
 

@@ -1,10 +1,11 @@
 // Which reader the BlobStore of a real node chooses, seen from a toy origin.
+#include "content/blob_reader_driver.hpp"
 #include "content/blob_store.hpp"
-#include "http/callback_gate_driver.hpp"
 #include "unit/content/toy_origin.hpp"
 #include "unit/node/test_cluster.hpp"
 
 #include <doctest/doctest.h>
+#include <unistd.h>
 #include <boost/asio/co_spawn.hpp>
 #include <boost/asio/use_future.hpp>
 
@@ -32,28 +33,31 @@ struct ReadOutcome {
   std::string bytes;
 };
 
+std::string text_of(const content::BodyPart& part) {
+  if (part.descriptor < 0) return std::string(as_text(part.memory));
+  std::string text(part.size, '\0');
+  const auto count =
+      ::pread(part.descriptor, text.data(), text.size(), static_cast<off_t>(part.file_offset));
+  CHECK(count == static_cast<ssize_t>(text.size()));
+  return text;
+}
+
 asio::awaitable<ReadOutcome> read_from(content::BlobStore* store, BlobRef blob, Range range) {
-  const auto executor = co_await asio::this_coro::executor;
   const auto deadline = std::chrono::steady_clock::now() + std::chrono::minutes(1);
   ReadOutcome outcome;
-  Bytes buffer(limits::MiB);
   const auto reader = store->open(blob, range);
-  mirror::CallbackGate<content::BlobInfo> opened(executor);
-  reader->async_open(opened.callback());
-  const auto info = co_await opened.wait(deadline);
+  const auto info = co_await reader->open(deadline);
   outcome.error = info.error();
   if (!info) co_return outcome;
   outcome.info = *info;
-  outcome.is_in_file = reader->is_in_file();
   outcome.is_complete_file = reader->complete_file_descriptor().has_value();
   const auto wanted = mirror::resolve_range(range.value_or(mirror::RangeSpec{}), info->size);
   while (!blob.policy.size_only && !outcome.error && outcome.bytes.size() < wanted->size()) {
-    mirror::CallbackGate<std::size_t> read(executor);
-    const auto room = MutableByteView(buffer).first(wanted->size() - outcome.bytes.size());
-    reader->async_read(wanted->first + outcome.bytes.size(), room, read.callback());
-    const auto count = co_await read.wait(deadline);
-    outcome.error = count.error();
-    if (count) outcome.bytes += as_text(room.first(*count));
+    const mirror::ByteRange rest{wanted->first + outcome.bytes.size(), wanted->last};
+    const auto part = co_await reader->next(rest, deadline);
+    outcome.error = part.error();
+    if (part && part->descriptor >= 0) outcome.is_in_file = true;
+    if (part) outcome.bytes += text_of(*part);
   }
   co_return outcome;
 }

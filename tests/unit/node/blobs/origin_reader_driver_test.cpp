@@ -2,6 +2,7 @@
 #include "node/blobs/origin_reader_driver.hpp"
 
 #include "unit/content/toy_origin.hpp"
+#include "unit/node/blobs/run_operation.hpp"
 
 #include <doctest/doctest.h>
 #include <boost/asio/io_context.hpp>
@@ -13,29 +14,16 @@ using namespace waggle::content::test;
 namespace {
 
 struct OriginFixture {
-  template <typename T, typename Operation>
-  Result<T> run(Operation operation) {
-    Result<T> result = mirror::MirrorError::canceled;
-    operation([&](Result<T> answer) { result = answer; });
-    context.restart();
-    context.run();
-    return result;
-  }
   std::uint64_t open(content::BlobReader& reader) {
-    return run<content::BlobInfo>([&](auto done) { reader.async_open(done); }).value().size;
+    return node::test::run_operation(context, reader.open(content::no_deadline)).value().size;
   }
   /// Opens and reads the bytes from 100,000 to 100,099.
   std::string read_range() {
     OriginReader reader(context.get_executor(), metrics, std::make_shared<ToyOrigin>(server),
                         ops::Protocol::oci, mirror::parse_range("bytes=100000-100099"), nullptr);
     CHECK(open(reader) == server.bytes.size());
-    Bytes buffer(100);
-    for (std::size_t at = 0; at < buffer.size();) {
-      const auto rest = MutableByteView(buffer).subspan(at);
-      at +=
-          run<std::size_t>([&](auto done) { reader.async_read(100'000 + at, rest, done); }).value();
-    }
-    return std::string(as_text(buffer));
+    auto reading = content::read_text(&reader, 100'000, 100'100, content::no_deadline);
+    return node::test::run_operation(context, std::move(reading)).value();
   }
 
   ToyServer server{200'000};

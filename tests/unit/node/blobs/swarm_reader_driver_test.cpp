@@ -2,6 +2,7 @@
 #include "node/blobs/swarm_reader_driver.hpp"
 
 #include "cache/io/file_ops_driver.hpp"
+#include "unit/node/blobs/run_operation.hpp"
 
 #include <doctest/doctest.h>
 #include <boost/asio/io_context.hpp>
@@ -28,16 +29,23 @@ std::string make_directory() {
 }
 
 struct ReaderFixture {
-  ~ReaderFixture() { std::filesystem::remove_all(directory); }
+  ~ReaderFixture() {
+    reader.reset();
+    settle();
+    std::filesystem::remove_all(directory);
+  }
 
-  void open() {
+  void open(content::Deadline deadline = content::no_deadline) {
     reader.emplace(SwarmReader::Deps{swarms, activity, payload, fetches, metrics, input}, swarm,
                    content::BlobRef{}, std::nullopt);
-    reader->async_open([this](Result<content::BlobInfo> info) { opened = info; });
+    spawn(context.get_executor(), node::test::store_result(reader->open(deadline), &opened));
+    settle();
   }
   void read(std::uint64_t offset) {
-    count.reset();
-    reader->async_read(offset, buffer, [this](Result<std::size_t> result) { count = result; });
+    part.reset();
+    auto reading = reader->next({offset, offset + 99}, content::no_deadline);
+    spawn(context.get_executor(), node::test::store_result(std::move(reading), &part));
+    settle();
   }
   void settle() {
     context.restart();
@@ -54,9 +62,8 @@ struct ReaderFixture {
   FetchDriver fetches{context.get_executor(), payload, metrics, nullptr, input};
   ReadActivity activity{[] { return TimePoint{}; }};
   SwarmTable swarms{context.get_executor()};
-  Bytes buffer = Bytes(100);
   std::optional<Result<content::BlobInfo>> opened;
-  std::optional<Result<std::size_t>> count;
+  std::optional<Result<content::BodyPart>> part;
   std::optional<SwarmReader> reader;
 };
 
@@ -90,14 +97,14 @@ TEST_SUITE("node/swarm_reader") {
     swarms.set_size(swarm, blob_bytes);
     swarms.set_head(swarm, Bytes(10));
     settle();
-    CHECK_FALSE(reader->is_in_file());
     read(0);
-    REQUIRE(count);
-    CHECK(count->value() == 10);
+    REQUIRE(part);
+    CHECK(part->value().size == 10);
+    CHECK(part->value().descriptor < 0);
     swarms.close(swarm, true);
     read(10);
-    REQUIRE(count);
-    CHECK(count->error() == MirrorError::unavailable);
+    REQUIRE(part);
+    CHECK(part->error() == MirrorError::unavailable);
   }
 
   TEST_CASE_FIXTURE(ReaderFixture, "a reader that has served nothing waits for the next attempt") {
@@ -111,6 +118,29 @@ TEST_SUITE("node/swarm_reader") {
     settle();
     REQUIRE(opened);
     CHECK(opened->has_value());
+  }
+
+  TEST_CASE_FIXTURE(ReaderFixture, "an operation that has timed out can be repeated") {
+    open(content::Deadline());
+    while (!opened) settle();
+    CHECK(opened->error() == MirrorError::timeout);
+    swarms.set_size(swarm, blob_bytes);
+    swarms.add_chunk(swarm, ChunkIndex{0}, Source::peer);
+    spawn(context.get_executor(),
+          node::test::store_result(reader->open(content::no_deadline), &opened));
+    settle();
+    CHECK(opened->has_value());
+  }
+
+  TEST_CASE_FIXTURE(ReaderFixture, "an operation ends when its reader is canceled or destroyed") {
+    for (const bool destroys : {false, true}) {
+      opened.reset();
+      open();
+      destroys ? reader.reset() : reader->cancel();
+      settle();
+      REQUIRE(opened);
+      CHECK(opened->error() == MirrorError::canceled);
+    }
   }
 
   TEST_CASE_FIXTURE(ReaderFixture, "a refused host is not reported as a missing credential") {
