@@ -249,8 +249,6 @@ inline constexpr Duration http_idle_timeout = 120s;   ///< between requests: clo
 inline constexpr Duration http_write_timeout = 300s;  ///< no byte taken: cut
 inline constexpr std::size_t http_target_bytes_max =
     32 * KiB;  ///< signed URLs are long; beyond: 414
-inline constexpr std::size_t http_first_write_bytes =
-    16 * KiB;  ///< what is in no file leaves in pieces that grow from here on
 inline constexpr std::uint64_t http_write_bytes =
     256 * KiB;  ///< a response leaves in pieces of this size
 inline constexpr std::uint64_t http_span_bytes =
