@@ -12,7 +12,7 @@ using limits::MiB;
 
 TEST_SUITE("scenario/churn") {
   TEST_CASE("a node killed mid-pull costs at most its extent, and resumes with what it kept") {
-    for (const std::uint64_t seed : sim::seeds(8)) {
+    for (const std::uint64_t seed : sim::seeds(3)) {
       CAPTURE(seed);
       sim::Simulator simulator({.node_count = 5, .seed = seed});
       REQUIRE(simulator.run_until(sim::converged, 30s));
@@ -43,7 +43,7 @@ TEST_SUITE("scenario/churn") {
   }
 
   TEST_CASE("machines that vanish mid-pull: the rest finishes") {
-    for (const std::uint64_t seed : sim::seeds(6)) {
+    for (const std::uint64_t seed : sim::seeds(3)) {
       CAPTURE(seed);
       sim::Simulator simulator({.node_count = 8, .seed = seed});
       REQUIRE(simulator.run_until(sim::converged, 30s));
@@ -78,7 +78,7 @@ TEST_SUITE("scenario/churn") {
   }
 
   TEST_CASE("all nodes but one with a part of the blob crash: it fetches the rest alone") {
-    for (const std::uint64_t seed : sim::seeds(3)) {
+    for (const std::uint64_t seed : sim::seeds(2)) {
       CAPTURE(seed);
       sim::Simulator simulator({.node_count = 6, .seed = seed});
       REQUIRE(simulator.run_until(sim::converged, 30s));

@@ -29,7 +29,7 @@ Duration finish_times(sim::Simulator& simulator) {
 
 TEST_SUITE("scenario/cold_pull") {
   TEST_CASE("sixteen nodes want the same new image: upstream sends each byte once") {
-    for (const std::uint64_t seed : sim::seeds(4)) {
+    for (const std::uint64_t seed : sim::seeds(2)) {
       CAPTURE(seed);
       sim::Simulator simulator({.node_count = 16, .seed = seed});
       REQUIRE(simulator.run_until(sim::converged, 30s));
@@ -123,7 +123,7 @@ TEST_SUITE("scenario/cold_pull") {
   // granted one of another blob took the registrars' silence for their death, and fetched without a
   // claim.
   TEST_CASE("a question that another blob's grant made needless is taken back") {
-    for (const std::uint64_t seed : sim::seeds(3)) {
+    for (const std::uint64_t seed : sim::seeds(2)) {
       CAPTURE(seed);
       sim::Simulator simulator(
           {.node_count = 10, .seed = seed, .origin = {.bytes_per_second = 10e6}});

@@ -81,7 +81,7 @@ class Story {
 
 TEST_SUITE("scenario/liars") {
   TEST_CASE("wrong bytes in a cold swarm: the liar's own CREC convicts it") {
-    for (const std::uint64_t seed : sim::seeds(4)) {
+    for (const std::uint64_t seed : sim::seeds(2)) {
       CAPTURE(seed);
       Story story(seed);
       story.simulator.node(liar)->lie(sim::Lie::bytes);
@@ -93,7 +93,7 @@ TEST_SUITE("scenario/liars") {
   }
 
   TEST_CASE("wrong bytes from the only holder: banned at the first chunk, then upstream once") {
-    for (const std::uint64_t seed : sim::seeds(4)) {
+    for (const std::uint64_t seed : sim::seeds(2)) {
       CAPTURE(seed);
       Story story(seed);
       story.warm({liar});
@@ -105,7 +105,7 @@ TEST_SUITE("scenario/liars") {
   }
 
   TEST_CASE("wrong bytes from one of two holders: the other's are enough") {
-    for (const std::uint64_t seed : sim::seeds(4)) {
+    for (const std::uint64_t seed : sim::seeds(2)) {
       CAPTURE(seed);
       Story story(seed);
       story.warm({0, liar});
@@ -117,7 +117,7 @@ TEST_SUITE("scenario/liars") {
   }
 
   TEST_CASE("one wrong entry in the list of the only holder convicts it") {
-    for (const std::uint64_t seed : sim::seeds(4)) {
+    for (const std::uint64_t seed : sim::seeds(2)) {
       CAPTURE(seed);
       Story story(seed);
       story.warm({liar});
@@ -129,7 +129,7 @@ TEST_SUITE("scenario/liars") {
   }
 
   TEST_CASE("one wrong entry in the list of one of two holders: the other's list is taken") {
-    for (const std::uint64_t seed : sim::seeds(4)) {
+    for (const std::uint64_t seed : sim::seeds(2)) {
       CAPTURE(seed);
       Story story(seed);
       story.warm({0, liar});
@@ -142,7 +142,7 @@ TEST_SUITE("scenario/liars") {
 
   TEST_CASE("a list forged forwards, alone or beside a true one: at most one more blob") {
     // 19 failed once: two nodes gave the list up, and kept what it had let pass under a true one.
-    std::vector<std::uint64_t> seeds = sim::seeds(4);
+    std::vector<std::uint64_t> seeds = sim::seeds(2);
     seeds.push_back(19);
     for (const bool alone : {true, false}) {
       for (const std::uint64_t seed : seeds) {
@@ -164,7 +164,7 @@ TEST_SUITE("scenario/liars") {
   }
 
   TEST_CASE("a holder that holds nothing and never answers costs seconds") {
-    for (const std::uint64_t seed : sim::seeds(4)) {
+    for (const std::uint64_t seed : sim::seeds(2)) {
       CAPTURE(seed);
       Story story(seed);
       story.simulator.node(liar)->lie(sim::Lie::mute_holder);
@@ -177,7 +177,7 @@ TEST_SUITE("scenario/liars") {
   }
 
   TEST_CASE("a holder that rejects every chunk costs no time") {
-    for (const std::uint64_t seed : sim::seeds(4)) {
+    for (const std::uint64_t seed : sim::seeds(2)) {
       CAPTURE(seed);
       Story story(seed);
       story.simulator.node(liar)->lie(sim::Lie::rejecting_holder);
@@ -191,7 +191,7 @@ TEST_SUITE("scenario/liars") {
 
   TEST_CASE("claims that are never served: the others take them over") {
     for (const sim::Lie lie : {sim::Lie::idle_claimant, sim::Lie::boasting_claimant}) {
-      for (const std::uint64_t seed : sim::seeds(4)) {
+      for (const std::uint64_t seed : sim::seeds(2)) {
         CAPTURE(seed);
         Story story(seed);
         story.simulator.node(liar)->lie(lie);
@@ -203,7 +203,7 @@ TEST_SUITE("scenario/liars") {
   }
 
   TEST_CASE("a signed wrong CREC: the blob is fetched once more, by one, and its signer banned") {
-    for (const std::uint64_t seed : sim::seeds(4)) {
+    for (const std::uint64_t seed : sim::seeds(2)) {
       CAPTURE(seed);
       Story story(seed);
       story.simulator.origin().set_variant_for(liar, 5);

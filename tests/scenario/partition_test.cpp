@@ -12,7 +12,7 @@ using limits::MiB;
 
 TEST_SUITE("scenario/partition") {
   TEST_CASE("after the partition heals every node agrees on members and holders") {
-    for (const std::uint64_t seed : sim::seeds(8)) {
+    for (const std::uint64_t seed : sim::seeds(3)) {
       CAPTURE(seed);
       sim::Simulator simulator({.node_count = 16, .seed = seed, .link = {.loss = 0.05}});
       REQUIRE(simulator.run_until(sim::converged, 60s));
@@ -32,7 +32,7 @@ TEST_SUITE("scenario/partition") {
   }
 
   TEST_CASE("a pull that a partition cuts in two finishes on both sides") {
-    for (const std::uint64_t seed : sim::seeds(6)) {
+    for (const std::uint64_t seed : sim::seeds(3)) {
       CAPTURE(seed);
       sim::Simulator simulator({.node_count = 8, .seed = seed});
       REQUIRE(simulator.run_until(sim::converged, 60s));

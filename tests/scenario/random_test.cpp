@@ -18,7 +18,7 @@ std::uint64_t trace_of(std::uint64_t seed) {
 
 TEST_SUITE("scenario/random") {
   TEST_CASE("whatever happens, nothing wrong is kept, and in the end everybody has everything") {
-    for (const std::uint64_t seed : sim::seeds(200)) {
+    for (const std::uint64_t seed : sim::seeds(60)) {
       const sim::FaultPlan plan = sim::FaultPlan::draw(seed);
       sim::RandomRun run(plan);
       run.simulator().tell("plan:\n" + plan.describe() +

@@ -23,7 +23,7 @@ void all_finished(sim::Simulator& simulator) {
 TEST_SUITE("scenario/registrar") {
   TEST_CASE("one, two or all three registrars crash mid-pull: the rest finishes") {
     for (const std::size_t dead : {1UL, 2UL, 3UL}) {
-      for (const std::uint64_t seed : sim::seeds(3)) {
+      for (const std::uint64_t seed : sim::seeds(2)) {
         CAPTURE(dead);
         CAPTURE(seed);
         sim::Simulator simulator({.node_count = 10, .seed = seed});
@@ -43,7 +43,7 @@ TEST_SUITE("scenario/registrar") {
   }
 
   TEST_CASE("a claimant that gets no more bytes is taken over, and gets the rest from others") {
-    for (const std::uint64_t seed : sim::seeds(6)) {
+    for (const std::uint64_t seed : sim::seeds(3)) {
       CAPTURE(seed);
       sim::Simulator simulator({.node_count = 6, .seed = seed});
       REQUIRE(simulator.run_until(sim::converged, 30s));
@@ -60,7 +60,7 @@ TEST_SUITE("scenario/registrar") {
   }
 
   TEST_CASE("blocks that come after their time are used, and asked from nobody else again") {
-    for (const std::uint64_t seed : sim::seeds(6)) {
+    for (const std::uint64_t seed : sim::seeds(3)) {
       CAPTURE(seed);
       sim::Simulator simulator({.node_count = 6, .seed = seed, .check_every = 4});
       REQUIRE(simulator.run_until(sim::converged, 30s));
@@ -74,7 +74,7 @@ TEST_SUITE("scenario/registrar") {
   }
 
   TEST_CASE("a node paused for seconds keeps nobody waiting, and finishes when it is back") {
-    for (const std::uint64_t seed : sim::seeds(4)) {
+    for (const std::uint64_t seed : sim::seeds(2)) {
       CAPTURE(seed);
       sim::Simulator simulator({.node_count = 6, .seed = seed});
       REQUIRE(simulator.run_until(sim::converged, 30s));

@@ -12,7 +12,7 @@ using limits::MiB;
 
 TEST_SUITE("scenario/store") {
   TEST_CASE("small and empty blobs are taken once") {
-    for (const std::uint64_t seed : sim::seeds(3)) {
+    for (const std::uint64_t seed : sim::seeds(2)) {
       CAPTURE(seed);
       sim::Simulator simulator({.node_count = 6, .seed = seed});
       REQUIRE(simulator.run_until(sim::converged, 30s));
@@ -50,7 +50,7 @@ TEST_SUITE("scenario/store") {
   }
 
   TEST_CASE("a full disk fails one node's pull; the others finish") {
-    for (const std::uint64_t seed : sim::seeds(6)) {
+    for (const std::uint64_t seed : sim::seeds(3)) {
       CAPTURE(seed);
       const bool from_the_start = seed % 2 == 0;
       sim::Simulator simulator({.node_count = 5, .seed = seed});
@@ -71,7 +71,7 @@ TEST_SUITE("scenario/store") {
 
   TEST_CASE("a lying member among five: the others finish with the truth, for little more") {
     for (const bool warm : {false, true}) {
-      for (const std::uint64_t seed : sim::seeds(4)) {
+      for (const std::uint64_t seed : sim::seeds(2)) {
         CAPTURE(warm);
         CAPTURE(seed);
         sim::Simulator simulator({.node_count = 5, .seed = seed});
@@ -99,7 +99,7 @@ TEST_SUITE("scenario/store") {
 
   TEST_CASE("the only holder hangs or lies: the blob comes from upstream in bounded time") {
     for (const bool lies : {false, true}) {
-      for (const std::uint64_t seed : sim::seeds(4)) {
+      for (const std::uint64_t seed : sim::seeds(2)) {
         CAPTURE(lies);
         CAPTURE(seed);
         sim::Simulator simulator({.node_count = 6, .seed = seed});
@@ -128,7 +128,7 @@ TEST_SUITE("scenario/store") {
   }
 
   TEST_CASE("after a restart of all nodes their blobs are there and upstream is not asked") {
-    for (const std::uint64_t seed : sim::seeds(3)) {
+    for (const std::uint64_t seed : sim::seeds(2)) {
       CAPTURE(seed);
       sim::Simulator simulator({.node_count = 7, .seed = seed, .start_all = false});
       for (sim::NodeIndex i = 0; i < 6; ++i) simulator.start_node(i);

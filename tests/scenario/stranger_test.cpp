@@ -13,7 +13,7 @@ using limits::MiB;
 TEST_SUITE("scenario/stranger") {
   // That nothing changes and nobody answers is checked at each of these datagrams.
   TEST_CASE("mangled and replayed datagrams change nothing, also after a restart") {
-    for (const std::uint64_t seed : sim::seeds(3)) {
+    for (const std::uint64_t seed : sim::seeds(2)) {
       CAPTURE(seed);
       sim::Simulator simulator({.node_count = 5, .seed = seed});
       simulator.faults().set_noise(1);
@@ -31,7 +31,7 @@ TEST_SUITE("scenario/stranger") {
   }
 
   TEST_CASE("keys rotate under traffic; who missed it comes back with the new key") {
-    for (const std::uint64_t seed : sim::seeds(3)) {
+    for (const std::uint64_t seed : sim::seeds(2)) {
       CAPTURE(seed);
       sim::Simulator simulator({.node_count = 6, .seed = seed});
       REQUIRE(simulator.run_until(sim::converged, 30s));

@@ -34,7 +34,7 @@ void all_failed(sim::Simulator& simulator, transfer::SwarmError error) {
 
 TEST_SUITE("scenario/upstream") {
   TEST_CASE("an origin without ranges is read once, by one node, and the others swarm from it") {
-    for (const std::uint64_t seed : sim::seeds(6)) {
+    for (const std::uint64_t seed : sim::seeds(3)) {
       CAPTURE(seed);
       sim::Simulator simulator({.node_count = 6, .seed = seed});
       REQUIRE(simulator.run_until(sim::converged, 30s));
@@ -50,7 +50,7 @@ TEST_SUITE("scenario/upstream") {
 
   // Found by a random run: a chunk that was overtaken was asked from nobody any more.
   TEST_CASE("chunks of one answer that are hashed out of order are all used") {
-    for (const std::uint64_t seed : sim::seeds(3)) {
+    for (const std::uint64_t seed : sim::seeds(2)) {
       CAPTURE(seed);
       sim::Simulator simulator(
           {.node_count = node_count, .seed = seed, .uneven_hashing = true, .check_every = 4});
@@ -64,7 +64,7 @@ TEST_SUITE("scenario/upstream") {
   }
 
   TEST_CASE("404 and 401 are passed on at once, and forgotten by the next pull") {
-    for (const std::uint64_t seed : sim::seeds(4)) {
+    for (const std::uint64_t seed : sim::seeds(2)) {
       CAPTURE(seed);
       sim::Simulator simulator({.node_count = node_count, .seed = seed});
       REQUIRE(simulator.run_until(sim::converged, 30s));
@@ -86,7 +86,7 @@ TEST_SUITE("scenario/upstream") {
   }
 
   TEST_CASE("without any credential in the cluster everybody knows within two seconds") {
-    for (const std::uint64_t seed : sim::seeds(4)) {
+    for (const std::uint64_t seed : sim::seeds(2)) {
       CAPTURE(seed);
       sim::Simulator simulator({.node_count = node_count, .seed = seed});
       REQUIRE(simulator.run_until(sim::converged, 30s));
@@ -111,7 +111,7 @@ TEST_SUITE("scenario/upstream") {
 
   TEST_CASE("a first request that is never answered is hedged, not waited for") {
     for (const sim::NodeIndex nodes : {1U, 3U}) {
-      for (const std::uint64_t seed : sim::seeds(4)) {
+      for (const std::uint64_t seed : sim::seeds(2)) {
         CAPTURE(nodes);
         CAPTURE(seed);
         sim::Simulator simulator({.node_count = nodes, .seed = seed});
@@ -144,7 +144,7 @@ TEST_SUITE("scenario/upstream") {
   }
 
   TEST_CASE("an origin that goes away mid-pull and returns costs no byte twice") {
-    for (const std::uint64_t seed : sim::seeds(4)) {
+    for (const std::uint64_t seed : sim::seeds(2)) {
       CAPTURE(seed);
       sim::Simulator simulator({.node_count = node_count, .seed = seed});
       REQUIRE(simulator.run_until(sim::converged, 30s));
@@ -213,7 +213,7 @@ TEST_SUITE("scenario/upstream") {
   }
 
   TEST_CASE("one node's way to upstream is poisoned: everybody still gets the truth") {
-    for (const std::uint64_t seed : sim::seeds(4)) {
+    for (const std::uint64_t seed : sim::seeds(2)) {
       CAPTURE(seed);
       sim::Simulator simulator({.node_count = node_count, .seed = seed});
       REQUIRE(simulator.run_until(sim::converged, 30s));

@@ -2,7 +2,6 @@
 // that is under way, or straight from the server.
 #pragma once
 
-#include "content/segments/object_body_driver.hpp"
 #include "content/segments/piece_reader_driver.hpp"
 #include "content/segments/segment_fetches_driver.hpp"
 
@@ -12,7 +11,7 @@
 
 namespace waggle::mirror {
 
-class SegmentBody final : public ObjectBody {
+class SegmentBody final : public content::BlobReader {
  public:
   /// After so long without a byte, a little is read from the server to keep the client waiting.
   static constexpr Duration silence_max = std::chrono::milliseconds(1200);
@@ -34,7 +33,11 @@ class SegmentBody final : public ObjectBody {
 
   /// Cancels the fetches that read ahead for this body alone.
   ~SegmentBody() override;
-  boost::asio::awaitable<Result<BodyPart>> next() override;
+
+  content::Async<content::BlobInfo> open(content::Deadline) override {
+    co_return content::BlobInfo{object_.known->version.size};
+  }
+  content::Async<BodyPart> next(ByteRange rest, content::Deadline) override;
   void cancel() override;
 
  private:
@@ -52,6 +55,10 @@ class SegmentBody final : public ObjectBody {
 
   /// Drops the slots that are read, and opens further ones.
   void slide_window();
+  /// Opens the segments that other nodes have fetched.
+  void open_fetched();
+  /// Does so after each change of a fetch, also while next() waits for a piece.
+  void follow_fetches();
   /// True if this body's request for the slot goes on into the next segment.
   [[nodiscard]] bool streams_on(const Slot& slot) const;
   /// Returns false if the slot would read ahead, and has to wait for room.
@@ -60,9 +67,13 @@ class SegmentBody final : public ObjectBody {
   void fetch(Slot& slot, bool is_retry, bool takes_rest);
   void watch(Slot& slot, std::shared_ptr<SegmentFetch> fetch);
   void open_reader(Slot& slot);
+  /// Reads from the first slot's reader. nullopt: it is silent, or has failed and was dropped.
+  boost::asio::awaitable<std::optional<Result<BodyPart>>> read_piece(content::Deadline deadline);
   /// nullopt: wait, unless a direct read was begun.
   [[nodiscard]] std::optional<Result<BodyPart>> poll(Slot& slot);
   void retry(Slot& slot);
+  /// How much longer a silence is borne that has lasted until its deadline.
+  [[nodiscard]] Duration extra_wait(const Slot& slot, bool is_extended) const;
   void break_silence(Slot& slot);
   void begin_direct(std::uint64_t last);
   boost::asio::awaitable<Result<BodyPart>> read_direct();
@@ -75,7 +86,7 @@ class SegmentBody final : public ObjectBody {
   std::function<void()> on_change_;
   content::ReadReport report_;
   bool is_bulk_;
-  bool is_canceled_ = false;
+  bool is_following_ = false;
   const ByteRange range_;
   const std::uint64_t reader_;
   std::unique_ptr<RangeStream> carried_;  ///< a long response, between two of its segments

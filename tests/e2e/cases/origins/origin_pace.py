@@ -39,7 +39,8 @@ class Site:
         wait_for(lambda: sum(blob["size"] for blob in holder.api("blobs")["blobs"]) >= size, 20, "the holder has the file")
         for blob in holder.api("blobs")["blobs"]:
             for node in self.nodes[1:]:
-                wait_for(lambda: node.knows(blob["digest"], holder.name), 20, "the holder is known")  # noqa: B023
+                wait_for(lambda node=node, path=f"blobs/{blob['digest']}": (node.api(path) or {}).get("holders"), 20,
+                         f"{node.name} knows the holder")
         self.begin()
 
     def sent(self):

@@ -179,6 +179,6 @@ def _(context):
 @case("a registry that upstream.allow does not name is refused")
 def _(context):
     _, image, node = one_node(context, MIB, config={"upstream": {"allow": ["registry.test"]}})
-    url = f"{node.mirror}/v2/{image.repo}/blobs/{image.biggest.digest}?ns=169.254.169.254"
+    url = f"{node.mirror}/v2/{image.repo}/blobs/{image.biggest.digest}?ns=127.0.0.9:9"
     status = http_get(url).status
     expect(400 <= status < 500, f"status {status}")
