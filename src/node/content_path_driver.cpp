@@ -195,7 +195,9 @@ std::string ContentPath::place_of(const Digest& digest) const { return content_-
 
 void ContentPath::refuse_new_downloads() { content_->set_draining(); }
 
-std::size_t ContentPath::open_readers() const { return content_->open_readers(); }
+std::size_t ContentPath::open_readers() const {
+  return content_->open_readers() + shared_->open_readers();
+}
 
 asio::awaitable<void> ContentPath::stop(Duration grace) {
   const TimePoint deadline = steady_now() + grace;

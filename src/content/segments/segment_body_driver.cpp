@@ -11,8 +11,8 @@ namespace waggle::mirror {
 
 SegmentBody::SegmentBody(const boost::asio::any_io_executor& executor, content::BlobStore& store,
                          SegmentFetches* fetches, SourcedVersion object, const ByteRange& range,
-                         std::function<void(const content::Piece&)> on_piece,
-                         std::function<void()> on_change, content::ReadReport report)
+                         std::function<void(const content::Piece&)> on_piece, OnChange on_change,
+                         content::ReadReport report)
     : store_(store),
       fetches_(fetches),
       object_(std::move(object)),
@@ -51,7 +51,8 @@ content::Async<BodyPart> SegmentBody::next(ByteRange rest, content::Deadline) {
       continue;
     }
     if (part) {
-      if (!*part && part->error() == MirrorError::changed) on_change_();
+      if (!*part && part->error() == MirrorError::changed)
+        on_change_(slots_.front().reader && !direct_);
       note_part(report_, *part);
       co_return *part;
     }
@@ -99,6 +100,7 @@ void SegmentBody::open_fetched() {
   for (Slot& slot : slots_) {
     if (!slot.fetch || slot.fetch->writer || !slot.fetch->piece) continue;
     slot.piece = std::exchange(slot.fetch, nullptr)->piece;
+    slot.silences = 0;  // they say nothing about the holder
     open_reader(slot);
   }
 }
@@ -108,6 +110,7 @@ void SegmentBody::follow_fetches() {
   on_timer(*wake_, unless_canceled([this](boost::system::error_code) {
     follow_fetches();
     open_fetched();
+    if (direct_ && is_stopgap_ && slots_.front().has_arrived(rest_.first)) direct_->cancel();
     wake();
   }));
 }
@@ -134,6 +137,10 @@ bool SegmentBody::open_slot(Slot& slot) {
   if (!fetches_->has_room()) return true;
   const auto advice = fetches_->advise(*object_.source, rest_.last + 1 - slot.part.first);
   if (is_ahead && advice.room == 0 && !carried_) return false;
+  // At a quota, reading ahead would take the turn of the request that the client waits for.
+  const SegmentFetch* first = is_ahead ? slots_.front().fetch.get() : nullptr;
+  if (advice.wants_one_request && first != nullptr && first->writer && first->filled == 0)
+    return false;
   if (is_worth_fetching(slot, advice.pace)) fetch(slot, false, advice.wants_one_request);
   return true;
 }
@@ -181,14 +188,15 @@ boost::asio::awaitable<std::optional<Result<BodyPart>>> SegmentBody::read_piece(
   Slot& slot = slots_.front();
   const ByteRange rest{rest_.first - slot.begin(), slot.part.last - slot.begin()};
   const auto part = co_await slot.reader->next(rest, deadline);
-  if (part) co_return part;
+  // The bytes that were sent have failed their digest, so no other source may complete them.
+  if (part || part.error() == MirrorError::changed) co_return part;
   if (!content::is_interruption(part.error())) retry(slot);
   co_return std::nullopt;
 }
 
 std::optional<Result<BodyPart>> SegmentBody::poll(Slot& slot) {
   const std::uint64_t offset = rest_.first - slot.begin();
-  if (slot.fetch && slot.fetch->filled > offset) {
+  if (slot.has_arrived(rest_.first)) {
     const std::uint64_t size =
         std::min(slot.fetch->filled - offset, slot.part.last + 1 - rest_.first);
     return BodyPart{size, slot.fetch->writer->descriptor(), offset, {}, content::Source::upstream};

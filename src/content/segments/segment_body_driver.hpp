@@ -24,11 +24,14 @@ class SegmentBody final : public content::BlobReader {
   /// that were asked for.
   static constexpr Duration unasked_time_max = std::chrono::milliseconds(500);
 
+  /// @param is_refuted  the server's bytes have failed the digest that the version had
+  using OnChange = std::function<void(bool is_refuted)>;
+
   /// @param fetches  null: everything is read from the server. Otherwise it outlives the body.
   /// @param on_piece  may be empty
   SegmentBody(const boost::asio::any_io_executor& executor, content::BlobStore& store,
               SegmentFetches* fetches, SourcedVersion object, const ByteRange& range,
-              std::function<void(const content::Piece&)> on_piece, std::function<void()> on_change,
+              std::function<void(const content::Piece&)> on_piece, OnChange on_change,
               content::ReadReport report);
 
   /// Cancels the fetches that read ahead for this body alone.
@@ -51,6 +54,10 @@ class SegmentBody final : public content::BlobReader {
 
     [[nodiscard]] std::uint64_t index() const { return part.first / segment_bytes; }
     [[nodiscard]] std::uint64_t begin() const { return index() * segment_bytes; }
+    /// True if this node's own fetch has passed that position in the object.
+    [[nodiscard]] bool has_arrived(std::uint64_t at) const {
+      return fetch && begin() + fetch->filled > at;
+    }
   };
 
   /// Drops the slots that are read, and opens further ones.
@@ -83,7 +90,7 @@ class SegmentBody final : public content::BlobReader {
   SourcedVersion object_;
   ByteRange rest_;
   std::function<void(const content::Piece&)> on_piece_;
-  std::function<void()> on_change_;
+  OnChange on_change_;
   content::ReadReport report_;
   bool is_bulk_;
   bool is_following_ = false;

@@ -142,10 +142,16 @@ std::shared_ptr<const ObjectSource> SharedObjects::counted(ObjectSource source) 
 std::unique_ptr<content::BlobReader> SharedObjects::read(const SourcedVersion& object,
                                                          const ByteRange& range,
                                                          PieceListener on_piece) {
-  auto on_change = [this, source = object.source] { versions_.forget(*source); };
+  const std::string version = object.known->tag + object.source->identity;
+  auto on_change = [this, version, source = object.source, counted = readers_](bool is_refuted) {
+    versions_.forget(*source);
+    if (is_refuted) refuted_.push_back(version);
+    if (refuted_.size() > refuted_max) refuted_.erase(refuted_.begin());
+  };
+  const bool is_kept = is_shared() && std::ranges::count(refuted_, version) == 0;
   content::ReadReport report(settings_.observer, object.source->label);
   report.set_size(object.known->version.size);
-  return std::make_unique<SegmentBody>(executor_, store_, is_shared() ? &fetches_ : nullptr, object,
+  return std::make_unique<SegmentBody>(executor_, store_, is_kept ? &fetches_ : nullptr, object,
                                        range, std::move(on_piece), std::move(on_change),
                                        std::move(report));
 }

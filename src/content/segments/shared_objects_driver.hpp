@@ -33,6 +33,10 @@ class SharedObjects {
 
   [[nodiscard]] bool is_shared() const { return settings_.is_shared; }
   [[nodiscard]] ObjectVersions& versions() { return versions_; }
+  /// Reads of origins' objects that are under way. They hold no reader of a blob while they fetch.
+  [[nodiscard]] std::size_t open_readers() const {
+    return static_cast<std::size_t>(readers_.use_count() - 1);
+  }
 
   /// Completes a source with the counting and the control of its traffic.
   [[nodiscard]] std::shared_ptr<const ObjectSource> counted(ObjectSource source) const;
@@ -63,6 +67,10 @@ class SharedObjects {
   Settings settings_;
   SegmentFetches fetches_;
   ObjectVersions versions_;
+  /// Versions whose ETag does not identify their bytes. They are read from the server alone.
+  std::vector<std::string> refuted_;
+  static constexpr std::size_t refuted_max = 64;
+  std::shared_ptr<int> readers_ = std::make_shared<int>();  ///< each such read has a copy
 };
 
 }  // namespace waggle::mirror

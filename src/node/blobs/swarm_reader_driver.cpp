@@ -23,7 +23,8 @@ SwarmReader::SwarmReader(const Deps& deps, SwarmId swarm, const content::BlobRef
       trickle_(std::move(trickle)),
       cursor_(range, blob.policy, trickle_ != nullptr),
       reported_offset_(cursor_.offset()),
-      needs_copy_(blob.policy.needs_copy) {
+      needs_copy_(blob.policy.needs_copy),
+      is_segment_(blob.origin->is_part()) {
   if (deps_.swarms.find(swarm)->is_proven()) local_hit_ = blob.policy.protocol;
   const std::uint64_t end = range ? plan_range(blob, *range) : 0;
   deps_.input([&](TimePoint now, transfer::Exchange& exchange) {
@@ -146,7 +147,7 @@ bool SwarmReader::offer_first(const SwarmProgress& progress, std::uint64_t offse
 void SwarmReader::discarded() {
   partial_.reset();
   if ((cursor_.has_served() || is_busy_) && !failure_)
-    failure_ = SwarmFailure{MirrorError::unavailable, {}, {}};
+    failure_ = SwarmFailure{is_segment_ ? MirrorError::changed : MirrorError::unavailable, {}, {}};
 }
 
 void SwarmReader::report_position(std::uint64_t offset) {

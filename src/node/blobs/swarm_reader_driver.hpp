@@ -76,6 +76,7 @@ class SwarmReader final : public content::BlobReader, private SwarmListener {
   ReadCursor cursor_;
   std::uint64_t reported_offset_;  ///< this reader's position in the exchange
   bool needs_copy_;
+  bool is_segment_;  ///< its caller must not complete discarded bytes from another source
   std::shared_ptr<Bytes> copy_;  ///< the last part, if in memory; a worker may be filling it
   std::optional<SwarmFailure> failure_;
   cache::PartialHandle partial_;   ///< kept because the swarm may close before the reader is done

@@ -21,7 +21,7 @@ SlowHolders::SlowHolders(const BlobState& blob, const ReaderSet& readers,
 
 bool SlowHolders::has_choice() const {
   return candidates_.has_holders() && blob_.server().starts_with("http") &&
-         (!upstream_.is_denied() || is_transient(blob_.key()));
+         !blob_.is_recovering() && (!upstream_.is_denied() || is_transient(blob_.key()));
 }
 
 void SlowHolders::ask(TimePoint now) {

@@ -55,7 +55,14 @@ bool FailureDetector::has_other_source() const {
   const bool has_holder = std::ranges::any_of(candidates_.holders(), [this](const NodeId& node) {
     return !candidates_.find(node)->dead_end;
   });
-  return has_holder || fetches_.is_fetching() || do_peers_offer();
+  if (has_holder || fetches_.is_fetching()) return true;
+  if (!readers_.are_sparse() || !blob_.is_file_open()) return do_peers_offer();
+  // Other readers of ranges have chunks too, but seldom the same ones.
+  return !assembler_.downloads().empty() ||
+         std::ranges::any_of(readers_.all(), [this](const auto& entry) {
+           const auto chunk = readers_.next_chunk(entry.second);
+           return !chunk || blob_.has(*chunk) || peers_.availability().count(*chunk) > 0;
+         });
 }
 
 }  // namespace waggle::transfer

@@ -325,6 +325,9 @@ void Swarm::settle(TimePoint now) {
   if (prefetches_ && (blob().is_proven() || state_.upstream.is_denied() ||
                       blob().have_bytes() >= prefetch_until_bytes_))
     remove_reader(now, prefetch_reader);
+  // After a digest mismatch the origin may be what is wrong, and the holders have proven their
+  // copy.
+  if (blob().is_recovering()) relay_.sources.set_holders_slow(false);
   relay_.forwarder.resume_if_drained(now);
   if (!blob().is_proven()) start_transfers(now);
   if (!blob().is_file_open() || blob().is_proven()) state_.work.forget_woken_peers();

@@ -2,6 +2,7 @@
 #include "node/blobs/fetch/segment_control_driver.hpp"
 
 #include "base/io/async_driver.hpp"
+#include "content/segments/object_version.hpp"
 #include "http/client/forwarding_request_driver.hpp"
 #include "http/error.hpp"
 
@@ -9,6 +10,9 @@
 #include <utility>
 
 namespace waggle::node {
+
+/// A long response that nobody reads for this time is closed; its reader resumes it.
+constexpr Duration unread_time_max = std::chrono::seconds(1);
 
 class SegmentControl::Request final : public mirror::ForwardingRequest {
  public:
@@ -54,6 +58,7 @@ class SegmentControl::Request final : public mirror::ForwardingRequest {
  private:
   boost::asio::awaitable<Result<std::size_t>> read(MutableByteView buffer,
                                                    std::size_t bytes_min) override {
+    turn_.cancel();
     const auto count = co_await ForwardingRequest::read(buffer, bytes_min);
     if (!count && is_shed_) co_return mirror::MirrorError::short_body;
     if (!count || !id_) co_return count;
@@ -62,7 +67,20 @@ class SegmentControl::Request final : public mirror::ForwardingRequest {
       exchange.fetch_progress(now, *id_, received_);
     });
     if (*count == 0 || received_ == length_) end({transfer::FetchEnd::Kind::complete, {}});
+    if (id_ && purpose_.bytes > mirror::segment_bytes) shed_when_unread();
     co_return count;
+  }
+
+  // Its reader may wait for a segment whose fetcher waits for this request's permit.
+  void shed_when_unread() {
+    turn_.expires_after(unread_time_max);
+    on_timer(turn_, [shared = shared_, id = *id_](boost::system::error_code stopped) {
+      const auto found = shared->requests.find(id);
+      if (stopped || found == shared->requests.end()) return;
+      Request& request = *found->second;
+      request.shed();
+      request.end({transfer::FetchEnd::Kind::canceled, {}});
+    });
   }
 
   void end(const transfer::FetchEnd& how) {

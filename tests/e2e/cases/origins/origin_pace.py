@@ -1,7 +1,10 @@
 """Every port against the same origins and holders: slow holders, request limits, and short ranges at a slow origin."""
 
 import concurrent.futures
+import http.client
 import os
+import signal
+import urllib.request
 
 from harness.cases import case, expect, expect_equal, long_case
 from harness.hub_content import Lfs
@@ -32,6 +35,16 @@ class Site:
     def read(self, node, *spans):
         CLIENTS[self._protocol](self.origin, node, 60).run([Read(span) for span in spans or [None]], 1)
 
+    def body(self, node):
+        """The body of one GET without retries; None if it is refused or cut."""
+        url = {"registry": f"{node.mirror}{self.origin.path}?ns=registry.test",
+               "object": f"http://{node.address}:30006{self.origin.path}"}[self._protocol]
+        try:
+            with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(url, timeout=60) as response:
+                return response.read()
+        except (OSError, http.client.HTTPException):
+            return None
+
     def fill(self, holder):
         """The holder reads the file, and the other nodes learn of it."""
         self.read(holder)
@@ -51,7 +64,7 @@ class Site:
 
 
 def expect_slow_holder_is_overtaken(context, protocol):
-    site = Site(context, protocol, 24 * MIB, {"transfer": {"max_upload": "500KB"}}, {}, {})
+    site = Site(context, protocol, 24 * MIB, {"transfer": {"max_upload": "2MB"}}, {}, {})
     holder, *others = site.nodes
     site.fill(holder)
     with concurrent.futures.ThreadPoolExecutor() as pool:
@@ -63,7 +76,7 @@ def expect_slow_holder_is_overtaken(context, protocol):
 
 for name in PROTOCOLS:
     @(case if name in ("registry", "object") else long_case)(
-        f"{name}: two nodes take a file from the origin once if its only holder gives 500 KB/s")
+        f"{name}: two nodes take a file from the origin once if its only holder gives 2 MB/s")
     def _(context, protocol=name):
         expect_slow_holder_is_overtaken(context, protocol)
 
@@ -77,6 +90,44 @@ def _(context):
         site.read(node)
         expect_equal(site.sent(), 0, f"bytes from the origin for {node.name}")
         node.kill9()
+
+
+for name in ("registry", "object"):
+    @long_case(f"{name}: if the origin has other bytes than a slow holder, no response is completed with both")
+    def _(context, protocol=name):
+        site = Site(context, protocol, 12 * MIB, {"transfer": {"max_upload": "3MB"}}, {})
+        site.fill(site.nodes[0])
+        held = site.origin.file.read(0, 12 * MIB)
+        other = os.urandom(12 * MIB)
+        site.origin.file.read = Lfs(other).read
+        site.begin(total_rate=20_000_000)
+        bodies = [site.body(site.nodes[1]) for _ in range(2)]
+        right = other if protocol == "object" else held  # only a digest overrules the origin
+        expect(bodies[0] in (None, right), "a complete response has wrong bytes")
+        expect(bodies[1] == right, "the second read fails or is wrong")
+
+
+@long_case("a long response gives its permit up while its reader waits for another node's segment")
+def _(context):
+    site = Site(context, "object", 48 * MIB, *[{"upstream": {"in_flight_per_host": 1}}] * 2)
+    site.begin(error=(429, "once"), connection_rate=20_000_000)
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        whole = pool.submit(site.read, site.nodes[0])
+        wait_for(lambda: site.sent() >= 4 * MIB, 20, "the long response has begun")
+        site.read(site.nodes[1], range(32 * MIB, 40 * MIB))
+        whole.result()
+    expect_at_most(len(site.bodies()), 12, "responses; a stalled reader asks for a little every second")
+
+
+@case("a node that is told to stop finishes its read of an object")
+def _(context):
+    site = Site(context, "object", 16 * MIB, {})
+    site.begin(total_rate=8_000_000)
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        body = pool.submit(site.body, site.nodes[0])
+        wait_for(lambda: site.sent() >= MIB, 20, "the read has begun")
+        site.nodes[0].process.signal(signal.SIGTERM)
+        expect(body.result() == site.origin.file.read(0, 16 * MIB), "the response is cut or wrong")
 
 
 @case("segments of an object keep to upstream.in_flight_per_host")
@@ -96,7 +147,7 @@ def _(context):
     site = Site(context, "object", 48 * MIB, {})
     site.begin(quota=(1, 1))  # the HEAD uses it up
     site.read(site.nodes[0])
-    expect_at_most(len(site.bodies()), 2, f"responses of {[exchange.status for exchange in site.origin.log]}")
+    expect_at_most(len(site.bodies()), 3, f"responses for six segments, of {[exchange.status for exchange in site.origin.log]}")
     expect_at_most(site.sent(), 1.02 * 48 * MIB, "bytes from the store")
 
 

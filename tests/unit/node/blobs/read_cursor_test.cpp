@@ -106,12 +106,13 @@ TEST_SUITE("node/read_cursor") {
     CHECK_FALSE(cursor.has_first());
   }
 
-  TEST_CASE("lazy reads, suffix ranges and blobs of one chunk get no first bytes") {
+  TEST_CASE("long lazy reads, suffix ranges and blobs of one chunk get no first bytes") {
     const auto takes = [](ReadCursor cursor, std::uint64_t size) {
       return cursor.offer_first(progress_with(0, size), 0, Bytes(100), Source::upstream);
     };
     CHECK(takes({parse_range("bytes=0-9"), resumed}, blob_bytes));
-    CHECK_FALSE(takes({parse_range("bytes=0-9"), lazy}, blob_bytes));
+    CHECK(takes({parse_range("bytes=0-9"), lazy}, blob_bytes));
+    CHECK_FALSE(takes({parse_range("bytes=0-1048576"), lazy}, blob_bytes));
     CHECK_FALSE(takes({parse_range("bytes=-9"), resumed}, blob_bytes));
     CHECK_FALSE(takes({parse_range("bytes=0-9"), resumed}, 1000));
   }

@@ -63,7 +63,8 @@ TEST_SUITE("transfer/origin/slow_holders") {
     held.net.exchange(0).set_rate_limits(1'000'000, 0);
     held.pull_on_others();
     CHECK(held.net.origin().bytes_out > 0);
-    CHECK(held.net.origin().bytes_out <= held.blob.size);
+    // Each node fetches its reader's first chunks itself while its claim is decided.
+    CHECK(held.net.origin().bytes_out <= held.blob.size + 3 * MiB);
   }
 
   TEST_CASE("the slow holder still completes the blob if the origin refuses or fails") {
