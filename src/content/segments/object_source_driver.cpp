@@ -50,7 +50,8 @@ class SegmentResponse final : public ForwardingRequest {
     head->is_counted = object_.source->is_s3;
     const auto error = check_response(head, object_.known->version, range_);
     if (error == MirrorError::changed) co_return UpstreamHead{.status = 404, .is_counted = true};
-    if (error_of(head)) co_return head;
+    const bool is_whole = head->status == 200 && segment_.size() == object_.known->version.size;
+    if (error_of(head) || is_whole) co_return head;
     if (error || head->status != 206) co_return MirrorError::rejected;
     const ByteRange sent = *head->content_range->range;
     head->content_range = {ByteRange{sent.first - segment_.first, sent.last - segment_.first},

@@ -29,7 +29,7 @@ constexpr std::size_t read_bytes = 256 * limits::KiB;
 /// Sent stripes wake a paused fetch. A fetch window that opens, or a session that stalls, is found
 /// by polling, and the link is idle until then.
 constexpr auto relay_look = std::chrono::milliseconds(5);
-constexpr Duration denied_for = std::chrono::seconds(10);  ///< a client's URL is not tried again
+constexpr Duration denied_for = std::chrono::seconds(10);  ///< a twice denied URL is not tried
 constexpr std::size_t denied_max = 64;
 
 FetchEnd::Kind kind_of(const boost::system::error_code& error) {
@@ -107,10 +107,12 @@ bool FetchDriver::add_target(SwarmId swarm, FetchTarget target) {
 
 std::optional<FetchFailure> FetchDriver::denial_of(const FetchTarget& target) {
   while (!denied_.empty() && steady_now() - denied_.front().at >= denied_for) denied_.pop_front();
-  const auto found = std::find_if(denied_.begin(), denied_.end(), [&](const Denied& denied) {
-    return denied.target.same_way(target);
-  });
-  return found == denied_.end() ? std::nullopt : std::optional(found->why);
+  // One denial may be a passing fault of the server, which a direct client's retry would survive.
+  bool was_denied = false;
+  for (const Denied& denied : denied_) {
+    if (denied.target.same_way(target) && std::exchange(was_denied, true)) return denied.why;
+  }
+  return std::nullopt;
 }
 
 FetchFailure FetchDriver::failure(SwarmId swarm) const {
