@@ -21,7 +21,8 @@ class Site:
 
     def __init__(self, context, protocol, size, *configs):
         address, self._protocol = f"{private_net()}.200", protocol
-        self.origin = Origin(context.scratch, address, protocol, Lfs(os.urandom(size)), Traits(redirect="plain" * (protocol == "hub")))
+        traits = Traits(redirect="plain" * (protocol == "hub"))
+        self.origin = Origin(context.scratch, address, protocol, Lfs(os.urandom(size)), traits)
         cluster = context.idle_cluster(self.origin, len(configs), {
             "upstream": {"allow_local": [address]}, "huggingface": {"endpoint": self.origin.endpoint},
             "objects": {"buckets": {BUCKET: {"endpoint": self.origin.endpoint}}}})
