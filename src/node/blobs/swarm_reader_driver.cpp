@@ -24,7 +24,7 @@ SwarmReader::SwarmReader(const Deps& deps, SwarmId swarm, const content::BlobRef
       cursor_(range, blob.policy, trickle_ != nullptr),
       reported_offset_(cursor_.offset()),
       needs_copy_(blob.policy.needs_copy),
-      is_segment_(blob.origin->is_part()) {
+      is_segment_(blob.origin && blob.origin->is_part()) {
   if (deps_.swarms.find(swarm)->is_proven()) local_hit_ = blob.policy.protocol;
   const std::uint64_t end = range ? plan_range(blob, *range) : 0;
   deps_.input([&](TimePoint now, transfer::Exchange& exchange) {
