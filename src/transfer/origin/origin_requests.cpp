@@ -14,7 +14,6 @@ OriginRequests::OriginRequests(const BlobState& blob, const ChunkSources& source
                                std::shared_ptr<OriginWindow> window, Claims& claims, Leases& leases,
                                OutputQueue& out, const SwarmTuning::Slices& tuning)
     : blob_(blob),
-
       sources_(sources),
       fetches_(fetches),
       upstream_(upstream),

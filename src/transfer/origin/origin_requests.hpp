@@ -10,7 +10,6 @@
 #include "transfer/origin/upstream_status.hpp"
 #include "transfer/output_queue.hpp"
 #include "transfer/peers/chunk_sources.hpp"
-
 #include "transfer/permits/leases.hpp"
 #include "transfer/permits/origin_window.hpp"
 #include "transfer/pull/chunk_assembler.hpp"
@@ -110,7 +109,6 @@ class OriginRequests {
   void close(TimePoint now, FetchId id, const SwarmFetch& fetch);
 
   const BlobState& blob_;
-
   const ChunkSources& sources_;
   FetchTable& fetches_;
   const UpstreamStatus& upstream_;
