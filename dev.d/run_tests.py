@@ -109,6 +109,7 @@ def run_doctest(program, name, share):
 
 _CASES_WORTH_SPLITTING = 40
 _SHARES = 6
+_LINES_SHOWN = 40
 
 
 def shares(program, name, skipped):
@@ -134,7 +135,8 @@ def run_program(program, name, share):
             return []
         ran = program.run()
         status = {0: "passed", 77: "skipped"}.get(ran.returncode, "failed")
-        return [Case(program.name, status, time.monotonic() - began, (ran.stdout + ran.stderr)[-3000:])]
+        last_lines = (ran.stdout + ran.stderr).splitlines()[-_LINES_SHOWN:]
+        return [Case(program.name, status, time.monotonic() - began, "\n".join(last_lines))]
     except subprocess.TimeoutExpired:
         return [Case(f"{program.name}: the program", "failed", time.monotonic() - began, "did not end in time")]
 
@@ -155,7 +157,7 @@ def run_meson_tests(build, name, jobs, only="", without="", seconds_max=0, skipp
 
 def show_failure(case):
     print(f"FAIL {case.name}")
-    for line in case.details.splitlines()[:40]:
+    for line in case.details.splitlines()[:_LINES_SHOWN]:
         print("  " + line)
     sys.stdout.flush()
 

@@ -1,6 +1,7 @@
 // Messages between wanters and registrars.
 #include "target.hpp"
 #include "transfer/claims/claim_wire.hpp"
+#include "transfer/permits/peer_paces.hpp"
 
 namespace waggle::fuzz {
 namespace {
@@ -8,6 +9,8 @@ namespace {
 using namespace waggle::transfer;
 
 void run(ByteView bytes) {
+  if (const auto pace = PaceMessage::decode(bytes))
+    expect(pace->origin.size() <= limits::origin_bytes_max, "an origin keeps its limit");
   const auto packet = decode_claim(bytes);
   if (!packet) return;
   const Bytes again = encode_claim(*packet);
@@ -49,6 +52,8 @@ std::vector<Bytes> seeds() {
   };
   std::vector<Bytes> out;
   for (const auto& body : bodies) out.push_back(encode_claim({tag, body}));
+  for (const auto kind : {PaceMessage::Kind::ask, PaceMessage::Kind::answer})
+    out.push_back(PaceMessage{kind, "https://registry.test:443"}.encode());
   return out;
 }
 

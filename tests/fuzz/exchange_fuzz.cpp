@@ -6,6 +6,7 @@
 #include "transfer/claims/claim_wire.hpp"
 #include "transfer/exchange.hpp"
 #include "transfer/permits/lease_wire.hpp"
+#include "transfer/permits/peer_paces.hpp"
 #include "transfer/session/session_message.hpp"
 #include "transfer/verify/proof.hpp"
 
@@ -194,7 +195,9 @@ class World {
         expect(sessions_.contains(send->session), "messages go to sessions that are up");
         expect(decode_session_message(send->message).has_value(), "what is sent decodes");
       } else if (const auto* claim = std::get_if<SendClaim>(&*output)) {
-        expect(decode_claim(claim->payload).has_value() || decode_lease(claim->payload).has_value(),
+        expect(decode_claim(claim->payload).has_value() ||
+                   decode_lease(claim->payload).has_value() ||
+                   PaceMessage::decode(claim->payload).has_value(),
                "claims that are sent decode");
       } else if (const auto* block = std::get_if<SendBlock>(&*output)) {
         expect(block->length >= 1 && block->length <= limits::block_bytes, "a block is one");
