@@ -854,6 +854,7 @@ components:
         id: { type: integer }
         size: { type: integer }
         prepared_bytes: { type: integer, description: how much of the test blob this node has written }
+        disk_bytes_per_second: { type: integer, nullable: true, description: "of writes to this node's data directory; null for a size below 32 MiB" }
         ended: { type: boolean }
         succeeded: { type: boolean }
         problem: { type: string }
@@ -873,3 +874,9 @@ components:
               bytes_per_second: { type: integer }
               seconds_left: { type: integer, nullable: true }
               round_trip_seconds: { type: number, nullable: true }
+              connections: { type: integer, nullable: true, description: the TCP connections that carried most of the bytes }
+              limit:
+                type: string
+                nullable: true
+                enum: [connection, link, processors, disk, max_upload, unknown, null]
+                description: what limits the pair; null until the node is done

@@ -28,7 +28,9 @@ cluster:
 transfer:
   max_upload: 0                 # bytes per second to peers, 0 = no limit
   max_download: 0               # bytes per second from peers and upstream, 0 = no limit
-  threads: 0                    # workers for hashing and disk, at most 256; 0 = one per usable CPU, 2 to 16
+  threads: 0                    # workers for hashing and disk, at most 256; 0 = one per usable CPU, 2 to 32
+  max_memory: 0                 # for the buffers of transfers, at least 384MiB; 0 = 96MiB per worker, within a quarter of the memory
+  connections_per_peer: 8       # the most TCP connections to one node, up to 32; more than one only while that is faster
   relay: true                   # relay chunks while they arrive; false: serve only verified chunks, on request
   mesh_members: 64              # up to this cluster size, every pair of nodes keeps a session open; 0: connect on demand
   multicast: ""                 # group:port, such as 239.255.79.48:7948, to send new chunks once to all nodes; needs a multicast switch

@@ -1,8 +1,9 @@
 """CPU seconds per GiB of the one thread that runs the cores, in each role of a node.
 
 A client reads the blob from every node that receives it, so serving that client counts too. In `warm` one node takes
-the blob from the origin, and then a second one takes it from the first. In `cold` three nodes want it at once, so one
-relays it while it arrives; the roles there are mixed, and the figure is the busiest node's."""
+the blob from the origin, and then a second one takes it from the first. In `cold` four nodes want it at once, so it is
+relayed while it arrives. The figure of `crowd` is the busiest node's. That of `relay` is for all threads of the busiest node
+that did not fetch, over those of `from a peer` and `to a peer` together."""
 
 import argparse
 import statistics
@@ -12,7 +13,7 @@ import clients
 from lab import Authority, Scratch, cpu_seconds, peak_mib, report, start_nodes
 from origin import MIB, Limits, Origin, make_blob
 
-GOAL = 0.15
+GOAL, CROWD_GOAL, RELAY_GOAL = 0.15, 0.2, 1.4
 
 
 def pull(readers: list[Any], nodes: list[Any], name: str, gib: float) -> list[dict[str, float]]:
@@ -33,8 +34,14 @@ def run_once(origin: Origin, ca_file: str, name: str, options: argparse.Namespac
             roles["to a peer"], roles["from a peer"] = pull([second], [first, second], name, gib)
     if "cold" in options.cases:
         with Scratch(keep_logs_in="build/bench-logs") as scratch:
-            nodes = start_nodes(scratch, origin, 3, ca_file, config)
-            roles["relay"] = max(pull(nodes, nodes, name, gib), key=lambda spent: spent["value"])
+            nodes = start_nodes(scratch, origin, 4, ca_file, config)
+            spent = pull(nodes, nodes, name, gib)
+            roles["crowd"] = max(spent, key=lambda one: one["value"])
+            fetcher = max(nodes, key=lambda node: node.source_bytes()["upstream"])
+            relaying = max(one["all_threads"] for one, node in zip(spent, nodes, strict=True) if node is not fetcher)
+        if "warm" in options.cases:
+            both = roles["from a peer"]["all_threads"] + roles["to a peer"]["all_threads"]
+            roles["relay"] = {"value": relaying / both, "all_threads": relaying}
     return roles
 
 
@@ -54,9 +61,10 @@ def main() -> None:
     for role in runs[0]:
         medians = {key: round(statistics.median(run[role][key] for run in runs), 3) for key in runs[0][role]}
         values = sorted(round(run[role]["value"], 3) for run in runs)
-        verdict = {} if role == "relay" else {"goal": GOAL, "met": medians["value"] <= GOAL}
+        goal = {"crowd": CROWD_GOAL, "relay": RELAY_GOAL}.get(role, GOAL)
         report("core_thread", {"role": role, "mib": options.mib, "threads": options.threads, "tls": options.tls == "on",
-                               "runs": options.runs}, unit="s/GiB", spread=[values[0], values[-1]], **medians, **verdict)
+                               "runs": options.runs}, unit="of from and to a peer" if role == "relay" else "s/GiB",
+               spread=[values[0], values[-1]], **medians, goal=goal, met=medians["value"] <= goal)
 
 
 if __name__ == "__main__":

@@ -28,7 +28,7 @@ std::vector<std::string> split(const std::string& text) {
   std::fprintf(stderr,
                "not understood: %s\n"
                "--nodes=100,1000  --rows=A,B  --seed=N  --long  --hours=H  --pause-every=S  "
-               "--mib=M  --mbit=R  --group=LOSS  --timeline; rows:%s\n",
+               "--mib=M  --mbit=R  --core=S_PER_GIB  --group=LOSS  --timeline; rows:%s\n",
                wrong.c_str(), names.c_str());
   std::exit(2);
 }
@@ -60,8 +60,8 @@ bool set(SimOptions& options, const std::string& key, const std::string& value,
   } else if (key == "pause-every") {
     options.pause_every = std::strtod(value.c_str(), nullptr);
     return *options.pause_every > 0;
-  } else if (key == "mib" || key == "mbit") {
-    auto& figure = key == "mib" ? options.mib : options.mbit;
+  } else if (key == "mib" || key == "mbit" || key == "core") {
+    auto& figure = key == "mib" ? options.mib : key == "mbit" ? options.mbit : options.core;
     figure = std::strtod(value.c_str(), nullptr);
     return *figure > 0;
   } else if (key == "group") {
@@ -80,7 +80,7 @@ SimOptions sim_options(int argc, char** argv, const std::vector<std::string>& kn
   SimOptions options;
   options.nodes = defaults.nodes;
   for (const char* key : {"nodes", "rows", "seed", "long", "hours", "pause-every", "mib", "mbit",
-                          "group", "timeline"}) {
+                          "core", "group", "timeline"}) {
     std::string name = defaults.prefix + key;
     std::transform(name.begin(), name.end(), name.begin(), [](unsigned char c) {
       return c == '-' ? '_' : static_cast<char>(std::toupper(c));

@@ -23,6 +23,7 @@ struct SimOptions {
   std::optional<double> pause_every;
   std::optional<double> mib;   ///< of each blob in rows of swarms
   std::optional<double> mbit;  ///< of every link there
+  std::optional<double> core;  ///< the seconds of their core threads per GiB
   /// There the nodes have a multicast group, which loses this share of the datagrams at each.
   std::optional<double> group;
   bool has_timeline = false;  ///< their counts after each virtual second, on stderr
@@ -35,8 +36,8 @@ struct OptionDefaults {
 };
 
 /// From WAGGLE_SIM_NODES ("100,1000"), WAGGLE_SIM_ROWS, WAGGLE_SIM_SEED, WAGGLE_SIM_LONG,
-/// WAGGLE_SIM_HOURS, _PAUSE_EVERY, _MIB, _MBIT, _GROUP and _TIMELINE, then from --nodes=, --rows=
-/// and so on. Ends the program with status 2 on anything else.
+/// WAGGLE_SIM_HOURS, _PAUSE_EVERY, _MIB, _MBIT, _CORE, _GROUP and _TIMELINE, then from --nodes=,
+/// --rows= and so on. Ends the program with status 2 on anything else.
 [[nodiscard]] SimOptions sim_options(int argc, char** argv, const std::vector<std::string>& known,
                                      const OptionDefaults& defaults = {});
 

@@ -12,6 +12,7 @@ int main(int argc, char** argv) {
       {"model", model_row},     {"lossy", lossy_row},     {"staggered", staggered_row},
       {"late", late_row},       {"stalled", stalled_row}, {"files", files_row},
       {"private", private_row}, {"keyless", keyless_row}, {"capped", capped_row},
+      {"shards", shards_row},
   };
   return run_rows("sim_swarm", all_rows, argc, argv, {.prefix = "WAGGLE_SWARM_", .nodes = {8, 32}});
 }

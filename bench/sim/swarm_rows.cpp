@@ -20,6 +20,10 @@ using namespace std::chrono_literals;
 
 constexpr double mbit = 125'000;  // bytes per second
 constexpr std::uint64_t MiB = limits::MiB;
+/// Of each node. Half of them hash, and the others move and store the bytes.
+constexpr std::size_t processors = 32;
+/// As `./dev bench core-thread --mib 2048` measures it for a crowd.
+constexpr double core_seconds_per_gib = 0.2;
 // The rows' goals.
 constexpr double gap_max = 5;  // [s] at 50 Mb/s upstream, or more
 // Nobody knows whose key is good before it has tried. Where every second one is, two that log in
@@ -34,7 +38,7 @@ struct Case {
   double node_rate = 0;
   double origin_rate = 0;
   std::optional<double> connection_rate;
-  double hash_rate = sim::SwarmWorldConfig{}.hash_rate;
+  double core_cost = 0;
   bool relays = true;
   Duration spread{};
   bool kills = false;
@@ -58,9 +62,7 @@ Case base_case(const char* name, const SimOptions& options, std::size_t nodes) {
   base.node_rate = base.origin_rate = 100 * mbit;
   if (options.mib) base.blob_bytes = static_cast<std::uint64_t>(*options.mib * MiB);
   if (options.mbit) base.node_rate = base.origin_rate = *options.mbit * mbit;
-  // SHA-256 is serial, so beyond 12 Gb/s today's processors would set the time, whatever the
-  // protocol does. Faster links get processors that are faster by the same factor.
-  base.hash_rate *= std::max(1.0, base.node_rate / (10'000 * mbit));
+  base.core_cost = options.core.value_or(core_seconds_per_gib);
   base.group_loss = options.group;
   base.has_timeline = options.has_timeline;
   base.goal = nodes <= 8 ? 1.10 : nodes <= 16 ? 1.12 : 1.15;
@@ -190,7 +192,10 @@ Outcome play(const Case& c, std::uint64_t seed) {
                          .node = {c.node_rate, c.node_rate},
                          .origin_rate = c.origin_rate,
                          .connection_rate = c.connection_rate,
-                         .hash_rate = c.hash_rate,
+                         .has_sha_instructions = true,
+                         .hashing_jobs_max = processors / 2,
+                         .core_seconds_per_gib = c.core_cost,
+                         .memory_bytes = processors * 96 * MiB,
                          .link = {.timeouts = c.timeouts, .seed = seed},
                          .relays = c.relays,
                          .group = c.group_loss.has_value(),
@@ -256,7 +261,6 @@ Outcome play_alone(const Case& c, std::uint64_t seed) {
                .node_rate = c.node_rate,
                .origin_rate = c.origin_rate,
                .connection_rate = c.connection_rate,
-               .hash_rate = c.hash_rate,
                .is_private = c.is_private},
               seed);
 }
@@ -298,7 +302,7 @@ void print_case(const Case& c, const SimOptions& options) {
                                    {"seed", options.seed}};
   if (c.files > 1) params["files"] = c.files;
   if (c.connection_rate) params["connection_mbit"] = *c.connection_rate / mbit;
-  if (c.hash_rate != Case{}.hash_rate) params["hash_mbit"] = c.hash_rate / mbit;
+  params["core_s_per_gib"] = c.core_cost;
   if (c.group_loss) params["group_loss"] = *c.group_loss;
   if (!c.is_warm) params["origin_mbit"] = c.origin_rate / mbit;
   nlohmann::ordered_json spread = {{"bound_s", rounded(bound)},
@@ -450,6 +454,16 @@ void capped_row(const SimOptions& options, std::size_t nodes) {
   Case c = base_case("capped", capped, nodes);
   c.connection_rate = c.node_rate / 20;
   c.goal = 1.25;
+  print_case(c, options);
+}
+
+void shards_row(const SimOptions& options, std::size_t nodes) {
+  SimOptions shards = options;
+  shards.mbit = options.mbit.value_or(25'000);
+  shards.mib = options.mib.value_or(256);
+  Case c = base_case("shards", shards, nodes);
+  c.files = 32;
+  c.goal = *shards.mbit <= 25'000 ? 1.15 : 1.25;
   print_case(c, options);
 }
 

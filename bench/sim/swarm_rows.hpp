@@ -42,6 +42,8 @@ void keyless_row(const SimOptions& options, std::size_t nodes);
 void fast_row(const SimOptions& options, std::size_t nodes);
 /// Links of 1 Gb/s, and an origin that gives each request a twentieth of that.
 void capped_row(const SimOptions& options, std::size_t nodes);
+/// A model of 32 shards of 256 MiB, all at once, on links of 25 Gb/s or --mbit.
+void shards_row(const SimOptions& options, std::size_t nodes);
 /// A model of several files, all at once, scaled down.
 void model_row(const SimOptions& options, std::size_t nodes);
 

@@ -187,8 +187,12 @@ inline constexpr std::size_t requests_per_peer_max = 32;  ///< beyond: BUSY
 inline constexpr std::size_t upload_blocks_busy =
     256;  ///< unsent blocks of all sessions: from here on the load that members hear is full
 inline constexpr std::size_t session_send_queue_bytes_max =
-    64 * MiB;                                               ///< beyond: the session is closed
-inline constexpr std::size_t payload_bytes_max = 64 * KiB;  ///< data of one payload frame
+    64 * MiB;                                                   ///< beyond: the session is closed
+inline constexpr std::size_t payload_bytes_max = 64 * KiB;      ///< data of one payload record
+inline constexpr std::uint32_t wide_frame_bytes_max = 1 * MiB;  ///< a frame may span records
+inline constexpr std::size_t connections_per_peer_max = 32;  ///< of transfer.connections_per_peer
+inline constexpr std::size_t further_connections_max =
+    256;  ///< beyond each session's first: none is added
 inline constexpr std::size_t session_read_buffer_bytes = 512 * KiB;  ///< per open session
 inline constexpr std::size_t session_write_batch_bytes = 264 * KiB;  ///< sealed ahead of one write
 inline constexpr std::uint64_t rekey_bytes = 1 * GiB;  ///< sealed under one key; then REKEY
@@ -226,6 +230,8 @@ inline constexpr std::size_t claim_bitmap_bits = 1024;  ///< window from the fir
 inline constexpr std::uint64_t reassembly_bytes_per_peer_max =
     2 * chunk_bytes_max;  ///< per swarm: no further chunk is begun
 inline constexpr std::uint64_t download_buffer_bytes_max = 176 * MiB;
+/// The least transfer.max_memory. Buffers are stated for it, and grow with a higher one.
+inline constexpr std::uint64_t transfer_memory_bytes_min = 384 * MiB;
 
 // Refuted digests. Beyond: the oldest mark goes.
 inline constexpr std::size_t tainted_digests_max = 1024;

@@ -52,6 +52,8 @@ class KeyBinder {
     add("transfer.max_upload", rate(transfer.max_upload));
     add("transfer.max_download", rate(transfer.max_download));
     add("transfer.threads", count(transfer.threads));
+    add("transfer.max_memory", size(transfer.max_memory));
+    add("transfer.connections_per_peer", count(transfer.connections_per_peer));
     add("transfer.dscp", count(transfer.dscp));
     add("transfer.relay", flag(transfer.relay));
     add("transfer.mesh_members", count(transfer.mesh_members));

@@ -76,6 +76,8 @@ struct Config {
     std::uint64_t max_upload = 0;
     std::uint64_t max_download = 0;
     std::uint64_t threads = 0;
+    std::uint64_t max_memory = 0;
+    std::uint64_t connections_per_peer = 8;
     std::uint64_t dscp = 0;
     std::string early_bytes = "members";
     bool relay = true;

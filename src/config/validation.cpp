@@ -58,6 +58,12 @@ void validate_numbers(ConfigResult& result) {
                 "must be between 576 and " + std::to_string(limits::datagram_bytes_max));
   }
   if (config.transfer.threads > 256) result.fail("transfer.threads", "must be at most 256");
+  const std::uint64_t memory = config.transfer.max_memory;
+  if (memory != 0 && (memory < limits::transfer_memory_bytes_min || memory > 64 * limits::GiB))
+    result.fail("transfer.max_memory", "must be 0 (automatic), or 384MiB to 64GiB");
+  const std::uint64_t connections = config.transfer.connections_per_peer;
+  if (connections == 0 || connections > limits::connections_per_peer_max)
+    result.fail("transfer.connections_per_peer", "must be 1 to 32");
   for (const auto& [key, rate] :
        {std::pair("transfer.max_upload", config.transfer.max_upload),
         std::pair("transfer.max_download", config.transfer.max_download)}) {

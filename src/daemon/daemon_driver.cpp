@@ -21,6 +21,7 @@
 #include "node/objects/object_server_driver.hpp"
 #include "node/settings/core_config.hpp"
 #include "node/settings/settings_driver.hpp"
+#include "node/settings/transfer_resources_driver.hpp"
 #include "node/store/containerd_watch_driver.hpp"
 #include "node/store/data_store_driver.hpp"
 #include "node/system/lifecycle_driver.hpp"
@@ -128,6 +129,8 @@ void Daemon::open_core(std::chrono::steady_clock::time_point started, const Clus
   config.exchange.incarnation = run.incarnation;
   config.exchange.seed = mix_seed(config.gossip.seed);
   config.exchange.hash_lanes = sha256_lanes();
+  config.exchange.tuning = transfer::Tuning::for_memory(
+      transfer::MemoryScale(transfer_memory_bytes(config_.config.transfer)));
   CoreLoop::Outputs outputs;
   outputs.transmit = [this](const gossip::Transmit& transmit) { network_->send(transmit); };
   outputs.execute = [this](Command&& command) { execute(std::move(command)); };
@@ -189,7 +192,8 @@ void Daemon::open_admin(ConfigLoader loader) {
                             [this](mirror::HttpExchange& exchange, const ops::ApiRequest& request) {
                               return content_->activity_driver().serve_events(&exchange, &request);
                             }});
-  const OperatorRoutes::Deps route_deps{config_.config, *core_, *store_, *content_, *commands_};
+  const OperatorRoutes::Deps route_deps{config_.config, *core_,     *store_,
+                                        *content_,      *commands_, *network_};
   operator_routes_ = std::make_unique<OperatorRoutes>(executor, route_deps, *admin_server_);
 }
 

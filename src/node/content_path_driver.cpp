@@ -2,7 +2,6 @@
 #include "node/content_path_driver.hpp"
 
 #include "base/io/async_driver.hpp"
-#include "base/io/cpu_count_driver.hpp"
 #include "cache/io/content_store_driver.hpp"
 #include "content/segments/shared_objects_driver.hpp"
 #include "node/activity/activity_driver.hpp"
@@ -16,6 +15,7 @@
 #include "node/names/cluster_names.hpp"
 #include "node/objects/object_server_driver.hpp"
 #include "node/settings/settings_driver.hpp"
+#include "node/settings/transfer_resources_driver.hpp"
 #include "node/system/log_driver.hpp"
 #include "node/system/state_files_driver.hpp"
 
@@ -27,11 +27,6 @@ namespace waggle::node {
 namespace {
 
 namespace asio = boost::asio;
-
-/// Workers also wait for the disk, so even one CPU has work for two.
-constexpr std::size_t default_workers_min = 2;
-/// Enough to hash 100 Gb/s; each further one costs memory.
-constexpr std::size_t default_workers_max = 16;
 
 /// Opens blobs in containerd's content store; empty if none is configured.
 PayloadDriver::BlobOpener containerd_opener(const std::string& root) {
@@ -74,18 +69,15 @@ ContentPath::ContentPath(asio::any_io_executor executor, const ConfigResult& con
 
 ContentPath::~ContentPath() = default;
 
-std::size_t ContentPath::worker_count() const {
-  const std::size_t configured = config_.config.transfer.threads;
-  if (configured != 0) return configured;
-  static const std::size_t cpus = usable_cpu_count();  // once, so that all pools agree
-  return std::clamp(cpus, default_workers_min, default_workers_max);
-}
+std::size_t ContentPath::worker_count() const { return transfer_workers(config_.config.transfer); }
 
 void ContentPath::open(std::shared_ptr<RateLimit> download_limit, mirror::HttpHandler livez) {
   const Config& config = config_.config;
   open_upstream();
   const CoreInput input = [this](const auto& apply) { core_.input(apply); };
-  fetches_ = std::make_unique<FetchDriver>(executor_, *payload_, metrics_, download_limit, input);
+  fetches_ =
+      std::make_unique<FetchDriver>(executor_, *payload_, metrics_, download_limit, input,
+                                    transfer::MemoryScale(transfer_memory_bytes(config.transfer)));
   fetches_->on_failure([this](SwarmId swarm, std::string cause) {
     activity().downloads()->upstream_failed(swarm, std::move(cause));
   });

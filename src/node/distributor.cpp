@@ -27,7 +27,9 @@ constexpr std::size_t app_messages_max = 64;
 constexpr Duration bulk_wait_max = std::chrono::seconds(3);
 
 Bytes on_channel(Channel channel, ByteView message) {
-  Bytes frame{static_cast<std::byte>(channel)};
+  Bytes frame;
+  frame.reserve(1 + message.size());
+  frame.push_back(static_cast<std::byte>(channel));
   append(frame, message);
   return frame;
 }
@@ -102,7 +104,7 @@ void Distributor::leave(TimePoint now) {
 }
 
 void Distributor::session_opened(TimePoint now, SessionId session, const NodeId& peer,
-                                 const std::optional<Endpoint>& remote) {
+                                 const std::optional<Endpoint>& remote, bool is_wide) {
   now_ = now;
   dialling_.erase(peer);
   remotes_.erase(peer);
@@ -112,7 +114,7 @@ void Distributor::session_opened(TimePoint now, SessionId session, const NodeId&
   sessions_[session] = peer;
   nodes_[peer] = session;
   gossip_.note_contact(now, peer);
-  exchange_.session_opened(now, session, peer);
+  exchange_.session_opened(now, session, peer, is_wide);
   // The new one first: swarms that were on the old one go on there at once.
   if (replaced) {
     sessions_.erase(*replaced);
@@ -147,13 +149,19 @@ void Distributor::dial_failed(TimePoint now, const NodeId& peer) {
   settle(now);
 }
 
-void Distributor::handle_control(TimePoint now, SessionId session, ByteView frame) {
+ByteView Distributor::exchange_message(ByteView frame) {
+  const bool is_its = !frame.empty() && frame[0] == static_cast<std::byte>(Channel::exchange);
+  return is_its ? frame.subspan(1) : ByteView();
+}
+
+void Distributor::handle_control(TimePoint now, SessionId session, ByteView frame,
+                                 bool is_checked) {
   now_ = now;
   const auto found = sessions_.find(session);
   if (found == sessions_.end()) return;
   const auto channel = frame.empty() ? 0 : std::to_integer<std::uint8_t>(frame[0]);
   if (channel == static_cast<std::uint8_t>(Channel::exchange)) {
-    exchange_.handle_control(now, session, frame.subspan(1));
+    exchange_.handle_control(now, session, frame.subspan(1), is_checked);
   } else if (channel == static_cast<std::uint8_t>(Channel::gossip)) {
     gossip_.handle_bulk(now, found->second, frame.subspan(1));
   } else if (channel == static_cast<std::uint8_t>(Channel::objects)) {
@@ -169,9 +177,7 @@ void Distributor::handle_control(TimePoint now, SessionId session, ByteView fram
 
 void Distributor::handle_group(TimePoint now, const NodeId& sender, ByteView frame) {
   now_ = now;
-  const auto channel = frame.empty() ? 0 : std::to_integer<std::uint8_t>(frame[0]);
-  if (channel != static_cast<std::uint8_t>(Channel::exchange)) return;
-  exchange_.handle_group(now, sender, frame.subspan(1));
+  exchange_.handle_group(now, sender, exchange_message(frame));
   settle(now);
 }
 

@@ -100,10 +100,12 @@ class Distributor final : private transfer::ClusterView, private Inventory::Host
   /// The driver keeps at most one session per peer; a second one replaces the first.
   /// @param remote  the peer's end: the session is closed when the peer stops advertising it
   void session_opened(TimePoint now, SessionId session, const NodeId& peer,
-                      const std::optional<Endpoint>& remote = std::nullopt);
+                      const std::optional<Endpoint>& remote = std::nullopt, bool is_wide = false);
   void session_closed(TimePoint now, SessionId session);
   void dial_failed(TimePoint now, const NodeId& peer);
-  void handle_control(TimePoint now, SessionId session, ByteView frame);
+  void handle_control(TimePoint now, SessionId session, ByteView frame, bool is_checked = false);
+  /// What a control frame has for the exchange; empty if it is for somebody else.
+  [[nodiscard]] static ByteView exchange_message(ByteView frame);
   /// As handle_control, from the cluster's multicast group; `sender` is not proven.
   void handle_group(TimePoint now, const NodeId& sender, ByteView frame);
   /// All complete blobs of the store were found.

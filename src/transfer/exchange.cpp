@@ -55,6 +55,8 @@ struct Exchange::Impl {
   }
 
   void settle(TimePoint now);
+  /// settle() after a frequent input about one swarm. If there are many, the others may wait.
+  void settle(TimePoint now, Swarm* touched);
   bool drain_claims(TimePoint now);
   void drop_banned(TimePoint now);
   void sweep();
@@ -84,6 +86,8 @@ struct Exchange::Impl {
   SessionKeeper session_keeper;
   bool is_in_batch = false;
   bool is_settle_due = false;  ///< at the end of the batch
+  TimePoint all_settled_at{};
+  std::optional<TimePoint> settle_all_at;
 };
 
 Exchange::Impl::Impl(const ExchangeConfig& given, const Identity& identity, ClusterView& view,
@@ -106,6 +110,8 @@ Exchange::Impl::Impl(const ExchangeConfig& given, const Identity& identity, Clus
 
 // Inputs set flags; here they become dials, requests and wants, until nothing changes any more.
 void Exchange::Impl::settle(TimePoint now) {
+  all_settled_at = now;
+  settle_all_at.reset();
   drain_claims(now);  // a pause of the host must reach the driver before a request does
   do {
     drop_banned(now);
@@ -113,6 +119,19 @@ void Exchange::Impl::settle(TimePoint now) {
     segments.settle(now);
     sweep();
   } while (drain_claims(now) || context.bans.has_unapplied());
+}
+
+void Exchange::Impl::settle(TimePoint now, Swarm* touched) {
+  const ManySwarmsTuning& tuning = config.tuning.many_swarms;
+  const TimePoint due = all_settled_at + tuning.delay_max;
+  const auto concerns_others = [&] {
+    return drain_claims(now) || context.bans.has_unapplied() || touched->blob().is_ended();
+  };
+  if (touched == nullptr || swarms.size() < tuning.count_min || now >= due || concerns_others())
+    return settle(now);
+  touched->settle(now);
+  settle_all_at = due;
+  if (concerns_others()) settle(now);
 }
 
 bool Exchange::Impl::drain_claims(TimePoint now) {
@@ -265,10 +284,10 @@ void Exchange::Impl::dispatch(TimePoint now, SessionId id, const SessionMessage&
 
 // The next input must find neither a swarm that has ended nor a ban that is not applied.
 void Exchange::Impl::settle_soon(TimePoint now, const SwarmTag& tag) {
-  const Swarm* swarm = find(tag);
+  Swarm* swarm = find(tag);
   const bool has_ended = swarm != nullptr && swarm->blob().is_ended();
   is_settle_due = is_in_batch && !has_ended && !context.bans.has_unapplied();
-  if (!is_settle_due) settle(now);
+  if (!is_settle_due) settle(now, swarm);
 }
 
 Exchange::Exchange(const ExchangeConfig& config, const Identity& identity, ClusterView& view,
@@ -323,8 +342,9 @@ void Exchange::retry_upstream(TimePoint now, SwarmId swarm) {
 }
 
 void Exchange::move_reader(TimePoint now, SwarmId swarm, ReaderId reader, std::uint64_t offset) {
-  if (Swarm* found = impl_->find(swarm)) found->move_reader(now, reader, offset);
-  impl_->settle(now);
+  Swarm* found = impl_->find(swarm);
+  if (found != nullptr) found->move_reader(now, reader, offset);
+  impl_->settle(now, found);
 }
 
 void Exchange::remove_reader(TimePoint now, SwarmId swarm, ReaderId reader) {
@@ -378,8 +398,8 @@ void Exchange::handle_timeout(TimePoint now) {
   impl_->settle(now);
 }
 
-void Exchange::session_opened(TimePoint now, SessionId session, const NodeId& peer) {
-  impl_->context.sessions.add(now, session, peer);
+void Exchange::session_opened(TimePoint now, SessionId session, const NodeId& peer, bool is_wide) {
+  impl_->context.sessions.add(now, session, peer, is_wide);
   for (auto& [id, swarm] : impl_->swarms) swarm->session_opened(now, session, peer);
   impl_->make_room_for_sessions(now);
   impl_->settle(now);
@@ -400,12 +420,13 @@ void Exchange::session_closed(TimePoint now, SessionId session) {
   impl_->settle(now);
 }
 
-void Exchange::handle_control(TimePoint now, SessionId session, ByteView message) {
+void Exchange::handle_control(TimePoint now, SessionId session, ByteView message, bool is_checked) {
   Session* found = impl_->context.sessions.find(session);
   if (found == nullptr) return;
   found->last_used = now;
   auto decoded = decode_session_message(message);
-  if (decoded) {
+  if (decoded && (found->is_wide || !is_wide(*decoded))) {
+    if (auto* crec = std::get_if<CrecMessage>(&*decoded)) crec->is_checked = is_checked;
     if (auto* relay = std::get_if<RelayMessage>(&*decoded)) found->hops_received.restore(*relay);
     impl_->dispatch(now, session, *decoded);
     return impl_->settle_soon(now, std::visit([](const auto& m) { return m.tag; }, *decoded));
@@ -438,7 +459,7 @@ bool Exchange::hears(TimePoint now, const NodeId& sender) const {
 
 void Exchange::handle_group(TimePoint now, const NodeId& sender, ByteView message) {
   const auto decoded = decode_session_message(message);
-  if (!decoded || !hears(now, sender)) return;
+  if (!decoded || is_wide(*decoded) || !hears(now, sender)) return;
   std::visit(
       [&](const auto& m) {
         using Message = std::decay_t<decltype(m)>;
@@ -517,8 +538,9 @@ void Exchange::blob_opened(TimePoint now, SwarmId swarm,
 
 void Exchange::chunk_verified(TimePoint now, SwarmId swarm, ChunkIndex chunk, SessionId source,
                               ChunkVerdict verdict, std::span<const ChunkHash> blocks) {
-  if (Swarm* found = impl_->find(swarm)) found->chunk_verified(now, chunk, source, verdict, blocks);
-  impl_->settle(now);
+  Swarm* found = impl_->find(swarm);
+  if (found != nullptr) found->chunk_verified(now, chunk, source, verdict, blocks);
+  impl_->settle(now, found);
 }
 
 void Exchange::fetch_head(TimePoint now, FetchId fetch, const FetchHead& head) {
@@ -528,15 +550,16 @@ void Exchange::fetch_head(TimePoint now, FetchId fetch, const FetchHead& head) {
 }
 
 void Exchange::fetch_progress(TimePoint now, FetchId fetch, std::uint64_t bytes) {
-  if (Swarm* found = impl_->of_fetch(fetch)) found->fetch_handler().on_progress(now, fetch, bytes);
+  Swarm* found = impl_->of_fetch(fetch);
+  if (found != nullptr) found->fetch_handler().on_progress(now, fetch, bytes);
   impl_->segments.received(now, fetch, bytes);
-  impl_->settle(now);
+  impl_->settle(now, found);
 }
 
 void Exchange::fetch_bytes(TimePoint now, FetchId fetch, ChunkIndex chunk, std::uint32_t filled) {
-  if (Swarm* found = impl_->of_fetch(fetch))
-    found->publisher().bytes_fetched(now, fetch, chunk, filled);
-  impl_->settle(now);
+  Swarm* found = impl_->of_fetch(fetch);
+  if (found != nullptr) found->publisher().bytes_fetched(now, fetch, chunk, filled);
+  impl_->settle(now, found);
 }
 
 void Exchange::head_hashed(TimePoint now, FetchId fetch, const ChunkHash& hash) {
@@ -556,11 +579,13 @@ std::optional<CrecSigner> Exchange::crec_signer(SwarmId swarm) const {
 
 void Exchange::fetch_chunk(TimePoint now, FetchId fetch, ChunkIndex chunk,
                            std::span<const ChunkHash> blocks, ChunkVerdict verdict,
-                           const std::optional<LinkProof>& link) {
-  if (Swarm* found = impl_->of_fetch(fetch)) {
-    found->fetch_handler().on_chunk(now, fetch, chunk, blocks, verdict, link);
+                           const std::optional<LinkProof>& link,
+                           const std::optional<Signature>& signature) {
+  Swarm* found = impl_->of_fetch(fetch);
+  if (found != nullptr) {
+    found->fetch_handler().on_chunk(now, fetch, chunk, blocks, verdict, link, signature);
   }
-  impl_->settle(now);
+  impl_->settle(now, found);
 }
 
 void Exchange::fetch_ended(TimePoint now, FetchId fetch, const FetchEnd& end) {
@@ -571,8 +596,9 @@ void Exchange::fetch_ended(TimePoint now, FetchId fetch, const FetchEnd& end) {
 
 void Exchange::link_hashed(TimePoint now, SwarmId swarm, ChunkIndex chunk,
                            std::optional<Midstate> end, std::optional<Digest> digest) {
-  if (Swarm* found = impl_->find(swarm)) found->link_hashed(now, chunk, end, digest);
-  impl_->settle(now);
+  Swarm* found = impl_->find(swarm);
+  if (found != nullptr) found->link_hashed(now, chunk, end, digest);
+  impl_->settle(now, found);
 }
 
 void Exchange::blob_committed(TimePoint now, SwarmId swarm, bool ok) {
@@ -610,6 +636,7 @@ std::optional<TimePoint> Exchange::poll_timeout() const {
   for (const auto& [id, swarm] : impl_->swarms) take(swarm->poll_timeout());
   take(impl_->session_keeper.poll_timeout());
   take(impl_->leases.poll_timeout());
+  take(impl_->settle_all_at);
   return next;
 }
 
@@ -675,7 +702,7 @@ void Exchange::check_invariants() const {
     bytes += swarm->state().assembler.downloads().bytes();
   }
   WAGGLE_ASSERT(bytes == impl_->context.buffered_bytes);
-  WAGGLE_ASSERT(bytes <= limits::download_buffer_bytes_max);
+  WAGGLE_ASSERT(bytes <= impl_->config.tuning.swarm.pulls.buffer_bytes_max);
   for (const auto& [id, session] : impl_->context.sessions.all()) {
     WAGGLE_ASSERT(session.asked_blocks <= limits::requests_per_peer_max);
     WAGGLE_ASSERT(session.unsent_blocks <= limits::requests_per_peer_max);

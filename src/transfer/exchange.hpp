@@ -95,8 +95,9 @@ struct BlockFrame {
 struct BlockBuffer {
   SwarmId swarm{};
   SessionId source{};
-  std::uint32_t skip = 0;    ///< leading bytes of the frame that are there: they stay as they are
-  bool is_near_end = false;  ///< few chunks of the blob lack: what comes is waited for
+  std::uint32_t skip = 0;     ///< leading bytes of the frame that are there: they stay as they are
+  bool is_near_end = false;   ///< few chunks of the blob lack: what comes is waited for
+  std::uint32_t refused = 0;  ///< bit i: the i-th block of a wide frame is to be dropped
   bool operator==(const BlockBuffer&) const = default;
 };
 
@@ -379,10 +380,12 @@ class Exchange {
   void handle_timeout(TimePoint now);
 
   // Sessions.
-  void session_opened(TimePoint now, SessionId session, const NodeId& peer);
+  /// @param is_wide  both ends take frames of up to limits::wide_frame_bytes_max
+  void session_opened(TimePoint now, SessionId session, const NodeId& peer, bool is_wide = false);
   void dial_failed(TimePoint now, const NodeId& peer);
   void session_closed(TimePoint now, SessionId session);
-  void handle_control(TimePoint now, SessionId session, ByteView message);
+  /// @param is_checked  it is a CREC whose signature the driver has found valid
+  void handle_control(TimePoint now, SessionId session, ByteView message, bool is_checked = false);
   /// Between these two calls, handle_control and block_received leave the choice of new requests,
   /// dials and claims to end_batch, which makes it once for all. Outputs are still drained after
   /// each input; poll_timeout is read only after end_batch.
@@ -439,10 +442,11 @@ class Exchange {
   /// Makes the CRECs that are journalled with chunks from upstream. nullopt: the swarm has ended,
   /// or its size is unknown.
   [[nodiscard]] std::optional<CrecSigner> crec_signer(SwarmId swarm) const;
-  /// The chunk is stored.
+  /// The chunk is stored. @param signature  of its CREC, if the driver has made one
   void fetch_chunk(TimePoint now, FetchId fetch, ChunkIndex chunk,
                    std::span<const ChunkHash> blocks, ChunkVerdict verdict,
-                   const std::optional<LinkProof>& link = std::nullopt);
+                   const std::optional<LinkProof>& link = std::nullopt,
+                   const std::optional<Signature>& signature = std::nullopt);
   void fetch_ended(TimePoint now, FetchId fetch, const FetchEnd& end);
   /// `end` of the chunk from `begin`; for the last chunk `digest` of the whole. nullopt: the chunk
   /// could not be read.

@@ -104,13 +104,16 @@ transfer_core_dep = declare_dependency(link_with: transfer_core_lib, dependencie
 
 transfer_lib = static_library('waggle_transfer',
   'io/chunk_pieces.cpp',
+  'io/connection_counts.cpp',
+  'io/connection_keeper_driver.cpp',
   'io/multicast_driver.cpp',
+  'io/receive_queue_driver.cpp',
   'io/send_queue_driver.cpp',
   'io/session_inbox_driver.cpp',
   'io/session_loop_driver.cpp',
   'io/socket_poll_driver.cpp',
   'io/tcp_driver.cpp',
-  'io/tcp_session_driver.cpp',
+  'io/tcp_connection_driver.cpp',
   include_directories: src_include, implicit_include_directories: false,
   dependencies: [transfer_core_dep, asio_dep, sodium_dep])
 transfer_dep = declare_dependency(link_with: transfer_lib, dependencies: [transfer_core_dep, asio_dep])

@@ -9,7 +9,19 @@
 namespace waggle::transfer {
 
 void OutputQueue::send(SessionId session, RelayMessage message) {
-  if (Session* entry = sessions_.find(session)) entry->hops_sent.shorten(message);
+  Session* entry = sessions_.find(session);
+  if (message.stripe_bytes > block_bytes && (entry == nullptr || !entry->is_wide)) {
+    const std::uint64_t end =
+        std::min<std::uint64_t>(message.offset + std::exchange(message.stripe_bytes, block_bytes),
+                                BlobLayout(message.size).chunk_size(message.chunk));
+    for (; message.offset < end; message.offset += block_bytes) announce(session, entry, message);
+    return;
+  }
+  announce(session, entry, std::move(message));
+}
+
+void OutputQueue::announce(SessionId session, Session* entry, RelayMessage message) {
+  if (entry != nullptr) entry->hops_sent.shorten(message);
   emit(SendControl{session, encode(message)});
 }
 
@@ -26,8 +38,15 @@ void OutputQueue::free_request_slots(SessionId session, std::uint32_t count) {
 }
 
 void OutputQueue::send_relayed(TimePoint now, SendBlock block) {
-  sessions_.relay_queued(now, *sessions_.find(block.session), block.length);
+  Session& entry = *sessions_.find(block.session);
+  sessions_.relay_queued(now, entry, block.length);
   stats_.upload_bytes += block.length;
+  for (; !entry.is_wide && block.length > block_bytes; block.offset += block_bytes) {
+    SendBlock first = block;
+    first.length = block_bytes;
+    block.length -= block_bytes;
+    emit(first);
+  }
   emit(std::move(block));
 }
 

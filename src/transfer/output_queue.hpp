@@ -24,13 +24,14 @@ class OutputQueue {
   void send(SessionId session, const SessionMessage& message) {
     emit(SendControl{session, encode(message)});
   }
-  /// Leaves out a long list of hops that the session has just carried.
+  /// Leaves out a long list of hops that the session has just carried. Unless the session is wide,
+  /// a wide stripe is announced block by block.
   void send(SessionId session, RelayMessage message);
   /// Takes one of the session's request slots. @pre the session is up and has a free slot
   void send_request(TimePoint now, SessionId session, const RequestMessage& request);
   /// Requests were answered or given up. The session may be gone.
   void free_request_slots(SessionId session, std::uint32_t count);
-  /// Queues a relayed frame. @pre its session is up
+  /// Queues a relayed frame, in blocks unless the session is wide. @pre its session is up
   void send_relayed(TimePoint now, SendBlock block);
   /// Returns true if the requested block is to be sent. Otherwise the peer is told BUSY.
   bool admit_request(TimePoint now, SessionId session, const RequestMessage& request,
@@ -44,6 +45,7 @@ class OutputQueue {
   [[nodiscard]] const ExchangeStats& stats() const { return stats_; }
 
  private:
+  void announce(SessionId session, Session* entry, RelayMessage message);
   SessionTable& sessions_;
 
   const bool reports_sent_blocks_;  ///< see ExchangeConfig

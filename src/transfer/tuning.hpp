@@ -2,6 +2,7 @@
 #pragma once
 
 #include "transfer/claims/claims_tuning.hpp"
+#include "transfer/memory_scale.hpp"
 #include "transfer/permits/permits_tuning.hpp"
 #include "transfer/session/session_tuning.hpp"
 #include "transfer/swarm/swarm_tuning.hpp"
@@ -18,17 +19,35 @@ struct IdleSwarmTuning {
   std::size_t unfinished_max = 256;
 };
 
+/// With many open swarms, an input about one of them does not have all the others look for work.
+struct ManySwarmsTuning {
+  std::size_t count_min = 16;
+  /// They find what it has freed, such as a buffer, within this time.
+  Duration delay_max = std::chrono::milliseconds(2);
+};
+
 /// Waits and queues follow measured rates (SwarmTuning::Beat, UplinkTuning). The settings of the
 /// sockets are in TcpConfig::tuning, because the exchange does not own the driver.
 struct Tuning {
   SwarmTuning swarm;
   IdleSwarmTuning idle_swarms{};
+  ManySwarmsTuning many_swarms{};
   ClaimsTuning claims{};
   ConcurrencyTuning concurrency{};
   HostPermitTuning host_permits{};
   LeaseTuning leases{};
   SessionKeeperTuning session_keeper{};
   UplinkTuning uplink{};
+
+  /// The defaults, with the buffers and the origin requests that fit into `memory`.
+  [[nodiscard]] static Tuning for_memory(const MemoryScale& memory) {
+    Tuning tuning;
+    memory.apply(tuning.swarm.pulls.buffer_bytes_max, tuning.swarm.pulls.peer_bytes_max,
+                 tuning.swarm.relay.buffer_bytes_max, tuning.swarm.relay.stored_chunks_max,
+                 tuning.swarm.fetch_window.bytes_max, tuning.swarm.extents.requests_max,
+                 tuning.concurrency.buffer_bytes_max, tuning.uplink.queue_bytes_max);
+    return tuning;
+  }
 };
 
 }  // namespace waggle::transfer

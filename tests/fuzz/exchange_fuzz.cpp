@@ -314,7 +314,7 @@ class World {
     fetch.received += layout.chunk_size(chunk);
     exchange_.fetch_progress(now_, id, fetch.received);
     const auto verdict = outcome % 16 == 1 ? ChunkVerdict::store_failed : ChunkVerdict::ok;
-    if (const auto signer = exchange_.crec_signer(swarm)) (void)signer->record(chunk, {});
+    if (const auto signer = exchange_.crec_signer(swarm)) (void)signer->sign(chunk, {});
     exchange_.fetch_chunk(now_, id, chunk, {}, verdict);
     return true;
   }

@@ -71,8 +71,8 @@ void LiarDriver::send(const transfer::SendBlock& block) {
   const auto source = content().payload().block_source(block);
   network().links().tcp().send_payload(
       block.session, {block.tag, block.chunk, block.offset, block.length, block.relayed},
-      [source](MutableByteView out) -> Result<ByteView> {
-        const auto data = source(out);
+      [source](std::size_t offset, MutableByteView out) -> Result<ByteView> {
+        const auto data = source(offset, out);
         if (!data) return data.error();
         if (data->data() != out.data()) std::ranges::copy(*data, out.begin());
         spoil(out);

@@ -496,8 +496,8 @@ void Node::fetched(FetchId id, ChunkIndex chunk, Variant variant) {
               ChunkVerdict verdict = ChunkVerdict::store_failed;
               if (stored != nullptr && !disk_.full) {
                 const auto signer = core_->exchange().crec_signer(swarm);
-                stored->chunks[chunk] = {variant,
-                                         signer ? signer->record(chunk, blocks, link) : Bytes{}};
+                stored->chunks[chunk] = {
+                    variant, signer ? signer->sign(chunk, blocks, link).to_record() : Bytes{}};
                 verdict = ChunkVerdict::ok;
               }
               core_->exchange().fetch_chunk(now, id, chunk, blocks, verdict, link);

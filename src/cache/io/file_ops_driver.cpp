@@ -125,6 +125,20 @@ Result<void> PosixFileOps::reserve(int file, std::uint64_t offset, std::uint64_t
   return checked(result < 0 && (errno == EOPNOTSUPP || errno == ENOSYS) ? 0 : result);
 }
 
+Result<void> PosixFileOps::write_back(int file, std::uint64_t offset, std::uint64_t size,
+                                      bool waits) {
+  const unsigned flags =
+      waits ? SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE | SYNC_FILE_RANGE_WAIT_AFTER
+            : SYNC_FILE_RANGE_WRITE;
+  const int result = retried([&] {
+    return ::sync_file_range(file, static_cast<off_t>(offset), static_cast<off_t>(size), flags);
+  });
+  // A seccomp filter answers EPERM.
+  const bool is_unknown =
+      errno == ENOSYS || errno == EOPNOTSUPP || errno == EINVAL || errno == EPERM;
+  return checked(result < 0 && is_unknown ? 0 : result);
+}
+
 Result<void> PosixFileOps::sync(int file) {
   return checked(retried([&] { return ::fsync(file); }));
 }

@@ -48,6 +48,10 @@ class FileOps {
   /// Allocates the disk blocks of a range without changing the file's size. Succeeds where the file
   /// system cannot do that.
   virtual Result<void> reserve(int file, std::uint64_t offset, std::uint64_t size) = 0;
+  /// Starts to write a range to the disk, and perhaps waits for that. It is not durable before
+  /// sync(). Succeeds where the system cannot do that.
+  virtual Result<void> write_back(int file, std::uint64_t offset, std::uint64_t size,
+                                  bool waits) = 0;
   virtual Result<void> sync(int file) = 0;
   virtual Result<void> sync_directory(const std::string& path) = 0;
   virtual Result<void> set_read_only(int file) = 0;            ///< mode 0444
@@ -78,6 +82,7 @@ class PosixFileOps : public FileOps {
   Result<void> pwrite(int file, ByteView bytes, std::uint64_t offset) override;
   Result<void> truncate(int file, std::uint64_t size) override;
   Result<void> reserve(int file, std::uint64_t offset, std::uint64_t size) override;
+  Result<void> write_back(int file, std::uint64_t offset, std::uint64_t size, bool waits) override;
   Result<void> sync(int file) override;
   Result<void> sync_directory(const std::string& path) override;
   Result<void> set_read_only(int file) override;

@@ -15,6 +15,7 @@ Result<void> NewBlob::append(ByteView bytes) {
   constexpr std::uint64_t step = limits::chunk_bytes_min;
   if (bytes.size() > limits::blob_bytes_max - hash_.length()) return CacheError::invalid;
   if (const auto written = file_.pwrite(bytes, hash_.length()); !written) return written;
+  write_back_.add(hash_.length(), bytes.size());
   while (!bytes.empty()) {
     const std::size_t count = std::min<std::uint64_t>(bytes.size(), step - hash_.length() % step);
     hash_.update(bytes.first(count));

@@ -3,6 +3,7 @@
 
 #include "base/crypto/sha256.hpp"
 #include "cache/io/file_ops_driver.hpp"
+#include "cache/io/write_back_driver.hpp"
 #include "cache/journal.hpp"
 
 #include <string>
@@ -21,6 +22,10 @@ class NewBlob {
 
   /// Errors: invalid (beyond limits::blob_bytes_max), disk_full, io.
   Result<void> append(ByteView bytes);
+  /// As WriteBack::is_due(), run() and sync().
+  [[nodiscard]] bool needs_write_back() const { return write_back_.is_due(); }
+  Result<void> write_back() { return write_back_.run(file_); }
+  Result<void> sync() const { return write_back_.sync(file_); }
   /// Digest, size and midstates of the bytes so far.
   [[nodiscard]] MidstateList proof() const;
 
@@ -31,6 +36,7 @@ class NewBlob {
  private:
   File file_;
   std::string path_;
+  WriteBack write_back_;
   Sha256 hash_;
   /// After each limits::chunk_bytes_min, because the chunk size depends on the final size.
   std::vector<Midstate> states_;

@@ -229,6 +229,7 @@ Result<void> Partial::write_chunk(ChunkIndex chunk, ByteView bytes, ProofKind ki
   JournalChunk record{.checksum = checksum(bytes), .kind = kind, .proof = to_bytes(proof)};
   if (kept_bytes_) forget_before(layout_.chunk_offset(chunk));
   auto written = data_.pwrite(bytes, layout_.chunk_offset(chunk));
+  if (written && !kept_bytes_) write_back_.add(layout_.chunk_offset(chunk), bytes.size());
   const std::lock_guard lock(mutex_);
   if (--writers_ == 0) {
     note_own_write();
@@ -333,7 +334,7 @@ Result<void> Partial::seal() {
   }
   if (!checked) return checked;
   set_phase(Phase::sealed);
-  const auto synced = data_.sync();
+  const auto synced = write_back_.sync(data_);
   if (!synced) {
     // After a failed fsync the page cache no longer tells what is on disk: nothing here may be
     // believed again.

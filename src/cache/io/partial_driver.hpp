@@ -7,6 +7,7 @@
 #include "base/crypto/sha256.hpp"
 #include "cache/error.hpp"
 #include "cache/io/file_ops_driver.hpp"
+#include "cache/io/write_back_driver.hpp"
 #include "cache/journal.hpp"
 
 #include <condition_variable>
@@ -59,6 +60,9 @@ class Partial {
   /// another thread), disk_full, io, closed, limit_exceeded (journal full: abandon). After an error
   /// the chunk is not held and may be written again.
   Result<void> write_chunk(ChunkIndex chunk, ByteView bytes, ProofKind kind, ByteView proof);
+  /// As WriteBack::is_due() and run(). After an error the partial must be abandoned.
+  [[nodiscard]] bool needs_write_back() const { return write_back_.is_due(); }
+  Result<void> write_back() { return write_back_.run(data_); }
   /// Reads out.size() bytes from `offset`; every chunk touched must be held. The first read of a
   /// resumed chunk checks it whole. Errors: invalid, not_held, corrupt (the chunk was dropped: see
   /// take_dropped), io, closed.
@@ -115,6 +119,7 @@ class Partial {
   const BlobLayout layout_;
   File data_;
   File journal_;
+  WriteBack write_back_;
   std::optional<std::uint64_t> kept_bytes_;  // set: in memory, without a journal
   std::mutex commit_mutex_;                  // one commit or abandon at a time; taken before mutex_
 

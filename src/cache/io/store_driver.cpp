@@ -231,7 +231,7 @@ Result<std::shared_ptr<NewBlob>> StoreDriver::begin_new() {
 Result<void> StoreDriver::commit_new(const NewBlob& blob) {
   const MidstateList proof = blob.proof();
   const std::string directory = paths_.blob_directory(proof.digest);
-  auto result = blob.file().sync();
+  auto result = blob.sync();
   if (result) result = restore_layout();
   if (result) result = write_sidecar(proof);
   if (result) result = ops_.make_directory(directory);

@@ -117,6 +117,30 @@ std::string format_pause_outcome(const InspectJson& nodes, const std::string& do
          fmt::format("{} of {} nodes {}\n", done_count, nodes.size(), done_word);
 }
 
+namespace {
+
+/// Empty if the daemon is too old to tell.
+std::string limit_note(const InspectJson& run, const InspectJson& node) {
+  const InspectJson limit = node.value("limit", InspectJson());
+  if (limit == "disk") {
+    return fmt::format("limited by this node's disk, which writes {:.0f} MB/s",
+                       run.value("disk_bytes_per_second", 0.0) / 1e6);
+  }
+  if (limit == "max_upload") return "limited by transfer.max_upload";
+  if (limit == "processors") return "limited by the processors of either node";
+  if (limit == "unknown") return "too short to tell the limit; use a larger --size";
+  if (!limit.is_string()) return {};
+  const int count = node.value("connections", 1);
+  if (limit == "link")
+    return fmt::format("limited by the link ({} connection{})", count, count == 1 ? "" : "s");
+  if (count == 1)
+    return "limited by one connection or the link; allow more with transfer.connections_per_peer";
+  return fmt::format("limited by each of {} connections; raise transfer.connections_per_peer",
+                     count);
+}
+
+}  // namespace
+
 std::string format_net_bench(const InspectJson& run) {
   InspectRows rows{{"NODE", "ZONE", "MB/s", "Gbit/s", "RTT", "NOTE"}};
   for (const InspectJson& node : run.at("nodes")) {
@@ -130,7 +154,7 @@ std::string format_net_bench(const InspectJson& run) {
          is_done ? fmt::format("{:.1f}", rate / 1e6) : "-",
          is_done ? fmt::format("{:.2f}", rate * 8 / 1e9) : "-",
          round_trip.is_number() ? fmt::format("{:.2f} ms", round_trip.get<double>() * 1e3) : "-",
-         is_done ? "" : (problem.empty() ? "not measured" : problem)});
+         is_done ? limit_note(run, node) : (problem.empty() ? "not measured" : problem)});
   }
   return format_table(rows);
 }

@@ -2,6 +2,7 @@
 #include "content/segments/segment_fetches_driver.hpp"
 
 #include "base/io/async_driver.hpp"
+#include "content/blob_reader_driver.hpp"
 #include "http/callback_gate_driver.hpp"
 
 #include <utility>
@@ -10,6 +11,7 @@ namespace waggle::mirror {
 namespace {
 
 namespace asio = boost::asio;
+using content::no_deadline;
 using Reach = content::SharedLookups::Reach;
 
 constexpr std::size_t segment_block_bytes = 512 * limits::KiB;
@@ -17,7 +19,6 @@ constexpr std::size_t segment_block_bytes = 512 * limits::KiB;
 constexpr Duration segment_wait_max = std::chrono::seconds(60);
 /// By then the segment's name is in the index.
 constexpr Duration segment_answer_valid_for = std::chrono::seconds(5);
-constexpr auto no_deadline = std::chrono::steady_clock::time_point::max();
 
 std::string lookup_name(const SourcedVersion& object, std::uint64_t index) {
   return segment_name(object.known->tag + object.source->identity, index);

@@ -4,16 +4,21 @@
 #include "base/crypto/random_source.hpp"
 #include "base/io/async_driver.hpp"
 #include "base/text.hpp"
+#include "cache/io/new_blob_driver.hpp"
 #include "config/config.hpp"
 #include "control/commands/cluster_commands_driver.hpp"
+#include "control/commands/net_limit.hpp"
 #include "control/commands/node_selector.hpp"
 #include "control/jobs/content_jobs_driver.hpp"
 #include "http/callback_gate_driver.hpp"
+#include "node/blobs/payload_driver.hpp"
 #include "node/content_path_driver.hpp"
 #include "node/core_loop_driver.hpp"
+#include "node/network/peer_network_driver.hpp"
 #include "node/store/data_store_driver.hpp"
 
 #include <algorithm>
+#include <ctime>
 #include <map>
 #include <tuple>
 #include <utility>
@@ -26,6 +31,33 @@ namespace asio = boost::asio;
 constexpr std::size_t bench_block_bytes = limits::MiB;
 constexpr Duration bench_poll_period = std::chrono::milliseconds(20);
 constexpr auto no_bench_deadline = std::chrono::steady_clock::time_point::max();
+
+/// Less would mainly measure the disk's latency, and the kernel may begin to write more by itself.
+constexpr std::uint64_t disk_sample_bytes_min = 32 * limits::MiB;
+constexpr std::uint64_t disk_sample_bytes_max = 128 * limits::MiB;
+
+Duration thread_cpu_time() {
+  timespec time{};
+  ::clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time);
+  return std::chrono::seconds(time.tv_sec) + std::chrono::nanoseconds(time.tv_nsec);
+}
+
+/// Blocks while it writes and syncs a temporary file. Copying to the page cache does not count.
+std::optional<double> disk_write_rate(cache::StoreDriver& store, std::uint64_t size) {
+  const auto blob = store.begin_new();
+  if (!blob) return std::nullopt;
+  Bytes block(bench_block_bytes);
+  SystemRandomSource().fill(block);
+  const TimePoint began = steady_now();
+  const Duration cpu_before = thread_cpu_time();
+  std::uint64_t written = 0;
+  for (; written + block.size() <= size; written += block.size()) {
+    if (!(*blob)->file().pwrite(block, written)) return std::nullopt;
+  }
+  const Duration copying = thread_cpu_time() - cpu_before;
+  if (!(*blob)->sync()) return std::nullopt;
+  return static_cast<double>(written) / std::max(1e-3, to_seconds(steady_now() - began - copying));
+}
 
 /// Keeps one member of each zone before a second of any, and old versions last.
 void keep_few_members(std::vector<gossip::Member>& members) {
@@ -116,6 +148,7 @@ bool NetBench::must_end() {
 }
 
 asio::awaitable<void> NetBench::run(std::string label_terms) {
+  if (run_->size >= disk_sample_bytes_min) co_await measure_disk();
   writer_ = deps_.content.writers().create({});
   const bool is_written = co_await write_blob();
   const Digest digest = writer_->written().digest;
@@ -124,7 +157,7 @@ asio::awaitable<void> NetBench::run(std::string label_terms) {
   command.nodes = std::move(label_terms);
   auto& targets = run_->targets;
   for (auto target = targets.begin(); is_written && target != targets.end() && !must_end();) {
-    if (!target->node.progress.has_ended()) co_await measure(&target->node, command);
+    if (!target->node.progress.has_ended()) co_await measure(&*target, command);
     const bool is_skipped = target->node.progress.state == ops::CommandState::skipped;
     target = is_skipped ? targets.erase(target) : target + 1;
   }
@@ -133,6 +166,17 @@ asio::awaitable<void> NetBench::run(std::string label_terms) {
   deps_.core.pump();
   if (targets.empty()) run_->problem = "no other live member has the labels of the selector";
   run_->has_ended = true;
+}
+
+asio::awaitable<void> NetBench::measure_disk() {
+  const auto rate = std::make_shared<std::optional<double>>();
+  const auto job = [rate, &store = deps_.store.files(),
+                    size = std::min(run_->size, disk_sample_bytes_max)] {
+    *rate = disk_write_rate(store, size);
+    return true;
+  };
+  co_await run_blocking(deps_.content.payload().committers(), job);
+  run_->disk_rate = *rate;
 }
 
 asio::awaitable<bool> NetBench::write_blob() {
@@ -164,11 +208,20 @@ asio::awaitable<bool> NetBench::write_blob() {
   co_return is_stored;
 }
 
-asio::awaitable<void> NetBench::measure(ops::NodeProgress* node, ops::NodeCommand command) {
-  const ops::CommandStart started = deps_.commands.start_on(*NodeId::parse(node->id), command);
+asio::awaitable<void> NetBench::measure(NetBenchRun::Target* target, ops::NodeCommand command) {
+  ops::NodeProgress* const node = &target->node;
+  const NodeId peer = *NodeId::parse(node->id);
+  const auto sent = [&] { return deps_.network.links().tcp().sent_to(peer); };
+  const transfer::SendSample before = sent();
+  std::map<std::size_t, std::uint64_t> bytes_by_connections{{1, 0}};
+  std::uint64_t counted = before.bytes;
+  const ops::CommandStart started = deps_.commands.start_on(peer, command);
   if (!started.problem.empty()) node->progress = {ops::CommandState::failed, started.problem};
   while (!node->progress.has_ended() && !must_end()) {
     co_await sleep_for(bench_poll_period);
+    const transfer::SendSample so_far = sent();
+    bytes_by_connections[so_far.connections] += so_far.bytes - std::min(so_far.bytes, counted);
+    counted = so_far.bytes;
     const auto info = deps_.commands.find(started.id);
     if (!info) {
       node->progress = {ops::CommandState::failed, "too many other commands displaced this one"};
@@ -178,6 +231,21 @@ asio::awaitable<void> NetBench::measure(ops::NodeProgress* node, ops::NodeComman
       *node = info->nodes.front();
     }
   }
+  if (node->progress.state != ops::CommandState::done) co_return;
+  const transfer::SendSample after = sent();
+  const auto rate =
+      static_cast<double>(std::max<std::uint64_t>(1, node->progress.bytes_per_second));
+  target->connections = std::ranges::max_element(bytes_by_connections, {}, [](const auto& entry) {
+                          return entry.second;
+                        })->first;
+  target->limit = net_limit({.rate = rate,
+                             .time = from_seconds(static_cast<double>(run_->size) / rate),
+                             .network_time = (after.busy - before.busy) -
+                                             (after.receiver_limited - before.receiver_limited),
+                             .connections = target->connections,
+                             .connections_max = after.connections_max,
+                             .max_upload = deps_.config.transfer.max_upload,
+                             .disk_rate = run_->disk_rate});
 }
 
 }  // namespace waggle::node

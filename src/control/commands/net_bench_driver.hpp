@@ -16,6 +16,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 namespace waggle::node {
@@ -26,10 +27,13 @@ struct NetBenchRun {
   struct Target {
     ops::NodeProgress node;
     std::string zone;
+    std::size_t connections = 0;  ///< that were used; set with `limit` once the node is done
+    std::string_view limit{};
   };
   std::uint64_t id = 0;
   std::uint64_t size = 0;
-  std::uint64_t prepared_bytes = 0;  ///< of the test blob
+  std::uint64_t prepared_bytes = 0;                ///< of the test blob
+  std::optional<double> disk_rate = std::nullopt;  ///< of writes to this node's data directory
   bool has_ended = false;
   std::string problem{};          ///< of the run as a whole
   std::vector<Target> targets{};  ///< without those whose labels did not match
@@ -62,8 +66,9 @@ class NetBench {
   /// Sets the run's problem if it must end.
   [[nodiscard]] bool must_end();
   boost::asio::awaitable<void> run(std::string label_terms);
+  boost::asio::awaitable<void> measure_disk();
   boost::asio::awaitable<bool> write_blob();
-  boost::asio::awaitable<void> measure(ops::NodeProgress* node, ops::NodeCommand command);
+  boost::asio::awaitable<void> measure(NetBenchRun::Target* target, ops::NodeCommand command);
 
   boost::asio::any_io_executor executor_;
   OperatorRoutes::Deps deps_;

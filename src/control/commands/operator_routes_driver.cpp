@@ -50,7 +50,7 @@ RouteJson seconds_or_null(std::optional<Duration> time) {
 RouteJson bench_json(const NetBenchRun& run) {
   RouteJson nodes = RouteJson::array();
   bool has_succeeded = run.has_ended && run.problem.empty();
-  for (const auto& [node, zone] : run.targets) {
+  for (const auto& [node, zone, connections, limit] : run.targets) {
     const ops::CommandProgress& progress = node.progress;
     has_succeeded = has_succeeded && progress.state == ops::CommandState::done;
     nodes.push_back({{"name", node.name},
@@ -62,11 +62,15 @@ RouteJson bench_json(const NetBenchRun& run) {
                      {"have_bytes", progress.have_bytes},
                      {"bytes_per_second", progress.bytes_per_second},
                      {"seconds_left", ops::value_or_null(progress.seconds_left())},
-                     {"round_trip_seconds", seconds_or_null(node.round_trip)}});
+                     {"round_trip_seconds", seconds_or_null(node.round_trip)},
+                     {"connections", limit.empty() ? RouteJson() : RouteJson(connections)},
+                     {"limit", limit.empty() ? RouteJson() : RouteJson(limit)}});
   }
   return {{"id", run.id},
           {"size", run.size},
           {"prepared_bytes", run.prepared_bytes},
+          {"disk_bytes_per_second",
+           run.disk_rate ? RouteJson(static_cast<std::uint64_t>(*run.disk_rate)) : RouteJson()},
           {"ended", run.has_ended},
           {"succeeded", has_succeeded},
           {"problem", run.problem},

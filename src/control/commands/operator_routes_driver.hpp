@@ -12,6 +12,7 @@ class ClusterCommands;
 class ContentPath;
 class CoreLoop;
 class DataStore;
+class PeerNetwork;
 struct Config;
 
 /// All calls on the executor's thread.
@@ -24,6 +25,7 @@ class OperatorRoutes {
     DataStore& store;
     ContentPath& content;
     ClusterCommands& commands;
+    PeerNetwork& network;
   };
 
   /// Adds the routes to `server`, which must not serve requests after the destructor.

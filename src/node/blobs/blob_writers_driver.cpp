@@ -32,17 +32,21 @@ class CacheWriters::Writer final : public content::BlobWriter {
     CoreLoop& core = owner_.core_;
     const bool has_room = core.inventory().make_room(core.now(), owner_.uncommitted_bytes_);
     core.pump();
-    auto job = [this, alive = alive_, executor = owner_.executor_, &store = owner_.store_,
-                file = file_, has_room, block = std::move(block),
-                done = std::move(done)]() mutable {
-      const bool is_written = has_room && file->append(store, *block);
-      post_task(executor, [this, alive, is_written, done = std::move(done)] {
+    auto report = [this, alive = alive_, executor = owner_.executor_,
+                   done = std::move(done)](bool is_written) {
+      post_task(executor, [this, alive, is_written, done] {
         if (!*alive) return;
         if (!is_written) return done(mirror::MirrorError::not_stored);
         written_ = {file_->blob->hash().finish(), file_->blob->hash().length()};
         descriptor_ = file_->blob->file().descriptor();
         done({});
       });
+    };
+    auto job = [committers = owner_.payload_.committers(), &store = owner_.store_, file = file_,
+                has_room, block = std::move(block), report = std::move(report)] {
+      const bool is_written = has_room && file->append(store, *block);
+      if (!is_written || !file->blob->needs_write_back()) return report(is_written);
+      post_task(committers, [file, report] { report(file->blob->write_back().has_value()); });
     };
     post_task(owner_.payload_.workers(), std::move(job));
   }

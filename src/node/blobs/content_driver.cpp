@@ -71,17 +71,13 @@ std::string taint_name(const Digest& digest, std::string_view origin) {
   return ("tainted:" + digest.to_string()).append(scope.empty() ? "" : " ").append(scope);
 }
 
-/// Fails every operation with one error.
-using FailedReader = content::FixedReader;
-
 /// The empty blob is served without a file or a fetch.
 const Digest& empty_digest() {
   static const Digest digest = sha256_of({});
   return digest;
 }
 
-/// For the empty blob, and for a client that wants only a size that is known.
-using BodylessReader = content::FixedReader;
+using content::FixedReader;
 
 }  // namespace
 
@@ -155,7 +151,7 @@ void ContentDriver::expect_holder(const Digest& digest, std::uint64_t size, std:
 }
 
 ContentDriver::Reader ContentDriver::open(const content::BlobRef& blob, const Range& range) {
-  if (blob.digest == empty_digest()) return std::make_unique<BodylessReader>(content::BlobInfo{});
+  if (blob.digest == empty_digest()) return std::make_unique<FixedReader>(content::BlobInfo{});
   if (!blob.origin->is_server()) deps_.gate.read_by_name(blob);
   const Grant grant = deps_.gate.decide(blob);
   if (!deps_.gate.should_inquire(blob, grant, range)) return open_granted(blob, range, grant);
@@ -169,7 +165,7 @@ ContentDriver::Reader ContentDriver::open(const content::BlobRef& blob, const Ra
 ContentDriver::Reader ContentDriver::open_granted(const content::BlobRef& blob, const Range& range,
                                                   Grant grant) {
   if (blob.policy.size_only && grant >= Grant::open) {
-    if (const auto info = known(blob.digest)) return std::make_unique<BodylessReader>(*info);
+    if (const auto info = known(blob.digest)) return std::make_unique<FixedReader>(*info);
   }
   Reader first = open_transient(blob, range, grant);
   const bool is_transient = first != nullptr;
@@ -260,7 +256,7 @@ ContentDriver::Reader ContentDriver::open_direct(const content::BlobRef& blob, c
 
 ContentDriver::Reader ContentDriver::open_once(const content::BlobRef& blob, const Range& range,
                                                Grant grant) {
-  if (grant == Grant::refused) return std::make_unique<FailedReader>(MirrorError::no_credential);
+  if (grant == Grant::refused) return std::make_unique<FixedReader>(MirrorError::no_credential);
   if (grant == Grant::isolated) {
     if (!deps_.distributor.is_in_cluster(blob.digest)) note_place(blob);
     return open_miss(blob, range, grant);
@@ -281,12 +277,12 @@ ContentDriver::Reader ContentDriver::open_miss(const content::BlobRef& blob, con
     return grant != Grant::isolated && deps_.distributor.has_holder(blob.digest);
   };
   const auto failure = blob.origin->known_failure();
-  if (failure && !is_held()) return std::make_unique<FailedReader>(failure);
+  if (failure && !is_held()) return std::make_unique<FixedReader>(failure);
   const auto origin_id = blob.origin->id();
-  if (!origin_id) return std::make_unique<FailedReader>(origin_id.error());
+  if (!origin_id) return std::make_unique<FixedReader>(origin_id.error());
   const bool avoids_peers = paused() && blob.origin->is_server();
   if (!fetches_on_miss_ && (avoids_peers || !is_held())) {
-    if (blob.policy.can_fall_back) return std::make_unique<FailedReader>(MirrorError::not_found);
+    if (blob.policy.can_fall_back) return std::make_unique<FixedReader>(MirrorError::not_found);
     return open_direct(
         blob, range,
         avoids_peers ? paused_cause : "no node holds it and mirror.on_miss is not_found");
@@ -312,11 +308,11 @@ ContentDriver::Reader ContentDriver::open_shared(const content::BlobRef& blob, c
   if (!swarm) {
     if (fetches_on_miss_ || !blob.policy.can_fall_back)
       return open_unshared(blob, range, "too many downloads are running");
-    return std::make_unique<FailedReader>(MirrorError::unavailable);
+    return std::make_unique<FixedReader>(MirrorError::unavailable);
   }
   // If the size is known and the cache has no room, the swarm fails before it has a reader.
   if (swarms_.find(*swarm) == nullptr)
-    return std::make_unique<FailedReader>(MirrorError::not_stored);
+    return std::make_unique<FixedReader>(MirrorError::not_stored);
   if (deps_.distributor.exchange().is_tainted(deps_.now(), blob.digest, origin_id))
     swarms_.set_tainted(*swarm);
   const SwarmReader::Deps deps{swarms_,       activity_,     deps_.payload,

@@ -68,6 +68,7 @@ struct FetchDriver::Fetch {
   std::uint64_t stop = 0;         ///< where the fetch ends
   std::uint64_t request_end = 0;  ///< beyond `stop` if the next fetch continues the response
   bool logged_in = false;
+  bool is_behind = false;      ///< much was waiting in the socket: an I/O thread should decrypt it
   std::uint64_t received = 0;  ///< body bytes
   bool whole = false;          ///< upstream knows no ranges: a body that breaks off is lost
   std::size_t resumes = 0;
@@ -77,13 +78,14 @@ struct FetchDriver::Fetch {
 
 FetchDriver::FetchDriver(asio::any_io_executor strand, PayloadDriver& payload,
                          ops::Metrics& metrics, std::shared_ptr<RateLimit> download,
-                         CoreInput input)
+                         CoreInput input, const transfer::MemoryScale& memory)
     : strand_(std::move(strand)),
       payload_(payload),
       metrics_(metrics),
       download_(std::move(download)),
       input_(std::move(input)),
-      buffers_(strand_, payload.workers()) {}
+      buffers_(strand_, payload.workers(), memory),
+      budget_(memory) {}
 
 void count_answer(ops::Metrics& metrics, const Result<mirror::UpstreamHead>& head) {
   if (head && (head->paused || head->is_counted)) return;
@@ -417,13 +419,14 @@ asio::awaitable<Result<std::size_t>> FetchDriver::read(std::shared_ptr<Fetch> fe
   // A small rest of the chunk would be a batch of its own.
   std::size_t bytes_min = room.size() <= 2 * batch ? room.size() : batch;
   // Clients and peers wait for the first bytes, and the core times the origin by them.
-  if (fetch->received < transfer::head_bytes) bytes_min = 1;
-  auto reading =
-      batch > 0 ? fetch->request->read_batch(room, bytes_min) : fetch->request->read_some(room);
+  if (fetch->received < transfer::head_bytes || batch == 0) bytes_min = 1;
+  auto reading = batch > 0 || fetch->is_behind ? fetch->request->read_batch(room, bytes_min)
+                                               : fetch->request->read_some(room);
   const auto count = co_await std::move(reading);
   if (!count) co_return count;
   if (*count == 0) co_return mirror::MirrorError::short_body;
   batching_.add(steady_now(), *count);
+  fetch->is_behind = *count >= ReadBatching::batch_bytes_min;
   co_await wait_until(fetch, download_->spend(steady_now(), *count));
   co_return count;
 }
@@ -598,7 +601,7 @@ void FetchDriver::report_chunk(Fetch& fetch, ChunkIndex chunk,
   if (stored.verdict != transfer::ChunkVerdict::ok) fetch.store_failed = true;
   input_([&](TimePoint now, transfer::Exchange& exchange) {
     exchange.fetch_chunk(now, fetch.command.fetch, chunk, stored.blocks, stored.verdict,
-                         stored.link);
+                         stored.link, stored.signature);
   });
   payload_.take_back_buffer(fetch.command.swarm, chunk, bytes);  // relays now read the store
   budget_.stored(bytes->size());

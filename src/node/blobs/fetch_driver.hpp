@@ -57,7 +57,8 @@ using FreshBytes = std::function<void(SwarmId, std::uint64_t offset, ByteView by
 class FetchDriver {
  public:
   FetchDriver(boost::asio::any_io_executor strand, PayloadDriver& payload, ops::Metrics& metrics,
-              std::shared_ptr<RateLimit> download, CoreInput input);
+              std::shared_ptr<RateLimit> download, CoreInput input,
+              const transfer::MemoryScale& memory);
 
   /// Told after each read, and inside it: the bytes are there for the call only.
   void tell_fresh_bytes(FreshBytes told) { fresh_ = std::move(told); }

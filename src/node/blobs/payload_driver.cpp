@@ -2,6 +2,7 @@
 #include "node/blobs/payload_driver.hpp"
 
 #include "base/blob_layout.hpp"
+#include "base/crypto/sha256_lanes.hpp"
 #include "base/io/async_driver.hpp"
 #include "base/limits.hpp"
 #include "cache/io/new_blob_driver.hpp"
@@ -147,14 +148,15 @@ PayloadDriver::PayloadDriver(asio::any_io_executor strand, cache::StoreDriver& s
       other_store_(std::move(other_store)),
       backlog_(open_files_max),
       join_buffers_(std::make_unique<JoinBuffers>()),
+      links_(sha256_lanes()),
       pool_(std::max<std::size_t>(1, threads)),
       committers_(std::max<std::size_t>(1, threads)),
       lifecycle_(strand_of(pool_.get_executor())) {}
 
 PayloadDriver::~PayloadDriver() {
   *alive_ = false;
+  pool_.join();  // first, because its jobs hand work to the committers
   committers_.join();
-  pool_.join();
 }
 
 template <typename Job, typename Done>
@@ -162,14 +164,35 @@ void PayloadDriver::run(Job job, Done done) {
   run_on(pool_.get_executor(), std::move(job), std::move(done));
 }
 
-template <typename Job, typename Done>
-void PayloadDriver::run_for(SwarmId swarm, Job job, Done done) {
+template <typename Done>
+auto PayloadDriver::while_open(SwarmId swarm, Done done) {
   const auto found = open_.find(swarm);
-  run(std::move(job), [this, swarm, open = found == open_.end() ? nullptr : found->second,
-                       done = std::move(done)](auto result) mutable {
+  return [this, swarm, open = found == open_.end() ? nullptr : found->second,
+          done = std::move(done)](auto result) mutable {
     const auto now_open = open_.find(swarm);
     if (open && now_open != open_.end() && now_open->second == open) done(std::move(result));
-  });
+  };
+}
+
+template <typename Outcome, typename Done>
+void PayloadDriver::report_stored(const cache::PartialHandle& partial, Outcome outcome, Done done) {
+  if (outcome.verdict != ChunkVerdict::ok || !partial->needs_write_back()) {
+    return post_task(
+        strand_, [alive = alive_, done = std::move(done), outcome = std::move(outcome)]() mutable {
+          if (*alive) done(std::move(outcome));
+        });
+  }
+  run_on(
+      committers_.get_executor(),
+      [&store = store_, partial, outcome = std::move(outcome)]() mutable {
+        if (!partial->write_back()) {
+          // The page cache no longer tells what is on the disk, so nothing may be resumed.
+          (void)store.abandon(partial);
+          outcome.verdict = ChunkVerdict::store_failed;
+        }
+        return std::move(outcome);
+      },
+      std::move(done));
 }
 
 template <typename Executor, typename Job, typename Done>
@@ -271,55 +294,73 @@ void PayloadDriver::verify_chunk(
     *taken = std::move(buffer->second);
     buffers_.erase(buffer);
   }
-  run_for(
-      command.swarm,
-      [&joins = *join_buffers_, partial, command, taken] {
-        const BlobLayout& layout = partial->layout();
-        JoinBuffers::Buffer memory = joins.take();
-        const ByteView bytes =
-            taken->join({memory.get(), layout.size() == 0 ? 0 : layout.chunk_size(command.chunk)});
-        auto result = transfer::check_chunk(command.proof, partial->digest(), layout, command.chunk,
-                                            bytes, command.want_hashes);
-        if (result.verdict == ChunkVerdict::ok) {
-          const bool by_crec = std::holds_alternative<transfer::CrecProof>(command.proof);
-          const auto kind = by_crec ? cache::ProofKind::crec : cache::ProofKind::linked;
-          result.verdict = store(*partial, command.chunk, bytes, kind, command.record);
-          *taken = {};  // freed here, not on the strand
-        }
-        joins.give(std::move(memory));
-        return result;
-      },
-      [this, key = BufferKey{command.swarm, command.chunk, command.source}, taken,
-       done = std::move(done)](transfer::CheckedChunk verified) {
+  auto verified = while_open(
+      command.swarm, [this, key = BufferKey{command.swarm, command.chunk, command.source}, taken,
+                      done = std::move(done)](transfer::CheckedChunk checked) {
         const bool may_be_mended = std::get<SessionId>(key) == transfer::relay_source;
-        if (verified.verdict == ChunkVerdict::mismatch && may_be_mended) {
+        if (checked.verdict == ChunkVerdict::mismatch && may_be_mended) {
           buffers_.try_emplace(key, std::move(*taken));
         }
-        done(verified.verdict, std::move(verified.blocks));
+        done(checked.verdict, std::move(checked.blocks));
       });
+  auto job = [this, partial, command, taken,
+              verified = std::move(verified)](const std::optional<Midstate>& end) mutable {
+    auto checked = check_and_store(*partial, command, *taken, end);
+    if (checked.verdict == ChunkVerdict::ok) *taken = {};  // freed here, not on the strand
+    report_stored(partial, std::move(checked), std::move(verified));
+  };
+  const auto* link = std::get_if<transfer::LinkProof>(&command.proof);
+  if (link == nullptr || link->is_last || !links_.is_useful())
+    return post_task(pool_, [job = std::move(job)]() mutable { job(std::nullopt); });
+  links_.add({link->begin, partial->layout().chunk_bytes(), taken, std::move(job)});
+  post_task(pool_, [this] { links_.run(); });
+}
+
+transfer::CheckedChunk PayloadDriver::check_and_store(cache::Partial& partial,
+                                                      const transfer::VerifyChunk& command,
+                                                      const transfer::ChunkPieces& pieces,
+                                                      const std::optional<Midstate>& end) {
+  const BlobLayout& layout = partial.layout();
+  JoinBuffers::Buffer memory = join_buffers_->take();
+  const ByteView bytes =
+      pieces.join({memory.get(), layout.size() == 0 ? 0 : layout.chunk_size(command.chunk)});
+  const auto links = [&](const transfer::LinkProof& link) {
+    return end ? *end == link.end
+               : transfer::verify_chunk(link, partial.digest(), layout, command.chunk, bytes);
+  };
+  auto result = transfer::check_chunk(command.proof, command.want_hashes,
+                                      {links, [&] { return transfer::block_hashes(bytes); }});
+  if (result.verdict == ChunkVerdict::ok) {
+    const bool by_crec = std::holds_alternative<transfer::CrecProof>(command.proof);
+    const auto kind = by_crec ? cache::ProofKind::crec : cache::ProofKind::linked;
+    result.verdict = store(partial, command.chunk, bytes, kind, command.record);
+  }
+  join_buffers_->give(std::move(memory));
+  return result;
 }
 
 void PayloadDriver::store_fetched(Fetched fetched, std::function<void(Stored)> done) {
-  run(
-      [fetched = std::move(fetched)] {
-        const auto& [partial, chunk, bytes, before, signer] = fetched;
-        Stored stored{ChunkVerdict::store_failed, transfer::block_hashes(*bytes), std::nullopt};
-        if (!partial) return stored;
-        if (before) {
-          stored.link =
-              transfer::make_link(*before, partial->digest(), partial->layout(), chunk, *bytes);
-        }
-        const Bytes record = signer ? signer->record(chunk, stored.blocks, stored.link) : Bytes{};
-        stored.verdict = store(*partial, chunk, *bytes, cache::ProofKind::own, record);
-        return stored;
-      },
-      std::move(done));
+  post_task(pool_, [this, fetched = std::move(fetched), done = std::move(done)]() mutable {
+    const auto& [partial, chunk, bytes, before, signer] = fetched;
+    Stored stored{.blocks = transfer::block_hashes(*bytes)};
+    if (partial && before) {
+      stored.link =
+          transfer::make_link(*before, partial->digest(), partial->layout(), chunk, *bytes);
+    }
+    Bytes record;
+    if (signer) {
+      const transfer::Crec crec = signer->sign(chunk, stored.blocks, stored.link);
+      record = crec.to_record();
+      stored.signature = crec.signature;
+    }
+    if (partial) stored.verdict = store(*partial, chunk, *bytes, cache::ProofKind::own, record);
+    report_stored(partial, std::move(stored), std::move(done));
+  });
 }
 
 void PayloadDriver::hash_links(const transfer::HashLink& command,
                                std::function<void(const std::vector<transfer::LinkHash>&)> done) {
-  run_for(
-      command.swarm,
+  run(
       [partial = this->partial(command.swarm), command] {
         if (!partial) return std::vector{transfer::LinkHash{}};
         return transfer::hash_links(command, partial->layout(),
@@ -327,7 +368,7 @@ void PayloadDriver::hash_links(const transfer::HashLink& command,
                                       return partial->read(offset, out).has_value();
                                     });
       },
-      std::move(done));
+      while_open(command.swarm, std::move(done)));
 }
 
 void PayloadDriver::commit_blob(const transfer::CommitBlob& command,
@@ -470,25 +511,32 @@ transfer::PayloadSource PayloadDriver::block_source(const transfer::SendBlock& c
     auto slice =
         own == buffers_.end() ? std::nullopt : own->second.slice(command.offset, command.length);
     if (slice) {
-      return [pieces = *std::move(slice)](MutableByteView out) -> Result<ByteView> {
-        return pieces.join(out);
+      return [pieces = *std::move(slice)](std::size_t offset,
+                                          MutableByteView out) -> Result<ByteView> {
+        return pieces.join(out, offset);
       };
     }
     const auto gone =
         boost::system::errc::make_error_code(boost::system::errc::no_such_file_or_directory);
-    return [gone](MutableByteView) -> Result<ByteView> { return boost::system::error_code(gone); };
+    return [gone](std::size_t, MutableByteView) -> Result<ByteView> {
+      return boost::system::error_code(gone);
+    };
   }
   if (command.swarm) {
     if (const auto partial = this->partial(*command.swarm)) {
       const std::uint64_t at = partial->layout().chunk_offset(command.chunk) + command.offset;
-      return [partial, at](MutableByteView out) { return filled(partial->read(at, out), out); };
+      return [partial, at](std::size_t offset, MutableByteView out) {
+        return filled(partial->read(at + offset, out), out);
+      };
     }
   }
   auto blob = open_blob(command.digest);
-  if (!blob) return [error = blob.error()](MutableByteView) -> Result<ByteView> { return error; };
+  if (!blob)
+    return
+        [error = blob.error()](std::size_t, MutableByteView) -> Result<ByteView> { return error; };
   const std::uint64_t at = BlobLayout((*blob)->size()).chunk_offset(command.chunk) + command.offset;
-  return [blob = *std::move(blob), at](MutableByteView out) {
-    return filled(blob->read(at, out), out);
+  return [blob = *std::move(blob), at](std::size_t offset, MutableByteView out) {
+    return filled(blob->read(at + offset, out), out);
   };
 }
 

@@ -10,6 +10,7 @@
 #include "cache/checked_chunks.hpp"
 #include "cache/io/store_driver.hpp"
 #include "node/blobs/fetch/commit_backlog.hpp"
+#include "node/blobs/fetch/link_queue_driver.hpp"
 #include "transfer/exchange.hpp"
 #include "transfer/io/chunk_pieces.hpp"
 #include "transfer/io/tcp_driver.hpp"
@@ -82,6 +83,7 @@ class PayloadDriver {
     transfer::ChunkVerdict verdict = transfer::ChunkVerdict::store_failed;
     std::vector<transfer::ChunkHash> blocks;
     std::optional<transfer::LinkProof> link;
+    std::optional<Signature> signature;  ///< of the CREC
   };
   /// Hashes the chunk, signs it, and stores it with that CREC in the journal.
   void store_fetched(Fetched fetched, std::function<void(Stored)> done);
@@ -150,14 +152,23 @@ class PayloadDriver {
   /// `job` on any worker, then `done` with its result on the strand.
   template <typename Job, typename Done>
   void run(Job job, Done done);
-  /// As run, but `done` only while the swarm has the file that it has now.
-  template <typename Job, typename Done>
-  void run_for(SwarmId swarm, Job job, Done done);
+  /// Wraps `done`, so that it runs only while the swarm has the file that it has now.
+  template <typename Done>
+  [[nodiscard]] auto while_open(SwarmId swarm, Done done);
+  /// On a worker that has stored a chunk: `done` with the result on the strand. If the disk is
+  /// behind, a committer waits for it first, which holds back the download but no worker.
+  template <typename Outcome, typename Done>
+  void report_stored(const cache::PartialHandle& partial, Outcome outcome, Done done);
   template <typename Executor, typename Job, typename Done>
   void run_on(const Executor& executor, Job job, Done done);
 
   void begin_partial(const transfer::CreateBlob& command, const std::shared_ptr<Open>& open,
                      Created done);
+  /// On a worker. @param end  the state after the chunk, if its link has been hashed
+  [[nodiscard]] transfer::CheckedChunk check_and_store(cache::Partial& partial,
+                                                       const transfer::VerifyChunk& command,
+                                                       const transfer::ChunkPieces& pieces,
+                                                       const std::optional<Midstate>& end);
   void keep_open(const Digest& digest, const cache::BlobHandle& blob);
 
   boost::asio::any_io_executor strand_;
@@ -167,6 +178,7 @@ class PayloadDriver {
   CommitBacklog backlog_;
   std::map<BufferKey, transfer::ChunkPieces> buffers_;
   std::unique_ptr<JoinBuffers> join_buffers_;
+  LinkQueue links_;
   struct Lent {
     std::shared_ptr<const Bytes> bytes;
     std::size_t filled = 0;

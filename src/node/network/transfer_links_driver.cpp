@@ -8,7 +8,9 @@
 #include "node/content_path_driver.hpp"
 #include "node/core_loop_driver.hpp"
 #include "node/join/address_driver.hpp"
+#include "node/network/crec_checker_driver.hpp"
 #include "node/network/member_name.hpp"
+#include "node/settings/transfer_resources_driver.hpp"
 #include "node/system/log_driver.hpp"
 #include "ops/metrics.hpp"
 #include "transfer/error_text.hpp"
@@ -28,7 +30,7 @@ constexpr std::size_t workers_for_hashing = 2;
 /// Moving and encrypting a byte costs about half as much as hashing and storing it.
 constexpr std::size_t workers_per_socket_thread = 2;
 /// Each moves 10 Gb/s or more.
-constexpr std::size_t socket_threads_max = 8;
+constexpr std::size_t socket_threads_max = 16;
 
 /// A metric label from a bounded set: all system errors share one value.
 std::string reason_label(const boost::system::error_code& error) {
@@ -73,7 +75,13 @@ Result<void> TransferLinks::listen(const std::vector<Endpoint>& bound, const Key
   if (const std::size_t workers = content_.worker_count(); workers > workers_for_hashing) {
     tcp.socket_threads = std::min(workers / workers_per_socket_thread, socket_threads_max);
     tcp.workers = content_.payload().workers();
+    crec_checker_ = std::make_shared<CrecChecker>(config_.cluster.name);
+    tcp.check_control = [checker = crec_checker_](ByteView frame) { return checker->check(frame); };
   }
+  tcp.connections_per_peer = config_.transfer.connections_per_peer;
+  transfer::MemoryScale(transfer_memory_bytes(config_.transfer))
+      .apply(tcp.send_queue_bytes_max, tcp.tuning.inbox.bytes_max, tcp.tuning.early_bytes_max,
+             tcp.tuning.spare_bytes_max);
   tcp.upload = upload_;
   tcp.download = session_download_;
   tcp.dscp = static_cast<std::uint8_t>(config_.transfer.dscp);
@@ -187,7 +195,7 @@ transfer::TcpCallbacks TransferLinks::session_callbacks() {
   callbacks.on_session_open = [this](SessionId session, const NodeId& peer, bool,
                                      const Endpoint& remote) {
     metrics_.count_handshake("ok");
-    core_.distributor().session_opened(core_.now(), session, peer, remote);
+    core_.distributor().session_opened(core_.now(), session, peer, remote, tcp_->is_wide(session));
     core_.pump();
   };
   callbacks.on_dial_failed = [this](const NodeId& peer, boost::system::error_code error) {
@@ -211,8 +219,8 @@ transfer::TcpCallbacks TransferLinks::session_callbacks() {
     core_.distributor().session_closed(core_.now(), session);
     core_.pump();
   };
-  callbacks.on_control = [this](SessionId session, const Bytes& message) {
-    core_.distributor().handle_control(core_.now(), session, message);
+  callbacks.on_control = [this](SessionId session, const Bytes& message, bool is_checked) {
+    core_.distributor().handle_control(core_.now(), session, message, is_checked);
     core_.pump();
   };
   callbacks.on_handshake_failed = [this](boost::system::error_code error, bool outgoing) {
@@ -230,10 +238,10 @@ transfer::TcpCallbacks TransferLinks::session_callbacks() {
 void TransferLinks::add_payload_callbacks(transfer::TcpCallbacks& callbacks) {
   callbacks.on_batch = [this](const std::function<void()>& deliver) { run_batch(deliver); };
   callbacks.on_payload = [this](SessionId session, const transfer::PayloadHeader& header,
-                                transfer::SharedBytes data) {
+                                std::span<transfer::SharedBytes> data) {
     if (!header.relayed && std::ranges::find(answering_, session) == answering_.end())
       answering_.push_back(session);
-    receive_payload(session, header, std::move(data));
+    receive_payload(session, header, data);
   };
   callbacks.on_payload_sent = [this](SessionId session, const transfer::PayloadHeader& header) {
     payload_left(session, header);
@@ -274,7 +282,7 @@ void TransferLinks::send_block(const transfer::SendBlock& send) {
 }
 
 bool TransferLinks::receive_payload(SessionId session, const transfer::PayloadHeader& header,
-                                    transfer::SharedBytes data) {
+                                    std::span<transfer::SharedBytes> data) {
   const transfer::BlockFrame frame = frame_of(header);
   bool is_wanted = false;
   core_.input([&](TimePoint at, transfer::Exchange& exchange) {
@@ -282,22 +290,33 @@ bool TransferLinks::receive_payload(SessionId session, const transfer::PayloadHe
     is_wanted = buffer.has_value();
     if (!is_wanted) return;
     if (buffer->is_near_end) tcp_->read_at_once();
+    if (crec_checker_ && !crec_checker_->knows(header.tag)) {
+      if (const auto status = exchange.status(buffer->swarm)) crec_checker_->learn(status->key);
+    }
     // A copy, so that a few new bytes do not keep a whole frame in memory.
-    if (buffer->skip > 0) data = transfer::SharedBytes::copy_of(data.view.subspan(buffer->skip));
-    content_.payload().receive_block(buffer->swarm, header.chunk, buffer->source,
-                                     header.offset + buffer->skip, std::move(data));
+    if (buffer->skip > 0)
+      data[0] = transfer::SharedBytes::copy_of(data[0].view.subspan(buffer->skip));
+    std::uint32_t offset = header.offset + buffer->skip;
+    for (std::size_t i = 0; i < data.size(); ++i, offset += transfer::block_bytes) {
+      if (((buffer->refused >> i) & 1U) != 0) continue;
+      content_.payload().receive_block(buffer->swarm, header.chunk, buffer->source, offset,
+                                       std::move(data[i]));
+    }
   });
   return is_wanted;
+}
+
+bool TransferLinks::receive_group_frame(const transfer::PayloadHeader& header, ByteView data) {
+  transfer::SharedBytes copy = transfer::SharedBytes::copy_of(data);
+  return receive_payload(transfer::group_session, header, {&copy, 1});
 }
 
 void TransferLinks::receive_multicast(const NodeId& sender, const transfer::PayloadHeader& header,
                                       ByteView data) {
   if (!core_.distributor().exchange().hears(core_.now(), sender)) return;
-  if (!receive_payload(transfer::group_session, header, transfer::SharedBytes::copy_of(data)))
-    return early_frames_.keep(core_.now(), header, data);
+  if (!receive_group_frame(header, data)) return early_frames_.keep(core_.now(), header, data);
   for (const auto& early : early_frames_.begin(core_.now(), header.tag))
-    receive_payload(transfer::group_session, early.header,
-                    transfer::SharedBytes::copy_of(early.data));
+    receive_group_frame(early.header, early.data);
 }
 
 void TransferLinks::payload_left(SessionId session, const transfer::PayloadHeader& header) {

@@ -16,6 +16,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <span>
 #include <vector>
 
 namespace waggle::ops {
@@ -29,6 +30,7 @@ namespace waggle::node {
 
 struct Config;
 class ContentPath;
+class CrecChecker;
 class CoreLoop;
 
 /// All calls on the executor's thread. Everything but set_rates() needs a prior listen().
@@ -87,7 +89,8 @@ class TransferLinks {
   void send_checked_block(const transfer::SendBlock& send, bool is_sound);
   /// Returns false if no download wants the frame.
   bool receive_payload(SessionId session, const transfer::PayloadHeader& header,
-                       transfer::SharedBytes data);
+                       std::span<transfer::SharedBytes> data);
+  bool receive_group_frame(const transfer::PayloadHeader& header, ByteView data);
   void receive_multicast(const NodeId& sender, const transfer::PayloadHeader& header,
                          ByteView data);
   /// Tells the core that a frame left the send queue: handed to the kernel, or dropped.
@@ -110,7 +113,8 @@ class TransferLinks {
   // Of the running batch.
   bool is_in_batch_ = false;
   std::shared_ptr<ChunkCheck> last_check_;
-  std::vector<SessionId> answering_;  ///< the sessions that brought requested frames
+  std::vector<SessionId> answering_;           ///< the sessions that brought requested frames
+  std::shared_ptr<CrecChecker> crec_checker_;  ///< null unless sockets have threads
   transfer::EarlyFrames early_frames_;
   std::unique_ptr<transfer::MulticastDriver> multicast_;  ///< null unless the group was joined
   std::unique_ptr<transfer::TcpDriver> tcp_;

@@ -235,6 +235,7 @@ boost::asio::awaitable<bool> ReplicaRestorer::import(content::Piece piece) {
     for (std::uint64_t at = 0; at < source->size(); at += block.size()) {
       block.resize(std::min<std::uint64_t>(limits::MiB, source->size() - at));
       if (!source->read(at, block) || !(*copy)->append(block)) return false;
+      if ((*copy)->needs_write_back() && !(*copy)->write_back()) return false;
     }
     return true;
   };

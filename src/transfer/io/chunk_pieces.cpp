@@ -52,15 +52,19 @@ std::optional<ChunkPieces> ChunkPieces::slice(std::size_t offset, std::size_t si
   return sliced;
 }
 
-ByteView ChunkPieces::join(MutableByteView out) const {
-  if (!pieces_.empty() && pieces_.front().offset == 0 && pieces_.front().end() >= out.size())
-    return pieces_.front().data.view.first(out.size());
+ByteView ChunkPieces::join(MutableByteView out, std::size_t offset) const {
+  const std::size_t end = offset + out.size();
+  auto piece = first_ending_after(offset);
+  if (piece != pieces_.end() && piece->offset <= offset && piece->end() >= end)
+    return piece->data.view.subspan(offset - piece->offset, out.size());
   std::size_t next = 0;
-  for (const Piece& piece : pieces_) {
-    if (piece.offset >= out.size()) break;
-    std::ranges::fill(out.subspan(next, piece.offset - next), std::byte{0});
-    next = std::min(piece.end(), out.size());
-    std::copy_n(piece.data.view.data(), next - piece.offset, out.data() + piece.offset);
+  for (; piece != pieces_.end() && piece->offset < end; ++piece) {
+    const std::size_t begin = std::max(piece->offset, offset);
+    std::ranges::fill(out.subspan(next, begin - offset - next), std::byte{0});
+    const std::size_t size = std::min(piece->end(), end) - begin;
+    std::copy_n(piece->data.view.data() + (begin - piece->offset), size,
+                out.data() + (begin - offset));
+    next = begin - offset + size;
   }
   std::ranges::fill(out.subspan(next), std::byte{0});
   return out;

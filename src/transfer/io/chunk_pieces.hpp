@@ -21,9 +21,9 @@ class ChunkPieces {
   void put(std::size_t offset, SharedBytes data);
   /// The bytes from `offset` on as pieces that begin at 0; nullopt if some of them are missing.
   [[nodiscard]] std::optional<ChunkPieces> slice(std::size_t offset, std::size_t size) const;
-  /// Returns the first out.size() bytes: in place if they are one piece, else copied to `out`.
-  /// Missing bytes read as zero.
-  [[nodiscard]] ByteView join(MutableByteView out) const;
+  /// Returns out.size() bytes from `offset` on: in place if they are one piece, else copied to
+  /// `out`. Missing bytes read as zero.
+  [[nodiscard]] ByteView join(MutableByteView out, std::size_t offset = 0) const;
   [[nodiscard]] std::size_t piece_count() const { return pieces_.size(); }
 
  private:

@@ -4,6 +4,7 @@
 #include "base/bytes.hpp"
 #include "base/limits.hpp"
 #include "transfer/io/shared_bytes.hpp"
+#include "transfer/io/tcp_tuning.hpp"
 
 #include <cstddef>
 #include <memory>
@@ -17,8 +18,9 @@ namespace waggle::transfer {
 /// clears every page of the next frames. Only the two usual frame sizes are kept. Thread-safe.
 class FramePool : public std::enable_shared_from_this<FramePool> {
  public:
-  /// Unused buffers beyond this are freed.
-  static constexpr std::size_t spare_bytes_max = 16 * limits::MiB;
+  /// @param spare_bytes_max  unused buffers beyond this are freed
+  explicit FramePool(std::size_t spare_bytes_max = TcpTuning().spare_bytes_max)
+      : spare_bytes_max_(spare_bytes_max) {}
 
   /// As SharedBytes::allocate. The buffer returns here when its last owner lets go.
   [[nodiscard]] std::pair<SharedBytes, MutableByteView> allocate(std::size_t size) {
@@ -52,11 +54,12 @@ class FramePool : public std::enable_shared_from_this<FramePool> {
   }
   void give(Buffer buffer, std::size_t size) {
     const std::lock_guard lock(mutex_);
-    if (spare_bytes_ + size > spare_bytes_max) return;
+    if (spare_bytes_ + size > spare_bytes_max_) return;
     spares_of(size).push_back(std::move(buffer));
     spare_bytes_ += size;
   }
 
+  const std::size_t spare_bytes_max_;
   mutable std::mutex mutex_;
   std::vector<Buffer> blocks_;
   std::vector<Buffer> relay_frames_;

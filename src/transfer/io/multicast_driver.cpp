@@ -150,7 +150,7 @@ Bytes MulticastDriver::next_datagram() {
   is_gentle_ = gently;
   queue_.pop_front();
   Bytes room(header.length);
-  const auto data = source(room);
+  const auto data = source(0, room);
   const Bytes datagram =
       data ? sealer_->seal(messages, &header, *data) : sealer_->seal(messages, nullptr, {});
   callbacks_.on_payload_sent(header);

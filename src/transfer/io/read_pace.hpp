@@ -3,6 +3,7 @@
 
 #include "base/ids.hpp"
 #include "base/time.hpp"
+#include "transfer/io/connection_id.hpp"
 #include "transfer/io/tcp_tuning.hpp"
 
 #include <algorithm>
@@ -21,7 +22,7 @@ class ReadPace {
   explicit ReadPace(const ReadCoalescingTuning& tuning = {}) : tuning_(tuning) {}
 
   /// Relayed bytes.
-  void received(SessionId from, std::uint64_t bytes) { by_source_[from] += bytes; }
+  void received(ConnectionId from, std::uint64_t bytes) { by_source_[from] += bytes; }
   /// What comes now is waited for: no pause until 100 ms after the last of these calls.
   void hurry(TimePoint now) { begin_window(now, Duration::zero()); }
   /// From now until the next look; zero: look as soon as something is there.
@@ -51,8 +52,8 @@ class ReadPace {
 
   ReadCoalescingTuning tuning_;
   TimePoint since_{};
-  std::map<SessionId, std::uint64_t> by_source_;  ///< bytes since then
-  Duration pause_{};                              ///< by the window before
+  std::map<ConnectionId, std::uint64_t> by_source_;  ///< bytes since then
+  Duration pause_{};                                 ///< by the window before
 };
 
 }  // namespace waggle::transfer

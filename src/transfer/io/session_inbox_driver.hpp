@@ -5,6 +5,7 @@
 #include "base/bytes.hpp"
 #include "base/ids.hpp"
 #include "base/time.hpp"
+#include "transfer/io/connection_id.hpp"
 #include "transfer/io/shared_bytes.hpp"
 #include "transfer/io/tcp_tuning.hpp"
 #include "transfer/session/frame.hpp"
@@ -24,10 +25,11 @@ namespace waggle::transfer {
 
 struct ControlReceived {
   Bytes message;
+  bool is_checked = false;  ///< by TcpConfig::check_control
 };
 struct PayloadReceived {
   PayloadHeader header;
-  SharedBytes data;
+  std::vector<SharedBytes> data;  ///< as for TcpCallbacks::on_payload
 };
 /// A queued frame is sealed and about to be written, or was dropped because its source failed.
 struct PayloadLeft {
@@ -37,14 +39,25 @@ struct PayloadLeft {
 struct SessionEnded {
   boost::system::error_code reason;
 };
+/// A further connection has ended in order, or before it was used. The session goes on.
+struct ConnectionEnded {
+  ConnectionId connection{};
+};
+/// The peer's payload could use so many.
+struct ConnectionsWanted {
+  std::size_t count = 1;
+};
 struct SessionEvent {
   SessionId session{};
-  std::variant<ControlReceived, PayloadReceived, PayloadLeft, SessionEnded> what;
+  std::variant<ControlReceived, PayloadReceived, PayloadLeft, SessionEnded, ConnectionEnded,
+               ConnectionsWanted>
+      what;
 };
 
-/// Events keep their order. Most wake the driver's thread at once. Two kinds may wait for
-/// InboxTuning::delay_max: the report that a requested block has left, which the core only counts,
-/// and a received block while enough others are still to come (expect()).
+/// Events keep their order. Most wake the driver's thread at once. These may wait for
+/// InboxTuning::delay_max: the report that a requested block has left, which the core only counts;
+/// a received block while enough others are still to come (expect()); and, while wide stripes flow,
+/// control messages and all such reports, because the next stripe brings them along.
 class SessionInbox : public std::enable_shared_from_this<SessionInbox> {
  public:
   /// Called on `home`. It may move from the events.
@@ -75,7 +88,7 @@ class SessionInbox : public std::enable_shared_from_this<SessionInbox> {
   };
 
   /// Counts the event. @return true if it must be delivered now. @pre mutex_ is held
-  [[nodiscard]] bool count(const SessionEvent& event, bool is_home);
+  [[nodiscard]] bool count(TimePoint now, const SessionEvent& event, bool is_home);
   /// Releases the lock, and has due events delivered unless that is under way.
   void wake(std::unique_lock<std::mutex> lock);
   void watch(const boost::asio::any_io_executor& executor, TimePoint until);
@@ -90,7 +103,8 @@ class SessionInbox : public std::enable_shared_from_this<SessionInbox> {
   mutable std::mutex mutex_;  ///< guards all below
   std::vector<SessionEvent> events_;
   std::size_t bytes_ = 0;
-  TimePoint oldest_{};  ///< when the first of events_ came
+  TimePoint oldest_{};      ///< when the first of events_ came
+  TimePoint wide_until_{};  ///< wide stripes flow
   std::map<SessionId, Hold> holds_;
   std::vector<std::function<void()>> paused_;
   bool is_due_ = false;

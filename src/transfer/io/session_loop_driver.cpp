@@ -1,15 +1,42 @@
-// Calls that cross from the driver's thread to a session's socket.
+// Calls that cross from the driver's thread to a session's sockets.
 #include "transfer/io/session_loop_driver.hpp"
 
 #include "base/io/async_driver.hpp"
 #include "transfer/error.hpp"
-#include "transfer/io/tcp_session_driver.hpp"
+#include "transfer/io/receive_queue_driver.hpp"
+#include "transfer/io/tcp_connection_driver.hpp"
 
 #include <boost/asio/dispatch.hpp>
 
+#include <algorithm>
+#include <array>
+#include <chrono>
 #include <utility>
 
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <sys/socket.h>
+
 namespace waggle::transfer {
+namespace {
+
+/// The socket's totals; zero before Linux 4.10. glibc's tcp_info ends before these fields, and
+/// <linux/tcp.h> cannot be included beside Asio.
+SendSample send_counters(int socket) {
+  struct {
+    std::array<std::uint64_t, 15> before;
+    std::uint64_t bytes_acked;
+    std::array<std::uint64_t, 5> between;
+    std::uint64_t busy_time, rwnd_limited;
+  } info{};
+  socklen_t size = sizeof(info);
+  if (::getsockopt(socket, IPPROTO_TCP, TCP_INFO, &info, &size) != 0) return {};
+  return {.bytes = info.bytes_acked,
+          .busy = std::chrono::microseconds(info.busy_time),
+          .receiver_limited = std::chrono::microseconds(info.rwnd_limited)};
+}
+
+}  // namespace
 
 SessionLoop::SessionLoop(boost::asio::any_io_executor home,
                          const boost::asio::any_io_executor& executor,
@@ -20,19 +47,17 @@ SessionLoop::SessionLoop(boost::asio::any_io_executor home,
   resources_->shared = std::move(shared);
 }
 
-void SessionLoop::open(SessionId id, Descriptor socket, const SessionSecrets& secrets,
-                       std::shared_ptr<SendQueue> queue) {
-  ++session_count_;
-  post_task(executor_, [self = shared_from_this(), id, socket = std::move(socket), secrets,
-                        queue = std::move(queue)]() mutable {
-    const auto session = std::make_shared<TcpSession>(id, std::move(socket), secrets,
-                                                      std::move(queue), self->resources_);
-    self->sessions_.emplace(id, session);
-    session->start();
+void SessionLoop::open(ConnectionSetup setup) {
+  ++connection_count_;
+  post_task(executor_, [self = shared_from_this(), setup = std::move(setup)]() mutable {
+    const ConnectionId id = setup.id;
+    const auto connection = std::make_shared<TcpConnection>(std::move(setup), self->resources_);
+    self->connections_.emplace(id, connection);
+    connection->start();
   });
 }
 
-void SessionLoop::wake(SessionId id) {
+void SessionLoop::wake(ConnectionId id) {
   woken_.push_back(id);
   if (woken_.size() > 1) return;
   // Not an owner: the driver's event loop may hold this handler until the loop's thread is gone.
@@ -43,52 +68,64 @@ void SessionLoop::wake(SessionId id) {
 
 void SessionLoop::pass_wake_ups() {
   boost::asio::dispatch(executor_, [self = shared_from_this(), ids = std::exchange(woken_, {})] {
-    for (const SessionId id : ids) {
-      const auto session = self->sessions_.find(id);
-      if (session != self->sessions_.end()) session->second->wake();
+    for (const ConnectionId id : ids) {
+      const auto connection = self->connections_.find(id);
+      if (connection != self->connections_.end()) connection->second->wake();
     }
   });
 }
 
-void SessionLoop::abandon(SessionId id) {
-  post_task(executor_, [self = shared_from_this(), id] { self->sessions_.at(id)->abandon(); });
+void SessionLoop::abandon(ConnectionId id) {
+  post_task(executor_, [self = shared_from_this(), id] { self->connections_.at(id)->abandon(); });
 }
 
-void SessionLoop::close(SessionId id) {
-  --session_count_;
+void SessionLoop::close(ConnectionId id) {
+  --connection_count_;
   post_task(executor_, [self = shared_from_this(), id] {
-    self->sessions_.at(id)->close();
-    self->sessions_.erase(id);
+    self->connections_.at(id)->close();
+    self->connections_.erase(id);
   });
 }
 
-SessionHandle::SessionHandle(SessionId id, Descriptor socket, const SessionSecrets& secrets,
-                             bool outgoing, const Endpoint& remote,
-                             const std::shared_ptr<SessionLoop>& loop,
-                             std::shared_ptr<TcpShared> shared, Closed closed)
+SessionHandle::SessionHandle(SessionId id, NewConnection first, bool outgoing,
+                             const Endpoint& remote, std::shared_ptr<TcpShared> shared,
+                             Closed closed)
     : id_(id),
       outgoing_(outgoing),
       remote_(remote),
-      peer_(secrets.peer),
-      psk_(secrets.psk),
-      loop_(loop),
-      queue_(std::make_shared<SendQueue>(std::move(shared))),
+      peer_(first.secrets.peer),
+      psk_(first.secrets.psk),
+      token_(first.secrets.token),
+      is_wide_(first.secrets.is_wide),
+      shared_(std::move(shared)),
+      connections_max_(first.secrets.connections_max),
+      sending_(std::make_shared<SendQueue>(shared_, first.id)),
+      receiving_(std::make_shared<ReceiveQueue>(id, shared_)),
       on_closed_(std::move(closed)) {
-  loop->open(id, std::move(socket), secrets, queue_);
+  open(std::move(first), ConnectionSetup::Role::first);
+}
+
+void SessionHandle::open(NewConnection connection, ConnectionSetup::Role role) {
+  auto socket = std::make_shared<Descriptor>(std::move(connection.socket));
+  connections_.push_back({connection.id, connection.loop, socket});
+  connection.loop->open(
+      {id_, connection.id, role, std::move(socket), connection.secrets, sending_, receiving_});
 }
 
 void SessionHandle::send_control(Bytes message) {
-  if (!closed_) after_push(queue_->push_control(std::move(message)));
+  if (!closed_) wake(sending_->push_control(std::move(message)));
 }
 
 void SessionHandle::send_payload(const PayloadHeader& header, PayloadSource source) {
-  if (!closed_) after_push(queue_->push_payload({header, std::move(source)}));
+  if (!closed_) wake(sending_->push_payload(header, std::move(source)));
 }
 
-void SessionHandle::after_push(SendQueue::Pushed pushed) {
-  if (pushed == SendQueue::Pushed::over_limit) return close(TransferError::queue_full);
-  if (pushed != SendQueue::Pushed::wake_writer) return;
-  if (const auto loop = loop_.lock()) loop->wake(id_);
+void SessionHandle::wake(const std::optional<SendQueue::Wakes>& wakes) {
+  if (!wakes) return close(TransferError::queue_full);
+  for (const Connection& connection : connections_) {
+    if (std::ranges::find(*wakes, connection.id) == wakes->end()) continue;
+    if (const auto loop = connection.loop.lock()) loop->wake(connection.id);
+  }
 }
 
 void SessionHandle::close(boost::system::error_code reason) {
@@ -100,14 +137,87 @@ void SessionHandle::close(boost::system::error_code reason) {
 
 void SessionHandle::close_silently() {
   closed_ = true;
-  queue_->clear();
-  if (const auto loop = std::exchange(loop_, {}).lock()) loop->close(id_);
+  sending_->clear();
+  for (const Connection& connection : std::exchange(connections_, {})) {
+    if (const auto loop = connection.loop.lock()) loop->close(connection.id);
+  }
 }
 
 void SessionHandle::abandon() {
   closed_ = true;
-  queue_->clear();
-  if (const auto loop = loop_.lock()) loop->abandon(id_);
+  sending_->clear();
+  for (const Connection& connection : connections_) {
+    if (const auto loop = connection.loop.lock()) loop->abandon(connection.id);
+  }
+}
+
+bool SessionHandle::want_connections(std::size_t count) {
+  if (closed_ || std::exchange(wanted_, count) == count) return false;
+  wake(sending_->want_connections(count));
+  return true;
+}
+
+std::size_t SessionHandle::adjust_connections() {
+  const std::size_t needed = end_spare_connections();
+  const std::size_t missing = needed - std::min(needed, dialling_);
+  dialling_ += missing;
+  return missing;
+}
+
+// One that has failed is not dialled again: the probe that wanted it ends, and a later one repeats.
+void SessionHandle::dial_ended() {
+  --dialling_;
+  end_spare_connections();
+}
+
+std::size_t SessionHandle::end_spare_connections() {
+  if (!outgoing_ || closed_) return 0;
+  const std::size_t needed = std::min(std::max(wanted_, peer_wanted_), connections_max_);
+  std::size_t kept = 0;
+  for (Connection& connection : connections_) {
+    if (connection.is_ending || ++kept <= needed) continue;
+    connection.is_ending = true;
+    sending_->end_connection(connection.id);
+    wake(SendQueue::Wakes{connection.id});
+  }
+  return needed - std::min(needed, kept);
+}
+
+bool SessionHandle::add_connection(NewConnection connection) {
+  // The peer may dial anew while its earlier connections are ending.
+  if (closed_ || connections_.size() >= 2 * connections_max_ - 1) return false;
+  sending_->add_connection(connection.id, outgoing_);
+  using Role = ConnectionSetup::Role;
+  open(std::move(connection), outgoing_ ? Role::dialled : Role::accepted);
+  return true;
+}
+
+void SessionHandle::connection_ended(ConnectionId id) {
+  const auto ended = std::ranges::find(connections_, id, &Connection::id);
+  if (ended == connections_.end()) return;
+  if (const auto loop = ended->loop.lock()) loop->close(id);
+  connections_.erase(ended);
+  wake(sending_->remove_connection(id));
+}
+
+SendSample SessionHandle::sample() {
+  SendSample sample{.is_backlogged = queued_bytes() >= limits::wide_frame_bytes_max &&
+                                     shared_->config.upload->step() == SIZE_MAX,
+                    .connections = sending_->connections_in_use(),
+                    .connections_max = connections_max_};
+  const auto carrying = static_cast<int>(payload_connections(sample.connections));
+  for (Connection& connection : connections_) {
+    const auto socket = connection.socket.lock();
+    if (!socket) continue;
+    const SendSample total = send_counters(socket->get());
+    const SendSample before = std::exchange(connection.total, total);
+    sample.bytes += total.bytes - std::min(total.bytes, before.bytes);
+    if (!sending_->carries_payload(connection.id)) continue;
+    sample.busy += (total.busy - before.busy) / carrying;
+    sample.receiver_limited += (total.receiver_limited - before.receiver_limited) / carrying;
+  }
+  sent_.add(sample);
+  return sample;
 }
 
 }  // namespace waggle::transfer

@@ -22,7 +22,7 @@ int new_set() {
   return set;
 }
 
-boost::system::error_code change(int set, int operation, int socket, SessionId id,
+boost::system::error_code change(int set, int operation, int socket, ConnectionId id,
                                  std::uint32_t events) {
   epoll_event event{};
   event.events = events;
@@ -41,13 +41,13 @@ SocketPoll::SocketPoll(const asio::any_io_executor& executor, const ReadCoalesci
       pause_(executor),
       pace_(tuning) {}
 
-boost::system::error_code SocketPoll::add(SessionId id, int socket,
+boost::system::error_code SocketPoll::add(ConnectionId id, int socket,
                                           std::weak_ptr<PolledSocket> user) {
   sockets_[id] = {.descriptor = socket, .user = std::move(user)};
   return want_read(id, true);
 }
 
-void SocketPoll::remove(SessionId id) {
+void SocketPoll::remove(ConnectionId id) {
   const auto found = sockets_.find(id);
   if (found == sockets_.end()) return;
   const Socket& socket = found->second;
@@ -60,7 +60,7 @@ void SocketPoll::remove(SessionId id) {
   if (sockets_.empty()) stop_waiting();
 }
 
-boost::system::error_code SocketPoll::want_read(SessionId id, bool wanted) {
+boost::system::error_code SocketPoll::want_read(ConnectionId id, bool wanted) {
   Socket& socket = sockets_.at(id);
   if (socket.reads == wanted) return {};
   // Out of the set, not just unwanted: the end of a stream is told of even then.
@@ -72,7 +72,7 @@ boost::system::error_code SocketPoll::want_read(SessionId id, bool wanted) {
   return {};
 }
 
-boost::system::error_code SocketPoll::wait_writable(SessionId id) {
+boost::system::error_code SocketPoll::wait_writable(ConnectionId id) {
   Socket& socket = sockets_.at(id);
   const int operation = socket.writes ? EPOLL_CTL_MOD : EPOLL_CTL_ADD;
   const auto error =
@@ -126,7 +126,7 @@ void SocketPoll::tell(int set, Event event) {
   const int count = ::epoll_wait(set, ready.data(), ready_per_call, 0);
   for (int i = 0; i < count; ++i) {
     // One of those before may have closed it.
-    const auto socket = sockets_.find(SessionId{ready[static_cast<std::size_t>(i)].data.u64});
+    const auto socket = sockets_.find(ConnectionId{ready[static_cast<std::size_t>(i)].data.u64});
     if (socket == sockets_.end()) continue;
     if (const auto user = socket->second.user.lock()) ((*user).*event)();
   }

@@ -3,6 +3,7 @@
 
 #include "base/ids.hpp"
 #include "base/io/descriptor_driver.hpp"
+#include "transfer/io/connection_id.hpp"
 #include "transfer/io/read_pace.hpp"
 
 #include <boost/asio/any_io_executor.hpp>
@@ -39,14 +40,14 @@ class SocketPoll : public std::enable_shared_from_this<SocketPoll> {
 
   /// Watches `socket` for bytes until remove(id). It doesn't keep `user` alive. Here and below an
   /// error is the system's that can watch no further socket.
-  [[nodiscard]] boost::system::error_code add(SessionId id, int socket,
+  [[nodiscard]] boost::system::error_code add(ConnectionId id, int socket,
                                               std::weak_ptr<PolledSocket> user);
   /// Before the socket is closed. Unknown ones are ignored.
-  void remove(SessionId id);
+  void remove(ConnectionId id);
   /// Whether bytes are of interest. @pre add()
-  [[nodiscard]] boost::system::error_code want_read(SessionId id, bool wanted);
+  [[nodiscard]] boost::system::error_code want_read(ConnectionId id, bool wanted);
   /// @pre add()
-  [[nodiscard]] boost::system::error_code wait_writable(SessionId id);
+  [[nodiscard]] boost::system::error_code wait_writable(ConnectionId id);
   [[nodiscard]] ReadPace& pace() { return pace_; }
   /// What is readable is told of now and then only, not at once.
   [[nodiscard]] bool is_paced() const { return paused_readers_.is_open(); }
@@ -72,7 +73,7 @@ class SocketPoll : public std::enable_shared_from_this<SocketPoll> {
   boost::asio::posix::stream_descriptor writers_;
   Descriptor paused_readers_;  ///< the set for reading while Asio must not know it
   boost::asio::steady_timer pause_;
-  std::map<SessionId, Socket> sockets_;
+  std::map<ConnectionId, Socket> sockets_;
   ReadPace pace_;
   bool waits_readable_ = false;
   bool waits_writable_ = false;

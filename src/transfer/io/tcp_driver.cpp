@@ -5,6 +5,7 @@
 #include "base/io/async_driver.hpp"
 #include "base/io/congestion_driver.hpp"
 #include "base/io/socket_address_driver.hpp"
+#include "transfer/io/connection_keeper_driver.hpp"
 #include "transfer/io/session_inbox_driver.hpp"
 #include "transfer/io/session_loop_driver.hpp"
 #include "transfer/session/handshake.hpp"
@@ -90,9 +91,12 @@ class TcpDriver::Core : public std::enable_shared_from_this<TcpDriver::Core> {
         rotation_(keys, config.move_window, random) {
     const bool aes = config.allow_aes && crypto_aead_aes256gcm_is_available() == 1;
     const std::uint32_t aegis = is_built_in(PayloadCipher::aegis_128l) ? capability::aegis : 0;
+    const auto connections = static_cast<std::uint32_t>(config.connections_per_peer);
     handshake_ = HandshakeConfig::make(config.cluster_name, std::move(keys), identity,
-                                       aes ? capability::aes_gcm | aegis : 0);
+                                       (aes ? capability::aes_gcm | aegis : 0) | capability::wide |
+                                           connections << capability::connections_shift);
     shared_ = std::make_shared<TcpShared>();
+    shared_->frames = std::make_shared<FramePool>(config.tuning.spare_bytes_max);
     shared_->config = std::move(config);
   }
 
@@ -108,14 +112,21 @@ class TcpDriver::Core : public std::enable_shared_from_this<TcpDriver::Core> {
     const auto found = sessions_.find(id);
     return found == sessions_.end() ? nullptr : found->second.get();
   }
+  [[nodiscard]] std::shared_ptr<SessionHandle> session_with(const NodeId& peer) const {
+    const auto found = by_peer_.find(peer);
+    return found == by_peer_.end() ? nullptr : sessions_.at(found->second);
+  }
+  void send_payload(SessionId id, const PayloadHeader& header, PayloadSource source);
+  [[nodiscard]] std::size_t connection_count() const;
   [[nodiscard]] TcpShared& shared() const { return *shared_; }
   [[nodiscard]] std::size_t session_count() const { return sessions_.size(); }
   [[nodiscard]] std::size_t half_open_count() const { return half_open_.size(); }
 
  private:
   using Self = std::shared_ptr<Core>;
-  /// A move replaces the session that is open; a connect gives up when there is one.
-  enum class DialFor : std::uint8_t { connect, move };
+  /// A move replaces the session that is open, and a join adds a connection to it; a connect gives
+  /// up when there is one.
+  enum class DialFor : std::uint8_t { connect, move, join };
   error_code listen(const Endpoint& endpoint);
   error_code listen_at(const tcp::endpoint& local, bool dual_stack);
   asio::awaitable<void> accept(Self self, std::size_t listener);
@@ -138,6 +149,13 @@ class TcpDriver::Core : public std::enable_shared_from_this<TcpDriver::Core> {
   asio::awaitable<void> linger(Self self, std::shared_ptr<SessionHandle> session);
   error_code open(ConnectionPtr connection, const SessionSecrets& secrets, bool outgoing,
                   const Endpoint& remote);
+  [[nodiscard]] NewConnection take_over(Connection& connection, const SessionSecrets& secrets);
+  error_code join(Connection& connection, const SessionSecrets& secrets, bool outgoing);
+  void adjust_connections(const std::shared_ptr<SessionHandle>& session);
+  asio::awaitable<void> dial_connection(Self self, std::shared_ptr<SessionHandle> session);
+  [[nodiscard]] bool has_room_for_connection() const {
+    return connection_count() < sessions_.size() + limits::further_connections_max;
+  }
   [[nodiscard]] bool replaces(const SessionHandle& old, bool outgoing) const;
   void supersede(const std::shared_ptr<SessionHandle>& old, const SecretKey& psk);
   /// False for a session that is closed and only waits to be reported.
@@ -178,7 +196,8 @@ class TcpDriver::Core : public std::enable_shared_from_this<TcpDriver::Core> {
   std::size_t dial_count_ = 0;
   std::map<SessionId, std::shared_ptr<SessionHandle>> sessions_;
   std::map<NodeId, SessionId> by_peer_;
-  std::uint64_t last_session_ = 0;
+  std::uint64_t last_session_ = 0, last_connection_ = 0;
+  std::shared_ptr<ConnectionKeeper> keeper_;
   KeyRotation rotation_;
   std::set<std::shared_ptr<SessionHandle>> lingering_;
 };
@@ -235,6 +254,9 @@ void TcpDriver::Core::make_loops(Threads& threads) {
                                      [weak = weak_from_this()](std::vector<SessionEvent>& events) {
                                        if (const auto self = weak.lock()) self->deliver(events);
                                      });
+  keeper_ = std::make_shared<ConnectionKeeper>(
+      executor_, shared_->config.tuning.connections,
+      [this](const std::shared_ptr<SessionHandle>& session) { adjust_connections(session); });
   for (std::size_t i = 0; i < shared_->config.socket_threads; ++i) {
     asio::thread_pool& thread = threads.loops.emplace_back(1);
     post_task(thread,
@@ -291,6 +313,7 @@ void TcpDriver::Core::stop() {
   for (const auto& connection : connections_) connection->close();
   for (const auto& [id, session] : sessions_) session->close_silently();
   for (const auto& session : lingering_) session->close_silently();
+  keeper_->stop();
   sessions_.clear();
   by_peer_.clear();
   loops_.clear();
@@ -326,11 +349,11 @@ void TcpDriver::Core::admit(tcp::socket socket) {
   const tcp::endpoint remote = socket.remote_endpoint(error);
   if (error) return;  // gone already
   const Endpoint endpoint = from_asio(remote);
-  // During a rotation whoever has a session may be about to move it.
-  const bool may_move =
-      handshake_.keys.size() > 1 && std::ranges::any_of(sessions_, [&](const auto& entry) {
-        return entry.second->remote().address == endpoint.address;
-      });
+  // Whoever has a session may be about to add a connection, or to move it during a rotation.
+  const bool may_move = (handshake_.keys.size() > 1 || shared_->config.connections_per_peer > 1) &&
+                        std::ranges::any_of(sessions_, [&](const auto& entry) {
+                          return entry.second->remote().address == endpoint.address;
+                        });
   if (sessions_.size() >= shared_->config.sessions_max && !may_move) {
     return report_handshake(TransferError::too_many_sessions, false);
   }
@@ -427,13 +450,18 @@ asio::awaitable<error_code> TcpDriver::Core::try_endpoint(NodeId expected, Endpo
     tune(connection->socket, shared_->config);
     arm(connection, shared_->config.handshake_timeout);
     const auto who = expected.is_zero() ? std::nullopt : std::optional<NodeId>(expected);
-    auto handshake = std::make_shared<Handshake>(Handshake::initiator(handshake_, random_, who));
+    const auto joined = reason == DialFor::join ? session_with(expected) : nullptr;
+    const auto token = reason == DialFor::join
+                           ? std::optional(joined ? joined->token() : SessionToken())
+                           : std::nullopt;
+    auto handshake =
+        std::make_shared<Handshake>(Handshake::initiator(handshake_, random_, who, token));
     error = co_await shake(connection, handshake, 0, reason);
     disarm(*connection);
     if (!error && !stopped_) {
       error = open(connection, handshake->finish(), true, endpoint);
     }
-    if (error && !stopped_) report_handshake(error, true);
+    if (error && !stopped_ && reason != DialFor::join) report_handshake(error, true);
     if (error == TransferError::duplicate_session) error = {};  // the other session serves as well
   }
   disarm(*connection);
@@ -450,7 +478,8 @@ asio::awaitable<error_code> TcpDriver::Core::shake(ConnectionPtr connection,
     if (!reply) co_return reply.error();
     // The dialler proves itself last: here it can still step back without the peer ever seeing two
     // sessions.
-    if (number == 0 && handshake->peer() && has_session(*handshake->peer()) &&
+    if (number == 0 && reason != DialFor::join && handshake->peer() &&
+        has_session(*handshake->peer()) &&
         !(reason == DialFor::move && is_movable(*handshake->peer()))) {
       co_return TransferError::duplicate_session;
     }
@@ -482,6 +511,7 @@ bool TcpDriver::Core::replaces(const SessionHandle& old, bool outgoing) const {
 error_code TcpDriver::Core::open(ConnectionPtr connection, const SessionSecrets& secrets,
                                  bool outgoing, const Endpoint& remote) {
   if (!rotation_.is_valid(secrets.psk)) return TransferError::key_retired;
+  if (secrets.joins) return join(*connection, secrets, outgoing);
   std::shared_ptr<SessionHandle> replaced;
   if (const auto found = by_peer_.find(secrets.peer); found != by_peer_.end()) {
     const std::shared_ptr<SessionHandle> old = sessions_.at(found->second);
@@ -498,9 +528,8 @@ error_code TcpDriver::Core::open(ConnectionPtr connection, const SessionSecrets&
     return TransferError::too_many_sessions;
   }
   const SessionId id{++last_session_};
-  const auto& loop = *std::ranges::min_element(loops_, {}, &SessionLoop::session_count);
   const auto session = std::make_shared<SessionHandle>(
-      id, Descriptor(connection->socket.release()), secrets, outgoing, remote, loop, shared_,
+      id, take_over(*connection, secrets), outgoing, remote, shared_,
       [weak = weak_from_this()](SessionId which, error_code reason) {
         if (const auto self = weak.lock()) self->end_soon(which, reason);
       });
@@ -512,6 +541,51 @@ error_code TcpDriver::Core::open(ConnectionPtr connection, const SessionSecrets&
   if (replaced && !stopped_) supersede(replaced, secrets.psk);
   if (outgoing && !rotation_.is_primary(secrets.psk)) start_moving();
   return {};
+}
+
+NewConnection TcpDriver::Core::take_over(Connection& connection, const SessionSecrets& secrets) {
+  return {ConnectionId{++last_connection_}, Descriptor(connection.socket.release()), secrets,
+          *std::ranges::min_element(loops_, {}, &SessionLoop::connection_count)};
+}
+
+error_code TcpDriver::Core::join(Connection& connection, const SessionSecrets& secrets,
+                                 bool outgoing) {
+  const auto session = session_with(secrets.peer);
+  if (!session || session->token() != secrets.joins || session->outgoing() != outgoing)
+    return TransferError::duplicate_session;
+  // The peer may have begun to use a connection that this side has dialled.
+  if ((!outgoing && !has_room_for_connection()) ||
+      !session->add_connection(take_over(connection, secrets)))
+    return TransferError::too_many_sessions;
+  return {};
+}
+
+void TcpDriver::Core::adjust_connections(const std::shared_ptr<SessionHandle>& session) {
+  for (std::size_t missing = session->adjust_connections(); missing > 0; --missing)
+    spawn(executor_, dial_connection(shared_from_this(), session));
+}
+
+asio::awaitable<void> TcpDriver::Core::dial_connection([[maybe_unused]] Self self,
+                                                       std::shared_ptr<SessionHandle> session) {
+  if (!stopped_ && has_room_for_connection()) {
+    co_await try_endpoint(session->peer(), session->remote(), shared_->config.dial_timeout,
+                          DialFor::join);
+  }
+  session->dial_ended();
+}
+
+void TcpDriver::Core::send_payload(SessionId id, const PayloadHeader& header,
+                                   PayloadSource source) {
+  const auto found = sessions_.find(id);
+  if (found == sessions_.end()) return;
+  keeper_->watch(found->second);
+  found->second->send_payload(header, std::move(source));
+}
+
+std::size_t TcpDriver::Core::connection_count() const {
+  std::size_t count = 0;
+  for (const auto& loop : loops_) count += loop->connection_count();
+  return count;
 }
 
 // The dialler leaves the old socket to the other side: would it close it now, its end could be seen
@@ -602,13 +676,19 @@ void TcpDriver::Core::deliver(SessionEvent& event) {
   SessionHandle* const session = find(id);
   if (session == nullptr || session->closed()) return;  // also when a callback has closed it
   if (auto* control = std::get_if<ControlReceived>(&event.what)) {
-    if (callbacks_.on_control) callbacks_.on_control(id, std::move(control->message));
+    if (callbacks_.on_control)
+      callbacks_.on_control(id, std::move(control->message), control->is_checked);
   } else if (auto* payload = std::get_if<PayloadReceived>(&event.what)) {
-    if (callbacks_.on_payload) callbacks_.on_payload(id, payload->header, std::move(payload->data));
+    if (callbacks_.on_payload) callbacks_.on_payload(id, payload->header, payload->data);
   } else if (const auto* left = std::get_if<PayloadLeft>(&event.what)) {
     if (left->failed && callbacks_.on_payload_unavailable)
       callbacks_.on_payload_unavailable(id, left->header, left->failed);
     if (!left->failed && callbacks_.on_payload_sent) callbacks_.on_payload_sent(id, left->header);
+  } else if (const auto* gone = std::get_if<ConnectionEnded>(&event.what)) {
+    session->connection_ended(gone->connection);
+  } else if (const auto* wanted = std::get_if<ConnectionsWanted>(&event.what)) {
+    session->peer_wants_connections(wanted->count);
+    adjust_connections(sessions_.at(id));
   } else {
     session->close(std::get<SessionEnded>(event.what).reason);
   }
@@ -663,7 +743,17 @@ void TcpDriver::send_control(SessionId session, Bytes message) {
 }
 
 void TcpDriver::send_payload(SessionId session, const PayloadHeader& header, PayloadSource source) {
-  if (auto* const found = core_->find(session)) found->send_payload(header, std::move(source));
+  core_->send_payload(session, header, std::move(source));
+}
+
+bool TcpDriver::is_wide(SessionId session) const {
+  const auto* const found = core_->find(session);
+  return found != nullptr && found->is_wide();
+}
+
+SendSample TcpDriver::sent_to(const NodeId& peer) const {
+  const auto session = core_->session_with(peer);
+  return session ? session->sent() : SendSample();
 }
 
 std::size_t TcpDriver::recall_payload(SessionId session, const SwarmTag& tag, ChunkIndex chunk) {
@@ -689,14 +779,16 @@ std::size_t TcpDriver::queued_bytes(SessionId session) const {
 void TcpDriver::set_keys(KeyRing keys) { core_->set_keys(std::move(keys)); }
 std::vector<std::size_t> TcpDriver::sessions_by_key() const { return core_->sessions_by_key(); }
 std::size_t TcpDriver::session_count() const { return core_->session_count(); }
+std::size_t TcpDriver::connection_count() const { return core_->connection_count(); }
 std::size_t TcpDriver::half_open_count() const { return core_->half_open_count(); }
 std::uint64_t TcpDriver::sent_bytes() const { return core_->shared().sent_bytes; }
 std::uint64_t TcpDriver::received_bytes() const { return core_->shared().received_bytes; }
 
 PayloadSource payload_of(std::shared_ptr<const Bytes> bytes, std::size_t begin) {
-  return [bytes = std::move(bytes), begin](MutableByteView out) -> boost::system::result<ByteView> {
-    WAGGLE_ASSERT(begin <= bytes->size() && out.size() <= bytes->size() - begin);
-    return ByteView(*bytes).subspan(begin, out.size());
+  return [bytes = std::move(bytes), begin](std::size_t offset,
+                                           MutableByteView out) -> boost::system::result<ByteView> {
+    WAGGLE_ASSERT(begin + offset + out.size() <= bytes->size());
+    return ByteView(*bytes).subspan(begin + offset, out.size());
   };
 }
 

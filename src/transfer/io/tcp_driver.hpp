@@ -14,6 +14,7 @@
 #include "base/io/shared_rate_limit_driver.hpp"
 #include "base/limits.hpp"
 #include "transfer/error.hpp"
+#include "transfer/io/send_sample.hpp"
 #include "transfer/io/shared_bytes.hpp"
 #include "transfer/io/tcp_tuning.hpp"
 #include "transfer/session/frame.hpp"
@@ -23,6 +24,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -33,6 +35,7 @@ struct TcpConfig {
                                ///< and nothing else on a host without IPv6
   std::string cluster_name = "waggle";
   std::size_t sessions_max = limits::sessions_max;
+  std::size_t connections_per_peer = 1;  ///< the most; they are added while they raise the rate
   std::size_t half_open_max = limits::half_open_handshakes_max;
   std::size_t half_open_per_address_max = limits::half_open_per_address_max;
   std::size_t send_queue_bytes_max = limits::session_send_queue_bytes_max;
@@ -53,15 +56,18 @@ struct TcpConfig {
   std::shared_ptr<SharedRateLimit> download = std::make_shared<SharedRateLimit>();
   std::uint8_t dscp = 0;  ///< RFC 2474 code point of every session's packets, 0 to 63
   bool allow_aes = true;  ///< offer AEGIS-128L and AES-256-GCM for payload where this CPU has AES
+  /// Runs for each control message on its socket's thread. on_control gets the result.
+  std::function<bool(ByteView message)> check_control;
   TcpTuning tuning{};
 };
 
-/// Answers the frame's data, exactly PayloadHeader::length bytes, when its turn has come; so a
-/// queued block costs no memory. They lie in `out`, which has room for them, or where they stay as
-/// they are while the source lives. Called once, or never when the session ends first; it is called
-/// and destroyed on any thread. It may block for a file read. On an error the frame is dropped and
-/// on_payload_unavailable told.
-using PayloadSource = std::function<boost::system::result<ByteView>(MutableByteView out)>;
+/// Answers out.size() bytes of the frame's data from `offset` on, when their turn has come; so a
+/// queued frame costs no memory. They lie in `out`, or where they stay as they are while the source
+/// lives. Called once for each record, or never when the session ends first; it is called, also
+/// concurrently, and destroyed on any thread. It may block for a file read. On an error the frame
+/// is dropped and on_payload_unavailable told.
+using PayloadSource =
+    std::function<boost::system::result<ByteView>(std::size_t offset, MutableByteView out)>;
 
 /// A source whose data lie in `bytes` from `begin` on; keeps `bytes` alive until sent. Nothing
 /// ties it to the local store: bytes of a chunk that is not proven yet can be passed on.
@@ -80,9 +86,9 @@ struct TcpCallbacks {
   std::function<void(const NodeId&, boost::system::error_code)> on_dial_failed;
   /// Once per on_session_open, also after close(). What was queued or under way on it is lost.
   std::function<void(SessionId, const NodeId& peer, boost::system::error_code)> on_session_closed;
-  std::function<void(SessionId, Bytes message)> on_control;
-  /// `data` has a buffer of its own, which the callee may keep.
-  std::function<void(SessionId, const PayloadHeader&, SharedBytes data)> on_payload;
+  std::function<void(SessionId, Bytes message, bool is_checked)> on_control;
+  /// `data` has one part for each limits::payload_bytes_max, which the callee may keep.
+  std::function<void(SessionId, const PayloadHeader&, std::span<SharedBytes> data)> on_payload;
   /// It is sealed and leaves for the socket. This comes before any answer of the peer to it; for a
   /// frame that is not relayed, up to InboxTuning::delay_max late.
   std::function<void(SessionId, const PayloadHeader&)> on_payload_sent;
@@ -100,7 +106,7 @@ struct TcpCallbacks {
 /// session with the peer is open by then. Of two simultaneous dials the one by the smaller node id
 /// survives, on both sides. A new incoming session replaces an older incoming one of the same peer
 /// (it has restarted, or moves to another key). Sends: control messages overtake queued payload
-/// frames; both kinds keep their own order.
+/// frames; both kinds keep their own order, also if the session has several connections.
 ///
 /// Floods: of incoming connections that have shown no key the oldest makes room for a newcomer, so
 /// strangers cost a bounded number of descriptors and lock nobody out (docs/reference/limits.md).
@@ -131,7 +137,9 @@ class TcpDriver {
   /// way). A queue beyond send_queue_bytes_max, or control messages beyond their own bounds, close
   /// the session (queue_full). @pre message.size() <= control_frame_bytes_max
   void send_control(SessionId session, Bytes message);
-  /// Queues a payload frame. @pre header.length <= limits::payload_bytes_max
+  /// True if the session takes frames of up to limits::wide_frame_bytes_max.
+  [[nodiscard]] bool is_wide(SessionId session) const;
+  /// Queues a payload frame. @pre header.length <= limits::payload_bytes_max, unless is_wide()
   void send_payload(SessionId session, const PayloadHeader& header, PayloadSource source);
   /// Takes back the queued payload frames of a chunk that are not relayed ones. O(queue).
   /// @return how many; those sealed already leave
@@ -153,7 +161,11 @@ class TcpDriver {
   /// Open sessions by the key they were opened with, in the order of the ring.
   [[nodiscard]] std::vector<std::size_t> sessions_by_key() const;
 
+  /// The sum of what was measured while payload went to the peer on the present session.
+  [[nodiscard]] SendSample sent_to(const NodeId& peer) const;
   [[nodiscard]] std::size_t session_count() const;
+  /// Of all sessions.
+  [[nodiscard]] std::size_t connection_count() const;
   /// Incoming connections whose handshake is not over.
   [[nodiscard]] std::size_t half_open_count() const;
   /// Bytes on all sessions since start, as the sockets saw them.

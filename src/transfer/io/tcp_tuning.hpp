@@ -32,8 +32,31 @@ struct InboxTuning {
   std::size_t blocks_max = 16;
   /// How long an event that is not urgent may wait for others.
   Duration delay_max = std::chrono::milliseconds(4);
+  /// Wide stripes count as flowing for this long after the last one.
+  Duration wide_for = std::chrono::milliseconds(50);
   /// While this much is undelivered no socket is read, and TCP slows the senders.
   std::size_t bytes_max = 8 * limits::MiB;
+};
+
+/// When a session gets more connections (ConnectionCounts).
+struct ConnectionTuning {
+  /// A measurement lasts this long, and up to `round_max` until `round_bytes` were sent.
+  Duration round_min = std::chrono::milliseconds(100);
+  Duration round_max = std::chrono::milliseconds(500);
+  std::uint64_t round_bytes = 512 * limits::KiB;
+  /// More are tried if the connections have unacknowledged data for this share of the time,
+  double busy_share = 0.8;
+  /// and if each sends at this rate [bytes/s]. On slower links they would only add to the losses.
+  double rate_min = 1e6;
+  /// They are kept if each brings this share of what the others bring.
+  double gain_share = 0.3;
+  /// The longest wait for them before they are measured.
+  Duration dial_wait = std::chrono::seconds(1);
+  /// From a probe that gained nothing to the next; grows fourfold each time.
+  Duration probe_interval_min = std::chrono::milliseconds(400);
+  Duration probe_interval_max = std::chrono::seconds(30);
+  /// A session that stays below `rate_min` for this long returns to one connection.
+  Duration idle_after = std::chrono::seconds(5);
 };
 
 struct TcpTuning {
@@ -56,6 +79,12 @@ struct TcpTuning {
   /// overtaken by control messages, while small writes cost system calls.
   Duration write_time_max = std::chrono::milliseconds(50);
 
+  /// While this much has overtaken a slower connection's records, the faster ones are not read.
+  std::size_t early_bytes_max = 16 * limits::MiB;
+  /// Unused buffers for records that are kept (FramePool).
+  std::size_t spare_bytes_max = 16 * limits::MiB;
+
+  ConnectionTuning connections{};
   ReadCoalescingTuning reads{};
   InboxTuning inbox{};
 };

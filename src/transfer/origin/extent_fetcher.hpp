@@ -43,6 +43,7 @@ class ExtentFetcher {
 
   /// How many more extents would keep the requests going that the origin's window has room for.
   [[nodiscard]] std::uint32_t extents_wanted(TimePoint now) const;
+  [[nodiscard]] std::size_t unclaimed_alone() const { return tuning().unclaimed_alone; }
 
  private:
   struct Part {

@@ -72,13 +72,14 @@ void FetchHandler::on_progress(TimePoint now, FetchId id, std::uint64_t bytes) {
 
 void FetchHandler::on_chunk(TimePoint now, FetchId id, ChunkIndex chunk,
                             std::span<const ChunkHash> blocks, ChunkVerdict verdict,
-                            const std::optional<LinkProof>& link) {
+                            const std::optional<LinkProof>& link,
+                            const std::optional<Signature>& signature) {
   const SwarmFetch* fetch = fetches_.find(id);
   if (fetch == nullptr || !blob_.contains(chunk)) return;
   if (verdict != ChunkVerdict::ok) return lifecycle_.fail(now, SwarmError::store_failed);
   requests_.chunk_stored(now, id, chunk);
   upstream_.delivered(blob_.layout().chunk_size(chunk));
-  intake_.fetched(now, fetch->kind, chunk, blocks, link);
+  intake_.fetched(now, fetch->kind, chunk, blocks, link, signature);
   if (blob_.is_ended()) return;
   fetch = fetches_.find(id);  // a verdict on the whole blob ends all fetches
   if (fetch != nullptr && fetch->cancel_at_chunk) requests_.cancel(now, id);

@@ -32,7 +32,8 @@ class FetchHandler {
   void on_head(TimePoint now, FetchId id, const FetchHead& head);
   void on_progress(TimePoint now, FetchId id, std::uint64_t bytes);
   void on_chunk(TimePoint now, FetchId id, ChunkIndex chunk, std::span<const ChunkHash> blocks,
-                ChunkVerdict verdict, const std::optional<LinkProof>& link);
+                ChunkVerdict verdict, const std::optional<LinkProof>& link,
+                const std::optional<Signature>& signature = std::nullopt);
   /// Returns true if the origin does not have the blob.
   bool on_end(TimePoint now, FetchId id, const FetchEnd& end);
 

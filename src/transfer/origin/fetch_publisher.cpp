@@ -35,7 +35,8 @@ void FetchPublisher::bytes_fetched(TimePoint now, FetchId id, ChunkIndex chunk,
   if (is_new) {
     if (!is_published(now, fetch->kind, chunk) || probe_.holds_back(now, *fetch, chunk, filled))
       return;
-    RelayedChunk& added = relays_.begin_departing(chunk);
+    RelayedChunk& added = relays_.begin_departing(
+        chunk, topology_.may_multicast() ? block_bytes : progress_.stripe_bytes());
     if (const auto* attempt = held_.attempt(fetch->extent))
       added.attempt = std::min(*attempt, relay_attempts_max);
   }
@@ -43,16 +44,14 @@ void FetchPublisher::bytes_fetched(TimePoint now, FetchId id, ChunkIndex chunk,
   if (is_new || candidates_.row().size() == 0) candidates_.refresh_row();
   if (candidates_.row().size() == 0) return;
   RelayedChunk& relayed = *relays_.find_departing(chunk);
-  for (std::size_t i = 0; i < relayed.stripes.size() && i * block_bytes < filled; ++i) {
-    if (relayed.stripes[i].received == block_bytes) continue;
+  for (std::size_t i = 0; i < relayed.stripes.size() && relayed.stripe_offset(i) < filled; ++i) {
     RelayStripe& stripe = relayed.stripes[i];
-    const auto received = std::min(stripe_length(blob_.layout(), chunk, i),
-                                   filled - static_cast<std::uint32_t>(i) * block_bytes);
-    if (received == stripe.received) continue;
+    const auto received = std::min(relayed.stripe_length(i), filled - relayed.stripe_offset(i));
+    if (received <= stripe.received) continue;
     progress_.add_received(now, received - stripe.received);
     stripe.received = received;
     if (stripe.branches.empty())
-      topology_.start(now, stripe, stripe_number(blob_.layout(), chunk, i));
+      topology_.start(now, stripe, stripe_number(blob_.layout(), chunk, i, relayed.stripe_bytes));
     forwarder_.forward(now, chunk, i, relayed);
   }
 }

@@ -54,7 +54,9 @@ bool BlockGatherer::request_block(TimePoint now, const SwarmPeer& peer) {
     if (!peers_.availability().is_spreading(chunk)) return false;
     if (is_lagging) assembler_.cancel_all_sources(chunk);
     for (std::size_t block = 0; block < stripe_count(blob_.layout(), chunk); ++block) {
-      if (arriving != nullptr && relays_.download(chunk)->received.test(block)) continue;
+      if (arriving != nullptr &&
+          arriving->received_of_block(block) == stripe_length(blob_.layout(), chunk, block))
+        continue;
       if (blocks_.is_requested(chunk, block, now - tuning().block_hedged_after)) continue;
       if (!blocks_.request(now, peer, chunk, block)) return false;
       RelayedChunk& relayed = *relays_.find_arriving(chunk);

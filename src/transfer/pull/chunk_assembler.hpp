@@ -98,6 +98,11 @@ class ChunkAssembler {
   /// fewer packets and wake-ups. They also let a blob with nothing under way there make a start.
   [[nodiscard]] bool awaits_batch(SessionId session) const;
 
+  /// @pre the session is up
+  [[nodiscard]] bool is_wide(SessionId session) const {
+    return out_.sessions().find(session)->is_wide;
+  }
+
   void check_invariants() const;
 
  private:

@@ -5,6 +5,7 @@
 #include "base/limits.hpp"
 #include "transfer/pull/chunk_picker.hpp"
 #include "transfer/pull/downloads.hpp"
+#include "transfer/relay/stripe_layout.hpp"
 #include "transfer/swarm/transient.hpp"
 
 #include <algorithm>
@@ -44,8 +45,13 @@ bool ChunkSelector::has_room(TimePoint now, const SwarmPeer& peer) const {
   const std::size_t depth = is_early || peers_.is_slow(peer) ? 1 : std::max(least, by_rate);
   const Downloads& downloads = assembler_.downloads();
   return downloads.active_of(peer.session) < depth &&
-         downloads.bytes_of(peer.session) + chunk_bytes <= limits::reassembly_bytes_per_peer_max &&
-         assembler_.node_buffered_bytes() + chunk_bytes <= limits::download_buffer_bytes_max;
+         downloads.bytes_of(peer.session) + chunk_bytes <= tuning_.peer_bytes_max &&
+         assembler_.node_buffered_bytes() + chunk_bytes <= tuning_.buffer_bytes_max;
+}
+
+std::uint32_t ChunkSelector::request_bytes(const SwarmPeer& peer) const {
+  const double bytes = peer.rate.rate().value_or(0) * to_seconds(tuning_.pipeline_time / 4);
+  return width_within(static_cast<std::uint64_t>(bytes));
 }
 
 std::optional<ChunkIndex> ChunkSelector::pick(TimePoint now, const SwarmPeer& peer) {

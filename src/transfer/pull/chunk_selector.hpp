@@ -29,6 +29,8 @@ class ChunkSelector {
 
   /// Marks the moment at which the first peer could be asked. Must precede has_room().
   void begin(TimePoint now);
+  /// The size of one request to the peer on a wide session.
+  [[nodiscard]] std::uint32_t request_bytes(const SwarmPeer& peer) const;
   /// True if the peer's pipeline and the buffers have room for another chunk.
   [[nodiscard]] bool has_room(TimePoint now, const SwarmPeer& peer) const;
   [[nodiscard]] std::optional<ChunkIndex> pick(TimePoint now, const SwarmPeer& peer);

@@ -8,12 +8,6 @@
 namespace waggle::transfer {
 namespace {
 
-std::uint32_t block_count(std::uint32_t size) { return (size + block_bytes - 1) / block_bytes; }
-
-std::uint32_t block_length(std::uint32_t size, std::uint32_t block) {
-  return std::min(block_bytes, size - block * block_bytes);
-}
-
 constexpr ChunkIndex first_chunk{0};
 
 }  // namespace
@@ -22,7 +16,7 @@ void Downloads::start(SessionId session, const NodeId& node, ChunkIndex chunk, s
                       TimePoint now, TimePoint deadline) {
   WAGGLE_ASSERT(size > 0);
   Download download{.node = node, .size = size, .started = now, .deadline = deadline};
-  download.received = Bitfield(block_count(size));
+  download.set_unit(block_bytes);
   const bool added = downloads_.emplace(Key{session, chunk}, std::move(download)).second;
   WAGGLE_ASSERT(added);
   auto& sources = by_chunk_[chunk];
@@ -43,9 +37,9 @@ std::optional<BlockRequest> Downloads::next_request(SessionId session) {
        it != downloads_.end() && it->first.first == session; ++it) {
     Download& download = it->second;
     if (download.state != Download::State::active) continue;
-    if (download.next_block >= block_count(download.size)) continue;
+    if (download.next_block >= download.received.size()) continue;
     const std::uint32_t block = download.next_block++;
-    return BlockRequest{it->first.second, block * block_bytes, block_length(download.size, block)};
+    return BlockRequest{it->first.second, block * download.unit, download.block_length(block)};
   }
   return std::nullopt;
 }
@@ -54,9 +48,9 @@ Downloads::Block Downloads::block(SessionId session, ChunkIndex chunk, std::uint
                                   std::uint32_t length) {
   Download* download = find(session, chunk);
   if (download == nullptr || download->state == Download::State::verifying) return Block::unwanted;
-  const std::uint32_t block = offset / block_bytes;
-  if (offset % block_bytes != 0 || block >= download->next_block ||
-      length != block_length(download->size, block)) {
+  const std::uint32_t block = offset / download->unit;
+  if (offset % download->unit != 0 || block >= download->next_block ||
+      length != download->block_length(block)) {
     return Block::unwanted;
   }
   if (!download->received.set(block)) return Block::unwanted;
@@ -157,7 +151,7 @@ void Downloads::check_invariants() const {
   std::size_t sources = 0;
   for (const auto& [key, download] : downloads_) {
     bytes += download.size;
-    WAGGLE_ASSERT(download.received.size() == block_count(download.size));
+    WAGGLE_ASSERT(download.received.size() == (download.size + download.unit - 1) / download.unit);
     WAGGLE_ASSERT(download.next_block <= download.received.size());
     const auto it = by_chunk_.find(key.second);
     WAGGLE_ASSERT(it != by_chunk_.end());

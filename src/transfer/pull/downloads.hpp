@@ -9,6 +9,7 @@
 #include "transfer/exchange.hpp"
 #include "transfer/verify/proof.hpp"
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -33,8 +34,9 @@ struct Download {
       false;  ///< verifying, and the driver was asked (else the proof is still awaited)
   NodeId node;
   std::uint32_t size = 0;
-  Bitfield received;             ///< per block
-  std::uint32_t next_block = 0;  ///< first block not asked yet
+  std::uint32_t unit = block_bytes;  ///< requested or relayed together; here that is a block
+  Bitfield received;                 ///< per block
+  std::uint32_t next_block = 0;      ///< first block not asked yet
   TimePoint started{};
   TimePoint deadline{};
   ChunkProof proof;  ///< what it was handed to the driver with
@@ -42,6 +44,15 @@ struct Download {
   bool from_complete = false;                             ///< it said that it has the whole blob
   std::optional<Crec> crec;                               ///< valid; sent with the chunk
   std::optional<std::array<std::byte, 32>> vouched_list;  ///< verified there under this list
+
+  /// Forgets which blocks have come.
+  void set_unit(std::uint32_t bytes) {
+    unit = bytes;
+    received = Bitfield((size + unit - 1) / unit);
+  }
+  [[nodiscard]] std::uint32_t block_length(std::uint32_t block) const {
+    return std::min(unit, size - block * unit);
+  }
 };
 
 /// Sources of a chunk are keyed by session: a swarm speaks with a node on one session at a time.

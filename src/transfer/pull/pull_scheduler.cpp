@@ -59,7 +59,9 @@ bool PullScheduler::assign_work(TimePoint now, const SwarmPeer& peer) {
     return false;
   }
   const TimePoint deadline = now + progress_.chunk_timeout(peer.rate, peer.session, *chunk);
-  assembler_.start(now, peer.session, peer.node, *chunk, deadline).from_complete = peer.all;
+  Download& download = assembler_.start(now, peer.session, peer.node, *chunk, deadline);
+  download.from_complete = peer.all;
+  if (assembler_.is_wide(peer.session)) download.set_unit(selector_.request_bytes(peer));
   return true;
 }
 

@@ -102,7 +102,7 @@ std::optional<std::pair<ChunkIndex, std::size_t>> SeedStriper::next_block(TimePo
       const std::size_t place =
           (rank + takers - stripe_number(layout, chunk, block) % takers) % takers + handicap;
       if (place > (is_quiet ? takers : steps) || place >= found_place) continue;
-      const std::uint32_t here = relayed != nullptr ? relayed->stripes[block].received : 0;
+      const std::uint32_t here = relayed != nullptr ? relayed->received_of_block(block) : 0;
       // A block that has begun is on its way, unless it has stalled.
       if (here == stripe_length(layout, chunk, block) || (here > 0 && steps == 0)) continue;
       if (blocks_.is_requested(chunk, block)) continue;

@@ -22,6 +22,11 @@ std::size_t shift_of(std::uint64_t round, std::size_t places) {
   return round * shift_step + (circle < places ? round / circle : 0);
 }
 
+/// How many of a stripe's first `bytes` lie in its block at `offset`.
+std::uint32_t block_part(std::uint32_t bytes, std::uint32_t offset) {
+  return std::min(block_bytes, bytes - std::min(bytes, offset));
+}
+
 }  // namespace
 
 std::uint64_t swarm_order(const SwarmTag& tag, const NodeId& node, ByteView what) {
@@ -53,6 +58,24 @@ std::vector<RelayBranch> split_hops(const std::vector<HopName>& hops) {
     take(next_leaf, std::min(leaves, left), branches[i].rest);
   }
   return branches;
+}
+
+std::uint32_t RelayedChunk::received_of_block(std::size_t block) const {
+  const std::uint32_t offset = static_cast<std::uint32_t>(block) * block_bytes;
+  return block_part(stripes[offset / stripe_bytes].received, offset % stripe_bytes);
+}
+
+void RelayedChunk::narrow() {
+  std::vector<RelayStripe> narrowed;
+  for (std::uint32_t offset = 0; offset < size; offset += block_bytes) {
+    RelayStripe& stripe = narrowed.emplace_back(stripes[offset / stripe_bytes]);
+    stripe.received = block_part(stripe.received, offset % stripe_bytes);
+    if (stripe.received == 0) stripe.sender.reset();
+    for (RelayBranch& branch : stripe.branches)
+      branch.sent = block_part(branch.sent, offset % stripe_bytes);
+  }
+  stripes = std::move(narrowed);
+  stripe_bytes = block_bytes;
 }
 
 void RelayRow::set_others(std::vector<NodeId> others) {

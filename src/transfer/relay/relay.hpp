@@ -1,4 +1,4 @@
-// What a swarm keeps about fresh chunks on their way through it: stripes of 64 KiB that each node
+// What a swarm keeps about fresh chunks on their way through it: stripes that each node
 // passes on while they arrive, down chains of those that want the blob. Design:
 // docs/design/relay.md; messages: docs/reference/wire-session.md.
 #pragma once
@@ -26,11 +26,18 @@
 
 namespace waggle::transfer {
 
-/// The unit of a pull request and a stripe of a relay, in the width that messages carry.
+/// The least unit of a pull request and of a stripe, in the width that messages carry.
 inline constexpr std::uint32_t block_bytes = static_cast<std::uint32_t>(limits::block_bytes);
 /// By multicast and on slow links a stripe travels in frames of this size, each passed on as soon
 /// as it is here.
 inline constexpr std::uint32_t frame_bytes = static_cast<std::uint32_t>(limits::relay_frame_bytes);
+
+/// One bit for each block of a stripe, as in RELAY_VOUCH.
+[[nodiscard]] constexpr std::uint64_t block_bits(std::uint32_t offset, std::uint32_t length) {
+  static_assert(limits::chunk_bytes_max / block_bytes <= 64);
+  const std::uint32_t count = (length + block_bytes - 1) / block_bytes;
+  return ((std::uint64_t{1} << count) - 1) << (offset / block_bytes);
+}
 
 /// How often a node whose turn it is sends a stripe on, and how many turns there are. On full links
 /// a hop takes as long as its copies do: hops times copies is least with three.
@@ -221,12 +228,31 @@ struct RelayEvidence {
 struct RelayedChunk {
   std::uint32_t serial = 0;   ///< under which this node passes it on: it vouches for no other bytes
   std::uint32_t attempt = 1;  ///< of the claim by which it is fetched
+  std::uint32_t size = 0;
+  /// A power of two. On fast links it is several blocks, which then share one state. Repairs,
+  /// blame and multicast work on single blocks, and call narrow() first.
+  std::uint32_t stripe_bytes = block_bytes;
   std::vector<RelayStripe> stripes;
   RelayStripe proof;                ///< the ways of its CREC
   std::vector<ChunkHash> blocks;    ///< their hashes, as the CREC says; empty until then
   SessionId source = fetch_source;  ///< where its bytes come from
   bool is_own = false;              ///< this node took it from upstream
   TimePoint touched{};              ///< when its last byte came
+
+  [[nodiscard]] bool is_wide() const { return stripe_bytes > block_bytes; }
+  [[nodiscard]] std::uint32_t stripe_offset(std::size_t index) const {
+    return static_cast<std::uint32_t>(index) * stripe_bytes;
+  }
+  [[nodiscard]] std::uint32_t stripe_length(std::size_t index) const {
+    return std::min(stripe_bytes, size - stripe_offset(index));
+  }
+  [[nodiscard]] std::uint64_t stripe_bits(std::size_t index) const {
+    return block_bits(stripe_offset(index), stripe_length(index));
+  }
+  /// The bytes of a block that are here, from its begin on.
+  [[nodiscard]] std::uint32_t received_of_block(std::size_t block) const;
+  /// Makes each block a stripe of its own, with its part of the wide stripe's state.
+  void narrow();
 
   [[nodiscard]] bool waits() const {
     return proof.waits() || std::any_of(stripes.begin(), stripes.end(),

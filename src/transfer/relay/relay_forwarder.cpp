@@ -13,12 +13,11 @@ namespace waggle::transfer {
 namespace {
 
 // Marks all stripes as complete. Bytes that left earlier may differ from the verified ones.
-void mark_complete(const BlobLayout& layout, ChunkIndex chunk, RelayedChunk& relayed,
-                   bool sent_verified_bytes) {
+void mark_complete(RelayedChunk& relayed, bool sent_verified_bytes) {
   for (std::size_t i = 0; i < relayed.stripes.size(); ++i) {
     RelayStripe& stripe = relayed.stripes[i];
     stripe.is_mixed = stripe.is_mixed || (!sent_verified_bytes && stripe.received > 0);
-    stripe.received = stripe_length(layout, chunk, i);
+    stripe.received = relayed.stripe_length(i);
   }
 }
 
@@ -42,27 +41,31 @@ RelayForwarder::RelayForwarder(const BlobState& blob, CandidateSet& candidates,
 void RelayForwarder::forward(TimePoint now, ChunkIndex chunk, std::size_t index,
                              RelayedChunk& relayed) {
   RelayStripe& stripe = relayed.stripes[index];
-  const std::uint32_t begin = static_cast<std::uint32_t>(index) * block_bytes;
-  const bool is_complete = stripe.received == stripe_length(blob_.layout(), chunk, index);
+  const std::uint32_t begin = relayed.stripe_offset(index);
+  const bool is_complete = stripe.received == relayed.stripe_length(index);
   const auto source =
       relayed.source == stored_source ? std::nullopt : std::optional(relayed.source);
   for (RelayBranch& branch : stripe.branches) {
-    const std::uint32_t step = branch.by_group ? frame_bytes : out_.sessions().relay_frame_bytes();
     if (!branch.to) {
       if (branch.rest.empty() && !branch.by_group) continue;
       if (!branch.rest.empty() && topology_.awaits_session(now, branch.rest.front())) continue;
-      branch.to = topology_.next_session(now, branch);
+      branch.to = topology_.next_session(now, branch, relayed.stripe_bytes);
       if (!branch.to) continue;
       branch.sent = 0;
       branch.is_vouched = false;
-      out_.send(*branch.to, RelayMessage{blob_.tag(), chunk, begin, *blob_.size(), relayed.serial,
-                                         branch.rest, relayed.attempt});
+      out_.send(*branch.to,
+                RelayMessage{blob_.tag(), chunk, begin, *blob_.size(), relayed.serial, branch.rest,
+                             relayed.attempt, false, relayed.stripe_bytes});
       vouches_.flush(*branch.to);
     }
+    if (branch.sent >= stripe.received) continue;
     if (out_.sessions().find(*branch.to) == nullptr) continue;  // rerouted later
+    const std::uint32_t most =
+        branch.by_group ? frame_bytes : frame_bytes_max(relayed.stripe_bytes);
     while (branch.sent < stripe.received) {
-      const std::uint32_t length = std::min(step, stripe.received - branch.sent);
-      if (length < step && !is_complete) break;
+      std::uint32_t length = std::min(most, stripe.received - branch.sent);
+      if (!is_complete) length -= length % std::min(most, block_bytes);
+      if (length == 0) break;
       send_frame(now, {.session = *branch.to,
                        .tag = blob_.tag(),
                        .digest = blob_.key().digest,
@@ -78,15 +81,16 @@ void RelayForwarder::forward(TimePoint now, ChunkIndex chunk, std::size_t index,
 }
 
 void RelayForwarder::forward_from_store(TimePoint now, const RelayMessage& message) {
-  const std::size_t index = message.offset / block_bytes;
-  const std::uint32_t length = stripe_length(blob_.layout(), message.chunk, index);
-  const std::uint32_t step = out_.sessions().relay_frame_bytes();
-  for (RelayBranch& branch : topology_.split(now, message.next)) {
-    const auto to = topology_.next_hop(now, branch.rest);
+  const std::uint32_t width = message.stripe_bytes;
+  const std::uint32_t length =
+      stripe_length(blob_.layout(), message.chunk, message.offset / width, width);
+  const std::uint32_t step = frame_bytes_max(width);
+  for (RelayBranch& branch : topology_.split(now, message.next, width)) {
+    const auto to = topology_.next_hop(now, branch.rest, width);
     if (!to) continue;
     const std::uint32_t serial = relays_.new_serial();
     out_.send(*to, RelayMessage{blob_.tag(), message.chunk, message.offset, *blob_.size(), serial,
-                                branch.rest, message.attempt});
+                                branch.rest, message.attempt, false, width});
     for (std::uint32_t sent = 0; sent < length; sent += step) {
       send_frame(now, {.session = *to,
                        .tag = blob_.tag(),
@@ -99,7 +103,7 @@ void RelayForwarder::forward_from_store(TimePoint now, const RelayMessage& messa
     }
     if (const OwnCrec* own = verifier_.crec(message.chunk)) {
       out_.send(*to, RelayVouchMessage{blob_.tag(), message.chunk, serial,
-                                       std::uint64_t{1} << index, own->mark()});
+                                       block_bits(message.offset, length), own->mark()});
     }
   }
 }
@@ -148,38 +152,42 @@ void RelayForwarder::finish_own(TimePoint now, ChunkIndex chunk, RelayedChunk re
                                 bool sent_verified_bytes) {
   relays_.note_departure(now);
   relayed.is_own = true;
-  mark_complete(blob_.layout(), chunk, relayed, sent_verified_bytes);
+  mark_complete(relayed, sent_verified_bytes);
   forward_crec(now, chunk, relayed);
   const bool is_kept = relays_.can_store(relayed);
   if (relayed.has_left() || !is_kept) vouches_.add(chunk, relayed);
   if (!is_kept) return;
-  relays_.store(now, chunk, std::move(relayed));
-  retry_stored(now);
+  RelayedChunk& kept = relays_.store(now, chunk, std::move(relayed));
+  // Earlier chunks may wait for a group that has become unusable. A session tells when it has room.
+  if (out_.sessions().find(group_session) != nullptr) return retry_stored(now);
+  retry(now, chunk, kept);
 }
 
 void RelayForwarder::finish_relayed(TimePoint now, ChunkIndex chunk, RelayedChunk relayed,
                                     bool sent_verified_bytes) {
-  mark_complete(blob_.layout(), chunk, relayed, sent_verified_bytes);
-  if (!relayed.waits() || !relays_.can_store(relayed)) return;
-  relays_.store(now, chunk, std::move(relayed));
-  retry_stored(now);
+  mark_complete(relayed, sent_verified_bytes);
+  if (relayed.waits() && relays_.can_store(relayed))
+    retry(now, chunk, relays_.store(now, chunk, std::move(relayed)));
+}
+
+void RelayForwarder::retry(TimePoint now, ChunkIndex chunk, RelayedChunk& relayed) {
+  if (blob_.is_ended()) return;
+  const RelayRow& row = candidates_.refresh_row();
+  const bool is_young = relays_.serves_joiners(now);
+  if (relayed.waits_for_group() && !multicast_.is_usable(now)) relayed.leave_group(now);
+  for (std::size_t i = 0; i < relayed.stripes.size() && row.size() > 0; ++i) {
+    const RelayStripe& stripe = relayed.stripes[i];
+    const bool is_past = !is_young && !stripe.told.empty() && !stripe.cast_at;
+    if (relayed.is_own && !is_past) topology_.cover_wanters(now, chunk, i, relayed);
+    forward(now, chunk, i, relayed);
+  }
+  forward_crec(now, chunk, relayed);
 }
 
 void RelayForwarder::retry_stored(TimePoint now) {
-  if (relays_.stored().empty() || blob_.is_ended()) return;
-  const RelayRow& row = candidates_.refresh_row();
-  const bool is_young = relays_.serves_joiners(now);
-  const auto retry = [&](ChunkIndex chunk, RelayedChunk& relayed) {
-    if (relayed.waits_for_group() && !multicast_.is_usable(now)) relayed.leave_group(now);
-    for (std::size_t i = 0; i < relayed.stripes.size() && row.size() > 0; ++i) {
-      const RelayStripe& stripe = relayed.stripes[i];
-      const bool is_past = !is_young && !stripe.told.empty() && !stripe.cast_at;
-      if (relayed.is_own && !is_past) topology_.cover_wanters(now, chunk, i, relayed);
-      forward(now, chunk, i, relayed);
-    }
-    forward_crec(now, chunk, relayed);
-  };
-  relays_.sweep_stored(now, retry, [&](ChunkIndex chunk, RelayedChunk& relayed) {
+  if (blob_.is_ended()) return;
+  const auto again = [&](ChunkIndex chunk, RelayedChunk& relayed) { retry(now, chunk, relayed); };
+  relays_.sweep_stored(now, again, [&](ChunkIndex chunk, RelayedChunk& relayed) {
     vouches_.add(chunk, relayed);
     if (chunk == ChunkIndex{0}) head_.drop_branches();
   });
@@ -252,6 +260,10 @@ void RelayForwarder::bypass_slow_hop(TimePoint now, const NodeId& node) {
       if (relayed->stripes[i].relieve(*session)) forward(now, chunk, i, *relayed);
     }
   }
+}
+
+std::uint32_t RelayForwarder::frame_bytes_max(std::uint32_t stripe_bytes) const {
+  return stripe_bytes > block_bytes ? stripe_bytes : out_.sessions().relay_frame_bytes();
 }
 
 void RelayForwarder::send_frame(TimePoint now, SendBlock block) {

@@ -30,8 +30,8 @@ class RelayForwarder {
                  RelayTopology& topology, HeadAttestation& head, VouchQueue& vouches,
                  OutputQueue& out);
 
-  /// Sends what has arrived of a stripe down each of its branches, in whole frames. On a fast link
-  /// a frame is the whole stripe.
+  /// Sends what has arrived of a stripe down each of its branches, in whole frames. A frame of a
+  /// wide stripe holds all the blocks that have come.
   void forward(TimePoint now, ChunkIndex chunk, std::size_t index, RelayedChunk& relayed);
   /// The announced stripe belongs to a chunk that is already here: it leaves whole, from the store.
   void forward_from_store(TimePoint now, const RelayMessage& message);
@@ -67,6 +67,9 @@ class RelayForwarder {
 
  private:
   void cover_late_joiners(TimePoint now);
+  /// For one stored chunk.
+  void retry(TimePoint now, ChunkIndex chunk, RelayedChunk& relayed);
+  [[nodiscard]] std::uint32_t frame_bytes_max(std::uint32_t stripe_bytes) const;
   void send_frame(TimePoint now, SendBlock block);
   /// Sends the chunk's attestation down its own branches.
   void forward_crec(TimePoint now, ChunkIndex chunk, RelayedChunk& relayed);

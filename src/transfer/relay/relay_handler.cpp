@@ -42,29 +42,30 @@ void RelayHandler::on_relay(TimePoint now, SessionId session, const NodeId& node
   if (blob_.has(chunk)) return forwarder_.forward_from_store(now, message);
   relays_.drop_earlier_attempt(chunk, message.attempt);
   if (!relays_.arriving().contains(chunk)) {
-    if (!relays_.begin_arriving(now, chunk)) return;
+    if (!relays_.begin_arriving(now, chunk, message.stripe_bytes)) return;
     if (fetches_.is_fetching()) fetches_.window().passes(now, blob_.layout().chunk_bytes());
   }
   const bool is_verifying = relays_.download(chunk)->submitted;
   if (has_bytes && is_verifying) return;
   RelayedChunk& relayed = *relays_.find_arriving(chunk);
   relayed.attempt = std::max(relayed.attempt, message.attempt);
-  const std::size_t index = message.offset / block_bytes;
-  RelayStripe& stripe = relayed.stripes[index];
-  if (has_bytes) {
+  if (message.stripe_bytes != relayed.stripe_bytes) relays_.narrow(chunk);
+  if (has_bytes) relayed.touched = now;
+  if (has_bytes && by_multicast) multicast_receiver_.stripe_announced(node, message);
+  const std::uint32_t end = std::min(relayed.size, message.offset + message.stripe_bytes);
+  for (std::size_t i = message.offset / relayed.stripe_bytes; relayed.stripe_offset(i) < end; ++i) {
+    RelayStripe& stripe = relayed.stripes[i];
     // Any member can multicast in another's name, so such a stripe has no accountable sender.
-    stripe.add_feeder({session, by_multicast ? NodeId{} : node, message.serial});
-    relayed.touched = now;
-    if (by_multicast) multicast_receiver_.stripe_announced(node, message);
+    if (has_bytes) stripe.add_feeder({session, by_multicast ? NodeId{} : node, message.serial});
+    topology_.add_branches(now, stripe, message.next, relayed.stripe_bytes);
+    if (stripe.received > 0 && !is_verifying) forwarder_.forward(now, chunk, i, relayed);
   }
-  topology_.add_branches(now, stripe, message.next);
-  if (stripe.received > 0 && !is_verifying) forwarder_.forward(now, chunk, index, relayed);
 }
 
 bool RelayHandler::on_crec(TimePoint now, const NodeId& sender, const CrecMessage& message) {
   const ChunkIndex chunk = message.chunk;
-  const Crec crec{message.hash, message.signer, message.signature, message.link};
-  if (!verifier_.check_relayed_crec(now, sender, chunk, crec)) return false;
+  const Crec crec = crec_of(message);
+  if (!verifier_.check_relayed_crec(now, sender, message)) return false;
   std::vector<RelayBranch> unsent = forwarder_.pass_on(now, message);
   if (blob_.has(chunk) || !blob_.may_relay()) return false;
   Download* download = relays_.download(chunk);

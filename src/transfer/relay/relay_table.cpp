@@ -41,11 +41,11 @@ bool RelayTable::is_pull_only(ChunkIndex chunk) const {
 
 RelayedChunk* RelayTable::target_of(SessionId session, const BlockFrame& frame) {
   RelayedChunk* relayed = find_in(arriving_, frame.chunk);
-  const std::size_t index = frame.offset / block_bytes;
-  if (relayed == nullptr || index >= relayed->stripes.size()) return nullptr;
-  const std::uint32_t end = frame.offset % block_bytes + frame.length;
-  const bool fits = frame.length > 0 && frame.length <= block_bytes &&
-                    end <= stripe_length(blob_.layout(), frame.chunk, index);
+  if (relayed == nullptr || frame.offset >= relayed->size) return nullptr;
+  const std::size_t index = frame.offset / relayed->stripe_bytes;
+  const std::uint32_t end = frame.offset % relayed->stripe_bytes + frame.length;
+  const bool fits = frame.length > 0 && frame.length <= relayed->stripe_bytes &&
+                    end <= relayed->stripe_length(index);
   const bool is_fed =
       session == group_session || relayed->stripes[index].feeder(session) != nullptr;
   return fits && is_fed ? relayed : nullptr;
@@ -64,19 +64,21 @@ std::vector<std::pair<ChunkIndex, RelayedChunk*>> RelayTable::forwardable(bool w
   return chunks;
 }
 
-RelayedChunk RelayTable::new_entry(ChunkIndex chunk) {
+RelayedChunk RelayTable::new_entry(ChunkIndex chunk, std::uint32_t stripe_bytes) {
   RelayedChunk relayed;
   relayed.serial = new_serial();
-  relayed.stripes.resize(stripe_count(blob_.layout(), chunk));
+  relayed.size = static_cast<std::uint32_t>(blob_.layout().chunk_size(chunk));
+  relayed.stripe_bytes = stripe_bytes;
+  relayed.stripes.resize(stripe_count(blob_.layout(), chunk, stripe_bytes));
   return relayed;
 }
 
-bool RelayTable::begin_arriving(TimePoint now, ChunkIndex chunk) {
+bool RelayTable::begin_arriving(TimePoint now, ChunkIndex chunk, std::uint32_t stripe_bytes) {
   if (is_pull_only(chunk)) return false;
   // Some buffers are reserved for what this node requests itself.
   const std::uint64_t needed = assembler_.node_buffered_bytes() + blob_.layout().chunk_size(chunk);
   if (needed > tuning_.buffer_bytes_max) return false;
-  RelayedChunk& relayed = arriving_.emplace(chunk, new_entry(chunk)).first->second;
+  RelayedChunk& relayed = arriving_.emplace(chunk, new_entry(chunk, stripe_bytes)).first->second;
   relayed.source = relay_source;
   Download& started = start_download(now, chunk);
   if (auto early = early_crecs_.extract(chunk)) {
@@ -87,10 +89,25 @@ bool RelayTable::begin_arriving(TimePoint now, ChunkIndex chunk) {
   return true;
 }
 
+RelayedChunk* RelayTable::narrow(ChunkIndex chunk) {
+  RelayedChunk* relayed = find_in(arriving_, chunk);
+  if (relayed == nullptr || !relayed->is_wide()) return relayed;
+  relayed->narrow();
+  Download* buffer = download(chunk);
+  if (buffer == nullptr) return relayed;  // it has just failed, and begins again
+  buffer->set_unit(block_bytes);
+  buffer->next_block = static_cast<std::uint32_t>(relayed->stripes.size());
+  for (std::size_t i = 0; i < relayed->stripes.size(); ++i) {
+    if (relayed->stripes[i].received == relayed->stripe_length(i)) buffer->received.set(i);
+  }
+  return relayed;
+}
+
 Download& RelayTable::start_download(TimePoint now, ChunkIndex chunk) {
   RelayedChunk& relayed = arriving_.at(chunk);
   relayed.touched = now;
   Download& started = assembler_.start(now, relay_source, NodeId{}, chunk, TimePoint::max());
+  started.set_unit(relayed.stripe_bytes);
   started.next_block = static_cast<std::uint32_t>(relayed.stripes.size());
   return started;
 }
@@ -98,9 +115,8 @@ Download& RelayTable::start_download(TimePoint now, ChunkIndex chunk) {
 bool RelayTable::complete_stripe(TimePoint now, ChunkIndex chunk, std::size_t index) {
   RelayedChunk& relayed = arriving_.at(chunk);
   relayed.stripes[index].is_overdue = false;
-  const auto offset = static_cast<std::uint32_t>(index) * block_bytes;
-  const std::uint32_t length = stripe_length(blob_.layout(), chunk, index);
-  if (assembler_.add_block(relay_source, chunk, offset, length) != Downloads::Block::complete)
+  if (assembler_.add_block(relay_source, chunk, relayed.stripe_offset(index),
+                           relayed.stripe_length(index)) != Downloads::Block::complete)
     return false;
   end_repair(relayed);
   relayed.touched = now;
@@ -140,10 +156,10 @@ bool RelayTable::can_store(const RelayedChunk& relayed) const {
   return (kept + 1) * blob_.layout().chunk_bytes() <= tuning_.stored_bytes_max;
 }
 
-void RelayTable::store(TimePoint now, ChunkIndex chunk, RelayedChunk relayed) {
+RelayedChunk& RelayTable::store(TimePoint now, ChunkIndex chunk, RelayedChunk relayed) {
   relayed.source = stored_source;
   relayed.touched = now;
-  stored_.emplace(chunk, std::move(relayed));
+  return stored_.emplace(chunk, std::move(relayed)).first->second;
 }
 
 void RelayTable::keep_early_crec(ChunkIndex chunk, EarlyCrec early) {
@@ -158,7 +174,7 @@ void RelayTable::count_failure(ChunkIndex chunk, bool are_blocks_known) {
 
 void RelayTable::start_repair(TimePoint now, ChunkIndex chunk, RelayedChunk::Repair repair,
                               bool request_all_missing, bool crec_wanted) {
-  RelayedChunk& relayed = arriving_.at(chunk);
+  RelayedChunk& relayed = *narrow(chunk);
   const Download& buffer = *download(chunk);
   for (std::size_t i = 0; i < relayed.stripes.size(); ++i) {
     const RelayStripe& stripe = relayed.stripes[i];

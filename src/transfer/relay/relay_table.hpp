@@ -83,9 +83,11 @@ class RelayTable {
   /// A random serial that is never no_bytes.
   [[nodiscard]] std::uint32_t new_serial() { return static_cast<std::uint32_t>(prng_.next()) | 1U; }
   /// An entry without bytes or branches; not yet in the table.
-  [[nodiscard]] RelayedChunk new_entry(ChunkIndex chunk);
+  [[nodiscard]] RelayedChunk new_entry(ChunkIndex chunk, std::uint32_t stripe_bytes = block_bytes);
   /// Returns false if the chunk is pull-only or there is no buffer for it. @pre it is not arriving
-  bool begin_arriving(TimePoint now, ChunkIndex chunk);
+  bool begin_arriving(TimePoint now, ChunkIndex chunk, std::uint32_t stripe_bytes = block_bytes);
+  /// As find_arriving(), after RelayedChunk::narrow().
+  RelayedChunk* narrow(ChunkIndex chunk);
   /// Starts the download of an arriving chunk. Its blocks count as requested.
   Download& start_download(TimePoint now, ChunkIndex chunk);
   /// A stripe of an arriving chunk is complete. Returns true if it was the last one.
@@ -97,7 +99,9 @@ class RelayTable {
   [[nodiscard]] std::optional<RelayedChunk> take_arriving(ChunkIndex chunk);
   void drop_download(ChunkIndex chunk) { assembler_.drop(relay_source, chunk); }
 
-  RelayedChunk& begin_departing(ChunkIndex chunk) { return departing_[chunk] = new_entry(chunk); }
+  RelayedChunk& begin_departing(ChunkIndex chunk, std::uint32_t stripe_bytes) {
+    return departing_[chunk] = new_entry(chunk, stripe_bytes);
+  }
   [[nodiscard]] std::optional<RelayedChunk> take_departing(ChunkIndex chunk);
   /// Forgets the departing chunks that no fetch will complete.
   void drop_unfetched(const FetchTable& fetches);
@@ -110,7 +114,7 @@ class RelayTable {
   }
 
   [[nodiscard]] bool can_store(const RelayedChunk& relayed) const;
-  void store(TimePoint now, ChunkIndex chunk, RelayedChunk relayed);
+  RelayedChunk& store(TimePoint now, ChunkIndex chunk, RelayedChunk relayed);
   /// Calls `retry(chunk, entry)` for each stored chunk. If its time is then over, calls
   /// `finish(chunk, entry)` and removes it.
   void sweep_stored(TimePoint now, const auto& retry, const auto& finish) {

@@ -51,17 +51,18 @@ bool RelayTopology::awaits_session(TimePoint now, HopName hop) {
 // may wait seconds for what a full link lost), takes no stripes or cannot be reached. The leaf is
 // chosen at random, so that no node inherits all of another's work. The skipped node goes to the
 // end of the list, where nobody waits behind it.
-std::optional<SessionId> RelayTopology::next_hop(TimePoint now, std::vector<HopName>& rest) {
+std::optional<SessionId> RelayTopology::next_hop(TimePoint now, std::vector<HopName>& rest,
+                                                 std::uint32_t stripe_bytes) {
   while (!rest.empty() && needs_nothing(rest.front())) rest.erase(rest.begin());
   if (rest.empty()) return std::nullopt;
   const std::size_t first_leaf = 1 + inner_hops(rest.size() - 1);
   const std::size_t leaves = rest.size() - first_leaf;
   const std::size_t random_leaf = leaves > 0 ? prng_.below(leaves) : 0;
   const auto first_backlog = backlog_of(rest.front());
-  if (leaves > 0 && first_backlog && *first_backlog >= std::uint64_t{block_bytes} * leeway()) {
+  if (leaves > 0 && first_backlog && *first_backlog >= std::uint64_t{stripe_bytes} * leeway()) {
     const std::size_t idle = least_backlogged(rest, first_leaf);
     const auto idle_backlog = backlog_of(rest[idle]);
-    if (idle_backlog && *first_backlog >= *idle_backlog + block_bytes)
+    if (idle_backlog && *first_backlog >= *idle_backlog + stripe_bytes)
       std::swap(rest.front(), rest[idle]);
   }
   std::size_t dials = 0;
@@ -83,17 +84,19 @@ std::optional<SessionId> RelayTopology::next_hop(TimePoint now, std::vector<HopN
   return std::nullopt;
 }
 
-std::optional<SessionId> RelayTopology::next_session(TimePoint now, RelayBranch& branch) {
-  if (!branch.by_group) return next_hop(now, branch.rest);
+std::optional<SessionId> RelayTopology::next_session(TimePoint now, RelayBranch& branch,
+                                                     std::uint32_t stripe_bytes) {
+  if (!branch.by_group) return next_hop(now, branch.rest, stripe_bytes);
   return multicast_.takes_stripes(now) ? std::optional(group_session) : std::nullopt;
 }
 
 // Every uplink is full, so a node that falls behind would stay behind, and with it all nodes that
 // it feeds. Such a node sends the stripe once, to a leaf that does its work.
-std::vector<RelayBranch> RelayTopology::split(TimePoint now, std::vector<HopName> hops) {
+std::vector<RelayBranch> RelayTopology::split(TimePoint now, std::vector<HopName> hops,
+                                              std::uint32_t stripe_bytes) {
   move_slow_to_leaves(hops);
   if (hops.size() < 2 || !out_.sessions().has_relay_backlog(now, leeway() * tuning().backlog_usual,
-                                                            leeway() * relay_fan * block_bytes))
+                                                            leeway() * relay_fan * stripe_bytes))
     return split_hops(hops);
   const auto heir =
       hops.begin() + static_cast<std::ptrdiff_t>(least_backlogged(hops, inner_hops(hops.size())));
@@ -105,7 +108,7 @@ std::vector<RelayBranch> RelayTopology::split(TimePoint now, std::vector<HopName
 // lost node then follow this one. Two nodes that both took the stripe from a holder stand in each
 // other's lists, so neither can rely on its own lists.
 void RelayTopology::add_branches(TimePoint now, RelayStripe& stripe,
-                                 const std::vector<HopName>& hops) {
+                                 const std::vector<HopName>& hops, std::uint32_t stripe_bytes) {
   const auto is_reached = [&](HopName hop) {
     return std::ranges::any_of(stripe.branches, [&](const RelayBranch& branch) {
       const Session* session = branch.to ? out_.sessions().find(*branch.to) : nullptr;
@@ -118,7 +121,7 @@ void RelayTopology::add_branches(TimePoint now, RelayStripe& stripe,
   std::vector<HopName> more;
   std::ranges::remove_copy_if(hops, std::back_inserter(more), is_reached);
   if (more.empty() && !is_new) return;
-  std::ranges::move(split(now, std::move(more)), std::back_inserter(stripe.branches));
+  std::ranges::move(split(now, std::move(more), stripe_bytes), std::back_inserter(stripe.branches));
 }
 
 void RelayTopology::start(TimePoint now, RelayStripe& stripe, std::uint64_t number) {
@@ -145,15 +148,16 @@ void RelayTopology::cover_wanters(TimePoint now, RelayStripe& route, std::uint64
 void RelayTopology::cover_wanters(TimePoint now, ChunkIndex chunk, std::size_t index,
                                   RelayedChunk& relayed) {
   RelayStripe& stripe = relayed.stripes[index];
-  if (stripe.told.empty()) return start(now, stripe, stripe_number(blob_.layout(), chunk, index));
+  if (stripe.told.empty())
+    return start(now, stripe, stripe_number(blob_.layout(), chunk, index, relayed.stripe_bytes));
   auto joiners = take_late_joiners(now, stripe);
   if (joiners.empty()) return;
   prng_.shuffle(std::span(joiners));  // the first ones forward it
   const auto helper = random_recipient(now, stripe, joiners);
   if (!helper) return add_branch(stripe, std::move(joiners));
-  const std::uint32_t offset = static_cast<std::uint32_t>(index) * block_bytes;
-  out_.send(*helper, RelayMessage{blob_.tag(), chunk, offset, *blob_.size(), no_bytes,
-                                  std::move(joiners), relayed.attempt});
+  out_.send(*helper,
+            RelayMessage{blob_.tag(), chunk, relayed.stripe_offset(index), *blob_.size(), no_bytes,
+                         std::move(joiners), relayed.attempt, false, relayed.stripe_bytes});
 }
 
 bool RelayTopology::needs_nothing(HopName hop) {

@@ -34,13 +34,20 @@ class RelayTopology {
   /// a large swarm, would do the work of hundreds.
   bool awaits_session(TimePoint now, HopName hop);
   /// Removes the next hop from `rest` and returns its session; empty while nobody can be reached.
-  [[nodiscard]] std::optional<SessionId> next_hop(TimePoint now, std::vector<HopName>& rest);
+  [[nodiscard]] std::optional<SessionId> next_hop(TimePoint now, std::vector<HopName>& rest,
+                                                  std::uint32_t stripe_bytes = block_bytes);
   /// Like next_hop(), for a branch that may also be the multicast group.
-  [[nodiscard]] std::optional<SessionId> next_session(TimePoint now, RelayBranch& branch);
+  [[nodiscard]] std::optional<SessionId> next_session(TimePoint now, RelayBranch& branch,
+                                                      std::uint32_t stripe_bytes = block_bytes);
+  [[nodiscard]] bool may_multicast() const {
+    return out_.sessions().find(group_session) != nullptr;
+  }
   /// Splits the hops that follow this node into branches.
-  std::vector<RelayBranch> split(TimePoint now, std::vector<HopName> hops);
+  std::vector<RelayBranch> split(TimePoint now, std::vector<HopName> hops,
+                                 std::uint32_t stripe_bytes = block_bytes);
   /// Adds branches for those of `hops` that the stripe does not reach yet.
-  void add_branches(TimePoint now, RelayStripe& stripe, const std::vector<HopName>& hops);
+  void add_branches(TimePoint now, RelayStripe& stripe, const std::vector<HopName>& hops,
+                    std::uint32_t stripe_bytes);
   /// Routes a stripe that starts at this node: by multicast if possible, else down a tree.
   /// @param number  the stripe's number in the blob, which selects the tree
   void start(TimePoint now, RelayStripe& stripe, std::uint64_t number);

@@ -7,6 +7,17 @@
 #include <cstdint>
 
 namespace waggle::transfer {
+namespace {
+
+/// True if the frame lies in one stripe, and either continues it or has nothing new.
+bool is_in_order(const RelayedChunk& relayed, const BlockFrame& frame) {
+  const std::size_t index = frame.offset / relayed.stripe_bytes;
+  const std::uint32_t within = frame.offset % relayed.stripe_bytes;
+  const std::uint32_t received = relayed.stripes[index].received;
+  return within + frame.length <= (within == received ? relayed.stripe_length(index) : received);
+}
+
+}  // namespace
 
 StripeReceiver::StripeReceiver(const BlobState& blob, TransferProgress& progress,
                                RelayTable& relays, ChunkVerifier& verifier, RelayTimer& timer,
@@ -30,18 +41,43 @@ std::optional<BlockBuffer> StripeReceiver::on_relayed(TimePoint now, SessionId s
   if (session == group_session && blob_.may_relay() && blob_.contains(chunk) && !blob_.has(chunk) &&
       !relays_.arriving().contains(chunk))
     relays_.begin_arriving(now, chunk);
+  const RelayedChunk* const relayed = relays_.find_arriving(chunk);
+  if (relayed == nullptr || frame.offset >= relayed->size) return std::nullopt;
+  if (frame.length > block_bytes &&
+      (frame.offset % block_bytes != 0 || frame.length > limits::wide_frame_bytes_max))
+    return std::nullopt;
+  if (relayed->is_wide() && (session == group_session || !is_in_order(*relayed, frame)))
+    relays_.narrow(chunk);
+  BlockBuffer buffer{blob_.id(), relay_source};
+  bool is_wanted = false;
+  // A wide frame for a chunk of narrow stripes counts block by block.
+  for (std::uint32_t at = 0, step = relayed->stripe_bytes; at < frame.length; at += step) {
+    if (take_frame(
+            now, session,
+            {frame.tag, chunk, frame.offset + at, std::min(step, frame.length - at), true})) {
+      is_wanted = true;
+    } else {
+      buffer.refused |= 1U << (at / block_bytes);
+    }
+  }
+  return is_wanted ? std::optional(buffer) : std::nullopt;
+}
+
+bool StripeReceiver::take_frame(TimePoint now, SessionId session, const BlockFrame& frame) {
+  const ChunkIndex chunk = frame.chunk;
   RelayedChunk* const relayed = relays_.target_of(session, frame);
-  if (relayed == nullptr) return std::nullopt;
-  const std::size_t index = frame.offset / block_bytes;
-  const std::uint32_t within = frame.offset % block_bytes;
+  if (relayed == nullptr) return false;
+  const std::size_t index = frame.offset / relayed->stripe_bytes;
+  const std::uint32_t within = frame.offset % relayed->stripe_bytes;
   RelayStripe& stripe = relayed->stripes[index];
-  const std::uint32_t length = stripe_length(blob_.layout(), chunk, index);
+  const std::uint32_t length = relayed->stripe_length(index);
   const bool is_kept_ahead = within > stripe.received && session == group_session &&
                              stripe.keep_ahead(within, frame.length, length);
   if (!is_kept_ahead && within != stripe.received) {
     // Another predecessor or a repair has brought it; or it follows a gap, and will be pulled.
-    if (within < stripe.received) ++out_.stats().duplicate_blocks;
-    return std::nullopt;
+    if (within < stripe.received)
+      out_.stats().duplicate_blocks += (frame.length + block_bytes - 1) / block_bytes;
+    return false;
   }
   relayed->touched = now;
   timer_.stripe_seen(now);
@@ -52,14 +88,14 @@ std::optional<BlockBuffer> StripeReceiver::on_relayed(TimePoint now, SessionId s
     progress_.block_arrived(now, chunk);
     stripe_grew(now, chunk, index, *relayed);
   }
-  return BlockBuffer{blob_.id(), relay_source};
+  return true;
 }
 
 std::optional<BlockBuffer> StripeReceiver::on_requested(TimePoint now, SessionId session,
                                                         const BlockFrame& frame) {
   const ChunkIndex chunk = frame.chunk;
   const std::size_t index = frame.offset / block_bytes;
-  RelayedChunk* const relayed = relays_.find_arriving(chunk);
+  RelayedChunk* const relayed = relays_.narrow(chunk);
   const std::uint32_t within = frame.offset % block_bytes;
   const std::uint32_t length = relayed == nullptr ? 0 : stripe_length(blob_.layout(), chunk, index);
   if (relayed == nullptr || within + frame.length > length || !extends_stripe(*relayed, frame)) {
@@ -82,7 +118,7 @@ std::optional<BlockBuffer> StripeReceiver::on_repair(TimePoint now, SessionId se
   const ChunkIndex chunk = frame.chunk;
   const std::size_t index = frame.offset / block_bytes;
   const std::uint32_t within = frame.offset % block_bytes;
-  RelayedChunk* const relayed = relays_.find_arriving(chunk);
+  RelayedChunk* const relayed = relays_.find_arriving(chunk);  // narrow, if it was asked for
   if (relayed == nullptr || !relayed->asked.contains(session) || index >= relayed->stripes.size() ||
       within + frame.length > stripe_length(blob_.layout(), chunk, index)) {
     ++out_.stats().duplicate_blocks;
@@ -121,7 +157,7 @@ void StripeReceiver::stripe_grew(TimePoint now, ChunkIndex chunk, std::size_t in
                                  RelayedChunk& relayed) {
   forwarder_.forward(now, chunk, index, relayed);
   head_.release_to_readers();
-  if (relayed.stripes[index].received != stripe_length(blob_.layout(), chunk, index)) return;
+  if (relayed.stripes[index].received != relayed.stripe_length(index)) return;
   if (relays_.complete_stripe(now, chunk, index)) verifier_.submit(relay_source, chunk);
 }
 

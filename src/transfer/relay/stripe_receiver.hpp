@@ -41,6 +41,8 @@ class StripeReceiver {
                                                      const BlockFrame& frame);
 
  private:
+  /// Adds a relayed frame that lies in one stripe. Returns false if it is not wanted.
+  bool take_frame(TimePoint now, SessionId session, const BlockFrame& frame);
   /// True if the frame adds bytes to an incomplete stripe without leaving a gap.
   [[nodiscard]] bool extends_stripe(const RelayedChunk& relayed, const BlockFrame& frame) const;
   void stripe_grew(TimePoint now, ChunkIndex chunk, std::size_t index, RelayedChunk& relayed);

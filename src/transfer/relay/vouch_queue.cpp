@@ -2,8 +2,6 @@
 // chunk.
 #include "transfer/relay/vouch_queue.hpp"
 
-#include "base/limits.hpp"
-
 #include <cstddef>
 #include <cstdint>
 #include <utility>
@@ -19,13 +17,12 @@ void VouchQueue::add(ChunkIndex chunk, RelayedChunk& relayed) {
   const OwnCrec* own = verifier_.crec(chunk);
   const HashMark mark = own != nullptr ? own->mark() : hash_mark(chunk_hash(relayed.blocks));
   std::map<SessionId, std::uint64_t> sent;
-  static_assert(limits::chunk_bytes_max / limits::block_bytes <= 64);  // one bit per stripe
   for (std::size_t i = 0; i < relayed.stripes.size(); ++i) {
     RelayStripe& stripe = relayed.stripes[i];
     if (stripe.is_mixed) continue;
     for (RelayBranch& branch : stripe.branches) {
       if (!branch.to || branch.by_group || std::exchange(branch.is_vouched, true)) continue;
-      sent[*branch.to] |= std::uint64_t{1} << i;
+      sent[*branch.to] |= relayed.stripe_bits(i);
     }
   }
   for (const auto& [session, stripes] : sent)

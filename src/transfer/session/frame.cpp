@@ -14,6 +14,8 @@ constexpr std::uint32_t length_mask = 0x00ff'ffffU;
 constexpr std::uint32_t kind_shift = 24;
 constexpr std::size_t flag_bytes = 1;
 constexpr std::uint32_t relayed_bit = 0x8000'0000U;
+constexpr std::uint32_t continues_bit = 0x4000'0000U;
+constexpr std::uint32_t void_bit = 0x2000'0000U;
 
 /// Message bytes in one full control record.
 constexpr std::size_t control_part_bytes = limits::frame_bytes_max - record_tag_bytes - flag_bytes;
@@ -24,7 +26,8 @@ void PayloadHeader::to_wire(std::span<std::byte, payload_header_bytes> out) cons
   std::ranges::copy(tag.bytes, out.begin());
   store_le(out.subspan(16), to_value(chunk));
   store_le(out.subspan(20), offset);
-  store_le(out.subspan(24), length | (relayed ? relayed_bit : 0));
+  store_le(out.subspan(24), length | (relayed ? relayed_bit : 0) | (continues ? continues_bit : 0) |
+                                (is_void ? void_bit : 0));
 }
 
 PayloadHeader PayloadHeader::from_wire(std::span<const std::byte, payload_header_bytes> wire) {
@@ -33,9 +36,23 @@ PayloadHeader PayloadHeader::from_wire(std::span<const std::byte, payload_header
   header.chunk = ChunkIndex{load_le<std::uint32_t>(wire.subspan(16))};
   header.offset = load_le<std::uint32_t>(wire.subspan(20));
   const auto length = load_le<std::uint32_t>(wire.subspan(24));
-  header.length = length & ~relayed_bit;
+  header.length = length & ~(relayed_bit | continues_bit | void_bit);
   header.relayed = (length & relayed_bit) != 0;
+  header.continues = (length & continues_bit) != 0;
+  header.is_void = (length & void_bit) != 0;
   return header;
+}
+
+void StreamPosition::to_wire(std::span<std::byte, wire_bytes> out) const {
+  store_le(out.subspan(0), index);
+  store_le(out.subspan(8), controls);
+  out[16] = std::byte{connections};
+  out[17] = static_cast<std::byte>(is_last);
+}
+
+StreamPosition StreamPosition::from_wire(std::span<const std::byte, wire_bytes> wire) {
+  return {load_le<std::uint64_t>(wire.subspan(0)), load_le<std::uint64_t>(wire.subspan(8)),
+          std::to_integer<std::uint8_t>(wire[16]), wire[17] != std::byte{0}};
 }
 
 std::array<std::byte, record_header_bytes> RecordHeader::to_wire() const {
@@ -57,6 +74,9 @@ Result<RecordHeader> RecordHeader::from_wire(std::span<const std::byte, record_h
           length > payload_sealed_bytes(limits::payload_bytes_max)) {
         break;
       }
+      return header;
+    case RecordKind::position:
+      if (length != position_record_bytes - record_header_bytes) break;
       return header;
   }
   return make_error_code(TransferError::bad_record);

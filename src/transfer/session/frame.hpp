@@ -19,7 +19,7 @@
 
 namespace waggle::transfer {
 
-enum class RecordKind : std::uint8_t { control = 1, payload = 2 };
+enum class RecordKind : std::uint8_t { control = 1, payload = 2, position = 3 };
 
 inline constexpr std::size_t record_header_bytes = 4;
 inline constexpr std::size_t record_tag_bytes = 16;
@@ -43,15 +43,34 @@ struct PayloadHeader {
   SwarmTag tag;
   ChunkIndex chunk{};
   std::uint32_t offset = 0;  ///< within the chunk [bytes]
-  std::uint32_t length = 0;  ///< 0..limits::payload_bytes_max
+  std::uint32_t length = 0;  ///< of a record: 0..limits::payload_bytes_max
   bool relayed = false;      ///< part of a stripe announced by RELAY, not asked for
+  // Of a record only.
+  bool continues = false;  ///< the next record belongs to the same frame
+  bool is_void = false;    ///< its data could not be read, and the whole frame is dropped
   auto operator<=>(const PayloadHeader&) const = default;
 
-  /// tag 16 | chunk u32 | offset u32 | length u32, little-endian; the length's high bit: relayed.
+  /// tag 16 | chunk u32 | offset u32 | length u32, little-endian; the length's high bits: the
+  /// flags.
   void to_wire(std::span<std::byte, payload_header_bytes> out) const;
   [[nodiscard]] static PayloadHeader from_wire(
       std::span<const std::byte, payload_header_bytes> wire);
 };
+
+/// Places the payload records that follow on a connection among those of the whole session.
+struct StreamPosition {
+  static constexpr std::size_t wire_bytes = 18;
+  std::uint64_t index = 0;       ///< of the next payload record
+  std::uint64_t controls = 0;    ///< so many control messages were queued before the records
+  std::uint8_t connections = 1;  ///< that the sender wants; counts on the first connection
+  bool is_last = false;          ///< nothing follows on this connection
+  bool operator==(const StreamPosition&) const = default;
+
+  void to_wire(std::span<std::byte, wire_bytes> out) const;
+  [[nodiscard]] static StreamPosition from_wire(std::span<const std::byte, wire_bytes> wire);
+};
+inline constexpr std::size_t position_record_bytes =
+    record_header_bytes + StreamPosition::wire_bytes + record_tag_bytes;
 
 /// The clear header of a record: its kind and how many sealed bytes follow.
 struct RecordHeader {

@@ -76,8 +76,11 @@ Handshake::Handshake(NoiseRole role, HandshakeConfig config, RandomSource& rando
 }
 
 Handshake Handshake::initiator(HandshakeConfig config, RandomSource& random,
-                               std::optional<NodeId> expected) {
-  return {NoiseRole::initiator, std::move(config), random, expected};
+                               std::optional<NodeId> expected,
+                               const std::optional<SessionToken>& joins) {
+  Handshake handshake(NoiseRole::initiator, std::move(config), random, expected);
+  handshake.joins_ = joins;
+  return handshake;
 }
 
 Handshake Handshake::responder(HandshakeConfig config, RandomSource& random, SeenHandshakes* seen) {
@@ -189,7 +192,8 @@ Result<Bytes> Handshake::write_next() {
   Bytes payload = to_bytes(config_.identity.bytes);
   payload.push_back(std::byte{config_.version_min});
   payload.push_back(std::byte{config_.version_max});
-  append_le(payload, config_.capabilities);
+  append_le(payload, config_.capabilities | (joins_ ? capability::joins : 0));
+  if (joins_) append(payload, *joins_);
   const auto message = noise_->write_message(payload);
   if (!message) return message.error();
   return framed(*message);
@@ -216,6 +220,14 @@ boost::system::result<void> Handshake::accept_payload(ByteView payload) {
     return make_error_code(TransferError::version_mismatch);
   }
   peer_capabilities_ = load_le<std::uint32_t>(payload.subspan(34));
+  const ByteView rest = payload.subspan(handshake_payload_bytes_min);
+  if (role_ == NoiseRole::responder && (peer_capabilities_ & capability::joins) != 0 &&
+      rest.size() >= sizeof(SessionToken)) {
+    std::copy_n(rest.begin(), sizeof(SessionToken), joins_.emplace().begin());
+  }
+  // To an older node the connection would be a new session, which replaces the open one.
+  if (joins_ && (config_.capabilities & peer_capabilities_ & capability::wide) == 0)
+    return make_error_code(TransferError::version_mismatch);
   peer_ = peer;
   return {};
 }
@@ -238,6 +250,16 @@ SessionSecrets Handshake::finish() const {
   secrets.version = version_;
   secrets.capabilities = peer_capabilities_;
   secrets.psk = psk_;
+  secrets.is_wide = (config_.capabilities & peer_capabilities_ & capability::wide) != 0;
+  const auto connections = [](std::uint32_t bits) {
+    return std::max<std::size_t>(1, (bits >> capability::connections_shift) & 0xffU);
+  };
+  if (secrets.is_wide) {
+    secrets.connections_max =
+        std::min(connections(config_.capabilities), connections(peer_capabilities_));
+  }
+  std::copy_n(noise_->hash().begin(), secrets.token.size(), secrets.token.begin());
+  secrets.joins = joins_;
   return secrets;
 }
 

@@ -11,6 +11,7 @@
 #include "transfer/session/noise_handshake.hpp"
 #include "transfer/session/seen_handshakes.hpp"
 
+#include <array>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -26,7 +27,15 @@ namespace capability {
 inline constexpr std::uint32_t aes_gcm =
     1U << 0U;  ///< AES in hardware: prefers AES-256-GCM for payload
 inline constexpr std::uint32_t aegis = 1U << 1U;  ///< and AEGIS-128L before that
+/// Frames that span records, requests and stripes of that size, and further connections.
+inline constexpr std::uint32_t wide = 1U << 2U;
+inline constexpr std::uint32_t joins = 1U << 3U;  ///< a SessionToken follows the bits
+/// From this bit on, one byte: the most connections of one session.
+inline constexpr unsigned connections_shift = 8;
 }  // namespace capability
+
+/// Names a session to a further connection: the beginning of its handshake hash.
+using SessionToken = std::array<std::byte, 16>;
 
 enum class PayloadCipher : std::uint8_t { chacha20_poly1305, aes_256_gcm, aegis_128l };
 
@@ -54,7 +63,11 @@ struct SessionSecrets {
   NodeId peer;
   std::uint8_t version = 0;        ///< the highest that both speak
   std::uint32_t capabilities = 0;  ///< the peer's
-  SecretKey psk;  ///< of the key both used, to close the session when that key retires
+  SecretKey psk;         ///< of the key both used, to close the session when that key retires
+  bool is_wide = false;  ///< both have capability::wide
+  std::size_t connections_max = 1;  ///< that both allow
+  SessionToken token{};
+  std::optional<SessionToken> joins;  ///< set: this is a further connection of that session
 };
 
 /// One side of one handshake.
@@ -66,8 +79,10 @@ struct SessionSecrets {
 class Handshake {
  public:
   /// @param expected  the node dialled; nothing: whoever answers
+  /// @param joins  the session to which the connection is added
   [[nodiscard]] static Handshake initiator(HandshakeConfig config, RandomSource& random,
-                                           std::optional<NodeId> expected = std::nullopt);
+                                           std::optional<NodeId> expected = std::nullopt,
+                                           const std::optional<SessionToken>& joins = std::nullopt);
   /// @param seen  what was opened before, refused here; must outlive the handshake
   [[nodiscard]] static Handshake responder(HandshakeConfig config, RandomSource& random,
                                            SeenHandshakes* seen = nullptr);
@@ -107,6 +122,7 @@ class Handshake {
   bool proven_ = false;
   HandshakeConfig config_;
   std::optional<NodeId> expected_;
+  std::optional<SessionToken> joins_;
   SecretKey ephemeral_;
   Stage stage_ = Stage::idle;
   Bytes preamble_;

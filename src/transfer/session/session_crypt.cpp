@@ -247,6 +247,17 @@ void SessionSealer::seal_payload(const PayloadHeader& header, ByteView data,
   if (key_is_spent(payload_bytes_, sealed_bytes, rekey_after_)) payload_.rekey();
 }
 
+void SessionSealer::seal_position(const StreamPosition& position, MutableByteView record) {
+  WAGGLE_ASSERT(record.size() == position_record_bytes);
+  const MutableByteView body = record.subspan(record_header_bytes);
+  const auto clear =
+      RecordHeader{RecordKind::position, static_cast<std::uint32_t>(body.size())}.to_wire();
+  std::ranges::copy(clear, record.begin());
+  position.to_wire(body.first<StreamPosition::wire_bytes>());
+  payload_.seal(clear, body);
+  if (key_is_spent(payload_bytes_, body.size(), rekey_after_)) payload_.rekey();
+}
+
 SessionOpener::SessionOpener(const SessionSecrets& secrets, std::uint64_t rekey_after)
     : rekey_after_(rekey_after),
       control_(secrets.control_receive),
@@ -285,6 +296,14 @@ Result<PayloadFrame> SessionOpener::open_payload(const Record& record, const Pay
     return make_error_code(TransferError::bad_payload);
   }
   return frame;
+}
+
+Result<StreamPosition> SessionOpener::open_position(const Record& record) {
+  WAGGLE_ASSERT(record.kind == RecordKind::position);
+  failed_ = failed_ || !payload_.open(record.header, record.body);
+  if (failed_) return make_error_code(TransferError::record_forged);
+  if (key_is_spent(payload_bytes_, record.body.size(), rekey_after_)) payload_.rekey();
+  return StreamPosition::from_wire(record.body.first<StreamPosition::wire_bytes>());
 }
 
 }  // namespace waggle::transfer

@@ -93,6 +93,8 @@ class SessionSealer {
   void seal_payload(const PayloadHeader& header, MutableByteView record) {
     seal_payload(header, payload_data(record), record);
   }
+  /// With the payload's key. @pre record.size() == position_record_bytes
+  void seal_position(const StreamPosition& position, MutableByteView record);
   /// Where the data of a payload record goes.
   [[nodiscard]] static MutableByteView payload_data(MutableByteView record) {
     return record.subspan(record_header_bytes + payload_header_bytes,
@@ -128,6 +130,8 @@ class SessionOpener {
   }
   /// Likewise, the data opened to where `place` says.
   [[nodiscard]] Result<PayloadFrame> open_payload(const Record& record, const PayloadPlace& place);
+  /// Error: record_forged. @pre record.kind is position
+  [[nodiscard]] Result<StreamPosition> open_position(const Record& record);
 
  private:
   std::uint64_t rekey_after_;

@@ -8,6 +8,7 @@
 #include "transfer/verify/proof.hpp"
 
 #include <algorithm>
+#include <bit>
 #include <span>
 #include <type_traits>
 
@@ -127,14 +128,17 @@ class Encoder {
         .take();
   }
   Bytes operator()(const RelayMessage& m) {
-    begin(8, Kind::relay, m.tag).uint(to_value(m.chunk)).uint(m.offset).uint(m.size);
+    const bool is_wide = m.stripe_bytes > block_bytes;
+    begin(is_wide ? 9 : 8, Kind::relay, m.tag).uint(to_value(m.chunk)).uint(m.offset).uint(m.size);
     out_.uint(m.serial);
     if (m.has_same_hops) {
       out_.nil();
     } else {
       put_hops(m.next);
     }
-    return out_.uint(m.attempt).take();
+    out_.uint(m.attempt);
+    if (is_wide) out_.uint(m.stripe_bytes / block_bytes);
+    return out_.take();
   }
   Bytes operator()(const FollowMessage& m) {
     return begin(3, Kind::follow, m.tag).uint(m.first).take();
@@ -253,7 +257,7 @@ RequestMessage get_request(MsgReader& in, const SwarmTag& tag) {
   RequestMessage m{.tag = tag};
   m.chunk = get_chunk(in);
   m.offset = get_u32(in, limits::chunk_bytes_max - 1);
-  m.length = get_u32(in, limits::block_bytes);
+  m.length = get_u32(in, limits::wide_frame_bytes_max);
   m.crec_wanted = in.boolean();
   if (m.length == 0) in.fail(BaseError::malformed);
   return m;
@@ -284,9 +288,14 @@ RelayMessage get_relay(MsgReader& in, const SwarmTag& tag) {
   m.has_same_hops = in.next_is_nil();
   if (!m.has_same_hops) m.next = get_hops(in);
   m.attempt = get_u32(in, relay_attempts_max);
+  if (in.ok() && in.remaining() > 0) {
+    const std::uint32_t blocks = get_u32(in, limits::wide_frame_bytes_max / block_bytes);
+    if (blocks < 2 || !std::has_single_bit(blocks)) in.fail(BaseError::malformed);
+    m.stripe_bytes *= blocks;
+  }
   if (!in.ok()) return m;
   const BlobLayout layout(m.size);
-  if (to_value(m.chunk) >= layout.chunk_count() || m.offset % limits::block_bytes != 0 ||
+  if (to_value(m.chunk) >= layout.chunk_count() || m.offset % m.stripe_bytes != 0 ||
       m.offset >= layout.chunk_size(m.chunk)) {
     in.fail(BaseError::malformed);
   }
@@ -427,6 +436,17 @@ Result<SessionMessage> decode_session_message(ByteView bytes) {
   SessionMessage message = get_message(kind, in, tag);
   if (!in.done()) return in.error();
   return message;
+}
+
+bool is_crec_message(ByteView bytes) {
+  return bytes.size() > 1 && bytes[1] == static_cast<std::byte>(Kind::crec);
+}
+
+bool is_wide(const SessionMessage& message) {
+  if (const auto* relay = std::get_if<RelayMessage>(&message))
+    return relay->stripe_bytes > block_bytes;
+  const auto* request = std::get_if<RequestMessage>(&message);
+  return request != nullptr && request->length > block_bytes;
 }
 
 }  // namespace waggle::transfer

@@ -58,7 +58,7 @@ struct RequestMessage {
   SwarmTag tag;
   ChunkIndex chunk{};
   std::uint32_t offset = 0;  ///< within the chunk
-  std::uint32_t length = 0;  ///< 1..limits::block_bytes
+  std::uint32_t length = 0;  ///< 1..limits::block_bytes, or more on a wide session
   bool crec_wanted = false;  ///< the asker holds no midstate list: CREC first, or REJECT{no_proof}
 };
 struct CancelMessage {
@@ -88,6 +88,7 @@ struct CrecMessage {
   std::optional<std::vector<HopName>> next;
   std::vector<ChunkHash> blocks{};  ///< empty without `next`; else `hash` is theirs
   std::optional<LinkProof> link{};  ///< as in Crec
+  bool is_checked = false;          ///< not sent: the driver has found the signature valid
 };
 struct GetMidstatesMessage {
   SwarmTag tag;
@@ -122,7 +123,7 @@ inline constexpr std::uint32_t no_bytes = 0;
 struct RelayMessage {
   SwarmTag tag;
   ChunkIndex chunk{};
-  std::uint32_t offset = 0;   ///< within the chunk, a multiple of limits::block_bytes
+  std::uint32_t offset = 0;   ///< within the chunk, a multiple of `stripe_bytes`
   std::uint64_t size = 0;     ///< of the blob
   std::uint32_t serial = 0;   ///< random: the sender's vouch names it; or no_bytes
   std::vector<HopName> next;  ///< who is to get it after the receiver, at most relay_hops_max
@@ -130,6 +131,8 @@ struct RelayMessage {
   /// one is begun anew.
   std::uint32_t attempt = 1;
   bool has_same_hops = false;  ///< `next` is left out: hop_memory.hpp
+  /// A power of two. A wide stripe stands for each of its blocks, and needs a wide session.
+  std::uint32_t stripe_bytes = block_bytes;
 };
 
 /// The sender has verified the chunk, whose hash is this, and passed these of its stripes on, under
@@ -198,5 +201,9 @@ inline constexpr std::size_t midstates_per_part_max = 16'384;  ///< 512 KiB per 
 /// OPEN's tag is the
 /// tag of its digest and origin. Cost O(bytes).
 [[nodiscard]] Result<SessionMessage> decode_session_message(ByteView bytes);
+/// Looks at the kind only.
+[[nodiscard]] bool is_crec_message(ByteView bytes);
+/// True for a request or a stripe of more than one block.
+[[nodiscard]] bool is_wide(const SessionMessage& message);
 
 }  // namespace waggle::transfer

@@ -8,8 +8,9 @@
 
 namespace waggle::transfer {
 
-void SessionTable::add(TimePoint now, SessionId id, const NodeId& peer) {
-  const auto [entry, added] = sessions_.emplace(id, Session{.peer = peer, .last_used = now});
+void SessionTable::add(TimePoint now, SessionId id, const NodeId& peer, bool is_wide) {
+  const auto [entry, added] =
+      sessions_.emplace(id, Session{.peer = peer, .is_wide = is_wide, .last_used = now});
   WAGGLE_ASSERT(added);
   by_id_.emplace(id, &entry->second);
   by_peer_[peer].insert(id);

@@ -26,6 +26,7 @@ namespace waggle::transfer {
 
 struct Session {
   NodeId peer;
+  bool is_wide = false;  ///< it takes frames of up to limits::wide_frame_bytes_max
   TimePoint last_used{};
   ServedBlobs served;
   std::uint32_t asked_blocks = 0;   ///< blocks this node waits for on it
@@ -72,7 +73,7 @@ class SessionTable {
   SessionTable(const SessionTable&) = delete;  // it refers to its own entries
   SessionTable& operator=(const SessionTable&) = delete;
 
-  void add(TimePoint now, SessionId id, const NodeId& peer);
+  void add(TimePoint now, SessionId id, const NodeId& peer, bool is_wide = false);
   void remove(SessionId id);
   [[nodiscard]] Session* find(SessionId id);
   /// The newest session with `peer`.

@@ -44,8 +44,9 @@ void ChunkIntake::verified(TimePoint now, ChunkIndex chunk, SessionId source,
 }
 
 void ChunkIntake::fetched(TimePoint now, FetchKind kind, ChunkIndex chunk,
-                          std::span<const ChunkHash> blocks, const std::optional<LinkProof>& link) {
-  verifier_.add_fetched(chunk, blocks, link);
+                          std::span<const ChunkHash> blocks, const std::optional<LinkProof>& link,
+                          const std::optional<Signature>& signature) {
+  verifier_.add_fetched(chunk, blocks, link, signature);
   const bool is_published = publisher_.is_published(now, kind, chunk);
   add(now, chunk, ChunkSource::upstream);
   if (is_published) publisher_.chunk_stored(now, chunk, fetch_source, blocks);

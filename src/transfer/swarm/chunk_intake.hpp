@@ -34,7 +34,8 @@ class ChunkIntake {
                 std::span<const ChunkHash> blocks);
   /// A fetch of this kind has stored the chunk.
   void fetched(TimePoint now, FetchKind kind, ChunkIndex chunk, std::span<const ChunkHash> blocks,
-               const std::optional<LinkProof>& link);
+               const std::optional<LinkProof>& link,
+               const std::optional<Signature>& signature = std::nullopt);
 
  private:
   /// May prove the blob, restart it or end the swarm.

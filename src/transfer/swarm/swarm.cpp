@@ -12,8 +12,6 @@
 namespace waggle::transfer {
 namespace {
 
-constexpr std::size_t unclaimed_extents_alone = 16;
-
 // Nodes that began together should not tick at the same moments.
 TimePoint random_tick(TimePoint now, Prng& prng, Duration period) {
   return now + random_delay(prng, period) + Duration(1);
@@ -117,7 +115,8 @@ void Swarm::handle_news(TimePoint now, const SwarmNews& news) {
 void Swarm::trio_unreachable(TimePoint now) {
   if (appetite(now) == 0) return;
   // The next notice comes seconds later. Without peers no other node would bring the rest by then.
-  const std::size_t extents = state_.peers.ready_count() == 0 ? unclaimed_extents_alone : 1;
+  const std::size_t extents =
+      state_.peers.ready_count() == 0 ? origin_.extents.unclaimed_alone() : 1;
   for (std::size_t i = 0; i < extents; ++i) state_.held.take_unclaimed();
 }
 

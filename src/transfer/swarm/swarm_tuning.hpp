@@ -41,6 +41,14 @@ struct SwarmTuning {
     Duration max = std::chrono::seconds(1);
   } beat{};
 
+  /// TransferProgress: the width of the stripes that start at this node.
+  struct Stripes {
+    /// A stripe holds what arrives of the blob in this time. Its forwarder queues three copies.
+    Duration time = std::chrono::milliseconds(10);
+    /// A blob has at least so many, so that the last one's way through its tree is short.
+    std::uint64_t per_blob_min = 512;
+  } stripes{};
+
   /// FailureDetector.
   struct GiveUp {
     /// Without a sign of life from any source; then a failing origin fails the swarm.
@@ -162,7 +170,11 @@ struct SwarmTuning {
     /// The least depth for a complete peer. A partial peer's is 1: more peers will have its chunks.
     std::size_t seeder_pipeline_chunks = 2;
     /// A peer's pipeline holds this much at its rate: several round trips between busy machines.
+    /// One request is for up to a quarter of that.
     Duration pipeline_time = std::chrono::milliseconds(20);
+    /// No further chunk is begun with so much unverified from the peer, or in all swarms.
+    std::uint64_t peer_bytes_max = limits::reassembly_bytes_per_peer_max;
+    std::uint64_t buffer_bytes_max = limits::download_buffer_bytes_max;
     /// A download that a reader waits for and that is not half done by then is gathered instead.
     Duration lagging_after = std::chrono::milliseconds(1500);
     /// Smaller chunks come fast enough from one peer.
@@ -453,6 +465,8 @@ struct SwarmTuning {
     std::uint32_t appetite_max = 16;
     /// Without registrars a node picks among so many of the first missing extents.
     std::size_t unclaimed_choices = 8;
+    /// A node without registrars and peers takes so many at each notice of that.
+    std::size_t unclaimed_alone = 16;
     /// Requests for one blob. At 90 MB/s each they bring more than one core can hash, and a crash
     /// loses the unfinished chunk of each.
     std::size_t requests_max = 24;

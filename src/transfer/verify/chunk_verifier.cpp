@@ -71,10 +71,12 @@ bool ChunkVerifier::is_verified_by_list(ChunkIndex chunk) const {
   return passed[i] == listed[i] && (i == 0 || passed[i - 1] == listed[i - 1]);
 }
 
-bool ChunkVerifier::check_signature(TimePoint now, const NodeId& sender, ChunkIndex chunk,
-                                    const Crec& received) {
-  const OwnCrec* known = crec(chunk);
-  if ((known != nullptr && known->crec == received) || received.is_valid(subject(chunk)))
+bool ChunkVerifier::check_signature(TimePoint now, const NodeId& sender,
+                                    const CrecMessage& message) {
+  const OwnCrec* known = crec(message.chunk);
+  const Crec received = crec_of(message);
+  if (message.is_checked || (known != nullptr && known->crec == received) ||
+      received.is_valid(subject(message.chunk)))
     return true;
   bans_.score(now, sender, PeerScores::malformed_frame);
   return false;
@@ -83,9 +85,8 @@ bool ChunkVerifier::check_signature(TimePoint now, const NodeId& sender, ChunkIn
 bool ChunkVerifier::offer_crec(TimePoint now, const NodeId& sender, SessionId source,
                                const CrecMessage& message) {
   if (bans_.is_banned(now, message.signer.node_id())) return list_.has_links();
-  const Crec offered{message.hash, message.signer, message.signature, message.link};
-  if (!check_signature(now, sender, message.chunk, offered)) return true;
-  assembler_.find(source, message.chunk)->crec = offered;
+  if (!check_signature(now, sender, message)) return true;
+  assembler_.find(source, message.chunk)->crec = crec_of(message);
   submit(source, message.chunk);
   return true;
 }
@@ -129,8 +130,10 @@ void ChunkVerifier::add_stored(const StoredChunk& stored) {
 }
 
 void ChunkVerifier::add_fetched(ChunkIndex chunk, std::span<const ChunkHash> blocks,
-                                const std::optional<LinkProof>& link) {
-  const Crec own{chunk_hash(blocks), node_.identity().public_key(), {}, link};
+                                const std::optional<LinkProof>& link,
+                                const std::optional<Signature>& signature) {
+  const Crec own{chunk_hash(blocks), node_.identity().public_key(), signature.value_or(Signature()),
+                 link};
   const OwnCrec* known = crec(chunk);
   if (known != nullptr && known->crec.hash != own.hash) blame_.dispute(chunk, known->crec);
   for (const SessionId source : assembler_.downloads().sources_of(chunk)) {
@@ -138,7 +141,7 @@ void ChunkVerifier::add_fetched(ChunkIndex chunk, std::span<const ChunkHash> blo
     if (other && other->hash != own.hash) blame_.dispute(chunk, *other);
   }
   if (blob_.has(chunk)) return;
-  crecs_.insert_or_assign(chunk, OwnCrec{.crec = own, .is_signed = false});
+  crecs_.insert_or_assign(chunk, OwnCrec{.crec = own, .is_signed = signature.has_value()});
   if (link) prover_.add_link(chunk, *link);
 }
 

@@ -63,9 +63,9 @@ class ChunkVerifier {
   [[nodiscard]] bool is_verified_by_list(ChunkIndex chunk) const;
 
   /// True if a relayed attestation is valid. Its sender may be banned: the signer answers for it.
-  bool check_relayed_crec(TimePoint now, const NodeId& sender, ChunkIndex chunk, const Crec& crec) {
-    return !bans_.is_refused(now, sender) && !bans_.is_banned(now, crec.signer.node_id()) &&
-           check_signature(now, sender, chunk, crec);
+  bool check_relayed_crec(TimePoint now, const NodeId& sender, const CrecMessage& message) {
+    return !bans_.is_refused(now, sender) && !bans_.is_banned(now, message.signer.node_id()) &&
+           check_signature(now, sender, message);
   }
   /// Attaches a valid attestation to the download from `source`. Returns false if the bytes would
   /// rest on a banned node's signature alone. @pre the download exists
@@ -85,7 +85,8 @@ class ChunkVerifier {
   void add_stored(const StoredChunk& stored);
   /// This node fetched the chunk from the origin. Attestations that differ are disputed.
   void add_fetched(ChunkIndex chunk, std::span<const ChunkHash> blocks,
-                   const std::optional<LinkProof>& link);
+                   const std::optional<LinkProof>& link,
+                   const std::optional<Signature>& signature = std::nullopt);
   /// A download passed its proof.
   void add_verified(TimePoint now, ChunkIndex chunk, const Download& download,
                     std::span<const ChunkHash> blocks);
@@ -117,7 +118,7 @@ class ChunkVerifier {
 
  private:
   /// Checks the signature. A bad one is scored against the sender, who should have checked it.
-  bool check_signature(TimePoint now, const NodeId& sender, ChunkIndex chunk, const Crec& received);
+  bool check_signature(TimePoint now, const NodeId& sender, const CrecMessage& message);
   [[nodiscard]] std::optional<ChunkProof> proof_for(const Download& download,
                                                     ChunkIndex chunk) const;
   /// True if the bytes break what their sender itself stated, so no third party's lie explains

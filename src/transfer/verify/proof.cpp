@@ -5,6 +5,7 @@
 #include "base/assert.hpp"
 #include "base/crypto/keys.hpp"
 #include "base/msg.hpp"
+#include "transfer/session/session_message.hpp"
 
 #include <blake3.h>
 
@@ -159,10 +160,13 @@ Crec Crec::make(const Identity& identity, const CrecSubject& subject, const Chun
   return {hash, identity.public_key(), identity.sign(crec_message(subject, hash, link)), link};
 }
 
-Bytes CrecSigner::record(ChunkIndex chunk, std::span<const ChunkHash> blocks,
-                         const std::optional<LinkProof>& link) const {
-  return Crec::make(identity, {cluster, origin, digest, size, chunk}, chunk_hash(blocks), link)
-      .to_record();
+Crec crec_of(const CrecMessage& message) {
+  return {message.hash, message.signer, message.signature, message.link};
+}
+
+Crec CrecSigner::sign(ChunkIndex chunk, std::span<const ChunkHash> blocks,
+                      const std::optional<LinkProof>& link) const {
+  return Crec::make(identity, {cluster, origin, digest, size, chunk}, chunk_hash(blocks), link);
 }
 
 bool Crec::is_valid(const CrecSubject& subject) const {

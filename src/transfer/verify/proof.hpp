@@ -91,6 +91,9 @@ struct Crec {
   [[nodiscard]] static Result<Crec> from_record(ByteView record);
 };
 
+struct CrecMessage;
+[[nodiscard]] Crec crec_of(const CrecMessage& message);
+
 /// Signs the chunks of one blob. It owns what it needs, so any thread may use it.
 struct CrecSigner {
   Identity identity;
@@ -99,9 +102,9 @@ struct CrecSigner {
   Digest digest;
   std::uint64_t size = 0;
 
-  /// The serialized CREC of a chunk whose blocks have these hashes.
-  [[nodiscard]] Bytes record(ChunkIndex chunk, std::span<const ChunkHash> blocks,
-                             const std::optional<LinkProof>& link = std::nullopt) const;
+  /// The CREC of a chunk whose blocks have these hashes.
+  [[nodiscard]] Crec sign(ChunkIndex chunk, std::span<const ChunkHash> blocks,
+                          const std::optional<LinkProof>& link = std::nullopt) const;
 };
 
 /// A link in messages and records: 64 bytes, begin and end; 32, begin alone, of a blob's last

@@ -17,6 +17,7 @@ namespace waggle::transfer {
 
 bool StripeEvidence::chunk_failed(TimePoint now, ChunkIndex chunk, const Download& download,
                                   std::span<const ChunkHash> blocks) {
+  relays_.narrow(chunk);
   record(chunk, blocks);
   const std::vector<ChunkHash> truth = relays_.arriving().at(chunk).blocks;
   const bool is_truth_known = std::holds_alternative<CrecProof>(download.proof) &&
@@ -76,17 +77,19 @@ void StripeEvidence::record(ChunkIndex chunk, std::span<const ChunkHash> blocks)
 
 bool StripeEvidence::add_vouch(TimePoint now, const NodeId& node,
                                const RelayVouchMessage& message) {
-  const auto vouch = [&](auto& stripes) {
-    for (std::size_t i = 0; i < stripes.size(); ++i) {
-      const bool is_meant = ((message.stripes >> i) & 1U) != 0 && stripes[i].sender == node &&
-                            stripes[i].serial == message.serial;
-      if (is_meant) stripes[i].vouched = message.hash;
-    }
+  const auto vouch = [&](auto& stripe, std::uint64_t bits) {
+    if ((message.stripes & bits) == bits && stripe.sender == node &&
+        stripe.serial == message.serial)
+      stripe.vouched = message.hash;
   };
-  if (RelayedChunk* relayed = relays_.find_arriving(message.chunk)) vouch(relayed->stripes);
+  if (RelayedChunk* relayed = relays_.find_arriving(message.chunk)) {
+    for (std::size_t i = 0; i < relayed->stripes.size(); ++i)
+      vouch(relayed->stripes[i], relayed->stripe_bits(i));
+  }
   RelayEvidence* evidence = find_in(cases_, message.chunk);
   if (evidence == nullptr) return false;
-  vouch(evidence->stripes);
+  for (std::size_t i = 0; i < evidence->stripes.size(); ++i)
+    vouch(evidence->stripes[i], std::uint64_t{1} << i);
   judge(now, message.chunk, *evidence);
   return true;
 }

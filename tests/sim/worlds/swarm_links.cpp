@@ -4,6 +4,7 @@
 #include "base/assert.hpp"
 
 #include <algorithm>
+#include <bit>
 #include <utility>
 
 namespace waggle::sim {
@@ -82,7 +83,9 @@ std::uint64_t SwarmLinks::queued_bytes(PipeIndex index) const {
 std::uint64_t SwarmLinks::segment_bytes(Port port) const {
   constexpr std::uint64_t frame = limits::relay_frame_bytes;
   const auto in_millisecond = static_cast<std::uint64_t>(ports_[port].rates.up / 1000);
-  return std::clamp(in_millisecond / frame * frame, frame, 64 * limits::KiB);
+  const std::uint64_t blocks = std::max<std::uint64_t>(1, in_millisecond / 5 / limits::block_bytes);
+  return std::clamp(in_millisecond / frame * frame, frame,
+                    std::bit_floor(blocks) * limits::block_bytes);
 }
 
 // As the session's driver writes: all control messages, then a batch of payload.
@@ -98,6 +101,15 @@ void SwarmLinks::fill_socket(Pipe& pipe) {
   while (pipe.socket_bytes < config_.socket_bytes &&
          (!pipe.controls.empty() || !pipe.payloads.empty())) {
     while (!pipe.controls.empty()) take(pipe.controls);
+    if (!pipe.payloads.empty() && pipe.payloads.front().bytes > config_.batch_bytes) {
+      Message& wide = pipe.payloads.front();
+      const auto part = static_cast<std::uint32_t>(config_.batch_bytes);
+      wide.bytes -= part;
+      wide.group = relayed_group;  // once begun, it cannot be taken back
+      pipe.socket_bytes += part;
+      pipe.socket.push_back({.bytes = part});
+      continue;
+    }
     for (std::uint64_t bytes = 0; !pipe.payloads.empty(); take(pipe.payloads)) {
       bytes += pipe.payloads.front().bytes;
       if (bytes > config_.batch_bytes) break;

@@ -82,7 +82,7 @@ class SwarmLinks {
   /// Waiting in sockets and before them.
   [[nodiscard]] std::uint64_t queued_bytes(PipeIndex pipe) const;
   /// The payload that a port sends to one pipe in one turn: a millisecond of its link, like Linux's
-  /// segmentation offload, in whole relay frames and at most 64 KiB.
+  /// segmentation offload, in whole relay frames. Beyond 64 KiB it is at most 0.2 ms.
   [[nodiscard]] std::uint64_t segment_bytes(Port port) const;
 
  private:

@@ -38,7 +38,8 @@ transfer::ExchangeConfig exchange_config(const SwarmWorldConfig& config, NodeInd
   transfer::ExchangeConfig own;
   own.seed = mix_seed(config.seed * 1000 + index);
   own.relays = config.relays;
-  own.hash_lanes = index % 2 == 0 ? 1 : sha256_lanes_max;  // processors differ
+  own.hash_lanes = config.has_sha_instructions || index % 2 == 0 ? 1 : sha256_lanes_max;
+  own.tuning = transfer::Tuning::for_memory(transfer::MemoryScale(config.memory_bytes));
   own.reports_sent_blocks = true;
   return own;
 }
@@ -66,10 +67,29 @@ SwarmNode::~SwarmNode() {
 
 TimePoint SwarmNode::now() const { return world_.now(); }
 
-Duration SwarmNode::hash_time(SwarmId swarm) const {
-  const BlobLayout layout = swarms_.at(swarm).layout();
-  const auto bytes = static_cast<double>(layout.chunk_size(ChunkIndex{0}));
-  return from_seconds(bytes / world_.config_.hash_rate);
+void SwarmNode::after_hashing(SwarmId swarm, Later apply) {
+  const auto bytes = static_cast<double>(swarms_.at(swarm).layout().chunk_size(ChunkIndex{0}));
+  hashing_until_.erase(hashing_until_.begin(), hashing_until_.upper_bound(now()));
+  TimePoint begin = now();
+  if (hashing_until_.size() >= world_.config_.hashing_jobs_max)
+    begin = hashing_until_.extract(hashing_until_.begin()).value();
+  const TimePoint end =
+      *hashing_until_.insert(begin + from_seconds(bytes / world_.config_.hash_rate));
+  after(end - now(), std::move(apply));
+}
+
+void SwarmNode::charge_core(std::uint64_t bytes) {
+  const double gib = static_cast<double>(bytes) / limits::GiB;
+  core_free_ =
+      std::max(core_free_, now()) + from_seconds(gib * world_.config_.core_seconds_per_gib);
+}
+
+template <typename Input>
+void SwarmNode::on_core(std::uint64_t bytes, Input input) {
+  charge_core(bytes);
+  if (world_.config_.core_seconds_per_gib > 0) return after(core_free_ - now(), std::move(input));
+  input(*this);
+  pump();
 }
 
 std::optional<SessionId> SwarmNode::session_with(NodeIndex peer) const {
@@ -131,7 +151,9 @@ void SwarmNode::session_opened(SessionId id, const Session& session) {
   sessions_[id] = session;
   by_peer_[session.peer] = id;
   traffic_.sessions_max = std::max(traffic_.sessions_max, sessions_.size());
-  exchange_.session_opened(now(), id, world_.identities_[session.peer].node_id());
+  const auto& narrow = world_.config_.narrow;
+  exchange_.session_opened(now(), id, world_.identities_[session.peer].node_id(),
+                           !narrow.contains(index_) && !narrow.contains(session.peer));
   pump();
 }
 
@@ -204,8 +226,9 @@ void SwarmNode::heard(const NodeId& sender, const Bytes& message) {
   pump();
 }
 
-void SwarmNode::heard(const NodeId& sender, const transfer::BlockFrame& frame, bool is_wrong) {
-  if (exchange_.hears(now(), sender)) received(transfer::group_session, frame, is_wrong);
+void SwarmNode::heard(const NodeId& sender, const transfer::BlockFrame& frame,
+                      std::uint32_t wrong_blocks) {
+  if (exchange_.hears(now(), sender)) received(transfer::group_session, frame, wrong_blocks);
   pump();
 }
 
@@ -245,27 +268,38 @@ void SwarmNode::run(const transfer::SendControl& send) {
        .arrived =
            [&world = world_, to = session.peer, id = session.peer_session, frame = send.message] {
              SwarmNode* peer = world.nodes_[to].get();
-             if (peer == nullptr || !peer->sessions_.contains(id)) return;
-             peer->exchange_.handle_control(world.now(), id, frame);
-             peer->pump();
+             if (peer == nullptr) return;
+             peer->on_core(0, [id, frame](SwarmNode& node) {
+               if (node.sessions_.contains(id))
+                 node.exchange_.handle_control(node.now(), id, frame);
+             });
            },
        .taken = nullptr});
 }
 
-bool SwarmNode::sends_wrong(const transfer::SendBlock& send) const {
-  if (world_.corrupt_.contains(index_)) return true;
-  if (!send.swarm || !send.source) return false;
+std::uint32_t SwarmNode::wrong_blocks_of(const transfer::SendBlock& send) const {
+  if (world_.corrupt_.contains(index_)) return UINT32_MAX;
+  if (!send.swarm || !send.source) return 0;
   const auto wrong = wrong_.find({*send.swarm, send.chunk, *send.source});
-  if (wrong == wrong_.end()) return false;
-  return has_wrong(wrong->second, send.offset, send.length);
+  std::uint32_t blocks = 0;
+  for (std::uint32_t at = 0; wrong != wrong_.end() && at < send.length; at += block_bytes) {
+    if (has_wrong(wrong->second, send.offset + at, std::min(block_bytes, send.length - at)))
+      blocks |= 1U << (at / block_bytes);
+  }
+  return blocks;
 }
 
-void SwarmNode::received(SessionId session, const transfer::BlockFrame& frame, bool is_wrong) {
+void SwarmNode::received(SessionId session, const transfer::BlockFrame& frame,
+                         std::uint32_t wrong_blocks) {
+  traffic_.frame_bytes_max = std::max(traffic_.frame_bytes_max, frame.length);
   const auto place = exchange_.block_received(now(), session, frame);
   if (!place || world_.corrupt_.empty()) return;
   WrongFrames& wrong = wrong_[{place->swarm, frame.chunk, place->source}];
   for (std::uint32_t at = place->skip; at < frame.length; at += frame_bytes) {
     const std::uint32_t number = (frame.offset + at) / frame_bytes;
+    const std::uint32_t bit = 1U << (at / block_bytes);
+    if ((place->refused & bit) != 0) continue;
+    const bool is_wrong = (wrong_blocks & bit) != 0;
     if (is_wrong) {
       wrong.insert(number);
     } else {
@@ -280,8 +314,8 @@ void SwarmNode::run(const transfer::SendBlock& send) {
     const NodeId& sender = world_.identities_[index_].node_id();
     return send_to_group(
         send.length + sealed_overhead,
-        [sender, frame, is_wrong = sends_wrong(send)](SwarmNode& node) {
-          node.heard(sender, frame, is_wrong);
+        [sender, frame, wrong = wrong_blocks_of(send)](SwarmNode& node) {
+          node.heard(sender, frame, wrong);
         },
         [&world = world_, from = index_, length = send.length] {
           SwarmNode* own = world.nodes_[from].get();
@@ -302,11 +336,12 @@ void SwarmNode::run(const transfer::SendBlock& send) {
        .group = send.relayed ? SwarmLinks::relayed_group : group_of(send.tag, send.chunk),
        .arrived =
            [&world = world_, to = session.peer, id = session.peer_session, frame,
-            is_wrong = sends_wrong(send)] {
+            wrong = wrong_blocks_of(send)] {
              SwarmNode* peer = world.nodes_[to].get();
-             if (peer == nullptr || !peer->sessions_.contains(id)) return;
-             peer->received(id, frame, is_wrong);
-             peer->pump();
+             if (peer == nullptr) return;
+             peer->on_core(frame.length, [id, frame, wrong](SwarmNode& node) {
+               if (node.sessions_.contains(id)) node.received(id, frame, wrong);
+             });
            },
        .taken =
            [&world = world_, from = index_, id = send.session, length = send.length,
@@ -356,7 +391,7 @@ void SwarmNode::run(const transfer::CreateBlob& create) {
 }
 
 void SwarmNode::run(const transfer::VerifyChunk& verify) {
-  after(hash_time(verify.swarm), [verify](SwarmNode& node) {
+  after_hashing(verify.swarm, [verify](SwarmNode& node) {
     const Blob& blob = node.swarms_.at(verify.swarm);
     const BufferKey key{verify.swarm, verify.chunk, verify.source};
     const WrongFrames wrong = node.wrong_[key];
@@ -372,7 +407,7 @@ void SwarmNode::run(const transfer::VerifyChunk& verify) {
 }
 
 void SwarmNode::run(const transfer::HashLink& hash) {
-  after(hash_time(hash.swarm), [hash](SwarmNode& node) {
+  after_hashing(hash.swarm, [hash](SwarmNode& node) {
     const Blob& blob = node.swarms_.at(hash.swarm);
     const transfer::LinkHash end =
         hash_link(blob.digest, blob.layout(), hash.chunk, true_bytes, hash.begin);

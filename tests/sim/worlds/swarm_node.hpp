@@ -30,7 +30,7 @@ class SwarmNode final : public transfer::ClusterView {
   void open(const Blob& blob);
   void take(const Blob& blob);  ///< it is complete here
   void heard(const NodeId& sender, const Bytes& message);
-  void heard(const NodeId& sender, const transfer::BlockFrame& frame, bool is_wrong);
+  void heard(const NodeId& sender, const transfer::BlockFrame& frame, std::uint32_t wrong_blocks);
   void session_opened(SessionId id, const Session& session);
   void session_closed(SessionId id);
   void dial_failed(NodeIndex peer);
@@ -71,10 +71,14 @@ class SwarmNode final : public transfer::ClusterView {
   using WrongFrames = std::set<std::uint32_t>;
 
   [[nodiscard]] TimePoint now() const;
-  /// Of one chunk.
-  [[nodiscard]] Duration hash_time(SwarmId swarm) const;
   /// Runs `apply` here after `delay`, unless this node has died, and pumps.
   void after(Duration delay, Later apply);
+  /// As after(), once a worker has hashed one chunk of the swarm.
+  void after_hashing(SwarmId swarm, Later apply);
+  void charge_core(std::uint64_t bytes);
+  /// Runs an input from the network when the core thread has got to it, and pumps.
+  template <typename Input>
+  void on_core(std::uint64_t bytes, Input input);
   void pump();
   void set_timer();
   void ended(FetchId id, transfer::FetchEnd::Kind kind);
@@ -88,8 +92,9 @@ class SwarmNode final : public transfer::ClusterView {
   void close_fetch(Fetch& fetch);
   void send_to_group(std::uint32_t bytes, std::function<void(SwarmNode&)> arrived,
                      std::function<void()> taken = nullptr);
-  [[nodiscard]] bool sends_wrong(const transfer::SendBlock& send) const;
-  void received(SessionId session, const transfer::BlockFrame& frame, bool is_wrong);
+  /// Bit i: the i-th block of the frame.
+  [[nodiscard]] std::uint32_t wrong_blocks_of(const transfer::SendBlock& send) const;
+  void received(SessionId session, const transfer::BlockFrame& frame, std::uint32_t wrong_blocks);
 
   void run(const transfer::EnsureSession& dial);
   void run(const transfer::SendControl& send);
@@ -134,6 +139,8 @@ class SwarmNode final : public transfer::ClusterView {
   std::uint64_t timer_number_ = 0;
   std::optional<PipeIndex> group_pipe_;
   TimePoint group_free_{};  ///< its next datagram leaves then
+  TimePoint core_free_{};
+  std::multiset<TimePoint> hashing_until_;  ///< of the busy workers
   bool has_token_ = false;
   bool pumping_ = false;
   SwarmWorld::Traffic traffic_;

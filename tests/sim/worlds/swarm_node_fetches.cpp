@@ -10,7 +10,8 @@ using namespace std::chrono_literals;
 using Kind = transfer::FetchEnd::Kind;
 
 constexpr Duration relay_look = 5ms;
-constexpr std::uint64_t read_bytes = 256 * limits::KiB;  ///< at most, as in FetchDriver
+constexpr Duration core_backlog_max = 2ms;  ///< beyond that a read has to wait for its turn
+constexpr std::uint64_t read_bytes = 2 * limits::MiB;  ///< at most, as in FetchDriver
 constexpr std::uint32_t chunks_in_store_max = 4;
 
 /// Linux tunes a receive window to twice what arrives in a round trip, up to half of tcp_rmem.
@@ -88,11 +89,13 @@ void SwarmNode::read_on(FetchId id) {
        found = fetches_.find(id)) {
     Fetch& fetch = found->second;
     fetch.relay_turn = exchange_.relay_turn(now(), fetch.relay_turn);
-    if (fetch.relay_turn) {
-      after(relay_look, [id, number = ++fetch.look](SwarmNode& node) {
-        const auto waiting = node.fetches_.find(id);
-        if (waiting != node.fetches_.end() && waiting->second.look == number) node.read_on(id);
-      });
+    if (fetch.relay_turn || core_free_ - now() > core_backlog_max) {
+      after(fetch.relay_turn ? relay_look : core_backlog_max / 2,
+            [id, number = ++fetch.look](SwarmNode& node) {
+              const auto waiting = node.fetches_.find(id);
+              if (waiting != node.fetches_.end() && waiting->second.look == number)
+                node.read_on(id);
+            });
       return;
     }
     if (fetch.hashing >= chunks_in_store_max) return;
@@ -101,6 +104,7 @@ void SwarmNode::read_on(FetchId id) {
     const std::uint64_t begin = layout.chunk_offset(chunk);
     const std::uint64_t end = begin + layout.chunk_size(chunk);
     const std::uint64_t bytes = std::min({fetch.unread, end - fetch.read_at, read_bytes});
+    charge_core(bytes);
     fetch.unread -= bytes;
     fetch.read_at += bytes;
     fetch.received += bytes;
@@ -122,7 +126,7 @@ void SwarmNode::read_on(FetchId id) {
 
 void SwarmNode::chunk_read(FetchId id, Fetch& fetch, ChunkIndex chunk) {
   ++fetch.hashing;
-  after(hash_time(fetch.swarm), [id, chunk](SwarmNode& node) {
+  after_hashing(fetch.swarm, [id, chunk](SwarmNode& node) {
     const auto found = node.fetches_.find(id);
     if (found == node.fetches_.end()) return;
     Fetch& hashed = found->second;

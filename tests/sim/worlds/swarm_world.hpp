@@ -36,6 +36,13 @@ struct SwarmWorldConfig {
   double origin_rate = 125e6;               ///< bytes per second
   std::optional<double> connection_rate{};  ///< the origin's limit for each request
   double hash_rate = 1.5e9;                 ///< of one hashing job: a core with SHA instructions
+  /// All nodes have them; otherwise every second node hashes side by side.
+  bool has_sha_instructions = false;
+  std::size_t hashing_jobs_max = SIZE_MAX;  ///< at once on a node
+  /// What a node's core thread spends on what it receives. Inputs wait while it is busy.
+  double core_seconds_per_gib = 0;
+  std::uint64_t memory_bytes = limits::transfer_memory_bytes_min;  ///< transfer.max_memory
+  std::set<NodeIndex> narrow{};  ///< their sessions are not wide, as those of release 0.2.0
   SwarmLinkConfig link;
   bool relays = true;
   /// The nodes have a multicast group, as with transfer.multicast.
@@ -100,7 +107,8 @@ class SwarmWorld {
 
   struct Traffic {
     std::uint64_t controls = 0, control_bytes = 0;  ///< sent on sessions
-    std::uint64_t blocks = 0, relayed_blocks = 0;   ///< sent
+    std::uint64_t blocks = 0, relayed_blocks = 0;   ///< frames sent
+    std::uint32_t frame_bytes_max = 0;              ///< of those received
     std::uint64_t inputs = 0;                       ///< of its core, all kinds
     std::size_t sessions_max = 0;
   };

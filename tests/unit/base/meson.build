@@ -19,5 +19,5 @@ unit_programs += {'base': {'sources': files(
   'files/toml_document_test.cpp',
 ), 'dependencies': [files_dep]}}
 unit_programs += {'base_driver': {'sources': files(
-  'io/cpu_count_test.cpp',
+  'io/process_limits_test.cpp',
 ), 'dependencies': [base_dep, asio_dep]}}

@@ -11,4 +11,5 @@ unit_programs += {'cache': {'sources': files(
   'io/store_model_test.cpp',
   'io/store_recovery_test.cpp',
   'io/store_test.cpp',
+  'io/write_back_test.cpp',
 ), 'dependencies': [cache_dep]}}

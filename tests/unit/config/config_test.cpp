@@ -173,6 +173,9 @@ log:      { level: info, modules: {}, format: text }
                 .find("must be 1 to 4096") != std::string::npos);
     }
     CHECK(outcome("cluster: [1]").find("expected a map") != std::string::npos);
+    for (const std::string setting : {"connections_per_peer: 0", "connections_per_peer: 33",
+                                      "max_memory: 383MiB", "max_memory: 65GiB"})
+      CHECK(outcome("transfer: { " + setting + " }").find("must be") != std::string::npos);
     CHECK(outcome("a: [").find("not valid YAML") != std::string::npos);
     CHECK(outcome("cluster: { key_files: [a, b, c] }").find("needs 1 or 2 files") !=
           std::string::npos);

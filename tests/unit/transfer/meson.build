@@ -37,6 +37,7 @@ unit_programs += {'transfer': {'sources': files(
   'relay/relay_parts_test.cpp',
   'relay/relay_test.cpp',
   'relay/scarce_test.cpp',
+  'relay/wide_stripes_test.cpp',
   'relay/wrong_stripes_test.cpp',
   'session/frame_test.cpp',
   'session/handshake_test.cpp',
@@ -63,9 +64,12 @@ unit_programs += {'transfer': {'sources': files(
   declare_dependency(compile_args: '-DWAGGLE_WIRE_DIR="@0@"'.format(meson.project_source_root() / 'tests' / 'wire'))]}}
 unit_programs += {'transfer_driver': {'sources': files(
   'io/chunk_pieces_test.cpp',
+  'io/connection_counts_test.cpp',
   'io/frame_pool_test.cpp',
+  'io/receive_queue_test.cpp',
   'io/session_inbox_test.cpp',
   'io/session_loop_test.cpp',
+  'io/tcp_connections_test.cpp',
   'io/tcp_driver_hostile_test.cpp',
   'io/tcp_driver_test.cpp',
 ), 'dependencies': [transfer_dep]}}

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "base/limits.hpp"
+#include "transfer/memory_scale.hpp"
 
 #include <cstdint>
 
@@ -19,10 +20,14 @@ class ChunkBudget {
   /// Smaller chunks are whole blobs or their ends, and never wait.
   static constexpr std::uint64_t waiting_from = limits::chunk_bytes_min;
 
+  explicit ChunkBudget(const transfer::MemoryScale& memory = transfer::MemoryScale()) {
+    memory.apply(storing_max_, total_max_);
+  }
+
   /// Counts the chunk as filling. @return false if it has to wait for abandoned() or stored()
   [[nodiscard]] bool try_begin(std::uint64_t bytes) {
-    if (bytes >= waiting_from && storing_ >= storing_bytes_max) return false;
-    if (bytes > large_above && filling_ + storing_ + bytes > total_bytes_max) return false;
+    if (bytes >= waiting_from && storing_ >= storing_max_) return false;
+    if (bytes > large_above && filling_ + storing_ + bytes > total_max_) return false;
     filling_ += bytes;
     return true;
   }
@@ -34,6 +39,8 @@ class ChunkBudget {
   void stored(std::uint64_t bytes) { storing_ -= bytes; }
 
  private:
+  std::uint64_t storing_max_ = storing_bytes_max;
+  std::uint64_t total_max_ = total_bytes_max;
   std::uint64_t filling_ = 0;
   std::uint64_t storing_ = 0;
 };

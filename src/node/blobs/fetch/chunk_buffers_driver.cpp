@@ -17,6 +17,8 @@ namespace asio = boost::asio;
 
 class ChunkBuffers::Spares {
  public:
+  explicit Spares(const transfer::MemoryScale& memory) { memory.apply(bytes_max_); }
+
   /// The buffer of that size that was used last; empty if there is none.
   Bytes take(std::size_t size) {
     const std::scoped_lock lock(mutex_);
@@ -33,7 +35,7 @@ class ChunkBuffers::Spares {
     const std::scoped_lock lock(mutex_);
     bytes_ += buffer.size();
     buffers_.push_back(std::move(buffer));
-    for (; bytes_ > spare_bytes_max; buffers_.pop_front()) bytes_ -= buffers_.front().size();
+    for (; bytes_ > bytes_max_; buffers_.pop_front()) bytes_ -= buffers_.front().size();
   }
 
   [[nodiscard]] std::size_t bytes() {
@@ -42,17 +44,19 @@ class ChunkBuffers::Spares {
   }
 
  private:
+  std::size_t bytes_max_ = spare_bytes_max;
   std::mutex mutex_;
   std::deque<Bytes> buffers_;
   std::size_t bytes_ = 0;
 };
 
-ChunkBuffers::ChunkBuffers(asio::any_io_executor home, asio::any_io_executor workers)
+ChunkBuffers::ChunkBuffers(asio::any_io_executor home, asio::any_io_executor workers,
+                           const transfer::MemoryScale& memory)
     : home_(std::move(home)),
       workers_(std::move(workers)),
-      spares_(std::make_shared<Spares>()),
-      idle_(home_, [this] {
-        post_task(workers_, [freed = std::exchange(spares_, std::make_shared<Spares>())] {});
+      spares_(std::make_shared<Spares>(memory)),
+      idle_(home_, [this, memory] {
+        post_task(workers_, [freed = std::exchange(spares_, std::make_shared<Spares>(memory))] {});
       }) {}
 
 std::size_t ChunkBuffers::spare_bytes() const { return spares_->bytes(); }

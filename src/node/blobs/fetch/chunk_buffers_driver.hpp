@@ -6,6 +6,7 @@
 #include "base/limits.hpp"
 #include "base/time.hpp"
 #include "http/watchdog_driver.hpp"
+#include "transfer/memory_scale.hpp"
 
 #include <boost/asio/any_io_executor.hpp>
 #include <boost/asio/awaitable.hpp>
@@ -23,7 +24,8 @@ class ChunkBuffers {
   /// The spare buffers are freed when none was taken for so long.
   static constexpr Duration spare_kept = std::chrono::seconds(2);
 
-  ChunkBuffers(boost::asio::any_io_executor home, boost::asio::any_io_executor workers);
+  ChunkBuffers(boost::asio::any_io_executor home, boost::asio::any_io_executor workers,
+               const transfer::MemoryScale& memory = transfer::MemoryScale());
 
   /// A buffer of `size` bytes with any content.
   boost::asio::awaitable<std::shared_ptr<Bytes>> take(std::size_t size);

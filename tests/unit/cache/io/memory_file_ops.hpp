@@ -49,6 +49,10 @@ class MemoryFileOps final : public FileOps {
   Result<std::size_t> pread(int file, MutableByteView out, std::uint64_t offset) override;
   Result<void> pwrite(int file, ByteView bytes, std::uint64_t offset) override;
   Result<void> truncate(int file, std::uint64_t size) override;
+  Result<void> write_back(int /*file*/, std::uint64_t /*offset*/, std::uint64_t /*size*/,
+                          bool /*waits*/) override {
+    return {};
+  }
   Result<void> sync(int file) override;
   Result<void> sync_directory(const std::string& path) override;
   Result<void> set_read_only(int file) override;

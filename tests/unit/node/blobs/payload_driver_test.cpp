@@ -136,7 +136,7 @@ Bytes buffered(PayloadDriver& payload, SessionId source, std::uint32_t offset,
   send.offset = offset;
   send.length = length;
   Bytes room(length);
-  const auto data = payload.block_source(send)(room);
+  const auto data = payload.block_source(send)(0, room);
   return data ? to_bytes(*data) : Bytes{};
 }
 

@@ -59,7 +59,8 @@ struct ReaderFixture {
   ops::Metrics metrics;
   CoreInput input = [](const auto&) {};
   PayloadDriver payload{context.get_executor(), *store, 1};
-  FetchDriver fetches{context.get_executor(), payload, metrics, nullptr, input};
+  FetchDriver fetches{context.get_executor(), payload, metrics, nullptr, input,
+                      transfer::MemoryScale()};
   ReadActivity activity{[] { return TimePoint{}; }};
   SwarmTable swarms{context.get_executor()};
   std::optional<Result<content::BlobInfo>> opened;

@@ -40,6 +40,9 @@ TEST_SUITE("transfer/chunk_pieces") {
             pieces.slice(static_cast<std::size_t>(part.data() - expected.data()), part.size());
         REQUIRE(slice.has_value() == (std::ranges::count(part, std::byte{0}) == 0));
         if (slice) REQUIRE((joined(*slice, part.size()) == to_bytes(part)));
+        Bytes room(part.size(), std::byte{0xff});
+        REQUIRE(std::ranges::equal(
+            pieces.join(room, static_cast<std::size_t>(part.data() - expected.data())), part));
       }
     }
   }

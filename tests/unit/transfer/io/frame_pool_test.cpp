@@ -16,9 +16,9 @@ TEST_SUITE("transfer/frame_pool") {
     frames.clear();
     CHECK(pool->allocate(limits::relay_frame_bytes).second.data() != first);
     CHECK(pool->allocate(limits::block_bytes).second.data() == first);
-    while (frames.size() * limits::block_bytes < 2 * FramePool::spare_bytes_max)
+    while (frames.size() * limits::block_bytes < 2 * TcpTuning().spare_bytes_max)
       frames.push_back(pool->allocate(limits::block_bytes).first);
     frames.clear();
-    CHECK(pool->spare_bytes() <= FramePool::spare_bytes_max);
+    CHECK(pool->spare_bytes() <= TcpTuning().spare_bytes_max);
   }
 }

@@ -18,7 +18,7 @@ Duration pause_after(ReadPace& pace, TimePoint& now, double bytes_per_second, Du
   const Duration step = from_seconds(static_cast<double>(frame) / bytes_per_second);
   std::uint64_t count = 0;
   for (const TimePoint end = now + time; now < end; now += step) {
-    pace.received(SessionId{count++ % sources}, frame);
+    pace.received(ConnectionId{count++ % sources}, frame);
     (void)pace.pause(now);
   }
   return pace.pause(now);

@@ -23,8 +23,9 @@ TEST_SUITE("transfer/session_loop") {
     std::array<int, 2> ends{};
     REQUIRE(::socketpair(AF_UNIX, SOCK_STREAM, 0, ends.data()) == 0);
     const Descriptor peer(ends[1]);
-    loop->wake(SessionId{1});
-    SessionHandle session(SessionId{2}, Descriptor(ends[0]), {}, true, {}, loop, shared, {});
+    loop->wake(ConnectionId{1});
+    SessionHandle session(SessionId{2}, {ConnectionId{2}, Descriptor(ends[0]), {}, loop}, true, {},
+                          shared, {});
     session.send_control(Bytes(10));
     context.poll();
     CHECK(shared->sent_bytes.load() == control_wire_bytes(10));

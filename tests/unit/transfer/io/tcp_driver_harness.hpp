@@ -110,12 +110,16 @@ struct Node {
     out.on_handshake_failed = [this](error_code reason, bool) {
       handshakes_failed.push_back(reason);
     };
-    out.on_control = [this](SessionId, Bytes message) { controls.push_back(std::move(message)); };
-    out.on_payload = [this](SessionId, const PayloadHeader& header, const SharedBytes& frame) {
-      const ByteView data = frame.view;
-      payload_bytes += data.size();
+    out.on_control = [this](SessionId, Bytes message, bool is_checked) {
+      controls.push_back(std::move(message));
+      controls_checked += is_checked ? 1 : 0;
+    };
+    out.on_payload = [this](SessionId, const PayloadHeader& header, std::span<SharedBytes> parts) {
+      last_frame.clear();
+      for (const SharedBytes& part : parts) append(last_frame, part.view);
+      payload_bytes += last_frame.size();
       payloads.push_back(header);
-      if (!data.empty()) last_byte = data.back();
+      if (!last_frame.empty()) last_byte = last_frame.back();
       if (on_received) on_received();
     };
     out.on_payload_sent = [this](SessionId, const PayloadHeader&) {
@@ -138,7 +142,8 @@ struct Node {
   std::vector<error_code> dials_failed, handshakes_failed;
   std::vector<Bytes> controls;
   std::vector<PayloadHeader> payloads;
-  std::size_t payload_bytes = 0, payloads_sent = 0, unavailable = 0;
+  std::size_t payload_bytes = 0, payloads_sent = 0, unavailable = 0, controls_checked = 0;
+  Bytes last_frame;
   std::byte last_byte{};
   std::function<void()> on_sent, on_received, on_closed;
   Endpoint endpoint;
@@ -189,8 +194,9 @@ struct RawPeer {
   }
   /// The initiator's part of the handshake with a real key.
   SessionSecrets shake(const Identity& identity, RandomSource& random) {
-    Handshake handshake =
-        Handshake::initiator(HandshakeConfig::make("waggle", shared_keys(), identity, 0), random);
+    Handshake handshake = Handshake::initiator(
+        HandshakeConfig::make("waggle", shared_keys(), identity, joins ? capability::wide : 0),
+        random, std::nullopt, joins);
     send(handshake.start().value());
     while (handshake.wanted() > 0) {
       const std::size_t wanted = handshake.wanted();
@@ -206,6 +212,7 @@ struct RawPeer {
   tcp::socket socket;
   Bytes received;
   std::size_t piece_bytes = SIZE_MAX;
+  std::optional<SessionToken> joins;
   bool ended = false;
 };
 

@@ -213,7 +213,7 @@ TEST_SUITE("transfer/tcp_driver") {
     a.driver.send_payload(id, header_of(1, 10), payload_of(block(10)));
     a.driver.send_payload(id, header_of(2, 10), payload_of(block(10)));
     a.driver.send_payload(id, header_of(3, 10),
-                          [](MutableByteView) -> boost::system::result<ByteView> {
+                          [](std::size_t, MutableByteView) -> boost::system::result<ByteView> {
                             return make_error_code(TransferError::unreachable);
                           });
     a.driver.send_payload(id, header_of(4, 10), payload_of(block(10)));

@@ -64,6 +64,18 @@ TEST_SUITE("transfer/frame") {
     header.to_wire(wire);
     CHECK(to_hex(wire) == "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa040302010000010007000000");
     CHECK(PayloadHeader::from_wire(wire) == header);
+    header.continues = true;
+    header.to_wire(wire);
+    CHECK(to_hex(wire).ends_with("07000040"));
+    header.is_void = true;
+    header.to_wire(wire);
+    CHECK(to_hex(wire).ends_with("07000060"));
+    CHECK(PayloadHeader::from_wire(wire) == header);
+    const StreamPosition position{0x0102, 3, 8, true};
+    std::array<std::byte, StreamPosition::wire_bytes> place{};
+    position.to_wire(place);
+    CHECK(to_hex(place) == "020100000000000003000000000000000801");
+    CHECK(StreamPosition::from_wire(place) == position);
   }
 
   TEST_CASE("kinds and lengths at and beyond their limits") {
@@ -79,7 +91,8 @@ TEST_SUITE("transfer/frame") {
     CHECK_FALSE(error_of(RecordKind::payload, 65'580));
     CHECK(error_of(RecordKind::payload, 43) == TransferError::bad_record);
     CHECK(error_of(RecordKind::payload, 65'581) == TransferError::bad_record);
-    for (const int kind : {0, 3, 128, 255}) {
+    CHECK_FALSE(error_of(RecordKind::position, 34));
+    for (const int kind : {0, 3, 4, 128, 255}) {
       CHECK(error_of(static_cast<RecordKind>(kind), 100) == TransferError::bad_record);
     }
   }

@@ -112,6 +112,8 @@ TEST_SUITE("transfer/session_message") {
                  "980c" + tag_msg + "01ce00010000ce001000000991cedeadbeef01");
     check_golden(RelayMessage{tag(), ChunkIndex{1}, 65536, 1024 * 1024, 9, {}, 1, true},
                  "980c" + tag_msg + "01ce00010000ce0010000009c001");
+    check_golden(RelayMessage{tag(), ChunkIndex{1}, 0, 1024 * 1024, 9, {}, 1, true, 256 * 1024},
+                 "990c" + tag_msg + "0100ce0010000009c00104");
     check_golden(RelayVouchMessage{tag(), ChunkIndex{1}, 9, 5, 0xdeadbeef},
                  "960d" + tag_msg + "010905cedeadbeef");
     check_golden(HeadMessage{tag(),
@@ -164,8 +166,8 @@ TEST_SUITE("transfer/session_message") {
     CHECK(decodes(HaveMessage{tag(), std::vector<ChunkIndex>(have_chunks_max)}));
     CHECK_FALSE(decodes(HaveMessage{tag(), std::vector<ChunkIndex>(have_chunks_max + 1)}));
     CHECK_FALSE(decodes(HaveMessage{tag(), {}}));
-    CHECK(decodes(RequestMessage{tag(), last, 0, limits::block_bytes, false}));
-    CHECK_FALSE(decodes(RequestMessage{tag(), last, 0, limits::block_bytes + 1, false}));
+    CHECK(decodes(RequestMessage{tag(), last, 0, limits::wide_frame_bytes_max, false}));
+    CHECK_FALSE(decodes(RequestMessage{tag(), last, 0, limits::wide_frame_bytes_max + 1, false}));
     CHECK_FALSE(decodes(RequestMessage{tag(), last, 0, 0, false}));
     CHECK_FALSE(decodes(RequestMessage{tag(), last, limits::chunk_bytes_max, 1, false}));
     const std::vector<HopName> hops(limits::relay_hops_max);
@@ -179,6 +181,14 @@ TEST_SUITE("transfer/session_message") {
     CHECK_FALSE(
         decodes(RelayMessage{tag(), ChunkIndex{3}, 0, 1024 * 1024, 1, {}, relay_attempts_max + 1}));
     CHECK_FALSE(decodes(RelayVouchMessage{tag(), ChunkIndex{3}, 1, 0, 1}));
+    const auto wide = [](std::uint32_t offset, std::uint32_t blocks) {
+      return RelayMessage{tag(), ChunkIndex{3}, offset * 65536, limits::blob_bytes_max, 1, {},
+                          1,     false,         blocks * 65536};
+    };
+    CHECK(decodes(wide(16, 16)));
+    CHECK_FALSE(decodes(wide(0, 32)));
+    CHECK_FALSE(decodes(wide(0, 3)));
+    CHECK_FALSE(decodes(wide(2, 4)));
     const auto relayed_crec = [](const std::vector<HopName>& next, std::size_t blocks) {
       return CrecMessage{
           tag(), ChunkIndex{1}, 1024 * 1024, {}, {}, {}, next, std::vector<ChunkHash>(blocks)};

@@ -1,7 +1,8 @@
-// How many CPUs this process may use, by its affinity mask and its cgroup's quota.
+// How many CPUs and how much memory this process may use, by the machine and its cgroup's limits.
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <optional>
 #include <string>
@@ -16,8 +17,12 @@ using TextReader = std::function<std::string(const std::string& path)>;
 /// (cgroup v2) or cpu.cfs_quota_us and cpu.cfs_period_us (v1). Malformed text counts as no quota.
 /// @source cgroups(7), proc_pid_mountinfo(5)
 [[nodiscard]] std::optional<std::size_t> cgroup_cpu_quota(const TextReader& read);
+/// The same for memory, in bytes: memory.max (v2) or memory.limit_in_bytes (v1).
+[[nodiscard]] std::optional<std::uint64_t> cgroup_memory_limit(const TextReader& read);
 
 /// The smaller of the CPUs in the affinity mask and the cgroup's quota; at least 1.
 [[nodiscard]] std::size_t usable_cpu_count();
+/// The smaller of the machine's memory and the cgroup's limit.
+[[nodiscard]] std::uint64_t usable_memory_bytes();
 
 }  // namespace waggle

@@ -1,5 +1,5 @@
-// What one session reads and writes.
-#include "transfer/io/tcp_session_driver.hpp"
+// What one connection reads and writes.
+#include "transfer/io/tcp_connection_driver.hpp"
 
 #include "base/io/async_driver.hpp"
 #include "transfer/error.hpp"
@@ -33,50 +33,71 @@ static_assert(limits::session_write_batch_bytes >= record_bytes_max);
 
 }  // namespace
 
-TcpSession::TcpSession(SessionId id, Descriptor socket, const SessionSecrets& secrets,
-                       std::shared_ptr<SendQueue> queue, std::shared_ptr<LoopResources> loop)
-    : id_(id),
+TcpConnection::TcpConnection(ConnectionSetup setup, std::shared_ptr<LoopResources> loop)
+    : session_(setup.session),
+      id_(setup.id),
+      is_first_(setup.role == ConnectionSetup::Role::first),
+      is_wide_(setup.secrets.is_wide),
       loop_(std::move(loop)),
       shared_(*loop_->shared),
-      queue_(std::move(queue)),
-      socket_(std::move(socket)),
-      opener_(secrets),
+      queue_(std::move(setup.sending)),
+      receiving_(std::move(setup.receiving)),
+      socket_(std::move(setup.socket)),
+      is_confirmed_(setup.role != ConnectionSetup::Role::dialled),
+      opener_(setup.secrets),
       read_more_(loop_->executor),
-      sealer_(secrets),
+      sealer_(setup.secrets),
       turn_(loop_->executor),
       batch_(shared_.config.tuning.write_time_max) {}
 
-void TcpSession::start() {
-  if (const auto error = loop_->poll->add(id_, socket_.get(), weak_from_this())) fail(error);
-  write();  // the wake-up for its first message may have come before the session existed
+void TcpConnection::start() {
+  if (const auto error = loop_->poll->add(id_, socket_->get(), weak_from_this())) fail(error);
+  write();  // the wake-up for its first message may have come before the connection existed
 }
 
-void TcpSession::fail(boost::system::error_code reason) {
+// Records on a connection that breaks are lost, and all later ones would wait for them.
+void TcpConnection::fail(boost::system::error_code reason) {
   if (closed_) return;
   close();
-  received_.push_back({id_, SessionEnded{reason}});
-  shared_.inbox->add(received_, loop_->executor);
+  static_cast<void>(receiving_->add(received_, loop_->executor));
+  if (is_confirmed_) {
+    news_.push_back({session_, SessionEnded{reason}});
+  } else {
+    news_.push_back({session_, ConnectionEnded{id_}});
+  }
+  shared_.inbox->add(news_, loop_->executor);
 }
 
-void TcpSession::close() {
+void TcpConnection::end_if_done() {
+  if (closed_ || !has_sent_last_ || !position_.is_last) return;
+  close();
+  news_.push_back({session_, ConnectionEnded{id_}});
+  shared_.inbox->add(news_, loop_->executor);
+}
+
+void TcpConnection::close() {
   abandon();
   socket_.reset();
 }
 
-void TcpSession::abandon() {
+void TcpConnection::abandon() {
   closed_ = true;
   loop_->poll->remove(id_);
   turn_.cancel();
   read_more_.cancel();
 }
 
-void TcpSession::on_readable() {
-  if (shared_.inbox->is_full()) return read_when_room();
+void TcpConnection::on_readable() {
+  if (shared_.inbox->is_full()) {
+    want_read(false);
+    return shared_.inbox->wait_for_room(resumer());
+  }
+  if (receiving_->is_full() && receiving_->pauses(read_until_, resumer())) return want_read(false);
   if (!reader_) reader_ = loop_->readers.take([] { return FrameReader(); });
   MutableByteView space = reader_->prepare();
   // Not more at a time than the download rate is for.
   space = space.first(std::min(space.size(), shared_.config.download->step()));
-  const auto size = ::recv(socket_.get(), space.data(), space.size(), MSG_DONTWAIT);
+  const auto size = ::recv(socket_->get(), space.data(), space.size(), MSG_DONTWAIT);
   if (size < 0) {
     const auto error = last_system_error();
     if (error != asio::error::would_block && error != asio::error::interrupted) fail(error);
@@ -87,7 +108,13 @@ void TcpSession::on_readable() {
   shared_.received_bytes += bytes;
   reader_->commit(bytes);
   if (const auto opened = open_records(); !opened) return fail(opened.error());
-  shared_.inbox->add(received_, loop_->executor);
+  if (const auto added = receiving_->add(received_, loop_->executor); !added)
+    return fail(added.error());
+  shared_.inbox->add(news_, loop_->executor);
+  if (position_.is_last) {
+    want_read(false);
+    return end_if_done();
+  }
   wait_for_whole_record();
   const TimePoint at = steady_now();
   if (const std::uint64_t hurries = shared_.hurries;
@@ -97,12 +124,12 @@ void TcpSession::on_readable() {
   if (const TimePoint due = shared_.config.download->spend(at, bytes); due > at) read_later(due);
 }
 
-void TcpSession::want_read(bool wanted) {
-  if (closed_ || (wanted && Clock::now() < read_more_.expiry())) return;
+void TcpConnection::want_read(bool wanted) {
+  if (closed_ || (wanted && (position_.is_last || Clock::now() < read_more_.expiry()))) return;
   if (const auto error = loop_->poll->want_read(id_, wanted)) fail(error);
 }
 
-void TcpSession::read_later(TimePoint due) {
+void TcpConnection::read_later(TimePoint due) {
   want_read(false);
   read_more_.expires_at(steady(due));
   on_timer(read_more_, [self = shared_from_this()](boost::system::error_code error) {
@@ -110,16 +137,15 @@ void TcpSession::read_later(TimePoint due) {
   });
 }
 
-void TcpSession::read_when_room() {
-  want_read(false);
-  shared_.inbox->wait_for_room([executor = loop_->executor, weak = weak_from_this()] {
+std::function<void()> TcpConnection::resumer() {
+  return [executor = loop_->executor, weak = weak_from_this()] {
     post_task(executor, [weak] {
       if (const auto self = weak.lock()) self->want_read(true);
     });
-  });
+  };
 }
 
-void TcpSession::wait_for_whole_record() {
+void TcpConnection::wait_for_whole_record() {
   const int worth_a_call = shared_.config.tuning.low_water_bytes_min;
   const int lacking = static_cast<int>(reader_->lacking());
   const int wanted = lacking >= worth_a_call && !loop_->poll->is_paced() ? lacking : 1;
@@ -128,10 +154,10 @@ void TcpSession::wait_for_whole_record() {
   low_water_ = wanted;
   // Advice: without it the loop wakes up more often.
   static_cast<void>(
-      ::setsockopt(socket_.get(), SOL_SOCKET, SO_RCVLOWAT, &low_water_, sizeof(low_water_)));
+      ::setsockopt(socket_->get(), SOL_SOCKET, SO_RCVLOWAT, &low_water_, sizeof(low_water_)));
 }
 
-boost::system::result<void> TcpSession::open_records() {
+boost::system::result<void> TcpConnection::open_records() {
   for (;;) {
     const auto record = reader_->next();
     if (!record) return record.error();
@@ -140,31 +166,57 @@ boost::system::result<void> TcpSession::open_records() {
   }
 }
 
-boost::system::result<void> TcpSession::open(const Record& record) {
+boost::system::result<void> TcpConnection::open(const Record& record) {
+  const bool is_allowed = record.kind == RecordKind::payload ||
+                          (record.kind == RecordKind::control ? is_first_ : is_wide_);
+  if (!is_allowed || position_.is_last) return make_error_code(TransferError::bad_record);
+  if (record.kind == RecordKind::position) {
+    const auto position = opener_.open_position(record);
+    return position ? take_position(*position) : position.error();
+  }
   if (record.kind == RecordKind::payload) {
     auto made = shared_.frames->allocate(record.body.size() - payload_sealed_bytes(0));
     const auto frame =
         opener_.open_payload(record, [&made](const PayloadHeader&) { return made.second; });
     if (!frame) return frame.error();
     if (frame->header.relayed) loop_->poll->pace().received(id_, frame->header.length);
-    received_.push_back({id_, PayloadReceived{frame->header, std::move(made.first)}});
+    received_.emplace_back(
+        ArrivedRecord{position_.index, position_.controls, frame->header, std::move(made.first)});
+    read_until_ = ++position_.index;
     return {};
   }
   const auto plaintext = opener_.open_control(record);
   if (!plaintext) return plaintext.error();
   auto message = joiner_.add(*plaintext);
   if (!message) return message.error();
-  if (message->has_value()) received_.push_back({id_, ControlReceived{std::move(**message)}});
+  if (!message->has_value()) return {};
+  const auto& check = shared_.config.check_control;
+  const bool is_checked = check && check(**message);
+  received_.emplace_back(ControlReceived{std::move(**message), is_checked});
   return {};
 }
 
-void TcpSession::wake() {
+boost::system::result<void> TcpConnection::take_position(const StreamPosition& position) {
+  if (position.index < position_.index || (is_first_ && position.is_last))
+    return make_error_code(TransferError::bad_record);
+  if (is_first_ && position.connections != position_.connections)
+    news_.push_back({session_, ConnectionsWanted{position.connections}});
+  position_ = position;
+  const bool was_confirmed = std::exchange(is_confirmed_, true);
+  if (!was_confirmed) queue_->confirm(id_);
+  if (position.is_last) queue_->end_connection(id_);
+  if (!was_confirmed || position.is_last)
+    post_task(loop_->executor, [self = shared_from_this()] { self->wake(); });
+  return {};
+}
+
+void TcpConnection::wake() {
   if (!write_) write();
 }
 
-void TcpSession::on_writable() { write(); }
+void TcpConnection::on_writable() { write(); }
 
-void TcpSession::write() {
+void TcpConnection::write() {
   for (int writes = 0; !closed_; ++writes) {
     if (!write_ && !begin_write()) {
       if (rest()) return;
@@ -176,18 +228,23 @@ void TcpSession::write() {
     Batch written = std::move(write_->batch);
     const Duration took = steady_now() - write_->begin;
     write_.reset();
-    if (written.size > 0) batch_.written(took, batch_.is_short(took) ? 0 : unsent_bytes());
+    if (written.run.bytes > 0) batch_.written(took, batch_.is_short(took) ? 0 : unsent_bytes());
     if (written.memory) loop_->batches.give(std::move(written.memory));
+    has_sent_last_ = has_sent_last_ || (written.run.position && written.run.position->is_last);
+    end_if_done();
   }
 }
 
-bool TcpSession::begin_write() {
+bool TcpConnection::begin_write() {
   seal_ahead();
-  const std::vector<Bytes> controls = queue_->take_controls(limits::session_write_batch_bytes);
-  if (controls.empty() && !sealed_) return false;
+  const auto controls =
+      is_first_ ? queue_->take_controls(limits::session_write_batch_bytes) : SendQueue::Controls();
+  if (controls.messages.empty() && !sealed_) return false;
   control_batch_.clear();
-  for (const Bytes& message : controls) sealer_.seal_control(message, control_batch_);
-  Batch batch = std::exchange(sealed_, std::nullopt).value_or(Batch{});
+  for (const Bytes& message : controls.messages) sealer_.seal_control(message, control_batch_);
+  // The peer may stop reading at a record that waits for earlier control messages.
+  Batch batch =
+      controls.has_more ? Batch{} : std::exchange(sealed_, std::nullopt).value_or(Batch{});
   // Before the write: the peer may answer the first of these frames with its next request, and
   // would seem to ask for more than it may if the core still counted them as queued.
   shared_.inbox->add(batch.reports, loop_->executor);
@@ -196,7 +253,7 @@ bool TcpSession::begin_write() {
   return true;
 }
 
-bool TcpSession::push(Write& write) {
+bool TcpConnection::push(Write& write) {
   const std::size_t size = control_batch_.size() + write.batch.size;
   while (write.done < size) {
     const std::size_t controls = std::min(write.done, control_batch_.size());
@@ -207,7 +264,7 @@ bool TcpSession::push(Write& write) {
     msghdr message{};
     message.msg_iov = parts.data();
     message.msg_iovlen = parts.size();
-    const auto sent = ::sendmsg(socket_.get(), &message, MSG_DONTWAIT | MSG_NOSIGNAL);
+    const auto sent = ::sendmsg(socket_->get(), &message, MSG_DONTWAIT | MSG_NOSIGNAL);
     if (sent < 0) {
       auto error = last_system_error();
       if (error == asio::error::interrupted) continue;
@@ -221,9 +278,10 @@ bool TcpSession::push(Write& write) {
   return true;
 }
 
-bool TcpSession::rest() {
+bool TcpConnection::rest() {
   const bool waits_for_turn = !sealing_ && steady_now() < payload_at_;
-  if (!queue_->rest(!sealing_ && !waits_for_turn)) return false;
+  const bool takes_run = !sealing_ && !waits_for_turn;
+  if (!queue_->rest(id_, takes_run ? std::optional(run_bytes_max()) : std::nullopt)) return false;
   if (waits_for_turn && turn_.expiry() != steady(payload_at_)) {
     turn_.expires_at(steady(payload_at_));
     on_timer(turn_, [self = shared_from_this()](boost::system::error_code error) {
@@ -233,24 +291,26 @@ bool TcpSession::rest() {
   return true;
 }
 
-std::size_t TcpSession::unsent_bytes() {
+std::size_t TcpConnection::run_bytes_max() const {
+  return std::min(batch_.bytes_max(), shared_.config.upload->step());
+}
+
+std::size_t TcpConnection::unsent_bytes() {
   int bytes = 0;
-  const bool known = ::ioctl(socket_.get(), SIOCOUTQNSD, &bytes) == 0;
+  const bool known = ::ioctl(socket_->get(), SIOCOUTQNSD, &bytes) == 0;
   return known ? static_cast<std::size_t>(bytes) : limits::session_write_batch_bytes;
 }
 
-void TcpSession::seal_ahead() {
+void TcpConnection::seal_ahead() {
   if (sealing_ || sealed_ || steady_now() < payload_at_) return;
-  SharedRateLimit& upload = *shared_.config.upload;
-  Batch batch;
-  batch.frames = queue_->take_payloads(std::min(batch_.bytes_max(), upload.step()));
-  if (batch.frames.empty()) return;
-  std::size_t bytes = 0;
-  for (const QueuedPayload& frame : batch.frames)
-    bytes += payload_record_bytes(frame.header.length);
-  payload_at_ = upload.spend(steady_now(), bytes);
+  auto run = queue_->take_run(id_, run_bytes_max());
+  if (!run) return;
+  const std::size_t bytes = run->bytes;
+  Batch batch{.run = *std::move(run)};
+  if (bytes > 0) payload_at_ = shared_.config.upload->spend(steady_now(), bytes);
   batch.memory = loop_->batches.take([] {
-    return std::make_unique_for_overwrite<std::byte[]>(limits::session_write_batch_bytes);
+    return std::make_unique_for_overwrite<std::byte[]>(position_record_bytes +
+                                                       limits::session_write_batch_bytes);
   });
   if (!shared_.config.workers || bytes < shared_.config.tuning.offload_bytes_min) {
     seal(batch);
@@ -272,17 +332,27 @@ void TcpSession::seal_ahead() {
 }
 
 // Payload has keys of its own: the socket's thread may seal control messages meanwhile.
-void TcpSession::seal(Batch& batch) {
-  for (const QueuedPayload& frame : batch.frames) {
+void TcpConnection::seal(Batch& batch) {
+  if (batch.run.position) {
+    sealer_.seal_position(*batch.run.position, {batch.memory.get(), position_record_bytes});
+    batch.size = position_record_bytes;
+  }
+  for (const auto& [frame, number] : batch.run.records) {
+    PayloadHeader header = frame->record_header(number);
     const MutableByteView record(batch.memory.get() + batch.size,
-                                 payload_record_bytes(frame.header.length));
-    const auto data = frame.source(SessionSealer::payload_data(record));
-    batch.reports.push_back({id_, PayloadLeft{frame.header, data.error()}});
-    if (!data) continue;
-    sealer_.seal_payload(frame.header, *data, record);
+                                 payload_record_bytes(header.length));
+    const MutableByteView room = SessionSealer::payload_data(record);
+    const auto data = frame->read(number, room);
+    if (const auto outcome = frame->finish_record())
+      batch.reports.push_back({session_, PayloadLeft{frame->header(), *outcome}});
+    if (!data && !is_wide_) continue;
+    // A record that has been given its index cannot be left out.
+    header.is_void = !data;
+    if (!data) std::ranges::fill(room, std::byte{0});
+    sealer_.seal_payload(header, data ? *data : ByteView(room), record);
     batch.size += record.size();
   }
-  batch.frames.clear();
+  batch.run.records.clear();
 }
 
 }  // namespace waggle::transfer

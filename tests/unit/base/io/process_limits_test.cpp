@@ -1,5 +1,5 @@
-// CPU quotas in the files of cgroup v1 and v2, as cgroups(7) and proc_pid_mountinfo(5) show them.
-#include "base/io/cpu_count_driver.hpp"
+// Limits in the files of cgroup v1 and v2, as cgroups(7) and proc_pid_mountinfo(5) show them.
+#include "base/io/process_limits_driver.hpp"
 
 #include <doctest/doctest.h>
 
@@ -26,7 +26,7 @@ CgroupFiles unified(const std::string& cgroup) {
 
 }  // namespace
 
-TEST_SUITE("base/cpu_count") {
+TEST_SUITE("base/process_limits") {
   TEST_CASE("cpu.max is rounded up, and anything but two positive numbers is no quota") {
     const std::map<std::string, std::size_t> quotas{{"400000 100000\n", 4},
                                                     {"250000 100000\n", 3},
@@ -53,6 +53,20 @@ TEST_SUITE("base/cpu_count") {
     CHECK(quota_of(files) == 8);
     files["/sys/fs/cgroup/kubepods/cpu.max"] = "150000 50000\n";
     CHECK(quota_of(files) == 3);
+  }
+
+  TEST_CASE("the memory limit is the least memory.max of the cgroup and its ancestors") {
+    CgroupFiles files = unified("/pod/app");
+    const auto limit = [&] {
+      return waggle::cgroup_memory_limit([&](const std::string& path) { return files[path]; })
+          .value_or(0);
+    };
+    files["/sys/fs/cgroup/pod/app/memory.max"] = "max\n";
+    CHECK(limit() == 0);
+    files["/sys/fs/cgroup/pod/memory.max"] = "8589934592\n";
+    CHECK(limit() == 8589934592);
+    files["/sys/fs/cgroup/pod/app/memory.max"] = "1073741824\n";
+    CHECK(limit() == 1073741824);
   }
 
   TEST_CASE("a cgroup outside the mounted tree has no visible quota") {

@@ -1,13 +1,15 @@
-// The socket side of one open session of TcpDriver: a connected socket and its ciphers, between the
-// session's SendQueue and the driver's SessionInbox.
+// One connection of an open session: a socket and its ciphers, between the session's SendQueue and
+// its ReceiveQueue.
 #pragma once
 
 #include "base/bytes.hpp"
 #include "base/error.hpp"
 #include "base/ids.hpp"
 #include "base/io/descriptor_driver.hpp"
+#include "transfer/io/receive_queue_driver.hpp"
 #include "transfer/io/send_queue_driver.hpp"
 #include "transfer/io/session_inbox_driver.hpp"
+#include "transfer/io/session_loop_driver.hpp"
 #include "transfer/io/socket_poll_driver.hpp"
 #include "transfer/io/write_batch.hpp"
 #include "transfer/session/frame.hpp"
@@ -18,27 +20,27 @@
 #include <boost/asio/steady_timer.hpp>
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <vector>
 
 namespace waggle::transfer {
 
-/// What the sessions on one thread share.
+/// What the connections on one thread share.
 struct LoopResources {
   boost::asio::any_io_executor executor;
   std::shared_ptr<TcpShared> shared;
   std::shared_ptr<SocketPoll> poll;
   Spares<FrameReader> readers;
-  Spares<std::unique_ptr<std::byte[]>> batches;  ///< limits::session_write_batch_bytes each
-  std::uint64_t hurries = 0;                     ///< of TcpShared::hurries, those passed to `poll`
+  Spares<std::unique_ptr<std::byte[]>> batches;
+  std::uint64_t hurries = 0;  ///< of TcpShared::hurries, those passed to `poll`
 };
 
 /// Moves frames until it is closed. All calls on the thread of its LoopResources.
-class TcpSession : public PolledSocket, public std::enable_shared_from_this<TcpSession> {
+class TcpConnection : public PolledSocket, public std::enable_shared_from_this<TcpConnection> {
  public:
-  TcpSession(SessionId id, Descriptor socket, const SessionSecrets& secrets,
-             std::shared_ptr<SendQueue> queue, std::shared_ptr<LoopResources> loop);
+  TcpConnection(ConnectionSetup setup, std::shared_ptr<LoopResources> loop);
 
   void start();
   /// Writes what the queue holds, unless a write is waiting for the socket.
@@ -49,12 +51,12 @@ class TcpSession : public PolledSocket, public std::enable_shared_from_this<TcpS
   void close();
 
  private:
-  /// Payload frames that leave in one write.
+  /// Payload records that leave in one write.
   struct Batch {
-    std::vector<QueuedPayload> frames;    ///< until they are sealed
-    std::vector<SessionEvent> reports;    ///< from then on
-    std::unique_ptr<std::byte[]> memory;  ///< limits::session_write_batch_bytes
-    std::size_t size = 0;                 ///< sealed
+    PayloadRun run;                     ///< its records until they are sealed
+    std::vector<SessionEvent> reports;  ///< from then on
+    std::unique_ptr<std::byte[]> memory;
+    std::size_t size = 0;  ///< sealed
   };
   /// Frames on their way into the socket.
   struct Write {
@@ -69,11 +71,14 @@ class TcpSession : public PolledSocket, public std::enable_shared_from_this<TcpS
   void want_read(bool wanted);
   /// Once the download rate allows it.
   void read_later(TimePoint due);
-  /// Once the inbox has room.
-  void read_when_room();
+  /// Resumes reading; may be called on any thread.
+  [[nodiscard]] std::function<void()> resumer();
+  /// A further connection ends once both sides have sent their last position.
+  void end_if_done();
   /// Opens every whole record in the read buffer into received_, up to the first bad one.
   [[nodiscard]] boost::system::result<void> open_records();
   [[nodiscard]] boost::system::result<void> open(const Record& record);
+  [[nodiscard]] boost::system::result<void> take_position(const StreamPosition& position);
   /// Part of a record is of no use: the loop wakes up when the rest of it is here.
   void wait_for_whole_record();
   void write();
@@ -88,20 +93,30 @@ class TcpSession : public PolledSocket, public std::enable_shared_from_this<TcpS
   void seal_ahead();
   /// Any thread, one at a time.
   void seal(Batch& batch);
+  [[nodiscard]] std::size_t run_bytes_max() const;
   /// What the kernel has not given to the network yet.
   std::size_t unsent_bytes();
 
-  const SessionId id_;
+  const SessionId session_;
+  const ConnectionId id_;
+  const bool is_first_;
+  const bool is_wide_;
   std::shared_ptr<LoopResources> loop_;
   TcpShared& shared_;
   std::shared_ptr<SendQueue> queue_;
-  Descriptor socket_;
+  std::shared_ptr<ReceiveQueue> receiving_;
+  std::shared_ptr<Descriptor> socket_;
   bool closed_ = false;
+  bool is_confirmed_;  ///< the peer counts it as part of the session
+  bool has_sent_last_ = false;
 
   SessionOpener opener_;
   std::optional<FrameReader> reader_;  ///< while it holds a part of a record
   ControlJoiner joiner_;
-  std::vector<SessionEvent> received_;   ///< of one read
+  StreamPosition position_;              ///< of the next payload record
+  std::uint64_t read_until_ = 0;         ///< the index after that of the last payload record
+  std::vector<Arrival> received_;        ///< of one read
+  std::vector<SessionEvent> news_;       ///< about the connection itself
   int low_water_ = 1;                    ///< SO_RCVLOWAT of the socket
   boost::asio::steady_timer read_more_;  // when the download rate allows it
 
