@@ -50,7 +50,20 @@ std::uint64_t ReadCursor::verified_until(const SwarmProgress& progress) const {
   if (!progress.layout()) return offset_;
   const std::uint64_t end =
       early_until(*progress.layout(), progress.present(), offset_, early_rule(progress));
-  return held_from_ && !progress.is_proven() ? std::clamp(*held_from_, offset_, end) : end;
+  const auto held = held_from_ && !progress.is_proven() ? held_from_ : reserve_begin(progress);
+  return held ? std::clamp(*held, offset_, end) : end;
+}
+
+std::optional<std::uint64_t> ReadCursor::reserve_begin(const SwarmProgress& progress) const {
+  const std::uint64_t size = progress.layout()->size();
+  if (size < reserve_from_size || early_rule(progress) != EarlyRule::all_but_tail)
+    return std::nullopt;
+  return size - limits::held_tail_bytes - reserve_;
+}
+
+bool ReadCursor::is_at_reserve(const SwarmProgress& progress) const {
+  return progress.layout() && reserve_ > 0 && reserve_begin(progress) == offset_ &&
+         progress.present().test(to_value(progress.layout()->chunk_at(offset_)));
 }
 
 std::uint64_t ReadCursor::needed_until(std::uint64_t size) const {

@@ -25,6 +25,9 @@ class ReadCursor {
   /// A lazy range up to this size is complete before its answer begins; a longer one begins with
   /// its first chunk. overlaybd asks for 1 MiB at most.
   static constexpr std::uint64_t whole_answer_bytes_max = 8 * limits::MiB;
+  /// A blob of this size can arrive many seconds before it is hashed. So many bytes before its held
+  /// tail are kept in reserve, to show the client meanwhile that the connection is alive.
+  static constexpr std::uint64_t reserve_from_size = 256 * limits::MiB, reserve_bytes = limits::KiB;
 
   /// @param range  as the client wrote it; nullopt: the whole blob
   /// @param is_own_only  before the proof, allows only bytes that this node took from upstream
@@ -47,6 +50,10 @@ class ReadCursor {
   [[nodiscard]] std::uint64_t verified_until(const SwarmProgress& progress) const;
   /// Upstream has sent this node the same bytes in [begin, end) as the file has.
   void confirm(std::uint64_t begin, std::uint64_t end) { confirmed_ = {begin, end}; }
+  /// True if only the proof is missing, and the next byte is in the reserve.
+  [[nodiscard]] bool is_at_reserve(const SwarmProgress& progress) const;
+  /// Makes that byte readable. @pre is_at_reserve()
+  void release_from_reserve() { --reserve_; }
   /// The value that readable_until() must reach before the answer begins.
   [[nodiscard]] std::uint64_t needed_until(std::uint64_t size) const;
 
@@ -68,6 +75,8 @@ class ReadCursor {
  private:
   [[nodiscard]] bool has_range(mirror::RangeSpec::Kind kind) const;
   [[nodiscard]] EarlyRule early_rule(const SwarmProgress& progress) const;
+  /// nullopt if no reserve is kept.
+  [[nodiscard]] std::optional<std::uint64_t> reserve_begin(const SwarmProgress& progress) const;
 
   std::optional<mirror::RangeSpec> range_;
   content::ReadPolicy policy_;
@@ -75,6 +84,7 @@ class ReadCursor {
   std::pair<std::uint64_t, std::uint64_t> confirmed_;
   std::optional<std::uint64_t> held_from_;
   std::uint64_t offset_ = 0;
+  std::uint64_t reserve_ = reserve_bytes;
   Bytes first_;  ///< the bytes at offset_, served before anything from a file
   content::Source first_source_ = content::Source::upstream;
   bool has_served_ = false;

@@ -12,6 +12,9 @@ using mirror::MirrorError;
 
 /// The longest footer: so many bytes, or one byte in so many of a large file.
 constexpr std::uint64_t footer_bytes = limits::MiB, footer_one_in = 16;
+/// A client at ReadCursor's reserve gets a byte after half of its patience, within these bounds.
+constexpr Duration reserve_interval_min = std::chrono::milliseconds(50);
+constexpr Duration reserve_interval_max = std::chrono::seconds(1);
 
 SwarmReader::SwarmReader(const Deps& deps, SwarmId swarm, const content::BlobRef& blob,
                          const std::optional<mirror::RangeSpec>& range,
@@ -89,6 +92,9 @@ content::Async<content::BodyPart> SwarmReader::next(mirror::ByteRange rest,
   copy_.reset();
   cursor_.seek(rest.first);
   report_position(rest.first);
+  const auto asked = std::chrono::steady_clock::now();
+  const auto release_at = asked + std::clamp<Duration>((deadline - asked) / 2, reserve_interval_min,
+                                                       reserve_interval_max);
   for (;;) {
     const auto progress = current_progress();
     if (!progress) co_return progress.error();
@@ -104,7 +110,14 @@ content::Async<content::BodyPart> SwarmReader::next(mirror::ByteRange rest,
       if (end > rest.first) co_return co_await serve_file(end - rest.first, deadline);
       keep_client_alive(**progress);
     }
-    if (const auto error = co_await wait(deadline)) co_return error;
+    const bool releases =
+        release_at < deadline && *progress != nullptr && cursor_.is_at_reserve(**progress);
+    const auto error = co_await wait(releases ? release_at : deadline);
+    if (releases && error == MirrorError::timeout) {
+      cursor_.release_from_reserve();
+    } else if (error) {
+      co_return error;
+    }
   }
 }
 

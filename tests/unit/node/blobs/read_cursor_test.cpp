@@ -36,6 +36,25 @@ TEST_SUITE("node/read_cursor") {
     CHECK(holding.readable_until(progress) == blob_bytes);
   }
 
+  TEST_CASE("a large blob has a reserve for the time of its proof, which never reaches the tail") {
+    constexpr std::uint64_t size = 4 * limits::GiB, tail = size - 64 * limits::KiB;
+    SwarmProgress progress = progress_with(1023, size);
+    ReadCursor cursor(std::nullopt, whole_body);
+    cursor.seek(cursor.readable_until(progress));
+    CHECK_FALSE(cursor.is_at_reserve(progress));
+    progress.add_chunk(ChunkIndex{1023}, Source::peer);
+    int steps = 0;
+    for (cursor.seek(cursor.readable_until(progress)); cursor.is_at_reserve(progress); ++steps) {
+      cursor.release_from_reserve();
+      REQUIRE(cursor.readable_until(progress) == cursor.offset() + 1);
+      cursor.seek(cursor.offset() + 1);
+    }
+    CHECK(steps == 1024);
+    CHECK(cursor.readable_until(progress) == tail);
+    progress.set_proven();
+    CHECK(ReadCursor(std::nullopt, whole_body).readable_until(progress) == size);
+  }
+
   TEST_CASE("with own bytes only, chunks of other nodes wait for the proof or for upstream") {
     SwarmProgress progress = progress_with(64);
     progress.add_chunk(ChunkIndex{1}, Source::upstream);
