@@ -28,6 +28,8 @@ struct NetEvidence {
   if (seen.disk_rate && *seen.disk_rate < near * seen.rate) return "disk";
   if (seen.max_upload > 0 && seen.rate >= near * static_cast<double>(seen.max_upload))
     return "max_upload";
+  // Each of them was kept because it raised the rate.
+  if (seen.connections > 1 && seen.connections >= seen.connections_max) return "connection";
   if (to_seconds(seen.network_time) < network_share_min * to_seconds(seen.time))
     return "processors";
   if (seen.connections >= seen.connections_max) return "connection";

@@ -426,7 +426,7 @@ asio::awaitable<Result<std::size_t>> FetchDriver::read(std::shared_ptr<Fetch> fe
   if (!count) co_return count;
   if (*count == 0) co_return mirror::MirrorError::short_body;
   batching_.add(steady_now(), *count);
-  fetch->is_behind = *count >= ReadBatching::batch_bytes_min;
+  fetch->is_behind = *count >= read_bytes / 2;
   co_await wait_until(fetch, download_->spend(steady_now(), *count));
   co_return count;
 }

@@ -218,6 +218,24 @@ def _(context):
     expect_no_blame(old + new)
 
 
+@case("old and new nodes share one download of a blob that is large and fast enough for wide stripes")
+def _(context):
+    registry = MockRegistry(context.scratch)
+    old, new = mixed_cluster(context, registry)
+    for number, first in enumerate((new[0], old[0])):
+        image, before = context.image(registry, 192 * MIB, tag=f"wide{number}"), registry.blob_bytes()
+
+        def pull(node, image=image, before=before, first=first):
+            wait_for(lambda: node is first or registry.blob_bytes() > before, 20, f"{first.name} fetches")
+            http_pull(node.mirror, image)
+
+        at_once(pull, old + new)
+        share = (registry.blob_bytes() - before) / image.blob_bytes
+        print(f"  {first.name} first: the registry sent {share:.3f} times the image")
+        expect(share <= 1.1, f"{first.name} first: the registry sent {share:.3f} times the image")
+    expect_no_blame(old + new)
+
+
 @case("old and new nodes read ranges of cold layers together on /blobs")
 def _(context):
     registry = MockRegistry(context.scratch)
