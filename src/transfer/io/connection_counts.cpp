@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <utility>
+#include <vector>
 
 namespace waggle::transfer {
 
@@ -24,14 +25,18 @@ void ConnectionCounts::update(TimePoint now, Duration elapsed) {
   std::uint64_t bytes = 0;
   for (const auto& [id, sender] : sessions_) bytes += sender.sum.bytes;
   if (round_ < (bytes >= tuning_.round_bytes ? tuning_.round_min : tuning_.round_max)) return;
-  for (auto& [id, sender] : sessions_) {
-    if (static_cast<double>(sender.sum.bytes) >= tuning_.rate_min * to_seconds(round_))
-      sender.active_at = now;
-  }
   const double rate = static_cast<double>(bytes) / to_seconds(round_);
   if (probe_) end_probe(now, rate >= probe_->rate_needed);
+  for (auto& [id, sender] : sessions_) note_use(now, sender);
+  recent_rates_.push_back(rate);
+  if (recent_rates_.size() > tuning_.recent_rounds) recent_rates_.pop_front();
   begin_probe(now, rate);
   begin_round();
+}
+
+void ConnectionCounts::forget(SessionId session) {
+  sessions_.erase(session);
+  if (sessions_.empty()) *this = ConnectionCounts(tuning_);
 }
 
 std::size_t ConnectionCounts::wanted(SessionId session) const {
@@ -49,8 +54,30 @@ void ConnectionCounts::begin_round() {
   for (auto& [id, sender] : sessions_) sender.sum = {};
 }
 
+void ConnectionCounts::note_use(TimePoint now, Sender& sender) const {
+  const double rate = static_cast<double>(sender.sum.bytes) / to_seconds(round_);
+  if (rate >= tuning_.rate_min) sender.active_at = now;
+  const auto carrying = static_cast<double>(payload_connections(sender.sum.connections));
+  sender.connection_rate = std::max(sender.connection_rate, rate / carrying);
+  const std::size_t half = (sender.wanted + 1) / 2;
+  if (rate > sender.connection_rate * static_cast<double>(payload_connections(half)))
+    sender.needed_at = now;
+  if (sender.wanted == 1 || now - sender.needed_at < tuning_.spare_after) return;
+  sender.wanted = half;
+  sender.needed_at = now;
+}
+
+void ConnectionCounts::back_off(TimePoint now, Backoff& backoff) const {
+  backoff.interval =
+      std::clamp(4 * backoff.interval, tuning_.probe_interval_min, tuning_.probe_interval_max);
+  backoff.until = now + backoff.interval;
+}
+
+// On a shared link the rate of one round says little: a gain must exceed the best recent round.
 void ConnectionCounts::begin_probe(TimePoint now, double rate) {
+  if (now < probes_.until) return;
   double hoped_gain = 0;
+  std::vector<std::pair<Sender*, std::size_t>> probing;
   for (auto& [id, sender] : sessions_) {
     const SendSample& sum = sender.sum;
     const double own_rate = static_cast<double>(sum.bytes) / to_seconds(round_);
@@ -60,28 +87,35 @@ void ConnectionCounts::begin_probe(TimePoint now, double rate) {
     const bool is_busy =
         sum.is_backlogged || to_seconds(sum.busy) >= tuning_.busy_share * to_seconds(round_);
     if (!is_busy || gain <= 0 || own_rate < carrying * tuning_.rate_min ||
-        now < sender.next_probe_at)
+        now < sender.probes.until || sender.wanted < sum.connections)
       continue;
     hoped_gain += gain * own_rate;
-    sender.before_probe = sum.connections;
-    sender.wanted = more;
+    probing.emplace_back(&sender, more);
   }
-  if (hoped_gain > 0) probe_ = {rate + tuning_.gain_share * hoped_gain, now + tuning_.dial_wait};
+  const double best = std::ranges::max(recent_rates_);
+  const double needed = best + std::max(tuning_.gain_share * hoped_gain, tuning_.gain_min * best);
+  if (probing.empty() || rate + hoped_gain <= needed) return;
+  for (const auto& [sender, more] : probing) {
+    sender->before_probe = sender->sum.connections;
+    sender->wanted = more;
+  }
+  probe_ = {needed, now + tuning_.dial_wait};
 }
 
 void ConnectionCounts::end_probe(TimePoint now, bool has_paid) {
   probe_.reset();
+  if (has_paid) {
+    probes_ = {};
+  } else {
+    back_off(now, probes_);
+  }
   for (auto& [id, sender] : sessions_) {
     const auto before = std::exchange(sender.before_probe, std::nullopt);
     if (!before) continue;
-    if (has_paid && sender.sum.connections >= sender.wanted) {
-      sender.probe_interval = {};
-      continue;
-    }
+    sender.needed_at = now;
+    if (has_paid && sender.sum.connections >= sender.wanted) continue;
+    if (sender.sum.connections < sender.wanted) back_off(now, sender.probes);
     sender.wanted = *before;
-    sender.probe_interval = std::clamp(4 * sender.probe_interval, tuning_.probe_interval_min,
-                                       tuning_.probe_interval_max);
-    sender.next_probe_at = now + sender.probe_interval;
   }
 }
 

@@ -9,12 +9,14 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <optional>
 
 namespace waggle::transfer {
 
 /// Doubles the connections of all busy sessions at once, and takes that back unless it pays.
+/// Halves those of a session that has not needed them for a while.
 class ConnectionCounts {
  public:
   explicit ConnectionCounts(const ConnectionTuning& tuning) : tuning_(tuning) {}
@@ -22,7 +24,7 @@ class ConnectionCounts {
   void add(TimePoint now, SessionId session, const SendSample& sample);
   /// Once the samples of all sessions are added. @param elapsed  the time that they cover
   void update(TimePoint now, Duration elapsed);
-  void forget(SessionId session) { sessions_.erase(session); }
+  void forget(SessionId session);
 
   [[nodiscard]] std::size_t wanted(SessionId session) const;
   /// True while a probe waits for its connections.
@@ -31,13 +33,18 @@ class ConnectionCounts {
   [[nodiscard]] bool is_idle(TimePoint now, SessionId session) const;
 
  private:
+  struct Backoff {
+    TimePoint until{};
+    Duration interval{};
+  };
   struct Sender {
     TimePoint active_at{};
     SendSample sum{};  ///< of the running round
     std::size_t wanted = 1;
     std::optional<std::size_t> before_probe = std::nullopt;
-    TimePoint next_probe_at{};
-    Duration probe_interval{};
+    Backoff probes{};
+    double connection_rate = 0;  ///< the most that each has sent in a round [bytes/s]
+    TimePoint needed_at{};       ///< when half of the connections would last have been too few
   };
   struct Probe {
     double rate_needed = 0;                   ///< of all sessions [bytes/s]
@@ -45,12 +52,16 @@ class ConnectionCounts {
   };
 
   void begin_round();
+  void note_use(TimePoint now, Sender& sender) const;
+  void back_off(TimePoint now, Backoff& backoff) const;
   void begin_probe(TimePoint now, double rate);
   void end_probe(TimePoint now, bool has_paid);
 
   ConnectionTuning tuning_;
   std::map<SessionId, Sender> sessions_;
   Duration round_{};
+  std::deque<double> recent_rates_;  ///< of the node
+  Backoff probes_;
   std::optional<Probe> probe_;
 };
 

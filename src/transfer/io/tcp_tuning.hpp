@@ -48,13 +48,18 @@ struct ConnectionTuning {
   double busy_share = 0.8;
   /// and if each sends at this rate [bytes/s]. On slower links they would only add to the losses.
   double rate_min = 1e6;
-  /// They are kept if each brings this share of what the others bring.
+  /// They are kept if each brings this share of what the others bring,
   double gain_share = 0.3;
+  /// and if the node's rate exceeds the best of the recent rounds by this share.
+  double gain_min = 0.2;
+  std::size_t recent_rounds = 10;
   /// The longest wait for them before they are measured.
   Duration dial_wait = std::chrono::seconds(1);
   /// From a probe that gained nothing to the next; grows fourfold each time.
   Duration probe_interval_min = std::chrono::milliseconds(400);
   Duration probe_interval_max = std::chrono::seconds(30);
+  /// If half of them would have carried a session's rate for this long, the others end.
+  Duration spare_after = std::chrono::seconds(2);
   /// A session that stays below `rate_min` for this long returns to one connection.
   Duration idle_after = std::chrono::seconds(5);
 };

@@ -1,6 +1,8 @@
 // ConnectionCounts against networks whose limits are known.
 #include "transfer/io/connection_counts.hpp"
 
+#include "base/prng.hpp"
+
 #include <doctest/doctest.h>
 
 #include <algorithm>
@@ -75,6 +77,26 @@ TEST_SUITE("transfer/connection_counts") {
     SendingNode node{.link_rate = 100e6, .connection_rate = 1e9, .sessions = 3};
     node.run(10s);
     CHECK(node.run(120s) < 0.01);
+  }
+
+  TEST_CASE("a link whose rate varies from round to round does not look like a gain") {
+    SendingNode node{.connection_rate = 1e9, .sessions = 3};
+    Prng prng(1);
+    double with_more = 0;
+    constexpr int rounds = 600;
+    for (int round = 0; round < rounds; ++round) {
+      node.link_rate = 6e6 + 1e6 * static_cast<double>(prng.below(8));
+      with_more += node.run(100ms);
+    }
+    CHECK(with_more / rounds < 0.1);
+  }
+
+  TEST_CASE("connections that are no longer needed end while the session goes on") {
+    SendingNode node{.link_rate = 1e9, .connection_rate = 10e6};
+    node.run(2s);
+    node.link_rate = 9e6;
+    node.run(15s);
+    CHECK(node.wanted() == 1);
   }
 
   TEST_CASE("a session that is slow, or often has nothing to send, never tries") {

@@ -19,8 +19,10 @@ TcpConfig eager(TcpConfig config, std::size_t connections) {
                                .busy_share = 0,
                                .rate_min = 1,
                                .gain_share = -1e9,
+                               .gain_min = -1e9,
                                .probe_interval_min = 1ms,
                                .probe_interval_max = 1ms,
+                               .spare_after = 1h,
                                .idle_after = 200ms};
   return config;
 }
