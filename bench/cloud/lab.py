@@ -17,7 +17,8 @@ tempfile.tempdir = "/dev/shm"
 from harness.cluster import Cluster, merged  # noqa: E402
 from harness.mock_registry import Authority  # noqa: E402
 from harness.process import Scratch, wait_for  # noqa: E402
-from harness.shaping import limit_transfers, limited_disk  # noqa: E402
+from harness.shaping.disk import limited_disk  # noqa: E402
+from harness.shaping.network import limit_transfers  # noqa: E402
 
 __all__ = ["Authority", "Scratch", "cpu_seconds", "limit_transfers", "limited_disk", "peak_mib", "report", "start_nodes",
            "wait_for"]

@@ -22,8 +22,8 @@ constexpr double mbit = 125'000;  // bytes per second
 constexpr std::uint64_t MiB = limits::MiB;
 /// Of each node. Half of them hash, and the others move and store the bytes.
 constexpr std::size_t processors = 32;
-/// As `./dev bench core-thread --mib 2048` measures it for a crowd.
-constexpr double core_seconds_per_gib = 0.2;
+/// As `./dev bench core-thread` measures it for a crowd (docs/design/benchmarks.md).
+constexpr double core_seconds_per_gib = 0.6;
 // The rows' goals.
 constexpr double gap_max = 5;  // [s] at 50 Mb/s upstream, or more
 // Nobody knows whose key is good before it has tried. Where every second one is, two that log in

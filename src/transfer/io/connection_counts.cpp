@@ -69,7 +69,7 @@ void ConnectionCounts::note_use(TimePoint now, Sender& sender) const {
 
 void ConnectionCounts::back_off(TimePoint now, Backoff& backoff) const {
   backoff.interval =
-      std::clamp(4 * backoff.interval, tuning_.probe_interval_min, tuning_.probe_interval_max);
+      std::clamp(8 * backoff.interval, tuning_.probe_interval_min, tuning_.probe_interval_max);
   backoff.until = now + backoff.interval;
 }
 

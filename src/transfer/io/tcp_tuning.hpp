@@ -55,7 +55,7 @@ struct ConnectionTuning {
   std::size_t recent_rounds = 10;
   /// The longest wait for them before they are measured.
   Duration dial_wait = std::chrono::seconds(1);
-  /// From a probe that gained nothing to the next; grows fourfold each time.
+  /// From a probe that gained nothing to the next; grows eightfold each time.
   Duration probe_interval_min = std::chrono::milliseconds(400);
   Duration probe_interval_max = std::chrono::seconds(30);
   /// If half of them would have carried a session's rate for this long, the others end.

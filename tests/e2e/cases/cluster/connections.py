@@ -10,7 +10,8 @@ from harness.clients import http_pull
 from harness.image import MIB
 from harness.mock_registry import MockRegistry
 from harness.process import wait_for
-from harness.shaping import connections_to, limit_transfers, limited_disk
+from harness.shaping.disk import limited_disk
+from harness.shaping.network import connections_to, limit_transfers
 
 
 def shaped_cluster(context, count, rate, each_connection, config=None):

@@ -61,7 +61,8 @@ TEST_SUITE("node/fetch_parts") {
   TEST_CASE("batches grow with the rate, and end when it falls") {
     ReadBatching gigabit;
     const TimePoint now = receive_for_a_second(gigabit, 1e9);
-    CHECK(static_cast<double>(gigabit.batch_bytes(now)) == doctest::Approx(1'250'000).epsilon(0.02));
+    CHECK(static_cast<double>(gigabit.batch_bytes(now)) ==
+          doctest::Approx(1'250'000).epsilon(0.02));
     CHECK(gigabit.batch_bytes(now + std::chrono::milliseconds(200)) == 0);
     ReadBatching faster;
     CHECK(faster.batch_bytes(receive_for_a_second(faster, 10e9)) == ReadBatching::batch_bytes_max);
