@@ -27,7 +27,7 @@ class ReadCursor {
   static constexpr std::uint64_t whole_answer_bytes_max = 8 * limits::MiB;
   /// A blob of this size can arrive many seconds before it is hashed. So many bytes before its held
   /// tail are kept in reserve, to show the client meanwhile that the connection is alive.
-  static constexpr std::uint64_t reserve_from_size = 256 * limits::MiB, reserve_bytes = limits::KiB;
+  static constexpr std::uint64_t reserve_from_size = 64 * limits::MiB, reserve_bytes = limits::KiB;
 
   /// @param range  as the client wrote it; nullopt: the whole blob
   /// @param is_own_only  before the proof, allows only bytes that this node took from upstream

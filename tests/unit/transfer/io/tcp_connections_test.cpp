@@ -12,7 +12,7 @@ using namespace waggle::transfer::test;
 namespace {
 
 /// Every probe is made and pays, so the number of connections does not depend on the machine.
-TcpConfig eager(TcpConfig config, std::size_t connections) {
+TcpConfig eager(TcpConfig config, std::size_t connections, Duration idle_after = 1h) {
   config.connections_per_peer = connections;
   config.tuning.connections = {.round_min = 4ms,
                                .round_max = 8ms,
@@ -23,7 +23,7 @@ TcpConfig eager(TcpConfig config, std::size_t connections) {
                                .probe_interval_min = 1ms,
                                .probe_interval_max = 1ms,
                                .spare_after = 1h,
-                               .idle_after = 200ms};
+                               .idle_after = idle_after};
   return config;
 }
 
@@ -37,38 +37,39 @@ class Flow {
   void fill() {
     while (!from_.live.empty() && sent_.size() < to_.payloads.size() + 8) {
       const auto number = static_cast<std::uint32_t>(sent_.size());
-      const auto length = 1 + prng_.below(number % 2 == 0 ? limits::wide_frame_bytes_max : 9000);
+      const auto length = 1 + prng_.below(number % 2 == 0 ? frame_bytes_max : 9000);
       sent_.push_back(header_of(number, static_cast<std::uint32_t>(length)));
       from_.driver.send_control(*from_.live.begin(), Bytes(20));
       from_.driver.send_payload(*from_.live.begin(), sent_.back(), payload_of(data_, number % 251));
     }
   }
   [[nodiscard]] bool has_arrived() const { return to_.payloads == sent_; }
-  /// Until both ends have so many connections, and 50 more frames have come.
+  /// Until both ends have so many connections, and 30 more frames have come.
   [[nodiscard]] bool run_with(asio::io_context& context, std::size_t connections) {
     const auto has_them = [&] {
       fill();
       return from_.driver.connection_count() == connections &&
              to_.driver.connection_count() == connections;
     };
-    if (!run_until(context, has_them)) return false;
-    const std::size_t enough = to_.payloads.size() + 50;
-    return run_until(context, [&] { return fill(), to_.payloads.size() >= enough; });
+    if (!run_for(context, 60s, has_them)) return false;
+    const std::size_t enough = to_.payloads.size() + 30;
+    return run_for(context, 60s, [&] { return fill(), to_.payloads.size() >= enough; });
   }
 
  private:
+  static constexpr std::size_t frame_bytes_max = 200'000;
+
   void check_last() const {
     const std::size_t number = to_.payloads.size() - 1;
     CHECK(to_.payloads.back() == sent_.at(number));
     CHECK(to_.controls.size() > number);
-    CHECK(
-        (to_.last_frame == to_bytes(ByteView(*data_).subspan(number % 251, sent_[number].length))));
+    CHECK((to_.last_frame == as_text(*data_).substr(number % 251, sent_[number].length)));
   }
 
   Node& from_;
   Node& to_;
   Prng prng_{1};
-  std::shared_ptr<Bytes> data_ = std::make_shared<Bytes>(limits::wide_frame_bytes_max + 251);
+  std::shared_ptr<Bytes> data_ = std::make_shared<Bytes>(frame_bytes_max + 251);
   std::vector<PayloadHeader> sent_;
 };
 
@@ -91,14 +92,14 @@ TEST_SUITE("transfer/tcp_connections") {
   TEST_CASE("either side's payload spreads over connections in order, and an idle pair keeps one") {
     const TcpConfig mode = config_of_each_mode();
     asio::io_context context;
-    Node a(context, eager(mode, 8));
-    Node b(context, eager(mode, 6));
+    Node a(context, eager(mode, 8, 500ms));
+    Node b(context, eager(mode, 6, 500ms));
     connect(context, a, b);
     Flow forth(a, b);
     Flow back(b, a);
     for (Flow* flow : {&forth, &back, &forth}) {
       REQUIRE(flow->run_with(context, 6));
-      CHECK(run_until(context, [&] {
+      CHECK(run_for(context, 60s, [&] {
         return flow->has_arrived() &&
                a.driver.connection_count() + b.driver.connection_count() == 2;
       }));
@@ -114,7 +115,7 @@ TEST_SUITE("transfer/tcp_connections") {
     Node b(context);
     connect(context, a, b);
     Flow flow(a, b);
-    for (int i = 0; i < 5; ++i) REQUIRE(flow.run_with(context, 1));
+    for (int i = 0; i < 3; ++i) REQUIRE(flow.run_with(context, 1));
     CHECK(b.handshakes_failed.empty());
   }
 

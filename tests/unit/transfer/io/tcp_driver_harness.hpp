@@ -116,10 +116,10 @@ struct Node {
     };
     out.on_payload = [this](SessionId, const PayloadHeader& header, std::span<SharedBytes> parts) {
       last_frame.clear();
-      for (const SharedBytes& part : parts) append(last_frame, part.view);
+      for (const SharedBytes& part : parts) last_frame += as_text(part.view);
       payload_bytes += last_frame.size();
       payloads.push_back(header);
-      if (!last_frame.empty()) last_byte = last_frame.back();
+      if (!last_frame.empty()) last_byte = static_cast<std::byte>(last_frame.back());
       if (on_received) on_received();
     };
     out.on_payload_sent = [this](SessionId, const PayloadHeader&) {
@@ -143,7 +143,7 @@ struct Node {
   std::vector<Bytes> controls;
   std::vector<PayloadHeader> payloads;
   std::size_t payload_bytes = 0, payloads_sent = 0, unavailable = 0, controls_checked = 0;
-  Bytes last_frame;
+  std::string last_frame;
   std::byte last_byte{};
   std::function<void()> on_sent, on_received, on_closed;
   Endpoint endpoint;
