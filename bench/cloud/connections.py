@@ -14,6 +14,8 @@ from lab import Scratch, limit_transfers, peak_mib, report, start_nodes
 from origin import MIB, Limits, Origin, make_blob
 
 PAIR_GOAL, CROWD_GOAL = 4, 2
+# Slow nodes may hedge a few extents at the origin. Much more, and the run no longer measures the links between nodes.
+ORIGIN_COPIES_MAX = 1.15
 
 
 def read(nodes: list[Any], name: str) -> float:
@@ -32,7 +34,7 @@ def run_once(blobs: str, name: str, limit: int, node_count: int) -> tuple[float,
             read(nodes[:1], name)
             origin.counts.body_bytes = 0
         seconds = read(nodes[1:] if node_count == 2 else nodes, name)
-        if origin.counts.body_bytes > (0 if node_count == 2 else 1.02 * os.path.getsize(f"{blobs}/{name}")):
+        if origin.counts.body_bytes > (0 if node_count == 2 else ORIGIN_COPIES_MAX * os.path.getsize(f"{blobs}/{name}")):
             raise RuntimeError(f"the origin sent {origin.counts.body_bytes} bytes, so the peers were not measured")
         return seconds, max(map(peak_mib, nodes))
 

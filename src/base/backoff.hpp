@@ -8,9 +8,10 @@
 namespace waggle {
 
 struct BackoffPolicy {
-  Duration delay_min;  ///< before the first retry; doubles with each further one
+  Duration delay_min;  ///< before the first retry
   Duration delay_max = Duration::max();
   unsigned retries_max = std::numeric_limits<unsigned>::max();
+  int growth = 2;  ///< each delay is this many times the one before
 };
 
 class Backoff {
@@ -21,7 +22,8 @@ class Backoff {
   /// Counts a retry and returns the delay before it. May be called beyond retries_max.
   Duration next_delay() {
     const Duration delay = delay_;
-    delay_ = delay > policy_.delay_max / 2 ? policy_.delay_max : 2 * delay;
+    delay_ =
+        delay > policy_.delay_max / policy_.growth ? policy_.delay_max : policy_.growth * delay;
     ++retry_count_;
     return delay;
   }

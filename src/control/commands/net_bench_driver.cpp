@@ -6,6 +6,7 @@
 #include "base/text.hpp"
 #include "cache/io/new_blob_driver.hpp"
 #include "config/config.hpp"
+#include "content/blob_reader_driver.hpp"
 #include "control/commands/cluster_commands_driver.hpp"
 #include "control/commands/net_limit.hpp"
 #include "control/commands/node_selector.hpp"
@@ -30,7 +31,6 @@ namespace asio = boost::asio;
 
 constexpr std::size_t bench_block_bytes = limits::MiB;
 constexpr Duration bench_poll_period = std::chrono::milliseconds(20);
-constexpr auto no_bench_deadline = std::chrono::steady_clock::time_point::max();
 
 /// Less would mainly measure the disk's latency, and the kernel may begin to write more by itself.
 constexpr std::uint64_t disk_sample_bytes_min = 32 * limits::MiB;
@@ -193,14 +193,14 @@ asio::awaitable<bool> NetBench::write_blob() {
     block->resize(count);
     mirror::CallbackGate<void> written(executor_);
     writer_->async_write(block, written.callback());
-    const auto result = co_await written.wait(no_bench_deadline);
+    const auto result = co_await written.wait(content::no_deadline);
     is_stored = result.has_value();
     run_->prepared_bytes += count;
   }
   if (is_stored) {
     mirror::CallbackGate<content::Piece> committed(executor_);
     writer_->async_commit(committed.callback());
-    const auto result = co_await committed.wait(no_bench_deadline);
+    const auto result = co_await committed.wait(content::no_deadline);
     is_stored = result.has_value();
   }
   if (!is_stored)

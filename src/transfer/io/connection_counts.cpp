@@ -10,7 +10,8 @@
 namespace waggle::transfer {
 
 void ConnectionCounts::add(TimePoint now, SessionId session, const SendSample& sample) {
-  sessions_.try_emplace(session, Sender{now}).first->second.sum.add(sample);
+  sessions_.try_emplace(session, Sender{.active_at = now, .probes = ProbePause(tuning_)})
+      .first->second.sum.add(sample);
 }
 
 void ConnectionCounts::update(TimePoint now, Duration elapsed) {
@@ -67,12 +68,6 @@ void ConnectionCounts::note_use(TimePoint now, Sender& sender) const {
   sender.needed_at = now;
 }
 
-void ConnectionCounts::back_off(TimePoint now, Backoff& backoff) const {
-  backoff.interval =
-      std::clamp(8 * backoff.interval, tuning_.probe_interval_min, tuning_.probe_interval_max);
-  backoff.until = now + backoff.interval;
-}
-
 // On a shared link the rate of one round says little: a gain must exceed the best recent round.
 void ConnectionCounts::begin_probe(TimePoint now, double rate) {
   if (now < probes_.until) return;
@@ -105,16 +100,16 @@ void ConnectionCounts::begin_probe(TimePoint now, double rate) {
 void ConnectionCounts::end_probe(TimePoint now, bool has_paid) {
   probe_.reset();
   if (has_paid) {
-    probes_ = {};
+    probes_ = ProbePause(tuning_);
   } else {
-    back_off(now, probes_);
+    probes_.extend(now);
   }
   for (auto& [id, sender] : sessions_) {
     const auto before = std::exchange(sender.before_probe, std::nullopt);
     if (!before) continue;
     sender.needed_at = now;
     if (has_paid && sender.sum.connections >= sender.wanted) continue;
-    if (sender.sum.connections < sender.wanted) back_off(now, sender.probes);
+    if (sender.sum.connections < sender.wanted) sender.probes.extend(now);
     sender.wanted = *before;
   }
 }

@@ -2,6 +2,7 @@
 // the whole node, because on a full link they would only take from its other sessions.
 #pragma once
 
+#include "base/backoff.hpp"
 #include "base/ids.hpp"
 #include "base/time.hpp"
 #include "transfer/io/send_sample.hpp"
@@ -19,7 +20,7 @@ namespace waggle::transfer {
 /// Halves those of a session that has not needed them for a while.
 class ConnectionCounts {
  public:
-  explicit ConnectionCounts(const ConnectionTuning& tuning) : tuning_(tuning) {}
+  explicit ConnectionCounts(const ConnectionTuning& tuning) : tuning_(tuning), probes_(tuning) {}
 
   void add(TimePoint now, SessionId session, const SendSample& sample);
   /// Once the samples of all sessions are added. @param elapsed  the time that they cover
@@ -33,16 +34,23 @@ class ConnectionCounts {
   [[nodiscard]] bool is_idle(TimePoint now, SessionId session) const;
 
  private:
-  struct Backoff {
+  /// The pause after probes that failed.
+  struct ProbePause {
+    explicit ProbePause(const ConnectionTuning& tuning)
+        : backoff({.delay_min = tuning.probe_interval_min,
+                   .delay_max = tuning.probe_interval_max,
+                   .growth = 8}) {}
+    void extend(TimePoint now) { until = now + backoff.next_delay(); }
+
+    Backoff backoff;
     TimePoint until{};
-    Duration interval{};
   };
   struct Sender {
     TimePoint active_at{};
     SendSample sum{};  ///< of the running round
     std::size_t wanted = 1;
     std::optional<std::size_t> before_probe = std::nullopt;
-    Backoff probes{};
+    ProbePause probes;
     double connection_rate = 0;  ///< the most that each has sent in a round [bytes/s]
     TimePoint needed_at{};       ///< when half of the connections would last have been too few
   };
@@ -53,7 +61,6 @@ class ConnectionCounts {
 
   void begin_round();
   void note_use(TimePoint now, Sender& sender) const;
-  void back_off(TimePoint now, Backoff& backoff) const;
   void begin_probe(TimePoint now, double rate);
   void end_probe(TimePoint now, bool has_paid);
 
@@ -61,7 +68,7 @@ class ConnectionCounts {
   std::map<SessionId, Sender> sessions_;
   Duration round_{};
   std::deque<double> recent_rates_;  ///< of the node
-  Backoff probes_;
+  ProbePause probes_;
   std::optional<Probe> probe_;
 };
 

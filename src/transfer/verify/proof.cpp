@@ -127,14 +127,6 @@ CheckedChunk check_chunk(const ChunkProof& proof, bool want_hashes, const ChunkH
   return result;
 }
 
-CheckedChunk check_chunk(const ChunkProof& proof, const Digest& digest, const BlobLayout& layout,
-                         ChunkIndex chunk, ByteView bytes, bool want_hashes) {
-  const auto links = [&](const LinkProof& link) {
-    return verify_chunk(link, digest, layout, chunk, bytes);
-  };
-  return check_chunk(proof, want_hashes, {links, [&] { return block_hashes(bytes); }});
-}
-
 Bytes link_to_wire(const std::optional<LinkProof>& link) {
   Bytes bytes;
   if (!link) return bytes;

@@ -139,9 +139,6 @@ struct ChunkHasher {
 /// hashes are wanted or the bytes are wrong.
 [[nodiscard]] CheckedChunk check_chunk(const ChunkProof& proof, bool want_hashes,
                                        const ChunkHasher& bytes);
-[[nodiscard]] CheckedChunk check_chunk(const ChunkProof& proof, const Digest& digest,
-                                       const BlobLayout& layout, ChunkIndex chunk, ByteView bytes,
-                                       bool want_hashes);
 
 /// A prover's statement "this list links the blob". The list itself is checked link by link.
 struct ListSignature {

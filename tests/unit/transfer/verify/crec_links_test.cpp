@@ -39,7 +39,10 @@ struct Content {
   }
   [[nodiscard]] CheckedChunk check(const CrecProof& proof, std::uint32_t index, ByteView with,
                                    bool want_hashes = false) const {
-    return check_chunk(proof, digest, layout, ChunkIndex{index}, with, want_hashes);
+    const auto links = [&](const LinkProof& link) {
+      return verify_chunk(link, digest, layout, ChunkIndex{index}, with);
+    };
+    return check_chunk(proof, want_hashes, {links, [&] { return block_hashes(with); }});
   }
   Bytes bytes = Bytes(2 * MiB);
   BlobLayout layout{2 * MiB};
