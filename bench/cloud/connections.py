@@ -29,7 +29,8 @@ def run_once(blobs: str, name: str, limit: int, node_count: int) -> tuple[float,
         limit_transfers(scratch, limit, each_connection=True)
         origin = Origin(blobs, Limits(latency=0))
         scratch.defer(origin.stop)
-        nodes = start_nodes(scratch, origin, node_count, "", {})
+        # Release 0.2.0 cuts a download if it waits longer than this for the proof.
+        nodes = start_nodes(scratch, origin, node_count, "", {"mirror": {"first_byte": "30s"}})
         if node_count == 2:
             read(nodes[:1], name)
             origin.counts.body_bytes = 0
