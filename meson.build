@@ -214,6 +214,14 @@ configure_file(input: 'api/openapi.yaml', output: 'openapi.yaml', copy: true)
 configure_file(input: 'deploy/systemd/waggled.service', output: 'waggled.service', copy: true)
 programs_dir = meson.current_build_dir()
 built_programs = [waggled, waggle]
+csi_programs = []
+if has_csi
+  # Without optimisation: it only waits for waggled, and compiles in half the time.
+  waggle_csi = executable('waggle-csi', csi_sources, include_directories: src_include, implicit_include_directories: false,
+    override_options: ['optimization=0'], dependencies: csi_dep, install: true)
+  csi_programs = [waggle_csi]
+endif
+summary({'waggle-csi': has_csi ? 'yes' : 'no; it needs gRPC and protoc'})
 subdir('deploy')
 if get_option('tests')
   subdir('tests')

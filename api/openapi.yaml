@@ -140,6 +140,63 @@ paths:
       responses:
         "200": { description: groups, content: { application/json: { schema: { $ref: "#/components/schemas/Content" } } } }
         "403": { $ref: "#/components/responses/Error" }
+  /api/v1/names:
+    get:
+      summary: One row for each snapshot, on this node or on selected nodes.
+      operationId: names
+      parameters:
+        - { name: nodes, in: query, required: false, schema: { type: string }, description: "a selector as for commands; none: this node" }
+        - { name: what, in: query, required: false, schema: { type: string }, description: "only the rows of this name" }
+      responses:
+        "200": { description: rows, content: { application/json: { schema: { $ref: "#/components/schemas/Names" } } } }
+        "400": { $ref: "#/components/responses/Error" }
+        "403": { $ref: "#/components/responses/Error" }
+        "503": { $ref: "#/components/responses/Error" }
+  /api/v1/cluster:
+    get:
+      summary: The savings and the cache of each node, and their totals.
+      operationId: cluster
+      parameters:
+        - { name: nodes, in: query, required: false, schema: { type: string }, description: "a selector as for commands; none: all nodes" }
+      responses:
+        "200": { description: nodes, content: { application/json: { schema: { $ref: "#/components/schemas/Cluster" } } } }
+        "400": { $ref: "#/components/responses/Error" }
+        "403": { $ref: "#/components/responses/Error" }
+        "503": { $ref: "#/components/responses/Error" }
+  /api/v1/mounts:
+    get:
+      summary: The mounts on this node.
+      operationId: mounts
+      responses:
+        "200":
+          description: mounts
+          content:
+            application/json:
+              schema: { type: object, required: [mounts], properties: { mounts: { type: array, items: { $ref: "#/components/schemas/Mount" } } } }
+        "403": { $ref: "#/components/responses/Error" }
+    post:
+      summary: Confirm the volume that a mount command has made, before it is attached and again afterwards. Unix socket only.
+      description: A volume that is not confirmed within five minutes is removed.
+      operationId: confirmMount
+      parameters:
+        - { name: volume, in: query, required: true, schema: { type: string } }
+        - { name: kind, in: query, required: false, schema: { type: string, enum: [bind, link] } }
+      responses:
+        "200": { description: the mount, content: { application/json: { schema: { $ref: "#/components/schemas/Mount" } } } }
+        "400": { $ref: "#/components/responses/Error" }
+        "403": { $ref: "#/components/responses/Error" }
+        "409": { $ref: "#/components/responses/Error" }
+    delete:
+      summary: Remove a volume that is no longer attached. Unix socket only.
+      operationId: releaseMount
+      parameters:
+        - { name: volume, in: query, required: true, schema: { type: string } }
+      responses:
+        "200":
+          description: false if there was no such volume
+          content: { application/json: { schema: { type: object, required: [released], properties: { released: { type: boolean } } } } }
+        "400": { $ref: "#/components/responses/Error" }
+        "403": { $ref: "#/components/responses/Error" }
   /api/v1/explain:
     get:
       summary: Who holds some content, what a request for it would do, and why the last one fell back.
@@ -334,18 +391,27 @@ paths:
         "403": { $ref: "#/components/responses/Error" }
   /api/v1/commands:
     post:
-      summary: Start warm, rm, unpin, pause or resume on this node or on selected nodes. Unix socket only.
+      summary: Start warm, mount, umount, rm, unpin, pause or resume on this node or on selected nodes. Unix socket only.
       description: >
         An unknown parameter is an error. Without `nodes`, an Authorization header is used for the Hugging Face Hub in place
-        of the node's token. No token is sent to another node.
+        of the node's token. No token is sent to another node. `mount` makes a volume for the caller to attach: see /api/v1/mounts.
       operationId: startCommand
       parameters:
-        - { name: verb, in: query, required: true, schema: { type: string, enum: [warm, rm, unpin, pause, resume] } }
-        - { name: what, in: query, required: false, schema: { type: string }, description: "hf:REPO[@REV]; an image, s3://BUCKET/PREFIX or a URL (warm, unpin); a digest (rm, unpin); none for pause and resume" }
+        - { name: verb, in: query, required: true, schema: { type: string, enum: [warm, mount, umount, rm, unpin, pause, resume] } }
+        - { name: what, in: query, required: false, schema: { type: string }, description: "hf:REPO[@REV], an image, s3://BUCKET/PREFIX or a URL; a digest (rm, unpin); a directory (umount); none for pause and resume" }
         - { name: for, in: query, required: false, schema: { type: string }, description: "with pause: a duration such as 10m" }
         - { name: nodes, in: query, required: false, schema: { type: string }, description: "name globs, zone=X and label=K=V, joined by commas; * is all" }
         - { name: pin, in: query, required: false, schema: { type: boolean } }
         - { name: to, in: query, required: false, schema: { type: string }, description: "for a model or objects: an absolute path within cluster.warm_directories" }
+        - { name: mount, in: query, required: false, schema: { type: string }, description: "an absolute path; with warm, within cluster.warm_directories" }
+        - { name: layout, in: query, required: false, schema: { type: string, enum: [files, hf-cache] } }
+        - name: as_caller
+          in: query
+          required: false
+          schema: { type: boolean }
+          description: >
+            With mount: only the Authorization header gives access, and none of the node's credentials. It holds a Hub token, a
+            registry's credential, or S3 keys as Basic credentials, with a session token after a line feed in the password.
         - { name: include, in: query, required: false, schema: { type: array, items: { type: string } }, description: globs of a model's files or of objects }
         - { name: exclude, in: query, required: false, schema: { type: array, items: { type: string } } }
       responses:
@@ -370,7 +436,7 @@ paths:
                 required: [id, verb, what, ended, succeeded, nodes]
                 properties:
                   id: { type: string }
-                  verb: { type: string, enum: [warm, rm, unpin, pause, resume, bench] }
+                  verb: { type: string, enum: [warm, mount, umount, rm, unpin, pause, resume, bench] }
                   what: { type: string, description: "a URL is given without its query; empty for pause and resume" }
                   ended: { type: boolean }
                   succeeded: { type: boolean, description: there is a node and all are done }
@@ -389,6 +455,7 @@ paths:
                         bytes_per_second: { type: integer, description: "of the last 5 s; the average once it has ended" }
                         seconds_left: { type: integer, nullable: true }
                         commit: { type: string, description: of a model }
+                        volume: { type: string, description: "of mount: the directory that holds the files" }
         "403": { $ref: "#/components/responses/Error" }
         "404": { $ref: "#/components/responses/Error" }
   /api/v1/objects:
@@ -756,6 +823,74 @@ components:
         names: { type: integer, description: the number of all groups }
         blobs: { type: integer, description: of all groups }
         bytes: { type: integer, description: of all groups }
+    Unanswered:
+      type: array
+      description: the selected nodes that sent no report
+      items: { type: object, required: [name, problem], properties: { name: { type: string }, problem: { type: string } } }
+    Names:
+      type: object
+      required: [content, unanswered]
+      properties:
+        unanswered: { $ref: "#/components/schemas/Unanswered" }
+        content:
+          type: array
+          items:
+            type: object
+            required: [name, version, selection, bytes, have_bytes, complete, pinned, mounted, snapshot, holders, partial_holders]
+            properties:
+              name: { type: string }
+              version: { type: string, description: "a commit, a manifest's digest, or a hash of the objects' ETags; empty if unknown" }
+              selection: { type: string, description: "the --include and --exclude options; empty for all files" }
+              bytes: { type: integer }
+              have_bytes: { type: integer, description: on the selected node that has the most }
+              complete: { type: boolean, description: "on at least one selected node, as are pinned and mounted" }
+              pinned: { type: boolean }
+              mounted: { type: boolean }
+              snapshot: { type: boolean, description: "false: files that clients have fetched, without a list of all files" }
+              holders: { type: array, items: { type: string }, description: "the nodes that have all of it; without a snapshot, any of it" }
+              partial_holders: { type: array, items: { type: string } }
+    Usage:
+      type: object
+      required: [cache, bytes]
+      properties:
+        cache:
+          type: object
+          required: [disk_bytes, max_bytes, disk_free_bytes]
+          additionalProperties: { type: integer }
+        bytes:
+          type: object
+          description: since each node started; saved leaves out the bytes of local buckets
+          required: [local, peer, upstream, uploaded, saved]
+          additionalProperties: { type: integer }
+    Cluster:
+      type: object
+      required: [totals, nodes, unanswered]
+      properties:
+        totals: { $ref: "#/components/schemas/Usage" }
+        unanswered: { $ref: "#/components/schemas/Unanswered" }
+        nodes:
+          type: array
+          items:
+            allOf:
+              - { $ref: "#/components/schemas/Usage" }
+              - type: object
+                required: [name, id, zone, version, paused]
+                properties: { name: { type: string }, id: { type: string }, zone: { type: string }, version: { type: string }, paused: { type: boolean } }
+    Mount:
+      type: object
+      required: [directory, name, version, selection, layout, kind, bytes, files, damaged_files]
+      properties:
+        directory: { type: string }
+        name: { type: string }
+        version: { type: string }
+        selection: { type: string }
+        layout: { type: string, enum: [files, hf-cache] }
+        kind: { type: string, enum: [bind, link] }
+        bytes: { type: integer }
+        files: { type: integer }
+        damaged_files: { type: integer, description: that wait for a good copy }
+        volume: { type: string, description: on the unix socket only }
+        path: { type: string, description: "of the tree to attach; on the unix socket only" }
     History:
       type: object
       required: [interval_seconds, samples]

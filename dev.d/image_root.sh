@@ -1,6 +1,6 @@
 #!/bin/bash
 # The files of the container image for one architecture, as a tar archive, and their bill of materials beside it.
-#   image_root.sh ARCH PROGRAMS OUT    PROGRAMS has that architecture's waggled and waggle; writes OUT/root-ARCH.tar
+#   image_root.sh ARCH PROGRAMS OUT    PROGRAMS has that architecture's waggled, waggle and perhaps waggle-csi; writes OUT/root-ARCH.tar
 # Debian's packages are fetched for ARCH and unpacked, not installed, so a machine can do it for another one.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -44,6 +44,11 @@ apt=(apt-get -qq -o "APT::Architecture=$arch" -o "APT::Architectures=$arch" -o "
 "${apt[@]}" update
 mkdir "$work/packages" "$work/root"
 packages=$(grep -v '^#' deploy/image/packages.txt)
+installed=(waggled waggle)
+if [ -e "$programs/waggle-csi" ]; then
+  packages+=" $(grep -v '^#' deploy/image/packages-csi.txt)"
+  installed+=(waggle-csi)
+fi
 # shellcheck disable=SC2086 # one word each
 (cd "$work/packages" && "${apt[@]}" download $packages)
 
@@ -66,7 +71,7 @@ printf 'root:x:0:0:root:/root:/bin/sh\nwaggle:x:65532:65532:waggle:/var/lib/wagg
 printf 'root:x:0:\nwaggle:x:65532:\n' >etc/group
 printf 'hosts: files dns\n' >etc/nsswitch.conf
 for applet in $applets; do ln -s busybox "bin/$applet"; done
-for program in waggled waggle; do
+for program in "${installed[@]}"; do
   install -m 755 "$programs/$program" "usr/bin/$program"
   "$strip" "usr/bin/$program"
 done

@@ -24,7 +24,8 @@ FOLDER_FILES_MAX = 32
 SHARED = ("base", "http", "content")
 MAY_INCLUDE = {"base": (), "http": ("base",), "content": ("base", "http"), **dict.fromkeys(SPOKES, SHARED),
                "node": (*SHARED, *SPOKES), "control": (*SHARED, *SPOKES, "node"),
-               "daemon": (*SHARED, *SPOKES, "node", "control"), "cli": (*SHARED, "mirror", "objects")}
+               "daemon": (*SHARED, *SPOKES, "node", "control"), "cli": (*SHARED, "mirror", "objects"),
+               "csi": (*SHARED, "mirror", "objects", "cli")}
 # `Type Owner::method(` at the start of a line; captures the owner.
 MEMBER_DEFINITION = re.compile(r"^(?:[^\s=(#][^=(\n]*?[ &*])?([A-Z]\w*(?:::[A-Z]\w*)*)::(?:~?\w+|operator[^\w(]+)\(", re.M)
 

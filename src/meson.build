@@ -13,6 +13,7 @@ handlers_lib = static_library('waggle_handlers', content_driver_sources, mirror_
   override_options: request_options, implicit_include_directories: false, dependencies: [handlers_deps, json_dep])
 handlers_dep = declare_dependency(link_with: handlers_lib, dependencies: handlers_deps)
 subdir('cli')
+subdir('csi')
 subdir('k8s')
 subdir('ops')
 subdir('config')

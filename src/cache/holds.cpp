@@ -13,13 +13,18 @@ void Holds::set_pinned(const Digest& digest, bool is_pinned) {
   }
 }
 
+std::map<Digest, std::size_t>& Holds::counts_of(Hold kind) {
+  if (kind == Hold::mount) return mounted_;
+  return kind == Hold::replica ? replicas_ : written_;
+}
+
 void Holds::hold(const Digest& digest, Hold kind) {
-  ++(kind == Hold::replica ? replicas_ : written_)[digest];
+  ++counts_of(kind)[digest];
   forget_obsolete(digest);
 }
 
 void Holds::release(const Digest& digest, Hold kind, TimePoint delete_at) {
-  auto& counts = kind == Hold::replica ? replicas_ : written_;
+  auto& counts = counts_of(kind);
   if (--counts.at(digest) > 0) return;
   counts.erase(digest);
   if (kind == Hold::replica || damaged_.contains(digest)) set_obsolete(digest, delete_at);

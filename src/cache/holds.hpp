@@ -17,6 +17,7 @@ namespace waggle::cache {
 enum class Hold : std::uint8_t {
   replica,  ///< the blob may be the only copy of an object's data
   writer,   ///< its writer is still using it
+  mount,    ///< a mounted directory has a link to its file
 };
 
 /// Holds also apply to a blob that is stored later. They are counted, and last until the process
@@ -29,9 +30,10 @@ class Holds {
   void release(const Digest& digest, Hold kind, TimePoint delete_at);
 
   [[nodiscard]] bool is_replica(const Digest& digest) const { return replicas_.contains(digest); }
+  [[nodiscard]] bool is_mounted(const Digest& digest) const { return mounted_.contains(digest); }
   /// A held blob is removed by nothing. A pinned one is removed only at the operator's command.
   [[nodiscard]] bool is_held(const Digest& digest) const {
-    return is_replica(digest) || written_.contains(digest);
+    return is_replica(digest) || written_.contains(digest) || is_mounted(digest);
   }
   [[nodiscard]] bool is_protected(const Digest& digest) const {
     return is_held(digest) || pinned_.contains(digest);
@@ -55,10 +57,12 @@ class Holds {
 
  private:
   void forget_obsolete(const Digest& digest);
+  [[nodiscard]] std::map<Digest, std::size_t>& counts_of(Hold kind);
 
   std::set<Digest> pinned_;
   std::map<Digest, std::size_t> replicas_;
   std::map<Digest, std::size_t> written_;
+  std::map<Digest, std::size_t> mounted_;
   std::set<Digest> damaged_;
   std::map<Digest, TimePoint> obsolete_;
   std::set<std::pair<TimePoint, Digest>> due_;  ///< obsolete_, by time

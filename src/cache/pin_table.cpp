@@ -80,6 +80,19 @@ bool PinTable::contains(const ImagePin& image) const {
       entries_, [&](const auto& entry) { return entry.second.images.contains(image); });
 }
 
+bool PinTable::holds(const ImagePin& image, const Digest& blob) const {
+  const auto entry = entries_.find(blob);
+  return entry != entries_.end() && entry->second.images.contains(image);
+}
+
+std::map<ImagePin, std::vector<Digest>> PinTable::images() const {
+  std::map<ImagePin, std::vector<Digest>> images;
+  for (const auto& [blob, entry] : entries_) {
+    for (const ImagePin& image : entry.images) images[image].push_back(blob);
+  }
+  return images;
+}
+
 bool PinTable::has_bare_pins() const {
   return std::ranges::any_of(entries_, [](const auto& entry) { return entry.second.is_bare; });
 }

@@ -45,6 +45,9 @@ class PinTable {
 
   [[nodiscard]] bool is_pinned(const Digest& blob) const { return entries_.contains(blob); }
   [[nodiscard]] bool contains(const ImagePin& image) const;
+  [[nodiscard]] bool holds(const ImagePin& image, const Digest& blob) const;
+  /// Each image with its blobs. O(blobs).
+  [[nodiscard]] std::map<ImagePin, std::vector<Digest>> images() const;
   [[nodiscard]] bool has_bare_pins() const;
   [[nodiscard]] std::vector<Digest> blobs() const;
   [[nodiscard]] std::set<ImagePin> images_of(const Digest& blob) const;

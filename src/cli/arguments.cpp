@@ -4,7 +4,6 @@
 #include "base/text.hpp"
 #include "http/auth/registry_name.hpp"
 #include "http/url.hpp"
-#include "mirror/huggingface/model_reference.hpp"
 #include "mirror/oci/image.hpp"
 
 #include <fmt/format.h>
@@ -54,14 +53,6 @@ bool names_blob(std::string_view typed) {
   const std::string text = mirror::to_lower(mirror::trim_pasted(typed));
   return text.starts_with("sha256:") ||
          (text.find('@') == std::string::npos && parse_digest_argument(text));
-}
-
-bool names_model(std::string_view typed) {
-  if (!mirror::ModelReference::is_meant(typed)) return false;
-  if (!mirror::ImageName::parse(typed)) return true;
-  const auto model = mirror::ModelReference::parse(typed);
-  const bool has_prefix = mirror::iequals(mirror::trim_pasted(typed).substr(0, 3), "hf:");
-  return model && (has_prefix ? model->path.empty() : has_http_scheme(typed));
 }
 
 std::optional<std::string> parse_listener_url(std::string_view typed) {

@@ -19,10 +19,6 @@ namespace waggle::cli {
 /// True where an argument may be an image or a digest, and is meant as a digest.
 [[nodiscard]] bool names_blob(std::string_view typed);
 
-/// True where an argument may be an image or a Hugging Face repository, and is meant as the latter.
-/// "hf.co/team/app" and "hf:5000/team/app" are images in registries of those names.
-[[nodiscard]] bool names_model(std::string_view typed);
-
 /// Reads the URL of one of waggled's listeners. The result has a scheme (by default http://), a
 /// lower-case host, and no "/" or "/v2" at its end. nullopt if it is no such URL.
 [[nodiscard]] std::optional<std::string> parse_listener_url(std::string_view typed);

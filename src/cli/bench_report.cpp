@@ -59,8 +59,12 @@ std::string report_table(const std::vector<BenchSide>& sides) {
       {"MB/s", "p50", "p75", "p90", "p95", "p100", "seconds", "errors"}};
   for (const auto& side : sides) {
     std::vector<std::string> row = {side.mode};
-    for (const unsigned percent : percents)
-      row.push_back(fmt::format("{:.1f}", speed_at(side, percent)));
+    for (const unsigned percent : percents) {
+      // A manifest of a few hundred bytes comes at a small fraction of 1 MB/s.
+      const double speed = speed_at(side, percent);
+      row.push_back(speed > 0 && speed < 1 ? fmt::format("{:.2g}", speed)
+                                           : fmt::format("{:.1f}", speed));
+    }
     row.push_back(fmt::format("{:.2f}", side.seconds));
     row.push_back(fmt::format("{:.1f} %", 100 * error_rate(side)));
     rows.push_back(std::move(row));

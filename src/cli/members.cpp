@@ -4,10 +4,21 @@
 
 #include <fmt/format.h>
 
+#include <map>
+
 namespace waggle::cli {
 
 int run_members(const Options& options) {
-  const auto answer = fetch(options, "/api/v1/members");
+  auto answer = fetch(options, "/api/v1/members");
+  // Only a node itself knows of its pause, and an older waggled cannot ask.
+  const auto cluster =
+      answer ? api_object(call_api(options.api, "GET", "/api/v1/cluster")) : std::nullopt;
+  if (cluster) {
+    std::map<std::string, bool> paused;
+    for (const auto& node : cluster->at("nodes"))
+      paused[node.value("id", "")] = node.value("paused", false);
+    for (auto& member : answer->at("members")) member["paused"] = paused[member.value("id", "")];
+  }
   return show_reply(options, answer, [](const nlohmann::ordered_json& reply) {
     std::vector<std::vector<std::string>> rows = {
         {"NAME", "ID", "STATE", "ADDRESS", "ZONE", "VERSION", "KEYS"}};
@@ -15,6 +26,7 @@ int run_members(const Options& options) {
       const std::string addresses = format_strings(member.at("addresses"), ",");
       std::string state = member.value("state", "");
       if (member.value("draining", false)) state += ",draining";
+      if (member.value("paused", false)) state += ",paused";
       if (!member.value("compatible", true)) state += ",incompatible";
       if (member.value("self", false)) state += " (this node)";
       const std::string keys =

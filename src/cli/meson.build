@@ -15,6 +15,8 @@ cli_lib = static_library('waggle_cli', 'command_line/parser.cpp', 'command_line/
   'table.cpp',
   'who_has.cpp',
   'command_line/completion.cpp',
+  'commands/cluster_verbs.cpp',
+  'commands/mount_verbs_driver.cpp',
   'commands/node_command_driver.cpp',
   'commands/progress_table.cpp',
   'get/downloads_driver.cpp',

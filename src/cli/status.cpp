@@ -28,9 +28,13 @@ std::string protocol_text(const nlohmann::ordered_json& protocol) {
 std::string key_line(const nlohmann::ordered_json& key) {
   const auto accepted = key.value("accepted_by", std::uint64_t{0});
   const auto lacking = key.value("not_accepted_count", std::uint64_t{0});
-  std::string line = fmt::format("{} {}, accepted by {} of {} members, {} seal with it",
-                                 key.value("id", ""), key.value("role", ""), accepted,
-                                 accepted + lacking, key.value("sealed_with_by", std::uint64_t{0}));
+  const std::string role = key.value("role", "");
+  const char* use = role == "seals"   ? "primary"
+                    : role == "opens" ? "secondary"
+                                      : "not on this node";
+  std::string line =
+      fmt::format("{} {}, accepted by {} of {} members, primary on {}", key.value("id", ""), use,
+                  accepted, accepted + lacking, key.value("sealed_with_by", std::uint64_t{0}));
   if (key.value("role", "") != "unknown") {
     line += fmt::format(", {} sessions", key.value("sessions", std::uint64_t{0}));
   }
@@ -90,7 +94,7 @@ void print_status(const nlohmann::ordered_json& status) {
       {"members", member_counts_text(status)},
       {"protocol", protocol_text(status.at("protocol"))},
       {"index",
-       fmt::format("{} digests, {} facts, root {}", number(status.at("index").at("digests")),
+       fmt::format("{} digests in {} copies, root {}", number(status.at("index").at("digests")),
                    number(status.at("index").at("facts")), status.at("index").value("root", ""))},
       {"state hash", status.value("state_hash", "")},
       {"cache", fmt::format("{} of {}, {} free on disk",

@@ -35,6 +35,10 @@ std::string format_strings(const nlohmann::ordered_json& array, const char* sepa
   return text;
 }
 
+std::string short_version(const std::string& version) {
+  return version.empty() ? "-" : version.substr(0, version.find(':') + 1 + 12);
+}
+
 std::string format_rate(double bytes_per_second) {
   return format_bytes(static_cast<std::uint64_t>(std::max(0.0, bytes_per_second))) + "/s";
 }

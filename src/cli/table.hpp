@@ -14,6 +14,8 @@ namespace waggle::cli {
 /// The strings of a JSON array, with `separator` between them.
 [[nodiscard]] std::string format_strings(const nlohmann::ordered_json& array,
                                          const char* separator = ", ");
+/// The first 12 digits of a commit or a digest; "-" for none.
+[[nodiscard]] std::string short_version(const std::string& version);
 /// "1.5 MiB/s".
 [[nodiscard]] std::string format_rate(double bytes_per_second);
 

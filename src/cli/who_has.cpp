@@ -1,5 +1,7 @@
 // waggle who-has: the holders of a digest, from this node's memory.
 #include "base/user_text.hpp"
+#include "cli/arguments.hpp"
+#include "cli/commands/cluster_verbs.hpp"
 #include "cli/verb.hpp"
 
 #include <fmt/format.h>
@@ -7,6 +9,8 @@
 namespace waggle::cli {
 
 int run_who_has(const Options& options, const std::string& digest) {
+  if (!names_blob(digest) && !parse_digest_argument(digest))
+    return run_who_has_name(options, digest);
   const auto resolved = resolve_digest(options, digest);
   if (!resolved) return exit_failed;
   return show_reply(options, fetch(options, "/api/v1/blobs/" + *resolved),

@@ -9,6 +9,7 @@
 #include "control/commands/operator_routes_driver.hpp"
 #include "control/jobs/cache_jobs_driver.hpp"
 #include "control/jobs/content_jobs_driver.hpp"
+#include "control/snapshots/snapshot_routes_driver.hpp"
 #include "node/access/provenance_store_driver.hpp"
 #include "node/activity/activity_driver.hpp"
 #include "node/content_commands_driver.hpp"
@@ -174,8 +175,8 @@ void Daemon::open_mirror() {
 void Daemon::open_jobs() {
   const auto executor = context_.get_executor();
   jobs_ = std::make_unique<CacheJobs>(executor, *core_, *store_, *content_);
-  content_jobs_ = std::make_unique<ContentJobs>(executor, *core_, *content_, *jobs_,
-                                                config_.config.cluster.warm_directories);
+  content_jobs_ =
+      std::make_unique<ContentJobs>(executor, *core_, *content_, *jobs_, config_.config);
   const ClusterCommands::Deps deps{config_.config, state_->identity(), random_, *core_,
                                    *content_jobs_};
   commands_ = std::make_unique<ClusterCommands>(executor, deps);
@@ -195,6 +196,8 @@ void Daemon::open_admin(ConfigLoader loader) {
   const OperatorRoutes::Deps route_deps{config_.config, *core_,     *store_,
                                         *content_,      *commands_, *network_};
   operator_routes_ = std::make_unique<OperatorRoutes>(executor, route_deps, *admin_server_);
+  const SnapshotRoutes::Deps snapshot_deps{config_.config, *core_, random_, *jobs_, *admin_};
+  snapshot_routes_ = std::make_unique<SnapshotRoutes>(executor, snapshot_deps, *admin_server_);
 }
 
 void Daemon::open_lifecycle() {
@@ -224,6 +227,7 @@ int Daemon::run() {
   lifecycle_->start();
   listeners_->start(executor, [this] { return core_->is_ready(); });
   const ContainerdWatch containerd(executor, config, *core_, store_->files(), *content_);
+  content_jobs_->restore_pause();
   jobs_->start(config.cache.scrub);
   core_->pump();
   logger(LogModule::node)

@@ -28,6 +28,7 @@ class Discovery;
 class Lifecycle;
 class Listeners;
 class OperatorRoutes;
+class SnapshotRoutes;
 class PeerNetwork;
 class PersistentState;
 struct ClusterSetup;
@@ -83,6 +84,7 @@ class Daemon {
   std::unique_ptr<AdminService> admin_;
   std::unique_ptr<AdminServer> admin_server_;
   std::unique_ptr<OperatorRoutes> operator_routes_;
+  std::unique_ptr<SnapshotRoutes> snapshot_routes_;
   std::unique_ptr<Lifecycle> lifecycle_;
 };
 

@@ -116,6 +116,7 @@ void ContentPath::open_shared_objects(std::shared_ptr<RateLimit> download_limit)
   settings.on_response = [this](const auto& head) { count_answer(metrics_, head); };
   settings.on_bytes = [this](content::Protocol protocol, content::Source source,
                              std::uint64_t bytes) { metrics_.add_bytes(protocol, source, bytes); };
+  settings.on_inline = [this](std::uint64_t bytes) { metrics_.add_unsaved(bytes); };
   settings.observer = activity().downloads();
   const mirror::SegmentFetches::Deps deps{*content_, *writers_, *lookups_, fetches_->segments(),
                                           std::move(download_limit)};

@@ -27,7 +27,7 @@ namespace waggle::content {
 class BlobStore;
 class BlobWriters;
 class NameService;
-class SharedLookups;
+
 }  // namespace waggle::content
 namespace waggle::mirror {
 class AccessDriver;
@@ -42,6 +42,7 @@ class AccessGate;
 class Activity;
 class ActivityDriver;
 class CacheWriters;
+class ClusterLookups;
 class ContentCommands;
 class ContentDriver;
 class CoreLoop;
@@ -79,7 +80,7 @@ class ContentPath {
   [[nodiscard]] ContentCommands& commands() { return *commands_; }
   [[nodiscard]] content::BlobStore& store();
   [[nodiscard]] content::NameService& name_service() { return *names_; }
-  [[nodiscard]] content::SharedLookups& lookups() { return *lookups_; }
+  [[nodiscard]] ClusterLookups& lookups() { return *lookups_; }
   [[nodiscard]] ProvenanceStore& provenance() { return *provenance_; }
   [[nodiscard]] mirror::Registries& registries();
   [[nodiscard]] mirror::UpstreamDriver& upstream() { return *upstream_; }
@@ -118,7 +119,7 @@ class ContentPath {
   std::unique_ptr<CacheWriters> writers_;
   std::unique_ptr<mirror::UpstreamDriver> upstream_;
   std::unique_ptr<FetchDriver> fetches_;
-  std::unique_ptr<content::SharedLookups> lookups_;
+  std::unique_ptr<ClusterLookups> lookups_;
   std::unique_ptr<ProvenanceStore> provenance_;
   std::unique_ptr<mirror::AccessDriver> approvals_;
   std::unique_ptr<AccessGate> gate_;

@@ -55,7 +55,8 @@ enum class AppKind : std::uint8_t {
   commands = 3,
   objects = 4,
   doctor = 5,
-  provenance = 6
+  provenance = 6,
+  reports = 7
 };
 /// Members with an older protocol version drop those kinds.
 inline constexpr std::uint8_t app_services_version = 3;
@@ -63,6 +64,8 @@ inline constexpr std::uint8_t app_services_version = 3;
 inline constexpr std::uint8_t object_census_version = 4;
 /// From this protocol version on, members keep provenance and check the scope of swarms.
 inline constexpr std::uint8_t provenance_version = 4;
+/// From this protocol version on, members answer queries for their report.
+inline constexpr std::uint8_t reports_version = 4;
 
 using Command =
     std::variant<Dial, RemoveBlob, RemovePartial, PersistIncarnation, PersistTold, ReportClone,

@@ -27,6 +27,9 @@ struct SourceBytes {
 struct Traffic {
   SourceBytes received;
   std::uint64_t uploaded = 0;  ///< bytes sent to peers
+  std::uint64_t unsaved = 0;   ///< received bytes of local buckets, which have no upstream
+
+  [[nodiscard]] std::uint64_t saved() const { return received.local + received.peer - unsaved; }
 };
 
 struct HistoryInfo {

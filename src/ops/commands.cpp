@@ -19,9 +19,14 @@ std::string take_command_parameter(NodeCommand& command, const std::string& name
     command.verb = value;
   } else if (name == "what") {
     command.what = value;
-  } else if (name == "pin") {
-    if (value != "true" && value != "false") return "the parameter 'pin' must be true or false";
-    command.pin = value == "true";
+  } else if (name == "pin" || name == "as_caller") {
+    if (value != "true" && value != "false")
+      return "the parameter '" + name + "' must be true or false";
+    (name == "pin" ? command.pin : command.as_caller) = value == "true";
+  } else if (name == "mount") {
+    command.mount = value;
+  } else if (name == "layout") {
+    command.layout = value;
   } else if (name == "to") {
     command.to = value;
   } else if (name == "include") {
@@ -60,6 +65,9 @@ Parameters NodeCommand::to_parameters() const {
   if (!what.empty()) parameters.emplace_back("what", what);
   if (pin) parameters.emplace_back("pin", "true");
   if (!to.empty()) parameters.emplace_back("to", to);
+  if (!mount.empty()) parameters.emplace_back("mount", mount);
+  if (!layout.empty()) parameters.emplace_back("layout", layout);
+  if (as_caller) parameters.emplace_back("as_caller", "true");
   for (const std::string& glob : include) parameters.emplace_back("include", glob);
   for (const std::string& glob : exclude) parameters.emplace_back("exclude", glob);
   if (!nodes.empty()) parameters.emplace_back("nodes", nodes);
@@ -76,6 +84,8 @@ std::string NodeCommand::shown_what() const {
 std::string NodeCommand::to_string() const {
   std::string text = verb + (what.empty() ? "" : " " + shown_what()) + (pin ? " --pin" : "") +
                      (to.empty() ? "" : " --to " + to);
+  if (!mount.empty()) text += " --mount " + mount;
+  if (!layout.empty()) text += " --layout " + layout;
   if (!duration.empty()) text += " --for " + duration;
   if (size > 0) text += " --size " + std::to_string(size);
   for (const std::string& glob : include) text += " --include " + glob;

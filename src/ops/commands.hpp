@@ -15,8 +15,9 @@ namespace waggle::ops {
 using Parameters = std::vector<std::pair<std::string, std::string>>;
 
 struct NodeCommand {
-  std::string verb;  ///< warm, rm, unpin, pause or resume; between nodes also bench
-  std::string what;  ///< an image, a digest, hf:REPO[@REV], s3://BUCKET/PREFIX or a URL
+  std::string verb;  ///< warm, mount, umount, rm, unpin, pause or resume; between nodes also bench
+  std::string what;  ///< an image, a digest, hf:REPO[@REV], s3://BUCKET/PREFIX or a URL; of umount,
+                     ///< a directory
   bool pin = false;
   std::string to{};  ///< a directory that gets the files
   std::vector<std::string> include{};
@@ -24,6 +25,11 @@ struct NodeCommand {
   std::string nodes{};     ///< a selector; empty: only the node that is asked
   std::string duration{};  ///< of a pause, as the operator wrote it; empty: until resume
   std::uint64_t size = 0;  ///< of the blob that bench fetches
+  std::string
+      mount{};  ///< a directory that shows the files; for the verb mount, the caller attaches it
+  std::string layout{};  ///< of the mount: "files" or "hf-cache"; empty: "files"
+  /// Only the caller's own credentials give access, and none of the node's.
+  bool as_caller = false;
   bool operator==(const NodeCommand&) const = default;
 
   /// A parameter that this version does not know is an error, so that no part of a newer command
@@ -59,6 +65,7 @@ struct CommandProgress {
   std::uint64_t have_bytes = 0;
   std::uint64_t bytes_per_second = 0;  ///< of the last seconds; the average once it has ended
   std::string commit{};                ///< that a model's revision resolved to
+  std::string volume{};                ///< that a mount has made; not sent to other nodes
   bool operator==(const CommandProgress&) const = default;
 
   [[nodiscard]] bool has_ended() const {

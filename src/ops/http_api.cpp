@@ -16,13 +16,6 @@ using Access = ApiRequest::Access;
 
 constexpr std::string_view redaction_hint = "use `waggle` on the node, or set ops.expose: all";
 
-ApiResponse json(const Json& body) { return {200, "application/json", dump_json(body) + "\n"}; }
-
-ApiResponse fail(unsigned status, std::string_view code, std::string_view message,
-                 std::string_view hint) {
-  return {status, "application/json", error_body(code, message, hint)};
-}
-
 Json to_json(const MemberInfo& member) {
   return {{"id", member.id},
           {"name", member.name},
@@ -120,6 +113,7 @@ Json to_json(const WarmInfo& image) {
 Json to_json(const NodeProgress& node) {
   Json out = {{"name", node.name}, {"id", node.id}};
   add_progress(out, node.progress);
+  if (!node.progress.volume.empty()) out["volume"] = node.progress.volume;
   return out;
 }
 
@@ -139,7 +133,7 @@ std::string hex(std::uint64_t value) {
 
 Json to_json(const StatusInfo& status) {
   Json bytes = traffic_json(status.traffic);
-  bytes["saved"] = status.traffic.received.local + status.traffic.received.peer;
+  bytes["saved"] = status.traffic.saved();
   return {
       {"version", status.version},
       {"id", status.id},
@@ -244,7 +238,7 @@ Json to_json(const DoctorReport& report) {
 
 template <typename Items>
 ApiResponse list(const char* name, const Items& items) {
-  return json({{name, array_of(items)}});
+  return api_json({{name, array_of(items)}});
 }
 
 /// Generated clients percent-encode a digest's colon, its only reserved character.
@@ -258,8 +252,8 @@ std::string digest_in_path(std::string_view segment) {
 }
 
 ApiResponse bad_digest(std::string_view text) {
-  return fail(400, "DIGEST_INVALID", "'" + std::string(text) + "' is not a digest",
-              "use sha256:<64 lower-case hex digits>");
+  return api_error(400, "DIGEST_INVALID", "'" + std::string(text) + "' is not a digest",
+                   "use sha256:<64 lower-case hex digits>");
 }
 
 ApiResponse blob(std::string_view text, ApiSource& source, const Redaction& redact) {
@@ -267,66 +261,72 @@ ApiResponse blob(std::string_view text, ApiSource& source, const Redaction& reda
   const auto found = source.blob(text);
   const auto shown = redact(found ? std::vector{*found} : std::vector<BlobInfo>());
   if (redact.is_active() && shown.empty()) {
-    return fail(404, "BLOB_UNKNOWN", "no node holds this blob, or this port does not show it",
-                redaction_hint);
+    return api_error(404, "BLOB_UNKNOWN", "no node holds this blob, or this port does not show it",
+                     redaction_hint);
   }
   if (!found) {
-    return fail(404, "BLOB_UNKNOWN",
-                "no node holds " + std::string(text) + ", and this node has no part of it",
-                "pull it through the mirror first");
+    return api_error(404, "BLOB_UNKNOWN",
+                     "no node holds " + std::string(text) + ", and this node has no part of it",
+                     "pull it through the mirror first");
   }
-  return json(to_json(shown.front()));
+  return api_json(to_json(shown.front()));
 }
 
-ApiResponse command_progress(std::string_view text, ApiSource& source, const Redaction& redact) {
+ApiResponse command_progress(std::string_view text, ApiSource& source, const Redaction& redact,
+                             bool is_admin) {
   std::uint64_t id = 0;
   std::from_chars(text.data(), text.data() + text.size(), id, 16);
-  const auto info = hex(id) == text ? source.command(id) : std::nullopt;
+  auto info = hex(id) == text ? source.command(id) : std::nullopt;
   if (!info) {
-    return fail(404, "COMMAND_UNKNOWN", "command " + std::string(text) + " is unknown on this node",
-                "waggled forgets commands when it restarts; run the command again");
+    return api_error(404, "COMMAND_UNKNOWN",
+                     "command " + std::string(text) + " is unknown on this node",
+                     "waggled forgets commands when it restarts; run the command again");
   }
   if (redact.hides_name(info->command.what)) return content_hidden();
-  return json({{"id", text},
-               {"verb", info->command.verb},
-               {"what", info->command.shown_what()},
-               {"ended", info->has_ended()},
-               {"succeeded", info->has_succeeded()},
-               {"nodes", array_of(info->nodes)}});
+  for (NodeProgress& node : info->nodes) {
+    if (!is_admin) node.progress.volume.clear();
+  }
+  return api_json({{"id", text},
+                   {"verb", info->command.verb},
+                   {"what", info->command.shown_what()},
+                   {"ended", info->has_ended()},
+                   {"succeeded", info->has_succeeded()},
+                   {"nodes", array_of(info->nodes)}});
 }
 
 ApiResponse start_command(const ApiRequest& request, ApiSource& source) {
   CommandStart start;
   if (const auto command = NodeCommand::parse(request.parameters, start.problem))
     start = source.start_command(*command, request.authorization);
-  if (!start.problem.empty()) return fail(400, "NOT_BEGUN", start.problem, "");
-  return json({{"id", hex(start.id)}});
+  if (!start.problem.empty()) return api_error(400, "NOT_BEGUN", start.problem, "");
+  return api_json({{"id", hex(start.id)}});
 }
 
 ApiResponse read(const ApiRequest& request, ApiSource& source) {
   constexpr std::string_view blobs = "/api/v1/blobs/";
   constexpr std::string_view commands = "/api/v1/commands/";
   const Redaction& redact = request.redact;
-  if (request.path == "/api/v1/status") return json(to_json(redact(source.status())));
-  if (request.path == "/api/v1/doctor") return json(to_json(redact(source.doctor())));
+  if (request.path == "/api/v1/status") return api_json(to_json(redact(source.status())));
+  if (request.path == "/api/v1/doctor") return api_json(to_json(redact(source.doctor())));
   if (request.path == "/api/v1/members") return list("members", source.members());
   if (request.path == "/api/v1/blobs") return list("blobs", redact(source.blobs()));
   if (request.path == "/api/v1/swarms")
-    return json({{"swarms", array_of(redact(source.swarms()))},
-                 {"reads", reads_json(redact(source.reads()))}});
-  if (request.path == "/api/v1/content") return json(content_json(source.content(redact)));
-  if (request.path == "/api/v1/history") return json(history_json(source.history()));
-  if (request.path == "/api/v1/recent") return json(recent_json(redact(source.recent())));
-  if (request.path == "/api/v1/objects") return json(to_json(redact(source.objects())));
-  if (request.path == "/api/v1/drain") return json(to_json(redact(source.drain_progress())));
-  if (request.path == "/api/v1/verify") return json(to_json(redact(source.verify())));
+    return api_json({{"swarms", array_of(redact(source.swarms()))},
+                     {"reads", reads_json(redact(source.reads()))}});
+  if (request.path == "/api/v1/content") return api_json(content_json(source.content(redact)));
+  if (request.path == "/api/v1/history") return api_json(history_json(source.history()));
+  if (request.path == "/api/v1/recent") return api_json(recent_json(redact(source.recent())));
+  if (request.path == "/api/v1/objects") return api_json(to_json(redact(source.objects())));
+  if (request.path == "/api/v1/drain") return api_json(to_json(redact(source.drain_progress())));
+  if (request.path == "/api/v1/verify") return api_json(to_json(redact(source.verify())));
   if (request.path == "/api/v1/warm") return list("images", redact(source.warm()));
   if (request.path.starts_with(blobs))
     return blob(digest_in_path(request.path.substr(blobs.size())), source, redact);
   if (request.path.starts_with(commands))
-    return command_progress(request.path.substr(commands.size()), source, redact);
-  return fail(404, "NOT_FOUND", "no such path: " + std::string(request.path),
-              "GET /openapi.yaml lists the routes");
+    return command_progress(request.path.substr(commands.size()), source, redact,
+                            request.access == Access::admin);
+  return api_error(404, "NOT_FOUND", "no such path: " + std::string(request.path),
+                   "GET /openapi.yaml lists the routes");
 }
 
 ApiResponse reload(const ApiRequest& request, ApiSource& source) {
@@ -335,18 +335,19 @@ ApiResponse reload(const ApiRequest& request, ApiSource& source) {
     case ReloadResult::Outcome::done:
       break;
     case ReloadResult::Outcome::invalid:
-      return fail(400, "CONFIG_INVALID", result.problem,
-                  "the running configuration is unchanged; fix the file and reload again");
+      return api_error(400, "CONFIG_INVALID", result.problem,
+                       "the running configuration is unchanged; fix the file and reload again");
     case ReloadResult::Outcome::would_part:
-      return fail(409, "KEY_NOT_ACCEPTED", result.problem,
-                  "the running configuration is unchanged; finish the previous rotation step on "
-                  "those members, or disconnect them with `waggle reload --force`");
+      return api_error(
+          409, "KEY_NOT_ACCEPTED", result.problem,
+          "the running configuration is unchanged; finish the previous rotation step on "
+          "those members, or disconnect them with `waggle reload --force`");
   }
   Json body = {{"reloaded", result.not_applied.empty()},
                {"changed", result.changed},
                {"not_applied", result.not_applied},
                {"warnings", result.warnings}};
-  if (result.not_applied.empty()) return json(body);
+  if (result.not_applied.empty()) return api_json(body);
   body["error"] = {{"code", "NOT_APPLIED"},
                    {"message", result.not_applied.front()},
                    {"hint", "everything else was applied"}};
@@ -354,25 +355,25 @@ ApiResponse reload(const ApiRequest& request, ApiSource& source) {
 }
 
 ApiResponse changed(const CacheChange& change) {
-  if (!change.problem.empty()) return fail(409, "NOT_DONE", change.problem, "");
-  return json({{"freed_bytes", change.freed_bytes}});
+  if (!change.problem.empty()) return api_error(409, "NOT_DONE", change.problem, "");
+  return api_json({{"freed_bytes", change.freed_bytes}});
 }
 
 ApiResponse begun(const std::string& problem) {
-  if (!problem.empty()) return fail(400, "NOT_BEGUN", problem, "");
-  return json({{"started", true}});
+  if (!problem.empty()) return api_error(400, "NOT_BEGUN", problem, "");
+  return api_json({{"started", true}});
 }
 
 ApiResponse admin(const ApiRequest& request, ApiSource& source) {
   constexpr std::string_view blobs = "/api/v1/blobs/";
   if (request.method == "DELETE") {
     if (!request.path.starts_with(blobs))
-      return fail(405, "METHOD_NOT_ALLOWED", "only blobs can be deleted", "");
+      return api_error(405, "METHOD_NOT_ALLOWED", "only blobs can be deleted", "");
     const auto digest = digest_in_path(request.path.substr(blobs.size()));
     if (!Digest::parse(digest)) return bad_digest(digest);
     return changed(source.remove_blob(digest));
   }
-  if (request.path == "/api/v1/drain") return json(to_json(source.drain(request.stay)));
+  if (request.path == "/api/v1/drain") return api_json(to_json(source.drain(request.stay)));
   if (request.path == "/api/v1/reload") {
     return reload(request, source);
   }
@@ -384,11 +385,26 @@ ApiResponse admin(const ApiRequest& request, ApiSource& source) {
   if (request.path == "/api/v1/warm") return begun(source.start_warm(request.what, request.pin));
   if (request.path == "/api/v1/unpin") return begun(source.unpin(request.what));
   if (request.path == "/api/v1/commands") return start_command(request, source);
-  return fail(404, "NOT_FOUND", "no such path: " + std::string(request.path),
-              "GET /openapi.yaml lists the routes");
+  return api_error(404, "NOT_FOUND", "no such path: " + std::string(request.path),
+                   "GET /openapi.yaml lists the routes");
 }
 
 }  // namespace
+
+std::optional<std::string> ApiRequest::parameter(std::string_view name) const {
+  std::optional<std::string> joined;
+  for (const auto& [key, value] : parameters) {
+    if (key == name) joined = joined ? *joined + "," + value : value;
+  }
+  return joined;
+}
+
+ApiResponse api_json(const Json& body) { return {200, "application/json", dump_json(body) + "\n"}; }
+
+ApiResponse api_error(unsigned status, std::string_view code, std::string_view message,
+                      std::string_view hint) {
+  return {status, "application/json", error_body(code, message, hint)};
+}
 
 std::string error_body(std::string_view code, std::string_view message, std::string_view hint) {
   const Json body = {{"error", {{"code", code}, {"message", message}, {"hint", hint}}}};
@@ -396,13 +412,14 @@ std::string error_body(std::string_view code, std::string_view message, std::str
 }
 
 ApiResponse content_hidden() {
-  return fail(403, "FORBIDDEN", "this port shows no content of a protocol that is set to challenge",
-              redaction_hint);
+  return api_error(403, "FORBIDDEN",
+                   "this port shows no content of a protocol that is set to challenge",
+                   redaction_hint);
 }
 
 ApiResponse drain_outcome(const DrainInfo& info) {
-  if (info.state == "done") return json(to_json(info));
-  return fail(409, "NOT_DRAINED", "this node cannot be removed: " + info.problem, "");
+  if (info.state == "done") return api_json(to_json(info));
+  return api_error(409, "NOT_DRAINED", "this node cannot be removed: " + info.problem, "");
 }
 
 ApiResponse handle_api(const ApiRequest& request, ApiSource& source) {
@@ -420,17 +437,17 @@ ApiResponse handle_api(const ApiRequest& request, ApiSource& source) {
     return {200, "text/plain; version=0.0.4; charset=utf-8", source.metrics()};
   }
   if (request.access == Access::health) {
-    return fail(403, "FORBIDDEN", "this address may read only health and metrics",
-                "connect from loopback or over the unix socket, or set ops.expose: all");
+    return api_error(403, "FORBIDDEN", "this address may read only health and metrics",
+                     "connect from loopback or over the unix socket, or set ops.expose: all");
   }
   if (is_read) return read(request, source);
   if (request.method != "POST" && request.method != "DELETE") {
-    return fail(405, "METHOD_NOT_ALLOWED", std::string(request.method) + " is not allowed here",
-                "");
+    return api_error(405, "METHOD_NOT_ALLOWED",
+                     std::string(request.method) + " is not allowed here", "");
   }
   if (request.access != Access::admin) {
-    return fail(403, "FORBIDDEN", "changes are allowed over the unix socket only",
-                "use `waggle` on the node");
+    return api_error(403, "FORBIDDEN", "changes are allowed over the unix socket only",
+                     "use `waggle` on the node");
   }
   return admin(request, source);
 }

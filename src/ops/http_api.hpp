@@ -8,6 +8,8 @@
 #include "ops/finding.hpp"
 #include "ops/redaction.hpp"
 
+#include <nlohmann/json_fwd.hpp>
+
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -236,6 +238,9 @@ struct ApiRequest {
   std::string_view authorization{};  ///< the header
   bool stay = false;                 ///< query parameter "stay" is "true", for drain
   Redaction redact{};                ///< what this caller must not see
+
+  /// The values of a parameter, joined by commas; nullopt if the request has none.
+  [[nodiscard]] std::optional<std::string> parameter(std::string_view name) const;
 };
 struct ApiResponse {
   unsigned status = 200;
@@ -247,6 +252,10 @@ struct ApiResponse {
 /// it;
 ///         error bodies are {"error":{"code","message","hint"}}
 [[nodiscard]] ApiResponse handle_api(const ApiRequest& request, ApiSource& source);
+
+[[nodiscard]] ApiResponse api_json(const nlohmann::ordered_json& body);
+[[nodiscard]] ApiResponse api_error(unsigned status, std::string_view code,
+                                    std::string_view message, std::string_view hint = {});
 
 /// The answer to a question about content that the Redaction hides.
 [[nodiscard]] ApiResponse content_hidden();

@@ -56,6 +56,9 @@ class Metrics {
     return total_bytes_.at(static_cast<std::size_t>(source));
   }
   [[nodiscard]] std::uint64_t peer_bytes() const { return total_bytes(ByteSource::peer); }
+  /// Of the local and peer bytes, these belong to local buckets, and so save no upstream traffic.
+  void add_unsaved(std::uint64_t bytes) { unsaved_bytes_ += bytes; }
+  [[nodiscard]] std::uint64_t unsaved_bytes() const { return unsaved_bytes_; }
   void count_download(DownloadOutcome outcome);
   /// A client was told to get the content elsewhere.
   void count_fallback();
@@ -78,6 +81,7 @@ class Metrics {
   struct Impl;
   std::unique_ptr<Impl> impl_;
   std::array<std::uint64_t, 3> total_bytes_{};  ///< by ByteSource
+  std::uint64_t unsaved_bytes_ = 0;
 };
 
 }  // namespace waggle::ops

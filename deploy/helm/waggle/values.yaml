@@ -79,8 +79,14 @@ objects:
 #   - { name: "hf:openai/gpt-oss-20b@main", exclude: ["original/*", "metal/*"] }
 preload: []
 
-# Directories of the node below which `waggle warm --to` may write. User 65532 needs write access to them.
+# Directories of the node below which `waggle warm --to` and `--mount` may write. User 65532 needs write access to them.
 warmDirectories: []
+
+# The CSI driver csi.waggle.dev, with which a pod mounts a model by its name. It is a privileged container beside waggled, and
+# needs a cache of type hostPath.
+csi:
+  enabled: false
+  kubeletDir: /var/lib/kubelet   # MicroK8s: /var/snap/microk8s/common/var/lib/kubelet; k0s: /var/lib/k0s/kubelet
 
 cache:
   type: hostPath                 # hostPath | claim | emptyDir; the last two end with their pod

@@ -183,7 +183,10 @@ spec:
                 if [ -e "$objects/drained" ]; then continue; fi
                 if [ -e "$objects/journal" ] || { [ -d "$objects" ] && [ ! -x "$objects" ]; }; then echo "$objects"; fi
               done)
-              if [ -z "$undrained" ] || [ "$WAGGLE_DELETE_OBJECTS" = 1 ]; then exec rm -rf ..?* .[!.]* *; fi
+              if [ -z "$undrained" ] || [ "$WAGGLE_DELETE_OBJECTS" = 1 ]; then
+                if [ -d volumes ]; then find volumes -type d -exec chmod u+w {} +; fi
+                exec rm -rf ..?* .[!.]* *
+              fi
               {
                 echo "kept /var/lib/waggle/data: this node may hold the only copies of objects in local buckets, and it was not drained."
                 echo "To use them again, install waggle again. To delete them for good, set cleanUpObjects=true"

@@ -4,7 +4,9 @@
 #include "cache/error.hpp"
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
+#include <ctime>
 #include <memory>
 
 #include <dirent.h>
@@ -73,6 +75,14 @@ int open_flags(OpenMode mode) {
       return O_RDWR | O_CREAT | O_TRUNC;
   }
   return O_RDONLY;
+}
+
+/// For futimens: the present, with the mark of an unchanged file.
+std::array<timespec, 2> marked_times() {
+  timespec now{};
+  ::clock_gettime(CLOCK_REALTIME, &now);
+  now.tv_nsec += FileStat::mark_ns - now.tv_nsec % FileStat::ns_per_ms;
+  return {timespec{0, UTIME_OMIT}, now};
 }
 
 }  // namespace
@@ -153,6 +163,7 @@ Result<void> PosixFileOps::sync_directory(const std::string& path) {
 }
 
 Result<void> PosixFileOps::set_read_only(int file) {
+  static_cast<void>(::futimens(file, marked_times().data()));
   return checked(retried([&] { return ::fchmod(file, 0444); }));
 }
 
@@ -161,7 +172,13 @@ Result<void> PosixFileOps::set_writable(int file) {
 }
 
 Result<void> PosixFileOps::touch(const std::string& path) {
-  return checked(::utimensat(AT_FDCWD, path.c_str(), nullptr, AT_SYMLINK_NOFOLLOW));
+  struct stat info {};
+  if (const auto found = checked(::lstat(path.c_str(), &info)); !found || info.st_nlink > 1)
+    return found;
+  const bool is_marked = info.st_mtim.tv_nsec % FileStat::ns_per_ms == FileStat::mark_ns;
+  const auto times = marked_times();
+  return checked(
+      ::utimensat(AT_FDCWD, path.c_str(), is_marked ? times.data() : nullptr, AT_SYMLINK_NOFOLLOW));
 }
 
 Result<FileStat> PosixFileOps::stat(const std::string& path) {

@@ -25,6 +25,12 @@ struct FileStat {
   bool directory = false;
   std::int64_t modified_ns = 0;
   std::uint64_t inode = 0;
+
+  /// The nanoseconds below the millisecond in the modification time of a verified file.
+  static constexpr std::int64_t mark_ns = 424'243;
+  static constexpr std::int64_t ns_per_ms = 1'000'000;
+  /// True if nothing has written to the file since FileOps::set_read_only().
+  [[nodiscard]] bool is_unchanged() const { return modified_ns % ns_per_ms == mark_ns; }
 };
 
 struct DiskStats {
@@ -54,9 +60,12 @@ class FileOps {
                                   bool waits) = 0;
   virtual Result<void> sync(int file) = 0;
   virtual Result<void> sync_directory(const std::string& path) = 0;
-  virtual Result<void> set_read_only(int file) = 0;            ///< mode 0444
-  virtual Result<void> set_writable(int file) = 0;             ///< mode 0644
-  virtual Result<void> touch(const std::string& path) = 0;     ///< modification time = now
+  /// Mode 0444, and a modification time for which FileStat::is_unchanged() holds.
+  virtual Result<void> set_read_only(int file) = 0;
+  virtual Result<void> set_writable(int file) = 0;  ///< mode 0644
+  /// Modification time = now; FileStat::is_unchanged() stays as it is. A file that has further
+  /// links is left alone, because its other users would see the change.
+  virtual Result<void> touch(const std::string& path) = 0;
   virtual Result<FileStat> stat(const std::string& path) = 0;  ///< does not follow links
   virtual Result<FileStat> stat_open(int file) = 0;
   virtual Result<void> rename(const std::string& from, const std::string& to) = 0;

@@ -209,7 +209,9 @@ Result<void> StoreDriver::publish(Partial& partial) {
     partial.set_phase(Partial::Phase::renamed);
     // Only now: a partial that cannot be committed today must be writable when it is resumed. Not
     // worth failing for.
+    const std::lock_guard lock(partial.mutex_);
     static_cast<void>(partial.data_.set_read_only());
+    partial.note_own_write();
   }
   if (const auto synced = ops_.sync_directory(directory); !synced) return synced.error();
   const auto synced = ops_.sync_directory(paths_.algorithm(partial.digest().algorithm()));

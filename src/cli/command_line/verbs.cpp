@@ -2,6 +2,8 @@
 #include "cli/command_line/verbs.hpp"
 #include "base/text.hpp"
 #include "cli/command_line/parser.hpp"
+#include "cli/commands/cluster_verbs.hpp"
+#include "cli/commands/mount_verbs.hpp"
 #include "cli/commands/node_command.hpp"
 #include "cli/get/get_verb.hpp"
 #include "cli/inspect/inspect_options.hpp"
@@ -74,6 +76,46 @@ void add_completion(CLI::App& app, const Options& options) {
   });
 }
 
+void add_selection(CLI::App& verb, NodeCommandOptions& command) {
+  verb.add_option("--include", command.include,
+                  "take only the files or objects that match; may be repeated")
+      ->type_name("GLOB")
+      ->allow_extra_args(false);
+  verb.add_option("--exclude", command.exclude,
+                  "skip the files or objects that match; may be repeated")
+      ->type_name("GLOB")
+      ->allow_extra_args(false);
+}
+
+CLI::Option* add_layout(CLI::App& verb, NodeCommandOptions& command) {
+  return verb
+      .add_option("--layout", command.layout,
+                  "files (default), or hf-cache for use as HF_HUB_CACHE")
+      ->transform(CLI::IsMember({"files", "hf-cache"}, CLI::ignore_case));
+}
+
+/// `waggle mount` and `waggle umount`.
+void add_mount(CLI::App& app, const Options& options, NodeCommandOptions& command, int& code) {
+  auto* mount = app.add_subcommand(
+      "mount", "show a model, an artifact or objects as a read-only directory, or list the mounts");
+  auto* name =
+      mount
+          ->add_option("NAME", command.what,
+                       "hf:REPO[@REV], registry/repository:tag, s3://BUCKET/PREFIX or a URL")
+          ->check(empty_value_problem);
+  name->needs(add_path(*mount, "DIR", command.mount, "a new or empty directory")
+                  ->check(empty_value_problem));
+  add_layout(*mount, command)->needs(name);
+  add_selection(*mount, command);
+  mount->callback([&] { code = run_mount(options, command); });
+  auto* umount = app.add_subcommand("umount", "end a mount, so that its files may be evicted");
+  add_path(*umount, "DIR", command.mount, "the directory of the mount")
+      ->required()
+      ->check(empty_value_problem);
+  add_node_selector(*umount, command.nodes, command.all);
+  umount->callback([&] { code = run_umount(options, command); });
+}
+
 /// What an operator does with the cache.
 void add_cache(CLI::App& app, const Options& options, NodeCommandOptions& cache, int& code) {
   const auto add = [&](const char* name, const char* text) {
@@ -83,8 +125,8 @@ void add_cache(CLI::App& app, const Options& options, NodeCommandOptions& cache,
         [&options, &cache, &code, name] { code = run_node_command(options, name, cache); });
     return verb;
   };
-  add("rm", "delete the cached copies of a blob or a model")
-      ->add_option("DIGEST|MODEL", cache.what, "sha256:... or hf:REPO[@REV]")
+  add("rm", "delete the cached copies of a blob, an image, a model or objects")
+      ->add_option("WHAT", cache.what, "sha256:..., or a name as for `waggle warm`")
       ->required();
   app.add_subcommand("gc", "delete abandoned downloads, and blobs that containerd also has")
       ->callback([&] { code = run_gc(options); });
@@ -99,14 +141,11 @@ void add_cache(CLI::App& app, const Options& options, NodeCommandOptions& cache,
   add_path(*warm, "--to", cache.to,
            "also write the model or the objects to this directory, within cluster.warm_directories")
       ->check(empty_value_problem);
-  warm->add_option("--include", cache.include,
-                   "prefetch only the files or objects that match; may be repeated")
-      ->type_name("GLOB")
-      ->allow_extra_args(false);
-  warm->add_option("--exclude", cache.exclude,
-                   "skip the files or objects that match; may be repeated")
-      ->type_name("GLOB")
-      ->allow_extra_args(false);
+  auto* mount = add_path(*warm, "--mount", cache.mount,
+                         "also mount the files on this directory, within cluster.warm_directories")
+                    ->check(empty_value_problem);
+  add_layout(*warm, cache)->needs(mount);
+  add_selection(*warm, cache);
   add("unpin", "allow pinned content to be evicted again")
       ->add_option("WHAT", cache.what, "the name given to `waggle warm`, or the digest of one blob")
       ->required();
@@ -332,18 +371,29 @@ int run(int argc, char** argv) {
   int code = exit_ok;
   std::string digest;
   std::string file;
-  app.add_subcommand("status", "show this node, its traffic and savings, and its cluster")
-      ->callback([&] { code = run_status(options); });
+  NodeCommandOptions cache;
+  const auto selects_nodes = [&cache] { return cache.all || !cache.nodes.empty(); };
+  auto* status =
+      app.add_subcommand("status", "show this node, its traffic and savings, and its cluster");
+  add_node_selector(*status, cache.nodes, cache.all);
+  status->callback(
+      [&] { code = selects_nodes() ? run_cluster_status(options, cache) : run_status(options); });
   add_live_verbs(app, options, code);
   add_inspect_verbs(app, options, code);
   app.add_subcommand("members", "list the members of the cluster")->callback([&] {
     code = run_members(options);
   });
-  app.add_subcommand("ls", "list the blobs on this node")->callback([&] {
-    code = run_ls(options);
+  bool lists_names = false;
+  auto* ls = app.add_subcommand("ls", "list the blobs on this node, or the content by name");
+  ls->add_flag("--names", lists_names,
+               "one row for each image, model or set of objects; implied by --nodes and --all");
+  add_node_selector(*ls, cache.nodes, cache.all);
+  ls->callback([&] {
+    code = lists_names || selects_nodes() ? run_ls_names(options, cache) : run_ls(options);
   });
-  auto* who_has = app.add_subcommand("who-has", "list the nodes that hold a blob");
-  who_has->add_option("DIGEST", digest, "the blob's digest, as sha256:...")->required();
+  auto* who_has = app.add_subcommand(
+      "who-has", "list the nodes that hold a blob, an image, a model or objects");
+  who_has->add_option("WHAT", digest, "sha256:..., or a name as for `waggle warm`")->required();
   who_has->callback([&] { code = run_who_has(options, digest); });
   bool stays = false;
   auto* drain = app.add_subcommand(
@@ -360,8 +410,8 @@ int run(int argc, char** argv) {
   add_path(*keygen, "FILE,-o,--output", file,
            "file to create with mode 0600 (default, or -: standard output)");
   keygen->callback([&] { code = run_keygen(options, file); });
-  NodeCommandOptions cache;
   add_cache(app, options, cache, code);
+  add_mount(app, options, cache, code);
   add_get(app, options, code);
   add_objects(app, options, code);
   ContainerdOptions containerd;

@@ -5,18 +5,21 @@
 #include "cli/verb.hpp"
 
 #include <functional>
+#include <optional>
 #include <string>
 #include <vector>
 
 namespace waggle::cli {
 
 struct NodeCommandOptions {
-  std::string what;
+  std::string what{};
   bool pin = false;
-  std::string to;
-  std::vector<std::string> include;
-  std::vector<std::string> exclude;
-  std::vector<std::string> nodes;  ///< selectors; none: this node alone
+  std::string to{};
+  std::string mount{};
+  std::string layout{};
+  std::vector<std::string> include{};
+  std::vector<std::string> exclude{};
+  std::vector<std::string> nodes{};  ///< selectors; none: this node alone
   bool all = false;
 };
 
@@ -25,6 +28,20 @@ struct NodeCommandOptions {
 /// @return exit_ok if there was such a node and all succeeded
 [[nodiscard]] int run_node_command(const Options& options, const std::string& verb,
                                    const NodeCommandOptions& command);
+
+/// Runs the command on this node alone, with a progress bar.
+/// @return the job as --json shows it; nullopt after the user was told why it did not begin
+[[nodiscard]] std::optional<nlohmann::ordered_json> run_job(const Options& options,
+                                                            const std::string& verb,
+                                                            const NodeCommandOptions& command);
+
+/// The API's target that starts the command.
+[[nodiscard]] std::string command_target(const std::string& verb, const std::string& subject,
+                                         const NodeCommandOptions& command);
+/// The parameters for `nodes` and `all`, each after a "&".
+[[nodiscard]] std::string selector_parameters(const NodeCommandOptions& command);
+/// The name as waggled lists it; the text itself if it is no name.
+[[nodiscard]] std::string shown_subject(const std::string& typed);
 
 /// Shows a row for each node. @param nodes  as in the API's answer about a command
 void show_node_progress(ProgressDisplay& display, const nlohmann::ordered_json& nodes);

@@ -11,8 +11,7 @@
 #include "cli/terminal/progress_driver.hpp"
 #include "cli/terminal/terminal_driver.hpp"
 #include "http/url.hpp"
-#include "mirror/huggingface/model_reference.hpp"
-#include "mirror/object_reference.hpp"
+#include "mirror/content_name.hpp"
 
 #include <fmt/format.h>
 
@@ -26,6 +25,7 @@
 namespace waggle::cli {
 namespace {
 
+using mirror::names_model;
 using CommandJson = nlohmann::ordered_json;
 
 constexpr BackoffPolicy command_polls{std::chrono::milliseconds(10),
@@ -39,39 +39,35 @@ bool names_objects(const std::string& typed) {
 /// The argument in the spelling that waggled reads; nullopt after the user was told its fault.
 std::optional<std::string> resolve_subject(const Options& options, const std::string& verb,
                                            const std::string& typed) {
-  if (names_objects(typed)) {
-    const auto objects = mirror::ObjectReference::parse(typed);
-    if (objects) return objects->to_string();
-    print_error(fmt::format("{}: {}", quote_argument(typed.substr(0, typed.find('?'))),
-                            objects.error().message));
-    return std::nullopt;
-  }
-  if (!names_model(typed)) {
-    const bool is_digest = verb == "rm" || (verb == "unpin" && names_blob(typed));
-    return is_digest ? resolve_digest(options, typed) : resolve_image(options, typed);
-  }
-  const auto model = mirror::ModelReference::parse(typed);
-  if (!model) {
-    print_error(fmt::format("{}: {}", quote_argument(typed), model.error().message));
-    return std::nullopt;
-  }
-  return model->to_string();
+  if ((verb == "rm" || verb == "unpin") && names_blob(typed)) return resolve_digest(options, typed);
+  if (!names_model(typed) && !names_objects(typed)) return resolve_image(options, typed);
+  const mirror::ContentName name = mirror::read_content_name(typed);
+  if (const auto* objects = std::get_if<mirror::ObjectReference>(&name))
+    return objects->to_string();
+  const auto* problem = std::get_if<std::string>(&name);
+  if (problem == nullptr) return mirror::shown_name(name);
+  print_error(fmt::format("{}: {}", quote_argument(typed.substr(0, typed.find('?'))), *problem));
+  return std::nullopt;
 }
 
-std::string command_target(const std::string& verb, const std::string& subject,
-                           const NodeCommandOptions& command) {
-  std::string target = "/api/v1/commands?verb=" + verb;
-  const auto add = [&](const std::string& name, const std::string& value) {
-    target += "&" + name + "=" + mirror::encode_component(value);
-  };
-  add("what", subject);
-  if (command.pin) add("pin", "true");
-  if (!command.to.empty()) add("to", command.to);
-  for (const std::string& glob : command.include) add("include", glob);
-  for (const std::string& glob : command.exclude) add("exclude", glob);
-  for (const std::string& selector : command.nodes) add("nodes", selector);
-  if (command.all) add("nodes", "*");
-  return target;
+/// Whether a selected node lists content of this name; nullopt after the user was told a failure.
+std::optional<bool> is_listed(const Options& options, const std::string& name,
+                              const NodeCommandOptions& command) {
+  const auto reply = fetch(options, "/api/v1/names?what=" + mirror::encode_component(name) +
+                                        selector_parameters(command));
+  return reply ? std::optional(!reply->at("content").empty()) : std::nullopt;
+}
+
+/// IMAGE@DIGEST means the image if one is listed under it, and otherwise that one blob.
+bool is_blob_to_remove(const Options& options, const NodeCommandOptions& command) {
+  if (names_blob(command.what)) return true;
+  if (names_model(command.what) || names_objects(command.what) ||
+      !parse_digest_argument(command.what))
+    return false;
+  const std::string target =
+      "/api/v1/names?what=" + mirror::encode_component(command.what) + selector_parameters(command);
+  const auto reply = api_object(call_api(options.api, "GET", target));
+  return !reply || reply->at("content").empty();
 }
 
 /// Polls until the command has ended; nullopt after the user was told what failed.
@@ -104,59 +100,109 @@ std::optional<CommandJson> run_with_bar(const Options& options, const std::strin
 std::string job_outcome_text(const std::string& verb, const NodeCommandOptions& command) {
   if (verb != "warm") return verb == "rm" ? "freed" : "unpinned";
   return std::string(command.pin ? "cached and pinned" : "cached") +
-         (command.to.empty() ? "" : ", and written to " + command.to);
+         (command.to.empty() ? "" : ", and written to " + command.to) +
+         (command.mount.empty() ? "" : ", and mounted on " + command.mount);
 }
 
-/// For a model or objects. Prints what the same verb prints for an image or a digest.
-int run_job_here(const Options& options, const std::string& verb, const std::string& subject,
-                 NodeCommandOptions command) {
+/// Prints what the same verb prints on the routes for an image or a digest.
+int run_job_here(const Options& options, const std::string& verb, NodeCommandOptions command) {
   if (!command.to.empty()) command.to = std::filesystem::absolute(command.to).string();
-  std::string authorization;
-  if (verb != "unpin" && names_model(command.what)) {
-    const auto token = read_hub_token();
-    if (!token) {
-      print_error(token.error().message);
-      return exit_failed;
-    }
-    if (!token->empty()) authorization = "Bearer " + *token;
+  if (!command.mount.empty()) command.mount = std::filesystem::absolute(command.mount).string();
+  const std::string name = shown_subject(command.what);
+  const bool is_name =
+      !std::holds_alternative<std::string>(mirror::read_content_name(command.what));
+  if (verb == "rm" && is_name && !names_model(command.what)) {
+    const auto has_copy = is_listed(options, name, command);
+    if (has_copy == false)
+      print_error(fmt::format("this node has no cached copy of {}; see `waggle ls --names`", name));
+    if (has_copy != true) return exit_failed;
   }
-  const char* action = verb == "warm" ? "prefetching " : verb == "rm" ? "deleting " : "unpinning ";
-  // The query of a URL may hold a token.
-  const std::string label = action + subject.substr(0, subject.find('?'));
-  const auto reply =
-      run_with_bar(options, label, command_target(verb, subject, command), authorization);
-  if (!reply) return exit_failed;
-  const bool has_succeeded = reply->at("succeeded").get<bool>();
-  CommandJson job = reply->at("nodes").at(0);
-  const auto size = job.at("size").get<std::uint64_t>();
-  // The daemon leaves out the query of a URL.
-  const std::string shown = reply->at("what");
+  const auto job = run_job(options, verb, command);
+  if (!job) return exit_failed;
+  const bool has_succeeded = job->value("state", "") == "done";
+  const std::string shown = job->at("resolved");
   if (options.json) {
-    job.update({{"image", names_objects(command.what) ? shown : command.what},
-                {"resolved", shown},
-                {"not_cached", CommandJson::array()}});
-    if (verb == "rm") job["freed_bytes"] = size;
-    print_json(job);
+    print_json(*job);
   } else if (has_succeeded) {
-    fmt::print("{}: {} {}\n", shown, format_bytes(size), job_outcome_text(verb, command));
+    fmt::print("{}: {} {}\n", shown, format_bytes(job->at("size").get<std::uint64_t>()),
+               job_outcome_text(verb, command));
   } else {
-    print_error(fmt::format("{}: {}", shown, job.value("problem", "")));
+    print_error(fmt::format("{}: {}", shown, job->value("problem", "")));
   }
   return has_succeeded ? exit_ok : exit_failed;
 }
 
 /// What is wrong with the combination of options; empty if nothing is.
 std::string_view command_usage_problem(const NodeCommandOptions& command, bool is_local) {
-  const bool is_about_files =
-      !command.to.empty() || !command.include.empty() || !command.exclude.empty();
+  const bool selects = !command.include.empty() || !command.exclude.empty();
+  const bool is_about_files = !command.to.empty() || (selects && command.mount.empty());
   if (is_about_files && !names_model(command.what) && !names_objects(command.what))
     return "--to, --include and --exclude need a model, written hf:REPO[@REV], or objects";
   if (!is_local && !command.to.empty() && !command.to.starts_with('/'))
     return "with --nodes or --all, --to needs an absolute path";
+  if (!is_local && !command.mount.empty() && !command.mount.starts_with('/'))
+    return "with --nodes or --all, --mount needs an absolute path";
   return {};
 }
 
 }  // namespace
+
+std::string selector_parameters(const NodeCommandOptions& command) {
+  std::string text = command.all ? "&nodes=*" : "";
+  for (const std::string& selector : command.nodes)
+    text += "&nodes=" + mirror::encode_component(selector);
+  return text;
+}
+
+std::string command_target(const std::string& verb, const std::string& subject,
+                           const NodeCommandOptions& command) {
+  std::string target = "/api/v1/commands?verb=" + verb;
+  const auto add = [&](const std::string& name, const std::string& value) {
+    target += "&" + name + "=" + mirror::encode_component(value);
+  };
+  add("what", subject);
+  if (command.pin) add("pin", "true");
+  if (!command.to.empty()) add("to", command.to);
+  if (!command.mount.empty()) add("mount", command.mount);
+  if (!command.layout.empty()) add("layout", command.layout);
+  for (const std::string& glob : command.include) add("include", glob);
+  for (const std::string& glob : command.exclude) add("exclude", glob);
+  return target + selector_parameters(command);
+}
+
+std::string shown_subject(const std::string& typed) {
+  const std::string name = mirror::shown_name(mirror::read_content_name(typed));
+  return name.empty() ? typed.substr(0, typed.find('?')) : name;
+}
+
+std::optional<CommandJson> run_job(const Options& options, const std::string& verb,
+                                   const NodeCommandOptions& command) {
+  const auto subject = resolve_subject(options, verb, command.what);
+  if (!subject) return std::nullopt;
+  std::string authorization;
+  if (verb != "unpin" && names_model(command.what)) {
+    const auto token = read_hub_token();
+    if (!token) {
+      print_error(token.error().message);
+      return std::nullopt;
+    }
+    if (!token->empty()) authorization = "Bearer " + *token;
+  }
+  const char* action = verb == "rm" ? "deleting " : verb == "unpin" ? "unpinning " : "prefetching ";
+  // The query of a URL may hold a token.
+  const std::string label = action + subject->substr(0, subject->find('?'));
+  const auto reply =
+      run_with_bar(options, label, command_target(verb, *subject, command), authorization);
+  if (!reply) return std::nullopt;
+  CommandJson job = reply->at("nodes").at(0);
+  // The daemon leaves out the query of a URL.
+  const std::string shown = reply->at("what");
+  job.update({{"image", names_objects(command.what) ? shown : command.what},
+              {"resolved", shown},
+              {"not_cached", CommandJson::array()}});
+  if (verb == "rm") job["freed_bytes"] = job.at("size").get<std::uint64_t>();
+  return job;
+}
 
 void show_node_progress(ProgressDisplay& display, const nlohmann::ordered_json& nodes) {
   display.show([nodes](const TerminalTraits& terminal) {
@@ -193,14 +239,17 @@ int run_node_command(const Options& options, const std::string& verb,
     print_error(problem);
     return exit_usage;
   }
-  if (is_local && !names_model(command.what) && !names_objects(command.what)) {
-    if (verb == "warm") return run_warm(options, command.what, command.pin);
-    return verb == "rm" ? run_rm(options, command.what) : run_unpin(options, command.what);
-  }
-  const auto subject = resolve_subject(options, verb, command.what);
+  const bool removes_blob = verb == "rm" && is_blob_to_remove(options, command);
+  if (is_local && removes_blob) return run_rm(options, command.what);
+  if (is_local && verb != "rm" && command.mount.empty() && !names_model(command.what) &&
+      !names_objects(command.what))
+    return verb == "warm" ? run_warm(options, command.what, command.pin)
+                          : run_unpin(options, command.what);
+  if (is_local) return run_job_here(options, verb, command);
+  const auto subject = removes_blob ? resolve_digest(options, command.what)
+                                    : resolve_subject(options, verb, command.what);
   if (!subject) return exit_failed;
-  return is_local ? run_job_here(options, verb, *subject, command)
-                  : run_on_nodes(options, command_target(verb, *subject, command), format_outcome);
+  return run_on_nodes(options, command_target(verb, *subject, command), format_outcome);
 }
 
 }  // namespace waggle::cli

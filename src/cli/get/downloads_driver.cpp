@@ -9,6 +9,7 @@
 #include <algorithm>
 #include <array>
 #include <atomic>
+#include <condition_variable>
 #include <future>
 #include <mutex>
 #include <random>
@@ -38,17 +39,27 @@ Descriptor open_cached_blob(const std::string& data_dir, const mirror::ModelFile
 
 class DownloadQueue {
  public:
-  explicit DownloadQueue(std::vector<Download>& downloads) {
+  DownloadQueue(std::vector<Download>& downloads, std::uint64_t open_bytes_max)
+      : open_bytes_max_(open_bytes_max) {
     for (Download& download : downloads) left_.push_back(&download);
     std::ranges::sort(left_, {}, [](const Download* item) { return item->file.size; });
   }
 
-  /// nullptr once none is left or one has failed.
-  Download* take() {
-    const std::scoped_lock lock(mutex_);
+  /// nullptr once none is left or one has failed. Waits until the next one fits.
+  /// @param own_bytes  the size of the caller's file; 0 at first
+  Download* take(std::uint64_t& own_bytes) {
+    std::unique_lock lock(mutex_);
+    open_bytes_ -= std::exchange(own_bytes, 0);
+    changed_.notify_all();
+    changed_.wait(lock, [this] {
+      return left_.empty() || open_bytes_ == 0 ||
+             open_bytes_ + left_.back()->file.size <= open_bytes_max_;
+    });
     if (left_.empty() || has_failed_) return nullptr;
     Download* next = left_.back();
     left_.pop_back();
+    own_bytes = next->file.size;
+    open_bytes_ += own_bytes;
     return next;
   }
 
@@ -65,6 +76,9 @@ class DownloadQueue {
 
  private:
   std::mutex mutex_;
+  std::condition_variable changed_;
+  std::uint64_t open_bytes_max_;
+  std::uint64_t open_bytes_ = 0;
   std::vector<Download*> left_;
   std::atomic<bool> has_failed_ = false;
   mirror::ModelError failure_;
@@ -81,9 +95,13 @@ class DownloadWorker {
         client_(settings.access, progress, [&queue] { return queue.has_failed(); }) {}
 
   void run() {
-    while (Download* download = queue_.take()) {
+    std::uint64_t own_bytes = 0;
+    while (Download* download = queue_.take(own_bytes)) {
       const auto source = stage(*download);
-      if (!source) return queue_.fail(*download, source.error());
+      if (!source) {
+        queue_.fail(*download, source.error());
+        continue;
+      }
       download->source = *source;
       if (*source != FileSource::mirror) progress_.add_found(download->file.size);
       progress_.add_item();
@@ -162,7 +180,7 @@ std::string_view to_text(FileSource source) {
 ModelResult<void> download_all(std::vector<Download>& downloads, const std::string& directory,
                                mirror::SnapshotOptions options, const DownloadSettings& settings,
                                Progress& progress) {
-  DownloadQueue queue(downloads);
+  DownloadQueue queue(downloads, settings.open_bytes_max);
   options.is_cancelled = [&queue] { return queue.has_failed(); };
   options.on_wait = [&] {
     progress.say("waiting for another download into " + mirror::quote_name(directory));

@@ -39,6 +39,8 @@ struct DownloadSettings {
   MirrorAccess access;
   std::string data_dir;  ///< waggled's; it need not be readable
   unsigned jobs = 1;
+  /// Of the files at once, so that the node's cache can take and share them. One may be larger.
+  std::uint64_t open_bytes_max = UINT64_MAX;
 };
 
 /// Stages and publishes all files, and sets the source of each. The first failure stops the others;

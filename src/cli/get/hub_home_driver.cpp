@@ -73,12 +73,10 @@ ModelResult<std::string> read_hub_token() {
 }
 
 ModelResult<HubCacheFolder> HubCacheFolder::create(const mirror::ModelReference& model) {
-  std::string name = model.type + "--" + model.repository;
-  if (name.find('/') != std::string::npos) name.replace(name.find('/'), 1, "--");
   std::error_code error;
   const auto cache = hub_path({"HF_HUB_CACHE", "HUGGINGFACE_HUB_CACHE"}, "hub");
   HubCacheFolder folder;
-  folder.path_ = (std::filesystem::absolute(cache, error) / name).string();
+  folder.path_ = (std::filesystem::absolute(cache, error) / model.cache_folder()).string();
   for (const char* part : {"/blobs", "/snapshots"}) {
     if (!error) std::filesystem::create_directories(folder.path_ + part, error);
   }

@@ -148,6 +148,8 @@ ModelResult<DownloadSettings> find_local_node(const Options& options, const GetO
   if (!url) return url.error();
   const std::string data_dir = status.value("data_dir", "/var/lib/waggle");
   settings.access.url = *url;
+  if (status.contains("cache"))
+    settings.open_bytes_max = status["cache"].value("max_bytes", UINT64_MAX) / 2;
   settings.data_dir = get.data_dir.empty() ? data_dir : get.data_dir;
   return settings;
 }

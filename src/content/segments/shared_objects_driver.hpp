@@ -25,6 +25,7 @@ class SharedObjects {
     /// For metrics.
     std::function<void(const Result<UpstreamHead>&)> on_response;
     std::function<void(content::Protocol, content::Source, std::uint64_t)> on_bytes;
+    std::function<void(std::uint64_t)> on_inline;  ///< is also told the bytes of count_inline()
     std::weak_ptr<content::ReadObserver> observer;
   };
 
@@ -43,6 +44,7 @@ class SharedObjects {
   /// Counts bytes of an object that is kept in the object table itself.
   void count_inline(std::uint64_t bytes) const {
     settings_.on_bytes(content::Protocol::object, content::Source::local, bytes);
+    if (settings_.on_inline) settings_.on_inline(bytes);
   }
 
   /// The reader needs no open(), sets its own deadlines, and must outlive its operations. Each

@@ -50,6 +50,8 @@ ops::CommandStart ClusterCommands::start(const ops::NodeCommand& command,
   if (command.nodes.empty()) {
     const JobStart job = deps_.jobs.start(command, authorization);
     if (!job.progress) return {0, job.refusal};
+    const auto same = std::ranges::find(started_, job.progress, &Started::own_job);
+    if (same != started_.end()) return {same->id};
     started.own_job = job.progress;
   } else if (std::string problem = start_on_selected(started); !problem.empty()) {
     return {0, problem};

@@ -19,6 +19,7 @@ CommandReceiver::ProgressOf ended_as(ops::CommandState state, const std::string&
 /// The entry of cluster.accept that allows the verb.
 std::string accept_entry_of(const std::string& verb) {
   if (verb == "resume") return "pause";
+  if (verb == "umount") return "rm";
   return verb == "bench" ? "warm" : verb;
 }
 

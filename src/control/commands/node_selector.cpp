@@ -3,15 +3,35 @@
 
 #include "base/text.hpp"
 
+#include <fnmatch.h>
+
 #include <algorithm>
 
 namespace waggle::node {
+namespace {
+
+/// A comma inside brackets, as in gpu-[1,2], separates no terms.
+std::vector<std::string_view> split_terms(std::string_view text) {
+  std::vector<std::string_view> terms;
+  std::size_t begin = 0;
+  for (std::size_t end = 0; end < text.size(); ++end) {
+    if (text[end] == '[' && text.find(']', end) != std::string_view::npos)
+      end = text.find(']', end);
+    if (text[end] != ',') continue;
+    terms.push_back(text.substr(begin, end - begin));
+    begin = end + 1;
+  }
+  terms.push_back(text.substr(begin));
+  return terms;
+}
+
+}  // namespace
 
 std::optional<NodeSelector> NodeSelector::parse(std::string_view text, std::string& problem) {
   constexpr std::string_view zone_prefix = "zone=";
   constexpr std::string_view label_prefix = "label=";
   NodeSelector selector;
-  for (const std::string_view part : mirror::split_at(text, ',')) {
+  for (const std::string_view part : split_terms(text)) {
     const std::string_view term = mirror::trim_pasted(part);
     const std::size_t key_end = term.find('=', label_prefix.size());
     if (term.starts_with(zone_prefix) && term != zone_prefix) {
@@ -33,7 +53,9 @@ std::optional<NodeSelector> NodeSelector::parse(std::string_view text, std::stri
 }
 
 bool NodeSelector::matches_member(std::string_view name, std::string_view zone) const {
-  const auto names_it = [&](const std::string& glob) { return mirror::glob_matches(glob, name); };
+  const auto names_it = [&](const std::string& glob) {
+    return ::fnmatch(glob.c_str(), std::string(name).c_str(), FNM_CASEFOLD | FNM_NOESCAPE) == 0;
+  };
   return (names_.empty() || std::ranges::any_of(names_, names_it)) &&
          (zones_.empty() || zones_.contains(zone));
 }
@@ -57,7 +79,7 @@ std::string NodeSelector::label_terms() const {
 std::vector<std::string> NodeSelector::exact_names() const {
   std::vector<std::string> names;
   for (const std::string& name : names_) {
-    if (name.find_first_of("*?") == std::string::npos) names.push_back(name);
+    if (name.find_first_of("*?[") == std::string::npos) names.push_back(name);
   }
   return names;
 }

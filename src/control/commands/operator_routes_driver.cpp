@@ -1,7 +1,6 @@
 // Reads each route's parameters and writes its JSON. The fields: api/openapi.yaml.
 #include "control/commands/operator_routes_driver.hpp"
 
-#include "base/files/json_text.hpp"
 #include "config/config_value.hpp"
 #include "control/admin/admin_server_driver.hpp"
 #include "control/commands/cluster_commands_driver.hpp"
@@ -24,24 +23,6 @@ namespace {
 
 namespace asio = boost::asio;
 using RouteJson = nlohmann::ordered_json;
-
-ops::ApiResponse route_json(const RouteJson& body) {
-  return {200, "application/json", dump_json(body) + "\n"};
-}
-
-ops::ApiResponse route_error(unsigned status, std::string_view code, std::string_view message,
-                             std::string_view hint = {}) {
-  return {status, "application/json", ops::error_body(code, message, hint)};
-}
-
-/// The values of a parameter, joined by commas; nullopt if the request has none.
-std::optional<std::string> route_parameter(const ops::ApiRequest& request, std::string_view name) {
-  std::optional<std::string> joined;
-  for (const auto& [key, value] : request.parameters) {
-    if (key == name) joined = joined ? *joined + "," + value : value;
-  }
-  return joined;
-}
 
 RouteJson seconds_or_null(std::optional<Duration> time) {
   return time ? RouteJson(to_seconds(*time)) : RouteJson(nullptr);
@@ -101,49 +82,50 @@ class OperatorRoutes::Handlers {
     } else if (result.problem.empty()) {
       response.body = explanation_json(result.explanation);
     } else {
-      response = route_error(400, "WHAT_INVALID", result.problem,
-                             "give an image, a digest, a URL, hf:REPO[@REV][/FILE] or "
-                             "s3://BUCKET/KEY");
+      response = ops::api_error(400, "WHAT_INVALID", result.problem,
+                                "give an image, a digest, a URL, hf:REPO[@REV][/FILE] or "
+                                "s3://BUCKET/KEY");
     }
     co_await respond(exchange, std::move(response));
   }
 
   ops::ApiResponse pause(const ops::ApiRequest& request) {
-    const std::string resume = route_parameter(request, "resume").value_or("false");
+    const std::string resume = request.parameter("resume").value_or("false");
     if (resume != "true" && resume != "false")
-      return route_error(400, "NOT_BEGUN", "the parameter 'resume' must be true or false");
+      return ops::api_error(400, "NOT_BEGUN", "the parameter 'resume' must be true or false");
     ops::Parameters parameters{{"verb", resume == "true" ? "resume" : "pause"}};
-    if (const auto time = route_parameter(request, "for")) parameters.emplace_back("for", *time);
+    if (const auto time = request.parameter("for")) parameters.emplace_back("for", *time);
     std::string problem;
     if (const auto command = ops::NodeCommand::parse(parameters, problem))
       problem = deps_.commands.start(*command, {}).problem;
-    if (!problem.empty()) return route_error(400, "NOT_BEGUN", problem);
+    if (!problem.empty()) return ops::api_error(400, "NOT_BEGUN", problem);
     CoreLoop& core = deps_.core;
-    return route_json(
+    return ops::api_json(
         {{"paused", core.is_paused()},
          {"pause_seconds_left", seconds_or_null(core.pause_switch().time_left(core.now()))}});
   }
 
   ops::ApiResponse start_bench(const ops::ApiRequest& request) {
     Parsed<std::uint64_t> size = NetBench::default_bytes;
-    if (const auto text = route_parameter(request, "size")) size = parse_size(*text);
-    if (!size) return route_error(400, "NOT_BEGUN", "--size " + size.error().reason);
+    if (const auto text = request.parameter("size")) size = parse_size(*text);
+    if (!size) return ops::api_error(400, "NOT_BEGUN", "--size " + size.error().reason);
     if (*size < NetBench::bytes_min || *size > NetBench::bytes_max)
-      return route_error(400, "NOT_BEGUN", "--size must be between 1MiB and 64GiB");
+      return ops::api_error(400, "NOT_BEGUN", "--size must be between 1MiB and 64GiB");
     std::string problem;
     std::optional<NodeSelector> selector;
-    if (const auto text = route_parameter(request, "nodes"))
+    if (const auto text = request.parameter("nodes"))
       selector = NodeSelector::parse(*text, problem);
-    if (!problem.empty()) return route_error(400, "NOT_BEGUN", problem);
+    if (!problem.empty()) return ops::api_error(400, "NOT_BEGUN", problem);
     const ops::CommandStart started = bench_.start(*size, selector);
-    if (!started.problem.empty()) return route_error(409, "NOT_DONE", started.problem);
-    return route_json({{"id", started.id}});
+    if (!started.problem.empty()) return ops::api_error(409, "NOT_DONE", started.problem);
+    return ops::api_json({{"id", started.id}});
   }
 
   ops::ApiResponse poll_bench() {
-    if (const NetBenchRun* run = bench_.poll()) return route_json(bench_json(*run));
-    return route_error(404, "BENCH_UNKNOWN", "no network benchmark has run since waggled started",
-                       "run `waggle bench net`");
+    if (const NetBenchRun* run = bench_.poll()) return ops::api_json(bench_json(*run));
+    return ops::api_error(404, "BENCH_UNKNOWN",
+                          "no network benchmark has run since waggled started",
+                          "run `waggle bench net`");
   }
 
  private:

@@ -6,6 +6,7 @@
 #include "node/content_path_driver.hpp"
 #include "node/core_loop_driver.hpp"
 #include "node/error.hpp"
+#include "node/names/cluster_lookups_driver.hpp"
 #include "node/store/data_store_driver.hpp"
 #include "node/system/log_driver.hpp"
 
@@ -42,13 +43,18 @@ VerifyDriver::Callbacks verify_callbacks(const cache::Catalog& catalog, LocalBlo
 
 CacheJobs::CacheJobs(const asio::any_io_executor& executor, CoreLoop& core, DataStore& store,
                      ContentPath& content)
-    : core_(core),
+    : executor_(executor),
+      core_(core),
       store_(store),
       local_(content.local_blobs()),
       pins_(executor, content.payload().committers(), store.files(),
             [&core](const Digest& digest, bool pinned) {
               core.inventory().set_pinned(digest, pinned);
             }),
+      snapshots_(content.payload().committers(), store.files().data_dir() + "/snapshots",
+                 core.inventory(), pins_.table(), content.lookups()),
+      mounts_(executor, core, content, store.files().data_dir()),
+      named_(core, content, pins_.table(), snapshots_, mounts_),
       verify_(executor, content.payload(), verify_callbacks(core.inventory().catalog(), local_)),
       scrub_(executor, content.payload(), core.inventory().catalog(),
              verify_callbacks(core.inventory().catalog(), local_),
@@ -62,6 +68,8 @@ void CacheJobs::recover() {
   const std::size_t partials = recovered->partials.size();
   recovery_ = restore_catalog(core_.now(), *std::move(recovered), core_.distributor(),
                               [this](const std::vector<Digest>& pinned) { pins_.load(pinned); });
+  snapshots_.load();
+  mounts_.load(snapshots_);
   if (blobs + partials > 0)
     logger(LogModule::cache)
         .info("the cache holds {} blobs and {} partial downloads", blobs, partials);
@@ -74,11 +82,25 @@ void CacheJobs::start(Duration scrub_period) {
   if (scrub_period > Duration::zero()) scrub_.start(scrub_period);
   core_.inventory().disk_free(core_.now(), store_.free_bytes());
   for (const auto& key : work.uncommitted) (void)core_.distributor().open(core_.now(), key);
+  if (!snapshots_.all().empty()) spawn(executor_, share_names_when_ready());
+}
+
+asio::awaitable<void> CacheJobs::share_names_when_ready() {
+  snapshots_.share_names();
+  while (!core_.is_ready() && !core_.is_draining())
+    co_await sleep_for(std::chrono::milliseconds(10));
+  snapshots_.share_names();
 }
 
 void CacheJobs::upkeep() {
   local_.sweep();
   pins_.restore();
+  mounts_.upkeep();
+  // Until then, containerd's store may not have been read.
+  if (core_.is_ready()) {
+    named_.observe_images();
+    snapshots_.upkeep(mounts_.snapshot_ids());
+  }
   if (!store_.measure_free_space()) return;
   core_.inventory().disk_free(core_.now(), store_.free_bytes());
   core_.pump();
@@ -88,6 +110,7 @@ boost::asio::awaitable<void> CacheJobs::wait_until_removable() {
   const TimePoint deadline = core_.now() + std::chrono::seconds(8);  // `waggle` waits for 10 s
   while (!core_.inventory().knows_replicas() && core_.now() < deadline)
     co_await sleep_for(std::chrono::milliseconds(20));
+  co_await mounts_.sweep();
 }
 
 ops::CacheChange CacheJobs::remove_blob(const Digest& digest) {
@@ -101,6 +124,10 @@ ops::CacheChange CacheJobs::remove_blob(const Digest& digest) {
     return {
         "the blob is a replica of a local bucket's object; delete the object, or move the "
         "replicas with `waggle drain`",
+        0};
+  if (core_.inventory().holds().is_mounted(digest))
+    return {
+        "the blob is mounted; `waggle mount` lists the directories, and `waggle umount` ends one",
         0};
   if (core_.inventory().may_be_replica(digest) &&
       core_.inventory().catalog().find_blob(digest) != nullptr)

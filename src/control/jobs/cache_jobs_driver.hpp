@@ -3,6 +3,9 @@
 #pragma once
 
 #include "control/jobs/pins_driver.hpp"
+#include "control/snapshots/mounts_driver.hpp"
+#include "control/snapshots/named_content_driver.hpp"
+#include "control/snapshots/snapshots_driver.hpp"
 #include "node/store/recovery_driver.hpp"
 #include "node/store/scrub_driver.hpp"
 #include "node/store/verify_driver.hpp"
@@ -30,7 +33,8 @@ class CacheJobs {
   CacheJobs(const boost::asio::any_io_executor& executor, CoreLoop& core, DataStore& store,
             ContentPath& content);
 
-  /// Scans the store and fills the catalog and the pin table. Blocks. Throws StartError.
+  /// Scans the store and fills the catalog, the pins, the snapshots and the mounts. Blocks. Throws
+  /// StartError.
   void recover();
   /// Starts the work that recover() found, and the scrub. The caller pumps the core afterwards.
   /// @param scrub_period  time for one pass over all blobs; zero disables the scrub
@@ -39,7 +43,7 @@ class CacheJobs {
   void upkeep();
 
   /// Right after a start nothing can be deleted, because the node does not know its replicas yet.
-  /// Waits for that, for 8 s at most.
+  /// Waits for that, for 8 s at most, and for a look at which mounts have ended.
   boost::asio::awaitable<void> wait_until_removable();
   [[nodiscard]] ops::CacheChange remove_blob(const Digest& digest);
   [[nodiscard]] ops::CacheChange collect_garbage();
@@ -50,13 +54,22 @@ class CacheJobs {
   [[nodiscard]] ops::VerifyInfo verify_info() const { return verify_.info(); }
   [[nodiscard]] const cache::PinTable& pins() const { return pins_.table(); }
   [[nodiscard]] PinsDriver& pins_driver() { return pins_; }
+  [[nodiscard]] Snapshots& snapshots() { return snapshots_; }
+  [[nodiscard]] Mounts& mounts() { return mounts_; }
+  [[nodiscard]] NamedContent& named_content() { return named_; }
 
  private:
+  boost::asio::awaitable<void> share_names_when_ready();
+
+  boost::asio::any_io_executor executor_;
   CoreLoop& core_;
   DataStore& store_;
   LocalBlobs& local_;
   RecoveryWork recovery_;  ///< from recover() until start()
   PinsDriver pins_;
+  Snapshots snapshots_;
+  Mounts mounts_;
+  NamedContent named_;
   VerifyDriver verify_;
   ScrubDriver scrub_;
 };

@@ -9,19 +9,38 @@
 namespace waggle::node {
 namespace {
 
-CommandSubject object_subject_of(const ops::NodeCommand& command) {
-  if (command.verb == "rm")
-    return std::string("rm does not delete objects; use unpin, or delete them with an S3 client");
-  const auto objects = mirror::ObjectReference::parse(command.what);
-  if (!objects) return objects.error().message;
+std::string objects_problem(const ops::NodeCommand& command,
+                            const mirror::ObjectReference& objects) {
   // A pin's name is one line of a file.
   if (std::ranges::any_of(command.what, [](unsigned char letter) { return letter < ' '; }))
-    return std::string("the prefix has a control character; give the part before it");
-  if (objects->is_url() && (!command.include.empty() || !command.exclude.empty()))
-    return std::string("--include and --exclude do not apply to a URL");
-  if (objects->is_url() && !command.to.empty() && objects->file_name().empty())
-    return std::string("--to needs a URL that ends in a file's name");
-  return *objects;
+    return "the prefix has a control character; give the part before it";
+  if (objects.is_url() && (!command.include.empty() || !command.exclude.empty()))
+    return "--include and --exclude do not apply to a URL";
+  if (objects.is_url() && (!command.to.empty() || !command.mount.empty()) &&
+      objects.file_name().empty())
+    return "a directory needs a URL that ends in a file's name";
+  return {};
+}
+
+std::string umount_problem(const ops::NodeCommand& command) {
+  ops::NodeCommand plain{command.verb, command.what};
+  plain.nodes = command.nodes;
+  if (plain != command) return "umount takes no parameters but 'what' and 'nodes'";
+  return command.what.starts_with('/') ? "" : "umount needs an absolute path";
+}
+
+std::string mount_problem(const ops::NodeCommand& command, const CommandSubject& subject) {
+  if (command.verb == "mount" && (command.mount.empty() || !command.nodes.empty()))
+    return "mount needs a directory and no selector; for other nodes, use warm --mount";
+  if (command.as_caller && command.verb != "mount")
+    return "the parameter 'as_caller' applies to mount only";
+  if (command.mount.empty()) return command.layout.empty() ? "" : "--layout needs --mount";
+  if (!command.mount.starts_with('/')) return "--mount needs an absolute path";
+  if (!command.layout.empty() && command.layout != "files" && command.layout != "hf-cache")
+    return "the layout must be files or hf-cache";
+  if (command.layout == "hf-cache" && !std::holds_alternative<mirror::ModelReference>(subject))
+    return "the layout hf-cache needs a repository of the Hub, written hf:REPO[@REV]";
+  return {};
 }
 
 std::string pause_problem(const ops::NodeCommand& command) {
@@ -43,37 +62,34 @@ std::string pause_problem(const ops::NodeCommand& command) {
 }  // namespace
 
 CommandSubject subject_of(const ops::NodeCommand& command) {
-  if (const auto digest = Digest::parse(command.what); digest && command.verb != "warm")
-    return *digest;
-  if (mirror::ObjectReference::is_meant(command.what)) return object_subject_of(command);
-  std::string problem;
-  const auto image = mirror::ImageName::parse(command.what, &problem);
-  if (mirror::iequals(command.what.substr(0, 3), "hf:")) {
-    const auto model = mirror::ModelReference::parse(command.what);
-    if (model && (!image || model->path.empty())) return *model;
-    if (!image) return model.error().message;  // else a registry named hf, with a port
-  }
-  if (command.verb == "rm") return std::string("rm takes a digest or hf:REPO[@REV]");
-  if (!image) return "not an image name: " + problem;
-  return *image;
+  CommandSubject subject = mirror::read_content_name(command.what);
+  if (std::holds_alternative<Digest>(subject) &&
+      (command.verb == "warm" || command.verb == "mount"))
+    return std::string("not an image name: write REGISTRY/REPOSITORY@ before the digest");
+  const auto* objects = std::get_if<mirror::ObjectReference>(&subject);
+  std::string problem = objects != nullptr ? objects_problem(command, *objects) : "";
+  if (!problem.empty()) return problem;
+  return subject;
 }
 
 std::string command_problem(const ops::NodeCommand& command) {
   if (command.verb == "pause" || command.verb == "resume") return pause_problem(command);
-  if (command.verb != "warm" && command.verb != "unpin" && command.verb != "rm")
+  if (command.verb == "umount") return umount_problem(command);
+  const bool fetches = command.verb == "warm" || command.verb == "mount";
+  if (!fetches && command.verb != "unpin" && command.verb != "rm")
     return "this version of waggled does not know the command '" + command.verb + "'";
   if (!command.duration.empty() || command.size > 0)
     return "the parameters 'for' and 'size' do not apply to " + command.verb;
   const CommandSubject subject = subject_of(command);
   if (const auto* problem = std::get_if<std::string>(&subject)) return *problem;
-  const bool is_about_files =
-      !command.to.empty() || !command.include.empty() || !command.exclude.empty();
-  if (command.verb != "warm" && (is_about_files || command.pin))
-    return "--pin, --to, --include and --exclude are options of warm";
-  if (is_about_files && std::holds_alternative<mirror::ImageName>(subject))
+  const bool selects = !command.include.empty() || !command.exclude.empty();
+  if (!fetches && (selects || command.pin || !command.to.empty() || !command.mount.empty()))
+    return "--pin, --to, --mount, --include and --exclude are options of warm";
+  if (std::holds_alternative<mirror::ImageName>(subject) &&
+      (!command.to.empty() || (selects && command.mount.empty())))
     return "--to, --include and --exclude need a model, written hf:REPO[@REV], or objects";
   if (!command.to.empty() && !command.to.starts_with('/')) return "--to needs an absolute path";
-  return {};
+  return mount_problem(command, subject);
 }
 
 std::optional<Duration> pause_duration(const ops::NodeCommand& command) {

@@ -1,22 +1,16 @@
 // Checks an operator's command, and tells which kind of content it names.
 #pragma once
 
-#include "base/digest.hpp"
 #include "base/time.hpp"
-#include "mirror/huggingface/model_reference.hpp"
-#include "mirror/object_reference.hpp"
-#include "mirror/oci/image.hpp"
+#include "mirror/content_name.hpp"
 #include "ops/commands.hpp"
 
 #include <optional>
 #include <string>
-#include <variant>
 
 namespace waggle::node {
 
-/// What a command is about, or why its text names nothing.
-using CommandSubject = std::variant<std::string, Digest, mirror::ImageName, mirror::ModelReference,
-                                    mirror::ObjectReference>;
+using CommandSubject = mirror::ContentName;
 
 [[nodiscard]] CommandSubject subject_of(const ops::NodeCommand& command);
 

@@ -2,13 +2,18 @@
 #include "control/jobs/content_jobs_driver.hpp"
 
 #include "base/io/async_driver.hpp"
+#include "base/text.hpp"
+#include "base/user_text.hpp"
+#include "config/config.hpp"
 #include "control/jobs/bench_fetch_driver.hpp"
 #include "control/jobs/cache_jobs_driver.hpp"
 #include "control/jobs/command_subject.hpp"
-#include "control/jobs/model_job_driver.hpp"
+#include "control/jobs/models/model_job_driver.hpp"
 #include "control/jobs/object_job_driver.hpp"
 #include "control/jobs/pause_control_driver.hpp"
+#include "control/jobs/removal_driver.hpp"
 #include "control/jobs/warm_driver.hpp"
+#include "http/auth/docker_config.hpp"
 #include "node/blobs/local_blobs_driver.hpp"
 #include "node/content_path_driver.hpp"
 #include "node/core_loop_driver.hpp"
@@ -52,48 +57,70 @@ void when_removable(const boost::asio::any_io_executor& executor, CacheJobs& cac
   spawn(executor, cache.wait_until_removable(), std::move(remove));
 }
 
-ModelJobDeps model_job_deps(const JobDeps& job, CoreLoop& core, ContentPath& content,
-                            CacheJobs& cache) {
-  LocalBlobs& local = content.local_blobs();
-  ModelJobDeps deps{job, content.hub().client(), {}, {}, {}, {}, {}};
-  deps.open = [&local](const Digest& digest) { return local.open(digest); };
-  deps.report_corrupt = [&local](const Digest& digest, const cache::BlobFile& file) {
-    local.report_corrupt(digest, file);
-  };
-  deps.cached_blobs = [&core] {
-    std::multimap<std::uint64_t, Digest> blobs;
-    for (const auto& [key, copy] : core.inventory().catalog().copies()) {
-      if (!key.origin) blobs.emplace(copy.size, key.digest);
-    }
-    return blobs;
-  };
-  deps.is_downloading = [&core](const Digest& digest) {
-    return core.inventory().catalog().is_being_downloaded(digest);
-  };
-  deps.remove = [&core, &cache](const Digest& digest, JobProgress& progress) {
-    remove_for_job(core.inventory(), cache, digest, progress);
-  };
-  return deps;
+std::string why_not_kept(CoreLoop& core, const Config& config, std::uint64_t size) {
+  const Inventory& inventory = core.inventory();
+  const cache::Catalog& catalog = inventory.catalog();
+  const std::string start = "downloaded but not cached: ";
+  if (core.is_paused()) return start + "this node was paused; run `waggle resume`";
+  const std::uint64_t needed = size + catalog.overhead_of(size) + catalog.reserved();
+  if (needed > inventory.quota_room_bytes()) {
+    return start + "the cache is full; " +
+           format_bytes(catalog.pinned_disk_bytes() + catalog.reserved()) + " of its " +
+           format_bytes(catalog.quota_bytes()) + " cannot be evicted, and this needs " +
+           format_bytes(size) + "; raise cache.max_bytes";
+  }
+  if (needed > inventory.disk_room_bytes())
+    return start + "the disk would have less than cache.min_free left; free some space";
+  if (!config.mirror.share_unproven)
+    return start + "objects are cached only if mirror.share_unproven is true";
+  return start + "the cache could not store it; `waggle doctor` and waggled's log name the cause";
+}
+
+/// S3 keys travel as Basic credentials, with a session token after a line feed in the password.
+mirror::s3::Credentials s3_keys_of(const std::string& authorization) {
+  const auto login = mirror::parse_authorization(authorization);
+  if (!login) return {};
+  std::string_view password = login->password;
+  const std::string secret(mirror::take_until(password, '\n'));
+  mirror::s3::Credentials keys{login->username, secret, std::string(password)};
+  // These two go into headers.
+  const std::string sent = keys.access_key + keys.session_token;
+  return printable_text(sent) == sent ? keys : mirror::s3::Credentials();
+}
+
+boost::asio::awaitable<void> unmount_for_job(Mounts* mounts, WarmDirectory place,
+                                             std::shared_ptr<JobProgress> progress) {
+  const std::string problem = co_await mounts->unmount(std::move(place));
+  if (!problem.empty()) progress->fail({}, problem);
+  progress->end(steady_now());
 }
 
 }  // namespace
 
 ContentJobs::ContentJobs(const boost::asio::any_io_executor& executor, CoreLoop& core,
-                         ContentPath& content, CacheJobs& cache,
-                         std::vector<std::string> warm_directories)
+                         ContentPath& content, CacheJobs& cache, const Config& config)
     : core_(core),
       content_(content),
       cache_(cache),
-      warm_directories_(std::move(warm_directories)),
-      deps_{executor, content.store(), cache.pins_driver(),
-            [&core](const Digest& digest) { return storage_of(core.inventory(), digest); }},
-      pause_(std::make_unique<PauseControl>(executor, core, content.activity())) {}
+      config_(config),
+      deps_{executor,
+            core,
+            content.store(),
+            cache.pins_driver(),
+            cache.snapshots(),
+            cache.mounts(),
+            [&core](const Digest& digest) { return storage_of(core.inventory(), digest); },
+            [&core, &config](std::uint64_t size) { return why_not_kept(core, config, size); }},
+      pause_(std::make_unique<PauseControl>(executor, core, content.activity(),
+                                            config.node.data_dir + "/pause")) {}
 
 ContentJobs::~ContentJobs() {
   for (const Entry& entry : jobs_) {
     if (entry.job) entry.job->cancel();
   }
 }
+
+void ContentJobs::restore_pause() { pause_->restore(); }
 
 JobStart ContentJobs::start(const ops::NodeCommand& command, std::string_view authorization,
                             const std::optional<CommandOrigin>& origin) {
@@ -102,33 +129,23 @@ JobStart ContentJobs::start(const ops::NodeCommand& command, std::string_view au
   if (!refusal.empty()) return {nullptr, refusal};
   if (command.verb == "pause" || command.verb == "resume")
     return switch_pause(command, origin ? origin->shown : "the local operator");
+  if (command.verb == "umount") return start_unmount(command);
+  if (command.verb == "mount" && origin)
+    return {nullptr, "only this node's own operator can mount"};
   if (command.verb == "warm" && core_.is_paused()) return {nullptr, std::string(paused_refusal)};
-  Entry entry{std::make_shared<JobProgress>(steady_now(), command.shown_what()), nullptr,
-              command.verb != "rm"};
   const CommandSubject subject = subject_of(command);
-  if (const auto* digest = std::get_if<Digest>(&subject)) {
-    if (command.verb == "unpin") {
-      cache_.drop_pins(*digest);
-      entry.progress->end(steady_now());
-    } else {
-      when_removable(deps_.executor, cache_, [this, blob = *digest, progress = entry.progress] {
-        remove_for_job(core_.inventory(), cache_, blob, *progress);
-        progress->end(steady_now());
-      });
-    }
-    return {entry.progress};
-  }
+  if (const auto* digest = std::get_if<Digest>(&subject)) return start_on_blob(command, *digest);
+  Entry entry{std::make_shared<JobProgress>(steady_now(), command.shown_what()), nullptr,
+              command.verb != "rm", command, sha256_of(as_bytes(authorization)).hex()};
+  // kubelet repeats its call until the download has ended.
+  const auto same = std::ranges::find_if(jobs_, [&entry](const Entry& other) {
+    return other.command == entry.command && other.caller == entry.caller &&
+           !other.progress->has_ended();
+  });
+  if (command.verb == "mount" && same != jobs_.end()) return {same->progress};
   if (!make_room()) return {nullptr, too_many_jobs};
-  if (const auto* image = std::get_if<mirror::ImageName>(&subject)) {
-    ImageJobMode mode = command.pin ? ImageJobMode::fetch_and_pin : ImageJobMode::fetch;
-    if (command.verb == "unpin") mode = ImageJobMode::unpin;
-    entry.job = make_image_job(deps_, content_.registries(), *image, mode, entry.progress);
-  } else {
-    refusal = std::holds_alternative<mirror::ObjectReference>(subject)
-                  ? make_object_job(command, entry)
-                  : make_model_job(command, authorization, entry);
-    if (!refusal.empty()) return {nullptr, refusal};
-  }
+  refusal = make_job(entry, std::string(authorization), true);
+  if (!refusal.empty()) return {nullptr, refusal};
   jobs_.push_back(entry);
   if (command.verb == "rm") {
     when_removable(deps_.executor, cache_, [job = entry.job] { job->start(); });
@@ -136,6 +153,29 @@ JobStart ContentJobs::start(const ops::NodeCommand& command, std::string_view au
     entry.job->start();
   }
   return {entry.progress};
+}
+
+JobStart ContentJobs::start_on_blob(const ops::NodeCommand& command, const Digest& digest) {
+  const auto progress = std::make_shared<JobProgress>(steady_now(), command.what);
+  if (command.verb == "unpin") {
+    cache_.drop_pins(digest);
+    progress->end(steady_now());
+  } else {
+    when_removable(deps_.executor, cache_, [this, digest, progress] {
+      remove_for_job(core_.inventory(), cache_, digest, *progress);
+      progress->end(steady_now());
+    });
+  }
+  return {progress};
+}
+
+JobStart ContentJobs::start_unmount(const ops::NodeCommand& command) {
+  std::string refusal;
+  const auto place = find_warm_directory(command.what, config_.cluster.warm_directories, refusal);
+  if (!place) return {nullptr, refusal};
+  const auto progress = std::make_shared<JobProgress>(steady_now(), command.what);
+  spawn(deps_.executor, unmount_for_job(&cache_.mounts(), *place, progress));
+  return {progress};
 }
 
 JobStart ContentJobs::switch_pause(const ops::NodeCommand& command, const std::string& origin) {
@@ -180,39 +220,76 @@ bool ContentJobs::make_room() {
   return true;
 }
 
-std::string ContentJobs::make_model_job(const ops::NodeCommand& command,
-                                        std::string_view authorization, Entry& entry) {
-  ModelRequest request{std::get<mirror::ModelReference>(subject_of(command)),
-                       {command.include, command.exclude},
-                       authorization.empty() ? content_.hub().node_caller()
-                                             : mirror::HubCaller{std::string(authorization), true},
-                       command.pin};
-  std::string refusal;
-  if (!command.to.empty()) request.to = find_warm_directory(command.to, warm_directories_, refusal);
-  if (!refusal.empty()) return refusal;
-  const ModelJobDeps deps = model_job_deps(deps_, core_, content_, cache_);
-  if (command.verb == "warm") {
-    entry.job = make_model_warm(deps, std::move(request), entry.progress);
-  } else if (command.verb == "rm") {
-    entry.job = make_model_removal(deps, std::move(request), entry.progress);
-  } else {
-    unpin_model(deps_, request.model, entry.progress);
+std::optional<WarmOptions> ContentJobs::warm_options(const ops::NodeCommand& command,
+                                                     const std::string& authorization,
+                                                     std::string& refusal) const {
+  WarmOptions options{{command.include, command.exclude}, command.pin};
+  const std::vector<std::string>& allowed = config_.cluster.warm_directories;
+  if (!command.to.empty()) options.to = find_warm_directory(command.to, allowed, refusal);
+  if (command.as_caller) options.caller = authorization;
+  if (!command.mount.empty()) {
+    MountRequest& mount = options.mount.emplace(
+        MountRequest{command.mount, command.layout.empty() ? "files" : command.layout});
+    if (command.verb == "warm") mount.place = find_warm_directory(command.mount, allowed, refusal);
+    if (mount.place) mount.directory = mount.place->path();
+    if (mount.place && mount.place->relative.empty())
+      refusal = "--mount needs a directory below " + mount.place->root + ", not that one itself";
   }
-  return {};
+  return refusal.empty() ? std::optional(std::move(options)) : std::nullopt;
 }
 
-std::string ContentJobs::make_object_job(const ops::NodeCommand& command, Entry& entry) {
-  ObjectWarmRequest request{std::get<mirror::ObjectReference>(subject_of(command)),
-                            {command.include, command.exclude},
-                            command.pin};
+void ContentJobs::start_again(const std::shared_ptr<JobProgress>& progress,
+                              const std::string& authorization) {
+  const auto entry = std::ranges::find(jobs_, progress, &Entry::progress);
+  progress->start_again();
+  if (entry != jobs_.end() && make_job(*entry, authorization, false).empty())
+    return entry->job->start();
+  progress->fail({}, "a cached file was damaged; run the command again");
+  progress->end(steady_now());
+}
+
+std::string ContentJobs::make_job(Entry& entry, const std::string& authorization,
+                                  bool is_first_run) {
+  const ops::NodeCommand& command = entry.command;
+  const CommandSubject subject = subject_of(command);
   std::string refusal;
-  if (!command.to.empty()) request.to = find_warm_directory(command.to, warm_directories_, refusal);
-  if (!refusal.empty()) return refusal;
-  if (command.verb == "warm") {
-    entry.job =
-        make_object_warm(deps_, content_.objects().reads(), std::move(request), entry.progress);
+  auto options = warm_options(command, authorization, refusal);
+  if (!options) return refusal;
+  if (is_first_run)
+    options->start_again = [this, progress = entry.progress, authorization] {
+      start_again(progress, authorization);
+    };
+  const auto* image = std::get_if<mirror::ImageName>(&subject);
+  const auto* model = std::get_if<mirror::ModelReference>(&subject);
+  const ModelJobDeps model_deps{deps_, content_.hub().client(), content_.local_blobs()};
+  const bool is_nodes = authorization.empty() && !command.as_caller;
+  const mirror::HubCaller caller =
+      is_nodes ? content_.hub().node_caller() : mirror::HubCaller{authorization, true};
+  if (command.verb == "rm") {
+    RemovalRequest request{subject, [this](const Digest& digest, JobProgress& progress) {
+                             remove_for_job(core_.inventory(), cache_, digest, progress);
+                           }};
+    if (model != nullptr) {
+      request.find_blobs = [model_deps,
+                            asked = ModelRequest{*model, caller, {}}](std::set<Digest>* blobs) {
+        return find_model_blobs(model_deps, asked, blobs);
+      };
+    }
+    entry.job = make_removal(deps_, cache_.named_content(), std::move(request), entry.progress);
+  } else if (image != nullptr) {
+    entry.job = make_image_job(deps_, content_.registries(), *image,
+                               command.verb == "unpin" ? std::nullopt : options, entry.progress);
+  } else if (command.verb == "unpin") {
+    unpin_matching(deps_, pins_named(subject), entry.progress);
+  } else if (model != nullptr) {
+    entry.job = make_model_warm(model_deps, {*model, caller, *std::move(options)}, entry.progress);
   } else {
-    unpin_objects(deps_, request.objects, entry.progress);
+    ObjectWarmRequest request{std::get<mirror::ObjectReference>(subject), *std::move(options)};
+    const mirror::s3::Credentials keys = s3_keys_of(authorization);
+    if (command.as_caller && !request.objects.is_url() && !content_.objects().is_access_key(keys))
+      request.reader = keys;
+    entry.job = make_object_warm({deps_, content_.objects().reads(), content_.writers()},
+                                 std::move(request), entry.progress);
   }
   return {};
 }

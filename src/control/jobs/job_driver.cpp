@@ -48,7 +48,7 @@ void unpin_matching(const JobDeps& deps, const cache::PinTable::Filter& matches,
 }
 
 asio::awaitable<Result<std::string>> BlobPrefetcher::read(
-    content::BlobRef blob, std::optional<std::uint64_t> text_bytes_max) {
+    content::BlobRef blob, std::optional<std::uint64_t> text_bytes_max, Sink sink) {
   if (is_canceled_) co_return mirror::MirrorError::canceled;
   const auto deadline = [] { return std::chrono::steady_clock::now() + warm_stall_time_max; };
   blob.policy.needs_copy = text_bytes_max.has_value();
@@ -65,7 +65,7 @@ asio::awaitable<Result<std::string>> BlobPrefetcher::read(
   if (blob.policy.size_only) co_return text;
   if (sizes_ == Sizes::added_on_open) progress_.add_size(info->size);
   // A blob that is complete here need not be read.
-  if (!text_bytes_max && reader->complete_file_descriptor()) {
+  if (!text_bytes_max && !sink && reader->complete_file_descriptor()) {
     progress_.add_present(info->size);
     co_return text;
   }
@@ -75,6 +75,9 @@ asio::awaitable<Result<std::string>> BlobPrefetcher::read(
       progress_.take_back(at);
       co_return part.error();
     }
+    bool goes_on = true;
+    if (sink) goes_on = co_await sink(*part);
+    if (!goes_on || is_canceled_) co_return mirror::MirrorError::canceled;
     if (text_bytes_max) text += as_text(part->memory);
     at += part->size;
     progress_.add_fetched(steady_now(), part->size);

@@ -23,22 +23,27 @@
 
 namespace waggle::node {
 
+class CoreLoop;
+class Mounts;
 class PinsDriver;
+class Snapshots;
 
 /// The last resort for one read or commit. A download that has no source fails by itself earlier.
 inline constexpr Duration warm_stall_time_max = std::chrono::minutes(5);
-inline constexpr std::string_view warm_not_kept_problem =
-    "downloaded but not cached: the cache is full, the disk is failing, or the node was paused; "
-    "run `waggle doctor`";
 
 enum class BlobStorage : std::uint8_t { absent, committing, complete };
 
 /// What is referred to must outlive the jobs' cancel().
 struct JobDeps {
   boost::asio::any_io_executor executor;
+  CoreLoop& core;
   content::BlobStore& store;
   PinsDriver& pins;
+  Snapshots& snapshots;
+  Mounts& mounts;
   std::function<BlobStorage(const Digest&)> storage_of;
+  /// For the user: why a blob of this size was downloaded and is not in the cache.
+  std::function<std::string(std::uint64_t)> why_not_kept;
 };
 
 /// Its coroutines keep it alive. After cancel() they no longer use the dependencies.
@@ -71,10 +76,12 @@ class BlobPrefetcher {
   BlobPrefetcher(JobDeps deps, JobProgress& progress, Sizes sizes)
       : deps_(std::move(deps)), progress_(progress), sizes_(sizes) {}
 
+  /// Takes each part of a blob. @return false to end the read
+  using Sink = std::function<boost::asio::awaitable<bool>(content::BodyPart)>;
   /// Reads the blob to its end. A read that fails takes its bytes out of the progress again.
   /// @param text_bytes_max  set: the blob is returned, and fails if it is larger
   [[nodiscard]] boost::asio::awaitable<Result<std::string>> read(
-      content::BlobRef blob, std::optional<std::uint64_t> text_bytes_max);
+      content::BlobRef blob, std::optional<std::uint64_t> text_bytes_max, Sink sink = {});
   /// Waits for the commit of a blob that was read. @return whether it is in the cache
   [[nodiscard]] boost::asio::awaitable<bool> wait_stored(Digest digest);
   /// The blobs for which wait_stored() was true.

@@ -24,6 +24,9 @@ class JobProgress {
 
   void begin_fetching() { progress_.state = ops::CommandState::fetching; }
   void set_commit(std::string commit) { progress_.commit = std::move(commit); }
+  void set_volume(std::string id) { progress_.volume = std::move(id); }
+  /// The job runs once more.
+  void start_again() { progress_ = {ops::CommandState::resolving}; }
   void add_size(std::uint64_t bytes) { progress_.size += bytes; }
   void correct_size(std::uint64_t added, std::uint64_t right) { progress_.size += right - added; }
   /// Bytes that took no download. They do not count for the rate.

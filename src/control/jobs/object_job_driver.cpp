@@ -4,13 +4,15 @@
 
 #include "base/io/async_driver.hpp"
 #include "base/limits.hpp"
-#include "control/jobs/pins_driver.hpp"
 #include "control/jobs/snapshot_writer_driver.hpp"
+#include "control/jobs/whole_blob_driver.hpp"
+#include "control/snapshots/snapshots_driver.hpp"
 #include "http/error.hpp"
 #include "mirror/huggingface/file_hasher_driver.hpp"
 #include "objects/api/object_reads_driver.hpp"
 
 #include <chrono>
+#include <map>
 #include <set>
 #include <string>
 #include <utility>
@@ -33,28 +35,33 @@ constexpr std::string_view objects_evicted_problem =
     "evicted during the download, because the objects do not fit into the cache; raise "
     "cache.max_bytes";
 
+constexpr std::string_view objects_refused_problem =
+    "the caller's keys may not read these objects; it needs an AWS_ACCESS_KEY_ID and an "
+    "AWS_SECRET_ACCESS_KEY of the store, or of objects.access_keys_file";
+
 /// The root stands for what was asked; a URL's query enters only this hash.
 cache::ImagePin object_pin(const ObjectWarmRequest& request) {
-  std::string asked = request.objects.to_string();
-  for (const std::string& glob : request.filter.include) asked += "\n+" + glob;
-  for (const std::string& glob : request.filter.exclude) asked += "\n-" + glob;
-  return {sha256_of(as_bytes(asked)), request.objects.shown()};
+  return {sha256_of(as_bytes(request.objects.to_string() + request.options.filter_text())),
+          request.objects.shown()};
 }
 
 class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<ObjectWarm> {
  public:
-  ObjectWarm(JobDeps deps, mirror::s3::ObjectReads& reads, ObjectWarmRequest request,
+  ObjectWarm(const ObjectJobDeps& deps, ObjectWarmRequest request,
              std::shared_ptr<JobProgress> progress)
-      : deps_(std::move(deps)),
-        reads_(reads),
+      : deps_(deps.job),
+        reads_(deps.reads),
+        writers_(deps.writers),
         request_(std::move(request)),
         progress_(std::move(progress)),
-        pin_(object_pin(request_)) {}
+        builder_(deps_, request_.options, progress_),
+        snapshot_{object_pin(request_), {}} {}
 
   void start() override { spawn(&ObjectWarm::begin); }
 
   void cancel() override {
     is_canceled_ = true;
+    builder_.cancel();
     writer_.reset();
   }
 
@@ -68,7 +75,8 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
     mirror::ModelFile file;
     std::unique_ptr<content::BlobReader> body;
     std::shared_ptr<Pieces> pieces = std::make_shared<Pieces>();
-    std::size_t seen_count = 0;  ///< of `pieces`: the first so many were seen in the cache
+    std::optional<content::Piece> whole;  ///< the blob that is the whole object, for a mount
+    std::size_t seen_count = 0;           ///< of `pieces`: the first so many were seen in the cache
     std::uint64_t read_bytes = 0;
     int attempt = 1;
     bool may_retry = false;
@@ -81,19 +89,29 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
   void spawn(Step step) { waggle::spawn(deps_.executor, run(shared_from_this(), step)); }
 
   [[nodiscard]] bool is_over() const { return is_canceled_ || progress_->has_failed(); }
-  /// A directory that is complete needs the cache no more.
-  [[nodiscard]] bool needs_cache() const { return request_.pin || !request_.to; }
+  /// A mount needs the pieces only until each object is one blob.
+  [[nodiscard]] bool keeps_pieces() const {
+    return request_.options.pin || (request_.options.needs_cache() && !request_.options.mount);
+  }
 
   asio::awaitable<void> begin() {
     if (request_.objects.is_url()) {
       objects_.push_back({"", request_.objects.file_name(), 0, ""});
     } else {
       const std::string problem = co_await list();
-      if (!problem.empty()) progress_->fail({}, problem);
+      // The node's listing must tell a caller nothing about the bucket.
+      if (!problem.empty())
+        progress_->fail({}, request_.reader
+                                ? "nothing matches, or " + std::string(objects_refused_problem)
+                                : problem);
+      // Before the progress tells sizes.
+      if (!is_over() && !objects_.empty()) co_await check_reader(objects_.front().key);
+      if (is_over()) objects_.clear();
     }
-    if (!is_over() && request_.to) {
+    if (!is_over() && request_.options.mount) find_whole_blobs();
+    if (!is_over() && request_.options.to) {
       writer_ = std::make_unique<SnapshotWriter>();
-      const auto failure = co_await writer_->open(*request_.to);
+      const auto failure = co_await writer_->open(*request_.options.to);
       if (failure) progress_->fail({}, failure->message);
     }
     for (const mirror::SelectedObject& object : objects_) progress_->add_size(object.size);
@@ -105,7 +123,7 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
   /// Fills objects_. @return the problem, or empty
   asio::awaitable<std::string> list() {
     const mirror::s3::ObjectName prefix{request_.objects.bucket, request_.objects.key};
-    mirror::ObjectSelection selection(prefix.key, request_.filter);
+    mirror::ObjectSelection selection(prefix.key, request_.options.filter);
     for (std::string token; !is_canceled_;) {
       const auto page = co_await reads_.list(prefix, token);
       if (const auto* error = std::get_if<mirror::s3::Error>(&page)) {
@@ -123,7 +141,7 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
       if (listing.next_token == token) co_return "the store repeats one page of the listing";
       token = listing.next_token;
     }
-    auto selected = selection.take(request_.to.has_value());
+    auto selected = selection.take(request_.options.to || request_.options.mount);
     if (!selected) co_return selected.error().message;
     objects_ = std::move(*selected);
     co_return "";
@@ -136,6 +154,8 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
   asio::awaitable<void> work() {
     while (!is_over() && next_object_ < objects_.size()) {
       mirror::SelectedObject* const object = &objects_[next_object_++];
+      if (next_object_ > 1) co_await check_reader(object->key);
+      if (is_over()) break;
       const std::string problem = co_await warm_object(object);
       if (problem.empty()) continue;
       progress_->fail(object->key.empty() ? "" : mirror::quote_name(object->key), problem);
@@ -150,7 +170,8 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
       reading.attempt = attempt;
       std::string problem = co_await open(object, &reading);
       if (problem.empty() && !is_over()) problem = co_await read(&reading);
-      if (problem.empty() && !is_over() && needs_cache()) problem = co_await keep(&reading);
+      if (problem.empty() && !is_over() && keeps_pieces()) problem = co_await keep(&reading);
+      if (problem.empty() && !is_over()) record(*object, reading);
       if (problem.empty() && writer_) files_.push_back(std::move(reading.file));
       if (problem.empty() || is_over() || !reading.may_retry || attempt == object_attempts_max)
         co_return problem;
@@ -188,6 +209,15 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
     SnapshotWriter::Outcome failure;
     if (writer_) failure = co_await writer_->begin(reading->file, &stream);
     if (failure) co_return failure->message;
+    std::optional<WholeBlob> whole;
+    if (request_.options.mount && !is_over()) {
+      reading->whole = take_whole_blob(*reading);
+      if (!reading->whole) whole.emplace(deps_.executor, writers_);
+      if (reading->whole && !writer_ && !keeps_pieces()) {
+        progress_->add_present(reading->file.size);
+        co_return "";
+      }
+    }
     if (!is_over() && reading->file.size > 0)
       reading->body = reading->object.read({0, reading->file.size - 1}, piece_listener(*reading));
     while (reading->body && !is_over()) {
@@ -198,6 +228,10 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
       if (part->size == 0 || is_over()) break;
       if (writer_) failure = co_await writer_->append(&stream, *part);
       if (failure) co_return failure->message;
+      bool is_written = true;
+      if (whole) is_written = co_await whole->append(*part);
+      if (is_over()) break;
+      if (!is_written) co_return deps_.why_not_kept(reading->file.size);
       reading->read_bytes += part->size;
       note_stored_pieces(*reading);
       if (part->source == content::Source::local) {
@@ -205,6 +239,12 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
       } else {
         progress_->add_fetched(steady_now(), part->size);
       }
+    }
+    if (whole && !is_over()) {
+      builder_.hold(whole->written().digest);
+      const bool is_here = deps_.storage_of(whole->written().digest) != BlobStorage::absent;
+      reading->whole = co_await whole->commit(is_here);
+      if (!reading->whole && !is_over()) co_return deps_.why_not_kept(reading->file.size);
     }
     if (writer_ && !is_over()) failure = co_await writer_->finish(&stream);
     co_return failure ? failure->message : std::string();
@@ -219,20 +259,53 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
     }
   }
 
-  /// Pins each piece at once, so that later pieces do not evict it.
+  /// Holds each piece at once, so that later pieces do not evict it.
   mirror::s3::OpenObject::PieceListener piece_listener(const Reading& reading) {
     return [job = weak_from_this(), pieces = reading.pieces](const content::Piece& piece) {
       pieces->push_back(piece);
-      if (const auto self = job.lock()) self->hold(piece.digest);
+      if (const auto self = job.lock(); self && !self->is_over() && self->keeps_pieces())
+        self->builder_.hold(piece.digest);
     };
   }
 
-  void hold(const Digest& digest) {
-    if (is_over() || !request_.pin) return;
-    const cache::PinTable& pins = deps_.pins.table();
-    if (pins.images_of(digest).contains(pin_)) return;
-    newly_pinned_.insert(digest);
-    deps_.pins.change([&](cache::PinTable& table) { table.add(pin_, digest); });
+  asio::awaitable<void> check_reader(std::string key) {
+    if (!request_.reader) co_return;
+    const mirror::s3::ObjectName name{request_.objects.bucket, std::move(key)};
+    const auto error = co_await reads_.check_reader(name, *request_.reader);
+    if (error == mirror::MirrorError::no_credential)
+      progress_->fail({}, std::string(objects_refused_problem));
+    if (error) progress_->fail("cannot check the caller's keys at the store", error.message());
+  }
+
+  void find_whole_blobs() {
+    const SnapshotPtr earlier = deps_.snapshots.newest([this](const Snapshot& other) {
+      return other.pin.name == snapshot_.pin.name && !other.files.empty();
+    });
+    if (!earlier) return;
+    for (const SnapshotEntry& file : earlier->files) whole_blobs_[file.path] = file;
+  }
+
+  /// The blob of this version from an earlier mount, if it is still here.
+  std::optional<content::Piece> take_whole_blob(const Reading& reading) {
+    if (reading.file.size == 0) return content::Piece{sha256_of({}), 0};
+    const auto found = whole_blobs_.find(reading.file.path);
+    if (found == whole_blobs_.end() || found->second.etag != reading.file.hash ||
+        found->second.size != reading.file.size ||
+        deps_.storage_of(found->second.digest) != BlobStorage::complete)
+      return std::nullopt;
+    builder_.hold(found->second.digest);
+    return content::Piece{found->second.digest, found->second.size};
+  }
+
+  void record(const mirror::SelectedObject& object, const Reading& reading) {
+    snapshot_.bytes += object.size;
+    versions_.insert(object.key + "\n" + reading.object.etag + "\n");
+    if (reading.whole)
+      snapshot_.files.push_back(
+          {object.path, object.size, reading.whole->digest, reading.file.hash});
+    if (request_.options.mount && !keeps_pieces()) return;
+    for (const content::Piece& piece : *reading.pieces)
+      snapshot_.parts.push_back({object.key, piece.size, piece.digest});
   }
 
   /// Waits until the object's pieces are in the cache. @return the problem, or empty
@@ -255,8 +328,7 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
     if (kept_bytes >= reading->file.size || is_in_table) co_return "";
     reading->may_retry =
         reading->file.size - kept_bytes <= reread_bytes_max && reading->attempt == 1;
-    co_return "downloaded but not cached: the cache is full, the disk is failing, the node was paused, "
-              "or mirror.share_unproven is false";
+    co_return is_over() ? "" : deps_.why_not_kept(reading->file.size - kept_bytes);
   }
 
   [[nodiscard]] bool may_still_arrive(const Digest& digest, Duration waited) const {
@@ -273,44 +345,36 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
     }
     if (is_canceled_) co_return;
     writer_.reset();
-    for (const Digest& digest : stored_) {
-      if (deps_.storage_of(digest) == BlobStorage::absent)
+    for (const Digest& digest : std::exchange(stored_, {})) {
+      if (keeps_pieces() && deps_.storage_of(digest) == BlobStorage::absent)
         progress_->fail({}, std::string(objects_evicted_problem));
     }
-    if (request_.pin) settle_pin();
+    std::string versions;
+    for (const std::string& version : std::exchange(versions_, {})) versions += version;
+    snapshot_.version = sha256_of(as_bytes(versions)).hex().substr(0, 40);
     // The job is remembered for its progress, which needs none of these.
     objects_ = std::vector<mirror::SelectedObject>();
     files_ = std::vector<mirror::ModelFile>();
-    stored_.clear();
-    newly_pinned_.clear();
-    if (!request_.pin) co_return progress_->end(steady_now());
-    end_when_pins_are_saved(deps_.pins, progress_);
-  }
-
-  void settle_pin() {
-    deps_.pins.change([&](cache::PinTable& table) {
-      if (progress_->has_failed()) {
-        stored_.clear();
-        for (const Digest& blob : table.blobs()) {
-          if (!newly_pinned_.contains(blob) && table.images_of(blob).contains(pin_))
-            stored_.insert(blob);
-        }
-      }
-      table.remove([&](const cache::ImagePin& pin) { return pin == pin_; });
-      for (const Digest& blob : stored_) table.add(pin_, blob);
-    });
+    whole_blobs_.clear();
+    const SnapshotPtr snapshot = builder_.seal(std::exchange(snapshot_, {}));
+    const cache::PinTable::Filter replaces_no_other = [](const cache::ImagePin&) { return false; };
+    co_await builder_.finish(snapshot, replaces_no_other);
   }
 
   JobDeps deps_;
   mirror::s3::ObjectReads& reads_;
+  content::BlobWriters& writers_;
   ObjectWarmRequest request_;
   std::shared_ptr<JobProgress> progress_;
-  cache::ImagePin pin_;
+  SnapshotBuilder builder_;
+  Snapshot snapshot_;
+  std::set<std::string> versions_;  ///< the key and ETag of each object
+  /// The files of an earlier mount of this name, by path.
+  std::map<std::string, SnapshotEntry> whole_blobs_;
   std::unique_ptr<SnapshotWriter> writer_;  ///< with a target directory
   std::vector<mirror::SelectedObject> objects_;
   std::vector<mirror::ModelFile> files_;  ///< that the writer has staged
   std::set<Digest> stored_;               ///< the pieces that were seen in the cache
-  std::set<Digest> newly_pinned_;         ///< not held by pin_ before this job
   std::size_t next_object_ = 0;
   std::size_t worker_count_ = 0;
   bool is_canceled_ = false;
@@ -318,19 +382,9 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
 
 }  // namespace
 
-std::shared_ptr<CacheJob> make_object_warm(const JobDeps& deps, mirror::s3::ObjectReads& reads,
-                                           ObjectWarmRequest request,
+std::shared_ptr<CacheJob> make_object_warm(const ObjectJobDeps& deps, ObjectWarmRequest request,
                                            std::shared_ptr<JobProgress> progress) {
-  return std::make_shared<ObjectWarm>(deps, reads, std::move(request), std::move(progress));
-}
-
-void unpin_objects(const JobDeps& deps, const mirror::ObjectReference& objects,
-                   std::shared_ptr<JobProgress> progress) {
-  const std::string name = objects.shown();
-  const auto matches = [&](const cache::ImagePin& pin) {
-    return objects.is_url() ? pin.name == name : pin.name.starts_with(name);
-  };
-  unpin_matching(deps, matches, std::move(progress));
+  return std::make_shared<ObjectWarm>(deps, std::move(request), std::move(progress));
 }
 
 }  // namespace waggle::node

@@ -1,9 +1,11 @@
-// `waggle warm` and `unpin` for the objects below a prefix, and for a URL.
+// `waggle warm` for the objects below a prefix, and for a URL.
 #pragma once
 
+#include "content/blob_writer.hpp"
 #include "control/jobs/job_driver.hpp"
-#include "control/jobs/warm_directory.hpp"
+#include "control/jobs/snapshot_builder_driver.hpp"
 #include "mirror/object_reference.hpp"
+#include "objects/s3/signer.hpp"
 
 #include <memory>
 #include <optional>
@@ -14,24 +16,23 @@ class ObjectReads;
 
 namespace waggle::node {
 
-struct ObjectWarmRequest {
-  mirror::ObjectReference objects;
-  mirror::ModelFilter filter;
-  bool pin = false;
-  std::optional<WarmDirectory> to{};
+struct ObjectJobDeps {
+  JobDeps job;
+  mirror::s3::ObjectReads& reads;
+  content::BlobWriters& writers;
 };
 
-/// A pin covers the versions that the job has read. Once all are here it replaces the pin of an
-/// earlier job with the same name and filter; a job that fails leaves the pins as they were.
-/// @param reads  must outlive the job's cancel()
-[[nodiscard]] std::shared_ptr<CacheJob> make_object_warm(const JobDeps& deps,
-                                                         mirror::s3::ObjectReads& reads,
+struct ObjectWarmRequest {
+  mirror::ObjectReference objects;
+  WarmOptions options;
+  /// Set: the store must give each object to these credentials, which may be empty.
+  std::optional<mirror::s3::Credentials> reader{};
+};
+
+/// A pin covers the versions that the job has read, and replaces the pin of an earlier job with the
+/// same name and filter. For a mount, an object of several pieces is also stored as one blob.
+[[nodiscard]] std::shared_ptr<CacheJob> make_object_warm(const ObjectJobDeps& deps,
                                                          ObjectWarmRequest request,
                                                          std::shared_ptr<JobProgress> progress);
-
-/// Removes the pins of this prefix and of longer ones, or those of this URL with any query. Ends
-/// `progress`, whose size is that of the blobs that lost their last pin.
-void unpin_objects(const JobDeps& deps, const mirror::ObjectReference& objects,
-                   std::shared_ptr<JobProgress> progress);
 
 }  // namespace waggle::node

@@ -1,10 +1,15 @@
-// Sets the node's pause switch, and reports each change as an event and in the log.
+// Sets the node's pause switch, keeps it in the file `pause` for the next start, and reports each
+// change as an event and in the log.
 #pragma once
 
 #include "base/io/async_driver.hpp"
+#include "base/io/read_file_driver.hpp"
+#include "base/text.hpp"
 #include "base/time.hpp"
+#include "base/user_text.hpp"
 #include "node/activity/activity.hpp"
 #include "node/core_loop_driver.hpp"
+#include "node/system/state_files_driver.hpp"
 
 #include <boost/asio/any_io_executor.hpp>
 #include <boost/asio/steady_timer.hpp>
@@ -19,14 +24,36 @@ namespace waggle::node {
 class PauseControl {
  public:
   /// @param core, activity  must outlive the object
-  PauseControl(const boost::asio::any_io_executor& executor, CoreLoop& core, Activity& activity)
-      : core_(core), activity_(activity), expiry_(executor) {}
+  PauseControl(const boost::asio::any_io_executor& executor, CoreLoop& core, Activity& activity,
+               std::string path)
+      : core_(core), activity_(activity), path_(std::move(path)), expiry_(executor) {}
+
+  /// Continues the pause that the file records, if it has not ended.
+  void restore() {
+    const auto text = read_file(path_, 64, PipeTimeouts{});
+    unsigned long long end_ms = 0;
+    if (!text || !mirror::parse_decimal(mirror::trim_pasted(*text), end_ms)) return;
+    if (end_ms == 0) return pause(std::nullopt, "", "an operator before the restart,");
+    const std::uint64_t now_ms = wall_ms();
+    if (end_ms <= now_ms) return;
+    constexpr std::uint64_t left_ms_max = std::uint64_t{100} * 365 * 86'400'000;
+    const Duration left =
+        std::chrono::milliseconds(std::min<std::uint64_t>(end_ms - now_ms, left_ms_max));
+    pause(left, "another " + format_seconds(to_seconds(left)), "an operator before the restart,");
+  }
 
   /// Replaces an earlier pause. @param duration_text  `duration` as the operator wrote it
   /// @param origin  who asked, such as "the local operator"
   void pause(std::optional<Duration> duration, const std::string& duration_text,
              const std::string& origin) {
     core_.pause_switch().pause(core_.now(), duration);
+    const std::uint64_t end_ms =
+        duration ? wall_ms() + static_cast<std::uint64_t>(*duration / std::chrono::milliseconds(1))
+                 : 0;
+    if (const auto saved = write_file_atomically(path_, std::to_string(end_ms) + "\n", 0600);
+        !saved)
+      report("a restart will end the pause, because " + path_ +
+             " cannot be written: " + saved.error().message());
     report("paused by " + origin + (duration ? " for " + duration_text : " until `waggle resume`") +
            ": this node starts no new transfers with peers");
     expiry_.cancel();
@@ -38,6 +65,7 @@ class PauseControl {
   }
 
   void resume(const std::string& origin) {
+    ::unlink(path_.c_str());
     if (!core_.is_paused()) return;
     core_.pause_switch().resume();
     expiry_.cancel();
@@ -51,6 +79,7 @@ class PauseControl {
 
   CoreLoop& core_;
   Activity& activity_;
+  std::string path_;
   boost::asio::steady_timer expiry_;
 };
 

@@ -1,4 +1,4 @@
-// Decides whether `waggle warm --to` may write to a directory.
+// Decides whether `waggle warm --to` or `--mount` may write to a directory.
 #pragma once
 
 #include <optional>
@@ -10,6 +10,8 @@ namespace waggle::node {
 struct WarmDirectory {
   std::string root;      ///< one of cluster.warm_directories
   std::string relative;  ///< the way from there, without ".."; empty: the root itself
+
+  [[nodiscard]] std::string path() const { return (root == "/" ? "" : root) + "/" + relative; }
 };
 
 /// Looks only at the text of the paths, so the writer must follow no link below the root.

@@ -1,9 +1,10 @@
-// A job lets an ImageWalk list the image's blobs, reads several of them at a time, and keeps the
-// pins.
+// A job lets an ImageWalk list the image's blobs, reads several of them at a time, and records the
+// snapshot.
 #include "control/jobs/warm_driver.hpp"
 
 #include "base/io/async_driver.hpp"
 #include "control/jobs/pins_driver.hpp"
+#include "control/snapshots/snapshots_driver.hpp"
 #include "mirror/oci/image_walk_driver.hpp"
 #include "mirror/oci/oci.hpp"
 
@@ -11,6 +12,7 @@
 #include <map>
 #include <optional>
 #include <utility>
+#include <vector>
 
 namespace waggle::node {
 namespace {
@@ -33,21 +35,23 @@ class ImageJob final : public CacheJob,
                        public std::enable_shared_from_this<ImageJob>,
                        private mirror::ImageWalk::Visitor {
  public:
-  using Mode = ImageJobMode;
-
   ImageJob(const JobDeps& deps, mirror::Registries& registries, const mirror::ImageName& image,
-           Mode mode, std::shared_ptr<JobProgress> progress)
+           const std::optional<WarmOptions>& options, std::shared_ptr<JobProgress> progress)
       : deps_(deps),
         registries_(registries),
         walk_(deps.executor, registries, image, warm_stall_time_max),
-        mode_(mode),
+        unpins_(!options),
         progress_(std::move(progress)),
-        blobs_(deps, *progress_, BlobPrefetcher::Sizes::added_on_open) {}
+        blobs_(deps, *progress_, BlobPrefetcher::Sizes::added_on_open),
+        builder_(deps, options.value_or(WarmOptions()), progress_) {
+    if (options && options->caller) walk_.act_for(*options->caller);
+  }
 
-  void start() override { spawn(mode_ == Mode::unpin ? &ImageJob::unpin : &ImageJob::fetch); }
+  void start() override { spawn(unpins_ ? &ImageJob::unpin : &ImageJob::fetch); }
 
   void cancel() override {
     blobs_.cancel();
+    builder_.cancel();
     walk_.cancel();
   }
 
@@ -56,6 +60,7 @@ class ImageJob final : public CacheJob,
   struct Wanted {
     content::BlobRef blob;
     bool is_optional = true;
+    std::uint64_t size = 0;
   };
 
   static asio::awaitable<void> run(std::shared_ptr<ImageJob> job, Step step) {
@@ -82,25 +87,25 @@ class ImageJob final : public CacheJob,
 
   asio::awaitable<bool> wait_stored(Digest digest) override { return blobs_.wait_stored(digest); }
 
-  void add_blob(content::BlobRef blob, bool is_optional) override {
+  void add_blob(content::BlobRef blob, const mirror::ImageBlob& entry) override {
+    if (entry.is_layer && !builder_.options().filter.accepts(entry.path)) return;
+    if (entry.is_layer) layers_.push_back({entry.path, entry.size, blob.digest});
     if (blob.digest == sha256_of({})) return;  // served without a file
     hold(blob.digest);
     Wanted& wanted = waiting_[blob.digest];
     wanted.blob = std::move(blob);
-    wanted.is_optional = wanted.is_optional && is_optional;
+    wanted.is_optional = wanted.is_optional && entry.is_optional;
+    wanted.size = entry.size;
   }
 
   void note_not_cached(const std::string& digest) override { progress_->note_not_cached(digest); }
 
-  /// Pins before the download, so that the image's later blobs do not evict its earlier ones.
   void hold(const Digest& digest) {
-    if (is_canceled() || mode_ == Mode::fetch || !is_cacheable(digest)) return;
+    if (is_canceled() || !is_cacheable(digest)) return;
+    if (!unpins_) return builder_.hold(digest);
     const bool was_held = deps_.pins.table().is_pinned(digest);
-    deps_.pins.change([&](cache::PinTable& table) {
-      if (mode_ == Mode::unpin) return table.remove_bare(digest);
-      table.add(pin_, digest);
-    });
-    if (was_held && mode_ == Mode::unpin) count_if_released(digest);
+    deps_.pins.change([&](cache::PinTable& table) { table.remove_bare(digest); });
+    if (was_held) count_if_released(digest);
   }
 
   /// @param digest  of a blob that was pinned before this job's last change
@@ -115,18 +120,47 @@ class ImageJob final : public CacheJob,
     if (!problem.empty()) fail({}, problem);
   }
 
+  /// While the registry is down, an operator can still mount what this node has.
+  [[nodiscard]] Result<mirror::ImageRoot> stored_root(boost::system::error_code error) const {
+    const WarmOptions& options = builder_.options();
+    if (!options.mount || options.caller || error == MirrorError::not_found ||
+        mirror::is_unauthorized(error))
+      return error;
+    const std::string name = walk_.image().to_string();
+    const SnapshotPtr stored =
+        deps_.snapshots.newest([&](const Snapshot& other) { return other.pin.name == name; });
+    const auto digest = Digest::parse(stored ? stored->version : "");
+    if (!digest) return error;
+    return mirror::ImageRoot{*digest};
+  }
+
+  [[nodiscard]] bool has_plain_files() const {
+    return !layers_.empty() && std::ranges::none_of(layers_, [](const SnapshotEntry& layer) {
+      return layer.path.empty();
+    });
+  }
+
   asio::awaitable<void> fetch() {
-    const auto root = co_await walk_.resolve();
+    auto root = co_await walk_.resolve();
     if (is_canceled()) co_return;
+    if (!root) root = stored_root(root.error());
+    if (!root && builder_.options().caller && mirror::is_unauthorized(root.error()))
+      fail(
+          {},
+          "the registry does not give it to this caller; it needs a .dockerconfigjson with access");
     if (!root) {
       fail({}, root.error(), mirror::OciSubject::manifest);
-      co_return finish();
+      co_return progress_->end(steady_now());
     }
-    pin_ = {root->digest, walk_.image().to_string()};
-    was_pinned_ = deps_.pins.table().contains(pin_);
+    root_ = root->digest;
     co_await walk(*root);
     if (is_canceled()) co_return;
-    if (has_failed() || waiting_.empty()) co_return finish_fetch();
+    if (builder_.options().mount && !has_plain_files()) {
+      fail({}, layers_.empty()
+                   ? "none of its layers is a file that matches"
+                   : "its layers are archives; only an artifact of plain files can be mounted");
+    }
+    if (has_failed() || waiting_.empty()) co_return co_await finish_fetch();
     progress_->begin_fetching();
     worker_count_ = std::min(waiting_.size(), warm_blobs_at_once);
     for (std::size_t left = worker_count_; left > 0; --left) spawn(&ImageJob::work);
@@ -135,12 +169,12 @@ class ImageJob final : public CacheJob,
   asio::awaitable<void> work() {
     while (!is_canceled() && !waiting_.empty()) {
       const auto next = waiting_.extract(waiting_.begin());
-      co_await fetch_blob(next.mapped().blob, next.mapped().is_optional);
+      co_await fetch_blob(next.mapped().blob, next.mapped().is_optional, next.mapped().size);
     }
-    if (!is_canceled() && --worker_count_ == 0) finish_fetch();
+    if (!is_canceled() && --worker_count_ == 0) co_await finish_fetch();
   }
 
-  asio::awaitable<void> fetch_blob(content::BlobRef blob, bool is_optional) {
+  asio::awaitable<void> fetch_blob(content::BlobRef blob, bool is_optional, std::uint64_t size) {
     const Digest digest = blob.digest;
     Result<std::string> got = std::string();
     const bool is_doubtful = is_optional && !deps_.store.known(digest);
@@ -153,7 +187,7 @@ class ImageJob final : public CacheJob,
     if (is_cacheable(digest) && !is_missing) got = co_await blobs_.read(blob, std::nullopt);
     if (got && is_cacheable(digest)) {
       const bool is_stored = co_await wait_stored(digest);
-      if (!is_stored) fail(digest.to_string(), std::string(warm_not_kept_problem));
+      if (!is_stored && !is_canceled()) fail(digest.to_string(), deps_.why_not_kept(size));
     } else if (got || is_optional) {
       note_not_cached(digest.to_string());
     } else {
@@ -161,19 +195,35 @@ class ImageJob final : public CacheJob,
     }
   }
 
-  void finish_fetch() {
+  [[nodiscard]] Snapshot make_snapshot() {
+    const std::string filter = builder_.options().filter_text();
+    const Digest pin_root =
+        filter.empty() ? root_ : sha256_of(as_bytes(root_.to_string() + filter));
+    Snapshot snapshot{{pin_root, walk_.image().to_string()}, root_.to_string()};
+    for (const Digest& digest : blobs_.stored()) {
+      const auto known = deps_.store.known(digest);
+      snapshot.parts.push_back({"", known ? known->size : 0, digest});
+      snapshot.bytes += snapshot.parts.back().size;
+    }
+    if (!builder_.options().mount) return snapshot;
+    for (SnapshotEntry& layer : layers_) {
+      const auto known = deps_.store.known(layer.digest);
+      layer.size = known ? known->size : 0;
+      if (!blobs_.stored().contains(layer.digest) && layer.digest != sha256_of({}))
+        fail(mirror::quote_name(layer.path),
+             "the cache cannot hold this layer, so it cannot be mounted");
+    }
+    snapshot.files = std::move(layers_);
+    return snapshot;
+  }
+
+  asio::awaitable<void> finish_fetch() {
     blobs_.fail_if_evicted("image");
-    if (mode_ != Mode::fetch_and_pin) return finish();
-    deps_.pins.change([this](cache::PinTable& table) {
-      table.remove([this](const cache::ImagePin& image) {
-        if (has_failed()) return image == pin_ && !was_pinned_;
-        return image.root == pin_.root ? image.name.empty() : is_pinned_as(image, pin_.name);
-      });
-      if (has_failed()) return;
-      // Another job for the same image may have failed and taken its pins back.
-      for (const Digest& digest : blobs_.stored()) table.add(pin_, digest);
-    });
-    finish();
+    const SnapshotPtr snapshot = builder_.seal(make_snapshot());
+    const cache::PinTable::Filter replaced = [own = snapshot->pin](const cache::ImagePin& image) {
+      return image.root == own.root ? image.name.empty() : is_pinned_as(image, own.name);
+    };
+    co_await builder_.finish(snapshot, replaced);
   }
 
   bool remove_pins(const cache::PinTable::Filter& matches) {
@@ -210,18 +260,18 @@ class ImageJob final : public CacheJob,
   void finish() {
     progress_->add_size(released_bytes_);
     progress_->add_present(released_bytes_);
-    if (mode_ == Mode::fetch) return progress_->end(steady_now());
     end_when_pins_are_saved(deps_.pins, progress_);
   }
 
   JobDeps deps_;
   mirror::Registries& registries_;
   mirror::ImageWalk walk_;
-  Mode mode_;
+  bool unpins_;
   std::shared_ptr<JobProgress> progress_;
   BlobPrefetcher blobs_;
-  cache::ImagePin pin_;
-  bool was_pinned_ = false;  ///< pin_ existed before this job
+  SnapshotBuilder builder_;
+  Digest root_;
+  std::vector<SnapshotEntry> layers_;  ///< the selected ones; the path is empty for an archive
   std::map<Digest, Wanted> waiting_;
   std::uint64_t released_bytes_ = 0;  ///< of cached blobs that lost their last pin
   std::size_t worker_count_ = 0;
@@ -230,9 +280,10 @@ class ImageJob final : public CacheJob,
 }  // namespace
 
 std::shared_ptr<CacheJob> make_image_job(const JobDeps& deps, mirror::Registries& registries,
-                                         const mirror::ImageName& image, ImageJobMode mode,
+                                         const mirror::ImageName& image,
+                                         const std::optional<WarmOptions>& options,
                                          std::shared_ptr<JobProgress> progress) {
-  return std::make_shared<ImageJob>(deps, registries, image, mode, std::move(progress));
+  return std::make_shared<ImageJob>(deps, registries, image, options, std::move(progress));
 }
 
 }  // namespace waggle::node

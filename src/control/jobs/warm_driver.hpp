@@ -2,22 +2,21 @@
 #pragma once
 
 #include "control/jobs/job_driver.hpp"
+#include "control/jobs/snapshot_builder_driver.hpp"
 #include "mirror/oci/image.hpp"
 #include "mirror/oci/registries.hpp"
 
-#include <cstdint>
 #include <memory>
+#include <optional>
 
 namespace waggle::node {
 
-/// A pin covers the image's manifests and blobs. It replaces an earlier pin of the same name
-/// once the whole image is here; a job that fails leaves the pins as they were.
-enum class ImageJobMode : std::uint8_t { fetch, fetch_and_pin, unpin };
-
+/// A pin covers the image's manifests and blobs, and replaces an earlier pin of the same name.
+/// @param options  nullopt: the job unpins the image
 [[nodiscard]] std::shared_ptr<CacheJob> make_image_job(const JobDeps& deps,
                                                        mirror::Registries& registries,
                                                        const mirror::ImageName& image,
-                                                       ImageJobMode mode,
+                                                       const std::optional<WarmOptions>& options,
                                                        std::shared_ptr<JobProgress> progress);
 
 }  // namespace waggle::node

@@ -5,6 +5,7 @@
 #include "http/client/bounded_body_driver.hpp"
 #include "mirror/huggingface/hub_document.hpp"
 #include "mirror/huggingface/hub_origin_driver.hpp"
+#include "mirror/huggingface/model_reference.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -62,6 +63,20 @@ bool is_immutable(const HubRoute& route) {
   return is_commit(route.revision) && (route.kind == HubRoute::Kind::file || is_plain_tree);
 }
 
+bool lacks_body(const Result<HubAnswer>& answer) {
+  return answer && !answer->body && answer->record.status == 200;
+}
+
+/// True if the Hub has answered, even if with something that the cluster cannot use.
+bool is_final_answer(const Result<HubAnswer>& answer) {
+  if (answer) return answer->record.status != 429;
+  return answer.error() == MirrorError::too_large || answer.error() == MirrorError::rejected;
+}
+
+asio::awaitable<void> probe_hub(HubLookups* lookups, HubQuestion question) {
+  static_cast<void>(co_await lookups->ask(std::move(question), hub_api_silence_max));
+}
+
 }  // namespace
 
 HubClient::HubClient(HubEndpoint& endpoint, content::SharedLookups& shared,
@@ -70,7 +85,8 @@ HubClient::HubClient(HubEndpoint& endpoint, content::SharedLookups& shared,
       shared_(shared),
       store_(store),
       settings_(std::move(settings)),
-      lookups_(endpoint, shared, store, settings_.revalidate) {}
+      lookups_(endpoint, shared, store, settings_.revalidate),
+      listings_(endpoint.url(), shared, store) {}
 
 asio::awaitable<Result<HubAnswer>> HubClient::describe(HubRoute file, HubCaller caller,
                                                        Duration patience) {
@@ -87,7 +103,10 @@ asio::awaitable<Result<HubAnswer>> HubClient::document(HubRoute route, HubCaller
   question.owner = owner_of(route, caller);
   question.fetch = [this, route, caller] { return fetch_document(route, caller); };
   auto answer = co_await ask(route, caller, question, patience);
-  co_return co_await with_body(std::move(answer), std::move(question), patience);
+  answer = co_await with_body(std::move(answer), question.owner);
+  if (!lacks_body(answer)) co_return answer;
+  question.is_forced = true;
+  co_return co_await ask(std::move(route), std::move(caller), std::move(question), patience);
 }
 
 asio::awaitable<Result<HubAnswer>> HubClient::git_file(HubRoute file, HubCaller caller,
@@ -109,10 +128,10 @@ asio::awaitable<Result<HubAnswer>> HubClient::git_file(HubRoute file, HubCaller 
   } else {
     answer = co_await lookups_.ask(question, patience);
   }
-  answer = co_await with_body(std::move(answer), question, patience);
-  if (!answer || !answer->body || git_sha1_of(*answer->body) == described.git_sha1)
-    co_return answer;
-  question.is_forced = true;  // a member has named other bytes
+  answer = co_await with_body(std::move(answer), question.owner);
+  const bool is_wrong = answer && answer->body && git_sha1_of(*answer->body) != described.git_sha1;
+  if (!is_wrong && !lacks_body(answer)) co_return answer;
+  question.is_forced = true;  // the cluster has lost the bytes, or a member has named others
   co_return co_await lookups_.ask(std::move(question), patience);
 }
 
@@ -203,48 +222,138 @@ void HubClient::keep_implied(const HubRoute& route, const HubCaller& caller,
 
 asio::awaitable<Result<HubAnswer>> HubClient::ask(HubRoute route, HubCaller caller,
                                                   HubQuestion question, Duration patience) {
-  const auto exact = kept(question.name);
+  const auto exact = question.is_forced ? std::nullopt : kept(question.name);
   if (exact && exact->is_about_content() && is_immutable(route) && !caller.is_clients) {
     shared_.keep(question.name, exact->to_name(), Reach::node);
     co_return HubAnswer{*exact, nullptr, content::Source::local};
   }
+  Result<HubAnswer> answer = MirrorError::timeout;
+  if (const auto wait = wait_before_listing(route, caller)) {
+    const Duration time = std::min(*wait, patience);
+    if (time > Duration::zero()) answer = co_await ask_hub(route, caller, question, time, true);
+    if (is_final_answer(answer)) co_return answer;
+    if (time > Duration::zero() && !answer) listings_.note_failure(steady_now());
+    const auto stored = co_await from_listing(route, caller, "");
+    // The Hub's own document about the same commit may have more fields.
+    if (stored && route.kind == HubRoute::Kind::info && exact && exact->digest &&
+        exact->commit == stored->record.commit && store_.known(*exact->digest))
+      co_return HubAnswer{*exact, nullptr, content::Source::local};
+    if (stored) co_return *stored;
+  }
+  const auto fallback = [&] {
+    return question.is_forced ? std::nullopt : last_known(route, caller);
+  };
   // A slow Hub is still right, so it gets most of a client's 10 s, unless it has just failed.
   const Duration hub_time = std::chrono::seconds(lookups_.is_hub_failing() ? 1 : 6);
-  if (last_known(route, caller)) patience = std::min(patience, hub_time);
-  auto answer = co_await lookups_.ask(question, patience);
-  // A pause may stem from another request, so the Hub itself has to refuse before a branch is
-  // stale.
-  if (answer && answer->record.status == 429 && !is_commit(route.revision) &&
-      last_known(route, caller))
-    answer = co_await question.fetch();
-  if (answer && answer->record.status != 429) {
-    keep_implied(route, caller, *answer);
-    co_return answer;
-  }
-  const bool is_unusable = !answer && (answer.error() == MirrorError::too_large ||
-                                       answer.error() == MirrorError::rejected);
-  const auto known = is_unusable ? std::nullopt : last_known(route, caller);
+  const bool has_fallback = fallback().has_value();
+  if (has_fallback) patience = std::min(patience, hub_time);
+  answer = co_await ask_hub(route, caller, question, patience, has_fallback);
+  const auto known = is_final_answer(answer) ? std::nullopt : fallback();
   if (!known) co_return answer;
-  if (!warned_at_ || steady_now() - *warned_at_ >= std::chrono::minutes(1)) {
-    warned_at_ = steady_now();
-    settings_.warn(endpoint_.url() + ": " + (answer ? "rate limited" : answer.error().message()) +
-                   "; serving what the cluster last knew of " + route.typed_repository() +
-                   ", whose branches may have moved since");
-  }
+  warn_stale(route, answer ? "rate limited" : answer.error().message());
   co_return HubAnswer{*known, nullptr, content::Source::local};
 }
 
-asio::awaitable<Result<HubAnswer>> HubClient::with_body(Result<HubAnswer> answer,
-                                                        HubQuestion question, Duration patience) {
-  if (!answer || answer->body || answer->record.status != 200) co_return answer;
-  if (answer->record.digest && answer->record.size <= hub_document_bytes_max) {
-    const content::NamedBlob name = answer->record.to_name();
-    const bool is_new = answer->source == content::Source::peer;
-    const auto blob = co_await read_small_blob(&store_, question.owner, name, is_new);
-    if (blob) co_return HubAnswer{answer->record, blob->bytes, blob->source};
+asio::awaitable<Result<HubAnswer>> HubClient::ask_hub(HubRoute route, HubCaller caller,
+                                                      HubQuestion question, Duration patience,
+                                                      bool has_fallback) {
+  auto answer = co_await lookups_.ask(question, patience);
+  // A pause may stem from another request, so the Hub itself has to refuse before a branch is
+  // stale.
+  if (answer && answer->record.status == 429 && !is_commit(route.revision) && has_fallback)
+    answer = co_await question.fetch();
+  if (answer && answer->record.status != 429) {
+    keep_implied(route, caller, *answer);
+    listings_.note_answer(route, caller, answer->record);
   }
-  question.is_forced = true;
-  co_return co_await lookups_.ask(std::move(question), patience);
+  co_return answer;
+}
+
+void HubClient::warn_stale(const HubRoute& route, const std::string& cause) {
+  if (warned_at_ && steady_now() - *warned_at_ < std::chrono::minutes(1)) return;
+  warned_at_ = steady_now();
+  settings_.warn(endpoint_.url() + ": " + cause + "; serving what the cluster last knew of " +
+                 route.typed_repository() + ", whose branches may have moved since");
+}
+
+std::optional<Duration> HubClient::wait_before_listing(const HubRoute& route,
+                                                       const HubCaller& caller) {
+  if (route.call == "commits" || !listings_.find(route, caller)) return std::nullopt;
+  return listings_.take_wait(steady_now(), lookups_.answered_at());
+}
+
+void HubClient::note_proxied(const asio::any_io_executor& executor, const HubRoute& route,
+                             const HubCaller& caller, std::optional<unsigned> status) {
+  if (status) {
+    HubRecord record;
+    record.status = *status;
+    lookups_.note_answered();
+    return listings_.note_answer(route, caller, record);
+  }
+  listings_.note_failure(steady_now());
+  // The call was canceled, so only another request can tell when the Hub is back.
+  const HubRoute info{HubRoute::Kind::info, route.type, route.repository, "main", {}, {}};
+  HubQuestion question = question_about(info, caller);
+  question.owner = owner_of(info, caller);
+  question.fetch = [this, info, caller] { return fetch_document(info, caller); };
+  spawn(executor, probe_hub(&lookups_, std::move(question)));
+}
+
+asio::awaitable<std::optional<HubAnswer>> HubClient::from_listing(HubRoute route, HubCaller caller,
+                                                                  std::string body) {
+  const auto name = listings_.find(route, caller);
+  if (!name) co_return std::nullopt;
+  const BlobOwner owner = owner_of(route, caller);
+  const auto listing = co_await listings_.load(*name, owner);
+  if (!listing) co_return std::nullopt;
+  if (route.kind != HubRoute::Kind::read && has_newer_commit(route, caller, *listing))
+    co_return std::nullopt;
+  auto stored = listing->answer(route, body);
+  if (!stored) co_return std::nullopt;
+  warn_stale(route, "no answer in time");
+  HubAnswer answer{stored->record, nullptr, content::Source::local};
+  if (route.kind != HubRoute::Kind::file && stored->record.status == 200) {
+    const HubDocument document{std::move(stored->json), {}};
+    answer = answer_with_body(document.to_blob(), listing->commit);
+    answer.source = content::Source::local;
+  }
+  if (stored->git_digest) {
+    HubRecord bytes;
+    bytes.digest = stored->git_digest;
+    bytes.size = stored->record.size;
+    shared_.keep(git_name(route, stored->record.git_sha1, bytes.size), bytes.to_name(),
+                 Reach::node);
+  }
+  co_return answer;
+}
+
+bool HubClient::has_newer_commit(const HubRoute& route, const HubCaller& caller,
+                                 const StoredListing& listing) {
+  if (is_commit(route.revision)) return false;
+  const auto head = kept(branch_name(endpoint_, route, caller.scope()));
+  if (!head || head->commit == listing.commit) return false;
+  if (head->commit == complete_commit_) return true;
+  const ModelReference model{route.type, route.repository, {}, {}};
+  for (const auto& [path, entry] : listing.entries) {
+    if (!entry.stored) continue;
+    auto file = last_known(model.file_route(head->commit, path), caller);
+    if (!file || !file->is_about_content()) return false;
+    if (file->size == 0) continue;
+    if (!file->digest) file = kept(git_name(route, file->git_sha1, file->size));
+    if (!file || !file->digest || !store_.known(*file->digest)) return false;
+  }
+  complete_commit_ = head->commit;
+  return true;
+}
+
+asio::awaitable<Result<HubAnswer>> HubClient::with_body(Result<HubAnswer> answer, BlobOwner owner) {
+  if (!lacks_body(answer) || !answer->record.digest || answer->record.size > hub_document_bytes_max)
+    co_return answer;
+  const content::NamedBlob name = answer->record.to_name();
+  const bool is_new = answer->source == content::Source::peer;
+  const auto blob = co_await read_small_blob(&store_, std::move(owner), name, is_new);
+  if (blob) co_return HubAnswer{answer->record, blob->bytes, blob->source};
+  co_return answer;
 }
 
 asio::awaitable<Result<HubAnswer>> HubClient::fetch_document(HubRoute route, HubCaller caller) {

@@ -7,6 +7,7 @@
 #include "mirror/huggingface/hub_endpoint_driver.hpp"
 #include "mirror/huggingface/hub_lookups_driver.hpp"
 #include "mirror/huggingface/hub_route.hpp"
+#include "mirror/huggingface/offline/stored_listings_driver.hpp"
 
 #include <boost/asio/awaitable.hpp>
 
@@ -42,7 +43,7 @@ class HubClient {
   [[nodiscard]] boost::asio::awaitable<Result<HubAnswer>> describe(HubRoute file, HubCaller caller,
                                                                    Duration patience);
   /// A 200 has a body: see HubDocument::from_blob. Fails with too_large or rejected for an answer
-  /// that can only be proxied. @param route  `info` or `tree`
+  /// that can only be proxied. @param route  `info`, `tree`, or the call "refs"
   [[nodiscard]] boost::asio::awaitable<Result<HubAnswer>> document(HubRoute route, HubCaller caller,
                                                                    Duration patience);
   /// A 200 has the file's bytes, verified, and their sha256.
@@ -53,6 +54,21 @@ class HubClient {
   /// For BlobStore::open. @param described  what describe() said to this caller: a digest
   [[nodiscard]] content::BlobRef lfs_file(const HubRoute& file, const HubCaller& caller,
                                           const HubRecord& described) const;
+
+  /// For a call that is proxied: how long the Hub gets before from_listing() should answer, which
+  /// may be zero. nullopt if no listing is stored.
+  [[nodiscard]] std::optional<Duration> wait_before_listing(const HubRoute& route,
+                                                            const HubCaller& caller);
+  /// The outcome of such a call. @param status  nullopt: the Hub has failed, or was too late
+  void note_proxied(const boost::asio::any_io_executor& executor, const HubRoute& route,
+                    const HubCaller& caller, std::optional<unsigned> status);
+  /// What the stored listing says in the Hub's place, if anything. @param body  of the request
+  [[nodiscard]] boost::asio::awaitable<std::optional<HubAnswer>> from_listing(HubRoute route,
+                                                                              HubCaller caller,
+                                                                              std::string body);
+  [[nodiscard]] const StoredListings& listings() const { return listings_; }
+  /// For the repository's small blobs.
+  [[nodiscard]] BlobOwner owner_of(const HubRoute& route, const HubCaller& caller) const;
 
   /// The name under which the sha256 of a git file of the route's repository is kept.
   [[nodiscard]] std::string git_name(const HubRoute& route, const std::string& sha1,
@@ -68,14 +84,21 @@ class HubClient {
   [[nodiscard]] HubQuestion question_about(const HubRoute& route, const HubCaller& caller) const;
   [[nodiscard]] std::optional<HubRecord> last_known_in(const HubRoute& route,
                                                        const std::string& scope) const;
-  [[nodiscard]] BlobOwner owner_of(const HubRoute& route, const HubCaller& caller) const;
+  /// True if the route's branch has moved, and the cluster has the listing's files at the new
+  /// commit.
+  [[nodiscard]] bool has_newer_commit(const HubRoute& route, const HubCaller& caller,
+                                      const StoredListing& listing);
+  void warn_stale(const HubRoute& route, const std::string& cause);
   /// Keeps what an answer about a branch also says about its commit.
   void keep_implied(const HubRoute& route, const HubCaller& caller, const HubAnswer& answer);
   boost::asio::awaitable<Result<HubAnswer>> ask(HubRoute route, HubCaller caller,
                                                 HubQuestion question, Duration patience);
-  /// Loads the body that a 200 names; if the cluster has lost it, asks the Hub again.
-  boost::asio::awaitable<Result<HubAnswer>> with_body(Result<HubAnswer> answer,
-                                                      HubQuestion question, Duration patience);
+  /// Without a fallback. @param has_fallback  the caller has one, so a pause must not hide the Hub
+  boost::asio::awaitable<Result<HubAnswer>> ask_hub(HubRoute route, HubCaller caller,
+                                                    HubQuestion question, Duration patience,
+                                                    bool has_fallback);
+  /// Loads the body that a 200 names, unless the cluster has lost it.
+  boost::asio::awaitable<Result<HubAnswer>> with_body(Result<HubAnswer> answer, BlobOwner owner);
   boost::asio::awaitable<Result<HubAnswer>> fetch_document(HubRoute route, HubCaller caller);
 
   HubEndpoint& endpoint_;
@@ -83,6 +106,8 @@ class HubClient {
   content::BlobStore& store_;
   Settings settings_;
   HubLookups lookups_;
+  StoredListings listings_;
+  std::string complete_commit_;  ///< the last that has_newer_commit() found complete
   std::optional<TimePoint> warned_at_;
 };
 

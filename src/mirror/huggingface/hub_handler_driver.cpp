@@ -7,6 +7,7 @@
 #include "mirror/huggingface/hub_document.hpp"
 #include "mirror/huggingface/hub_proxy_driver.hpp"
 #include "mirror/huggingface/hub_text.hpp"
+#include "mirror/huggingface/lfs_batch_driver.hpp"
 
 #include <nlohmann/json.hpp>
 
@@ -36,7 +37,8 @@ class HubExchange final : private BlobAnswer {
         store_(store),
         hub_(hub),
         restart_(restart),
-        route_(parse_hub_route(exchange.request().method, exchange.request().target)),
+        target_(without_extra_slashes(exchange.request().target)),
+        route_(parse_hub_route(exchange.request().method, target_)),
         caller_{std::string(exchange.request().header("Authorization")), true} {
     if (!caller_.authorization.empty()) return;
     caller_.is_clients = false;
@@ -50,12 +52,11 @@ class HubExchange final : private BlobAnswer {
     // Until its index is ready, the node would fetch again what the cluster has.
     for (int i = 0; i < 300 && !store_.ready() && !store_.draining(); ++i)
       co_await sleep_for(std::chrono::milliseconds(10));
-    const std::string& target = exchange_.request().target;
     if (route_.kind == HubRoute::Kind::file) {
       co_await serve_file();
     } else if (route_.kind == HubRoute::Kind::info || route_.kind == HubRoute::Kind::tree) {
       co_await serve_document();
-    } else if (!target.starts_with('/') || target == "/api/agent-harnesses") {
+    } else if (!target_.starts_with('/') || target_ == "/api/agent-harnesses") {
       // Each run of the `hf` command asks for the latter first, and does not need it.
       co_await refuse(404, {}, "not found");
     } else {
@@ -70,6 +71,10 @@ class HubExchange final : private BlobAnswer {
     if (!answer &&
         (answer.error() == MirrorError::too_large || answer.error() == MirrorError::rejected))
       co_return co_await proxy(false);
+    co_await send_document(answer);
+  }
+
+  asio::awaitable<void> send_document(Result<HubAnswer> answer) {
     if (!answer || !answer->body) co_return co_await pass_on_refusal(answer);
     HubDocument document = HubDocument::from_blob(*answer->body);
     served_.source = answer->source;
@@ -181,7 +186,7 @@ class HubExchange final : private BlobAnswer {
   asio::awaitable<void> send_back_later() {
     co_await sleep_for(std::chrono::seconds(1));
     HeaderList headers;
-    headers.emplace_back("Location", mirror_url() + exchange_.request().target);
+    headers.emplace_back("Location", mirror_url() + target_);
     headers.emplace_back("Connection", "close");
     co_await respond(307, std::move(headers), "");
   }
@@ -195,21 +200,51 @@ class HubExchange final : private BlobAnswer {
   }
 
   asio::awaitable<void> proxy(bool keeps_xet) {
-    const HubProxyOptions options{caller_, mirror_url(), keeps_xet,
-                                  route_.kind != HubRoute::Kind::other};
-    const auto status = co_await proxy_to_hub(&exchange_, &hub_.endpoint(), options);
-    if (status) {
-      served_.status = *status;
-      if (route_.kind == HubRoute::Kind::file && !exchange_.request().is_head()) {
-        note_failure(content::Failure::Kind::passed_through,
-                     keeps_xet ? "this huggingface_hub needs the xet store for files over 50 GB"
-                               : "the Hub names no sha256 for it");
-      }
-    } else if (status.error() == MirrorError::too_large) {
-      co_await refuse(413, {}, "the request is larger than the limit of 64 MiB; unset HF_ENDPOINT");
-    } else {
-      co_await fail(status.error());
+    auto body = co_await exchange_.read_body(hub_request_bytes_max);
+    if (!body && body.error() == MirrorError::too_large) {
+      co_return co_await refuse(
+          413, {}, "the request is larger than the limit of 64 MiB; unset HF_ENDPOINT");
     }
+    if (!body) co_return co_await fail(body.error());
+    HubProxyOptions options{caller_,   mirror_url(),
+                            keeps_xet, route_.kind != HubRoute::Kind::other,
+                            target_,   *std::move(body)};
+    if (const auto batch = LfsBatch::of(exchange_.request().method, options)) {
+      options.rewrite = [this, batch](std::string json) {
+        return link_to_mirror(&hub_, *batch, std::move(json));
+      };
+    }
+    if (route_.kind == HubRoute::Kind::read) {
+      const bool is_answered = co_await proxy_or_use_listing(options);
+      if (is_answered) co_return;
+    }
+    const auto status = co_await proxy_to_hub(&exchange_, &hub_.endpoint(), std::move(options));
+    if (!status) co_return co_await fail(status.error());
+    served_.status = *status;
+    if (route_.kind == HubRoute::Kind::file && !exchange_.request().is_head()) {
+      note_failure(content::Failure::Kind::passed_through,
+                   keeps_xet ? "this huggingface_hub needs the xet store for files over 50 GB"
+                             : "the Hub names no sha256 for it");
+    }
+  }
+
+  /// @return false if nothing was sent, because no stored listing has the answer
+  asio::awaitable<bool> proxy_or_use_listing(HubProxyOptions options) {
+    options.patience = hub_.wait_before_listing(route_, caller_);
+    if (!options.patience) co_return false;
+    if (*options.patience > Duration::zero()) {
+      const auto status = co_await proxy_to_hub(&exchange_, &hub_.endpoint(), options);
+      if (!status && exchange_.client_gone()) co_return false;
+      hub_.note_proxied(exchange_.executor(), route_, caller_,
+                        status ? std::optional(*status) : std::nullopt);
+      if (status) {
+        served_.status = *status;
+        co_return true;
+      }
+    }
+    const auto stored = co_await hub_.from_listing(route_, caller_, std::move(options.body));
+    if (stored) co_await send_document(*stored);
+    co_return stored.has_value();
   }
 
   /// @pre `answer` is no 200 with a body
@@ -281,6 +316,7 @@ class HubExchange final : private BlobAnswer {
   content::BlobStore& store_;
   HubClient& hub_;
   const std::shared_ptr<HubHandler::Restart>& restart_;
+  std::string target_;
   HubRoute route_;
   HubCaller caller_;
   HubRecord file_;  ///< once it is described

@@ -68,6 +68,11 @@ bool HubLookups::is_hub_failing() const {
   return failed_at_ && steady_now() - *failed_at_ < std::chrono::seconds(30);
 }
 
+void HubLookups::note_answered() {
+  failed_at_.reset();
+  answered_at_ = steady_now();
+}
+
 asio::awaitable<void> HubLookups::run(std::shared_ptr<Flight> flight) {
   const HubQuestion& question = flight->question;
   while (!flight->waiting.empty()) {
@@ -109,6 +114,7 @@ asio::awaitable<std::optional<Result<HubAnswer>>> HubLookups::attempt(
     }
     if (record->is_about_content())
       shared_.keep(question.name, known->value, content::SharedLookups::Reach::node);
+    if (!known->is_local) answered_at_ = steady_now();
     const auto source = known->is_local ? content::Source::local : content::Source::peer;
     co_return Result<HubAnswer>(HubAnswer{*record, nullptr, source});
   }
@@ -137,7 +143,8 @@ asio::awaitable<Result<HubAnswer>> HubLookups::fetch_with_retries(std::shared_pt
     const bool may_pass = error == MirrorError::unavailable || error == MirrorError::short_body ||
                           error == MirrorError::protocol;
     if (!may_pass || backoff.is_exhausted()) {
-      failed_at_ = error ? std::optional(steady_now()) : std::nullopt;
+      failed_at_ = steady_now();
+      if (!error) note_answered();
       co_return answer;
     }
     co_await sleep_for(backoff.next_delay());

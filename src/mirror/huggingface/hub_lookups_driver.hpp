@@ -55,6 +55,9 @@ class HubLookups {
 
   /// True if the last request of the last 30 s failed or was late.
   [[nodiscard]] bool is_hub_failing() const;
+  /// When the Hub last answered this node, or another one in its place.
+  [[nodiscard]] TimePoint answered_at() const { return answered_at_; }
+  void note_answered();
 
  private:
   struct Flight;
@@ -71,6 +74,7 @@ class HubLookups {
   Duration refusals_valid_for_;
   std::map<std::string, std::shared_ptr<Flight>> flights_;
   std::optional<TimePoint> failed_at_;
+  TimePoint answered_at_{};
 };
 
 }  // namespace waggle::mirror

@@ -1,6 +1,7 @@
 // Which headers pass in each direction, and the body.
 #include "mirror/huggingface/hub_proxy_driver.hpp"
 
+#include "base/io/async_driver.hpp"
 #include "base/limits.hpp"
 #include "base/text.hpp"
 #include "http/client/bounded_body_driver.hpp"
@@ -74,16 +75,14 @@ HttpResponseHead proxied_head(const UpstreamHead& hub, const HubEndpoint& endpoi
 asio::awaitable<Result<unsigned>> proxy_to_hub(HttpExchange* exchange, HubEndpoint* endpoint,
                                                HubProxyOptions options) {
   const HttpRequest& asked = exchange->request();
-  auto body = co_await exchange->read_body(hub_request_bytes_max);
-  if (!body) co_return body.error();
   UpstreamTarget target;
-  target.url = endpoint->url() + escape_illegal(asked.target);
+  target.url = endpoint->url() + escape_illegal(options.target);
   target.is_raw = target.ignores_pauses = true;
   target.silence_max = hub_api_silence_max;
   const bool has_node_token = !options.caller.is_clients && !options.caller.authorization.empty();
-  if (!has_node_token || !overrides_method(*body))
+  if (!has_node_token || !overrides_method(options.body))
     target.authorization = options.caller.authorization;
-  if (asked.method != "GET" && !asked.is_head()) target.body = *std::move(body);
+  if (asked.method != "GET" && !asked.is_head()) target.body = std::move(options.body);
   for (const auto& header : asked.headers) {
     if (has_node_token ? is_header_of_read(header.first) : !is_own_header(header.first))
       target.headers.push_back(header);
@@ -91,19 +90,31 @@ asio::awaitable<Result<unsigned>> proxy_to_hub(HttpExchange* exchange, HubEndpoi
   const std::shared_ptr<UpstreamRequest> request =
       endpoint->upstream().request(asked.method, std::move(target));
   exchange->on_client_gone([request] { request->cancel(); });
+  asio::steady_timer timer(exchange->executor());
+  if (options.patience) {
+    timer.expires_after(*options.patience);
+    on_timer(timer, [request](boost::system::error_code canceled) {
+      if (!canceled) request->cancel();
+    });
+  }
   const auto answer = co_await request->start();
+  timer.cancel();
   if (!answer) co_return answer.error();
   if (answer->status == 429 && options.is_about_repository)
-    endpoint->pause(options.caller.quota_of(asked.target), answer->retry_after);
+    endpoint->pause(options.caller.quota_of(options.target), answer->retry_after);
+  if (options.patience && (answer->status == 408 || answer->status == 429 || answer->status >= 500))
+    co_return MirrorError::unavailable;
   HttpResponseHead head = proxied_head(*answer, *endpoint, options);
 
   std::string text;
-  if (asked.target.starts_with("/api/") && answer->content_type.starts_with("application/json") &&
-      !asked.is_head()) {
+  const bool is_rewritten = options.rewrite && answer->status == 200;
+  if (is_rewritten || (options.target.starts_with("/api/") &&
+                       answer->content_type.starts_with("application/json") && !asked.is_head())) {
     const auto error = co_await append_body(request.get(), &text, hub_document_bytes_max);
     if (error && error != MirrorError::too_large) co_return error;
     if (auto json = error ? std::nullopt : clean_hub_json(text)) {
       text = std::move(json->text);
+      if (is_rewritten) text = co_await options.rewrite(std::move(text));
       head.content_length = text.size();
     }
   }

@@ -7,6 +7,8 @@
 #include <boost/asio/awaitable.hpp>
 
 #include <cstddef>
+#include <functional>
+#include <optional>
 #include <string>
 
 namespace waggle::mirror {
@@ -19,6 +21,12 @@ struct HubProxyOptions {
   std::string mirror_url;  ///< replaces the Hub's in Location and Link
   bool keeps_xet = false;  ///< lets the client fetch from the xet store, past the mirror
   bool is_about_repository = false;
+  std::string target{};  ///< path and query
+  std::string body{};    ///< of the request
+  /// Set: the call fails if the Hub is silent for so long, or answers 408, 429 or 5xx.
+  std::optional<Duration> patience{};
+  /// Set: it edits the body of a 200.
+  std::function<boost::asio::awaitable<std::string>(std::string)> rewrite{};
 };
 
 /// Returns the Hub's status. After an error nothing has been sent; a body that breaks off cuts the

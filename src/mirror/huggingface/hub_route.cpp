@@ -78,7 +78,11 @@ HubRoute parse_hub_api(HubRoute route, bool is_read, HubSegments rest) {
     route.repository = join_hub_text(rest, "/");
     // The second of two segments may be a call about a repository of one segment.
     const bool is_call = rest.size() == 2 && (rest[1] == "refs" || rest[1] == "auth-check");
-    if (is_call) route.kind = Kind::read;
+    if (is_call) {
+      route.kind = Kind::read;
+      route.repository = rest[0];
+      route.call = rest[1];
+    }
     return route;
   }
   for (const std::size_t length : {std::size_t{2}, std::size_t{1}}) {
@@ -95,6 +99,8 @@ HubRoute parse_hub_api(HubRoute route, bool is_read, HubSegments rest) {
     if ((call == "paths-info" && after.size() == 1) ||
         (is_read && (call == "refs" || call == "commits" || call == "auth-check"))) {
       route.kind = Kind::read;
+      route.call = call;
+      if (call == "paths-info") route.revision = after.front();
       return route;
     }
   }
@@ -125,6 +131,7 @@ std::string HubRoute::target() const {
            "/" + path;
   }
   std::string text = "/api/" + typed_repository();
+  if (!call.empty()) return text + "/" + call + (query.empty() ? "" : "?" + query);
   if (!revision.empty()) text += (kind == Kind::tree ? "/tree/" : "/revision/") + revision;
   if (!path.empty()) text += "/" + path;
   return query.empty() ? text : text + "?" + query;
@@ -164,6 +171,11 @@ HubRoute parse_hub_route(std::string_view method, std::string_view target) {
     route = parse_hub_api(std::move(route), is_read, HubSegments(segments).subspan(2));
   }
   return is_certain_repository(route.repository, is_read) ? route : HubRoute{};
+}
+
+std::string without_extra_slashes(std::string_view target) {
+  while (target.starts_with("//")) target.remove_prefix(1);
+  return std::string(target);
 }
 
 bool overrides_method(std::string_view fields) {

@@ -21,9 +21,10 @@ struct HubRoute {
   std::string repository;       ///< "owner/name", or a name alone
   std::string revision;         ///< empty in an `info` about the default branch
   std::string path;
-  std::string query;  ///< of `info` and `tree`, without "?"
+  std::string query;   ///< of `info` and `tree`, without "?"
+  std::string call{};  ///< of `read`: "refs", "paths-info", "commits" or "auth-check"
 
-  /// The path and query to send to the Hub. @pre kind is file, info or tree
+  /// The path and query to send to the Hub. @pre kind is file, info or tree, or call is "refs"
   [[nodiscard]] std::string target() const;
   /// "hf:[TYPE/]REPO[/FILE]", decoded, as users write it.
   [[nodiscard]] std::string display_name() const;
@@ -36,6 +37,9 @@ struct HubRoute {
 /// Every kind but `other` only reads, and may get the node's token. A target that a server could
 /// take for another call is therefore `other`, such as one with a dot segment or an empty one.
 [[nodiscard]] HubRoute parse_hub_route(std::string_view method, std::string_view target);
+
+/// The target with one slash at its start. An HF_ENDPOINT that ends in a slash adds another.
+[[nodiscard]] std::string without_extra_slashes(std::string_view target);
 
 /// True if a query or body has the field `_method`, by which web frameworks replace the method.
 [[nodiscard]] bool overrides_method(std::string_view fields);

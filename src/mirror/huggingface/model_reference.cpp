@@ -209,6 +209,12 @@ std::string ModelReference::to_string() const {
   return "hf:" + name + "@" + (has_percent ? encode_component(revision) : revision);
 }
 
+std::string ModelReference::cache_folder() const {
+  std::string name = type + "--" + repository;
+  if (name.find('/') != std::string::npos) name.replace(name.find('/'), 1, "--");
+  return name;
+}
+
 HubRoute ModelReference::info_route() const {
   return {HubRoute::Kind::info, type, repository, encode_component(revision), {}, {}};
 }

@@ -36,6 +36,9 @@ struct ModelReference {
   /// One spelling for each reference, which parse() reads.
   [[nodiscard]] std::string to_string() const;
 
+  /// Its folder in the cache of huggingface_hub.
+  [[nodiscard]] std::string cache_folder() const;
+
   /// Answers with the commit of the revision.
   [[nodiscard]] HubRoute info_route() const;
   /// Answers with the first page of all files of the commit.

@@ -45,22 +45,6 @@ std::string staged_key(const ModelFile& file) {
 
 std::string last_segment(const std::string& path) { return path.substr(path.rfind('/') + 1); }
 
-/// Opens the directory of `path` below `root`; errno tells why not.
-/// @param creates  how missing directories are made; nullptr: they are not
-Descriptor open_directory_of(int root, const std::string& path, const SnapshotOptions* creates) {
-  Descriptor directory(::fcntl(root, F_DUPFD_CLOEXEC, 0));
-  for (std::size_t begin = 0, end = path.find('/'); end != std::string::npos && directory.is_open();
-       begin = end + 1, end = path.find('/', begin)) {
-    const std::string name = path.substr(begin, end - begin);
-    const bool is_new = creates != nullptr && ::mkdirat(directory.get(), name.c_str(), 0777) == 0;
-    if (creates != nullptr && !is_new && errno != EEXIST) return Descriptor();
-    directory.reset(::openat(directory.get(), name.c_str(), directory_flags));
-    if (is_new && creates->is_world_readable && directory.is_open())
-      static_cast<void>(::fchmod(directory.get(), 0755));
-  }
-  return directory;
-}
-
 /// In a shared directory such as /tmp, its owner could replace files after they were verified.
 bool belongs_to_stranger(int parent, int staging) {
   struct stat outer {};
@@ -85,6 +69,20 @@ void remove_staged(int parent, const char* name) {
 }
 
 }  // namespace
+
+Descriptor open_directory_of(int root, const std::string& path, const SnapshotOptions* creates) {
+  Descriptor directory(::fcntl(root, F_DUPFD_CLOEXEC, 0));
+  for (std::size_t begin = 0, end = path.find('/'); end != std::string::npos && directory.is_open();
+       begin = end + 1, end = path.find('/', begin)) {
+    const std::string name = path.substr(begin, end - begin);
+    const bool is_new = creates != nullptr && ::mkdirat(directory.get(), name.c_str(), 0777) == 0;
+    if (creates != nullptr && !is_new && errno != EEXIST) return Descriptor();
+    directory.reset(::openat(directory.get(), name.c_str(), directory_flags));
+    if (is_new && creates->is_world_readable && directory.is_open())
+      static_cast<void>(::fchmod(directory.get(), 0755));
+  }
+  return directory;
+}
 
 SnapshotFile::SnapshotFile(ModelFile file, int staging, Descriptor descriptor)
     : file_(std::move(file)),

@@ -33,6 +33,11 @@ struct SnapshotOptions {
   std::string staging_name = ".waggle-partial";
 };
 
+/// Opens the directory in which `path` lies below `root`, following no link; errno tells why not.
+/// @param creates  how missing directories are made; nullptr: they are not
+[[nodiscard]] Descriptor open_directory_of(int root, const std::string& path,
+                                           const SnapshotOptions* creates);
+
 /// One file on its way into the staging directory. Must not outlive its SnapshotDirectory.
 class SnapshotFile {
  public:

@@ -50,6 +50,18 @@ std::string inline_data_of(const Json& descriptor) {
   return data;
 }
 
+/// @source oras's file store; ModelPack's model-spec, annotations.md
+std::string file_path_of(const Json& layer) {
+  const Json& annotations = json_member(layer, "annotations");
+  for (const char* name : {"org.cncf.model.filepath", "org.cnai.model.filepath"}) {
+    std::string path = text_in(annotations, name);
+    if (!path.empty()) return media_type_has(layer, ".tar") ? "" : path;
+  }
+  // oras gives plain files the media type of a tar layer, and marks real archives.
+  if (text_in(annotations, "io.deis.oras.content.unpack") == "true") return "";
+  return text_in(annotations, "org.opencontainers.image.title");
+}
+
 void add_blob(const Json& descriptor, std::vector<ImageBlob>& blobs, const char* key = "digest") {
   ImageBlob blob{.digest = text_in(descriptor, key), .data = inline_data_of(descriptor)};
   if (blob.digest.empty()) return;
@@ -59,6 +71,8 @@ void add_blob(const Json& descriptor, std::vector<ImageBlob>& blobs, const char*
                      !json_array(descriptor, "urls").empty() ||
                      media_type_has(descriptor, ".foreign.") ||
                      media_type_has(descriptor, ".nondistributable.");
+  blob.path = file_path_of(descriptor);
+  blob.is_layer = blob.digest != empty_json_digest || !blob.path.empty();
   blobs.push_back(std::move(blob));
 }
 
@@ -179,6 +193,7 @@ std::optional<ImageDocument> read_image_document(std::string_view json,
   ImageDocument out;
   read_index_entries(json_array(document, "manifests"), architecture, out);
   add_blob(json_member(document, "config"), out.blobs);
+  if (!out.blobs.empty()) out.blobs.front().is_layer = false;
   for (const Json& layer : json_array(document, "layers")) add_blob(layer, out.blobs);
   for (const Json& blob : json_array(document, "blobs")) add_blob(blob, out.blobs);
   for (const Json& layer : json_array(document, "fsLayers")) add_blob(layer, out.blobs, "blobSum");

@@ -31,7 +31,9 @@ struct ImageBlob {
   std::uint64_t size = 0;
   /// Clients can do without the registry's copy: a foreign layer, inline data, or `{}`.
   bool is_optional = false;
-  std::string data{};  ///< the inline content, decoded and not verified
+  std::string data{};     ///< the inline content, decoded and not verified
+  bool is_layer = false;  ///< not the configuration, and not the `{}` of an artifact without layers
+  std::string path{};     ///< of a layer that is one plain file; not checked
 };
 struct Manifest {
   std::vector<ImageBlob> blobs;  ///< configuration and layers

@@ -35,7 +35,26 @@ asio::awaitable<Result<T>> ImageWalk::call(Operation operation) {
   co_return result;
 }
 
+asio::awaitable<Result<ImageRoot>> ImageWalk::resolve_as_caller() {
+  ForwardRequest request;
+  request.registry = image_.registry;
+  request.repository = image_.repository;
+  request.path_and_query = manifest_path(image_.repository, image_.reference);
+  request.accept = manifest_accept;
+  request.authorization = caller_.value_or("");
+  request.as_client = true;
+  const auto forward = [&](auto done) { registries_.async_forward(request, std::move(done)); };
+  const auto answer = co_await call<ForwardResponse>(forward);
+  if (!answer) co_return answer.error();
+  if (const auto error = error_of_status(answer->status)) co_return error;
+  const Digest digest = sha256_of(as_bytes(answer->body));
+  if (image_.is_by_digest() && digest.to_string() != image_.reference)
+    co_return MirrorError::rejected;
+  co_return ImageRoot{digest, false};
+}
+
 asio::awaitable<Result<ImageRoot>> ImageWalk::resolve() {
+  if (caller_) co_return co_await resolve_as_caller();
   if (image_.is_by_digest()) {
     const auto digest = Digest::parse(image_.reference);
     if (!digest) co_return MirrorError::digest_invalid;
@@ -118,12 +137,14 @@ void ImageWalk::report_blob(const ImageBlob& blob, Visitor& visitor) {
   if (!digest && digest.error() == BaseError::unsupported)
     return visitor.note_not_cached(blob.digest);
   if (!digest) return note_problem("the manifest lists an invalid layer digest: " + blob.digest);
-  visitor.add_blob(blob_ref(*digest, OciLocation::Kind::blob), blob.is_optional);
+  visitor.add_blob(blob_ref(*digest, OciLocation::Kind::blob), blob);
 }
 
 content::BlobRef ImageWalk::blob_ref(const Digest& digest, OciLocation::Kind kind) const {
-  auto blob = registries_.blob_at({image_.registry, image_.repository, kind, digest, {}});
-  blob.is_approved = true;  // only operators start a walk
+  auto blob =
+      registries_.blob_at({image_.registry, image_.repository, kind, digest, caller_.value_or("")});
+  blob.is_approved =
+      true;  // an operator asks, or resolve() has seen the repository allow the caller
   if (!image_.is_by_digest()) blob.tag = image_.reference;
   return blob;
 }

@@ -35,8 +35,8 @@ class ImageWalk {
                                                                       std::uint64_t bytes_max) = 0;
     /// Waits until a document that was read is in the cache. False if it is not being stored.
     virtual boost::asio::awaitable<bool> wait_stored(Digest digest) = 0;
-    /// May be called several times for one digest. @param is_optional  see ImageBlob
-    virtual void add_blob(content::BlobRef blob, bool is_optional) = 0;
+    /// May be called several times for one digest. @param entry  its descriptor
+    virtual void add_blob(content::BlobRef blob, const ImageBlob& entry) = 0;
     /// This part of the image cannot be kept in the cache.
     virtual void note_not_cached(const std::string& digest) = 0;
   };
@@ -47,6 +47,9 @@ class ImageWalk {
             Duration timeout);
 
   [[nodiscard]] const ImageName& image() const { return image_; }
+  /// From now on the walk is for a caller and not for an operator: resolve() asks the registry as
+  /// that caller, and fails unless it may read the manifest. @param authorization  may be empty
+  void act_for(std::string authorization) { caller_ = std::move(authorization); }
   /// Looks the tag up, unless the name holds a digest.
   boost::asio::awaitable<Result<ImageRoot>> resolve();
   /// Reads, breadth first, the manifests that this machine needs and reports their blobs.
@@ -59,6 +62,7 @@ class ImageWalk {
  private:
   template <typename T, typename Operation>
   boost::asio::awaitable<Result<T>> call(Operation operation);
+  boost::asio::awaitable<Result<ImageRoot>> resolve_as_caller();
   /// One manifest or index; nullopt after a problem or cancel().
   boost::asio::awaitable<std::optional<ImageDocument>> read_entry(ImageBlob entry, ImageRoot root,
                                                                   Visitor* visitor);
@@ -71,6 +75,7 @@ class ImageWalk {
   Registries& registries_;
   ImageName image_;
   Duration timeout_;
+  std::optional<std::string> caller_;
   std::string problem_;
   bool canceled_ = false;
 };

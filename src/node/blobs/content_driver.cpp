@@ -386,8 +386,12 @@ void ContentDriver::chunk_ready(SwarmId swarm, ChunkIndex chunk, transfer::Chunk
   const std::uint64_t added = swarms_.add_chunk(swarm, chunk, source);
   deps_.gate.chunk_arrived(swarm, source);
   // The FetchDriver counts upstream bytes as they arrive, including those that are never stored.
-  if (added > 0 && source != content::Source::upstream && swarm != bench_swarm_)
-    deps_.metrics.add_bytes(swarms_.protocol_of(swarm), source, added);
+  if (added == 0 || source == content::Source::upstream || swarm == bench_swarm_) return;
+  deps_.metrics.add_bytes(swarms_.protocol_of(swarm), source, added);
+  if (swarms_.protocol_of(swarm) != ops::Protocol::object) return;
+  const auto status = deps_.distributor.exchange().status(swarm);
+  if (status && deps_.distributor.inventory().is_piece(status->key.digest))
+    deps_.metrics.add_unsaved(added);
 }
 
 void ContentDriver::swarm_proven(SwarmId swarm) {

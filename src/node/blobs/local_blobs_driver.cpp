@@ -58,6 +58,9 @@ void LocalBlobs::discard(const Digest& digest, cache::BlobFile::Store store,
     deps_.payload.forget_blob(digest);
     deps_.input([&](TimePoint now) { deps_.inventory.other_store_lost(now, digest); });
   }
+  if (mounted_lost_ && store == cache::BlobFile::Store::own &&
+      deps_.inventory.holds().is_mounted(digest))
+    mounted_lost_(digest);
 }
 
 void LocalBlobs::check_chunk(const Digest& digest, ChunkIndex chunk,

@@ -54,6 +54,8 @@ class LocalBlobs {
   void sweep(std::function<void()> done = {});
   /// Names who is told when a replica is set aside or missing.
   void on_replica_lost(std::function<void(const Digest&)> lost) { replica_lost_ = std::move(lost); }
+  /// Names who is told when a mounted blob has left the cache because it was damaged or missing.
+  void on_mounted_lost(std::function<void(const Digest&)> lost) { mounted_lost_ = std::move(lost); }
 
  private:
   struct Expected {
@@ -69,6 +71,7 @@ class LocalBlobs {
   bool is_sweeping_ = false;
   std::vector<std::function<void()>> sweep_waiters_;
   std::function<void(const Digest&)> replica_lost_;
+  std::function<void(const Digest&)> mounted_lost_;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 

@@ -81,14 +81,21 @@ std::optional<mirror::LastingFile> LocalReader::lasting_file() const {
                        deps_.payload.checked_part(digest_, blob_)](const mirror::ByteRange& range) {
     return is_checked(range.first, range.size());
   };
-  file.sent = [&metrics = deps_.metrics, protocol = protocol_](std::uint64_t bytes) {
+  file.sent = [&metrics = deps_.metrics, protocol = protocol_,
+               is_piece = is_piece()](std::uint64_t bytes) {
     metrics.add_bytes(protocol, ops::ByteSource::local, bytes);
+    if (is_piece) metrics.add_unsaved(bytes);
   };
   return file;
 }
 
 void LocalReader::file_bytes_sent(std::uint64_t bytes) {
   deps_.metrics.add_bytes(protocol_, ops::ByteSource::local, bytes);
+  if (is_piece()) deps_.metrics.add_unsaved(bytes);
+}
+
+bool LocalReader::is_piece() const {
+  return protocol_ == ops::Protocol::object && deps_.inventory.is_piece(digest_);
 }
 
 }  // namespace waggle::node

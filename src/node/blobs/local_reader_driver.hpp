@@ -45,6 +45,8 @@ class LocalReader final : public content::BlobReader {
 
  private:
   [[nodiscard]] bool is_sound(std::uint64_t offset, std::uint64_t size) const;
+  /// True if a piece of a local bucket is read.
+  [[nodiscard]] bool is_piece() const;
   /// Checks the chunk that holds `offset`, or with `copy` fills that from `offset` on.
   content::Async<void> ask_worker(std::uint64_t offset, std::shared_ptr<Bytes> copy,
                                   content::Deadline deadline);

@@ -60,13 +60,33 @@ void ClusterLookups::keep(std::string_view name, const content::NamedBlob& value
   if (is_shared_ && reach == Reach::cluster && indexed(kept.key) != value) announce(kept);
 }
 
+void ClusterLookups::hold(Names names) {
+  for (const auto& [name, value] : std::exchange(held_, std::move(names))) {
+    // Another holder of the blob still stands for the name.
+    if (!held_.contains(name) && last(name) == value &&
+        core_.distributor().holders_of(value.digest).empty())
+      keep(name, {}, Reach::cluster);
+  }
+  if (!core_.is_ready()) return;
+  for (const auto& [name, value] : held_) {
+    const auto current = last(name);
+    keep(name, current && exists(*current) ? *current : value, Reach::cluster);
+  }
+}
+
+bool ClusterLookups::exists(const content::NamedBlob& value) const {
+  return value.size > 0 && core_.distributor().known_size(value.digest).has_value();
+}
+
 std::optional<content::NamedBlob> ClusterLookups::last(std::string_view name) const {
   const std::uint64_t key = key_of(name);
-  if (auto value = is_shared_ ? indexed(key) : std::nullopt) return value;
+  auto value = is_shared_ ? indexed(key) : std::nullopt;
   const KeptNames& names = name.starts_with(segment_prefix) ? kept_segments_ : kept_;
-  const auto known = names.all().find(key);
-  if (known == names.all().end()) return std::nullopt;
-  return known->second.value;
+  if (const auto known = value ? names.all().end() : names.all().find(key);
+      known != names.all().end())
+    value = known->second.value;
+  const auto held = held_.find(name);
+  return held == held_.end() || (value && exists(*value)) ? value : held->second;
 }
 
 std::uint64_t ClusterLookups::key_of(std::string_view name) const {
@@ -95,6 +115,15 @@ void ClusterLookups::announce(const KeptName& name) {
   const gossip::NameRecord record{name.key, name.value.digest, name.value.size,
                                   name.value.media_type};
   core_.distributor().announce_name(core_.now(), record, name.observed_ms);
+  // The index drops a node's oldest names, so the held ones are renewed before their turn comes.
+  if (++announced_count_ % (limits::names_per_origin_max / 4) == 0) {
+    for (const auto& [text, value] : held_) {
+      const std::uint64_t key = key_of(text);
+      if (indexed(key) != value) continue;
+      core_.distributor().announce_name(
+          core_.now(), {key, value.digest, value.size, value.media_type}, wall_ms());
+    }
+  }
   core_.pump();
 }
 

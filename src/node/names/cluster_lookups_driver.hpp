@@ -38,6 +38,11 @@ class ClusterLookups final : public content::SharedLookups {
   void keep(std::string_view name, const content::NamedBlob& value, Reach reach) override;
   [[nodiscard]] std::optional<content::NamedBlob> last(std::string_view name) const override;
 
+  using Names = std::map<std::string, content::NamedBlob, std::less<>>;
+  /// These names stay known however many others are kept, until the next call. Each is announced
+  /// unless the cluster has a value for it whose blob exists.
+  void hold(Names names);
+
  private:
   [[nodiscard]] std::uint64_t key_of(std::string_view name) const;
   [[nodiscard]] std::vector<NodeId> registrars_of(std::uint64_t key) const;
@@ -45,6 +50,7 @@ class ClusterLookups final : public content::SharedLookups {
   void announce(const KeptName& name);
   void receive(const NodeId& from, const LookupMessage& message);
   void send(const LookupSend& send);
+  [[nodiscard]] bool exists(const content::NamedBlob& value) const;
   /// Delivers the asker's outputs and sets its timer.
   void drain();
   boost::asio::awaitable<void> deliver_timeouts();
@@ -56,6 +62,8 @@ class ClusterLookups final : public content::SharedLookups {
   bool is_shared_;
   KeptNames kept_;
   KeptNames kept_segments_;
+  Names held_;
+  std::size_t announced_count_ = 0;
   ValidAnswers valid_;
   LookupRegistrar registrar_;
   LookupAsker asker_;

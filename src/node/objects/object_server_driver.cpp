@@ -106,6 +106,12 @@ ObjectServer::ObjectServer(const boost::asio::any_io_executor& executor, const D
 
 ObjectServer::~ObjectServer() = default;
 
+bool ObjectServer::is_access_key(const mirror::s3::Credentials& keys) {
+  const auto secret = keys_->secret_of(keys.access_key);
+  // Hashes, so that the time of the comparison tells nothing about the secret.
+  return secret && sha256_of(as_bytes(*secret)) == sha256_of(as_bytes(keys.secret_key));
+}
+
 void ObjectServer::reread_files() {
   keys_->refresh();
   server_->reread_certificate();

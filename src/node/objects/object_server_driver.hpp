@@ -47,6 +47,8 @@ class ObjectServer {
   [[nodiscard]] ObjectTableDriver& table() { return table_; }
   [[nodiscard]] const mirror::s3::BackingStores& stores() const { return stores_; }
   [[nodiscard]] mirror::s3::ObjectReads& reads() { return reads_; }
+  /// True for a pair of objects.access_keys_file.
+  [[nodiscard]] bool is_access_key(const mirror::s3::Credentials& keys);
   /// Changes of the access keys, the certificate and the stores' credentials count from now on.
   void reread_files();
 

@@ -35,6 +35,7 @@ Inventory::Inventory(const InventoryConfig& config, const NodeId& self, const Id
       self_(self),
       id_key_(id_key),
       double_copy_max_(config.double_copy_max),
+      min_free_bytes_(config.eviction.min_free_bytes),
       catalog_(config.quota_bytes, config.block_bytes),
       eviction_(config.eviction) {}
 
@@ -193,6 +194,16 @@ std::optional<std::uint64_t> Inventory::size_here(const Digest& digest) const {
   if (const auto* own = catalog_.find_blob(digest)) return own->size;
   const auto other = other_store_.find(digest);
   return other == other_store_.end() ? std::nullopt : std::optional(other->second.size);
+}
+
+std::uint64_t Inventory::quota_room_bytes() const {
+  return catalog_.quota_bytes() - std::min(catalog_.quota_bytes(), catalog_.pinned_disk_bytes());
+}
+
+std::uint64_t Inventory::disk_room_bytes() const {
+  const std::uint64_t free =
+      disk_free_bytes_ + catalog_.disk_bytes() - catalog_.pinned_disk_bytes();
+  return free - std::min(free, min_free_bytes_);
 }
 
 void Inventory::update_flags(const Digest& digest) {

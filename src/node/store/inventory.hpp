@@ -7,6 +7,7 @@
 #include "cache/holds.hpp"
 #include "transfer/exchange.hpp"
 
+#include <algorithm>
 #include <functional>
 #include <map>
 #include <unordered_set>
@@ -120,6 +121,13 @@ class Inventory {
   [[nodiscard]] std::uint64_t other_store_bytes() const { return other_bytes_; }
   /// The size of a complete blob in either store.
   [[nodiscard]] std::optional<std::uint64_t> size_here(const Digest& digest) const;
+  /// What a new blob could take if everything evictable were evicted: under the quota, on the disk,
+  /// and under both.
+  [[nodiscard]] std::uint64_t quota_room_bytes() const;
+  [[nodiscard]] std::uint64_t disk_room_bytes() const;
+  [[nodiscard]] std::uint64_t room_bytes() const {
+    return std::min(quota_room_bytes(), disk_room_bytes());
+  }
   [[nodiscard]] bool knows_replicas() const { return knows_replicas_; }
   [[nodiscard]] bool may_be_replica(const Digest& digest) const {
     return !knows_replicas_ || holds_.is_replica(digest);
@@ -151,6 +159,7 @@ class Inventory {
   NodeId self_;
   IdKey id_key_;
   Duration double_copy_max_;
+  std::uint64_t min_free_bytes_;
   cache::Catalog catalog_;
   cache::Eviction eviction_;
   cache::Holds holds_;

@@ -288,6 +288,18 @@ asio::awaitable<std::variant<Listing, Error>> ObjectReads::list(ObjectName prefi
   co_return listing;
 }
 
+asio::awaitable<boost::system::error_code> ObjectReads::check_reader(ObjectName name,
+                                                                     Credentials caller) {
+  const auto store = stores_.find(name.bucket);
+  if (store == stores_.end()) co_return MirrorError::no_credential;
+  const auto request = store->second->head_as(std::move(caller), std::move(name.key));
+  const auto head = co_await request->start();
+  if (!head) co_return head.error();
+  if (head->status == 429 || head->status >= 500) co_return MirrorError::unavailable;
+  co_return head->status == 200 ? boost::system::error_code()
+                                : make_error_code(MirrorError::no_credential);
+}
+
 std::string ObjectReads::identity_of(const ObjectName& name) const {
   const auto store = stores_.find(name.bucket);
   return store == stores_.end() ? "" : store_source(shared_, *store->second, name.key)->identity;

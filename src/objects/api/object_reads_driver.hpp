@@ -8,6 +8,7 @@
 #include "content/segments/object_source_driver.hpp"
 #include "objects/api/s3_call_driver.hpp"
 #include "objects/s3/listing.hpp"
+#include "objects/s3/signer.hpp"
 
 #include <boost/asio/awaitable.hpp>
 
@@ -67,6 +68,10 @@ class ObjectReads {
   boost::asio::awaitable<std::variant<OpenObject, Error>> open_url(std::string url);
   /// One page of the keys below a prefix, in either kind of bucket.
   boost::asio::awaitable<std::variant<Listing, Error>> list(ObjectName prefix, std::string token);
+  /// Asks whether the store gives the object to these credentials. Fails with no_credential if it
+  /// does not, and for a local bucket.
+  boost::asio::awaitable<boost::system::error_code> check_reader(ObjectName name,
+                                                                 Credentials caller);
   /// ObjectSource::identity of an object in a backed bucket; empty for other buckets.
   [[nodiscard]] std::string identity_of(const ObjectName& name) const;
   /// The key was written at the store, so the next read asks there.

@@ -251,6 +251,15 @@ class SigningStore final : public BackingStore {
     return client_->request(std::move(request));
   }
 
+  [[nodiscard]] std::unique_ptr<UpstreamRequest> head_as(Credentials caller,
+                                                         std::string key) override {
+    StoreRequest request;
+    request.method = "HEAD";
+    request.key = std::move(key);
+    request.caller = std::move(caller);
+    return client_->request(std::move(request));
+  }
+
   asio::awaitable<std::variant<Listing, Error>> list(std::string prefix,
                                                      std::string token) override {
     const std::shared_ptr<StoreClient> client = client_;

@@ -5,6 +5,7 @@
 #include "http/client/upstream_driver.hpp"
 #include "objects/api/s3_call_driver.hpp"
 #include "objects/s3/listing.hpp"
+#include "objects/s3/signer.hpp"
 
 #include <boost/asio/awaitable.hpp>
 
@@ -42,6 +43,9 @@ class BackingStore {
   [[nodiscard]] virtual std::unique_ptr<UpstreamRequest> request(std::string method,
                                                                  std::string key, Fields query,
                                                                  Fields headers) = 0;
+  /// The same for a HEAD of the object that is signed with a caller's credentials, or with none.
+  [[nodiscard]] virtual std::unique_ptr<UpstreamRequest> head_as(Credentials caller,
+                                                                 std::string key) = 0;
   /// One page of the keys below `prefix`, or an error that can be shown to a user.
   virtual boost::asio::awaitable<std::variant<Listing, Error>> list(std::string prefix,
                                                                     std::string token) = 0;

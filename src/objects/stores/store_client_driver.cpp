@@ -49,6 +49,10 @@ class StoreClient::Attempts {
       static_cast<void>(co_await append_body(self->sent_.get(), &body, store_refusal_bytes_max));
       const StoreRefusal refusal = read_store_refusal(head->status, head->headers, body);
       bool is_cured = client.learn(refusal, *head, signing);
+      if (!is_cured && self->request_.caller) {
+        self->substitute(*head, refusal.error);
+        co_return head;
+      }
       // The response to HEAD has no body that would tell an expired token from other faults.
       if (!is_cured && (refusal.is_about_credentials || body.empty())) {
         client.credentials_->note_refused(signing.credentials);
@@ -85,6 +89,7 @@ class StoreClient::Attempts {
  private:
   asio::awaitable<Result<Credentials>> credentials() {
     if (is_canceled_) co_return MirrorError::canceled;
+    if (request_.caller) co_return *request_.caller;
     if (auto ready = client_->credentials_->current()) co_return *std::move(ready);
     CallbackGate<Credentials> gate(client_->services_.executor);
     cancel_wait_ = gate.canceler();

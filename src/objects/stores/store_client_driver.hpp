@@ -15,6 +15,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <variant>
 
@@ -43,6 +44,8 @@ struct StoreRequest {
   std::string body;
   UploadSource* source = nullptr;  ///< in place of `body`; must outlive start()
   Duration silence_max{};          ///< see UpstreamTarget
+  /// In place of the node's credentials. Without an access key the request is not signed.
+  std::optional<Credentials> caller{};
 };
 
 /// Contract: owned by a shared_ptr; one thread.

@@ -1,9 +1,10 @@
-// The cards that list things: transfers, cached content, and recent downloads and problems.
+// The cards that list things: transfers, the cluster's content and nodes, and recent downloads and problems.
 import { element, show } from "./dom.js";
 import * as format from "./format.js";
 import { bar, downloadName, emptyState, foldedList, sourceBar, sourceShares, total } from "./widgets.js";
 
 const ROWS_SHOWN = 5;
+const NAMES_SHOWN = 3;
 const TRANSFERS_SHOWN = 8;
 const CHUNK_KINDS = { ".": "missing", l: "local", p: "peer", u: "upstream" };
 
@@ -40,23 +41,45 @@ export function showTransfers({ swarms, reads }) {
     emptyState("Nothing is being downloaded.", "Pull an image, a model or an object through this node to see its chunks arrive."));
 }
 
-function contentRow(group, largest) {
-  const used = group.idle_seconds !== null && `used ${format.duration(Math.ceil(group.idle_seconds) || 1)} ago`;
-  return element("li",
-    element("div.line", group.name ? element("bdi.name", group.name) : element("span", "Without a known name"),
-      element("span.amount", format.bytes(group.bytes))),
-    element("div.line.quiet",
-      element("span", format.facts(format.count(group.blobs, "blob"), !group.complete && "partial", group.pinned && "pinned", used)),
-      bar([["stored", group.bytes]], largest)));
+/** "a, b, c and 12 more" */
+function someNames(names) {
+  const more = names.length - NAMES_SHOWN;
+  return names.slice(0, NAMES_SHOWN).join(", ") + (more > 0 ? ` and ${format.number(more)} more` : "");
 }
 
-export function showContent({ content, names }) {
-  if (content.length === 0) {
-    show("content", emptyState("The cache is empty.", "What this node downloads is kept here for its clients and peers."));
-    return;
-  }
-  show("content", foldedList("ul.rows", "content", content, ROWS_SHOWN, (group) => contentRow(group, content[0].bytes)),
-    names > content.length && element("p.quiet", `These are the ${content.length} largest of ${format.number(names)} names.`));
+const unansweredNote = (nodes) => nodes.length > 0 &&
+  element("p.quiet", "No answer from ", element("bdi", someNames(nodes.map((node) => node.name))), ".");
+
+function contentRow(row, largest) {
+  const state = row.snapshot ? !row.complete && "partial" : "single files";
+  const version = row.version.replace(/^\w+:/, "").slice(0, 12);
+  return element("li",
+    element("div.line", element("bdi.name", row.name), element("span.amount", format.bytes(row.bytes))),
+    element("div.line.quiet",
+      element("bdi", format.facts(version, row.selection, state, row.pinned && "pinned", row.mounted && "mounted",
+        row.holders.length > 0 && `on ${someNames(row.holders)}`)),
+      bar([["stored", row.bytes]], largest)));
+}
+
+export function showContent({ content, unanswered }) {
+  const rows = [...content].sort((a, b) => b.bytes - a.bytes);
+  show("content", rows.length
+    ? foldedList("ul.rows", "content", rows, ROWS_SHOWN, (row) => contentRow(row, rows[0].bytes))
+    : emptyState("The cache is empty.", "What the nodes download is kept for their clients and peers."), unansweredNote(unanswered));
+}
+
+function usageRow({ name, paused, cache, bytes }) {
+  return element("li",
+    element("div.line", element("bdi.name", name), element("span.amount", `${format.bytes(bytes.saved)} saved`)),
+    element("div.line.quiet",
+      element("span", format.facts(paused && "paused", `${format.bytes(bytes.upstream)} from upstream`,
+        `${format.bytes(cache.disk_bytes)} of ${format.bytes(cache.max_bytes)} cached`)),
+      bar([["stored", cache.disk_bytes]], cache.max_bytes)));
+}
+
+export function showCluster({ totals, nodes, unanswered }) {
+  const rows = [{ name: format.count(nodes.length, "node"), ...totals }, ...nodes];
+  show("cluster", foldedList("ul.rows", "cluster", rows, ROWS_SHOWN + 1, usageRow), unansweredNote(unanswered));
 }
 
 const eventTime = ({ time }) => element("time", { datetime: new Date(1000 * time).toISOString() }, format.clock(time));

@@ -1,7 +1,7 @@
 // Connects each route of the ops API to the card that shows it.
 import { Chart } from "./chart.js";
 import { byId, show } from "./dom.js";
-import { showContent, showRecent, showTransfers } from "./lists.js";
+import { showCluster, showContent, showRecent, showTransfers } from "./lists.js";
 import { showMembers } from "./members.js";
 import { Poller } from "./poll.js";
 import { showFrozen, showStatus, showUnreachable } from "./status.js";
@@ -30,7 +30,8 @@ watch("swarms", 1, showTransfers, "transfers");
 watch("history", 2, (history) => chart.update(history), "chart");
 watch("recent", 3, showRecent, "downloads", "problems");
 watch("members", 5, showMembers, "members");
-watch("content", 15, showContent, "content");
+watch("names?nodes=*", 15, showContent, "content");
+watch("cluster", 15, showCluster, "cluster");
 
 byId("members-filter").addEventListener("input", () => redraws.get("members")());
 

@@ -1,7 +1,7 @@
 // The header, the banners and the savings, from /api/v1/status.
 import { byId, element, show } from "./dom.js";
 import * as format from "./format.js";
-import { sourceBar, total } from "./widgets.js";
+import { sourceBar } from "./widgets.js";
 
 function showState(tone, label, title, advice) {
   byId("node-state").className = `badge ${tone}`;
@@ -34,12 +34,13 @@ export function showStatus(status) {
     ` · version ${status.version} · up ${format.duration(Math.ceil(status.uptime_seconds))}`);
   showNodeState(status);
   show("saved", format.bytes(bytes.saved));
-  show("saved-share", total(bytes)
-    ? `${format.percent(bytes.saved, total(bytes))} of ${format.bytes(total(bytes))} since it started`
+  const needed = bytes.saved + bytes.upstream;
+  show("saved-share", needed
+    ? `${format.percent(bytes.saved, needed)} of ${format.bytes(needed)} since it started`
     : "No downloads since it started");
   show("sources-bar", sourceBar(bytes));
   for (const key of ["local", "peer", "upstream", "uploaded"]) show(`bytes-${key}`, format.bytes(bytes[key]));
-  show("cache-summary", `${format.bytes(cache.bytes)} of ${format.bytes(cache.max_bytes)} used`,
+  show("cache-summary", `This node: ${format.bytes(cache.bytes)} of ${format.bytes(cache.max_bytes)} used`,
     status.hides_names && " · protected content is not listed; “waggle ls” shows it");
 }
 

@@ -69,7 +69,7 @@ class HubClient:
 
     _numbers = itertools.count()
 
-    def __init__(self, scratch, version, endpoint, token=None):
+    def __init__(self, scratch, version, endpoint, token=None, **variables):
         self._bin = os.path.join(ENVIRONMENTS, version, "bin")
         if not os.path.exists(os.path.join(ENVIRONMENTS, version, "ready")):
             raise Skip("run dev.d/hub_clients.sh")
@@ -77,7 +77,7 @@ class HubClient:
         self._env = {"HOME": self.home, "HF_ENDPOINT": endpoint, "LANG": "C.UTF-8",
                      # Update checks and telemetry use HTTPS, and must not leave the machine.
                      "HTTPS_PROXY": f"http://{process.private_net()}.254:{CLOSED_PORT}",
-                     **({"HF_TOKEN": token} if token else {})}
+                     **({"HF_TOKEN": token} if token else {}), **variables}
 
     def run(self, program, *arguments):
         """The output of a program of the environment, such as `hf`, which has to succeed."""

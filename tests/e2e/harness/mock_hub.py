@@ -16,6 +16,7 @@ Faults     hub.throttle(seconds), hub.truncate(file, at), hub.corrupt(file, at),
 Counts     hub.requests, hub.count(kind="tree"), hub.file_bytes(), hub.xet_used().
 """
 
+import base64
 import contextlib
 import dataclasses
 import functools
@@ -60,7 +61,8 @@ class Request:
 
     @property
     def token(self):
-        return self.headers.get("authorization", "").removeprefix("Bearer ")
+        scheme, _, value = self.headers.get("authorization", "").partition(" ")
+        return base64.b64decode(value).decode().partition(":")[2] if scheme == "Basic" else value or scheme
 
 
 @dataclasses.dataclass
@@ -320,6 +322,11 @@ class MockHub:
                 return self._serve_file(request, repo, rest)
             case ["api", kind, *rest] if kind in _TYPES and rest:
                 return self._serve_api(request, *self._repository(request, kind, rest))
+            case [*name, "info", "lfs", "objects", "batch"] if request.method == "POST":
+                request.kind = "lfs-batch"
+                name[-1] = name[-1].removesuffix(".git")
+                repo, _ = self._repository(request, *((name[0], name[1:]) if name[0] in _TYPES[1:] else ("models", name)))
+                return self._serve_lfs_batch(request, repo)
             case [first, *rest] if "resolve" in rest:
                 request.kind = "resolve"
                 repo, rest = self._repository(request, *((first, rest) if first in _TYPES[1:] else ("models", segments)))
@@ -419,9 +426,8 @@ class MockHub:
             raise _Refusal(404, "Entry not found", "EntryNotFound", {"X-Repo-Commit": commit})
         typed_name = _quote(f"{repo.type}/{repo.name}")
         if isinstance(file, Lfs):
-            signed = f"/xet-bridge/{file.sha256}?Expires={time.time() + self.link_lifetime:.3f}"
             return Response(302, {
-                **headers, "Location": f"{self.cdn}{signed}&Signature={self._signature(signed)}",
+                **headers, "Location": self._cdn_url(file.sha256),
                 "X-Linked-Etag": f'"{file.sha256}"', "X-Linked-Size": file.size, "X-Xet-Hash": file.xet_hash,
                 "Link": f'<{self.endpoint}/api/{typed_name}/xet-read-token/{commit}>; rel="xet-auth", '
                         f'<{self.xet}/v1/reconstructions/{file.xet_hash}>; rel="xet-reconstruction-info"',
@@ -433,6 +439,17 @@ class MockHub:
         if request.headers.get("if-none-match") == etag:
             return Response(304, {**headers, "ETag": etag})
         return _ranged(request, file, {**headers, "ETag": etag, "Content-Type": "text/plain; charset=utf-8"})
+
+    def _serve_lfs_batch(self, request, repo):
+        """git-lfs, docs/api/batch.md"""
+        self._pass_gate(request, repo)
+        objects = [{**wanted, "actions": {"download": {"href": self._cdn_url(wanted["oid"])}}}
+                   for wanted in json.loads(request.body)["objects"]]
+        return _json({"transfer": "basic", "objects": objects}, headers={"Content-Type": "application/vnd.git-lfs+json"})
+
+    def _cdn_url(self, sha256):
+        signed = f"/xet-bridge/{sha256}?Expires={time.time() + self.link_lifetime:.3f}"
+        return f"{self.cdn}{signed}&Signature={self._signature(signed)}"
 
     def _signature(self, text):
         return hmac.new(self._key, text.encode(), "sha256").hexdigest()

@@ -154,6 +154,6 @@ class Scratch:
     def _unmount(self):
         """A containerd killed while it unpacked leaves mounts below its root."""
         with open("/proc/self/mounts") as mounts:
-            points = [line.split()[1] for line in mounts if line.split()[1].startswith(self.path + "/")]
-        for point in sorted(points, reverse=True):
+            points = [line.split()[1].replace("\\040", " ") for line in mounts]
+        for point in sorted((point for point in points if point.startswith(self.path + "/")), reverse=True):
             subprocess.run(["umount", "-l", point], check=False)

@@ -2,11 +2,15 @@
 {{- $hub := include "waggle.huggingface" . | fromYaml }}
 {{- $objects := include "waggle.objects" . | fromYaml }}
 {{- $objectsSecrets := include "waggle.objectsSecrets" . | trim }}
+{{- $csi := include "waggle.csi" . | fromYaml }}
 {{- $roles := keys $v.roles | sortAlpha }}
 {{- range $role := prepend $roles "" }}
 {{- $at := dict "root" $ "role" $role }}
 {{- $values := include "waggle.roleValues" $at | fromYaml }}
 {{- $cache := $values.cache }}
+{{- if and $csi.enabled (ne $cache.type "hostPath") }}
+{{- fail "csi.enabled needs cache.type hostPath: the files of running pods must outlast waggle's pod" }}
+{{- end }}
 ---
 apiVersion: apps/v1
 kind: DaemonSet
@@ -230,7 +234,13 @@ spec:
           volumeMounts:
             - { name: run, mountPath: /run/waggle }
         {{- end }}
+        {{- if $csi.enabled }}
+        {{- include "waggle.csiContainer" $ | nindent 8 }}
+        {{- end }}
       volumes:
+        {{- if $csi.enabled }}
+        {{- include "waggle.csiVolumes" $ | nindent 8 }}
+        {{- end }}
         - name: config
           configMap: { name: {{ include "waggle.roleName" $at }} }
         - name: key

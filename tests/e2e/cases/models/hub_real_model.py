@@ -13,6 +13,7 @@ from harness.hub_clients import (
 )
 from harness.hub_content import Lfs
 from harness.mock_hub import MockHub
+from harness.operations.commands import run
 
 NAME = "sentence-transformers/all-MiniLM-L6-v2"
 MODEL = pathlib.Path(ENVIRONMENTS, "model")
@@ -21,6 +22,12 @@ import sys, numpy, safetensors.numpy
 tensors = safetensors.numpy.load_file(sys.argv[1] + "/model.safetensors")
 assert all(numpy.isfinite(tensor).all() for tensor in tensors.values())
 print(tensors["embeddings.word_embeddings.weight"].shape)
+"""
+EMBED = """
+import sys, transformers
+tokens = transformers.AutoTokenizer.from_pretrained(sys.argv[1])("Hello, world", return_tensors="pt")
+embedding = transformers.AutoModel.from_pretrained(sys.argv[1])(**tokens).last_hidden_state[0].mean(0)
+print(len(embedding), embedding[:4].tolist())
 """
 
 
@@ -47,8 +54,8 @@ def download_and_load(context, node):
 @case("it reaches three nodes, and its weights load on each")
 def _(context):
     hub, repo = hub_with_model(context)
-    for run in [in_background(download_and_load, context, node) for node in context.cluster(hub, 3, hub.config()).nodes]:
-        run.result()
+    for job in [in_background(download_and_load, context, node) for node in context.cluster(hub, 3, hub.config()).nodes]:
+        job.result()
     expect(hub.file_bytes() < 2 * repo.size() or "WAGGLE_SANITIZED" in os.environ, "the nodes did not share it")
 
 
@@ -63,6 +70,21 @@ def _(context):
         output = HubClient(context.scratch, "transformers", node.huggingface).run("python", "-c", program)
         expect_equal(output.strip(), "384 ['hello', ',', 'world']", f"the output on {node.name}")
         hub.stop()
+
+
+@case("transformers loads it from both layouts of a mount, with HF_HUB_OFFLINE=1")
+def _(context):
+    if not IS_SOAK:
+        raise Skip("./dev soak models runs it")
+    hub, _ = hub_with_model(context)
+    node = context.cluster(hub, 1, hub.config()).nodes[0]
+    files, cache = context.scratch.dir("files"), context.scratch.dir("cache")
+    run(node, "mount", f"hf:{NAME}", files)
+    run(node, "mount", f"hf:{NAME}", cache, "--layout", "hf-cache")
+    node.kill9()
+    client = HubClient(context.scratch, "transformers", node.huggingface, HF_HUB_CACHE=cache, HF_HUB_OFFLINE="1")
+    outputs = [client.run("python", "-c", EMBED, name).strip() for name in (str(MODEL), files, NAME)]
+    expect(outputs[0].startswith("384 ") and len(set(outputs)) == 1, f"the embeddings: {outputs}")
 
 
 @case("one node fetches it from huggingface.co")

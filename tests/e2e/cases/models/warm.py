@@ -4,16 +4,17 @@ import json
 import os
 import pathlib
 import re
-import subprocess
 
-from harness.cases import case, expect, expect_equal
+from harness.cases import case, crowd_egress_max, expect, expect_equal
 from harness.clients import HOST, http_get, http_request
 from harness.cluster import merged, program
+from harness.hub_clients import in_background
 from harness.hub_content import Lfs
 from harness.image import MIB
 from harness.mock_hub import MockHub
 from harness.mock_registry import MockRegistry
-from harness.process import clean_environment, wait_for
+from harness.operations.commands import cached, hashes, restart, run, start_nodes
+from harness.process import wait_for
 
 MODEL = "hf:org/model"
 
@@ -21,19 +22,6 @@ MODEL = "hf:org/model"
 def model_files():
     return {"config.json": os.urandom(300), "empty": b"", "sub dir/vocab.txt": os.urandom(5000),
             "a.safetensors": Lfs(os.urandom(3 * MIB)), "onnx/b.onnx": Lfs(os.urandom(MIB))}
-
-
-def environment(node, token=""):
-    """Without the token of whoever runs the tests."""
-    plain = {name: value for name, value in clean_environment().items() if not name.startswith(("HF_", "HUGGING_"))}
-    return {**plain, "HF_HOME": node.home, "HF_TOKEN": token}
-
-
-def run(node, *words, status=0, token=""):
-    done = subprocess.run([program("waggle"), "--api", node.socket, *words], check=False, capture_output=True, text=True,
-                          timeout=90, env=environment(node, token))
-    expect_equal(done.returncode, status, f"waggle {' '.join(words)}: {done.stdout}{done.stderr}")
-    return done
 
 
 def by_node(node, *words, **options):
@@ -44,26 +32,11 @@ def states(node, *words, **options):
     return {name: entry["state"] for name, entry in by_node(node, *words, **options).items()}
 
 
-def cached(node, field="complete"):
-    return {blob["digest"].removeprefix("sha256:") for blob in node.api("blobs")["blobs"] if blob[field]}
-
-
-def hashes(repo, revision="main"):
-    return {file.sha256 for file in repo.files(revision).values() if file.size}
-
-
 def expect_directory(path, files):
     found = {str(file.relative_to(path)): file.read_bytes() for file in pathlib.Path(path).rglob("*") if file.is_file()}
     expect_equal(sorted(found), sorted(files), f"files in {path}")
     for name, file in files.items():
         expect(found[name] == file.read(0, file.size), f"{path}/{name} has other bytes")
-
-
-def start_nodes(context, upstream, base, *configs):
-    cluster = context.idle_cluster(upstream, len(configs), base)
-    for node, config in zip(cluster.nodes, configs, strict=True):
-        node.change_config(merged({"cluster": {"warm_directories": [context.scratch.dir(node.name, "models")]}}, config))
-    return cluster.start().nodes
 
 
 @case("--all --pin puts a model on every node with one download, to be served without the Hub; unpin and rm undo it")
@@ -81,11 +54,7 @@ def _(context):
         expect(hashes(repo) < cached(node) == cached(node, "pinned"), f"{node.name} has pinned the files and documents")
 
     hub.stop()
-    for node in nodes:
-        node.kill9()
-    for node in nodes:
-        node.start()
-    wait_for(lambda: all(node.ready() and node.alive_members() == 3 for node in nodes), 30, "all are back")
+    restart(nodes)
     node = nodes[2]
     expect_equal(json.loads(http_get(f"{node.huggingface}{target}/revision/main").body)["sha"], repo.resolve(), "commit")
     listed, url = set(), f"{node.huggingface}{target}/tree/{repo.resolve()}?recursive=True&expand=False"
@@ -195,7 +164,8 @@ def _(context):
     run(node, "warm", "--pin", MODEL)
     pinned = cached(node, "pinned")
     repo.commit({**files, "huge": Lfs(os.urandom(17 * MIB))})
-    expect("the cache is full" in run(node, "warm", "--pin", MODEL, status=1).stderr, "the reason")
+    reason = run(node, "warm", "--pin", MODEL, status=1).stderr
+    expect("the cache is full" in reason and "paused" not in reason, reason)
     expect_equal(cached(node, "pinned"), pinned, "pins after a failure")
     repo.commit({**files, "a.safetensors": Lfs(os.urandom(MIB))})
     run(node, "warm", "--pin", MODEL)
@@ -220,3 +190,22 @@ def _(context):
     expect_equal(command.wait(90), 1, "exit code")
     expect(re.search(r"n1 +done +12.0 MiB .*/s .*\nn2 +done .*\nn3 +unreachable .*\n2 of 3 nodes done", command.tail()),
            command.tail())
+
+
+@case("a model of twice the quota reaches the directories of all nodes with one download, by warm --to and by get")
+def _(context):
+    hub, root = MockHub(context.scratch), context.scratch.dir("n1", "models")
+    nodes = start_nodes(context, hub, merged(hub.config(), {"cache": {"max_bytes": "32MiB"}}), {}, {}, {})
+    for verb, option in (("warm", "--to"), ("get", "-o")):
+        repo = hub.add(f"org/{verb}", {"config.json": os.urandom(99), **{f"{n}.bin": Lfs(os.urandom(4 * MIB)) for n in range(16)}})
+        targets, before = [f"{context.scratch.dir(node.name, 'models')}/{verb}" for node in nodes], hub.file_bytes()
+        for job in [in_background(run, node, verb, f"hf:org/{verb}", option, to) for node, to in zip(nodes, targets, strict=True)]:
+            job.result()
+        for target in targets:
+            expect_directory(target, repo.files())
+        copies = (hub.file_bytes() - before) / repo.size()
+        print(f"  {verb}: the Hub sent {copies:.2f} times the model")
+        expect(copies <= crowd_egress_max(1.1), f"{verb}: the Hub sent {copies:.2f} times the model")
+    repo = hub.add("org/single", {"large.bin": Lfs(os.urandom(33 * MIB)), "empty": b""})
+    run(nodes[0], "warm", "hf:org/single", "--to", f"{root}/single")
+    expect_directory(f"{root}/single", repo.files())

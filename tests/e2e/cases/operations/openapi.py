@@ -57,6 +57,7 @@ def start_busy_nodes(context):
     registry, hub = MockRegistry(context.scratch), MockHub(context.scratch)
     image = new_image(context, registry, 100_000, repo="library/busybox", tag="1")
     hub.add("openai-community/gpt2", {"config.json": b"{}", "model.safetensors": Lfs(os.urandom(2 * MIB))})
+    hub.add("org/small", {"config.json": b"{}"})
     cluster = context.idle_cluster(registry, 2, merged(merged(hub.config(), keys_config(context.scratch)), {
         "upstream": {"registries": {"docker.io": {"endpoint": registry.endpoint}}}, "cache": {"max_bytes": "64MiB"}}))
     first, second = cluster.nodes
@@ -119,6 +120,10 @@ def _(context):
 
     expect_equal(http_request("POST", f"{proxy.url}/api/v1/bench/net?size=1MiB").status, 200, "the start of a benchmark")
     wait_for(lambda: node.api("bench/net")["ended"], 30, "the benchmark ends")
+    mount = json.loads(http_request("POST", f"{proxy.url}/api/v1/commands?verb=mount&what=hf:org/small&mount=/none").body)["id"]
+    wait_for(lambda: node.api(f"commands/{mount}")["ended"], 30, "the volume is made")
+    volume = json.loads(http_get(f"{proxy.url}/api/v1/commands/{mount}").body)["nodes"][0]["volume"]
+    expect_equal(http_request("POST", f"{proxy.url}/api/v1/mounts?volume={volume}").status, 200, "the confirmation of a mount")
     started = http_request("POST", f"{proxy.url}/api/v1/commands?verb=warm&what=hf:openai-community/gpt2")
     wait_for(lambda: any(not swarm["proven"] for swarm in node.api("swarms")["swarms"]), 30, "a download is under way")
     known = {"digest": digest, "id": json.loads(started.body)["id"]}

@@ -1,7 +1,7 @@
 // The tables of `waggle warm --nodes`, and which arguments are models.
 #include "cli/commands/progress_table.hpp"
 
-#include "cli/arguments.hpp"
+#include "mirror/content_name.hpp"
 
 #include <doctest/doctest.h>
 
@@ -26,12 +26,14 @@ TEST_SUITE("cli/commands") {
   }
 
   TEST_CASE("images in registries named hf or hf.co stay images") {
-    for (const std::string_view model : {"hf:gpt2", "hf:org/m@v1", "hf://org/m", " HF:Org/M",
-                                         "hf:a b", "https://huggingface.co/org/m"})
-      CHECK_MESSAGE(names_model(model), model);
+    for (const std::string_view model :
+         {"hf:gpt2", "hf:org/m@v1", "hf://org/m", " HF:Org/M", "hf:a b",
+          "https://huggingface.co/org/m", "huggingface.co/org/m", "huggingface.co/a/b/tree/main",
+          "hf.co/a/b/tree/main"})
+      CHECK_MESSAGE(waggle::mirror::names_model(model), model);
     for (const std::string_view image :
          {"nginx", "hf.co/org/m", "hf.co/org/m:Q4_K_M", "hf:5000/team/app",
           "https://hf.co/org/m:v1", "docker://hf:5000/app"})
-      CHECK_MESSAGE(!names_model(image), image);
+      CHECK_MESSAGE(!waggle::mirror::names_model(image), image);
   }
 }

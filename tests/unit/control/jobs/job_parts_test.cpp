@@ -1,6 +1,6 @@
 // The parts of warm jobs that do no I/O: the rate, the allowed directories, and the pins of models.
 #include "control/jobs/job_progress.hpp"
-#include "control/jobs/model_pins.hpp"
+#include "control/jobs/models/model_pins.hpp"
 #include "control/jobs/warm_directory.hpp"
 
 #include <doctest/doctest.h>

@@ -56,7 +56,9 @@ struct WalkFixture final : ImageWalk::Visitor {
     co_return found->second;
   }
   asio::awaitable<bool> wait_stored(Digest) override { co_return true; }
-  void add_blob(content::BlobRef blob, bool) override { blobs.push_back(blob.digest.to_string()); }
+  void add_blob(content::BlobRef blob, const ImageBlob&) override {
+    blobs.push_back(blob.digest.to_string());
+  }
   void note_not_cached(const std::string& digest) override { not_cached.push_back(digest); }
 
   asio::io_context context;

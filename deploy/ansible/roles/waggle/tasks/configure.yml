@@ -31,7 +31,7 @@
     state: directory
     owner: waggle
     group: waggle
-    mode: "0750"
+    mode: "0751"
   when: waggle_data_dir != '/var/lib/waggle' and (not ansible_check_mode or waggle_installed.rc == 0)
 
 - name: Create the unit's drop-in directory

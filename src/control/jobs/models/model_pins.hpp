@@ -17,7 +17,6 @@ namespace waggle::node {
 /// True if `pin` has the name of `newer` and another commit.
 [[nodiscard]] bool is_outdated_by(const cache::ImagePin& pin, const cache::ImagePin& newer);
 
-/// True if `model` names the pin as it was pinned, or by its commit.
-[[nodiscard]] bool is_pin_of(const cache::ImagePin& pin, const mirror::ModelReference& model);
+[[nodiscard]] std::string pinned_commit(const cache::ImagePin& pin);
 
 }  // namespace waggle::node

@@ -1,5 +1,5 @@
 // Builds and reads the root of a model's pin.
-#include "control/jobs/model_pins.hpp"
+#include "control/jobs/models/model_pins.hpp"
 
 #include "base/bytes.hpp"
 
@@ -10,10 +10,6 @@ namespace {
 
 constexpr std::string_view pin_root_prefix = "sha256:";
 constexpr std::size_t pin_commit_digits = 40;
-
-std::string pinned_commit(const cache::ImagePin& pin) {
-  return pin.root.to_string().substr(pin_root_prefix.size(), pin_commit_digits);
-}
 
 }  // namespace
 
@@ -31,12 +27,8 @@ bool is_outdated_by(const cache::ImagePin& pin, const cache::ImagePin& newer) {
   return pin.name == newer.name && pinned_commit(pin) != pinned_commit(newer);
 }
 
-bool is_pin_of(const cache::ImagePin& pin, const mirror::ModelReference& model) {
-  if (!pin.name.starts_with("hf:")) return false;
-  const auto pinned = mirror::ModelReference::parse(pin.name);
-  return pinned && pinned->type == model.type && pinned->repository == model.repository &&
-         (model.path.empty() || model.path == pinned->path) &&
-         (pinned->revision == model.revision || pinned_commit(pin) == model.revision);
+std::string pinned_commit(const cache::ImagePin& pin) {
+  return pin.root.to_string().substr(pin_root_prefix.size(), pin_commit_digits);
 }
 
 }  // namespace waggle::node

@@ -1,0 +1,120 @@
+// waggled asks the other nodes; these verbs only print its answer.
+#include "cli/commands/cluster_verbs.hpp"
+
+#include "base/user_text.hpp"
+#include "cli/status_text.hpp"
+#include "cli/table.hpp"
+#include "cli/terminal/terminal_driver.hpp"
+
+#include <fmt/format.h>
+
+#include <map>
+#include <set>
+#include <vector>
+
+namespace waggle::cli {
+namespace {
+
+using ViewJson = nlohmann::ordered_json;
+
+constexpr std::size_t holders_shown_max = 4;
+
+std::string bytes_in(const ViewJson& object, const char* name) {
+  return format_bytes(object.value(name, std::uint64_t{0}));
+}
+
+void print_unanswered(const ViewJson& reply) {
+  std::map<std::string, std::vector<std::string>> names;  // by problem
+  for (const ViewJson& node : reply.at("unanswered"))
+    names[node.value("problem", "")].push_back(node.value("name", ""));
+  for (const auto& [problem, nodes] : names)
+    print_error(fmt::format("not included: {} ({})", comma_list(nodes), problem));
+}
+
+std::vector<std::string> usage_cells(std::string name, std::string state, const ViewJson& usage) {
+  const ViewJson& cache = usage.at("cache");
+  const ViewJson& bytes = usage.at("bytes");
+  return {std::move(name),
+          std::move(state),
+          bytes_in(cache, "disk_bytes") + " of " + bytes_in(cache, "max_bytes"),
+          bytes_in(cache, "disk_free_bytes"),
+          bytes_in(bytes, "upstream"),
+          bytes_in(bytes, "saved"),
+          bytes_in(bytes, "uploaded")};
+}
+
+void print_cluster(const ViewJson& reply) {
+  std::vector<std::vector<std::string>> rows = {
+      {"NODE", "STATE", "CACHE", "DISK FREE", "UPSTREAM", "SAVED", "UPLOADED"}};
+  for (const ViewJson& node : reply.at("nodes"))
+    rows.push_back(
+        usage_cells(node.value("name", ""), node.value("paused", false) ? "paused" : "up", node));
+  rows.push_back(
+      usage_cells("total", fmt::format("{} nodes", reply.at("nodes").size()), reply.at("totals")));
+  fmt::print("{}saved {}, since each node started\n", format_table(rows),
+             savings_text(reply.at("totals")));
+  print_unanswered(reply);
+}
+
+std::string content_state_text(const ViewJson& row) {
+  std::string state = row.value("snapshot", true) ? "complete" : "files";
+  const auto bytes = row.value("bytes", 0.0);
+  if (row.value("snapshot", true) && !row.value("complete", false))
+    state = fmt::format(
+        "{} %", bytes > 0 ? static_cast<int>(100 * row.value("have_bytes", 0.0) / bytes) : 0);
+  return state + (row.value("pinned", false) ? ", pinned" : "") +
+         (row.value("mounted", false) ? ", mounted" : "");
+}
+
+void print_names(const ViewJson& reply) {
+  std::vector<std::vector<std::string>> rows = {{"NAME", "VERSION", "SIZE", "STATE", "HOLDERS"}};
+  for (const ViewJson& row : reply.at("content")) {
+    const std::string selection = row.value("selection", "");
+    const auto holders = row.at("holders").get<std::vector<std::string>>();
+    const std::size_t partial = row.at("partial_holders").size();
+    rows.push_back({row.value("name", "") + (selection.empty() ? "" : " " + selection),
+                    short_version(row.value("version", "")), bytes_in(row, "bytes"),
+                    content_state_text(row),
+                    (holders.empty() ? "-" : comma_list(holders, holders_shown_max)) +
+                        (partial > 0 ? fmt::format(" ({} in part)", partial) : "")});
+  }
+  fmt::print("{}", format_table(rows));
+  print_unanswered(reply);
+}
+
+}  // namespace
+
+int run_cluster_status(const Options& options, const NodeCommandOptions& selection) {
+  return show_reply(options, fetch(options, "/api/v1/cluster?" + selector_parameters(selection)),
+                    print_cluster);
+}
+
+int run_ls_names(const Options& options, const NodeCommandOptions& selection) {
+  return show_reply(options, fetch(options, "/api/v1/names?" + selector_parameters(selection)),
+                    print_names);
+}
+
+int run_who_has_name(const Options& options, const std::string& typed) {
+  const std::string name = shown_subject(typed);
+  auto reply = fetch(options, "/api/v1/names?nodes=*&what=" + mirror::encode_component(name));
+  if (!reply) return exit_failed;
+  const ViewJson rows = reply->at("content");
+  std::set<std::string> holders;
+  for (const ViewJson& row : rows) holders.merge(row.at("holders").get<std::set<std::string>>());
+  if (options.json) {
+    reply->update({{"name", name}, {"holders", holders}});
+    print_json(*reply);
+  } else if (rows.size() > 1) {
+    print_names(*reply);
+  } else {
+    for (const std::string& holder : holders) fmt::print("{}\n", holder);
+    if (!rows.empty() && !rows[0].at("partial_holders").empty())
+      print_error("parts of it are on " + format_strings(rows[0].at("partial_holders")));
+    print_unanswered(*reply);
+  }
+  if (rows.empty())
+    print_error(fmt::format("no node has {}; `waggle ls --names --all` lists the names", name));
+  return rows.empty() ? exit_failed : exit_ok;
+}
+
+}  // namespace waggle::cli

@@ -1,0 +1,17 @@
+// The verbs that show content by name, and the cluster from one place.
+#pragma once
+
+#include "cli/commands/node_command.hpp"
+
+#include <string>
+
+namespace waggle::cli {
+
+// Of `selection`, only `nodes` and `all` count. A node that does not answer is named on standard
+// error, and is no failure.
+[[nodiscard]] int run_cluster_status(const Options& options, const NodeCommandOptions& selection);
+[[nodiscard]] int run_ls_names(const Options& options, const NodeCommandOptions& selection);
+/// exit_failed if no node has any of it.
+[[nodiscard]] int run_who_has_name(const Options& options, const std::string& typed);
+
+}  // namespace waggle::cli

@@ -1,0 +1,14 @@
+// `waggle mount` and `waggle umount`.
+#pragma once
+
+#include "cli/commands/node_command.hpp"
+
+namespace waggle::cli {
+
+/// Has waggled fetch `command.what`, and attaches its files at `command.mount`. Without a name,
+/// lists the mounts.
+[[nodiscard]] int run_mount(const Options& options, NodeCommandOptions command);
+/// Ends the mount at `command.mount`, on this node or on the selected ones.
+[[nodiscard]] int run_umount(const Options& options, const NodeCommandOptions& command);
+
+}  // namespace waggle::cli

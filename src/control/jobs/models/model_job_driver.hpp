@@ -1,0 +1,68 @@
+// `waggle warm` and `rm` for Hugging Face repositories: what these jobs use, and the listing that
+// they begin with.
+#pragma once
+
+#include "cache/io/store_driver.hpp"
+#include "control/jobs/job_driver.hpp"
+#include "control/jobs/snapshot_builder_driver.hpp"
+#include "mirror/huggingface/hub_client_driver.hpp"
+#include "mirror/huggingface/model_listing.hpp"
+
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+#include <vector>
+
+namespace waggle::node {
+
+class LocalBlobs;
+
+struct ModelJobDeps {
+  JobDeps job;
+  mirror::HubClient& hub;
+  LocalBlobs& local;
+};
+
+struct ModelRequest {
+  mirror::ModelReference model;
+  mirror::HubCaller caller;
+  WarmOptions options;
+};
+
+struct ListedModel {
+  mirror::StoredListing listing;         ///< the commit and all its entries
+  std::vector<mirror::ModelFile> files;  ///< the selected ones
+  /// The Hub's answers that the list was read from, as the cluster stores them.
+  std::map<Digest, mirror::SharedText> documents;
+};
+
+// These two ask what huggingface_hub's snapshot_download asks, so that the cluster shares the
+// answers. Each returns the problem, or empty. Their arguments must outlive the coroutine.
+/// Finds the commit. Waits a while for the content index of a node that has just started.
+[[nodiscard]] boost::asio::awaitable<std::string> resolve_model(const ModelJobDeps* deps,
+                                                                const ModelRequest* request,
+                                                                ListedModel* listed);
+/// @pre resolve_model() has succeeded
+[[nodiscard]] boost::asio::awaitable<std::string> list_model_files(const ModelJobDeps* deps,
+                                                                   const ModelRequest* request,
+                                                                   ListedModel* listed);
+
+/// Why an answer of the Hub is of no use; empty for a 200.
+[[nodiscard]] std::string hub_problem(const Result<mirror::HubAnswer>& answer,
+                                      const mirror::HubRoute& route, const ModelJobDeps& deps,
+                                      const mirror::HubCaller& caller);
+
+/// Adds the blobs of the revision's files and documents to `blobs`, by the Hub's listing.
+/// @return why they may be incomplete, or empty
+[[nodiscard]] boost::asio::awaitable<std::string> find_model_blobs(ModelJobDeps deps,
+                                                                   ModelRequest request,
+                                                                   std::set<Digest>* blobs);
+
+/// A pin covers the files, the documents and the stored listing. It replaces the pins of the same
+/// name at other commits.
+[[nodiscard]] std::shared_ptr<CacheJob> make_model_warm(const ModelJobDeps& deps,
+                                                        ModelRequest request,
+                                                        std::shared_ptr<JobProgress> progress);
+
+}  // namespace waggle::node

@@ -1,0 +1,125 @@
+// The info at the revision, then every page of the tree at its commit.
+#include "control/jobs/models/model_job_driver.hpp"
+
+#include "base/io/async_driver.hpp"
+#include "mirror/huggingface/hub_document.hpp"
+#include "mirror/huggingface/hub_text.hpp"
+#include "node/core_loop_driver.hpp"
+
+#include <chrono>
+#include <utility>
+
+namespace waggle::node {
+namespace {
+
+namespace asio = boost::asio;
+
+constexpr Duration model_index_wait_max = std::chrono::seconds(15);
+
+asio::awaitable<mirror::ModelResult<mirror::HubDocument>> read_model_document(
+    const ModelJobDeps* deps, const ModelRequest* request, mirror::HubRoute route,
+    ListedModel* listed) {
+  const auto answer = co_await deps->hub.document(route, request->caller, warm_stall_time_max);
+  const std::string problem = hub_problem(answer, route, *deps, request->caller);
+  if (!problem.empty()) co_return mirror::ModelError{problem};
+  listed->documents[answer->record.digest.value()] = answer->body;
+  co_return mirror::HubDocument::from_blob(*answer->body);
+}
+
+/// The cache knows git files by their sha256, which the listing lacks.
+asio::awaitable<void> find_git_files(const ModelJobDeps* deps, const ListedModel* listed,
+                                     std::set<Digest>* blobs) {
+  std::set<std::string> hashes;
+  std::set<std::uint64_t> sizes;
+  for (const mirror::ModelFile& file : listed->files) {
+    if (file.digest() || file.size > mirror::hub_git_file_bytes_max) continue;
+    hashes.insert(file.hash);
+    sizes.insert(file.size);
+  }
+  std::vector<content::NamedBlob> candidates;
+  for (const auto& [key, copy] : deps->job.core.inventory().catalog().copies()) {
+    if (!key.origin && sizes.contains(copy.size)) candidates.push_back({key.digest, copy.size, ""});
+  }
+  const mirror::BlobOwner owner{content::Protocol::huggingface};
+  for (const content::NamedBlob& name : candidates) {
+    const auto blob = co_await mirror::read_small_blob(&deps->job.store, owner, name, false);
+    if (blob && hashes.contains(mirror::git_sha1_of(*blob->bytes))) blobs->insert(name.digest);
+  }
+}
+
+}  // namespace
+
+asio::awaitable<std::string> resolve_model(const ModelJobDeps* deps, const ModelRequest* request,
+                                           ListedModel* listed) {
+  const TimePoint deadline = steady_now() + model_index_wait_max;
+  while (!deps->job.store.ready() && steady_now() < deadline)
+    co_await sleep_for(std::chrono::milliseconds(50));
+  const auto info =
+      co_await read_model_document(deps, request, request->model.info_route(), listed);
+  if (!info) co_return info.error().message;
+  const auto commit = mirror::parse_model_commit(info->json);
+  if (!commit) co_return commit.error().message;
+  const auto json = mirror::clean_hub_json(info->json);
+  listed->listing.commit = *commit;
+  listed->listing.info = info->json;
+  listed->listing.is_public = json && json->is_public.value_or(false);
+  co_return "";
+}
+
+asio::awaitable<std::string> list_model_files(const ModelJobDeps* deps, const ModelRequest* request,
+                                              ListedModel* listed) {
+  mirror::ModelListing selection(request->options.filter, request->model.path);
+  for (mirror::HubRoute route = request->model.tree_route(listed->listing.commit);;) {
+    const auto page = co_await read_model_document(deps, request, route, listed);
+    if (!page) co_return page.error().message;
+    if (const auto added = selection.add_page(page->json); !added) co_return added.error().message;
+    if (listed->listing.entries.size() < mirror::model_files_max)
+      listed->listing.add_page(page->json);
+    if (page->next_page.empty()) break;
+    route = mirror::parse_hub_route("GET", page->next_page);
+    if (route.kind != mirror::HubRoute::Kind::tree)
+      co_return "the Hub's link to the next page of files leads elsewhere";
+  }
+  auto files = selection.files();
+  if (!files) co_return files.error().message;
+  listed->files = std::move(*files);
+  co_return "";
+}
+
+asio::awaitable<std::string> find_model_blobs(ModelJobDeps deps, ModelRequest request,
+                                              std::set<Digest>* blobs) {
+  ListedModel listed;
+  std::string problem = co_await resolve_model(&deps, &request, &listed);
+  if (problem.empty()) problem = co_await list_model_files(&deps, &request, &listed);
+  if (!problem.empty()) co_return problem;
+  for (const mirror::ModelFile& file : listed.files) {
+    if (file.hash.empty())
+      co_return "the Hub names this model's files only for a token with access";
+    if (const auto digest = file.digest()) blobs->insert(*digest);
+  }
+  const mirror::BlobOwner owner{content::Protocol::huggingface};
+  const cache::Catalog& catalog = deps.job.core.inventory().catalog();
+  for (const auto& document : listed.documents) {
+    // The listing may have stored it just now, and a download under way cannot be deleted.
+    co_await mirror::store_small_blob(&deps.job.store, owner, document.second);
+    const TimePoint deadline = steady_now() + warm_stall_time_max;
+    while (catalog.is_being_downloaded(document.first) && steady_now() < deadline)
+      co_await sleep_for(std::chrono::milliseconds(10));
+    blobs->insert(document.first);
+  }
+  co_await find_git_files(&deps, &listed, blobs);
+  co_return "";
+}
+
+std::string hub_problem(const Result<mirror::HubAnswer>& answer, const mirror::HubRoute& route,
+                        const ModelJobDeps& deps, const mirror::HubCaller& caller) {
+  if (!answer) return deps.hub.endpoint().url() + ": " + answer.error().message();
+  const unsigned status = answer->record.status;
+  if (status == 200) return {};
+  std::string message = mirror::hub_refusal_message(answer->record, route);
+  if (!caller.authorization.empty() || (status != 401 && status != 403)) return message;
+  return message + (caller.is_clients ? "; no HF_TOKEN was given"
+                                      : "; this node has no token in huggingface.token_file");
+}
+
+}  // namespace waggle::node

@@ -1,0 +1,101 @@
+// A listing is named for the revision that was asked for, and for its commit.
+#include "control/jobs/models/model_snapshot_driver.hpp"
+
+#include "control/jobs/models/model_pins.hpp"
+#include "control/snapshots/snapshots_driver.hpp"
+#include "mirror/huggingface/hub_document.hpp"
+
+#include <algorithm>
+#include <chrono>
+
+namespace waggle::node {
+namespace {
+
+constexpr Duration refs_wait_max = std::chrono::seconds(5);
+/// Two for each token that has fetched a gated or private snapshot.
+constexpr std::size_t listing_names_max = 128;
+
+/// Anybody gets the files that describe a gated model, so these say least about a caller's access.
+std::uint64_t weight_as_probe(const SnapshotEntry& file) {
+  return file.path.starts_with("README") || file.path.starts_with("LICENSE") ? 0 : file.size + 1;
+}
+
+}  // namespace
+
+Snapshot ModelSnapshots::outline(const mirror::StoredListing& listing) const {
+  Snapshot snapshot{model_pin(request_.model, listing.commit, request_.options.filter),
+                    listing.commit};
+  snapshot.scope =
+      listing.is_public ? mirror::StoredListings::public_scope : request_.caller.scope();
+  return snapshot;
+}
+
+boost::asio::awaitable<SnapshotPtr> ModelSnapshots::find_stored(Snapshot outline) const {
+  const Snapshots& snapshots = deps_.job.snapshots;
+  const SnapshotPtr stored =
+      snapshots.newest([&](const Snapshot& other) { return other.pin == outline.pin; });
+  if (!stored || stored->files.empty() || !snapshots.state_of(*stored).has_all_blobs)
+    co_return nullptr;
+  if (outline.scope == mirror::StoredListings::public_scope)
+    co_return stored->scope == outline.scope ? stored : nullptr;
+  const std::string name = deps_.hub.listings().name_of(request_.model.info_route(), outline.scope);
+  if (!stored->names.contains(name)) co_return nullptr;
+  const auto probe = std::ranges::max_element(stored->files, {}, weight_as_probe);
+  const mirror::HubRoute route = request_.model.file_route(stored->version, probe->path);
+  const auto answer = co_await deps_.hub.describe(route, request_.caller, warm_stall_time_max);
+  co_return answer && answer->record.status == 200 && snapshots.state_of(*stored).has_all_blobs
+      ? stored
+      : nullptr;
+}
+
+boost::asio::awaitable<void> ModelSnapshots::add_refs(ListedModel* listed) const {
+  if (request_.model.revision != "main") co_return;
+  const mirror::HubRoute route{mirror::HubRoute::Kind::read,
+                               request_.model.type,
+                               request_.model.repository,
+                               {},
+                               {},
+                               {},
+                               "refs"};
+  const auto answer = co_await deps_.hub.document(route, request_.caller, refs_wait_max);
+  if (!answer || !answer->body || !answer->record.digest) co_return;
+  listed->listing.refs = mirror::HubDocument::from_blob(*answer->body).json;
+  listed->documents[*answer->record.digest] = answer->body;
+}
+
+mirror::SharedText ModelSnapshots::describe(Snapshot& snapshot,
+                                            mirror::StoredListing& listing) const {
+  const auto enter_files = [&listing](const Snapshot& source) {
+    for (const SnapshotEntry& file : source.files) {
+      if (const auto entry = listing.entries.find(file.path); entry != listing.entries.end())
+        entry->second.stored = file.digest;
+    }
+  };
+  // This listing replaces those of other selections from the commit.
+  for (const auto& [id, other] : deps_.job.snapshots.all()) {
+    if (other->version == snapshot.version && other->scope == snapshot.scope) enter_files(*other);
+  }
+  enter_files(snapshot);
+  auto blob = std::make_shared<const std::string>(listing.encode());
+  if (blob->size() > mirror::StoredListing::bytes_max) return nullptr;
+  const content::NamedBlob value{sha256_of(as_bytes(*blob)), blob->size(), ""};
+  const SnapshotPtr old = deps_.job.snapshots.find(snapshot.id());
+  if (old && old->scope != mirror::StoredListings::public_scope &&
+      old->names.size() < listing_names_max) {
+    // Other tokens keep the listing of their own files.
+    snapshot.names = old->names;
+    for (const auto& [name, kept] : old->names) {
+      const bool is_listed =
+          std::ranges::count(snapshot.parts, kept.digest, &SnapshotEntry::digest) > 0;
+      if (!is_listed && kept != value && deps_.job.storage_of(kept.digest) == BlobStorage::complete)
+        snapshot.parts.push_back({"", kept.size, kept.digest});
+    }
+  }
+  const mirror::HubRoute route = request_.model.info_route();
+  for (const mirror::HubRoute& named : {route, route.at(listing.commit)})
+    snapshot.names[deps_.hub.listings().name_of(named, snapshot.scope)] = value;
+  snapshot.parts.push_back({"", value.size, value.digest});
+  return blob;
+}
+
+}  // namespace waggle::node

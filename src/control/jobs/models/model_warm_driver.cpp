@@ -1,0 +1,304 @@
+// Fetches several files of a model at a time, and copies each to the target directory as soon as it
+// is in the cache.
+#include "control/jobs/models/model_job_driver.hpp"
+
+#include "base/io/async_driver.hpp"
+#include "control/jobs/models/model_pins.hpp"
+#include "control/jobs/models/model_snapshot_driver.hpp"
+#include "control/jobs/snapshot_writer_driver.hpp"
+#include "http/error.hpp"
+#include "node/blobs/local_blobs_driver.hpp"
+#include "node/core_loop_driver.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <tuple>
+#include <utility>
+
+namespace waggle::node {
+namespace {
+
+namespace asio = boost::asio;
+
+constexpr std::size_t model_files_at_once = 16;
+constexpr int model_attempts_max = 3;
+/// Pauses that the Hub asks for do not count as attempts.
+constexpr int model_pauses_max = 10;
+constexpr Duration model_room_poll_period = std::chrono::milliseconds(5);
+
+class ModelWarm final : public CacheJob, public std::enable_shared_from_this<ModelWarm> {
+ public:
+  ModelWarm(const ModelJobDeps& deps, ModelRequest request, std::shared_ptr<JobProgress> progress)
+      : deps_(deps),
+        request_(std::move(request)),
+        progress_(std::move(progress)),
+        blobs_(deps.job, *progress_, BlobPrefetcher::Sizes::known),
+        builder_(deps.job, request_.options, progress_),
+        snapshots_(deps_, request_) {}
+
+  void start() override { spawn(&ModelWarm::begin); }
+
+  void cancel() override {
+    blobs_.cancel();
+    builder_.cancel();
+    writer_.reset();
+  }
+
+ private:
+  using Step = asio::awaitable<void> (ModelWarm::*)();
+
+  static asio::awaitable<void> run(std::shared_ptr<ModelWarm> job, Step step) {
+    if (!job->blobs_.is_canceled()) co_await ((*job).*step)();
+  }
+
+  void spawn(Step step) { waggle::spawn(deps_.job.executor, run(shared_from_this(), step)); }
+
+  [[nodiscard]] bool is_over() const { return blobs_.is_canceled() || progress_->has_failed(); }
+  void note(const std::string& subject, const std::string& problem) {
+    if (!problem.empty()) progress_->fail(subject, problem);
+  }
+
+  asio::awaitable<void> begin() {
+    note({}, co_await resolve_model(&deps_, &request_, &listed_));
+    if (is_over()) co_return progress_->end(steady_now());
+    progress_->set_commit(listed_.listing.commit);
+    snapshot_ = snapshots_.outline(listed_.listing);
+    SnapshotPtr stored;
+    if (!request_.options.to) stored = co_await snapshots_.find_stored(snapshot_);
+    if (stored && !is_over()) {
+      for (const Digest& blob : stored->blobs()) builder_.hold(blob);
+      progress_->add_size(stored->bytes);
+      progress_->add_present(stored->bytes);
+      co_return co_await end_with(stored);
+    }
+    if (!is_over()) note({}, co_await list_model_files(&deps_, &request_, &listed_));
+    if (!is_over()) co_await snapshots_.add_refs(&listed_);
+    if (is_over()) co_return progress_->end(steady_now());
+    co_await begin_fetching();
+  }
+
+  asio::awaitable<void> begin_fetching() {
+    // Largest first: the link is busy from the start, and all nodes want the same files at once.
+    std::ranges::sort(listed_.files, [](const auto& a, const auto& b) {
+      return std::tie(b.size, a.path) < std::tie(a.size, b.path);
+    });
+    for (const mirror::ModelFile& file : listed_.files) snapshot_.bytes += file.size;
+    progress_->add_size(snapshot_.bytes);
+    if (!request_.options.needs_cache()) room_bytes_ = deps_.job.core.inventory().room_bytes();
+    if (request_.options.to) {
+      writer_ = std::make_unique<SnapshotWriter>();
+      const auto failure = co_await writer_->open(*request_.options.to);
+      if (failure) progress_->fail({}, failure->message);
+    }
+    const auto documents = std::exchange(listed_.documents, {});
+    for (const auto& document : documents) {
+      snapshot_.parts.push_back({"", document.second->size(), document.first});
+      co_await keep_metadata(document.first, document.second);
+    }
+    progress_->begin_fetching();
+    worker_count_ = model_files_at_once;
+    for (std::size_t i = 0; i < model_files_at_once; ++i) spawn(&ModelWarm::work);
+  }
+
+  asio::awaitable<void> work() {
+    while (!is_over() && next_file_ < listed_.files.size()) {
+      mirror::ModelFile* const file = &listed_.files[next_file_];
+      // The other half of the room keeps the files before, for nodes that are a little behind.
+      if (open_bytes_ > 0 && open_bytes_ + file->size > room_bytes_ / 2) {
+        co_await sleep_for(model_room_poll_period);
+        continue;
+      }
+      ++next_file_;
+      open_bytes_ += file->size;
+      const std::string problem = co_await warm_file(file);
+      open_bytes_ -= file->size;
+      note(mirror::quote_name(file->path), problem);
+    }
+    if (--worker_count_ == 0) co_await finish();
+  }
+
+  /// Corrects `file` to what the mirror serves under its path. @return the problem, or empty
+  asio::awaitable<std::string> warm_file(mirror::ModelFile* file) {
+    const mirror::HubRoute route = request_.model.file_route(snapshot_.version, file->path);
+    const auto described = co_await deps_.hub.describe(route, request_.caller, warm_stall_time_max);
+    std::string problem = hub_problem(described, route, deps_, request_.caller);
+    if (is_over() || !problem.empty()) co_return problem;
+    const mirror::HubRecord record = described->record;
+    file->hash = record.entity_tag();
+    if (file->hash.empty() || (!record.digest && record.size > mirror::hub_git_file_bytes_max))
+      co_return "the file cannot be cached: the Hub gives no hash, or it is a git file over 32 MiB";
+    if (record.size != file->size) co_return "the Hub reports two different sizes for the file";
+    if (record.digest) builder_.hold_briefly(*record.digest);
+    problem = co_await fetch_and_copy(file, route, record);
+    if (record.digest) builder_.release(*record.digest);
+    co_return problem;
+  }
+
+  asio::awaitable<std::string> fetch_and_copy(const mirror::ModelFile* file, mirror::HubRoute route,
+                                              mirror::HubRecord record) {
+    for (int attempt = 1;; ++attempt) {
+      mirror::ModelResult<Digest> digest = sha256_of({});
+      if (file->size > 0 && record.digest) digest = co_await fetch_lfs_file(file, route, record);
+      if (file->size > 0 && !record.digest) digest = co_await fetch_git_file(file, route, record);
+      if (!digest) co_return digest.error().message;
+      if (attempt == 1) snapshot_.files.push_back({file->path, file->size, *digest});
+      if (is_over() || !writer_) co_return "";
+      const cache::BlobHandle blob = file->size > 0 ? deps_.local.open(*digest) : nullptr;
+      const auto failure = co_await writer_->add(*file, blob);
+      if (!failure || is_over()) co_return "";
+      if (!failure->is_corrupt || attempt == model_attempts_max) co_return failure->message;
+      if (blob) deps_.local.report_corrupt(*digest, *blob);
+      progress_->take_back(file->size);
+    }
+  }
+
+  /// A file that the cache cannot take goes straight to the target directory.
+  asio::awaitable<mirror::ModelResult<Digest>> fetch_lfs_file(const mirror::ModelFile* file,
+                                                              mirror::HubRoute route,
+                                                              mirror::HubRecord record) {
+    const content::BlobRef blob = deps_.hub.lfs_file(route, request_.caller, record);
+    builder_.hold(blob.digest);
+    bool streams = file->size > room_bytes_;
+    for (int failures = 0, pauses = 0; !is_over();) {
+      Result<std::string> read = std::string();
+      if (streams) read = co_await stream_file(file, blob);
+      if (!streams) read = co_await blobs_.read(blob, std::nullopt);
+      if (read && streams && !read->empty()) co_return mirror::ModelError{*read};
+      if (read && streams) break;
+      if (read) {
+        const bool is_stored = co_await blobs_.wait_stored(blob.digest);
+        if (is_stored || is_over()) break;
+        if (request_.options.needs_cache())
+          co_return mirror::ModelError{deps_.job.why_not_kept(file->size)};
+        progress_->take_back(file->size);
+        streams = true;
+        continue;
+      }
+      if (is_over()) co_return mirror::ModelError{read.error().message()};
+      const Duration pause = deps_.hub.endpoint().pause_left(request_.caller.scope());
+      if (pause > Duration::zero() ? ++pauses > model_pauses_max : ++failures == model_attempts_max)
+        co_return mirror::ModelError{deps_.hub.endpoint().url() + ": " + read.error().message()};
+      co_await sleep_for(std::max<Duration>(pause, std::chrono::seconds(failures)));
+    }
+    co_return blob.digest;
+  }
+
+  /// @return the error of the download; else the problem of the directory, or empty
+  asio::awaitable<Result<std::string>> stream_file(const mirror::ModelFile* file,
+                                                   content::BlobRef blob) {
+    SnapshotWriter::Stream stream;
+    SnapshotWriter::Outcome failure = co_await writer_->begin(*file, &stream);
+    if (failure) co_return failure->message;
+    if (!stream) progress_->add_present(file->size);
+    if (!stream || is_over()) co_return std::string();
+    const BlobPrefetcher::Sink sink = [this, &stream](content::BodyPart part) {
+      return append_part(&stream, part);
+    };
+    auto read = co_await blobs_.read(blob, std::nullopt, sink);
+    if (is_over()) co_return std::string();
+    if (!read) co_return read;
+    failure = co_await writer_->finish(&stream);
+    co_return failure ? failure->message : std::string();
+  }
+
+  asio::awaitable<bool> append_part(SnapshotWriter::Stream* stream, content::BodyPart part) {
+    const auto failure = co_await writer_->append(stream, part);
+    if (failure) progress_->fail({}, failure->message);
+    co_return !is_over();
+  }
+
+  asio::awaitable<mirror::ModelResult<Digest>> fetch_git_file(const mirror::ModelFile* file,
+                                                              mirror::HubRoute route,
+                                                              mirror::HubRecord record) {
+    const auto answer =
+        co_await deps_.hub.git_file(route, request_.caller, record, warm_stall_time_max);
+    const std::string problem = hub_problem(answer, route, deps_, request_.caller);
+    if (!problem.empty()) co_return mirror::ModelError{problem};
+    const Digest digest = answer->record.digest.value();
+    const bool is_kept = co_await keep_small_blob(digest, answer->body);
+    if (is_over()) co_return digest;
+    if (!is_kept && request_.options.needs_cache())
+      co_return mirror::ModelError{deps_.job.why_not_kept(file->size)};
+    if (!request_.options.needs_cache()) {
+      // The cache may lose the file at any moment.
+      SnapshotWriter::Stream stream;
+      const content::BodyPart part = content::BodyPart::of(as_bytes(*answer->body));
+      SnapshotWriter::Outcome failure = co_await writer_->begin(*file, &stream);
+      if (!failure && !is_over()) failure = co_await writer_->append(&stream, part);
+      if (!failure && !is_over()) failure = co_await writer_->finish(&stream);
+      if (failure) co_return *failure;
+    }
+    if (answer->source == content::Source::local) {
+      progress_->add_present(record.size);
+    } else {
+      progress_->add_fetched(steady_now(), record.size);
+    }
+    co_return digest;
+  }
+
+  /// The Hub client answers before it has stored the bytes, and does not tell if that fails.
+  asio::awaitable<bool> keep_small_blob(Digest digest, mirror::SharedText bytes) {
+    builder_.hold(digest);
+    for (int attempt = 0; !is_over(); ++attempt) {
+      const bool is_stored = co_await blobs_.wait_stored(digest);
+      if (is_stored || is_over() || attempt == model_attempts_max) co_return is_stored;
+      const mirror::BlobOwner owner =
+          deps_.hub.owner_of(request_.model.info_route(), request_.caller);
+      co_await mirror::store_small_blob(&deps_.job.store, owner, bytes);
+    }
+    co_return false;
+  }
+
+  asio::awaitable<void> keep_metadata(Digest digest, mirror::SharedText bytes) {
+    const bool is_kept = co_await keep_small_blob(digest, bytes);
+    if (!is_kept && !is_over() && request_.options.needs_cache())
+      progress_->fail("the list of files", deps_.job.why_not_kept(bytes->size()));
+  }
+
+  asio::awaitable<void> finish() {
+    if (!is_over() && writer_) {
+      const auto failure = co_await writer_->publish(std::move(listed_.files));
+      if (failure) progress_->fail({}, failure->message);
+    }
+    std::ranges::sort(snapshot_.files, {}, &SnapshotEntry::path);
+    const mirror::SharedText listing =
+        is_over() ? nullptr : snapshots_.describe(snapshot_, listed_.listing);
+    if (listing) co_await keep_metadata(snapshot_.parts.back().digest, listing);
+    if (blobs_.is_canceled()) co_return;
+    writer_.reset();
+    if (request_.options.needs_cache()) blobs_.fail_if_evicted("model");
+    co_await end_with(builder_.seal(std::exchange(snapshot_, {})));
+  }
+
+  asio::awaitable<void> end_with(SnapshotPtr snapshot) {
+    listed_ = {};
+    const cache::PinTable::Filter replaced = [own = snapshot->pin](const cache::ImagePin& pin) {
+      return is_outdated_by(pin, own);
+    };
+    co_await builder_.finish(std::move(snapshot), replaced);
+  }
+
+  ModelJobDeps deps_;
+  ModelRequest request_;
+  std::shared_ptr<JobProgress> progress_;
+  BlobPrefetcher blobs_;
+  SnapshotBuilder builder_;
+  ModelSnapshots snapshots_;
+  std::unique_ptr<SnapshotWriter> writer_;  ///< with a target directory
+  ListedModel listed_;
+  Snapshot snapshot_;
+  /// What the cache can take, if the files only pass through it.
+  std::uint64_t room_bytes_ = UINT64_MAX;
+  std::uint64_t open_bytes_ = 0;  ///< of the files that are being fetched
+  std::size_t next_file_ = 0;
+  std::size_t worker_count_ = 0;
+};
+
+}  // namespace
+
+std::shared_ptr<CacheJob> make_model_warm(const ModelJobDeps& deps, ModelRequest request,
+                                          std::shared_ptr<JobProgress> progress) {
+  return std::make_shared<ModelWarm>(deps, std::move(request), std::move(progress));
+}
+
+}  // namespace waggle::node

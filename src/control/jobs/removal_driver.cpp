@@ -1,0 +1,139 @@
+// No file is downloaded to learn what to delete.
+#include "control/jobs/removal_driver.hpp"
+
+#include "base/io/async_driver.hpp"
+#include "control/jobs/pins_driver.hpp"
+#include "control/snapshots/mounts_driver.hpp"
+#include "control/snapshots/named_content_driver.hpp"
+#include "control/snapshots/snapshots_driver.hpp"
+#include "node/core_loop_driver.hpp"
+
+#include <utility>
+#include <vector>
+
+namespace waggle::node {
+namespace {
+
+namespace asio = boost::asio;
+
+class Removal final : public CacheJob, public std::enable_shared_from_this<Removal> {
+ public:
+  Removal(JobDeps deps, NamedContent& named, RemovalRequest request,
+          std::shared_ptr<JobProgress> progress)
+      : deps_(std::move(deps)),
+        named_(named),
+        request_(std::move(request)),
+        progress_(std::move(progress)) {}
+
+  void start() override { spawn(deps_.executor, run(shared_from_this())); }
+  void cancel() override { is_canceled_ = true; }
+
+ private:
+  static asio::awaitable<void> run(std::shared_ptr<Removal> job) {
+    if (!job->is_canceled_) co_await job->remove();
+  }
+
+  [[nodiscard]] bool is_meant(const Snapshot& snapshot) const {
+    return mirror::is_named_by(request_.name, snapshot.pin.name, snapshot.version);
+  }
+
+  asio::awaitable<void> remove() {
+    named_.observe_images();
+    co_await end_unconfirmed_mounts();
+    if (is_canceled_) co_return;
+    if (progress_->has_failed()) co_return progress_->end(steady_now());
+    add_loose_blobs();
+    const bool had_snapshot = take_snapshots();
+    auto released = remove_pins(deps_.pins, pins_named(request_.name));
+    const bool has_found = had_snapshot || released;
+    if (released) blobs_.merge(*released);
+    if (!has_found && request_.find_blobs && blobs_.empty()) {
+      const std::string problem = co_await request_.find_blobs(&blobs_);
+      if (is_canceled_) co_return;
+      if (!problem.empty()) progress_->fail({}, problem);
+    }
+    spare_other_snapshots();
+    const Inventory& inventory = deps_.core.inventory();
+    for (const Digest& blob : blobs_) {
+      const bool stays = deps_.pins.table().is_pinned(blob) || inventory.holds().is_replica(blob) ||
+                         inventory.holds().is_mounted(blob);
+      if (!stays && !inventory.catalog().copies_of(blob).empty()) request_.remove(blob, *progress_);
+    }
+    end_when_pins_are_saved(deps_.pins, progress_);
+  }
+
+  /// Those are left by an interrupted `waggle mount`. A real mount fails the job.
+  asio::awaitable<void> end_unconfirmed_mounts() {
+    std::vector<std::string> ids;
+    for (const auto& [id, volume] : deps_.mounts.all()) {
+      if (!volume.snapshot || !is_meant(*volume.snapshot)) continue;
+      if (volume.record.kind.empty()) {
+        ids.push_back(id);
+      } else {
+        progress_->fail({}, "it is mounted at " + mirror::quote_name(volume.record.directory) +
+                                "; run `waggle umount` first");
+      }
+    }
+    for (const std::string& id : ids) {
+      if (!is_canceled_ && !progress_->has_failed()) co_await deps_.mounts.release(id);
+    }
+  }
+
+  void add_loose_blobs() {
+    for (const NamedContent::LooseBlob& blob : named_.loose_blobs()) {
+      if (mirror::is_named_by(request_.name, blob.name, "")) blobs_.insert(blob.digest);
+    }
+  }
+
+  /// @return whether there was one
+  bool take_snapshots() {
+    std::vector<std::string> ids;
+    for (const auto& [id, snapshot] : deps_.snapshots.all()) {
+      if (!is_meant(*snapshot)) continue;
+      for (const Digest& blob : snapshot->blobs()) blobs_.insert(blob);
+      ids.push_back(id);
+    }
+    for (const std::string& id : ids) deps_.snapshots.remove(id);
+    deps_.snapshots.share_names();
+    return !ids.empty();
+  }
+
+  /// Objects are deleted from a snapshot of a shorter prefix, too.
+  void spare_other_snapshots() {
+    const auto* objects = std::get_if<mirror::ObjectReference>(&request_.name);
+    const std::string bucket =
+        objects != nullptr && !objects->is_url() ? "s3://" + objects->bucket + "/" : "";
+    std::set<Digest> spared;
+    for (const auto& [id, snapshot] : deps_.snapshots.all()) {
+      const bool is_same_bucket = !bucket.empty() && snapshot->pin.name.starts_with(bucket);
+      for (const SnapshotEntry& file : snapshot->files) spared.insert(file.digest);
+      for (const SnapshotEntry& part : snapshot->parts)
+        (is_same_bucket && part.path.starts_with(objects->key) ? blobs_ : spared)
+            .insert(part.digest);
+    }
+    std::erase_if(blobs_, [&spared](const Digest& blob) { return spared.contains(blob); });
+  }
+
+  JobDeps deps_;
+  NamedContent& named_;
+  RemovalRequest request_;
+  std::shared_ptr<JobProgress> progress_;
+  std::set<Digest> blobs_;
+  bool is_canceled_ = false;
+};
+
+}  // namespace
+
+std::shared_ptr<CacheJob> make_removal(const JobDeps& deps, NamedContent& named,
+                                       RemovalRequest request,
+                                       std::shared_ptr<JobProgress> progress) {
+  return std::make_shared<Removal>(deps, named, std::move(request), std::move(progress));
+}
+
+cache::PinTable::Filter pins_named(mirror::ContentName name) {
+  return [name = std::move(name)](const cache::ImagePin& pin) {
+    return mirror::is_named_by(name, pin.name, version_of_pin(pin));
+  };
+}
+
+}  // namespace waggle::node

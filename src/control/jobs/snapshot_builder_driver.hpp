@@ -1,0 +1,69 @@
+// The end of every warm, whatever its protocol: records the snapshot, and pins or mounts it.
+#pragma once
+
+#include "control/jobs/job_driver.hpp"
+#include "control/jobs/warm_directory.hpp"
+#include "control/snapshots/mounts_driver.hpp"
+#include "control/snapshots/snapshot.hpp"
+#include "mirror/huggingface/model_reference.hpp"
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+
+namespace waggle::node {
+
+struct WarmOptions {
+  mirror::ModelFilter filter;
+  bool pin = false;
+  std::optional<WarmDirectory> to{};
+  std::optional<MountRequest> mount{};
+  /// Set: only this Authorization header counts, which may be empty, and none of the node's
+  /// credentials give access.
+  std::optional<std::string> caller{};
+  /// Runs the job once more with the same progress; empty in that second run.
+  std::function<void()> start_again{};
+
+  /// A directory that is complete needs the cache no more.
+  [[nodiscard]] bool needs_cache() const { return pin || mount || !to; }
+  /// See Snapshot::selection.
+  [[nodiscard]] std::string selection() const;
+  /// One line for each glob, for hashes that tell selections apart.
+  [[nodiscard]] std::string filter_text() const;
+};
+
+/// A job that fails leaves snapshots, pins and mounts as they were.
+class SnapshotBuilder {
+ public:
+  SnapshotBuilder(JobDeps deps, WarmOptions options, std::shared_ptr<JobProgress> progress)
+      : deps_(std::move(deps)), options_(std::move(options)), progress_(std::move(progress)) {}
+
+  [[nodiscard]] const WarmOptions& options() const { return options_; }
+  /// Keeps a blob that will be pinned or mounted from eviction until finish(). Call it before the
+  /// download, so that later blobs do not evict earlier ones.
+  void hold(const Digest& digest);
+  /// The same, whatever the options are, and until release().
+  void hold_briefly(const Digest& digest);
+  void release(const Digest& digest);
+
+  /// Completes a new snapshot's selection and time.
+  [[nodiscard]] SnapshotPtr seal(Snapshot snapshot) const;
+  /// Ends the job. @param snapshot  ignored if the job has failed
+  /// @param replaced  the pins that a new pin takes the place of
+  boost::asio::awaitable<void> finish(SnapshotPtr snapshot, cache::PinTable::Filter replaced);
+  void cancel() { is_canceled_ = true; }
+
+ private:
+  /// @return whether the job should run again
+  boost::asio::awaitable<bool> mount(SnapshotPtr snapshot);
+
+  JobDeps deps_;
+  WarmOptions options_;
+  std::shared_ptr<JobProgress> progress_;
+  std::set<Digest> held_;
+  bool is_canceled_ = false;
+};
+
+}  // namespace waggle::node

@@ -1,0 +1,33 @@
+// Joins the parts of an object into one blob of the cache, which a mount can link to.
+#pragma once
+
+#include "content/blob_reader_driver.hpp"
+#include "content/blob_writer.hpp"
+
+#include <boost/asio/any_io_executor.hpp>
+#include <boost/asio/awaitable.hpp>
+
+#include <memory>
+#include <optional>
+#include <utility>
+
+namespace waggle::node {
+
+/// One call at a time, on the executor's thread.
+class WholeBlob {
+ public:
+  WholeBlob(boost::asio::any_io_executor executor, content::BlobWriters& writers)
+      : executor_(std::move(executor)), writer_(writers.create({})) {}
+
+  /// False if the cache cannot take it.
+  [[nodiscard]] boost::asio::awaitable<bool> append(content::BodyPart part);
+  [[nodiscard]] content::Piece written() const { return writer_->written(); }
+  /// nullopt if the cache cannot take it. @param is_cached  it has these bytes already
+  [[nodiscard]] boost::asio::awaitable<std::optional<content::Piece>> commit(bool is_cached);
+
+ private:
+  boost::asio::any_io_executor executor_;
+  std::unique_ptr<content::BlobWriter> writer_;
+};
+
+}  // namespace waggle::node

@@ -1,0 +1,90 @@
+// Both are msgpack arrays.
+#include "control/reports/node_report.hpp"
+
+#include "base/limits.hpp"
+#include "base/msg.hpp"
+
+#include <algorithm>
+
+namespace waggle::node {
+
+Bytes NodeReport::encode() const {
+  MsgWriter out;
+  out.array(12).boolean(is_selected).str(version).boolean(is_paused);
+  out.uint(cache_bytes).uint(cache_max_bytes).uint(disk_free_bytes);
+  out.uint(traffic.received.local).uint(traffic.received.peer).uint(traffic.received.upstream);
+  out.uint(traffic.uploaded).uint(traffic.unsaved);
+  out.array(rows.size());
+  for (const NameRow& row : rows) {
+    out.array(10)
+        .str(row.name)
+        .str(row.version)
+        .str(row.selection)
+        .uint(row.bytes)
+        .uint(row.have_bytes);
+    out.boolean(row.is_complete).boolean(row.is_pinned).boolean(row.is_mounted);
+    out.boolean(row.is_loose).boolean(row.is_secret);
+  }
+  return out.take();
+}
+
+std::optional<NodeReport> NodeReport::decode(ByteView bytes) {
+  MsgLimits bounds;
+  bounds.elements = rows_max;
+  bounds.str_bytes = bytes.size();
+  MsgReader in = MsgReader::parse(bytes, bounds);
+  NodeReport report;
+  report.is_selected = in.boolean();
+  report.version = in.str();
+  report.is_paused = in.boolean();
+  report.cache_bytes = in.uint();
+  report.cache_max_bytes = in.uint();
+  report.disk_free_bytes = in.uint();
+  report.traffic.received = {in.uint(), in.uint(), in.uint()};
+  report.traffic.uploaded = in.uint();
+  report.traffic.unsaved = in.uint(report.traffic.received.local + report.traffic.received.peer);
+  MsgReader list = in.array();
+  while (list.ok() && list.remaining() > 0) {
+    MsgReader fields = list.array();
+    report.rows.push_back({std::string(fields.str()), std::string(fields.str()),
+                           std::string(fields.str()), fields.uint(), fields.uint(),
+                           fields.boolean(), fields.boolean(), fields.boolean(), fields.boolean(),
+                           fields.boolean()});
+    list.merge(fields);
+  }
+  in.merge(list);
+  return in.ok() ? std::optional(std::move(report)) : std::nullopt;
+}
+
+Bytes ReportMessage::encode() const {
+  MsgWriter out;
+  out.array(5).uint(to_value(kind)).uint(id).uint(offset);
+  if (kind == Kind::query) {
+    out.boolean(wants_rows).str(labels);
+  } else {
+    out.uint(size).bin(data);
+  }
+  return out.take();
+}
+
+std::optional<ReportMessage> ReportMessage::decode(ByteView bytes) {
+  MsgLimits bounds;
+  bounds.str_bytes = bounds.bin_bytes = limits::datagram_bytes_max;
+  MsgReader in = MsgReader::parse(bytes, bounds);
+  ReportMessage message;
+  message.kind = static_cast<Kind>(in.uint(to_value(Kind::page)));
+  message.id = in.uint();
+  message.offset = in.uint(report_bytes_max);
+  if (message.kind == Kind::query) {
+    message.wants_rows = in.boolean();
+    message.labels = in.str();
+  } else {
+    message.size = in.uint(report_bytes_max);
+    const ByteView data = in.bin();
+    message.data.assign(data.begin(), data.end());
+  }
+  return in.done() && message.kind >= Kind::query ? std::optional(std::move(message))
+                                                  : std::nullopt;
+}
+
+}  // namespace waggle::node

@@ -1,0 +1,52 @@
+// A sandbox may hide the boot id and whole directories, so each answer has a case for "unknown".
+#include "control/snapshots/mount_watch_driver.hpp"
+
+#include "base/io/read_file_driver.hpp"
+#include "base/limits.hpp"
+
+#include <sys/stat.h>
+
+#include <ctime>
+#include <filesystem>
+
+namespace waggle::node {
+
+void note_boot(MountRecord& record) {
+  const auto id = read_file("/proc/sys/kernel/random/boot_id", 64);
+  record.boot_id = id ? *id : "";
+  timespec uptime{};
+  ::clock_gettime(CLOCK_BOOTTIME, &uptime);
+  record.uptime_seconds = static_cast<std::uint64_t>(uptime.tv_sec);
+}
+
+bool has_rebooted_since(const MountRecord& record) {
+  MountRecord now;
+  note_boot(now);
+  if (!now.boot_id.empty() && !record.boot_id.empty()) return now.boot_id != record.boot_id;
+  return now.uptime_seconds < record.uptime_seconds;
+}
+
+MountWatch::MountWatch() {
+  if (auto table = read_file("/proc/self/mountinfo", 64 * limits::MiB))
+    mount_table_ = *std::move(table);
+}
+
+MountSighting MountWatch::look_at(const std::string& directory, const std::string& tree) const {
+  MountSighting sighting;
+  struct stat shown {};
+  if (::stat(std::filesystem::path(directory).parent_path().c_str(), &shown) == 0)
+    sighting.parent_inode = shown.st_ino;
+  struct stat wanted {};
+  const bool has_tree = ::stat(tree.c_str(), &wanted) == 0;
+  const bool exists = ::stat(directory.c_str(), &shown) == 0;
+  if (!exists && errno != ENOENT && errno != ENOTDIR) return sighting;
+  if (exists && has_tree && shown.st_dev == wanted.st_dev && shown.st_ino == wanted.st_ino) {
+    sighting.state = MountSighting::State::shown;
+  } else if (!mount_table_.empty() &&
+             mount_table_.find(tree.substr(tree.rfind('/'))) == std::string::npos) {
+    sighting.state = MountSighting::State::absent;
+  }
+  return sighting;
+}
+
+}  // namespace waggle::node

@@ -1,0 +1,371 @@
+// In doubt a volume is kept: that costs space, whereas a wrong release takes a model's files away.
+#include "control/snapshots/mounts_driver.hpp"
+
+#include "base/io/async_driver.hpp"
+#include "base/io/read_file_driver.hpp"
+#include "base/limits.hpp"
+#include "content/blob_reader_driver.hpp"
+#include "content/small_blobs_driver.hpp"
+#include "control/snapshots/mount_watch_driver.hpp"
+#include "control/snapshots/snapshots_driver.hpp"
+#include "http/callback_gate_driver.hpp"
+#include "mirror/mount_point_driver.hpp"
+#include "node/blobs/local_blobs_driver.hpp"
+#include "node/content_path_driver.hpp"
+#include "node/core_loop_driver.hpp"
+#include "node/system/log_driver.hpp"
+#include "node/system/log_limiter.hpp"
+#include "node/system/state_files_driver.hpp"
+
+#include <sodium.h>
+#include <sys/stat.h>
+
+#include <algorithm>
+#include <array>
+#include <filesystem>
+#include <utility>
+#include <vector>
+
+namespace waggle::node {
+namespace {
+
+namespace asio = boost::asio;
+
+constexpr std::size_t mount_thread_count = 3;
+constexpr std::size_t volume_id_bytes = 16;
+constexpr Duration mount_sweep_time_max = std::chrono::seconds(2);
+
+/// Runs `job` on `threads`. @return its result
+template <typename T>
+asio::awaitable<T> result_on(asio::any_io_executor threads, std::function<T()> job) {
+  const auto result = std::make_shared<T>();
+  const std::function<bool()> work = [result, job = std::move(job)] {
+    *result = job();
+    return true;
+  };
+  co_await run_blocking(threads, work);
+  co_return std::move(*result);
+}
+
+/// Reads a blob from its holders into the cache.
+asio::awaitable<void> fetch_from_holders(content::BlobStore* store, Digest digest,
+                                         std::uint64_t size) {
+  const auto deadline = [] { return std::chrono::steady_clock::now() + std::chrono::seconds(30); };
+  const auto reader = store->open(mirror::blob_of_holders(digest, size, {}), std::nullopt);
+  const auto info = co_await reader->open(deadline());
+  for (std::uint64_t at = 0; info && at < size;) {
+    const mirror::ByteRange rest{at, size - 1};
+    const auto part = co_await reader->next(rest, deadline());
+    if (!part) break;
+    at += part->size;
+  }
+}
+
+}  // namespace
+
+Mounts::Mounts(asio::any_io_executor executor, CoreLoop& core, ContentPath& content,
+               const std::string& data_dir)
+    : executor_(std::move(executor)),
+      core_(core),
+      content_(content),
+      store_(data_dir),
+      directory_((std::filesystem::absolute(data_dir) / "volumes").lexically_normal().string()) {
+  content_.local_blobs().on_mounted_lost([this](const Digest& digest) { note_lost(digest); });
+}
+
+Mounts::~Mounts() {
+  content_.local_blobs().on_mounted_lost({});
+  is_stopping_ = true;
+  if (!threads_) return;
+  threads_->stop();
+  threads_->join();
+}
+
+asio::any_io_executor Mounts::threads() {
+  if (!threads_) threads_ = std::make_unique<asio::thread_pool>(mount_thread_count);
+  return threads_->get_executor();
+}
+
+asio::any_io_executor Mounts::ordered() {
+  if (!ordered_) ordered_ = strand_of(threads());
+  return ordered_;
+}
+
+void Mounts::load(const Snapshots& snapshots) {
+  std::error_code error;
+  for (std::filesystem::directory_iterator file(directory_, error), end; !error && file != end;
+       file.increment(error)) {
+    const std::string id = file->path().filename().string();
+    if (!mirror::is_lower_hex(id, 2 * volume_id_bytes)) continue;
+    const auto text = read_file(record_of(id), limits::MiB, PipeTimeouts{});
+    const auto record = text ? MountRecord::decode(*text) : std::nullopt;
+    if (record && (record->kind == "link" || !has_rebooted_since(*record))) {
+      add(id, *record, snapshots.find(record->snapshot_id));
+    } else if (record ||
+               (!text && text.error() == boost::system::errc::no_such_file_or_directory)) {
+      ::unlink(record_of(id).c_str());
+      post_task(threads(), [tree = tree_of(id)] { VolumeTree::remove(tree); });
+    } else {
+      logger(LogModule::cache)
+          .warn("{} is damaged, or of a newer waggled; delete it when {} is no longer mounted",
+                record_of(id), tree_of(id));
+    }
+  }
+}
+
+void Mounts::add(const std::string& id, MountRecord record, SnapshotPtr snapshot) {
+  Volume& volume = volumes_[id] = {std::move(record), std::move(snapshot), steady_now()};
+  if (!volume.snapshot) return;
+  for (const Digest& blob : volume.snapshot->blobs())
+    core_.inventory().hold(blob, cache::Hold::mount);
+  for (const SnapshotEntry& file : volume.snapshot->files) {
+    if (file.size > 0 && !core_.inventory().size_here(file.digest)) volume.lost.insert(file.digest);
+  }
+}
+
+VolumeTree Mounts::volume_tree(const std::string& id) const {
+  const Volume& volume = volumes_.at(id);
+  return {store_, tree_of(id), volume.snapshot, volume.record.layout,
+          [this] { return is_stopping_.load(); }};
+}
+
+std::set<std::string> Mounts::snapshot_ids() const {
+  std::set<std::string> ids;
+  for (const auto& [id, volume] : volumes_) ids.insert(volume.record.snapshot_id);
+  return ids;
+}
+
+asio::awaitable<Mounts::Created> Mounts::create(SnapshotPtr snapshot, MountRequest request) {
+  co_await sweep();
+  Created created;
+  const std::string snapshot_id = snapshot->id();
+  for (auto& [id, volume] : volumes_) {
+    const MountRecord& record = volume.record;
+    if (record.directory != request.directory || record.snapshot_id != snapshot_id ||
+        record.layout != request.layout || volume.created == TimePoint::max())
+      continue;
+    volume.created = steady_now();
+    created.id = id;
+  }
+  const bool is_new = created.id.empty();
+  if (is_new) created = co_await build(snapshot, request);
+  if (created.id.empty() || !request.place) co_return created;
+  created.problem = co_await attach(created.id, *request.place);
+  if (created.problem.empty()) co_return created;
+  if (is_new) co_await release(created.id);
+  created.id.clear();
+  co_return created;
+}
+
+asio::awaitable<Mounts::Created> Mounts::build(SnapshotPtr snapshot, MountRequest request) {
+  if (volumes_.size() >= mounts_max)
+    co_return Created{"", "this node has the limit of 4096 mounts; see `waggle mount`"};
+  // Whoever can guess the id could read the files.
+  std::array<std::byte, volume_id_bytes> random{};
+  randombytes_buf(random.data(), random.size());
+  const std::string id = to_hex(random);
+  add(id, {request.directory, request.layout, snapshot->id()}, snapshot);
+  volumes_.at(id).created = TimePoint::max();  // until the tree is whole
+  LocalBlobs& local = content_.local_blobs();
+  std::map<Digest, cache::BlobHandle> foreign;
+  for (const SnapshotEntry& file : snapshot->files) {
+    if (file.size == 0 || core_.inventory().catalog().find_blob(file.digest) != nullptr) continue;
+    if (auto blob = local.open(file.digest)) foreign[file.digest] = std::move(blob);
+  }
+  const std::function<VolumeTree::Outcome()> job = [tree = volume_tree(id), foreign,
+                                                    directory = directory_] {
+    if (::mkdir(directory.c_str(), 0711) == 0) ::chmod(directory.c_str(), 0711);
+    return tree.build(foreign);
+  };
+  const VolumeTree::Outcome outcome = co_await result_on(threads(), job);
+  if (const auto volume = volumes_.find(id); volume != volumes_.end() && outcome.problem.empty()) {
+    volume->second.created = steady_now();
+    co_return Created{id};
+  }
+  co_await release(id);
+  for (const Digest& digest : outcome.damaged) {
+    if (const cache::BlobHandle blob = local.open(digest)) local.report_corrupt(digest, *blob);
+  }
+  co_return Created{"", outcome.problem.empty() ? "the mount was ended meanwhile" : outcome.problem,
+                    !outcome.damaged.empty()};
+}
+
+asio::awaitable<std::string> Mounts::attach(std::string id, WarmDirectory place) {
+  const auto volume = volumes_.find(id);
+  const std::string earlier = volume == volumes_.end() ? "" : volume->second.record.kind;
+  std::string problem = co_await confirm(id, "link");
+  if (!problem.empty()) co_return problem;
+  using Attached = std::pair<std::string, std::string>;  // the kind, or the problem
+  const std::function<Attached()> job = [place, earlier, tree = tree_of(id)] {
+    const auto point = mirror::MountPoint::open_below(place.root, place.relative,
+                                                      mirror::MountPoint::Parents::create);
+    if (!point) return Attached("", point.error().message);
+    if (point->shows(tree)) return Attached(earlier.empty() ? "link" : earlier, "");
+    const auto kind = point->attach(tree);
+    return kind ? Attached(*kind, "") : Attached("", kind.error().message);
+  };
+  const Attached attached = co_await result_on(ordered(), job);
+  if (attached.first.empty()) co_return attached.second;
+  co_return co_await confirm(id, attached.first);
+}
+
+asio::awaitable<std::string> Mounts::confirm(std::string id, std::string kind) {
+  const auto volume = volumes_.find(id);
+  if (volume == volumes_.end())
+    co_return "waggled has no such volume: it was restarted, or the content was removed; mount it again";
+  MountRecord& record = volume->second.record;
+  std::string problem;
+  if (std::exchange(record.kind, kind) != kind) {
+    note_boot(record);
+    problem = co_await save(id);
+  }
+  co_await sweep();
+  co_return problem;
+}
+
+asio::awaitable<std::string> Mounts::save(std::string id) {
+  const std::function<std::string()> job = [path = record_of(id),
+                                            text = volumes_.at(id).record.encode()] {
+    const auto written = write_file_atomically(path, text, 0600);
+    return written ? std::string() : "cannot write " + path + ": " + written.error().message();
+  };
+  co_return co_await result_on(ordered(), job);
+}
+
+asio::awaitable<void> Mounts::release(std::string id) {
+  const auto volume = volumes_.extract(id);
+  if (!volume) co_return;
+  if (const SnapshotPtr& snapshot = volume.mapped().snapshot) {
+    for (const Digest& blob : snapshot->blobs())
+      core_.inventory().release_hold(core_.now(), blob, cache::Hold::mount);
+  }
+  const std::function<bool()> job = [record = record_of(id), tree = tree_of(id)] {
+    ::unlink(record.c_str());
+    VolumeTree::remove(tree);
+    return true;
+  };
+  co_await run_blocking(ordered(), job);
+}
+
+asio::awaitable<std::string> Mounts::unmount(WarmDirectory place) {
+  const std::string directory = place.path();
+  std::vector<std::string> ids;
+  for (const auto& [id, volume] : volumes_) {
+    if (volume.record.directory == directory) ids.push_back(id);
+  }
+  for (const std::string& id : ids) {
+    const std::function<std::string()> job = [place, tree = tree_of(id)] {
+      const auto point = mirror::MountPoint::open_below(place.root, place.relative,
+                                                        mirror::MountPoint::Parents::existing);
+      if (!point || !point->shows(tree)) return std::string();
+      const auto detached = point->detach();
+      return detached ? std::string() : detached.error().message;
+    };
+    const std::string problem = co_await result_on(ordered(), job);
+    if (!problem.empty()) co_return problem;
+    co_await release(id);
+  }
+  co_return "";
+}
+
+asio::awaitable<void> Mounts::sweep() {
+  if (volumes_.empty()) co_return;
+  mirror::CallbackGate<void> gate(executor_);
+  spawn(executor_, release_ended(), [done = gate.callback()] { done({}); });
+  static_cast<void>(co_await gate.wait(std::chrono::steady_clock::now() + mount_sweep_time_max));
+}
+
+asio::awaitable<void> Mounts::release_ended() {
+  using Sightings = std::map<std::string, MountSighting>;
+  std::map<std::string, std::string> directories;  // by id
+  for (const auto& [id, volume] : volumes_) directories[id] = volume.record.directory;
+  const std::function<Sightings()> look = [directories, root = directory_ + "/"] {
+    const MountWatch watch;
+    Sightings sightings;
+    for (const auto& [id, directory] : directories)
+      sightings[id] = watch.look_at(directory, root + id);
+    return sightings;
+  };
+  const TimePoint looked_at = steady_now();
+  const Sightings sightings = co_await result_on(ordered(), look);
+  std::vector<std::string> ended;
+  std::vector<std::string> changed;
+  for (const auto& [id, sighting] : sightings) {
+    const auto found = volumes_.find(id);
+    if (found == volumes_.end()) continue;
+    Volume& volume = found->second;
+    std::uint64_t& parent = volume.record.parent_inode;
+    if (volume.record.kind.empty()) {
+      if (volume.created < looked_at - unconfirmed_time_max) ended.push_back(id);
+    } else if (sighting.state == MountSighting::State::shown) {
+      volume.was_seen = true;
+      if (std::exchange(parent, sighting.parent_inode) != sighting.parent_inode)
+        changed.push_back(id);
+    } else if (sighting.state == MountSighting::State::absent &&
+               (volume.was_seen || (parent != 0 && parent == sighting.parent_inode))) {
+      logger(LogModule::cache)
+          .info("{} is no longer mounted; its files may be evicted again",
+                loggable(volume.record.directory));
+      ended.push_back(id);
+    }
+  }
+  for (const std::string& id : ended) co_await release(id);
+  for (const std::string& id : changed) {
+    if (volumes_.contains(id)) static_cast<void>(co_await save(id));
+  }
+}
+
+void Mounts::note_lost(const Digest& digest) {
+  for (auto& [id, volume] : volumes_) {
+    if (!volume.snapshot) continue;
+    const auto file = std::ranges::find(volume.snapshot->files, digest, &SnapshotEntry::digest);
+    if (file == volume.snapshot->files.end() || !volume.lost.insert(digest).second) continue;
+    logger(LogModule::cache)
+        .error(
+            "{} in {} may have wrong bytes; it is replaced from a peer, or else after `waggle warm "
+            "{}`",
+            loggable(file->path), loggable(volume.record.directory),
+            loggable(volume.snapshot->pin.name));
+  }
+}
+
+asio::awaitable<void> Mounts::repair(std::string id) {
+  if (!volumes_.contains(id)) co_return;
+  std::set<Digest> back;
+  const std::set<Digest> lost = volumes_.at(id).lost;
+  for (const Digest& digest : lost) {
+    const auto size = core_.distributor().known_size(digest);
+    if (core_.inventory().catalog().find_blob(digest) != nullptr) {
+      back.insert(digest);
+    } else if (size) {
+      co_await fetch_from_holders(&content_.store(), digest, *size);
+    }
+  }
+  if (back.empty() || !volumes_.contains(id)) co_return;
+  const std::function<VolumeTree::Outcome()> job = [tree = volume_tree(id), back] {
+    return tree.relink(back);
+  };
+  const VolumeTree::Outcome outcome = co_await result_on(threads(), job);
+  const auto volume = volumes_.find(id);
+  if (volume == volumes_.end() || !outcome.problem.empty()) co_return;
+  for (const Digest& digest : back) volume->second.lost.erase(digest);
+  logger(LogModule::cache)
+      .info("repaired {}; processes that had its files open must open them again",
+            loggable(volume->second.record.directory));
+}
+
+asio::awaitable<void> Mounts::run_upkeep() {
+  co_await release_ended();
+  std::vector<std::string> damaged;
+  for (const auto& [id, volume] : volumes_) {
+    if (!volume.lost.empty() && !volume.record.kind.empty()) damaged.push_back(id);
+  }
+  for (const std::string& id : damaged) co_await repair(id);
+  is_in_upkeep_ = false;
+}
+
+void Mounts::upkeep() {
+  if (!volumes_.empty() && !std::exchange(is_in_upkeep_, true)) spawn(executor_, run_upkeep());
+}
+
+}  // namespace waggle::node

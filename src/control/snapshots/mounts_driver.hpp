@@ -1,0 +1,114 @@
+// The trees under volumes/ and the holds on their blobs, from a mount's creation until it has
+// ended. Design: docs/design/snapshots.md.
+#pragma once
+
+#include "base/time.hpp"
+#include "control/jobs/warm_directory.hpp"
+#include "control/snapshots/snapshot.hpp"
+#include "control/snapshots/volume_tree_driver.hpp"
+
+#include <boost/asio/any_io_executor.hpp>
+#include <boost/asio/awaitable.hpp>
+#include <boost/asio/thread_pool.hpp>
+
+#include <atomic>
+#include <chrono>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+
+namespace waggle::node {
+
+class ContentPath;
+class CoreLoop;
+class Snapshots;
+
+struct MountRequest {
+  std::string directory;
+  std::string layout;
+  /// Set: waggled attaches the tree itself. Otherwise the caller does, and calls confirm().
+  std::optional<WarmDirectory> place{};
+};
+
+/// All calls on the executor's thread.
+class Mounts {
+ public:
+  static constexpr std::size_t mounts_max = 4096;
+  /// A tree that nobody confirms is removed after this time.
+  static constexpr Duration unconfirmed_time_max = std::chrono::minutes(5);
+
+  struct Volume {
+    MountRecord record;
+    SnapshotPtr snapshot;  ///< null if its file was lost
+    TimePoint created{};
+    bool was_seen = false;    ///< in this run
+    std::set<Digest> lost{};  ///< blobs that have left the cache, so that their files may be wrong
+  };
+  struct Created {
+    std::string id;  ///< empty after a problem
+    std::string problem{};
+    bool may_retry = false;  ///< damaged blobs were found, and removed from the cache
+  };
+
+  /// @param core, content  must outlive the object
+  Mounts(boost::asio::any_io_executor executor, CoreLoop& core, ContentPath& content,
+         const std::string& data_dir);
+  ~Mounts();
+  Mounts(const Mounts&) = delete;
+  Mounts& operator=(const Mounts&) = delete;
+
+  /// Blocks. @pre the catalog is restored, and nothing has been evicted yet
+  void load(const Snapshots& snapshots);
+  /// Returns the existing volume if it has the same directory, snapshot and layout.
+  [[nodiscard]] boost::asio::awaitable<Created> create(SnapshotPtr snapshot, MountRequest request);
+  /// Makes the volume outlast waggled. Call it before the tree is attached, and again afterwards.
+  /// @param kind  see MountRecord  @return the problem, or empty
+  [[nodiscard]] boost::asio::awaitable<std::string> confirm(std::string id, std::string kind);
+  /// Ends the holds at once, and removes the tree. Does nothing for an unknown id.
+  boost::asio::awaitable<void> release(std::string id);
+  /// Detaches and releases what waggled has attached. @return the problem, or empty
+  [[nodiscard]] boost::asio::awaitable<std::string> unmount(WarmDirectory place);
+  /// Releases the volumes whose mounts were ended by other means. Returns within 2 s.
+  boost::asio::awaitable<void> sweep();
+  /// Sweeps, and repairs the files of damaged blobs.
+  void upkeep();
+
+  /// By id.
+  [[nodiscard]] const std::map<std::string, Volume>& all() const { return volumes_; }
+  [[nodiscard]] std::set<std::string> snapshot_ids() const;
+  [[nodiscard]] std::string tree_of(const std::string& id) const { return directory_ + "/" + id; }
+
+ private:
+  [[nodiscard]] std::string record_of(const std::string& id) const {
+    return tree_of(id) + ".mount";
+  }
+  [[nodiscard]] VolumeTree volume_tree(const std::string& id) const;
+  void add(const std::string& id, MountRecord record, SnapshotPtr snapshot);
+  void note_lost(const Digest& digest);
+  boost::asio::awaitable<Created> build(SnapshotPtr snapshot, MountRequest request);
+  boost::asio::awaitable<std::string> attach(std::string id, WarmDirectory place);
+  boost::asio::awaitable<std::string> save(std::string id);
+  boost::asio::awaitable<void> release_ended();
+  boost::asio::awaitable<void> repair(std::string id);
+  boost::asio::awaitable<void> run_upkeep();
+  /// Its threads start with the first mount.
+  [[nodiscard]] boost::asio::any_io_executor threads();
+  /// For the records and for looks at mounts, which must keep their order.
+  [[nodiscard]] boost::asio::any_io_executor ordered();
+
+  boost::asio::any_io_executor executor_;
+  CoreLoop& core_;
+  ContentPath& content_;
+  cache::StorePaths store_;
+  std::string directory_;
+  std::map<std::string, Volume> volumes_;
+  bool is_in_upkeep_ = false;
+  std::atomic<bool> is_stopping_ = false;
+  std::unique_ptr<boost::asio::thread_pool> threads_;
+  boost::asio::any_io_executor ordered_;
+};
+
+}  // namespace waggle::node

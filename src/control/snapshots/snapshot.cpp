@@ -1,0 +1,135 @@
+// Each file is a header line, a checksum and one msgpack array.
+#include "control/snapshots/snapshot.hpp"
+
+#include "base/limits.hpp"
+#include "base/msg.hpp"
+
+#include <xxhash.h>
+
+#include <algorithm>
+
+namespace waggle::node {
+namespace {
+
+constexpr std::string_view snapshot_file_header = "waggle-snapshot-1\n";
+constexpr std::string_view mount_file_header = "waggle-mount-1\n";
+
+std::string checked_file(std::string_view header, const MsgWriter& body) {
+  Bytes checksum;
+  append_le<std::uint64_t>(checksum, XXH3_64bits(body.bytes().data(), body.bytes().size()));
+  return std::string(header).append(as_text(checksum)).append(as_text(body.bytes()));
+}
+
+/// A reader that has failed unless header and checksum are right.
+MsgReader checked_body(std::string_view header, std::string_view file) {
+  constexpr std::size_t checksum_bytes = 8;
+  MsgLimits bounds;
+  bounds.elements = bounds.str_bytes = file.size();
+  if (!file.starts_with(header) || file.size() < header.size() + checksum_bytes)
+    return MsgReader::parse({}, bounds);
+  const ByteView rest = as_bytes(file.substr(header.size()));
+  const ByteView body = rest.subspan(checksum_bytes);
+  const bool is_intact = XXH3_64bits(body.data(), body.size()) == load_le<std::uint64_t>(rest);
+  return MsgReader::parse(is_intact ? body : ByteView(), bounds);
+}
+
+Digest read_snapshot_digest(MsgReader& in) {
+  const auto digest = Digest::from_wire(in.bin());
+  if (!digest) in.fail(BaseError::malformed);
+  return digest ? *digest : Digest();
+}
+
+void write_entries(MsgWriter& out, const std::vector<SnapshotEntry>& entries) {
+  out.array(4 * entries.size());
+  for (const SnapshotEntry& entry : entries)
+    out.str(entry.path).uint(entry.size).bin(entry.digest.to_wire()).str(entry.etag);
+}
+
+std::vector<SnapshotEntry> read_entries(MsgReader& in) {
+  std::vector<SnapshotEntry> entries;
+  MsgReader list = in.array();
+  while (list.ok() && list.remaining() > 0) {
+    SnapshotEntry& entry = entries.emplace_back();
+    entry.path = list.str();
+    entry.size = list.uint(limits::blob_bytes_max);
+    entry.digest = read_snapshot_digest(list);
+    entry.etag = list.str();
+  }
+  in.merge(list);
+  return entries;
+}
+
+}  // namespace
+
+std::string Snapshot::id() const {
+  const std::string text =
+      pin.name + "\n" + pin.root.to_string() + "\n" + version + (files.empty() ? "\n" : "\nfiles");
+  return sha256_of(as_bytes(text)).hex().substr(0, 32);
+}
+
+std::vector<Digest> Snapshot::blobs() const {
+  std::vector<Digest> digests;
+  for (const auto* entries : {&files, &parts}) {
+    for (const SnapshotEntry& entry : *entries) {
+      if (entry.size > 0) digests.push_back(entry.digest);
+    }
+  }
+  std::ranges::sort(digests);
+  digests.erase(std::ranges::unique(digests).begin(), digests.end());
+  return digests;
+}
+
+std::string Snapshot::encode() const {
+  MsgWriter out;
+  out.array(10).str(pin.name).bin(pin.root.to_wire()).str(version).str(selection).str(scope);
+  out.uint(bytes).uint(created_ms);
+  write_entries(out, files);
+  write_entries(out, parts);
+  out.array(3 * names.size());
+  for (const auto& [name, blob] : names) out.str(name).bin(blob.digest.to_wire()).uint(blob.size);
+  return checked_file(snapshot_file_header, out);
+}
+
+std::optional<Snapshot> Snapshot::decode(std::string_view file) {
+  MsgReader in = checked_body(snapshot_file_header, file);
+  Snapshot snapshot;
+  snapshot.pin.name = in.str();
+  snapshot.pin.root = read_snapshot_digest(in);
+  snapshot.version = in.str();
+  snapshot.selection = in.str();
+  snapshot.scope = in.str();
+  snapshot.bytes = in.uint();
+  snapshot.created_ms = in.uint();
+  snapshot.files = read_entries(in);
+  snapshot.parts = read_entries(in);
+  MsgReader list = in.array();
+  while (list.ok() && list.remaining() > 0) {
+    content::NamedBlob& blob = snapshot.names[std::string(list.str())];
+    blob.digest = read_snapshot_digest(list);
+    blob.size = list.uint(limits::blob_bytes_max);
+  }
+  in.merge(list);
+  return in.done() ? std::optional(std::move(snapshot)) : std::nullopt;
+}
+
+std::string MountRecord::encode() const {
+  MsgWriter out;
+  out.array(7).str(directory).str(layout).str(snapshot_id).str(kind).str(boot_id);
+  out.uint(uptime_seconds).uint(parent_inode);
+  return checked_file(mount_file_header, out);
+}
+
+std::optional<MountRecord> MountRecord::decode(std::string_view file) {
+  MsgReader in = checked_body(mount_file_header, file);
+  MountRecord record;
+  record.directory = in.str();
+  record.layout = in.str();
+  record.snapshot_id = in.str();
+  record.kind = in.str();
+  record.boot_id = in.str();
+  record.uptime_seconds = in.uint();
+  record.parent_inode = in.uint();
+  return in.done() ? std::optional(std::move(record)) : std::nullopt;
+}
+
+}  // namespace waggle::node

@@ -1,0 +1,68 @@
+// One immutable version of an image, a model or a set of objects, and one mount of it. Design:
+// docs/design/snapshots.md. Their files: docs/reference/cache-format.md.
+#pragma once
+
+#include "base/digest.hpp"
+#include "cache/pin_table.hpp"
+#include "content/name_service.hpp"
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace waggle::node {
+
+struct SnapshotEntry {
+  std::string path;  ///< of a file; of a part, the key of the object that it belongs to, if any
+  std::uint64_t size = 0;
+  Digest digest;
+  std::string etag{};  ///< of an object
+  bool operator==(const SnapshotEntry&) const = default;
+};
+
+struct Snapshot {
+  cache::ImagePin pin;           ///< its name, and the root under which it would be pinned
+  std::string version;           ///< a commit, a manifest's digest, or a hash of the objects' ETags
+  std::string selection{};       ///< "--include *.json", or empty for all of it
+  std::string scope{};           ///< of the Hub's callers that may use it
+  std::uint64_t bytes = 0;       ///< as users know its size
+  std::uint64_t created_ms = 0;  ///< wall clock
+  /// What a mount shows, each one whole blob. Empty if it cannot be mounted as it is.
+  std::vector<SnapshotEntry> files{};
+  /// Its other blobs: manifests, layers, the Hub's documents, the segments of objects.
+  std::vector<SnapshotEntry> parts{};
+  /// Shared names by which other nodes find its metadata.
+  std::map<std::string, content::NamedBlob, std::less<>> names{};
+  bool operator==(const Snapshot&) const = default;
+
+  /// 32 hex digits. A snapshot replaces the one with the same id.
+  [[nodiscard]] std::string id() const;
+  /// Each once, in order, without that of no bytes.
+  [[nodiscard]] std::vector<Digest> blobs() const;
+
+  [[nodiscard]] std::string encode() const;
+  /// nullopt for a damaged file, and for another version of the format.
+  [[nodiscard]] static std::optional<Snapshot> decode(std::string_view file);
+};
+using SnapshotPtr = std::shared_ptr<const Snapshot>;
+
+struct MountRecord {
+  std::string directory;  ///< as the one who mounts sees it
+  std::string layout;     ///< "files" or "hf-cache"
+  std::string snapshot_id;
+  std::string kind{};                ///< "bind" or "link"; empty until the mount is confirmed
+  std::string boot_id{};             ///< empty if waggled may not read it
+  std::uint64_t uptime_seconds = 0;  ///< of the machine
+  /// Of the directory's parent, once waggled has seen the mount itself; else 0.
+  std::uint64_t parent_inode = 0;
+  bool operator==(const MountRecord&) const = default;
+
+  [[nodiscard]] std::string encode() const;
+  [[nodiscard]] static std::optional<MountRecord> decode(std::string_view file);
+};
+
+}  // namespace waggle::node

@@ -1,0 +1,155 @@
+// One file for each snapshot, named by its id.
+#include "control/snapshots/snapshots_driver.hpp"
+
+#include "base/io/async_driver.hpp"
+#include "base/io/read_file_driver.hpp"
+#include "base/limits.hpp"
+#include "mirror/huggingface/hub_route.hpp"
+#include "node/names/cluster_lookups_driver.hpp"
+#include "node/store/inventory.hpp"
+#include "node/system/log_driver.hpp"
+#include "node/system/state_files_driver.hpp"
+
+#include <algorithm>
+#include <filesystem>
+#include <utility>
+
+namespace waggle::node {
+
+Snapshots::Snapshots(const boost::asio::any_io_executor& disk, std::string directory,
+                     const Inventory& inventory, const cache::PinTable& pins,
+                     ClusterLookups& lookups)
+    : disk_(strand_of(disk)),
+      directory_(std::move(directory)),
+      inventory_(inventory),
+      pins_(pins),
+      lookups_(lookups) {}
+
+void Snapshots::load() {
+  constexpr std::size_t file_bytes_max = 1024 * limits::MiB;
+  std::error_code error;
+  for (std::filesystem::directory_iterator file(directory_, error), end; !error && file != end;
+       file.increment(error)) {
+    if (!mirror::is_lower_hex(file->path().filename().string(), 32)) continue;
+    const auto text = read_file(file->path(), file_bytes_max, PipeTimeouts{});
+    if (auto snapshot = text ? Snapshot::decode(*text) : std::nullopt) {
+      const std::string id = snapshot->id();
+      snapshots_[id] = std::make_shared<const Snapshot>(*std::move(snapshot));
+    } else {
+      logger(LogModule::cache)
+          .warn(
+              "{} is damaged, or of a newer waggled; its blobs stay cached, and `waggle warm` "
+              "lists them again",
+              file->path().string());
+    }
+  }
+}
+
+void Snapshots::add(const SnapshotPtr& snapshot) {
+  const std::string id = snapshot->id();
+  const bool was_listed = std::exchange(snapshots_[id], snapshot) == snapshot;
+  incomplete_.erase(id);
+  for (const auto& [name, blob] : snapshot->names)
+    lookups_.keep(name, blob, content::SharedLookups::Reach::cluster);
+  share_names();
+  post_task(disk_, [snapshot, was_listed, path = directory_ + "/" + id] {
+    if (was_listed && ::access(path.c_str(), F_OK) == 0) return;
+    make_parent_directory(path);
+    if (const auto written = write_file_atomically(path, snapshot->encode(), 0600); !written)
+      logger(LogModule::cache)
+          .warn("cannot write {}: {}; a restart forgets this snapshot", path,
+                written.error().message());
+  });
+}
+
+boost::asio::awaitable<bool> Snapshots::is_saved(std::string id) {
+  const std::function<bool()> exists = [path = directory_ + "/" + id] {
+    return ::access(path.c_str(), F_OK) == 0;
+  };
+  co_return co_await run_blocking(disk_, exists);
+}
+
+void Snapshots::remove(const std::string& id) {
+  snapshots_.erase(id);
+  incomplete_.erase(id);
+  post_task(disk_, [path = directory_ + "/" + id] { ::unlink(path.c_str()); });
+}
+
+void Snapshots::upkeep(const std::set<std::string>& mounted) {
+  const auto now = std::tuple(inventory_.eviction_count(), inventory_.catalog().blob_count(),
+                              inventory_.other_store().size(), snapshots_.size());
+  if (std::exchange(examined_, now) == now) return share_names();
+  const std::vector<SnapshotPtr> ordered = by_age();
+  std::map<std::string_view, const Snapshot*> newest_by_name;
+  for (const SnapshotPtr& snapshot : ordered) newest_by_name[snapshot->pin.name] = snapshot.get();
+  incomplete_.clear();
+  for (const SnapshotPtr& snapshot : ordered) {
+    const std::string id = snapshot->id();
+    const State state = state_of(*snapshot);
+    if (!state.is_complete) incomplete_.insert(id);
+    if (state.is_pinned || mounted.contains(id)) continue;
+    const bool is_outdated = newest_by_name.at(snapshot->pin.name)->version != snapshot->version;
+    if (snapshots_.size() > snapshots_max ||
+        (!state.is_complete && (is_outdated || !state.has_any_blob)))
+      remove(id);
+  }
+  share_names();
+}
+
+void Snapshots::share_names() {
+  ClusterLookups::Names names;
+  for (const SnapshotPtr& snapshot : by_age()) {
+    if (snapshot->names.empty() || incomplete_.contains(snapshot->id())) continue;
+    for (const auto& [name, blob] : snapshot->names) {
+      if (inventory_.size_here(blob.digest)) names[name] = blob;
+    }
+  }
+  lookups_.hold(std::move(names));
+}
+
+SnapshotPtr Snapshots::find(const std::string& id) const {
+  const auto found = snapshots_.find(id);
+  return found == snapshots_.end() ? nullptr : found->second;
+}
+
+SnapshotPtr Snapshots::newest(const std::function<bool(const Snapshot&)>& matches) const {
+  SnapshotPtr best;
+  for (const auto& [id, snapshot] : snapshots_) {
+    if ((!best || snapshot->created_ms > best->created_ms) && matches(*snapshot)) best = snapshot;
+  }
+  return best;
+}
+
+std::vector<SnapshotPtr> Snapshots::by_age() const {
+  std::vector<SnapshotPtr> ordered;
+  ordered.reserve(snapshots_.size());
+  for (const auto& [id, snapshot] : snapshots_) ordered.push_back(snapshot);
+  std::ranges::stable_sort(ordered, {},
+                           [](const SnapshotPtr& snapshot) { return snapshot->created_ms; });
+  return ordered;
+}
+
+Snapshots::State Snapshots::state_of(const Snapshot& snapshot) const {
+  State state;
+  state.have_bytes = snapshot.bytes;
+  bool has_unpinned_blob = false;
+  for (const auto* entries : {&snapshot.files, &snapshot.parts}) {
+    const bool is_content = entries == &snapshot.files || snapshot.files.empty();
+    for (const SnapshotEntry& entry : *entries) {
+      if (entry.size == 0) continue;
+      if (inventory_.size_here(entry.digest)) {
+        state.has_any_blob = state.has_any_blob || is_content;
+        (pins_.holds(snapshot.pin, entry.digest) ? state.is_pinned : has_unpinned_blob) = true;
+        continue;
+      }
+      state.has_all_blobs = false;
+      if (!is_content) continue;
+      state.is_complete = false;
+      state.have_bytes -= std::min(state.have_bytes, entry.size);
+    }
+  }
+  state.is_pinned = state.is_pinned && !has_unpinned_blob;
+  return state;
+}
+
+}  // namespace waggle::node

@@ -1,0 +1,78 @@
+// This node's snapshots, in memory and under snapshots/, and the names by which peers find them.
+#pragma once
+
+#include "control/snapshots/snapshot.hpp"
+
+#include <boost/asio/any_io_executor.hpp>
+#include <boost/asio/awaitable.hpp>
+
+#include <cstddef>
+#include <functional>
+#include <map>
+#include <set>
+#include <string>
+#include <tuple>
+#include <vector>
+
+namespace waggle::node {
+
+class ClusterLookups;
+class Inventory;
+
+/// A snapshot holds no blob: pins and mounts do. All calls on the executor's thread.
+class Snapshots {
+ public:
+  /// Beyond this count, the oldest that are neither pinned nor mounted are forgotten.
+  static constexpr std::size_t snapshots_max = 4096;
+
+  struct State {
+    std::uint64_t have_bytes = 0;
+    bool is_complete = true;  ///< all files are here; without files, all parts
+    bool has_all_blobs = true;
+    bool has_any_blob = false;
+    bool is_pinned = false;
+  };
+
+  /// @param disk  runs the file operations  @param inventory, pins, lookups  must outlive the
+  /// object
+  Snapshots(const boost::asio::any_io_executor& disk, std::string directory,
+            const Inventory& inventory, const cache::PinTable& pins, ClusterLookups& lookups);
+
+  /// Blocks.
+  void load();
+  /// Lists it at once, and writes its file in the background. A failure to write is logged.
+  void add(const SnapshotPtr& snapshot);
+  /// Waits for the writes so far. @return whether the snapshot is on disk
+  [[nodiscard]] boost::asio::awaitable<bool> is_saved(std::string id);
+  void remove(const std::string& id);
+  /// Forgets the snapshots of which nothing is left, and renews the shared names.
+  /// @param mounted  ids of snapshots that must stay
+  void upkeep(const std::set<std::string>& mounted);
+  /// Announces the names of complete snapshots that the cluster lacks.
+  void share_names();
+
+  /// By id.
+  [[nodiscard]] const std::map<std::string, SnapshotPtr>& all() const { return snapshots_; }
+  /// Null if there is none.
+  [[nodiscard]] SnapshotPtr find(const std::string& id) const;
+  /// The one that was made last among those that match; null if there is none.
+  [[nodiscard]] SnapshotPtr newest(const std::function<bool(const Snapshot&)>& matches) const;
+  /// Costs O(its blobs).
+  [[nodiscard]] State state_of(const Snapshot& snapshot) const;
+
+ private:
+  /// Oldest first.
+  [[nodiscard]] std::vector<SnapshotPtr> by_age() const;
+
+  boost::asio::any_io_executor disk_;
+  std::string directory_;
+  const Inventory& inventory_;
+  const cache::PinTable& pins_;
+  ClusterLookups& lookups_;
+  std::map<std::string, SnapshotPtr> snapshots_;
+  std::set<std::string> incomplete_;  ///< ids, as of the last upkeep
+  /// Changes whenever a blob or a snapshot comes or goes, so that upkeep() has work to do.
+  std::tuple<std::uint64_t, std::size_t, std::size_t, std::size_t> examined_{};
+};
+
+}  // namespace waggle::node

@@ -1,0 +1,172 @@
+// Directories get mode 0555, so that a symbolic link to the tree is read-only too.
+#include "control/snapshots/volume_tree_driver.hpp"
+
+#include "base/io/descriptor_driver.hpp"
+#include "mirror/huggingface/file_hasher_driver.hpp"
+#include "mirror/huggingface/model_reference.hpp"
+
+#include <fcntl.h>
+#include <sys/sendfile.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <filesystem>
+#include <system_error>
+
+namespace waggle::node {
+namespace {
+
+constexpr mode_t tree_directory_mode = 0555;
+constexpr mode_t tree_file_mode = 0444;
+
+/// @param source  below 0: the file gets `text`  @return 0 or an errno
+int write_tree_file(const std::string& path, int source, std::string_view text = {}) {
+  const Descriptor file(
+      ::open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, tree_file_mode));
+  if (!file.is_open() || ::fchmod(file.get(), tree_file_mode) != 0) return errno;
+  if (::write(file.get(), text.data(), text.size()) < 0) return errno;
+  for (off_t offset = 0; source >= 0;) {
+    const ssize_t count = ::sendfile(file.get(), source, &offset, std::size_t{1} << 30U);
+    if (count < 0 && errno != EINTR) return errno;
+    if (count == 0) break;
+  }
+  return (source < 0 && text.empty()) || ::fdatasync(file.get()) == 0 ? 0 : errno;
+}
+
+void add_parents(std::set<std::string>& directories, const std::string& path) {
+  for (std::size_t end = path.find('/'); end != std::string::npos; end = path.find('/', end + 1))
+    directories.insert(path.substr(0, end));
+}
+
+}  // namespace
+
+// Source: huggingface_hub's page "Understand caching". Its clients accept plain files in
+// snapshots/.
+VolumeTree::VolumeTree(cache::StorePaths store, std::string root, SnapshotPtr snapshot,
+                       const std::string& layout, std::function<bool()> is_cancelled)
+    : store_(std::move(store)),
+      root_(std::move(root)),
+      snapshot_(std::move(snapshot)),
+      is_cancelled_(std::move(is_cancelled)) {
+  const auto model = mirror::ModelReference::parse(snapshot_->pin.name);
+  if (layout != "hf-cache" || !model) return;
+  const std::string folder = model->cache_folder();
+  prefix_ = folder + "/snapshots/" + snapshot_->version + "/";
+  blobs_ = folder + "/blobs/";
+  if (!model->revision.starts_with("main/")) refs_.insert(folder + "/refs/main");
+  if (!mirror::is_commit(model->revision)) refs_.insert(folder + "/refs/" + model->revision);
+}
+
+int VolumeTree::verify(const SnapshotEntry& file, const std::string& path) const {
+  struct stat status {};
+  if (::lstat(path.c_str(), &status) != 0) return errno;
+  if (!S_ISREG(status.st_mode) || static_cast<std::uint64_t>(status.st_size) != file.size)
+    return EBADMSG;
+  cache::FileStat times;
+  times.modified_ns = status.st_mtim.tv_nsec;
+  if (times.is_unchanged() && (status.st_mode & 0777) == tree_file_mode) return 0;
+  const Descriptor opened(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
+  if (!opened.is_open()) return errno;
+  mirror::FileHasher hasher({file.path, file.size, file.digest.hex()});
+  const auto read = mirror::read_pieces(opened.get(), is_cancelled_, [&hasher](ByteView piece) {
+    hasher.update(piece);
+    return true;
+  });
+  if (!read && is_cancelled_()) return ECANCELED;
+  if (!read || !hasher.matches()) return EBADMSG;
+  static_cast<void>(cache::posix_file_ops().set_read_only(opened.get()));
+  return 0;
+}
+
+int VolumeTree::place(const SnapshotEntry& file, const std::string& path, int foreign) const {
+  if (file.size == 0) return write_tree_file(path, -1);
+  const std::string blob = store_.blob(file.digest);
+  int number = EXDEV;
+  if (foreign < 0) number = ::link(blob.c_str(), path.c_str()) == 0 ? 0 : errno;
+  if (number == ENOENT) return EBADMSG;
+  // The blob is on another file system, has too many links, or belongs to another user.
+  if (number == EXDEV || number == EMLINK || number == EPERM) {
+    const Descriptor own(foreign < 0 ? ::open(blob.c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC)
+                                     : -1);
+    if (foreign < 0 && !own.is_open()) return errno;
+    number = write_tree_file(path, foreign < 0 ? own.get() : foreign);
+  }
+  return number != 0 ? number : verify(file, path);
+}
+
+void VolumeTree::note(Outcome& outcome, const SnapshotEntry& file, int number) {
+  if (number == 0) return;
+  if (number == EBADMSG) outcome.damaged.insert(file.digest);
+  std::string cause = std::generic_category().message(number);
+  if (number == EBADMSG) cause = "the cached copy is damaged";
+  if (number == EEXIST) cause = "another file or a directory has the same name";
+  if (outcome.problem.empty())
+    outcome.problem = "cannot mount " + mirror::quote_name(file.path) + ": " + cause;
+}
+
+VolumeTree::Outcome VolumeTree::build(const std::map<Digest, cache::BlobHandle>& foreign) const {
+  std::set<std::string> directories{""};
+  for (const SnapshotEntry& file : snapshot_->files) {
+    if (!mirror::is_safe_path(file.path))
+      return {mirror::quote_name(file.path) + " is not a safe relative path; exclude it"};
+    add_parents(directories, prefix_ + file.path);
+  }
+  for (const std::string& ref : refs_) add_parents(directories, ref);
+  add_parents(directories, blobs_);
+  const auto failure = [](const std::string& path, int number) {
+    return Outcome{"cannot create " + mirror::quote_name(path) + ": " +
+                   std::generic_category().message(number)};
+  };
+  for (const std::string& directory : directories) {
+    const std::string path = root_ + "/" + directory;
+    if (::mkdir(path.c_str(), 0700) != 0) return failure(path, errno);
+  }
+  for (const std::string& ref : refs_) {
+    if (const int number = write_tree_file(root_ + "/" + ref, -1, snapshot_->version))
+      return failure(ref, number);
+  }
+  Outcome outcome;
+  for (const SnapshotEntry& file : snapshot_->files) {
+    const auto other = foreign.find(file.digest);
+    const int number = place(file, root_ + "/" + prefix_ + file.path,
+                             other == foreign.end() ? -1 : other->second->fd());
+    note(outcome, file, number);
+    if (number != 0 && number != EBADMSG) return outcome;
+  }
+  for (const std::string& directory : directories)
+    ::chmod((root_ + "/" + directory).c_str(), tree_directory_mode);
+  return outcome;
+}
+
+VolumeTree::Outcome VolumeTree::relink(const std::set<Digest>& blobs) const {
+  Outcome outcome;
+  const std::string staged = root_ + ".new";
+  for (const SnapshotEntry& file : snapshot_->files) {
+    if (!blobs.contains(file.digest)) continue;
+    const std::filesystem::path path = root_ + "/" + prefix_ + file.path;
+    int number = place(file, staged, -1);
+    ::chmod(path.parent_path().c_str(), 0755);
+    if (number == 0 && ::rename(staged.c_str(), path.c_str()) != 0) number = errno;
+    ::chmod(path.parent_path().c_str(), tree_directory_mode);
+    ::unlink(staged.c_str());
+    note(outcome, file, number);
+  }
+  return outcome;
+}
+
+void VolumeTree::remove(const std::string& root) {
+  namespace fs = std::filesystem;
+  std::error_code error;
+  if (fs::is_directory(fs::symlink_status(root, error))) {
+    ::chmod(root.c_str(), 0700);
+    for (fs::recursive_directory_iterator entry(root, error), end; !error && entry != end;
+         entry.increment(error)) {
+      if (!entry->is_symlink(error) && entry->is_directory(error))
+        ::chmod(entry->path().c_str(), 0700);
+    }
+  }
+  fs::remove_all(root, error);
+}
+
+}  // namespace waggle::node

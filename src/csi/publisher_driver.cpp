@@ -1,0 +1,158 @@
+// kubelet makes an event of each call that fails, and repeats it. A call that returns with the
+// download's progress therefore shows that progress at the pod.
+#include "csi/publisher_driver.hpp"
+
+#include "base/backoff.hpp"
+#include "base/files/json_text.hpp"
+#include "base/user_text.hpp"
+#include "cli/http_client_driver.hpp"
+#include "mirror/mount_point_driver.hpp"
+
+#include <unistd.h>
+#include <nlohmann/json.hpp>
+
+#include <algorithm>
+#include <thread>
+
+namespace waggle::csi {
+namespace {
+
+using Json = nlohmann::ordered_json;
+using Kind = Outcome::Kind;
+using mirror::MountPoint;
+
+/// Calls get longer, because kubelet's pause after each failure doubles, and delays the pod.
+constexpr std::chrono::seconds first_wait{10};
+constexpr std::chrono::seconds wait_max{100};
+constexpr BackoffPolicy progress_polls{std::chrono::milliseconds(5),
+                                       std::chrono::milliseconds(200)};
+
+struct Reply {
+  Outcome outcome;
+  Json body{};
+};
+
+Reply call(const std::string& api, const char* method, const std::string& target,
+           const std::string& authorization = {}) {
+  const auto reply = cli::call_api(api, method, target, authorization);
+  if (!reply)
+    return {{Kind::pending, "cannot reach waggled at " + api + ": " + reply.error().message()}};
+  Json body = parse_ordered_json(reply->body);
+  if (!body.is_object()) return {{Kind::failed, api + " is not waggled's socket"}};
+  if (reply->status == 200) return {{}, std::move(body)};
+  return {{reply->status == 400 ? Kind::invalid : Kind::pending,
+           text_in(body.value("error", Json()), "message")}};
+}
+
+std::string progress_text(const Json& job) {
+  const auto number = [&job](const char* name) { return job.value(name, std::uint64_t{0}); };
+  if (number("size") == 0) return "its list of files is being fetched";
+  std::string text =
+      "downloaded " + format_bytes(number("have_bytes")) + " of " + format_bytes(number("size"));
+  if (const Json left = job.value("seconds_left", Json()); left.is_number())
+    text += " at " + format_bytes(number("bytes_per_second")) + "/s, " +
+            format_seconds(left.get<double>()) + " left";
+  return text;
+}
+
+std::string volume_target(const std::string& id) {
+  return "/api/v1/mounts?volume=" + mirror::encode_component(id);
+}
+
+}  // namespace
+
+bool Publisher::is_daemon_up() const {
+  const auto reply = cli::call_api(api_, "GET", "/livez");
+  return reply && reply->status == 200;
+}
+
+Outcome Publisher::alone(const std::string& directory, const std::function<Outcome()>& work) {
+  {
+    const std::scoped_lock lock(mutex_);
+    if (!running_.insert(directory).second)
+      return {Kind::busy, "another call for this volume is running"};
+  }
+  Outcome outcome = work();
+  const std::scoped_lock lock(mutex_);
+  running_.erase(directory);
+  if (outcome.kind != Kind::pending) waits_.erase(directory);
+  return outcome;
+}
+
+std::chrono::seconds Publisher::next_wait(const std::string& directory) {
+  const std::scoped_lock lock(mutex_);
+  std::chrono::seconds& wait = waits_[directory];
+  wait = std::clamp(2 * wait, first_wait, wait_max);
+  return wait;
+}
+
+Outcome Publisher::publish(const Publication& publication) {
+  const std::string directory = mirror::mount_path_of(publication.target);
+  return alone(directory, [&] { return attach(directory, publication); });
+}
+
+Outcome Publisher::unpublish(const std::string& target) {
+  const std::string directory = mirror::mount_path_of(target);
+  return alone(directory, [&] { return detach(directory); });
+}
+
+Outcome Publisher::fetch(const VolumeRequest& request, const Publication& publication,
+                         std::chrono::seconds wait, std::string& volume) const {
+  using Clock = std::chrono::system_clock;
+  const Clock::time_point now = Clock::now();
+  const Clock::time_point until =
+      now + std::min<Clock::duration>(wait, (publication.deadline - now) / 5 * 4);
+  const Reply started = call(api_, "POST", request.target, request.authorization);
+  if (started.outcome.kind != Kind::done) return started.outcome;
+  for (Backoff backoff(progress_polls);; std::this_thread::sleep_for(backoff.next_delay())) {
+    const Reply polled = call(api_, "GET", "/api/v1/commands/" + text_in(started.body, "id"));
+    if (polled.outcome.kind != Kind::done) return polled.outcome;
+    const Json job = polled.body.value("/nodes/0"_json_pointer, Json::object());
+    volume = text_in(job, "volume");
+    if (polled.body.value("succeeded", false)) return {};
+    if (polled.body.value("ended", false)) return {Kind::failed, text_in(job, "problem")};
+    if (Clock::now() >= until || publication.is_cancelled())
+      return {Kind::pending, progress_text(job) + "; the download goes on"};
+  }
+}
+
+Outcome Publisher::attach(const std::string& directory, const Publication& publication) {
+  const auto request = VolumeRequest::of(directory, publication.attributes, publication.secrets);
+  if (!request) return {Kind::invalid, request.error().message};
+  const auto point = MountPoint::open(directory, MountPoint::Parents::create);
+  if (!point) return {Kind::failed, point.error().message};
+  if (point->is_mounted()) return {};
+  if (const auto vacant = point->check_vacant(); !vacant)
+    return {Kind::failed, vacant.error().message};
+  std::string volume;
+  const Outcome fetched = fetch(*request, publication, next_wait(directory), volume);
+  if (fetched.kind != Kind::done) return {fetched.kind, request->name + ": " + fetched.message};
+  const Reply confirmed = call(api_, "POST", volume_target(volume));
+  if (confirmed.outcome.kind != Kind::done) return confirmed.outcome;
+  const std::string tree = text_in(confirmed.body, "path");
+  const auto mounted = publication.is_read_only ? point->bind(tree) : point->overlay(tree);
+  static_cast<void>(call(api_, mounted ? "POST" : "DELETE", volume_target(volume)));
+  if (mounted) return {};
+  return {Kind::failed, mounted.error().message +
+                            (publication.is_read_only ? "" : "; try readOnly: true in the volume")};
+}
+
+Outcome Publisher::detach(const std::string& directory) {
+  const auto point = MountPoint::open(directory, MountPoint::Parents::existing);
+  if (point && point->is_mounted()) {
+    if (const auto detached = point->detach(); !detached)
+      return {Kind::failed, detached.error().message};
+  }
+  if (::rmdir(directory.c_str()) != 0 && errno != ENOENT)
+    return {Kind::failed, "cannot remove " + directory + ": " + last_system_error().message()};
+  const Reply listed = call(api_, "GET", "/api/v1/mounts");
+  if (listed.outcome.kind != Kind::done) return listed.outcome;
+  for (const Json& mount : listed.body.value("mounts", Json::array())) {
+    if (text_in(mount, "directory") != directory) continue;
+    const Reply released = call(api_, "DELETE", volume_target(text_in(mount, "volume")));
+    if (released.outcome.kind != Kind::done) return released.outcome;
+  }
+  return {};
+}
+
+}  // namespace waggle::csi

@@ -1,0 +1,62 @@
+// Finds the stored listing that may answer a caller in the Hub's place, and decides how long the
+// Hub gets first. Design: docs/design/huggingface.md.
+#pragma once
+
+#include "content/shared_lookups.hpp"
+#include "content/small_blobs_driver.hpp"
+#include "mirror/huggingface/hub_endpoint_driver.hpp"
+#include "mirror/huggingface/offline/stored_listing.hpp"
+
+#include <boost/asio/awaitable.hpp>
+
+#include <deque>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+
+namespace waggle::mirror {
+
+/// All calls on the node's thread. The object must outlive its coroutines.
+class StoredListings {
+ public:
+  /// In place of a caller's scope, for a repository that is neither private nor gated.
+  static constexpr const char* public_scope = "public";
+
+  /// @param shared, store  must outlive the object
+  StoredListings(std::string hub_url, content::SharedLookups& shared, content::BlobStore& store)
+      : hub_url_(std::move(hub_url)), shared_(shared), store_(store) {}
+
+  /// The name of the listing for the route's repository and revision.
+  [[nodiscard]] std::string name_of(const HubRoute& route, const std::string& scope) const;
+  /// The listing's blob, if a node has it and the Hub has not refused this caller since. No I/O.
+  [[nodiscard]] std::optional<content::NamedBlob> find(const HubRoute& route,
+                                                       const HubCaller& caller) const;
+  /// Null if it cannot be read.
+  [[nodiscard]] boost::asio::awaitable<std::shared_ptr<const StoredListing>> load(
+      content::NamedBlob blob, BlobOwner owner);
+  /// A refusal by the Hub closes the repository's listings to the caller, until it gets a file
+  /// again.
+  void note_answer(const HubRoute& route, const HubCaller& caller, const HubRecord& record);
+
+  /// How long the next request waits for the Hub. During an outage only one in a while waits at
+  /// all. @param answered_at  when the Hub last answered any request
+  [[nodiscard]] Duration take_wait(TimePoint now, TimePoint answered_at);
+  /// The Hub has failed, or has not answered within that time.
+  void note_failure(TimePoint now) { failed_at_ = tried_at_ = now; }
+
+ private:
+  [[nodiscard]] std::optional<content::NamedBlob> find_in(const HubRoute& route,
+                                                          const std::string& scope) const;
+  [[nodiscard]] std::string refusal_name(const HubRoute& route, const std::string& scope) const;
+  [[nodiscard]] bool is_refused(const HubRoute& route, const std::string& scope) const;
+
+  std::string hub_url_;
+  content::SharedLookups& shared_;
+  content::BlobStore& store_;
+  std::deque<std::pair<Digest, std::shared_ptr<const StoredListing>>> loaded_;  ///< oldest first
+  std::optional<TimePoint> failed_at_;
+  TimePoint tried_at_{};
+};
+
+}  // namespace waggle::mirror

@@ -1,0 +1,175 @@
+// Targets are named through /proc/self/fd, so that no link can be put in their way.
+#include "mirror/mount_point_driver.hpp"
+
+#include "mirror/huggingface/snapshot_directory_driver.hpp"
+
+#include <fcntl.h>
+#include <sys/mount.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <filesystem>
+#include <system_error>
+
+namespace waggle::mirror {
+namespace {
+
+constexpr unsigned long read_only_mount_flags = MS_RDONLY | MS_NOSUID | MS_NODEV;
+
+std::string descriptor_path(const Descriptor& descriptor) {
+  return "/proc/self/fd/" + std::to_string(descriptor.get());
+}
+
+/// In a user namespace, a remount must repeat the flags that the mount has.
+unsigned long inherited_mount_flags(const std::string& path) {
+  struct statvfs status {};
+  if (::statvfs(path.c_str(), &status) != 0) return 0;
+  return (status.f_flag & ST_NOEXEC) != 0 ? MS_NOEXEC : 0;
+}
+
+}  // namespace
+
+std::string mount_path_of(const std::string& typed) {
+  std::error_code error;
+  std::filesystem::path path = std::filesystem::absolute(typed, error).lexically_normal();
+  if (!path.has_filename()) path = path.parent_path();
+  const auto parent = std::filesystem::weakly_canonical(path.parent_path(), error);
+  return (error ? path : parent / path.filename()).string();
+}
+
+ModelResult<MountPoint> MountPoint::open(const std::string& path, Parents parents) {
+  const std::filesystem::path whole = path;
+  std::error_code error;
+  if (parents == Parents::create) std::filesystem::create_directories(whole.parent_path(), error);
+  if (error) return ModelError{"cannot create " + quote_name(path) + ": " + error.message()};
+  return open_below(whole.parent_path(), whole.filename(), Parents::existing);
+}
+
+ModelResult<MountPoint> MountPoint::open_below(const std::string& root, const std::string& relative,
+                                               Parents parents) {
+  if (!is_safe_path(relative))
+    return ModelError{"a mount needs a directory with a plain name below " + quote_name(root)};
+  MountPoint point;
+  point.name_ = relative.substr(relative.rfind('/') + 1);
+  point.shown_ = (std::filesystem::path(root) / relative).string();
+  const Descriptor base(::open(root.c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC));
+  if (!base.is_open()) return point.failure("open", errno);
+  SnapshotOptions options;
+  options.is_world_readable = true;
+  point.parent_ =
+      open_directory_of(base.get(), relative, parents == Parents::create ? &options : nullptr);
+  if (!point.parent_.is_open()) return point.failure("open", errno);
+  return point;
+}
+
+ModelError MountPoint::failure(const std::string& action, int number) const {
+  return {"cannot " + action + " " + quote_name(shown_) + ": " +
+          std::generic_category().message(number)};
+}
+
+bool MountPoint::shows(const std::string& tree) const {
+  struct stat shown {};
+  struct stat wanted {};
+  return ::fstatat(parent_.get(), name_.c_str(), &shown, 0) == 0 &&
+         ::stat(tree.c_str(), &wanted) == 0 && shown.st_dev == wanted.st_dev &&
+         shown.st_ino == wanted.st_ino;
+}
+
+bool MountPoint::is_mounted() const {
+  struct statx status {};
+  struct stat parent {};
+  struct stat own {};
+  if (::statx(parent_.get(), name_.c_str(), AT_SYMLINK_NOFOLLOW, STATX_INO, &status) == 0 &&
+      (status.stx_attributes_mask & STATX_ATTR_MOUNT_ROOT) != 0)
+    return (status.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0;
+  // Before Linux 5.8 only a mount of another file system can be told.
+  return ::fstat(parent_.get(), &parent) == 0 &&
+         ::fstatat(parent_.get(), name_.c_str(), &own, AT_SYMLINK_NOFOLLOW) == 0 &&
+         own.st_dev != parent.st_dev;
+}
+
+ModelResult<void> MountPoint::check_vacant() const {
+  struct stat status {};
+  if (::fstatat(parent_.get(), name_.c_str(), &status, AT_SYMLINK_NOFOLLOW) != 0)
+    return errno == ENOENT ? ModelResult<void>() : failure("open", errno);
+  std::error_code error;
+  if (S_ISDIR(status.st_mode) &&
+      std::filesystem::is_empty(descriptor_path(parent_) + "/" + name_, error))
+    return {};
+  if (error) return failure("open", error.value());
+  const char* fault = S_ISDIR(status.st_mode) ? "not empty" : "not a directory";
+  return ModelError{quote_name(shown_) + " is " +
+                    (S_ISLNK(status.st_mode) ? "a symbolic link" : fault) +
+                    "; name a new or empty directory, or end its mount with `waggle umount`"};
+}
+
+Descriptor MountPoint::open_target() const {
+  if (::mkdirat(parent_.get(), name_.c_str(), 0755) != 0 && errno != EEXIST) return Descriptor();
+  return Descriptor(
+      ::openat(parent_.get(), name_.c_str(), O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC));
+}
+
+// A remount does not propagate to other mount namespaces. The target is therefore bound from a
+// mount that is read-only already, and is never writable anywhere.
+int MountPoint::try_bind(const std::string& tree) const {
+  const Descriptor target = open_target();
+  if (!target.is_open()) return errno;
+  const unsigned long flags =
+      MS_REMOUNT | MS_BIND | read_only_mount_flags | inherited_mount_flags(tree);
+  if (::mount(tree.c_str(), tree.c_str(), nullptr, MS_BIND, nullptr) != 0) return errno;
+  const bool is_bound =
+      ::mount(nullptr, tree.c_str(), nullptr, flags, nullptr) == 0 &&
+      ::mount(tree.c_str(), descriptor_path(target).c_str(), nullptr, MS_BIND, nullptr) == 0;
+  const int number = is_bound ? 0 : errno;
+  ::umount2(tree.c_str(), MNT_DETACH);
+  return number;
+}
+
+ModelResult<void> MountPoint::bind(const std::string& tree) const {
+  const int number = try_bind(tree);
+  return number == 0 ? ModelResult<void>() : failure("mount " + quote_name(tree) + " on", number);
+}
+
+ModelResult<std::string> MountPoint::attach(const std::string& tree) const {
+  if (const auto vacant = check_vacant(); !vacant) return vacant.error();
+  if (::access(tree.c_str(), R_OK | X_OK) != 0) {
+    return ModelError{"cannot read " + quote_name(tree) + ": " +
+                      std::generic_category().message(errno) +
+                      "; this user must be able to enter waggled's node.data_dir"};
+  }
+  const int number = try_bind(tree);
+  if (number == 0) return {boost::system::in_place_value, "bind"};
+  if (number != EPERM && number != EACCES) return failure("mount on", number);
+  if ((::unlinkat(parent_.get(), name_.c_str(), AT_REMOVEDIR) != 0 && errno != ENOENT) ||
+      ::symlinkat(tree.c_str(), parent_.get(), name_.c_str()) != 0)
+    return failure("mount on, or make a link at,", errno);
+  return {boost::system::in_place_value, "link"};
+}
+
+ModelResult<void> MountPoint::overlay(const std::string& tree) const {
+  const Descriptor files(::open(tree.c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC));
+  const Descriptor target = files.is_open() ? open_target() : Descriptor();
+  if (!target.is_open()) return failure("mount " + quote_name(tree) + " on", errno);
+  // The kernel wants two layers; the empty target is the second.
+  const std::string layers = "lowerdir=" + descriptor_path(files) + ":" + descriptor_path(target);
+  if (::mount("waggle", descriptor_path(target).c_str(), "overlay", read_only_mount_flags,
+              layers.c_str()) != 0)
+    return failure("mount an overlay on", errno);
+  return {};
+}
+
+ModelResult<void> MountPoint::detach() const {
+  struct stat status {};
+  if (::fstatat(parent_.get(), name_.c_str(), &status, AT_SYMLINK_NOFOLLOW) == 0 &&
+      S_ISLNK(status.st_mode)) {
+    return ::unlinkat(parent_.get(), name_.c_str(), 0) == 0 ? ModelResult<void>()
+                                                            : failure("remove the link", errno);
+  }
+  if (::umount2((descriptor_path(parent_) + "/" + name_).c_str(), UMOUNT_NOFOLLOW) == 0) return {};
+  if (errno != EBUSY) return failure("unmount", errno);
+  return ModelError{quote_name(shown_) + " is in use; end the processes that have its files open"};
+}
+
+}  // namespace waggle::mirror

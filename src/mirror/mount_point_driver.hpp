@@ -1,0 +1,57 @@
+// Makes a user's directory show one of waggled's read-only trees of files. `waggle mount`, the
+// daemon and the CSI driver all do it here. Every call blocks. Design: docs/design/snapshots.md.
+#pragma once
+
+#include "base/io/descriptor_driver.hpp"
+#include "mirror/huggingface/model_reference.hpp"
+
+#include <cstdint>
+#include <string>
+
+namespace waggle::mirror {
+
+/// The absolute path, with the links resolved in all but its last part.
+[[nodiscard]] std::string mount_path_of(const std::string& typed);
+
+class MountPoint {
+ public:
+  enum class Parents : std::uint8_t { existing, create };
+
+  /// @param path  from mount_path_of()
+  [[nodiscard]] static ModelResult<MountPoint> open(const std::string& path, Parents parents);
+  /// For a path that someone else chose: no link below `root` is followed.
+  [[nodiscard]] static ModelResult<MountPoint> open_below(const std::string& root,
+                                                          const std::string& relative,
+                                                          Parents parents);
+
+  /// True if it is a bind mount of `tree`, or a link to it.
+  [[nodiscard]] bool shows(const std::string& tree) const;
+  /// True if anything is mounted on it.
+  [[nodiscard]] bool is_mounted() const;
+  /// Fails unless it is missing or an empty directory.
+  [[nodiscard]] ModelResult<void> check_vacant() const;
+
+  /// A read-only bind mount; without the right to mount, a symbolic link.
+  /// @return "bind" or "link"
+  [[nodiscard]] ModelResult<std::string> attach(const std::string& tree) const;
+  [[nodiscard]] ModelResult<void> bind(const std::string& tree) const;
+  /// An overlay without a writable layer. Unlike a bind mount, it stays read-only when a container
+  /// runtime mounts it again with the option `rw`.
+  [[nodiscard]] ModelResult<void> overlay(const std::string& tree) const;
+  /// Unmounts it, or removes the link.
+  [[nodiscard]] ModelResult<void> detach() const;
+
+ private:
+  MountPoint() = default;
+  /// Creates the directory if it is missing. errno tells why the result is not open.
+  [[nodiscard]] Descriptor open_target() const;
+  /// @return 0 or an errno
+  [[nodiscard]] int try_bind(const std::string& tree) const;
+  [[nodiscard]] ModelError failure(const std::string& action, int number) const;
+
+  Descriptor parent_;
+  std::string name_;
+  std::string shown_;
+};
+
+}  // namespace waggle::mirror

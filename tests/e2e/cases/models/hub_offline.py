@@ -1,0 +1,150 @@
+"""A pinned model answers the clients' calls from its stored listing while the Hub is down."""
+
+import concurrent.futures
+import http.client
+import json
+import os
+import threading
+import urllib.parse
+
+from harness.cases import case, expect, expect_equal, long_case
+from harness.clients import http_get, http_request
+from harness.hub_clients import HubClient, bearer, expect_snapshot, file_url, model_files, wait_until_served
+from harness.hub_content import Lfs
+from harness.mock_hub import MockHub
+from harness.operations.commands import restart, run, start_nodes
+from harness.process import wait_for
+
+MODEL = "hf:org/model"
+CALLS = (
+    "sorted(hf.HfFileSystem().ls('org/model', detail=False))",
+    "sorted((entry['name'], entry['size']) for entry in hf.HfFileSystem().ls('org/model/onnx'))",
+    "hf.HfFileSystem().read_bytes('org/model/config.json').decode()",
+    "[hf.file_exists('org/model', name) for name in ('config.json', 'absent.json', 'onnx')]",
+    "[(entry.path, str(getattr(entry, 'lfs', None))) for entry in hf.get_paths_info('org/model', ['model.safetensors', 'onnx', 'onnx/a b+ü%20.txt', 'no'])]",
+    "[[(ref.name, ref.target_commit) for ref in refs] for all in [hf.list_repo_refs('org/model')] for refs in (all.branches, all.tags)]",
+    "[(file.rfilename, file.size, file.blob_id) for file in hf.model_info('org/model', files_metadata=True).siblings]",
+    "sorted(hf.list_repo_files('org/model'))",
+    "list(hf.list_repo_tree('org/model', 'additional_chat_templates'))",
+    "hf.auth_check('org/model')",
+)
+
+
+def outcomes(context, endpoint):
+    results = HubClient(context.scratch, "2", endpoint).attempt(*CALLS)
+    return {call: result.get("value", result.get("error")) for call, result in zip(CALLS, results, strict=True)}
+
+
+def silence(context, hub):
+    """The Hub takes connections and requests, and answers none."""
+    ended = threading.Event()
+    context.scratch.defer(ended.set)
+    hub.filters.append(lambda _request, _proceed: ended.wait() and None)
+
+
+def status_of(node, repo, path, token=None):
+    return http_request("HEAD", file_url(node.huggingface, repo, path), headers=bearer(token)).status
+
+
+@case("after a restart of all nodes, one that never had it answers huggingface_hub as the Hub did, silent or refusing")
+def _(context):
+    hub = MockHub(context.scratch)
+    hub.page_size = 3
+    repo = hub.add("org/model", model_files())
+    repo.tag("v1")
+    expected = outcomes(context, hub.endpoint)
+    nodes = start_nodes(context, hub, hub.config(), {}, {})
+    run(nodes[0], "warm", "--pin", MODEL)
+    silence(context, hub)
+    restart(nodes)
+    for fault in ("silent", "refusing"):
+        wait_for(lambda: status_of(nodes[1], repo, "absent.json") == 404, 30, "the listing is known")
+        for call, outcome in outcomes(context, nodes[1].huggingface).items():
+            expect_equal(outcome, expected[call], f"{call} with a {fault} Hub")
+        expect_snapshot(nodes[1].huggingface, repo)
+        hub.stop()
+    hub.filters.clear()
+    hub.start()
+    newer = repo.commit(model_files())
+    wait_for(lambda: json.loads(http_get(f"{nodes[1].huggingface}/api/models/org/model/refs").body)["branches"][0]["targetCommit"] == newer,
+             30, "the Hub is asked again", every=0.2)
+
+
+@case("a branch means the pinned commit until the cluster has all its files at a newer one")
+def _(context):
+    hub, files = MockHub(context.scratch), {**model_files(), "README.md": b"old"}
+    repo = hub.add("org/model", files)
+    pinned = repo.resolve()
+    nodes = start_nodes(context, hub, hub.config(revalidate="1ms"), {}, {})
+    run(nodes[0], "warm", "--pin", MODEL)
+    newer = repo.commit({**files, "README.md": b"new"})
+
+    def served(path):
+        answer = http_get(file_url(nodes[1].huggingface, repo, path))
+        return answer.status, answer.headers.get("x-repo-commit"), answer.body
+
+    expect_equal(served("README.md"), (200, newer, b"new"), "the new README")
+    hub.stop()
+    for path, file in repo.files(pinned).items():
+        expect(served(path) == (200, pinned, file.read(0, file.size)), f"{path}: {served(path)[:2]}")
+    hub.start()
+    wait_for(lambda: served("README.md")[1] == newer, 30, "the Hub is asked again", every=0.2)
+    expect_snapshot(nodes[1].huggingface, repo)
+    hub.stop()
+    expect_equal(served("README.md"), (200, newer, b"new"), "the README once the newer commit is whole")
+
+
+@case("the listing of a gated model serves only the token that warmed it, and not after the Hub has refused that")
+def _(context):
+    hub = MockHub(context.scratch)
+    repo = hub.add("org/model", {**model_files(), "README.md": b"open"}, gated=True, readers={"hf_reader"})
+    hub.tokens.add("hf_stranger")
+    (node,) = start_nodes(context, hub, hub.config(revalidate="1ms"), {})
+    run(node, "warm", "--pin", MODEL, token="hf_reader")
+    run(node, "warm", MODEL, "--include", "README.md")
+    hub.stop()
+    for path in ("config.json", "model.safetensors"):
+        expect_equal([status_of(node, repo, path, token) for token in ("hf_reader", "hf_stranger", None)], [200, 504, 504], path)
+    hub.start()
+    repo.readers.clear()
+    hub.tokens.add("hf_reader")
+    wait_for(lambda: status_of(node, repo, "vocab.txt", "hf_reader") == 403, 30, "the Hub is asked again", every=0.2)
+    hub.stop()
+    expect_equal(status_of(node, repo, "absent.json", "hf_reader"), 504, "an answer from the listing after the refusal")
+
+
+@case("a pinned model needs none of the names that a node keeps")
+def _(context):
+    hub = MockHub(context.scratch)
+    repo = hub.add("org/model", model_files())
+    nodes = start_nodes(context, hub, hub.config(), {}, {})
+    run(nodes[0], "warm", "--pin", MODEL)
+    hub.stop()
+    for node in nodes:
+        node.kill9()
+    os.remove(f"{nodes[0].config['node']['data_dir']}/names")
+    restart(nodes)
+    for node in reversed(nodes):
+        wait_until_served(node.huggingface, repo)
+
+
+@long_case("the names of 18,000 other files do not push out a pinned model's listing")
+def _(context):
+    hub = MockHub(context.scratch)
+    repo, count = hub.add("org/model", model_files()), 18_000
+    dataset = hub.add("org/data", {"file": Lfs(b"x")}, type="datasets")
+    nodes = start_nodes(context, hub, hub.config(), {}, {})
+    run(nodes[0], "warm", "--pin", MODEL)
+    place = urllib.parse.urlsplit(nodes[0].huggingface)
+
+    def ask(first):
+        connection = http.client.HTTPConnection(place.hostname, place.port, timeout=60)
+        for number in range(first, count, 8):
+            connection.request("HEAD", file_url("", dataset, f"absent-{number}"))
+            connection.getresponse().read()
+
+    with concurrent.futures.ThreadPoolExecutor(8) as pool:
+        list(pool.map(ask, range(8)))
+    hub.stop()
+    for node in reversed(nodes):
+        expect_snapshot(node.huggingface, repo)

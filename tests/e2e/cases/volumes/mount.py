@@ -1,0 +1,192 @@
+"""`waggle mount`, `umount` and `warm --mount`."""
+
+import errno
+import hashlib
+import mmap
+import os
+import pathlib
+import subprocess
+
+from harness.cases import Skip, case, expect, expect_equal
+from harness.clients import HOST, http_get
+from harness.cluster import merged
+from harness.hub_clients import HubClient, file_url, hashes_in, hashes_of, model_files
+from harness.hub_content import Lfs
+from harness.image import MIB
+from harness.mock_hub import MockHub
+from harness.mock_registry import MockRegistry
+from harness.objects import BACKED, Store
+from harness.objects import start_nodes as start_object_nodes
+from harness.operations.artifacts import MODELPACK, ORAS, make_artifact
+from harness.operations.commands import cached, hashes, restart, run, run_json, start_nodes
+from harness.process import wait_for
+
+MODEL = "hf:org/model"
+WITHOUT_RIGHT_TO_MOUNT = ("setpriv", "--bounding-set=-sys_admin", "--inh-caps=-sys_admin")
+
+
+def needs_root():
+    if os.geteuid() != 0:
+        raise Skip("needs root to mount")
+
+
+def start_with_model(context, count=1, config=None):
+    needs_root()
+    hub = MockHub(context.scratch)
+    repo = hub.add("org/model", model_files(3 * MIB))
+    return hub, repo, start_nodes(context, hub, merged(hub.config(revalidate="10ms"), config or {}), *[{}] * count)
+
+
+def blob_path(node, file):
+    return pathlib.Path(node.config["node"]["data_dir"], "blobs", "sha256", file.sha256[:2], file.sha256)
+
+
+def mounts(node):
+    return {mount["directory"]: mount for mount in run_json(node, "mount")["mounts"]}
+
+
+def sha256s(files):
+    return {path: hashlib.sha256(content).hexdigest() for path, content in files.items()}
+
+
+def expect_read_only(directory, name):
+    for path, flags in ((name, os.O_WRONLY), ("new", os.O_WRONLY | os.O_CREAT)):
+        try:
+            os.close(os.open(os.path.join(directory, path), flags))
+        except OSError as error:
+            expect_equal(error.errno, errno.EROFS, f"the error of writing {path}")
+        else:
+            raise AssertionError(f"{directory}/{path} is writable")
+
+
+@case("a mount is read-only, shares the cache's files, and outlasts kill -9, rm, gc and a full cache")
+def _(context):
+    hub, repo, (node,) = start_with_model(context, config={"cache": {"max_bytes": "12MiB"}})
+    first, second = (f"{context.scratch.path}/new/{name}" for name in ("a b", "second"))
+    mounted = run_json(node, "mount", MODEL, first)
+    expect_equal((mounted["kind"], mounted["version"], mounted["bytes"]), ("bind", repo.resolve(), repo.size()), "the mount")
+    run(node, "mount", MODEL, first)
+    run(node, "mount", "huggingface.co/org/model/tree/main", second + "/", "--exclude", "onnx/")
+    expect_equal((hashes_in(first), hub.file_bytes()), (hashes_of(repo), repo.size()), "the files, and the Hub's bytes")
+    expect_equal(set(hashes_in(second)), {path for path in repo.files() if "onnx" not in path}, "the selected files")
+    expect_read_only(first, "config.json")
+    weights = repo.files()["model.safetensors"]
+    for directory in (first, second):
+        expect(os.path.samefile(f"{directory}/model.safetensors", blob_path(node, weights)), "the file is a copy")
+
+    with open(f"{first}/model.safetensors", "rb") as file, mmap.mmap(file.fileno(), 0, prot=mmap.PROT_READ) as mapped:
+        restart([node])
+        expect_equal(set(mounts(node)), {first, second}, "the mounts after a restart")
+        expect("is mounted at" in run(node, "rm", MODEL, status=1).stderr, "rm of the name")
+        expect("is mounted" in run(node, "rm", weights.sha256, status=1).stderr, "rm of the digest")
+        run(node, "gc")
+        other = hub.add("org/other", {f"{number}.bin": Lfs(os.urandom(4 * MIB)) for number in range(4)})
+        for path in other.files():
+            expect_equal(http_get(file_url(node.huggingface, other, path)).status, 200, path)
+        expect(hashes(repo) <= cached(node) and not hashes(other) <= cached(node), "what was evicted")
+        expect("is in use" in run(node, "umount", first, status=1).stderr, "umount of a busy directory")
+        expect_equal((hashlib.sha256(mapped).hexdigest(), hashes_in(first)), (weights.sha256, hashes_of(repo)), "the bytes")
+
+    run(node, "umount", first)
+    expect_equal((os.listdir(first), list(mounts(node))), ([], [second]), "after umount")
+    node.kill9()
+    subprocess.run(["umount", second], check=True)  # as a reboot does
+    node.start().wait_ready()
+    run(node, "rm", MODEL)
+    expect_equal((mounts(node), hashes(repo) & cached(node)), ({}, set()), "after the last mount")
+    expect_equal(os.listdir(f"{node.config['node']['data_dir']}/volumes"), [], "what is left of the trees")
+
+
+@case("without the right to mount DIR is a link; a directory in use is refused; hf-cache serves huggingface_hub offline")
+def _(context):
+    hub, repo, (node,) = start_with_model(context)
+    link, full = f"{context.scratch.path}/cache", context.scratch.dir("full")
+    pathlib.Path(full, "mine").write_text("kept")
+    expect("not empty" in run(node, "mount", MODEL, full, status=1).stderr, "a directory with files")
+    expect("not a directory" in run(node, "mount", MODEL, f"{full}/mine", status=1).stderr, "a file")
+    expect("not a mount" in run(node, "umount", full, status=1).stderr, "umount of a plain directory")
+    run(node, "mount", MODEL, status=2)
+    expect_equal((hub.file_bytes(), os.listdir(full)), (0, ["mine"]), "after the refusals")
+
+    run(node, "mount", MODEL, link, "--layout", "hf-cache", prefix=WITHOUT_RIGHT_TO_MOUNT)
+    expect(os.path.islink(link) and mounts(node)[link]["kind"] == "link", "it is no link")
+    expect_equal({path.stat().st_mode & 0o777 for path in pathlib.Path(link + "/").rglob("*")}, {0o555, 0o444}, "the modes")
+    client = HubClient(context.scratch, "2", node.huggingface, HF_HUB_CACHE=link, HF_HUB_OFFLINE="1")
+    client.expect_snapshots(repo)
+    repo.commit(model_files())
+    expect("already shows" in run(node, "mount", MODEL, link, "--layout", "hf-cache", status=1).stderr, "another commit")
+    os.remove(link)
+    expect_equal(mounts(node), {}, "the mounts once the link is deleted")
+
+
+@case("a file that was changed in the cache is fetched again before a mount, and replaced under one")
+def _(context):
+    _, repo, (node, peer) = start_with_model(context, 2)
+    weights, directory = repo.files()["model.safetensors"], f"{context.scratch.path}/model"
+
+    def damage():
+        with open(blob_path(node, weights), "r+b") as file:
+            file.seek(MIB)
+            file.write(b"damaged on disk")
+
+    run(node, "warm", MODEL, "--all")
+    damage()
+    restart([node, peer])
+    run(node, "mount", MODEL, directory)
+    expect_equal(hashes_in(directory), hashes_of(repo), "the files")
+    damage()
+    run(node, "verify", status=1)
+    wait_for(lambda: hashes_in(directory) == hashes_of(repo), 40, "the file is replaced", every=0.2)
+    wait_for(lambda: mounts(node)[directory]["damaged_files"] == 0, 10, "the mount counts as whole")
+
+
+@case("warm --mount mounts on the selected nodes within cluster.warm_directories, and umount --nodes ends that")
+def _(context):
+    root, outside = context.scratch.dir("n2", "models"), context.scratch.dir("outside")
+    _, repo, (n1, n2) = start_with_model(context, 2)
+    states = run_json(n1, "warm", MODEL, "--all", "--mount", f"{root}/sub/m", status=1)["nodes"]
+    expect_equal([node["state"] for node in states], ["refused", "done"], "the nodes")
+    expect_equal(hashes_in(f"{root}/sub/m"), hashes_of(repo), "the files")
+    run(n1, "warm", MODEL, "--nodes", "n2", "--mount", f"{root}/sub/m")
+    os.symlink(outside, f"{root}/link")
+    for target in (f"{root}/link", f"{root}/link/m", f"{root}/../../outside", root):
+        run(n1, "warm", MODEL, "--nodes", "n2", "--mount", target, status=1)
+    expect_equal((os.listdir(outside), list(mounts(n2))), ([], [f"{root}/sub/m"]), "what is mounted")
+    run(n1, "umount", f"{root}/sub/m", "--nodes", "n2")
+    expect_equal((os.listdir(f"{root}/sub/m"), mounts(n2)), ([], {}), "after umount")
+
+
+@case("artifacts of oras and ModelPack mount; an image of archives and a path that leaves the directory do not")
+def _(context):
+    needs_root()
+    registry = MockRegistry(context.scratch)
+    (node,) = start_nodes(context, registry, {}, {})
+    files = {"config.json": os.urandom(100), "sub/weights.bin": os.urandom(2 * MIB)}
+    for repo, kind in (("oras", ORAS), ("modelpack", MODELPACK)):
+        registry.push(make_artifact(context.scratch, repo, files, kind), "v1")
+        run(node, "mount", f"{HOST}/{repo}:v1", context.scratch.dir(repo))
+        expect_equal(hashes_in(context.scratch.dir(repo)), sha256s(files), f"the files of {repo}")
+    run(node, "mount", f"{HOST}/oras:v1", context.scratch.dir("part"), "--include", "*.json")
+    expect_equal(os.listdir(context.scratch.dir("part")), ["config.json"], "the selected files")
+    context.image(registry, MIB)
+    registry.push(make_artifact(context.scratch, "evil", {"../escaped": b"x"}), "v1")
+    for repo, words in (("team/app", "archives"), ("evil", "not a safe")):
+        expect(words in run(node, "mount", f"{HOST}/{repo}:v1", context.scratch.dir("no"), status=1).stderr, repo)
+    expect_equal(len(os.listdir(f"{node.config['node']['data_dir']}/volumes")), 2 * 3, "the trees and their records")
+
+
+@case("the objects below a prefix mount, and a mount keeps its version when they change")
+def _(context):
+    needs_root()
+    store = Store(context.scratch)
+    node = start_object_nodes(context, 1, store).nodes[0]
+    files = {"small": os.urandom(3000), "sub/large": os.urandom(19 * MIB), "empty": b""}
+    for path, content in files.items():
+        store.direct.put(store.bucket, f"data/{path}", content)
+    first, second, third = (context.scratch.dir(name) for name in ("first", "second", "third"))
+    for directory in (first, second):
+        run(node, "mount", f"s3://{BACKED}/data/", directory)
+    expect(os.path.samefile(f"{first}/sub/large", f"{second}/sub/large"), "the second mount is a copy")
+    store.direct.put(store.bucket, "data/new", b"new")
+    run(node, "mount", f"s3://{BACKED}/data/", third)
+    expect_equal((hashes_in(first), hashes_in(third)), (sha256s(files), sha256s({**files, "new": b"new"})), "the files")

@@ -1,0 +1,50 @@
+"""Runs `waggle` against a node, without the Hub token of whoever runs the tests."""
+
+import json
+import subprocess
+
+from ..cases import expect_equal
+from ..cluster import merged, program
+from ..process import clean_environment, wait_for
+
+
+def environment(node, token=""):
+    plain = {name: value for name, value in clean_environment().items() if not name.startswith(("HF_", "HUGGING_"))}
+    return {**plain, "HF_HOME": node.home, "HF_TOKEN": token}
+
+
+def run(node, *words, status=0, token="", prefix=()):
+    """`prefix`: a command that runs the rest, such as setpriv."""
+    done = subprocess.run([*prefix, program("waggle"), "--api", node.socket, *map(str, words)], check=False,
+                          capture_output=True, text=True, timeout=200, env=environment(node, token))
+    expect_equal(done.returncode, status, f"waggle {' '.join(map(str, words))}: {done.stdout}{done.stderr}")
+    return done
+
+
+def run_json(node, *words, **options):
+    return json.loads(run(node, "--json", *words, **options).stdout)
+
+
+def cached(node, field="complete"):
+    return {blob["digest"].removeprefix("sha256:") for blob in node.api("blobs")["blobs"] if blob[field]}
+
+
+def hashes(repo, revision="main"):
+    return {file.sha256 for file in repo.files(revision).values() if file.size}
+
+
+def start_nodes(context, upstream, base, *configs):
+    """One node for each of `configs`, whose directory `models` is in its cluster.warm_directories."""
+    cluster = context.idle_cluster(upstream, len(configs), base)
+    for node, config in zip(cluster.nodes, configs, strict=True):
+        node.change_config(merged({"cluster": {"warm_directories": [context.scratch.dir(node.name, "models")]}}, config))
+    return cluster.start().nodes
+
+
+def restart(nodes):
+    """Kills all of them before any starts again."""
+    for node in nodes:
+        node.kill9()
+    for node in nodes:
+        node.start()
+    wait_for(lambda: all(node.ready() and node.alive_members() == len(nodes) for node in nodes), 30, "all are back")
