@@ -14,6 +14,7 @@ import platform
 import random
 import re
 import select
+import signal
 import socket
 import statistics
 import subprocess
@@ -282,6 +283,26 @@ class Bench:
                  bytes_per_second=(sent_after - sent) / seconds / count)
         self.say("resident", unit="MiB", value=statistics.mean(resident), max=max(resident), sum=sum(resident))
 
+    def names(self):
+        """`ls --names --all` with content on every node, and then with five nodes that do not answer."""
+        for node in self.nodes:
+            self.put(node)
+        for silent in ([], self.nodes[-5:]):
+            for node in silent:
+                os.kill(node["process"].pid, signal.SIGSTOP)
+            times = []
+            for asker in self.nodes[:3]:
+                began = time.monotonic()
+                answer = json.loads(subprocess.run([program("waggle"), "--api", asker["socket"],
+                                                    "--json", "ls", "--names", "--all"],
+                                                   capture_output=True, check=False).stdout)
+                times.append(time.monotonic() - began)
+                assert {node["name"] for node in answer["unanswered"]} == {node["name"] for node in silent}, answer["unanswered"]
+                assert len({name for row in answer["content"] for name in row["holders"]}) == len(self.nodes) - len(silent)
+            for node in silent:
+                os.kill(node["process"].pid, signal.SIGCONT)
+            self.say("ls_names_all", unit="s", value=statistics.median(times), max=max(times), silent=len(silent), goal=1)
+
     def deaths(self):
         """Ten killed at once, which all held a blob of their own: when each survivor has none of them any more."""
         victims = random.sample(self.nodes, min(10, len(self.nodes) // 3))
@@ -316,7 +337,7 @@ def main():
     parser.add_argument("--announcements", type=int, default=100)
     parser.add_argument("--idle", type=float, default=60)
     parser.add_argument("--broadcast", default="auto")
-    parser.add_argument("--only", default="start announcements discovery idle deaths")
+    parser.add_argument("--only", default="start announcements discovery idle names deaths")
     parser.add_argument("--out", help="append the lines there too")
     options = parser.parse_args()
     if not 2 <= options.nodes <= 200:
@@ -325,7 +346,7 @@ def main():
     with Scratch("waggle-bench-") as scratch:
         bench = Bench(scratch, options)
         bench.start()
-        for part in ("announcements", "discovery", "idle", "deaths"):
+        for part in ("announcements", "discovery", "idle", "names", "deaths"):
             if part in options.only.split():
                 getattr(bench, part)()
         for node in bench.nodes:  # at once, not one after the other

@@ -140,8 +140,8 @@ Outcome Publisher::attach(const std::string& directory, const Publication& publi
 Outcome Publisher::detach(const std::string& directory) {
   const auto point = MountPoint::open(directory, MountPoint::Parents::existing);
   if (point && point->is_mounted()) {
-    if (const auto detached = point->detach(); !detached)
-      return {Kind::failed, detached.error().message};
+    if (const auto unmounted = point->detach(); !unmounted)
+      return {Kind::failed, unmounted.error().message};
   }
   if (::rmdir(directory.c_str()) != 0 && errno != ENOENT)
     return {Kind::failed, "cannot remove " + directory + ": " + last_system_error().message()};

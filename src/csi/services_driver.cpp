@@ -41,6 +41,16 @@ bool names_volume(const Request& request) {
   return !request.volume_id().empty() && request.target_path().starts_with('/');
 }
 
+/// Not advertised. csi-sanity asks it nevertheless, and needs one entry, here of type UNKNOWN.
+class Controller final : public v1::Controller::Service {
+ public:
+  Status ControllerGetCapabilities(ServerContext* /*context*/, const v1::Empty* /*request*/,
+                                   v1::Capabilities* capabilities) override {
+    capabilities->add_capabilities()->mutable_rpc();
+    return Status::OK;
+  }
+};
+
 class Identity final : public v1::Identity::Service {
  public:
   explicit Identity(const Publisher& publisher) : publisher_(publisher) {}
@@ -143,9 +153,11 @@ int serve(const ServiceOptions& options) {
   Publisher publisher(options.api);
   Identity identity(publisher);
   Node node(publisher, options.node_id);
+  Controller controller;
   Registration registration(options.socket);
   grpc::ServerBuilder builder;
-  builder.RegisterService(&identity).RegisterService(&node).RegisterService(&registration);
+  builder.RegisterService(&identity).RegisterService(&node).RegisterService(&controller);
+  builder.RegisterService(&registration);
   for (const std::filesystem::path path : {options.socket, options.registration}) {
     if (path.empty()) continue;
     std::error_code error;

@@ -17,7 +17,7 @@ CONFIGURATION_PAGE = "docs/reference/configuration.md"
 METRICS_PAGE = "docs/reference/metrics.md"
 CHART = "deploy/helm/waggle"
 # Pages of containerd and distribution that comments cite, and the file that the linter's self-test invents.
-FOREIGN_PAGES = {"docs/hosts.md", "docs/cri/registry.md", "docs/spec/auth/token.md", "docs/planted.md"}
+FOREIGN_PAGES = {"docs/hosts.md", "docs/cri/registry.md", "docs/spec/auth/token.md", "docs/api/batch.md", "docs/planted.md"}
 
 
 class MissingInputError(Exception):

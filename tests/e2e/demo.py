@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """`./dev demo`: five nodes pull one image at one moment; then the registry goes, and a sixth pulls from peers;
-then all six get one model.
+then all six get one model, and root mounts it.
 
 Everything it starts is its own: a registry and a Hugging Face Hub on loopback, six waggled on 127.0.0.11 to .16,
 one client each. It ends all of it and removes its files, also when interrupted.
@@ -17,8 +17,10 @@ sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from harness.clients import Containerd, Skopeo  # noqa: E402
 from harness.cluster import ROOT, Cluster, program  # noqa: E402
 from harness.flash_crowd import checks, flash_crowd, make_clients, release  # noqa: E402
+from harness.hub_clients import hashes_in, hashes_of  # noqa: E402
 from harness.image import MIB, make_image  # noqa: E402
 from harness.mock_hub import Lfs, MockHub  # noqa: E402
+from harness.operations.commands import run as run_waggle  # noqa: E402
 from harness.process import Scratch, end_in_order  # noqa: E402
 from harness.registry import Registry  # noqa: E402
 
@@ -104,6 +106,19 @@ def model(scratch, cluster, hub, promises):
     promises.judge(f"each of the {len(repo.files())} files is right on each of the six nodes",
                    all(is_right(node, *entry) for node in cluster.nodes for entry in repo.files().items()))
     promises.judge("the Hub sent at most 1.1 times the model", hub.file_bytes() <= 1.1 * repo.size())
+    return repo
+
+
+def mount(scratch, node, repo, promises):
+    """Part four: the model as a directory."""
+    print(f"\n4. {node.name} runs `waggle mount hf:{repo.name} DIR`, and its waggled is killed")
+    directory, began = scratch.dir("mounted"), time.monotonic()
+    run_waggle(node, "mount", f"hf:{repo.name}", directory)
+    print(f"   the mount took {time.monotonic() - began:.2f} s")
+    node.kill9()
+    promises.judge("each file is right without the daemon", hashes_in(directory) == hashes_of(repo))
+    promises.judge("the files are the cache's own, not copies",
+                   all(os.stat(os.path.join(directory, name)).st_nlink > 1 for name in repo.files()))
 
 
 def main():
@@ -129,7 +144,9 @@ def main():
             clients = make_clients(scratch, cluster.nodes, kind)
             crowd(cluster, clients, image, registry, promises)
             late_node(scratch, cluster, type(clients[0]), image, registry, promises)
-            model(scratch, cluster, hub, promises)
+            repo = model(scratch, cluster, hub, promises)
+            if os.geteuid() == 0:
+                mount(scratch, cluster.nodes[0], repo, promises)
             scratch.failed = promises.failed > 0
     except AssertionError as error:
         promises.judge(str(error), False)

@@ -139,7 +139,7 @@ int run_umount(const Options& options, const NodeCommandOptions& command) {
   if (!mounts->front().contains("volume"))
     return mount_failed({"changes are allowed over the unix socket only"});
   if (point && point->shows(mounts->front().value("path", ""))) {
-    if (const auto detached = point->detach(); !detached) return mount_failed(detached.error());
+    if (const auto unmounted = point->detach(); !unmounted) return mount_failed(unmounted.error());
   } else if (point && point->is_mounted()) {
     return mount_failed({"something else is mounted on " + mirror::quote_name(directory) +
                          "; end that with umount(8) first"});

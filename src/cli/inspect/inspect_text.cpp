@@ -127,14 +127,16 @@ std::string limit_note(const InspectJson& run, const InspectJson& node) {
                        run.value("disk_bytes_per_second", 0.0) / 1e6);
   }
   if (limit == "max_upload") return "limited by transfer.max_upload";
-  if (limit == "processors") return "limited by the processors of either node";
+  if (limit == "processors")
+    return "limited by the processors of either node, or the receiver's transfer.max_download";
   if (limit == "unknown") return "too short to tell the limit; use a larger --size";
   if (!limit.is_string()) return {};
   const int count = node.value("connections", 1);
   if (limit == "link")
     return fmt::format("limited by the link ({} connection{})", count, count == 1 ? "" : "s");
   if (count == 1)
-    return "limited by one connection or the link; allow more with transfer.connections_per_peer";
+    return "limited by one connection or the link; more need transfer.connections_per_peer above 1 "
+           "and a current version on both nodes";
   return fmt::format("limited by each of {} connections; raise transfer.connections_per_peer",
                      count);
 }

@@ -63,12 +63,7 @@ std::string why_not_kept(CoreLoop& core, const Config& config, std::uint64_t siz
   const std::string start = "downloaded but not cached: ";
   if (core.is_paused()) return start + "this node was paused; run `waggle resume`";
   const std::uint64_t needed = size + catalog.overhead_of(size) + catalog.reserved();
-  if (needed > inventory.quota_room_bytes()) {
-    return start + "the cache is full; " +
-           format_bytes(catalog.pinned_disk_bytes() + catalog.reserved()) + " of its " +
-           format_bytes(catalog.quota_bytes()) + " cannot be evicted, and this needs " +
-           format_bytes(size) + "; raise cache.max_bytes";
-  }
+  if (needed > inventory.quota_room_bytes()) return start + full_cache_problem(catalog, size);
   if (needed > inventory.disk_room_bytes())
     return start + "the disk would have less than cache.min_free left; free some space";
   if (!config.mirror.share_unproven)
@@ -270,9 +265,9 @@ std::string ContentJobs::make_job(Entry& entry, const std::string& authorization
                              remove_for_job(core_.inventory(), cache_, digest, progress);
                            }};
     if (model != nullptr) {
-      request.find_blobs = [model_deps,
-                            asked = ModelRequest{*model, caller, {}}](std::set<Digest>* blobs) {
-        return find_model_blobs(model_deps, asked, blobs);
+      request.find_blobs = [model_deps, asked = ModelRequest{*model, caller, {}}](
+                               std::set<Digest>* blobs, std::string* commit) {
+        return find_model_blobs(model_deps, asked, blobs, commit);
       };
     }
     entry.job = make_removal(deps_, cache_.named_content(), std::move(request), entry.progress);

@@ -23,9 +23,6 @@ class PauseControl;
 struct Config;
 struct WarmOptions;
 
-inline constexpr std::string_view paused_refusal =
-    "this node is paused; run `waggle resume` on it first";
-
 /// The other node that sent a command.
 struct CommandOrigin {
   NodeId id;

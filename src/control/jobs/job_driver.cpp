@@ -2,6 +2,7 @@
 #include "control/jobs/job_driver.hpp"
 
 #include "base/io/async_driver.hpp"
+#include "base/user_text.hpp"
 #include "control/jobs/pins_driver.hpp"
 
 #include <boost/asio/steady_timer.hpp>
@@ -17,6 +18,12 @@ namespace asio = boost::asio;
 constexpr auto commit_poll_period = std::chrono::milliseconds(10);
 
 }  // namespace
+
+std::string full_cache_problem(const cache::Catalog& catalog, std::uint64_t size) {
+  return "the cache is full; " + format_bytes(catalog.pinned_disk_bytes() + catalog.reserved()) +
+         " of its " + format_bytes(catalog.quota_bytes()) + " cannot be evicted, and this needs " +
+         format_bytes(size) + "; raise cache.max_bytes";
+}
 
 void end_when_pins_are_saved(PinsDriver& pins, std::shared_ptr<JobProgress> progress) {
   pins.save([progress = std::move(progress)](const Result<void>& saved) {

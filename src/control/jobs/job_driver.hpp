@@ -3,6 +3,7 @@
 #pragma once
 
 #include "base/digest.hpp"
+#include "cache/catalog.hpp"
 #include "cache/pin_table.hpp"
 #include "content/blob_reader_driver.hpp"
 #include "content/blob_store.hpp"
@@ -30,6 +31,12 @@ class Snapshots;
 
 /// The last resort for one read or commit. A download that has no source fails by itself earlier.
 inline constexpr Duration warm_stall_time_max = std::chrono::minutes(5);
+
+inline constexpr std::string_view paused_refusal =
+    "this node is paused; run `waggle resume` on it first";
+
+/// For the user, when `size` more bytes do not fit into the quota.
+[[nodiscard]] std::string full_cache_problem(const cache::Catalog& catalog, std::uint64_t size);
 
 enum class BlobStorage : std::uint8_t { absent, committing, complete };
 

@@ -4,6 +4,7 @@
 
 #include "base/io/async_driver.hpp"
 #include "base/limits.hpp"
+#include "content/segments/object_version.hpp"
 #include "control/jobs/snapshot_writer_driver.hpp"
 #include "control/jobs/whole_blob_driver.hpp"
 #include "control/snapshots/snapshots_driver.hpp"
@@ -108,7 +109,10 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
       if (!is_over() && !objects_.empty()) co_await check_reader(objects_.front().key);
       if (is_over()) objects_.clear();
     }
-    if (!is_over() && request_.options.mount) find_whole_blobs();
+    if (!is_over() && request_.options.mount) {
+      find_whole_blobs();
+      builder_.check_room(bytes_without_whole_blob());
+    }
     if (!is_over() && request_.options.to) {
       writer_ = std::make_unique<SnapshotWriter>();
       const auto failure = co_await writer_->open(*request_.options.to);
@@ -283,6 +287,16 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
     });
     if (!earlier) return;
     for (const SnapshotEntry& file : earlier->files) whole_blobs_[file.path] = file;
+  }
+
+  /// An object of one segment may be in the cache as that segment, so it does not count.
+  [[nodiscard]] std::uint64_t bytes_without_whole_blob() const {
+    std::uint64_t bytes = 0;
+    for (const mirror::SelectedObject& object : objects_) {
+      if (object.size > mirror::segment_bytes && !whole_blobs_.contains(object.path))
+        bytes += object.size;
+    }
+    return bytes;
   }
 
   /// The blob of this version from an earlier mount, if it is still here.

@@ -43,14 +43,17 @@ class Removal final : public CacheJob, public std::enable_shared_from_this<Remov
     if (is_canceled_) co_return;
     if (progress_->has_failed()) co_return progress_->end(steady_now());
     add_loose_blobs();
-    const bool had_snapshot = take_snapshots();
+    const bool had_snapshot =
+        take_snapshots([this](const Snapshot& snapshot) { return is_meant(snapshot); });
     auto released = remove_pins(deps_.pins, pins_named(request_.name));
     const bool has_found = had_snapshot || released;
     if (released) blobs_.merge(*released);
     if (!has_found && request_.find_blobs && blobs_.empty()) {
-      const std::string problem = co_await request_.find_blobs(&blobs_);
+      std::string commit;
+      const std::string problem = co_await request_.find_blobs(&blobs_, &commit);
       if (is_canceled_) co_return;
       if (!problem.empty()) progress_->fail({}, problem);
+      if (problem.empty()) take_unheld_snapshots(commit);
     }
     spare_other_snapshots();
     const Inventory& inventory = deps_.core.inventory();
@@ -86,16 +89,30 @@ class Removal final : public CacheJob, public std::enable_shared_from_this<Remov
   }
 
   /// @return whether there was one
-  bool take_snapshots() {
+  bool take_snapshots(const std::function<bool(const Snapshot&)>& matches) {
     std::vector<std::string> ids;
     for (const auto& [id, snapshot] : deps_.snapshots.all()) {
-      if (!is_meant(*snapshot)) continue;
+      if (!matches(*snapshot)) continue;
+      if (mirror::names_model(snapshot->pin.name)) progress_->set_commit(snapshot->version);
       for (const Digest& blob : snapshot->blobs()) blobs_.insert(blob);
       ids.push_back(id);
     }
     for (const std::string& id : ids) deps_.snapshots.remove(id);
     deps_.snapshots.share_names();
     return !ids.empty();
+  }
+
+  /// Those that another revision of the model has made of the same commit.
+  void take_unheld_snapshots(const std::string& commit) {
+    auto model = std::get<mirror::ModelReference>(request_.name);
+    model.revision = commit;
+    progress_->set_commit(commit);
+    std::set<std::string> mounted;
+    for (const auto& [id, volume] : deps_.mounts.all()) mounted.insert(volume.record.snapshot_id);
+    take_snapshots([&](const Snapshot& snapshot) {
+      return mirror::is_named_by(model, snapshot.pin.name, snapshot.version) &&
+             !deps_.snapshots.state_of(snapshot).is_pinned && !mounted.contains(snapshot.id());
+    });
   }
 
   /// Objects are deleted from a snapshot of a shorter prefix, too.

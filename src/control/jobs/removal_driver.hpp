@@ -17,9 +17,9 @@ struct RemovalRequest {
   mirror::ContentName name;
   /// Deletes this node's copies of a blob, and adds their bytes or the problem to the progress.
   std::function<void(const Digest&, JobProgress&)> remove;
-  /// Optional. Adds the content's blobs if this node has no snapshot or pin of it.
+  /// Optional. Finds a model's blobs and its commit if this node has no snapshot or pin of it.
   /// @return why they may be incomplete, or empty
-  std::function<boost::asio::awaitable<std::string>(std::set<Digest>*)> find_blobs{};
+  std::function<boost::asio::awaitable<std::string>(std::set<Digest>*, std::string*)> find_blobs{};
 };
 
 /// Removes the snapshots and pins of that name, and deletes the cached blobs that belong to no

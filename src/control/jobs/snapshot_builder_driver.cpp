@@ -24,6 +24,16 @@ std::string WarmOptions::filter_text() const {
   return text;
 }
 
+void SnapshotBuilder::check_room(std::uint64_t missing_bytes) {
+  if (is_canceled_ || missing_bytes == 0 || (!options_.pin && !options_.mount)) return;
+  const Inventory& inventory = deps_.core.inventory();
+  if (deps_.core.is_paused()) {
+    progress_->fail({}, std::string(paused_refusal));
+  } else if (missing_bytes > inventory.quota_room_bytes()) {
+    progress_->fail({}, full_cache_problem(inventory.catalog(), missing_bytes));
+  }
+}
+
 void SnapshotBuilder::hold(const Digest& digest) {
   if ((options_.pin || options_.mount) && !is_canceled_ && held_.insert(digest).second)
     hold_briefly(digest);

@@ -41,6 +41,8 @@ class SnapshotBuilder {
       : deps_(std::move(deps)), options_(std::move(options)), progress_(std::move(progress)) {}
 
   [[nodiscard]] const WarmOptions& options() const { return options_; }
+  /// Fails a pin or a mount before its download, if the cache could not keep so many more bytes.
+  void check_room(std::uint64_t missing_bytes);
   /// Keeps a blob that will be pinned or mounted from eviction until finish(). Call it before the
   /// download, so that later blobs do not evict earlier ones.
   void hold(const Digest& digest);

@@ -160,6 +160,13 @@ class ImageJob final : public CacheJob,
                    ? "none of its layers is a file that matches"
                    : "its layers are archives; only an artifact of plain files can be mounted");
     }
+    std::uint64_t missing_bytes = 0;
+    for (const auto& [digest, wanted] : waiting_) {
+      if (!wanted.is_optional && is_cacheable(digest) &&
+          deps_.storage_of(digest) == BlobStorage::absent)
+        missing_bytes += std::min(wanted.size, limits::blob_bytes_max);
+    }
+    builder_.check_room(missing_bytes);
     if (has_failed() || waiting_.empty()) co_return co_await finish_fetch();
     progress_->begin_fetching();
     worker_count_ = std::min(waiting_.size(), warm_blobs_at_once);

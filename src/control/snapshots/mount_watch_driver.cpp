@@ -31,7 +31,8 @@ MountWatch::MountWatch() {
     mount_table_ = *std::move(table);
 }
 
-MountSighting MountWatch::look_at(const std::string& directory, const std::string& tree) const {
+MountSighting MountWatch::look_at(const std::string& directory, const std::string& tree,
+                                  const std::string& id) const {
   MountSighting sighting;
   struct stat shown {};
   if (::stat(std::filesystem::path(directory).parent_path().c_str(), &shown) == 0)
@@ -42,8 +43,7 @@ MountSighting MountWatch::look_at(const std::string& directory, const std::strin
   if (!exists && errno != ENOENT && errno != ENOTDIR) return sighting;
   if (exists && has_tree && shown.st_dev == wanted.st_dev && shown.st_ino == wanted.st_ino) {
     sighting.state = MountSighting::State::shown;
-  } else if (!mount_table_.empty() &&
-             mount_table_.find(tree.substr(tree.rfind('/'))) == std::string::npos) {
+  } else if (!mount_table_.empty() && mount_table_.find(id) == std::string::npos) {
     sighting.state = MountSighting::State::absent;
   }
   return sighting;

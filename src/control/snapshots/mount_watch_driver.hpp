@@ -27,7 +27,8 @@ struct MountSighting {
 class MountWatch {
  public:
   MountWatch();
-  [[nodiscard]] MountSighting look_at(const std::string& directory, const std::string& tree) const;
+  [[nodiscard]] MountSighting look_at(const std::string& directory, const std::string& tree,
+                                      const std::string& id) const;
 
  private:
   std::string mount_table_;

@@ -33,6 +33,8 @@ namespace asio = boost::asio;
 
 constexpr std::size_t mount_thread_count = 3;
 constexpr std::size_t volume_id_bytes = 16;
+constexpr mode_t closed_folder_mode = 0710;
+constexpr mode_t open_folder_mode = 0711;
 constexpr Duration mount_sweep_time_max = std::chrono::seconds(2);
 
 /// Runs `job` on `threads`. @return its result
@@ -104,7 +106,7 @@ void Mounts::load(const Snapshots& snapshots) {
     } else if (record ||
                (!text && text.error() == boost::system::errc::no_such_file_or_directory)) {
       ::unlink(record_of(id).c_str());
-      post_task(threads(), [tree = tree_of(id)] { VolumeTree::remove(tree); });
+      post_task(threads(), [folder = folder_of(id)] { VolumeTree::remove(folder); });
     } else {
       logger(LogModule::cache)
           .warn("{} is damaged, or of a newer waggled; delete it when {} is no longer mounted",
@@ -172,11 +174,12 @@ asio::awaitable<Mounts::Created> Mounts::build(SnapshotPtr snapshot, MountReques
     if (file.size == 0 || core_.inventory().catalog().find_blob(file.digest) != nullptr) continue;
     if (auto blob = local.open(file.digest)) foreign[file.digest] = std::move(blob);
   }
-  const std::function<VolumeTree::Outcome()> job = [tree = volume_tree(id), foreign,
-                                                    directory = directory_] {
-    if (::mkdir(directory.c_str(), 0711) == 0) ::chmod(directory.c_str(), 0711);
-    return tree.build(foreign);
-  };
+  const std::function<VolumeTree::Outcome()> job =
+      [tree = volume_tree(id), foreign, directory = directory_, folder = folder_of(id)] {
+        if (::mkdir(directory.c_str(), 0711) == 0) ::chmod(directory.c_str(), 0711);
+        if (::mkdir(folder.c_str(), 0700) == 0) ::chmod(folder.c_str(), closed_folder_mode);
+        return tree.build(foreign);
+      };
   const VolumeTree::Outcome outcome = co_await result_on(threads(), job);
   if (const auto volume = volumes_.find(id); volume != volumes_.end() && outcome.problem.empty()) {
     volume->second.created = steady_now();
@@ -224,9 +227,10 @@ asio::awaitable<std::string> Mounts::confirm(std::string id, std::string kind) {
 }
 
 asio::awaitable<std::string> Mounts::save(std::string id) {
-  const std::function<std::string()> job = [path = record_of(id),
-                                            text = volumes_.at(id).record.encode()] {
-    const auto written = write_file_atomically(path, text, 0600);
+  const std::function<std::string()> job = [path = record_of(id), folder = folder_of(id),
+                                            record = volumes_.at(id).record] {
+    ::chmod(folder.c_str(), record.kind == "link" ? open_folder_mode : closed_folder_mode);
+    const auto written = write_file_atomically(path, record.encode(), 0600);
     return written ? std::string() : "cannot write " + path + ": " + written.error().message();
   };
   co_return co_await result_on(ordered(), job);
@@ -239,9 +243,9 @@ asio::awaitable<void> Mounts::release(std::string id) {
     for (const Digest& blob : snapshot->blobs())
       core_.inventory().release_hold(core_.now(), blob, cache::Hold::mount);
   }
-  const std::function<bool()> job = [record = record_of(id), tree = tree_of(id)] {
+  const std::function<bool()> job = [record = record_of(id), folder = folder_of(id)] {
     ::unlink(record.c_str());
-    VolumeTree::remove(tree);
+    VolumeTree::remove(folder);
     return true;
   };
   co_await run_blocking(ordered(), job);
@@ -258,8 +262,8 @@ asio::awaitable<std::string> Mounts::unmount(WarmDirectory place) {
       const auto point = mirror::MountPoint::open_below(place.root, place.relative,
                                                         mirror::MountPoint::Parents::existing);
       if (!point || !point->shows(tree)) return std::string();
-      const auto detached = point->detach();
-      return detached ? std::string() : detached.error().message;
+      const auto unmounted = point->detach();
+      return unmounted ? std::string() : unmounted.error().message;
     };
     const std::string problem = co_await result_on(ordered(), job);
     if (!problem.empty()) co_return problem;
@@ -277,13 +281,13 @@ asio::awaitable<void> Mounts::sweep() {
 
 asio::awaitable<void> Mounts::release_ended() {
   using Sightings = std::map<std::string, MountSighting>;
-  std::map<std::string, std::string> directories;  // by id
-  for (const auto& [id, volume] : volumes_) directories[id] = volume.record.directory;
-  const std::function<Sightings()> look = [directories, root = directory_ + "/"] {
+  std::map<std::string, std::pair<std::string, std::string>> places;  // directory and tree, by id
+  for (const auto& [id, volume] : volumes_) places[id] = {volume.record.directory, tree_of(id)};
+  const std::function<Sightings()> look = [places] {
     const MountWatch watch;
     Sightings sightings;
-    for (const auto& [id, directory] : directories)
-      sightings[id] = watch.look_at(directory, root + id);
+    for (const auto& [id, place] : places)
+      sightings[id] = watch.look_at(place.first, place.second, id);
     return sightings;
   };
   const TimePoint looked_at = steady_now();

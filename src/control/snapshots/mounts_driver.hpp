@@ -79,11 +79,13 @@ class Mounts {
   /// By id.
   [[nodiscard]] const std::map<std::string, Volume>& all() const { return volumes_; }
   [[nodiscard]] std::set<std::string> snapshot_ids() const;
-  [[nodiscard]] std::string tree_of(const std::string& id) const { return directory_ + "/" + id; }
+  [[nodiscard]] std::string tree_of(const std::string& id) const { return folder_of(id) + "/tree"; }
 
  private:
+  /// Other users may enter it only for a link, because every mount table shows a bind mount's id.
+  [[nodiscard]] std::string folder_of(const std::string& id) const { return directory_ + "/" + id; }
   [[nodiscard]] std::string record_of(const std::string& id) const {
-    return tree_of(id) + ".mount";
+    return folder_of(id) + ".mount";
   }
   [[nodiscard]] VolumeTree volume_tree(const std::string& id) const;
   void add(const std::string& id, MountRecord record, SnapshotPtr snapshot);

@@ -21,6 +21,11 @@ TEST_SUITE("cli/bench_report") {
     CHECK(speed_at({}, 50) == 0);
   }
 
+  TEST_CASE("the table shows the speed of a small read, and not 0.0") {
+    const BenchSide side{"p2p", {{0.01, 420, false}}, 1};
+    CHECK(report_table({side}).find(" 0.042 ") != std::string::npos);
+  }
+
   TEST_CASE("a line of speeds per side and one of error rates, with peerd's names") {
     const BenchSide upstream{"upstream", {{1, 2'000'000, false}}, 1};
     const BenchSide p2p{"p2p", {{1, 4'000'000, false}, {0, 0, true}}, 1};

@@ -1,9 +1,11 @@
 unit_programs += {'mirror': {'sources': files(
   'access_table_test.cpp',
+  'content_name_test.cpp',
   'huggingface/hub_formats_test.cpp',
   'huggingface/hub_route_test.cpp',
   'huggingface/model_listing_test.cpp',
   'huggingface/model_reference_test.cpp',
+  'huggingface/stored_listing_test.cpp',
   'oci/client_challenge_test.cpp',
   'oci/image_test.cpp',
   'oci/oci_test.cpp',

@@ -57,7 +57,8 @@ struct ListedModel {
 /// @return why they may be incomplete, or empty
 [[nodiscard]] boost::asio::awaitable<std::string> find_model_blobs(ModelJobDeps deps,
                                                                    ModelRequest request,
-                                                                   std::set<Digest>* blobs);
+                                                                   std::set<Digest>* blobs,
+                                                                   std::string* commit);
 
 /// A pin covers the files, the documents and the stored listing. It replaces the pins of the same
 /// name at other commits.

@@ -87,11 +87,12 @@ asio::awaitable<std::string> list_model_files(const ModelJobDeps* deps, const Mo
 }
 
 asio::awaitable<std::string> find_model_blobs(ModelJobDeps deps, ModelRequest request,
-                                              std::set<Digest>* blobs) {
+                                              std::set<Digest>* blobs, std::string* commit) {
   ListedModel listed;
   std::string problem = co_await resolve_model(&deps, &request, &listed);
   if (problem.empty()) problem = co_await list_model_files(&deps, &request, &listed);
   if (!problem.empty()) co_return problem;
+  *commit = listed.listing.commit;
   for (const mirror::ModelFile& file : listed.files) {
     if (file.hash.empty())
       co_return "the Hub names this model's files only for a token with access";

@@ -72,9 +72,23 @@ class ModelWarm final : public CacheJob, public std::enable_shared_from_this<Mod
       co_return co_await end_with(stored);
     }
     if (!is_over()) note({}, co_await list_model_files(&deps_, &request_, &listed_));
+    if (!is_over()) builder_.check_room(missing_bytes());
     if (!is_over()) co_await snapshots_.add_refs(&listed_);
     if (is_over()) co_return progress_->end(steady_now());
     co_await begin_fetching();
+  }
+
+  /// Of LFS files only; the digests of the others are not known yet.
+  [[nodiscard]] std::uint64_t missing_bytes() const {
+    std::set<Digest> seen;
+    std::uint64_t bytes = 0;
+    for (const mirror::ModelFile& file : listed_.files) {
+      const auto digest = file.digest();
+      if (digest && deps_.job.storage_of(*digest) == BlobStorage::absent &&
+          seen.insert(*digest).second)
+        bytes += file.size;
+    }
+    return bytes;
   }
 
   asio::awaitable<void> begin_fetching() {
@@ -267,7 +281,9 @@ class ModelWarm final : public CacheJob, public std::enable_shared_from_this<Mod
     if (blobs_.is_canceled()) co_return;
     writer_.reset();
     if (request_.options.needs_cache()) blobs_.fail_if_evicted("model");
-    co_await end_with(builder_.seal(std::exchange(snapshot_, {})));
+    // GCC 12 corrupts an aggregate that is a temporary of a co_await expression.
+    const SnapshotPtr sealed = builder_.seal(std::exchange(snapshot_, {}));
+    co_await end_with(sealed);
   }
 
   asio::awaitable<void> end_with(SnapshotPtr snapshot) {

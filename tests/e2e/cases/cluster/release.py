@@ -423,6 +423,35 @@ def _(context):
     check_upgrade(context, lambda node: node.terminate(15))
 
 
+@case("the release's pins of an image and a model appear by name, and the model mounts and goes by its name")
+def _(context):
+    if is_first_release():
+        raise Skip("this release has no models, and its pins have no names")
+    old, new = builds()
+    registry, hub = MockRegistry(context.scratch), MockHub(context.scratch)
+    image, repo = context.image(registry, MIB), hub.add("org/model", {"model.safetensors": Lfs(os.urandom(MIB)), "a": b"a"})
+    node = context.idle_cluster(registry, 1, hub.config()).nodes[0]
+    old.start(context.scratch, node).wait_ready()
+    versions = {f"{HOST}/team/app:v1": image.top.digest, "hf:org/model": repo.resolve()}
+    for name in versions:
+        old.must(node, "warm", "--pin", name)
+    node.kill9()
+    new.start(context.scratch, node).wait_ready()
+    new.must(node, "gc")
+
+    def pinned():
+        rows = json.loads(new.must(node, "--json", "ls", "--names"))["content"]
+        return {row["name"]: row["version"] for row in rows if row["pinned"] and row["complete"]}
+
+    expect_equal(pinned(), versions, "the pins")
+    directory = context.scratch.dir("model")
+    new.must(node, "mount", "hf:org/model", directory)
+    expect_equal((read(directory, "a"), hub.file_bytes()), ("a", repo.size()), "a mounted file, and the Hub's bytes")
+    new.must(node, "umount", directory)
+    new.must(node, "rm", "hf:org/model")
+    expect_equal(list(pinned()), [f"{HOST}/team/app:v1"], "the pins after rm")
+
+
 @case("a data directory in which the release was killed opens whole, too")
 def _(context):
     check_upgrade(context, lambda node: node.kill9())

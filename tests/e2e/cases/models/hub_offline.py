@@ -21,8 +21,10 @@ CALLS = (
     "sorted((entry['name'], entry['size']) for entry in hf.HfFileSystem().ls('org/model/onnx'))",
     "hf.HfFileSystem().read_bytes('org/model/config.json').decode()",
     "[hf.file_exists('org/model', name) for name in ('config.json', 'absent.json', 'onnx')]",
-    "[(entry.path, str(getattr(entry, 'lfs', None))) for entry in hf.get_paths_info('org/model', ['model.safetensors', 'onnx', 'onnx/a b+ü%20.txt', 'no'])]",
-    "[[(ref.name, ref.target_commit) for ref in refs] for all in [hf.list_repo_refs('org/model')] for refs in (all.branches, all.tags)]",
+    "[(entry.path, str(getattr(entry, 'lfs', None))) "
+    "for entry in hf.get_paths_info('org/model', ['model.safetensors', 'onnx', 'onnx/a b+ü%20.txt', 'no'])]",
+    "[[(ref.name, ref.target_commit) for ref in refs] "
+    "for all in [hf.list_repo_refs('org/model')] for refs in (all.branches, all.tags)]",
     "[(file.rfilename, file.size, file.blob_id) for file in hf.model_info('org/model', files_metadata=True).siblings]",
     "sorted(hf.list_repo_files('org/model'))",
     "list(hf.list_repo_tree('org/model', 'additional_chat_templates'))",
@@ -66,7 +68,8 @@ def _(context):
     hub.filters.clear()
     hub.start()
     newer = repo.commit(model_files())
-    wait_for(lambda: json.loads(http_get(f"{nodes[1].huggingface}/api/models/org/model/refs").body)["branches"][0]["targetCommit"] == newer,
+    refs = f"{nodes[1].huggingface}/api/models/org/model/refs"
+    wait_for(lambda: json.loads(http_get(refs).body)["branches"][0]["targetCommit"] == newer,
              30, "the Hub is asked again", every=0.2)
 
 

@@ -75,14 +75,14 @@ def _(context):
 @case("transformers loads it from both layouts of a mount, with HF_HUB_OFFLINE=1")
 def _(context):
     if not IS_SOAK:
-        raise Skip("./dev soak models runs it")
+        raise Skip("./dev soak volumes runs it")
     hub, _ = hub_with_model(context)
     node = context.cluster(hub, 1, hub.config()).nodes[0]
     files, cache = context.scratch.dir("files"), context.scratch.dir("cache")
     run(node, "mount", f"hf:{NAME}", files)
     run(node, "mount", f"hf:{NAME}", cache, "--layout", "hf-cache")
     node.kill9()
-    client = HubClient(context.scratch, "transformers", node.huggingface, HF_HUB_CACHE=cache, HF_HUB_OFFLINE="1")
+    client = HubClient(context.scratch, "frameworks", node.huggingface, HF_HUB_CACHE=cache, HF_HUB_OFFLINE="1")
     outputs = [client.run("python", "-c", EMBED, name).strip() for name in (str(MODEL), files, NAME)]
     expect(outputs[0].startswith("384 ") and len(set(outputs)) == 1, f"the embeddings: {outputs}")
 

@@ -197,9 +197,11 @@ def _(context):
     hub, root = MockHub(context.scratch), context.scratch.dir("n1", "models")
     nodes = start_nodes(context, hub, merged(hub.config(), {"cache": {"max_bytes": "32MiB"}}), {}, {}, {})
     for verb, option in (("warm", "--to"), ("get", "-o")):
-        repo = hub.add(f"org/{verb}", {"config.json": os.urandom(99), **{f"{n}.bin": Lfs(os.urandom(4 * MIB)) for n in range(16)}})
+        repo = hub.add(f"org/{verb}", {"config.json": os.urandom(99),
+                                       **{f"{n}.bin": Lfs(os.urandom(4 * MIB)) for n in range(16)}})
         targets, before = [f"{context.scratch.dir(node.name, 'models')}/{verb}" for node in nodes], hub.file_bytes()
-        for job in [in_background(run, node, verb, f"hf:org/{verb}", option, to) for node, to in zip(nodes, targets, strict=True)]:
+        for job in [in_background(run, node, verb, f"hf:org/{verb}", option, to)
+                    for node, to in zip(nodes, targets, strict=True)]:
             job.result()
         for target in targets:
             expect_directory(target, repo.files())

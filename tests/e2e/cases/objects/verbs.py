@@ -162,7 +162,7 @@ def _(context):
     shell.fails(["warm", f"s3://{BACKED}/none/"], "no object has this prefix")
     shell.fails(["warm", "s3://unknown"], "NoSuchBucket")
     shell.fails(["warm", prefix, "--to", shell.home], "cluster.warm_directories")
-    shell.fails(["rm", prefix], "rm does not delete objects")
+    expect_equal(shell.json("rm", prefix)["freed_bytes"], size, "the bytes that rm frees")
 
 
 @case("bench objects counts what the server sees, and leaves nothing behind")

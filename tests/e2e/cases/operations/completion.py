@@ -73,7 +73,7 @@ def _(context):
 def _(_context):
     for words, problem, verb in ((["statsu"], "unknown verb 'statsu'", "waggle"),
                                  (["containerd"], "takes one of: apply, show, revert", "waggle containerd"),
-                                 (["who-has"], "DIGEST is missing", "waggle who-has"),
+                                 (["who-has"], "WHAT is missing", "waggle who-has"),
                                  (["ls", "--token=secret"], "unknown option '--token'", "waggle ls"),
                                  (["top", "-i", "soon"], "'soon' is not a duration", "waggle top"),
                                  (["top", "-n", "0"], "--count: 0 is outside the range", "waggle top"),

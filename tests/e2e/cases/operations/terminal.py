@@ -107,7 +107,6 @@ def _(context):
     events.wait_for("reconnecting", "stderr")
     node.start().wait_ready()
     terminal.wait_for("saved     0 B")
-    node.waggle("pause")
     wait_for(lambda: events.text().count('"type":"pause"') == 2, 20, "events shows the pause after the restart")
     shown = [json.loads(line) for line in events.text().splitlines()]
     kept = [json.loads(line) for line in node.waggle("--json", "events", "--recent").stdout.splitlines()]

@@ -123,7 +123,8 @@ def check_transfer(page, node, name):
 
 def check_lists(page, node, names):
     cluster = node.api("cluster")
-    expect_sizes(page.text("#cluster .amount"), [row["bytes"]["saved"] for row in (cluster["totals"], *cluster["nodes"])], "savings")
+    expect_sizes(page.text("#cluster .amount"),
+                 [row["bytes"]["saved"] for row in (cluster["totals"], *cluster["nodes"])], "savings")
     groups = sorted(node.api("names?nodes=*")["content"], key=lambda row: -row["bytes"])
     expect_sizes(page.text("#content .amount"), [group["bytes"] for group in groups], "cached content")
     expect_equal(page.texts("#content .name"), [group["name"] for group in groups if group["name"]], "names of cached content")

@@ -29,22 +29,28 @@ def layers(image):
 @case("ls --names, who-has and rm take images and models, whether they were warmed or pulled, also after a restart")
 def _(context):
     registry, hub = MockRegistry(context.scratch), MockHub(context.scratch)
-    image, repo, plain = context.image(registry, MIB, MIB), hub.add("org/model", model_files()), hub.add("org/plain", model_files())
+    image = context.image(registry, MIB, MIB)
+    repo, plain = hub.add("org/model", model_files()), hub.add("org/plain", model_files())
     nodes = n1, n2, n3 = start_nodes(context, registry, hub.config(), {}, {}, {"node": {"labels": {"gpu": "h100"}}})
     run(n1, "warm", MODEL, "--pin", "--nodes", "n[12]")
     run(n2, "warm", IMAGE)
+    http_get(f"{n3.mirror}/v2/team/app/manifests/v1?ns={HOST}", {"Accept": image.manifest.media_type})
     http_pull(n3.mirror, image, HOST)
     expect_snapshot(n3.huggingface, plain)
     wait_for(lambda: rows(n1, "--all")[IMAGE]["holders"] == ["n2", "n3"], 10, "both nodes list the image")
     restart(nodes)
     listed = rows(n3, "--all")
-    expect_equal({name: [row[key] for key in ("version", "complete", "pinned", "mounted", "holders")] for name, row in listed.items()},
-                 {MODEL: [repo.resolve(), True, True, False, ["n1", "n2"]], IMAGE: [image.top.digest, True, False, False, ["n2", "n3"]],
+    expect_equal({name: [row[key] for key in ("version", "complete", "pinned", "mounted", "holders")]
+                  for name, row in listed.items()},
+                 {MODEL: [repo.resolve(), True, True, False, ["n1", "n2"]],
+                  IMAGE: [image.top.digest, True, False, False, ["n2", "n3"]],
                   "hf:org/plain": ["", False, False, False, ["n3"]]}, "the rows")
     expect_equal((listed[MODEL]["bytes"], listed[IMAGE]["bytes"]), (repo.size(), image.blob_bytes + image.manifest.size), "sizes")
     expect_equal((list(rows(n1)), set(rows(n1, "--nodes", "label=gpu=h100"))), ([MODEL], {IMAGE, "hf:org/plain"}), "selections")
-    expect(re.search(rf"^{MODEL} +{repo.resolve()[:12]} +2.2 MiB +complete, pinned +n1, n2$", run(n3, "ls", "--all").stdout, re.MULTILINE), "the table")
-    for name, holders in ((IMAGE, "n2\nn3\n"), (f"{MODEL}@{repo.resolve()}", "n1\nn2\n"), ("https://huggingface.co/org/model", "n1\nn2\n")):
+    expect(re.search(rf"^{MODEL} +{repo.resolve()[:12]} +2.2 MiB +complete, pinned +n1, n2$",
+                     run(n3, "ls", "--all").stdout, re.MULTILINE), "the table")
+    for name, holders in ((IMAGE, "n2\nn3\n"), (f"{MODEL}@{repo.resolve()}", "n1\nn2\n"),
+                          ("https://huggingface.co/org/model", "n1\nn2\n")):
         expect_equal(run(n1, "who-has", name).stdout, holders, f"who-has {name}")
     expect("no node has" in run(n1, "who-has", f"{HOST}/team/app:v2", status=1).stderr, "who-has of another tag")
 

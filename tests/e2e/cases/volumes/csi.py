@@ -132,7 +132,8 @@ def _(context):
     hub = MockHub(context.scratch)
     driver = CsiDriver(context.scratch, context.cluster(hub, 1, hub.config()).nodes[0])
     done = subprocess.run([
-        SANITY, "--csi.endpoint", f"unix://{driver.socket}", "--ginkgo.focus", "Identity Service|Node Service", "--ginkgo.no-color",
+        SANITY, "--csi.endpoint", f"unix://{driver.socket}",
+        "--ginkgo.focus", "Identity Service|Node Service", "--ginkgo.no-color",
         "--csi.mountdir", f"{context.scratch.path}/mount", "--csi.stagingdir", f"{context.scratch.path}/staging",
         # These begin with the controller's CreateVolume, which a driver of inline volumes does not have.
         "--ginkgo.skip", "should work|should be idempotent|should remove target path"],

@@ -119,6 +119,35 @@ def _(context):
     expect_equal(mounts(node), {}, "the mounts once the link is deleted")
 
 
+@case("other users can follow a link, but cannot enter the volume of a bind mount, whose name every mount table shows")
+def _(context):
+    _, _, (node,) = start_with_model(context)
+    for directory in (context.scratch.path, node.home, node.config["node"]["data_dir"]):
+        os.chmod(directory, 0o751)
+    for name, prefix, is_readable in (("link", WITHOUT_RIGHT_TO_MOUNT, True), ("bind", (), False)):
+        tree = run_json(node, "mount", MODEL, f"{context.scratch.path}/{name}", prefix=prefix)["path"]
+        done = subprocess.run(["cat", f"{tree}/config.json"], user=65534, group=65534, extra_groups=[],
+                              capture_output=True, check=False)
+        expect_equal(done.returncode == 0, is_readable, f"whether another user reads the volume of the {name}")
+
+
+@case("a mount that the cache cannot keep, or that a paused node lacks, fails before its download")
+def _(context):
+    hub, repo, (node,) = start_with_model(context, config={"cache": {"max_bytes": "12MiB"}})
+    hub.add("org/large", {f"{number}.bin": Lfs(os.urandom(4 * MIB)) for number in range(4)})
+    directory = context.scratch.dir("model")
+    expect("the cache is full" in run(node, "mount", "hf:org/large", directory, status=1).stderr, "a model above the quota")
+    run(node, "pause")
+    expect("is paused" in run(node, "mount", MODEL, directory, status=1).stderr, "a paused node")
+    expect_equal(hub.file_bytes(), 0, "the Hub's bytes")
+    run(node, "resume")
+    run(node, "warm", MODEL)
+    run(node, "pause")
+    run(node, "mount", MODEL, directory)
+    expect_equal(hashes_in(directory), hashes_of(repo), "a cached model on a paused node")
+    expect_equal(node.terminate(15), 0, "the exit code")
+
+
 @case("a file that was changed in the cache is fetched again before a mount, and replaced under one")
 def _(context):
     _, repo, (node, peer) = start_with_model(context, 2)

@@ -27,6 +27,12 @@ TEST_SUITE("control/commands/node_selector") {
     CHECK(selector_of("*").matches_member("any", ""));
   }
 
+  TEST_CASE("brackets match one of their characters, as in the shell") {
+    CHECK(selector_of("gpu-[12]").matches_member("gpu-2", ""));
+    CHECK(!selector_of("gpu-[12]").matches_member("gpu-3", ""));
+    CHECK(selector_of("gpu-[12]").exact_names().empty());
+  }
+
   TEST_CASE("values of one label are alternatives, and all labels must hold") {
     const std::string terms =
         selector_of("n*,label=gpu=h100,label=gpu=a100,label=k8s.io/pool=a=b").label_terms();
