@@ -243,7 +243,14 @@ class HubExchange final : private BlobAnswer {
       }
     }
     const auto stored = co_await hub_.from_listing(route_, caller_, std::move(options.body));
-    if (stored) co_await send_document(*stored);
+    if (stored && stored->body && route_.call == "raw") {
+      served_.status = 200;
+      exchange_.begin({200,
+                       {{"X-Repo-Commit", stored->record.commit}, {"X-Waggle-Source", "local"}},
+                       std::nullopt});
+    } else if (stored) {
+      co_await send_document(*stored);
+    }
     co_return stored.has_value();
   }
 

@@ -107,17 +107,22 @@ HubRoute parse_hub_api(HubRoute route, bool is_read, HubSegments rest) {
   return route;
 }
 
-HubRoute parse_hub_file(HubSegments rest) {
+/// @huggingface/hub asks with a HEAD of the raw file whether it exists.
+HubRoute parse_hub_file(HubSegments rest, bool is_head) {
   HubRoute route;
   if (is_repository_type(rest.front()) && rest.front() != "models") {
     route.type = rest.front();
     rest = rest.subspan(1);
   }
   for (const std::size_t length : {std::size_t{2}, std::size_t{1}}) {
-    if (rest.size() < length + 3 || rest[length] != "resolve") continue;
+    if (rest.size() < length + 3) continue;
+    const bool is_raw = is_head && rest[length] == "raw";
+    if (!is_raw && rest[length] != "resolve") continue;
     route.repository = join_hub_text(rest.first(length), "/");
     take_revision_and_path(route, rest.subspan(length + 1));
-    if (!route.path.empty()) route.kind = HubRoute::Kind::file;
+    if (route.path.empty()) break;
+    route.kind = is_raw ? HubRoute::Kind::read : HubRoute::Kind::file;
+    if (is_raw) route.call = "raw";
     break;
   }
   return route;
@@ -164,7 +169,7 @@ HubRoute parse_hub_route(std::string_view method, std::string_view target) {
   }
   HubRoute route;
   if (segments.front() != "api") {
-    if (is_read) route = parse_hub_file(segments);
+    if (is_read) route = parse_hub_file(segments, method == "HEAD");
   } else if (segments.size() >= 3 && is_repository_type(segments[1])) {
     route.type = segments[1];
     route.query = canonical_hub_query(escape_illegal(query));

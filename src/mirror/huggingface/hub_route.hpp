@@ -22,7 +22,7 @@ struct HubRoute {
   std::string revision;         ///< empty in an `info` about the default branch
   std::string path;
   std::string query;   ///< of `info` and `tree`, without "?"
-  std::string call{};  ///< of `read`: "refs", "paths-info", "commits" or "auth-check"
+  std::string call{};  ///< of `read`: "refs", "paths-info", "commits", "auth-check" or "raw"
 
   /// The path and query to send to the Hub. @pre kind is file, info or tree, or call is "refs"
   [[nodiscard]] std::string target() const;

@@ -234,6 +234,10 @@ std::optional<StoredListing::Answer> StoredListing::answer(const HubRoute& route
   if (route.kind == HubRoute::Kind::tree) return tree_answer(*this, route);
   if (route.call == "paths-info") return paths_answer(*this, body);
   if (route.call == "refs") return refs_answer(*this, route);
+  if (route.call == "raw") {
+    ListingAnswer file = file_answer(*this, route);
+    return file && file->record.status == 200 ? listing_answer(*this, {}) : std::move(file);
+  }
   const auto is_stored_lfs = [](const auto& entry) {
     return entry.second.stored && !entry.second.lfs_oid.empty();
   };

@@ -33,7 +33,15 @@ writer.write_header_to_file()
 writer.write_kv_data_to_file()
 writer.write_tensors_to_file()
 """
+# llama.cpp may exit before its output is written, so the file that it has loaded is compared.
+LLAMA = """
+import hashlib, pathlib, subprocess, sys
+subprocess.run([pathlib.Path(sys.executable).with_name("llama-embedding"), "-hf", "org/model-GGUF", "--pooling", "mean",
+                "--threads", "1", "--prompt", "hello"], check=True, stdout=subprocess.DEVNULL)
+print(*(hashlib.sha256(path.read_bytes()).hexdigest() for path in pathlib.Path.home().rglob("*.gguf")), end="")
+"""
 JAVASCRIPT = """
+console.debug = () => {};
 const hub = require(process.argv[1]), repo = process.argv[2], hubUrl = process.env.HF_ENDPOINT;
 (async () => {
   const files = [];
@@ -52,16 +60,16 @@ CLIENTS = {
                      f"print(sorted(files.glob('{NAME}/**')), files.read_text('{NAME}/config.json'))"),
     "load_dataset": ("python", "-c",
                      "import datasets; print({name: list(rows) for name, rows in datasets.load_dataset('org/data').items()})"),
-    "llama.cpp": ("llama-embedding", "-hf", "org/model-GGUF", "--pooling", "mean", "--threads", "1", "--prompt", "hello"),
+    "llama.cpp": ("python", "-c", LLAMA),
     "@huggingface/hub": ("node", "-e", JAVASCRIPT,
                          os.path.join(ENVIRONMENTS, "frameworks", "node_modules", "@huggingface", "hub"), NAME),
 }
 
 
-def load(context, endpoint, client):
+def load(context, endpoint, client, **variables):
     """(its output, the seconds that it took), with an empty cache."""
     began = time.monotonic()
-    output = HubClient(context.scratch, "frameworks", endpoint).run(*CLIENTS[client])
+    output = HubClient(context.scratch, "frameworks", endpoint, **variables).run(*CLIENTS[client])
     return output, time.monotonic() - began
 
 
@@ -75,8 +83,10 @@ def _(context):
     hub.add("org/model-GGUF", {"model-Q4_K_M.gguf": Lfs(pathlib.Path(maker.home, "model.gguf")), "README.md": b"A model.\n"})
     rows = "".join(json.dumps({"text": f"row {number}"}) + "\n" for number in range(5)).encode()
     hub.add("org/data", {"README.md": b"Rows.\n", "data/train.jsonl": Lfs(rows), "data/test.jsonl": rows[:18]}, type="datasets")
-    expected = {client: load(context, hub.endpoint, client)[0] for client in CLIENTS}
-    expect(all(expected.values()), f"the outputs without waggle: {expected}")
+    # The mock Hub announces Xet and does not serve it, and its CDN must seem to be another host.
+    direct = hub.endpoint.replace("127.0.0.1", "localhost")
+    expected = {client: load(context, direct, client, HF_HUB_DISABLE_XET="1")[0] for client in CLIENTS}
+    expect(all(expected.values()), f"no output from {[client for client in CLIENTS if not expected[client]]}")
     first, *others = nodes = start_nodes(context, hub, hub.config(), {}, {}, {}, {})
     for name in (NAME, "org/model-GGUF", "datasets/org/data"):
         run(first, "warm", "--pin", f"hf:{name}")

@@ -64,6 +64,9 @@ def _(context):
         for call, outcome in outcomes(context, nodes[1].huggingface).items():
             expect_equal(outcome, expected[call], f"{call} with a {fault} Hub")
         expect_snapshot(nodes[1].huggingface, repo)
+        # How @huggingface/hub asks whether a file exists.
+        expect_equal([http_request("HEAD", f"{nodes[1].huggingface}/org/model/raw/main/{path}").status
+                      for path in ("model.safetensors", "absent")], [200, 404], "HEAD of raw files")
         hub.stop()
     hub.filters.clear()
     hub.start()

@@ -1,6 +1,7 @@
 // The parts of warm jobs that do no I/O: the rate, the allowed directories, and the pins of models.
 #include "control/jobs/job_progress.hpp"
 #include "control/jobs/models/model_pins.hpp"
+#include "control/jobs/removal_driver.hpp"
 #include "control/jobs/warm_directory.hpp"
 
 #include <doctest/doctest.h>
@@ -51,9 +52,9 @@ TEST_SUITE("control/jobs") {
     CHECK(!is_outdated_by(pin, part));
     CHECK(is_outdated_by(part, model_pin(model("hf:org/m"), std::string(40, 'b'), {})));
     CHECK(!is_outdated_by(pin, model_pin(model("hf:org/m@v2"), std::string(40, 'b'), {})));
-    CHECK(is_pin_of(part, model("hf:org/m@main")));
-    CHECK(is_pin_of(part, model("hf:org/m@" + commit)));
+    CHECK(pins_named(model("hf:org/m@main"))(part));
+    CHECK(pins_named(model("hf:org/m@" + commit))(part));
     for (const char* other : {"hf:org/m@v2", "hf:org/m2", "hf:datasets/org/m"})
-      CHECK(!is_pin_of(pin, model(other)));
+      CHECK(!pins_named(model(other))(pin));
   }
 }
