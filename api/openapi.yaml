@@ -180,7 +180,7 @@ paths:
       operationId: confirmMount
       parameters:
         - { name: volume, in: query, required: true, schema: { type: string } }
-        - { name: kind, in: query, required: false, schema: { type: string, enum: [bind, link] } }
+        - { name: kind, in: query, required: false, schema: { type: string, enum: [bind, link, overlay] } }
       responses:
         "200": { description: the mount, content: { application/json: { schema: { $ref: "#/components/schemas/Mount" } } } }
         "400": { $ref: "#/components/responses/Error" }
@@ -885,7 +885,7 @@ components:
         version: { type: string }
         selection: { type: string }
         layout: { type: string, enum: [files, hf-cache] }
-        kind: { type: string, enum: [bind, link] }
+        kind: { type: string, enum: [bind, link, overlay] }
         bytes: { type: integer }
         files: { type: integer }
         damaged_files: { type: integer, description: that wait for a good copy }

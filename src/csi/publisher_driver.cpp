@@ -127,11 +127,13 @@ Outcome Publisher::attach(const std::string& directory, const Publication& publi
   std::string volume;
   const Outcome fetched = fetch(*request, publication, next_wait(directory), volume);
   if (fetched.kind != Kind::done) return {fetched.kind, request->name + ": " + fetched.message};
-  const Reply confirmed = call(api_, "POST", volume_target(volume));
+  const std::string target =
+      volume_target(volume) + (publication.is_read_only ? "" : "&kind=overlay");
+  const Reply confirmed = call(api_, "POST", target);
   if (confirmed.outcome.kind != Kind::done) return confirmed.outcome;
   const std::string tree = text_in(confirmed.body, "path");
   const auto mounted = publication.is_read_only ? point->bind(tree) : point->overlay(tree);
-  static_cast<void>(call(api_, mounted ? "POST" : "DELETE", volume_target(volume)));
+  static_cast<void>(call(api_, mounted ? "POST" : "DELETE", target));
   if (mounted) return {};
   return {Kind::failed, mounted.error().message +
                             (publication.is_read_only ? "" : "; try readOnly: true in the volume")};

@@ -49,6 +49,7 @@ bool is_named_by(const ContentName& wanted, std::string_view name, std::string_v
     if (objects->key.empty() && !prefix.ends_with('/')) prefix += '/';
     return name.starts_with(prefix) || std::string(name) + "/" == prefix;
   }
+  constexpr std::size_t short_commit_digits_min = 12;  // as `waggle ls` prints it
   const ContentName other = read_content_name(name);
   if (const auto* image = std::get_if<ImageName>(&wanted)) {
     const auto* named = std::get_if<ImageName>(&other);
@@ -61,7 +62,9 @@ bool is_named_by(const ContentName& wanted, std::string_view name, std::string_v
   return model != nullptr && named != nullptr && named->type == model->type &&
          named->repository == model->repository &&
          (model->path.empty() || model->path == named->path) &&
-         (named->revision == model->revision || version == model->revision);
+         (named->revision == model->revision ||
+          (model->revision.size() >= short_commit_digits_min &&
+           version.starts_with(model->revision)));
 }
 
 }  // namespace waggle::mirror

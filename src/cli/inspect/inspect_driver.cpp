@@ -48,7 +48,7 @@ int pause_this_node(const Options& options, const PauseOptions& pause) {
     } else {
       // The API has the time left, which is a moment less than the time asked for.
       const std::string end = left.is_number() ? "for " + format_seconds(left.get<double>() + 0.5)
-                                               : "until `waggle resume` or a restart";
+                                               : "until `waggle resume`";
       fmt::print("paused {}: clients get this node's cache and upstream, but no peers\n", end);
     }
   });

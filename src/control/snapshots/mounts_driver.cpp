@@ -9,6 +9,7 @@
 #include "control/snapshots/mount_watch_driver.hpp"
 #include "control/snapshots/snapshots_driver.hpp"
 #include "http/callback_gate_driver.hpp"
+#include "mirror/content_name.hpp"
 #include "mirror/mount_point_driver.hpp"
 #include "node/blobs/local_blobs_driver.hpp"
 #include "node/content_path_driver.hpp"
@@ -47,6 +48,19 @@ asio::awaitable<T> result_on(asio::any_io_executor threads, std::function<T()> j
   };
   co_await run_blocking(threads, work);
   co_return std::move(*result);
+}
+
+/// An overlay goes on showing a file that was replaced below it.
+bool is_repairable(const MountRecord& record) {
+  return record.kind == "bind" || record.kind == "link";
+}
+
+/// The name of this very version, if the protocol has one: a branch or a tag may have moved.
+std::string exact_name_of(const Snapshot& snapshot) {
+  mirror::ContentName name = mirror::read_content_name(snapshot.pin.name);
+  if (auto* model = std::get_if<mirror::ModelReference>(&name)) model->revision = snapshot.version;
+  if (auto* image = std::get_if<mirror::ImageName>(&name)) image->reference = snapshot.version;
+  return mirror::shown_name(name);
 }
 
 /// Reads a blob from its holders into the cache.
@@ -325,11 +339,12 @@ void Mounts::note_lost(const Digest& digest) {
     const auto file = std::ranges::find(volume.snapshot->files, digest, &SnapshotEntry::digest);
     if (file == volume.snapshot->files.end() || !volume.lost.insert(digest).second) continue;
     logger(LogModule::cache)
-        .error(
-            "{} in {} may have wrong bytes; it is replaced from a peer, or else after `waggle warm "
-            "{}`",
-            loggable(file->path), loggable(volume.record.directory),
-            loggable(volume.snapshot->pin.name));
+        .error("{} in {} may have wrong bytes; {}", loggable(file->path),
+               loggable(volume.record.directory),
+               is_repairable(volume.record)
+                   ? "it is replaced from a peer, or else after `waggle warm " +
+                         loggable(exact_name_of(*volume.snapshot)) + "`"
+                   : "delete its pod, so that it mounts again");
   }
 }
 
@@ -362,7 +377,7 @@ asio::awaitable<void> Mounts::run_upkeep() {
   co_await release_ended();
   std::vector<std::string> damaged;
   for (const auto& [id, volume] : volumes_) {
-    if (!volume.lost.empty() && !volume.record.kind.empty()) damaged.push_back(id);
+    if (!volume.lost.empty() && is_repairable(volume.record)) damaged.push_back(id);
   }
   for (const std::string& id : damaged) co_await repair(id);
   is_in_upkeep_ = false;

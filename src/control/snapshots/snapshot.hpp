@@ -54,7 +54,7 @@ struct MountRecord {
   std::string directory;  ///< as the one who mounts sees it
   std::string layout;     ///< "files" or "hf-cache"
   std::string snapshot_id;
-  std::string kind{};                ///< "bind" or "link"; empty until the mount is confirmed
+  std::string kind{};                ///< "bind", "link" or "overlay"; empty until it is confirmed
   std::string boot_id{};             ///< empty if waggled may not read it
   std::uint64_t uptime_seconds = 0;  ///< of the machine
   /// Of the directory's parent, once waggled has seen the mount itself; else 0.

@@ -133,8 +133,9 @@ SnapshotRoutes::Answer SnapshotRoutes::change_mount(const ops::ApiRequest* reque
   Mounts& mounts = deps_.cache.mounts();
   const std::string id = request->parameter("volume").value_or("");
   const std::string kind = request->parameter("kind").value_or("bind");
-  if (kind != "bind" && kind != "link")
-    co_return ops::api_error(400, "NOT_BEGUN", "the parameter 'kind' must be bind or link");
+  if (kind != "bind" && kind != "link" && kind != "overlay")
+    co_return ops::api_error(400, "NOT_BEGUN",
+                             "the parameter 'kind' must be bind, link or overlay");
   if (request->method == "DELETE") {
     const MountJson released = {{"released", mounts.all().contains(id)}};
     co_await mounts.release(id);

@@ -49,8 +49,6 @@ void Snapshots::add(const SnapshotPtr& snapshot) {
   const std::string id = snapshot->id();
   const bool was_listed = std::exchange(snapshots_[id], snapshot) == snapshot;
   incomplete_.erase(id);
-  for (const auto& [name, blob] : snapshot->names)
-    lookups_.keep(name, blob, content::SharedLookups::Reach::cluster);
   share_names();
   post_task(disk_, [snapshot, was_listed, path = directory_ + "/" + id] {
     if (was_listed && ::access(path.c_str(), F_OK) == 0) return;

@@ -167,7 +167,12 @@ std::optional<HubRecord> HubClient::kept(const std::string& name) const {
 
 std::optional<HubRecord> HubClient::last_known(const HubRoute& route,
                                                const HubCaller& caller) const {
-  if (auto own = last_known_in(route, caller.scope())) return own;
+  auto own = last_known_in(route, caller.scope());
+  // What the Hub has given a caller does not outlast its refusal.
+  if (listings_.is_refused(route, caller.scope()))
+    return own && !own->is_about_content() ? own : std::nullopt;
+  if (own) return own;
+  if (listings_.is_refused(route, HubCaller().scope())) return std::nullopt;
   auto anonymous = last_known_in(route, HubCaller().scope());
   if (anonymous && anonymous->is_about_content()) return anonymous;
   // A public repository that was fetched with a token.
@@ -264,7 +269,11 @@ asio::awaitable<Result<HubAnswer>> HubClient::ask_hub(HubRoute route, HubCaller 
     answer = co_await question.fetch();
   if (answer && answer->record.status != 429) {
     keep_implied(route, caller, *answer);
-    listings_.note_answer(route, caller, answer->record);
+    // A remembered approval may be older than the refusal.
+    if (answer->source == content::Source::upstream || answer->record.status != 200) {
+      listings_.note_answer(route, caller, answer->record,
+                            kept(branch_name(endpoint_, route, caller.scope())).has_value());
+    }
   }
   co_return answer;
 }
@@ -288,7 +297,7 @@ void HubClient::note_proxied(const asio::any_io_executor& executor, const HubRou
     HubRecord record;
     record.status = *status;
     lookups_.note_answered();
-    return listings_.note_answer(route, caller, record);
+    return listings_.note_answer(route, caller, record, false);
   }
   listings_.note_failure(steady_now());
   // The call was canceled, so only another request can tell when the Hub is back.

@@ -66,7 +66,7 @@ class HubClient {
   [[nodiscard]] boost::asio::awaitable<std::optional<HubAnswer>> from_listing(HubRoute route,
                                                                               HubCaller caller,
                                                                               std::string body);
-  [[nodiscard]] const StoredListings& listings() const { return listings_; }
+  [[nodiscard]] StoredListings& listings() { return listings_; }
   /// For the repository's small blobs.
   [[nodiscard]] BlobOwner owner_of(const HubRoute& route, const HubCaller& caller) const;
 

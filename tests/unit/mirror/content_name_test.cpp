@@ -22,6 +22,8 @@ TEST_SUITE("mirror/content_name") {
     };
     const std::string commit(40, 'c');
     CHECK(means("hf:a/b@" + commit, "hf:a/b", commit));
+    CHECK(means("hf:a/b@" + commit.substr(0, 12), "hf:a/b", commit));
+    CHECK(!means("hf:a/b@c", "hf:a/b", commit));
     CHECK(!means("hf:a/b@v1", "hf:a/b", commit));
     CHECK(!means("hf:datasets/a/b", "hf:a/b", commit));
     CHECK(means("alpine:3", "docker.io/library/alpine:3", ""));

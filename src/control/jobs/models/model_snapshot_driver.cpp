@@ -63,19 +63,56 @@ boost::asio::awaitable<void> ModelSnapshots::add_refs(ListedModel* listed) const
   listed->documents[*answer->record.digest] = answer->body;
 }
 
+boost::asio::awaitable<std::shared_ptr<const mirror::StoredListing>> ModelSnapshots::load(
+    std::optional<content::NamedBlob> blob) const {
+  if (!blob) co_return nullptr;
+  const mirror::BlobOwner owner = deps_.hub.owner_of(request_.model.info_route(), request_.caller);
+  co_return co_await deps_.hub.listings().load(*blob, owner);
+}
+
+boost::asio::awaitable<void> ModelSnapshots::add_stored_files(
+    std::string scope, mirror::StoredListing* listing) const {
+  const mirror::StoredListings& listings = deps_.hub.listings();
+  const auto blob =
+      listings.named(listings.name_of(request_.model.info_route().at(listing->commit), scope));
+  const auto other = co_await load(blob);
+  if (!other) co_return;
+  for (auto& [path, entry] : listing->entries) {
+    if (const auto found = other->entries.find(path); found != other->entries.end())
+      entry.stored = found->second.stored;
+  }
+}
+
+boost::asio::awaitable<void> ModelSnapshots::announce(SnapshotPtr snapshot) const {
+  mirror::StoredListings& listings = deps_.hub.listings();
+  const mirror::HubRoute route = request_.model.info_route();
+  const std::vector names{listings.name_of(route, snapshot->scope),
+                          listings.name_of(route.at(snapshot->version), snapshot->scope)};
+  for (const std::string& name : names) {
+    const auto value = snapshot->names.find(name);
+    auto blob = listings.named(name);
+    if (value == snapshot->names.end() || blob == value->second) continue;
+    const auto present = co_await load(blob);
+    blob = value->second;
+    const auto own = co_await load(blob);
+    if (!own) continue;
+    const auto is_lacking = [&](const auto& other) {
+      const auto entry = own->entries.find(other.first);
+      return other.second.stored && deps_.job.store.known(*other.second.stored) &&
+             entry != own->entries.end() && !entry->second.stored;
+    };
+    if (!present || (request_.options.pin && present->commit != own->commit) ||
+        std::ranges::none_of(present->entries, is_lacking))
+      listings.rename(name, *blob);
+  }
+}
+
 mirror::SharedText ModelSnapshots::describe(Snapshot& snapshot,
                                             mirror::StoredListing& listing) const {
-  const auto enter_files = [&listing](const Snapshot& source) {
-    for (const SnapshotEntry& file : source.files) {
-      if (const auto entry = listing.entries.find(file.path); entry != listing.entries.end())
-        entry->second.stored = file.digest;
-    }
-  };
-  // This listing replaces those of other selections from the commit.
-  for (const auto& [id, other] : deps_.job.snapshots.all()) {
-    if (other->version == snapshot.version && other->scope == snapshot.scope) enter_files(*other);
+  for (const SnapshotEntry& file : snapshot.files) {
+    if (const auto entry = listing.entries.find(file.path); entry != listing.entries.end())
+      entry->second.stored = file.digest;
   }
-  enter_files(snapshot);
   auto blob = std::make_shared<const std::string>(listing.encode());
   if (blob->size() > mirror::StoredListing::bytes_max) return nullptr;
   const content::NamedBlob value{sha256_of(as_bytes(*blob)), blob->size(), ""};

@@ -275,6 +275,7 @@ class ModelWarm final : public CacheJob, public std::enable_shared_from_this<Mod
       if (failure) progress_->fail({}, failure->message);
     }
     std::ranges::sort(snapshot_.files, {}, &SnapshotEntry::path);
+    if (!is_over()) co_await snapshots_.add_stored_files(snapshot_.scope, &listed_.listing);
     const mirror::SharedText listing =
         is_over() ? nullptr : snapshots_.describe(snapshot_, listed_.listing);
     if (listing) co_await keep_metadata(snapshot_.parts.back().digest, listing);
@@ -288,6 +289,7 @@ class ModelWarm final : public CacheJob, public std::enable_shared_from_this<Mod
 
   asio::awaitable<void> end_with(SnapshotPtr snapshot) {
     listed_ = {};
+    if (!is_over()) co_await snapshots_.announce(snapshot);
     const cache::PinTable::Filter replaced = [own = snapshot->pin](const cache::ImagePin& pin) {
       return is_outdated_by(pin, own);
     };

@@ -29,9 +29,8 @@ bool StoredListings::is_refused(const HubRoute& route, const std::string& scope)
   return refusal && refusal->size > 0;
 }
 
-std::optional<content::NamedBlob> StoredListings::find_in(const HubRoute& route,
-                                                          const std::string& scope) const {
-  auto blob = shared_.last(name_of(route, scope));
+std::optional<content::NamedBlob> StoredListings::named(const std::string& name) const {
+  auto blob = shared_.last(name);
   if (!blob || blob->size == 0 || blob->size > StoredListing::bytes_max ||
       !store_.known(blob->digest))
     return std::nullopt;
@@ -65,7 +64,7 @@ boost::asio::awaitable<std::shared_ptr<const StoredListing>> StoredListings::loa
 }
 
 void StoredListings::note_answer(const HubRoute& route, const HubCaller& caller,
-                                 const HubRecord& record) {
+                                 const HubRecord& record, bool has_kept_answers) {
   const std::string scope = caller.scope();
   const bool refuses =
       record.status == 401 || record.status == 403 || record.error_code == "RepoNotFound";
@@ -78,7 +77,7 @@ void StoredListings::note_answer(const HubRoute& route, const HubCaller& caller,
   const auto has_listing = [&](const HubRoute& at) {
     return find_in(at, scope) || find_in(at, public_scope);
   };
-  if (!was_refused && !has_listing(route) && !has_listing(main)) return;
+  if (!was_refused && !has_kept_answers && !has_listing(route) && !has_listing(main)) return;
   shared_.keep(refusal_name(route, scope), {Digest(), refuses ? 1U : 0U, ""},
                content::SharedLookups::Reach::cluster);
 }

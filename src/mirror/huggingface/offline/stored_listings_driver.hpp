@@ -35,9 +35,17 @@ class StoredListings {
   /// Null if it cannot be read.
   [[nodiscard]] boost::asio::awaitable<std::shared_ptr<const StoredListing>> load(
       content::NamedBlob blob, BlobOwner owner);
-  /// A refusal by the Hub closes the repository's listings to the caller, until it gets a file
-  /// again.
-  void note_answer(const HubRoute& route, const HubCaller& caller, const HubRecord& record);
+  /// A refusal by the Hub closes the repository's listings and kept answers to the caller, until
+  /// the Hub gives it a file again. @param has_kept_answers  about the repository, for this caller
+  void note_answer(const HubRoute& route, const HubCaller& caller, const HubRecord& record,
+                   bool has_kept_answers);
+  [[nodiscard]] bool is_refused(const HubRoute& route, const std::string& scope) const;
+
+  /// The listing that the name stands for now, if a node has it. No I/O.
+  [[nodiscard]] std::optional<content::NamedBlob> named(const std::string& name) const;
+  void rename(const std::string& name, const content::NamedBlob& blob) {
+    shared_.keep(name, blob, content::SharedLookups::Reach::cluster);
+  }
 
   /// How long the next request waits for the Hub. During an outage only one in a while waits at
   /// all. @param answered_at  when the Hub last answered any request
@@ -47,9 +55,10 @@ class StoredListings {
 
  private:
   [[nodiscard]] std::optional<content::NamedBlob> find_in(const HubRoute& route,
-                                                          const std::string& scope) const;
+                                                          const std::string& scope) const {
+    return named(name_of(route, scope));
+  }
   [[nodiscard]] std::string refusal_name(const HubRoute& route, const std::string& scope) const;
-  [[nodiscard]] bool is_refused(const HubRoute& route, const std::string& scope) const;
 
   std::string hub_url_;
   content::SharedLookups& shared_;

@@ -12,7 +12,7 @@ from harness.clients import http_get, http_request
 from harness.hub_clients import HubClient, bearer, expect_snapshot, file_url, model_files, wait_until_served
 from harness.hub_content import Lfs
 from harness.mock_hub import MockHub
-from harness.operations.commands import restart, run, start_nodes
+from harness.operations.commands import restart, run, run_json, start_nodes
 from harness.process import wait_for
 
 MODEL = "hf:org/model"
@@ -116,7 +116,31 @@ def _(context):
     hub.tokens.add("hf_reader")
     wait_for(lambda: status_of(node, repo, "vocab.txt", "hf_reader") == 403, 30, "the Hub is asked again", every=0.2)
     hub.stop()
-    expect_equal(status_of(node, repo, "absent.json", "hf_reader"), 504, "an answer from the listing after the refusal")
+    for _ in range(2):
+        for path in ("absent.json", "config.json", "model.safetensors"):
+            expect_equal(status_of(node, repo, path, "hf_reader"), 504, f"{path} after the refusal")
+        run(node, "mount", MODEL, context.scratch.dir("model"), token="hf_reader", status=1)
+        node.terminate(15)
+        node.start().wait_ready()
+
+
+@case("a warm of some files of a newer commit leaves the branch at the pinned one, and a warm of all moves it")
+def _(context):
+    hub = MockHub(context.scratch)
+    repo = hub.add("org/model", model_files())
+    nodes = start_nodes(context, hub, hub.config(revalidate="1ms"), {}, {})
+    run(nodes[0], "warm", "--pin", MODEL)
+    expected = repo.resolve()
+    newer = repo.commit(model_files())
+    for words in (("--include", "config.json"), ()):
+        wait_for(lambda words=words: run_json(nodes[1], "warm", MODEL, *words)["commit"] == newer, 30, "the Hub is asked")
+        hub.stop()
+        for node in reversed(nodes):
+            for path in ("model.safetensors", "absent.json"):
+                url = file_url(node.huggingface, repo, path)
+                wait_for(lambda url=url, commit=expected: http_get(url).headers.get("x-repo-commit") == commit, 10, url)
+        hub.start()
+        expected = newer
 
 
 @case("a pinned model needs none of the names that a node keeps")

@@ -60,6 +60,7 @@ def _(context):
     driver.process.kill()
     restart([node])
     expect_equal(hashes_in(target), hashes_of(repo), "the files")
+    expect_equal([mount["kind"] for mount in run_json(node, "mount")["mounts"]], ["overlay"], "the mounts")
     run(node, "rm", SOURCE["source"], status=1)
     driver = CsiDriver(context.scratch, node)
     for _ in range(2):
