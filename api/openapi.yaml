@@ -871,11 +871,16 @@ components:
         nodes:
           type: array
           items:
-            allOf:
-              - { $ref: "#/components/schemas/Usage" }
-              - type: object
-                required: [name, id, zone, version, paused]
-                properties: { name: { type: string }, id: { type: string }, zone: { type: string }, version: { type: string }, paused: { type: boolean } }
+            type: object
+            required: [name, id, zone, version, paused, cache, bytes]
+            properties:
+              name: { type: string }
+              id: { type: string }
+              zone: { type: string }
+              version: { type: string }
+              paused: { type: boolean }
+              cache: { $ref: "#/components/schemas/Usage/properties/cache" }
+              bytes: { $ref: "#/components/schemas/Usage/properties/bytes" }
     Mount:
       type: object
       required: [directory, name, version, selection, layout, kind, bytes, files, damaged_files]

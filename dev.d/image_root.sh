@@ -63,6 +63,7 @@ cd "$work/root"
 find usr/share/doc -type f ! -name copyright -delete
 rm -rf usr/share/{man,info,locale,lintian,bug,gcc,gdb,base-files} usr/lib/*/{gconv,audit} usr/sbin etc/update-motd.d \
   home media mnt opt srv boot var/{backups,cache,local,lock,log,mail,opt,spool,run}
+rm -f usr/lib/*/lib{grpc++_,grpc_,grpcpp_}*
 mkdir -p etc/ssl/certs usr/lib/ssl etc/waggle var/lib/waggle run/waggle tmp
 cat usr/share/ca-certificates/mozilla/*.crt >etc/ssl/certs/ca-certificates.crt
 rm -rf usr/share/ca-certificates

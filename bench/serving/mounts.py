@@ -82,9 +82,10 @@ def cached_mounts(scratch: Scratch, repo: Any, node: Any, runs: int) -> dict[str
         times.append(seconds_of(node, "mount", MODEL, directory))
         added = disk_bytes(data) - before
         run(node, "umount", directory)
-    paths = [pathlib.Path(scratch.dir(f"shared-{number}"), name) for number in range(3)]
-    for path in paths:
-        run(node, "mount", MODEL, path.parent)
+    directories = [scratch.dir(f"shared-{number}") for number in range(3)]
+    for directory in directories:
+        run(node, "mount", MODEL, directory)
+    paths = [pathlib.Path(directory, name) for directory in directories]
     with paths[0].open("rb") as file:
         os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
     return {"bytes": repo.size(), "files": len(repo.files()), "mount_seconds": spread(times), "added_bytes": added,

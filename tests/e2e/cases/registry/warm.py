@@ -158,7 +158,7 @@ def _(context):
     repo.image(present, missing, tag="missing")
     repo.image(present, large, tag="large")
     repo.document({"hello": "world"}, MANIFEST_TYPE, "other")
-    for tag, words in {"missing": [missing["digest"], "not found"], "large": [large["digest"], "the cache is full"],
+    for tag, words in {"missing": [missing["digest"], "not found"], "large": ["needs 3.0 MiB", "the cache is full"],
                        "other": ["neither a manifest"]}.items():
         failed = repo.node.waggle("warm", "--pin", name(tag))
         expect(failed.returncode == 1 and all(word in failed.stderr for word in words), f"{tag}: {failed.stderr}")
