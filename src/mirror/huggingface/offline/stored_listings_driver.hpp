@@ -41,7 +41,7 @@ class StoredListings {
                    bool has_kept_answers);
   [[nodiscard]] bool is_refused(const HubRoute& route, const std::string& scope) const;
 
-  /// The listing that the name stands for now, if a node has it. No I/O.
+  /// The listing that has this name at present, if a node has it. No I/O.
   [[nodiscard]] std::optional<content::NamedBlob> named(const std::string& name) const;
   void rename(const std::string& name, const content::NamedBlob& blob) {
     shared_.keep(name, blob, content::SharedLookups::Reach::cluster);
