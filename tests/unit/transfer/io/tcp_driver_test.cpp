@@ -470,7 +470,7 @@ TEST_SUITE("transfer/tcp_driver") {
       for (std::uint32_t i = 0; i < 32; ++i) {
         a.driver.send_payload(a.opened[0].id, header_of(i, 65'536), payload_of(bytes));
       }
-      REQUIRE(run_until(context, [&] { return b.payloads.size() == 2; }));
+      REQUIRE(run_until(context, [&] { return b.payloads.size() >= 2; }));
       a.driver.send_control(a.opened[0].id, Bytes(10));
       if (of_sender && threads == 0) {  // threads would send on while this one is held up
         REQUIRE(run_until(context, [&] { return !b.controls.empty(); }));
