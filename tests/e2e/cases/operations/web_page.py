@@ -174,7 +174,7 @@ def check_large_cluster_behind_proxy(page, proxy):
                              "state": "faulty" if number == 999 else "alive"} for number in range(1000)]}
     image = f"docker.io/{HTML}/{'long' * 40}:1"
     proxy.changes["/api/v1/members"] = thousand
-    proxy.changes["/api/v1/content"] = lambda answer: {**answer, "content": [{**answer["content"][0], "name": image}]}
+    proxy.changes["/api/v1/names?nodes=*"] = lambda answer: {**answer, "content": [{**answer["content"][0], "name": image}]}
     page.open(proxy.url + "/")
     eventually(lambda: expect_equal(page.text("#members-summary"), "999 alive · 1 faulty", "the count of members"))
     eventually(lambda: expect_equal(page.texts("#content .name"), [image], "an image name"))
