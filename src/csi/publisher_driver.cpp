@@ -5,6 +5,7 @@
 #include "base/backoff.hpp"
 #include "base/files/json_text.hpp"
 #include "base/user_text.hpp"
+#include "cli/commands/mount_verbs.hpp"
 #include "cli/http_client_driver.hpp"
 #include "mirror/mount_point_driver.hpp"
 
@@ -19,6 +20,7 @@ namespace {
 
 using Json = nlohmann::ordered_json;
 using Kind = Outcome::Kind;
+using cli::volume_target;
 using mirror::MountPoint;
 
 /// Calls get longer, because kubelet's pause after each failure doubles, and delays the pod.
@@ -53,10 +55,6 @@ std::string progress_text(const Json& job) {
     text += " at " + format_bytes(number("bytes_per_second")) + "/s, " +
             format_seconds(left.get<double>()) + " left";
   return text;
-}
-
-std::string volume_target(const std::string& id) {
-  return "/api/v1/mounts?volume=" + mirror::encode_component(id);
 }
 
 }  // namespace

@@ -96,7 +96,7 @@ int run_ls_names(const Options& options, const NodeCommandOptions& selection) {
 
 int run_who_has_name(const Options& options, const std::string& typed) {
   const std::string name = shown_subject(typed);
-  auto reply = fetch(options, "/api/v1/names?nodes=*&what=" + mirror::encode_component(name));
+  auto reply = fetch(options, names_target(name, {.all = true}));
   if (!reply) return exit_failed;
   const ViewJson rows = reply->at("content");
   std::set<std::string> holders;

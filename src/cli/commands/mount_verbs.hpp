@@ -5,6 +5,9 @@
 
 namespace waggle::cli {
 
+/// The API's target that confirms or releases a volume.
+[[nodiscard]] std::string volume_target(const std::string& id);
+
 /// Has waggled fetch `command.what`, and attaches its files at `command.mount`. Without a name,
 /// lists the mounts.
 [[nodiscard]] int run_mount(const Options& options, NodeCommandOptions command);

@@ -28,10 +28,6 @@ int mount_failed(const mirror::ModelError& error) {
 /// Paths must arrive as they are, not escaped for a terminal.
 Options exact(const Options& options) { return {options.api, true}; }
 
-std::string volume_target(const std::string& id) {
-  return "/api/v1/mounts?volume=" + mirror::encode_component(id);
-}
-
 void print_mounts(const MountJson& reply) {
   std::vector<std::vector<std::string>> rows = {
       {"DIRECTORY", "NAME", "VERSION", "SIZE", "LAYOUT", "KIND"}};
@@ -86,6 +82,10 @@ int show_mounted(const Options& options, const std::optional<MountJson>& reply) 
 }
 
 }  // namespace
+
+std::string volume_target(const std::string& id) {
+  return "/api/v1/mounts?volume=" + mirror::encode_component(id);
+}
 
 int run_mount(const Options& options, NodeCommandOptions command) {
   if (command.what.empty())

@@ -40,6 +40,8 @@ struct NodeCommandOptions {
                                          const NodeCommandOptions& command);
 /// The parameters for `nodes` and `all`, each after a "&".
 [[nodiscard]] std::string selector_parameters(const NodeCommandOptions& command);
+/// The API's target that lists the content of this name on the selected nodes.
+[[nodiscard]] std::string names_target(const std::string& name, const NodeCommandOptions& command);
 /// The name as waggled lists it; the text itself if it is no name.
 [[nodiscard]] std::string shown_subject(const std::string& typed);
 

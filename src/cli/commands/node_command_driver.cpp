@@ -53,8 +53,7 @@ std::optional<std::string> resolve_subject(const Options& options, const std::st
 /// Whether a selected node lists content of this name; nullopt after the user was told a failure.
 std::optional<bool> is_listed(const Options& options, const std::string& name,
                               const NodeCommandOptions& command) {
-  const auto reply = fetch(options, "/api/v1/names?what=" + mirror::encode_component(name) +
-                                        selector_parameters(command));
+  const auto reply = fetch(options, names_target(name, command));
   return reply ? std::optional(!reply->at("content").empty()) : std::nullopt;
 }
 
@@ -64,9 +63,7 @@ bool is_blob_to_remove(const Options& options, const NodeCommandOptions& command
   if (names_model(command.what) || names_objects(command.what) ||
       !parse_digest_argument(command.what))
     return false;
-  const std::string target =
-      "/api/v1/names?what=" + mirror::encode_component(command.what) + selector_parameters(command);
-  const auto reply = api_object(call_api(options.api, "GET", target));
+  const auto reply = api_object(call_api(options.api, "GET", names_target(command.what, command)));
   return !reply || reply->at("content").empty();
 }
 
@@ -152,6 +149,10 @@ std::string selector_parameters(const NodeCommandOptions& command) {
   for (const std::string& selector : command.nodes)
     text += "&nodes=" + mirror::encode_component(selector);
   return text;
+}
+
+std::string names_target(const std::string& name, const NodeCommandOptions& command) {
+  return "/api/v1/names?what=" + mirror::encode_component(name) + selector_parameters(command);
 }
 
 std::string command_target(const std::string& verb, const std::string& subject,

@@ -107,8 +107,7 @@ class Removal final : public CacheJob, public std::enable_shared_from_this<Remov
     auto model = std::get<mirror::ModelReference>(request_.name);
     model.revision = commit;
     progress_->set_commit(commit);
-    std::set<std::string> mounted;
-    for (const auto& [id, volume] : deps_.mounts.all()) mounted.insert(volume.record.snapshot_id);
+    const std::set<std::string> mounted = deps_.mounts.snapshot_ids();
     take_snapshots([&](const Snapshot& snapshot) {
       return mirror::is_named_by(model, snapshot.pin.name, snapshot.version) &&
              !deps_.snapshots.state_of(snapshot).is_pinned && !mounted.contains(snapshot.id());
