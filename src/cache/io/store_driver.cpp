@@ -199,10 +199,22 @@ Result<void> StoreDriver::commit(const PartialHandle& partial,
   return {};
 }
 
+Result<void> StoreDriver::make_blob_directory(const Digest& digest) {
+  const std::string directory = paths_.blob_directory(digest);
+  const std::lock_guard lock(layout_mutex_);
+  const auto found = ops_.stat(directory);
+  if (found && found->directory && synced_directories_.contains(directory)) return {};
+  synced_directories_.erase(directory);
+  auto result = ops_.make_directory(directory);
+  if (result) result = ops_.sync_directory(paths_.algorithm(digest.algorithm()));
+  if (result) synced_directories_.insert(directory);
+  return result;
+}
+
 Result<void> StoreDriver::publish(Partial& partial) {
   const std::string directory = paths_.blob_directory(partial.digest());
   if (partial.phase() == Partial::Phase::sealed) {
-    if (const auto made = ops_.make_directory(directory); !made) return made.error();
+    if (const auto made = make_blob_directory(partial.digest()); !made) return made;
     const auto renamed =
         rename_over(partial.directory_ + partial_data_name, paths_.blob(partial.digest()));
     if (!renamed) return renamed.error();
@@ -214,8 +226,6 @@ Result<void> StoreDriver::publish(Partial& partial) {
     partial.note_own_write();
   }
   if (const auto synced = ops_.sync_directory(directory); !synced) return synced.error();
-  const auto synced = ops_.sync_directory(paths_.algorithm(partial.digest().algorithm()));
-  if (!synced) return synced.error();
   if (partial.layout().size() >= limits::fadvise_bytes_min) {
     partial.data_.advise(0, partial.layout().size(), FileAdvice::drop);
   }
@@ -236,12 +246,11 @@ Result<void> StoreDriver::commit_new(const NewBlob& blob) {
   auto result = blob.sync();
   if (result) result = restore_layout();
   if (result) result = write_sidecar(proof);
-  if (result) result = ops_.make_directory(directory);
+  if (result) result = make_blob_directory(proof.digest);
   if (result) result = rename_over(blob.path(), paths_.blob(proof.digest));
   if (!result) return result;
   static_cast<void>(blob.file().set_read_only());
-  if (const auto synced = ops_.sync_directory(directory); !synced) return synced;
-  return ops_.sync_directory(paths_.algorithm(proof.digest.algorithm()));
+  return ops_.sync_directory(directory);
 }
 
 Result<void> StoreDriver::close(const PartialHandle& partial) {
@@ -357,7 +366,7 @@ Result<void> StoreDriver::touch(const Digest& digest) { return ops_.touch(paths_
 
 Result<void> StoreDriver::set_pinned(const Digest& digest, bool pinned, std::string_view text) {
   if (pinned) {
-    if (const auto written = replace_file(paths_.pin(digest), as_bytes(text)); !written)
+    if (const auto written = replace_file(paths_.pin(digest), as_bytes(text), true); !written)
       return written;
   } else {
     const auto gone = ops_.unlink(paths_.pin(digest));
@@ -415,16 +424,18 @@ Result<void> StoreDriver::write_sidecar(const MidstateList& list) {
       list.midstates.size() > BlobLayout(list.size).chunk_count()) {
     return CacheError::invalid;
   }
-  const auto written = replace_file(paths_.sidecar(list.digest), encode_sidecar(list));
-  return written ? ops_.sync_directory(paths_.sidecars()) : written;
+  // A blob of one chunk is hashed again in less time than two syncs take.
+  const bool is_synced = BlobLayout(list.size).chunk_count() > 1;
+  const auto written = replace_file(paths_.sidecar(list.digest), encode_sidecar(list), is_synced);
+  return written && is_synced ? ops_.sync_directory(paths_.sidecars()) : written;
 }
 
-Result<void> StoreDriver::replace_file(const std::string& path, ByteView bytes) {
+Result<void> StoreDriver::replace_file(const std::string& path, ByteView bytes, bool is_synced) {
   const std::string temporary = path + ".tmp" + std::to_string(++temporary_count_);
   auto file = create_file(temporary);
   if (!file) return file.error();
   auto written = file->pwrite(bytes, 0);
-  if (written) written = file->sync();
+  if (written && is_synced) written = file->sync();
   if (written) written = rename_over(temporary, path);
   if (!written) static_cast<void>(ops_.unlink(temporary));
   return written;

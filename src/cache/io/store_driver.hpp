@@ -166,6 +166,8 @@ class StoreDriver {
   /// An empty file. If its directory is gone, the layout is restored first.
   Result<File> create_file(const std::string& path);
   [[nodiscard]] Result<PartialHandle> open_partial(const PartialKey& key, std::uint64_t size);
+  /// The directory exists afterwards, also after a power loss.
+  Result<void> make_blob_directory(const Digest& digest);
   Result<void> publish(Partial& partial);
   /// Deletes the files of a closed partial, unless a newer one has its name; `commit_mutex_` is
   /// held.
@@ -174,8 +176,8 @@ class StoreDriver {
   [[nodiscard]] bool is_current(const Partial& partial);
   /// @pre is_current
   void forget(const Partial& partial);
-  /// Writes and syncs a temporary file, then renames it to `path`.
-  Result<void> replace_file(const std::string& path, ByteView bytes);
+  /// Writes a temporary file, then renames it to `path`.
+  Result<void> replace_file(const std::string& path, ByteView bytes, bool is_synced);
   /// Renames a file, also over a directory that another program put at `to`.
   Result<void> rename_over(const std::string& from, const std::string& to);
   Result<void> remove_tree(const std::string& path);
@@ -184,8 +186,9 @@ class StoreDriver {
 
   const StorePaths paths_;
   FileOps& ops_;
-  std::mutex layout_mutex_;  // guards lock_file_
+  std::mutex layout_mutex_;  // guards the next two
   File lock_file_;
+  std::set<std::string> synced_directories_;
   std::atomic<std::uint64_t> temporary_count_{0};
   std::atomic<std::size_t> orphan_count_{0};  ///< at least the sidecars without a blob
   std::mutex mutex_;                          // guards what follows

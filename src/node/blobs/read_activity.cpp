@@ -1,6 +1,7 @@
 // Reader counts by digest.
 #include "node/blobs/read_activity.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace waggle::node {
@@ -30,8 +31,9 @@ void ReadActivity::end(const Digest& digest) {
   Blob& blob = blobs_[digest];
   --blob.reader_count;
   blob.last_closed = now;
-  if (blobs_.size() <= blobs_max) return;
+  if (blobs_.size() <= sweep_above_) return;
   std::erase_if(blobs_, [now](const auto& entry) { return !entry.second.is_active(now); });
+  sweep_above_ = std::max(blobs_max, 2 * blobs_.size());
 }
 
 }  // namespace waggle::node

@@ -52,6 +52,7 @@ class ReadActivity {
   std::function<TimePoint()> now_;
   std::map<Digest, Blob> blobs_;
   std::size_t reader_count_ = 0;
+  std::size_t sweep_above_ = blobs_max;  ///< grows while many blobs are active
 };
 
 }  // namespace waggle::node

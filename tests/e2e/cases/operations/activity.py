@@ -65,12 +65,14 @@ def check_failures(node, registry, image):
     layer = image.biggest.digest
     registry.filters.append(lambda request, proceed: error(403, "DENIED") if layer in request.path else proceed(request))
     expect_equal(http_get(f"{node.mirror}/v2/team/broken/blobs/{layer}?ns={HOST}").status, 404, "a refused layer")
+    wait_for(lambda: events(node, "fallback", digest=layer), 10, "the request is recorded, which follows its response")
     failed = events(node, "download_failed", digest=layer)
     expect_equal([(event["name"], event["level"], "403" in event["cause"]) for event in failed],
                  [(f"{HOST}/team/broken", "warning", True)], f"failures: {failed}")
     expect_equal(len(lines(node, f"{HOST}/team/broken", layer[:19])), 1, "lines about the layer")
     expect_equal([event["cause"] for event in events(node, "fallback", digest=layer)], [failed[0]["cause"]], "fallbacks")
     expect_equal(http_get(f"{node.mirror}/v2/team/app/manifests/none?ns={HOST}").status, 404, "a missing tag")
+    wait_for(lambda: lines(node, f"request for {HOST}/team/app:none"), 10, "a line about the tag")
     expect_equal(len(lines(node, f"request for {HOST}/team/app:none")), 1, "lines about the tag")
     wait_for(lambda: events(node, "problem"), 10, "the warning about the registry is an event")
 
