@@ -1,0 +1,134 @@
+"""Many small objects in the cache: how peers find them, what they cost on disk, damage, removal and eviction."""
+
+import pathlib
+
+from harness.cases import case, expect, expect_equal, long_case
+from harness.clients import http_pull
+from harness.cluster import merged
+from harness.datasets.meter import KIB, SMALL_BYTES, restart_in_order
+from harness.datasets.reader import expect_found, read_objects
+from harness.datasets.synthetic import Dataset, SyntheticStore
+from harness.image import MIB
+from harness.mock_pulls import mock_with_image
+from harness.objects import BACKED, start_nodes, wait_cached
+from harness.operations.commands import run
+from harness.process import wait_for
+
+MANY = Dataset(20_000, KIB)
+FEW = Dataset(400, KIB)
+
+
+def filled(context, count, *datasets):
+    """(a store, a cluster whose first node has read the datasets)"""
+    store = SyntheticStore(context.scratch, *datasets)
+    cluster = start_nodes(context, count, config=store.config(revalidate="5m"))
+    for dataset in datasets:
+        expect_equal(read_objects(store, cluster.nodes[0], dataset, workers=32), dataset.count * dataset.size, "bytes fetched")
+    return store, cluster
+
+
+def data_files(node):
+    return [path for path in pathlib.Path(node.config["node"]["data_dir"]).rglob("*") if path.is_file()]
+
+
+def found_by_later_neighbour(context, dataset):
+    store, cluster = filled(context, 1, dataset)
+    neighbour = cluster.add().start()
+    cluster.wait_joined()
+    expect_found(store, neighbour, dataset)
+
+
+def found_after_restarts(context, dataset):
+    store, cluster = filled(context, 2, dataset)
+    for number, node in enumerate(cluster.nodes):
+        restart_in_order(cluster, node)
+        expect_found(store, cluster.nodes[1], dataset, dataset.numbers[number::2])
+
+
+@long_case("a neighbour fetches none of a node's 20,000 small objects again")
+def _(context):
+    store, cluster = filled(context, 2, MANY)
+    expect_equal(read_objects(store, cluster.nodes[1], MANY) / MANY.size, 0, "objects that were fetched again")
+
+
+@long_case("a neighbour that joins later fetches none of 20,000 small objects again")
+def _(context):
+    found_by_later_neighbour(context, MANY)
+
+
+@long_case("a neighbour fetches none of 20,000 small objects again after a restart of either node")
+def _(context):
+    found_after_restarts(context, MANY)
+
+
+@case("a neighbour that joins later finds a node's small objects")
+def _(context):
+    found_by_later_neighbour(context, FEW)
+
+
+@case("a neighbour finds a node's small objects after a restart of either node")
+def _(context):
+    found_after_restarts(context, FEW)
+
+
+@case("a thousand small objects take few files, and are still cached after a restart")
+def _(context):
+    datasets = Dataset(1000, SMALL_BYTES), Dataset(50, 256 * KIB)
+    store, cluster = filled(context, 1, *datasets)
+    restart_in_order(cluster, node := cluster.nodes[0])
+    expect(len(data_files(node)) < 50, f"the data directory has {len(data_files(node))} files")
+    expect_equal([read_objects(store, node, dataset) for dataset in datasets], [0, 0], "bytes that were fetched again")
+
+
+def damage(node, content):
+    """Changes one byte in the middle of `content` on the node's disk. Returns false if no file has it."""
+    for path in data_files(node):
+        try:
+            with path.open("r+b") as file:
+                if (offset := file.read().find(content)) >= 0:
+                    file.seek(offset + len(content) // 2)
+                    return file.write(bytes([content[len(content) // 2] ^ 1]))
+        except FileNotFoundError:
+            continue
+    return False
+
+
+@case("a small object that is damaged on disk is served neither to a client nor to a peer")
+def _(context):
+    dataset = Dataset(8, SMALL_BYTES)
+    store, cluster = filled(context, 2, dataset)
+    holder, peer = cluster.nodes
+    restart_in_order(cluster, holder)  # all objects are on disk now, and none is in memory
+    for number in range(4):
+        wait_for(lambda number=number: damage(holder, dataset.content(number)), 10, f"object {number} is in a file")
+    read_objects(store, holder, dataset, [0, 1])
+    read_objects(store, peer, dataset)
+    read_objects(store, holder, dataset)
+
+
+@case("rm of a prefix removes the small objects that clients have read, and no others")
+def _(context):
+    removed, kept = Dataset(20, SMALL_BYTES), Dataset(20, KIB)
+    store, cluster = filled(context, 1, removed, kept)
+    node = cluster.nodes[0]
+    wait_for(lambda: read_objects(store, node, removed) + read_objects(store, node, kept) == 0, 30, "all are cached")
+    run(node, "rm", f"s3://{BACKED}/{removed.prefix}")
+    expect_equal([read_objects(store, node, dataset) / dataset.size for dataset in (removed, kept)], [removed.count, 0],
+                 "objects that are fetched again, under the prefix and beside it")
+
+
+@case("a scan of three times the quota, in small or large objects, does not evict an image")
+def _(context):
+    quota = 12 * MIB
+    datasets = [Dataset(3 * quota // size, size) for size in (128 * KIB, MIB)]
+    store = SyntheticStore(context.scratch, *datasets)
+    registry, image = mock_with_image(context, 2 * MIB, 50_000)
+    node = start_nodes(context, 1, config=merged(store.config(revalidate="5m"), {
+        "cache": {"max_bytes": quota}, "upstream": {"registries": {"registry.test": {"endpoint": registry.endpoint}}}})).nodes[0]
+    http_pull(node.mirror, image)
+    wait_cached(node, sum(blob.size for blob in image.blobs))
+    before = registry.blob_bytes()
+    for dataset in datasets:
+        read_objects(store, node, dataset, workers=2)
+        http_pull(node.mirror, image)
+        expect_equal(registry.blob_bytes() - before, 0, f"image bytes fetched again after objects of {dataset.size} bytes")

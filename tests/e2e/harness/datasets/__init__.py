@@ -1,0 +1,1 @@
+"""What the cases and benchmarks need that read datasets through a backed bucket."""
