@@ -73,9 +73,10 @@ huggingface:
   revalidate: 5s                # how long the cluster caches the commit of a branch or tag
 
 objects:
-  bind: ["127.0.0.1:30006"]     # the S3 API, path style; [] turns it off
+  bind: ["127.0.0.1:30006"]     # the S3 API; [] turns it off
   access: open                  # open: loopback callers need no key | challenge: every caller signs
   access_keys_file: ""          # the keys that callers sign with, ACCESS:SECRET on each line
+  domains: []                   # host names of this API; BUCKET.<domain> names a bucket, as BUCKET.localhost does
   tls_cert: ""                  # PEM; with tls_key, callers from other machines must use https
   tls_key: ""
   replicas: 2                   # copies of each object of a local bucket
@@ -91,6 +92,8 @@ objects:
   #     instance_role: false    # true: the container's or the instance's role may be used
   #     read_only: false        # true: every write gets 403
   #     revalidate: 1s          # how long an object's version is cached; 0 = always check, never = objects do not change
+  #     stale_if_error: 0s      # how much longer cached objects are served while the store fails
+  #     addressing: auto        # auto | path | virtual: whether the bucket goes into the store's host name
 
 ops:
   bind: ["0.0.0.0:30004"]       # health and metrics for everyone, the API for loopback

@@ -1,9 +1,18 @@
 #!/bin/bash
 # MinIO, s5cmd and rclone in .deps/conda/s3, and boto3 and webdataset (without PyTorch) in .deps/s3, for the end-to-end
 # cases. Does nothing when they are there.
+#   s3_tools.sh clients    also AWS CLI v2, s3fs, pyarrow, DuckDB and the JavaScript SDK in .deps/conda/s3-clients
 set -euo pipefail
 cd "$(dirname "$0")/.."
 dev.d/conda.sh s3 minio-server s5cmd rclone >/dev/null
+
+if [ "${1:-}" = clients ]; then
+  programs=$(dev.d/conda.sh s3-clients python=3.12 'awscli=2.*' s3fs pyarrow python-duckdb duckdb-extension-httpfs nodejs)
+  if [ ! -d "$programs/../node_modules/@aws-sdk/s3-request-presigner" ]; then
+    PATH=$programs:$PATH npm install --silent --prefix "$programs/.." \
+      @aws-sdk/client-s3@3 @aws-sdk/lib-storage@3 @aws-sdk/s3-request-presigner@3
+  fi
+fi
 
 home=$PWD/.deps/s3
 requirements=('boto3==1.*' 'webdataset==1.*')

@@ -152,19 +152,37 @@ void validate_tls_pair(ConfigResult& result, TlsListener& listener) {
 }
 
 /// A name counts for every port and scheme, so a pasted URL is reduced to its host.
+std::optional<std::string> plain_host_name(const std::string& text) {
+  const std::string scheme = text.find("://") == std::string::npos ? "http://" : "";
+  const auto url = mirror::Url::parse(scheme + text);
+  if (!url || url->origin.host.starts_with('.')) return std::nullopt;
+  std::string name = url->origin.host;
+  if (name.ends_with('.')) name.pop_back();
+  return name;
+}
+
 void validate_host_names(ConfigResult& result) {
   for (std::string& name : result.config.node.host_names) {
     if (Endpoint::parse_address(name, 0)) continue;
     const std::string wildcard = name.starts_with("*.") ? "*." : "";
-    const std::string scheme = name.find("://") == std::string::npos ? "http://" : "";
-    const auto url = mirror::Url::parse(scheme + name.substr(wildcard.size()));
-    if (!url || url->origin.host.starts_with('.')) {
+    if (const auto host = plain_host_name(name.substr(wildcard.size()))) {
+      name = wildcard + *host;
+    } else {
       result.fail("node.host_names",
                   in_quotes(name) + " is not a name such as waggle.example or *.nodes.example");
-      continue;
     }
-    name = wildcard + url->origin.host;
-    if (name.ends_with('.')) name.pop_back();
+  }
+}
+
+/// A domain may be written as its wildcard record, *.s3.example.
+void validate_object_domains(ConfigResult& result) {
+  for (std::string& name : result.config.objects.domains) {
+    const auto host = plain_host_name(name.substr(name.starts_with("*.") ? 2 : 0));
+    if (host && !Endpoint::parse_address(*host, 0) && host->find('*') == std::string::npos) {
+      name = *host;
+    } else {
+      result.fail("objects.domains", in_quotes(name) + " is not a host name such as s3.example");
+    }
   }
 }
 
@@ -188,6 +206,7 @@ void validate_addresses(ConfigResult& result) {
   validate_objects_bind(result);
   for (TlsListener* listener : config.tls_listeners()) validate_tls_pair(result, *listener);
   validate_host_names(result);
+  validate_object_domains(result);
 }
 
 void turn_listener_off(ConfigResult& result, TlsListener& listener, const char* name,

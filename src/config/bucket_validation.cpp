@@ -1,5 +1,6 @@
 // The keys below `objects`, apart from its listeners. Release 0.1 starts with any value in the keys
 // that it knows, so only objects.buckets can hold an error.
+#include "base/endpoint.hpp"
 #include "base/limits.hpp"
 #include "base/text.hpp"
 #include "config/validation.hpp"
@@ -62,6 +63,18 @@ void resolve_bucket_arn(ConfigResult& result, const std::string& name, std::stri
   }
 }
 
+void validate_addressing(ConfigResult& result, const std::string& name,
+                         const BucketConfig& bucket) {
+  if (bucket.addressing != "virtual") return;
+  const std::string key = bucket_key(name, "addressing");
+  const auto url = mirror::Url::parse(bucket.endpoint);
+  if (url && Endpoint::parse_address(url->origin.host, 0)) {
+    result.fail(key, "virtual needs an endpoint with a host name, not an address");
+  } else if (!has_only(bucket.bucket, ".-")) {
+    result.fail(key, "virtual needs a bucket name of lower-case letters, digits, dots and hyphens");
+  }
+}
+
 void validate_bucket(ConfigResult& result, const std::string& name, BucketConfig& bucket) {
   if (!is_bucket_name(name)) {
     result.fail(bucket_key(name),
@@ -77,6 +90,7 @@ void validate_bucket(ConfigResult& result, const std::string& name, BucketConfig
     result.fail(bucket_key(name, "bucket"),
                 in_quotes(bucket.bucket) + " is not a bucket name; write it without a key prefix");
   }
+  validate_addressing(result, name, bucket);
   if (bucket.region.empty()) bucket.region = BucketConfig().region;
   if (!has_only(mirror::to_lower(bucket.region), "-_")) {
     result.fail(bucket_key(name, "region"),

@@ -106,6 +106,7 @@ class KeyBinder {
     add("objects.bind", words(objects.bind));
     add("objects.access", choice(objects.access, {"open", "challenge"}));
     add("objects.access_keys_file", path(objects.access_keys_file, typed_));
+    add("objects.domains", words(objects.domains));
     add("objects.tls_cert", path(objects.tls_cert, typed_));
     add("objects.tls_key", path(objects.tls_key, typed_));
     add("objects.replicas", count(objects.replicas));
@@ -119,6 +120,8 @@ class KeyBinder {
     add("objects.buckets.NAME.instance_role", flag(bucket.instance_role));
     add("objects.buckets.NAME.revalidate", duration_or_never(bucket.revalidate));
     add("objects.buckets.NAME.read_only", flag(bucket.read_only));
+    add("objects.buckets.NAME.addressing", choice(bucket.addressing, {"auto", "path", "virtual"}));
+    add("objects.buckets.NAME.stale_if_error", duration(bucket.stale_if_error));
   }
 
   void add_operations(Config& config) {

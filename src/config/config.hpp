@@ -34,6 +34,8 @@ struct BucketConfig {
   bool instance_role = false;
   std::optional<Duration> revalidate = std::chrono::seconds(1);  ///< nullopt: never
   bool read_only = false;
+  std::string addressing = "auto";
+  Duration stale_if_error{};
 };
 
 /// The keys that the sections `huggingface` and `objects` share. A problem with them turns the
@@ -120,6 +122,7 @@ struct Config {
     Objects() : TlsListener{"objects", "the S3 API", {"127.0.0.1:30006"}} {}
     std::string access = "open";
     std::string access_keys_file;
+    std::vector<std::string> domains;
     std::uint64_t replicas = 2;
     Duration repair_after = std::chrono::seconds(10);
     Duration upload_expiry = std::chrono::days(7);

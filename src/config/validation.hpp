@@ -13,12 +13,12 @@ namespace waggle::node {
 void validate_config(ConfigResult& result);
 
 // The parts of validate_config().
-/// The bind keys, cluster.advertise, cluster.join, transfer.multicast, mirror.allow and
-/// node.host_names.
+/// The bind keys, cluster.advertise, cluster.join, transfer.multicast, mirror.allow,
+/// node.host_names and objects.domains.
 void validate_addresses(ConfigResult& result);
 /// upstream.registries, the allowed hosts and mirror.default_registry.
 void validate_registries(ConfigResult& result);
-/// The keys below `objects`, apart from objects.bind.
+/// The keys below `objects`, apart from objects.bind and objects.domains.
 void validate_objects(ConfigResult& result);
 
 /// Warns about one of the listener's keys, such as "bind", and removes its addresses.

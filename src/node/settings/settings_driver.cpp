@@ -117,9 +117,12 @@ mirror::UpstreamConfig upstream_settings(const ConfigResult& result) {
 std::vector<mirror::s3::StoreConfig> store_settings(const Config& config) {
   std::vector<mirror::s3::StoreConfig> stores;
   for (const auto& [name, bucket] : config.objects.buckets) {
+    auto addressing = mirror::s3::Addressing::detect;
+    if (bucket.addressing == "path") addressing = mirror::s3::Addressing::path;
+    if (bucket.addressing == "virtual") addressing = mirror::s3::Addressing::virtual_hosted;
     stores.push_back({name, bucket.endpoint, bucket.bucket.empty() ? name : bucket.bucket,
                       bucket.region, bucket.credentials_file, bucket.instance_role,
-                      bucket.revalidate, bucket.read_only});
+                      bucket.revalidate, bucket.read_only, addressing, bucket.stale_if_error});
   }
   return stores;
 }

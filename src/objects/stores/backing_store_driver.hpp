@@ -9,6 +9,7 @@
 
 #include <boost/asio/awaitable.hpp>
 
+#include <cstdint>
 #include <functional>
 #include <map>
 #include <memory>
@@ -16,6 +17,9 @@
 #include <string>
 
 namespace waggle::mirror::s3 {
+
+/// Where a request to a store names the bucket.
+enum class Addressing : std::uint8_t { detect, path, virtual_hosted };
 
 /// One entry of `objects.buckets`.
 struct StoreConfig {
@@ -27,6 +31,9 @@ struct StoreConfig {
   bool uses_instance_role = false;
   std::optional<Duration> revalidate = std::chrono::seconds(1);  ///< nullopt: never
   bool is_read_only = false;
+  Addressing addressing = Addressing::detect;
+  /// How long after `revalidate` cached objects are served while the store fails.
+  Duration stale_if_error{};
 };
 
 /// All calls on the node's thread. Requests may outlive the call that made them, not the store.

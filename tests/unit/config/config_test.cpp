@@ -127,6 +127,12 @@ log:      { level: info, modules: {}, format: text }
     CHECK_FALSE(buckets.at("two").revalidate.has_value());
   }
 
+  TEST_CASE("a domain of the S3 API is reduced to its host name") {
+    CHECK(parsed("objects: { domains: ['*.S3.test', 'http://b.test.:30006/'] }").objects.domains ==
+          std::vector<std::string>{"s3.test", "b.test"});
+    CHECK(outcome("objects: { domains: [10.0.0.1] }").find("not a host name") != std::string::npos);
+  }
+
   TEST_CASE("a wrong backed bucket is an error with its place") {
     for (const auto& [entry, message] : std::map<std::string, std::string>{
              {"abc: {}", "abc: needs an endpoint"},
@@ -137,6 +143,9 @@ log:      { level: info, modules: {}, format: text }
              {"abc: { endpoint: a, bucket: b/prefix }", "abc.bucket: 'b/prefix' is not a bucket"},
              {"abc: { endpoint: a, region: eu/1 }", "abc.region: 'eu/1' is not a region"},
              {"abc: { endpoint: a, revalidate: 5 }", "abc.revalidate: '5' needs a unit"},
+             {"abc: { endpoint: 10.0.0.1, addressing: virtual }",
+              "abc.addressing: virtual needs an"},
+             {"abc: { endpoint: a, bucket: A_b, addressing: virtual }", "abc.addressing: virtual"},
              {"abc: { endpont: a }", "abc.endpont: unknown key; did you mean"}}) {
       const std::string wanted = "w.yaml:3: objects.buckets." + message;
       CHECK(outcome("objects:\n  buckets:\n    " + entry).substr(0, wanted.size()) == wanted);

@@ -20,6 +20,9 @@ bind: ["127.0.0.1:{{ $objects.port }}"]
 {{- if ne (int $objects.replicas) 2 }}
 replicas: {{ $objects.replicas }}
 {{- end }}
+{{- with $objects.domains }}
+domains: {{ toJson . }}
+{{- end }}
 {{- with $objects.uploadExpiry }}
 upload_expiry: {{ quote . }}
 {{- end }}
@@ -33,7 +36,8 @@ tls_key: /etc/waggle/objects/tls.key
 {{- with $objects.buckets }}
 buckets:
   {{- range $name, $bucket := . }}
-  {{- $config := pick $bucket "endpoint" "bucket" "region" "revalidate" }}
+  {{- $config := pick $bucket "endpoint" "bucket" "region" "revalidate" "addressing" }}
+  {{- with $bucket.staleIfError }}{{ $_ := set $config "stale_if_error" . }}{{ end }}
   {{- if $bucket.readOnly }}{{ $_ := set $config "read_only" true }}{{ end }}
   {{- if $bucket.instanceRole }}{{ $_ := set $config "instance_role" true }}{{ end }}
   {{- if $bucket.existingSecret }}{{ $_ := set $config "credentials_file" (printf "/etc/waggle/objects/buckets/%s" $name) }}{{ end }}
