@@ -20,6 +20,10 @@ std::uint64_t bytes_of(const Bitfield& held, const BlobLayout& layout) {
   return bytes;
 }
 
+bool is_needed(const CopyEntry& entry) {
+  return !entry.redundant && entry.kind != CopyKind::duplicate_segment;
+}
+
 }  // namespace
 
 std::uint64_t Catalog::overhead_of(std::uint64_t size) const {
@@ -38,7 +42,8 @@ void Catalog::unlist(Copies::const_iterator copy) {
   if (entry.pinned) {
     pinned_disk_bytes_ -= entry.size + overhead_of(entry.size);
   } else {
-    by_use_.erase({!entry.redundant, entry.last_use, key});
+    by_use_.erase({is_needed(entry), entry.last_use, key});
+    if (entry.kind != CopyKind::ordinary) segment_bytes_ -= entry.size;
   }
 }
 
@@ -47,7 +52,8 @@ void Catalog::list(Copies::const_iterator copy) {
   if (entry.pinned) {
     pinned_disk_bytes_ += entry.size + overhead_of(entry.size);
   } else {
-    by_use_.insert({!entry.redundant, entry.last_use, key, &entry});
+    by_use_.insert({is_needed(entry), entry.last_use, key, &entry});
+    if (entry.kind != CopyKind::ordinary) segment_bytes_ += entry.size;
   }
 }
 
@@ -206,6 +212,15 @@ bool Catalog::set_redundant(const Digest& digest, bool redundant) {
   return true;
 }
 
+bool Catalog::set_kind(const Digest& digest, CopyKind kind) {
+  const auto copy = copies_.find({digest, std::nullopt});
+  if (copy == copies_.end()) return false;
+  unlist(copy);
+  copy->second.kind = kind;
+  list(copy);
+  return true;
+}
+
 const CopyEntry* Catalog::find_blob(const Digest& digest) const {
   const auto copy = copies_.find({digest, std::nullopt});
   return copy == copies_.end() ? nullptr : &copy->second;
@@ -240,7 +255,7 @@ void Catalog::check_invariants() const {
     reserved += entry.reserved;
     overhead += overhead_of(entry.size);
     listed += entry.pinned ? 0 : 1;
-    WAGGLE_ASSERT(entry.pinned != by_use_.contains({!entry.redundant, entry.last_use, key}));
+    WAGGLE_ASSERT(entry.pinned != by_use_.contains({is_needed(entry), entry.last_use, key}));
     if (!key.origin) {
       ++blobs;
       WAGGLE_ASSERT(entry.bytes == entry.size && entry.reserved == 0);

@@ -28,6 +28,13 @@ struct CopyKey {
   auto operator<=>(const CopyKey&) const = default;
 };
 
+/// Decides what a copy may displace: see Eviction.
+enum class CopyKind : std::uint8_t {
+  ordinary,
+  segment,            ///< of a dataset, or a pack of its small objects
+  duplicate_segment,  ///< the same, but it came from a node that has it too
+};
+
 /// One copy. `size` is the blob's; `bytes` what is on disk now; `reserved` what is promised beyond
 /// that.
 struct CopyEntry {
@@ -40,6 +47,7 @@ struct CopyEntry {
   bool pinned = false;      ///< complete blobs only
   /// Another store on this machine has it too, or it was a replica: first to go.
   bool redundant = false;
+  CopyKind kind = CopyKind::ordinary;  ///< complete blobs only
 };
 
 /// Invariant: disk_bytes() + reserved() is what the disk will hold when every download under way is
@@ -67,6 +75,8 @@ class Catalog {
   [[nodiscard]] std::uint64_t disk_bytes() const { return bytes_ + overhead_; }
   /// The part of disk_bytes() that pinned blobs take.
   [[nodiscard]] std::uint64_t pinned_disk_bytes() const { return pinned_disk_bytes_; }
+  /// The content of the blobs that are neither ordinary nor pinned.
+  [[nodiscard]] std::uint64_t segment_bytes() const { return segment_bytes_; }
   /// Bytes promised to downloads and not written yet.
   [[nodiscard]] std::uint64_t reserved() const { return reserved_; }
 
@@ -106,6 +116,7 @@ class Catalog {
   bool touch(TimePoint now, const Digest& digest);
   bool set_pinned(const Digest& digest, bool pinned);
   bool set_redundant(const Digest& digest, bool redundant);
+  bool set_kind(const Digest& digest, CopyKind kind);
 
   // Memory reads; pointers live until the next call that changes the catalog.
   [[nodiscard]] const CopyEntry* find_blob(const Digest& digest) const;
@@ -121,7 +132,7 @@ class Catalog {
 
   /// A copy in order of eviction among its equals.
   struct UseKey {
-    bool is_needed = true;  ///< not redundant
+    bool is_needed = true;  ///< neither redundant nor a duplicate
     TimePoint last_use;
     CopyKey copy;
     const CopyEntry* entry = nullptr;
@@ -130,7 +141,8 @@ class Catalog {
              std::tie(other.is_needed, other.last_use, other.copy);
     }
   };
-  /// The copies that are not pinned: redundant ones first, then the least recently used.
+  /// The copies that are not pinned: redundant ones and duplicates first, then the least recently
+  /// used.
   [[nodiscard]] const std::set<UseKey>& by_use() const { return by_use_; }
 
   /// Recounts everything and asserts that it agrees. O(copies x chunks).
@@ -141,7 +153,7 @@ class Catalog {
   void insert(CopyKey key, CopyEntry entry);
   void use(Copies::iterator copy, TimePoint now);
   bool erase(Copies::iterator copy);
-  /// Every change of a copy's `last_use`, `pinned` or `redundant` lies between these two.
+  /// Every change of a copy's `last_use`, `pinned`, `redundant` or `kind` lies between these two.
   void unlist(Copies::const_iterator copy);
   void list(Copies::const_iterator copy);
 
@@ -150,6 +162,7 @@ class Catalog {
   std::uint64_t bytes_ = 0;
   std::uint64_t overhead_ = 0;
   std::uint64_t pinned_disk_bytes_ = 0;
+  std::uint64_t segment_bytes_ = 0;
   std::uint64_t reserved_ = 0;
   std::size_t blob_count_ = 0;
   Copies copies_;

@@ -37,7 +37,8 @@ std::uint64_t Eviction::shortage(const Catalog& catalog, std::uint64_t bytes,
 }
 
 RoomDecision Eviction::choose(const Catalog& catalog, std::uint64_t needed,
-                              const KeeperTest& is_keeper, const CopyKey* spare) const {
+                              const KeeperTest& is_keeper, const CopyKey* spare,
+                              const Newcomer& newcomer) const {
   RoomDecision decision;
   std::uint64_t freed = 0;
   const auto take = [&](const CopyKey& key, const CopyEntry& entry, bool keeper) {
@@ -45,13 +46,22 @@ RoomDecision Eviction::choose(const Catalog& catalog, std::uint64_t needed,
     decision.victims.push_back({.copy = key, .bytes = entry.bytes, .keeper = keeper});
     freed += entry.bytes + catalog.overhead_of(entry.size);
   };
+  // On a full disk the cache is as large as it can get, whatever its quota is.
+  const std::uint64_t room = catalog.disk_bytes() - catalog.pinned_disk_bytes();
+  const bool has_share = catalog.segment_bytes() >= room / 100 * segment_share_percent;
   std::vector<const Catalog::UseKey*> keepers;
   for (const auto& use : catalog.by_use()) {
     if (freed >= needed) break;
     const CopyEntry& entry = *use.entry;
     if (entry.users > 0 || (spare != nullptr && use.copy == *spare)) continue;
+    const bool is_in_demand = use.is_needed && newcomer.now - entry.last_use < idle_after;
+    if (newcomer.kind == CopyKind::duplicate_segment && is_in_demand) break;
+    if (newcomer.kind == CopyKind::segment && is_in_demand && has_share &&
+        entry.kind == CopyKind::ordinary)
+      continue;
     // Only complete blobs are kept for the cluster, and not those that lie here twice.
-    if (!entry.redundant && !use.copy.origin && is_keeper(use.copy.digest)) {
+    if (newcomer.kind == CopyKind::ordinary && use.is_needed && !use.copy.origin &&
+        entry.kind == CopyKind::ordinary && is_keeper(use.copy.digest)) {
       keepers.push_back(&use);
     } else {
       take(use.copy, entry, false);
@@ -67,11 +77,11 @@ RoomDecision Eviction::choose(const Catalog& catalog, std::uint64_t needed,
 
 RoomDecision Eviction::make_room(const Catalog& catalog, std::uint64_t bytes,
                                  std::uint64_t disk_free_bytes, const KeeperTest& is_keeper,
-                                 const CopyKey* spare) const {
+                                 const CopyKey* spare, const Newcomer& newcomer) const {
   const std::uint64_t needed =
       shortage(catalog, bytes + catalog.overhead_of(bytes), disk_free_bytes);
   if (needed > catalog.disk_bytes() - catalog.pinned_disk_bytes()) return {};
-  RoomDecision decision = choose(catalog, needed, is_keeper, spare);
+  RoomDecision decision = choose(catalog, needed, is_keeper, spare, newcomer);
   if (!decision.possible) decision.victims.clear();
   if (decision.possible && decision.victims.empty())
     decision.victims = surplus_partials(catalog, spare);
@@ -80,7 +90,7 @@ RoomDecision Eviction::make_room(const Catalog& catalog, std::uint64_t bytes,
 
 RoomDecision Eviction::relieve(const Catalog& catalog, std::uint64_t disk_free_bytes,
                                const KeeperTest& is_keeper) const {
-  return choose(catalog, shortage(catalog, 0, disk_free_bytes), is_keeper, nullptr);
+  return choose(catalog, shortage(catalog, 0, disk_free_bytes), is_keeper, nullptr, {});
 }
 
 }  // namespace waggle::cache

@@ -33,14 +33,26 @@ struct RoomDecision {
 /// by HRW.
 using KeeperTest = std::function<bool(const Digest&)>;
 
-/// Order: redundant blobs (another store here has them), then blobs and idle partials by age,
-/// keepers last. Never: copies in use (readers, active swarms) and pinned blobs. Ties go by key.
-/// Deterministic.
+/// What room is made for.
+struct Newcomer {
+  CopyKind kind = CopyKind::ordinary;
+  TimePoint now{};
+};
+
+/// A segment displaces other segments, and ordinary blobs only if they are idle or the segments
+/// have less than their share. A duplicate displaces only duplicates and idle copies.
+///
+/// Order: redundant blobs (another store here has them) and duplicates, then blobs and idle
+/// partials by age, keepers last. Never: copies in use (readers, active swarms) and pinned blobs.
+/// Ties go by key. Deterministic.
 class Eviction {
  public:
   /// make_room() drops abandoned downloads beyond this count, so that they never fill the store's
   /// limit. The margin is for those whose files are still being deleted.
   static constexpr std::size_t partials_kept = limits::partials_max - limits::swarms_max;
+
+  static constexpr Duration idle_after = std::chrono::hours(24);
+  static constexpr std::uint64_t segment_share_percent = 10;  ///< of the room beside pinned blobs
 
   explicit Eviction(const EvictionConfig& config) : config_(config) {}
 
@@ -51,7 +63,8 @@ class Eviction {
   /// Cost: one step and one keeper test per copy passed. Pinned blobs cost nothing.
   [[nodiscard]] RoomDecision make_room(const Catalog& catalog, std::uint64_t bytes,
                                        std::uint64_t disk_free_bytes, const KeeperTest& is_keeper,
-                                       const CopyKey* spare = nullptr) const;
+                                       const CopyKey* spare = nullptr,
+                                       const Newcomer& newcomer = {}) const;
 
   /// Upkeep: what must go because the quota shrank or others filled the disk. Names victims even
   /// when they are not enough, since each brings the node closer to its limits.
@@ -60,7 +73,8 @@ class Eviction {
 
  private:
   [[nodiscard]] RoomDecision choose(const Catalog& catalog, std::uint64_t needed,
-                                    const KeeperTest& is_keeper, const CopyKey* spare) const;
+                                    const KeeperTest& is_keeper, const CopyKey* spare,
+                                    const Newcomer& newcomer) const;
   [[nodiscard]] std::uint64_t shortage(const Catalog& catalog, std::uint64_t bytes,
                                        std::uint64_t disk_free_bytes) const;
   EvictionConfig config_;

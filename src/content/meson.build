@@ -10,10 +10,13 @@ content_driver_sources = files(
   'blob_answer_driver.cpp',
   'blob_reader_driver.cpp',
   'small_blobs_driver.cpp',
+  'segments/object_records_driver.cpp',
   'segments/object_source_driver.cpp',
   'segments/object_version.cpp',
   'segments/object_versions_driver.cpp',
   'segments/segment_body_driver.cpp',
   'segments/segment_fetches_driver.cpp',
   'segments/shared_objects_driver.cpp',
+  'segments/short_body_driver.cpp',
+  'segments/version_probe_driver.cpp',
 )

@@ -42,6 +42,8 @@ class Origin {
   [[nodiscard]] virtual std::string_view authorization() const { return {}; }
   /// True if the blob is one of several parts of the named content.
   [[nodiscard]] virtual bool is_part() const { return false; }
+  /// True for a segment of a dataset, which displaces no image or model from the cache.
+  [[nodiscard]] virtual bool is_dataset() const { return false; }
   /// True if `other` sends the same requests with the same credentials. The node tries each
   /// distinct origin that its clients name for a blob.
   [[nodiscard]] virtual bool is_same(const Origin& other) const = 0;

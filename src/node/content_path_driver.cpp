@@ -14,6 +14,7 @@
 #include "node/names/cluster_lookups_driver.hpp"
 #include "node/names/cluster_names.hpp"
 #include "node/objects/object_server_driver.hpp"
+#include "node/segments/cluster_records_driver.hpp"
 #include "node/settings/settings_driver.hpp"
 #include "node/settings/transfer_resources_driver.hpp"
 #include "node/system/log_driver.hpp"
@@ -118,7 +119,18 @@ void ContentPath::open_shared_objects(std::shared_ptr<RateLimit> download_limit)
                              std::uint64_t bytes) { metrics_.add_bytes(protocol, source, bytes); };
   settings.on_inline = [this](std::uint64_t bytes) { metrics_.add_unsaved(bytes); };
   settings.observer = activity().downloads();
-  const mirror::SegmentFetches::Deps deps{*content_, *writers_, *lookups_, fetches_->segments(),
+  const auto name_pack = [this](const Digest& digest, const std::string& name) {
+    activity().names().set(digest, name);
+  };
+  const PackStore::Deps packs{core_, *local_, *writers_, *content_, payload_->workers(), name_pack};
+  records_ = std::make_unique<ClusterRecords>(executor_, packs, *lookups_,
+                                              config_.config.node.data_dir + "/packs");
+  const mirror::SegmentFetches::Deps deps{*content_,
+                                          *writers_,
+                                          writers_->for_datasets(),
+                                          *records_,
+                                          *lookups_,
+                                          fetches_->segments(),
                                           std::move(download_limit)};
   shared_ = std::make_unique<mirror::SharedObjects>(executor_, deps, std::move(settings));
 }
@@ -172,6 +184,8 @@ Activity& ContentPath::activity() const { return activity_->activity(); }
 
 content::BlobWriters& ContentPath::writers() { return *writers_; }
 
+content::RecordCache& ContentPath::records() { return *records_; }
+
 content::BlobStore& ContentPath::store() { return *content_; }
 
 mirror::Registries& ContentPath::registries() { return mirror_->registries(); }
@@ -197,6 +211,7 @@ asio::awaitable<void> ContentPath::stop(Duration grace) {
   co_await server().stop(grace);
   co_await hub_->server().stop(std::max(deadline - steady_now(), Duration::zero()));
   co_await objects_->server().stop(std::max(deadline - steady_now(), Duration::zero()));
+  co_await records_->flush();
   fetches_->stop();
   activity_->stop();
 }

@@ -27,6 +27,7 @@ namespace waggle::content {
 class BlobStore;
 class BlobWriters;
 class NameService;
+class RecordCache;
 
 }  // namespace waggle::content
 namespace waggle::mirror {
@@ -43,6 +44,7 @@ class Activity;
 class ActivityDriver;
 class CacheWriters;
 class ClusterLookups;
+class ClusterRecords;
 class ContentCommands;
 class ContentDriver;
 class CoreLoop;
@@ -81,6 +83,7 @@ class ContentPath {
   [[nodiscard]] content::BlobStore& store();
   [[nodiscard]] content::NameService& name_service() { return *names_; }
   [[nodiscard]] ClusterLookups& lookups() { return *lookups_; }
+  [[nodiscard]] content::RecordCache& records();
   [[nodiscard]] ProvenanceStore& provenance() { return *provenance_; }
   [[nodiscard]] mirror::Registries& registries();
   [[nodiscard]] mirror::UpstreamDriver& upstream() { return *upstream_; }
@@ -126,6 +129,7 @@ class ContentPath {
   std::unique_ptr<ContentDriver> content_;
   std::unique_ptr<ContentCommands> commands_;
   std::unique_ptr<content::NameService> names_;
+  std::unique_ptr<ClusterRecords> records_;
   std::unique_ptr<mirror::SharedObjects> shared_;
   std::unique_ptr<MirrorServer> mirror_;
   std::unique_ptr<HubServer> hub_;

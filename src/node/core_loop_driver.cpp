@@ -66,8 +66,8 @@ void CoreLoop::send_app(const NodeId& to, AppKind kind, ByteView payload) {
   pump();
 }
 
-void CoreLoop::send_objects(const NodeId& to, ByteView payload) {
-  distributor_.send_objects(now(), to, payload);
+void CoreLoop::send_on_session(const NodeId& to, AppKind kind, ByteView payload) {
+  distributor_.send_on_session(now(), to, kind, payload);
   pump();
 }
 

@@ -53,8 +53,8 @@ class CoreLoop {
   /// Sends one datagram to another live member, and pumps. It may be lost.
   /// @pre payload.size() <= Gossip::app_payload_bytes_max()
   void send_app(const NodeId& to, AppKind kind, ByteView payload);
-  /// As Distributor::send_objects, and pumps. The receiver's handler is that of AppKind::objects.
-  void send_objects(const NodeId& to, ByteView payload);
+  /// As Distributor::send_on_session, and pumps.
+  void send_on_session(const NodeId& to, AppKind kind, ByteView payload);
 
   [[nodiscard]] TimePoint now() const;
   /// False if a timeout of the core is overdue by limits::core_timeout_delay_max.

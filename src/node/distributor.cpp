@@ -18,7 +18,7 @@ namespace waggle::node {
 namespace {
 
 /// The first byte of every control frame names who reads the rest.
-enum class Channel : std::uint8_t { exchange = 1, gossip = 2, objects = 3 };
+enum class Channel : std::uint8_t { exchange = 1, gossip = 2, objects = 3, directory = 4 };
 
 /// Kinds of sealed app payloads.
 constexpr std::uint8_t app_kind_claims = 1;
@@ -164,10 +164,14 @@ void Distributor::handle_control(TimePoint now, SessionId session, ByteView fram
     exchange_.handle_control(now, session, frame.subspan(1), is_checked);
   } else if (channel == static_cast<std::uint8_t>(Channel::gossip)) {
     gossip_.handle_bulk(now, found->second, frame.subspan(1));
-  } else if (channel == static_cast<std::uint8_t>(Channel::objects)) {
+  } else if (channel == static_cast<std::uint8_t>(Channel::objects) ||
+             channel == static_cast<std::uint8_t>(Channel::directory)) {
+    const AppKind kind = channel == static_cast<std::uint8_t>(Channel::objects)
+                             ? AppKind::objects
+                             : AppKind::directory;
     if (app_messages_.size() < app_messages_max) {
-      app_messages_.push_back({found->second, static_cast<std::uint8_t>(AppKind::objects),
-                               Bytes(frame.begin() + 1, frame.end())});
+      app_messages_.push_back(
+          {found->second, static_cast<std::uint8_t>(kind), Bytes(frame.begin() + 1, frame.end())});
     }
   } else {
     commands_.push_back(transfer::CloseSession{session, "unknown channel"});
@@ -222,9 +226,10 @@ bool Distributor::send_app(TimePoint now, const NodeId& to, AppKind kind, ByteVi
   return is_sent;
 }
 
-void Distributor::send_objects(TimePoint now, const NodeId& to, ByteView payload) {
+void Distributor::send_on_session(TimePoint now, const NodeId& to, AppKind kind, ByteView payload) {
   now_ = now;
-  send_bulk(to, on_channel(Channel::objects, payload));
+  send_bulk(to,
+            on_channel(kind == AppKind::objects ? Channel::objects : Channel::directory, payload));
   settle(now);
 }
 

@@ -56,7 +56,8 @@ enum class AppKind : std::uint8_t {
   objects = 4,
   doctor = 5,
   provenance = 6,
-  reports = 7
+  reports = 7,
+  directory = 8
 };
 /// Members with an older protocol version drop those kinds.
 inline constexpr std::uint8_t app_services_version = 3;
@@ -66,6 +67,8 @@ inline constexpr std::uint8_t object_census_version = 4;
 inline constexpr std::uint8_t provenance_version = 4;
 /// From this protocol version on, members answer queries for their report.
 inline constexpr std::uint8_t reports_version = 4;
+/// From this protocol version on, members keep the segment directory and read records.
+inline constexpr std::uint8_t directory_version = 4;
 
 using Command =
     std::variant<Dial, RemoveBlob, RemovePartial, PersistIncarnation, PersistTold, ReportClone,
@@ -127,10 +130,10 @@ class Distributor final : private transfer::ClusterView, private Inventory::Host
   void announce_name(TimePoint now, const gossip::NameRecord& name, std::uint64_t hlc_ms);
   /// As Gossip::send_app.
   bool send_app(TimePoint now, const NodeId& to, AppKind kind, ByteView payload);
-  /// Sends a message of kind `objects` over the transfer session, which is dialled if there is
-  /// none. It is lost if the session ends or does not come about.
-  /// @pre the member speaks app_services_version; payload.size() < limits::control_frame_bytes_max
-  void send_objects(TimePoint now, const NodeId& to, ByteView payload);
+  /// Sends a message of kind `objects` or `directory` over the transfer session, which is dialled
+  /// if there is none. It is lost if the session ends or does not come about.
+  /// @pre the member knows that kind; payload.size() < limits::control_frame_bytes_max
+  void send_on_session(TimePoint now, const NodeId& to, AppKind kind, ByteView payload);
 
   /// Opens the swarm of `key` for a reader; nullopt when too many swarms are open.
   [[nodiscard]] std::optional<SwarmId> open(TimePoint now, const transfer::SwarmKey& key,

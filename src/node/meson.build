@@ -14,6 +14,10 @@ node_core_lib = static_library('waggle_node_core',
   'names/lookup_message.cpp',
   'names/lookup_registrar.cpp',
   'names/name_journal.cpp',
+  'segments/directory_homes.cpp',
+  'segments/directory_message.cpp',
+  'segments/directory_table.cpp',
+  'segments/pack_format.cpp',
   'store/inventory.cpp',
   'system/log_limiter.cpp',
   'system/told_log.cpp',
@@ -98,4 +102,11 @@ node_lib = static_library('waggle_node', cache_watch_sources, gossip_io_sources,
   'system/state_files_driver.cpp',
   'system/told_log_driver.cpp',
   override_options: request_options, implicit_include_directories: false, dependencies: node_deps)
-node_dep = declare_dependency(link_with: node_lib, dependencies: node_deps)
+# A library of its own, so that a unity build compiles it beside the rest.
+node_segments_lib = static_library('waggle_node_segments',
+  'segments/cluster_records_driver.cpp',
+  'segments/directory_driver.cpp',
+  'segments/pack_index_driver.cpp',
+  'segments/pack_store_driver.cpp',
+  override_options: request_options, implicit_include_directories: false, dependencies: node_deps)
+node_dep = declare_dependency(link_with: [node_lib, node_segments_lib], dependencies: node_deps)

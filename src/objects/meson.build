@@ -26,12 +26,15 @@ object_table_lib = static_library('waggle_object_table',
 object_table_dep = declare_dependency(link_with: object_table_lib, dependencies: [content_dep, xxhash_dep])
 
 objects_sources = files(
+  'api/backed_listings_driver.cpp',
   'api/bucket_janitor_driver.cpp',
+  'api/kept_uploads_driver.cpp',
   'api/local_buckets_driver.cpp',
   'api/object_reads_driver.cpp',
   'api/object_writes_driver.cpp',
   'api/s3_call_driver.cpp',
   'api/s3_handler_driver.cpp',
+  'api/store_sources_driver.cpp',
   's3/access_keys.cpp',
   's3/authentication.cpp',
   's3/aws_chunked.cpp',

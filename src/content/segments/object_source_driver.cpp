@@ -18,7 +18,8 @@ namespace {
 std::unique_ptr<UpstreamRequest> request_of(const SourcedVersion& object, const ByteRange& range) {
   const ObjectVersion& version = object.known->version;
   const bool is_conditional = object.source->is_s3 && version.has_strong_etag();
-  return object.source->request(range, is_conditional ? version.etag : std::string());
+  const RangeSpec spec{RangeSpec::Kind::closed, range.first, range.last, 0};
+  return object.source->request(spec, is_conditional ? version.etag : std::string());
 }
 
 boost::system::error_code check_response(const Result<UpstreamHead>& head,
@@ -74,6 +75,7 @@ class SegmentOrigin final : public content::Origin {
   [[nodiscard]] std::string name() const override { return object_.source->label.name; }
   [[nodiscard]] content::Supply supply() const override { return object_.source->supply; }
   [[nodiscard]] bool is_part() const override { return true; }
+  [[nodiscard]] bool is_dataset() const override { return object_.source->is_dataset; }
   [[nodiscard]] bool is_server() const override { return false; }
   [[nodiscard]] bool is_same(const content::Origin& other) const override {
     const auto* segment = dynamic_cast<const SegmentOrigin*>(&other);
@@ -101,6 +103,13 @@ class SegmentOrigin final : public content::Origin {
 };
 
 }  // namespace
+
+std::shared_ptr<KnownVersion> known_version(ObjectVersion version,
+                                            std::shared_ptr<KnownVersion> before) {
+  if (before && before->version == version) return before;
+  std::string tag = version.tag();
+  return std::make_shared<KnownVersion>(KnownVersion{std::move(version), std::move(tag), {}});
+}
 
 std::shared_ptr<const content::Origin> segment_origin(SourcedVersion object, std::uint64_t index) {
   return std::make_shared<SegmentOrigin>(std::move(object), index);

@@ -25,6 +25,7 @@ struct ObjectSource {
   /// The identity and the credential. Whoever has the same text may have the server's answer.
   std::string question;
   std::optional<Duration> revalidate;  ///< how long that answer holds; nullopt: for good
+  Duration stale_if_error{};           ///< how much longer, while the server fails
   content::ContentLabel label;         ///< its name for users, and its protocol
   content::Supply supply;
   std::string server;                         ///< see content::Origin::id()
@@ -35,9 +36,15 @@ struct ObjectSource {
   bool is_personal = false;
   /// Even small reads fetch their segment unless the server is slow: other nodes will read it too.
   bool always_shares = false;
+  /// Small objects and tails go into records, and segments displace no images and models.
+  bool is_dataset = false;
 
-  /// A GET that is not started yet, or without a range a HEAD. `etag` is empty or for If-Match.
-  std::function<std::unique_ptr<UpstreamRequest>(const std::optional<ByteRange>& range,
+  /// The hash of the question.
+  [[nodiscard]] Digest name() const { return sha256_of(as_bytes(question)); }
+
+  /// A GET that is not started yet, or without a range a HEAD. A range that is open from 0 is not
+  /// sent. `etag` is empty or for If-Match.
+  std::function<std::unique_ptr<UpstreamRequest>(const std::optional<RangeSpec>& range,
                                                  const std::string& etag)>
       request;
   /// Is told every response, and every count of body bytes.
@@ -52,11 +59,17 @@ struct KnownVersion {
   ObjectVersion version;
   std::string tag;  ///< ObjectVersion::tag()
   ReadPattern pattern;
+  std::optional<TimePoint> confirmed{};  ///< see content::CachedRecord::confirmed
 };
+
+/// Returns `before` if it is the same version, which keeps its ReadPattern. It may be null.
+[[nodiscard]] std::shared_ptr<KnownVersion> known_version(ObjectVersion version,
+                                                          std::shared_ptr<KnownVersion> before);
 
 struct SourcedVersion {
   std::shared_ptr<const ObjectSource> source;
   std::shared_ptr<KnownVersion> known;
+  Excerpt excerpt{};
 };
 
 /// Where a segment whose digest is known can be fetched again, if its holders fail or are slow.

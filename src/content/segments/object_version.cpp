@@ -10,25 +10,51 @@
 namespace waggle::mirror {
 namespace {
 
-std::string description_of(const ObjectVersion& version) {
-  std::string text = version.etag + "\n" + std::to_string(version.modified_seconds);
-  for (const auto& [name, value] : version.headers)
-    text.append("\n").append(name).append(":").append(value);
-  return text;
-}
+/// Stands among the headers. It is short, because a shared answer has little room.
+constexpr std::string_view checksums_told_mark = "c";
 
 }  // namespace
 
 void ObjectVersion::add_header(std::string_view name, std::string_view value) {
   constexpr auto kept = std::to_array<std::string_view>(
       {"cache-control", "content-disposition", "content-encoding", "content-language",
-       "content-type", "expires", "x-amz-server-side-encryption", "x-amz-storage-class",
-       "x-amz-version-id", "x-amz-website-redirect-location"});
+       "content-type", "expires", "x-amz-archive-status", "x-amz-expiration", "x-amz-missing-meta",
+       "x-amz-replication-status", "x-amz-request-charged", "x-amz-restore", "x-amz-storage-class",
+       "x-amz-tagging-count", "x-amz-version-id", "x-amz-website-redirect-location"});
+  constexpr auto kept_prefixes = std::to_array<std::string_view>(
+      {"x-amz-checksum-", "x-amz-object-lock-", "x-amz-server-side-encryption"});
   std::pair header(to_lower(name), std::string(value));
-  const bool is_metadata = header.first.starts_with("x-amz-meta-");
-  if (!is_metadata && (value.empty() || std::ranges::count(kept, header.first) == 0)) return;
+  const bool is_kept = std::ranges::count(kept, header.first) > 0 ||
+                       std::ranges::any_of(kept_prefixes, [&](std::string_view prefix) {
+                         return header.first.starts_with(prefix);
+                       });
+  if (!header.first.starts_with("x-amz-meta-") && (value.empty() || !is_kept)) return;
   const auto place = std::ranges::upper_bound(headers, header);
   headers.insert(place, std::move(header));
+}
+
+void ObjectVersion::note_checksums_told() {
+  if (!are_checksums_told()) headers.emplace(headers.begin(), checksums_told_mark, "");
+}
+
+bool ObjectVersion::are_checksums_told() const {
+  return !headers.empty() && headers.front().first == checksums_told_mark;
+}
+
+void ObjectVersion::drop_checksums() {
+  std::erase_if(headers,
+                [](const auto& header) { return header.first.starts_with("x-amz-checksum-"); });
+}
+
+std::vector<std::pair<std::string, std::string>> ObjectVersion::response_headers() const {
+  return {headers.begin() + (are_checksums_told() ? 1 : 0), headers.end()};
+}
+
+std::string ObjectVersion::description() const {
+  std::string text = etag + "\n" + std::to_string(modified_seconds);
+  for (const auto& [name, value] : headers)
+    text.append("\n").append(name).append(":").append(value);
+  return text;
 }
 
 bool ObjectVersion::has_strong_etag() const { return etag.size() > 2 && !etag.starts_with("W/"); }
@@ -42,21 +68,23 @@ std::string ObjectVersion::tag() const {
 }
 
 content::NamedBlob ObjectVersion::to_answer() const {
-  const std::string text = description_of(*this);
+  const std::string text = description();
   const bool fits = text.size() <= limits::media_type_bytes_max &&
                     std::ranges::all_of(text, [](char c) { return (c & 0x80) == 0; });
   return {sha256_of(as_bytes(text)), size, fits ? text : std::string()};
 }
 
-std::optional<ObjectVersion> ObjectVersion::from_answer(const content::NamedBlob& answer) {
-  std::string_view rest = answer.media_type;
-  ObjectVersion version{answer.size, std::string(take_until(rest, '\n')), 0, {}};
+std::optional<ObjectVersion> ObjectVersion::parse(std::uint64_t size,
+                                                  std::string_view description) {
+  std::string_view rest = description;
+  ObjectVersion version{size, std::string(take_until(rest, '\n')), 0, {}};
   unsigned long long seconds = 0;
   if (!parse_decimal(take_until(rest, '\n'), seconds)) return std::nullopt;
   version.modified_seconds = static_cast<std::int64_t>(seconds);
   while (!rest.empty()) {
     std::string_view line = take_until(rest, '\n');
     const std::string_view name = take_until(line, ':');
+    if (name == checksums_told_mark) version.note_checksums_told();
     version.add_header(name, line);
   }
   return version;

@@ -9,6 +9,7 @@
 
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -29,6 +30,13 @@ struct ObjectVersion {
 
   /// Adds the response header if it describes the object rather than the response.
   void add_header(std::string_view name, std::string_view value);
+  /// The response that gave the headers would have had the object's checksums.
+  void note_checksums_told();
+  [[nodiscard]] bool are_checksums_told() const;
+  /// For a response with a part of the object, whose checksums may be those of the part.
+  void drop_checksums();
+  /// The headers without the mark of note_checksums_told().
+  [[nodiscard]] std::vector<std::pair<std::string, std::string>> response_headers() const;
   /// Only a strong ETag promises that two responses have the same bytes.
   [[nodiscard]] bool has_strong_etag() const;
   /// @pre the segment begins inside the object
@@ -38,8 +46,22 @@ struct ObjectVersion {
 
   /// The answer of a shared lookup: a hash of the description, and the description if it fits.
   [[nodiscard]] content::NamedBlob to_answer() const;
-  /// nullopt if the answer has only the hash.
-  [[nodiscard]] static std::optional<ObjectVersion> from_answer(const content::NamedBlob& answer);
+  /// All but the size, as text.
+  [[nodiscard]] std::string description() const;
+  /// nullopt if the text is no description.
+  [[nodiscard]] static std::optional<ObjectVersion> parse(std::uint64_t size,
+                                                          std::string_view description);
+};
+
+/// Consecutive bytes of one version of an object, in memory.
+struct Excerpt {
+  std::uint64_t offset = 0;
+  std::shared_ptr<const std::string> bytes;  ///< null: none
+  content::Source source = content::Source::local;
+
+  [[nodiscard]] bool covers(const ByteRange& range) const {
+    return bytes && offset <= range.first && range.last < offset + bytes->size();
+  }
 };
 
 /// The name of a segment's blob. It is the same for all versions, so a new one replaces the old.

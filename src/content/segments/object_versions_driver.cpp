@@ -1,10 +1,8 @@
-// An answer's validity counts from the moment at which the request was sent.
+// All readers of an object on this node share one flight, which tries each source of an answer.
 #include "content/segments/object_versions_driver.hpp"
 
-#include "base/backoff.hpp"
 #include "base/io/async_driver.hpp"
 #include "http/callback_gate_driver.hpp"
-#include "http/date.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -20,47 +18,27 @@ constexpr Duration version_wait_max = std::chrono::seconds(1);
 constexpr Duration absence_valid_max = std::chrono::seconds(1);
 constexpr Duration shared_version_valid_max = std::chrono::minutes(1);
 constexpr Duration unshareable_for = std::chrono::minutes(10);
+/// A version that is served because the server fails is served so long before the next attempt.
+constexpr Duration stale_valid_for = std::chrono::seconds(5);
 constexpr std::string_view absent_answer = "absent";
-constexpr std::size_t error_body_bytes = 2048;
 
-Digest key_of(const ObjectSource& source) { return sha256_of(as_bytes(source.question)); }
 std::string version_name(const ObjectSource& source) { return "version:" + source.question; }
 
-/// nullopt unless the response is the one asked for, and tells the size.
-std::optional<ObjectVersion> version_of(const UpstreamHead& head,
-                                        const std::optional<ByteRange>& range) {
-  std::optional<std::uint64_t> size;
-  if (head.status == 206 && range && head.content_range && head.content_range->range &&
-      head.content_range->range->first == range->first)
-    size = head.content_range->total;
-  if (head.status == 200 && (!range || (range->first == 0 && head.content_length <= range->size())))
-    size = head.content_length;
-  if (!size) return std::nullopt;
-  ObjectVersion version{*size, head.etag, 0, {}};
-  version.modified_seconds = parse_http_date(head.header("Last-Modified")).value_or(0);
-  for (const auto& [name, value] : head.headers) version.add_header(name, value);
-  return version;
-}
-
-asio::awaitable<std::string> read_start_of_body(UpstreamRequest* request) {
-  std::string text(error_body_bytes, '\0');
-  std::size_t filled = 0;
-  while (filled < text.size()) {
-    const auto count =
-        co_await request->read_some(std::as_writable_bytes(std::span(text)).subspan(filled));
-    if (!count || *count == 0) break;
-    filled += *count;
-  }
-  text.resize(filled);
-  co_return text;
+bool is_server_failing(const Resolution& resolution) {
+  return resolution.status >= 500 || resolution.status == 429 ||
+         (resolution.status == 0 && resolution.error != MirrorError::no_credential);
 }
 
 }  // namespace
 
 struct ObjectVersions::Flight {
   std::shared_ptr<const ObjectSource> source;
-  std::optional<RangeSpec> wanted;
-  std::unique_ptr<UpstreamRequest> request;
+  Digest name;
+  ReadIntent intent;
+  bool is_forced = false;                ///< only the server's answer will do
+  std::shared_ptr<KnownVersion> before;  ///< the last version that was known
+  ObjectRecords::Recalled recalled;
+  std::optional<VersionProbe> probe;
   std::vector<content::Callback<Resolution>> waiting;
   Resolution resolution;
   TimePoint valid_until{};
@@ -75,84 +53,150 @@ struct ObjectVersions::Flight {
     const Duration left = std::min(valid_until - steady_now(), shared_version_valid_max);
     const Duration valid_for = std::max(left, Duration::zero());
     if (is_outdated) return std::nullopt;
-    if (resolution.status == 404)
-      return content::SharedAnswer{{Digest(), 0, std::string(absent_answer)}, valid_for};
+    if (resolution.status == 404) {
+      const auto absence = static_cast<std::uint64_t>(resolution.absence);
+      return content::SharedAnswer{{Digest(), absence, std::string(absent_answer)}, valid_for};
+    }
     if (!resolution.known || resolution.known->version.size > limits::blob_bytes_max)
       return std::nullopt;
     return content::SharedAnswer{resolution.known->version.to_answer(), valid_for};
   }
+  /// Replaces a failure with the last version, if the bucket allows that.
+  void serve_stale() {
+    const auto confirmed = before ? before->confirmed : std::nullopt;
+    if (is_forced || !confirmed || !is_server_failing(resolution)) return;
+    const TimePoint end =
+        *confirmed + source->revalidate.value_or(Duration::zero()) + source->stale_if_error;
+    if (source->stale_if_error == Duration::zero() || steady_now() >= end) return;
+    resolution = {before, 200, {}, {}, content::Source::local};
+    resolution.is_stale = true;
+    valid_until = std::min(end, steady_now() + stale_valid_for);
+  }
+  /// Gives the readers the record's bytes if they are of the version that was found.
+  void use_recalled_tail() {
+    const auto& version = recalled.version;
+    if (resolution.known && !resolution.excerpt.bytes && version &&
+        version->size == resolution.known->version.size &&
+        version->etag == resolution.known->version.etag)
+      resolution.excerpt = recalled.tail;
+  }
 };
 
 ObjectVersions::ObjectVersions(asio::any_io_executor executor, content::SharedLookups& lookups,
-                               SegmentFetches* fetches)
-    : executor_(std::move(executor)), lookups_(lookups), fetches_(fetches) {}
+                               VersionProbe::Deps deps)
+    : executor_(std::move(executor)), lookups_(lookups), deps_(deps) {}
 
 // The executor destroys the suspended coroutines later than the upstream client.
 ObjectVersions::~ObjectVersions() {
-  for (const auto& [key, flight] : flights_) flight->request.reset();
+  for (const auto& [key, flight] : flights_) {
+    if (flight->probe) flight->probe->abandon();
+  }
 }
 
 asio::awaitable<Resolution> ObjectVersions::resolve(std::shared_ptr<const ObjectSource> source,
-                                                    std::optional<RangeSpec> wanted) {
-  const Digest key = key_of(*source);
-  if (const auto entry = entries_.find(key);
+                                                    ReadIntent intent) {
+  const Digest name = source->name();
+  if (const auto entry = entries_.find(name);
       entry != entries_.end() && steady_now() < entry->second.valid_until) {
     Resolution resolution = entry->second.resolution;
     resolution.source = content::Source::local;
     co_return resolution;
   }
-  auto [running, end] = flights_.equal_range(key);
-  while (running != end && running->second->is_outdated) ++running;
+  const Entry& entry = entry_of(name);
+  auto [running, end] = flights_.equal_range(name);
+  while (running != end &&
+         (running->second->is_outdated || (entry.must_ask_server && !running->second->is_forced)))
+    ++running;
   const bool is_new = running == end;
   const auto flight = is_new ? std::make_shared<Flight>() : running->second;
   CallbackGate<Resolution> gate(executor_);
   flight->waiting.push_back(gate.callback());
   if (is_new) {
     flight->source = std::move(source);
-    flight->wanted = wanted;
-    flights_.emplace(key, flight);
+    flight->name = name;
+    flight->intent = intent;
+    flight->is_forced = entry.must_ask_server;
+    flight->before = entry.resolution.known;
+    flights_.emplace(name, flight);
     spawn(executor_, run(flight));
   }
   const auto resolution = co_await gate.wait(std::chrono::steady_clock::time_point::max());
   co_return resolution.value();
 }
 
-void ObjectVersions::forget(const ObjectSource& source) {
-  const auto [first, end] = flights_.equal_range(key_of(source));
-  for (auto flight = first; flight != end; ++flight) flight->second->is_outdated = true;
-  Entry& entry = entry_of(source);
+void ObjectVersions::expire(const ObjectSource& source) {
+  Entry& entry = entry_of(source.name());
   entry.valid_until = {};
   entry.must_ask_server = true;
+}
+
+void ObjectVersions::forget(const ObjectSource& source) {
+  const content::Confirmation written{source.name()};
+  const auto [first, end] = flights_.equal_range(written.name);
+  for (auto flight = first; flight != end; ++flight) flight->second->is_outdated = true;
+  expire(source);
   lookups_.finish(version_name(source), content::SharedAnswer{});  // replaces the registrar's
+  if (deps_.records != nullptr && source.is_s3)
+    deps_.records->cache().confirm({&written, 1}, steady_now());
+}
+
+void ObjectVersions::listed(std::span<const std::pair<Digest, ObjectVersion>> objects,
+                            TimePoint at) {
+  std::vector<content::Confirmation> confirmations;
+  for (const auto& [name, version] : objects) {
+    confirmations.push_back(ObjectRecords::listed(name, version));
+    const auto entry = entries_.find(name);
+    if (entry == entries_.end()) continue;
+    const Resolution& cached = entry->second.resolution;
+    const bool differs =
+        cached.known ? cached.known->version.etag != version.etag : cached.status == 404;
+    if (differs) entry->second = {cached, {}, true};
+  }
+  if (deps_.records != nullptr) deps_.records->cache().confirm(confirmations, at);
 }
 
 void ObjectVersions::mark_unshareable(const ObjectSource& source) {
-  entry_of(source) = {Resolution(), steady_now() + unshareable_for, false};
+  entry_of(source.name()) = {Resolution(), steady_now() + unshareable_for, false};
 }
 
 asio::awaitable<void> ObjectVersions::run(std::shared_ptr<Flight> flight) {
   const ObjectSource& source = *flight->source;
-  const Digest key = key_of(source);
+  const bool has_record = deps_.records != nullptr && source.is_s3;
+  bool is_recalled = false;
+  if (has_record) is_recalled = co_await recall(flight);
+  if (is_recalled) co_return land(flight);
+  // The claim makes other nodes wait for this one, unless they are too old to know of it.
+  const bool is_first = flight->recalled.search.is_first && deps_.records->cache().is_shared();
   // Only one lookup of a name may be open on a node.
-  const bool is_shared = !entry_of(source).must_ask_server && flights_.count(key) == 1 &&
+  const bool is_shared = !flight->is_forced && !is_first && flights_.count(flight->name) == 1 &&
                          source.revalidate != Duration::zero();
   bool is_answered = false;
   if (is_shared) is_answered = co_await ask_cluster(flight);
   if (!is_answered) {
     co_await ask_server(flight);
-    flight->request.reset();
-    lookups_.finish(version_name(source), flight->answer());
+    if (!is_first || !flight->resolution.known || flight->is_forced)
+      lookups_.finish(version_name(source), flight->answer());
   }
-  const Resolution& resolution = flight->resolution;
-  if (!flight->is_outdated && (resolution.known || resolution.status == 404)) {
-    entry_of(source) = {resolution, flight->valid_until, false};
-  } else if (!flight->is_outdated && !resolution.error) {
-    mark_unshareable(source);
-  }
-  auto own = flights_.lower_bound(key);
-  while (own->second != flight) ++own;
-  flights_.erase(own);
-  for (const auto& done : flight->waiting) done(resolution);
+  if (has_record && !flight->is_outdated) update_record(*flight);
+  flight->serve_stale();
+  land(flight);
+}
+
+asio::awaitable<bool> ObjectVersions::recall(std::shared_ptr<Flight> flight) {
+  flight->recalled = co_await deps_.records->recall(flight->source);
+  const ObjectRecords::Recalled& recalled = flight->recalled;
+  if (!recalled.version) co_return false;
+  const auto confirmed = recalled.search.record->confirmed;
+  // This node may know a later version than the record that it got.
+  if (flight->before && flight->before->confirmed > confirmed && confirmed) co_return false;
+  flight->before = known_version(*recalled.version, flight->before);
+  flight->before->confirmed = confirmed;
+  const auto& revalidate = flight->source->revalidate;
+  if (flight->is_forced || !confirmed || (revalidate && steady_now() - *confirmed >= *revalidate))
+    co_return false;
+  flight->resolution = {flight->before, 200, {}, {}, recalled.search.record->source};
+  flight->set_validity(*confirmed, revalidate);
+  co_return true;
 }
 
 asio::awaitable<bool> ObjectVersions::ask_cluster(std::shared_ptr<Flight> flight) {
@@ -165,14 +209,15 @@ asio::awaitable<bool> ObjectVersions::ask_cluster(std::shared_ptr<Flight> flight
   if (!taken || !*taken) co_return false;
   const content::SharedAnswer& answer = **taken;
   Resolution& resolution = flight->resolution;
-  const auto before = entry_of(source).resolution.known;
   if (answer.value.media_type == absent_answer) {
     resolution.status = 404;
     resolution.error = MirrorError::not_found;
-  } else if (before && before->version.to_answer() == answer.value) {
-    resolution.known = before;
-  } else if (auto version = ObjectVersion::from_answer(answer.value)) {
-    resolution.known = intern(source, *std::move(version));
+    if (answer.value.size <= static_cast<std::uint64_t>(Resolution::Absence::delete_marker))
+      resolution.absence = static_cast<Resolution::Absence>(answer.value.size);
+  } else if (flight->before && flight->before->version.to_answer() == answer.value) {
+    resolution.known = flight->before;
+  } else if (auto version = ObjectVersion::parse(answer.value.size, answer.value.media_type)) {
+    resolution.known = known_version(*std::move(version), flight->before);
   } else {
     co_return false;
   }
@@ -180,82 +225,62 @@ asio::awaitable<bool> ObjectVersions::ask_cluster(std::shared_ptr<Flight> flight
   auto time = source.revalidate;
   if (time) time = std::min(*time, answer.valid_for);
   flight->set_validity(steady_now(), time);
+  if (resolution.known) {
+    // The answer does not tell its age, only how long it is valid.
+    const Duration age = source.revalidate.value_or(shared_version_valid_max) - answer.valid_for;
+    resolution.known->confirmed = steady_now() - std::max(age, Duration::zero());
+  }
   co_return true;
 }
 
 asio::awaitable<void> ObjectVersions::ask_server(std::shared_ptr<Flight> flight) {
-  Backoff backoff({.delay_min = std::chrono::milliseconds(50), .retries_max = 3});
-  const ObjectSource& source = *flight->source;
-  auto opening = opening_segment(*flight);
-  for (;;) {
-    std::optional<ByteRange> range;
-    if (!source.is_s3) range = ByteRange{0, 0};
-    if (opening) range = ByteRange{*opening * segment_bytes, (*opening + 1) * segment_bytes - 1};
-    const TimePoint sent = steady_now();
-    const std::uint64_t reader = opening ? fetches_->new_reader() : 0;
-    flight->request = source.control->govern(
-        {source.server, reader, range ? range->size() : 0, !opening}, source.request(range, {}));
-    const auto head = co_await flight->request->start();
-    source.on_response(head);
-    Resolution& resolution = flight->resolution;
-    resolution = {nullptr, head ? head->status : 0, error_of(head), flight->request->refused()};
-    auto version = head ? version_of(*head, range) : std::nullopt;
-    if (version && version->has_strong_etag())
-      resolution.known = intern(source, *std::move(version));
-    flight->set_validity(sent, source.revalidate);
-    if (resolution.known && opening && resolution.known->version.size > 0) {
-      const SourcedVersion object{flight->source, resolution.known};
-      const ByteRange segment = resolution.known->version.segment(*opening);
-      (void)fetches_->fetch(
-          object, *opening, false,
-          std::make_unique<RangeStream>(object, segment, reader, std::move(flight->request)));
-      co_return;
-    }
-    // A body that is read to its end leaves the connection to the next request.
-    if (resolution.known || resolution.status == 206 || (head && resolution.error)) {
-      std::string body = co_await read_start_of_body(flight->request.get());
-      if (resolution.error) resolution.detail = std::move(body);
-    }
-    // The object may end before the segment begins.
-    if (resolution.status == 416 && std::exchange(opening, std::nullopt)) {
-      backoff.next_delay();  // counts as a retry, but needs no delay
-      continue;
-    }
-    const bool may_pass = resolution.error == MirrorError::unavailable || resolution.status == 429;
-    if (!may_pass || backoff.is_exhausted() || !head || head->retry_after) co_return;
-    co_await sleep_for(backoff.next_delay());
+  VersionProbe& probe =
+      flight->probe.emplace(deps_, flight->source, flight->intent, flight->before);
+  flight->resolution = co_await probe.run();
+  flight->set_validity(probe.sent_at(), flight->source->revalidate);
+  if (flight->resolution.known) flight->resolution.known->confirmed = probe.sent_at();
+}
+
+void ObjectVersions::update_record(Flight& flight) {
+  const Resolution& resolution = flight.resolution;
+  const ObjectRecords::Recalled& recalled = flight.recalled;
+  if (!resolution.known) {
+    const content::Confirmation deleted{flight.name};
+    if (resolution.status == 404 && recalled.version)
+      deps_.records->cache().confirm({&deleted, 1}, steady_now());
+    return;
   }
+  flight.use_recalled_tail();
+  const KnownVersion& known = *resolution.known;
+  if (recalled.version != known.version || !recalled.search.record->confirmed)
+    deps_.records->keep(*flight.source, known, resolution.excerpt,
+                        recalled.search.claim != nullptr);
+  if (flight.probe && !recalled.search.is_first)
+    deps_.records->confirm(*flight.source, known.version, flight.probe->sent_at());
 }
 
-std::optional<std::uint64_t> ObjectVersions::opening_segment(const Flight& flight) const {
-  if (fetches_ == nullptr || !fetches_->has_room() || flight.source->is_personal ||
-      !flight.wanted || flight.wanted->kind == RangeSpec::Kind::suffix)
-    return std::nullopt;
-  const RangeSpec& wanted = *flight.wanted;
-  const bool is_small = wanted.kind == RangeSpec::Kind::closed
-                            ? wanted.last < wanted.first + 2 * ReadPattern::small_bytes - 1
-                            : wanted.first % segment_bytes != 0;
-  const std::uint64_t index = wanted.first / segment_bytes;
-  if ((is_small && !flight.source->always_shares) || wanted.first > limits::blob_bytes_max ||
-      fetches_->is_named(*flight.source, index))
-    return std::nullopt;
-  // If the object is being read, another node may be fetching this segment right now.
-  const auto entry = entries_.find(key_of(*flight.source));
-  if (entry != entries_.end() && entry->second.resolution.known) return std::nullopt;
-  return index;
+void ObjectVersions::land(const std::shared_ptr<Flight>& flight) {
+  flight->use_recalled_tail();
+  flight->recalled = {};  // ends the claim
+  Resolution kept = flight->resolution;
+  kept.excerpt = {};
+  Entry& entry = entry_of(flight->name);
+  if (!flight->is_outdated && (flight->is_forced || !entry.must_ask_server)) {
+    if (kept.known || kept.status == 404) {
+      entry = {std::move(kept), flight->valid_until, false};
+    } else if (!kept.error) {
+      mark_unshareable(*flight->source);
+    }
+  }
+  auto own = flights_.lower_bound(flight->name);
+  while (own->second != flight) ++own;
+  flights_.erase(own);
+  for (const auto& done : flight->waiting) done(flight->resolution);
 }
 
-std::shared_ptr<KnownVersion> ObjectVersions::intern(const ObjectSource& source,
-                                                     ObjectVersion version) {
-  auto before = entry_of(source).resolution.known;
-  if (before && before->version == version) return before;
-  std::string tag = version.tag();
-  return std::make_shared<KnownVersion>(KnownVersion{std::move(version), std::move(tag), {}});
-}
-
-ObjectVersions::Entry& ObjectVersions::entry_of(const ObjectSource& source) {
-  const auto [entry, is_new] = entries_.try_emplace(key_of(source));
-  if (is_new) by_age_.push_back(entry->first);
+ObjectVersions::Entry& ObjectVersions::entry_of(const Digest& name) {
+  const auto [entry, is_new] = entries_.try_emplace(name);
+  if (is_new) by_age_.push_back(name);
   if (by_age_.size() > entries_max) {
     entries_.erase(by_age_.front());
     by_age_.pop_front();

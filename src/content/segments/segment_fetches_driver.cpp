@@ -20,6 +20,8 @@ constexpr Duration segment_wait_max = std::chrono::seconds(60);
 /// By then the segment's name is in the index.
 constexpr Duration segment_answer_valid_for = std::chrono::seconds(5);
 
+constexpr unsigned small_run_min = 4;
+
 std::string lookup_name(const SourcedVersion& object, std::uint64_t index) {
   return segment_name(object.known->tag + object.source->identity, index);
 }
@@ -37,6 +39,7 @@ struct SegmentFetches::Flight : SegmentFetch {
   std::uint64_t index = 0;
   std::string lookup;
   bool is_retry = false;
+  bool has_begun = false;
   TimePoint asked{};
   std::optional<CallbackGate<std::optional<content::SharedAnswer>>> turn;
 
@@ -73,6 +76,55 @@ std::optional<content::Piece> SegmentFetches::held(const SourcedVersion& object,
   return named->piece;
 }
 
+asio::awaitable<bool> SegmentFetches::locate(SourcedVersion object, std::uint64_t index) {
+  if (held(object, index)) co_return true;
+  const std::string name = segment_name(object.source->identity, index);
+  const auto found = co_await deps_.records.locate(name);
+  if (!found || found->value.media_type != object.known->tag) co_return false;
+  deps_.store.expect_holder(found->value.digest, found->value.size, found->holder);
+  deps_.lookups.keep(name, found->value, Reach::node);
+  co_return held(object, index).has_value();
+}
+
+asio::awaitable<Result<content::Piece>> SegmentFetches::store(
+    std::shared_ptr<const ObjectSource> source, std::shared_ptr<const Bytes> bytes) {
+  const auto writer = storing_.insert(storing_.end(), writers_of(*source).create({}));
+  CallbackGate<void> written(executor_);
+  (*writer)->async_write(std::move(bytes), written.callback());
+  const auto result = co_await written.wait(no_deadline);
+  Result<content::Piece> piece = MirrorError::not_stored;
+  if (result) {
+    deps_.store.note_supplier((*writer)->written().digest, source->supply);
+    CallbackGate<content::Piece> committed(executor_);
+    (*writer)->async_commit(committed.callback());
+    piece = co_await committed.wait(no_deadline);
+  }
+  storing_.erase(writer);
+  if (piece) source->on_segment(piece->digest);
+  co_return piece;
+}
+
+void SegmentFetches::name(const SourcedVersion& object, std::uint64_t index,
+                          const content::Piece& piece) {
+  deps_.lookups.keep(segment_name(object.source->identity, index),
+                     SegmentRecord{piece, object.known->tag}.encode(), Reach::cluster);
+}
+
+bool SegmentFetches::expects_small(const ObjectSource& source) const {
+  const auto run = small_runs_.find(source.server);
+  return source.is_dataset && run != small_runs_.end() && run->second >= small_run_min;
+}
+
+void SegmentFetches::note_size(const ObjectSource& source, bool is_small) {
+  if (!source.is_dataset) return;
+  unsigned& run = small_runs_[source.server];
+  run = is_small ? std::min(run + 1, small_run_min) : 0;
+}
+
+content::BlobWriters& SegmentFetches::writers_of(const ObjectSource& source) const {
+  return source.is_dataset ? deps_.dataset_writers : deps_.writers;
+}
+
 bool SegmentFetches::is_named(const ObjectSource& source, std::uint64_t index) const {
   return deps_.lookups.last(segment_name(source.identity, index)).has_value();
 }
@@ -86,13 +138,15 @@ std::shared_ptr<SegmentFetch> SegmentFetches::running(const SourcedVersion& obje
 
 std::shared_ptr<SegmentFetch> SegmentFetches::fetch(const SourcedVersion& object,
                                                     std::uint64_t index, bool is_retry,
-                                                    std::unique_ptr<RangeStream> stream) {
+                                                    std::unique_ptr<RangeStream> stream,
+                                                    bool has_begun) {
   if (auto present = running(object, index)) return present;
   const auto flight = std::make_shared<Flight>();
   flight->object = object;
   flight->index = index;
   flight->lookup = lookup_name(object, index);
   flight->is_retry = is_retry;
+  flight->has_begun = has_begun;
   flight->stream = std::move(stream);
   flights_[flight->lookup] = flight;
   // At once, so that a node whose request has begun asks before it tells others the version.
@@ -121,14 +175,17 @@ bool SegmentFetches::has_room() const {
 }
 
 asio::awaitable<void> SegmentFetches::run(std::shared_ptr<Flight> flight) {
-  if (!co_await ask_cluster(flight)) {
+  bool is_found = co_await ask_cluster(flight);
+  if (!is_found && !flight->is_retry && !flight->has_begun)
+    is_found = co_await ask_directory(flight);
+  if (!is_found) {
     ++fetching_;
     const auto piece = co_await download(flight);
     --fetching_;
     std::optional<content::SharedAnswer> answer;
     if (piece) {
       flight->object.source->on_segment(piece->digest);
-      deps_.lookups.keep(flight->name(), flight->record_of(*piece), Reach::cluster);
+      name(flight->object, flight->index, *piece);
       answer = {SegmentAnswer{*piece, deps_.store.holder_name()}.encode(),
                 segment_answer_valid_for};
     } else {
@@ -158,8 +215,16 @@ asio::awaitable<bool> SegmentFetches::ask_cluster(std::shared_ptr<Flight> flight
   co_return true;
 }
 
+asio::awaitable<bool> SegmentFetches::ask_directory(std::shared_ptr<Flight> flight) {
+  const bool is_held = co_await locate(flight->object, flight->index);
+  if (!is_held) co_return false;
+  flight->piece = held(flight->object, flight->index);
+  deps_.lookups.finish(flight->lookup, std::nullopt);  // those who wait find it the same way
+  co_return true;
+}
+
 asio::awaitable<Result<content::Piece>> SegmentFetches::download(std::shared_ptr<Flight> flight) {
-  flight->writer = deps_.writers.create({});
+  flight->writer = writers_of(*flight->object.source).create({});
   const auto block = std::make_shared<Bytes>();
   while (!flight->piece) {
     block->resize(std::min<std::uint64_t>(

@@ -4,11 +4,13 @@
 #include "base/rate_limit.hpp"
 #include "content/blob_writer.hpp"
 #include "content/segments/object_source_driver.hpp"
+#include "content/segments/record_cache_driver.hpp"
 #include "content/shared_lookups.hpp"
 
 #include <boost/asio/any_io_executor.hpp>
 #include <boost/asio/steady_timer.hpp>
 
+#include <list>
 #include <map>
 #include <memory>
 #include <optional>
@@ -40,6 +42,8 @@ class SegmentFetches {
   struct Deps {
     content::BlobStore& store;
     content::BlobWriters& writers;
+    content::BlobWriters& dataset_writers;  ///< see ObjectSource::is_dataset
+    content::RecordCache& records;
     content::SharedLookups& lookups;
     content::OriginControl& control;
     std::shared_ptr<RateLimit> download_limit;
@@ -53,6 +57,13 @@ class SegmentFetches {
   /// The segment's blob, if a live node holds it. Does no I/O.
   [[nodiscard]] std::optional<content::Piece> held(const SourcedVersion& object,
                                                    std::uint64_t index);
+  /// Asks the directory unless held() has the segment. Returns true if held() has it afterwards.
+  boost::asio::awaitable<bool> locate(SourcedVersion object, std::uint64_t index);
+  /// Makes bytes that this node has from elsewhere a blob.
+  boost::asio::awaitable<Result<content::Piece>> store(std::shared_ptr<const ObjectSource> source,
+                                                       std::shared_ptr<const Bytes> bytes);
+  /// That blob of this node is the segment.
+  void name(const SourcedVersion& object, std::uint64_t index, const content::Piece& piece);
   /// True if some version of the segment was ever fetched.
   [[nodiscard]] bool is_named(const ObjectSource& source, std::uint64_t index) const;
   /// This node's fetch of the segment, or null.
@@ -61,8 +72,14 @@ class SegmentFetches {
   /// Returns the running fetch, or starts one. It goes on without its readers.
   /// @param stream  begins with the segment
   /// @param is_retry  the holders have failed, so only a fetch that is still running counts
+  /// @param has_begun  the stream has its response, so the directory is not asked
   std::shared_ptr<SegmentFetch> fetch(const SourcedVersion& object, std::uint64_t index,
-                                      bool is_retry, std::unique_ptr<RangeStream> stream);
+                                      bool is_retry, std::unique_ptr<RangeStream> stream,
+                                      bool has_begun = false);
+
+  /// True if the last few objects that were opened at the source's server were small.
+  [[nodiscard]] bool expects_small(const ObjectSource& source) const;
+  void note_size(const ObjectSource& source, bool is_small);
 
   /// For content::SegmentRequest::reader.
   [[nodiscard]] std::uint64_t new_reader() { return ++readers_; }
@@ -78,14 +95,19 @@ class SegmentFetches {
   boost::asio::awaitable<void> run(std::shared_ptr<Flight> flight);
   /// Returns true if another node has fetched the segment.
   boost::asio::awaitable<bool> ask_cluster(std::shared_ptr<Flight> flight);
+  /// Returns true if the directory knows a holder.
+  boost::asio::awaitable<bool> ask_directory(std::shared_ptr<Flight> flight);
+  [[nodiscard]] content::BlobWriters& writers_of(const ObjectSource& source) const;
   boost::asio::awaitable<Result<content::Piece>> download(std::shared_ptr<Flight> flight);
 
   boost::asio::any_io_executor executor_;
   Deps deps_;
-  std::map<std::string, std::shared_ptr<Flight>> flights_;  ///< by the name of the lookup
+  std::map<std::string, std::shared_ptr<Flight>> flights_;   ///< by the name of the lookup
+  std::list<std::unique_ptr<content::BlobWriter>> storing_;  ///< the writers of store()
   std::size_t fetching_ = 0;
   std::uint64_t readers_ = 0;
   TimePoint full_until_{};
+  std::map<std::string, unsigned> small_runs_;  ///< by server: small objects in a row
 };
 
 }  // namespace waggle::mirror

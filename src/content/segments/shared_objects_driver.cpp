@@ -3,6 +3,7 @@
 
 #include "base/io/async_driver.hpp"
 #include "content/segments/segment_body_driver.hpp"
+#include "content/segments/short_body_driver.hpp"
 #include "http/error.hpp"
 
 #include <algorithm>
@@ -119,7 +120,10 @@ SharedObjects::SharedObjects(const asio::any_io_executor& executor,
       control_(deps.control),
       settings_(std::move(settings)),
       fetches_(executor, deps),
-      versions_(executor, deps.lookups, settings_.is_shared ? &fetches_ : nullptr) {}
+      records_(deps.records, deps.download_limit),
+      versions_(
+          executor, deps.lookups,
+          settings_.is_shared ? VersionProbe::Deps{&fetches_, &records_} : VersionProbe::Deps{}) {}
 
 std::shared_ptr<const ObjectSource> SharedObjects::counted(ObjectSource source) const {
   // A backing store counts its own responses.
@@ -139,20 +143,61 @@ std::shared_ptr<const ObjectSource> SharedObjects::counted(ObjectSource source) 
   return shared;
 }
 
+asio::awaitable<void> SharedObjects::unpack(SourcedVersion object) {
+  const std::uint64_t size = object.known->version.size;
+  if (!is_kept(object) || size == 0 || size > ObjectRecords::tail_bytes_max ||
+      fetches_.running(object, 0) || fetches_.held(object, 0))
+    co_return;
+  const ByteRange whole{0, size - 1};
+  if (!object.excerpt.covers(whole)) {
+    const auto recalled = co_await records_.recall_bytes(object, whole);
+    object.excerpt = recalled.tail;
+  }
+  if (!object.excerpt.covers(whole)) co_return;
+  const auto bytes = std::make_shared<const Bytes>(to_bytes(as_bytes(*object.excerpt.bytes)));
+  const auto piece = co_await fetches_.store(object.source, bytes);
+  if (piece) fetches_.name(object, 0, *piece);
+}
+
+bool SharedObjects::is_kept(const SourcedVersion& object) const {
+  return is_shared() &&
+         (refuted_.empty() ||
+          std::ranges::count(refuted_, object.known->tag + object.source->identity) == 0);
+}
+
 std::unique_ptr<content::BlobReader> SharedObjects::read(const SourcedVersion& object,
                                                          const ByteRange& range,
                                                          PieceListener on_piece) {
+  const std::uint64_t index = range.first / segment_bytes;
+  const bool is_short = object.source->is_dataset && !on_piece && is_kept(object) &&
+                        range.size() <= ReadPattern::small_bytes &&
+                        (object.excerpt.covers(range) ||
+                         (!fetches_.running(object, index) && !fetches_.held(object, index)));
+  if (!is_short) return read_segments(object, range, std::move(on_piece));
+  ShortBody::Deps deps{records_, fetches_, {}, {}};
+  deps.on_served = [this, counted = readers_](content::Source source, std::uint64_t bytes) {
+    settings_.on_bytes(content::Protocol::object, source, bytes);
+  };
+  deps.open_segments = [this, object, range] { return read_segments(object, range, {}); };
+  content::ReadReport report(settings_.observer, object.source->label);
+  report.set_size(object.known->version.size);
+  return std::make_unique<ShortBody>(std::move(deps), object, range, std::move(report));
+}
+
+std::unique_ptr<content::BlobReader> SharedObjects::read_segments(const SourcedVersion& object,
+                                                                  const ByteRange& range,
+                                                                  PieceListener on_piece) {
   const std::string version = object.known->tag + object.source->identity;
   auto on_change = [this, version, source = object.source, counted = readers_](bool is_refuted) {
     versions_.forget(*source);
     if (is_refuted) refuted_.push_back(version);
     if (refuted_.size() > refuted_max) refuted_.erase(refuted_.begin());
   };
-  const bool is_kept = is_shared() && std::ranges::count(refuted_, version) == 0;
+
   content::ReadReport report(settings_.observer, object.source->label);
   report.set_size(object.known->version.size);
-  return std::make_unique<SegmentBody>(executor_, store_, is_kept ? &fetches_ : nullptr, object,
-                                       range, std::move(on_piece), std::move(on_change),
+  return std::make_unique<SegmentBody>(executor_, store_, is_kept(object) ? &fetches_ : nullptr,
+                                       object, range, std::move(on_piece), std::move(on_change),
                                        std::move(report));
 }
 

@@ -34,6 +34,11 @@ class SharedObjects {
 
   [[nodiscard]] bool is_shared() const { return settings_.is_shared; }
   [[nodiscard]] ObjectVersions& versions() { return versions_; }
+  [[nodiscard]] ObjectRecords& records() { return records_; }
+  [[nodiscard]] SegmentFetches& fetches() { return fetches_; }
+  [[nodiscard]] content::BlobStore& store() { return store_; }
+  /// If a record has the whole object, makes its bytes the object's segment as well.
+  boost::asio::awaitable<void> unpack(SourcedVersion object);
   /// Reads of origins' objects that are under way. They hold no reader of a blob while they fetch.
   [[nodiscard]] std::size_t open_readers() const {
     return static_cast<std::size_t>(readers_.use_count() - 1);
@@ -63,11 +68,17 @@ class SharedObjects {
       PieceListener locate, PieceListener on_piece);
 
  private:
+  [[nodiscard]] std::unique_ptr<content::BlobReader> read_segments(const SourcedVersion& object,
+                                                                   const ByteRange& range,
+                                                                   PieceListener on_piece);
+  [[nodiscard]] bool is_kept(const SourcedVersion& object) const;
+
   boost::asio::any_io_executor executor_;
   content::BlobStore& store_;
   content::OriginControl& control_;
   Settings settings_;
   SegmentFetches fetches_;
+  ObjectRecords records_;
   ObjectVersions versions_;
   /// Versions whose ETag does not identify their bytes. They are read from the server alone.
   std::vector<std::string> refuted_;

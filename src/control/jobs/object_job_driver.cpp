@@ -193,8 +193,9 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
     reference.key = object->key;
     const mirror::s3::ObjectName name{reference.bucket, reference.key};
     const std::optional<mirror::RangeSpec> from_start = mirror::RangeSpec();
-    auto opening =
-        reference.is_url() ? reads_.open_url(reference.url) : reads_.open(name, from_start);
+    auto opening = reference.is_url()
+                       ? reads_.open_url(reference.url)
+                       : reads_.open(name, from_start, mirror::s3::ReadPurpose::keep);
     auto opened = co_await std::move(opening);
     if (const auto* error = std::get_if<mirror::s3::Error>(&opened)) {
       reading->may_retry = error->status >= 500 && error->code != "NotShareable";
@@ -357,6 +358,7 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
       const auto failure = co_await writer_->publish(std::move(files_));
       if (failure) progress_->fail({}, failure->message);
     }
+    if (!is_over()) co_await reads_.flush();
     if (is_canceled_) co_return;
     writer_.reset();
     for (const Digest& digest : std::exchange(stored_, {})) {

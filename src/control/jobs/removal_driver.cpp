@@ -42,6 +42,13 @@ class Removal final : public CacheJob, public std::enable_shared_from_this<Remov
     co_await end_unconfirmed_mounts();
     if (is_canceled_) co_return;
     if (progress_->has_failed()) co_return progress_->end(steady_now());
+    const auto* objects = std::get_if<mirror::ObjectReference>(&request_.name);
+    if (objects != nullptr && !objects->is_url()) {
+      const std::uint64_t bytes = co_await named_.remove_small_objects(request_.name);
+      if (is_canceled_) co_return;
+      progress_->add_size(bytes);
+      progress_->add_present(bytes);
+    }
     add_loose_blobs();
     const bool had_snapshot =
         take_snapshots([this](const Snapshot& snapshot) { return is_meant(snapshot); });

@@ -4,6 +4,7 @@
 
 #include "base/io/async_driver.hpp"
 #include "base/limits.hpp"
+#include "content/segments/record_cache_driver.hpp"
 #include "control/jobs/models/model_pins.hpp"
 #include "control/snapshots/mounts_driver.hpp"
 #include "control/snapshots/snapshots_driver.hpp"
@@ -125,6 +126,12 @@ std::vector<NamedContent::LooseBlob> NamedContent::loose_blobs() const {
     if (!blob.name.empty()) blobs.push_back(std::move(blob));
   }
   return blobs;
+}
+
+boost::asio::awaitable<std::uint64_t> NamedContent::remove_small_objects(mirror::ContentName name) {
+  return content_.records().remove([name = std::move(name)](std::string_view label) {
+    return mirror::is_named_by(name, label, "");
+  });
 }
 
 std::vector<NodeId> NamedContent::holders_of_all(const std::vector<Digest>& blobs) const {

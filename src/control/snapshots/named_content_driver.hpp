@@ -5,6 +5,9 @@
 #include "cache/pin_table.hpp"
 #include "control/reports/node_report.hpp"
 #include "control/snapshots/snapshot.hpp"
+#include "mirror/content_name.hpp"
+
+#include <boost/asio/awaitable.hpp>
 
 #include <set>
 #include <string>
@@ -39,6 +42,9 @@ class NamedContent {
   [[nodiscard]] std::vector<NameRow> rows(bool with_holders);
   /// Without replicas, and without blobs whose origin is not known.
   [[nodiscard]] std::vector<LooseBlob> loose_blobs() const;
+
+  /// Removes the cached small objects that `name` means, and returns their size.
+  boost::asio::awaitable<std::uint64_t> remove_small_objects(mirror::ContentName name);
 
  private:
   /// From the manifests in the cache; null if one of them is missing.

@@ -122,9 +122,9 @@ class OverlaybdAnswer final : private BlobAnswer {
     const auto source = config_.shared->counted(
         url_source(upstream_, blob_.url, std::string(request.header("Authorization")),
                    content::Protocol::overlaybd, config_.access != nullptr));
-    std::optional<RangeSpec> wanted;
-    if (!request.is_head()) wanted = spec.value_or(RangeSpec{});
-    const Resolution resolution = co_await versions.resolve(source, wanted);
+    ReadIntent intent;
+    if (!request.is_head()) intent.range = spec.value_or(RangeSpec{});
+    const Resolution resolution = co_await versions.resolve(source, intent);
     if (!resolution.known) {
       // Some servers refuse ranges but send the whole.
       if (!resolution.error ||

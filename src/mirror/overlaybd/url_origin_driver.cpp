@@ -80,12 +80,12 @@ ObjectSource url_source(UpstreamDriver& upstream, const std::string& url,
   if (const auto server = upstream.origin_of_url(url)) source.server = *server;
   source.is_personal = source.identity != url || !authorization.empty();
   source.always_shares = true;
-  source.request = [&upstream, url, authorization](const std::optional<ByteRange>& range,
+  source.request = [&upstream, url, authorization](const std::optional<RangeSpec>& range,
                                                    const std::string& /*etag*/) {
     UpstreamTarget target;
     target.url = url;
     target.authorization = authorization;
-    if (range) target.range = RangeSpec{RangeSpec::Kind::closed, range->first, range->last, 0};
+    target.range = range;
     return upstream.get(std::move(target));
   };
   return source;

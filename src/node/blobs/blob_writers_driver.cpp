@@ -13,7 +13,9 @@ namespace waggle::node {
 
 class CacheWriters::Writer final : public content::BlobWriter {
  public:
-  Writer(CacheWriters& owner, Observer observer, cache::Hold hold) : owner_(owner), hold_(hold) {
+  Writer(CacheWriters& owner, Observer observer, cache::Hold hold,
+         cache::CopyKind kind = cache::CopyKind::ordinary)
+      : owner_(owner), hold_(hold), kind_(kind) {
     file_->observer = std::move(observer);
   }
   ~Writer() override {
@@ -30,7 +32,7 @@ class CacheWriters::Writer final : public content::BlobWriter {
     uncommitted_bytes_ += block->size();
     owner_.uncommitted_bytes_ += block->size();
     CoreLoop& core = owner_.core_;
-    const bool has_room = core.inventory().make_room(core.now(), owner_.uncommitted_bytes_);
+    const bool has_room = core.inventory().make_room(core.now(), owner_.uncommitted_bytes_, kind_);
     core.pump();
     auto report = [this, alive = alive_, executor = owner_.executor_,
                    done = std::move(done)](bool is_written) {
@@ -56,6 +58,7 @@ class CacheWriters::Writer final : public content::BlobWriter {
 
   void async_commit(content::Callback<content::Piece> done) override {
     owner_.core_.inventory().hold(written_.digest, hold_);
+    owner_.core_.inventory().expect_kind(written_.digest, kind_);
     is_held_ = true;
     auto committed = [this, &core = owner_.core_, alive = alive_, piece = written_,
                       done = std::move(done)](bool is_stored) {
@@ -91,6 +94,7 @@ class CacheWriters::Writer final : public content::BlobWriter {
 
   CacheWriters& owner_;
   cache::Hold hold_;
+  cache::CopyKind kind_;
   std::shared_ptr<OpenFile> file_ = std::make_shared<OpenFile>();
   content::Piece written_{sha256_of({}), 0};
   int descriptor_ = -1;
@@ -105,6 +109,10 @@ CacheWriters::CacheWriters(boost::asio::any_io_executor executor, CoreLoop& core
 
 std::unique_ptr<content::BlobWriter> CacheWriters::create(Observer observer) {
   return std::make_unique<Writer>(*this, std::move(observer), cache::Hold::writer);
+}
+
+std::unique_ptr<content::BlobWriter> CacheWriters::create_of_kind(cache::CopyKind kind) {
+  return std::make_unique<Writer>(*this, Observer(), cache::Hold::writer, kind);
 }
 
 std::unique_ptr<content::BlobWriter> CacheWriters::create_piece(Observer observer) {

@@ -1,6 +1,7 @@
 // The node's BlobWriters: temporary files in the cache that become blobs.
 #pragma once
 
+#include "cache/catalog.hpp"
 #include "content/blob_writer.hpp"
 
 #include <boost/asio/any_io_executor.hpp>
@@ -29,13 +30,25 @@ class CacheWriters final : public content::BlobWriters {
   /// later unless the object table holds it by then.
   [[nodiscard]] std::unique_ptr<content::BlobWriter> create_piece(Observer observer);
 
+  [[nodiscard]] std::unique_ptr<content::BlobWriter> create_of_kind(cache::CopyKind kind);
+  /// Their blobs are segments of datasets. They take no observer.
+  [[nodiscard]] content::BlobWriters& for_datasets() { return datasets_; }
+
  private:
   class Writer;
+  struct DatasetWriters final : content::BlobWriters {
+    explicit DatasetWriters(CacheWriters& writers) : all(writers) {}
+    [[nodiscard]] std::unique_ptr<content::BlobWriter> create(Observer /*observer*/) override {
+      return all.create_of_kind(cache::CopyKind::segment);
+    }
+    CacheWriters& all;
+  };
 
   boost::asio::any_io_executor executor_;
   CoreLoop& core_;
   PayloadDriver& payload_;
   cache::StoreDriver& store_;
+  DatasetWriters datasets_{*this};
   std::uint64_t uncommitted_bytes_ = 0;  ///< of all writers; the catalog does not count them
 };
 

@@ -137,7 +137,9 @@ std::optional<content::BlobInfo> ContentDriver::known(const Digest& digest) cons
     return content::BlobInfo{*here, content::Source::local};
   }
   const TimePoint began = deps_.now();
-  const auto size = deps_.distributor.gossip().content_size(digest);
+  auto size = deps_.distributor.gossip().content_size(digest);
+  if (!size && deps_.distributor.has_holder(digest))
+    size = deps_.distributor.announced_size(digest);
   deps_.metrics.count_lookup(size.has_value(), deps_.now() - began);
   if (!size) return std::nullopt;
   return content::BlobInfo{*size, content::Source::peer};
@@ -302,6 +304,9 @@ ContentDriver::Reader ContentDriver::open_miss(const content::BlobRef& blob, con
 ContentDriver::Reader ContentDriver::open_shared(const content::BlobRef& blob, const Range& range,
                                                  const std::string& origin_id) {
   const gossip::Gossip& gossip = deps_.distributor.gossip();
+  deps_.distributor.inventory().expect_kind(blob.digest, blob.origin->is_dataset()
+                                                             ? cache::CopyKind::duplicate_segment
+                                                             : cache::CopyKind::ordinary);
   if (!gossip.content_size(blob.digest) && gossip.live().size() <= ahead_members_max)
     blob.origin->connect_ahead();
   const auto swarm = join_swarm(blob, origin_id);

@@ -19,7 +19,7 @@ ClusterLookups::ClusterLookups(const asio::any_io_executor& executor, CoreLoop& 
       id_key_(IdKey::for_cluster(settings.cluster_name)),
       is_shared_(settings.is_shared),
       kept_(settings.journal_path, limits::names_per_origin_max),
-      kept_segments_(settings.journal_path + "-segments", limits::ids_per_origin_max),
+      kept_segments_(settings.journal_path + "-segments", segment_names_max),
       timer_(executor, asio::steady_timer::time_point::max()) {
   core_.on_app(AppKind::lookups, [this](const NodeId& from, ByteView payload) {
     if (const auto message = LookupMessage::decode(payload)) receive(from, *message);
@@ -56,7 +56,11 @@ void ClusterLookups::keep(std::string_view name, const content::NamedBlob& value
   const KeptName kept{key_of(name), wall_ms(), value};
   KeptNames& names = name.starts_with(segment_prefix) ? kept_segments_ : kept_;
   const auto known = names.all().find(kept.key);
-  if (known == names.all().end() || known->second.value != value) names.insert(kept);
+  const bool is_new = known == names.all().end() || known->second.value != value;
+  if (is_new) names.insert(kept);
+  const bool is_segment = &names == &kept_segments_;
+  if (is_segment && segment_kept_ && (is_new || reach == Reach::cluster)) segment_kept_(kept.key);
+  if (is_segment && !core_.inventory().announces_parts()) return;
   if (is_shared_ && reach == Reach::cluster && indexed(kept.key) != value) announce(kept);
 }
 
@@ -82,8 +86,11 @@ std::optional<content::NamedBlob> ClusterLookups::last(std::string_view name) co
   const std::uint64_t key = key_of(name);
   auto value = is_shared_ ? indexed(key) : std::nullopt;
   const KeptNames& names = name.starts_with(segment_prefix) ? kept_segments_ : kept_;
-  if (const auto known = value ? names.all().end() : names.all().find(key);
-      known != names.all().end())
+  // The index may have an older segment than the directory has told this node.
+  if (const auto known = names.all().find(key);
+      known != names.all().end() &&
+      (!value || (&names == &kept_segments_ &&
+                  known->second.observed_ms > core_.distributor().gossip().name_clock_ms(key))))
     value = known->second.value;
   const auto held = held_.find(name);
   return held == held_.end() || (value && exists(*value)) ? value : held->second;
@@ -163,6 +170,8 @@ asio::awaitable<void> ClusterLookups::announce_kept_names(const KeptNames* kept)
   std::vector<std::uint64_t> keys;
   for (const auto& [key, name] : kept->all()) keys.push_back(key);
   std::shuffle(keys.begin(), keys.end(), std::minstd_rand(std::random_device()()));
+  // The directory has the segments for which the index has no room.
+  if (kept == &kept_segments_) keys.resize(std::min(keys.size(), limits::names_per_origin_max));
   while (!keys.empty()) {
     co_await sleep_for(std::chrono::milliseconds(100));
     for (std::size_t count = 0; core_.is_ready() && count < names_per_round && !keys.empty();) {

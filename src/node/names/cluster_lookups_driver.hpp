@@ -23,6 +23,9 @@ class CoreLoop;
 /// All calls on the executor's thread.
 class ClusterLookups final : public content::SharedLookups {
  public:
+  /// 2 TiB of full segments. Up to twice as many are in memory, at 200 bytes each.
+  static constexpr std::size_t segment_names_max = 262'144;
+
   struct Settings {
     std::string cluster_name;
     std::string journal_path;
@@ -43,8 +46,12 @@ class ClusterLookups final : public content::SharedLookups {
   /// unless the cluster has a value for it whose blob exists.
   void hold(Names names);
 
- private:
   [[nodiscard]] std::uint64_t key_of(std::string_view name) const;
+  [[nodiscard]] const KeptNames& segments() const { return kept_segments_; }
+  /// Names who is told the key of each segment that this node has fetched or is about to copy.
+  void on_segment_kept(std::function<void(std::uint64_t)> kept) { segment_kept_ = std::move(kept); }
+
+ private:
   [[nodiscard]] std::vector<NodeId> registrars_of(std::uint64_t key) const;
   [[nodiscard]] std::optional<content::NamedBlob> indexed(std::uint64_t key) const;
   void announce(const KeptName& name);
@@ -62,6 +69,7 @@ class ClusterLookups final : public content::SharedLookups {
   bool is_shared_;
   KeptNames kept_;
   KeptNames kept_segments_;
+  std::function<void(std::uint64_t)> segment_kept_;
   Names held_;
   std::size_t announced_count_ = 0;
   ValidAnswers valid_;

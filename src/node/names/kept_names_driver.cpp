@@ -14,7 +14,7 @@ namespace waggle::node {
 
 KeptNames::KeptNames(std::string path, std::size_t names_max)
     : file_(std::move(path), 0600), names_max_(names_max) {
-  constexpr std::size_t file_bytes_max = 32 * limits::MiB;
+  constexpr std::size_t file_bytes_max = 128 * limits::MiB;
   const auto text = read_file(file_.path(), file_bytes_max);
   if (!text) return;
   for (const KeptName& name : decode_name_journal(as_bytes(*text))) names_[name.key] = name;

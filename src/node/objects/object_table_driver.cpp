@@ -288,7 +288,7 @@ class ObjectTableDriver::Impl final : public objects::Host,
       if (next.route == Route::datagram) {
         loop_.send_app(next.to, AppKind::objects, next.message);
       } else {
-        loop_.send_objects(next.to, next.message);
+        loop_.send_on_session(next.to, AppKind::objects, next.message);
       }
     }
     unlock_eviction();

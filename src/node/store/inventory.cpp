@@ -24,7 +24,7 @@ constexpr Duration keeper_verdict_age_max = std::chrono::seconds(1);
 constexpr Duration obsolete_time_min = std::chrono::seconds(30);
 constexpr std::uint64_t obsolete_bytes_per_second = limits::MiB;
 constexpr std::size_t obsolete_per_upkeep_max = 20'000;
-/// With more blobs than this, a node announces no further pieces of local objects.
+/// With more blobs than this, a node announces no further segments and pieces of objects.
 constexpr std::size_t announced_pieces_max = limits::ids_per_origin_max / 4;
 
 }  // namespace
@@ -97,7 +97,8 @@ bool Inventory::begin_download(TimePoint now, const transfer::CreateBlob& create
   const cache::CopyEntry* held = catalog_.find_partial(digest, origin);
   const std::uint64_t missing =
       create.size - (held != nullptr && held->size == create.size ? held->bytes : 0);
-  if (!evict_for(now, missing, &own) || !catalog_.begin(now, digest, origin, create.size))
+  if (!evict_for(now, missing, &own, expected_kind(digest)) ||
+      !catalog_.begin(now, digest, origin, create.size))
     return false;
   partials_[create.swarm] = create.key;
   return true;
@@ -149,8 +150,36 @@ void Inventory::set_knows_replicas(TimePoint now, bool knows_replicas) {
     disk_free(now, disk_free_bytes_);
 }
 
-bool Inventory::make_room(TimePoint now, std::uint64_t bytes) {
-  const bool has_room = evict_for(now, bytes, nullptr);
+void Inventory::expect_kind(const Digest& digest, cache::CopyKind kind) {
+  // Downloads that failed leave their entries. Without one, a blob is merely ordinary.
+  if (expected_kinds_.size() >= 4 * limits::swarms_max) expected_kinds_.clear();
+  expected_kinds_.erase(digest);
+  if (kind != cache::CopyKind::ordinary) expected_kinds_.emplace(digest, kind);
+}
+
+cache::CopyKind Inventory::expected_kind(const Digest& digest) const {
+  const auto found = expected_kinds_.find(digest);
+  return found == expected_kinds_.end() ? cache::CopyKind::ordinary : found->second;
+}
+
+bool Inventory::announces_parts() const { return catalog_.blob_count() <= announced_pieces_max; }
+
+void Inventory::announce_displaced(TimePoint now) {
+  if (catalog_.blob_count() <= limits::ids_per_origin_max) return;
+  for (const auto& [key, copy] : catalog_.copies()) {
+    if (!key.origin && copy.kind != cache::CopyKind::ordinary && announced_.contains(key.digest))
+      withdraw(now, key.digest);
+  }
+  for (const auto& [key, copy] : catalog_.copies()) {
+    if (!key.origin && copy.kind == cache::CopyKind::ordinary && !is_piece(key.digest) &&
+        !announced_.contains(key.digest))
+      announce(now, key.digest, copy.size);
+  }
+  host_.settle(now);
+}
+
+bool Inventory::make_room(TimePoint now, std::uint64_t bytes, cache::CopyKind kind) {
+  const bool has_room = evict_for(now, bytes, nullptr, kind);
   host_.settle(now);
   return has_room;
 }
@@ -215,8 +244,9 @@ void Inventory::blob_stored(TimePoint now, const Digest& digest, std::uint64_t s
   if (holds_.clear_damaged(digest))
     host_.execute(RemoveBlob{digest, RemoveBlob::Files::replaced_damaged});
   update_flags(digest);
-  const bool is_unlisted = catalog_.blob_count() > announced_pieces_max && is_piece(digest);
-  if (!is_unlisted) announce(now, digest, size);
+  const auto kind = expected_kinds_.extract(digest);
+  if (kind) catalog_.set_kind(digest, kind.mapped());
+  if (announces_parts() || (!kind && !is_piece(digest))) announce(now, digest, size);
 }
 
 void Inventory::forget_blob(TimePoint now, const Digest& digest) {
@@ -238,8 +268,10 @@ void Inventory::withdraw(TimePoint now, Digest digest) {
   host_.announce(now, digest, std::nullopt);
 }
 
-bool Inventory::evict_for(TimePoint now, std::uint64_t bytes, const cache::CopyKey* spare) {
-  const auto room = eviction_.make_room(catalog_, bytes, disk_free_bytes_, keeper_test(now), spare);
+bool Inventory::evict_for(TimePoint now, std::uint64_t bytes, const cache::CopyKey* spare,
+                          cache::CopyKind kind) {
+  const auto room =
+      eviction_.make_room(catalog_, bytes, disk_free_bytes_, keeper_test(now), spare, {kind, now});
   if (!knows_replicas_) return room.possible && room.victims.empty();
   evict(now, room.victims);
   return room.possible;

@@ -92,6 +92,16 @@ class Inventory {
   /// Keeps the complete blob for a reader until release(). False if the cache does not have it.
   bool retain(TimePoint now, const Digest& digest) { return catalog_.retain(now, digest); }
   void release(TimePoint now, const Digest& digest) { catalog_.release(now, digest); }
+  void touch(TimePoint now, const Digest& digest) { catalog_.touch(now, digest); }
+  /// Of a blob that is here.
+  void set_kind(const Digest& digest, cache::CopyKind kind) { catalog_.set_kind(digest, kind); }
+  /// Of a blob that is about to be downloaded or written.
+  void expect_kind(const Digest& digest, cache::CopyKind kind);
+  /// False if the node has so many blobs that it announces no further segments and pieces.
+  [[nodiscard]] bool announces_parts() const;
+  /// Announces the ordinary blobs that segments have displaced from the index before their kinds
+  /// were set.
+  void announce_displaced(TimePoint now);
   /// While the object table may lack records, any blob may be a replica, and none is evicted.
   void set_knows_replicas(TimePoint now, bool knows_replicas);
   /// Tells the pieces of local objects from other blobs. Their records name their holders, so a
@@ -99,7 +109,8 @@ class Inventory {
   void set_piece_test(std::function<bool(const Digest&)> test) { is_piece_ = std::move(test); }
 
   /// Evicts until `bytes` more fit into the cache. False if they cannot; nothing is reserved.
-  [[nodiscard]] bool make_room(TimePoint now, std::uint64_t bytes);
+  [[nodiscard]] bool make_room(TimePoint now, std::uint64_t bytes,
+                               cache::CopyKind kind = cache::CopyKind::ordinary);
   /// Reports the file system's free space. Evicts down to the quota and the minimum free space.
   void disk_free(TimePoint now, std::uint64_t bytes);
   /// Deletes the blob's copies in the cache, except for held ones and running downloads.
@@ -146,7 +157,9 @@ class Inventory {
   /// The index takes only so many blobs of one node, so a new one may displace the oldest.
   void announce(TimePoint now, const Digest& digest, std::uint64_t size);
   void withdraw(TimePoint now, Digest digest);  ///< by value: it may be an erased entry
-  [[nodiscard]] bool evict_for(TimePoint now, std::uint64_t bytes, const cache::CopyKey* spare);
+  [[nodiscard]] bool evict_for(TimePoint now, std::uint64_t bytes, const cache::CopyKey* spare,
+                               cache::CopyKind kind);
+  [[nodiscard]] cache::CopyKind expected_kind(const Digest& digest) const;
   std::uint64_t evict(TimePoint now, const std::vector<cache::Victim>& victims);  ///< bytes freed
   /// Evicts the blobs that the other store has had for double_copy_max.
   void drop_doubles(TimePoint now);
@@ -165,7 +178,8 @@ class Inventory {
   cache::Holds holds_;
   bool knows_replicas_ = true;
   std::function<bool(const Digest&)> is_piece_;
-  std::map<SwarmId, transfer::SwarmKey> partials_;  ///< what each open swarm writes to
+  std::map<SwarmId, transfer::SwarmKey> partials_;    ///< what each open swarm writes to
+  std::map<Digest, cache::CopyKind> expected_kinds_;  ///< none is ordinary
   std::map<Digest, OtherCopy> other_store_;
   TimePoint other_store_discards_until_{};
   std::uint64_t other_bytes_ = 0;

@@ -8,7 +8,9 @@
 #include "http/url.hpp"
 #include "objects/api/local_buckets_driver.hpp"
 #include "objects/s3/conditions.hpp"
+#include "objects/s3/object_headers.hpp"
 #include "objects/stores/backing_store_driver.hpp"
+#include "objects/stores/store_messages.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -22,31 +24,6 @@ using Opened = std::variant<OpenObject, Error>;
 constexpr std::string_view not_shareable = "NotShareable";
 
 Error missing_key_error() { return {404, "NoSuchKey", "The specified key does not exist."}; }
-
-std::shared_ptr<const ObjectSource> store_source(const SharedObjects& shared, BackingStore& store,
-                                                 const std::string& key) {
-  ObjectSource source;
-  source.identity = store.config().endpoint + " " + store.config().bucket + "/" + key;
-  // Two names for one bucket may differ in their credentials and in `revalidate`.
-  source.question = store.config().name + " " + source.identity;
-  source.revalidate = store.config().revalidate;
-  source.label.name = display_name({store.config().name, key});
-  source.supply = {content::Place::of(content::Protocol::object, store.config().endpoint,
-                                      "s3://" + store.config().bucket),
-                   content::Credential::node};
-  if (const auto url = Url::parse(store.config().endpoint)) source.server = url->origin.to_string();
-  source.is_s3 = true;
-  source.request = [&store, key](const std::optional<ByteRange>& range, const std::string& etag) {
-    Fields headers;
-    if (range) {
-      const RangeSpec spec{RangeSpec::Kind::closed, range->first, range->last, 0};
-      headers.emplace_back("Range", spec.to_string());
-    }
-    if (!etag.empty()) headers.emplace_back("If-Match", etag);
-    return store.request(range ? "GET" : "HEAD", key, {}, std::move(headers));
-  };
-  return shared.counted(std::move(source));
-}
 
 /// @param server  as users know it
 Error resolution_error(const Resolution& resolution, const std::string& server) {
@@ -71,19 +48,34 @@ Error resolution_error(const Resolution& resolution, const std::string& server) 
   return {502, "InternalError", text};
 }
 
+OpenObject open_resolved(SharedObjects& shared, std::shared_ptr<const ObjectSource> source,
+                         const Resolution& resolution) {
+  const ObjectVersion& version = resolution.known->version;
+  OpenObject object{version.size,
+                    version.etag,
+                    version.modified_seconds,
+                    version.response_headers(),
+                    resolution.source,
+                    {}};
+  object.read = [&shared,
+                 sourced = SourcedVersion{std::move(source), resolution.known, resolution.excerpt}](
+                    const ByteRange& range, OpenObject::PieceListener on_piece) {
+    return shared.read(sourced, range, std::move(on_piece));
+  };
+  return object;
+}
+
 asio::awaitable<Opened> open_source(SharedObjects* shared,
                                     std::shared_ptr<const ObjectSource> source,
                                     std::optional<RangeSpec> wanted, std::string server) {
-  const Resolution resolution = co_await shared->versions().resolve(source, wanted);
+  const ReadIntent intent{wanted};
+  const Resolution resolution = co_await shared->versions().resolve(source, intent);
   if (!resolution.known) co_return resolution_error(resolution, server);
-  const ObjectVersion& version = resolution.known->version;
-  OpenObject object{version.size,    version.etag,      version.modified_seconds,
-                    version.headers, resolution.source, {}};
-  object.read = [shared, sourced = SourcedVersion{source, resolution.known}](
-                    const ByteRange& range, OpenObject::PieceListener on_piece) {
-    return shared->read(sourced, range, std::move(on_piece));
-  };
-  co_return object;
+  if (source->is_s3 && !source->is_dataset && resolution.source != content::Source::upstream) {
+    const SourcedVersion object{source, resolution.known, resolution.excerpt};
+    co_await shared->unpack(object);
+  }
+  co_return open_resolved(*shared, std::move(source), resolution);
 }
 
 OpenObject open_stored(SharedObjects& shared, content::ObjectTable& table, const ObjectName& name,
@@ -125,11 +117,58 @@ asio::awaitable<void> fail_read(Call* call, Error error) {
   return call->fail(std::move(error));
 }
 
-/// What only the store can answer.
-bool needs_store(const Call& call) {
-  const HttpRequest& request = call.exchange->request();
-  return call.request.parameter("versionId") || call.request.parameter("partNumber") ||
-         !request.header("x-amz-server-side-encryption-customer-algorithm").empty();
+bool wants_checksums(const HttpRequest& request) {
+  return iequals(request.header("x-amz-checksum-mode"), "ENABLED");
+}
+
+bool is_range_current(const HttpRequest& request, std::string_view etag, std::int64_t modified) {
+  const std::string_view if_range = request.header("If-Range");
+  return if_range.empty() || if_range == etag || parse_http_date(if_range) == modified;
+}
+
+/// True if the answer must not come from a version that the store has not just named: the client
+/// expects another one, or asks whether there is a newer one.
+bool doubts_version(const HttpRequest& request, const Resolution& resolution) {
+  if (!request.header("If-None-Match").empty() || !request.header("If-Modified-Since").empty())
+    return true;
+  if (!resolution.known) return !request.header("If-Match").empty();
+  const ObjectVersion& version = resolution.known->version;
+  const auto spec = parse_range(request.header("Range"));
+  return check_conditions(request.headers, version.etag, version.modified_seconds) !=
+             ConditionResult::holds ||
+         (spec && (!is_range_current(request, version.etag, version.modified_seconds) ||
+                   !resolve_range(*spec, version.size)));
+}
+
+/// True if the store's own answer tells the client more than resolution_error() could.
+bool has_special_error(const HttpRequest& request, const Resolution& resolution) {
+  using Absence = Resolution::Absence;
+  if (resolution.status == 404) {
+    return resolution.absence == Absence::delete_marker ||
+           (resolution.absence == Absence::untold && !request.is_head());
+  }
+  if (resolution.status == 403)
+    return resolution.detail.find(">InvalidObjectState<") != std::string::npos;
+  return resolution.status / 100 == 4 && resolution.status != 401 && resolution.status != 429;
+}
+
+/// One part of a multipart object, as the store describes it.
+struct ObjectPart {
+  ByteRange range;
+  std::string etag;
+  HttpResponseHead head;
+};
+
+/// nullopt unless the store tells where the part lies.
+asio::awaitable<std::optional<ObjectPart>> ask_for_part(Call* call, BackingStore* store) {
+  const auto request = store->request("HEAD", call->request.name.key, call->request.query,
+                                      headers_for_store(call->exchange->request().headers));
+  const auto head = co_await request->start();
+  if (!head || head->status != 206) co_return std::nullopt;
+  const auto place = parse_content_range(head->header("Content-Range"));
+  if (!place || !place->range) co_return std::nullopt;
+  co_return ObjectPart{
+      *place->range, head->etag, {206, headers_for_client(head->headers), place->range->size()}};
 }
 
 HeaderList validators_of(const OpenObject& object) {
@@ -143,8 +182,7 @@ HttpResponseHead object_head(const Call& call, const OpenObject& object,
   head.headers.emplace_back("Accept-Ranges", "bytes");
   if (range) head.headers.emplace_back("Content-Range", content_range_text(*range, object.size));
   // A client would compare the checksum of the whole object with the range.
-  const bool wants_checksum =
-      !range && iequals(call.exchange->request().header("x-amz-checksum-mode"), "ENABLED");
+  const bool wants_checksum = !range && wants_checksums(call.exchange->request());
   for (const auto& [name, value] : object.headers) {
     const bool is_replaced = call.request.parameter("response-" + name).has_value();
     if (!is_replaced && (wants_checksum || !name.starts_with("x-amz-checksum-")))
@@ -159,13 +197,29 @@ HttpResponseHead object_head(const Call& call, const OpenObject& object,
 }
 
 /// Returns the error that kept the body from beginning, in which case nothing was answered.
+asio::awaitable<boost::system::error_code> send_object(Call* call, OpenObject object,
+                                                       ByteRange body, HttpResponseHead head) {
+  const auto reader = object.read(body, {});
+  std::function<void(content::Source)> begin = [&](content::Source source) {
+    call->begin(std::move(head), source);
+  };
+  const SentBody sent = co_await send_body(call->exchange, reader.get(), body, std::move(begin));
+  call->body_bytes += sent.bytes;
+  if (!call->exchange->begun()) co_return sent.error;
+  call->is_cut = sent.error.failed();
+  if (call->is_cut && (sent.is_client_gone || call->exchange->client_gone())) {
+    note_read_failure(*call, content::Failure::Kind::refused, client_gone_cause);
+  } else if (call->is_cut) {
+    note_read_failure(*call, content::Failure::Kind::failed, cut_cause(sent.bytes, sent.error));
+  }
+  co_return boost::system::error_code();
+}
+
+/// As send_object().
 asio::awaitable<boost::system::error_code> answer_with_object(Call* call, OpenObject object,
                                                               std::optional<RangeSpec> spec) {
   const HttpRequest& request = call->exchange->request();
-  const std::string_view if_range = request.header("If-Range");
-  if (!if_range.empty() && if_range != object.etag &&
-      parse_http_date(if_range) != object.modified_seconds)
-    spec.reset();
+  if (!is_range_current(request, object.etag, object.modified_seconds)) spec.reset();
   const auto range = spec ? resolve_range(*spec, object.size) : std::nullopt;
   const auto condition = check_conditions(request.headers, object.etag, object.modified_seconds);
   if (condition == ConditionResult::failed) {
@@ -181,19 +235,8 @@ asio::awaitable<boost::system::error_code> answer_with_object(Call* call, OpenOb
     call->begin(object_head(*call, object, range), object.source);
   } else {
     const ByteRange body = range.value_or(ByteRange{0, object.size - 1});
-    const auto reader = object.read(body, {});
-    std::function<void(content::Source)> begin = [&](content::Source source) {
-      call->begin(object_head(*call, object, range), source);
-    };
-    const SentBody sent = co_await send_body(call->exchange, reader.get(), body, std::move(begin));
-    call->body_bytes += sent.bytes;
-    if (!call->exchange->begun()) co_return sent.error;
-    call->is_cut = sent.error.failed();
-    if (call->is_cut && (sent.is_client_gone || call->exchange->client_gone())) {
-      note_read_failure(*call, content::Failure::Kind::refused, client_gone_cause);
-    } else if (call->is_cut) {
-      note_read_failure(*call, content::Failure::Kind::failed, cut_cause(sent.bytes, sent.error));
-    }
+    HttpResponseHead head = object_head(*call, object, range);
+    co_return co_await send_object(call, std::move(object), body, std::move(head));
   }
   co_return boost::system::error_code();
 }
@@ -207,49 +250,106 @@ ObjectReads::ObjectReads(SharedObjects& shared, content::ObjectTable& table,
     : shared_(shared), table_(table), stores_(stores), url_sources_(std::move(url_sources)) {}
 
 asio::awaitable<void> ObjectReads::serve(Call* call) {
-  constexpr int attempts_max = 3;
   const auto store = stores_.find(call->request.name.bucket);
-  const bool is_backed = store != stores_.end();
-  if (!is_backed && call->request.parameter("partNumber")) {
+  if (store == stores_.end()) co_return co_await serve_local(call);
+  const char* bypass = co_await serve_cached(call, store->second.get());
+  if (bypass == nullptr) co_return;
+  if (!call->exchange->request().is_head() && *bypass != '\0')
+    note_read_failure(*call, content::Failure::Kind::passed_through, bypass);
+  std::function<void(const std::string&)> no_writes;
+  co_await store->second->forward(call, std::move(no_writes));
+}
+
+asio::awaitable<void> ObjectReads::serve_local(Call* call) {
+  if (call->request.parameter("partNumber")) {
     Error error{501, "NotImplemented", "Local buckets do not support partNumber; use Range."};
     co_return co_await call->fail(std::move(error));
   }
-  const HttpRequest& request = call->exchange->request();
-  const auto spec = parse_range(request.header("Range"));
-  std::optional<RangeSpec> wanted;
-  if (!request.is_head() && request.header("If-None-Match").empty())
-    wanted = spec.value_or(RangeSpec{});
-  const bool is_shared = !is_backed || (shared_.is_shared() && !needs_store(*call));
-  const char* bypass = shared_.is_shared() ? "only the store can serve a version, a part or an "
-                                             "object with a client's encryption key"
-                                           : "mirror.share_unproven is false";
-  for (int attempt = 0; is_shared && attempt < attempts_max; ++attempt) {
-    Opened opened = co_await open(call->request.name, wanted);
-    if (Error* error = std::get_if<Error>(&opened)) {
-      bypass = "the store sends no size or no strong ETag";
-      if (error->code == not_shareable) break;
-      co_return co_await fail_read(call, std::move(*error));
-    }
-    const auto error =
-        co_await answer_with_object(call, std::get<OpenObject>(std::move(opened)), spec);
-    if (!error || call->exchange->client_gone()) co_return;
-    bypass = "reading it in segments failed";
-    if (error != MirrorError::changed) break;
-  }
-  if (is_backed) {
-    if (!request.is_head())
-      note_read_failure(*call, content::Failure::Kind::passed_through, bypass);
-    std::function<void(const std::string&)> written = [](const std::string& /*key*/) {};
-    co_return co_await store->second->forward(call, std::move(written));
-  }
+  Opened opened = co_await open(call->request.name);
+  if (Error* error = std::get_if<Error>(&opened))
+    co_return co_await fail_read(call, std::move(*error));
+  const auto spec = parse_range(call->exchange->request().header("Range"));
+  const auto failure =
+      co_await answer_with_object(call, std::get<OpenObject>(std::move(opened)), spec);
+  if (!failure || call->exchange->client_gone()) co_return;
   Error error{503, "ServiceUnavailable",
               "No node that holds the object's data can deliver it; see `waggle objects status`."};
   co_await fail_read(call, std::move(error));
 }
 
-asio::awaitable<Opened> ObjectReads::open(ObjectName name, std::optional<RangeSpec> first_byte) {
+asio::awaitable<const char*> ObjectReads::serve_cached(Call* call, BackingStore* store) {
+  constexpr int attempts_max = 3;
+  const HttpRequest& request = call->exchange->request();
+  if (!shared_.is_shared()) co_return "mirror.share_unproven is false";
+  if (!header_of(with_query_headers(request.headers, call->request.query),
+                 "x-amz-server-side-encryption-customer-algorithm")
+           .empty())
+    co_return "only the store can serve an object with a client's encryption key";
+  const auto spec = parse_range(request.header("Range"));
+  std::optional<ObjectPart> part;
+  if (call->request.parameter("partNumber")) {
+    if (!request.is_head() && !spec) part = co_await ask_for_part(call, store);
+    if (!part) co_return "the store does not tell where the part lies";
+  }
+  ReadIntent intent{std::nullopt, !spec && !part && wants_checksums(request)};
+  if (!request.is_head() && !part && request.header("If-None-Match").empty())
+    intent.range = spec.value_or(RangeSpec{});
+  const auto source =
+      store_source(shared_, *store, StoreTarget::of(call->request, request.headers));
+  for (int attempt = 0; attempt < attempts_max; ++attempt) {
+    Resolution resolution = co_await shared_.versions().resolve(source, intent);
+    const bool is_cached = resolution.source != content::Source::upstream;
+    const bool lacks_checksums = intent.wants_checksums && resolution.known &&
+                                 !resolution.is_stale &&
+                                 !resolution.known->version.are_checksums_told();
+    const bool is_other_part =
+        part && resolution.known && resolution.known->version.etag != part->etag;
+    if (lacks_checksums || (is_cached && (is_other_part || doubts_version(request, resolution)))) {
+      shared_.versions().expire(*source);
+      const ReadIntent nothing;
+      Resolution asked = co_await shared_.versions().resolve(source, nothing);
+      if (asked.known && resolution.known && asked.known->tag == resolution.known->tag)
+        asked.excerpt = resolution.excerpt;
+      resolution = std::move(asked);
+    }
+    if (!resolution.known) {
+      if (has_special_error(request, resolution)) co_return "";
+      Error error = resolution_error(resolution, store->config().endpoint);
+      if (error.code == not_shareable) co_return "the store sends no size or no strong ETag";
+      co_await fail_read(call, std::move(error));
+      co_return nullptr;
+    }
+    OpenObject object = open_resolved(shared_, source, resolution);
+    boost::system::error_code error = MirrorError::rejected;
+    if (!part) {
+      error = co_await answer_with_object(call, std::move(object), spec);
+    } else if (object.etag == part->etag && part->range.last < object.size) {
+      error = co_await send_object(call, std::move(object), part->range, part->head);
+    }
+    if (!error || call->exchange->client_gone()) co_return nullptr;
+    if (error != MirrorError::changed) break;
+  }
+  co_return "reading it in segments failed";
+}
+
+asio::awaitable<void> ObjectReads::forward(Call* call, BackingStore* store,
+                                           std::function<void(const std::string&)> written) {
+  const Operation operation = call->request.operation;
+  if (operation == Operation::list_objects || operation == Operation::list_objects_v2)
+    co_return co_await listings_.serve(call, store);
+  const auto observed_body = uploads_.observe(call, *store);
+  bool has_written = false;
+  std::function<void(const std::string&)> on_written = [&](const std::string& key) {
+    if (!std::exchange(has_written, true)) listings_.written(store->config());
+    written(key);
+  };
+  co_await store->forward(call, std::move(on_written));
+}
+
+asio::awaitable<Opened> ObjectReads::open(ObjectName name, std::optional<RangeSpec> first_byte,
+                                          ReadPurpose purpose) {
   if (const auto store = stores_.find(name.bucket); store != stores_.end()) {
-    auto source = store_source(shared_, *store->second, name.key);
+    auto source = store_source(shared_, *store->second, {name.key}, purpose);
     co_return co_await open_source(&shared_, std::move(source), first_byte,
                                    store->second->config().endpoint);
   }
@@ -302,12 +402,16 @@ asio::awaitable<boost::system::error_code> ObjectReads::check_reader(ObjectName 
 
 std::string ObjectReads::identity_of(const ObjectName& name) const {
   const auto store = stores_.find(name.bucket);
-  return store == stores_.end() ? "" : store_source(shared_, *store->second, name.key)->identity;
+  return store == stores_.end() ? "" : store_source(shared_, *store->second, {name.key})->identity;
 }
 
 void ObjectReads::forget(const ObjectName& name) {
-  if (const auto store = stores_.find(name.bucket); store != stores_.end())
-    shared_.versions().forget(*store_source(shared_, *store->second, name.key));
+  const auto store = stores_.find(name.bucket);
+  if (store == stores_.end()) return;
+  for (const bool is_paying : {false, true})
+    shared_.versions().forget(*store_source(shared_, *store->second, {name.key, "", is_paying}));
 }
+
+asio::awaitable<void> ObjectReads::flush() { return shared_.records().cache().flush(); }
 
 }  // namespace waggle::mirror::s3

@@ -6,7 +6,10 @@
 #include "content/blob_writer.hpp"
 #include "content/object_table.hpp"
 #include "content/segments/object_source_driver.hpp"
+#include "objects/api/backed_listings_driver.hpp"
+#include "objects/api/kept_uploads_driver.hpp"
 #include "objects/api/s3_call_driver.hpp"
+#include "objects/api/store_sources_driver.hpp"
 #include "objects/s3/listing.hpp"
 #include "objects/s3/signer.hpp"
 
@@ -60,9 +63,13 @@ class ObjectReads {
 
   /// Answers GetObject and HeadObject. @pre the bucket exists
   boost::asio::awaitable<void> serve(Call* call);
+  /// As BackingStore::forward(). The cache learns from listings and keeps uploads.
+  boost::asio::awaitable<void> forward(Call* call, BackingStore* store,
+                                       std::function<void(const std::string&)> written);
   /// @param first_byte  where reading will begin, if it will; this saves a round trip
   boost::asio::awaitable<std::variant<OpenObject, Error>> open(
-      ObjectName name, std::optional<RangeSpec> first_byte = std::nullopt);
+      ObjectName name, std::optional<RangeSpec> first_byte = std::nullopt,
+      ReadPurpose purpose = ReadPurpose::client);
   /// The same for an http(s) URL. Fails with the code NotShareable if the server tells no size or
   /// no strong ETag, or ignores ranges.
   boost::asio::awaitable<std::variant<OpenObject, Error>> open_url(std::string url);
@@ -77,11 +84,20 @@ class ObjectReads {
   /// The key was written at the store, so the next read asks there.
   void forget(const ObjectName& name);
 
+  /// Returns when the descriptions and small objects that were read so far are on disk.
+  boost::asio::awaitable<void> flush();
+
  private:
+  boost::asio::awaitable<void> serve_local(Call* call);
+  /// @return null if it is answered; else why the store has to, or empty if only for an error
+  boost::asio::awaitable<const char*> serve_cached(Call* call, BackingStore* store);
+
   SharedObjects& shared_;
   content::ObjectTable& table_;
   const BackingStores& stores_;
   UrlSources url_sources_;
+  BackedListings listings_{shared_};
+  KeptUploads uploads_{shared_};
 };
 
 }  // namespace waggle::mirror::s3

@@ -103,9 +103,9 @@ void Call::begin(HttpResponseHead head, content::Source source) {
 }
 
 boost::asio::awaitable<void> Call::respond(unsigned response_status, HeaderList headers,
-                                           std::string xml) {
+                                           std::string xml, content::Source source) {
   if (!xml.empty()) headers.emplace_back("Content-Type", "application/xml");
-  begin({response_status, std::move(headers), xml.size()});
+  begin({response_status, std::move(headers), xml.size()}, source);
   if (xml.empty() || exchange->request().is_head()) co_return;
   const Result<void> written = co_await exchange->write(as_bytes(xml));
   is_cut = !written;

@@ -10,6 +10,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -46,6 +47,11 @@ struct Call {
   Request request;
   RequestBody* body = nullptr;
 
+  /// Empty, or what a response has to wait for.
+  using Delay = std::function<boost::asio::awaitable<bool>()>;
+  /// May be empty. Sees a backing store's answer that is no object, before the client does.
+  std::function<Delay(const HttpResponseHead&, std::string_view document)> on_store_document;
+
   // What was answered, for metrics and logs.
   unsigned status = 0;
   std::uint64_t body_bytes = 0;
@@ -58,7 +64,8 @@ struct Call {
   void begin(HttpResponseHead head, content::Source source = content::Source::local);
   /// A whole response; a body is labelled as XML.
   boost::asio::awaitable<void> respond(unsigned response_status, HeaderList headers,
-                                       std::string xml = {});
+                                       std::string xml = {},
+                                       content::Source source = content::Source::local);
   boost::asio::awaitable<void> fail(Error error, HeaderList headers = {});
 };
 

@@ -174,7 +174,7 @@ struct Handler::Parts {
     std::function<void(const std::string&)> written = [this, store](const std::string& key) {
       forget(store->config(), key);
     };
-    co_await store->forward(call, std::move(written));
+    co_await deps.reads.forward(call, store, std::move(written));
     co_return std::nullopt;
   }
 

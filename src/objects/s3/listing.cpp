@@ -8,12 +8,12 @@
 
 namespace waggle::mirror::s3 {
 
-Result<Listing> parse_listing(std::string_view xml) {
-  pugi::xml_document document;
-  const pugi::xml_node root = load_xml(document, xml);
+namespace {
+
+Result<std::vector<ListedObject>> listed_objects(const pugi::xml_node& root) {
   if (std::string_view(root.name()) != "ListBucketResult") return MirrorError::malformed;
   const bool is_encoded = text_of(root.child("EncodingType")) == "url";
-  Listing listing;
+  std::vector<ListedObject> objects;
   for (const pugi::xml_node entry : root.children("Contents")) {
     ListedObject object;
     object.key = text_of(entry.child("Key"));
@@ -23,8 +23,28 @@ Result<Listing> parse_listing(std::string_view xml) {
       return MirrorError::malformed;
     object.size = size;
     object.etag = unquote_etag(text_of(entry.child("ETag")));
-    listing.objects.push_back(std::move(object));
+    const std::string modified = text_of(entry.child("LastModified"));
+    object.modified_seconds =
+        parse_date(modified.substr(0, modified.find_first_of(".Z")), "%Y-%m-%dT%H:%M:%S")
+            .value_or(0);
+    objects.push_back(std::move(object));
   }
+  return objects;
+}
+
+}  // namespace
+
+Result<std::vector<ListedObject>> parse_listed_objects(std::string_view xml) {
+  pugi::xml_document document;
+  return listed_objects(load_xml(document, xml));
+}
+
+Result<Listing> parse_listing(std::string_view xml) {
+  pugi::xml_document document;
+  const pugi::xml_node root = load_xml(document, xml);
+  auto objects = listed_objects(root);
+  if (!objects) return objects.error();
+  Listing listing{*std::move(objects), {}};
   if (trim_pasted(text_of(root.child("IsTruncated"))) == "true") {
     listing.next_token = text_of(root.child("NextContinuationToken"));
     if (listing.next_token.empty()) return MirrorError::malformed;

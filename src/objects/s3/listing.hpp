@@ -14,6 +14,7 @@ struct ListedObject {
   std::string key;  ///< decoded, also with encoding-type=url
   std::uint64_t size = 0;
   std::string etag;  ///< without quotes
+  std::int64_t modified_seconds = 0;
 };
 
 struct Listing {
@@ -23,6 +24,8 @@ struct Listing {
 
 /// Fails with MirrorError::malformed.
 [[nodiscard]] Result<Listing> parse_listing(std::string_view xml);
+/// The objects of a page of either version of ListObjects. Fails as parse_listing().
+[[nodiscard]] Result<std::vector<ListedObject>> parse_listed_objects(std::string_view xml);
 /// "Code: Message" of an error response; empty if the text is none.
 [[nodiscard]] std::string describe_error_xml(std::string_view xml);
 

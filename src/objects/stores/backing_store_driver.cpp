@@ -179,6 +179,9 @@ class ForwardedCall {
     if (!count) co_return co_await call_.fail(client_.failure(count.error()));
     const StoreConfig& config = client_.config();
     if (config.bucket != config.name) document = rename_bucket(document, config.name);
+    Call::Delay delay;
+    if (call_.on_store_document) delay = call_.on_store_document(response, document);
+    if (delay) co_await delay();
     if (has_begun) {
       const auto declaration = document.find("<?xml");
       if (declaration != std::string::npos && declaration == document.find('<'))

@@ -168,4 +168,31 @@ TEST_SUITE("cache/eviction") {
       }
     }
   }
+
+  TEST_CASE("a segment displaces an image only if that is idle, or segments lack their share") {
+    Catalog catalog = catalog_of(5, 500);
+    const Eviction eviction({});
+    const auto victims = [&](TimePoint now) {
+      return digests(
+          eviction.make_room(catalog, 100, plenty, nobody, nullptr, {CopyKind::segment, now}));
+    };
+    CHECK(victims(at(10)) == std::vector{digest_of(1)});
+    catalog.set_kind(digest_of(4), CopyKind::segment);
+    CHECK(victims(at(10)) == std::vector{digest_of(4)});
+    CHECK(victims(at(1) + Eviction::idle_after) == std::vector{digest_of(1)});
+  }
+
+  TEST_CASE("a duplicate goes before the only copy of a segment, and never displaces it") {
+    Catalog catalog = catalog_of(2, 200);
+    const Eviction eviction({});
+    const auto room = [&](CopyKind kind) {
+      return eviction.make_room(catalog, 100, plenty, nobody, nullptr, {kind, at(10)});
+    };
+    for (const std::uint64_t blob : {1U, 2U}) catalog.set_kind(digest_of(blob), CopyKind::segment);
+    CHECK_FALSE(room(CopyKind::duplicate_segment).possible);
+    catalog.set_kind(digest_of(2), CopyKind::duplicate_segment);
+    for (const CopyKind kind : {CopyKind::ordinary, CopyKind::segment, CopyKind::duplicate_segment})
+      CHECK(digests(room(kind)) == std::vector{digest_of(2)});
+    catalog.check_invariants();
+  }
 }

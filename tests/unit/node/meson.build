@@ -18,6 +18,8 @@ unit_programs += {'node': {'sources': files(
   'names/name_journal_test.cpp',
   'names/shared_lookup_test.cpp',
   'network/crec_checker_test.cpp',
+  'segments/directory_test.cpp',
+  'segments/packs_test.cpp',
   'settings/core_config_test.cpp',
   'store/recovery_test.cpp',
   'store/replica_rules_test.cpp',

@@ -1,0 +1,65 @@
+// An object's description and its last bytes as one record of the RecordCache. The tail of a small
+// object is all of it; that of a large one is where formats such as Parquet and ZIP keep their
+// index.
+#pragma once
+
+#include "base/rate_limit.hpp"
+#include "content/segments/object_source_driver.hpp"
+#include "content/segments/record_cache_driver.hpp"
+
+#include <memory>
+#include <optional>
+
+namespace waggle::mirror {
+
+/// All calls on the node's thread.
+class ObjectRecords {
+ public:
+  static constexpr std::uint64_t tail_bytes_max = 256 * limits::KiB;
+  /// Readers often take the last few bytes, and then the footer whose length those tell.
+  static constexpr std::uint64_t tail_bytes_min = 64 * limits::KiB;
+
+  /// What the cluster has, or else the claim to fetch it.
+  struct Recalled {
+    std::optional<ObjectVersion> version;
+    Excerpt tail;
+    content::RecordSearch search;
+  };
+
+  /// @param cache  must outlive the object
+  ObjectRecords(content::RecordCache& cache, std::shared_ptr<RateLimit> download_limit)
+      : cache_(cache), download_limit_(std::move(download_limit)) {}
+
+  /// True if bytes of this source may be kept in records.
+  [[nodiscard]] bool keeps_bytes(const ObjectSource& source) const {
+    return source.is_dataset && cache_.is_shared();
+  }
+  /// What to fetch for a read in the object's tail; nullopt for any other read.
+  [[nodiscard]] static std::optional<ByteRange> tail_for(const ByteRange& range,
+                                                         std::uint64_t size);
+
+  /// Any version's record.
+  boost::asio::awaitable<Recalled> recall(std::shared_ptr<const ObjectSource> source);
+  /// A record of this version that has these bytes.
+  boost::asio::awaitable<Recalled> recall_bytes(SourcedVersion object, ByteRange range);
+  /// Reads the stream to its end. `stream` must outlive the coroutine.
+  boost::asio::awaitable<Result<Excerpt>> download(RangeStream* stream);
+  /// The excerpt is kept only if it is a tail.
+  void keep(const ObjectSource& source, const KnownVersion& known, const Excerpt& excerpt,
+            bool is_claimed);
+
+  /// The server has described the object in full.
+  void confirm(const ObjectSource& source, const ObjectVersion& version, TimePoint at);
+  /// For a version of which a listing has told size, ETag and time.
+  [[nodiscard]] static content::Confirmation listed(const Digest& name,
+                                                    const ObjectVersion& version);
+  [[nodiscard]] content::RecordCache& cache() { return cache_; }
+
+ private:
+  boost::asio::awaitable<Recalled> find(content::RecordQuery query);
+
+  content::RecordCache& cache_;
+  std::shared_ptr<RateLimit> download_limit_;
+};
+
+}  // namespace waggle::mirror

@@ -1,0 +1,67 @@
+// Small records about objects that the cluster keeps on disk, and the directory in which any node
+// finds them. The node implements it. The design is in docs/design/objects.md.
+#pragma once
+
+#include "content/name_service.hpp"
+#include "content/place.hpp"
+#include "content/segments/record.hpp"
+
+#include <boost/asio/awaitable.hpp>
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+
+namespace waggle::content {
+
+struct RecordQuery {
+  Digest name;
+  Supply supply;
+  /// The directory is asked for a confirmation of a local record that is older. nullopt: never.
+  std::optional<Duration> age_max;
+  /// Empty: any record will do.
+  std::function<bool(const CachedRecord&)> accepts;
+};
+
+struct RecordSearch {
+  std::shared_ptr<const CachedRecord> record;  ///< null if no node has one
+  /// Set if there is no record. Until it is released, other searches wait for this node's put().
+  std::shared_ptr<void> claim;
+  bool is_first = false;  ///< the directory knew no node that had tried before
+};
+
+/// A segment's value in SharedLookups, and a node that has its blob.
+struct HeldSegment {
+  NamedBlob value;
+  std::string holder;  ///< BlobStore::holder_name()
+};
+
+/// All calls on the node's thread.
+class RecordCache {
+ public:
+  virtual ~RecordCache() = default;
+
+  /// False while the node is paused, and while a member is too old to read records. Content must
+  /// then be stored as blobs.
+  [[nodiscard]] virtual bool is_shared() = 0;
+  /// Looks on this node, then at the holders that the directory names.
+  virtual boost::asio::awaitable<RecordSearch> find(RecordQuery query) = 0;
+  /// Stores what this node has from the server. @param is_claimed  the directory expects it
+  virtual void put(const CachedRecord& record, const Supply& supply, bool is_claimed) = 0;
+  /// Returns when the records that were put so far are on disk, or have failed to get there.
+  virtual boost::asio::awaitable<void> flush() = 0;
+  /// @param at  when the request to the server was sent
+  virtual void confirm(std::span<const Confirmation> confirmations, TimePoint at) = 0;
+  /// A time after which no node has confirmed this name.
+  virtual boost::asio::awaitable<TimePoint> last_confirmation(Digest name) = 0;
+  /// Finds a segment that the full index does not list. @param name  as in SharedLookups
+  virtual boost::asio::awaitable<std::optional<HeldSegment>> locate(std::string name) = 0;
+  /// Removes this node's records whose label matches, and returns the size of their bytes.
+  virtual boost::asio::awaitable<std::uint64_t> remove(
+      std::function<bool(std::string_view label)> matches) = 0;
+};
+
+}  // namespace waggle::content

@@ -1,0 +1,65 @@
+// The RecordCache of a node: searches its packs, then the directory, then the holders, and answers
+// the reads of other nodes.
+#pragma once
+
+#include "content/segments/record_cache_driver.hpp"
+#include "node/segments/directory_driver.hpp"
+#include "node/segments/pack_store_driver.hpp"
+
+#include <map>
+#include <memory>
+#include <vector>
+
+namespace waggle::node {
+
+class ClusterLookups;
+
+/// All calls on the executor's thread.
+class ClusterRecords final : public content::RecordCache {
+ public:
+  /// @param lookups  has the names of this node's segments; must outlive the object
+  ClusterRecords(const boost::asio::any_io_executor& executor, const PackStore::Deps& deps,
+                 ClusterLookups& lookups, std::string journal_path);
+  ~ClusterRecords() override;
+  ClusterRecords(const ClusterRecords&) = delete;
+  ClusterRecords& operator=(const ClusterRecords&) = delete;
+
+  [[nodiscard]] bool is_shared() override;
+  boost::asio::awaitable<content::RecordSearch> find(content::RecordQuery query) override;
+  void put(const content::CachedRecord& record, const content::Supply& supply,
+           bool is_claimed) override;
+  boost::asio::awaitable<void> flush() override { return packs_.flush(); }
+  void confirm(std::span<const content::Confirmation> confirmations, TimePoint at) override;
+  boost::asio::awaitable<TimePoint> last_confirmation(Digest name) override;
+  boost::asio::awaitable<std::optional<content::HeldSegment>> locate(std::string name) override;
+  boost::asio::awaitable<std::uint64_t> remove(
+      std::function<bool(std::string_view)> matches) override {
+    return packs_.remove(std::move(matches));
+  }
+
+ private:
+  using Record = std::shared_ptr<content::CachedRecord>;
+  /// A search of this node for a key, and the fetch that may follow it.
+  struct Attempt;
+  using Attempts = std::map<DirectoryKey, std::weak_ptr<Attempt>>;
+
+  boost::asio::awaitable<Record> read_local(const content::RecordQuery* query);
+  /// Asks the home, then its holders, until one has the record or none is left.
+  boost::asio::awaitable<content::RecordSearch> search_cluster(const content::RecordQuery* query);
+  /// Returns when this node's attempt at the key is over, or after a short while.
+  /// @param is_for_peer  also returns if the attempt itself waits for a peer
+  boost::asio::awaitable<void> await_attempt(DirectoryKey key, bool is_for_peer);
+  boost::asio::awaitable<void> answer_read(NodeId from, std::uint64_t id, DirectoryKey key);
+  /// The value of a segment's name, if its blob is here.
+  [[nodiscard]] const content::NamedBlob* held_segment(DirectoryKey key) const;
+  [[nodiscard]] Directory::Holdings holdings();
+
+  boost::asio::any_io_executor executor_;
+  CoreLoop& core_;
+  ClusterLookups& lookups_;
+  PackStore packs_;
+  Directory directory_;
+  std::shared_ptr<Attempts> attempts_ = std::make_shared<Attempts>();
+};
+
+}  // namespace waggle::node

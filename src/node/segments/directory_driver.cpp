@@ -1,0 +1,201 @@
+// A request is sent once: a session loses nothing unless it ends, and a miss only costs a fetch.
+#include "node/segments/directory_driver.hpp"
+
+#include "base/io/async_driver.hpp"
+#include "http/callback_gate_driver.hpp"
+#include "node/core_loop_driver.hpp"
+
+#include <algorithm>
+#include <random>
+#include <utility>
+
+namespace waggle::node {
+namespace {
+
+constexpr Duration directory_members_age_max = std::chrono::milliseconds(50);
+constexpr Duration directory_upkeep_period = std::chrono::milliseconds(500);
+/// For so long after a change of members, holders may not have told a new home their keys.
+constexpr Duration directory_settling_time = std::chrono::seconds(10);
+/// Repairs what lost messages and displaced entries have left out.
+constexpr Duration directory_republish_period = std::chrono::minutes(10);
+
+}  // namespace
+
+Directory::Directory(const boost::asio::any_io_executor& executor, CoreLoop& core,
+                     Holdings holdings)
+    : executor_(executor),
+      core_(core),
+      holdings_(std::move(holdings)),
+      self_(core.distributor().self()),
+      table_([this](const NodeId& node) { return is_live(node); }),
+      last_id_(std::random_device()()) {
+  core_.on_app(AppKind::directory, [this](const NodeId& from, ByteView payload) {
+    if (auto message = DirectoryMessage::decode(payload)) receive(from, *std::move(message));
+  });
+  spawn(executor_, maintain());
+}
+
+Directory::~Directory() {
+  core_.on_app(AppKind::directory, [](const NodeId&, ByteView) {});
+}
+
+boost::asio::awaitable<Result<DirectoryMessage>> Directory::ask_home(DirectoryMessage request) {
+  const DirectoryKey key = request.values.front();
+  const NodeId home = home_of(key);
+  auto reply = co_await call(home, request);
+  const NodeId former = homes_.of(partition_of(key))[1];
+  if (!reply || !reply->nodes.empty() || !request.nodes.empty() || former == home ||
+      steady_now() - changed_at_ > directory_settling_time)
+    co_return reply;
+  request.kind = DirectoryMessage::Kind::ask;
+  const auto earlier = co_await call(former, request);
+  if (earlier) reply->nodes = earlier->nodes;
+  co_return reply;
+}
+
+boost::asio::awaitable<Result<DirectoryMessage>> Directory::call(NodeId to,
+                                                                 DirectoryMessage request) {
+  if (to == self_) co_return answer(self_, request);
+  if (is_silent(to)) co_return mirror::MirrorError::timeout;
+  mirror::CallbackGate<DirectoryMessage> gate(executor_);
+  request.id = ++last_id_;
+  const std::pair key(to, request.id);
+  calls_[key] = gate.callback();
+  send(to, request);
+  auto reply = co_await gate.wait(std::chrono::steady_clock::now() + reply_time_max);
+  calls_.erase(key);
+  if (!reply) silent_until_[to] = steady_now() + silent_for;
+  co_return reply;
+}
+
+void Directory::send(const NodeId& to, const DirectoryMessage& message) {
+  if (to == self_) return receive(self_, message);
+  core_.send_on_session(to, AppKind::directory, message.encode());
+}
+
+void Directory::publish(DirectoryKey key) {
+  const DirectoryMessage message{DirectoryMessage::Kind::publish, 0, {key}};
+  send(home_of(key), message);
+}
+
+void Directory::confirm(std::span<const content::Confirmation> confirmations, TimePoint at) {
+  std::map<NodeId, DirectoryMessage> batches;
+  for (const content::Confirmation& confirmation : confirmations) {
+    const DirectoryKey key = directory_key(confirmation.name);
+    const NodeId home = home_of(key);
+    DirectoryMessage& batch = batches[home];
+    batch.kind = DirectoryMessage::Kind::confirm;
+    batch.age = steady_now() - at;
+    batch.values.insert(batch.values.end(), {key, confirmation.tag});
+    if (batch.values.size() == DirectoryMessage::values_max)
+      send(home, batches.extract(home).mapped());
+  }
+  for (const auto& [home, batch] : batches) send(home, batch);
+}
+
+bool Directory::do_all_members_take_part() {
+  refresh_members();
+  return do_all_take_part_;
+}
+
+void Directory::receive(const NodeId& from, DirectoryMessage message) {
+  using Kind = DirectoryMessage::Kind;
+  silent_until_.erase(from);
+  if (message.kind == Kind::read || message.kind == Kind::drop)
+    return holdings_.handle(from, message);
+  if (message.kind == Kind::reply) {
+    const auto waiting = calls_.find({from, message.id});
+    if (waiting != calls_.end()) waiting->second(std::move(message));
+    return;
+  }
+  DirectoryMessage reply = answer(from, message);
+  reply.id = message.id;
+  if (reply.id != 0) send(from, reply);
+}
+
+DirectoryMessage Directory::answer(const NodeId& from, const DirectoryMessage& request) {
+  using Kind = DirectoryMessage::Kind;
+  DirectoryTable::Answer answer = table_.handle(steady_now(), from, request);
+  for (const auto& [holder, key] : answer.drops) send(holder, {Kind::drop, 0, {key}});
+  // This node may not have published its keys yet.
+  if (request.kind <= Kind::claim && answer.reply.nodes.empty() && request.nodes.empty() &&
+      from != self_ && holdings_.has(request.values.front()))
+    answer.reply.nodes = {self_};
+  return std::move(answer.reply);
+}
+
+void Directory::refresh_members() {
+  const TimePoint now = steady_now();
+  if (refreshed_at_ && now - *refreshed_at_ < directory_members_age_max) return;
+  refreshed_at_ = now;
+  const gossip::Gossip& gossip = core_.distributor().gossip();
+  std::vector<DirectoryHomes::Member> members;
+  do_all_take_part_ = true;
+  for (const NodeId& node : gossip.registrar_candidates()) {
+    const gossip::Member& member = *gossip.find(node);
+    if (member.version_max >= directory_version) members.push_back({node, member.incarnation});
+    do_all_take_part_ = do_all_take_part_ && member.version_max >= directory_version;
+  }
+  if (members.empty()) members.push_back({self_, 0});
+  if (!homes_.set_members(std::move(members))) return;
+  changed_at_ = now;
+  is_publishing_due_ = true;
+}
+
+bool Directory::is_silent(const NodeId& node) const {
+  const auto found = silent_until_.find(node);
+  return found != silent_until_.end() && steady_now() < found->second;
+}
+
+bool Directory::is_live(const NodeId& node) const {
+  const gossip::Member* member = core_.distributor().gossip().find(node);
+  return member != nullptr && (member->state == gossip::MemberState::alive ||
+                               member->state == gossip::MemberState::suspect);
+}
+
+NodeId Directory::home_of(DirectoryKey key) {
+  refresh_members();
+  const auto ranked = homes_.of(partition_of(key));
+  return is_silent(ranked[0]) ? ranked[1] : ranked[0];
+}
+
+boost::asio::awaitable<void> Directory::maintain() {
+  for (TimePoint renewed = steady_now();;) {
+    co_await sleep_for(directory_upkeep_period);
+    refresh_members();
+    const TimePoint now = steady_now();
+    std::erase_if(silent_until_, [now](const auto& entry) { return entry.second <= now; });
+    if (now - renewed >= directory_republish_period) {
+      renewed = now;
+      homes_.forget_published();
+      is_publishing_due_ = true;
+      if (now - changed_at_ > directory_settling_time) forget_foreign_partitions();
+    }
+    if (!std::exchange(is_publishing_due_, false)) continue;
+    const bool is_done = co_await publish_all();
+    is_publishing_due_ = is_publishing_due_ || !is_done;
+  }
+}
+
+boost::asio::awaitable<bool> Directory::publish_all() {
+  const std::function<bool(const NodeId&)> passed_over = [this](const NodeId& node) {
+    return is_silent(node);
+  };
+  for (;;) {
+    auto batch = homes_.next_batch(holdings_.keys, passed_over);
+    if (!batch) co_return silent_until_.empty();
+    DirectoryMessage message{DirectoryMessage::Kind::publish, 0, std::move(batch->keys)};
+    message.values.resize(std::min(message.values.size(), DirectoryMessage::values_max));
+    const auto reply = co_await call(batch->home.id, std::move(message));
+    if (reply) homes_.published(*batch);
+    co_await sleep_for(std::chrono::milliseconds(1));  // clients come first
+  }
+}
+
+void Directory::forget_foreign_partitions() {
+  for (std::size_t partition = 0; table_.size() > 0 && partition < partition_count; ++partition) {
+    if (homes_.of(partition)[0] != self_) table_.forget(partition);
+  }
+}
+
+}  // namespace waggle::node

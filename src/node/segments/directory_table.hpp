@@ -1,0 +1,59 @@
+// A node's part of the segment directory: for each key of its partitions, who holds it and which
+// version the server named last. Sans-IO. Holders publish their keys again, so nothing is stored.
+#pragma once
+
+#include "node/segments/directory_message.hpp"
+#include "node/segments/partitions.hpp"
+
+#include <array>
+#include <functional>
+#include <map>
+#include <utility>
+#include <vector>
+
+namespace waggle::node {
+
+class DirectoryTable {
+ public:
+  /// Beyond this, a new key displaces another of its partition. An entry takes 33 to 75 bytes.
+  static constexpr std::size_t entries_max = 3'000'000;
+  static constexpr std::size_t holders_max = 3;
+
+  struct Answer {
+    DirectoryMessage reply{DirectoryMessage::Kind::reply};
+    std::vector<std::pair<NodeId, DirectoryKey>> drops{};  ///< to send as Kind::drop
+  };
+
+  explicit DirectoryTable(std::function<bool(const NodeId&)> is_live)
+      : is_live_(std::move(is_live)) {}
+
+  /// @pre the kind is ask, claim, publish or confirm, and `values` is not empty
+  [[nodiscard]] Answer handle(TimePoint now, const NodeId& from, const DirectoryMessage& message);
+  /// The partition has had another home for a while.
+  void forget(std::size_t partition) { entries_.clear(partition); }
+  [[nodiscard]] std::size_t size() const { return entries_.size(); }
+
+ private:
+  using Holder = std::uint16_t;  ///< an index of nodes_, from 1
+  struct Entry {
+    std::uint64_t tag = 0;
+    TimePoint confirmed = TimePoint::min();
+    std::array<Holder, holders_max> holders{};  ///< the oldest first, then zeros
+  };
+
+  [[nodiscard]] DirectoryMessage answer_ask(TimePoint now, const NodeId& from,
+                                            const DirectoryMessage& ask);
+  void confirm(TimePoint at, const NodeId& from, const DirectoryMessage& message, Answer& answer);
+  [[nodiscard]] Entry& entry_of(DirectoryKey key);
+  [[nodiscard]] Holder number_of(const NodeId& node);
+  /// Removes these nodes and the dead ones.
+  void drop_holders(Entry& entry, const std::vector<NodeId>& nodes) const;
+  void add_holder(Entry& entry, Holder holder) const;
+
+  std::function<bool(const NodeId&)> is_live_;
+  PartitionedMap<Entry> entries_;
+  std::vector<NodeId> nodes_{NodeId()};
+  std::map<NodeId, Holder> numbers_;
+};
+
+}  // namespace waggle::node

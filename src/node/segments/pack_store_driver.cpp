@@ -1,0 +1,205 @@
+// Each record has a checksum, so a read checks only its own bytes and not the chunk around them.
+#include "node/segments/pack_store_driver.hpp"
+
+#include "base/io/async_driver.hpp"
+#include "content/blob_reader_driver.hpp"
+#include "http/callback_gate_driver.hpp"
+#include "node/blobs/blob_writers_driver.hpp"
+#include "node/blobs/local_blobs_driver.hpp"
+#include "node/core_loop_driver.hpp"
+#include "node/system/log_driver.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include <sys/uio.h>
+
+namespace waggle::node {
+namespace {
+
+cache::CopyKind kind_of_pack(bool is_duplicate) {
+  return is_duplicate ? cache::CopyKind::duplicate_segment : cache::CopyKind::segment;
+}
+
+/// Eviction takes whole packs, so one is a small part of the quota.
+std::size_t full_pack_bytes(const cache::Catalog& catalog) {
+  return std::clamp<std::uint64_t>(catalog.quota_bytes() / 64, 64 * limits::KiB, 8 * limits::MiB);
+}
+
+/// "s3://BUCKET/" of "s3://BUCKET/KEY".
+std::string_view bucket_of_label(std::string_view label) {
+  const std::size_t slash = label.find('/', std::string_view("s3://").size());
+  return slash == std::string_view::npos ? label : label.substr(0, slash + 1);
+}
+
+/// Fails at once unless the bytes are in the page cache.
+bool read_without_waiting(const cache::BlobFile& file, std::uint64_t offset, Bytes& out) {
+  const iovec part{out.data(), out.size()};
+  return ::preadv2(file.fd(), &part, 1, static_cast<off_t>(offset), RWF_NOWAIT) == std::ssize(out);
+}
+
+}  // namespace
+
+PackStore::PackStore(boost::asio::any_io_executor executor, Deps deps, std::string journal_path)
+    : executor_(std::move(executor)),
+      deps_(std::move(deps)),
+      index_(std::move(journal_path), [this](const Digest& digest) {
+        return deps_.core.inventory().size_here(digest).has_value();
+      }) {
+  for (const auto& [id, pack] : index_.packs()) {
+    if (pack.head)
+      deps_.core.inventory().set_kind(pack.head->digest, kind_of_pack(pack.head->is_duplicate));
+  }
+  spawn(executor_, maintain());
+}
+
+PackStore::~PackStore() = default;
+
+void PackStore::put(DirectoryKey key, const PackedRecord& record, std::string_view label,
+                    const content::Supply& supply, bool is_duplicate) {
+  if (unwritten_bytes_ >= unwritten_bytes_max) return index_.remove_record(key);
+  const std::string_view name = bucket_of_label(label);
+  auto open = std::ranges::find_if(unwritten_, [&](const auto& entry) {
+    const Unwritten& pack = entry.second;
+    return !pack.writer && pack.is_duplicate == is_duplicate && pack.name == name;
+  });
+  if (open == unwritten_.end()) {
+    Unwritten fresh{std::string(name), supply, is_duplicate, steady_now()};
+    open = unwritten_.emplace(index_.add_pack(), std::move(fresh)).first;
+  }
+  Bytes& bytes = *open->second.bytes;
+  const std::size_t offset = bytes.size();
+  append_to_pack(bytes, record.confirmed_unix_ms, record.body);
+  const PackEntry entry{key, static_cast<std::uint32_t>(offset),
+                        static_cast<std::uint32_t>(bytes.size() - offset)};
+  unwritten_bytes_ += entry.size;
+  open->second.entries.push_back(entry);
+  index_.add_record(open->first, entry);
+  if (bytes.size() + entry.size > full_pack_bytes(deps_.core.inventory().catalog()))
+    begin_writing(open->first);
+}
+
+void PackStore::begin_writing(PackIndex::PackId id) {
+  Unwritten& pack = unwritten_.at(id);
+  if (pack.writer) return;
+  pack.writer = deps_.writers.create_of_kind(kind_of_pack(pack.is_duplicate));
+  spawn(executor_, write(id));
+}
+
+boost::asio::awaitable<void> PackStore::write(PackIndex::PackId id) {
+  Unwritten& pack = unwritten_.at(id);
+  mirror::CallbackGate<void> written(executor_);
+  pack.writer->async_write(pack.bytes, written.callback());
+  const auto result = co_await written.wait(content::no_deadline);
+  Result<content::Piece> piece = mirror::MirrorError::not_stored;
+  if (result) {
+    deps_.store.note_supplier(pack.writer->written().digest, pack.supply);
+    mirror::CallbackGate<content::Piece> committed(executor_);
+    pack.writer->async_commit(committed.callback());
+    piece = co_await committed.wait(content::no_deadline);
+  }
+  if (piece) {
+    deps_.on_named(piece->digest, pack.name);
+    index_.seal(id, {piece->digest, pack.is_duplicate}, std::move(pack.entries));
+  } else {
+    index_.remove_pack(id);
+  }
+  unwritten_bytes_ -= pack.bytes->size();
+  unwritten_.erase(id);
+}
+
+boost::asio::awaitable<std::optional<PackedRecord>> PackStore::read(DirectoryKey key) {
+  const auto location = index_.find(key);
+  if (!location) co_return std::nullopt;
+  const Bytes bytes = co_await read_bytes(*location);
+  auto record = read_from_pack(bytes);
+  if (record || bytes.empty()) co_return record;
+  logger(LogModule::objects).warn("a cached object is corrupt on disk; removed it from the cache");
+  index_.remove_record(key);
+  co_return std::nullopt;
+}
+
+boost::asio::awaitable<Bytes> PackStore::read_bytes(PackIndex::Location location) {
+  if (const auto pack = unwritten_.find(location.pack); pack != unwritten_.end())
+    co_return to_bytes(ByteView(*pack->second.bytes).subspan(location.offset, location.size));
+  const auto pack = index_.packs().find(location.pack);
+  if (pack == index_.packs().end()) co_return Bytes();
+  const Digest digest = pack->second.head.value_or(PackHead()).digest;
+  const cache::BlobHandle file = deps_.local.open(digest);
+  if (!file || std::uint64_t{location.offset} + location.size > file->size()) co_return Bytes();
+  deps_.core.inventory().touch(deps_.core.now(), digest);
+  Bytes bytes(location.size);
+  if (read_without_waiting(*file, location.offset, bytes)) co_return bytes;
+  mirror::CallbackGate<Bytes> gate(executor_);
+  post_task(deps_.workers,
+            [file, location, executor = executor_, done = gate.callback()]() mutable {
+              Bytes read(location.size);
+              if (!file->read(location.offset, read)) read.clear();
+              post_task(executor, [done = std::move(done), read = std::move(read)] { done(read); });
+            });
+  auto result = co_await gate.wait(content::no_deadline);
+  co_return std::move(result).value();
+}
+
+boost::asio::awaitable<void> PackStore::flush() {
+  if (unwritten_.empty()) co_return;
+  const PackIndex::PackId last = unwritten_.rbegin()->first;
+  for (const auto& [id, pack] : unwritten_) begin_writing(id);
+  while (!unwritten_.empty() && unwritten_.begin()->first <= last)
+    co_await sleep_for(std::chrono::milliseconds(2));
+}
+
+boost::asio::awaitable<std::uint64_t> PackStore::remove(
+    std::function<bool(std::string_view)> matches) {
+  co_await flush();
+  std::uint64_t removed = 0;
+  const auto packs = index_.entries_by_pack();
+  for (const auto& [id, entries] : packs) {
+    PackIndex::Location whole{id, 0, 0};
+    for (const PackEntry& entry : entries)
+      whole.size = std::max(whole.size, entry.offset + entry.size);
+    const Bytes bytes = co_await read_bytes(whole);
+    for (const PackEntry& entry : entries) {
+      if (bytes.empty()) break;
+      const auto packed = read_from_pack(ByteView(bytes).subspan(entry.offset, entry.size));
+      const auto record = decode_record(packed ? ByteView(packed->body) : ByteView());
+      if (record && !matches(record->label)) continue;
+      index_.remove_record(entry.key);
+      removed += record ? record->bytes.size() : 0;
+    }
+    co_await sleep_for(std::chrono::milliseconds(1));  // clients come first
+  }
+  drop_useless_packs();
+  co_return removed;
+}
+
+boost::asio::awaitable<void> PackStore::maintain() {
+  for (;;) {
+    co_await sleep_for(std::chrono::seconds(1));
+    for (const auto& [id, pack] : unwritten_) {
+      if (steady_now() - pack.opened >= open_time_max) begin_writing(id);
+    }
+    drop_useless_packs();
+    index_.upkeep();
+  }
+}
+
+void PackStore::drop_useless_packs() {
+  Inventory& inventory = deps_.core.inventory();
+  std::size_t count = index_.record_count();
+  std::vector<std::pair<PackIndex::PackId, Digest>> useless;
+  for (const auto& [id, pack] : index_.packs()) {
+    if (!pack.head ||
+        (pack.record_count > 0 && count <= records_max && inventory.size_here(pack.head->digest)))
+      continue;
+    useless.emplace_back(id, pack.head->digest);
+    count -= pack.record_count;
+  }
+  for (const auto& [id, digest] : useless) {
+    index_.remove_pack(id);
+    inventory.remove(deps_.core.now(), digest);
+  }
+  if (!useless.empty()) deps_.core.pump();
+}
+
+}  // namespace waggle::node
