@@ -109,6 +109,7 @@ Daemon::Daemon(ConfigResult config, ConfigLoader loader)
   open_admin(std::move(loader));
   listeners_->close_unused();
   jobs_->recover();
+  content_->recover_records();
   content_->provenance().adopt_marks();
   open_lifecycle();
 }

@@ -184,6 +184,8 @@ Activity& ContentPath::activity() const { return activity_->activity(); }
 
 content::BlobWriters& ContentPath::writers() { return *writers_; }
 
+void ContentPath::recover_records() { records_->recover(); }
+
 content::RecordCache& ContentPath::records() { return *records_; }
 
 content::BlobStore& ContentPath::store() { return *content_; }

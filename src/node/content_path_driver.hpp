@@ -79,6 +79,9 @@ class ContentPath {
   ///               port belongs to this node
   void open(std::shared_ptr<RateLimit> download_limit, mirror::HttpHandler livez);
 
+  /// Call it once, when the inventory has the blobs on disk.
+  void recover_records();
+
   [[nodiscard]] ContentCommands& commands() { return *commands_; }
   [[nodiscard]] content::BlobStore& store();
   [[nodiscard]] content::NameService& name_service() { return *names_; }

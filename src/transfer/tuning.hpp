@@ -13,8 +13,8 @@ namespace waggle::transfer {
 
 /// How many swarms without readers stay open. Each holds open files and costs time at every input.
 struct IdleSwarmTuning {
-  /// A finished swarm only forwards its last stripes.
-  std::size_t finished_max = 64;
+  /// A finished swarm only forwards its last stripes, and every input looks at every swarm.
+  std::size_t finished_max = 16;
   /// An unfinished swarm serves its chunks and waits for the next lazy read.
   std::size_t unfinished_max = 256;
 };

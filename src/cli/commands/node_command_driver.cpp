@@ -108,15 +108,20 @@ int run_job_here(const Options& options, const std::string& verb, NodeCommandOpt
   const std::string name = shown_subject(command.what);
   const bool is_name =
       !std::holds_alternative<std::string>(mirror::read_content_name(command.what));
-  if (verb == "rm" && is_name && !names_model(command.what)) {
-    const auto has_copy = is_listed(options, name, command);
-    if (has_copy == false)
-      print_error(fmt::format("this node has no cached copy of {}; see `waggle ls --names`", name));
-    if (has_copy != true) return exit_failed;
-  }
+  std::optional<bool> has_copy = true;
+  if (verb == "rm" && is_name && !names_model(command.what))
+    has_copy = is_listed(options, name, command);
+  if (!has_copy) return exit_failed;
+  const auto report_no_copy = [&name] {
+    print_error(fmt::format("this node has no cached copy of {}; see `waggle ls --names`", name));
+    return exit_failed;
+  };
+  // Small objects are listed only under their bucket, so the job has to look for them.
+  if (!*has_copy && !name.starts_with("s3://")) return report_no_copy();
   const auto job = run_job(options, verb, command);
   if (!job) return exit_failed;
   const bool has_succeeded = job->value("state", "") == "done";
+  if (has_succeeded && !*has_copy && job->at("size") == 0) return report_no_copy();
   const std::string shown = job->at("resolved");
   if (options.json) {
     print_json(*job);

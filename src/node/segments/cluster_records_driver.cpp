@@ -82,7 +82,10 @@ ClusterRecords::ClusterRecords(const boost::asio::any_io_executor& executor,
       core_(deps.core),
       lookups_(lookups),
       packs_(executor, deps, std::move(journal_path)),
-      directory_(executor, deps.core, holdings()) {
+      directory_(executor, deps.core, holdings()) {}
+
+void ClusterRecords::recover() {
+  packs_.recover();
   for (const auto& [key, name] : lookups_.segments().all()) {
     if (held_segment(key) != nullptr)
       core_.inventory().set_kind(name.value.digest, cache::CopyKind::segment);
@@ -232,9 +235,12 @@ boost::asio::awaitable<TimePoint> ClusterRecords::last_confirmation(Digest name)
   const auto reply = co_await directory_.ask_home(std::move(ask));
   if (!reply) co_return steady_now();
   // The age was rounded up to a millisecond.
-  const TimePoint confirmed =
-      reply->age ? steady_now() - *reply->age + std::chrono::milliseconds(1) : TimePoint::min();
-  co_return std::max(confirmed, directory_.members_changed_at());
+  if (reply->age) co_return steady_now() - *reply->age + std::chrono::milliseconds(1);
+  // A former home may have had one. The margin lets what is fetched next count as later.
+  const TimePoint assumed = steady_now() - std::chrono::milliseconds(100);
+  const content::Confirmation written{name};
+  directory_.confirm({&written, 1}, assumed);
+  co_return assumed;
 }
 
 boost::asio::awaitable<std::optional<content::HeldSegment>> ClusterRecords::locate(

@@ -24,6 +24,9 @@ class ClusterRecords final : public content::RecordCache {
   ClusterRecords(const ClusterRecords&) = delete;
   ClusterRecords& operator=(const ClusterRecords&) = delete;
 
+  /// See PackStore::recover().
+  void recover();
+
   [[nodiscard]] bool is_shared() override;
   boost::asio::awaitable<content::RecordSearch> find(content::RecordQuery query) override;
   void put(const content::CachedRecord& record, const content::Supply& supply,

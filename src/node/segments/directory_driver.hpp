@@ -49,8 +49,6 @@ class Directory {
   void confirm(std::span<const content::Confirmation> confirmations, TimePoint at);
 
   [[nodiscard]] bool do_all_members_take_part();
-  /// Confirmations from before this time may have gone to another home.
-  [[nodiscard]] TimePoint members_changed_at() const { return changed_at_; }
 
  private:
   void receive(const NodeId& from, DirectoryMessage message);
@@ -71,7 +69,7 @@ class Directory {
   DirectoryHomes homes_;
   DirectoryTable table_;
   std::optional<TimePoint> refreshed_at_;
-  TimePoint changed_at_{};
+  TimePoint changed_at_{};  ///< of the members
   bool do_all_take_part_ = true;
   bool is_publishing_due_ = true;
   std::uint64_t last_id_;

@@ -10,10 +10,9 @@
 
 namespace waggle::node {
 
-PackIndex::PackIndex(std::string path, const std::function<bool(const Digest&)>& is_stored)
-    : file_(path, 0600) {
+void PackIndex::load(const std::function<bool(const Digest&)>& is_stored) {
   constexpr std::size_t file_bytes_max = 256 * limits::MiB;
-  const auto text = read_file(path, file_bytes_max);
+  const auto text = read_file(file_.path(), file_bytes_max);
   if (!text) return;
   std::map<Digest, PackId> ids;
   const auto add_entries = [&](const PackHead& head, std::span<const PackEntry> entries) {
@@ -27,7 +26,7 @@ PackIndex::PackIndex(std::string path, const std::function<bool(const Digest&)>&
   };
   const bool is_whole = replay_pack_journal(
       as_bytes(*text), {add_entries, [this](DirectoryKey key) { unlist(key); }});
-  file_ = AppendFile(std::move(path), 0600, text->size());
+  file_ = AppendFile(file_.path(), 0600, text->size());
   is_open_ = is_whole && file_.open();
 }
 

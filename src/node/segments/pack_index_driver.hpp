@@ -27,8 +27,10 @@ class PackIndex {
     std::size_t record_count = 0;
   };
 
-  /// @param is_stored  false for a pack of the journal that has left the cache
-  PackIndex(std::string path, const std::function<bool(const Digest&)>& is_stored);
+  explicit PackIndex(std::string path) : file_(std::move(path), 0600) {}
+  /// Reads the journal, before any other call.
+  /// @param is_stored  false for a pack that has left the cache
+  void load(const std::function<bool(const Digest&)>& is_stored);
 
   [[nodiscard]] PackId add_pack();
   /// Replaces an earlier record with that key.

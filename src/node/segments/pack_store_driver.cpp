@@ -41,14 +41,13 @@ bool read_without_waiting(const cache::BlobFile& file, std::uint64_t offset, Byt
 }  // namespace
 
 PackStore::PackStore(boost::asio::any_io_executor executor, Deps deps, std::string journal_path)
-    : executor_(std::move(executor)),
-      deps_(std::move(deps)),
-      index_(std::move(journal_path), [this](const Digest& digest) {
-        return deps_.core.inventory().size_here(digest).has_value();
-      }) {
+    : executor_(std::move(executor)), deps_(std::move(deps)), index_(std::move(journal_path)) {}
+
+void PackStore::recover() {
+  Inventory& inventory = deps_.core.inventory();
+  index_.load([&](const Digest& digest) { return inventory.size_here(digest).has_value(); });
   for (const auto& [id, pack] : index_.packs()) {
-    if (pack.head)
-      deps_.core.inventory().set_kind(pack.head->digest, kind_of_pack(pack.head->is_duplicate));
+    if (pack.head) inventory.set_kind(pack.head->digest, kind_of_pack(pack.head->is_duplicate));
   }
   spawn(executor_, maintain());
 }

@@ -47,6 +47,8 @@ class PackStore {
   PackStore(const PackStore&) = delete;
   PackStore& operator=(const PackStore&) = delete;
 
+  /// Loads the index. Call it once, when the inventory has the blobs on disk.
+  void recover();
   /// @param label  of the record; its bucket names the pack
   /// @param is_duplicate  another node has the record too
   void put(DirectoryKey key, const PackedRecord& record, std::string_view label,

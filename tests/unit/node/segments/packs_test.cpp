@@ -18,7 +18,9 @@ struct PackDisk {
   std::set<Digest> stored;
 
   PackIndex open() {
-    return {path, [this](const Digest& digest) { return stored.contains(digest); }};
+    PackIndex index(path);
+    index.load([this](const Digest& digest) { return stored.contains(digest); });
+    return index;
   }
   Digest write(PackIndex& index, const std::string& name, const std::vector<PackEntry>& entries) {
     const auto pack = index.add_pack();
