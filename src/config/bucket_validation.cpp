@@ -96,8 +96,6 @@ void validate_bucket(ConfigResult& result, const std::string& name, BucketConfig
     result.fail(bucket_key(name, "region"),
                 in_quotes(bucket.region) + " is not a region such as us-east-1");
   }
-  if (bucket.instance_role && !bucket.credentials_file.empty())
-    result.warn(bucket_key(name, "instance_role"), "has no effect when credentials_file is set");
 }
 
 }  // namespace

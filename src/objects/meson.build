@@ -48,6 +48,7 @@ objects_sources = files(
   's3/s3_error.cpp',
   's3/s3_request.cpp',
   's3/signer.cpp',
+  's3/virtual_hosts.cpp',
   's3/xml.cpp',
   's3/xml_document.cpp',
   'stores/backing_store_driver.cpp',

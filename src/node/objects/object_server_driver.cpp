@@ -96,7 +96,7 @@ ObjectServer::ObjectServer(const boost::asio::any_io_executor& executor, const D
       mirror::s3::Handler::Deps{table_, table_.upload_writers(), stores_, reads_},
       mirror::s3::HandlerConfig{
           config.access == "open", [this](std::string_view key) { return keys_->secret_of(key); },
-          request_recorder(ops::Protocol::object, deps.metrics, deps.activity)});
+          request_recorder(ops::Protocol::object, deps.metrics, deps.activity), config.domains});
   mirror::HttpServerConfig http = object_http_config(config, deps.workers);
   may_listen_ = add_certificate(http, config, LogModule::objects);
   server_ = std::make_unique<mirror::HttpServer>(

@@ -52,8 +52,9 @@ void inspect_token(SecretFile& file) {
   if (token.empty() && problem.empty()) file.doubts.push_back(file.path + " has no token");
 }
 
-void inspect_credentials(SecretFile& file) {
-  const auto read = mirror::s3::read_credentials_file(file.path, aws_environment()["AWS_PROFILE"]);
+void inspect_credentials(SecretFile& file, const BucketConfig& bucket) {
+  const auto read = mirror::s3::inspect_credentials_file(mirror::s3::plan_credentials(
+      file.path, bucket.instance_role, bucket.region, aws_environment()));
   if (const auto* problem = std::get_if<std::string>(&read))
     return add_file_problem(file, *problem);
   const std::string& doubt = std::get<mirror::s3::ExpiringCredentials>(read).doubt;
@@ -98,7 +99,8 @@ SecretFiles inspect_secret_files(const Config& config) {
   for (const auto& [name, bucket] : config.objects.buckets) {
     if (bucket.credentials_file.empty()) continue;
     inspect_credentials(
-        add_secret_file(files, bucket_key(name, "credentials_file"), bucket.credentials_file));
+        add_secret_file(files, bucket_key(name, "credentials_file"), bucket.credentials_file),
+        bucket);
   }
   for (const TlsListener* listener : config.tls_listeners()) {
     if (listener->uses_tls()) inspect_certificate(files, *listener);

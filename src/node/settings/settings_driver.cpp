@@ -4,6 +4,7 @@
 #include "base/user_text.hpp"
 #include "http/server/http_server_driver.hpp"
 #include "http/server/server_certificate_driver.hpp"
+#include "http/url.hpp"
 #include "node/error.hpp"
 #include "node/join/address_driver.hpp"
 #include "node/settings/user_file_driver.hpp"
@@ -18,6 +19,25 @@
 #include <unistd.h>
 
 namespace waggle::node {
+namespace {
+
+/// Allows the store's endpoint and its virtual host, which inherits the endpoint's trust.
+void add_store(mirror::UpstreamConfig& upstream, const mirror::s3::StoreConfig& store) {
+  upstream.other_endpoints.push_back(store.endpoint);
+  const auto url = mirror::Url::parse(store.endpoint);
+  if (!url || store.addressing == mirror::s3::Addressing::path) return;
+  mirror::Origin hosted = url->origin;
+  hosted.host.insert(0, store.bucket + ".");
+  upstream.other_endpoints.push_back(hosted.to_string());
+  const auto entry = upstream.registries.find(url->origin.host_header());
+  if (entry == upstream.registries.end()) return;
+  mirror::RegistryConfig trust;
+  trust.ca_file = entry->second.ca_file;
+  trust.insecure = entry->second.insecure;
+  upstream.registries.emplace(hosted.host_header(), std::move(trust));
+}
+
+}  // namespace
 
 void fail_key(const ConfigResult& config, const std::string& key, const std::string& message) {
   throw StartError(2, ConfigNote{config.place_of(key), key, message}.to_string());
@@ -45,6 +65,10 @@ std::string host_name() {
 
 std::vector<std::string> browser_host_names(const Config& config) {
   std::vector<std::string> names = config.node.host_names;
+  for (const std::string& domain : config.objects.domains) {
+    names.push_back(domain);
+    names.push_back("*." + domain);
+  }
   const std::string machine = host_name();
   for (const std::string& name :
        {config.node.name, config.kubernetes.node, machine, machine.substr(0, machine.find('.'))}) {
@@ -102,8 +126,7 @@ mirror::UpstreamConfig upstream_settings(const ConfigResult& result) {
                                  registry.ca_file,  registry.insecure, registry.password_file};
   }
   upstream.other_endpoints = {config.huggingface.endpoint};
-  for (const auto& [name, bucket] : config.objects.buckets)
-    upstream.other_endpoints.push_back(bucket.endpoint);
+  for (const mirror::s3::StoreConfig& store : store_settings(config)) add_store(upstream, store);
   upstream.docker_config = config.upstream.docker_config;
   upstream.certs_dirs = config.upstream.certs_dirs;
   upstream.connect_timeout = config.upstream.connect_timeout;

@@ -32,7 +32,7 @@ namespace waggle::node {
 
 /// The machine's name, which is the default of node.name.
 [[nodiscard]] std::string host_name();
-/// The names of the node and those of node.host_names.
+/// The names of the node, and those of node.host_names and objects.domains.
 [[nodiscard]] std::vector<std::string> browser_host_names(const Config& config);
 
 /// The keys that were read with the configuration, or else those of its files. Throws StartError.

@@ -102,6 +102,8 @@ class LocalOperation {
     if (auto error = check_bucket_name(name_.bucket)) co_return *std::move(error);
     const auto configuration = co_await read_document(&call_);  // its region has no meaning here
     if (const auto* error = std::get_if<Error>(&configuration)) co_return *error;
+    if (auto error = check_bucket_configuration(std::get<std::string>(configuration)))
+      co_return *std::move(error);
     LocalReply reply{200, {{"Location", encode_target(name_, {})}}, ""};
     const auto lock = co_await lock_bucket();
     if (!lock) co_return connection_closed();

@@ -6,6 +6,7 @@
 #include "objects/s3/authentication.hpp"
 #include "objects/s3/list_pages.hpp"
 #include "objects/s3/object_headers.hpp"
+#include "objects/s3/virtual_hosts.hpp"
 #include "objects/s3/xml.hpp"
 #include "objects/stores/backing_store_driver.hpp"
 
@@ -27,6 +28,13 @@ bool is_object_read(Operation operation) {
   return operation == Operation::get_object || operation == Operation::head_object;
 }
 
+/// A store may know a subresource that S3 does not have.
+bool has_unknown_subresource(std::string_view method, const Request& request) {
+  return std::ranges::any_of(request.query, [&](const auto& field) {
+    return selects_other_operation(method, field.first, field.second);
+  });
+}
+
 /// Signatures for any region are accepted, so every bucket is in the default one.
 asio::awaitable<void> answer_location(Call* call) {
   return call->respond(200, {}, flat_xml("LocationConstraint", {}));
@@ -43,9 +51,10 @@ struct Handler::Parts {
 
   asio::awaitable<std::optional<Error>> answer(Call* call) {
     const HttpRequest& http = call->exchange->request();
-    auto payload = admit(http);
+    const HostMeaning host = read_host(http.header("Host"), config.domains);
+    auto payload = admit(http, host);
     if (const auto* error = std::get_if<Error>(&payload)) co_return *error;
-    auto parsed = parse_request(http.method, http.target, http.headers);
+    auto parsed = parse(http, host);
     if (const auto* error = std::get_if<Error>(&parsed)) co_return *error;
     call->request = std::get<Request>(std::move(parsed));
     const auto body = open_request_body(*call->exchange, std::get<Payload>(std::move(payload)));
@@ -53,14 +62,35 @@ struct Handler::Parts {
     if (call->request.operation == Operation::list_buckets) co_return co_await list_buckets(call);
     const auto store = deps.stores.find(call->request.name.bucket);
     if (store == deps.stores.end()) co_return co_await answer_local(call);
+    if (has_unknown_subresource(http.method, call->request))
+      call->request.operation = Operation::other;
     co_return co_await answer_backed(call, store->second.get());
   }
 
-  [[nodiscard]] std::variant<Payload, Error> admit(const HttpRequest& http) const {
+  [[nodiscard]] std::variant<Payload, Error> admit(const HttpRequest& http,
+                                                   const HostMeaning& host) const {
     if (config.is_open_on_loopback && http.client && http.client->is_loopback())
       return describe_payload(http.headers);
-    return authenticate({http.method, http.target, http.headers}, config.secret_of,
+    return authenticate({http.method, http.target, http.headers, host.bucket}, config.secret_of,
                         static_cast<std::int64_t>(unix_now_ms() / 1000));
+  }
+
+  [[nodiscard]] std::variant<Request, Error> parse(const HttpRequest& http,
+                                                   const HostMeaning& host) const {
+    auto parsed = parse_request(http.method, http.target, http.headers, host.bucket);
+    if (host.unknown_name.empty()) return parsed;
+    if (auto* error = std::get_if<Error>(&parsed)) {
+      if (split_target(http.target).path != "/") return parsed;
+      error->message += " If the host name begins with a bucket, add the rest to objects.domains.";
+      return parsed;
+    }
+    auto refusal = refuse_unlisted_domain(
+        host.unknown_name, http.target, http.headers, std::get<Request>(parsed),
+        [this](const std::string& name) {
+          return deps.stores.contains(name) || deps.table.find(bucket_space, name) != nullptr;
+        });
+    if (refusal) return *std::move(refusal);
+    return parsed;
   }
 
   asio::awaitable<std::optional<Error>> await_table(Call* call) {
@@ -91,6 +121,7 @@ struct Handler::Parts {
 
   asio::awaitable<std::optional<Error>> answer_local(Call* call) {
     const Request& request = call->request;
+    if (!request.unsupported.empty()) co_return not_implemented(request.unsupported);
     if (!deps.table.is_synced()) {
       auto unready = co_await await_table(call);
       if (unready) co_return unready;

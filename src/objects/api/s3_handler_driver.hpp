@@ -13,6 +13,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace waggle::mirror::s3 {
 
@@ -22,6 +23,7 @@ struct HandlerConfig {
   /// The secret key for an access key of `objects.access_keys_file`.
   std::function<std::optional<std::string>(std::string_view access_key)> secret_of;
   ServedCallback on_served;
+  std::vector<std::string> domains;  ///< objects.domains
 };
 
 class Handler {

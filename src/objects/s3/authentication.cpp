@@ -188,9 +188,10 @@ std::string version_2_headers(const Fields& headers, const Fields& query) {
 
 /// Every parameter that selects an operation or changes a response is signed; those of listings
 /// are not.
-std::string version_2_subresources(Fields query) {
-  std::erase_if(query, [](const auto& field) {
+std::string version_2_subresources(std::string_view method, Fields query) {
+  std::erase_if(query, [&](const auto& field) {
     const std::string& name = field.first;
+    if (selects_other_operation(method, name, field.second)) return false;
     for (const char* kept : {"delete", "location", "partNumber", "uploadId", "uploads", "versionId",
                              "versioning", "versions"}) {
       if (name == kept) return false;
@@ -221,10 +222,12 @@ std::variant<Payload, Error> verify_version_2(const ReceivedRequest& request, co
                                       header_of(request.headers, "content-type"), expires}) {
     text.append(line) += '\n';
   }
-  const std::string_view path = split_target(request.target).path;
+  std::string path(split_target(request.target).path);
+  if (!request.hosted_bucket.empty()) path.insert(0, request.hosted_bucket).insert(0, 1, '/');
+  const std::string subresources = version_2_subresources(request.method, query);
   text.append(version_2_headers(request.headers, query)).append(path);
   const auto matches = [&](const char* slash) {
-    return is_same_signature(sign_version_2(*secret, text + slash + version_2_subresources(query)),
+    return is_same_signature(sign_version_2(*secret, text + slash + subresources),
                              parameter_of(query, "Signature").value_or(""));
   };
   // boto3 signs "/bucket/" and sends "/bucket".

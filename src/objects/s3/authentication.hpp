@@ -29,6 +29,7 @@ struct ReceivedRequest {
   std::string_view method;
   std::string_view target;
   const Fields& headers;
+  std::string_view hosted_bucket{};  ///< that the Host names; empty in path style
 };
 
 using SecretLookup = std::function<std::optional<std::string>(std::string_view access_key)>;

@@ -31,58 +31,82 @@ constexpr std::string_view dropped_parameters[] = {"x-id",
                                                    "content-type",
                                                    "content-md5"};
 
-/// Parameters that turn a read into another operation. A read ignores unknown ones, as S3 does.
-constexpr std::string_view unsupported_subresources[] = {"abac",
-                                                         "accelerate",
-                                                         "acl",
-                                                         "analytics",
-                                                         "annotation",
-                                                         "attributes",
+/// Parameters that turn a read into another operation.
+constexpr std::string_view other_subresources[] = {"abac",
+                                                   "accelerate",
+                                                   "acl",
+                                                   "analytics",
+                                                   "annotation",
+                                                   "attributes",
+                                                   "cors",
+                                                   "encryption",
+                                                   "intelligent-tiering",
+                                                   "inventory",
+                                                   "legal-hold",
+                                                   "lifecycle",
+                                                   "logging",
+                                                   "metadataConfiguration",
+                                                   "metadataTable",
+                                                   "metrics",
+                                                   "notification",
+                                                   "object-lock",
+                                                   "ownershipControls",
+                                                   "policy",
+                                                   "policyStatus",
+                                                   "publicAccessBlock",
+                                                   "replication",
+                                                   "requestPayment",
+                                                   "restore",
+                                                   "retention",
+                                                   "select",
+                                                   "session",
+                                                   "tagging",
+                                                   "torrent",
+                                                   "website"};
+
+/// A write with any other parameter must not be taken for a PUT or a DELETE.
+constexpr std::string_view write_parameters[] = {"delete", "partNumber", "uploadId", "uploads",
+                                                 "versionId"};
+
+/// The parameters of the reads that waggle knows, apart from write_parameters.
+constexpr std::string_view read_parameters[] = {
+    "continuation-token", "delimiter",          "encoding-type", "fetch-owner", "key-marker",
+    "list-type",          "location",           "marker",        "max-keys",    "max-parts",
+    "max-uploads",        "part-number-marker", "prefix",        "start-after", "upload-id-marker",
+    "version-id-marker",  "versioning",         "versions"};
+
+/// A store may take the DELETE of any other subresource for that of the bucket.
+constexpr std::string_view deletable_configurations[] = {"analytics",
                                                          "cors",
                                                          "encryption",
                                                          "intelligent-tiering",
                                                          "inventory",
-                                                         "legal-hold",
                                                          "lifecycle",
-                                                         "logging",
                                                          "metadataConfiguration",
                                                          "metadataTable",
                                                          "metrics",
-                                                         "notification",
-                                                         "object-lock",
                                                          "ownershipControls",
                                                          "policy",
-                                                         "policyStatus",
                                                          "publicAccessBlock",
                                                          "replication",
-                                                         "requestPayment",
-                                                         "restore",
-                                                         "retention",
-                                                         "select",
-                                                         "session",
                                                          "tagging",
-                                                         "torrent",
                                                          "website"};
 
-/// A write with any other parameter is refused, because it could be taken for a PUT or a DELETE.
-constexpr std::string_view write_parameters[] = {"delete", "partNumber", "uploadId", "uploads",
-                                                 "versionId"};
+constexpr std::string_view copy_source_header = "x-amz-copy-source";
+
+bool is_read_method(std::string_view method) { return method == "GET" || method == "HEAD"; }
 
 bool is_among(std::span<const std::string_view> names, std::string_view name) {
   return std::any_of(names.begin(), names.end(),
                      [&](std::string_view known) { return iequals(known, name); });
 }
 
-std::optional<Error> check_parameters(const Fields& query, bool is_read) {
+std::optional<Error> check_parameters(const Fields& query) {
   for (const auto& [name, value] : query) {
     if (value.find('\0') != std::string::npos)
       return Error{400, "InvalidArgument", "The parameter " + name + " contains a NUL byte."};
-    const std::string lower = to_lower(name);
-    // Presigned URLs carry headers as x-amz-* parameters.
-    const bool is_header = lower.starts_with("x-") && !lower.starts_with("x-amz-copy-source");
-    const bool is_known_write = std::ranges::count(write_parameters, name) > 0;
-    if (is_read ? is_among(unsupported_subresources, name) : !is_header && !is_known_write)
-      return not_implemented("The operation with the parameter ?" + name);
+    if (to_lower(name).starts_with("x-amz-") && value.find_first_of("\r\n") != std::string::npos)
+      return Error{400, "InvalidArgument", "The parameter " + name + " contains a line break."};
   }
   return std::nullopt;
 }
@@ -106,17 +130,23 @@ std::variant<ObjectName, Error> parse_object_name(std::string_view path) {
   return name;
 }
 
-std::variant<ObjectName, Error> parse_copy_source(std::string_view header) {
+/// Sets the request's copy source, from the header or from a presigned URL's parameter.
+std::optional<Error> read_copy_source(Request& request, const Fields& headers) {
   constexpr std::string_view version_mark = "?versionId=";
-  if (const auto at = header.rfind(version_mark); at != std::string_view::npos) {
-    if (header.substr(at + version_mark.size()) != "null")
-      return not_implemented("Copying a specific version");
-    header = header.substr(0, at);
+  std::string_view text = header_of(headers, copy_source_header);
+  if (text.empty()) text = header_of(request.query, copy_source_header);
+  if (text.empty()) return std::nullopt;
+  if (const auto at = text.rfind(version_mark); at != std::string_view::npos) {
+    request.copy_version = percent_decoded(text.substr(at + version_mark.size()));
+    if (request.copy_version != "null") request.unsupported = "Copying a specific version";
+    text = text.substr(0, at);
   }
-  auto source = parse_object_name(decode_query_text(header));  // s5cmd sends a space as `+`
-  if (const auto* name = std::get_if<ObjectName>(&source); name != nullptr && name->key.empty())
+  auto source = parse_object_name(decode_query_text(text));  // s5cmd sends a space as `+`
+  if (auto* error = std::get_if<Error>(&source)) return std::move(*error);
+  request.copy_source = std::get<ObjectName>(std::move(source));
+  if (request.copy_source->key.empty())
     return Error{400, "InvalidArgument", "x-amz-copy-source must have the form BUCKET/KEY."};
-  return source;
+  return std::nullopt;
 }
 
 std::optional<Operation> bucket_operation(std::string_view method, const Request& request) {
@@ -161,7 +191,47 @@ std::optional<Operation> operation_of(std::string_view method, const Request& re
   return std::nullopt;
 }
 
+/// Whether a request for Operation::other may go to a store with the node's signature.
+bool may_forward(std::string_view method, const Request& request) {
+  // CreateSession would return credentials.
+  if (request.name.bucket.empty() || request.parameter("session")) return false;
+  if (!is_read_method(method) && method != "PUT" && method != "POST" && method != "DELETE")
+    return false;
+  if (!request.name.key.empty()) return true;
+  return std::ranges::any_of(request.query, [&](const auto& field) {
+    if (method == "DELETE") return std::ranges::count(deletable_configurations, field.first) > 0;
+    // Without a subresource, a POST is a form upload, whose key is not known here.
+    return field.first == "versioning" ||
+           selects_other_operation(method, field.first, field.second);
+  });
+}
+
+/// Sets the operation, and what a local bucket lacks for it.
+void classify(std::string_view method, Request& request) {
+  const auto known = operation_of(method, request);
+  request.operation = known.value_or(Operation::other);
+  if (!known) request.unsupported = "This " + std::string(method) + " request";
+  for (const auto& [name, value] : request.query) {
+    const bool is_other = selects_other_operation(method, name, value);
+    // A local bucket ignores a parameter that S3 does not have, as S3 does.
+    if (is_other && is_read_method(method) && !is_among(other_subresources, name)) continue;
+    if (is_other) request.operation = Operation::other;
+    if (is_other || (!is_read_method(method) && to_lower(name).starts_with(copy_source_header)))
+      request.unsupported = "The operation with the parameter ?" + name;
+  }
+}
+
 }  // namespace
+
+bool selects_other_operation(std::string_view method, std::string_view name,
+                             std::string_view value) {
+  // Presigned URLs carry headers as x-amz-* parameters.
+  if (to_lower(name).starts_with("x-") || is_among(dropped_parameters, name)) return false;
+  if (std::ranges::count(write_parameters, name) > 0) return false;
+  if (!is_read_method(method) || is_among(other_subresources, name)) return true;
+  // Subresources have no value, unlike the parameters with which clients defeat caches.
+  return value.empty() && !name.starts_with("response-") && !is_among(read_parameters, name);
+}
 
 std::string_view header_of(const Fields& headers, std::string_view name) {
   for (const auto& [field, value] : headers) {
@@ -190,28 +260,24 @@ std::optional<std::string_view> Request::parameter(std::string_view parameter_na
 }
 
 std::variant<Request, Error> parse_request(std::string_view method, std::string_view target,
-                                           const Fields& headers) {
+                                           const Fields& headers, std::string_view hosted_bucket) {
   const TargetParts parts = split_target(target);
   if (!parts.path.starts_with('/'))
     return Error{400, "InvalidURI", "The path must have the form /BUCKET/KEY."};
-  auto name = parse_object_name(percent_decoded(parts.path));
+  auto name = parse_object_name(std::string(hosted_bucket) + percent_decoded(parts.path));
   if (const auto* error = std::get_if<Error>(&name)) return *error;
   Request request;
   request.name = std::get<ObjectName>(std::move(name));
   request.query = decode_query(parts.query);
   std::erase_if(request.query,
                 [](const auto& field) { return is_among(dropped_parameters, field.first); });
-  if (auto error = check_parameters(request.query, method == "GET" || method == "HEAD"))
-    return *std::move(error);
-  const auto source_header = header_of(headers, "x-amz-copy-source");
-  if (method == "PUT" && !request.name.key.empty() && !source_header.empty()) {
-    auto source = parse_copy_source(source_header);
-    if (const auto* error = std::get_if<Error>(&source)) return *error;
-    request.copy_source = std::get<ObjectName>(std::move(source));
+  if (auto error = check_parameters(request.query)) return *std::move(error);
+  if (method == "PUT" && !request.name.key.empty()) {
+    if (auto error = read_copy_source(request, headers)) return *std::move(error);
   }
-  const auto operation = operation_of(method, request);
-  if (!operation) return not_implemented("This " + std::string(method) + " request");
-  request.operation = *operation;
+  classify(method, request);
+  if (request.operation == Operation::other && !may_forward(method, request))
+    return not_implemented(request.unsupported);
   return request;
 }
 

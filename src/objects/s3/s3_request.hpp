@@ -1,4 +1,4 @@
-// What a path-style S3 request asks for.
+// What an S3 request asks for.
 #pragma once
 
 #include "objects/s3/s3_error.hpp"
@@ -48,6 +48,7 @@ enum class Operation : std::uint8_t {
   list_parts,
   complete_multipart_upload,
   abort_multipart_upload,
+  other,  ///< only a backing store can answer it: tags, ACLs, a restore
 };
 
 struct ObjectName {
@@ -60,16 +61,25 @@ struct Request {
   ObjectName name;
   Fields query;                           ///< without the parameters of a presigned URL
   std::optional<ObjectName> copy_source;  ///< of x-amz-copy-source
+  std::string copy_version;               ///< the source's versionId; may be empty
+  /// Not empty: why a local bucket answers NotImplemented, as a noun phrase.
+  std::string unsupported;
 
   /// nullopt if the query has no such parameter.
   [[nodiscard]] std::optional<std::string_view> parameter(std::string_view parameter_name) const;
 };
 
-/// Any other operation of S3 is the error NotImplemented.
-/// @param target  as on the request line, also in absolute form
+/// A request that neither kind of bucket takes is the error NotImplemented.
+/// @param target         as on the request line, also in absolute form
+/// @param hosted_bucket  the bucket that the Host names; empty in path style
 [[nodiscard]] std::variant<Request, Error> parse_request(std::string_view method,
                                                          std::string_view target,
-                                                         const Fields& headers);
+                                                         const Fields& headers,
+                                                         std::string_view hosted_bucket = {});
+
+/// True if the parameter selects, or may select, an operation that waggle does not serve itself.
+[[nodiscard]] bool selects_other_operation(std::string_view method, std::string_view name,
+                                           std::string_view value);
 
 /// The two parts of a request target, still encoded.
 struct TargetParts {

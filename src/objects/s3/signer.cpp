@@ -75,8 +75,8 @@ std::string SigningKey::sign(std::string_view algorithm, std::string_view conten
 
 void sign_request(const RequestToSign& request, const Credentials& credentials, Fields& headers) {
   const std::string time = amz_date(request.unix_seconds);
-  const std::string scope =
-      time.substr(0, 8) + '/' + std::string(request.region) + "/s3/aws4_request";
+  const std::string scope = time.substr(0, 8) + '/' + std::string(request.region) + '/' +
+                            std::string(request.service) + "/aws4_request";
   headers.emplace_back("x-amz-date", time);
   headers.emplace_back("x-amz-content-sha256", request.payload_hash);
   if (!credentials.session_token.empty())

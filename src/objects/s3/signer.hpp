@@ -25,6 +25,7 @@ struct RequestToSign {
   std::string_view payload_hash = unsigned_payload;  ///< the value of x-amz-content-sha256
   std::string_view region;
   std::int64_t unix_seconds = 0;
+  std::string_view service = "s3";
 };
 
 /// Signs the host and all of `headers`, and appends x-amz-date, x-amz-content-sha256,

@@ -42,6 +42,15 @@ std::string delete_result_xml(const DeleteRequest& request) {
   return save_xml(document);
 }
 
+std::optional<Error> check_bucket_configuration(std::string_view body) {
+  pugi::xml_document document;
+  const std::string_view root = load_xml(document, body).name();
+  if (body.empty() || root.find("CreateBucket") != std::string_view::npos) return std::nullopt;
+  return Error{400, "MalformedXML",
+               "The path names only a bucket, but the body is no CreateBucketConfiguration. An "
+               "object needs the path /BUCKET/KEY, or a host name below one of objects.domains."};
+}
+
 std::string rename_bucket(std::string_view xml, std::string_view bucket) {
   pugi::xml_document document;
   const pugi::xml_node root = load_xml(document, xml);

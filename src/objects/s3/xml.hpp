@@ -32,6 +32,9 @@ struct DeleteRequest {
 [[nodiscard]] std::variant<DeleteRequest, Error> parse_delete_request(std::string_view xml);
 [[nodiscard]] std::string delete_result_xml(const DeleteRequest& request);
 
+/// Refuses a body of CreateBucket that is neither empty nor its document: it may be an object.
+[[nodiscard]] std::optional<Error> check_bucket_configuration(std::string_view body);
+
 /// Sets the root's Name, Bucket and BucketName elements to `bucket`. Text that is not XML, or has
 /// no such element, is returned as it is.
 [[nodiscard]] std::string rename_bucket(std::string_view xml, std::string_view bucket);

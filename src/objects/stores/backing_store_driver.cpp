@@ -53,9 +53,7 @@ class ForwardedCall {
                               head->content_length};
     // A client would take the store's redirect for one of this node.
     if (head->status / 100 == 3 && head->status != 304) response.status = 502;
-    const bool is_object = call_.request.operation == Operation::get_object && head->status < 300;
-    if (is_object || call_.exchange->request().is_head())
-      co_return co_await relay_object(std::move(response));
+    if (is_streamed(*head)) co_return co_await relay_stream(std::move(response));
     co_await relay_document(std::move(response));
   }
 
@@ -70,35 +68,45 @@ class ForwardedCall {
     const Request& asked = call_.request;
     request_.method = http.method;
     request_.key = asked.name.key;
-    request_.query = asked.query;
-    request_.headers = headers_for_store(http.headers);
+    request_.query = query_for_store(asked.query);
+    request_.headers = headers_for_store(http.headers, asked);
     request_.silence_max = store_silence_max;
-    for (auto& [name, value] : request_.headers) {
-      if (name != "x-amz-copy-source" || !asked.copy_source) continue;
-      const auto version = value.find("?versionId=");
-      value = encode_target(*asked.copy_source, {}) +
-              (version == std::string::npos ? "" : value.substr(version));
-    }
     const Operation operation = asked.operation;
+    const bool is_other_write =
+        operation == Operation::other && http.method != "GET" && !http.is_head();
     if (operation == Operation::put_object || operation == Operation::copy_object ||
-        operation == Operation::delete_object || operation == Operation::complete_multipart_upload)
+        operation == Operation::delete_object ||
+        operation == Operation::complete_multipart_upload ||
+        (is_other_write && !asked.name.key.empty()))
       changed_keys_ = {asked.name.key};
+  }
+
+  /// Objects are streamed, and so is the result of another operation unless it is known to be
+  /// small.
+  [[nodiscard]] bool is_streamed(const UpstreamHead& head) const {
+    const Operation operation = call_.request.operation;
+    if (call_.exchange->request().is_head()) return true;
+    if (head.status >= 300 || head.status == 204) return false;
+    const bool is_small = head.content_length && *head.content_length <= forwarded_piece_bytes;
+    return operation == Operation::get_object || (operation == Operation::other && !is_small);
   }
 
   asio::awaitable<std::optional<Error>> prepare_body() {
     if (request_.method != "PUT" && request_.method != "POST") co_return std::nullopt;
     RequestBody& body = *call_.body;
     const Operation operation = call_.request.operation;
-    const bool is_upload =
-        operation == Operation::put_object || operation == Operation::upload_part;
+    const bool is_upload = operation == Operation::put_object ||
+                           operation == Operation::upload_part ||
+                           (operation == Operation::other && !call_.request.name.key.empty());
     request_.payload_hash = body.payload_sha256();
     if (is_upload && body.size().value_or(0) > buffered_upload_bytes_max) co_return stream_body();
     const std::size_t bytes_max = is_upload ? MultipartPut::part_bytes : xml_bytes_max;
     if (auto error = co_await read_body_up_to(&body, &buffered_, bytes_max)) co_return error;
     if (buffered_.size() < bytes_max) co_return use_buffered_body();
     if (!is_upload) co_return Error{400, "MaxMessageLengthExceeded", "the body is over 8 MiB"};
-    if (operation == Operation::upload_part)
-      co_return Error{411, "MissingContentLength", "a part of 8 MiB or more needs Content-Length"};
+    if (operation != Operation::put_object)
+      co_return Error{411, "MissingContentLength",
+                      "this body of 8 MiB or more needs Content-Length"};
     multipart_.emplace(client_, call_);
     co_return std::nullopt;
   }
@@ -127,7 +135,8 @@ class ForwardedCall {
                      "the checksum that x-amz-trailer names is missing"};
       request_.headers.emplace_back(to_lower(trim(trailer)), checksum);
     }
-    if (call_.request.operation == Operation::delete_objects) {
+    const Request& asked = call_.request;
+    if (request_.method == "POST" && asked.name.key.empty() && asked.parameter("delete")) {
       auto parsed = parse_delete_request(buffered_);
       if (auto* error = std::get_if<Error>(&parsed)) return std::move(*error);
       for (Deletion& each : std::get<DeleteRequest>(parsed).objects)
@@ -149,16 +158,19 @@ class ForwardedCall {
     call_.begin(std::move(response), content::Source::upstream);
   }
 
-  asio::awaitable<void> relay_object(HttpResponseHead response) {
+  /// A write may take effect with the head or with the end of the body, so it is reported twice.
+  asio::awaitable<void> relay_stream(HttpResponseHead response) {
+    report_written();
     call_.begin(std::move(response), content::Source::upstream);
     if (call_.exchange->request().is_head()) co_return;
     Bytes piece(forwarded_piece_bytes);
-    while (true) {
+    while (!call_.is_cut) {
       const auto count = co_await sent_->read_batch(piece, piece.size());
-      if (!count) co_return cut();
-      if (*count == 0) co_return;
-      if (!co_await write(as_text(ByteView(piece).first(*count)))) co_return;
+      if (!count) cut();
+      if (!count || *count == 0) break;
+      co_await write(as_text(ByteView(piece).first(*count)));
     }
+    report_written();
   }
 
   /// A store may send the head of a copy or a completion first, and finish it with the document.
@@ -202,15 +214,13 @@ class ForwardedCall {
     co_await write(" ");
   }
 
-  /// @return false if the client is gone
-  asio::awaitable<bool> write(std::string_view bytes) {
+  asio::awaitable<void> write(std::string_view bytes) {
     const auto sent = co_await call_.exchange->write(as_bytes(bytes));
     if (sent) {
       call_.body_bytes += bytes.size();
     } else {
       cut();
     }
-    co_return sent.has_value();
   }
 
   void cut() {
@@ -219,7 +229,7 @@ class ForwardedCall {
   }
 
   void report_written() {
-    for (const std::string& key : std::exchange(changed_keys_, {})) {
+    for (const std::string& key : changed_keys_) {
       if (written_) written_(key);
     }
   }

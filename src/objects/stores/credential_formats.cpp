@@ -84,8 +84,12 @@ std::map<std::string, NamedValues> read_profiles(const std::vector<SecretLine>& 
       profiles[profile][credential_field(line.name)] = line.value;
     }
   }
-  std::erase_if(profiles, [](const auto& entry) { return access_key_in(entry.second).empty(); });
   return profiles;
+}
+
+/// A file without sections is meant for this use, whatever profile other files are read with.
+bool has_sections(std::string_view text) {
+  return trim_pasted(text).starts_with('[') || text.find("\n[") != text.npos;
 }
 
 /// For a file without AWS's names: one ACCESS:SECRET line, or two with another program's names.
@@ -109,22 +113,51 @@ CredentialsOrProblem read_key_pair(const std::vector<SecretLine>& lines) {
   return read;
 }
 
-void plan_web_identity(CredentialPlan& plan, const NamedValues& environment, std::string region) {
-  const std::string role = first_value(environment, {"AWS_ROLE_ARN"});
-  const std::string session = first_value(environment, {"AWS_ROLE_SESSION_NAME"});
-  plan.kind = CredentialPlan::Kind::web_identity;
-  plan.url = first_value(environment, {"AWS_ENDPOINT_URL_STS"});
-  if (plan.url.empty()) {
-    if (auto own = first_value(environment, {"AWS_REGION", "AWS_DEFAULT_REGION"}); !own.empty())
-      region = std::move(own);
-    plan.url =
-        "https://sts." + region + ".amazonaws.com" + (region.starts_with("cn-") ? ".cn" : "");
+RoleSettings role_settings(const NamedValues& environment, const std::string& bucket_region) {
+  RoleSettings roles;
+  roles.environment = environment;
+  roles.region = first_value(environment, {"AWS_REGION", "AWS_DEFAULT_REGION"});
+  if (roles.region.empty()) roles.region = bucket_region;
+  roles.sts_url = first_value(environment, {"AWS_ENDPOINT_URL_STS"});
+  if (roles.sts_url.empty()) {
+    roles.sts_url = "https://sts." + roles.region + ".amazonaws.com" +
+                    (roles.region.starts_with("cn-") ? ".cn" : "");
   }
+  return roles;
+}
+
+/// @param profile  with the names of credential_field()
+std::string sts_form(const char* action, const NamedValues& profile) {
+  const std::string session = first_value(profile, {"rolesessionname"});
+  std::string form = std::string("Action=") + action + "&Version=2011-06-15&RoleSessionName=" +
+                     encode_component(session.empty() ? "waggle" : session);
+  // MinIO needs no RoleArn: it can take the policy from the token.
+  for (const char* name : {"RoleArn", "DurationSeconds", "ExternalId"}) {
+    const std::string value = first_value(profile, {to_lower(name).c_str()});
+    if (!value.empty()) form.append("&").append(name).append("=").append(encode_component(value));
+  }
+  return form;
+}
+
+void plan_web_identity(CredentialPlan& plan, const RoleSettings& roles, NamedValues profile) {
+  profile.erase("externalid");
+  plan.kind = CredentialPlan::Kind::web_identity;
   plan.description = "web identity (AWS_WEB_IDENTITY_TOKEN_FILE)";
-  plan.form = "Action=AssumeRoleWithWebIdentity&Version=2011-06-15&RoleSessionName=" +
-              encode_component(session.empty() ? "waggle" : session);
-  // MinIO can take the policy from the token instead.
-  if (!role.empty()) plan.form += "&RoleArn=" + encode_component(role);
+  plan.file = first_value(profile, {"webidentitytokenfile"});
+  plan.url = roles.sts_url;
+  plan.form = sts_form("AssumeRoleWithWebIdentity", profile);
+}
+
+NamedValues by_credential_field(const NamedValues& environment) {
+  NamedValues values;
+  for (const auto& [name, value] : environment) values[credential_field(name)] = value;
+  return values;
+}
+
+void plan_environment_keys(CredentialPlan& plan, const NamedValues& environment) {
+  plan.description = "AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY";
+  plan.fixed = credentials_in(by_credential_field(environment));
+  if (auto* problem = std::get_if<std::string>(&plan.fixed)) problem->insert(0, "the environment ");
 }
 
 void plan_instance_role(CredentialPlan& plan, const NamedValues& environment) {
@@ -148,6 +181,66 @@ void plan_instance_role(CredentialPlan& plan, const NamedValues& environment) {
   if (plan.url.empty()) plan.url = "http://169.254.169.254";
 }
 
+/// Beside keys, a role without a source is a leftover, as in a saved environment.
+bool names_role(const NamedValues& profile) {
+  const bool has_source =
+      !first_value(profile, {"sourceprofile", "credentialsource", "webidentitytokenfile"}).empty();
+  return !first_value(profile, {"rolearn"}).empty() &&
+         (has_source || access_key_in(profile).empty());
+}
+
+/// Plans a profile's credential_source. Returns what is wrong with it, or nothing.
+std::string plan_named_source(CredentialPlan& plan, const RoleSettings& roles,
+                              const std::string& source) {
+  if (iequals(source, "Environment")) {
+    plan_environment_keys(plan, roles.environment);
+    return {};
+  }
+  const bool is_container = iequals(source, "EcsContainer");
+  if (!is_container && !iequals(source, "Ec2InstanceMetadata")) {
+    return "needs source_profile, web_identity_token_file, or a credential_source of Environment, "
+           "EcsContainer or Ec2InstanceMetadata";
+  }
+  if (!roles.uses_instance_role) return "uses the machine's role, which needs instance_role: true";
+  NamedValues environment = roles.environment;
+  std::erase_if(environment, [&](const auto& entry) {
+    return !is_container && entry.first.starts_with("AWS_CONTAINER_");
+  });
+  plan_instance_role(plan, environment);
+  if (is_container && plan.kind != CredentialPlan::Kind::container)
+    return "uses the container's role, but no AWS_CONTAINER_CREDENTIALS_* variable is set";
+  return {};
+}
+
+/// Follows source_profile to the first credentials. Returns what is wrong with profile `name`,
+/// which is the last one visited, or nothing.
+std::string follow_profiles(RoleChain& chain, const std::map<std::string, NamedValues>& profiles,
+                            std::string& name, const RoleSettings& roles) {
+  while (chain.forms.size() < profiles.size()) {
+    const NamedValues& profile = profiles.at(name);
+    if (profile.contains("mfaserial")) return "needs an MFA code, which a daemon cannot enter";
+    if (!first_value(profile, {"webidentitytokenfile"}).empty()) {
+      plan_web_identity(chain.source, roles, profile);
+      return {};
+    }
+    chain.forms.insert(chain.forms.begin(), sts_form("AssumeRole", profile));
+    const std::string source = first_value(profile, {"sourceprofile"});
+    const std::string named_source = first_value(profile, {"credentialsource"});
+    if (source.empty()) return plan_named_source(chain.source, roles, named_source);
+    if (!named_source.empty()) return "has both source_profile and credential_source";
+    const auto next = profiles.find(source);
+    if (next == profiles.end()) return "has a source_profile that does not exist";
+    name = source;
+    // The keys of a source go before its role, so a profile can be its own source.
+    if (!access_key_in(next->second).empty() || !names_role(next->second)) {
+      chain.source.fixed = credentials_in(next->second);
+      const auto* problem = std::get_if<std::string>(&chain.source.fixed);
+      return problem != nullptr ? *problem : "";
+    }
+  }
+  return "is part of a cycle of source_profile";
+}
+
 }  // namespace
 
 CredentialsOrProblem parse_credentials_file(std::string_view bytes, std::string_view profile) {
@@ -155,11 +248,10 @@ CredentialsOrProblem parse_credentials_file(std::string_view bytes, std::string_
   if (trim_pasted(text).starts_with('{')) return parse_credentials_json(text);
   const std::vector<SecretLine> lines = secret_lines(text);
   if (lines.empty()) return std::string("is empty; ") + credential_forms;
-  const auto profiles = read_profiles(lines);
+  auto profiles = read_profiles(lines);
+  std::erase_if(profiles, [](const auto& entry) { return access_key_in(entry.second).empty(); });
   if (profiles.empty()) return read_key_pair(lines);
-  // A file without sections is meant for this use, whatever profile other files are read with.
-  const bool has_sections = trim_pasted(text).starts_with('[') || text.find("\n[") != text.npos;
-  const bool is_named = !profile.empty() && has_sections;
+  const bool is_named = !profile.empty() && has_sections(text);
   const auto found = profiles.find(is_named ? std::string(profile) : "default");
   if (found != profiles.end()) return credentials_in(found->second);
   if (is_named) return "has no key in profile [" + std::string(profile) + "] (AWS_PROFILE)";
@@ -189,8 +281,9 @@ CredentialsOrProblem parse_sts_response(std::string_view xml) {
            error.child_value("Message");
   }
   NamedValues values;
-  for (const pugi::xml_node field :
-       root.first_element_by_path("AssumeRoleWithWebIdentityResult/Credentials"))
+  pugi::xml_node result = root.child("AssumeRoleResult");
+  if (!result) result = root.child("AssumeRoleWithWebIdentityResult");
+  for (const pugi::xml_node field : result.child("Credentials"))
     values[credential_field(field.name())] = trim_pasted(field.child_value());
   return credentials_in(values);
 }
@@ -204,21 +297,19 @@ CredentialPlan plan_credentials(const std::string& credentials_file, bool uses_i
                                 const std::string& region,
                                 const std::map<std::string, std::string>& environment) {
   NamedValues variables;
-  NamedValues keys;
-  for (const auto& [name, value] : environment) {
-    // A Kubernetes secret that was made with `echo` ends in a line feed.
-    variables[name] = trim_pasted(value);
-    keys[credential_field(name)] = trim_pasted(value);
-  }
+  // A Kubernetes secret that was made with `echo` ends in a line feed.
+  for (const auto& [name, value] : environment) variables[name] = trim_pasted(value);
+  const NamedValues fields = by_credential_field(variables);
   CredentialPlan plan;
   plan.profile = first_value(variables, {"AWS_PROFILE"});
-  if (credentials_file.empty() && !access_key_in(keys).empty()) {
-    plan.description = "AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY";
-    plan.fixed = credentials_in(keys);
-    if (auto* problem = std::get_if<std::string>(&plan.fixed))
-      problem->insert(0, "the environment ");
+  plan.roles = role_settings(variables, region);
+  plan.roles.uses_instance_role = uses_instance_role;
+  if (credentials_file.empty() && !access_key_in(fields).empty()) {
+    plan_environment_keys(plan, variables);
     return plan;
   }
+  if (credentials_file.empty())
+    plan.roles.config_file = first_value(variables, {"AWS_CONFIG_FILE"});
   plan.file = credentials_file;
   if (plan.file.empty()) plan.file = first_value(variables, {"AWS_SHARED_CREDENTIALS_FILE"});
   if (!plan.file.empty()) {
@@ -227,13 +318,30 @@ CredentialPlan plan_credentials(const std::string& credentials_file, bool uses_i
         credentials_file.empty() ? "AWS_SHARED_CREDENTIALS_FILE" : "credentials_file";
     return plan;
   }
-  plan.file = first_value(variables, {"AWS_WEB_IDENTITY_TOKEN_FILE"});
-  if (!plan.file.empty()) {
-    plan_web_identity(plan, variables, region);
+  if (!first_value(variables, {"AWS_WEB_IDENTITY_TOKEN_FILE"}).empty()) {
+    plan_web_identity(plan, plan.roles, fields);
   } else if (uses_instance_role) {
     plan_instance_role(plan, variables);
   }
   return plan;
+}
+
+std::optional<RoleChain> plan_role(const CredentialPlan& plan, std::string_view credentials,
+                                   std::string_view config) {
+  const std::string text = decode_user_text(credentials);
+  auto profiles = read_profiles(secret_lines(text));
+  for (auto& [name, values] : read_profiles(secret_lines(decode_user_text(config))))
+    profiles[name].merge(values);
+  const bool is_named = !plan.profile.empty() && (has_sections(text) || !config.empty());
+  std::string name = is_named ? plan.profile : "default";
+  if (!is_named && config.empty() && profiles.size() == 1) name = profiles.begin()->first;
+  if (!profiles.contains(name) || !names_role(profiles.at(name))) return std::nullopt;
+  RoleChain chain;
+  const std::string description = "the role of profile [" + name + "]";
+  const std::string problem = follow_profiles(chain, profiles, name, plan.roles);
+  if (!problem.empty()) chain.problem = "profile [" + name + "] " + problem;
+  chain.source.description = description;
+  return chain;
 }
 
 }  // namespace waggle::mirror::s3

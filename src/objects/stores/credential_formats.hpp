@@ -10,6 +10,7 @@
 #include <string>
 #include <string_view>
 #include <variant>
+#include <vector>
 
 namespace waggle::mirror::s3 {
 
@@ -27,11 +28,20 @@ using CredentialsOrProblem = std::variant<ExpiringCredentials, std::string>;
                                                           std::string_view profile);
 /// The JSON of credential_process, `aws sts`, the container endpoint and the metadata service.
 [[nodiscard]] CredentialsOrProblem parse_credentials_json(std::string_view json);
-/// The response to AssumeRoleWithWebIdentity, also if it is an error.
+/// The response to AssumeRole or AssumeRoleWithWebIdentity, also if it is an error.
 [[nodiscard]] CredentialsOrProblem parse_sts_response(std::string_view xml);
 
 /// When to fetch new credentials: 15 minutes before their end, or after half of what is left.
 [[nodiscard]] std::int64_t refresh_delay_seconds(std::int64_t seconds_left);
+
+/// What a profile with `role_arn` may draw on.
+struct RoleSettings {
+  std::string config_file;  ///< AWS_CONFIG_FILE, which has further profiles; may be empty
+  std::string region;       ///< of STS
+  std::string sts_url;
+  bool uses_instance_role = false;
+  std::map<std::string, std::string> environment;
+};
 
 /// Where a store's credentials come from.
 struct CredentialPlan {
@@ -45,6 +55,7 @@ struct CredentialPlan {
   std::string url;
   std::string form;           ///< the STS request without its token
   std::string authorization;  ///< for the container endpoint
+  RoleSettings roles;
 };
 
 /// The first source that is set; docs/reference/configuration.md has the order.
@@ -52,5 +63,20 @@ struct CredentialPlan {
 [[nodiscard]] CredentialPlan plan_credentials(
     const std::string& credentials_file, bool uses_instance_role, const std::string& region,
     const std::map<std::string, std::string>& environment);
+
+/// How a profile with `role_arn` gets its credentials.
+struct RoleChain {
+  CredentialPlan source;           ///< never of the kind `file`
+  std::vector<std::string> forms;  ///< AssumeRole requests, each signed with the result before it
+  std::string problem;             ///< not empty: the profile cannot be used
+};
+
+/// nullopt if the plan's profile names no role.
+/// @param credentials  the bytes of the credentials file
+/// @param config       the bytes of RoleSettings::config_file
+/// @source AWS SDKs and Tools Reference Guide, "Assume role credential provider"
+[[nodiscard]] std::optional<RoleChain> plan_role(const CredentialPlan& plan,
+                                                 std::string_view credentials,
+                                                 std::string_view config);
 
 }  // namespace waggle::mirror::s3

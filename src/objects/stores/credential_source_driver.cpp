@@ -1,6 +1,7 @@
 // One refresh runs at a time. Requests wait for it only if what is held is of no use.
 #include "objects/stores/credential_source_driver.hpp"
 
+#include "base/digest.hpp"
 #include "base/io/async_driver.hpp"
 #include "base/io/read_file_driver.hpp"
 #include "base/limits.hpp"
@@ -51,22 +52,45 @@ CredentialsOrProblem with_subject(const std::string& subject, CredentialsOrProbl
 
 }  // namespace
 
-CredentialsOrProblem read_credentials_file(const std::string& path, const std::string& profile) {
-  const TextFile file = read_secret_file(path);
+CredentialsOrProblem inspect_credentials_file(const CredentialPlan& plan) {
+  const TextFile file = read_secret_file(plan.file);
   if (!file.problem.empty()) return file.problem;
-  return with_subject(path, parse_credentials_file(file.bytes, profile));
+  const auto role = plan_role(plan, file.bytes, {});
+  if (!role) return with_subject(plan.file, parse_credentials_file(file.bytes, plan.profile));
+  if (!role->problem.empty()) return plan.file + ": " + role->problem;
+  return ExpiringCredentials{};
 }
 
 CredentialSource::CredentialSource(asio::any_io_executor executor, CredentialPlan plan,
                                    std::function<void(const std::string&)> warn)
     : executor_(std::move(executor)), plan_(std::move(plan)), warn_(std::move(warn)) {
-  if (plan_.kind == CredentialKind::fixed) accept(plan_.fixed);
-  if (plan_.url.empty()) return;
-  UpstreamConfig config;
-  config.allow.clear();
-  config.other_endpoints = {plan_.url};
-  if (plan_.kind == CredentialKind::web_identity) read_proxy_environment(config);
-  upstream_ = std::make_unique<UpstreamDriver>(executor_, std::move(config));
+  if (plan_.kind == CredentialKind::fixed && plan_.roles.config_file.empty()) accept(plan_.fixed);
+}
+
+void CredentialSource::read_files() {
+  next_read_ = steady_now() + credentials_read_period;
+  const bool has_file = plan_.kind == CredentialKind::file;
+  if (!has_file && plan_.roles.config_file.empty()) return;
+  const TextFile file = has_file ? read_secret_file(plan_.file) : TextFile{};
+  const TextFile config =
+      plan_.roles.config_file.empty() ? TextFile{} : read_secret_file(plan_.roles.config_file);
+  std::string text = file.bytes + config.bytes;
+  if (role_ && text == role_text_) return;
+  auto role = plan_role(plan_, file.bytes, config.bytes);
+  if (role && !role->problem.empty()) return note_problem(std::move(role->problem));
+  // A file that is gone for a moment must not turn the role off.
+  if (!role && role_ && !config.problem.empty()) return note_problem(config.problem);
+  if (!role && !file.problem.empty()) return note_problem(file.problem);
+  if (role || role_) {
+    next_refresh_ = {};
+    was_refused_ = true;
+    problem_.clear();
+  }
+  role_ = std::move(role);
+  role_text_ = role_ ? std::move(text) : "";
+  if (is_fetched()) return;
+  accept(has_file ? with_subject(plan_.file, parse_credentials_file(file.bytes, plan_.profile))
+                  : plan_.fixed);
 }
 
 Result<Credentials> CredentialSource::held() const {
@@ -75,11 +99,9 @@ Result<Credentials> CredentialSource::held() const {
 }
 
 std::optional<Result<Credentials>> CredentialSource::current() {
-  if (plan_.kind == CredentialKind::fixed || is_stopped_) return held();
-  if (plan_.kind == CredentialKind::file) {
-    if (steady_now() >= next_refresh_) accept(read_credentials_file(plan_.file, plan_.profile));
-    return held();
-  }
+  if (is_stopped_) return held();
+  if (!is_refreshing_ && steady_now() >= next_read_) read_files();
+  if (!is_fetched()) return held();
   if (!is_refreshing_ && steady_now() >= next_refresh_) {
     is_refreshing_ = true;
     spawn(executor_, refresh(shared_from_this()));
@@ -94,8 +116,8 @@ std::optional<Result<Credentials>> CredentialSource::current() {
 void CredentialSource::note_refused(const Credentials& used) {
   const TimePoint now = steady_now();
   if (!held_ || held_->credentials != used || now < next_forced_refresh_) return;
-  if (plan_.kind != CredentialKind::file) next_forced_refresh_ = now + forced_refresh_period;
-  next_refresh_ = now;
+  if (is_fetched()) next_forced_refresh_ = now + forced_refresh_period;
+  next_read_ = next_refresh_ = now;
   was_refused_ = true;
 }
 
@@ -105,36 +127,44 @@ void CredentialSource::stop() {
   if (request_) request_->cancel();
 }
 
+void CredentialSource::note_problem(std::string problem) {
+  if (warn_ && problem != problem_) {
+    const std::string source = description().empty() ? "AWS_CONFIG_FILE" : description();
+    warn_("no credentials from " + source + ": " + problem +
+          (held_ ? "; the previous ones stay in use" : ""));
+  }
+  problem_ = std::move(problem);
+}
+
 void CredentialSource::accept(CredentialsOrProblem fetched) {
   was_refused_ = false;
-  Duration delay = credentials_read_period;
   if (auto* problem = std::get_if<std::string>(&fetched)) {
-    if (warn_ && *problem != problem_) {
-      warn_("no credentials from " + plan_.description + ": " + *problem +
-            (held_ ? "; the previous ones stay in use" : ""));
-    }
-    problem_ = std::move(*problem);
-    if (plan_.kind != CredentialKind::file) delay = backoff_.next_delay();
-  } else {
-    held_ = std::get<ExpiringCredentials>(std::move(fetched));
-    problem_.clear();
-    backoff_.reset();
-    std::int64_t seconds = credentials_kept_seconds_max;
-    if (held_->expires)
-      seconds = std::min(seconds, refresh_delay_seconds(*held_->expires - std::time(nullptr)));
-    if (plan_.kind != CredentialKind::file) delay = std::chrono::seconds(seconds);
+    note_problem(std::move(*problem));
+    next_refresh_ = steady_now() + backoff_.next_delay();
+    return;
   }
-  next_refresh_ = steady_now() + delay;
+  held_ = std::get<ExpiringCredentials>(std::move(fetched));
+  problem_.clear();
+  backoff_.reset();
+  std::int64_t seconds = credentials_kept_seconds_max;
+  if (held_->expires)
+    seconds = std::min(seconds, refresh_delay_seconds(*held_->expires - std::time(nullptr)));
+  next_refresh_ = steady_now() + std::chrono::seconds(seconds);
 }
 
 asio::awaitable<void> CredentialSource::refresh(std::shared_ptr<CredentialSource> self) {
-  CredentialsOrProblem fetched;
-  if (self->plan_.kind == CredentialKind::web_identity) {
-    fetched = co_await self->assume_role();
-  } else if (self->plan_.kind == CredentialKind::container) {
+  const CredentialPlan& source = self->active();
+  CredentialsOrProblem fetched = source.fixed;
+  if (source.kind == CredentialKind::web_identity) {
+    fetched = co_await self->assume_web_identity();
+  } else if (source.kind == CredentialKind::container) {
     fetched = co_await self->ask_container_endpoint();
-  } else {
+  } else if (source.kind == CredentialKind::instance) {
     fetched = co_await self->ask_metadata_service();
+  }
+  for (std::size_t step = 0; self->role_ && step < self->role_->forms.size(); ++step) {
+    if (const auto* keys = std::get_if<ExpiringCredentials>(&fetched))
+      fetched = co_await self->assume_role(self->role_->forms[step], keys->credentials);
   }
   self->request_.reset();
   self->is_refreshing_ = false;
@@ -150,8 +180,14 @@ asio::awaitable<CredentialSource::Reply> CredentialSource::ask(std::string metho
     reply.problem = "its endpoint is not an http:// or https:// URL";
     co_return reply;
   }
+  UpstreamConfig config;
+  config.allow.clear();
+  config.other_endpoints = {target.url};
+  if (target.url == plan_.roles.sts_url) read_proxy_environment(config);
+  UpstreamDriver& upstream =
+      upstreams_.try_emplace(url->origin.to_string(), executor_, std::move(config)).first->second;
   target.is_raw = target.ignores_pauses = true;
-  request_ = upstream_->request(std::move(method), std::move(target));
+  request_ = upstream.request(std::move(method), std::move(target));
   const auto head = co_await request_->start();
   boost::system::error_code error = head.error();
   if (head) {
@@ -162,31 +198,49 @@ asio::awaitable<CredentialSource::Reply> CredentialSource::ask(std::string metho
   co_return reply;
 }
 
-asio::awaitable<CredentialsOrProblem> CredentialSource::assume_role() {
-  const TextFile token = read_token_file(plan_.file);
-  if (!token.problem.empty()) co_return token.problem;
-  UpstreamTarget target;
-  target.url = plan_.url;
-  target.headers = {{"Content-Type", "application/x-www-form-urlencoded"}};
-  target.body = plan_.form + "&WebIdentityToken=" + encode_component(token.bytes);
+asio::awaitable<CredentialsOrProblem> CredentialSource::ask_sts(UpstreamTarget target,
+                                                                std::string secret) {
+  target.url = plan_.roles.sts_url;
+  target.headers.emplace_back("Content-Type", "application/x-www-form-urlencoded");
   const Reply reply = co_await ask("POST", std::move(target));
   if (!reply.problem.empty()) co_return reply.problem;
   auto parsed = with_subject("the response of STS (status " + std::to_string(reply.status) + ")",
                              parse_sts_response(reply.body));
-  if (auto* problem = std::get_if<std::string>(&parsed)) {
-    for (auto at = problem->find(token.bytes); at != std::string::npos;
-         at = problem->find(token.bytes, at + 3))
-      problem->replace(at, token.bytes.size(), "***");
+  if (auto* problem = std::get_if<std::string>(&parsed); problem != nullptr && !secret.empty()) {
+    for (auto at = problem->find(secret); at != std::string::npos;
+         at = problem->find(secret, at + 3))
+      problem->replace(at, secret.size(), "***");
   }
   co_return parsed;
 }
 
+asio::awaitable<CredentialsOrProblem> CredentialSource::assume_role(std::string form,
+                                                                    Credentials source) {
+  UpstreamTarget target;
+  target.body = std::move(form);
+  if (const auto url = Url::parse(plan_.roles.sts_url)) {
+    const std::string host = url->origin.host_header();
+    const std::string hash = sha256_of(as_bytes(target.body)).hex();
+    sign_request({"POST", host, url->target, hash, plan_.roles.region, std::time(nullptr), "sts"},
+                 source, target.headers);
+  }
+  return ask_sts(std::move(target), std::move(source.session_token));
+}
+
+asio::awaitable<CredentialsOrProblem> CredentialSource::assume_web_identity() {
+  const TextFile token = read_token_file(active().file);
+  if (!token.problem.empty()) co_return token.problem;
+  UpstreamTarget target;
+  target.body = active().form + "&WebIdentityToken=" + encode_component(token.bytes);
+  co_return co_await ask_sts(std::move(target), token.bytes);
+}
+
 asio::awaitable<CredentialsOrProblem> CredentialSource::ask_container_endpoint() {
   UpstreamTarget target;
-  target.url = plan_.url;
-  target.authorization = plan_.authorization;
-  if (!plan_.file.empty()) {
-    TextFile token = read_token_file(plan_.file);
+  target.url = active().url;
+  target.authorization = active().authorization;
+  if (!active().file.empty()) {
+    TextFile token = read_token_file(active().file);
     if (!token.problem.empty()) co_return token.problem;
     target.authorization = std::move(token.bytes);
   }
@@ -199,13 +253,13 @@ asio::awaitable<CredentialsOrProblem> CredentialSource::ask_container_endpoint()
 /// IMDSv2: a session token, then the role's name, then its credentials.
 asio::awaitable<CredentialsOrProblem> CredentialSource::ask_metadata_service() {
   UpstreamTarget target;
-  target.url = plan_.url + "/latest/api/token";
+  target.url = active().url + "/latest/api/token";
   target.headers = {{"X-aws-ec2-metadata-token-ttl-seconds", "300"}};
   Reply reply = co_await ask("PUT", target);
   if (!reply.problem.empty())
     co_return reply.problem + "; in a container, the instance's metadata hop limit must be 2";
   if (reply.status == 200) {
-    target.url = plan_.url + "/latest/meta-data/iam/security-credentials/";
+    target.url = active().url + "/latest/meta-data/iam/security-credentials/";
     target.headers = {{"X-aws-ec2-metadata-token", std::string(trim_pasted(reply.body))}};
     reply = co_await ask("GET", target);
     if (reply.status == 404) co_return std::string("the instance has none; attach a role to it");

@@ -10,6 +10,7 @@
 #include <boost/asio/awaitable.hpp>
 
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -17,9 +18,9 @@
 
 namespace waggle::mirror::s3 {
 
-/// Reads and parses a file of credentials. A problem begins with the path.
-[[nodiscard]] CredentialsOrProblem read_credentials_file(const std::string& path,
-                                                         const std::string& profile);
+/// Reads the plan's file of credentials, and sends no request: a usable role counts as empty
+/// credentials. A problem begins with the path.
+[[nodiscard]] CredentialsOrProblem inspect_credentials_file(const CredentialPlan& plan);
 
 /// A file is read again after a second. Temporary credentials are refreshed in the background when
 /// they are used near their end. While that fails, the last ones stay in use.
@@ -39,13 +40,11 @@ class CredentialSource : public std::enable_shared_from_this<CredentialSource> {
   void await_refresh(Waiter waiter) { waiters_.push_back(std::move(waiter)); }
   /// The store has refused `used`, so current() looks for newer ones.
   void note_refused(const Credentials& used);
-  /// If the source is a file, the next current() reads it.
-  void reread_file() {
-    if (plan_.kind == CredentialPlan::Kind::file) next_refresh_ = {};
-  }
+  /// The next current() reads the source's files.
+  void reread_file() { next_read_ = {}; }
   /// Ends a running refresh; `warn` is not called again.
   void stop();
-  [[nodiscard]] const std::string& description() const { return plan_.description; }
+  [[nodiscard]] const std::string& description() const { return active().description; }
 
  private:
   struct Reply {
@@ -54,22 +53,34 @@ class CredentialSource : public std::enable_shared_from_this<CredentialSource> {
     std::string problem;  ///< not empty: there is no response
   };
 
+  /// Where the first credentials of a refresh come from.
+  [[nodiscard]] const CredentialPlan& active() const { return role_ ? role_->source : plan_; }
+  /// True if credentials come from requests, and not straight from a file or the environment.
+  [[nodiscard]] bool is_fetched() const { return role_ || !plan_.url.empty(); }
+  void read_files();
   static boost::asio::awaitable<void> refresh(std::shared_ptr<CredentialSource> self);
   boost::asio::awaitable<Reply> ask(std::string method, UpstreamTarget target);
-  boost::asio::awaitable<CredentialsOrProblem> assume_role();
+  /// @param secret  is left out of a problem
+  boost::asio::awaitable<CredentialsOrProblem> ask_sts(UpstreamTarget target, std::string secret);
+  boost::asio::awaitable<CredentialsOrProblem> assume_role(std::string form, Credentials source);
+  boost::asio::awaitable<CredentialsOrProblem> assume_web_identity();
   boost::asio::awaitable<CredentialsOrProblem> ask_container_endpoint();
   boost::asio::awaitable<CredentialsOrProblem> ask_metadata_service();
   void accept(CredentialsOrProblem fetched);
+  void note_problem(std::string problem);
   [[nodiscard]] Result<Credentials> held() const;
 
   boost::asio::any_io_executor executor_;
   CredentialPlan plan_;
   std::function<void(const std::string&)> warn_;
-  /// Its own client: the node's must keep refusing the metadata address.
-  std::unique_ptr<UpstreamDriver> upstream_;
+  std::optional<RoleChain> role_;  ///< does not change during a refresh
+  std::string role_text_;          ///< the files from which role_ was planned
+  /// Its own clients, by origin: the node's must keep refusing the metadata address.
+  std::map<std::string, UpstreamDriver> upstreams_;
   std::unique_ptr<UpstreamRequest> request_;
   std::optional<ExpiringCredentials> held_;
   std::string problem_;  ///< of the last attempt
+  TimePoint next_read_;
   TimePoint next_refresh_;
   TimePoint next_forced_refresh_;
   Backoff backoff_{BackoffPolicy{std::chrono::seconds(1), std::chrono::seconds(30)}};

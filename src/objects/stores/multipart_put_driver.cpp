@@ -33,7 +33,8 @@ std::string completed_part_xml(std::size_t number, const std::string& etag) {
 MultipartPut::MultipartPut(StoreClient& client, Call& call)
     : client_(client),
       call_(call),
-      headers_(split_for_multipart(headers_for_store(call.exchange->request().headers))) {}
+      headers_(
+          split_for_multipart(headers_for_store(call.exchange->request().headers, call.request))) {}
 
 void MultipartPut::cancel() {
   is_canceled_ = true;

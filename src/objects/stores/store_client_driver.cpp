@@ -1,10 +1,11 @@
-// A refusal is read whole, to see whether new credentials, another region or the store's clock
-// would cure it. The caller then reads a copy that is safe to show.
+// A refusal is read whole, to see whether new credentials, another region, the store's clock or
+// virtual-hosted style would cure it. The caller then reads a copy that is safe to show.
 #include "objects/stores/store_client_driver.hpp"
 
 #include "base/digest.hpp"
 #include "base/io/async_driver.hpp"
 #include "base/limits.hpp"
+#include "base/text.hpp"
 #include "http/callback_gate_driver.hpp"
 #include "http/client/bounded_body_driver.hpp"
 #include "objects/s3/conditions.hpp"
@@ -22,7 +23,8 @@ namespace {
 
 namespace asio = boost::asio;
 
-constexpr unsigned store_attempts_max = 4;  ///< one more for each of region, clock and credentials
+constexpr unsigned store_attempts_max = 5;  ///< one more for each cure
+constexpr Duration style_probe_period = std::chrono::seconds(10);
 constexpr std::uint64_t store_refusal_bytes_max = 256 * limits::KiB;
 constexpr std::int64_t store_skew_seconds_max = 240;  ///< below what any store tolerates
 constexpr Duration store_warning_period = std::chrono::minutes(10);
@@ -42,12 +44,29 @@ class StoreClient::Attempts {
       const auto credentials = co_await self->credentials();
       if (!credentials) co_return credentials.error();
       const Signing signing{*credentials, client.region_,
-                            std::time(nullptr) + client.clock_offset_seconds_};
-      auto head = co_await self->send(signing);
-      if (!head || !is_store_refusal(head->status)) co_return head;
+                            std::time(nullptr) + client.clock_offset_seconds_, client.is_virtual_};
+      auto head = co_await self->send(&self->sent_, &self->request_, signing);
+      if (!head) co_return head;
+      const bool is_refusal = is_store_refusal(head->status);
+      if (!is_refusal && head->status != 404) {
+        if (!signing.is_virtual && head->status < 300) client.path_style_ = PathStyle::accepted;
+        co_return head;
+      }
       std::string body;
-      static_cast<void>(co_await append_body(self->sent_.get(), &body, store_refusal_bytes_max));
+      if (is_refusal)
+        static_cast<void>(co_await append_body(self->sent_.get(), &body, store_refusal_bytes_max));
       const StoreRefusal refusal = read_store_refusal(head->status, head->headers, body);
+      if (!signing.is_virtual) {
+        if (refusal.is_about_addressing) client.note_path_style_refused();
+        const bool names_region = !refusal.region.empty() && refusal.region != signing.region;
+        if (!names_region && client.doubts_path_style()) co_await self->probe_styles(signing);
+        if (client.is_virtual_ && self->may_repeat(attempt)) continue;
+        if (client.path_style_ == PathStyle::refused) {
+          self->explain_path_style(*head, refusal);
+          co_return head;
+        }
+      }
+      if (!is_refusal) co_return head;
       bool is_cured = client.learn(refusal, *head, signing);
       if (!is_cured && self->request_.caller) {
         self->substitute(*head, refusal.error);
@@ -59,9 +78,7 @@ class StoreClient::Attempts {
         const auto newer = co_await self->credentials();
         is_cured = newer && *newer != signing.credentials;
       }
-      UploadSource* const source = self->request_.source;
-      if (is_cured && attempt < store_attempts_max && (source == nullptr || source->rewind()))
-        continue;
+      if (is_cured && self->may_repeat(attempt)) continue;
       client.warn_refused(self->request_, refusal, !signing.credentials.access_key.empty());
       self->substitute(*head, refusal.error);
       co_return head;
@@ -80,6 +97,7 @@ class StoreClient::Attempts {
   void cancel() {
     is_canceled_ = true;
     if (sent_) sent_->cancel();
+    if (probe_) probe_->cancel();
     if (const auto stop_waiting = std::exchange(cancel_wait_, nullptr)) stop_waiting();
   }
   [[nodiscard]] bool has_substitute() const { return substitute_.has_value(); }
@@ -98,13 +116,62 @@ class StoreClient::Attempts {
     co_return co_await gate.wait(std::chrono::steady_clock::time_point::max());
   }
 
-  asio::awaitable<Result<UpstreamHead>> send(Signing signing) {
+  [[nodiscard]] bool may_repeat(unsigned attempt) const {
+    return attempt < store_attempts_max &&
+           (request_.source == nullptr || request_.source->rewind());
+  }
+
+  /// @param sent  gets the request, from which the body can be read
+  asio::awaitable<Result<UpstreamHead>> send(std::unique_ptr<UpstreamRequest>* sent,
+                                             const StoreRequest* request, Signing signing) {
     const StoreServices& services = client_->services_;
     if (is_canceled_ || services.upstream == nullptr) co_return MirrorError::canceled;
-    sent_ = services.upstream->request(request_.method, client_->signed_target(request_, signing));
-    auto head = co_await sent_->start();
+    *sent = services.upstream->request(request->method, client_->signed_target(*request, signing));
+    auto head = co_await (*sent)->start();
     if (services.on_response) services.on_response(head);
     co_return head;
+  }
+
+  /// The response to a listing of one key; its status is 0 if there is none.
+  asio::awaitable<StoreReply> probe(Signing signing) {
+    StoreRequest listing;
+    listing.method = "GET";
+    listing.query = {{"list-type", "2"}, {"max-keys", "1"}};
+    StoreReply reply;
+    auto head = co_await send(&probe_, &listing, std::move(signing));
+    if (!head) co_return reply;
+    reply.head = *std::move(head);
+    static_cast<void>(co_await append_body(probe_.get(), &reply.body, store_refusal_bytes_max));
+    co_return reply;
+  }
+
+  /// The request itself is not tried in the other style, because a store without that style would
+  /// take its key for a bucket. A listing is harmless, and its response tells the two apart.
+  asio::awaitable<void> probe_styles(Signing signing) {
+    StoreClient& client = *client_;
+    StoreReply reply = co_await probe(signing);
+    if (reply.head.status == 200) {
+      client.path_style_ = PathStyle::accepted;
+    } else if (read_store_refusal(reply.head.status, {}, reply.body).is_about_addressing) {
+      client.note_path_style_refused();
+    } else if (client.config_.addressing == Addressing::detect && reply.head.status / 100 != 5) {
+      signing.is_virtual = true;
+      reply = co_await probe(signing);
+      if (reply.head.status == 200 && root_text(reply.body, "Name") == client.config_.bucket)
+        client.note_path_style_refused();
+    }
+    if (!is_canceled_) client.next_probe_ = steady_now() + style_probe_period;
+  }
+
+  /// The status is not the store's 403, which everybody takes for a problem of the credentials.
+  void explain_path_style(UpstreamHead& head, const StoreRefusal& refusal) {
+    Error error{400, "PathStyleRequestNotAllowed",
+                "the backing store takes only virtual-hosted requests; set objects.buckets." +
+                    client_->config_.name + ".addressing to virtual, with a host name as endpoint"};
+    if (refusal.is_about_addressing) error.code = refusal.error.code;
+    if (!client_->is_virtual_) client_->warn("path style", error.message);
+    head.status = error.status;
+    substitute(head, error);
   }
 
   void substitute(UpstreamHead& head, const Error& error) {
@@ -113,12 +180,15 @@ class StoreClient::Attempts {
     substitute_ = error_xml(error, encode_target({client_->config_.name, request_.key}, {}), {});
     head.content_length = substitute_->size();
     head.content_type = "application/xml";
-    head.headers = {{"Content-Type", head.content_type}};
+    std::erase_if(head.headers,
+                  [](const auto& field) { return !to_lower(field.first).starts_with("x-amz-"); });
+    head.headers.emplace_back("Content-Type", head.content_type);
   }
 
   std::shared_ptr<StoreClient> client_;
   StoreRequest request_;
   std::unique_ptr<UpstreamRequest> sent_;
+  std::unique_ptr<UpstreamRequest> probe_;
   std::optional<std::string> substitute_;  ///< the unread rest of the body of a refusal
   std::function<void()> cancel_wait_;
   bool is_canceled_ = false;
@@ -151,7 +221,10 @@ class StoreClient::Handle final : public UpstreamRequest {
 };
 
 StoreClient::StoreClient(StoreConfig config, StoreServices services)
-    : config_(std::move(config)), services_(std::move(services)), region_(config_.region) {
+    : config_(std::move(config)),
+      services_(std::move(services)),
+      region_(config_.region),
+      is_virtual_(config_.addressing == Addressing::virtual_hosted) {
   if (auto url = Url::parse(config_.endpoint)) endpoint_ = *std::move(url);
   while (endpoint_.target.ends_with('/')) endpoint_.target.pop_back();
   credentials_ = std::make_shared<CredentialSource>(
@@ -175,13 +248,39 @@ std::unique_ptr<UpstreamRequest> StoreClient::request(StoreRequest request) {
       std::make_shared<Attempts>(shared_from_this(), std::move(request)));
 }
 
+Origin StoreClient::origin_for(bool is_virtual) const {
+  Origin origin = endpoint_.origin;
+  if (is_virtual) origin.host.insert(0, config_.bucket + ".");
+  return origin;
+}
+
+bool StoreClient::doubts_path_style() const {
+  return path_style_ == PathStyle::unknown && steady_now() >= next_probe_ &&
+         has_virtual_host(endpoint_.origin.host, config_.bucket);
+}
+
+void StoreClient::note_path_style_refused() {
+  path_style_ = PathStyle::refused;
+  if (config_.addressing != Addressing::detect ||
+      !has_virtual_host(endpoint_.origin.host, config_.bucket))
+    return;
+  is_virtual_ = true;
+  warn("addressing",
+       "the store refuses path style, so requests are virtual-hosted; set "
+       "objects.buckets." +
+           config_.name + ".addressing to virtual");
+}
+
 UpstreamTarget StoreClient::signed_target(const StoreRequest& request,
                                           const Signing& signing) const {
   static const std::string empty_hash = sha256_of({}).hex();
-  const std::string path =
-      endpoint_.target + encode_target({config_.bucket, request.key}, request.query);
+  const Origin origin = origin_for(signing.is_virtual);
+  std::string path =
+      encode_target({signing.is_virtual ? "" : config_.bucket, request.key}, request.query);
+  if (signing.is_virtual && !request.key.empty()) path.erase(0, 1);
+  path.insert(0, endpoint_.target);
   UpstreamTarget target;
-  target.url = endpoint_.origin.to_string() + path;
+  target.url = origin.to_string() + path;
   target.is_raw = target.ignores_pauses = true;
   target.silence_max = request.silence_max;
   target.headers = request.headers;
@@ -194,7 +293,7 @@ UpstreamTarget StoreClient::signed_target(const StoreRequest& request,
   if (hash.empty())
     hash = request.body.empty() && request.source == nullptr ? empty_hash : unsigned_payload;
   if (!signing.credentials.access_key.empty()) {
-    const std::string host = endpoint_.origin.host_header();
+    const std::string host = origin.host_header();
     sign_request({request.method, host, path, hash, signing.region, signing.unix_seconds},
                  signing.credentials, target.headers);
   } else if (!request.payload_hash.empty()) {
@@ -212,10 +311,9 @@ bool StoreClient::learn(const StoreRefusal& refusal, const UpstreamHead& head,
     return true;
   }
   if (head.status < 400) {
-    const std::string host = regional_host(endpoint_.origin.host, region_);
+    endpoint_.origin.host = regional_host(endpoint_.origin.host, region_);
     const auto asked = Url::parse(head.url);
-    endpoint_.origin.host = host;
-    return asked && asked->origin.host != host;
+    return asked && asked->origin.host != origin_for(signing.is_virtual).host;
   }
   const auto store_time = parse_http_date(head.date);
   if (!store_time || std::abs(*store_time - signing.unix_seconds) <= store_skew_seconds_max)
@@ -263,7 +361,7 @@ Error StoreClient::failure(boost::system::error_code error) const {
   std::string cause = error.message();
   if (services_.upstream != nullptr && (is_connect_error(error) || is_permanent(error))) {
     for (const UpstreamFailure& recent : services_.upstream->recent_failures()) {
-      if (recent.registry == endpoint_.origin.host_header()) cause = recent.cause;
+      if (recent.registry == origin_for(is_virtual_).host_header()) cause = recent.cause;
     }
   }
   return {503, "ServiceUnavailable",

@@ -1,5 +1,5 @@
-// Signed requests to one bucket at a backing store. The client learns the bucket's region and the
-// store's clock from refusals.
+// Signed requests to one bucket at a backing store. The client learns the bucket's region, the
+// store's clock and its addressing style from refusals.
 #pragma once
 
 #include "http/client/upstream_driver.hpp"
@@ -71,7 +71,12 @@ class StoreClient : public std::enable_shared_from_this<StoreClient> {
     Credentials credentials;
     std::string region;
     std::int64_t unix_seconds = 0;
+    bool is_virtual = false;  ///< the bucket is in the host name
   };
+  [[nodiscard]] Origin origin_for(bool is_virtual) const;
+  /// True if a refusal in path style may be about the style, and probes should find that out.
+  [[nodiscard]] bool doubts_path_style() const;
+  void note_path_style_refused();
   [[nodiscard]] UpstreamTarget signed_target(const StoreRequest& request,
                                              const Signing& signing) const;
   /// @return true if the request has a chance with the region or the clock that the store names
@@ -85,6 +90,11 @@ class StoreClient : public std::enable_shared_from_this<StoreClient> {
   Url endpoint_;  ///< its target is the path prefix, without a final slash
   std::string region_;
   std::int64_t clock_offset_seconds_ = 0;
+  bool is_virtual_;
+  /// What the store has shown about requests in path style.
+  enum class PathStyle : std::uint8_t { unknown, accepted, refused };
+  PathStyle path_style_ = PathStyle::unknown;
+  TimePoint next_probe_;
   std::shared_ptr<CredentialSource> credentials_;
   std::map<std::string, TimePoint> warned_;
 };

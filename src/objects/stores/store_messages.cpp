@@ -1,7 +1,9 @@
 // Headers pass by a list of what is allowed, so an unknown one stays behind.
 #include "objects/stores/store_messages.hpp"
 
+#include "base/endpoint.hpp"
 #include "base/text.hpp"
+#include "objects/s3/object_headers.hpp"
 
 #include <fmt/format.h>
 #include <pugixml.hpp>
@@ -9,6 +11,7 @@
 #include <algorithm>
 #include <array>
 #include <initializer_list>
+#include <iterator>
 #include <utility>
 
 namespace waggle::mirror::s3 {
@@ -40,12 +43,33 @@ bool is_region_name(std::string_view text) {
          });
 }
 
+/// SDKs put the checksum of an empty body into a presigned URL. Checksums therefore stay in the
+/// query, where the store treats them as it does in its own presigned URLs.
+bool stands_for_header(const Fields::value_type& parameter) {
+  const std::string name = to_lower(parameter.first);
+  return name.starts_with("x-amz-") && name != "x-amz-sdk-checksum-algorithm" &&
+         !algorithm_of_header(name);
+}
+
 }  // namespace
 
-Fields headers_for_store(const Fields& client_headers) {
+Fields query_for_store(Fields query) {
+  std::erase_if(query, stands_for_header);
+  return query;
+}
+
+Fields headers_for_store(const Fields& client_headers, const Request& request) {
   Fields passed;
-  for (const auto& [typed, value] : client_headers) {
+  if (request.copy_source) {
+    Fields version;
+    if (!request.copy_version.empty()) version.emplace_back("versionId", request.copy_version);
+    passed.emplace_back("x-amz-copy-source", encode_target(*request.copy_source, version));
+  }
+  Fields carried;
+  std::ranges::copy_if(request.query, std::back_inserter(carried), stands_for_header);
+  for (const auto& [typed, value] : with_query_headers(client_headers, carried)) {
     std::string name = to_lower(typed);
+    if (name == "x-amz-copy-source") continue;  // it could name any bucket of the store
     if (name == "content-encoding") {
       std::string codings = codings_without_framing(value);
       if (!codings.empty()) passed.emplace_back(std::move(name), std::move(codings));
@@ -112,6 +136,11 @@ StoreRefusal read_store_refusal(unsigned status, const Fields& headers, std::str
   refusal.region = header_of(headers, "x-amz-bucket-region");
   if (refusal.region.empty()) refusal.region = root_text(body, "Region");
   if (!is_region_name(refusal.region)) refusal.region.clear();
+  // The codes of Alibaba, Tencent, Volcengine, CoreWeave and Huawei.
+  refusal.is_about_addressing = is_among(
+      error.code, {"SecondLevelDomainForbidden", "PathStyleDomainForbidden", "InvalidPathAccess",
+                   "PathStyleRequestNotAllowed", "VirtualHostDomainRequired"});
+  if (refusal.is_about_addressing) return refusal;
   if (status < 400) {
     error = {502, "InternalError",
              "the backing store redirects to another endpoint; correct the bucket's endpoint and "
@@ -131,6 +160,10 @@ StoreRefusal read_store_refusal(unsigned status, const Fields& headers, std::str
         "the node's log says what to check";
   }
   return refusal;
+}
+
+bool has_virtual_host(const std::string& host, const std::string& bucket) {
+  return !Endpoint::parse_address(host, 0) && !check_bucket_name(bucket);
 }
 
 std::string regional_host(const std::string& host, const std::string& region) {

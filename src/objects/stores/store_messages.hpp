@@ -13,8 +13,11 @@
 namespace waggle::mirror::s3 {
 
 /// The client's headers that mean something to the store, with names in lower case: none about
-/// the connection, the body's framing or the client's signature.
-[[nodiscard]] Fields headers_for_store(const Fields& client_headers);
+/// the connection, the body's framing or the client's signature. It includes those that a
+/// presigned URL carries in its query, and the request's copy source in place of the client's.
+[[nodiscard]] Fields headers_for_store(const Fields& client_headers, const Request& request = {});
+/// The query without the parameters that stand for headers.
+[[nodiscard]] Fields query_for_store(Fields query);
 /// The store's headers that mean something to the client; never Content-Length.
 [[nodiscard]] Fields headers_for_client(const Fields& store_headers);
 
@@ -36,12 +39,15 @@ struct StoreRefusal {
   /// Has only the code and the message: the rest may show the node's key and its signed request.
   Error error;
   bool is_about_credentials = false;  ///< `error` has a message of our own then
+  bool is_about_addressing = false;   ///< the store takes only virtual-hosted requests
   std::string region;                 ///< that the store names for the bucket, or empty
 };
 [[nodiscard]] bool is_store_refusal(unsigned status);
 /// @param body  empty for HEAD
 [[nodiscard]] StoreRefusal read_store_refusal(unsigned status, const Fields& headers,
                                               std::string_view body);
+/// False if `host` is an address, or the bucket's name cannot be part of a host name.
+[[nodiscard]] bool has_virtual_host(const std::string& host, const std::string& bucket);
 /// AWS's S3 host for `region` if `host` is that of another region; otherwise `host`.
 [[nodiscard]] std::string regional_host(const std::string& host, const std::string& region);
 

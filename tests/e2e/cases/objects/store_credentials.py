@@ -4,10 +4,12 @@ Every node that may use a role has its endpoint overridden, so no case reaches a
 """
 
 import email.utils
+import hashlib
 import http.server
 import json
 import os
 import re
+import subprocess
 import threading
 import time
 import urllib.parse
@@ -15,7 +17,7 @@ import urllib.parse
 from harness import process
 from harness.cases import case, expect, expect_equal
 from harness.clients import http_get
-from harness.objects import BACKED, STORE_KEYS, Store, idle_nodes, s3, write_private
+from harness.objects import BACKED, STORE_KEYS, Store, idle_nodes, s3, tool, write_private
 from harness.s3_client import error_code, path_of
 
 ROLES = "/latest/meta-data/iam/security-credentials/"
@@ -47,7 +49,7 @@ class MockCloud(http.server.ThreadingHTTPServer):
         self.url = "http://{}:{}".format(*self.server_address)
         self.issued, self.oldest_valid, self.lifetime, self.is_down = 0, 1, 3600, False
         self.region, self.clock_offset = "us-east-1", 0
-        self.asked, self.forms = [], []
+        self.asked, self.forms, self.sts_requests = [], [], []
         threading.Thread(target=self.serve_forever, args=(0.02,), daemon=True).start()
         scratch.defer(self.server_close)
         scratch.defer(self.shutdown)
@@ -62,6 +64,7 @@ class MockCloud(http.server.ThreadingHTTPServer):
             return self.answer_as_store(headers)
         self.asked.append((method, path))
         if (method, path) == ("POST", "/sts"):
+            self.sts_requests.append((dict(headers), body))
             return self.answer_as_sts(dict(urllib.parse.parse_qsl(body)))
         if path == "/container" and headers["Authorization"] == "container-token":
             return 200, json.dumps(self.issue())
@@ -77,8 +80,8 @@ class MockCloud(http.server.ThreadingHTTPServer):
             return 400, ("<ErrorResponse><Error><Code>InvalidIdentityToken</Code>"
                          f"<Message>{form['WebIdentityToken']} is wrong</Message></Error></ErrorResponse>")
         fields = "".join(f"<{name}>{value}</{name}>" for name, value in self.issue().items()).replace("Token>", "SessionToken>")
-        return 200, ("<AssumeRoleWithWebIdentityResponse><AssumeRoleWithWebIdentityResult><Credentials>"
-                     f"{fields}</Credentials></AssumeRoleWithWebIdentityResult></AssumeRoleWithWebIdentityResponse>")
+        action = form["Action"]
+        return 200, f"<{action}Response><{action}Result><Credentials>{fields}</Credentials></{action}Result></{action}Response>"
 
     def answer_as_store(self, headers):
         signed = re.search(r"Credential=KEY(\d+)/\d+/([^/]+)/", headers.get("Authorization", ""))
@@ -154,6 +157,81 @@ def container_role(context):
     expect_equal(signer(node), "KEY1", "the container's key")
     expect_equal(http_get(f"{node.mirror}/blobs/{endpoint.url}/container").status, 403, "the same URL through /blobs")
     expect_equal(endpoint.asked, [("GET", "/container")], "the requests to the endpoint")
+
+
+# Prints the signature that botocore gives each request.
+BOTOCORE_SIGNATURES = """
+import json, sys
+from botocore import auth, awsrequest, credentials
+for url, secret, headers, body in json.load(sys.stdin):
+    request = awsrequest.AWSRequest("POST", url, headers, body)
+    request.context["timestamp"] = headers["x-amz-date"]
+    signer = auth.SigV4Auth(credentials.Credentials("", secret), "sts", "us-east-1")
+    print(signer.signature(signer.string_to_sign(request, signer.canonical_request(request)), request))
+"""
+
+
+def expect_botocore_signatures(cloud, secrets):
+    requests, found = [], []
+    for (headers, body), secret in zip(cloud.sts_requests, secrets, strict=True):
+        names, signature = re.search(r"SignedHeaders=(\S+), Signature=(\w+)", headers["Authorization"]).groups()
+        signed = {name.lower(): value for name, value in headers.items() if name.lower() in names.split(";")}
+        expect_equal(signed["x-amz-content-sha256"], hashlib.sha256(body.encode()).hexdigest(), "the signed hash")
+        requests.append([cloud.url + "/sts", secret, signed, body])
+        found.append(signature)
+    wanted = subprocess.run([tool("python"), "-c", BOTOCORE_SIGNATURES], input=json.dumps(requests), text=True, check=True,
+                            capture_output=True, timeout=60, env={}).stdout.split()
+    expect_equal(found, wanted, "the signatures of AssumeRole")
+
+
+def sts_signers(cloud):
+    return [re.search(r"Credential=(\w+)", headers.get("Authorization", "Credential=nobody"))[1]
+            for headers, _ in cloud.sts_requests]
+
+
+@case("a profile with role_arn assumes its chain of roles, and follows changes of its files")
+def role_profiles(context):
+    cloud, keys = MockCloud(context.scratch), context.scratch.dir("keys")
+    shared = write_private(os.path.join(keys, "credentials"), "[base]\naws_access_key_id = BASE\naws_secret_access_key = first\n")
+    config = write_private(os.path.join(keys, "config"), (
+        "[profile data]\nrole_arn = arn:aws:iam::2:role/data\nsource_profile = hop\nexternal_id = a+b\nduration_seconds = 900\n"
+        "[profile hop]\nrole_arn = arn:aws:iam::1:role/hop\nsource_profile = base\nrole_session_name = mine\n"))
+    node = start_node(context, cloud, {"AWS_SHARED_CREDENTIALS_FILE": shared, "AWS_CONFIG_FILE": config, "AWS_PROFILE": "data",
+                                       "AWS_ENDPOINT_URL_STS": cloud.url + "/sts"}, {BACKED: {}})
+    expect_equal([signer(node), signer(node)], ["KEY2", "KEY2"], "the keys of the second role")
+    common = {"Action": "AssumeRole", "Version": "2011-06-15"}
+    expect_equal(cloud.forms, [{**common, "RoleArn": "arn:aws:iam::1:role/hop", "RoleSessionName": "mine"},
+                               {**common, "RoleArn": "arn:aws:iam::2:role/data", "RoleSessionName": "waggle",
+                                "ExternalId": "a+b", "DurationSeconds": "900"}], "the requests to STS")
+    expect_equal(cloud.sts_requests[1][0]["x-amz-security-token"], "mock-token-1", "the token of the first role")
+    expect_botocore_signatures(cloud, ["first", "mock-secret"])
+    cloud.oldest_valid = 3
+    expect_equal(signer(node), "KEY4", "the key after the store called the first one expired")
+    write_private(shared, "[base]\naws_access_key_id = ROTATED\naws_secret_access_key = second\n")
+    process.wait_for(lambda: signer(node) == "KEY6", 20, "the roles are assumed with the new key")
+    expect_equal(sts_signers(cloud), ["BASE", "KEY1", "BASE", "KEY3", "ROTATED", "KEY5"], "who asked STS")
+    write_private(config, "[profile data]\nrole_arn = arn:aws:iam::2:role/data\nsource_profile = gone\n")
+    process.wait_for(lambda: signer(node) == "KEY6" and "source_profile that does not exist" in node.log(), 20,
+                     "the mistake is logged, and the keys stay in use")
+
+
+@case("a profile takes its first credentials from a token file, the environment or the machine's role")
+def role_sources(context):
+    cloud, keys = MockCloud(context.scratch), context.scratch.dir("keys")
+    token = write_private(os.path.join(keys, "token"), "container-token")
+    sources = {"token": f"web_identity_token_file = {token}", "variables": "credential_source = Environment",
+               "instance": "credential_source = Ec2InstanceMetadata", "container": "credential_source = EcsContainer"}
+    buckets = {name: {"instance_role": name in ("instance", "container"), "credentials_file": write_private(
+        os.path.join(keys, name + ".ini"), f"[default]\nrole_arn = arn:aws:iam::1:role/r\n{line}\n")}
+        for name, line in sources.items()}
+    node = start_node(context, cloud, {
+        "AWS_ENDPOINT_URL_STS": cloud.url + "/sts", "AWS_ACCESS_KEY_ID": "VARIABLE", "AWS_SECRET_ACCESS_KEY": "secret",
+        "AWS_CONTAINER_CREDENTIALS_FULL_URI": cloud.url + "/container", "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE": token}, buckets)
+    expect_equal([signer(node, name) for name in sources], ["KEY1", "KEY2", "KEY4", "KEY6"], "the keys at the store")
+    expect_equal(sts_signers(cloud), ["nobody", "VARIABLE", "KEY3", "KEY5"], "who asked STS")
+    expect_equal(cloud.forms[0]["WebIdentityToken"], "container-token", "the token")
+    expect_equal([path for _, path in cloud.asked if path != "/sts"], ["/latest/api/token", ROLES, ROLES + "role", "/container"],
+                 "the requests for the machine's roles")
 
 
 @case("a file is read again, a refusal is logged once, and an unreachable store is named")

@@ -3,6 +3,7 @@
 #include "objects/s3/body_checks.hpp"
 #include "objects/s3/conditions.hpp"
 #include "objects/s3/object_headers.hpp"
+#include "objects/s3/virtual_hosts.hpp"
 #include "signed_examples.hpp"
 
 #include <doctest/doctest.h>
@@ -55,10 +56,38 @@ TEST_SUITE("objects/s3/request") {
   TEST_CASE("an unknown operation is never taken for a PUT or a DELETE") {
     for (const char* target : {"/b/k?tagging", "/b/k?renameObject", "/b/k?partNumber=1",
                                "/b?versioning", "/b?uploadId=u", "/b/k?x-amz-copy-source=b/j"}) {
-      CHECK(code_of(parse_request("PUT", target, {})) == "NotImplemented");
-      CHECK(code_of(parse_request("DELETE", target, {})) == "NotImplemented");
+      for (const char* method : {"PUT", "DELETE"}) {
+        const auto parsed = parse_request(method, target, {});
+        const auto* request = std::get_if<Request>(&parsed);
+        CHECK((request ? !request->unsupported.empty() : code_of(parsed) == "NotImplemented"));
+      }
     }
-    CHECK(code_of(parse_request("GET", "/b/k?acl", {})) == "NotImplemented");
+    CHECK(std::get<Request>(parse_request("GET", "/b/k?acl", {})).operation == Operation::other);
+    CHECK(std::get<Request>(parse_request("GET", "/b/k?17", {})).unsupported.empty());
+  }
+
+  TEST_CASE("no request for a store can delete the bucket or return credentials") {
+    for (const auto& [method, target] : {std::pair{"DELETE", "/b?acl"},
+                                         {"DELETE", "/b?unknown"},
+                                         {"GET", "/b?session"},
+                                         {"POST", "/b"},
+                                         {"PATCH", "/b/k"}})
+      CHECK(code_of(parse_request(method, target, {})) == "NotImplemented");
+    CHECK(code_of(parse_request("DELETE", "/b?lifecycle", {})).empty());
+    CHECK(code_of(parse_request("PUT", "/b/k?x-amz-meta-a=1%0D%0Ab:2", {})) == "InvalidArgument");
+  }
+
+  TEST_CASE("the bucket is what precedes the longest domain") {
+    const std::vector<std::string> domains = {"test", "s3.test", "s3.localhost"};
+    for (const char* host : {"a.b.localhost", "A.b.S3.test.:30006", "a.b.test:80"})
+      CHECK(read_host(host, domains).bucket == "a.b");
+    for (const char* host :
+         {"", "localhost:1", "s3.test", "s3.localhost", "10.0.0.1:80", "[::1]:80", ".localhost",
+          "a%2Fb.localhost", "b.other", "b.xlocalhost"})
+      CHECK(read_host(host, domains).bucket.empty());
+    CHECK(read_host("b.Other:80", domains).unknown_name == "b.other");
+    const auto request = std::get<Request>(parse_request("GET", "//k/", {}, "b"));
+    CHECK((request.name.bucket == "b" && request.name.key == "/k/"));
   }
 
   TEST_CASE("a key is decoded once, and is UTF-8 of at most 1024 bytes") {

@@ -107,6 +107,26 @@ TEST_SUITE("objects/stores") {
     CHECK(without("AWS_CONTAINER_CREDENTIALS_FULL_URI").kind == Kind::instance);
   }
 
+  TEST_CASE("a role is traced to its first credentials") {
+    const auto traced = [](const std::string& rest, const char* config = "") {
+      const auto chain = plan_role(plan_credentials("/own", false, "r", {}),
+                                   "[default]\nrole_arn = arn:aws:iam::1:role/r\n" + rest, config);
+      if (!chain) return std::string("no role");
+      if (!chain->problem.empty()) return chain->problem;
+      return shown_credentials(chain->source.fixed) + std::to_string(chain->forms.size());
+    };
+    const std::string keys = "aws_access_key_id = A\naws_secret_access_key = S\n";
+    CHECK(traced("source_profile = b\n[b]\n" + keys) == "A S 1");
+    CHECK(traced("source_profile = default\n" + keys) == "A S 1");
+    CHECK(traced("source_profile = b\n[c]\n" + keys,
+                 "[profile b]\nrole_arn = x\nsource_profile = c\n") == "A S 2");
+    CHECK(traced(keys) == "no role");
+    CHECK(traced("source_profile = default\n").ends_with("cycle of source_profile"));
+    CHECK(traced("source_profile = b\n").ends_with("does not exist"));
+    CHECK(traced("credential_source = Ec2InstanceMetadata\n").ends_with("instance_role: true"));
+    CHECK(traced("").starts_with("profile [default] needs source_profile"));
+  }
+
   TEST_CASE("the client's signature and framing do not reach the store") {
     const Fields passed = headers_for_store({{"Authorization", "a"},
                                              {"Cookie", "c"},
