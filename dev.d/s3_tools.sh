@@ -7,10 +7,13 @@ cd "$(dirname "$0")/.."
 dev.d/conda.sh s3 minio-server s5cmd rclone >/dev/null
 
 if [ "${1:-}" = clients ]; then
-  programs=$(dev.d/conda.sh s3-clients python=3.12 'awscli=2.*' s3fs pyarrow python-duckdb duckdb-extension-httpfs nodejs)
-  if [ ! -d "$programs/../node_modules/@aws-sdk/s3-request-presigner" ]; then
+  programs=$(dev.d/conda.sh s3-clients python=3.12 pip 'awscli=2.*' s3fs pyarrow nodejs)
+  if [ ! -e "$programs/../ready" ]; then
+    # DuckDB checks the signature of this copy of its extension. conda-forge's build has none.
+    "$programs/python" -m pip install --quiet --root-user-action ignore duckdb==1.5.5 duckdb-extension-httpfs==1.5.5
     PATH=$programs:$PATH npm install --silent --prefix "$programs/.." \
       @aws-sdk/client-s3@3 @aws-sdk/lib-storage@3 @aws-sdk/s3-request-presigner@3
+    touch "$programs/../ready"
   fi
 fi
 

@@ -30,24 +30,25 @@ bool is_labelled_for_object(std::string_view target) {
          label.ends_with("MultipartUpload");
 }
 
-bool describes_object(const Fields& headers) {
+/// @param is_suspect  the host name begins with a bucket, so a weak sign is enough
+bool describes_object(const Fields& headers, bool is_suspect) {
   const bool is_empty = header_of(headers, "content-length") == "0";
   return std::ranges::any_of(headers, [&](const auto& field) {
     const std::string name = to_lower(field.first);
+    const bool is_digest =
+        name.starts_with("x-amz-checksum-") || (is_suspect && name == "content-md5");
     return name == "x-amz-copy-source" || name.starts_with("x-amz-meta-") ||
-           name == "x-amz-trailer" ||
-           (is_empty && (name == "content-md5" || name.starts_with("x-amz-checksum-")));
+           name == "x-amz-trailer" || (is_empty && is_digest);
   });
 }
 
-/// True for a listing of objects whose path has no bucket.
-bool lists_without_bucket(const Request& request) {
-  return request.operation == Operation::list_buckets &&
-         std::ranges::any_of(request.query, [](const auto& field) {
-           const std::string& name = field.first;
-           return name == "list-type" || name == "delimiter" || name == "encoding-type" ||
-                  name == "max-keys" || name == "marker" || name == "versions" || name == "uploads";
-         });
+/// True for a listing of objects whose path has no bucket. @param is_suspect  as above
+bool lists_without_bucket(const Request& request, bool is_suspect) {
+  if (request.operation != Operation::list_buckets) return false;
+  const auto has = [&](const char* name) { return request.parameter(name).has_value(); };
+  return has("list-type") || has("versions") || has("uploads") ||
+         (is_suspect &&
+          (has("delimiter") || has("encoding-type") || has("max-keys") || has("marker")));
 }
 
 }  // namespace
@@ -74,11 +75,11 @@ std::optional<Error> refuse_unlisted_domain(
     const std::function<bool(const std::string&)>& is_bucket) {
   const std::size_t bucket_size = leading_bucket_size(host, is_bucket);
   const Operation operation = request.operation;
-  bool is_hosted = lists_without_bucket(request);
+  bool is_hosted = lists_without_bucket(request, bucket_size > 0);
   if (is_labelled_for_object(target)) {
     is_hosted = bucket_size > 0 || request.name.key.empty();
   } else if (operation == Operation::create_bucket) {
-    is_hosted = describes_object(headers);
+    is_hosted = describes_object(headers, bucket_size > 0);
   } else if (bucket_size > 0 && !request.name.bucket.empty()) {
     // A client in path style learns from HeadBucket that it has to create the bucket.
     is_hosted = operation != Operation::head_bucket && !is_bucket(request.name.bucket);

@@ -1,5 +1,6 @@
 """Virtual-hosted requests: from clients to a node, and from a node to a store."""
 
+import contextlib
 import http.server
 import re
 import threading
@@ -97,6 +98,10 @@ class VirtualOnlyHandler(http.server.BaseHTTPRequestHandler):
 
     def log_message(self, *_):
         pass
+
+    def handle(self):
+        with contextlib.suppress(ConnectionError):
+            super().handle()
 
     def do_GET(self):
         body = self.rfile.read(int(self.headers.get("Content-Length", 0)))

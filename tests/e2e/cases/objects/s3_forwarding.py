@@ -1,7 +1,10 @@
 """Requests that a node does not serve itself reach the store of a backed bucket, and mean what they mean there."""
 
+import http.server
 import os
+import threading
 
+from harness import process
 from harness.buckets.hosts import run_client
 from harness.cases import case, expect, expect_equal
 from harness.objects import BACKED, Store, s3, start_nodes, tool
@@ -67,8 +70,8 @@ def _(context):
     unsigned.must("PUT", path_of(BACKED, "tagged"), {"x-amz-tagging": "a=b", "x-amz-meta-color": "dark red"}, None, b"content")
     unsigned.must("PUT", path_of(BACKED, "copy"), {"x-amz-copy-source": f"{BACKED}/tagged"})
     copy = store.direct.get(store.bucket, "copy")
-    expect_equal((copy.body, copy.headers["x-amz-meta-color"], copy.headers["x-amz-tagging-count"]), (b"content", "dark red", "1"),
-                 "a copy of an object whose headers were in the query")
+    expect_equal((copy.body, copy.headers["x-amz-meta-color"], copy.headers["x-amz-tagging-count"]),
+                 (b"content", "dark red", "1"), "a copy of an object whose headers were in the query")
 
 
 @case("forwarding does not get around read_only, delete the bucket or reach another one")
@@ -81,10 +84,51 @@ def _(context):
         expect_equal(client.request("DELETE", path_of(BACKED), {name: ""}).status, 501, f"DELETE of the bucket with ?{name}")
     source = {"x-amz-copy-source": f"{other.bucket}/secret"}
     for query, headers in ((source, {}), ({"unknown": ""}, source), ({"unknown": "", **source}, {})):
-        expect_equal(error_code(client.request("PUT", path_of(BACKED, "key"), query, headers)), "NoSuchBucket", f"a copy: {query}")
+        expect_equal(error_code(client.request("PUT", path_of(BACKED, "key"), query, headers)), "NoSuchBucket", f"copy {query}")
     store.put("key", b"content")
     for method, key, name, body in (("PUT", "key", "tagging", TAGS), ("DELETE", "key", "tagging", None),
                                     ("POST", "key", "restore", b""), ("PUT", None, "versioning", VERSIONING)):
         expect_equal(client.request(method, path_of("frozen", key), {name: ""}, None, body).status, 403, f"{method} ?{name}")
     expect_equal(texts(client.must("GET", path_of("frozen", "key"), {"tagging": ""}).body, "TagSet/Tag"), [], "the tags")
     expect_equal([request.method for request in store.relay.requests], ["GET"], "the requests at the store")
+
+
+class ArchiveHandler(http.server.BaseHTTPRequestHandler):
+    """A requester-pays bucket with archived objects, as AWS documents them. A select ends when the server's `go_on` is set."""
+
+    def log_message(self, *_):
+        pass
+
+    def do_POST(self):
+        self.rfile.read(int(self.headers["Content-Length"]))
+        status, body = 200, b"first"
+        if self.headers["x-amz-request-payer"] != "requester":
+            status, body = 403, b"<Error><Code>AccessDenied</Code></Error>"
+        elif "restore" in self.path:
+            status, body = 403, b"<Error><Code>InvalidObjectState</Code><Message>Not archived</Message></Error>"
+        self.send_response(status)
+        self.send_header("x-amz-request-charged", "requester")
+        self.end_headers()
+        self.wfile.write(body)
+        if status == 200 and self.server.go_on.wait(60):
+            self.wfile.write(b"last")
+
+
+@case("requester pays and the store's refusals survive, and a result arrives while the store still sends it")
+def _(context):
+    server = http.server.ThreadingHTTPServer((f"{process.private_net()}.251", 0), ArchiveHandler)
+    server.go_on = threading.Event()
+    threading.Thread(target=server.serve_forever, args=(0.02,), daemon=True).start()
+    for action in (server.server_close, server.shutdown, server.go_on.set):
+        context.scratch.defer(action)
+    bucket = {"endpoint": "http://{}:{}".format(*server.server_address)}
+    client = s3(start_nodes(context, 1, config={"objects": {"buckets": {BACKED: bucket}}}).nodes[0])
+    path, payer = path_of(BACKED, "key"), {"x-amz-request-payer": "requester"}
+    expect_equal(error_code(client.request("POST", path, {"restore": ""})), "AccessDenied", "a restore that nobody pays")
+    refused = client.request("POST", path, {"restore": "", **payer})
+    expect_equal((refused.status, error_code(refused), texts(refused.body, "Message"), refused.headers["x-amz-request-charged"]),
+                 (403, "InvalidObjectState", ["Not archived"], "requester"), "the store's refusal")
+    with client.open("POST", path, {"select": "", "select-type": 2}, payer) as response:
+        expect_equal(response.read(5), b"first", "the start of the result")
+        server.go_on.set()
+        expect_equal(response.read(), b"last", "the rest")
