@@ -2,6 +2,7 @@
 // finds them. The node implements it. The design is in docs/design/objects.md.
 #pragma once
 
+#include "base/ids.hpp"
 #include "content/name_service.hpp"
 #include "content/place.hpp"
 #include "content/segments/record.hpp"
@@ -14,6 +15,7 @@
 #include <optional>
 #include <span>
 #include <string>
+#include <vector>
 
 namespace waggle::content {
 
@@ -57,6 +59,9 @@ class RecordCache {
   virtual void confirm(std::span<const Confirmation> confirmations, TimePoint at) = 0;
   /// A time after which no node has confirmed this name.
   virtual boost::asio::awaitable<TimePoint> last_confirmation(Digest name) = 0;
+  /// The nodes that the directory names, and this one if it has the record. Evictions on other
+  /// nodes are not known yet.
+  virtual boost::asio::awaitable<std::vector<NodeId>> holders(Digest name) = 0;
   /// Finds a segment that the full index does not list. @param name  as in SharedLookups
   virtual boost::asio::awaitable<std::optional<HeldSegment>> locate(std::string name) = 0;
   /// Removes this node's records whose label matches, and returns the size of their bytes.

@@ -3,6 +3,7 @@
 #include "control/explain/explain_driver.hpp"
 
 #include "base/text.hpp"
+#include "content/segments/object_records_driver.hpp"
 #include "content/segments/object_version.hpp"
 #include "control/explain/inquiry_driver.hpp"
 #include "control/jobs/command_subject.hpp"
@@ -400,6 +401,23 @@ asio::awaitable<Result<BackedListing>> list_backed_objects(mirror::s3::ObjectRea
   co_return listed;
 }
 
+/// Completes the last part if it is a small object, which has a record instead of a segment.
+asio::awaitable<void> add_record_holders(Inquiry* inquiry, std::string bucket, std::string key) {
+  std::vector<ExplainedPart>& parts = inquiry->found().parts;
+  if (parts.empty() || parts.back().digest || parts.back().name != key + " segment 0" ||
+      parts.back().size > mirror::ObjectRecords::tail_bytes_max || !inquiry->may_ask_upstream())
+    co_return;
+  const mirror::s3::StoreConfig& store = inquiry->content().objects().stores().at(bucket)->config();
+  const Digest name = mirror::s3::source_name(store, {key});
+  const std::vector<NodeId> holders = co_await inquiry->content().records().holders(name);
+  ExplainedPart& part = parts.back();
+  for (const NodeId& holder : holders) {
+    if (holder != inquiry->self()) part.peers.push_back(holder);
+  }
+  part.is_here = part.peers.size() < holders.size();
+  if (part.is_here) part.have_bytes = part.size.value_or(0);
+}
+
 asio::awaitable<void> explain_backed_objects(Inquiry* inquiry, mirror::ObjectReference reference) {
   Explanation& found = inquiry->found();
   mirror::s3::ObjectReads& reads = inquiry->content().objects().reads();
@@ -426,6 +444,7 @@ asio::awaitable<void> explain_backed_objects(Inquiry* inquiry, mirror::ObjectRef
         const std::string identity = reads.identity_of({reference.bucket, object.key});
         const mirror::ObjectVersion version{object.size, etag, 0, {}};
         if (!add_segments(*inquiry, identity, object.key + " ", version)) co_return;
+        co_await add_record_holders(inquiry, reference.bucket, object.key);
       }
       found.has_all_parts = !page.objects.empty() && page.next_token.empty();
       co_return;

@@ -40,6 +40,7 @@ class Inquiry {
 
   [[nodiscard]] const Config& config() const { return deps_.config; }
   [[nodiscard]] ContentPath& content() const { return deps_.content; }
+  [[nodiscard]] NodeId self() const { return deps_.core.distributor().self(); }
   [[nodiscard]] const ExplainRequest& request() const { return request_; }
   [[nodiscard]] Explanation& found() { return found_; }
   [[nodiscard]] Deadline upstream_deadline() const { return began_ + upstream_time_max; }

@@ -243,6 +243,15 @@ boost::asio::awaitable<TimePoint> ClusterRecords::last_confirmation(Digest name)
   co_return assumed;
 }
 
+boost::asio::awaitable<std::vector<NodeId>> ClusterRecords::holders(Digest name) {
+  DirectoryMessage ask{DirectoryKind::ask, 0, {directory_key(name)}};
+  const auto reply = co_await directory_.ask_home(std::move(ask));
+  std::vector<NodeId> nodes;
+  if (reply) nodes = reply->nodes;
+  if (packs_.index().find(directory_key(name))) nodes.push_back(core_.distributor().self());
+  co_return nodes;
+}
+
 boost::asio::awaitable<std::optional<content::HeldSegment>> ClusterRecords::locate(
     std::string name) {
   if (core_.is_paused()) co_return std::nullopt;

@@ -34,6 +34,7 @@ class ClusterRecords final : public content::RecordCache {
   boost::asio::awaitable<void> flush() override { return packs_.flush(); }
   void confirm(std::span<const content::Confirmation> confirmations, TimePoint at) override;
   boost::asio::awaitable<TimePoint> last_confirmation(Digest name) override;
+  boost::asio::awaitable<std::vector<NodeId>> holders(Digest name) override;
   boost::asio::awaitable<std::optional<content::HeldSegment>> locate(std::string name) override;
   boost::asio::awaitable<std::uint64_t> remove(
       std::function<bool(std::string_view)> matches) override {

@@ -84,7 +84,7 @@ void BackedListings::revalidate(const Call& call, const StoreConfig& store,
   StoreTarget target = StoreTarget::of(call.request, call.exchange->request().headers);
   std::vector<std::pair<Digest, ObjectVersion>> versions;
   for (ListedObject& object : *objects) {
-    if (object.etag.empty()) continue;
+    if (object.etag.empty() || object.modified_seconds == 0) continue;
     target.key = std::move(object.key);
     versions.emplace_back(
         source_name(store, target),
