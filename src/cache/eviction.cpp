@@ -48,7 +48,8 @@ RoomDecision Eviction::choose(const Catalog& catalog, std::uint64_t needed,
   };
   // On a full disk the cache is as large as it can get, whatever its quota is.
   const std::uint64_t room = catalog.disk_bytes() - catalog.pinned_disk_bytes();
-  const bool has_share = catalog.segment_bytes() >= room / 100 * segment_share_percent;
+  const bool has_share =
+      catalog.segment_bytes() + newcomer.other_open_bytes >= room / 100 * segment_share_percent;
   std::vector<const Catalog::UseKey*> keepers;
   for (const auto& use : catalog.by_use()) {
     if (freed >= needed) break;

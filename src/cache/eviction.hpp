@@ -37,6 +37,7 @@ using KeeperTest = std::function<bool(const Digest&)>;
 struct Newcomer {
   CopyKind kind = CopyKind::ordinary;
   TimePoint now{};
+  std::uint64_t other_open_bytes = 0;  ///< of segments that are still being written
 };
 
 /// A segment displaces other segments, and ordinary blobs only if they are idle or the segments

@@ -64,6 +64,8 @@ class RecordCache {
   virtual boost::asio::awaitable<std::vector<NodeId>> holders(Digest name) = 0;
   /// Finds a segment that the full index does not list. @param name  as in SharedLookups
   virtual boost::asio::awaitable<std::optional<HeldSegment>> locate(std::string name) = 0;
+  /// The blobs that hold only descriptions and listings, and so no content.
+  [[nodiscard]] virtual std::vector<Digest> blobs_without_objects() = 0;
   /// Removes this node's records whose label matches, and returns the size of their bytes.
   virtual boost::asio::awaitable<std::uint64_t> remove(
       std::function<bool(std::string_view label)> matches) = 0;

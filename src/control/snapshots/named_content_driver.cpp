@@ -109,6 +109,7 @@ void NamedContent::observe_images() {
 
 std::vector<NamedContent::LooseBlob> NamedContent::loose_blobs() const {
   std::unordered_set<Digest> listed;
+  for (const Digest& blob : content_.records().blobs_without_objects()) listed.insert(blob);
   for (const auto& [id, snapshot] : snapshots_.all()) {
     for (const auto* entries : {&snapshot->files, &snapshot->parts}) {
       for (const SnapshotEntry& entry : *entries) listed.insert(entry.digest);

@@ -20,6 +20,7 @@ class CacheWriters::Writer final : public content::BlobWriter {
   }
   ~Writer() override {
     *alive_ = false;
+    owner_.open_segment_bytes_ -= segment_bytes_;
     owner_.uncommitted_bytes_ -= uncommitted_bytes_;
     if (is_held_) owner_.core_.inventory().release_hold(owner_.core_.now(), written_.digest, hold_);
     // Deleting a large file takes time.
@@ -31,8 +32,13 @@ class CacheWriters::Writer final : public content::BlobWriter {
   void async_write(std::shared_ptr<const Bytes> block, content::Callback<void> done) override {
     uncommitted_bytes_ += block->size();
     owner_.uncommitted_bytes_ += block->size();
+    if (kind_ != cache::CopyKind::ordinary) {
+      segment_bytes_ += block->size();
+      owner_.open_segment_bytes_ += block->size();
+    }
     CoreLoop& core = owner_.core_;
-    const bool has_room = core.inventory().make_room(core.now(), owner_.uncommitted_bytes_, kind_);
+    const bool has_room = core.inventory().make_room(core.now(), owner_.uncommitted_bytes_, kind_,
+                                                     owner_.open_segment_bytes_ - segment_bytes_);
     core.pump();
     auto report = [this, alive = alive_, executor = owner_.executor_,
                    done = std::move(done)](bool is_written) {
@@ -99,6 +105,7 @@ class CacheWriters::Writer final : public content::BlobWriter {
   content::Piece written_{sha256_of({}), 0};
   int descriptor_ = -1;
   std::uint64_t uncommitted_bytes_ = 0;
+  std::uint64_t segment_bytes_ = 0;
   bool is_held_ = false;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };

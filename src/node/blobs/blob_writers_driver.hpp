@@ -49,7 +49,8 @@ class CacheWriters final : public content::BlobWriters {
   PayloadDriver& payload_;
   cache::StoreDriver& store_;
   DatasetWriters datasets_{*this};
-  std::uint64_t uncommitted_bytes_ = 0;  ///< of all writers; the catalog does not count them
+  std::uint64_t uncommitted_bytes_ = 0;   ///< of all writers; the catalog does not count them
+  std::uint64_t open_segment_bytes_ = 0;  ///< of the writers that are not ordinary, also committed
 };
 
 }  // namespace waggle::node

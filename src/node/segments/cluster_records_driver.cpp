@@ -176,7 +176,7 @@ boost::asio::awaitable<content::RecordSearch> ClusterRecords::search_cluster(
       apply_confirmation(*record, *home, asked);
       record->source = content::Source::peer;
       const PackedRecord copy{confirmed_unix_ms(*record), std::move(reply->body)};
-      packs_.put(key, copy, record->label, query->supply, true);
+      packs_.put(*record, copy, query->supply);
       search.record = record;
       co_return search;
     }
@@ -218,7 +218,7 @@ void ClusterRecords::put(const content::CachedRecord& record, const content::Sup
   if (core_.is_paused() ||
       record.description.size() + record.bytes.size() > content::CachedRecord::bytes_max)
     return packs_.index().remove_record(key);
-  packs_.put(key, {confirmed_unix_ms(record), encode_record(record)}, record.label, supply, false);
+  packs_.put(record, {confirmed_unix_ms(record), encode_record(record)}, supply);
   if (!is_claimed) directory_.publish(key);
 }
 
@@ -266,6 +266,14 @@ boost::asio::awaitable<std::optional<content::HeldSegment>> ClusterRecords::loca
       co_return content::HeldSegment{std::move(segment->answer.value), holder.to_string()};
   }
   co_return std::nullopt;
+}
+
+std::vector<Digest> ClusterRecords::blobs_without_objects() {
+  std::vector<Digest> blobs;
+  for (const auto& [id, pack] : packs_.index().packs()) {
+    if (pack.head && !pack.head->has_objects) blobs.push_back(pack.head->digest);
+  }
+  return blobs;
 }
 
 const content::NamedBlob* ClusterRecords::held_segment(DirectoryKey key) const {

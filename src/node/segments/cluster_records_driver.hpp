@@ -41,6 +41,8 @@ class ClusterRecords final : public content::RecordCache {
     return packs_.remove(std::move(matches));
   }
 
+  [[nodiscard]] std::vector<Digest> blobs_without_objects() override;
+
  private:
   using Record = std::shared_ptr<content::CachedRecord>;
   /// A search of this node for a key, and the fetch that may follow it.

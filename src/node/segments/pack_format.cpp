@@ -15,7 +15,11 @@ constexpr std::size_t pack_entry_bytes = 16;
 constexpr std::size_t pack_head_bytes = 33;
 constexpr std::size_t pack_entries_per_frame = 4000;
 
-enum class PackFrame : std::uint8_t { first_copies = 1, duplicates, removal };
+// The first byte of a frame.
+constexpr unsigned removal_frame = 0;
+constexpr unsigned pack_frame = 1;
+constexpr unsigned duplicate_flag = 2;
+constexpr unsigned objects_flag = 4;
 
 }  // namespace
 
@@ -59,8 +63,8 @@ std::optional<PackedRecord> read_from_pack(ByteView entry) {
 
 void journal_pack(Bytes& journal, const PackHead& pack, std::span<const PackEntry> entries) {
   while (!entries.empty()) {
-    Bytes body{static_cast<std::byte>(pack.is_duplicate ? PackFrame::duplicates
-                                                        : PackFrame::first_copies)};
+    Bytes body{static_cast<std::byte>(pack_frame | (pack.is_duplicate ? duplicate_flag : 0) |
+                                      (pack.has_objects ? objects_flag : 0))};
     append(body, pack.digest.bytes());
     const std::size_t count = std::min(entries.size(), pack_entries_per_frame);
     for (const PackEntry& entry : entries.first(count)) {
@@ -74,7 +78,7 @@ void journal_pack(Bytes& journal, const PackHead& pack, std::span<const PackEntr
 }
 
 void journal_removal(Bytes& journal, DirectoryKey key) {
-  Bytes body{static_cast<std::byte>(PackFrame::removal)};
+  Bytes body{std::byte{removal_frame}};
   append_le(body, key);
   append(journal, journal_frame(body));
 }
@@ -84,13 +88,13 @@ bool replay_pack_journal(ByteView journal, const PackJournalVisitor& visitor) {
   journal = journal.subspan(pack_journal_header.size());
   std::vector<PackEntry> entries;
   while (const auto body = take_journal_frame(journal)) {
-    const auto kind = static_cast<PackFrame>(body->empty() ? std::byte() : body->front());
-    if (kind == PackFrame::removal && body->size() == 1 + sizeof(DirectoryKey)) {
+    const auto kind = std::to_integer<unsigned>(body->empty() ? std::byte() : body->front());
+    if (kind == removal_frame && body->size() == 1 + sizeof(DirectoryKey)) {
       visitor.removal(load_le<DirectoryKey>(body->subspan(1)));
       continue;
     }
-    if ((kind != PackFrame::first_copies && kind != PackFrame::duplicates) ||
-        body->size() < pack_head_bytes || (body->size() - pack_head_bytes) % pack_entry_bytes != 0)
+    if ((kind & ~(duplicate_flag | objects_flag)) != pack_frame || body->size() < pack_head_bytes ||
+        (body->size() - pack_head_bytes) % pack_entry_bytes != 0)
       return false;
     entries.clear();
     for (ByteView rest = body->subspan(pack_head_bytes); !rest.empty();
@@ -99,7 +103,7 @@ bool replay_pack_journal(ByteView journal, const PackJournalVisitor& visitor) {
                          load_le<std::uint32_t>(rest.subspan(12))});
     }
     const Digest digest(DigestAlgorithm::sha256, body->subspan(1, 32));
-    visitor.pack({digest, kind == PackFrame::duplicates}, entries);
+    visitor.pack({digest, (kind & duplicate_flag) != 0, (kind & objects_flag) != 0}, entries);
   }
   return journal.empty();
 }

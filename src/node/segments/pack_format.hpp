@@ -38,6 +38,7 @@ struct PackEntry {
 struct PackHead {
   Digest digest;
   bool is_duplicate = false;  ///< its records came from other nodes
+  bool has_objects = true;    ///< false: only descriptions and listings
 };
 void journal_pack(Bytes& journal, const PackHead& pack, std::span<const PackEntry> entries);
 void journal_removal(Bytes& journal, DirectoryKey key);

@@ -54,21 +54,25 @@ void PackStore::recover() {
 
 PackStore::~PackStore() = default;
 
-void PackStore::put(DirectoryKey key, const PackedRecord& record, std::string_view label,
-                    const content::Supply& supply, bool is_duplicate) {
+void PackStore::put(const content::CachedRecord& record, const PackedRecord& packed,
+                    const content::Supply& supply) {
+  const DirectoryKey key = directory_key(record.name);
+  const bool is_duplicate = record.source == content::Source::peer;
   if (unwritten_bytes_ >= unwritten_bytes_max) return index_.remove_record(key);
-  const std::string_view name = bucket_of_label(label);
+  const std::string_view name = bucket_of_label(record.label);
   auto open = std::ranges::find_if(unwritten_, [&](const auto& entry) {
     const Unwritten& pack = entry.second;
-    return !pack.writer && pack.is_duplicate == is_duplicate && pack.name == name;
+    return !pack.writer && pack.head.is_duplicate == is_duplicate && pack.name == name;
   });
   if (open == unwritten_.end()) {
-    Unwritten fresh{std::string(name), supply, is_duplicate, steady_now()};
+    Unwritten fresh{std::string(name), supply, {Digest(), is_duplicate, false}, steady_now()};
     open = unwritten_.emplace(index_.add_pack(), std::move(fresh)).first;
   }
   Bytes& bytes = *open->second.bytes;
   const std::size_t offset = bytes.size();
-  append_to_pack(bytes, record.confirmed_unix_ms, record.body);
+  append_to_pack(bytes, packed.confirmed_unix_ms, packed.body);
+  // Listings have no tags.
+  if (!record.bytes.empty() && record.tags[0] != 0) open->second.head.has_objects = true;
   const PackEntry entry{key, static_cast<std::uint32_t>(offset),
                         static_cast<std::uint32_t>(bytes.size() - offset)};
   unwritten_bytes_ += entry.size;
@@ -81,7 +85,7 @@ void PackStore::put(DirectoryKey key, const PackedRecord& record, std::string_vi
 void PackStore::begin_writing(PackIndex::PackId id) {
   Unwritten& pack = unwritten_.at(id);
   if (pack.writer) return;
-  pack.writer = deps_.writers.create_of_kind(kind_of_pack(pack.is_duplicate));
+  pack.writer = deps_.writers.create_of_kind(kind_of_pack(pack.head.is_duplicate));
   spawn(executor_, write(id));
 }
 
@@ -99,7 +103,8 @@ boost::asio::awaitable<void> PackStore::write(PackIndex::PackId id) {
   }
   if (piece) {
     deps_.on_named(piece->digest, pack.name);
-    index_.seal(id, {piece->digest, pack.is_duplicate}, std::move(pack.entries));
+    pack.head.digest = piece->digest;
+    index_.seal(id, pack.head, std::move(pack.entries));
   } else {
     index_.remove_pack(id);
   }

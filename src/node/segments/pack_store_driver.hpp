@@ -49,10 +49,9 @@ class PackStore {
 
   /// Loads the index. Call it once, when the inventory has the blobs on disk.
   void recover();
-  /// @param label  of the record; its bucket names the pack
-  /// @param is_duplicate  another node has the record too
-  void put(DirectoryKey key, const PackedRecord& record, std::string_view label,
-           const content::Supply& supply, bool is_duplicate);
+  /// A record that came from a peer is a duplicate. @param packed  its encoding
+  void put(const content::CachedRecord& record, const PackedRecord& packed,
+           const content::Supply& supply);
   /// nullopt if there is none, or it is damaged.
   boost::asio::awaitable<std::optional<PackedRecord>> read(DirectoryKey key);
   /// Writes the packs that are in memory, and waits for them.
@@ -67,7 +66,7 @@ class PackStore {
   struct Unwritten {
     std::string name;
     content::Supply supply;
-    bool is_duplicate = false;
+    PackHead head;  ///< without the digest
     TimePoint opened{};
     std::shared_ptr<Bytes> bytes = std::make_shared<Bytes>();
     std::vector<PackEntry> entries{};

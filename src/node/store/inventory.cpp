@@ -97,7 +97,7 @@ bool Inventory::begin_download(TimePoint now, const transfer::CreateBlob& create
   const cache::CopyEntry* held = catalog_.find_partial(digest, origin);
   const std::uint64_t missing =
       create.size - (held != nullptr && held->size == create.size ? held->bytes : 0);
-  if (!evict_for(now, missing, &own, expected_kind(digest)) ||
+  if (!evict_for(missing, &own, {expected_kind(digest), now}) ||
       !catalog_.begin(now, digest, origin, create.size))
     return false;
   partials_[create.swarm] = create.key;
@@ -178,8 +178,9 @@ void Inventory::announce_displaced(TimePoint now) {
   host_.settle(now);
 }
 
-bool Inventory::make_room(TimePoint now, std::uint64_t bytes, cache::CopyKind kind) {
-  const bool has_room = evict_for(now, bytes, nullptr, kind);
+bool Inventory::make_room(TimePoint now, std::uint64_t bytes, cache::CopyKind kind,
+                          std::uint64_t other_open_bytes) {
+  const bool has_room = evict_for(bytes, nullptr, {kind, now, other_open_bytes});
   host_.settle(now);
   return has_room;
 }
@@ -268,10 +269,11 @@ void Inventory::withdraw(TimePoint now, Digest digest) {
   host_.announce(now, digest, std::nullopt);
 }
 
-bool Inventory::evict_for(TimePoint now, std::uint64_t bytes, const cache::CopyKey* spare,
-                          cache::CopyKind kind) {
+bool Inventory::evict_for(std::uint64_t bytes, const cache::CopyKey* spare,
+                          const cache::Newcomer& newcomer) {
+  const TimePoint now = newcomer.now;
   const auto room =
-      eviction_.make_room(catalog_, bytes, disk_free_bytes_, keeper_test(now), spare, {kind, now});
+      eviction_.make_room(catalog_, bytes, disk_free_bytes_, keeper_test(now), spare, newcomer);
   if (!knows_replicas_) return room.possible && room.victims.empty();
   evict(now, room.victims);
   return room.possible;

@@ -109,8 +109,10 @@ class Inventory {
   void set_piece_test(std::function<bool(const Digest&)> test) { is_piece_ = std::move(test); }
 
   /// Evicts until `bytes` more fit into the cache. False if they cannot; nothing is reserved.
+  /// @param kind, other_open_bytes  see cache::Newcomer
   [[nodiscard]] bool make_room(TimePoint now, std::uint64_t bytes,
-                               cache::CopyKind kind = cache::CopyKind::ordinary);
+                               cache::CopyKind kind = cache::CopyKind::ordinary,
+                               std::uint64_t other_open_bytes = 0);
   /// Reports the file system's free space. Evicts down to the quota and the minimum free space.
   void disk_free(TimePoint now, std::uint64_t bytes);
   /// Deletes the blob's copies in the cache, except for held ones and running downloads.
@@ -157,8 +159,8 @@ class Inventory {
   /// The index takes only so many blobs of one node, so a new one may displace the oldest.
   void announce(TimePoint now, const Digest& digest, std::uint64_t size);
   void withdraw(TimePoint now, Digest digest);  ///< by value: it may be an erased entry
-  [[nodiscard]] bool evict_for(TimePoint now, std::uint64_t bytes, const cache::CopyKey* spare,
-                               cache::CopyKind kind);
+  [[nodiscard]] bool evict_for(std::uint64_t bytes, const cache::CopyKey* spare,
+                               const cache::Newcomer& newcomer);
   [[nodiscard]] cache::CopyKind expected_kind(const Digest& digest) const;
   std::uint64_t evict(TimePoint now, const std::vector<cache::Victim>& victims);  ///< bytes freed
   /// Evicts the blobs that the other store has had for double_copy_max.

@@ -23,8 +23,6 @@ using Opened = std::variant<OpenObject, Error>;
 
 constexpr std::string_view not_shareable = "NotShareable";
 
-Error missing_key_error() { return {404, "NoSuchKey", "The specified key does not exist."}; }
-
 /// @param server  as users know it
 Error resolution_error(const Resolution& resolution, const std::string& server) {
   const unsigned status = resolution.status;
@@ -133,11 +131,9 @@ bool doubts_version(const HttpRequest& request, const Resolution& resolution) {
     return true;
   if (!resolution.known) return !request.header("If-Match").empty();
   const ObjectVersion& version = resolution.known->version;
-  const auto spec = parse_range(request.header("Range"));
   return check_conditions(request.headers, version.etag, version.modified_seconds) !=
              ConditionResult::holds ||
-         (spec && (!is_range_current(request, version.etag, version.modified_seconds) ||
-                   !resolve_range(*spec, version.size)));
+         !is_range_current(request, version.etag, version.modified_seconds);
 }
 
 /// True if the store's own answer tells the client more than resolution_error() could.
@@ -173,6 +169,16 @@ asio::awaitable<std::optional<ObjectPart>> ask_for_part(Call* call, BackingStore
 
 HeaderList validators_of(const OpenObject& object) {
   return {{"ETag", object.etag}, {"Last-Modified", http_date(object.modified_seconds)}};
+}
+
+/// @source RFC 9110 section 15.4.5
+HttpResponseHead not_modified_head(const OpenObject& object) {
+  HttpResponseHead head{304, validators_of(object), std::nullopt};
+  for (const auto& [name, value] : object.headers) {
+    if (name == "cache-control" || name == "expires" || name == "x-amz-version-id")
+      head.headers.emplace_back(name, value);
+  }
+  return head;
 }
 
 HttpResponseHead object_head(const Call& call, const OpenObject& object,
@@ -226,7 +232,7 @@ asio::awaitable<boost::system::error_code> answer_with_object(Call* call, OpenOb
     Error error{412, "PreconditionFailed", "At least one of the preconditions does not hold."};
     co_await call->fail(std::move(error));
   } else if (condition == ConditionResult::not_modified) {
-    call->begin({304, validators_of(object), std::nullopt}, object.source);
+    call->begin(not_modified_head(object), object.source);
   } else if (spec && !range) {
     Error error{416, "InvalidRange", "The requested range is not satisfiable."};
     HeaderList headers = {{"Content-Range", unsatisfied_range_text(object.size)}};
@@ -242,6 +248,8 @@ asio::awaitable<boost::system::error_code> answer_with_object(Call* call, OpenOb
 }
 
 }  // namespace
+
+Error missing_key_error() { return {404, "NoSuchKey", "The specified key does not exist."}; }
 
 std::string display_name(const ObjectName& name) { return "s3://" + name.bucket + "/" + name.key; }
 
@@ -319,6 +327,8 @@ asio::awaitable<const char*> ObjectReads::serve_cached(Call* call, BackingStore*
       co_await fail_read(call, std::move(error));
       co_return nullptr;
     }
+    // Stores differ in what they answer to a range that selects nothing.
+    if (spec && !resolve_range(*spec, resolution.known->version.size)) co_return "";
     OpenObject object = open_resolved(shared_, source, resolution);
     boost::system::error_code error = MirrorError::rejected;
     if (!part) {

@@ -49,6 +49,7 @@ struct OpenObject {
   std::function<std::unique_ptr<content::BlobReader>(const ByteRange&, PieceListener)> read;
 };
 
+[[nodiscard]] Error missing_key_error();
 /// "s3://BUCKET/KEY"
 [[nodiscard]] std::string display_name(const ObjectName& name);
 

@@ -40,6 +40,11 @@ asio::awaitable<void> answer_location(Call* call) {
   return call->respond(200, {}, flat_xml("LocationConstraint", {}));
 }
 
+/// An object of a local bucket cannot have tags. The AWS CLI asks for them before a large copy.
+asio::awaitable<void> answer_no_tags(Call* call) {
+  return call->respond(200, {}, flat_xml("Tagging", {{"TagSet", ""}}));
+}
+
 }  // namespace
 
 /// A function that returns an error has not answered.
@@ -121,7 +126,11 @@ struct Handler::Parts {
 
   asio::awaitable<std::optional<Error>> answer_local(Call* call) {
     const Request& request = call->request;
-    if (!request.unsupported.empty()) co_return not_implemented(request.unsupported);
+    const bool asks_for_tags = call->exchange->request().method == "GET" &&
+                               !request.name.key.empty() && request.query.size() == 1 &&
+                               request.parameter("tagging");
+    if (!request.unsupported.empty() && !asks_for_tags)
+      co_return not_implemented(request.unsupported);
     if (!deps.table.is_synced()) {
       auto unready = co_await await_table(call);
       if (unready) co_return unready;
@@ -134,6 +143,9 @@ struct Handler::Parts {
     if (auto error = check_version_id(request.parameter("versionId").value_or(""))) co_return error;
     if (request.operation == Operation::get_bucket_location) {
       co_await answer_location(call);
+    } else if (asks_for_tags) {
+      if (!deps.table.find(request.name.bucket, request.name.key)) co_return missing_key_error();
+      co_await answer_no_tags(call);
     } else if (is_object_read(request.operation)) {
       if (auto error = refuse_unsupported(request.operation, call->exchange->request().headers))
         co_return error;

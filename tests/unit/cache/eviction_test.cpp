@@ -177,6 +177,9 @@ TEST_SUITE("cache/eviction") {
           eviction.make_room(catalog, 100, plenty, nobody, nullptr, {CopyKind::segment, now}));
     };
     CHECK(victims(at(10)) == std::vector{digest_of(1)});
+    CHECK_FALSE(
+        eviction.make_room(catalog, 100, plenty, nobody, nullptr, {CopyKind::segment, at(10), 50})
+            .possible);
     catalog.set_kind(digest_of(4), CopyKind::segment);
     CHECK(victims(at(10)) == std::vector{digest_of(4)});
     CHECK(victims(at(1) + Eviction::idle_after) == std::vector{digest_of(1)});

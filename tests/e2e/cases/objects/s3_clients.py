@@ -59,7 +59,7 @@ def _(context):
             site.store.direct.must("PUT", path_of(site.store.bucket, f"{prefix}/first"), {"tagging": ""}, None,
                                    b"<Tagging><TagSet><Tag><Key>a</Key><Value>b</Value></Tag></TagSet></Tagging>")
         # A multipart copy reads the source's tags, which a local bucket does not have.
-        aws("mv", f"{base}/first", f"{base}/moved", *(["--copy-props", "metadata-directive"] if bucket == LOCAL else []))
+        aws("mv", f"{base}/first", f"{base}/moved")
         if bucket == BACKED:
             tags = site.store.direct.must("GET", path_of(site.store.bucket, f"{prefix}/moved"), {"tagging": ""})
             expect_equal(texts(tags.body, "TagSet/Tag/Value"), ["b"], "the tags of the moved object")

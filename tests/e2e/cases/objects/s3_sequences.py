@@ -16,18 +16,6 @@ from harness.s3_client import path_of
 FIRST_SEED, LAST_SEED = map(int, os.environ.get("WAGGLE_S3_SEEDS", "1-100" if IS_SOAK else "1-2").split("-"))
 SEEDS_PER_CASE, STEPS = 10, 100
 
-# What a GET or HEAD of an object may answer differently from the store: {name: test(aspect, direct, through nodes)}.
-CACHED_READ_DIFFERENCES = {
-    "no tag count": lambda aspect, *_: aspect == "x-amz-tagging-count",
-    "no checksums": lambda aspect, *_: aspect.startswith("x-amz-checksum-"),
-    "a 404 does not mention a delete marker": lambda aspect, *_: aspect == "x-amz-delete-marker",
-    "a 304 has only validators": lambda aspect, direct, _: (
-        direct["status"] == 304 and aspect in ("cache-control", "x-amz-version-id")),
-    "a condition goes before a range beyond the end": lambda _, direct, nodes: (
-        direct["status"] == 416 and nodes["status"] in (304, 412)),
-    "an empty object has no suffix": lambda _, direct, nodes: direct.get("content-length") == "0" and nodes["status"] == 416,
-}
-
 
 def differences(seed, reference, clients):
     route = random.Random(seed)
@@ -49,8 +37,7 @@ def differences(seed, reference, clients):
             wanted, found = direct.run(call), nodes.run(call)
             aspects = ["status"] if wanted["status"] != found["status"] else sorted({*wanted, *found})
             for aspect in aspects:
-                is_known = call.is_cached_read() and any(test(aspect, wanted, found) for test in CACHED_READ_DIFFERENCES.values())
-                if wanted.get(aspect) != found.get(aspect) and not is_known:
+                if wanted.get(aspect) != found.get(aspect):
                     yield (f"seed {seed}: {call}: {aspect} is {found.get(aspect)}, "
                            f"but MinIO's {wanted['status']} has {wanted.get(aspect)}")
 
@@ -58,9 +45,10 @@ def differences(seed, reference, clients):
 def add_case(seeds):
     @case(f"seeds {seeds[0]} to {seeds[-1]} get MinIO's answers through two nodes, in both addressing styles")
     def _(context):
-        buckets = {f"seed-{seed}": Store(context.scratch).bucket_config(revalidate=0) for seed in seeds}
+        # A node reads its own writes at once, so every other seed stays on one node and lets it cache for long.
+        buckets = {f"seed-{seed}": Store(context.scratch).bucket_config(revalidate="5m" if seed % 2 else 0) for seed in seeds}
         clients = [s3(node) for node in start_nodes(context, 2, config={"objects": {"buckets": buckets}}).nodes]
-        found = [line for seed in seeds for line in differences(seed, Store(context.scratch), clients)]
+        found = [line for seed in seeds for line in differences(seed, Store(context.scratch), clients[seed % 2:])]
         expect(not found, "\n  ".join([f"{len(found)} differences:", *found[:40]]))
 
 

@@ -150,7 +150,8 @@ def _(context):
 
     small = store.put("small", os.urandom(1000))
     expect(s3(n1).request("GET", f"/{BACKED}/small", {"versionId": "null"}).body == small, "a version")
-    expect_equal(len(events(n1, "fallback", name=f"s3://{BACKED}/small")), 1, "a request that is passed through")
+    s3(n1).request("GET", f"/{BACKED}/small", None, {"x-amz-server-side-encryption-customer-algorithm": "AES256"})
+    wait_for(lambda: events(n1, "fallback", name=f"s3://{BACKED}/small"), 10, "a request that is passed through is an event")
     expect_equal(n1.api("status")["bytes"]["upstream"], size + len(small), "its bytes")
     url = store.presign("small")
     expect(http_get(f"{n1.mirror}/blobs/{url}").body == small, "a signed URL")
