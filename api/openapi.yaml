@@ -176,11 +176,13 @@ paths:
         "403": { $ref: "#/components/responses/Error" }
     post:
       summary: Confirm the volume that a mount command has made, before it is attached and again afterwards. Unix socket only.
-      description: A volume that is not confirmed within five minutes is removed.
+      description: >
+        A volume that is not confirmed within five minutes is removed. Send the kind `detaching` before the directory is
+        unmounted. Afterwards send `detached` if other mounts still show the volume, and otherwise delete it.
       operationId: confirmMount
       parameters:
         - { name: volume, in: query, required: true, schema: { type: string } }
-        - { name: kind, in: query, required: false, schema: { type: string, enum: [bind, link, overlay] } }
+        - { name: kind, in: query, required: false, schema: { type: string, enum: [bind, link, overlay, detaching, detached] } }
       responses:
         "200": { description: the mount, content: { application/json: { schema: { $ref: "#/components/schemas/Mount" } } } }
         "400": { $ref: "#/components/responses/Error" }
@@ -193,7 +195,7 @@ paths:
         - { name: volume, in: query, required: true, schema: { type: string } }
       responses:
         "200":
-          description: false if there was no such volume
+          description: false if there was no such volume, or if it is kept because waggled sees another mount of it
           content: { application/json: { schema: { type: object, required: [released], properties: { released: { type: boolean } } } } }
         "400": { $ref: "#/components/responses/Error" }
         "403": { $ref: "#/components/responses/Error" }
@@ -890,7 +892,7 @@ components:
         version: { type: string }
         selection: { type: string }
         layout: { type: string, enum: [files, hf-cache] }
-        kind: { type: string, enum: [bind, link, overlay] }
+        kind: { type: string, enum: [bind, link, overlay, detaching, detached] }
         bytes: { type: integer }
         files: { type: integer }
         damaged_files: { type: integer, description: that wait for a good copy }

@@ -57,6 +57,26 @@ std::string progress_text(const Json& job) {
   return text;
 }
 
+/// The answer for a target that is mounted already. Without waggled it counts as a repeated call.
+Outcome compare_with_published(const std::string& api, const std::string& directory,
+                               const VolumeRequest& request, bool is_read_only) {
+  const Reply listed = call(api, "GET", "/api/v1/mounts");
+  if (listed.outcome.kind != Kind::done) return {};
+  Outcome outcome;
+  for (const Json& mount : listed.body.value("mounts", Json::array())) {
+    if (text_in(mount, "directory") != directory || text_in(mount, "kind").starts_with("detach") ||
+        text_in(mount, "name").empty())
+      continue;
+    if (text_in(mount, "name") == request.name && text_in(mount, "layout") == request.layout &&
+        text_in(mount, "selection") == request.selection &&
+        text_in(mount, "kind") == (is_read_only ? "bind" : "overlay"))
+      return {};
+    outcome = {Kind::conflict,
+               "the target is published with other arguments, and shows " + text_in(mount, "name")};
+  }
+  return outcome;
+}
+
 }  // namespace
 
 bool Publisher::is_daemon_up() const {
@@ -119,7 +139,8 @@ Outcome Publisher::attach(const std::string& directory, const Publication& publi
   if (!request) return {Kind::invalid, request.error().message};
   const auto point = MountPoint::open(directory, MountPoint::Parents::create);
   if (!point) return {Kind::failed, point.error().message};
-  if (point->is_mounted()) return {};
+  if (point->is_mounted())
+    return compare_with_published(api_, directory, *request, publication.is_read_only);
   if (const auto vacant = point->check_vacant(); !vacant)
     return {Kind::failed, vacant.error().message};
   std::string volume;

@@ -21,6 +21,7 @@ struct Outcome {
     busy,     ///< another call for the volume is running
     pending,  ///< the download goes on, or waggled does not answer; ask again
     failed,
+    conflict,  ///< the target is published with other arguments
   };
   Kind kind = Kind::done;
   std::string message{};

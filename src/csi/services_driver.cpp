@@ -29,8 +29,8 @@ void log_line(const std::string& text) { fmt::print(stderr, "{}\n", printable_te
 
 /// kubelet takes UNAVAILABLE and ABORTED to mean that the operation may still be under way.
 Status status_of(const char* call, const std::string& target, const Outcome& outcome) {
-  constexpr std::array codes = {grpc::OK, grpc::INVALID_ARGUMENT, grpc::ABORTED, grpc::UNAVAILABLE,
-                                grpc::FAILED_PRECONDITION};
+  constexpr std::array codes = {grpc::OK,          grpc::INVALID_ARGUMENT,    grpc::ABORTED,
+                                grpc::UNAVAILABLE, grpc::FAILED_PRECONDITION, grpc::ALREADY_EXISTS};
   log_line(
       fmt::format("{} {}: {}", call, target, outcome.message.empty() ? "done" : outcome.message));
   return {codes.at(static_cast<std::size_t>(outcome.kind)), printable_text(outcome.message)};

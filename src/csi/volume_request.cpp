@@ -92,13 +92,19 @@ mirror::ModelResult<VolumeRequest> VolumeRequest::of(const std::string& director
   };
   add("what", source);
   add("mount", directory);
-  add("layout", value_in(attributes, "layout"));
+  if (const std::string layout = value_in(attributes, "layout"); !layout.empty())
+    request.layout = layout;
+  add("layout", request.layout);
   for (const char* list : {"include", "exclude"}) {
     std::string globs = value_in(attributes, list);
     std::ranges::replace(globs, '\n', ',');
-    for (const std::string_view glob : mirror::split_at(globs, ','))
-      add(list, mirror::trim_pasted(glob));
+    for (const std::string_view typed : mirror::split_at(globs, ',')) {
+      const std::string_view glob = mirror::trim_pasted(typed);
+      add(list, glob);
+      if (!glob.empty()) request.selection.append(" --").append(list).append(" ").append(glob);
+    }
   }
+  request.selection.erase(0, 1);
   return request;
 }
 

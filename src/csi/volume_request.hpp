@@ -14,6 +14,8 @@ struct VolumeRequest {
   std::string name;           ///< for messages
   std::string target;         ///< of the POST that starts the command
   std::string authorization;  ///< from the pod's secret; may be empty
+  std::string layout = "files";
+  std::string selection{};  ///< the globs, as waggled lists them for a mount
 
   /// The error names the attribute or the key of the secret, and never shows a secret.
   [[nodiscard]] static mirror::ModelResult<VolumeRequest> of(const std::string& directory,

@@ -101,8 +101,8 @@ asio::awaitable<void> AccessDriver::ask(std::shared_ptr<State> state, AccessKey 
   target.url = std::move(question.url);
   target.authorization = std::move(question.authorization);
   target.repository = std::move(question.public_repository);
-  target.is_anonymous = !target.repository.empty();
-  target.as_client = !target.is_anonymous;
+  target.without_node_login = !target.repository.empty();
+  target.as_client = !target.without_node_login;
   const auto head = co_await probe(state->upstream, target);
   if (!state->alive) co_return;
   Result<AccessVerdict> result = MirrorError::unavailable;

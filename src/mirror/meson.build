@@ -4,6 +4,7 @@ mirror_sources = files(
   'access_table.cpp',
   'content_name.cpp',
   'mount_point_driver.cpp',
+  'mount_tables_driver.cpp',
   'object_reference.cpp',
   'huggingface/file_hasher_driver.cpp',
   'huggingface/hub_client_driver.cpp',

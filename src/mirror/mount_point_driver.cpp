@@ -1,6 +1,7 @@
 // Targets are named through /proc/self/fd, so that no link can be put in their way.
 #include "mirror/mount_point_driver.hpp"
 
+#include "mirror/huggingface/hub_route.hpp"
 #include "mirror/huggingface/snapshot_directory_driver.hpp"
 
 #include <fcntl.h>
@@ -29,7 +30,26 @@ unsigned long inherited_mount_flags(const std::string& path) {
   return (status.f_flag & ST_NOEXEC) != 0 ? MS_NOEXEC : 0;
 }
 
+/// The tree of a volume is volumes/ID/tree in a data directory.
+bool is_volume_tree(const std::filesystem::path& path) {
+  constexpr std::size_t id_digits = 32;
+  const std::filesystem::path folder = path.parent_path();
+  return path.filename() == "tree" && is_lower_hex(folder.filename().string(), id_digits) &&
+         folder.parent_path().filename() == "volumes";
+}
+
 }  // namespace
+
+ModelResult<void> check_outside_volumes(const std::string& path) {
+  namespace fs = std::filesystem;
+  std::error_code error;
+  for (fs::path part = fs::weakly_canonical(fs::absolute(path, error), error);
+       part.has_relative_path(); part = part.parent_path()) {
+    if (is_volume_tree(part))
+      return ModelError{quote_name(path) + " is within a mount of waggle, which is read-only"};
+  }
+  return {};
+}
 
 std::string mount_path_of(const std::string& typed) {
   std::error_code error;
@@ -42,7 +62,11 @@ std::string mount_path_of(const std::string& typed) {
 ModelResult<MountPoint> MountPoint::open(const std::string& path, Parents parents) {
   const std::filesystem::path whole = path;
   std::error_code error;
-  if (parents == Parents::create) std::filesystem::create_directories(whole.parent_path(), error);
+  if (parents == Parents::create) {
+    if (const auto outside = check_outside_volumes(whole.parent_path()); !outside)
+      return outside.error();
+    std::filesystem::create_directories(whole.parent_path(), error);
+  }
   if (error) return ModelError{"cannot create " + quote_name(path) + ": " + error.message()};
   return open_below(whole.parent_path(), whole.filename(), Parents::existing);
 }
@@ -88,6 +112,23 @@ bool MountPoint::is_mounted() const {
   return ::fstat(parent_.get(), &parent) == 0 &&
          ::fstatat(parent_.get(), name_.c_str(), &own, AT_SYMLINK_NOFOLLOW) == 0 &&
          own.st_dev != parent.st_dev;
+}
+
+bool MountPoint::is_stale_link() const {
+  std::error_code error;
+  const auto tree = std::filesystem::read_symlink(descriptor_path(parent_) + "/" + name_, error);
+  return !error && is_volume_tree(tree) && ::access(tree.c_str(), F_OK) != 0 && errno == ENOENT;
+}
+
+std::string MountPoint::exposure_warning() const {
+  constexpr mode_t others_read = S_IROTH | S_IXOTH;
+  struct stat status {};
+  if (::fstatat(parent_.get(), name_.c_str(), &status, AT_SYMLINK_NOFOLLOW) != 0 ||
+      !S_ISDIR(status.st_mode) || (status.st_mode & others_read) == others_read)
+    return {};
+  return "the mode of " + quote_name(shown_) +
+         " does not apply to the mount, so every user who can reach it can read the files; to keep "
+         "them private, mount below a private directory";
 }
 
 ModelResult<void> MountPoint::check_vacant() const {

@@ -13,6 +13,10 @@ namespace waggle::mirror {
 /// The absolute path, with the links resolved in all but its last part.
 [[nodiscard]] std::string mount_path_of(const std::string& typed);
 
+/// Fails if the path, which need not exist, leads into a volume. Root could write there through a
+/// link.
+[[nodiscard]] ModelResult<void> check_outside_volumes(const std::string& path);
+
 class MountPoint {
  public:
   enum class Parents : std::uint8_t { existing, create };
@@ -28,6 +32,10 @@ class MountPoint {
   [[nodiscard]] bool shows(const std::string& tree) const;
   /// True if anything is mounted on it.
   [[nodiscard]] bool is_mounted() const;
+  /// True if it is a link to a volume that no longer exists.
+  [[nodiscard]] bool is_stale_link() const;
+  /// Empty, unless it is a directory whose mode keeps other users out, which a mount does not.
+  [[nodiscard]] std::string exposure_warning() const;
   /// Fails unless it is missing or an empty directory.
   [[nodiscard]] ModelResult<void> check_vacant() const;
 

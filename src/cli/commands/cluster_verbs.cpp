@@ -2,12 +2,15 @@
 #include "cli/commands/cluster_verbs.hpp"
 
 #include "base/user_text.hpp"
+#include "cli/http_client_driver.hpp"
 #include "cli/status_text.hpp"
 #include "cli/table.hpp"
 #include "cli/terminal/terminal_driver.hpp"
+#include "mirror/content_name.hpp"
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <map>
 #include <set>
 #include <vector>
@@ -82,6 +85,18 @@ void print_names(const ViewJson& reply) {
   print_unanswered(reply);
 }
 
+/// False for files that clients have fetched, and for a selection or a directory of the content.
+bool lists_all_of(const ViewJson& row, const std::string& name) {
+  if (!row.value("snapshot", true) || !row.value("selection", "").empty()) return false;
+  const std::string listed = row.value("name", "");
+  if (listed.starts_with("s3://")) return (name + "/").starts_with(listed);
+  const mirror::ContentName wanted = mirror::read_content_name(name);
+  const mirror::ContentName other = mirror::read_content_name(listed);
+  const auto* model = std::get_if<mirror::ModelReference>(&wanted);
+  const auto* listed_model = std::get_if<mirror::ModelReference>(&other);
+  return model == nullptr || listed_model == nullptr || model->path == listed_model->path;
+}
+
 }  // namespace
 
 int run_cluster_status(const Options& options, const NodeCommandOptions& selection) {
@@ -94,27 +109,44 @@ int run_ls_names(const Options& options, const NodeCommandOptions& selection) {
                     print_names);
 }
 
+bool is_listed_name(const Options& options, const std::string& typed) {
+  const std::string target = names_target(shown_subject(typed), {.all = true});
+  const auto reply = api_object(call_api(options.api, "GET", target));
+  const ViewJson rows = reply ? reply->value("content", ViewJson::array()) : ViewJson::array();
+  return std::any_of(rows.begin(), rows.end(),
+                     [](const ViewJson& row) { return row.value("snapshot", false); });
+}
+
 int run_who_has_name(const Options& options, const std::string& typed) {
   const std::string name = shown_subject(typed);
   auto reply = fetch(options, names_target(name, {.all = true}));
   if (!reply) return exit_failed;
   const ViewJson rows = reply->at("content");
   std::set<std::string> holders;
-  for (const ViewJson& row : rows) holders.merge(row.at("holders").get<std::set<std::string>>());
+  std::set<std::string> partial;
+  for (const ViewJson& row : rows) {
+    (lists_all_of(row, name) ? holders : partial)
+        .merge(row.at("holders").get<std::set<std::string>>());
+    partial.merge(row.at("partial_holders").get<std::set<std::string>>());
+  }
+  for (const std::string& holder : holders) partial.erase(holder);
   if (options.json) {
-    reply->update({{"name", name}, {"holders", holders}});
+    reply->update({{"name", name}, {"holders", holders}, {"partial_holders", partial}});
     print_json(*reply);
   } else if (rows.size() > 1) {
     print_names(*reply);
   } else {
     for (const std::string& holder : holders) fmt::print("{}\n", holder);
-    if (!rows.empty() && !rows[0].at("partial_holders").empty())
-      print_error("parts of it are on " + format_strings(rows[0].at("partial_holders")));
+    if (!partial.empty()) print_error("parts of it are on " + format_strings(ViewJson(partial)));
     print_unanswered(*reply);
   }
-  if (rows.empty())
+  if (rows.empty()) {
     print_error(fmt::format("no node has {}; `waggle ls --names --all` lists the names", name));
-  return rows.empty() ? exit_failed : exit_ok;
+  } else if (holders.empty()) {
+    print_error(
+        fmt::format("no node is known to have all of {}; `waggle warm` completes it", name));
+  }
+  return holders.empty() ? exit_failed : exit_ok;
 }
 
 }  // namespace waggle::cli

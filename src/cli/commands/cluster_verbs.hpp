@@ -11,7 +11,9 @@ namespace waggle::cli {
 // error, and is no failure.
 [[nodiscard]] int run_cluster_status(const Options& options, const NodeCommandOptions& selection);
 [[nodiscard]] int run_ls_names(const Options& options, const NodeCommandOptions& selection);
-/// exit_failed if no node has any of it.
+/// True if a node has a snapshot of that name. Prints nothing.
+[[nodiscard]] bool is_listed_name(const Options& options, const std::string& typed);
+/// exit_failed unless a node is known to have all of it.
 [[nodiscard]] int run_who_has_name(const Options& options, const std::string& typed);
 
 }  // namespace waggle::cli

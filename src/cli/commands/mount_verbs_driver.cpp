@@ -7,6 +7,7 @@
 #include "cli/table.hpp"
 #include "cli/terminal/terminal_driver.hpp"
 #include "mirror/mount_point_driver.hpp"
+#include "mirror/mount_tables_driver.hpp"
 
 #include <fmt/format.h>
 
@@ -61,13 +62,51 @@ std::optional<MountJson> attach_volume(const Options& options, const MountPoint&
                                        const std::string& id) {
   const auto confirmed = post(exact(options), volume_target(id) + "&kind=bind");
   if (!confirmed) return std::nullopt;
+  const std::string warning = point.exposure_warning();
   const auto kind = point.attach(confirmed->value("path", ""));
+  if (kind && !warning.empty()) print_error("warning: " + warning);
   if (kind) return post(exact(options), volume_target(id) + "&kind=" + *kind);
   print_error(kind.error().message);
   // Another `waggle mount` of the same content may have been faster.
   if (!point.shows(confirmed->value("path", "")))
     static_cast<void>(remove(options, volume_target(id)));
   return std::nullopt;
+}
+
+/// True if `directory` is only a copy of the mount's link, or a second mount of its files.
+bool is_alias(const MountJson& mount, const std::string& directory) {
+  const std::string original = mount.value("directory", "");
+  const auto point = MountPoint::open(original, MountPoint::Parents::existing);
+  return original != directory && point && point->shows(mount.value("path", ""));
+}
+
+/// waggled is told first. It may be unable to see the volume's other mounts, and would otherwise
+/// release the volume as soon as the directory is unmounted. @return false after the user was told
+bool detach_volume(const Options& options, const MountPoint& point, const MountJson& mount) {
+  const std::string target = volume_target(mount.value("volume", "")) + "&kind=";
+  if (!post(options, target + "detaching")) return false;
+  const auto unmounted = point.detach();
+  if (unmounted) return true;
+  print_error(unmounted.error().message);
+  static_cast<void>(post(options, target + mount.value("kind", "")));
+  return false;
+}
+
+/// Has waggled release the volume, unless another mount shows it.
+/// @return whether the volume is kept; nullopt after the user was told of a failure
+std::optional<bool> release_volume(const Options& options, const MountJson& mount) {
+  const std::string id = mount.value("volume", "");
+  const auto process = mirror::find_process_with_mount(id);
+  const bool succeeded = process ? post(options, volume_target(id) + "&kind=detached").has_value()
+                                 : remove(options, volume_target(id)).has_value();
+  if (!succeeded) return std::nullopt;
+  if (process) {
+    print_error(fmt::format(
+        "process {} has another mount of these files, so they are kept; if `waggle mount` still "
+        "lists them after that mount has ended, repeat this command",
+        *process));
+  }
+  return process.has_value();
 }
 
 int show_mounted(const Options& options, const std::optional<MountJson>& reply) {
@@ -93,6 +132,7 @@ int run_mount(const Options& options, NodeCommandOptions command) {
   command.mount = mirror::mount_path_of(command.mount);
   const auto point = MountPoint::open(command.mount, MountPoint::Parents::create);
   if (!point) return mount_failed(point.error());
+  if (point->is_stale_link()) static_cast<void>(point->detach());
   const auto earlier = mounts_at(options, command.mount, point);
   if (!earlier) return exit_failed;
   const bool is_mounted = !earlier->empty() && point->shows(earlier->front().value("path", ""));
@@ -133,22 +173,33 @@ int run_umount(const Options& options, const NodeCommandOptions& command) {
   const auto point = MountPoint::open(directory, MountPoint::Parents::existing);
   const auto mounts = mounts_at(options, directory, point);
   if (!mounts) return exit_failed;
-  if (mounts->empty())
+  const bool is_stale = point && point->is_stale_link();
+  if (mounts->empty() && !is_stale)
     return mount_failed({mirror::quote_name(directory) +
                          " is not a mount of this waggled; `waggle mount` lists them"});
-  if (!mounts->front().contains("volume"))
+  const MountJson first = mounts->empty() ? MountJson::object() : mounts->front();
+  if (!mounts->empty() && !first.contains("volume"))
     return mount_failed({"changes are allowed over the unix socket only"});
-  if (point && point->shows(mounts->front().value("path", ""))) {
-    if (const auto unmounted = point->detach(); !unmounted) return mount_failed(unmounted.error());
+  if (is_stale) {
+    if (const auto removed = point->detach(); !removed) return mount_failed(removed.error());
+  } else if (point && point->shows(first.value("path", ""))) {
+    if (is_alias(first, directory))
+      return mount_failed({mirror::quote_name(directory) + " only shows the mount at " +
+                           mirror::quote_name(first.value("directory", "")) +
+                           "; remove it with rm or umount(8), or name that directory"});
+    if (!detach_volume(options, *point, first)) return exit_failed;
   } else if (point && point->is_mounted()) {
     return mount_failed({"something else is mounted on " + mirror::quote_name(directory) +
                          "; end that with umount(8) first"});
   }
+  bool is_kept = false;
   for (const MountJson& mount : *mounts) {
-    if (!remove(options, volume_target(mount.value("volume", "")))) return exit_failed;
+    const auto kept = release_volume(options, mount);
+    if (!kept) return exit_failed;
+    is_kept = is_kept || *kept;
   }
   if (options.json)
-    print_json({{"directory", directory}, {"name", mounts->front().value("name", "")}});
+    print_json({{"directory", directory}, {"name", first.value("name", "")}, {"kept", is_kept}});
   return exit_ok;
 }
 

@@ -7,6 +7,7 @@
 #include "base/limits.hpp"
 #include "base/text.hpp"
 #include "mirror/huggingface/snapshot_directory_driver.hpp"
+#include "mirror/mount_point_driver.hpp"
 
 #include <pwd.h>
 #include <unistd.h>
@@ -77,6 +78,8 @@ ModelResult<HubCacheFolder> HubCacheFolder::create(const mirror::ModelReference&
   const auto cache = hub_path({"HF_HUB_CACHE", "HUGGINGFACE_HUB_CACHE"}, "hub");
   HubCacheFolder folder;
   folder.path_ = (std::filesystem::absolute(cache, error) / model.cache_folder()).string();
+  if (const auto outside = mirror::check_outside_volumes(folder.path_); !outside)
+    return outside.error();
   for (const char* part : {"/blobs", "/snapshots"}) {
     if (!error) std::filesystem::create_directories(folder.path_ + part, error);
   }

@@ -82,7 +82,8 @@ void CacheJobs::start(Duration scrub_period) {
   if (scrub_period > Duration::zero()) scrub_.start(scrub_period);
   core_.inventory().disk_free(core_.now(), store_.free_bytes());
   for (const auto& key : work.uncommitted) (void)core_.distributor().open(core_.now(), key);
-  if (!snapshots_.all().empty()) spawn(executor_, share_names_when_ready());
+  if (!snapshots_.all().empty() || !pins_.table().images().empty())
+    spawn(executor_, share_names_when_ready());
 }
 
 asio::awaitable<void> CacheJobs::share_names_when_ready() {
@@ -129,6 +130,9 @@ ops::CacheChange CacheJobs::remove_blob(const Digest& digest) {
     return {
         "the blob is mounted; `waggle mount` lists the directories, and `waggle umount` ends one",
         0};
+  if (core_.inventory().holds().is_held(digest) &&
+      core_.inventory().catalog().find_blob(digest) != nullptr)
+    return {"a running warm, mount or upload needs the blob; try again when it has ended", 0};
   if (core_.inventory().may_be_replica(digest) &&
       core_.inventory().catalog().find_blob(digest) != nullptr)
     return {"this node does not know yet which blobs are replicas of local buckets; try again", 0};

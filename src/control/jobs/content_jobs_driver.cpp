@@ -14,6 +14,7 @@
 #include "control/jobs/removal_driver.hpp"
 #include "control/jobs/warm_driver.hpp"
 #include "http/auth/docker_config.hpp"
+#include "node/access/provenance_store_driver.hpp"
 #include "node/blobs/local_blobs_driver.hpp"
 #include "node/content_path_driver.hpp"
 #include "node/core_loop_driver.hpp"
@@ -105,7 +106,10 @@ ContentJobs::ContentJobs(const boost::asio::any_io_executor& executor, CoreLoop&
             cache.snapshots(),
             cache.mounts(),
             [&core](const Digest& digest) { return storage_of(core.inventory(), digest); },
-            [&core, &config](std::uint64_t size) { return why_not_kept(core, config, size); }},
+            [&core, &config](std::uint64_t size) { return why_not_kept(core, config, size); },
+            [&content](const content::Place& place, const Digest& digest) {
+              return content.provenance().of(digest).has(place);
+            }},
       pause_(std::make_unique<PauseControl>(executor, core, content.activity(),
                                             config.node.data_dir + "/pause")) {}
 
@@ -262,7 +266,11 @@ std::string ContentJobs::make_job(Entry& entry, const std::string& authorization
       is_nodes ? content_.hub().node_caller() : mirror::HubCaller{authorization, true};
   if (command.verb == "rm") {
     RemovalRequest request{subject, [this](const Digest& digest, JobProgress& progress) {
-                             remove_for_job(core_.inventory(), cache_, digest, progress);
+                             const Inventory& inventory = core_.inventory();
+                             // A running job holds it for other content.
+                             if (inventory.holds().is_held(digest) && inventory.size_here(digest))
+                               return;
+                             remove_for_job(inventory, cache_, digest, progress);
                            }};
     if (model != nullptr) {
       request.find_blobs = [model_deps, asked = ModelRequest{*model, caller, {}}](

@@ -3,7 +3,9 @@
 
 #include "base/io/async_driver.hpp"
 #include "base/user_text.hpp"
+#include "content/origin_driver.hpp"
 #include "control/jobs/pins_driver.hpp"
+#include "mirror/huggingface/file_hasher_driver.hpp"
 
 #include <boost/asio/steady_timer.hpp>
 
@@ -16,6 +18,10 @@ namespace {
 namespace asio = boost::asio;
 
 constexpr auto commit_poll_period = std::chrono::milliseconds(10);
+
+std::chrono::steady_clock::time_point stall_deadline() {
+  return std::chrono::steady_clock::now() + warm_stall_time_max;
+}
 
 }  // namespace
 
@@ -54,17 +60,20 @@ void unpin_matching(const JobDeps& deps, const cache::PinTable::Filter& matches,
   end_when_pins_are_saved(deps.pins, std::move(progress));
 }
 
+std::shared_ptr<content::BlobReader> BlobPrefetcher::keep_open(
+    std::unique_ptr<content::BlobReader> reader) {
+  const auto place = readers_.insert(readers_.end(), std::move(reader));
+  return {place->get(), [this, place](content::BlobReader*) {
+            if (!is_canceled_) readers_.erase(place);
+          }};
+}
+
 asio::awaitable<Result<std::string>> BlobPrefetcher::read(
     content::BlobRef blob, std::optional<std::uint64_t> text_bytes_max, Sink sink) {
   if (is_canceled_) co_return mirror::MirrorError::canceled;
-  const auto deadline = [] { return std::chrono::steady_clock::now() + warm_stall_time_max; };
   blob.policy.needs_copy = text_bytes_max.has_value();
-  const auto place = readers_.insert(readers_.end(), deps_.store.open(blob, std::nullopt));
-  const auto close_reader = std::shared_ptr<void>(nullptr, [this, place](void*) {
-    if (!is_canceled_) readers_.erase(place);
-  });
-  content::BlobReader* const reader = place->get();
-  const auto info = co_await reader->open(deadline());
+  const auto reader = keep_open(deps_.store.open(blob, std::nullopt));
+  const auto info = co_await reader->open(stall_deadline());
   if (!info) co_return info.error();
   if (text_bytes_max && info->size > *text_bytes_max) co_return mirror::MirrorError::too_large;
   if (sizes_ == Sizes::known && blob.size != info->size) co_return mirror::MirrorError::rejected;
@@ -77,7 +86,7 @@ asio::awaitable<Result<std::string>> BlobPrefetcher::read(
     co_return text;
   }
   for (std::uint64_t at = 0; at < info->size;) {
-    const auto part = co_await reader->next({at, info->size - 1}, deadline());
+    const auto part = co_await reader->next({at, info->size - 1}, stall_deadline());
     if (!part) {
       progress_.take_back(at);
       co_return part.error();
@@ -90,6 +99,30 @@ asio::awaitable<Result<std::string>> BlobPrefetcher::read(
     progress_.add_fetched(steady_now(), part->size);
   }
   co_return text;
+}
+
+asio::awaitable<boost::system::error_code> BlobPrefetcher::prove_origin(content::BlobRef blob,
+                                                                        std::uint64_t size) {
+  if (is_canceled_) co_return mirror::MirrorError::canceled;
+  const content::Supply supply = blob.origin->supply();
+  if (deps_.has_delivered(supply.place, blob.digest)) co_return boost::system::error_code();
+  const auto reader =
+      keep_open(deps_.store.pass_through(blob.origin, blob.policy.protocol, std::nullopt));
+  const auto info = co_await reader->open(stall_deadline());
+  if (!info) co_return info.error();
+  if (info->size != size) co_return mirror::MirrorError::rejected;
+  const mirror::ModelFile file{"", size, blob.digest.hex()};
+  mirror::FileHasher hasher(file);
+  for (std::uint64_t at = 0; at < size && !is_canceled_;) {
+    const mirror::ByteRange rest{at, size - 1};
+    const auto part = co_await reader->next(rest, stall_deadline());
+    if (!part) co_return part.error();
+    hasher.update(part->memory);
+    at += part->size;
+  }
+  if (is_canceled_ || !hasher.matches()) co_return mirror::MirrorError::rejected;
+  deps_.store.note_supplier(blob.digest, supply);
+  co_return boost::system::error_code();
 }
 
 asio::awaitable<bool> BlobPrefetcher::wait_stored(Digest digest) {
@@ -105,12 +138,11 @@ asio::awaitable<bool> BlobPrefetcher::wait_stored(Digest digest) {
   co_return true;
 }
 
-void BlobPrefetcher::fail_if_evicted(std::string_view whole) {
+void BlobPrefetcher::fail_if_lost(std::string_view whole) {
   for (const Digest& digest : stored_) {
     if (deps_.storage_of(digest) != BlobStorage::absent) continue;
-    progress_.fail(digest.to_string(), "evicted during the download, because the whole " +
-                                           std::string(whole) +
-                                           " does not fit into the cache; raise cache.max_bytes");
+    progress_.fail(digest.to_string(), "this part of the " + std::string(whole) +
+                                           " was lost during the download; run the command again");
   }
 }
 

@@ -51,6 +51,8 @@ struct JobDeps {
   std::function<BlobStorage(const Digest&)> storage_of;
   /// For the user: why a blob of this size was downloaded and is not in the cache.
   std::function<std::string(std::uint64_t)> why_not_kept;
+  /// True if the place is known to have delivered all bytes of the blob.
+  std::function<bool(const content::Place&, const Digest&)> has_delivered;
 };
 
 /// Its coroutines keep it alive. After cancel() they no longer use the dependencies.
@@ -89,17 +91,26 @@ class BlobPrefetcher {
   /// @param text_bytes_max  set: the blob is returned, and fails if it is larger
   [[nodiscard]] boost::asio::awaitable<Result<std::string>> read(
       content::BlobRef blob, std::optional<std::uint64_t> text_bytes_max, Sink sink = {});
+  /// Fails unless the blob's origin has delivered these very bytes, earlier or else now. A server
+  /// can claim any digest, so only that shows that it has the blob. @pre the digest is a sha256
+  [[nodiscard]] boost::asio::awaitable<boost::system::error_code> prove_origin(
+      content::BlobRef blob, std::uint64_t size);
   /// Waits for the commit of a blob that was read. @return whether it is in the cache
   [[nodiscard]] boost::asio::awaitable<bool> wait_stored(Digest digest);
   /// The blobs for which wait_stored() was true.
   [[nodiscard]] const std::set<Digest>& stored() const { return stored_; }
-  /// Fails the job if one of stored() has left the cache. @param whole  such as "image"
-  void fail_if_evicted(std::string_view whole);
+  /// Fails the job if one of stored() was dropped, as a damaged blob is.
+  /// @param whole  such as "image"
+  void fail_if_lost(std::string_view whole);
 
   void cancel();
   [[nodiscard]] bool is_canceled() const { return is_canceled_; }
 
  private:
+  /// Keeps the reader in readers_ for as long as the result lives, or until cancel().
+  [[nodiscard]] std::shared_ptr<content::BlobReader> keep_open(
+      std::unique_ptr<content::BlobReader> reader);
+
   JobDeps deps_;
   JobProgress& progress_;
   Sizes sizes_;

@@ -35,7 +35,7 @@ void SnapshotBuilder::check_room(std::uint64_t missing_bytes) {
 }
 
 void SnapshotBuilder::hold(const Digest& digest) {
-  if ((options_.pin || options_.mount) && !is_canceled_ && held_.insert(digest).second)
+  if (options_.needs_cache() && !is_canceled_ && !is_finished_ && held_.insert(digest).second)
     hold_briefly(digest);
 }
 
@@ -89,7 +89,9 @@ boost::asio::awaitable<void> SnapshotBuilder::finish(SnapshotPtr snapshot,
           [&](const cache::ImagePin& pin) { return pin == snapshot->pin || replaced(pin); });
       for (const Digest& blob : snapshot->blobs()) table.add(snapshot->pin, blob);
     });
+    deps_.snapshots.note_pinned(snapshot->pin);
   }
+  is_finished_ = true;
   for (const Digest& digest : std::exchange(held_, {})) release(digest);
   if (runs_again) {
     options_.start_again();

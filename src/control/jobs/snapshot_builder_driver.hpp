@@ -43,8 +43,8 @@ class SnapshotBuilder {
   [[nodiscard]] const WarmOptions& options() const { return options_; }
   /// Fails a pin or a mount before its download, if the cache could not keep so many more bytes.
   void check_room(std::uint64_t missing_bytes);
-  /// Keeps a blob that will be pinned or mounted from eviction until finish(). Call it before the
-  /// download, so that later blobs do not evict earlier ones.
+  /// Keeps a blob from eviction and `rm` until finish(), if the job needs the cache. Call it before
+  /// the download, so that later blobs do not evict earlier ones.
   void hold(const Digest& digest);
   /// The same, whatever the options are, and until release().
   void hold_briefly(const Digest& digest);
@@ -66,6 +66,7 @@ class SnapshotBuilder {
   std::shared_ptr<JobProgress> progress_;
   std::set<Digest> held_;
   bool is_canceled_ = false;
+  bool is_finished_ = false;
 };
 
 }  // namespace waggle::node

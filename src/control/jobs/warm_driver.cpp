@@ -3,6 +3,7 @@
 #include "control/jobs/warm_driver.hpp"
 
 #include "base/io/async_driver.hpp"
+#include "content/origin_driver.hpp"
 #include "control/jobs/pins_driver.hpp"
 #include "control/snapshots/snapshots_driver.hpp"
 #include "mirror/oci/image_walk_driver.hpp"
@@ -176,9 +177,33 @@ class ImageJob final : public CacheJob,
   asio::awaitable<void> work() {
     while (!is_canceled() && !waiting_.empty()) {
       const auto next = waiting_.extract(waiting_.begin());
-      co_await fetch_blob(next.mapped().blob, next.mapped().is_optional, next.mapped().size);
+      const Wanted& wanted = next.mapped();
+      if (builder_.options().caller) {
+        co_await fetch_for_caller(&wanted);
+      } else {
+        co_await fetch_blob(wanted.blob, wanted.is_optional, wanted.size);
+      }
     }
     if (!is_canceled() && --worker_count_ == 0) co_await finish_fetch();
+  }
+
+  /// A manifest can list any digest, so the caller's registry must answer for each blob, even for
+  /// one that the cluster holds.
+  asio::awaitable<void> fetch_for_caller(const Wanted* wanted) {
+    const Digest digest = wanted->blob.digest;
+    const auto head = co_await wanted->blob.origin->head();
+    boost::system::error_code error = mirror::error_of(head);
+    if (!error && !is_canceled()) {
+      co_await fetch_blob(wanted->blob, wanted->is_optional, wanted->size);
+      if (is_canceled() || !blobs_.stored().contains(digest)) co_return;
+      const auto known = deps_.store.known(digest);
+      const std::uint64_t size = known ? known->size : wanted->size;
+      error = co_await blobs_.prove_origin(wanted->blob, size);
+    }
+    if (!error || is_canceled()) co_return;
+    if (wanted->is_optional && !blobs_.stored().contains(digest))
+      co_return note_not_cached(digest.to_string());
+    fail(digest.to_string(), "the registry does not give it to this caller: " + error.message());
   }
 
   asio::awaitable<void> fetch_blob(content::BlobRef blob, bool is_optional, std::uint64_t size) {
@@ -225,7 +250,7 @@ class ImageJob final : public CacheJob,
   }
 
   asio::awaitable<void> finish_fetch() {
-    blobs_.fail_if_evicted("image");
+    blobs_.fail_if_lost("image");
     const SnapshotPtr snapshot = builder_.seal(make_snapshot());
     const cache::PinTable::Filter replaced = [own = snapshot->pin](const cache::ImagePin& image) {
       return image.root == own.root ? image.name.empty() : is_pinned_as(image, own.name);

@@ -3,6 +3,7 @@
 
 #include "base/io/read_file_driver.hpp"
 #include "base/limits.hpp"
+#include "mirror/mount_tables_driver.hpp"
 
 #include <sys/stat.h>
 
@@ -43,10 +44,19 @@ MountSighting MountWatch::look_at(const std::string& directory, const std::strin
   if (!exists && errno != ENOENT && errno != ENOTDIR) return sighting;
   if (exists && has_tree && shown.st_dev == wanted.st_dev && shown.st_ino == wanted.st_ino) {
     sighting.state = MountSighting::State::shown;
-  } else if (!mount_table_.empty() && mount_table_.find(id) == std::string::npos) {
+  } else if (mount_table_.find(id) != std::string::npos) {
+    sighting.state = MountSighting::State::elsewhere;
+  } else if (!mount_table_.empty()) {
     sighting.state = MountSighting::State::absent;
   }
   return sighting;
+}
+
+void MountWatch::look_at_processes(MountSighting& sighting, const std::string& id,
+                                   std::optional<int> likely) {
+  if (sighting.state != MountSighting::State::absent) return;
+  sighting.process = mirror::find_process_with_mount(id, likely);
+  if (sighting.process) sighting.state = MountSighting::State::elsewhere;
 }
 
 }  // namespace waggle::node

@@ -4,6 +4,7 @@
 #include "control/snapshots/snapshot.hpp"
 
 #include <cstdint>
+#include <optional>
 #include <string>
 
 namespace waggle::node {
@@ -15,20 +16,27 @@ void note_boot(MountRecord& record);
 
 struct MountSighting {
   enum class State : std::uint8_t {
-    shown,    ///< the directory shows the tree
-    absent,   ///< it does not, and neither does any other mount that waggled sees
-    unknown,  ///< waggled may not look, or the tree is mounted elsewhere
+    shown,      ///< the directory shows the tree
+    elsewhere,  ///< it does not, but another mount does
+    absent,     ///< it does not, and neither does any other mount that waggled sees
+    unknown,    ///< waggled may not look
   };
   State state = State::unknown;
   std::uint64_t parent_inode = 0;  ///< 0 if there is no such directory
+  std::optional<int> process{};    ///< that has the other mount, if it is not waggled
 };
 
 /// Reads this process's table of mounts once, for several looks.
 class MountWatch {
  public:
   MountWatch();
+  /// Sees the mounts of waggled's own mount namespace only.
   [[nodiscard]] MountSighting look_at(const std::string& directory, const std::string& tree,
                                       const std::string& id) const;
+  /// Turns `absent` into `elsewhere` if another process has a mount of the volume.
+  /// @param likely  the process of an earlier sighting
+  static void look_at_processes(MountSighting& sighting, const std::string& id,
+                                std::optional<int> likely);
 
  private:
   std::string mount_table_;

@@ -52,7 +52,12 @@ asio::awaitable<T> result_on(asio::any_io_executor threads, std::function<T()> j
 
 /// An overlay goes on showing a file that was replaced below it.
 bool is_repairable(const MountRecord& record) {
-  return record.kind == "bind" || record.kind == "link";
+  return record.kind == "bind" || record.kind == "link" || record.is_ending();
+}
+
+/// The mount's absence proves its end only if waggled is able to see it.
+bool is_visible(bool was_seen, const MountRecord& record, const MountSighting& sighting) {
+  return was_seen || (record.parent_inode != 0 && record.parent_inode == sighting.parent_inode);
 }
 
 /// The name of this very version, if the protocol has one: a branch or a tag may have moved.
@@ -129,11 +134,15 @@ void Mounts::load(const Snapshots& snapshots) {
   }
 }
 
+SnapshotPtr Mounts::hold(SnapshotPtr snapshot) {
+  for (const Digest& blob : snapshot->blobs()) core_.inventory().hold(blob, cache::Hold::mount);
+  return snapshot;
+}
+
 void Mounts::add(const std::string& id, MountRecord record, SnapshotPtr snapshot) {
-  Volume& volume = volumes_[id] = {std::move(record), std::move(snapshot), steady_now()};
-  if (!volume.snapshot) return;
-  for (const Digest& blob : volume.snapshot->blobs())
-    core_.inventory().hold(blob, cache::Hold::mount);
+  Volume& volume = volumes_[id] = {std::move(record), nullptr, steady_now()};
+  if (!snapshot) return;
+  volume.snapshot = hold(std::move(snapshot));
   for (const SnapshotEntry& file : volume.snapshot->files) {
     if (file.size > 0 && !core_.inventory().size_here(file.digest)) volume.lost.insert(file.digest);
   }
@@ -158,13 +167,19 @@ asio::awaitable<Mounts::Created> Mounts::create(SnapshotPtr snapshot, MountReque
   for (auto& [id, volume] : volumes_) {
     const MountRecord& record = volume.record;
     if (record.directory != request.directory || record.snapshot_id != snapshot_id ||
-        record.layout != request.layout || volume.created == TimePoint::max())
+        record.layout != request.layout || record.is_ending() || volume.created == TimePoint::max())
       continue;
+    if (!volume.snapshot) volume.snapshot = hold(snapshot);
     volume.created = steady_now();
     created.id = id;
   }
   const bool is_new = created.id.empty();
-  if (is_new) created = co_await build(snapshot, request);
+  if (is_new) {
+    created = co_await build(snapshot, request);
+  } else {
+    const std::string id = created.id;
+    created = co_await fill(id, false);
+  }
   if (created.id.empty() || !request.place) co_return created;
   created.problem = co_await attach(created.id, *request.place);
   if (created.problem.empty()) co_return created;
@@ -182,6 +197,11 @@ asio::awaitable<Mounts::Created> Mounts::build(SnapshotPtr snapshot, MountReques
   const std::string id = to_hex(random);
   add(id, {request.directory, request.layout, snapshot->id()}, snapshot);
   volumes_.at(id).created = TimePoint::max();  // until the tree is whole
+  co_return co_await fill(id, true);
+}
+
+asio::awaitable<Mounts::Created> Mounts::fill(std::string id, bool is_new) {
+  const SnapshotPtr snapshot = volumes_.at(id).snapshot;
   LocalBlobs& local = content_.local_blobs();
   std::map<Digest, cache::BlobHandle> foreign;
   for (const SnapshotEntry& file : snapshot->files) {
@@ -194,12 +214,14 @@ asio::awaitable<Mounts::Created> Mounts::build(SnapshotPtr snapshot, MountReques
         if (::mkdir(folder.c_str(), 0700) == 0) ::chmod(folder.c_str(), closed_folder_mode);
         return tree.build(foreign);
       };
-  const VolumeTree::Outcome outcome = co_await result_on(threads(), job);
+  // Two callers may repeat a mount at once.
+  const asio::any_io_executor executor = is_new ? threads() : ordered();
+  const VolumeTree::Outcome outcome = co_await result_on(executor, job);
   if (const auto volume = volumes_.find(id); volume != volumes_.end() && outcome.problem.empty()) {
     volume->second.created = steady_now();
     co_return Created{id};
   }
-  co_await release(id);
+  if (is_new) co_await release(id);
   for (const Digest& digest : outcome.damaged) {
     if (const cache::BlobHandle blob = local.open(digest)) local.report_corrupt(digest, *blob);
   }
@@ -218,6 +240,8 @@ asio::awaitable<std::string> Mounts::attach(std::string id, WarmDirectory place)
                                                       mirror::MountPoint::Parents::create);
     if (!point) return Attached("", point.error().message);
     if (point->shows(tree)) return Attached(earlier.empty() ? "link" : earlier, "");
+    if (const std::string warning = point->exposure_warning(); !warning.empty())
+      logger(LogModule::cache).warn("{}", loggable(warning));
     const auto kind = point->attach(tree);
     return kind ? Attached(*kind, "") : Attached("", kind.error().message);
   };
@@ -232,7 +256,13 @@ asio::awaitable<std::string> Mounts::confirm(std::string id, std::string kind) {
     co_return "waggled has no such volume: it was restarted, or the content was removed; mount it again";
   MountRecord& record = volume->second.record;
   std::string problem;
-  if (std::exchange(record.kind, kind) != kind) {
+  // "detaching" is not written, so that a full disk does not prevent an unmount.
+  if (std::exchange(record.kind, kind) != kind && kind != "detaching") {
+    if (kind == "detached") {
+      // To have seen the directory says nothing about the mounts that are left.
+      volume->second.was_seen = false;
+      record.parent_inode = 0;
+    }
     note_boot(record);
     problem = co_await save(id);
   }
@@ -265,11 +295,28 @@ asio::awaitable<void> Mounts::release(std::string id) {
   co_await run_blocking(ordered(), job);
 }
 
+asio::awaitable<void> Mounts::release_unless_shown(std::string id) {
+  auto volume = volumes_.find(id);
+  if (volume == volumes_.end()) co_return;
+  if (volume->second.record.kind.empty()) co_return co_await release(id);
+  const std::function<MountSighting()> look = [id, tree = tree_of(id)] {
+    MountSighting sighting = MountWatch().look_at("", tree, id);
+    MountWatch::look_at_processes(sighting, id, std::nullopt);
+    return sighting;
+  };
+  const MountSighting sighting = co_await result_on(ordered(), look);
+  if (sighting.state != MountSighting::State::elsewhere) co_return co_await release(id);
+  static_cast<void>(co_await confirm(id, "detached"));
+  volume = volumes_.find(id);
+  if (volume != volumes_.end()) volume->second.was_seen = true;
+}
+
 asio::awaitable<std::string> Mounts::unmount(WarmDirectory place) {
   const std::string directory = place.path();
   std::vector<std::string> ids;
   for (const auto& [id, volume] : volumes_) {
-    if (volume.record.directory == directory) ids.push_back(id);
+    // A detached volume may have mounts that only `waggle umount` on this node can see.
+    if (volume.record.directory == directory && volume.record.kind != "detached") ids.push_back(id);
   }
   for (const std::string& id : ids) {
     const std::function<std::string()> job = [place, tree = tree_of(id)] {
@@ -281,7 +328,7 @@ asio::awaitable<std::string> Mounts::unmount(WarmDirectory place) {
     };
     const std::string problem = co_await result_on(ordered(), job);
     if (!problem.empty()) co_return problem;
-    co_await release(id);
+    co_await release_unless_shown(id);
   }
   co_return "";
 }
@@ -295,13 +342,25 @@ asio::awaitable<void> Mounts::sweep() {
 
 asio::awaitable<void> Mounts::release_ended() {
   using Sightings = std::map<std::string, MountSighting>;
-  std::map<std::string, std::pair<std::string, std::string>> places;  // directory and tree, by id
-  for (const auto& [id, volume] : volumes_) places[id] = {volume.record.directory, tree_of(id)};
+  struct Watched {
+    MountRecord record;
+    std::string tree;
+    bool was_seen = false;
+    std::optional<int> process;
+  };
+  std::map<std::string, Watched> places;
+  for (const auto& [id, volume] : volumes_)
+    places[id] = {volume.record, tree_of(id), volume.was_seen, volume.process};
   const std::function<Sightings()> look = [places] {
     const MountWatch watch;
     Sightings sightings;
-    for (const auto& [id, place] : places)
-      sightings[id] = watch.look_at(place.first, place.second, id);
+    for (const auto& [id, place] : places) {
+      MountSighting sighting = watch.look_at(place.record.directory, place.tree, id);
+      const bool may_end = is_visible(place.was_seen, place.record, sighting);
+      if (may_end || place.record.kind == "detached")
+        MountWatch::look_at_processes(sighting, id, place.process);
+      sightings[id] = sighting;
+    }
     return sightings;
   };
   const TimePoint looked_at = steady_now();
@@ -310,17 +369,23 @@ asio::awaitable<void> Mounts::release_ended() {
   std::vector<std::string> changed;
   for (const auto& [id, sighting] : sightings) {
     const auto found = volumes_.find(id);
-    if (found == volumes_.end()) continue;
+    if (found == volumes_.end() || found->second.record.kind != places.at(id).record.kind) continue;
     Volume& volume = found->second;
+    volume.process = sighting.process;
     std::uint64_t& parent = volume.record.parent_inode;
+    const bool is_detached = volume.record.kind == "detached";
     if (volume.record.kind.empty()) {
       if (volume.created < looked_at - unconfirmed_time_max) ended.push_back(id);
-    } else if (sighting.state == MountSighting::State::shown) {
+    } else if (volume.record.kind == "detaching") {
+      continue;
+    } else if (sighting.state == MountSighting::State::elsewhere) {
+      volume.was_seen = volume.was_seen || is_detached;
+    } else if (sighting.state == MountSighting::State::shown && !is_detached) {
       volume.was_seen = true;
       if (std::exchange(parent, sighting.parent_inode) != sighting.parent_inode)
         changed.push_back(id);
     } else if (sighting.state == MountSighting::State::absent &&
-               (volume.was_seen || (parent != 0 && parent == sighting.parent_inode))) {
+               is_visible(places.at(id).was_seen, places.at(id).record, sighting)) {
       logger(LogModule::cache)
           .info("{} is no longer mounted; its files may be evicted again",
                 loggable(volume.record.directory));

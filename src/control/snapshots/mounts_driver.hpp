@@ -44,8 +44,9 @@ class Mounts {
     MountRecord record;
     SnapshotPtr snapshot;  ///< null if its file was lost
     TimePoint created{};
-    bool was_seen = false;    ///< in this run
+    bool was_seen = false;    ///< in this run; of a detached volume, one of its other mounts
     std::set<Digest> lost{};  ///< blobs that have left the cache, so that their files may be wrong
+    std::optional<int> process{};  ///< that had another mount of it at the last look
   };
   struct Created {
     std::string id;  ///< empty after a problem
@@ -62,13 +63,16 @@ class Mounts {
 
   /// Blocks. @pre the catalog is restored, and nothing has been evicted yet
   void load(const Snapshots& snapshots);
-  /// Returns the existing volume if it has the same directory, snapshot and layout.
+  /// Returns the existing volume if it has the same directory, snapshot and layout, after it has
+  /// undone any changes to its tree.
   [[nodiscard]] boost::asio::awaitable<Created> create(SnapshotPtr snapshot, MountRequest request);
   /// Makes the volume outlast waggled. Call it before the tree is attached, and again afterwards.
   /// @param kind  see MountRecord  @return the problem, or empty
   [[nodiscard]] boost::asio::awaitable<std::string> confirm(std::string id, std::string kind);
   /// Ends the holds at once, and removes the tree. Does nothing for an unknown id.
   boost::asio::awaitable<void> release(std::string id);
+  /// Releases the volume, unless waggled sees a mount of it. It is then kept until that has ended.
+  boost::asio::awaitable<void> release_unless_shown(std::string id);
   /// Detaches and releases what waggled has attached. @return the problem, or empty
   [[nodiscard]] boost::asio::awaitable<std::string> unmount(WarmDirectory place);
   /// Releases the volumes whose mounts were ended by other means. Returns within 2 s.
@@ -88,9 +92,13 @@ class Mounts {
     return folder_of(id) + ".mount";
   }
   [[nodiscard]] VolumeTree volume_tree(const std::string& id) const;
+  /// @return `snapshot`, whose blobs are now held
+  [[nodiscard]] SnapshotPtr hold(SnapshotPtr snapshot);
   void add(const std::string& id, MountRecord record, SnapshotPtr snapshot);
   void note_lost(const Digest& digest);
   boost::asio::awaitable<Created> build(SnapshotPtr snapshot, MountRequest request);
+  /// Makes the volume's tree match its snapshot. @param is_new  nobody uses the tree yet
+  boost::asio::awaitable<Created> fill(std::string id, bool is_new);
   boost::asio::awaitable<std::string> attach(std::string id, WarmDirectory place);
   boost::asio::awaitable<std::string> save(std::string id);
   boost::asio::awaitable<void> release_ended();

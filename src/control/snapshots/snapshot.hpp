@@ -54,13 +54,16 @@ struct MountRecord {
   std::string directory;  ///< as the one who mounts sees it
   std::string layout;     ///< "files" or "hf-cache"
   std::string snapshot_id;
-  std::string kind{};                ///< "bind", "link" or "overlay"; empty until it is confirmed
+  /// "bind", "link" or "overlay"; empty until it is confirmed. "detaching" while `waggle umount`
+  /// is at work, and "detached" afterwards if other mounts still show the volume.
+  std::string kind{};
   std::string boot_id{};             ///< empty if waggled may not read it
   std::uint64_t uptime_seconds = 0;  ///< of the machine
   /// Of the directory's parent, once waggled has seen the mount itself; else 0.
   std::uint64_t parent_inode = 0;
   bool operator==(const MountRecord&) const = default;
 
+  [[nodiscard]] bool is_ending() const { return kind == "detaching" || kind == "detached"; }
   [[nodiscard]] std::string encode() const;
   [[nodiscard]] static std::optional<MountRecord> decode(std::string_view file);
 };

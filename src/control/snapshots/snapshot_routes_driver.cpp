@@ -133,13 +133,15 @@ SnapshotRoutes::Answer SnapshotRoutes::change_mount(const ops::ApiRequest* reque
   Mounts& mounts = deps_.cache.mounts();
   const std::string id = request->parameter("volume").value_or("");
   const std::string kind = request->parameter("kind").value_or("bind");
-  if (kind != "bind" && kind != "link" && kind != "overlay")
-    co_return ops::api_error(400, "NOT_BEGUN",
-                             "the parameter 'kind' must be bind, link or overlay");
+  if (kind != "bind" && kind != "link" && kind != "overlay" && kind != "detaching" &&
+      kind != "detached")
+    co_return ops::api_error(
+        400, "NOT_BEGUN",
+        "the parameter 'kind' must be bind, link, overlay, detaching or detached");
   if (request->method == "DELETE") {
-    const MountJson released = {{"released", mounts.all().contains(id)}};
-    co_await mounts.release(id);
-    co_return ops::api_json(released);
+    const bool existed = mounts.all().contains(id);
+    co_await mounts.release_unless_shown(id);
+    co_return ops::api_json({{"released", existed && !mounts.all().contains(id)}});
   }
   const std::string problem = co_await mounts.confirm(id, kind);
   if (problem.empty() && mounts.all().contains(id))

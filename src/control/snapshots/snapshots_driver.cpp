@@ -5,6 +5,8 @@
 #include "base/io/read_file_driver.hpp"
 #include "base/limits.hpp"
 #include "mirror/huggingface/hub_route.hpp"
+#include "mirror/oci/image.hpp"
+#include "mirror/oci/tag_resolver_driver.hpp"
 #include "node/names/cluster_lookups_driver.hpp"
 #include "node/store/inventory.hpp"
 #include "node/system/log_driver.hpp"
@@ -15,6 +17,17 @@
 #include <utility>
 
 namespace waggle::node {
+namespace {
+
+/// Empty unless the pin is that of a whole image, made by its tag.
+ClusterLookups::Names tag_names_of(const cache::ImagePin& pin, const Inventory& inventory) {
+  const auto size = inventory.size_here(pin.root);
+  const auto image = size ? mirror::ImageName::parse(pin.name) : std::nullopt;
+  if (!size || !image || image->is_by_digest()) return {};
+  return {{mirror::pinned_name_of(image->to_string()), {pin.root, *size, ""}}};
+}
+
+}  // namespace
 
 Snapshots::Snapshots(const boost::asio::any_io_executor& disk, std::string directory,
                      const Inventory& inventory, const cache::PinTable& pins,
@@ -102,7 +115,14 @@ void Snapshots::share_names() {
       if (inventory_.size_here(blob.digest)) names[name] = blob;
     }
   }
+  for (const auto& [pin, blobs] : pins_.images()) names.merge(tag_names_of(pin, inventory_));
   lookups_.hold(std::move(names));
+}
+
+void Snapshots::note_pinned(const cache::ImagePin& pin) {
+  for (const auto& [name, manifest] : tag_names_of(pin, inventory_))
+    lookups_.keep(name, manifest, ClusterLookups::Reach::cluster);
+  share_names();
 }
 
 SnapshotPtr Snapshots::find(const std::string& id) const {

@@ -48,8 +48,11 @@ class Snapshots {
   /// Forgets the snapshots of which nothing is left, and renews the shared names.
   /// @param mounted  ids of snapshots that must stay
   void upkeep(const std::set<std::string>& mounted);
-  /// Announces the names of complete snapshots that the cluster lacks.
+  /// Announces the names of complete snapshots and the tags of pinned images that the cluster
+  /// lacks.
   void share_names();
+  /// Makes a new pin the one that answers for its tag while the registry is down.
+  void note_pinned(const cache::ImagePin& pin);
 
   /// By id.
   [[nodiscard]] const std::map<std::string, SnapshotPtr>& all() const { return snapshots_; }

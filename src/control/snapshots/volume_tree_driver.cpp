@@ -2,6 +2,7 @@
 #include "control/snapshots/volume_tree_driver.hpp"
 
 #include "base/io/descriptor_driver.hpp"
+#include "base/io/read_file_driver.hpp"
 #include "mirror/huggingface/file_hasher_driver.hpp"
 #include "mirror/huggingface/model_reference.hpp"
 
@@ -13,6 +14,7 @@
 #include <cerrno>
 #include <filesystem>
 #include <system_error>
+#include <vector>
 
 namespace waggle::node {
 namespace {
@@ -105,6 +107,45 @@ void VolumeTree::note(Outcome& outcome, const SnapshotEntry& file, int number) {
     outcome.problem = "cannot mount " + mirror::quote_name(file.path) + ": " + cause;
 }
 
+std::string VolumeTree::prune(const std::set<std::string>& directories,
+                              std::set<std::string>& kept) const {
+  namespace fs = std::filesystem;
+  if (::chmod(root_.c_str(), 0755) != 0) return {};
+  kept.insert("");
+  std::map<std::string, const SnapshotEntry*> files;
+  for (const SnapshotEntry& file : snapshot_->files) files[prefix_ + file.path] = &file;
+  const auto is_right = [&](const std::string& name, fs::file_type type) {
+    const std::string path = root_ + "/" + name;
+    if (type == fs::file_type::directory)
+      return directories.contains(name) && ::chmod(path.c_str(), 0755) == 0;
+    if (type != fs::file_type::regular) return false;
+    if (refs_.contains(name)) {
+      const auto commit = read_file(path, snapshot_->version.size() + 1);
+      return commit && *commit == snapshot_->version;
+    }
+    const auto file = files.find(name);
+    return file != files.end() && (verify(*file->second, path) == 0 || is_cancelled_());
+  };
+  std::vector<std::string> wrong;
+  std::error_code error;
+  for (fs::recursive_directory_iterator entry(root_, error), end; !error && entry != end;
+       entry.increment(error)) {
+    const std::string name = entry->path().string().substr(root_.size() + 1);
+    if (is_right(name, entry->symlink_status(error).type())) {
+      kept.insert(name);
+    } else {
+      wrong.push_back(name);
+      entry.disable_recursion_pending();
+    }
+  }
+  for (const std::string& name : wrong) {
+    remove(root_ + "/" + name);
+    if (fs::exists(fs::symlink_status(root_ + "/" + name, error)))
+      return "cannot remove " + mirror::quote_name(name) + ", which another user has added";
+  }
+  return {};
+}
+
 VolumeTree::Outcome VolumeTree::build(const std::map<Digest, cache::BlobHandle>& foreign) const {
   std::set<std::string> directories{""};
   for (const SnapshotEntry& file : snapshot_->files) {
@@ -114,28 +155,39 @@ VolumeTree::Outcome VolumeTree::build(const std::map<Digest, cache::BlobHandle>&
   }
   for (const std::string& ref : refs_) add_parents(directories, ref);
   add_parents(directories, blobs_);
+  std::set<std::string> kept;
+  Outcome outcome{prune(directories, kept)};
+  if (outcome.problem.empty()) outcome = add_missing(directories, kept, foreign);
+  for (const std::string& directory : directories)
+    ::chmod((root_ + "/" + directory).c_str(), tree_directory_mode);
+  return outcome;
+}
+
+VolumeTree::Outcome VolumeTree::add_missing(
+    const std::set<std::string>& directories, const std::set<std::string>& kept,
+    const std::map<Digest, cache::BlobHandle>& foreign) const {
   const auto failure = [](const std::string& path, int number) {
     return Outcome{"cannot create " + mirror::quote_name(path) + ": " +
                    std::generic_category().message(number)};
   };
   for (const std::string& directory : directories) {
     const std::string path = root_ + "/" + directory;
-    if (::mkdir(path.c_str(), 0700) != 0) return failure(path, errno);
+    if (!kept.contains(directory) && ::mkdir(path.c_str(), 0700) != 0) return failure(path, errno);
   }
   for (const std::string& ref : refs_) {
+    if (kept.contains(ref)) continue;
     if (const int number = write_tree_file(root_ + "/" + ref, -1, snapshot_->version))
       return failure(ref, number);
   }
   Outcome outcome;
   for (const SnapshotEntry& file : snapshot_->files) {
+    if (kept.contains(prefix_ + file.path)) continue;
     const auto other = foreign.find(file.digest);
     const int number = place(file, root_ + "/" + prefix_ + file.path,
                              other == foreign.end() ? -1 : other->second->fd());
     note(outcome, file, number);
     if (number != 0 && number != EBADMSG) return outcome;
   }
-  for (const std::string& directory : directories)
-    ::chmod((root_ + "/" + directory).c_str(), tree_directory_mode);
   return outcome;
 }
 

@@ -26,7 +26,8 @@ class VolumeTree {
   VolumeTree(cache::StorePaths store, std::string root, SnapshotPtr snapshot,
              const std::string& layout, std::function<bool()> is_cancelled);
 
-  /// A blob that something has written to since it was verified is verified again.
+  /// Of an existing tree it keeps what is right, and removes or replaces the rest. A blob that
+  /// something has written to since it was verified is verified again.
   /// @param foreign  the blobs that only containerd has; they are copied
   [[nodiscard]] Outcome build(const std::map<Digest, cache::BlobHandle>& foreign) const;
   /// Replaces the files of these blobs by the cache's present ones.
@@ -37,6 +38,14 @@ class VolumeTree {
   /// @return 0, an errno, or EBADMSG if the bytes are wrong
   [[nodiscard]] int place(const SnapshotEntry& file, const std::string& path, int foreign) const;
   [[nodiscard]] int verify(const SnapshotEntry& file, const std::string& path) const;
+  /// Removes all that does not belong into the tree, and makes its directories writable.
+  /// @param directories, kept  paths below the root; `kept` gets those that are left
+  /// @return the problem, or empty
+  [[nodiscard]] std::string prune(const std::set<std::string>& directories,
+                                  std::set<std::string>& kept) const;
+  [[nodiscard]] Outcome add_missing(const std::set<std::string>& directories,
+                                    const std::set<std::string>& kept,
+                                    const std::map<Digest, cache::BlobHandle>& foreign) const;
   static void note(Outcome& outcome, const SnapshotEntry& file, int number);
 
   cache::StorePaths store_;

@@ -30,16 +30,17 @@ bool uses_token_server(const AuthChallenge& challenge, const Login& login) {
 
 LoginSequence::LoginSequence(std::shared_ptr<UpstreamAuth> auth, asio::any_io_executor executor,
                              UpstreamRoute route, Origin origin, bool is_registry,
-                             std::optional<Credential> caller, bool is_anonymous)
+                             std::optional<Credential> caller, bool without_node_login)
     : auth_(std::move(auth)),
       executor_(std::move(executor)),
       route_(std::move(route)),
       origin_(std::move(origin)),
       is_registry_(is_registry),
-      is_anonymous_(is_anonymous),
+      without_node_login_(without_node_login),
       caller_(is_registry ? std::move(caller) : std::nullopt) {
-  if (is_anonymous) {
+  if (without_node_login) {
     untried_.emplace(1);
+    if (caller_) untried_->push_front({Login::Owner::caller, caller_});
     return;
   }
   const LoginMemory* memory = auth_->memory(route_, origin_);
@@ -70,7 +71,7 @@ asio::awaitable<Result<NextStep>> LoginSequence::advance(unsigned status,
   }
   if (canceled_) co_return MirrorError::canceled;
   if (token_server_error_) co_return token_server_error_;
-  if (is_anonymous_) co_return NextStep::finish;
+  if (without_node_login_) co_return NextStep::finish;
   // Another caller may have a credential that works: its success is not forgotten.
   const LoginMemory* memory = auth_->memory(route_, origin_);
   auto accepted = memory != nullptr ? memory->accepted : std::nullopt;
@@ -80,7 +81,7 @@ asio::awaitable<Result<NextStep>> LoginSequence::advance(unsigned status,
 }
 
 void LoginSequence::accepted() {
-  if (current_ && !is_anonymous_)
+  if (current_ && !without_node_login_)
     auth_->remember(route_, origin_, {*challenge_, is_registry_, current_});
 }
 

@@ -24,10 +24,11 @@ class LoginSequence {
   /// @param is_registry  the origin may get the registry's credentials and the caller's; any other
   ///                     gets only those that name its own host
   /// @param caller       the pulling client's credential
-  /// @param is_anonymous only the anonymous token is tried, and the outcome is not remembered
+  /// @param without_node_login  only the caller's credential and the anonymous token are tried,
+  ///                     and the outcome is not remembered
   LoginSequence(std::shared_ptr<UpstreamAuth> auth, boost::asio::any_io_executor executor,
                 UpstreamRoute route, Origin origin, bool is_registry,
-                std::optional<Credential> caller, bool is_anonymous);
+                std::optional<Credential> caller, bool without_node_login);
 
   /// The Authorization value to send now; empty: none.
   [[nodiscard]] const std::string& authorization() const { return authorization_; }
@@ -62,7 +63,7 @@ class LoginSequence {
   UpstreamRoute route_;
   Origin origin_;
   bool is_registry_;
-  bool is_anonymous_;
+  bool without_node_login_;
   std::optional<Credential> caller_;
   std::optional<AuthChallenge> challenge_;
   std::optional<std::deque<Login>> untried_;  ///< nullopt until the first refusal

@@ -74,8 +74,9 @@ struct UpstreamTarget {
   std::string url;
   /// The answer is wanted as the caller would get it: with its authorization or none, never ours.
   bool as_client = false;
-  /// Asks as anybody could: with no credential, but with a token if the registry hands one out.
-  bool is_anonymous = false;
+  /// Logs in as the caller could: with `authorization` or anonymously, at the token server if the
+  /// registry has one. No credential of this node is used.
+  bool without_node_login = false;
   /// `authorization` is used only if the registry accepts no credential of this node.
   bool node_credentials_first = false;
   /// With `url`: the first response is final, whatever it is, and UpstreamHead::headers is set.

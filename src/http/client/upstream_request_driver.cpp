@@ -136,7 +136,8 @@ class RunningRequest {
   /// Whether the node logs in itself. Otherwise only the caller's Authorization is sent, as it is.
   [[nodiscard]] bool logs_in() const {
     return target_.url.empty() && !target_.as_client &&
-           (target_.authorization.empty() || target_.node_credentials_first);
+           (target_.authorization.empty() || target_.node_credentials_first ||
+            target_.without_node_login);
   }
 
   Result<void> prepare() {
@@ -158,8 +159,8 @@ class RunningRequest {
     const std::string& path = target_.path_and_query;
     if (!path.starts_with('/') || path.find_first_of(" \r\n") != std::string::npos)
       return MirrorError::malformed;
-    auto route =
-        services_.route(target_.registry, target_.repository, logs_in() && !target_.is_anonymous);
+    auto route = services_.route(target_.registry, target_.repository,
+                                 logs_in() && !target_.without_node_login);
     if (!route) return route.error();
     route_ = *std::move(route);
     url_ = {route_.endpoint.origin, route_.endpoint.path_for(path), {}};
@@ -185,7 +186,8 @@ class RunningRequest {
     // No field can hold a line end.
     redirect_key_ =
         sha256_of(as_bytes(url_.to_string() + "\n" + route_.registry + "\n" + target_.accept +
-                           "\n" + target_.authorization + (logs_in() ? "\nnode" : "\ncaller")))
+                           "\n" + target_.authorization +
+                           (logs_in() && !target_.without_node_login ? "\nnode" : "\ncaller")))
             .hex();
     auto known = services_.redirects->find(steady_now(), redirect_key_);
     if (!known) return;
@@ -225,7 +227,7 @@ class RunningRequest {
     sends_callers_ = false;
     if (!logs_in()) return;
     logins_.emplace(services_.auth, services_.pool->executor, route_, url_.origin, is_registry,
-                    parse_authorization(target_.authorization), target_.is_anonymous);
+                    parse_authorization(target_.authorization), target_.without_node_login);
   }
 
   [[nodiscard]] std::string authorization() const {
@@ -368,7 +370,7 @@ class RunningRequest {
 
   void note_login_failure(unsigned status) {
     if (logins_->node_credential_refused()) return note_credential_refused();
-    if (route_.repository.empty() || target_.is_anonymous) return;
+    if (route_.repository.empty() || target_.without_node_login) return;
     const std::string& problem = route_.rules->credentials.problem();
     services_.pool->failures.note(
         steady_now(), repository_subject(route_.registry, route_.repository),
@@ -388,7 +390,7 @@ class RunningRequest {
   /// What the cluster may know of who asks: the hash of a user name, or 0. nullopt: nothing.
   [[nodiscard]] std::optional<std::uint64_t> shared_credential() const {
     if (uses_callers_credential()) return std::nullopt;
-    if (!logs_in()) return 0;
+    if (!logs_in() || target_.without_node_login) return 0;
     const CredentialStore& store = services_.rules->credentials;
     auto credential = store.configured(route_.registry);
     if (!credential) credential = store.docker().find(route_.registry, route_.repository);

@@ -4,6 +4,7 @@
 
 #include "base/limits.hpp"
 #include "mirror/huggingface/file_hasher_driver.hpp"
+#include "mirror/mount_point_driver.hpp"
 
 #include <dirent.h>
 #include <fcntl.h>
@@ -143,6 +144,7 @@ ModelResult<void> SnapshotFile::finish() {
 ModelResult<SnapshotDirectory> SnapshotDirectory::open(const std::string& target,
                                                        SnapshotOptions options) {
   namespace fs = std::filesystem;
+  if (const auto outside = check_outside_volumes(target); !outside) return outside.error();
   std::error_code error;
   fs::path path = fs::absolute(target, error);
   if (!error) path = fs::weakly_canonical(path, error);

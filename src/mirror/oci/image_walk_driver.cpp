@@ -35,26 +35,31 @@ asio::awaitable<Result<T>> ImageWalk::call(Operation operation) {
   co_return result;
 }
 
-asio::awaitable<Result<ImageRoot>> ImageWalk::resolve_as_caller() {
+ForwardRequest ImageWalk::manifest_request(const std::string& reference) const {
   ForwardRequest request;
   request.registry = image_.registry;
   request.repository = image_.repository;
-  request.path_and_query = manifest_path(image_.repository, image_.reference);
+  request.path_and_query = manifest_path(image_.repository, reference);
   request.accept = manifest_accept;
   request.authorization = caller_.value_or("");
-  request.as_client = true;
+  request.without_node_login = caller_.has_value();
+  return request;
+}
+
+asio::awaitable<Result<ImageRoot>> ImageWalk::resolve_as_caller(std::string reference) {
+  const ForwardRequest request = manifest_request(reference);
   const auto forward = [&](auto done) { registries_.async_forward(request, std::move(done)); };
   const auto answer = co_await call<ForwardResponse>(forward);
   if (!answer) co_return answer.error();
   if (const auto error = error_of_status(answer->status)) co_return error;
   const Digest digest = sha256_of(as_bytes(answer->body));
-  if (image_.is_by_digest() && digest.to_string() != image_.reference)
-    co_return MirrorError::rejected;
+  const bool is_by_digest = reference.find(':') != std::string::npos;
+  if (is_by_digest && digest.to_string() != reference) co_return MirrorError::rejected;
   co_return ImageRoot{digest, false};
 }
 
 asio::awaitable<Result<ImageRoot>> ImageWalk::resolve() {
-  if (caller_) co_return co_await resolve_as_caller();
+  if (caller_) co_return co_await resolve_as_caller(image_.reference);
   if (image_.is_by_digest()) {
     const auto digest = Digest::parse(image_.reference);
     if (!digest) co_return MirrorError::digest_invalid;
@@ -86,6 +91,13 @@ asio::awaitable<std::string> ImageWalk::walk(ImageRoot root, Visitor* visitor) {
 asio::awaitable<std::optional<ImageDocument>> ImageWalk::read_entry(ImageBlob entry, ImageRoot root,
                                                                     Visitor* visitor) {
   const auto digest = Digest::parse(entry.digest);
+  if (caller_ && digest && *digest != root.digest) {
+    const auto delivered = co_await resolve_as_caller(digest->to_string());
+    if (!delivered) {
+      note_problem("manifest " + entry.digest + ": " + delivered.error().message());
+      co_return std::nullopt;
+    }
+  }
   Result<std::string> text = MirrorError::digest_invalid;
   if (digest && !root.is_signed) {
     const content::BlobRef blob = blob_ref(*digest, OciLocation::Kind::manifest);
@@ -119,11 +131,7 @@ asio::awaitable<std::optional<ImageDocument>> ImageWalk::read_entry(ImageBlob en
 
 // The bytes of a signed schema 1 manifest do not have its digest, so the cache cannot hold it.
 asio::awaitable<std::optional<ImageDocument>> ImageWalk::read_signed(std::string reference) {
-  ForwardRequest request;
-  request.registry = image_.registry;
-  request.repository = image_.repository;
-  request.path_and_query = manifest_path(image_.repository, reference);
-  request.accept = manifest_accept;
+  const ForwardRequest request = manifest_request(reference);
   const auto forward = [&](auto done) { registries_.async_forward(request, std::move(done)); };
   const auto answer = co_await call<ForwardResponse>(forward);
   if (!answer || answer->status != 200) co_return std::nullopt;
@@ -141,10 +149,10 @@ void ImageWalk::report_blob(const ImageBlob& blob, Visitor& visitor) {
 }
 
 content::BlobRef ImageWalk::blob_ref(const Digest& digest, OciLocation::Kind kind) const {
-  auto blob =
-      registries_.blob_at({image_.registry, image_.repository, kind, digest, caller_.value_or("")});
-  blob.is_approved =
-      true;  // an operator asks, or resolve() has seen the repository allow the caller
+  auto blob = registries_.blob_at({image_.registry, image_.repository, kind, digest,
+                                   caller_.value_or(""), caller_.has_value()});
+  // An operator asks, or resolve() has seen the repository allow the caller.
+  blob.is_approved = true;
   if (!image_.is_by_digest()) blob.tag = image_.reference;
   return blob;
 }

@@ -47,8 +47,9 @@ class ImageWalk {
             Duration timeout);
 
   [[nodiscard]] const ImageName& image() const { return image_; }
-  /// From now on the walk is for a caller and not for an operator: resolve() asks the registry as
-  /// that caller, and fails unless it may read the manifest. @param authorization  may be empty
+  /// From now on the walk is for a caller and not for an operator: the registry must give each
+  /// manifest to that caller, and the origins of the blobs log in as that caller only.
+  /// @param authorization  may be empty
   void act_for(std::string authorization) { caller_ = std::move(authorization); }
   /// Looks the tag up, unless the name holds a digest.
   boost::asio::awaitable<Result<ImageRoot>> resolve();
@@ -62,7 +63,9 @@ class ImageWalk {
  private:
   template <typename T, typename Operation>
   boost::asio::awaitable<Result<T>> call(Operation operation);
-  boost::asio::awaitable<Result<ImageRoot>> resolve_as_caller();
+  [[nodiscard]] ForwardRequest manifest_request(const std::string& reference) const;
+  /// Fails unless the registry delivers the manifest to the caller.
+  boost::asio::awaitable<Result<ImageRoot>> resolve_as_caller(std::string reference);
   /// One manifest or index; nullopt after a problem or cancel().
   boost::asio::awaitable<std::optional<ImageDocument>> read_entry(ImageBlob entry, ImageRoot root,
                                                                   Visitor* visitor);

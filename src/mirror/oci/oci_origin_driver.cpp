@@ -64,6 +64,7 @@ UpstreamTarget OciOrigin::target() const {
   target.authorization = location_.authorization;
   target.keeps_limit_text = true;
   target.node_credentials_first = node_credentials_first_;
+  target.without_node_login = location_.without_node_login;
   if (location_.kind == OciLocation::Kind::manifest) {
     target.path_and_query = manifest_path(location_.repository, location_.digest.to_string());
     target.accept = manifest_accept;

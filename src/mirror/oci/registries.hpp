@@ -19,7 +19,8 @@ struct OciLocation {
   std::string repository;  ///< "library/busybox"
   Kind kind = Kind::blob;
   Digest digest;
-  std::string authorization;  ///< the client's Authorization header, empty when it sent none
+  std::string authorization;        ///< the client's Authorization header, empty when it sent none
+  bool without_node_login = false;  ///< see UpstreamTarget
   bool operator==(const OciLocation&) const = default;
 };
 
@@ -45,6 +46,7 @@ struct ForwardRequest {
   std::string accept;
   std::string authorization;
   bool as_client = false;  ///< asked with the client's authorization or none, not with the node's
+  bool without_node_login = false;  ///< see UpstreamTarget
 };
 
 struct ForwardResponse {

@@ -55,6 +55,7 @@ void RegistryClient::async_forward(const ForwardRequest& request,
   target.authorization = request.authorization;
   target.node_credentials_first = true;
   target.as_client = request.as_client;
+  target.without_node_login = request.without_node_login;
   HeadObserver observe = [this, alive = alive_](const Result<UpstreamHead>& head) {
     if (*alive) on_head_(head);
   };

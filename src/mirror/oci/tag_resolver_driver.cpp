@@ -43,6 +43,8 @@ std::string lookup_key(const TagRequest& request) {
 
 std::string cluster_name_of(const TagRequest& request) { return "tag:" + tag_text(request); }
 
+std::string pinned_name_of(const std::string& image) { return "pinned-tag:" + image; }
+
 struct TagResolver::Lookup {
   void answer(const Result<ResolvedTag>& result) {
     for (const auto& done : std::exchange(waiting, {})) done(result);
@@ -94,8 +96,9 @@ asio::awaitable<void> TagResolver::run(std::shared_ptr<Lookup> lookup) {
   };
   auto result = co_await look_up_tag(upstream_, target, count);
   // One lost response must not bring an old image back.
-  for (unsigned retry = 0; retry < outage_retries && lookup->known_before; ++retry) {
+  for (unsigned retry = 0; retry < outage_retries; ++retry) {
     if (!*alive || result || !is_outage(result.error()) || lookup->waiting.empty()) break;
+    if (!known_or_pinned(lookup->request)) break;
     if (steady_now() - lookup->began > retried_within) break;
     const bool is_slow =
         result.error() == MirrorError::timeout || result.error() == MirrorError::resolve_failed;
@@ -137,7 +140,7 @@ void TagResolver::note_observed(const Lookup& lookup, const ResolvedTag& tag) {
 }
 
 void TagResolver::answer_during_outage(Lookup& lookup, boost::system::error_code why) {
-  const auto last = known(lookup.request);
+  const auto last = known_or_pinned(lookup.request);
   if (!last || lookup.waiting.empty()) return;
   const auto line = troubles_.note(
       steady_now(),
@@ -152,6 +155,13 @@ std::optional<ResolvedTag> TagResolver::known(const TagRequest& request) const {
   if (const auto name = names_.resolve(cluster_name_of(request)))
     return ResolvedTag{name->digest, name->size, name->media_type, content::Source::peer};
   return std::nullopt;
+}
+
+std::optional<ResolvedTag> TagResolver::known_or_pinned(const TagRequest& request) const {
+  if (auto observed = known(request)) return observed;
+  const auto pinned = names_.resolve(pinned_name_of(tag_text(request)));
+  if (!pinned || pinned->size == 0) return std::nullopt;  // a withdrawn name has no size
+  return ResolvedTag{pinned->digest, pinned->size, pinned->media_type, content::Source::peer};
 }
 
 std::map<Digest, std::set<std::string>> TagResolver::names() const {

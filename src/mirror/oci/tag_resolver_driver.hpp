@@ -22,6 +22,9 @@ namespace waggle::mirror {
 
 /// The tag's name in the NameService.
 [[nodiscard]] std::string cluster_name_of(const TagRequest& request);
+/// The name under which a node announces the image that it has pinned for a tag.
+/// @param image  "registry/repository:tag"
+[[nodiscard]] std::string pinned_name_of(const std::string& image);
 
 /// The values of `mirror.tags`.
 enum class TagMode : std::uint8_t {
@@ -68,6 +71,8 @@ class TagResolver {
   /// Answers the waiters with the known tag, if there is one.
   void answer_during_outage(Lookup& lookup, boost::system::error_code why);
   [[nodiscard]] std::optional<ResolvedTag> known(const TagRequest& request) const;
+  /// The same, or else the image that a node has pinned, which outlasts a restart of all nodes.
+  [[nodiscard]] std::optional<ResolvedTag> known_or_pinned(const TagRequest& request) const;
 
   boost::asio::any_io_executor strand_;
   UpstreamDriver& upstream_;

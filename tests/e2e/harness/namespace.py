@@ -1,6 +1,7 @@
 """A network of this test's own: addresses that really answer (the metadata service's too), names, a lying DNS."""
 
 import ctypes
+import functools
 import os
 import socket
 import struct
@@ -9,8 +10,16 @@ import threading
 
 from . import process
 
-_CLONE_NEWNET = 0x40000000
+_CLONE_NEWNS, _CLONE_NEWNET = 0x20000, 0x40000000
 DNS_ADDRESS = "127.0.0.53"
+
+
+@functools.cache
+def enter_private_mounts():
+    """Keeps this thread's mounts from now on out of the mount namespaces that other test processes create; needs root."""
+    if ctypes.CDLL(None, use_errno=True).unshare(_CLONE_NEWNS) != 0:
+        raise OSError(ctypes.get_errno(), "unshare (as root?)")
+    subprocess.run(["mount", "--make-rslave", "/"], check=False, capture_output=True)  # fails in a chroot
 
 
 def enter_private_network(scratch, addresses=(), hosts=None):

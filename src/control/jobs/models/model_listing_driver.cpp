@@ -6,6 +6,7 @@
 #include "mirror/huggingface/hub_text.hpp"
 #include "node/core_loop_driver.hpp"
 
+#include <algorithm>
 #include <chrono>
 #include <utility>
 
@@ -15,12 +16,38 @@ namespace {
 namespace asio = boost::asio;
 
 constexpr Duration model_index_wait_max = std::chrono::seconds(15);
+/// After all nodes have restarted, a node may be ready before the holders have named their stored
+/// listings again. For this long after its start, it waits for one if the Hub is down.
+constexpr Duration listings_arrive_within = std::chrono::seconds(20);
+constexpr Duration stored_listing_wait_max = std::chrono::seconds(5);
+
+/// @return whether a listing has arrived
+asio::awaitable<bool> wait_for_stored_listing(const ModelJobDeps* deps,
+                                              const ModelRequest* request) {
+  CoreLoop& core = deps->job.core;
+  const bool is_alone = core.distributor().gossip().registrar_candidates().size() <= 1;
+  const TimePoint deadline =
+      std::min(core.now() + stored_listing_wait_max, TimePoint(listings_arrive_within));
+  while (!deps->hub.listings().find(request->model.info_route(), request->caller)) {
+    if (is_alone || core.now() >= deadline) co_return false;
+    co_await sleep_for(std::chrono::milliseconds(20));
+  }
+  co_return true;
+}
 
 asio::awaitable<mirror::ModelResult<mirror::HubDocument>> read_model_document(
     const ModelJobDeps* deps, const ModelRequest* request, mirror::HubRoute route,
     ListedModel* listed) {
-  const auto answer = co_await deps->hub.document(route, request->caller, warm_stall_time_max);
-  const std::string problem = hub_problem(answer, route, *deps, request->caller);
+  auto answer = co_await deps->hub.document(route, request->caller, warm_stall_time_max);
+  bool is_stored = true;
+  if (!answer) is_stored = co_await wait_for_stored_listing(deps, request);
+  if (!answer && is_stored)
+    answer = co_await deps->hub.document(route, request->caller, warm_stall_time_max);
+  std::string problem = hub_problem(answer, route, *deps, request->caller);
+  if (!is_stored)
+    problem +=
+        "; without the Hub, a node must have warmed this revision, with the same token if it "
+        "is gated or private";
   if (!problem.empty()) co_return mirror::ModelError{problem};
   listed->documents[answer->record.digest.value()] = answer->body;
   co_return mirror::HubDocument::from_blob(*answer->body);

@@ -281,7 +281,7 @@ class ModelWarm final : public CacheJob, public std::enable_shared_from_this<Mod
     if (listing) co_await keep_metadata(snapshot_.parts.back().digest, listing);
     if (blobs_.is_canceled()) co_return;
     writer_.reset();
-    if (request_.options.needs_cache()) blobs_.fail_if_evicted("model");
+    if (request_.options.needs_cache()) blobs_.fail_if_lost("model");
     // GCC 12 corrupts an aggregate that is a temporary of a co_await expression.
     const SnapshotPtr sealed = builder_.seal(std::exchange(snapshot_, {}));
     co_await end_with(sealed);

@@ -154,6 +154,38 @@ def _(context):
         expect(not re.search("hf_caller|hf_node", node.log() + json.dumps(node.api("warm"))), f"{node.name} shows a token")
 
 
+@case("a running warm keeps its files from eviction and from rm")
+def _(context):
+    hub, shared = MockHub(context.scratch), Lfs(os.urandom(MIB))
+    hub.add("org/first", {"shared": shared})
+    repo = hub.add("org/model", {"shared": shared, "own": Lfs(os.urandom(MIB))})
+    (node,) = start_nodes(context, hub, hub.config(), {"cache": {"max_bytes": "5MiB"}})
+    run(node, "warm", "hf:org/first")
+    hub.hold_after(MIB // 2)
+    warm = in_background(lambda: run(node, "warm", MODEL))
+    wait_for(lambda: hub.holding and node.api("warm")["images"][-1]["have_bytes"] >= MIB, 10, "the shared file is done")
+    expect("a running warm" in run(node, "rm", repo.files()["shared"].sha256, status=1).stderr, "rm of the digest")
+    run(node, "rm", "hf:org/first")
+    for number in range(4):
+        hub.add(f"org/filler{number}", {"git-file": os.urandom(MIB)})
+        run(node, "warm", f"hf:org/filler{number}")
+    hub.release()
+    warm.result()
+    expect(hashes(repo) <= cached(node), "a file is missing")
+
+
+@case("without the Hub, a warm right after a restart of all nodes finds the stored listing")
+def _(context):
+    hub = MockHub(context.scratch)
+    repo = hub.add("org/model", model_files())
+    holder, node = start_nodes(context, hub, hub.config(), {}, {})
+    run(holder, "warm", "--pin", MODEL)
+    hub.stop()
+    restart([holder, node])
+    run(node, "warm", MODEL)
+    expect(hashes(repo) <= cached(node), "a file is missing")
+
+
 @case("a new pin replaces that of the branch's old commit, a failed one changes nothing, and rm spares other pins")
 def _(context):
     hub = MockHub(context.scratch)

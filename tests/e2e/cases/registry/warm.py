@@ -165,6 +165,19 @@ def _(context):
         expect_equal(glob.glob(f"{repo.data_dir}/pins/*"), [], f"{tag}: pin files")
 
 
+@case("while the registry is down, the newest pin of a tag answers for it, also after a restart")
+def _(context):
+    repo = Repository(context)
+    for _ in range(2):
+        image = repo.image(repo.blob(), tag="v1")
+        repo.run("warm", "--pin", name("v1"))
+    repo.registry.stop()
+    repo.restart()
+    url = f"{repo.node.mirror}/v2/{REPO}/manifests/v1?ns={HOST}"
+    wait_for(lambda: digest_of(http_get(url, {"Accept": MANIFEST_TYPE}).body) == image["digest"], 10, "the tag is served")
+    repo.run("warm", name("v1"))
+
+
 @case("a layer of two pinned images stays until both are unpinned, also after a restart without the registry")
 def _(context):
     repo = Repository(context, {"cache": {"max_bytes": "4MiB"}})

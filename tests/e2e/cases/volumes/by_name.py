@@ -6,7 +6,7 @@ import signal
 
 from harness.cases import case, expect, expect_equal
 from harness.clients import HOST, http_get, http_pull
-from harness.hub_clients import expect_snapshot, model_files
+from harness.hub_clients import expect_snapshot, file_url, model_files
 from harness.image import MIB
 from harness.mock_hub import MockHub
 from harness.mock_registry import MockRegistry
@@ -64,6 +64,25 @@ def _(context):
     run(n3, "rm", "hf:org/plain")
     run(n3, "rm", MODEL, "--nodes", "n1,n2")
     expect_equal((rows(n1, "--all"), [cached(node) for node in nodes]), ({}, [set()] * 3), "what is left")
+
+
+@case("who-has names only the nodes that are known to hold all of the content")
+def _(context):
+    registry, hub = MockRegistry(context.scratch), MockHub(context.scratch)
+    image, repo = context.image(registry, MIB), hub.add("org/model", model_files())
+    n1, n2 = start_nodes(context, registry, hub.config(), {}, {})
+    by_digest = f"{HOST}/team/app@{image.top.digest}"
+    run(n1, "warm", by_digest)
+    http_get(f"{n2.mirror}/v2/team/app/manifests/{image.top.digest}?ns={HOST}", {"Accept": image.manifest.media_type})
+    wait_for(lambda: sorted(run(n1, "who-has", image.top.digest).stdout.split()) == ["n1", "n2"], 10, "both have the manifest")
+    for name in (by_digest, f"{HOST}/team/app@{image.layers[0].digest}"):
+        expect_equal(run(n1, "who-has", name).stdout, "n1\n", f"who-has {name}")
+    http_get(file_url(n2.huggingface, repo, "config.json"))
+    wait_for(lambda: MODEL in rows(n1, "--all"), 10, "the file is listed")
+    done = run(n1, "who-has", MODEL, status=1)
+    expect(done.stdout == "" and "parts of it are on n2" in done.stderr, f"a client's file: {done.stdout}{done.stderr}")
+    run(n2, "warm", MODEL, "--include", "config.json")
+    expect_equal(run_json(n1, "who-has", MODEL, status=1)["holders"], [], "the holders after a warm of one file")
 
 
 @case("rm and who-has take objects, and touch neither the store nor a replica; replicas do not count as saved")

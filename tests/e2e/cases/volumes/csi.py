@@ -10,19 +10,24 @@ from harness.cases import Skip, case, expect, expect_equal
 from harness.clients import HOST
 from harness.cluster import ROOT
 from harness.hub_clients import hashes_in, hashes_of, model_files
-from harness.image import MIB
+from harness.image import INDEX_TYPE, MIB
 from harness.mock_hub import MockHub
-from harness.mock_registry import MockRegistry, basic, error
+from harness.mock_registry import MockRegistry, Response, TokenAuth, basic, error
 from harness.objects import BACKED, STORE_KEYS, Store
 from harness.objects import start_nodes as start_object_nodes
 from harness.operations.artifacts import make_artifact
 from harness.operations.commands import restart, run, run_json, start_nodes
-from harness.operations.csi_client import FAILED_PRECONDITION, INVALID_ARGUMENT, OK, UNAVAILABLE, CsiDriver, field
+from harness.operations.csi_client import ALREADY_EXISTS, FAILED_PRECONDITION, INVALID_ARGUMENT, OK, UNAVAILABLE, CsiDriver, field
 
 from .mount import expect_read_only, needs_root
 
 SANITY = os.path.join(ROOT, ".deps", "csi", "csi-sanity")
 SOURCE = {"source": "hf:org/model"}
+
+
+def pull_secret(user, password):
+    login = base64.b64encode(f"{user}:{password}".encode()).decode()
+    return {".dockerconfigjson": json.dumps({"auths": {HOST: {"auth": login}}})}
 
 
 def expect_refused(answer, words, target):
@@ -50,6 +55,8 @@ def _(context):
     hub.release()
     for _ in range(2):
         expect_equal(driver.publish(target, SOURCE, readonly=False), (OK, ""), "the answer")
+    for attributes, readonly in (({"source": "hf:org/other"}, False), ({**SOURCE, "include": "*.json"}, False), (SOURCE, True)):
+        expect_equal(driver.publish(target, attributes, readonly=readonly)[0], ALREADY_EXISTS, f"the status for {attributes}")
     # What a container runtime does for a volumeMount without readOnly.
     inner = context.scratch.dir("container")
     subprocess.run(["mount", "--bind", target, inner], check=True)
@@ -84,6 +91,7 @@ def _(context):
     expect_refused(driver.publish(f"{pod}/b", SOURCE, {"HF_TOKEN": "hf_stranger"}), "restricted", f"{pod}/b")
     hub.stop()
     expect_refused(driver.publish(f"{pod}/b", SOURCE), "hf:org/model", f"{pod}/b")
+    expect_refused(driver.publish(f"{pod}/b", {"source": "hf:org/other"}), "must have warmed", f"{pod}/b")
     expect_equal(driver.publish(f"{pod}/c", SOURCE, {"HF_TOKEN": "hf_pod"}), (OK, ""), "the answer without the Hub")
     expect("hf_pod" not in node.log() + driver.process.tail(100), "a log shows the token")
 
@@ -100,14 +108,55 @@ def _(context):
     registry.filters.append(lambda request, proceed: proceed(request)
                             if request.headers.get("authorization") == basic("pod", "right") else refusal)
     driver, target = CsiDriver(context.scratch, node), f"{context.scratch.dir('pod')}/mount"
-
-    def secret(password):
-        return {".dockerconfigjson": json.dumps({"auths": {HOST: {"auth": base64.b64encode(b"pod:" + password).decode()}}})}
-
-    for secrets in ({}, secret(b"wrong")):
+    for secrets in ({}, pull_secret("pod", "wrong")):
         expect_refused(driver.publish(target, source, secrets), ".dockerconfigjson", target)
-    expect_equal(driver.publish(target, source, secret(b"right")), (OK, ""), "the answer with the secret")
+    expect_equal(driver.publish(target, source, pull_secret("pod", "right")), (OK, ""), "the answer with the secret")
     expect(pathlib.Path(target, "weights.bin").read_bytes() == files["weights.bin"], "the file")
+
+
+@case("a pod logs in at the registry's token server with its pull secret or anonymously, and never as the node")
+def _(context):
+    needs_root()
+    registry, password_file = MockRegistry(context.scratch), pathlib.Path(context.scratch.dir("secrets"), "password")
+    password_file.write_text("of-node")
+    contents = {repo: os.urandom(1000) for repo in ("public", "private")}
+    for repo, content in contents.items():
+        registry.push(make_artifact(context.scratch, repo, {"file": content}), "v1")
+    registry.filters.append(TokenAuth(registry, {"pod": "right", "node": "of-node"}, public=["public"]))
+    login = {"upstream": {"registries": {HOST: {"username": "node", "password_file": str(password_file)}}}}
+    for node in start_nodes(context, registry, login, {"mirror": {"access": "challenge"}}, {}):
+        driver, pod = CsiDriver(context.scratch, node), context.scratch.dir(node.name, "pod")
+        for repo, secrets in (("public", {}), ("private", pull_secret("pod", "right"))):
+            expect_equal(driver.publish(f"{pod}/{repo}", {"source": f"{HOST}/{repo}:v1"}, secrets), (OK, ""), repo)
+            expect(pathlib.Path(pod, repo, "file").read_bytes() == contents[repo], f"the file of {repo}")
+        for secrets in ({}, pull_secret("pod", "wrong")):
+            answer = driver.publish(f"{pod}/no", {"source": f"{HOST}/private:v1"}, secrets)
+            expect_refused(answer, ".dockerconfigjson", f"{pod}/no")
+    logins = {request.headers.get("authorization") for request in registry.requests}
+    expect(basic("node", "of-node") not in logins, "the node's login was used")
+
+
+@case("a pod gets no cached blob that its manifest only lists, even if its registry claims to have it")
+def _(context):
+    needs_root()
+    registry, content = MockRegistry(context.scratch), os.urandom(5000)
+    artifact = make_artifact(context.scratch, "private", {"file": content})
+    for repo in ("private", "lacking", "lying", "copy"):
+        registry.push(artifact, "v1", repo)
+    index = {"schemaVersion": 2, "mediaType": INDEX_TYPE, "manifests": [artifact.manifest.descriptor()]}
+    registry.add_manifest("index", json.dumps(index).encode(), INDEX_TYPE, "v1")
+    answers = {f"/v2/lacking/blobs/{artifact.layers[0].digest}": error(404, "BLOB_UNKNOWN"),
+               f"/v2/lying/blobs/{artifact.layers[0].digest}": Response(200, {}, bytes(len(content)))}
+    registry.filters.append(lambda request, proceed: answers.get(request.path) or proceed(request))
+    (node,) = start_nodes(context, registry, {}, {})
+    run(node, "warm", f"{HOST}/private:v1")
+    driver, pod = CsiDriver(context.scratch, node), context.scratch.dir("pod")
+    for repo, words in (("lacking", "does not give it"), ("lying", "does not give it"), ("index", artifact.manifest.digest)):
+        expect_refused(driver.publish(f"{pod}/{repo}", {"source": f"{HOST}/{repo}:v1"}), words, f"{pod}/{repo}")
+    for name in ("first", "second"):
+        expect_equal(driver.publish(f"{pod}/{name}", {"source": f"{HOST}/copy:v1"}), (OK, ""), "a repository that has the blob")
+    path = f"/v2/copy/blobs/{artifact.layers[0].digest}"
+    expect_equal(sum((request.method, request.path) == ("GET", path) for request in registry.requests), 1, "its downloads")
 
 
 @case("a private bucket needs the pod's keys, although the node has keys and the objects")

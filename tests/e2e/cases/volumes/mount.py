@@ -5,6 +5,7 @@ import hashlib
 import mmap
 import os
 import pathlib
+import shutil
 import subprocess
 
 from harness.cases import Skip, case, expect, expect_equal
@@ -15,6 +16,7 @@ from harness.hub_content import Lfs
 from harness.image import MIB
 from harness.mock_hub import MockHub
 from harness.mock_registry import MockRegistry
+from harness.namespace import enter_private_mounts
 from harness.objects import BACKED, Store
 from harness.objects import start_nodes as start_object_nodes
 from harness.operations.artifacts import MODELPACK, ORAS, make_artifact
@@ -28,6 +30,7 @@ WITHOUT_RIGHT_TO_MOUNT = ("setpriv", "--bounding-set=-sys_admin", "--inh-caps=-s
 def needs_root():
     if os.geteuid() != 0:
         raise Skip("needs root to mount")
+    enter_private_mounts()  # waggled keeps a volume while any namespace has a copy of its mount
 
 
 def start_with_model(context, count=1, config=None):
@@ -129,6 +132,88 @@ def _(context):
         done = subprocess.run(["cat", f"{tree}/config.json"], user=65534, group=65534, extra_groups=[],
                               capture_output=True, check=False)
         expect_equal(done.returncode == 0, is_readable, f"whether another user reads the volume of the {name}")
+
+
+def start_container(context, directory):
+    """Binds the directory in a mount namespace of its own, as `docker run -v` does. Returns the process and its view."""
+    inner = context.scratch.dir("container")
+    process = context.scratch.start("container", [
+        "unshare", "--mount", "--propagation", "private", "sh", "-ec",
+        'mount --bind "$0" "$1"; [ -L "$0" ] || umount "$0"; cd "$1"; exec sleep 200', directory, inner])
+    view = f"/proc/{process.pid}/cwd/"
+    wait_for(lambda: os.path.exists(view + "config.json"), 10, "the container has the files")
+    return process, view
+
+
+@case("the files stay while a container or a second bind mount shows them, also where waggled cannot see that")
+def _(context):
+    _, repo, (node,) = start_with_model(context)
+    directory, second = context.scratch.dir("model"), context.scratch.dir("second")
+    for end in (lambda: run(node, "umount", directory), lambda: subprocess.run(["umount", directory], check=True)):
+        run(node, "mount", MODEL, directory)
+        container, view = start_container(context, directory)
+        end()
+        expect_equal((list(mounts(node)), hashes_in(view)), ([directory], hashes_of(repo)), "the container's files")
+        container.kill()
+        wait_for(lambda: not mounts(node), 10, "the volume is released")
+
+    run(node, "mount", MODEL, directory)
+    subprocess.run(["mount", "--bind", directory, second], check=True)
+    expect("only shows the mount" in run(node, "umount", second, status=1).stderr, "umount of the second mount")
+    expect(run_json(node, "umount", directory)["kept"], "umount does not say that the files are kept")
+    expect_equal((mounts(node)[directory]["kind"], hashes_in(second)), ("detached", hashes_of(repo)), "the second mount")
+    subprocess.run(["umount", second], check=True)
+    expect_equal(mounts(node), {}, "the mounts after the last one")
+
+    node.kill9()
+    prefix, context.scratch.prefix = context.scratch.prefix, ["unshare", "--pid", "--fork", "--kill-child", "--mount-proc"]
+    node.start().wait_ready()
+    context.scratch.prefix = prefix
+    run(node, "mount", MODEL, directory, prefix=WITHOUT_RIGHT_TO_MOUNT)
+    container, view = start_container(context, directory)
+    expect(f"process {container.pid} " in run(node, "umount", directory).stderr, "umount names the container")
+    expect_equal((list(mounts(node)), hashes_in(view)), ([directory], hashes_of(repo)), "with /proc hidden from waggled")
+    container.kill()
+    run(node, "umount", directory)
+    expect_equal(os.listdir(f"{node.config['node']['data_dir']}/volumes"), [], "what is left of the trees")
+
+
+@case("a repeated mount undoes what root has changed through a link, and get does not write there")
+def _(context):
+    hub, repo, (node,) = start_with_model(context)
+    link = f"{context.scratch.path}/link"
+    hub.add("org/other", {"config.json": b"other"})
+    run(node, "mount", MODEL, link, prefix=WITHOUT_RIGHT_TO_MOUNT)
+    for words in (("get", "hf:org/other", "-o", link + "/"), ("get", "hf:org/other", "-o", link + "/new/sub"),
+                  ("get", repo.files()["model.safetensors"].sha256, "-o", link + "/config.json"),
+                  ("mount", MODEL, link + "/sub")):
+        expect("within a mount" in run(node, *words, status=1).stderr, " ".join(words))
+    shutil.rmtree(f"{link}/onnx")
+    os.remove(f"{link}/config.json")
+    for name in ("config.json", "added"):
+        pathlib.Path(link, name).write_bytes(bytes(repo.files()["config.json"].size))
+    with open(f"{link}/model.safetensors", "r+b") as file:
+        file.write(b"written by root")
+    run(node, "mount", MODEL, link, prefix=WITHOUT_RIGHT_TO_MOUNT)
+    expect_equal(hashes_in(link + "/"), hashes_of(repo), "the files")
+    expect_equal({path.stat().st_mode & 0o777 for path in pathlib.Path(link + "/").rglob("*")}, {0o555, 0o444}, "the modes")
+
+
+@case("mount warns of a private directory; umount spares the original of a copied link, and removes a link without a volume")
+def _(context):
+    _, repo, (node,) = start_with_model(context)
+    link, copy = context.scratch.dir("link"), f"{context.scratch.path}/copy"
+    os.chmod(link, 0o700)
+    expect("every user" in run(node, "mount", MODEL, link, prefix=WITHOUT_RIGHT_TO_MOUNT).stderr, "the warning")
+    tree = os.readlink(link)
+    os.symlink(tree, copy)
+    expect("only shows the mount" in run(node, "umount", copy, status=1).stderr, "umount of the copy")
+    expect_equal(hashes_in(link + "/"), hashes_of(repo), "the files")
+    run(node, "umount", link)
+    run(node, "umount", copy)
+    os.symlink(tree, link)
+    expect("every user" not in run(node, "mount", MODEL, link).stderr, "a warning without a private directory")
+    expect_equal((os.path.lexists(copy), hashes_in(link)), (False, hashes_of(repo)), "the copy, and the new mount")
 
 
 @case("a mount that the cache cannot keep, or that a paused node lacks, fails before its download")

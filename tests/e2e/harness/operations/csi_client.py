@@ -10,7 +10,7 @@ from ..cases import Skip
 from ..cluster import program
 from ..process import wait_for
 
-OK, INVALID_ARGUMENT, FAILED_PRECONDITION, UNAVAILABLE = 0, 3, 9, 14
+OK, INVALID_ARGUMENT, ALREADY_EXISTS, FAILED_PRECONDITION, UNAVAILABLE = 0, 3, 6, 9, 14
 
 
 def _varint(number):
