@@ -47,8 +47,15 @@ def _(context):
     model, objects = content.model(origins, "fleet"), content.backed_object(origins) + content.local_object(origins)
     tenants.bring_in(first, model, WARM)
     tenants.bring_in(first, objects)
-    tenants.expect_closed(tenants.nodes, model + objects, caller=ANONYMOUS)
-    digests = [blob["digest"] for blob in socket_api(first, "blobs")["blobs"]]
+    small = content.backed_object(origins, size=content.SIZE)
+    tenants.expect_served(tenants.nodes, small, OWNER)
+    tenants.stop()  # a node writes its packs when it stops
+    tenants.start()
+    tenants.expect_closed(tenants.nodes, model + objects + small, caller=ANONYMOUS)
+    packs = [blob["digest"] for node in tenants.nodes for blob in socket_api(node, "blobs")["blobs"]
+             if content.SIZE < blob["size"] < content.SIZE + 2000 and blob["digest"] not in {each.digest for each in model}]
+    expect_equal(len(packs), 2, "packs with the small object")
+    digests = packs + [blob["digest"] for blob in socket_api(first, "blobs")["blobs"]]
     expect(len(digests) > len(model + objects), "the model's listing is not among the blobs")
     for node in tenants.nodes:
         served = [digest for digest in digests if http_get(f"{node.mirror}/v2/public/app/blobs/{digest}").status < 400]

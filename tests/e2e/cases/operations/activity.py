@@ -163,5 +163,6 @@ def _(context):
     expect_equal(only_download(n1, "hf:org/model/a b.bin")["bytes"], sources(upstream=hub.file_bytes()), "its download")
     create_local_bucket([n1, n2])
     s3(n1).put(LOCAL, "key", data[:MIB])
-    expect_equal({group["name"]: group["bytes"] for group in n2.api("content")["content"]},
+    descriptions = f"s3://{BACKED}/"  # their pack is written some seconds after the read
+    expect_equal({group["name"]: group["bytes"] for group in n2.api("content")["content"] if group["name"] != descriptions},
                  {name: size, f"s3://{LOCAL}/key": MIB}, "n2's content, with a replica")

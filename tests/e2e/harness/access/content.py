@@ -93,7 +93,8 @@ def model(origins, tenant="team", size=SIZE):
     return [small, large]
 
 
-def backed_object(origins, tenant="fleet", size=SIZE):
+def backed_object(origins, tenant="fleet", size=263_003):
+    """By default too large for a pack, so that it is a blob of its own."""
     blob = _new_blob(origins, "backed object", BACKED, size)
     blob.subject = f"s3://{BACKED}/{blob.name}"
     origins.files[f"{tenant}/{blob.name}"] = blob
