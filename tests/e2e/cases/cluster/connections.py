@@ -5,7 +5,7 @@ import json
 import os
 import subprocess
 
-from harness.cases import Skip, case, expect, expect_equal, long_case
+from harness.cases import Skip, expect, expect_equal, long_case
 from harness.clients import http_pull
 from harness.image import MIB
 from harness.mock_registry import MockRegistry
@@ -39,7 +39,7 @@ def start_pull_from_holder(context, pool):
     return nodes, pull, lambda: registry.blob_bytes() - before
 
 
-@case("where each connection is limited, a pull from one holder uses several, and the idle pair keeps one")
+@long_case("where each connection is limited, a pull from one holder uses several, and the idle pair keeps one")
 def _(context):
     with concurrent.futures.ThreadPoolExecutor(1) as pool:
         nodes, pull, origin_bytes = start_pull_from_holder(context, pool)

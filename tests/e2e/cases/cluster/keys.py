@@ -5,7 +5,7 @@ import shutil
 import signal
 import threading
 
-from harness.cases import case, expect, expect_equal, long_case
+from harness.cases import expect, expect_equal, long_case
 from harness.clients import http_pull
 from harness.cluster import make_key
 from harness.image import MIB, make_image
@@ -91,7 +91,7 @@ def two_keys(context, cluster):
     return [cluster.key_file, second], cluster.nodes[0].api("status")["keys"][0]["id"]
 
 
-@case("the cluster key rotates under load: no pull fails, no packet is dropped and no session breaks for its key")
+@long_case("the cluster key rotates under load: no pull fails, no packet is dropped and no session breaks for its key")
 def _(context):
     registry = context.registry(40_000_000)
     cluster = context.cluster(registry, 5)

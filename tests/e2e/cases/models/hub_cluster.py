@@ -7,7 +7,7 @@ import shutil
 import signal
 import time
 
-from harness.cases import Skip, case, crowd_egress_max, expect, expect_equal
+from harness.cases import Skip, case, crowd_egress_max, expect, expect_equal, long_case
 from harness.clients import http_get, http_request
 from harness.hub_clients import (
     IS_SOAK,
@@ -61,7 +61,7 @@ def _(context):
     expect(not repeated or IS_SANITIZED, f"the Hub answered these more than once: {repeated}")
 
 
-@case("when the busiest of ten nodes is killed half-way, the other nine finish and little is fetched again")
+@long_case("when the busiest of ten nodes is killed half-way, the other nine finish and little is fetched again")
 def _(context):
     hub = MockHub(context.scratch)
     repo = sharded_model(hub, 2, 100 * MIB if IS_SOAK else 32 * MIB)

@@ -25,7 +25,7 @@ def failures(node, blobs):
         return [found for found in pool.map(failure, blobs) if found]
 
 
-@case("1,100 new blobs and failed lookups in a row are all served, and then by a peer without the registry")
+@long_case("1,100 new blobs and failed lookups in a row are all served, and then by a peer without the registry")
 def _(context):
     registry, blobs = MockRegistry(context.scratch), {}
     for number in range(BLOBS):

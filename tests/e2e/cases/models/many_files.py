@@ -1,0 +1,39 @@
+"""Models of many small files. `./dev bench mounts many` has their times."""
+
+import os
+import pathlib
+import shutil
+import signal
+import subprocess
+
+from harness.cases import Skip, expect, expect_equal, long_case
+from harness.mock_hub import MockHub
+from harness.operations.commands import run, start_nodes
+from harness.process import wait_for
+
+MODEL, FILE_COUNT = "hf:org/model", 1000
+
+
+@long_case("a small file from a peer costs fewer than three syncs")
+def _(context):
+    """Five syncs for each made the commits the bottleneck, and every waiting commit slowed the core thread."""
+    if not shutil.which("strace"):
+        raise Skip("needs strace: dev.d/setup.sh trace")
+    hub = MockHub(context.scratch)
+    files = {f"part-{number % 10}/{number}.json": os.urandom(2000) for number in range(FILE_COUNT)}
+    hub.add(MODEL.removeprefix("hf:"), files)
+    holder, node = start_nodes(context, hub, hub.config(), {}, {})
+    run(holder, "warm", MODEL)
+    trace, target = pathlib.Path(context.scratch.path, "trace"), pathlib.Path(context.scratch.dir("got"))
+    with subprocess.Popen(["strace", "-f", "-e", "trace=fsync,fdatasync", "-o", trace, "-p", str(node.process.pid)],
+                          stderr=subprocess.PIPE, text=True) as tracer:
+        try:
+            expect("attached" in tracer.stderr.readline(), "strace attaches")
+            run(node, "get", MODEL, "--endpoint", node.huggingface, "-o", target)
+            blobs = pathlib.Path(node.config["node"]["data_dir"], "blobs")
+            wait_for(lambda: len(list(blobs.glob("sha256/*/*"))) >= FILE_COUNT, 60, "the files are committed")
+        finally:
+            tracer.send_signal(signal.SIGINT)
+    expect_equal({name: (target / name).read_bytes() for name in files}, files, "the files")
+    syncs = trace.read_text().count("sync(")
+    expect(FILE_COUNT <= syncs < 3 * FILE_COUNT, f"{syncs} syncs for {FILE_COUNT} files")
