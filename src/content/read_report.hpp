@@ -37,6 +37,8 @@ class ReadObserver {
   virtual void read_began(const ContentLabel& label) = 0;
   /// Bytes have come from the origin, perhaps ahead of any read.
   virtual void upstream_bytes(const ContentLabel& label, std::uint64_t bytes) = 0;
+  /// Bytes have come from a peer in a message, without a swarm.
+  virtual void peer_bytes(const ContentLabel& label, std::uint64_t bytes) = 0;
   virtual void read_ended(const ContentLabel& label, const ReadResult& result) = 0;
   /// The blob is a part of the named content.
   virtual void part_stored(const ContentLabel& label, const Digest& digest) = 0;
@@ -63,6 +65,9 @@ class ReadReport {
   }
   void received_from_upstream(std::uint64_t bytes) const {
     if (const auto observer = observer_.lock()) observer->upstream_bytes(label_, bytes);
+  }
+  void received_from_peer(std::uint64_t bytes) const {
+    if (const auto observer = observer_.lock()) observer->peer_bytes(label_, bytes);
   }
   void served(Source source, std::uint64_t bytes) {
     if (source != Source::local) needs_network();

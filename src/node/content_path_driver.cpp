@@ -88,9 +88,11 @@ void ContentPath::open(std::shared_ptr<RateLimit> download_limit, mirror::HttpHa
   open_access();
   content_ = std::make_unique<ContentDriver>(
       executor_, config.mirror,
-      ContentDeps{core_.distributor(), *payload_, *local_, *fetches_, metrics_, input,
-                  [this] { return core_.now(); }, *lookups_, activity(), *gate_,
-                  containerd_keeps_after(config.cache), config.transfer.early_bytes == "own"});
+      ContentDeps{
+          core_.distributor(), *payload_, *local_, *fetches_, metrics_, input,
+          [this] { return core_.now(); }, *lookups_, activity(), *gate_,
+          containerd_keeps_after(config.cache), config.transfer.early_bytes == "own",
+          [this](const content::Piece& blob) { return records_->small_copies().copy(blob); }});
   commands_ = std::make_unique<ContentCommands>(core_, *payload_, *local_, *upstream_, *fetches_,
                                                 *content_, *activity().downloads());
   open_names();

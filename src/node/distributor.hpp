@@ -173,6 +173,9 @@ class Distributor final : private transfer::ClusterView, private Inventory::Host
     const auto here = inventory_.size_here(digest);
     return here ? here : announced_size(digest);
   }
+  /// Content that went to a peer in a message of a session, and not through the exchange.
+  void count_upload(std::uint64_t bytes) { message_upload_bytes_ += bytes; }
+  [[nodiscard]] std::uint64_t message_upload_bytes() const { return message_upload_bytes_; }
   [[nodiscard]] std::size_t session_count() const { return nodes_.size(); }
   void check_invariants() const;
 
@@ -223,6 +226,7 @@ class Distributor final : private transfer::ClusterView, private Inventory::Host
   std::map<NodeId, std::deque<WaitingBulk>> waiting_bulk_;
   OfferTest may_offer_;
   HolderHints hints_;
+  std::uint64_t message_upload_bytes_ = 0;
   PauseSwitch pause_;
 };
 

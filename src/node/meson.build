@@ -108,5 +108,6 @@ node_segments_lib = static_library('waggle_node_segments',
   'segments/directory_driver.cpp',
   'segments/pack_index_driver.cpp',
   'segments/pack_store_driver.cpp',
+  'segments/small_copies_driver.cpp',
   override_options: request_options, implicit_include_directories: false, dependencies: node_deps)
 node_dep = declare_dependency(link_with: [node_lib, node_segments_lib], dependencies: node_deps)

@@ -27,6 +27,9 @@ struct CachedRecord {
   /// When the server last said that this is the current version; nullopt: it is outdated.
   std::optional<TimePoint> confirmed;
   Source source = Source::local;
+
+  /// False for a page of a listing, which has no tags.
+  [[nodiscard]] bool is_object() const { return tags[0] != 0; }
 };
 
 /// The server has named the current version of a record.

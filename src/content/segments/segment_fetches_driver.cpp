@@ -88,18 +88,8 @@ asio::awaitable<bool> SegmentFetches::locate(SourcedVersion object, std::uint64_
 
 asio::awaitable<Result<content::Piece>> SegmentFetches::store(
     std::shared_ptr<const ObjectSource> source, std::shared_ptr<const Bytes> bytes) {
-  const auto writer = storing_.insert(storing_.end(), writers_of(*source).create({}));
-  CallbackGate<void> written(executor_);
-  (*writer)->async_write(std::move(bytes), written.callback());
-  const auto result = co_await written.wait(no_deadline);
-  Result<content::Piece> piece = MirrorError::not_stored;
-  if (result) {
-    deps_.store.note_supplier((*writer)->written().digest, source->supply);
-    CallbackGate<content::Piece> committed(executor_);
-    (*writer)->async_commit(committed.callback());
-    piece = co_await committed.wait(no_deadline);
-  }
-  storing_.erase(writer);
+  auto writing = writes_.write(writers_of(*source).create({}), std::move(bytes), source->supply);
+  const auto piece = co_await std::move(writing);
   if (piece) source->on_segment(piece->digest);
   co_return piece;
 }

@@ -6,11 +6,11 @@
 #include "content/segments/object_source_driver.hpp"
 #include "content/segments/record_cache_driver.hpp"
 #include "content/shared_lookups.hpp"
+#include "content/whole_writes_driver.hpp"
 
 #include <boost/asio/any_io_executor.hpp>
 #include <boost/asio/steady_timer.hpp>
 
-#include <list>
 #include <map>
 #include <memory>
 #include <optional>
@@ -102,8 +102,8 @@ class SegmentFetches {
 
   boost::asio::any_io_executor executor_;
   Deps deps_;
-  std::map<std::string, std::shared_ptr<Flight>> flights_;   ///< by the name of the lookup
-  std::list<std::unique_ptr<content::BlobWriter>> storing_;  ///< the writers of store()
+  std::map<std::string, std::shared_ptr<Flight>> flights_;  ///< by the name of the lookup
+  content::WholeWrites writes_{executor_, deps_.store};
   std::size_t fetching_ = 0;
   std::uint64_t readers_ = 0;
   TimePoint full_until_{};

@@ -17,6 +17,7 @@ content::Async<content::BodyPart> ShortBody::next(ByteRange rest, content::Deadl
   }
   if (rest.first > rest.last) co_return content::BodyPart{};
   report_.served(excerpt.source, rest.size());
+  if (excerpt.source == content::Source::peer) report_.received_from_peer(rest.size());
   if (excerpt.source != content::Source::upstream) deps_.on_served(excerpt.source, rest.size());
   const ByteView bytes = as_bytes(*excerpt.bytes).subspan(rest.first - excerpt.offset, rest.size());
   co_return content::BodyPart{bytes.size(), -1, 0, bytes, excerpt.source};

@@ -127,7 +127,7 @@ ops::CoreLevels core_levels(TimePoint now, const Distributor& distributor) {
   levels.dropped_unknown_type = gossip.dropped_unknown_type;
   levels.dropped_other = gossip.dropped_other;
   levels.swarms = exchange.swarms;
-  levels.upload_bytes = exchange.upload_bytes;
+  levels.upload_bytes = exchange.upload_bytes + distributor.message_upload_bytes();
   levels.relayed_bytes = exchange.relayed_bytes;
   levels.relay_repairs = exchange.relay_repairs;
   levels.relay_failures = exchange.relay_failures;

@@ -32,9 +32,8 @@ constexpr std::uint64_t reread_bytes_max = 64 * limits::MiB;
 /// A piece that this node has fetched is absent from the cache until it is on disk.
 constexpr Duration piece_write_time_max = std::chrono::seconds(15);
 constexpr Duration piece_poll_period = std::chrono::milliseconds(5);
-constexpr std::string_view objects_evicted_problem =
-    "evicted during the download, because the objects do not fit into the cache; raise "
-    "cache.max_bytes";
+constexpr std::string_view objects_lost_problem =
+    "a part of the objects was lost during the download; run the command again";
 
 constexpr std::string_view objects_refused_problem =
     "the caller's keys may not read these objects; it needs an AWS_ACCESS_KEY_ID and an "
@@ -331,7 +330,7 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
     for (const content::Piece& piece : pieces) {
       if (!is_over() && stored_.contains(piece.digest) &&
           deps_.storage_of(piece.digest) == BlobStorage::absent)
-        co_return std::string(objects_evicted_problem);
+        co_return std::string(objects_lost_problem);
       while (!is_over() && may_still_arrive(piece.digest, steady_now() - began))
         co_await sleep_for(piece_poll_period);
       if (is_over() || deps_.storage_of(piece.digest) != BlobStorage::complete) continue;
@@ -363,7 +362,7 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
     writer_.reset();
     for (const Digest& digest : std::exchange(stored_, {})) {
       if (keeps_pieces() && deps_.storage_of(digest) == BlobStorage::absent)
-        progress_->fail({}, std::string(objects_evicted_problem));
+        progress_->fail({}, std::string(objects_lost_problem));
     }
     std::string versions;
     for (const std::string& version : std::exchange(versions_, {})) versions += version;

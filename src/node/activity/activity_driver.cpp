@@ -108,7 +108,8 @@ ops::Traffic ActivityDriver::traffic() const {
   return {
       {metrics_.total_bytes(content::Source::local), metrics_.total_bytes(content::Source::peer),
        metrics_.total_bytes(content::Source::upstream)},
-      core_.distributor().exchange().stats().upload_bytes,
+      core_.distributor().exchange().stats().upload_bytes +
+          core_.distributor().message_upload_bytes(),
       metrics_.unsaved_bytes()};
 }
 

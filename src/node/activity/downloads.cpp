@@ -142,6 +142,10 @@ void Downloads::upstream_bytes(const content::ContentLabel& label, std::uint64_t
   add_to_read(find_or_add(label)->second, content::Source::upstream, bytes);
 }
 
+void Downloads::peer_bytes(const content::ContentLabel& label, std::uint64_t bytes) {
+  add_to_read(find_or_add(label)->second, content::Source::peer, bytes);
+}
+
 void Downloads::read_ended(const content::ContentLabel& label, const content::ReadResult& result) {
   const auto found = reads_.find(std::tie(label.name, label.digest));
   if (found == reads_.end()) return;

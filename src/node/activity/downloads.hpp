@@ -82,6 +82,7 @@ class Downloads final : public content::ReadObserver {
   // content::ReadObserver
   void read_began(const content::ContentLabel& label) override;
   void upstream_bytes(const content::ContentLabel& label, std::uint64_t bytes) override;
+  void peer_bytes(const content::ContentLabel& label, std::uint64_t bytes) override;
   void read_ended(const content::ContentLabel& label, const content::ReadResult& result) override;
   void part_stored(const content::ContentLabel& label, const Digest& digest) override;
   /// Says why the reads of this content bypass the cluster.

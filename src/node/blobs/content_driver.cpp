@@ -1,6 +1,7 @@
 // Chooses the reader for a blob.
 #include "node/blobs/content_driver.hpp"
 
+#include "base/io/async_driver.hpp"
 #include "content/origin_driver.hpp"
 #include "http/error.hpp"
 #include "node/access/deferred_reader.hpp"
@@ -11,6 +12,7 @@
 #include "node/blobs/mending_reader.hpp"
 #include "node/blobs/origin_reader_driver.hpp"
 #include "node/blobs/swarm_reader_driver.hpp"
+#include "node/segments/small_copies_driver.hpp"
 #include "transfer/swarm/scope.hpp"
 #include "transfer/swarm/transient.hpp"
 
@@ -298,7 +300,40 @@ ContentDriver::Reader ContentDriver::open_miss(const content::BlobRef& blob, con
   const std::string origin = deps_.gate.swarm_origin(blob, grant, *origin_id);
   if (origin.size() > limits::origin_bytes_max)
     return open_unshared(blob, range, "the name of its server is too long");
+  // Parts of objects are reported as one download, and may be replicas, so they keep to swarms.
+  if (deps_.copy_small && failure && !blob.origin->is_server() && !blob.origin->is_part() &&
+      blob.size.value_or(UINT64_MAX) <= SmallCopies::bytes_max)
+    return open_small(blob, range, origin);
   return open_shared(blob, range, origin);
+}
+
+ContentDriver::Reader ContentDriver::open_small(const content::BlobRef& blob, const Range& range,
+                                                const std::string& origin_id) {
+  return std::make_unique<DeferredReader>(
+      [this, blob, range, origin_id](DeferredReader::Choice choose) {
+        auto done = [this, blob, range, origin_id,
+                     choose = std::move(choose)](std::optional<std::string> bytes) {
+          choose([&]() -> Reader {
+            if (!bytes) return open_shared(blob, range, origin_id);
+            const content::BlobInfo info{bytes->size(), content::Source::peer};
+            return std::make_unique<FixedReader>(info, *std::move(bytes));
+          });
+        };
+        spawn(strand_, copy_small(blob, std::move(done)));
+      });
+}
+
+boost::asio::awaitable<void> ContentDriver::copy_small(
+    content::BlobRef blob, std::function<void(std::optional<std::string>)> done) {
+  const content::Piece piece{blob.digest, blob.size.value_or(0)};
+  auto bytes = co_await deps_.copy_small(piece);
+  if (bytes) {
+    deps_.metrics.add_bytes(blob.policy.protocol, content::Source::peer, piece.size);
+    content::ReadReport report(deps_.activity.downloads(), label_of(blob));
+    report.served(content::Source::peer, piece.size);
+    report.received_from_peer(piece.size);
+  }
+  done(std::move(bytes));
 }
 
 ContentDriver::Reader ContentDriver::open_shared(const content::BlobRef& blob, const Range& range,

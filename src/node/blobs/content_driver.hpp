@@ -5,6 +5,7 @@
 #include "config/config.hpp"
 #include "content/blob_reader_driver.hpp"
 #include "content/blob_store.hpp"
+#include "content/blob_writer.hpp"
 #include "content/shared_lookups.hpp"
 #include "node/access/access_gate_driver.hpp"
 #include "node/blobs/fetch_driver.hpp"
@@ -46,6 +47,9 @@ struct ContentDeps {
   /// every layer.
   std::optional<Duration> containerd_keeps_after{};
   bool is_own_only = false;  ///< transfer.early_bytes is `own`
+  /// See SmallCopies::copy(). May be empty.
+  std::function<boost::asio::awaitable<std::optional<std::string>>(const content::Piece&)>
+      copy_small{};
 };
 
 /// All calls on the strand.
@@ -99,6 +103,11 @@ class ContentDriver final : public content::BlobStore {
   [[nodiscard]] Reader open_miss(const content::BlobRef& blob, const Range& range, Grant grant);
   [[nodiscard]] Reader open_shared(const content::BlobRef& blob, const Range& range,
                                    const std::string& origin_id);
+  /// Takes a small blob that has no server from one holder, or else from its swarm.
+  [[nodiscard]] Reader open_small(const content::BlobRef& blob, const Range& range,
+                                  const std::string& origin_id);
+  boost::asio::awaitable<void> copy_small(content::BlobRef blob,
+                                          std::function<void(std::optional<std::string>)> done);
   /// Takes the blob from its holders without storing it. Null unless containerd will share it and
   /// enough nodes hold it.
   [[nodiscard]] Reader open_transient(const content::BlobRef& blob, const Range& range,

@@ -32,6 +32,11 @@ std::uint64_t confirmed_unix_ms(const content::CachedRecord& record) {
   return unix_now_ms() - std::min(unix_now_ms(), static_cast<std::uint64_t>(age.count()));
 }
 
+std::uint64_t content_bytes_of(ByteView body) {
+  const auto record = decode_record(body);
+  return record && record->is_object() ? record->bytes.size() : 0;
+}
+
 /// Null unless the body is a record that answers the query.
 std::shared_ptr<content::CachedRecord> accepted_record(ByteView body, std::optional<Duration> age,
                                                        const content::RecordQuery& query) {
@@ -82,7 +87,8 @@ ClusterRecords::ClusterRecords(const boost::asio::any_io_executor& executor,
       core_(deps.core),
       lookups_(lookups),
       packs_(executor, deps, std::move(journal_path)),
-      directory_(executor, deps.core, holdings()) {}
+      directory_(executor, deps.core, holdings()),
+      small_copies_(executor, deps, directory_) {}
 
 void ClusterRecords::recover() {
   packs_.recover();
@@ -112,6 +118,12 @@ Directory::Holdings ClusterRecords::holdings() {
   own.handle = [this](const NodeId& from, const DirectoryMessage& message) {
     if (message.kind == DirectoryKind::drop)
       return packs_.index().remove_record(message.values.front());
+    if (message.kind == DirectoryKind::read_blob) {
+      DirectoryMessage reply{DirectoryKind::reply, message.id};
+      reply.body = small_copies_.answer(message);
+      core_.distributor().count_upload(reply.body.size());
+      return directory_.send(from, reply);
+    }
     spawn(executor_, answer_read(from, message.id, message.values.front()));
   };
   return own;
@@ -207,6 +219,7 @@ boost::asio::awaitable<void> ClusterRecords::answer_read(NodeId from, std::uint6
     if (attempts_->contains(key)) co_await await_attempt(key, true);
     auto packed = co_await packs_.read(key);
     if (packed) reply.age = age_of(*packed);
+    if (packed) core_.distributor().count_upload(content_bytes_of(packed->body));
     if (packed) reply.body = std::move(packed->body);
   }
   directory_.send(from, reply);

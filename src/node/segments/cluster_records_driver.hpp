@@ -5,6 +5,7 @@
 #include "content/segments/record_cache_driver.hpp"
 #include "node/segments/directory_driver.hpp"
 #include "node/segments/pack_store_driver.hpp"
+#include "node/segments/small_copies_driver.hpp"
 
 #include <map>
 #include <memory>
@@ -26,6 +27,7 @@ class ClusterRecords final : public content::RecordCache {
 
   /// See PackStore::recover().
   void recover();
+  [[nodiscard]] SmallCopies& small_copies() { return small_copies_; }
 
   [[nodiscard]] bool is_shared() override;
   boost::asio::awaitable<content::RecordSearch> find(content::RecordQuery query) override;
@@ -65,6 +67,7 @@ class ClusterRecords final : public content::RecordCache {
   ClusterLookups& lookups_;
   PackStore packs_;
   Directory directory_;
+  SmallCopies small_copies_;
   std::shared_ptr<Attempts> attempts_ = std::make_shared<Attempts>();
 };
 

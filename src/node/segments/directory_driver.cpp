@@ -101,7 +101,7 @@ bool Directory::do_all_members_take_part() {
 void Directory::receive(const NodeId& from, DirectoryMessage message) {
   using Kind = DirectoryMessage::Kind;
   silent_until_.erase(from);
-  if (message.kind == Kind::read || message.kind == Kind::drop)
+  if (message.kind == Kind::read || message.kind == Kind::drop || message.kind == Kind::read_blob)
     return holdings_.handle(from, message);
   if (message.kind == Kind::reply) {
     const auto waiting = calls_.find({from, message.id});

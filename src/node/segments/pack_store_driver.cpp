@@ -62,7 +62,7 @@ void PackStore::put(const content::CachedRecord& record, const PackedRecord& pac
   const std::string_view name = bucket_of_label(record.label);
   auto open = std::ranges::find_if(unwritten_, [&](const auto& entry) {
     const Unwritten& pack = entry.second;
-    return !pack.writer && pack.head.is_duplicate == is_duplicate && pack.name == name;
+    return !pack.is_closed && pack.head.is_duplicate == is_duplicate && pack.name == name;
   });
   if (open == unwritten_.end()) {
     Unwritten fresh{std::string(name), supply, {Digest(), is_duplicate, false}, steady_now()};
@@ -71,8 +71,7 @@ void PackStore::put(const content::CachedRecord& record, const PackedRecord& pac
   Bytes& bytes = *open->second.bytes;
   const std::size_t offset = bytes.size();
   append_to_pack(bytes, packed.confirmed_unix_ms, packed.body);
-  // Listings have no tags.
-  if (!record.bytes.empty() && record.tags[0] != 0) open->second.head.has_objects = true;
+  if (!record.bytes.empty() && record.is_object()) open->second.head.has_objects = true;
   const PackEntry entry{key, static_cast<std::uint32_t>(offset),
                         static_cast<std::uint32_t>(bytes.size() - offset)};
   unwritten_bytes_ += entry.size;
@@ -83,24 +82,14 @@ void PackStore::put(const content::CachedRecord& record, const PackedRecord& pac
 }
 
 void PackStore::begin_writing(PackIndex::PackId id) {
-  Unwritten& pack = unwritten_.at(id);
-  if (pack.writer) return;
-  pack.writer = deps_.writers.create_of_kind(kind_of_pack(pack.head.is_duplicate));
-  spawn(executor_, write(id));
+  if (!std::exchange(unwritten_.at(id).is_closed, true)) spawn(executor_, write(id));
 }
 
 boost::asio::awaitable<void> PackStore::write(PackIndex::PackId id) {
   Unwritten& pack = unwritten_.at(id);
-  mirror::CallbackGate<void> written(executor_);
-  pack.writer->async_write(pack.bytes, written.callback());
-  const auto result = co_await written.wait(content::no_deadline);
-  Result<content::Piece> piece = mirror::MirrorError::not_stored;
-  if (result) {
-    deps_.store.note_supplier(pack.writer->written().digest, pack.supply);
-    mirror::CallbackGate<content::Piece> committed(executor_);
-    pack.writer->async_commit(committed.callback());
-    piece = co_await committed.wait(content::no_deadline);
-  }
+  auto writing = writes_.write(deps_.writers.create_of_kind(kind_of_pack(pack.head.is_duplicate)),
+                               pack.bytes, pack.supply);
+  const auto piece = co_await std::move(writing);
   if (piece) {
     deps_.on_named(piece->digest, pack.name);
     pack.head.digest = piece->digest;

@@ -3,8 +3,7 @@
 #pragma once
 
 #include "cache/catalog.hpp"
-#include "content/blob_store.hpp"
-#include "content/blob_writer.hpp"
+#include "content/whole_writes_driver.hpp"
 #include "node/segments/pack_index_driver.hpp"
 
 #include <boost/asio/any_io_executor.hpp>
@@ -70,7 +69,7 @@ class PackStore {
     TimePoint opened{};
     std::shared_ptr<Bytes> bytes = std::make_shared<Bytes>();
     std::vector<PackEntry> entries{};
-    std::unique_ptr<content::BlobWriter> writer{};  ///< set once it takes no more records
+    bool is_closed = false;  ///< it takes no more records
   };
 
   void begin_writing(PackIndex::PackId id);
@@ -84,6 +83,7 @@ class PackStore {
   boost::asio::any_io_executor executor_;
   Deps deps_;
   PackIndex index_;
+  content::WholeWrites writes_{executor_, deps_.store};
   std::map<PackIndex::PackId, Unwritten> unwritten_;
   std::size_t unwritten_bytes_ = 0;
 };

@@ -1,0 +1,52 @@
+// The holder sends its file unchecked. If that is corrupt, the reader's swarm finds out who has it.
+#include "node/segments/small_copies_driver.hpp"
+
+#include "node/blobs/blob_writers_driver.hpp"
+#include "node/blobs/local_blobs_driver.hpp"
+#include "node/core_loop_driver.hpp"
+
+#include <utility>
+
+namespace waggle::node {
+
+SmallCopies::SmallCopies(const boost::asio::any_io_executor& executor, const PackStore::Deps& deps,
+                         Directory& directory)
+    : core_(deps.core),
+      directory_(directory),
+      local_(deps.local),
+      writers_(deps.writers),
+      writes_(executor, deps.store) {}
+
+boost::asio::awaitable<std::optional<std::string>> SmallCopies::copy(content::Piece blob) {
+  std::vector<NodeId> holders = core_.distributor().holders_of(blob.digest);
+  std::erase_if(holders, [this](const NodeId& node) {
+    const gossip::Member* member = core_.distributor().gossip().find(node);
+    return member == nullptr || member->is_self || member->version_max < directory_version ||
+           member->state != gossip::MemberState::alive;
+  });
+  if (holders.empty()) co_return std::nullopt;
+  const NodeId holder =
+      holders[(core_.distributor().self().prefix() + ++copy_count_) % holders.size()];
+  DirectoryMessage request{DirectoryMessage::Kind::read_blob, 0, {blob.size}};
+  request.body = blob.digest.to_wire();
+  auto reply = co_await directory_.call(holder, std::move(request));
+  if (!reply || reply->body.size() != blob.size || sha256_of(reply->body) != blob.digest)
+    co_return std::nullopt;
+  const auto bytes = std::make_shared<const Bytes>(std::move(reply->body));
+  auto writing = writes_.write(writers_.create({}), bytes, content::Supply());
+  static_cast<void>(co_await std::move(writing));
+  co_return std::string(as_text(*bytes));
+}
+
+Bytes SmallCopies::answer(const DirectoryMessage& request) {
+  const auto digest = Digest::from_wire(request.body);
+  const std::uint64_t size = request.values.front();
+  const cache::BlobHandle file = digest && size <= bytes_max ? local_.open(*digest) : nullptr;
+  if (!file || file->size() != size) return {};
+  core_.inventory().touch(core_.now(), *digest);
+  Bytes bytes(size);
+  if (!file->read(0, bytes)) bytes.clear();
+  return bytes;
+}
+
+}  // namespace waggle::node

@@ -1,0 +1,41 @@
+// Copies a small blob from a holder with one message. A swarm's handshake, journal and proof would
+// cost several times as much as its bytes.
+#pragma once
+
+#include "content/whole_writes_driver.hpp"
+#include "node/segments/directory_driver.hpp"
+#include "node/segments/pack_store_driver.hpp"
+
+#include <boost/asio/awaitable.hpp>
+
+#include <memory>
+#include <optional>
+#include <string>
+
+namespace waggle::node {
+
+/// Holders check no access, as for every blob that has no server. All calls on the node's thread.
+class SmallCopies {
+ public:
+  static constexpr std::uint64_t bytes_max = 64 * limits::KiB;
+
+  /// @param directory  must outlive the object
+  SmallCopies(const boost::asio::any_io_executor& executor, const PackStore::Deps& deps,
+              Directory& directory);
+
+  /// The bytes, checked against the digest. They are in the cache too, if it has room. nullopt if
+  /// the holder that was asked does not deliver them.
+  boost::asio::awaitable<std::optional<std::string>> copy(content::Piece blob);
+  /// The body of the reply to a `read_blob`; empty if this node has no such small blob.
+  [[nodiscard]] Bytes answer(const DirectoryMessage& request);
+
+ private:
+  CoreLoop& core_;
+  Directory& directory_;
+  LocalBlobs& local_;
+  content::BlobWriters& writers_;
+  content::WholeWrites writes_;
+  std::size_t copy_count_ = 0;
+};
+
+}  // namespace waggle::node
