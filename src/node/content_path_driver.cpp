@@ -125,8 +125,8 @@ void ContentPath::open_shared_objects(std::shared_ptr<RateLimit> download_limit)
     activity().names().set(digest, name);
   };
   const PackStore::Deps packs{core_, *local_, *writers_, *content_, payload_->workers(), name_pack};
-  records_ = std::make_unique<ClusterRecords>(executor_, packs, *lookups_,
-                                              config_.config.node.data_dir + "/packs");
+  records_ =
+      std::make_unique<ClusterRecords>(executor_, packs, *lookups_, config_.config.node.data_dir);
   const mirror::SegmentFetches::Deps deps{*content_,
                                           *writers_,
                                           writers_->for_datasets(),

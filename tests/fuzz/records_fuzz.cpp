@@ -13,7 +13,7 @@ void run_records(ByteView bytes) {
            "a message encodes again");
     node::DirectoryTable table([](const NodeId&) { return true; });
     if (message->kind <= node::DirectoryMessage::Kind::confirm)
-      expect(table.handle(TimePoint(), NodeId(), *message).reply.nodes.empty(),
+      expect(table.handle(TimePoint(), NodeId(), *message).nodes.empty(),
              "an empty table knows no holder");
   }
   if (const auto record = node::decode_record(bytes))

@@ -24,11 +24,6 @@ constexpr std::string_view absent_answer = "absent";
 
 std::string version_name(const ObjectSource& source) { return "version:" + source.question; }
 
-bool is_server_failing(const Resolution& resolution) {
-  return resolution.status >= 500 || resolution.status == 429 ||
-         (resolution.status == 0 && resolution.error != MirrorError::no_credential);
-}
-
 }  // namespace
 
 struct ObjectVersions::Flight {
@@ -64,7 +59,7 @@ struct ObjectVersions::Flight {
   /// Replaces a failure with the last version, if the bucket allows that.
   void serve_stale() {
     const auto confirmed = before ? before->confirmed : std::nullopt;
-    if (is_forced || !confirmed || !is_server_failing(resolution)) return;
+    if (is_forced || !confirmed || !resolution.is_server_failing()) return;
     const TimePoint end =
         *confirmed + source->revalidate.value_or(Duration::zero()) + source->stale_if_error;
     if (source->stale_if_error == Duration::zero() || steady_now() >= end) return;
@@ -97,15 +92,16 @@ asio::awaitable<Resolution> ObjectVersions::resolve(std::shared_ptr<const Object
                                                     ReadIntent intent) {
   const Digest name = source->name();
   if (const auto entry = entries_.find(name);
-      entry != entries_.end() && steady_now() < entry->second.valid_until) {
+      !intent.needs_server && entry != entries_.end() && steady_now() < entry->second.valid_until) {
     Resolution resolution = entry->second.resolution;
     resolution.source = content::Source::local;
     co_return resolution;
   }
   const Entry& entry = entry_of(name);
+  const bool is_forced = entry.must_ask_server || intent.needs_server;
   auto [running, end] = flights_.equal_range(name);
   while (running != end &&
-         (running->second->is_outdated || (entry.must_ask_server && !running->second->is_forced)))
+         (running->second->is_outdated || (is_forced && !running->second->is_forced)))
     ++running;
   const bool is_new = running == end;
   const auto flight = is_new ? std::make_shared<Flight>() : running->second;
@@ -115,7 +111,7 @@ asio::awaitable<Resolution> ObjectVersions::resolve(std::shared_ptr<const Object
     flight->source = std::move(source);
     flight->name = name;
     flight->intent = intent;
-    flight->is_forced = entry.must_ask_server;
+    flight->is_forced = is_forced;
     flight->before = entry.resolution.known;
     flights_.emplace(name, flight);
     spawn(executor_, run(flight));
@@ -124,17 +120,17 @@ asio::awaitable<Resolution> ObjectVersions::resolve(std::shared_ptr<const Object
   co_return resolution.value();
 }
 
-void ObjectVersions::expire(const ObjectSource& source) {
-  Entry& entry = entry_of(source.name());
-  entry.valid_until = {};
-  entry.must_ask_server = true;
+void ObjectVersions::expire_all() {
+  for (auto& [name, entry] : entries_) entry.valid_until = {};
 }
 
 void ObjectVersions::forget(const ObjectSource& source) {
   const content::Confirmation written{source.name()};
   const auto [first, end] = flights_.equal_range(written.name);
   for (auto flight = first; flight != end; ++flight) flight->second->is_outdated = true;
-  expire(source);
+  Entry& entry = entry_of(written.name);
+  entry.valid_until = {};
+  entry.must_ask_server = true;
   lookups_.finish(version_name(source), content::SharedAnswer{});  // replaces the registrar's
   if (deps_.records != nullptr && source.is_s3)
     deps_.records->cache().confirm({&written, 1}, steady_now());
@@ -265,7 +261,11 @@ void ObjectVersions::land(const std::shared_ptr<Flight>& flight) {
   Resolution kept = flight->resolution;
   kept.excerpt = {};
   Entry& entry = entry_of(flight->name);
-  if (!flight->is_outdated && (flight->is_forced || !entry.must_ask_server)) {
+  // A flight that began later may have landed already.
+  const auto& other = entry.resolution.known;
+  const bool is_overtaken =
+      other && kept.known && other != flight->before && other->confirmed > kept.known->confirmed;
+  if (!flight->is_outdated && !is_overtaken && (flight->is_forced || !entry.must_ask_server)) {
     if (kept.known || kept.status == 404) {
       entry = {std::move(kept), flight->valid_until, false};
     } else if (!kept.error) {

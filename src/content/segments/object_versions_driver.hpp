@@ -32,9 +32,9 @@ class ObjectVersions {
 
   boost::asio::awaitable<Resolution> resolve(std::shared_ptr<const ObjectSource> source,
                                              ReadIntent intent);
-  /// This node's next resolve() asks the server.
-  void expire(const ObjectSource& source);
-  /// The same, and because the object has changed, no node's record of it is current.
+  /// No version in memory is valid any more; records stay.
+  void expire_all();
+  /// The object has changed: this node's next resolve() asks the server, and no record is current.
   void forget(const ObjectSource& source);
   /// A listing has named these versions, by ObjectSource::name(). They have no headers.
   /// @param at  when the listing was asked for

@@ -4,6 +4,7 @@
 
 #include "content/segments/object_records_driver.hpp"
 #include "content/segments/segment_fetches_driver.hpp"
+#include "http/error.hpp"
 
 #include <memory>
 #include <optional>
@@ -24,12 +25,17 @@ struct Resolution {
   enum class Absence : std::uint8_t { untold, no_such_key, delete_marker };
   Absence absence = Absence::untold;
   bool is_stale = false;  ///< the server fails, and `known` is what it said earlier
+
+  [[nodiscard]] bool is_server_failing() const {
+    return status >= 500 || status == 429 || (status == 0 && error != MirrorError::no_credential);
+  }
 };
 
 /// What the caller is going to read.
 struct ReadIntent {
   std::optional<RangeSpec> range;  ///< nullopt: nothing, or it depends on the version
   bool wants_checksums = false;    ///< which S3 sends only with the whole object, or to a HEAD
+  bool needs_server = false;       ///< no cached answer will do
 };
 
 /// One question, asked once. It must outlive run().

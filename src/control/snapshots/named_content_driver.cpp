@@ -16,6 +16,7 @@
 #include "node/blobs/local_blobs_driver.hpp"
 #include "node/content_path_driver.hpp"
 #include "node/core_loop_driver.hpp"
+#include "node/objects/object_server_driver.hpp"
 
 #include <algorithm>
 #include <map>
@@ -130,9 +131,10 @@ std::vector<NamedContent::LooseBlob> NamedContent::loose_blobs() const {
 }
 
 boost::asio::awaitable<std::uint64_t> NamedContent::remove_small_objects(mirror::ContentName name) {
-  return content_.records().remove([name = std::move(name)](std::string_view label) {
-    return mirror::is_named_by(name, label, "");
-  });
+  return content_.objects().reads().remove_records(
+      [name = std::move(name)](std::string_view label) {
+        return mirror::is_named_by(name, label, "");
+      });
 }
 
 std::vector<NodeId> NamedContent::holders_of_all(const std::vector<Digest>& blobs) const {

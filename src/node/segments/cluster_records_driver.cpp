@@ -82,11 +82,12 @@ struct ClusterRecords::Attempt {
 
 ClusterRecords::ClusterRecords(const boost::asio::any_io_executor& executor,
                                const PackStore::Deps& deps, ClusterLookups& lookups,
-                               std::string journal_path)
+                               const std::string& data_dir)
     : executor_(executor),
       core_(deps.core),
       lookups_(lookups),
-      packs_(executor, deps, std::move(journal_path)),
+      written_(data_dir + "/names-written", written_names_max),
+      packs_(executor, deps, data_dir + "/packs"),
       directory_(executor, deps.core, holdings()),
       small_copies_(executor, deps, directory_) {}
 
@@ -116,8 +117,6 @@ Directory::Holdings ClusterRecords::holdings() {
     return packs_.index().find(key) || held_segment(key) != nullptr;
   };
   own.handle = [this](const NodeId& from, const DirectoryMessage& message) {
-    if (message.kind == DirectoryKind::drop)
-      return packs_.index().remove_record(message.values.front());
     if (message.kind == DirectoryKind::read_blob) {
       DirectoryMessage reply{DirectoryKind::reply, message.id};
       reply.body = small_copies_.answer(message);
@@ -141,6 +140,7 @@ boost::asio::awaitable<content::RecordSearch> ClusterRecords::find(content::Reco
     record = co_await read_local(&query);
   }
   if (!record && !core_.is_paused()) co_return co_await search_cluster(&query);
+  if (record) apply_own_write(*record);
   const TimePoint now = steady_now();
   const bool is_fresh =
       record && record->confirmed && (!query.age_max || now - *record->confirmed < *query.age_max);
@@ -148,6 +148,7 @@ boost::asio::awaitable<content::RecordSearch> ClusterRecords::find(content::Reco
     DirectoryMessage ask{DirectoryKind::ask, 0, {key}};
     const auto reply = co_await directory_.ask_home(std::move(ask));
     if (reply) apply_confirmation(*record, *reply, now);
+    apply_own_write(*record);
   }
   content::RecordSearch search;
   search.record = std::move(record);
@@ -186,6 +187,7 @@ boost::asio::awaitable<content::RecordSearch> ClusterRecords::search_cluster(
         continue;
       }
       apply_confirmation(*record, *home, asked);
+      apply_own_write(*record);
       record->source = content::Source::peer;
       const PackedRecord copy{confirmed_unix_ms(*record), std::move(reply->body)};
       packs_.put(*record, copy, query->supply);
@@ -237,10 +239,24 @@ void ClusterRecords::put(const content::CachedRecord& record, const content::Sup
 
 void ClusterRecords::confirm(std::span<const content::Confirmation> confirmations, TimePoint at) {
   for (const content::Confirmation& confirmation : confirmations) {
-    if (confirmation.tag == content::Confirmation::written)
-      packs_.index().remove_record(directory_key(confirmation.name));
+    if (confirmation.tag != content::Confirmation::written) continue;
+    const DirectoryKey key = directory_key(confirmation.name);
+    written_.insert({key, unix_now_ms(), {}});
+    packs_.index().remove_record(key);
   }
   directory_.confirm(confirmations, at);
+}
+
+TimePoint ClusterRecords::own_write_time(const Digest& name) const {
+  const auto write = written_.all().find(directory_key(name));
+  if (write == written_.all().end()) return TimePoint::min();
+  const std::uint64_t now_ms = unix_now_ms();
+  const std::uint64_t age_ms = now_ms - std::min(now_ms, write->second.observed_ms + 1);
+  return steady_now() - std::chrono::milliseconds(age_ms);
+}
+
+void ClusterRecords::apply_own_write(content::CachedRecord& record) const {
+  if (record.confirmed <= own_write_time(record.name)) record.confirmed.reset();
 }
 
 boost::asio::awaitable<TimePoint> ClusterRecords::last_confirmation(Digest name) {
@@ -248,12 +264,14 @@ boost::asio::awaitable<TimePoint> ClusterRecords::last_confirmation(Digest name)
   const auto reply = co_await directory_.ask_home(std::move(ask));
   if (!reply) co_return steady_now();
   // The age was rounded up to a millisecond.
-  if (reply->age) co_return steady_now() - *reply->age + std::chrono::milliseconds(1);
+  if (reply->age)
+    co_return std::max(steady_now() - *reply->age + std::chrono::milliseconds(1),
+                       own_write_time(name));
   // A former home may have had one. The margin lets what is fetched next count as later.
   const TimePoint assumed = steady_now() - std::chrono::milliseconds(100);
   const content::Confirmation written{name};
   directory_.confirm({&written, 1}, assumed);
-  co_return assumed;
+  co_return std::max(assumed, own_write_time(name));
 }
 
 boost::asio::awaitable<std::vector<NodeId>> ClusterRecords::holders(Digest name) {

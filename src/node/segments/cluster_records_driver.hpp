@@ -3,6 +3,7 @@
 #pragma once
 
 #include "content/segments/record_cache_driver.hpp"
+#include "node/names/kept_names_driver.hpp"
 #include "node/segments/directory_driver.hpp"
 #include "node/segments/pack_store_driver.hpp"
 #include "node/segments/small_copies_driver.hpp"
@@ -18,9 +19,11 @@ class ClusterLookups;
 /// All calls on the executor's thread.
 class ClusterRecords final : public content::RecordCache {
  public:
+  static constexpr std::size_t written_names_max = 131'072;
+
   /// @param lookups  has the names of this node's segments; must outlive the object
   ClusterRecords(const boost::asio::any_io_executor& executor, const PackStore::Deps& deps,
-                 ClusterLookups& lookups, std::string journal_path);
+                 ClusterLookups& lookups, const std::string& data_dir);
   ~ClusterRecords() override;
   ClusterRecords(const ClusterRecords&) = delete;
   ClusterRecords& operator=(const ClusterRecords&) = delete;
@@ -58,6 +61,9 @@ class ClusterRecords final : public content::RecordCache {
   /// @param is_for_peer  also returns if the attempt itself waits for a peer
   boost::asio::awaitable<void> await_attempt(DirectoryKey key, bool is_for_peer);
   boost::asio::awaitable<void> answer_read(NodeId from, std::uint64_t id, DirectoryKey key);
+  [[nodiscard]] TimePoint own_write_time(const Digest& name) const;
+  /// A record from before this node's last write of its object is outdated.
+  void apply_own_write(content::CachedRecord& record) const;
   /// The value of a segment's name, if its blob is here.
   [[nodiscard]] const content::NamedBlob* held_segment(DirectoryKey key) const;
   [[nodiscard]] Directory::Holdings holdings();
@@ -65,6 +71,9 @@ class ClusterRecords final : public content::RecordCache {
   boost::asio::any_io_executor executor_;
   CoreLoop& core_;
   ClusterLookups& lookups_;
+  /// When this node wrote its latest keys. A home may forget that, and another node keep the
+  /// record.
+  KeptNames written_;
   PackStore packs_;
   Directory directory_;
   SmallCopies small_copies_;

@@ -101,7 +101,7 @@ bool Directory::do_all_members_take_part() {
 void Directory::receive(const NodeId& from, DirectoryMessage message) {
   using Kind = DirectoryMessage::Kind;
   silent_until_.erase(from);
-  if (message.kind == Kind::read || message.kind == Kind::drop || message.kind == Kind::read_blob)
+  if (message.kind == Kind::read || message.kind == Kind::read_blob)
     return holdings_.handle(from, message);
   if (message.kind == Kind::reply) {
     const auto waiting = calls_.find({from, message.id});
@@ -115,13 +115,12 @@ void Directory::receive(const NodeId& from, DirectoryMessage message) {
 
 DirectoryMessage Directory::answer(const NodeId& from, const DirectoryMessage& request) {
   using Kind = DirectoryMessage::Kind;
-  DirectoryTable::Answer answer = table_.handle(steady_now(), from, request);
-  for (const auto& [holder, key] : answer.drops) send(holder, {Kind::drop, 0, {key}});
+  DirectoryMessage reply = table_.handle(steady_now(), from, request);
   // This node may not have published its keys yet.
-  if (request.kind <= Kind::claim && answer.reply.nodes.empty() && request.nodes.empty() &&
+  if (request.kind <= Kind::claim && reply.nodes.empty() && request.nodes.empty() &&
       from != self_ && holdings_.has(request.values.front()))
-    answer.reply.nodes = {self_};
-  return std::move(answer.reply);
+    reply.nodes = {self_};
+  return reply;
 }
 
 void Directory::refresh_members() {

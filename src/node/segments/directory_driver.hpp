@@ -29,7 +29,7 @@ class Directory {
   struct Holdings {
     DirectoryHomes::KeySource keys;
     std::function<bool(DirectoryKey)> has;
-    /// Is given each `read`, `read_blob` and `drop`.
+    /// Is given each `read` and `read_blob`.
     std::function<void(const NodeId& from, const DirectoryMessage&)> handle;
   };
 

@@ -19,11 +19,11 @@ struct DirectoryMessage {
   enum class Kind : std::uint8_t {
     /// To the home of the key in `values`: who holds it? `nodes` have turned out not to.
     ask = 1,
-    claim,      ///< the same, and the sender will be a holder
-    publish,    ///< to the home: the sender holds the keys in `values`
-    confirm,    ///< to the home: `values` are pairs of key and tag, confirmed `age` ago
-    read,       ///< to a holder of the key in `values`
-    drop,       ///< to a holder: the object of the key in `values` was written
+    claim,    ///< the same, and the sender will be a holder
+    publish,  ///< to the home: the sender holds the keys in `values`
+    confirm,  ///< to the home: `values` are pairs of key and tag, confirmed `age` ago
+    read,     ///< to a holder of the key in `values`
+
     read_blob,  ///< to a holder of the blob whose size is in `values`, and its digest in `body`
     /// To `ask` and `claim`: other holders in `nodes`; the last confirmation in `values` and `age`.
     /// To `read` and `read_blob`: `body`, which is empty if the node has nothing, and its `age`.

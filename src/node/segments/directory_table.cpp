@@ -7,18 +7,17 @@
 
 namespace waggle::node {
 
-DirectoryTable::Answer DirectoryTable::handle(TimePoint now, const NodeId& from,
-                                              const DirectoryMessage& message) {
-  Answer answer;
+DirectoryMessage DirectoryTable::handle(TimePoint now, const NodeId& from,
+                                        const DirectoryMessage& message) {
   if (message.kind == DirectoryMessage::Kind::publish) {
     const Holder holder = number_of(from);
     for (const DirectoryKey key : message.values) add_holder(entry_of(key), holder);
   } else if (message.kind == DirectoryMessage::Kind::confirm) {
-    confirm(now - message.age.value_or(Duration::zero()), from, message, answer);
+    confirm(now - message.age.value_or(Duration::zero()), message);
   } else {
-    answer.reply = answer_ask(now, from, message);
+    return answer_ask(now, from, message);
   }
-  return answer;
+  return {DirectoryMessage::Kind::reply};
 }
 
 DirectoryMessage DirectoryTable::answer_ask(TimePoint now, const NodeId& from,
@@ -42,18 +41,13 @@ DirectoryMessage DirectoryTable::answer_ask(TimePoint now, const NodeId& from,
   return reply;
 }
 
-void DirectoryTable::confirm(TimePoint at, const NodeId& from, const DirectoryMessage& message,
-                             Answer& answer) {
+void DirectoryTable::confirm(TimePoint at, const DirectoryMessage& message) {
   for (std::size_t i = 0; i + 1 < message.values.size(); i += 2) {
     Entry& entry = entry_of(message.values[i]);
     if (at < entry.confirmed) continue;
     entry.confirmed = at;
     entry.tag = message.values[i + 1];
-    if (entry.tag != content::Confirmation::written) continue;
-    for (const Holder holder : std::exchange(entry.holders, {})) {
-      if (holder != 0 && nodes_[holder] != from)
-        answer.drops.emplace_back(nodes_[holder], message.values[i]);
-    }
+    if (entry.tag == content::Confirmation::written) entry.holders = {};
   }
 }
 

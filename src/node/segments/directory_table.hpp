@@ -19,16 +19,11 @@ class DirectoryTable {
   static constexpr std::size_t entries_max = 3'000'000;
   static constexpr std::size_t holders_max = 3;
 
-  struct Answer {
-    DirectoryMessage reply{DirectoryMessage::Kind::reply};
-    std::vector<std::pair<NodeId, DirectoryKey>> drops{};  ///< to send as Kind::drop
-  };
-
   explicit DirectoryTable(std::function<bool(const NodeId&)> is_live)
       : is_live_(std::move(is_live)) {}
 
-  /// @pre the kind is ask, claim, publish or confirm, and `values` is not empty
-  [[nodiscard]] Answer handle(TimePoint now, const NodeId& from, const DirectoryMessage& message);
+  /// Returns the reply. @pre the kind is ask, claim, publish or confirm, and `values` is not empty
+  DirectoryMessage handle(TimePoint now, const NodeId& from, const DirectoryMessage& message);
   /// The partition has had another home for a while.
   void forget(std::size_t partition) { entries_.clear(partition); }
   [[nodiscard]] std::size_t size() const { return entries_.size(); }
@@ -43,7 +38,7 @@ class DirectoryTable {
 
   [[nodiscard]] DirectoryMessage answer_ask(TimePoint now, const NodeId& from,
                                             const DirectoryMessage& ask);
-  void confirm(TimePoint at, const NodeId& from, const DirectoryMessage& message, Answer& answer);
+  void confirm(TimePoint at, const DirectoryMessage& message);
   [[nodiscard]] Entry& entry_of(DirectoryKey key);
   [[nodiscard]] Holder number_of(const NodeId& node);
   /// Removes these nodes and the dead ones.

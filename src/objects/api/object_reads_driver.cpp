@@ -63,13 +63,31 @@ OpenObject open_resolved(SharedObjects& shared, std::shared_ptr<const ObjectSour
   return object;
 }
 
+/// Asks the store with a HEAD. If the store fails, the answer that was cached still holds.
+asio::awaitable<Resolution> ask_again(SharedObjects* shared,
+                                      std::shared_ptr<const ObjectSource> source,
+                                      Resolution cached) {
+  const ReadIntent intent{std::nullopt, false, true};
+  Resolution asked = co_await shared->versions().resolve(std::move(source), intent);
+  if (!asked.known && asked.is_server_failing()) co_return cached;
+  if (asked.known && cached.known && asked.known->tag == cached.known->tag)
+    asked.excerpt = cached.excerpt;
+  co_return asked;
+}
+
 asio::awaitable<Opened> open_source(SharedObjects* shared,
                                     std::shared_ptr<const ObjectSource> source,
                                     std::optional<RangeSpec> wanted, std::string server) {
   const ReadIntent intent{wanted};
-  const Resolution resolution = co_await shared->versions().resolve(source, intent);
+  Resolution resolution = co_await shared->versions().resolve(source, intent);
+  const bool is_kept = source->is_s3 && !source->is_dataset;
+  const bool is_cached = resolution.source != content::Source::upstream;
+  // Otherwise the first client that wants checksums would need the store.
+  if (is_kept && !source->revalidate && resolution.known &&
+      !resolution.known->version.are_checksums_told())
+    resolution = co_await ask_again(shared, source, std::move(resolution));
   if (!resolution.known) co_return resolution_error(resolution, server);
-  if (source->is_s3 && !source->is_dataset && resolution.source != content::Source::upstream) {
+  if (is_kept && is_cached) {
     const SourcedVersion object{source, resolution.known, resolution.excerpt};
     co_await shared->unpack(object);
   }
@@ -308,17 +326,13 @@ asio::awaitable<const char*> ObjectReads::serve_cached(Call* call, BackingStore*
     Resolution resolution = co_await shared_.versions().resolve(source, intent);
     const bool is_cached = resolution.source != content::Source::upstream;
     const bool lacks_checksums = intent.wants_checksums && resolution.known &&
-                                 !resolution.is_stale &&
                                  !resolution.known->version.are_checksums_told();
     const bool is_other_part =
         part && resolution.known && resolution.known->version.etag != part->etag;
-    if (lacks_checksums || (is_cached && (is_other_part || doubts_version(request, resolution)))) {
-      shared_.versions().expire(*source);
-      const ReadIntent nothing;
-      Resolution asked = co_await shared_.versions().resolve(source, nothing);
-      if (asked.known && resolution.known && asked.known->tag == resolution.known->tag)
-        asked.excerpt = resolution.excerpt;
-      resolution = std::move(asked);
+    if (!resolution.is_stale &&
+        (lacks_checksums ||
+         (is_cached && (is_other_part || doubts_version(request, resolution))))) {
+      resolution = co_await ask_again(&shared_, source, std::move(resolution));
     }
     if (!resolution.known) {
       if (has_special_error(request, resolution)) co_return "";
@@ -420,6 +434,13 @@ void ObjectReads::forget(const ObjectName& name) {
   if (store == stores_.end()) return;
   for (const bool is_paying : {false, true})
     shared_.versions().forget(*store_source(shared_, *store->second, {name.key, "", is_paying}));
+}
+
+asio::awaitable<std::uint64_t> ObjectReads::remove_records(
+    std::function<bool(std::string_view)> matches) {
+  const std::uint64_t bytes = co_await shared_.records().cache().remove(std::move(matches));
+  shared_.versions().expire_all();
+  co_return bytes;
 }
 
 asio::awaitable<void> ObjectReads::flush() { return shared_.records().cache().flush(); }

@@ -85,6 +85,9 @@ class ObjectReads {
   /// The key was written at the store, so the next read asks there.
   void forget(const ObjectName& name);
 
+  /// As content::RecordCache::remove(). The next read of such an object looks it up anew.
+  boost::asio::awaitable<std::uint64_t> remove_records(
+      std::function<bool(std::string_view)> matches);
   /// Returns when the descriptions and small objects that were read so far are on disk.
   boost::asio::awaitable<void> flush();
 

@@ -97,4 +97,6 @@ def _(context):
     restart_in_order(cluster, *cluster.nodes)
     meter = Meter(store)
     expect_served(s3(cluster.nodes[0]), contents)
+    for key in contents:  # as boto3 does by default
+        s3(cluster.nodes[0]).read(BACKED, key, {"x-amz-checksum-mode": "ENABLED"})
     expect_equal([request.method for request in meter.requests()], [], "requests")

@@ -30,14 +30,13 @@ struct OneHome {
   std::vector<NodeId> claim(std::uint64_t node, std::vector<NodeId> lacking = {}) {
     return table
         .handle(now, directory_node(node), {DirectoryKind::claim, 1, {key}, std::move(lacking)})
-        .reply.nodes;
+        .nodes;
   }
-  DirectoryTable::Answer confirm(std::uint64_t node, std::uint64_t tag, Duration age) {
-    return table.handle(now, directory_node(node),
-                        {DirectoryKind::confirm, 0, {key, tag}, {}, age});
+  void confirm(std::uint64_t node, std::uint64_t tag, Duration age) {
+    table.handle(now, directory_node(node), {DirectoryKind::confirm, 0, {key, tag}, {}, age});
   }
   DirectoryMessage ask() {
-    return table.handle(now, directory_node(99), {DirectoryKind::ask, 1, {key}}).reply;
+    return table.handle(now, directory_node(99), {DirectoryKind::ask, 1, {key}});
   }
 };
 
@@ -103,7 +102,7 @@ class DirectoryCluster {
 
   DirectoryMessage deliver(const NodeId& from, const NodeId& to, const DirectoryMessage& request) {
     const auto received = DirectoryMessage::decode(request.encode());
-    return nodes_.at(to).table.handle(TimePoint(), from, received.value()).reply;
+    return nodes_.at(to).table.handle(TimePoint(), from, received.value());
   }
   void announce_members() {
     std::vector<DirectoryHomes::Member> members;
@@ -153,13 +152,11 @@ TEST_SUITE("node/directory") {
     CHECK(home.ask().age == std::chrono::seconds(6));
   }
 
-  TEST_CASE("a write makes the other holders drop their records") {
+  TEST_CASE("after a write, the holders of the old version are not named") {
     OneHome home;
     home.claim(1);
     home.claim(2);
-    const auto answer = home.confirm(2, content::Confirmation::written, {});
-    REQUIRE(answer.drops.size() == 1);
-    CHECK(answer.drops[0].first == directory_node(1));
+    home.confirm(2, content::Confirmation::written, {});
     CHECK(home.ask().nodes.empty());
   }
 
