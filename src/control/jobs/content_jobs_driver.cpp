@@ -36,7 +36,7 @@ BlobStorage storage_of(const Inventory& inventory, const Digest& digest) {
   for (const auto& [key, copy] : inventory.catalog().copies_of(digest)) {
     if (copy.users > 0 && copy.held.all()) return BlobStorage::committing;
   }
-  return BlobStorage::absent;
+  return inventory.being_written().contains(digest) ? BlobStorage::committing : BlobStorage::absent;
 }
 
 /// A blob that is not here is no failure, because the command is for many nodes or many blobs.

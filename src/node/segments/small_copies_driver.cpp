@@ -1,6 +1,7 @@
 // The holder sends its file unchecked. If that is corrupt, the reader's swarm finds out who has it.
 #include "node/segments/small_copies_driver.hpp"
 
+#include "base/io/async_driver.hpp"
 #include "node/blobs/blob_writers_driver.hpp"
 #include "node/blobs/local_blobs_driver.hpp"
 #include "node/core_loop_driver.hpp"
@@ -11,7 +12,8 @@ namespace waggle::node {
 
 SmallCopies::SmallCopies(const boost::asio::any_io_executor& executor, const PackStore::Deps& deps,
                          Directory& directory)
-    : core_(deps.core),
+    : executor_(executor),
+      core_(deps.core),
       directory_(directory),
       local_(deps.local),
       writers_(deps.writers),
@@ -33,9 +35,21 @@ boost::asio::awaitable<std::optional<std::string>> SmallCopies::copy(content::Pi
   if (!reply || reply->body.size() != blob.size || sha256_of(reply->body) != blob.digest)
     co_return std::nullopt;
   const auto bytes = std::make_shared<const Bytes>(std::move(reply->body));
-  auto writing = writes_.write(writers_.create({}), bytes, content::Supply());
-  static_cast<void>(co_await std::move(writing));
+  if (core_.inventory().begin_writing(blob.digest)) {
+    auto storing = store(blob.digest, bytes);
+    if (core_.inventory().being_written().size() <= backlog_max) {
+      spawn(executor_, std::move(storing));
+    } else {
+      co_await std::move(storing);
+    }
+  }
   co_return std::string(as_text(*bytes));
+}
+
+boost::asio::awaitable<void> SmallCopies::store(Digest digest, std::shared_ptr<const Bytes> bytes) {
+  auto writing = writes_.write(writers_.create({}), std::move(bytes), content::Supply());
+  static_cast<void>(co_await std::move(writing));
+  core_.inventory().end_writing(digest);
 }
 
 Bytes SmallCopies::answer(const DirectoryMessage& request) {

@@ -19,17 +19,23 @@ class SmallCopies {
  public:
   static constexpr std::uint64_t bytes_max = 64 * limits::KiB;
 
+  /// Beyond so many blobs that wait for the disk, a reader waits for its own.
+  static constexpr std::size_t backlog_max = 64;
+
   /// @param directory  must outlive the object
   SmallCopies(const boost::asio::any_io_executor& executor, const PackStore::Deps& deps,
               Directory& directory);
 
-  /// The bytes, checked against the digest. They are in the cache too, if it has room. nullopt if
+  /// The bytes, checked against the digest. They go into the cache too, if it has room. nullopt if
   /// the holder that was asked does not deliver them.
   boost::asio::awaitable<std::optional<std::string>> copy(content::Piece blob);
   /// The body of the reply to a `read_blob`; empty if this node has no such small blob.
   [[nodiscard]] Bytes answer(const DirectoryMessage& request);
 
  private:
+  boost::asio::awaitable<void> store(Digest digest, std::shared_ptr<const Bytes> bytes);
+
+  boost::asio::any_io_executor executor_;
   CoreLoop& core_;
   Directory& directory_;
   LocalBlobs& local_;

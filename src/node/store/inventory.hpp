@@ -83,6 +83,11 @@ class Inventory {
   void committed(TimePoint now, const transfer::SwarmCommitted& done);
   void close_blob(TimePoint now, const transfer::CloseBlob& close);
 
+  /// A reader has a blob whole, which is now written without a swarm. False if that has begun.
+  bool begin_writing(const Digest& digest) { return being_written_.insert(digest).second; }
+  void end_writing(const Digest& digest) { being_written_.erase(digest); }
+  [[nodiscard]] const std::unordered_set<Digest>& being_written() const { return being_written_; }
+
   /// A pinned blob is never evicted. Also applies to a copy that is stored later.
   void set_pinned(const Digest& digest, bool pinned);
   void hold(const Digest& digest, cache::Hold kind);
@@ -182,6 +187,7 @@ class Inventory {
   std::function<bool(const Digest&)> is_piece_;
   std::map<SwarmId, transfer::SwarmKey> partials_;    ///< what each open swarm writes to
   std::map<Digest, cache::CopyKind> expected_kinds_;  ///< none is ordinary
+  std::unordered_set<Digest> being_written_;
   std::map<Digest, OtherCopy> other_store_;
   TimePoint other_store_discards_until_{};
   std::uint64_t other_bytes_ = 0;

@@ -149,7 +149,9 @@ bool doubts_version(const HttpRequest& request, const Resolution& resolution) {
     return true;
   if (!resolution.known) return !request.header("If-Match").empty();
   const ObjectVersion& version = resolution.known->version;
-  return check_conditions(request.headers, version.etag, version.modified_seconds) !=
+  const auto spec = parse_range(request.header("Range"));
+  return (spec && !resolve_range(*spec, version.size)) ||
+         check_conditions(request.headers, version.etag, version.modified_seconds) !=
              ConditionResult::holds ||
          !is_range_current(request, version.etag, version.modified_seconds);
 }
@@ -341,8 +343,10 @@ asio::awaitable<const char*> ObjectReads::serve_cached(Call* call, BackingStore*
       co_await fail_read(call, std::move(error));
       co_return nullptr;
     }
-    // Stores differ in what they answer to a range that selects nothing.
-    if (spec && !resolve_range(*spec, resolution.known->version.size)) co_return "";
+    // Stores differ in what they answer to a range that selects nothing, so a working one says it.
+    if (spec && !resolve_range(*spec, resolution.known->version.size) &&
+        resolution.source == content::Source::upstream)
+      co_return "";
     OpenObject object = open_resolved(shared_, source, resolution);
     boost::system::error_code error = MirrorError::rejected;
     if (!part) {

@@ -15,11 +15,14 @@ TEST_SUITE("content/object_version") {
     version.add_header("Content-Type", "text/plain");
     version.add_header("Date", "Sun, 06 Nov 1994 08:49:37 GMT");
     version.add_header("x-amz-checksum-crc32", "AAAAAA==");
-    CHECK(version.headers.size() == 2);
-    CHECK((ObjectVersion::from_answer(version.to_answer()) == version));
+    CHECK(version.headers.size() == 3);
+    version.drop_checksums();
+    version.note_checksums_told();
+    CHECK(version.response_headers().size() == 2);
+    CHECK((ObjectVersion::parse(9, version.to_answer().media_type) == version));
     const auto before = version.to_answer();
     version.add_header("x-amz-meta-note", std::string(200, 'n'));
-    CHECK_FALSE(ObjectVersion::from_answer(version.to_answer()).has_value());
+    CHECK_FALSE(ObjectVersion::parse(9, version.to_answer().media_type).has_value());
     CHECK((version.to_answer().digest != before.digest));
   }
 

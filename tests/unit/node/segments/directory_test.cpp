@@ -167,8 +167,9 @@ TEST_SUITE("node/directory") {
     CHECK(to_hex(bytes) == "960405c41001000000000000000200000000000000c40003c400");
     CHECK(DirectoryMessage::decode(bytes).value().age == std::chrono::milliseconds(3));
     for (std::size_t size = 0; size < bytes.size(); ++size)
-      CHECK_FALSE(DirectoryMessage::decode(ByteView(bytes).first(size)));
-    CHECK_FALSE(DirectoryMessage::decode(DirectoryMessage{DirectoryKind::ask}.encode()));
+      CHECK_FALSE(DirectoryMessage::decode(ByteView(bytes).first(size)).has_value());
+    CHECK_FALSE(
+        DirectoryMessage::decode(DirectoryMessage{DirectoryKind::ask}.encode()).has_value());
   }
 
   TEST_CASE("every cached object is found, also after nodes join, restart and die") {

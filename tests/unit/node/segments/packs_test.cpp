@@ -51,7 +51,7 @@ TEST_SUITE("node/packs") {
     CHECK(decode_record(read.body).value().bytes == "content");
     for (std::byte& byte : pack) {
       byte ^= std::byte{1};
-      CHECK_FALSE(read_from_pack(pack));
+      CHECK_FALSE(read_from_pack(pack).has_value());
       byte ^= std::byte{1};
     }
   }
@@ -74,7 +74,7 @@ TEST_SUITE("node/packs") {
     index.add_record(index.add_pack(), {1, 50, 10});
     CHECK(packed_offset(index, 1) == 50);
     PackIndex restarted = disk.open();
-    CHECK_FALSE(restarted.find(1));
+    CHECK_FALSE(restarted.find(1).has_value());
   }
 
   TEST_CASE("a torn journal keeps its whole frames, and takes further packs") {
