@@ -132,6 +132,29 @@ def _(context):
     site.run("python", "-c", S3FS, json.dumps(site.targets("myhost")))
 
 
+S3FS_TWO_NODES = """
+import sys
+import s3fs
+writer, reader = (s3fs.S3FileSystem(endpoint_url=endpoint) for endpoint in sys.argv[2:])
+path = sys.argv[1] + "/shared/state"
+for version in range(1, 7):
+    writer.pipe(path, b"x" * version)
+    reader.invalidate_cache()
+    reader.ls(sys.argv[1] + "/shared")
+    with reader.open(path) as file:
+        assert file.read() == b"x" * version
+"""
+
+
+@soak_case("s3fs lists and reads through one node what was overwritten through another")
+def _(context):
+    if not os.path.exists(os.path.join(CLIENTS, "ready")):
+        raise Skip("run dev.d/s3_tools.sh clients")
+    nodes = start_nodes(context, 2, Store(context.scratch), {"objects": {"buckets": {BACKED: {"revalidate": "5m"}}}}).nodes
+    run_client(context.scratch, os.path.join(CLIENTS, "bin", "python"), "-c", S3FS_TWO_NODES, BACKED,
+               *(f"http://{node.address}:{OBJECTS_PORT}" for node in nodes))
+
+
 @soak_case("pyarrow writes and reads a parquet file and a partitioned dataset")
 def _(context):
     site = Site(context)
