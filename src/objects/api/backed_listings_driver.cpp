@@ -2,6 +2,7 @@
 #include "objects/api/backed_listings_driver.hpp"
 
 #include "base/io/async_driver.hpp"
+#include "base/text.hpp"
 #include "content/segments/shared_objects_driver.hpp"
 #include "objects/api/object_reads_driver.hpp"
 #include "objects/api/store_sources_driver.hpp"

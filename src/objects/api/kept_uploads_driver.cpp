@@ -3,6 +3,7 @@
 #include "objects/api/kept_uploads_driver.hpp"
 
 #include "base/io/async_driver.hpp"
+#include "base/text.hpp"
 #include "content/segments/shared_objects_driver.hpp"
 #include "content/small_blobs_driver.hpp"
 #include "http/callback_gate_driver.hpp"
