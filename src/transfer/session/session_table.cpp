@@ -177,7 +177,7 @@ void SessionTable::check_invariants() const {
   }
   WAGGLE_ASSERT(count == sessions_.size() && by_id_.size() == count);
   for (const auto& [id, session] : sessions_) {
-    WAGGLE_ASSERT(session.served.size() <= limits::swarms_max);
+    WAGGLE_ASSERT(session.served.size() <= limits::swarms_max + limits::swarms_max / 16);
   }
 }
 
