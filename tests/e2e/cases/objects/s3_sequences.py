@@ -37,7 +37,9 @@ def differences(seed, reference, clients):
             wanted, found = direct.run(call), nodes.run(call)
             aspects = ["status"] if wanted["status"] != found["status"] else sorted({*wanted, *found})
             for aspect in aspects:
-                if wanted.get(aspect) != found.get(aspect):
+                # MinIO names the null version in a 304, but not in the 200 that a node has cached. The guide lists it.
+                is_listed = wanted["status"] == 304 and aspect == "x-amz-version-id" and wanted.get(aspect) == "null"
+                if wanted.get(aspect) != found.get(aspect) and not is_listed:
                     yield (f"seed {seed}: {call}: {aspect} is {found.get(aspect)}, "
                            f"but MinIO's {wanted['status']} has {wanted.get(aspect)}")
 
