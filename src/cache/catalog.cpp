@@ -194,31 +194,26 @@ bool Catalog::touch(TimePoint now, const Digest& digest) {
   return true;
 }
 
-bool Catalog::set_pinned(const Digest& digest, bool pinned) {
+template <class Value>
+bool Catalog::set_field(const Digest& digest, Value CopyEntry::*field, Value value) {
   const auto copy = copies_.find({digest, std::nullopt});
   if (copy == copies_.end()) return false;
   unlist(copy);
-  copy->second.pinned = pinned;
+  copy->second.*field = value;
   list(copy);
   return true;
+}
+
+bool Catalog::set_pinned(const Digest& digest, bool pinned) {
+  return set_field(digest, &CopyEntry::pinned, pinned);
 }
 
 bool Catalog::set_redundant(const Digest& digest, bool redundant) {
-  const auto copy = copies_.find({digest, std::nullopt});
-  if (copy == copies_.end()) return false;
-  unlist(copy);
-  copy->second.redundant = redundant;
-  list(copy);
-  return true;
+  return set_field(digest, &CopyEntry::redundant, redundant);
 }
 
 bool Catalog::set_kind(const Digest& digest, CopyKind kind) {
-  const auto copy = copies_.find({digest, std::nullopt});
-  if (copy == copies_.end()) return false;
-  unlist(copy);
-  copy->second.kind = kind;
-  list(copy);
-  return true;
+  return set_field(digest, &CopyEntry::kind, kind);
 }
 
 const CopyEntry* Catalog::find_blob(const Digest& digest) const {

@@ -153,6 +153,8 @@ class Catalog {
   void insert(CopyKey key, CopyEntry entry);
   void use(Copies::iterator copy, TimePoint now);
   bool erase(Copies::iterator copy);
+  template <class Value>
+  bool set_field(const Digest& digest, Value CopyEntry::*field, Value value);
   /// Every change of a copy's `last_use`, `pinned`, `redundant` or `kind` lies between these two.
   void unlist(Copies::const_iterator copy);
   void list(Copies::const_iterator copy);
