@@ -28,7 +28,8 @@ def crowd(context, nodes, rate, layer_sizes, client_kind=None):
 
 @case("five nodes fetch one image from upstream once, and a sixth needs none when the registry is gone")
 def _(context):
-    registry, image, cluster = crowd(context, 5, 40_000_000, [100 * MIB, *[20 * MIB] * 5])
+    unit = 20 * MIB if "WAGGLE_SOAK" in os.environ else 7 * MIB
+    registry, image, cluster = crowd(context, 5, 40_000_000, [5 * unit, *[unit] * 5])
     registry.stop()
     late = cluster.add()
     late.start().wait_ready()
