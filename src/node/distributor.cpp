@@ -119,6 +119,7 @@ void Distributor::session_opened(TimePoint now, SessionId session, const NodeId&
   if (replaced) {
     sessions_.erase(*replaced);
     exchange_.session_closed(now, *replaced);
+    report_session_end(peer);
   }
   const auto waiting = waiting_bulk_.find(peer);
   if (waiting != waiting_bulk_.end()) {
@@ -134,11 +135,17 @@ void Distributor::session_closed(TimePoint now, SessionId session) {
   now_ = now;
   const auto found = sessions_.find(session);
   if (found == sessions_.end()) return;
+  report_session_end(found->second);
   nodes_.erase(found->second);
   remotes_.erase(found->second);
   sessions_.erase(found);
   exchange_.session_closed(now, session);
   settle(now);
+}
+
+void Distributor::report_session_end(const NodeId& peer) {
+  if (app_messages_.size() < app_messages_max)
+    app_messages_.push_back({peer, static_cast<std::uint8_t>(AppKind::directory), {}});
 }
 
 void Distributor::dial_failed(TimePoint now, const NodeId& peer) {

@@ -155,6 +155,7 @@ class Distributor final : private transfer::ClusterView, private Inventory::Host
   [[nodiscard]] std::optional<gossip::Transmit> poll_transmit() { return gossip_.poll_transmit(); }
   [[nodiscard]] std::optional<Command> poll_command();
   /// APP datagrams other than the exchange's. Those beyond app_messages_max unread are dropped.
+  /// An empty one of kind `directory` tells that a session with that node has ended.
   [[nodiscard]] std::optional<gossip::AppMessage> poll_app_message();
   [[nodiscard]] std::optional<TimePoint> poll_timeout() const;
 
@@ -211,6 +212,7 @@ class Distributor final : private transfer::ClusterView, private Inventory::Host
   void send_bulk(const NodeId& to, Bytes frame);
   [[nodiscard]] std::vector<NodeId> hinted_holders(const Digest& digest) const;
   void expire_bulk();
+  void report_session_end(const NodeId& peer);
 
   NodeId self_;
   TimePoint now_;

@@ -3,6 +3,7 @@ scenario_sources = files(
   'churn_test.cpp',
   'cold_pull_test.cpp',
   'crowd_test.cpp',
+  'directory_test.cpp',
   'fast_links_test.cpp',
   'first_bytes_test.cpp',
   'group_test.cpp',

@@ -89,6 +89,11 @@ void Node::lie(Lie lie) {
   sim_.memory().has_liars = true;
 }
 
+void Node::send_on_session(const NodeId& to, node::AppKind kind, ByteView payload) {
+  core_->send_on_session(now(), to, kind, payload);
+  pump();
+}
+
 void Node::drain() {
   core_->drain(now());
   pump();
@@ -239,6 +244,9 @@ void Node::pump() {
     while (auto command = core_->poll_command()) {
       moved = true;
       execute(*command);
+    }
+    while (const auto message = core_->poll_app_message()) {
+      if (sim_.app_handler()) sim_.app_handler()(index_, *message);
     }
   }
   pumping_ = false;

@@ -65,6 +65,7 @@ class Node {
                      std::uint64_t sender_size);
   void dial_failed(const NodeId& peer);
   void pull(const Blob& blob, const std::string& origin, const ReadPlan& plan = {});
+  void send_on_session(const NodeId& to, node::AppKind kind, ByteView payload);
   void drain();
   void leave();
   void keys_changed();

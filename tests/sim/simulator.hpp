@@ -153,7 +153,12 @@ class Simulator {
             const ReadPlan& plan = {});
   [[nodiscard]] const std::string& origin_name() const { return origin_name_; }
 
+  /// Takes the messages that the daemon's services would. Without one they are dropped.
+  using AppHandler = std::function<void(NodeIndex, const gossip::AppMessage&)>;
+  void set_app_handler(AppHandler handler) { app_handler_ = std::move(handler); }
+
   // For nodes and faults.
+  [[nodiscard]] const AppHandler& app_handler() const { return app_handler_; }
   void start_node(NodeIndex index);
   void open_session(NodeIndex dialler, NodeIndex acceptor);
   void close_session(NodeIndex node, SessionId session);
@@ -207,6 +212,7 @@ class Simulator {
   TimePoint last_start_{};
   std::uint64_t next_session_ = 1;
   std::string story_;
+  AppHandler app_handler_;
 };
 
 /// Every live node sees exactly the live nodes as members and all index roots are equal.
