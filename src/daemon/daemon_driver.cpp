@@ -150,7 +150,7 @@ void Daemon::open_network(ClusterSetup cluster) {
 }
 
 void Daemon::open_mirror() {
-  content_->open(network_->links().download_limit(), [this](mirror::HttpExchange& exchange) {
+  content_->open(network_->links().limits(), [this](mirror::HttpExchange& exchange) {
     return admin_server_->serve_livez(exchange);
   });
   listeners_->listen(content_->server(), config_, "mirror.bind", config_.config.mirror.bind);

@@ -72,12 +72,12 @@ ContentPath::~ContentPath() = default;
 
 std::size_t ContentPath::worker_count() const { return transfer_workers(config_.config.transfer); }
 
-void ContentPath::open(std::shared_ptr<RateLimit> download_limit, mirror::HttpHandler livez) {
+void ContentPath::open(const TransferLimits& limits, mirror::HttpHandler livez) {
   const Config& config = config_.config;
   open_upstream();
   const CoreInput input = [this](const auto& apply) { core_.input(apply); };
   fetches_ =
-      std::make_unique<FetchDriver>(executor_, *payload_, metrics_, download_limit, input,
+      std::make_unique<FetchDriver>(executor_, *payload_, metrics_, limits.download, input,
                                     transfer::MemoryScale(transfer_memory_bytes(config.transfer)));
   fetches_->on_failure([this](SwarmId swarm, std::string cause) {
     activity().downloads()->upstream_failed(swarm, std::move(cause));
@@ -96,7 +96,7 @@ void ContentPath::open(std::shared_ptr<RateLimit> download_limit, mirror::HttpHa
   commands_ = std::make_unique<ContentCommands>(core_, *payload_, *local_, *upstream_, *fetches_,
                                                 *content_, *activity().downloads());
   open_names();
-  open_shared_objects(std::move(download_limit));
+  open_shared_objects(limits);
   mirror::SharedObjects* shared = shares_plain_urls(config.mirror) ? shared_.get() : nullptr;
   mirror_ = std::make_unique<MirrorServer>(
       executor_, config.mirror,
@@ -113,7 +113,7 @@ void ContentPath::open(std::shared_ptr<RateLimit> download_limit, mirror::HttpHa
                                     worker_count()});
 }
 
-void ContentPath::open_shared_objects(std::shared_ptr<RateLimit> download_limit) {
+void ContentPath::open_shared_objects(const TransferLimits& limits) {
   mirror::SharedObjects::Settings settings;
   settings.is_shared = config_.config.mirror.share_unproven;
   settings.on_response = [this](const auto& head) { count_answer(metrics_, head); };
@@ -125,15 +125,11 @@ void ContentPath::open_shared_objects(std::shared_ptr<RateLimit> download_limit)
     activity().names().set(digest, name);
   };
   const PackStore::Deps packs{core_, *local_, *writers_, *content_, payload_->workers(), name_pack};
-  records_ =
-      std::make_unique<ClusterRecords>(executor_, packs, *lookups_, config_.config.node.data_dir);
-  const mirror::SegmentFetches::Deps deps{*content_,
-                                          *writers_,
-                                          writers_->for_datasets(),
-                                          *records_,
-                                          *lookups_,
-                                          fetches_->segments(),
-                                          std::move(download_limit)};
+  records_ = std::make_unique<ClusterRecords>(executor_, packs, *lookups_, limits,
+                                              config_.config.node.data_dir);
+  const mirror::SegmentFetches::Deps deps{*content_,      *writers_, writers_->for_datasets(),
+                                          *records_,      *lookups_, fetches_->segments(),
+                                          limits.download};
   shared_ = std::make_unique<mirror::SharedObjects>(executor_, deps, std::move(settings));
 }
 

@@ -18,7 +18,7 @@
 #include <vector>
 
 namespace waggle {
-class RateLimit;
+struct TransferLimits;
 }
 namespace waggle::cache {
 class StoreDriver;
@@ -77,7 +77,7 @@ class ContentPath {
   /// Builds the upstream client and the mirror, which does not listen yet. Throws StartError.
   /// @param livez  answers /livez on the mirror's port, which proves to `waggle doctor` that the
   ///               port belongs to this node
-  void open(std::shared_ptr<RateLimit> download_limit, mirror::HttpHandler livez);
+  void open(const TransferLimits& limits, mirror::HttpHandler livez);
 
   /// Call it once, when the inventory has the blobs on disk.
   void recover_records();
@@ -111,7 +111,7 @@ class ContentPath {
   void open_upstream();
   void open_access();
   void open_names();
-  void open_shared_objects(std::shared_ptr<RateLimit> download_limit);
+  void open_shared_objects(const TransferLimits& limits);
 
   boost::asio::any_io_executor executor_;
   const ConfigResult& config_;

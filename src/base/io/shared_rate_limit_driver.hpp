@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <mutex>
 
 namespace waggle {
@@ -37,6 +38,12 @@ class SharedRateLimit {
   mutable std::mutex mutex_;
   RateLimit limit_;
   TimePoint deferred_until_{};
+};
+
+/// transfer.max_upload and transfer.max_download. Only the node's thread uses `download`.
+struct TransferLimits {
+  std::shared_ptr<SharedRateLimit> upload;
+  std::shared_ptr<RateLimit> download;
 };
 
 }  // namespace waggle

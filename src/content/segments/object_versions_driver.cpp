@@ -20,6 +20,10 @@ constexpr Duration shared_version_valid_max = std::chrono::minutes(1);
 constexpr Duration unshareable_for = std::chrono::minutes(10);
 /// A version that is served because the server fails is served so long before the next attempt.
 constexpr Duration stale_valid_for = std::chrono::seconds(5);
+/// A request that fails after this time has hung. For `hang_valid_for`, stale reads wait for no
+/// other.
+constexpr Duration hang_time_min = std::chrono::seconds(2);
+constexpr Duration hang_valid_for = std::chrono::seconds(30);
 constexpr std::string_view absent_answer = "absent";
 
 std::string version_name(const ObjectSource& source) { return "version:" + source.question; }
@@ -56,16 +60,17 @@ struct ObjectVersions::Flight {
       return std::nullopt;
     return content::SharedAnswer{resolution.known->version.to_answer(), valid_for};
   }
-  /// Replaces a failure with the last version, if the bucket allows that.
-  void serve_stale() {
+  /// Answers with the last version, if the bucket allows that.
+  bool serve_stale() {
     const auto confirmed = before ? before->confirmed : std::nullopt;
-    if (is_forced || !confirmed || !resolution.is_server_failing()) return;
+    if (is_forced || !confirmed) return false;
     const TimePoint end =
         *confirmed + source->revalidate.value_or(Duration::zero()) + source->stale_if_error;
-    if (source->stale_if_error == Duration::zero() || steady_now() >= end) return;
+    if (source->stale_if_error == Duration::zero() || steady_now() >= end) return false;
     resolution = {before, 200, {}, {}, content::Source::local};
     resolution.is_stale = true;
     valid_until = std::min(end, steady_now() + stale_valid_for);
+    return true;
   }
   /// Gives the readers the record's bytes if they are of the version that was found.
   void use_recalled_tail() {
@@ -160,7 +165,7 @@ asio::awaitable<void> ObjectVersions::run(std::shared_ptr<Flight> flight) {
   const bool has_record = deps_.records != nullptr && source.is_s3;
   bool is_recalled = false;
   if (has_record) is_recalled = co_await recall(flight);
-  if (is_recalled) co_return land(flight);
+  if (is_recalled || pass_over_hang(*flight)) co_return land(flight);
   // The claim makes other nodes wait for this one, unless they are too old to know of it.
   const bool is_first = flight->recalled.search.is_first && deps_.records->cache().is_shared();
   // Only one lookup of a name may be open on a node.
@@ -174,7 +179,29 @@ asio::awaitable<void> ObjectVersions::run(std::shared_ptr<Flight> flight) {
       lookups_.finish(version_name(source), flight->answer());
   }
   if (has_record && !flight->is_outdated) update_record(*flight);
-  flight->serve_stale();
+  if (flight->resolution.is_server_failing()) flight->serve_stale();
+  land(flight);
+}
+
+bool ObjectVersions::pass_over_hang(Flight& flight) {
+  const auto hang = hangs_.find(flight.source->server);
+  if (hang == hangs_.end() || steady_now() - hang->second.seen > hang_valid_for ||
+      !flight.serve_stale())
+    return false;
+  if (std::exchange(hang->second.is_being_checked, true)) return true;
+  const auto check = std::make_shared<Flight>();
+  check->source = flight.source;
+  check->name = flight.name;
+  check->is_outdated = true;  // no reader joins it, and its answer is not kept
+  flights_.emplace(check->name, check);
+  spawn(executor_, check_hang(check));
+  return true;
+}
+
+asio::awaitable<void> ObjectVersions::check_hang(std::shared_ptr<Flight> flight) {
+  co_await ask_server(flight);
+  if (const auto hang = hangs_.find(flight->source->server); hang != hangs_.end())
+    hang->second.is_being_checked = false;
   land(flight);
 }
 
@@ -232,7 +259,13 @@ asio::awaitable<bool> ObjectVersions::ask_cluster(std::shared_ptr<Flight> flight
 asio::awaitable<void> ObjectVersions::ask_server(std::shared_ptr<Flight> flight) {
   VersionProbe& probe =
       flight->probe.emplace(deps_, flight->source, flight->intent, flight->before);
+  const TimePoint began = steady_now();
   flight->resolution = co_await probe.run();
+  if (!flight->resolution.is_server_failing() || steady_now() - began < hang_time_min) {
+    hangs_.erase(flight->source->server);
+  } else if (flight->source->stale_if_error > Duration::zero()) {
+    hangs_[flight->source->server].seen = steady_now();
+  }
   flight->set_validity(probe.sent_at(), flight->source->revalidate);
   if (flight->resolution.known) flight->resolution.known->confirmed = probe.sent_at();
 }

@@ -12,6 +12,7 @@
 #include <memory>
 #include <optional>
 #include <span>
+#include <string>
 #include <unordered_map>
 #include <utility>
 
@@ -50,7 +51,17 @@ class ObjectVersions {
     bool must_ask_server = false;
   };
 
+  /// A server that has let a request wait in vain.
+  struct Hang {
+    TimePoint seen{};
+    bool is_being_checked = false;
+  };
+
   boost::asio::awaitable<void> run(std::shared_ptr<Flight> flight);
+  /// Returns true if the last version is served without a request. One flight that nobody waits for
+  /// then asks the server.
+  bool pass_over_hang(Flight& flight);
+  boost::asio::awaitable<void> check_hang(std::shared_ptr<Flight> flight);
   /// Returns true if the record is recent enough.
   boost::asio::awaitable<bool> recall(std::shared_ptr<Flight> flight);
   /// Returns true if another node's answer is enough.
@@ -64,6 +75,7 @@ class ObjectVersions {
   boost::asio::any_io_executor executor_;
   content::SharedLookups& lookups_;
   VersionProbe::Deps deps_;
+  std::map<std::string, Hang> hangs_;  ///< by ObjectSource::server
   // By ObjectSource::name().
   std::unordered_map<Digest, Entry> entries_;
   std::deque<Digest> by_age_;

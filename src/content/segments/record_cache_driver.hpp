@@ -3,6 +3,7 @@
 #pragma once
 
 #include "base/ids.hpp"
+#include "content/blob_writer.hpp"
 #include "content/name_service.hpp"
 #include "content/place.hpp"
 #include "content/segments/record.hpp"
@@ -41,6 +42,9 @@ struct HeldSegment {
   std::string holder;  ///< BlobStore::holder_name()
 };
 
+/// Is told a pack once it is in the cache, or that it could not be stored.
+using PackListener = std::shared_ptr<const std::function<void(const Result<Piece>&)>>;
+
 /// All calls on the node's thread.
 class RecordCache {
  public:
@@ -53,6 +57,10 @@ class RecordCache {
   virtual boost::asio::awaitable<RecordSearch> find(RecordQuery query) = 0;
   /// Stores what this node has from the server. @param is_claimed  the directory expects it
   virtual void put(const CachedRecord& record, const Supply& supply, bool is_claimed) = 0;
+  /// False unless this node has the record with `size` bytes. A pack that is still in memory then
+  /// gets room like an ordinary blob, and tells each of its listeners once.
+  virtual boost::asio::awaitable<bool> keep(Digest name, std::uint64_t size,
+                                            PackListener listener) = 0;
   /// Returns when the records that were put so far are on disk, or have failed to get there.
   virtual boost::asio::awaitable<void> flush() = 0;
   /// @param at  when the request to the server was sent

@@ -2,8 +2,10 @@
 // order, so they fetch each one together.
 #include "control/jobs/object_job_driver.hpp"
 
+#include "base/crypto/sha256.hpp"
 #include "base/io/async_driver.hpp"
 #include "base/limits.hpp"
+#include "content/segments/object_records_driver.hpp"
 #include "content/segments/object_version.hpp"
 #include "control/jobs/snapshot_writer_driver.hpp"
 #include "control/jobs/whole_blob_driver.hpp"
@@ -12,6 +14,7 @@
 #include "mirror/huggingface/file_hasher_driver.hpp"
 #include "objects/api/object_reads_driver.hpp"
 
+#include <algorithm>
 #include <chrono>
 #include <map>
 #include <set>
@@ -26,6 +29,10 @@ namespace {
 namespace asio = boost::asio;
 
 constexpr std::size_t warm_objects_at_once = 16;
+constexpr std::size_t warm_small_objects_at_once = 64;
+/// So many small objects may be files. Those have the same digest on every node, so `who-has` finds
+/// all holders, and `rm` frees their space at once.
+constexpr std::ptrdiff_t small_files_max = 1000;
 constexpr int object_attempts_max = 3;
 /// A reader bypasses the cache when a peer stalls. If so little is missing, it is read again.
 constexpr std::uint64_t reread_bytes_max = 64 * limits::MiB;
@@ -38,6 +45,10 @@ constexpr std::string_view objects_lost_problem =
 constexpr std::string_view objects_refused_problem =
     "the caller's keys may not read these objects; it needs an AWS_ACCESS_KEY_ID and an "
     "AWS_SECRET_ACCESS_KEY of the store, or of objects.access_keys_file";
+
+bool is_small(const mirror::SelectedObject& object) {
+  return object.size <= mirror::ObjectRecords::tail_bytes_max;
+}
 
 /// The root stands for what was asked; a URL's query enters only this hash.
 cache::ImagePin object_pin(const ObjectWarmRequest& request) {
@@ -68,6 +79,7 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
  private:
   using Step = asio::awaitable<void> (ObjectWarm::*)();
   using Pieces = std::vector<content::Piece>;
+  using ReadPurpose = mirror::s3::ReadPurpose;
 
   /// One attempt to read one object.
   struct Reading {
@@ -80,6 +92,8 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
     std::uint64_t read_bytes = 0;
     int attempt = 1;
     bool may_retry = false;
+
+    [[nodiscard]] bool is_packed() const { return attempt == 0; }
   };
 
   static asio::awaitable<void> run(std::shared_ptr<ObjectWarm> job, Step step) {
@@ -119,8 +133,35 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
     }
     for (const mirror::SelectedObject& object : objects_) progress_->add_size(object.size);
     progress_->begin_fetching();
-    worker_count_ = warm_objects_at_once;
-    for (std::size_t i = 0; i < warm_objects_at_once; ++i) spawn(&ObjectWarm::work);
+    if (!is_over() && may_use_packs()) on_pack_ = pack_listener();
+    const bool are_all_packed = on_pack_ && std::ranges::all_of(objects_, is_small);
+    worker_count_ = are_all_packed ? warm_small_objects_at_once : warm_objects_at_once;
+    for (std::size_t i = worker_count_; i > 0; --i) spawn(&ObjectWarm::work);
+  }
+
+  /// Pins and mounts need a blob for each object.
+  [[nodiscard]] bool may_use_packs() const {
+    const auto is_pinned = [this](const Snapshot& other) {
+      return other.pin == snapshot_.pin && deps_.snapshots.state_of(other).is_pinned;
+    };
+    return !request_.options.pin && !request_.options.mount &&
+           reads_.has_packs(request_.objects.bucket) &&
+           std::ranges::count_if(objects_, is_small) > small_files_max &&
+           !deps_.snapshots.newest(is_pinned);
+  }
+
+  content::PackListener pack_listener() {
+    return std::make_shared<content::PackListener::element_type>(
+        [job = weak_from_this()](const Result<content::Piece>& pack) {
+          if (const auto self = job.lock(); self && !self->is_over()) self->add_pack(pack);
+        });
+  }
+
+  void add_pack(const Result<content::Piece>& pack) {
+    if (!pack) return progress_->fail({}, deps_.why_not_kept(snapshot_.bytes));
+    if (!stored_.insert(pack->digest).second) return;
+    builder_.hold(pack->digest);
+    snapshot_.parts.push_back({"", pack->size, pack->digest});
   }
 
   /// Fills objects_. @return the problem, or empty
@@ -168,12 +209,14 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
 
   /// @return the problem, or empty
   asio::awaitable<std::string> warm_object(mirror::SelectedObject* object) {
-    for (int attempt = 1;; ++attempt) {
+    // An object that does not get into a pack is read again as a blob.
+    for (int attempt = on_pack_ && is_small(*object) ? 0 : 1;; ++attempt) {
       Reading reading;
       reading.attempt = attempt;
       std::string problem = co_await open(object, &reading);
       if (problem.empty() && !is_over()) problem = co_await read(&reading);
-      if (problem.empty() && !is_over() && keeps_pieces()) problem = co_await keep(&reading);
+      if (problem.empty() && !is_over() && keeps_pieces())
+        problem = co_await keep(object, &reading);
       if (problem.empty() && !is_over()) record(*object, reading);
       if (problem.empty() && writer_) files_.push_back(std::move(reading.file));
       if (problem.empty() || is_over() || !reading.may_retry || attempt == object_attempts_max)
@@ -186,7 +229,7 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
     }
   }
 
-  /// Corrects the size of `object` to that of the version which is read.
+  /// Corrects the size and ETag of `object` to those of the version which is read.
   asio::awaitable<std::string> open(mirror::SelectedObject* object, Reading* reading) {
     mirror::ObjectReference reference = request_.objects;
     reference.key = object->key;
@@ -194,7 +237,8 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
     const std::optional<mirror::RangeSpec> from_start = mirror::RangeSpec();
     auto opening = reference.is_url()
                        ? reads_.open_url(reference.url)
-                       : reads_.open(name, from_start, mirror::s3::ReadPurpose::keep);
+                       : reads_.open(name, from_start,
+                                     reading->is_packed() ? ReadPurpose::pack : ReadPurpose::keep);
     auto opened = co_await std::move(opening);
     if (const auto* error = std::get_if<mirror::s3::Error>(&opened)) {
       reading->may_retry = error->status >= 500 && error->code != "NotShareable";
@@ -203,6 +247,7 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
     reading->object = std::get<mirror::s3::OpenObject>(std::move(opened));
     progress_->correct_size(std::exchange(object->size, reading->object.size),
                             reading->object.size);
+    object->etag = reading->object.etag;
     reading->file = {object->path, object->size,
                      mirror::version_as_hash(reference.to_string(), reading->object.etag)};
     co_return "";
@@ -265,6 +310,7 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
 
   /// Holds each piece at once, so that later pieces do not evict it.
   mirror::s3::OpenObject::PieceListener piece_listener(const Reading& reading) {
+    if (reading.is_packed()) return {};
     return [job = weak_from_this(), pieces = reading.pieces](const content::Piece& piece) {
       pieces->push_back(piece);
       if (const auto self = job.lock(); self && !self->is_over() && self->keeps_pieces())
@@ -313,7 +359,6 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
 
   void record(const mirror::SelectedObject& object, const Reading& reading) {
     snapshot_.bytes += object.size;
-    versions_.insert(object.key + "\n" + reading.object.etag + "\n");
     if (reading.whole)
       snapshot_.files.push_back(
           {object.path, object.size, reading.whole->digest, reading.file.hash});
@@ -323,7 +368,13 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
   }
 
   /// Waits until the object's pieces are in the cache. @return the problem, or empty
-  asio::awaitable<std::string> keep(Reading* reading) {
+  asio::awaitable<std::string> keep(const mirror::SelectedObject* object, Reading* reading) {
+    if (reading->is_packed()) {
+      const mirror::s3::ObjectName name{request_.objects.bucket, object->key};
+      const bool is_kept = co_await reads_.keep_record(name, object->size, on_pack_);
+      reading->may_retry = true;
+      co_return is_kept ? "" : "it is in no pack";
+    }
     const Pieces pieces = *reading->pieces;
     const TimePoint began = steady_now();
     std::uint64_t kept_bytes = 0;
@@ -364,9 +415,10 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
       if (keeps_pieces() && deps_.storage_of(digest) == BlobStorage::absent)
         progress_->fail({}, std::string(objects_lost_problem));
     }
-    std::string versions;
-    for (const std::string& version : std::exchange(versions_, {})) versions += version;
-    snapshot_.version = sha256_of(as_bytes(versions)).hex().substr(0, 40);
+    Sha256 versions;
+    for (const mirror::SelectedObject& object : objects_)
+      versions.update(as_bytes(object.key + "\n" + object.etag + "\n"));
+    snapshot_.version = versions.finish().hex().substr(0, 40);
     // The job is remembered for its progress, which needs none of these.
     objects_ = std::vector<mirror::SelectedObject>();
     files_ = std::vector<mirror::ModelFile>();
@@ -383,13 +435,13 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
   std::shared_ptr<JobProgress> progress_;
   SnapshotBuilder builder_;
   Snapshot snapshot_;
-  std::set<std::string> versions_;  ///< the key and ETag of each object
+  content::PackListener on_pack_;  ///< set if small objects go into packs
   /// The files of an earlier mount of this name, by path.
   std::map<std::string, SnapshotEntry> whole_blobs_;
   std::unique_ptr<SnapshotWriter> writer_;  ///< with a target directory
   std::vector<mirror::SelectedObject> objects_;
   std::vector<mirror::ModelFile> files_;  ///< that the writer has staged
-  std::set<Digest> stored_;               ///< the pieces that were seen in the cache
+  std::set<Digest> stored_;               ///< the pieces and packs that were seen in the cache
   std::size_t next_object_ = 0;
   std::size_t worker_count_ = 0;
   bool is_canceled_ = false;

@@ -8,6 +8,8 @@
 #include "control/snapshots/snapshots_driver.hpp"
 #include "node/core_loop_driver.hpp"
 
+#include <algorithm>
+#include <functional>
 #include <utility>
 #include <vector>
 
@@ -48,6 +50,7 @@ class Removal final : public CacheJob, public std::enable_shared_from_this<Remov
       if (is_canceled_) co_return;
       progress_->add_size(bytes);
       progress_->add_present(bytes);
+      if (bytes > 0) forget_packed_snapshots(objects->to_string());
     }
     add_loose_blobs();
     const bool had_snapshot =
@@ -89,6 +92,18 @@ class Removal final : public CacheJob, public std::enable_shared_from_this<Remov
     }
   }
 
+  /// A snapshot of a shorter prefix would still have all its packs, and pass for complete.
+  void forget_packed_snapshots(const std::string& removed) {
+    std::vector<std::string> ids;
+    for (const auto& [id, snapshot] : deps_.snapshots.all()) {
+      const auto is_pack = std::bind_front(&Snapshot::is_pack, snapshot);
+      if (!is_meant(*snapshot) && removed.starts_with(snapshot->pin.name) &&
+          std::ranges::any_of(snapshot->parts, is_pack))
+        ids.push_back(id);
+    }
+    for (const std::string& id : ids) deps_.snapshots.remove(id);
+  }
+
   void add_loose_blobs() {
     for (const NamedContent::LooseBlob& blob : named_.loose_blobs()) {
       if (mirror::is_named_by(request_.name, blob.name, "")) blobs_.insert(blob.digest);
@@ -102,6 +117,10 @@ class Removal final : public CacheJob, public std::enable_shared_from_this<Remov
       if (!matches(*snapshot)) continue;
       if (mirror::names_model(snapshot->pin.name)) progress_->set_commit(snapshot->version);
       for (const Digest& blob : snapshot->blobs()) blobs_.insert(blob);
+      // A pack goes with its last record.
+      for (const SnapshotEntry& part : snapshot->parts) {
+        if (snapshot->is_pack(part)) blobs_.erase(part.digest);
+      }
       ids.push_back(id);
     }
     for (const std::string& id : ids) deps_.snapshots.remove(id);

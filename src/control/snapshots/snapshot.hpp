@@ -33,7 +33,7 @@ struct Snapshot {
   std::uint64_t created_ms = 0;  ///< wall clock
   /// What a mount shows, each one whole blob. Empty if it cannot be mounted as it is.
   std::vector<SnapshotEntry> files{};
-  /// Its other blobs: manifests, layers, the Hub's documents, the segments of objects.
+  /// Its other blobs: manifests, layers, the Hub's documents, the segments and packs of objects.
   std::vector<SnapshotEntry> parts{};
   /// Shared names by which other nodes find its metadata.
   std::map<std::string, content::NamedBlob, std::less<>> names{};
@@ -41,6 +41,10 @@ struct Snapshot {
 
   /// 32 hex digits. A snapshot replaces the one with the same id.
   [[nodiscard]] std::string id() const;
+  /// True for a part that holds many small objects, and perhaps those of other prefixes too.
+  [[nodiscard]] bool is_pack(const SnapshotEntry& part) const {
+    return part.path.empty() && pin.name.starts_with("s3://");
+  }
   /// Each once, in order, without that of no bytes.
   [[nodiscard]] std::vector<Digest> blobs() const;
 

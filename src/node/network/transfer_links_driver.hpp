@@ -69,8 +69,8 @@ class TransferLinks {
   void expire_early_frames();
 
   [[nodiscard]] transfer::TcpDriver& tcp() { return *tcp_; }
-  /// Fetches from upstream count against the same limit.
-  [[nodiscard]] const std::shared_ptr<RateLimit>& download_limit() const { return download_; }
+  /// Fetches from upstream, and content in messages, count against the same limits.
+  [[nodiscard]] TransferLimits limits() const { return {upload_, download_}; }
 
  private:
   /// One check of a chunk of a complete blob, for all requests of a batch in a row.

@@ -15,7 +15,8 @@ namespace {
 
 using DirectoryKind = DirectoryMessage::Kind;
 
-/// A reader that waits for this node's fetch gets its reply before it takes the node for silent.
+/// A reader that waits for this node's fetch or upload gets its reply before it takes the node for
+/// silent.
 constexpr Duration attempt_wait_max = Directory::reply_time_max * 4 / 5;
 constexpr int search_rounds_max = 3;
 
@@ -82,13 +83,14 @@ struct ClusterRecords::Attempt {
 
 ClusterRecords::ClusterRecords(const boost::asio::any_io_executor& executor,
                                const PackStore::Deps& deps, ClusterLookups& lookups,
-                               const std::string& data_dir)
+                               const TransferLimits& limits, const std::string& data_dir)
     : executor_(executor),
       core_(deps.core),
       lookups_(lookups),
+      upload_limit_(limits.upload),
       written_(data_dir + "/names-written", written_names_max),
       packs_(executor, deps, data_dir + "/packs"),
-      directory_(executor, deps.core, holdings()),
+      directory_(executor, deps.core, limits.download, holdings()),
       small_copies_(executor, deps, directory_) {}
 
 void ClusterRecords::recover() {
@@ -117,13 +119,7 @@ Directory::Holdings ClusterRecords::holdings() {
     return packs_.index().find(key) || held_segment(key) != nullptr;
   };
   own.handle = [this](const NodeId& from, const DirectoryMessage& message) {
-    if (message.kind == DirectoryKind::read_blob) {
-      DirectoryMessage reply{DirectoryKind::reply, message.id};
-      reply.body = small_copies_.answer(message);
-      core_.distributor().count_upload(reply.body.size());
-      return directory_.send(from, reply);
-    }
-    spawn(executor_, answer_read(from, message.id, message.values.front()));
+    spawn(executor_, answer_read(from, message));
   };
   return own;
 }
@@ -212,19 +208,50 @@ boost::asio::awaitable<void> ClusterRecords::await_attempt(DirectoryKey key, boo
   static_cast<void>(co_await gate.wait(std::chrono::steady_clock::now() + attempt_wait_max));
 }
 
-boost::asio::awaitable<void> ClusterRecords::answer_read(NodeId from, std::uint64_t id,
-                                                         DirectoryKey key) {
-  DirectoryMessage reply{DirectoryKind::reply, id};
-  if (const content::NamedBlob* segment = held_segment(key)) {
+boost::asio::awaitable<void> ClusterRecords::answer_read(NodeId from, DirectoryMessage request) {
+  const TimePoint deadline = steady_now() + attempt_wait_max;
+  const DirectoryKey key = request.values.front();
+  DirectoryMessage reply{DirectoryKind::reply, request.id};
+  std::uint64_t content_bytes = 0;
+  if (request.kind == DirectoryKind::read_blob) {
+    reply.body = small_copies_.answer(request);
+    content_bytes = reply.body.size();
+  } else if (const content::NamedBlob* segment = held_segment(key)) {
     reply.body = LookupMessage{LookupMessage::Kind::answer, key, {*segment}}.encode();
   } else {
     if (attempts_->contains(key)) co_await await_attempt(key, true);
     auto packed = co_await packs_.read(key);
-    if (packed) reply.age = age_of(*packed);
-    if (packed) core_.distributor().count_upload(content_bytes_of(packed->body));
-    if (packed) reply.body = std::move(packed->body);
+    if (packed) {
+      reply.age = age_of(*packed);
+      reply.body = std::move(packed->body);
+      content_bytes = content_bytes_of(reply.body);
+    }
+  }
+  if (content_bytes > 0) {
+    const TimePoint read_at = steady_now();
+    const bool may_send = co_await await_upload(content_bytes, deadline);
+    if (reply.age) *reply.age += steady_now() - read_at;
+    if (!may_send) reply = {DirectoryKind::reply, request.id};
   }
   directory_.send(from, reply);
+}
+
+boost::asio::awaitable<bool> ClusterRecords::await_upload(std::uint64_t bytes, TimePoint deadline) {
+  const TimePoint now = steady_now();
+  const TimePoint turn = upload_limit_->spend(now, 0);
+  if (turn > std::max(now, deadline)) co_return false;
+  static_cast<void>(upload_limit_->spend(now, bytes));
+  core_.distributor().count_upload(bytes);
+  if (turn > now) co_await sleep_for(turn - now);
+  co_return true;
+}
+
+boost::asio::awaitable<bool> ClusterRecords::keep(Digest name, std::uint64_t size,
+                                                  content::PackListener listener) {
+  const content::RecordQuery query{name, {}, {}, {}};
+  const Record record = co_await read_local(&query);
+  co_return record &&
+      record->bytes.size() == size&& packs_.keep(directory_key(name), std::move(listener));
 }
 
 void ClusterRecords::put(const content::CachedRecord& record, const content::Supply& supply,

@@ -2,6 +2,7 @@
 // the reads of other nodes.
 #pragma once
 
+#include "base/io/shared_rate_limit_driver.hpp"
 #include "content/segments/record_cache_driver.hpp"
 #include "node/names/kept_names_driver.hpp"
 #include "node/segments/directory_driver.hpp"
@@ -23,7 +24,8 @@ class ClusterRecords final : public content::RecordCache {
 
   /// @param lookups  has the names of this node's segments; must outlive the object
   ClusterRecords(const boost::asio::any_io_executor& executor, const PackStore::Deps& deps,
-                 ClusterLookups& lookups, const std::string& data_dir);
+                 ClusterLookups& lookups, const TransferLimits& limits,
+                 const std::string& data_dir);
   ~ClusterRecords() override;
   ClusterRecords(const ClusterRecords&) = delete;
   ClusterRecords& operator=(const ClusterRecords&) = delete;
@@ -36,6 +38,8 @@ class ClusterRecords final : public content::RecordCache {
   boost::asio::awaitable<content::RecordSearch> find(content::RecordQuery query) override;
   void put(const content::CachedRecord& record, const content::Supply& supply,
            bool is_claimed) override;
+  boost::asio::awaitable<bool> keep(Digest name, std::uint64_t size,
+                                    content::PackListener listener) override;
   boost::asio::awaitable<void> flush() override { return packs_.flush(); }
   void confirm(std::span<const content::Confirmation> confirmations, TimePoint at) override;
   boost::asio::awaitable<TimePoint> last_confirmation(Digest name) override;
@@ -60,7 +64,10 @@ class ClusterRecords final : public content::RecordCache {
   /// Returns when this node's attempt at the key is over, or after a short while.
   /// @param is_for_peer  also returns if the attempt itself waits for a peer
   boost::asio::awaitable<void> await_attempt(DirectoryKey key, bool is_for_peer);
-  boost::asio::awaitable<void> answer_read(NodeId from, std::uint64_t id, DirectoryKey key);
+  /// Answers a `read` or a `read_blob`.
+  boost::asio::awaitable<void> answer_read(NodeId from, DirectoryMessage request);
+  /// Waits until transfer.max_upload allows so many more bytes. False if that is after `deadline`.
+  boost::asio::awaitable<bool> await_upload(std::uint64_t bytes, TimePoint deadline);
   [[nodiscard]] TimePoint own_write_time(const Digest& name) const;
   /// A record from before this node's last write of its object is outdated.
   void apply_own_write(content::CachedRecord& record) const;
@@ -71,6 +78,7 @@ class ClusterRecords final : public content::RecordCache {
   boost::asio::any_io_executor executor_;
   CoreLoop& core_;
   ClusterLookups& lookups_;
+  std::shared_ptr<SharedRateLimit> upload_limit_;
   /// When this node wrote its latest keys. A home may forget that, and another node keep the
   /// record.
   KeptNames written_;

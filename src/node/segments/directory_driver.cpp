@@ -1,4 +1,5 @@
-// A request is sent once: a session loses nothing unless it ends, and a miss only costs a fetch.
+// A session loses nothing unless it ends, as one does when two nodes dial each other at once. Only
+// then is a request sent again.
 #include "node/segments/directory_driver.hpp"
 
 #include "base/io/async_driver.hpp"
@@ -22,14 +23,16 @@ constexpr Duration directory_republish_period = std::chrono::minutes(10);
 }  // namespace
 
 Directory::Directory(const boost::asio::any_io_executor& executor, CoreLoop& core,
-                     Holdings holdings)
+                     std::shared_ptr<RateLimit> download_limit, Holdings holdings)
     : executor_(executor),
       core_(core),
+      download_limit_(std::move(download_limit)),
       holdings_(std::move(holdings)),
       self_(core.distributor().self()),
       table_([this](const NodeId& node) { return is_live(node); }),
       last_id_(std::random_device()()) {
   core_.on_app(AppKind::directory, [this](const NodeId& from, ByteView payload) {
+    if (payload.empty()) return repeat_calls(from);
     if (auto message = DirectoryMessage::decode(payload)) receive(from, *std::move(message));
   });
   spawn(executor_, maintain());
@@ -58,14 +61,35 @@ boost::asio::awaitable<Result<DirectoryMessage>> Directory::call(NodeId to,
   if (to == self_) co_return answer(self_, request);
   if (is_silent(to)) co_return mirror::MirrorError::timeout;
   mirror::CallbackGate<DirectoryMessage> gate(executor_);
-  request.id = ++last_id_;
-  const std::pair key(to, request.id);
-  calls_[key] = gate.callback();
-  send(to, request);
+  const CallKey key = begin_call(to, std::move(request), gate.callback());
   auto reply = co_await gate.wait(std::chrono::steady_clock::now() + reply_time_max);
   calls_.erase(key);
-  if (!reply) silent_until_[to] = steady_now() + silent_for;
+  const TimePoint now = steady_now();
+  if (!reply) silent_until_[to] = now + silent_for;
+  if (!reply || reply->body.empty()) co_return reply;
+  const Duration pause = download_limit_->spend(now, reply->body.size()) - now;
+  if (reply->age) *reply->age += pause;
+  if (pause > Duration::zero()) co_await sleep_for(pause);
   co_return reply;
+}
+
+Directory::CallKey Directory::begin_call(const NodeId& to, DirectoryMessage request,
+                                         std::function<void(Result<DirectoryMessage>)> done) {
+  request.id = ++last_id_;
+  const CallKey key(to, request.id);
+  calls_[key] = {request, steady_now(), std::move(done)};
+  send(to, request);
+  return key;
+}
+
+void Directory::repeat_calls(const NodeId& to) {
+  std::vector<DirectoryMessage> requests;
+  for (auto call = calls_.lower_bound({to, 0}); call != calls_.end() && call->first.first == to;
+       ++call) {
+    auto& age = requests.emplace_back(call->second.request).age;
+    if (age) *age += steady_now() - call->second.sent;
+  }
+  for (const DirectoryMessage& request : requests) send(to, request);
 }
 
 void Directory::send(const NodeId& to, const DirectoryMessage& message) {
@@ -74,8 +98,7 @@ void Directory::send(const NodeId& to, const DirectoryMessage& message) {
 }
 
 void Directory::publish(DirectoryKey key) {
-  const DirectoryMessage message{DirectoryMessage::Kind::publish, 0, {key}};
-  send(home_of(key), message);
+  begin_call(home_of(key), {DirectoryMessage::Kind::publish, 0, {key}});
 }
 
 void Directory::confirm(std::span<const content::Confirmation> confirmations, TimePoint at) {
@@ -88,9 +111,9 @@ void Directory::confirm(std::span<const content::Confirmation> confirmations, Ti
     batch.age = steady_now() - at;
     batch.values.insert(batch.values.end(), {key, confirmation.tag});
     if (batch.values.size() == DirectoryMessage::values_max)
-      send(home, batches.extract(home).mapped());
+      begin_call(home, std::move(batches.extract(home).mapped()));
   }
-  for (const auto& [home, batch] : batches) send(home, batch);
+  for (auto& [home, batch] : batches) begin_call(home, std::move(batch));
 }
 
 bool Directory::do_all_members_take_part() {
@@ -104,8 +127,8 @@ void Directory::receive(const NodeId& from, DirectoryMessage message) {
   if (message.kind == Kind::read || message.kind == Kind::read_blob)
     return holdings_.handle(from, message);
   if (message.kind == Kind::reply) {
-    const auto waiting = calls_.find({from, message.id});
-    if (waiting != calls_.end()) waiting->second(std::move(message));
+    const auto call = calls_.extract({from, message.id});
+    if (call && call.mapped().done) call.mapped().done(std::move(message));
     return;
   }
   DirectoryMessage reply = answer(from, message);
@@ -148,8 +171,7 @@ bool Directory::is_silent(const NodeId& node) const {
 
 bool Directory::is_live(const NodeId& node) const {
   const gossip::Member* member = core_.distributor().gossip().find(node);
-  return member != nullptr && (member->state == gossip::MemberState::alive ||
-                               member->state == gossip::MemberState::suspect);
+  return member != nullptr && gossip::is_live(member->state);
 }
 
 NodeId Directory::home_of(DirectoryKey key) {
@@ -164,6 +186,9 @@ boost::asio::awaitable<void> Directory::maintain() {
     refresh_members();
     const TimePoint now = steady_now();
     std::erase_if(silent_until_, [now](const auto& entry) { return entry.second <= now; });
+    std::erase_if(calls_, [now](const auto& entry) {
+      return !entry.second.done && now - entry.second.sent > reply_time_max;
+    });
     if (now - renewed >= directory_republish_period) {
       renewed = now;
       homes_.forget_published();

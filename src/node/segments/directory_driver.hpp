@@ -2,6 +2,7 @@
 // informed of what the node holds.
 #pragma once
 
+#include "base/rate_limit.hpp"
 #include "content/segments/record.hpp"
 #include "node/segments/directory_homes.hpp"
 #include "node/segments/directory_table.hpp"
@@ -11,7 +12,9 @@
 
 #include <functional>
 #include <map>
+#include <memory>
 #include <span>
+#include <utility>
 #include <vector>
 
 namespace waggle::node {
@@ -34,14 +37,15 @@ class Directory {
   };
 
   /// @param core  must outlive the object
-  Directory(const boost::asio::any_io_executor& executor, CoreLoop& core, Holdings holdings);
+  Directory(const boost::asio::any_io_executor& executor, CoreLoop& core,
+            std::shared_ptr<RateLimit> download_limit, Holdings holdings);
   ~Directory();
   Directory(const Directory&) = delete;
   Directory& operator=(const Directory&) = delete;
 
   /// Sends an `ask` or a `claim` to the key's home. Errors: MirrorError::timeout.
   boost::asio::awaitable<Result<DirectoryMessage>> ask_home(DirectoryMessage request);
-  /// Errors: MirrorError::timeout.
+  /// The reply's body counts against the download limit. Errors: MirrorError::timeout.
   boost::asio::awaitable<Result<DirectoryMessage>> call(NodeId to, DirectoryMessage request);
   void send(const NodeId& to, const DirectoryMessage& message);
   /// This node has begun to hold the key without a claim.
@@ -51,6 +55,17 @@ class Directory {
   [[nodiscard]] bool do_all_members_take_part();
 
  private:
+  /// A request without a reply yet.
+  struct Call {
+    DirectoryMessage request;
+    TimePoint sent{};
+    std::function<void(Result<DirectoryMessage>)> done;  ///< empty if nobody waits
+  };
+  using CallKey = std::pair<NodeId, std::uint64_t>;
+
+  CallKey begin_call(const NodeId& to, DirectoryMessage request,
+                     std::function<void(Result<DirectoryMessage>)> done = {});
+  void repeat_calls(const NodeId& to);
   void receive(const NodeId& from, DirectoryMessage message);
   [[nodiscard]] DirectoryMessage answer(const NodeId& from, const DirectoryMessage& request);
   void refresh_members();
@@ -64,6 +79,7 @@ class Directory {
 
   boost::asio::any_io_executor executor_;
   CoreLoop& core_;
+  std::shared_ptr<RateLimit> download_limit_;
   Holdings holdings_;
   NodeId self_;
   DirectoryHomes homes_;
@@ -73,7 +89,7 @@ class Directory {
   bool do_all_take_part_ = true;
   bool is_publishing_due_ = true;
   std::uint64_t last_id_;
-  std::map<std::pair<NodeId, std::uint64_t>, std::function<void(Result<DirectoryMessage>)>> calls_;
+  std::map<CallKey, Call> calls_;
   std::map<NodeId, TimePoint> silent_until_;
 };
 

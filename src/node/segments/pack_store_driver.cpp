@@ -52,8 +52,6 @@ void PackStore::recover() {
   spawn(executor_, maintain());
 }
 
-PackStore::~PackStore() = default;
-
 void PackStore::put(const content::CachedRecord& record, const PackedRecord& packed,
                     const content::Supply& supply) {
   const DirectoryKey key = directory_key(record.name);
@@ -87,8 +85,9 @@ void PackStore::begin_writing(PackIndex::PackId id) {
 
 boost::asio::awaitable<void> PackStore::write(PackIndex::PackId id) {
   Unwritten& pack = unwritten_.at(id);
-  auto writing = writes_.write(deps_.writers.create_of_kind(kind_of_pack(pack.head.is_duplicate)),
-                               pack.bytes, pack.supply);
+  const auto kind =
+      pack.listeners.empty() ? kind_of_pack(pack.head.is_duplicate) : cache::CopyKind::ordinary;
+  auto writing = writes_.write(deps_.writers.create_of_kind(kind), pack.bytes, pack.supply);
   const auto piece = co_await std::move(writing);
   if (piece) {
     deps_.on_named(piece->digest, pack.name);
@@ -98,7 +97,21 @@ boost::asio::awaitable<void> PackStore::write(PackIndex::PackId id) {
     index_.remove_pack(id);
   }
   unwritten_bytes_ -= pack.bytes->size();
-  unwritten_.erase(id);
+  const auto written = unwritten_.extract(id);
+  for (const content::PackListener& listener : written.mapped().listeners) (*listener)(piece);
+}
+
+bool PackStore::keep(DirectoryKey key, content::PackListener listener) {
+  const auto location = index_.find(key);
+  if (!location) return false;
+  if (const auto pack = unwritten_.find(location->pack); pack != unwritten_.end()) {
+    pack->second.listeners.insert(std::move(listener));
+    return true;
+  }
+  const Digest digest = index_.packs().at(location->pack).head.value_or(PackHead()).digest;
+  const auto size = deps_.core.inventory().size_here(digest);
+  if (size) (*listener)(content::Piece{digest, *size});
+  return size.has_value();
 }
 
 boost::asio::awaitable<std::optional<PackedRecord>> PackStore::read(DirectoryKey key) {

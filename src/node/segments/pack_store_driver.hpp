@@ -3,6 +3,7 @@
 #pragma once
 
 #include "cache/catalog.hpp"
+#include "content/segments/record_cache_driver.hpp"
 #include "content/whole_writes_driver.hpp"
 #include "node/segments/pack_index_driver.hpp"
 
@@ -12,6 +13,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 
 namespace waggle::node {
@@ -42,7 +44,6 @@ class PackStore {
   };
 
   PackStore(boost::asio::any_io_executor executor, Deps deps, std::string journal_path);
-  ~PackStore();
   PackStore(const PackStore&) = delete;
   PackStore& operator=(const PackStore&) = delete;
 
@@ -53,6 +54,8 @@ class PackStore {
            const content::Supply& supply);
   /// nullopt if there is none, or it is damaged.
   boost::asio::awaitable<std::optional<PackedRecord>> read(DirectoryKey key);
+  /// See content::RecordCache::keep(). False if there is no such record.
+  [[nodiscard]] bool keep(DirectoryKey key, content::PackListener listener);
   /// Writes the packs that are in memory, and waits for them.
   boost::asio::awaitable<void> flush();
   /// Removes the records whose label matches, and returns the sum of their sizes. Reads all packs.
@@ -69,6 +72,7 @@ class PackStore {
     TimePoint opened{};
     std::shared_ptr<Bytes> bytes = std::make_shared<Bytes>();
     std::vector<PackEntry> entries{};
+    std::set<content::PackListener> listeners{};
     bool is_closed = false;  ///< it takes no more records
   };
 

@@ -77,17 +77,18 @@ asio::awaitable<Resolution> ask_again(SharedObjects* shared,
 
 asio::awaitable<Opened> open_source(SharedObjects* shared,
                                     std::shared_ptr<const ObjectSource> source,
-                                    std::optional<RangeSpec> wanted, std::string server) {
-  const ReadIntent intent{wanted};
+                                    std::optional<RangeSpec> wanted, std::string server,
+                                    ReadPurpose purpose) {
+  const ReadIntent intent{wanted, purpose == ReadPurpose::pack};
   Resolution resolution = co_await shared->versions().resolve(source, intent);
-  const bool is_kept = source->is_s3 && !source->is_dataset;
+
   const bool is_cached = resolution.source != content::Source::upstream;
   // Otherwise the first client that wants checksums would need the store.
-  if (is_kept && !source->revalidate && resolution.known &&
+  if (purpose != ReadPurpose::client && !source->revalidate && resolution.known &&
       !resolution.known->version.are_checksums_told())
     resolution = co_await ask_again(shared, source, std::move(resolution));
   if (!resolution.known) co_return resolution_error(resolution, server);
-  if (is_kept && is_cached) {
+  if (purpose == ReadPurpose::keep && is_cached) {
     const SourcedVersion object{source, resolution.known, resolution.excerpt};
     co_await shared->unpack(object);
   }
@@ -280,10 +281,10 @@ ObjectReads::ObjectReads(SharedObjects& shared, content::ObjectTable& table,
 asio::awaitable<void> ObjectReads::serve(Call* call) {
   const auto store = stores_.find(call->request.name.bucket);
   if (store == stores_.end()) co_return co_await serve_local(call);
-  const char* bypass = co_await serve_cached(call, store->second.get());
-  if (bypass == nullptr) co_return;
-  if (!call->exchange->request().is_head() && *bypass != '\0')
-    note_read_failure(*call, content::Failure::Kind::passed_through, bypass);
+  const auto bypass = co_await serve_cached(call, store->second.get());
+  if (!bypass) co_return;
+  if (!call->exchange->request().is_head() && !bypass->cause.empty())
+    note_read_failure(*call, content::Failure::Kind::passed_through, std::string(bypass->cause));
   std::function<void(const std::string&)> no_writes;
   co_await store->second->forward(call, std::move(no_writes));
 }
@@ -305,19 +306,20 @@ asio::awaitable<void> ObjectReads::serve_local(Call* call) {
   co_await fail_read(call, std::move(error));
 }
 
-asio::awaitable<const char*> ObjectReads::serve_cached(Call* call, BackingStore* store) {
+asio::awaitable<std::optional<ObjectReads::Bypass>> ObjectReads::serve_cached(Call* call,
+                                                                              BackingStore* store) {
   constexpr int attempts_max = 3;
   const HttpRequest& request = call->exchange->request();
-  if (!shared_.is_shared()) co_return "mirror.share_unproven is false";
+  if (!shared_.is_shared()) co_return Bypass{"mirror.share_unproven is false"};
   if (!header_of(with_query_headers(request.headers, call->request.query),
                  "x-amz-server-side-encryption-customer-algorithm")
            .empty())
-    co_return "only the store can serve an object with a client's encryption key";
+    co_return Bypass{"only the store can serve an object with a client's encryption key"};
   const auto spec = parse_range(request.header("Range"));
   std::optional<ObjectPart> part;
   if (call->request.parameter("partNumber")) {
     if (!request.is_head() && !spec) part = co_await ask_for_part(call, store);
-    if (!part) co_return "the store does not tell where the part lies";
+    if (!part) co_return Bypass{"the store does not tell where the part lies"};
   }
   ReadIntent intent{std::nullopt, !spec && !part && wants_checksums(request)};
   if (!request.is_head() && !part && request.header("If-None-Match").empty())
@@ -337,16 +339,17 @@ asio::awaitable<const char*> ObjectReads::serve_cached(Call* call, BackingStore*
       resolution = co_await ask_again(&shared_, source, std::move(resolution));
     }
     if (!resolution.known) {
-      if (has_special_error(request, resolution)) co_return "";
+      if (has_special_error(request, resolution)) co_return Bypass{};
       Error error = resolution_error(resolution, store->config().endpoint);
-      if (error.code == not_shareable) co_return "the store sends no size or no strong ETag";
+      if (error.code == not_shareable)
+        co_return Bypass{"the store sends no size or no strong ETag"};
       co_await fail_read(call, std::move(error));
-      co_return nullptr;
+      co_return std::nullopt;
     }
     // Stores differ in what they answer to a range that selects nothing, so a working one says it.
     if (spec && !resolve_range(*spec, resolution.known->version.size) &&
         resolution.source == content::Source::upstream)
-      co_return "";
+      co_return Bypass{};
     OpenObject object = open_resolved(shared_, source, resolution);
     boost::system::error_code error = MirrorError::rejected;
     if (!part) {
@@ -354,10 +357,10 @@ asio::awaitable<const char*> ObjectReads::serve_cached(Call* call, BackingStore*
     } else if (object.etag == part->etag && part->range.last < object.size) {
       error = co_await send_object(call, std::move(object), part->range, part->head);
     }
-    if (!error || call->exchange->client_gone()) co_return nullptr;
+    if (!error || call->exchange->client_gone()) co_return std::nullopt;
     if (error != MirrorError::changed) break;
   }
-  co_return "reading it in segments failed";
+  co_return Bypass{"reading it in segments failed"};
 }
 
 asio::awaitable<void> ObjectReads::forward(Call* call, BackingStore* store,
@@ -379,7 +382,7 @@ asio::awaitable<Opened> ObjectReads::open(ObjectName name, std::optional<RangeSp
   if (const auto store = stores_.find(name.bucket); store != stores_.end()) {
     auto source = store_source(shared_, *store->second, {name.key}, purpose);
     co_return co_await open_source(&shared_, std::move(source), first_byte,
-                                   store->second->config().endpoint);
+                                   store->second->config().endpoint, purpose);
   }
   if (!table_.is_synced()) co_return table_unsynced();
   if (!table_.find(bucket_space, name.bucket)) co_return no_such_bucket(name.bucket);
@@ -392,7 +395,8 @@ asio::awaitable<Opened> ObjectReads::open_url(std::string url) {
   auto source = shared_.counted(url_sources_(url));
   const std::optional<RangeSpec> whole = RangeSpec{};
   std::string shown = source->label.name;
-  co_return co_await open_source(&shared_, std::move(source), whole, std::move(shown));
+  co_return co_await open_source(&shared_, std::move(source), whole, std::move(shown),
+                                 ReadPurpose::client);
 }
 
 asio::awaitable<std::variant<Listing, Error>> ObjectReads::list(ObjectName prefix,
@@ -445,6 +449,16 @@ asio::awaitable<std::uint64_t> ObjectReads::remove_records(
   const std::uint64_t bytes = co_await shared_.records().cache().remove(std::move(matches));
   shared_.versions().expire_all();
   co_return bytes;
+}
+
+bool ObjectReads::has_packs(std::string_view bucket) const {
+  return stores_.contains(bucket) && shared_.is_shared() && shared_.records().cache().is_shared();
+}
+
+asio::awaitable<bool> ObjectReads::keep_record(const ObjectName& name, std::uint64_t size,
+                                               content::PackListener listener) {
+  const Digest record = source_name(stores_.at(name.bucket)->config(), {name.key});
+  return shared_.records().cache().keep(record, size, std::move(listener));
 }
 
 asio::awaitable<void> ObjectReads::flush() { return shared_.records().cache().flush(); }

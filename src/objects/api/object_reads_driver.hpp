@@ -6,6 +6,7 @@
 #include "content/blob_writer.hpp"
 #include "content/object_table.hpp"
 #include "content/segments/object_source_driver.hpp"
+#include "content/segments/record_cache_driver.hpp"
 #include "objects/api/backed_listings_driver.hpp"
 #include "objects/api/kept_uploads_driver.hpp"
 #include "objects/api/s3_call_driver.hpp"
@@ -18,6 +19,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <variant>
@@ -88,13 +90,22 @@ class ObjectReads {
   /// As content::RecordCache::remove(). The next read of such an object looks it up anew.
   boost::asio::awaitable<std::uint64_t> remove_records(
       std::function<bool(std::string_view)> matches);
+  /// True if small objects of the bucket go into packs.
+  [[nodiscard]] bool has_packs(std::string_view bucket) const;
+  /// As content::RecordCache::keep(). @pre has_packs() was true
+  boost::asio::awaitable<bool> keep_record(const ObjectName& name, std::uint64_t size,
+                                           content::PackListener listener);
   /// Returns when the descriptions and small objects that were read so far are on disk.
   boost::asio::awaitable<void> flush();
 
  private:
   boost::asio::awaitable<void> serve_local(Call* call);
-  /// @return null if it is answered; else why the store has to, or empty if only for an error
-  boost::asio::awaitable<const char*> serve_cached(Call* call, BackingStore* store);
+  /// The store has to answer.
+  struct Bypass {
+    std::string_view cause;  ///< empty if only its error is wanted
+  };
+  /// @return nullopt if the call is answered
+  boost::asio::awaitable<std::optional<Bypass>> serve_cached(Call* call, BackingStore* store);
 
   SharedObjects& shared_;
   content::ObjectTable& table_;

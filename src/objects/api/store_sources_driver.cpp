@@ -76,7 +76,7 @@ std::shared_ptr<const ObjectSource> store_source(const SharedObjects& shared, Ba
       content::Credential::node};
   if (const auto url = Url::parse(config.endpoint)) source.server = url->origin.to_string();
   source.is_s3 = true;
-  source.is_dataset = purpose == ReadPurpose::client;
+  source.is_dataset = purpose != ReadPurpose::keep;
   source.request = [&store, target](const std::optional<RangeSpec>& range,
                                     const std::string& etag) {
     return object_request(store, target, range, etag);

@@ -31,6 +31,7 @@ struct StoreTarget {
 enum class ReadPurpose : std::uint8_t {
   client,  ///< see ObjectSource::is_dataset
   keep,    ///< an operator wants the object on this node, as blobs
+  pack,    ///< the same, but a small object stays a record
 };
 
 /// ObjectSource::name() of the source for that target.

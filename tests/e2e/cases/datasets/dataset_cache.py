@@ -1,12 +1,12 @@
 """Many small objects in the cache: how peers find them, what they cost on disk, damage, removal and eviction."""
 
-import pathlib
+import time
 
 from harness.cases import case, expect, expect_equal, long_case
 from harness.clients import http_pull
 from harness.cluster import merged
-from harness.datasets.meter import KIB, SMALL_BYTES, restart_in_order
-from harness.datasets.reader import expect_found, read_objects
+from harness.datasets.meter import KIB, SMALL_BYTES, data_files, restart_in_order
+from harness.datasets.reader import address_of, expect_found, read_objects, read_shards
 from harness.datasets.synthetic import Dataset, SyntheticStore
 from harness.image import MIB
 from harness.mock_pulls import mock_with_image
@@ -25,10 +25,6 @@ def filled(context, count, *datasets):
     for dataset in datasets:
         expect_equal(read_objects(store, cluster.nodes[0], dataset, workers=32), dataset.count * dataset.size, "bytes fetched")
     return store, cluster
-
-
-def data_files(node):
-    return [path for path in pathlib.Path(node.config["node"]["data_dir"]).rglob("*") if path.is_file()]
 
 
 def found_by_later_neighbour(context, dataset):
@@ -132,3 +128,28 @@ def _(context):
         read_objects(store, node, dataset, workers=2)
         http_pull(node.mirror, image)
         expect_equal(registry.blob_bytes() - before, 0, f"image bytes fetched again after objects of {dataset.size} bytes")
+
+
+@long_case("small objects from a peer keep to its max_upload, and to the reader's max_download")
+def _(context):
+    dataset, rate = Dataset(256, SMALL_BYTES), MIB
+    store, cluster = filled(context, 2, dataset)
+    holder, reader = cluster.nodes
+    for node, key, numbers in ((holder, "max_upload", dataset.numbers[::2]), (reader, "max_download", dataset.numbers[1::2])):
+        node.change_config({"transfer": {key: rate}})
+        run(node, "reload")
+        began = time.monotonic()
+        expect_equal(read_objects(store, reader, dataset, numbers), 0, f"bytes from the store with {key}")
+        expect(time.monotonic() - began > 0.8 * len(numbers) * dataset.size / rate, f"faster than {key}")
+        node.change_config({"transfer": {key: 0}})
+        run(node, "reload")
+
+
+@long_case("nodes without sessions, as in a large cluster, begin to read at once and fetch each object about once")
+def _(context):
+    dataset = Dataset(60, KIB)
+    store = SyntheticStore(context.scratch, dataset)
+    nodes = start_nodes(context, 6, config=merged(store.config(revalidate="5m"), {"transfer": {"mesh_members": 0}})).nodes
+    numbers = list(dataset.numbers)
+    read_shards(dataset, [(address_of(node), numbers[10 * at:] + numbers[:10 * at]) for at, node in enumerate(nodes)], 10)
+    expect(store.counts()["gets"] <= 1.05 * dataset.count, f"{store.counts()['gets']} GETs for {dataset.count} objects")

@@ -1,9 +1,10 @@
 """A listing revalidates the objects that it names, and is itself cached and shared."""
 
 import os
+import signal
 import time
 
-from harness.cases import case, expect, expect_equal
+from harness.cases import case, expect, expect_equal, long_case
 from harness.datasets.meter import Meter, backed_nodes
 from harness.objects import BACKED, Store, s3
 from harness.process import wait_for
@@ -67,6 +68,23 @@ def _(context):
         expect_equal(list(writer.etags(BACKED, "set/")), keys, "the writer's listing")
         # The deadline is far below the minute for which a listing is cached.
         wait_for(lambda keys=keys: all(list(client.etags(BACKED, "set/")) == keys for client in clients), 20, f"all list {keys}")
+
+
+@long_case("a node's listing shows its own write, also if the node that keeps the bucket's writes was away for it")
+def _(context):
+    store = Store(context.scratch)
+    nodes, keys = backed_nodes(context, 2, store), []
+    for writer, away in (nodes, nodes[::-1]):  # one of them is that node
+        s3(writer).etags(BACKED)
+        os.kill(away.process.pid, signal.SIGSTOP)
+        try:
+            wait_for(lambda writer=writer: writer.alive_members() == 1, 30, "the other node is missed")
+            keys.append(f"key-{len(keys)}")
+            s3(writer).put(BACKED, keys[-1], b"new")
+        finally:
+            os.kill(away.process.pid, signal.SIGCONT)
+        wait_for(lambda: all(node.alive_members() == 2 for node in nodes), 30, "it is back")
+        expect_equal(list(s3(writer).etags(BACKED)), keys, "the writer's listing")
 
 
 @case("with a revalidate of one second, every listing goes to the store")

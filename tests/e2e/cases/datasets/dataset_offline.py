@@ -1,6 +1,7 @@
 """Reads that do without the store: stale objects while it is down, uploads, and warmed prefixes."""
 
 import os
+import threading
 import time
 
 from harness.cases import case, expect, expect_equal, long_case
@@ -52,6 +53,29 @@ def _(context):
     for key, status, code in (("small", 403, "AccessDenied"), ("large", 404, "NoSuchKey")):
         store.failure = s3_error(status, code)
         expect_equal(client.get(BACKED, key).status, status, f"the status after {code}")
+
+
+@long_case("with stale_if_error, only the first read waits for a store that hangs, and its recovery is noticed")
+def _(context):
+    store, client, contents = expired_objects(context, stale_if_error="1h")
+    recovery, waiting = threading.Event(), []
+
+    def hang(request, proceed):
+        waiting.append(request)
+        recovery.wait()
+        return proceed(request)
+
+    contents |= {f"more-{number}": store.put(f"more-{number}", os.urandom(100)) for number in range(8)}
+    expect_served(client, contents)
+    time.sleep(REVALIDATE_SECONDS)
+    store.filters.append(hang)
+    try:
+        expect_served(client, contents)
+        expect(len({request.path for request in waiting}) <= 3, f"the store was asked for {[r.path for r in waiting]}")
+    finally:
+        recovery.set()
+    new = store.put("small", b"new")
+    wait_for(lambda: client.read(BACKED, "small") == new, 30, "the new version is served")
 
 
 @long_case("without stale_if_error, a cached object fails while the store answers 503 or refuses connections")

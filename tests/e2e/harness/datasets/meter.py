@@ -1,6 +1,7 @@
 """Nodes in front of a Store, and what reaches that store from a given moment."""
 
 import os
+import pathlib
 
 from ..cases import expect, expect_equal
 from ..image import MIB
@@ -21,6 +22,10 @@ def credentials_file(scratch):
 def backed_nodes(context, count, store, revalidate="5m", **settings):
     """Started and joined. `settings` are those of the bucket BACKED."""
     return start_nodes(context, count, store, {"objects": {"buckets": {BACKED: {"revalidate": revalidate, **settings}}}}).nodes
+
+
+def data_files(node):
+    return [path for path in pathlib.Path(node.config["node"]["data_dir"]).rglob("*") if path.is_file()]
 
 
 def enable_versioning(store):
