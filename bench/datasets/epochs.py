@@ -174,7 +174,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     for option, default, meaning in (
             ("--objects", 100_000, "objects of 16 KiB, for epochs and quota"),
-            ("--workers", 8, "connections to each node, for those objects"),
+            ("--workers", 6, "connections to each node, for those objects"),
             ("--latency-ms", 20, "the store's delay, for epochs and quota"),
             ("--revalidate", 300, "seconds, for epochs; it has to exceed the time of the second epoch"),
             ("--cached-objects", 1_000_000, "objects for million"),
