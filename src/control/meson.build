@@ -47,6 +47,7 @@ control_sources = files(
   'jobs/snapshot_writer_driver.cpp',
   'jobs/warm_directory.cpp',
   'jobs/warm_driver.cpp',
+  'jobs/warm_packs_driver.cpp',
   'jobs/whole_blob_driver.cpp',
   'reports/cluster_reports_driver.cpp',
   'reports/cluster_views.cpp',

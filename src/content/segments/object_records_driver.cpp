@@ -27,6 +27,11 @@ std::string record_description(const ObjectVersion& version) {
   return std::to_string(version.size) + "\n" + version.description();
 }
 
+content::CachedRecord::Tags tags_of(const Digest& name, const ObjectVersion& version) {
+  return {ObjectRecords::listed(name, version).tag,
+          confirmation_tag(name, record_description(version))};
+}
+
 }  // namespace
 
 std::optional<ByteRange> ObjectRecords::tail_for(const ByteRange& range, std::uint64_t size) {
@@ -37,8 +42,10 @@ std::optional<ByteRange> ObjectRecords::tail_for(const ByteRange& range, std::ui
 }
 
 boost::asio::awaitable<ObjectRecords::Recalled> ObjectRecords::recall(
-    std::shared_ptr<const ObjectSource> source) {
-  return find({source->name(), source->supply, source->revalidate, {}});
+    std::shared_ptr<const ObjectSource> source, std::optional<TimePoint> listed) {
+  std::optional<Duration> age_max = source->revalidate;
+  if (listed) age_max = std::min(age_max.value_or(Duration::max()), steady_now() - *listed);
+  return find({source->name(), source->supply, age_max, {}});
 }
 
 boost::asio::awaitable<ObjectRecords::Recalled> ObjectRecords::recall_bytes(SourcedVersion object,
@@ -83,14 +90,40 @@ void ObjectRecords::keep(const ObjectSource& source, const KnownVersion& known,
   record.name = source.name();
   record.label = source.label.name;
   record.description = record_description(known.version);
-  record.tags = {listed(record.name, known.version).tag,
-                 confirmation_tag(record.name, record.description)};
+  record.tags = tags_of(record.name, known.version);
   record.confirmed = known.confirmed;
   if (excerpt.bytes && excerpt.offset + excerpt.bytes->size() == known.version.size) {
     record.offset = excerpt.offset;
     record.bytes = *excerpt.bytes;
   }
   cache_.put(record, source.supply, is_claimed);
+}
+
+boost::asio::awaitable<bool> ObjectRecords::keep_for_job(SourcedVersion object, Contents contents,
+                                                         content::PackListener listener) {
+  content::RecordQuery query{object.source->name(), {}, {}, {}};
+  query.accepts = [known = object.known, contents](const content::CachedRecord& record) {
+    const std::uint64_t size = contents == Contents::whole_object ? known->version.size : 0;
+    const auto version = version_in(record);
+    return version && version->etag == known->version.etag &&
+           (contents == Contents::anything || record.bytes.size() == size);
+  };
+  const bool is_kept = co_await cache_.keep(query, listener);
+  if (is_kept || contents == Contents::whole_object) co_return is_kept;
+  keep(*object.source, *object.known, {}, false);
+  co_return co_await cache_.keep(query, listener);
+}
+
+boost::asio::awaitable<bool> ObjectRecords::is_superseded(SourcedVersion object, Duration age_max) {
+  KnownVersion& known = *object.known;
+  const TimePoint now = steady_now();
+  if (!known.confirmed || now - std::max(*known.confirmed, known.checked) < age_max)
+    co_return false;
+  const Digest name = object.source->name();
+  const content::CachedRecord::Tags tags = tags_of(name, known.version);
+  const bool is_old = co_await cache_.is_superseded(name, tags, *known.confirmed);
+  if (!is_old) known.checked = now;
+  co_return is_old;
 }
 
 void ObjectRecords::confirm(const ObjectSource& source, const ObjectVersion& version,

@@ -60,6 +60,7 @@ struct KnownVersion {
   std::string tag;  ///< ObjectVersion::tag()
   ReadPattern pattern;
   std::optional<TimePoint> confirmed{};  ///< see content::CachedRecord::confirmed
+  TimePoint checked{};                   ///< see ObjectRecords::is_superseded()
 };
 
 /// Returns `before` if it is the same version, which keeps its ReadPattern. It may be null.

@@ -143,6 +143,7 @@ void ObjectVersions::forget(const ObjectSource& source) {
 
 void ObjectVersions::listed(std::span<const std::pair<Digest, ObjectVersion>> objects,
                             TimePoint at) {
+  listed_at_ = std::max(listed_at_.value_or(at), at);
   std::vector<content::Confirmation> confirmations;
   for (const auto& [name, version] : objects) {
     confirmations.push_back(ObjectRecords::listed(name, version));
@@ -206,12 +207,15 @@ asio::awaitable<void> ObjectVersions::check_hang(std::shared_ptr<Flight> flight)
 }
 
 asio::awaitable<bool> ObjectVersions::recall(std::shared_ptr<Flight> flight) {
-  flight->recalled = co_await deps_.records->recall(flight->source);
+  flight->recalled = co_await deps_.records->recall(flight->source, listed_at_);
   const ObjectRecords::Recalled& recalled = flight->recalled;
   if (!recalled.version) co_return false;
-  const auto confirmed = recalled.search.record->confirmed;
-  // This node may know a later version than the record that it got.
-  if (flight->before && flight->before->confirmed > confirmed && confirmed) co_return false;
+  auto confirmed = recalled.search.record->confirmed;
+  if (flight->before && flight->before->confirmed > confirmed && confirmed) {
+    // This node may know a later version than the record that it got.
+    if (flight->before->version != *recalled.version) co_return false;
+    confirmed = flight->before->confirmed;
+  }
   flight->before = known_version(*recalled.version, flight->before);
   flight->before->confirmed = confirmed;
   const auto& revalidate = flight->source->revalidate;

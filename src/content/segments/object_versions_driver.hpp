@@ -75,7 +75,8 @@ class ObjectVersions {
   boost::asio::any_io_executor executor_;
   content::SharedLookups& lookups_;
   VersionProbe::Deps deps_;
-  std::map<std::string, Hang> hangs_;  ///< by ObjectSource::server
+  std::optional<TimePoint> listed_at_;  ///< of the latest listing through this node
+  std::map<std::string, Hang> hangs_;   ///< by ObjectSource::server
   // By ObjectSource::name().
   std::unordered_map<Digest, Entry> entries_;
   std::deque<Digest> by_age_;

@@ -17,10 +17,12 @@ namespace waggle::content {
 struct CachedRecord {
   static constexpr std::size_t bytes_max = 768 * limits::KiB;  ///< of description and bytes
 
+  using Tags = std::array<std::uint64_t, 2>;
+
   Digest name;
   std::string label;  ///< the name that users know
   /// A confirmation of one of these renews the record; a later one of another tag outdates it.
-  std::array<std::uint64_t, 2> tags{};
+  Tags tags{};
   std::string description;
   std::uint64_t offset = 0;  ///< of `bytes` in the object
   std::string bytes;

@@ -12,6 +12,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <span>
@@ -57,14 +58,16 @@ class RecordCache {
   virtual boost::asio::awaitable<RecordSearch> find(RecordQuery query) = 0;
   /// Stores what this node has from the server. @param is_claimed  the directory expects it
   virtual void put(const CachedRecord& record, const Supply& supply, bool is_claimed) = 0;
-  /// False unless this node has the record with `size` bytes. A pack that is still in memory then
-  /// gets room like an ordinary blob, and tells each of its listeners once.
-  virtual boost::asio::awaitable<bool> keep(Digest name, std::uint64_t size,
-                                            PackListener listener) = 0;
+  /// False unless this node has a record that the query accepts. If its pack is still in memory,
+  /// that gets room like an ordinary blob, and tells each of its listeners once.
+  virtual boost::asio::awaitable<bool> keep(RecordQuery query, PackListener listener) = 0;
   /// Returns when the records that were put so far are on disk, or have failed to get there.
   virtual boost::asio::awaitable<void> flush() = 0;
   /// @param at  when the request to the server was sent
   virtual void confirm(std::span<const Confirmation> confirmations, TimePoint at) = 0;
+  /// True if the directory has a confirmation from after `confirmed` with none of these tags.
+  virtual boost::asio::awaitable<bool> is_superseded(Digest name, CachedRecord::Tags tags,
+                                                     TimePoint confirmed) = 0;
   /// A time after which no node has confirmed this name.
   virtual boost::asio::awaitable<TimePoint> last_confirmation(Digest name) = 0;
   /// The nodes that the directory names, and this one if it has the record. Evictions on other
@@ -72,8 +75,9 @@ class RecordCache {
   virtual boost::asio::awaitable<std::vector<NodeId>> holders(Digest name) = 0;
   /// Finds a segment that the full index does not list. @param name  as in SharedLookups
   virtual boost::asio::awaitable<std::optional<HeldSegment>> locate(std::string name) = 0;
-  /// The blobs that hold only descriptions and listings, and so no content.
-  [[nodiscard]] virtual std::vector<Digest> blobs_without_objects() = 0;
+  /// This node's packs. False for those that hold only descriptions and listings, and so no
+  /// content.
+  [[nodiscard]] virtual std::map<Digest, bool> packs() = 0;
   /// Removes this node's records whose label matches, and returns the size of their bytes.
   virtual boost::asio::awaitable<std::uint64_t> remove(
       std::function<bool(std::string_view label)> matches) = 0;

@@ -5,14 +5,15 @@
 #include "base/crypto/sha256.hpp"
 #include "base/io/async_driver.hpp"
 #include "base/limits.hpp"
-#include "content/segments/object_records_driver.hpp"
 #include "content/segments/object_version.hpp"
 #include "control/jobs/snapshot_writer_driver.hpp"
+#include "control/jobs/warm_packs_driver.hpp"
 #include "control/jobs/whole_blob_driver.hpp"
 #include "control/snapshots/snapshots_driver.hpp"
 #include "http/error.hpp"
 #include "mirror/huggingface/file_hasher_driver.hpp"
 #include "objects/api/object_reads_driver.hpp"
+#include "objects/s3/conditions.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -30,9 +31,6 @@ namespace asio = boost::asio;
 
 constexpr std::size_t warm_objects_at_once = 16;
 constexpr std::size_t warm_small_objects_at_once = 64;
-/// So many small objects may be files. Those have the same digest on every node, so `who-has` finds
-/// all holders, and `rm` frees their space at once.
-constexpr std::ptrdiff_t small_files_max = 1000;
 constexpr int object_attempts_max = 3;
 /// A reader bypasses the cache when a peer stalls. If so little is missing, it is read again.
 constexpr std::uint64_t reread_bytes_max = 64 * limits::MiB;
@@ -45,10 +43,6 @@ constexpr std::string_view objects_lost_problem =
 constexpr std::string_view objects_refused_problem =
     "the caller's keys may not read these objects; it needs an AWS_ACCESS_KEY_ID and an "
     "AWS_SECRET_ACCESS_KEY of the store, or of objects.access_keys_file";
-
-bool is_small(const mirror::SelectedObject& object) {
-  return object.size <= mirror::ObjectRecords::tail_bytes_max;
-}
 
 /// The root stands for what was asked; a URL's query enters only this hash.
 cache::ImagePin object_pin(const ObjectWarmRequest& request) {
@@ -73,6 +67,7 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
   void cancel() override {
     is_canceled_ = true;
     builder_.cancel();
+    packs_.reset();
     writer_.reset();
   }
 
@@ -133,35 +128,15 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
     }
     for (const mirror::SelectedObject& object : objects_) progress_->add_size(object.size);
     progress_->begin_fetching();
-    if (!is_over() && may_use_packs()) on_pack_ = pack_listener();
-    const bool are_all_packed = on_pack_ && std::ranges::all_of(objects_, is_small);
+    if (is_canceled_) co_return;
+    packs_ =
+        std::make_shared<WarmPacks>(WarmPacks::Deps{deps_, builder_, *progress_, reads_.records()});
+    if (!is_over())
+      packs_->plan(snapshot_.pin, objects_, reads_.has_packs(request_.objects.bucket));
+    const bool are_all_packed =
+        std::ranges::all_of(objects_, [this](const auto& object) { return packs_->takes(object); });
     worker_count_ = are_all_packed ? warm_small_objects_at_once : warm_objects_at_once;
     for (std::size_t i = worker_count_; i > 0; --i) spawn(&ObjectWarm::work);
-  }
-
-  /// Pins and mounts need a blob for each object.
-  [[nodiscard]] bool may_use_packs() const {
-    const auto is_pinned = [this](const Snapshot& other) {
-      return other.pin == snapshot_.pin && deps_.snapshots.state_of(other).is_pinned;
-    };
-    return !request_.options.pin && !request_.options.mount &&
-           reads_.has_packs(request_.objects.bucket) &&
-           std::ranges::count_if(objects_, is_small) > small_files_max &&
-           !deps_.snapshots.newest(is_pinned);
-  }
-
-  content::PackListener pack_listener() {
-    return std::make_shared<content::PackListener::element_type>(
-        [job = weak_from_this()](const Result<content::Piece>& pack) {
-          if (const auto self = job.lock(); self && !self->is_over()) self->add_pack(pack);
-        });
-  }
-
-  void add_pack(const Result<content::Piece>& pack) {
-    if (!pack) return progress_->fail({}, deps_.why_not_kept(snapshot_.bytes));
-    if (!stored_.insert(pack->digest).second) return;
-    builder_.hold(pack->digest);
-    snapshot_.parts.push_back({"", pack->size, pack->digest});
   }
 
   /// Fills objects_. @return the problem, or empty
@@ -210,13 +185,12 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
   /// @return the problem, or empty
   asio::awaitable<std::string> warm_object(mirror::SelectedObject* object) {
     // An object that does not get into a pack is read again as a blob.
-    for (int attempt = on_pack_ && is_small(*object) ? 0 : 1;; ++attempt) {
+    for (int attempt = packs_->takes(*object) ? 0 : 1;; ++attempt) {
       Reading reading;
       reading.attempt = attempt;
       std::string problem = co_await open(object, &reading);
       if (problem.empty() && !is_over()) problem = co_await read(&reading);
-      if (problem.empty() && !is_over() && keeps_pieces())
-        problem = co_await keep(object, &reading);
+      if (problem.empty() && !is_over() && keeps_pieces()) problem = co_await keep(&reading);
       if (problem.empty() && !is_over()) record(*object, reading);
       if (problem.empty() && writer_) files_.push_back(std::move(reading.file));
       if (problem.empty() || is_over() || !reading.may_retry || attempt == object_attempts_max)
@@ -238,7 +212,8 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
     auto opening = reference.is_url()
                        ? reads_.open_url(reference.url)
                        : reads_.open(name, from_start,
-                                     reading->is_packed() ? ReadPurpose::pack : ReadPurpose::keep);
+                                     reading->is_packed() ? ReadPurpose::pack : ReadPurpose::keep,
+                                     object->etag);
     auto opened = co_await std::move(opening);
     if (const auto* error = std::get_if<mirror::s3::Error>(&opened)) {
       reading->may_retry = error->status >= 500 && error->code != "NotShareable";
@@ -247,7 +222,7 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
     reading->object = std::get<mirror::s3::OpenObject>(std::move(opened));
     progress_->correct_size(std::exchange(object->size, reading->object.size),
                             reading->object.size);
-    object->etag = reading->object.etag;
+    object->etag = mirror::s3::unquote_etag(reading->object.etag);
     reading->file = {object->path, object->size,
                      mirror::version_as_hash(reference.to_string(), reading->object.etag)};
     co_return "";
@@ -368,13 +343,14 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
   }
 
   /// Waits until the object's pieces are in the cache. @return the problem, or empty
-  asio::awaitable<std::string> keep(const mirror::SelectedObject* object, Reading* reading) {
+  asio::awaitable<std::string> keep(Reading* reading) {
+    const mirror::SourcedVersion& version = reading->object.version;
     if (reading->is_packed()) {
-      const mirror::s3::ObjectName name{request_.objects.bucket, object->key};
-      const bool is_kept = co_await reads_.keep_record(name, object->size, on_pack_);
+      const bool is_kept = co_await packs_->keep_object(version);
       reading->may_retry = true;
       co_return is_kept ? "" : "it is in no pack";
     }
+    if (version.source && version.source->is_s3) co_await packs_->keep_description(version);
     const Pieces pieces = *reading->pieces;
     const TimePoint began = steady_now();
     std::uint64_t kept_bytes = 0;
@@ -411,13 +387,18 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
     if (!is_over()) co_await reads_.flush();
     if (is_canceled_) co_return;
     writer_.reset();
+    for (const auto& [digest, size] : packs_->packs()) {
+      stored_.insert(digest);
+      snapshot_.parts.push_back({"", size, digest});
+    }
+    packs_.reset();
     for (const Digest& digest : std::exchange(stored_, {})) {
       if (keeps_pieces() && deps_.storage_of(digest) == BlobStorage::absent)
         progress_->fail({}, std::string(objects_lost_problem));
     }
     Sha256 versions;
     for (const mirror::SelectedObject& object : objects_)
-      versions.update(as_bytes(object.key + "\n" + object.etag + "\n"));
+      versions.update(as_bytes(object.key + "\n" + mirror::s3::quote_etag(object.etag) + "\n"));
     snapshot_.version = versions.finish().hex().substr(0, 40);
     // The job is remembered for its progress, which needs none of these.
     objects_ = std::vector<mirror::SelectedObject>();
@@ -435,7 +416,7 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
   std::shared_ptr<JobProgress> progress_;
   SnapshotBuilder builder_;
   Snapshot snapshot_;
-  content::PackListener on_pack_;  ///< set if small objects go into packs
+  std::shared_ptr<WarmPacks> packs_;  ///< null before the listing, and when the job is over
   /// The files of an earlier mount of this name, by path.
   std::map<std::string, SnapshotEntry> whole_blobs_;
   std::unique_ptr<SnapshotWriter> writer_;  ///< with a target directory

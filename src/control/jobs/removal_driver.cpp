@@ -8,8 +8,6 @@
 #include "control/snapshots/snapshots_driver.hpp"
 #include "node/core_loop_driver.hpp"
 
-#include <algorithm>
-#include <functional>
 #include <utility>
 #include <vector>
 
@@ -66,6 +64,8 @@ class Removal final : public CacheJob, public std::enable_shared_from_this<Remov
       if (problem.empty()) take_unheld_snapshots(commit);
     }
     spare_other_snapshots();
+    // A pack goes with its last record.
+    for (const auto& [pack, has_objects] : named_.packs()) blobs_.erase(pack);
     const Inventory& inventory = deps_.core.inventory();
     for (const Digest& blob : blobs_) {
       const bool stays = deps_.pins.table().is_pinned(blob) || inventory.holds().is_replica(blob) ||
@@ -96,9 +96,7 @@ class Removal final : public CacheJob, public std::enable_shared_from_this<Remov
   void forget_packed_snapshots(const std::string& removed) {
     std::vector<std::string> ids;
     for (const auto& [id, snapshot] : deps_.snapshots.all()) {
-      const auto is_pack = std::bind_front(&Snapshot::is_pack, snapshot);
-      if (!is_meant(*snapshot) && removed.starts_with(snapshot->pin.name) &&
-          std::ranges::any_of(snapshot->parts, is_pack))
+      if (!is_meant(*snapshot) && removed.starts_with(snapshot->pin.name) && snapshot->has_packs())
         ids.push_back(id);
     }
     for (const std::string& id : ids) deps_.snapshots.remove(id);
@@ -117,10 +115,6 @@ class Removal final : public CacheJob, public std::enable_shared_from_this<Remov
       if (!matches(*snapshot)) continue;
       if (mirror::names_model(snapshot->pin.name)) progress_->set_commit(snapshot->version);
       for (const Digest& blob : snapshot->blobs()) blobs_.insert(blob);
-      // A pack goes with its last record.
-      for (const SnapshotEntry& part : snapshot->parts) {
-        if (snapshot->is_pack(part)) blobs_.erase(part.digest);
-      }
       ids.push_back(id);
     }
     for (const std::string& id : ids) deps_.snapshots.remove(id);

@@ -110,7 +110,9 @@ void NamedContent::observe_images() {
 
 std::vector<NamedContent::LooseBlob> NamedContent::loose_blobs() const {
   std::unordered_set<Digest> listed;
-  for (const Digest& blob : content_.records().blobs_without_objects()) listed.insert(blob);
+  for (const auto& [pack, has_objects] : packs()) {
+    if (!has_objects) listed.insert(pack);
+  }
   for (const auto& [id, snapshot] : snapshots_.all()) {
     for (const auto* entries : {&snapshot->files, &snapshot->parts}) {
       for (const SnapshotEntry& entry : *entries) listed.insert(entry.digest);
@@ -136,6 +138,8 @@ boost::asio::awaitable<std::uint64_t> NamedContent::remove_small_objects(mirror:
         return mirror::is_named_by(name, label, "");
       });
 }
+
+std::map<Digest, bool> NamedContent::packs() const { return content_.records().packs(); }
 
 std::vector<NodeId> NamedContent::holders_of_all(const std::vector<Digest>& blobs) const {
   std::vector<NodeId> holders;

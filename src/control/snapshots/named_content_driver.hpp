@@ -9,6 +9,7 @@
 
 #include <boost/asio/awaitable.hpp>
 
+#include <map>
 #include <set>
 #include <string>
 #include <vector>
@@ -42,6 +43,8 @@ class NamedContent {
   [[nodiscard]] std::vector<NameRow> rows(bool with_holders);
   /// Without replicas, and without blobs whose origin is not known.
   [[nodiscard]] std::vector<LooseBlob> loose_blobs() const;
+  /// As content::RecordCache::packs().
+  [[nodiscard]] std::map<Digest, bool> packs() const;
 
   /// Removes the cached small objects that `name` means, and returns their size.
   boost::asio::awaitable<std::uint64_t> remove_small_objects(mirror::ContentName name);

@@ -67,6 +67,10 @@ std::string Snapshot::id() const {
   return sha256_of(as_bytes(text)).hex().substr(0, 32);
 }
 
+bool Snapshot::has_packs() const {
+  return pin.name.starts_with("s3://") && std::ranges::count(parts, "", &SnapshotEntry::path) > 0;
+}
+
 std::vector<Digest> Snapshot::blobs() const {
   std::vector<Digest> digests;
   for (const auto* entries : {&files, &parts}) {

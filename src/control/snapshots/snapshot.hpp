@@ -41,10 +41,8 @@ struct Snapshot {
 
   /// 32 hex digits. A snapshot replaces the one with the same id.
   [[nodiscard]] std::string id() const;
-  /// True for a part that holds many small objects, and perhaps those of other prefixes too.
-  [[nodiscard]] bool is_pack(const SnapshotEntry& part) const {
-    return part.path.empty() && pin.name.starts_with("s3://");
-  }
+  /// True if some parts are packs of small objects. Those have no path.
+  [[nodiscard]] bool has_packs() const;
   /// Each once, in order, without that of no bytes.
   [[nodiscard]] std::vector<Digest> blobs() const;
 

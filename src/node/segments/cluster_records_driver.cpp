@@ -83,14 +83,15 @@ struct ClusterRecords::Attempt {
 
 ClusterRecords::ClusterRecords(const boost::asio::any_io_executor& executor,
                                const PackStore::Deps& deps, ClusterLookups& lookups,
-                               const TransferLimits& limits, const std::string& data_dir)
+                               std::shared_ptr<SharedRateLimit> upload_limit,
+                               const std::string& data_dir)
     : executor_(executor),
       core_(deps.core),
       lookups_(lookups),
-      upload_limit_(limits.upload),
+      upload_limit_(std::move(upload_limit)),
       written_(data_dir + "/names-written", written_names_max),
       packs_(executor, deps, data_dir + "/packs"),
-      directory_(executor, deps.core, limits.download, holdings()),
+      directory_(executor, deps.core, holdings()),
       small_copies_(executor, deps, directory_) {}
 
 void ClusterRecords::recover() {
@@ -246,12 +247,10 @@ boost::asio::awaitable<bool> ClusterRecords::await_upload(std::uint64_t bytes, T
   co_return true;
 }
 
-boost::asio::awaitable<bool> ClusterRecords::keep(Digest name, std::uint64_t size,
+boost::asio::awaitable<bool> ClusterRecords::keep(content::RecordQuery query,
                                                   content::PackListener listener) {
-  const content::RecordQuery query{name, {}, {}, {}};
   const Record record = co_await read_local(&query);
-  co_return record &&
-      record->bytes.size() == size&& packs_.keep(directory_key(name), std::move(listener));
+  co_return record&& packs_.keep(directory_key(query.name), std::move(listener));
 }
 
 void ClusterRecords::put(const content::CachedRecord& record, const content::Supply& supply,
@@ -284,6 +283,20 @@ TimePoint ClusterRecords::own_write_time(const Digest& name) const {
 
 void ClusterRecords::apply_own_write(content::CachedRecord& record) const {
   if (record.confirmed <= own_write_time(record.name)) record.confirmed.reset();
+}
+
+boost::asio::awaitable<bool> ClusterRecords::is_superseded(Digest name,
+                                                           content::CachedRecord::Tags tags,
+                                                           TimePoint confirmed) {
+  if (core_.is_paused()) co_return false;
+  content::CachedRecord record;
+  record.tags = tags;
+  record.confirmed = confirmed;
+  DirectoryMessage ask{DirectoryKind::ask, 0, {directory_key(name)}};
+  const TimePoint asked = steady_now();
+  const auto reply = co_await directory_.ask_home(std::move(ask));
+  if (reply) apply_confirmation(record, *reply, asked);
+  co_return !record.confirmed;
 }
 
 boost::asio::awaitable<TimePoint> ClusterRecords::last_confirmation(Digest name) {
@@ -326,10 +339,10 @@ boost::asio::awaitable<std::optional<content::HeldSegment>> ClusterRecords::loca
   co_return std::nullopt;
 }
 
-std::vector<Digest> ClusterRecords::blobs_without_objects() {
-  std::vector<Digest> blobs;
+std::map<Digest, bool> ClusterRecords::packs() {
+  std::map<Digest, bool> blobs;
   for (const auto& [id, pack] : packs_.index().packs()) {
-    if (pack.head && !pack.head->has_objects) blobs.push_back(pack.head->digest);
+    if (pack.head) blobs[pack.head->digest] = pack.head->has_objects;
   }
   return blobs;
 }

@@ -24,7 +24,7 @@ class ClusterRecords final : public content::RecordCache {
 
   /// @param lookups  has the names of this node's segments; must outlive the object
   ClusterRecords(const boost::asio::any_io_executor& executor, const PackStore::Deps& deps,
-                 ClusterLookups& lookups, const TransferLimits& limits,
+                 ClusterLookups& lookups, std::shared_ptr<SharedRateLimit> upload_limit,
                  const std::string& data_dir);
   ~ClusterRecords() override;
   ClusterRecords(const ClusterRecords&) = delete;
@@ -38,10 +38,12 @@ class ClusterRecords final : public content::RecordCache {
   boost::asio::awaitable<content::RecordSearch> find(content::RecordQuery query) override;
   void put(const content::CachedRecord& record, const content::Supply& supply,
            bool is_claimed) override;
-  boost::asio::awaitable<bool> keep(Digest name, std::uint64_t size,
+  boost::asio::awaitable<bool> keep(content::RecordQuery query,
                                     content::PackListener listener) override;
   boost::asio::awaitable<void> flush() override { return packs_.flush(); }
   void confirm(std::span<const content::Confirmation> confirmations, TimePoint at) override;
+  boost::asio::awaitable<bool> is_superseded(Digest name, content::CachedRecord::Tags tags,
+                                             TimePoint confirmed) override;
   boost::asio::awaitable<TimePoint> last_confirmation(Digest name) override;
   boost::asio::awaitable<std::vector<NodeId>> holders(Digest name) override;
   boost::asio::awaitable<std::optional<content::HeldSegment>> locate(std::string name) override;
@@ -50,7 +52,7 @@ class ClusterRecords final : public content::RecordCache {
     return packs_.remove(std::move(matches));
   }
 
-  [[nodiscard]] std::vector<Digest> blobs_without_objects() override;
+  [[nodiscard]] std::map<Digest, bool> packs() override;
 
  private:
   using Record = std::shared_ptr<content::CachedRecord>;

@@ -23,10 +23,9 @@ constexpr Duration directory_republish_period = std::chrono::minutes(10);
 }  // namespace
 
 Directory::Directory(const boost::asio::any_io_executor& executor, CoreLoop& core,
-                     std::shared_ptr<RateLimit> download_limit, Holdings holdings)
+                     Holdings holdings)
     : executor_(executor),
       core_(core),
-      download_limit_(std::move(download_limit)),
       holdings_(std::move(holdings)),
       self_(core.distributor().self()),
       table_([this](const NodeId& node) { return is_live(node); }),
@@ -64,12 +63,7 @@ boost::asio::awaitable<Result<DirectoryMessage>> Directory::call(NodeId to,
   const CallKey key = begin_call(to, std::move(request), gate.callback());
   auto reply = co_await gate.wait(std::chrono::steady_clock::now() + reply_time_max);
   calls_.erase(key);
-  const TimePoint now = steady_now();
-  if (!reply) silent_until_[to] = now + silent_for;
-  if (!reply || reply->body.empty()) co_return reply;
-  const Duration pause = download_limit_->spend(now, reply->body.size()) - now;
-  if (reply->age) *reply->age += pause;
-  if (pause > Duration::zero()) co_await sleep_for(pause);
+  if (!reply) silent_until_[to] = steady_now() + silent_for;
   co_return reply;
 }
 

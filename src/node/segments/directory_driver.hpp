@@ -2,7 +2,6 @@
 // informed of what the node holds.
 #pragma once
 
-#include "base/rate_limit.hpp"
 #include "content/segments/record.hpp"
 #include "node/segments/directory_homes.hpp"
 #include "node/segments/directory_table.hpp"
@@ -12,7 +11,6 @@
 
 #include <functional>
 #include <map>
-#include <memory>
 #include <span>
 #include <utility>
 #include <vector>
@@ -37,15 +35,14 @@ class Directory {
   };
 
   /// @param core  must outlive the object
-  Directory(const boost::asio::any_io_executor& executor, CoreLoop& core,
-            std::shared_ptr<RateLimit> download_limit, Holdings holdings);
+  Directory(const boost::asio::any_io_executor& executor, CoreLoop& core, Holdings holdings);
   ~Directory();
   Directory(const Directory&) = delete;
   Directory& operator=(const Directory&) = delete;
 
   /// Sends an `ask` or a `claim` to the key's home. Errors: MirrorError::timeout.
   boost::asio::awaitable<Result<DirectoryMessage>> ask_home(DirectoryMessage request);
-  /// The reply's body counts against the download limit. Errors: MirrorError::timeout.
+  /// Errors: MirrorError::timeout.
   boost::asio::awaitable<Result<DirectoryMessage>> call(NodeId to, DirectoryMessage request);
   void send(const NodeId& to, const DirectoryMessage& message);
   /// This node has begun to hold the key without a claim.
@@ -79,7 +76,6 @@ class Directory {
 
   boost::asio::any_io_executor executor_;
   CoreLoop& core_;
-  std::shared_ptr<RateLimit> download_limit_;
   Holdings holdings_;
   NodeId self_;
   DirectoryHomes homes_;

@@ -60,10 +60,12 @@ void PackStore::put(const content::CachedRecord& record, const PackedRecord& pac
   const std::string_view name = bucket_of_label(record.label);
   auto open = std::ranges::find_if(unwritten_, [&](const auto& entry) {
     const Unwritten& pack = entry.second;
-    return !pack.is_closed && pack.head.is_duplicate == is_duplicate && pack.name == name;
+    return !pack.is_closed && pack.head.is_duplicate == is_duplicate && pack.name == name &&
+           pack.has_bytes != record.bytes.empty();
   });
   if (open == unwritten_.end()) {
     Unwritten fresh{std::string(name), supply, {Digest(), is_duplicate, false}, steady_now()};
+    fresh.has_bytes = !record.bytes.empty();
     open = unwritten_.emplace(index_.add_pack(), std::move(fresh)).first;
   }
   Bytes& bytes = *open->second.bytes;

@@ -73,6 +73,8 @@ class PackStore {
     std::shared_ptr<Bytes> bytes = std::make_shared<Bytes>();
     std::vector<PackEntry> entries{};
     std::set<content::PackListener> listeners{};
+    bool has_bytes =
+        false;  ///< descriptions alone get small packs of their own, which pins can hold
     bool is_closed = false;  ///< it takes no more records
   };
 

@@ -80,13 +80,18 @@ void BackedListings::written(const StoreConfig& store) {
 
 void BackedListings::revalidate(const Call& call, const StoreConfig& store,
                                 std::string_view document, TimePoint asked) {
-  auto objects = parse_listed_objects(document);
-  if (!objects || !shared_.is_shared()) return;
-  StoreTarget target = StoreTarget::of(call.request, call.exchange->request().headers);
+  if (const auto objects = parse_listed_objects(document))
+    revalidate(store, StoreTarget::of(call.request, call.exchange->request().headers), *objects,
+               asked);
+}
+
+void BackedListings::revalidate(const StoreConfig& store, StoreTarget target,
+                                const std::vector<ListedObject>& objects, TimePoint asked) {
+  if (!shared_.is_shared()) return;
   std::vector<std::pair<Digest, ObjectVersion>> versions;
-  for (ListedObject& object : *objects) {
+  for (const ListedObject& object : objects) {
     if (object.etag.empty() || object.modified_seconds == 0) continue;
-    target.key = std::move(object.key);
+    target.key = object.key;
     versions.emplace_back(
         source_name(store, target),
         ObjectVersion{object.size, quote_etag(object.etag), object.modified_seconds, {}});

@@ -3,10 +3,13 @@
 #pragma once
 
 #include "objects/api/s3_call_driver.hpp"
+#include "objects/api/store_sources_driver.hpp"
+#include "objects/s3/listing.hpp"
 
 #include <boost/asio/awaitable.hpp>
 
 #include <chrono>
+#include <vector>
 
 namespace waggle::mirror {
 class SharedObjects;
@@ -32,6 +35,10 @@ class BackedListings {
   boost::asio::awaitable<void> serve(Call* call, BackingStore* store);
   /// A key of the bucket may have changed, so no node's cached listing of it is valid.
   void written(const StoreConfig& store);
+
+  /// The store has listed these objects. @param target  its key is ignored
+  void revalidate(const StoreConfig& store, StoreTarget target,
+                  const std::vector<ListedObject>& objects, TimePoint asked);
 
  private:
   void revalidate(const Call& call, const StoreConfig& store, std::string_view document,

@@ -55,9 +55,9 @@ OpenObject open_resolved(SharedObjects& shared, std::shared_ptr<const ObjectSour
                     version.response_headers(),
                     resolution.source,
                     {}};
-  object.read = [&shared,
-                 sourced = SourcedVersion{std::move(source), resolution.known, resolution.excerpt}](
-                    const ByteRange& range, OpenObject::PieceListener on_piece) {
+  object.version = {std::move(source), resolution.known, resolution.excerpt};
+  object.read = [&shared, sourced = object.version](const ByteRange& range,
+                                                    OpenObject::PieceListener on_piece) {
     return shared.read(sourced, range, std::move(on_piece));
   };
   return object;
@@ -78,14 +78,18 @@ asio::awaitable<Resolution> ask_again(SharedObjects* shared,
 asio::awaitable<Opened> open_source(SharedObjects* shared,
                                     std::shared_ptr<const ObjectSource> source,
                                     std::optional<RangeSpec> wanted, std::string server,
-                                    ReadPurpose purpose) {
+                                    ReadPurpose purpose, std::string listed_etag) {
   const ReadIntent intent{wanted, purpose == ReadPurpose::pack};
   Resolution resolution = co_await shared->versions().resolve(source, intent);
 
   const bool is_cached = resolution.source != content::Source::upstream;
+  const bool is_other =
+      is_cached && !listed_etag.empty() &&
+      (!resolution.known || resolution.known->version.etag != quote_etag(listed_etag));
   // Otherwise the first client that wants checksums would need the store.
-  if (purpose != ReadPurpose::client && !source->revalidate && resolution.known &&
-      !resolution.known->version.are_checksums_told())
+  const bool lacks_checksums = purpose != ReadPurpose::client && !source->revalidate &&
+                               resolution.known && !resolution.known->version.are_checksums_told();
+  if (is_other || lacks_checksums)
     resolution = co_await ask_again(shared, source, std::move(resolution));
   if (!resolution.known) co_return resolution_error(resolution, server);
   if (purpose == ReadPurpose::keep && is_cached) {
@@ -155,6 +159,19 @@ bool doubts_version(const HttpRequest& request, const Resolution& resolution) {
          check_conditions(request.headers, version.etag, version.modified_seconds) !=
              ConditionResult::holds ||
          !is_range_current(request, version.etag, version.modified_seconds);
+}
+
+/// A client plans its reads by a HEAD, and reads a large object in several requests. Those would
+/// meet the new version if this node had missed a write, so the directory is asked for one.
+asio::awaitable<bool> is_superseded(SharedObjects* shared,
+                                    std::shared_ptr<const ObjectSource> source,
+                                    const Resolution* resolution, bool is_head) {
+  if (!resolution->known ||
+      (!is_head && resolution->known->version.size <= ObjectRecords::tail_bytes_max))
+    co_return false;
+  const SourcedVersion object{std::move(source), resolution->known};
+  const Duration age_max = is_head ? Duration::zero() : std::chrono::seconds(1);
+  co_return co_await shared->records().is_superseded(object, age_max);
 }
 
 /// True if the store's own answer tells the client more than resolution_error() could.
@@ -333,11 +350,12 @@ asio::awaitable<std::optional<ObjectReads::Bypass>> ObjectReads::serve_cached(Ca
                                  !resolution.known->version.are_checksums_told();
     const bool is_other_part =
         part && resolution.known && resolution.known->version.etag != part->etag;
-    if (!resolution.is_stale &&
-        (lacks_checksums ||
-         (is_cached && (is_other_part || doubts_version(request, resolution))))) {
+    bool is_doubted =
+        lacks_checksums || (is_cached && (is_other_part || doubts_version(request, resolution)));
+    if (!is_doubted && is_cached)
+      is_doubted = co_await is_superseded(&shared_, source, &resolution, request.is_head());
+    if (is_doubted && !resolution.is_stale)
       resolution = co_await ask_again(&shared_, source, std::move(resolution));
-    }
     if (!resolution.known) {
       if (has_special_error(request, resolution)) co_return Bypass{};
       Error error = resolution_error(resolution, store->config().endpoint);
@@ -378,11 +396,12 @@ asio::awaitable<void> ObjectReads::forward(Call* call, BackingStore* store,
 }
 
 asio::awaitable<Opened> ObjectReads::open(ObjectName name, std::optional<RangeSpec> first_byte,
-                                          ReadPurpose purpose) {
+                                          ReadPurpose purpose, std::string listed_etag) {
   if (const auto store = stores_.find(name.bucket); store != stores_.end()) {
     auto source = store_source(shared_, *store->second, {name.key}, purpose);
     co_return co_await open_source(&shared_, std::move(source), first_byte,
-                                   store->second->config().endpoint, purpose);
+                                   store->second->config().endpoint, purpose,
+                                   std::move(listed_etag));
   }
   if (!table_.is_synced()) co_return table_unsynced();
   if (!table_.find(bucket_space, name.bucket)) co_return no_such_bucket(name.bucket);
@@ -396,14 +415,19 @@ asio::awaitable<Opened> ObjectReads::open_url(std::string url) {
   const std::optional<RangeSpec> whole = RangeSpec{};
   std::string shown = source->label.name;
   co_return co_await open_source(&shared_, std::move(source), whole, std::move(shown),
-                                 ReadPurpose::client);
+                                 ReadPurpose::client, std::string());
 }
 
 asio::awaitable<std::variant<Listing, Error>> ObjectReads::list(ObjectName prefix,
                                                                 std::string token) {
   constexpr std::size_t page_keys = 1000;
-  if (const auto store = stores_.find(prefix.bucket); store != stores_.end())
-    co_return co_await store->second->list(std::move(prefix.key), std::move(token));
+  if (const auto store = stores_.find(prefix.bucket); store != stores_.end()) {
+    const TimePoint asked = steady_now();
+    auto page = co_await store->second->list(std::move(prefix.key), std::move(token));
+    if (const auto* listed = std::get_if<Listing>(&page))
+      listings_.revalidate(store->second->config(), {}, listed->objects, asked);
+    co_return page;
+  }
   if (!table_.is_synced()) co_return table_unsynced();
   if (!table_.find(bucket_space, prefix.bucket)) co_return no_such_bucket(prefix.bucket);
   Listing listing;
@@ -455,11 +479,7 @@ bool ObjectReads::has_packs(std::string_view bucket) const {
   return stores_.contains(bucket) && shared_.is_shared() && shared_.records().cache().is_shared();
 }
 
-asio::awaitable<bool> ObjectReads::keep_record(const ObjectName& name, std::uint64_t size,
-                                               content::PackListener listener) {
-  const Digest record = source_name(stores_.at(name.bucket)->config(), {name.key});
-  return shared_.records().cache().keep(record, size, std::move(listener));
-}
+ObjectRecords& ObjectReads::records() { return shared_.records(); }
 
 asio::awaitable<void> ObjectReads::flush() { return shared_.records().cache().flush(); }
 

@@ -6,7 +6,6 @@
 #include "content/blob_writer.hpp"
 #include "content/object_table.hpp"
 #include "content/segments/object_source_driver.hpp"
-#include "content/segments/record_cache_driver.hpp"
 #include "objects/api/backed_listings_driver.hpp"
 #include "objects/api/kept_uploads_driver.hpp"
 #include "objects/api/s3_call_driver.hpp"
@@ -25,6 +24,7 @@
 #include <variant>
 
 namespace waggle::mirror {
+class ObjectRecords;
 class SharedObjects;
 class UpstreamDriver;
 }  // namespace waggle::mirror
@@ -49,6 +49,7 @@ struct OpenObject {
   using PieceListener = std::function<void(const content::Piece&)>;
   /// @pre the range lies inside the object. The listener may be empty.
   std::function<std::unique_ptr<content::BlobReader>(const ByteRange&, PieceListener)> read;
+  SourcedVersion version{};  ///< null in a local bucket
 };
 
 [[nodiscard]] Error missing_key_error();
@@ -70,9 +71,10 @@ class ObjectReads {
   boost::asio::awaitable<void> forward(Call* call, BackingStore* store,
                                        std::function<void(const std::string&)> written);
   /// @param first_byte  where reading will begin, if it will; this saves a round trip
+  /// @param listed_etag  without quotes. If the cached version has another, the store is asked.
   boost::asio::awaitable<std::variant<OpenObject, Error>> open(
       ObjectName name, std::optional<RangeSpec> first_byte = std::nullopt,
-      ReadPurpose purpose = ReadPurpose::client);
+      ReadPurpose purpose = ReadPurpose::client, std::string listed_etag = {});
   /// The same for an http(s) URL. Fails with the code NotShareable if the server tells no size or
   /// no strong ETag, or ignores ranges.
   boost::asio::awaitable<std::variant<OpenObject, Error>> open_url(std::string url);
@@ -90,11 +92,9 @@ class ObjectReads {
   /// As content::RecordCache::remove(). The next read of such an object looks it up anew.
   boost::asio::awaitable<std::uint64_t> remove_records(
       std::function<bool(std::string_view)> matches);
+  [[nodiscard]] ObjectRecords& records();
   /// True if small objects of the bucket go into packs.
   [[nodiscard]] bool has_packs(std::string_view bucket) const;
-  /// As content::RecordCache::keep(). @pre has_packs() was true
-  boost::asio::awaitable<bool> keep_record(const ObjectName& name, std::uint64_t size,
-                                           content::PackListener listener);
   /// Returns when the descriptions and small objects that were read so far are on disk.
   boost::asio::awaitable<void> flush();
 

@@ -140,7 +140,8 @@ def _(context):
         run(node, "reload")
         began = time.monotonic()
         expect_equal(read_objects(store, reader, dataset, numbers), 0, f"bytes from the store with {key}")
-        expect(time.monotonic() - began > 0.8 * len(numbers) * dataset.size / rate, f"faster than {key}")
+        share = len(numbers) * dataset.size / (time.monotonic() - began) / rate
+        expect(0.65 < share < 1.25, f"the rate is {share:.2f} of {key}")
         node.change_config({"transfer": {key: 0}})
         run(node, "reload")
 

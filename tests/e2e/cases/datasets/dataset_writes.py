@@ -1,9 +1,12 @@
 """What nodes serve after a write or a removal, although others still have the old record."""
 
+import os
+
 from harness.cases import case, expect, expect_equal
 from harness.datasets.mock_aws import MockAws, s3_error
 from harness.objects import BACKED, Store, s3, start_nodes
 from harness.operations.commands import run
+from harness.process import wait_for
 from harness.s3_client import byte_range, path_of
 
 
@@ -59,3 +62,16 @@ def _(context):
     store.failure = s3_error(503, "ServiceUnavailable")
     expect_equal(client.get(BACKED, "key", {"If-None-Match": etag}).status, 304, "the conditional read")
     expect(client.read(BACKED, "key") == content, "the next read")
+
+
+@case("a download that begins with a HEAD after an overwrite through another node gets all of the new version")
+def _(context):
+    store = Store(context.scratch)
+    writer, reader = map(s3, cluster_with(context, store, 2, "5m").nodes)
+    for key, size, is_read in (("described", 1000, False), ("read", 400_000, True)):
+        store.put(key, os.urandom(size))
+        (reader.read if is_read else reader.head)(BACKED, key)
+        writer.put(BACKED, key, new := os.urandom(size + 1))
+        # The deadline is far below revalidate.
+        wait_for(lambda key=key, new=new: reader.head(BACKED, key).headers["content-length"] == str(len(new)), 20, "the new size")
+        expect(reader.read(BACKED, key) == new, f"{key} has other content")
