@@ -125,7 +125,7 @@ void ContentPath::open_shared_objects(const TransferLimits& limits) {
     activity().names().set(digest, name);
   };
   const PackStore::Deps packs{core_, *local_, *writers_, *content_, payload_->workers(), name_pack};
-  records_ = std::make_unique<ClusterRecords>(executor_, packs, *lookups_, limits.upload,
+  records_ = std::make_unique<ClusterRecords>(executor_, packs, *lookups_, limits,
                                               config_.config.node.data_dir);
   const mirror::SegmentFetches::Deps deps{*content_,      *writers_, writers_->for_datasets(),
                                           *records_,      *lookups_, fetches_->segments(),

@@ -235,7 +235,8 @@ Duration SegmentBody::extra_wait(const Slot& slot, bool is_extended) const {
 
 // The amount doubles, so a segment that never comes costs a few silences.
 void SegmentBody::break_silence(Slot& slot) {
-  const std::uint64_t bytes = (16 * limits::KiB) << std::min(slot.silences++, 9U);
+  const std::uint64_t bytes = (16 * limits::KiB) << std::min(slot.silences, 9U);
+  if (!slot.reader || !fetches_->is_at_download_limit()) ++slot.silences;
   if (slot.reader && slot.silences >= 2) retry(slot);
   begin_direct(std::min(slot.part.last, rest_.first + bytes - 1));
   direct_->forbid_retries();

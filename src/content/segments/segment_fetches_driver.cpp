@@ -100,6 +100,11 @@ void SegmentFetches::name(const SourcedVersion& object, std::uint64_t index,
                      SegmentRecord{piece, object.known->tag}.encode(), Reach::cluster);
 }
 
+bool SegmentFetches::is_at_download_limit() const {
+  const TimePoint now = steady_now();
+  return deps_.download_limit->spend(now, 0) > now;
+}
+
 bool SegmentFetches::expects_small(const ObjectSource& source) const {
   const auto run = small_runs_.find(source.server);
   return source.is_dataset && run != small_runs_.end() && run->second >= small_run_min;

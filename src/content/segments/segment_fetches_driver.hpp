@@ -88,6 +88,8 @@ class SegmentFetches {
   [[nodiscard]] content::OriginAdvice advise(const ObjectSource& source, std::uint64_t bytes) const;
   /// False for a few seconds after the cache has refused a segment, and while the node is paused.
   [[nodiscard]] bool has_room() const;
+  /// True while transfer.max_download holds this node back, so that no source could be faster.
+  [[nodiscard]] bool is_at_download_limit() const;
 
  private:
   struct Flight;

@@ -270,7 +270,10 @@ void TransferLinks::run_batch(const std::function<void()>& deliver) {
   answering_.clear();
   const std::uint64_t received = tcp_->received_bytes();
   const std::uint64_t bytes = received - std::exchange(charged_bytes_, received);
-  session_download_->defer(download_->spend(steady_now(), bytes));
+  // The sessions have waited for these bytes already, as they arrived.
+  const TimePoint now = steady_now();
+  session_download_->defer(download_->spend(now, 0));
+  static_cast<void>(download_->spend(now, bytes));
 }
 
 void TransferLinks::send_block(const transfer::SendBlock& send) {

@@ -83,15 +83,14 @@ struct ClusterRecords::Attempt {
 
 ClusterRecords::ClusterRecords(const boost::asio::any_io_executor& executor,
                                const PackStore::Deps& deps, ClusterLookups& lookups,
-                               std::shared_ptr<SharedRateLimit> upload_limit,
-                               const std::string& data_dir)
+                               const TransferLimits& limits, const std::string& data_dir)
     : executor_(executor),
       core_(deps.core),
       lookups_(lookups),
-      upload_limit_(std::move(upload_limit)),
+      upload_limit_(limits.upload),
       written_(data_dir + "/names-written", written_names_max),
       packs_(executor, deps, data_dir + "/packs"),
-      directory_(executor, deps.core, holdings()),
+      directory_(executor, deps.core, limits.download, holdings()),
       small_copies_(executor, deps, directory_) {}
 
 void ClusterRecords::recover() {

@@ -24,7 +24,7 @@ class ClusterRecords final : public content::RecordCache {
 
   /// @param lookups  has the names of this node's segments; must outlive the object
   ClusterRecords(const boost::asio::any_io_executor& executor, const PackStore::Deps& deps,
-                 ClusterLookups& lookups, std::shared_ptr<SharedRateLimit> upload_limit,
+                 ClusterLookups& lookups, const TransferLimits& limits,
                  const std::string& data_dir);
   ~ClusterRecords() override;
   ClusterRecords(const ClusterRecords&) = delete;

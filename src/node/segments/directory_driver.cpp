@@ -23,9 +23,10 @@ constexpr Duration directory_republish_period = std::chrono::minutes(10);
 }  // namespace
 
 Directory::Directory(const boost::asio::any_io_executor& executor, CoreLoop& core,
-                     Holdings holdings)
+                     std::shared_ptr<RateLimit> download_limit, Holdings holdings)
     : executor_(executor),
       core_(core),
+      download_limit_(std::move(download_limit)),
       holdings_(std::move(holdings)),
       self_(core.distributor().self()),
       table_([this](const NodeId& node) { return is_live(node); }),
@@ -61,7 +62,16 @@ boost::asio::awaitable<Result<DirectoryMessage>> Directory::call(NodeId to,
   if (is_silent(to)) co_return mirror::MirrorError::timeout;
   mirror::CallbackGate<DirectoryMessage> gate(executor_);
   const CallKey key = begin_call(to, std::move(request), gate.callback());
-  auto reply = co_await gate.wait(std::chrono::steady_clock::now() + reply_time_max);
+  const TimePoint last_moment = steady_now() + queued_reply_time_max;
+  for (Duration wait = reply_time_max; wait > Duration::zero();) {
+    const bool is_done = co_await gate.is_done_by(std::chrono::steady_clock::now() + wait);
+    if (is_done) break;
+    const TimePoint now = steady_now();
+    const TimePoint next_read = download_limit_->spend(now, 0);
+    wait = next_read > now ? std::min(next_read + reply_time_max, last_moment) - now
+                           : Duration::zero();
+  }
+  auto reply = co_await gate.wait(std::chrono::steady_clock::now());
   calls_.erase(key);
   if (!reply) silent_until_[to] = steady_now() + silent_for;
   co_return reply;

@@ -2,6 +2,7 @@
 // informed of what the node holds.
 #pragma once
 
+#include "base/rate_limit.hpp"
 #include "content/segments/record.hpp"
 #include "node/segments/directory_homes.hpp"
 #include "node/segments/directory_table.hpp"
@@ -11,6 +12,7 @@
 
 #include <functional>
 #include <map>
+#include <memory>
 #include <span>
 #include <utility>
 #include <vector>
@@ -25,6 +27,8 @@ class Directory {
   /// A node that leaves a request unanswered for this long is passed over for `silent_for`.
   static constexpr Duration reply_time_max = std::chrono::seconds(1);
   static constexpr Duration silent_for = std::chrono::seconds(5);
+  /// While transfer.max_download keeps this node from reading, the reply may take this long.
+  static constexpr Duration queued_reply_time_max = std::chrono::seconds(3);
 
   /// What the node holds.
   struct Holdings {
@@ -35,7 +39,8 @@ class Directory {
   };
 
   /// @param core  must outlive the object
-  Directory(const boost::asio::any_io_executor& executor, CoreLoop& core, Holdings holdings);
+  Directory(const boost::asio::any_io_executor& executor, CoreLoop& core,
+            std::shared_ptr<RateLimit> download_limit, Holdings holdings);
   ~Directory();
   Directory(const Directory&) = delete;
   Directory& operator=(const Directory&) = delete;
@@ -76,6 +81,7 @@ class Directory {
 
   boost::asio::any_io_executor executor_;
   CoreLoop& core_;
+  std::shared_ptr<RateLimit> download_limit_;
   Holdings holdings_;
   NodeId self_;
   DirectoryHomes homes_;

@@ -159,8 +159,7 @@ def register(kind, challenge, is_full):
         expect(not matrix.faults, "\n    ".join(["", *matrix.faults]))
 
 
-for setting in (PROTOCOLS, ("huggingface", "objects")):
-    register(case, setting, is_full=False)
+register(case, PROTOCOLS, is_full=False)
 for count in range(len(PROTOCOLS) + 1):
     for setting in itertools.combinations(PROTOCOLS, count):
         register(long_case, setting, is_full=True)

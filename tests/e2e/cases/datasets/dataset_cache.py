@@ -154,3 +154,17 @@ def _(context):
     numbers = list(dataset.numbers)
     read_shards(dataset, [(address_of(node), numbers[10 * at:] + numbers[:10 * at]) for at, node in enumerate(nodes)], 10)
     expect(store.counts()["gets"] <= 1.05 * dataset.count, f"{store.counts()['gets']} GETs for {dataset.count} objects")
+
+
+@long_case("objects that wait for the reader's max_download still come mostly from the peer, at that rate")
+def _(context):
+    datasets = Dataset(32, 128 * KIB), Dataset(4, MIB)
+    store, cluster = filled(context, 2, *datasets)
+    reader = cluster.nodes[1]
+    reader.change_config({"transfer": {"max_download": MIB}})
+    run(reader, "reload")
+    for dataset, store_share in zip(datasets, (0, 0.6), strict=True):  # a reader that starves takes pieces from the store
+        began = time.monotonic()
+        fetched = read_objects(store, reader, dataset, workers=16)
+        expect(fetched <= store_share * 4 * MIB, f"objects of {dataset.size} bytes: the store sent {fetched} bytes")
+        expect(time.monotonic() - began < 6.5, f"objects of {dataset.size} bytes: {time.monotonic() - began:.1f} s for 4 MiB")
