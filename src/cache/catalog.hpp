@@ -31,8 +31,9 @@ struct CopyKey {
 /// Decides what a copy may displace: see Eviction.
 enum class CopyKind : std::uint8_t {
   ordinary,
-  segment,            ///< of a dataset, or a pack of its small objects
-  duplicate_segment,  ///< the same, but it came from a node that has it too
+  segment,              ///< of a dataset, or a pack of its small objects
+  duplicate_segment,    ///< the same, but it came from a node that has it too
+  pinned_descriptions,  ///< a small pack without which pinned objects need their store
 };
 
 /// One copy. `size` is the blob's; `bytes` what is on disk now; `reserved` what is promised beyond

@@ -51,10 +51,15 @@ RoomDecision Eviction::choose(const Catalog& catalog, std::uint64_t needed,
   const bool has_share =
       catalog.segment_bytes() + newcomer.other_open_bytes >= room / 100 * segment_share_percent;
   std::vector<const Catalog::UseKey*> keepers;
+  std::vector<const Catalog::UseKey*> descriptions;
   for (const auto& use : catalog.by_use()) {
     if (freed >= needed) break;
     const CopyEntry& entry = *use.entry;
     if (entry.users > 0 || (spare != nullptr && use.copy == *spare)) continue;
+    if (entry.kind == CopyKind::pinned_descriptions) {
+      if (newcomer.kind == CopyKind::ordinary) descriptions.push_back(&use);
+      continue;
+    }
     const bool is_in_demand = use.is_needed && newcomer.now - entry.last_use < idle_after;
     if (newcomer.kind == CopyKind::duplicate_segment && is_in_demand) break;
     if (newcomer.kind == CopyKind::segment && is_in_demand && has_share &&
@@ -71,6 +76,10 @@ RoomDecision Eviction::choose(const Catalog& catalog, std::uint64_t needed,
   for (const Catalog::UseKey* use : keepers) {
     if (freed >= needed) break;
     take(use->copy, *use->entry, true);
+  }
+  for (const Catalog::UseKey* use : descriptions) {
+    if (freed >= needed) break;
+    take(use->copy, *use->entry, false);
   }
   decision.possible = freed >= needed;
   return decision;

@@ -44,8 +44,8 @@ struct Newcomer {
 /// have less than their share. A duplicate displaces only duplicates and idle copies.
 ///
 /// Order: redundant blobs (another store here has them) and duplicates, then blobs and idle
-/// partials by age, keepers last. Never: copies in use (readers, active swarms) and pinned blobs.
-/// Ties go by key. Deterministic.
+/// partials by age, keepers, and last the descriptions of pinned objects. Never: copies in use
+/// (readers, active swarms) and pinned blobs. Ties go by key. Deterministic.
 class Eviction {
  public:
   /// make_room() drops abandoned downloads beyond this count, so that they never fill the store's

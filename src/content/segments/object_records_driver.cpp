@@ -108,10 +108,11 @@ boost::asio::awaitable<bool> ObjectRecords::keep_for_job(SourcedVersion object, 
     return version && version->etag == known->version.etag &&
            (contents == Contents::anything || record.bytes.size() == size);
   };
-  const bool is_kept = co_await cache_.keep(query, listener);
+  const bool is_for_pin = contents == Contents::pinned_description;
+  const bool is_kept = co_await cache_.keep(query, listener, is_for_pin);
   if (is_kept || contents == Contents::whole_object) co_return is_kept;
   keep(*object.source, *object.known, {}, false);
-  co_return co_await cache_.keep(query, listener);
+  co_return co_await cache_.keep(query, listener, is_for_pin);
 }
 
 boost::asio::awaitable<bool> ObjectRecords::is_superseded(SourcedVersion object, Duration age_max) {

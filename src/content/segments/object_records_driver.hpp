@@ -50,8 +50,8 @@ class ObjectRecords {
   void keep(const ObjectSource& source, const KnownVersion& known, const Excerpt& excerpt,
             bool is_claimed);
 
-  /// What a record must have besides the description.
-  enum class Contents : std::uint8_t { anything, nothing, whole_object };
+  /// What a record must have. That of a pinned object has no bytes, so that its pack stays small.
+  enum class Contents : std::uint8_t { anything, pinned_description, whole_object };
   /// As RecordCache::keep(). A record that needs no bytes is stored if it is missing.
   boost::asio::awaitable<bool> keep_for_job(SourcedVersion object, Contents contents,
                                             content::PackListener listener);

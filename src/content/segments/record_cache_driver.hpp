@@ -60,7 +60,9 @@ class RecordCache {
   virtual void put(const CachedRecord& record, const Supply& supply, bool is_claimed) = 0;
   /// False unless this node has a record that the query accepts. If its pack is still in memory,
   /// that gets room like an ordinary blob, and tells each of its listeners once.
-  virtual boost::asio::awaitable<bool> keep(RecordQuery query, PackListener listener) = 0;
+  /// @param is_for_pin  the pack is evicted last. False if it was written without that mark.
+  virtual boost::asio::awaitable<bool> keep(RecordQuery query, PackListener listener,
+                                            bool is_for_pin) = 0;
   /// Returns when the records that were put so far are on disk, or have failed to get there.
   virtual boost::asio::awaitable<void> flush() = 0;
   /// @param at  when the request to the server was sent

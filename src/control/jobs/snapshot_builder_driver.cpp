@@ -39,11 +39,6 @@ void SnapshotBuilder::hold(const Digest& digest) {
     hold_briefly(digest);
 }
 
-void SnapshotBuilder::hold_for_pin(const Digest& digest) {
-  hold(digest);
-  also_pinned_.insert(digest);
-}
-
 void SnapshotBuilder::hold_briefly(const Digest& digest) {
   if (!is_canceled_) deps_.core.inventory().hold(digest, cache::Hold::writer);
 }
@@ -93,7 +88,6 @@ boost::asio::awaitable<void> SnapshotBuilder::finish(SnapshotPtr snapshot,
       table.remove(
           [&](const cache::ImagePin& pin) { return pin == snapshot->pin || replaced(pin); });
       for (const Digest& blob : snapshot->blobs()) table.add(snapshot->pin, blob);
-      for (const Digest& blob : also_pinned_) table.add(snapshot->pin, blob);
     });
     deps_.snapshots.note_pinned(snapshot->pin);
   }

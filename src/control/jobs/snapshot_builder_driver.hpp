@@ -46,9 +46,7 @@ class SnapshotBuilder {
   /// Keeps a blob from eviction and `rm` until finish(), if the job needs the cache. Call it before
   /// the download, so that later blobs do not evict earlier ones.
   void hold(const Digest& digest);
-  /// The same for a blob that is no part of the snapshot, but that its pin must cover.
-  void hold_for_pin(const Digest& digest);
-  /// As hold(), whatever the options are, and until release().
+  /// The same, whatever the options are, and until release().
   void hold_briefly(const Digest& digest);
   void release(const Digest& digest);
 
@@ -67,7 +65,6 @@ class SnapshotBuilder {
   WarmOptions options_;
   std::shared_ptr<JobProgress> progress_;
   std::set<Digest> held_;
-  std::set<Digest> also_pinned_;
   bool is_canceled_ = false;
   bool is_finished_ = false;
 };

@@ -42,8 +42,7 @@ boost::asio::awaitable<bool> WarmPacks::keep_object(const mirror::SourcedVersion
 }
 
 boost::asio::awaitable<bool> WarmPacks::keep_description(const mirror::SourcedVersion& object) {
-  // A pin must not take in a large pack of what clients have read.
-  const Contents contents = is_pinning_ ? Contents::nothing : Contents::anything;
+  const Contents contents = is_pinning_ ? Contents::pinned_description : Contents::anything;
   return deps_.records.keep_for_job(object, contents, on_descriptions_);
 }
 
@@ -62,7 +61,7 @@ void WarmPacks::add_objects(const Result<content::Piece>& pack) {
 
 // Without its description an object costs a HEAD, which is no reason to fail.
 void WarmPacks::add_descriptions(const Result<content::Piece>& pack) {
-  if (pack) deps_.builder.hold_for_pin(pack->digest);
+  if (pack) deps_.builder.hold(pack->digest);
 }
 
 }  // namespace waggle::node

@@ -247,9 +247,9 @@ boost::asio::awaitable<bool> ClusterRecords::await_upload(std::uint64_t bytes, T
 }
 
 boost::asio::awaitable<bool> ClusterRecords::keep(content::RecordQuery query,
-                                                  content::PackListener listener) {
+                                                  content::PackListener listener, bool is_for_pin) {
   const Record record = co_await read_local(&query);
-  co_return record&& packs_.keep(directory_key(query.name), std::move(listener));
+  co_return record&& packs_.keep(directory_key(query.name), std::move(listener), is_for_pin);
 }
 
 void ClusterRecords::put(const content::CachedRecord& record, const content::Supply& supply,

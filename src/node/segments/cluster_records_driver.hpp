@@ -38,8 +38,8 @@ class ClusterRecords final : public content::RecordCache {
   boost::asio::awaitable<content::RecordSearch> find(content::RecordQuery query) override;
   void put(const content::CachedRecord& record, const content::Supply& supply,
            bool is_claimed) override;
-  boost::asio::awaitable<bool> keep(content::RecordQuery query,
-                                    content::PackListener listener) override;
+  boost::asio::awaitable<bool> keep(content::RecordQuery query, content::PackListener listener,
+                                    bool is_for_pin) override;
   boost::asio::awaitable<void> flush() override { return packs_.flush(); }
   void confirm(std::span<const content::Confirmation> confirmations, TimePoint at) override;
   boost::asio::awaitable<bool> is_superseded(Digest name, content::CachedRecord::Tags tags,

@@ -20,6 +20,7 @@ constexpr unsigned removal_frame = 0;
 constexpr unsigned pack_frame = 1;
 constexpr unsigned duplicate_flag = 2;
 constexpr unsigned objects_flag = 4;
+constexpr unsigned pin_flag = 8;
 
 }  // namespace
 
@@ -64,7 +65,8 @@ std::optional<PackedRecord> read_from_pack(ByteView entry) {
 void journal_pack(Bytes& journal, const PackHead& pack, std::span<const PackEntry> entries) {
   while (!entries.empty()) {
     Bytes body{static_cast<std::byte>(pack_frame | (pack.is_duplicate ? duplicate_flag : 0) |
-                                      (pack.has_objects ? objects_flag : 0))};
+                                      (pack.has_objects ? objects_flag : 0) |
+                                      (pack.is_for_pin ? pin_flag : 0))};
     append(body, pack.digest.bytes());
     const std::size_t count = std::min(entries.size(), pack_entries_per_frame);
     for (const PackEntry& entry : entries.first(count)) {
@@ -93,8 +95,8 @@ bool replay_pack_journal(ByteView journal, const PackJournalVisitor& visitor) {
       visitor.removal(load_le<DirectoryKey>(body->subspan(1)));
       continue;
     }
-    if ((kind & ~(duplicate_flag | objects_flag)) != pack_frame || body->size() < pack_head_bytes ||
-        (body->size() - pack_head_bytes) % pack_entry_bytes != 0)
+    if ((kind & ~(duplicate_flag | objects_flag | pin_flag)) != pack_frame ||
+        body->size() < pack_head_bytes || (body->size() - pack_head_bytes) % pack_entry_bytes != 0)
       return false;
     entries.clear();
     for (ByteView rest = body->subspan(pack_head_bytes); !rest.empty();
@@ -103,7 +105,9 @@ bool replay_pack_journal(ByteView journal, const PackJournalVisitor& visitor) {
                          load_le<std::uint32_t>(rest.subspan(12))});
     }
     const Digest digest(DigestAlgorithm::sha256, body->subspan(1, 32));
-    visitor.pack({digest, (kind & duplicate_flag) != 0, (kind & objects_flag) != 0}, entries);
+    visitor.pack(
+        {digest, (kind & duplicate_flag) != 0, (kind & objects_flag) != 0, (kind & pin_flag) != 0},
+        entries);
   }
   return journal.empty();
 }

@@ -39,6 +39,7 @@ struct PackHead {
   Digest digest;
   bool is_duplicate = false;  ///< its records came from other nodes
   bool has_objects = true;    ///< false: only descriptions and listings
+  bool is_for_pin = false;    ///< it describes objects that were pinned
 };
 void journal_pack(Bytes& journal, const PackHead& pack, std::span<const PackEntry> entries);
 void journal_removal(Bytes& journal, DirectoryKey key);

@@ -17,8 +17,9 @@
 namespace waggle::node {
 namespace {
 
-cache::CopyKind kind_of_pack(bool is_duplicate) {
-  return is_duplicate ? cache::CopyKind::duplicate_segment : cache::CopyKind::segment;
+cache::CopyKind kind_of_pack(const PackHead& pack) {
+  if (pack.is_for_pin) return cache::CopyKind::pinned_descriptions;
+  return pack.is_duplicate ? cache::CopyKind::duplicate_segment : cache::CopyKind::segment;
 }
 
 /// Eviction takes whole packs, so one is a small part of the quota.
@@ -47,7 +48,7 @@ void PackStore::recover() {
   Inventory& inventory = deps_.core.inventory();
   index_.load([&](const Digest& digest) { return inventory.size_here(digest).has_value(); });
   for (const auto& [id, pack] : index_.packs()) {
-    if (pack.head) inventory.set_kind(pack.head->digest, kind_of_pack(pack.head->is_duplicate));
+    if (pack.head) inventory.set_kind(pack.head->digest, kind_of_pack(*pack.head));
   }
   spawn(executor_, maintain());
 }
@@ -87,13 +88,14 @@ void PackStore::begin_writing(PackIndex::PackId id) {
 
 boost::asio::awaitable<void> PackStore::write(PackIndex::PackId id) {
   Unwritten& pack = unwritten_.at(id);
-  const auto kind =
-      pack.listeners.empty() ? kind_of_pack(pack.head.is_duplicate) : cache::CopyKind::ordinary;
+  const auto kind = pack.listeners.empty() ? kind_of_pack(pack.head) : cache::CopyKind::ordinary;
   auto writing = writes_.write(deps_.writers.create_of_kind(kind), pack.bytes, pack.supply);
   const auto piece = co_await std::move(writing);
   if (piece) {
     deps_.on_named(piece->digest, pack.name);
     pack.head.digest = piece->digest;
+    if (pack.head.is_for_pin)
+      deps_.core.inventory().set_kind(piece->digest, kind_of_pack(pack.head));
     index_.seal(id, pack.head, std::move(pack.entries));
   } else {
     index_.remove_pack(id);
@@ -103,17 +105,19 @@ boost::asio::awaitable<void> PackStore::write(PackIndex::PackId id) {
   for (const content::PackListener& listener : written.mapped().listeners) (*listener)(piece);
 }
 
-bool PackStore::keep(DirectoryKey key, content::PackListener listener) {
+bool PackStore::keep(DirectoryKey key, content::PackListener listener, bool is_for_pin) {
   const auto location = index_.find(key);
   if (!location) return false;
   if (const auto pack = unwritten_.find(location->pack); pack != unwritten_.end()) {
     pack->second.listeners.insert(std::move(listener));
+    if (is_for_pin) pack->second.head.is_for_pin = true;
     return true;
   }
-  const Digest digest = index_.packs().at(location->pack).head.value_or(PackHead()).digest;
-  const auto size = deps_.core.inventory().size_here(digest);
-  if (size) (*listener)(content::Piece{digest, *size});
-  return size.has_value();
+  const PackHead head = index_.packs().at(location->pack).head.value_or(PackHead());
+  const auto size = deps_.core.inventory().size_here(head.digest);
+  if (!size || (is_for_pin && !head.is_for_pin)) return false;
+  (*listener)(content::Piece{head.digest, *size});
+  return true;
 }
 
 boost::asio::awaitable<std::optional<PackedRecord>> PackStore::read(DirectoryKey key) {

@@ -55,7 +55,7 @@ class PackStore {
   /// nullopt if there is none, or it is damaged.
   boost::asio::awaitable<std::optional<PackedRecord>> read(DirectoryKey key);
   /// See content::RecordCache::keep(). False if there is no such record.
-  [[nodiscard]] bool keep(DirectoryKey key, content::PackListener listener);
+  [[nodiscard]] bool keep(DirectoryKey key, content::PackListener listener, bool is_for_pin);
   /// Writes the packs that are in memory, and waits for them.
   boost::asio::awaitable<void> flush();
   /// Removes the records whose label matches, and returns the sum of their sizes. Reads all packs.
@@ -74,7 +74,7 @@ class PackStore {
     std::vector<PackEntry> entries{};
     std::set<content::PackListener> listeners{};
     bool has_bytes =
-        false;  ///< descriptions alone get small packs of their own, which pins can hold
+        false;  ///< descriptions alone get small packs of their own, for the sake of pins
     bool is_closed = false;  ///< it takes no more records
   };
 

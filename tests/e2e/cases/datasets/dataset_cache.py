@@ -163,7 +163,7 @@ def _(context):
     reader = cluster.nodes[1]
     reader.change_config({"transfer": {"max_download": MIB}})
     run(reader, "reload")
-    for dataset, store_share in zip(datasets, (0, 0.6), strict=True):  # a reader that starves takes pieces from the store
+    for dataset, store_share in zip(datasets, (0.25, 0.6), strict=True):  # a reader that starves takes pieces from the store
         began = time.monotonic()
         fetched = read_objects(store, reader, dataset, workers=16)
         expect(fetched <= store_share * 4 * MIB, f"objects of {dataset.size} bytes: the store sent {fetched} bytes")

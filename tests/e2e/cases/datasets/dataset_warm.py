@@ -76,8 +76,7 @@ def _(context):
     restart_in_order(cluster, node)
     expect_equal(store.counts()["object_bytes"], SET.count * SET.size, "bytes from the store")
     pinned = [blob["size"] for blob in node.api("blobs?limit=2000")["blobs"] if blob["pinned"]]
-    expect_equal(pinned.count(SET.size), SET.count, "pinned objects")
-    expect(sum(pinned) < 1.5 * SET.count * SET.size, f"{sum(pinned)} bytes are pinned")
+    expect_equal(pinned, [SET.size] * SET.count, "the sizes of the pinned blobs")
 
 
 @case("pinned objects are read without a request to the store after a scan of other objects and a restart")
