@@ -54,7 +54,7 @@ build() {
 # Clang compiles it in half the time of GCC. Warnings are checked in the GCC build.
 configure_with_clang() {
   dev.d/setup.sh build clang || exit 1
-  CC=clang-19 CXX='ccache clang++-19' configure "$@" --buildtype=debug -Doptimization=0 -Db_sanitize=address,undefined \
+  CC=clang-19 CXX='ccache clang++-19' configure "$@" --buildtype=debug -Db_sanitize=address,undefined \
     -Db_lundef=false -Dwerror=false
 }
 
