@@ -6,9 +6,9 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-releases=(f09dcbf5 8e7604b)
+releases=(b47d5917 f09dcbf5 8e7604b)
 # The unity size with which each one is known to compile.
-declare -A unity_sizes=([f09dcbf5]=32 [8e7604b]=6)
+declare -A unity_sizes=([b47d5917]=128 [f09dcbf5]=32 [8e7604b]=6)
 
 commit=${1:-${releases[0]}}
 if [ "$commit" = --list ]; then
