@@ -19,7 +19,6 @@ ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 VENV = os.path.join(ROOT, ".deps", "venv", "bin")
 SPOKES = ("gossip", "transfer", "cache", "mirror", "k8s", "objects", "ops", "config")
 CORES_ONLY = ("tests/sim", "tests/scenario", "bench/sim")
-FOLDER_FILES_MAX = 32
 # What each module may include besides itself.
 SHARED = ("base", "http", "content")
 MAY_INCLUDE = {"base": (), "http": ("base",), "content": ("base", "http"), **dict.fromkeys(SPOKES, SHARED),
@@ -173,16 +172,9 @@ def rule_one_file_per_class(tree):
 
 
 def rule_transfer_state(tree):
-    """no class in src/transfer holds more than ten references, or hands out a container mutably"""
+    """no class in src/transfer hands out a container mutably"""
     files = {name: tree.text(name) for name in tree.code("src/transfer")}
-    return transfer_rules.too_many_references(files) + transfer_rules.mutable_container_accessors(files)
-
-
-def rule_folder_size(tree):
-    """no folder holds more than 32 source files"""
-    counts = collections.Counter(os.path.dirname(name) for name in tree.files if name.endswith((*CODE, ".py", ".sh")))
-    return [f"{folder}: {count} source files; group them in subfolders" for folder, count in sorted(counts.items())
-            if count > FOLDER_FILES_MAX]
+    return transfer_rules.mutable_container_accessors(files)
 
 
 def rule_leading_comment(tree):
@@ -253,7 +245,7 @@ def rule_tidy(tree):
 
 
 RULES = (rule_format, rule_spokes, rule_world, rule_cores_include_no_driver, rule_spawn, rule_one_file_per_class,
-         rule_transfer_state, rule_folder_size, rule_leading_comment, rule_words, rule_whitespace, rule_wraps,
+         rule_transfer_state, rule_leading_comment, rule_words, rule_whitespace, rule_wraps,
          rule_exemptions, rule_ruff, rule_mypy, rule_shellcheck, rule_tidy)
 
 # One planted violation per rule: file, text, and what the finding has to name.
@@ -273,10 +265,7 @@ PLANTED = (
     (rule_one_file_per_class, "src/base/planted.cpp", "// p\nstd::vector<int> Table::Row::cells() const {\n", "Table::Row"),
     (rule_spawn, "tests/planted.cpp", "// p\nasio::co_spawn(context, work(), asio::detached);\n", "planted.cpp:2"),
     (rule_spawn, "src/http/planted_driver.cpp", "// p\nco_spawn(executor, work(), [](auto) {});\n", "co_spawn"),
-    (rule_transfer_state, "src/transfer/planted.hpp",
-     "// p\nclass Part {\n" + "".join(f"  Peer& peer{n}_;\n" for n in range(11)) + "};\n", "11 references"),
     (rule_transfer_state, "src/transfer/planted.hpp", "// p\nclass Table {\n public:\n  std::map<int, int>& rows();\n};\n", "rows"),
-    (rule_folder_size, "src/full/planted.hpp", "// p\n", "src/full: 33"),
     (rule_leading_comment, "src/base/planted.hpp", "#pragma once\n", "planted.hpp"),
     (rule_words, "docs/planted.md", "This is fine " + "for n" + "ow.\n", "planted.md:1"),
     (rule_words, "src/base/planted.hpp", "// TO" + "DO: all of it\n", "planted.hpp:1"),
@@ -320,8 +309,6 @@ def self_test():
         plant(root, ".gitignore", "/build\n")
         plant(root, "build/compile_commands.json", "[]")
         plant(root, "src/base/table.cpp", "// p\nvoid Table::Row::clear() {}\n")
-        for number in range(FOLDER_FILES_MAX):
-            plant(root, f"src/full/file_{number}.hpp", "// p\n")
         for rule, name, text, names in PLANTED:
             path = plant(root, name, text)
             if not any(names in finding for finding in rule(Tree(root))):

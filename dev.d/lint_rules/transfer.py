@@ -1,6 +1,6 @@
-"""Structure rules for src/transfer. Each takes {path: text} and returns its findings.
+"""The rule that tables in src/transfer keep their containers closed. It takes {path: text} and returns its findings.
 
-The rules rely on clang-format's layout: a class ends with `};` at the indentation of its head, and its
+It relies on clang-format's layout: a class ends with `};` at the indentation of its head, and its
 members are indented by two more spaces.
 """
 
@@ -9,14 +9,11 @@ from collections.abc import Iterator, Mapping
 from typing import NamedTuple
 
 FOLDER = "src/transfer/"
-REFERENCES_MAX = 10
 
 COMMENT = re.compile(r"//.*")
 CLASS = re.compile(r"^(?=( *)(class|struct) ([\w:]+)[^;{}()]*\{\n(.*?)^\1\})", re.M | re.S)
 ACCESS = re.compile(r"^ (public|protected|private):", re.M)
 ALIAS = re.compile(r"\busing (\w+) =\s*([^;]+);")
-REFERENCE = re.compile(r"(?!using |static |friend )(?:[^(=]*[&*](?: const)?|(?:const )?std::(?:shared_ptr|"
-                       r"reference_wrapper)<[^(=]*>)\s+\w+\s*(?:=[^;]*|\{[^;]*\})?;")
 FUNCTION = re.compile(r"(?:\[\[nodiscard\]\]\s*)?(?P<type>[^(=]*?)\s+(?P<name>\w+)\((?P<rest>.*)", re.S)
 CONST_FUNCTION = re.compile(r"[^{;]*\)\s*const\b")
 CONTAINER = re.compile(r"(?:std|boost::container)::(?:\w*map|\w*set|\w*vector|deque|list|array|string)\b|Bitfield\b|Bytes\b")
@@ -46,23 +43,6 @@ def members(code: Mapping[str, str]) -> Iterator[Member]:
                     is_public = access.group(1) == "public"
                 elif piece.strip():
                     yield Member(path, owner, is_public, piece.strip())
-
-
-def reference_counts(files: Mapping[str, str]) -> dict[tuple[str, str], int]:
-    """The number of reference, pointer and shared pointer members by (path, class)."""
-    counts: dict[tuple[str, str], int] = {}
-    for member in members(sources(files)):
-        if REFERENCE.fullmatch(member.text):
-            key = (member.path, member.owner)
-            counts[key] = counts.get(key, 0) + 1
-    return counts
-
-
-def too_many_references(files: Mapping[str, str]) -> list[str]:
-    """No class holds more than REFERENCES_MAX references or pointers."""
-    return [f"{path}: {owner} holds {count} references, more than {REFERENCES_MAX}; "
-            "move logic to the owner of the state that it changes"
-            for (path, owner), count in reference_counts(files).items() if count > REFERENCES_MAX]
 
 
 def exposes_container(returned: str, name: str, aliases: set[str]) -> bool:

@@ -3,8 +3,8 @@
 #include "gossip/gossip.hpp"
 
 #include "base/assert.hpp"
-#include "base/containers/queue.hpp"
 #include "base/limits.hpp"
+#include "base/queue.hpp"
 #include "gossip/announce/announcement_wire.hpp"
 #include "gossip/announce/announcements.hpp"
 #include "gossip/error.hpp"

@@ -2,7 +2,7 @@
 // for its session and for the statistics.
 #include "transfer/output_queue.hpp"
 
-#include "base/containers/queue.hpp"
+#include "base/queue.hpp"
 
 #include <algorithm>
 

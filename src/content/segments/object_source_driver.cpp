@@ -3,7 +3,7 @@
 
 #include "base/backoff.hpp"
 #include "base/io/async_driver.hpp"
-#include "content/forwarding_request_driver.hpp"
+#include "http/client/forwarding_request_driver.hpp"
 #include "http/client/upstream_body.hpp"
 #include "http/error.hpp"
 

@@ -1,7 +1,7 @@
 // Only queries are repeated: a lost challenge, order or report is made up for by the next one.
 #include "control/commands/command_sender.hpp"
 
-#include "base/containers/queue.hpp"
+#include "base/queue.hpp"
 
 #include <algorithm>
 

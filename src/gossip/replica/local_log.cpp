@@ -1,8 +1,8 @@
 // Admission of local records, the clock of names, and journal entries.
 #include "gossip/replica/local_log.hpp"
 
-#include "base/containers/queue.hpp"
 #include "base/limits.hpp"
+#include "base/queue.hpp"
 
 #include <algorithm>
 #include <map>

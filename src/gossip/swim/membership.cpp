@@ -3,8 +3,8 @@
 #include "gossip/swim/membership.hpp"
 
 #include "base/assert.hpp"
-#include "base/containers/queue.hpp"
 #include "base/limits.hpp"
+#include "base/queue.hpp"
 
 #include <algorithm>
 #include <iterator>

@@ -2,8 +2,8 @@
 #include "gossip/transport/courier.hpp"
 
 #include "base/assert.hpp"
-#include "base/containers/queue.hpp"
 #include "base/limits.hpp"
+#include "base/queue.hpp"
 #include "gossip/error.hpp"
 
 #include <algorithm>

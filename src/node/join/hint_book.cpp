@@ -2,8 +2,8 @@
 #include "node/join/hint_book.hpp"
 
 #include "base/assert.hpp"
-#include "base/containers/queue.hpp"
 #include "base/limits.hpp"
+#include "base/queue.hpp"
 #include "base/timer_table.hpp"
 
 #include <algorithm>

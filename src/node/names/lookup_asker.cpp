@@ -1,7 +1,7 @@
 // All open lookups repeat their request on one timer.
 #include "node/names/lookup_asker.hpp"
 
-#include "base/containers/queue.hpp"
+#include "base/queue.hpp"
 
 #include <utility>
 

@@ -2,10 +2,10 @@
 // to send a message.
 #pragma once
 
-#include "base/containers/queue.hpp"
 #include "base/crypto/siphash.hpp"
 #include "base/ids.hpp"
 #include "base/prng.hpp"
+#include "base/queue.hpp"
 #include "base/time.hpp"
 #include "objects/table/cluster_clock.hpp"
 #include "objects/table/format/message.hpp"

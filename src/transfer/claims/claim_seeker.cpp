@@ -2,7 +2,7 @@
 #include "transfer/claims/claim_seeker.hpp"
 
 #include "base/assert.hpp"
-#include "base/containers/queue.hpp"
+#include "base/queue.hpp"
 #include "transfer/claims/registrars.hpp"
 
 #include <algorithm>

@@ -3,8 +3,8 @@
 #include "transfer/claims/claims.hpp"
 
 #include "base/assert.hpp"
-#include "base/containers/queue.hpp"
 #include "base/crypto/keys.hpp"
+#include "base/queue.hpp"
 #include "base/timer_table.hpp"
 #include "transfer/claims/claim_seeker.hpp"
 #include "transfer/claims/claim_table.hpp"

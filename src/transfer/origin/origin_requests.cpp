@@ -8,12 +8,14 @@
 
 namespace waggle::transfer {
 
-OriginRequests::OriginRequests(const BlobState& blob, const ChunkSources& sources,
-                               FetchTable& fetches, const UpstreamStatus& upstream,
-                               ChunkAssembler& assembler, const RelayTable& relays,
-                               std::shared_ptr<OriginWindow> window, Claims& claims, Leases& leases,
-                               OutputQueue& out, const SwarmTuning::Slices& tuning)
+OriginRequests::OriginRequests(const BlobState& blob, const PeerSet& peers,
+                               const ChunkSources& sources, FetchTable& fetches,
+                               const UpstreamStatus& upstream, ChunkAssembler& assembler,
+                               const RelayTable& relays, std::shared_ptr<OriginWindow> window,
+                               Claims& claims, Leases& leases, OutputQueue& out,
+                               const SwarmTuning::Slices& tuning)
     : blob_(blob),
+      peers_(peers),
       sources_(sources),
       fetches_(fetches),
       upstream_(upstream),
@@ -206,7 +208,7 @@ std::optional<SwarmFetch> OriginRequests::remove(TimePoint now, FetchId id) {
 
 std::optional<ChunkRun> OriginRequests::lease(TimePoint now, ChunkRun run) {
   const bool awaits_peers =
-      now - blob_.began() < tuning_.peer_states_wait && sources_.awaits_peer_states();
+      now - blob_.began() < tuning_.peer_states_wait && peers_.ready_count() < peers_.all().size();
   if (awaits_peers || relays_.is_flowing(now, ChunkIndex{run.first}, tuning_.relay_gap_max))
     return std::nullopt;
   return leases_.acquire(now, leased_blob(), run);

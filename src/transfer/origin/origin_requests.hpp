@@ -10,6 +10,7 @@
 #include "transfer/origin/upstream_status.hpp"
 #include "transfer/output_queue.hpp"
 #include "transfer/peers/chunk_sources.hpp"
+#include "transfer/peers/peer_set.hpp"
 #include "transfer/permits/leases.hpp"
 #include "transfer/permits/origin_window.hpp"
 #include "transfer/pull/chunk_assembler.hpp"
@@ -26,8 +27,8 @@ namespace waggle::transfer {
 
 class OriginRequests {
  public:
-  OriginRequests(const BlobState& blob, const ChunkSources& sources, FetchTable& fetches,
-                 const UpstreamStatus& upstream, ChunkAssembler& assembler,
+  OriginRequests(const BlobState& blob, const PeerSet& peers, const ChunkSources& sources,
+                 FetchTable& fetches, const UpstreamStatus& upstream, ChunkAssembler& assembler,
                  const RelayTable& relays, std::shared_ptr<OriginWindow> window, Claims& claims,
                  Leases& leases, OutputQueue& out, const SwarmTuning::Slices& tuning);
 
@@ -109,6 +110,7 @@ class OriginRequests {
   void close(TimePoint now, FetchId id, const SwarmFetch& fetch);
 
   const BlobState& blob_;
+  const PeerSet& peers_;
   const ChunkSources& sources_;
   FetchTable& fetches_;
   const UpstreamStatus& upstream_;

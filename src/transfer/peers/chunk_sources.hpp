@@ -31,10 +31,6 @@ class ChunkSources {
   /// True if a peer claims the chunk and could be asked for it. Without a midstate list a complete
   /// peer cannot be asked, and its claim proves nothing.
   [[nodiscard]] bool any_peer_has(TimePoint now, ChunkIndex chunk) const;
-  /// True if some peer has not said yet which chunks it has.
-  [[nodiscard]] bool awaits_peer_states() const {
-    return peers_.ready_count() < peers_.all().size();
-  }
   /// True if the chunk need not be fetched from the origin.
   [[nodiscard]] bool will_come(TimePoint now, ChunkIndex chunk) const;
   /// True if the chunk is missing, is not on its way, and no peer has it.

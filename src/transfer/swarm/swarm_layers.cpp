@@ -53,9 +53,9 @@ RelayLayer::RelayLayer(ExchangeContext& context, StateLayer& state, ProofLayer& 
               repairs, context.bans, context.out) {}
 
 OriginLayer::OriginLayer(ExchangeContext& context, StateLayer& state, RelayLayer& relay)
-    : requests(state.blob, relay.sources, state.fetches, state.upstream, state.assembler,
-               state.relays, context.origins.window(state.blob.server()), context.claims,
-               context.leases, context.out, context.node.tuning().slices),
+    : requests(state.blob, state.peers, relay.sources, state.fetches, state.upstream,
+               state.assembler, state.relays, context.origins.window(state.blob.server()),
+               context.claims, context.leases, context.out, context.node.tuning().slices),
       extents(context.node, state.blob, state.work, state.readers, state.fetches, state.upstream,
               state.held, relay.multicast, relay.sources, requests),
       bypass(state.blob, state.readers, state.fetches, state.upstream, state.held, state.progress,

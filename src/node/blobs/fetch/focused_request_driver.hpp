@@ -1,8 +1,8 @@
 // Fetches chunks so that a reader in their middle waits no longer than it would without waggle.
 #pragma once
 
-#include "content/forwarding_request_driver.hpp"
 #include "content/origin_driver.hpp"
+#include "http/client/forwarding_request_driver.hpp"
 #include "ops/metrics.hpp"
 
 #include <functional>

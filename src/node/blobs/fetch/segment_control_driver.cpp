@@ -2,8 +2,8 @@
 #include "node/blobs/fetch/segment_control_driver.hpp"
 
 #include "base/io/async_driver.hpp"
-#include "content/forwarding_request_driver.hpp"
 #include "content/segments/object_version.hpp"
+#include "http/client/forwarding_request_driver.hpp"
 #include "http/error.hpp"
 
 #include <optional>

@@ -1,5 +1,5 @@
 """A build without AEGIS beside one with it. WAGGLE_AEGIS_BUILD names the directory of the latter; see
-dev.d/soak/install_test.sh."""
+dev.d/install_test.sh."""
 
 import concurrent.futures
 import os

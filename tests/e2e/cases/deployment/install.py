@@ -1,4 +1,4 @@
-"""A pull between two nodes from each way to install waggle. dev.d/soak/install_test.sh prepares them and sets the variables."""
+"""A pull between two nodes from each way to install waggle. dev.d/install_test.sh prepares them and sets the variables."""
 
 import glob
 import json

@@ -57,7 +57,7 @@ def expect_tree(directory, files):
 def _(context):
     site = Site(context)
     targets = [word for client in (site.strict, site.secure) for bucket in BUCKETS for word in (client.endpoint, bucket)]
-    site.run(tool("python"), os.path.join(ROOT, "tests", "e2e", "boto3_tour.py"), *targets,
+    site.run(tool("python"), os.path.join(ROOT, "tests", "e2e", "harness", "boto3_tour.py"), *targets,
              env={"AWS_CA_BUNDLE": site.secure.certificate})
 
 

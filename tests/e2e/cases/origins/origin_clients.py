@@ -34,7 +34,7 @@ print(len(values), hash(tuple(values)))
 
 def oras(context, *arguments):
     if not os.access(ORAS, os.X_OK):
-        raise Skip("run dev.d/conda.sh oras oras=1.2.3")
+        raise Skip("run dev.d/oras.sh")
     done = subprocess.run([ORAS, *arguments], env={"HOME": context.scratch.dir("oras")}, capture_output=True, text=True,
                           timeout=60)
     expect(done.returncode == 0, f"oras {' '.join(arguments)}: {done.stderr}")

@@ -1,7 +1,7 @@
 #!/bin/bash
 # Builds .deps/csi/csi-sanity, the Kubernetes project's test program for CSI drivers, from its Go module.
 set -euo pipefail
-cd "$(dirname "$0")/../.."
+cd "$(dirname "$0")/.."
 export PATH=$PATH:/usr/local/go/bin
 if [ -x .deps/csi/csi-sanity ]; then exit; fi
 if ! command -v go >/dev/null; then dev.d/setup.sh go; fi

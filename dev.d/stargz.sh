@@ -2,7 +2,7 @@
 # Builds .deps/stargz/stargz from tests/e2e/tools/stargz, a reader of eStargz layers. stargz-snapshotter's packages come
 # from the Go module proxy, in the versions of go.mod. The first build takes a few minutes of CPU.
 set -euo pipefail
-cd "$(dirname "$0")/../.."
+cd "$(dirname "$0")/.."
 export PATH=$PATH:/usr/local/go/bin
 if ! command -v go >/dev/null; then dev.d/setup.sh go; fi
 program=$PWD/.deps/stargz/stargz

@@ -2,7 +2,7 @@
 # Builds waggle in build-toolchain with conda-forge's newest compiler, Meson and libraries, and runs the unit tests.
 # Only BLAKE3 and msgpack-cxx come from Debian. AEGIS is left out, so that its fallback is tested too.
 set -euo pipefail
-cd "$(dirname "$0")/../.."
+cd "$(dirname "$0")/.."
 . dev.d/build.sh
 
 python=$(command -v python3)

@@ -4,7 +4,7 @@
 # runs them in one cluster with the programs of that directory. Needs root.
 #   install_test.sh [DIRECTORY]    work there and keep it; a second run compiles only what has changed
 set -euo pipefail
-cd "$(dirname "$0")/../.."
+cd "$(dirname "$0")/.."
 . dev.d/build.sh
 
 dev.d/setup.sh build deb machine
