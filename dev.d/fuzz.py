@@ -1,11 +1,9 @@
 #!/usr/bin/env python3
-"""`./dev fuzz [NAME] [--seconds=N] [--jobs=N] [--keep]`: runs the libFuzzer targets of build-fuzz, all or those whose
-name holds NAME, each for N seconds (default 60).
+"""`./dev fuzz [NAME] [--seconds=N] [--jobs=N] [--record] [--keep]`: builds and runs libFuzzer targets in build-fuzz,
+all or those whose name contains NAME, each for N seconds (default 60).
 
 What a run learns stays in build-fuzz/corpus/NAME and is where the next one starts. A finding is kept as
-tests/fuzz/corpus/NAME/finding-HASH.bin, which every test run replays. Each clean run appends a line to
-bench/results/fuzz.jsonl when it took 600 seconds or more. --keep: instead of fuzzing, replaces
-the kept inputs by two dozen of a minimal set of those that reach new code; findings stay."""
+tests/fuzz/corpus/NAME/finding-HASH.bin, which the sanitizer build's tests replay."""
 
 import argparse
 import concurrent.futures
@@ -18,12 +16,14 @@ import shutil
 import subprocess
 import sys
 import tempfile
+import threading
 import time
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 BUILD = ROOT / "build-fuzz"
 KEPT = ROOT / "tests" / "fuzz" / "corpus"
-RECORD_SECONDS = 600
+RESULTS = ROOT / "bench" / "results" / "fuzz.jsonl"
+RESULTS_LOCK = threading.Lock()
 KEPT_FILES = 24
 KEPT_BYTES = 2048
 # Inputs that are whole stories reach so many features that libFuzzer's entropic schedule takes half of the time.
@@ -65,6 +65,14 @@ def record(name, commit, seconds, output):
             "peak_rss_mb": last_number(r"stat::peak_rss_mb:\s+(\d+)", output), "findings": 0}
 
 
+def store_result(line):
+    """Replaces the target's earlier result."""
+    with RESULTS_LOCK:
+        lines = [*map(json.loads, RESULTS.read_text().splitlines()), line]
+        latest = {each["params"]["target"]: each for each in lines}
+        RESULTS.write_text("".join(json.dumps(each) + "\n" for each in latest.values()))
+
+
 def keep_findings(name, crashes):
     """Moves what libFuzzer wrote into the corpus that every test run replays."""
     kept = []
@@ -76,12 +84,12 @@ def keep_findings(name, crashes):
     return kept
 
 
-def fuzz(program, seconds):
+def fuzz(program, options):
     name = program.name.removeprefix("fuzz_")
     began, commit = time.monotonic(), revision()
     with tempfile.TemporaryDirectory(dir=BUILD) as crashes:
         ran = subprocess.run(
-            [program, f"-max_total_time={seconds}", "-rss_limit_mb=1024", "-timeout=25", "-print_final_stats=1",
+            [program, f"-max_total_time={options.seconds}", "-rss_limit_mb=1024", "-timeout=25", "-print_final_stats=1",
              f"-max_len={LENGTH_MAX.get(name, 4096)}", f"-artifact_prefix={crashes}/",
              f"-entropic={int(name not in STORIES)}", *folders(name)],
             capture_output=True, text=True, errors="replace", env=environment(name), cwd=BUILD)
@@ -90,17 +98,15 @@ def fuzz(program, seconds):
     took = time.monotonic() - began
     line = record(name, commit, took, output)
     if ran.returncode != 0:
-        return f"FAIL {name}: {', '.join(findings) or 'no input was kept'}\n{output[-6000:]}", False
-    if seconds >= RECORD_SECONDS:
-        results = ROOT / "bench" / "results"
-        results.mkdir(parents=True, exist_ok=True)
-        with open(results / "fuzz.jsonl", "a") as file:
-            file.write(json.dumps(line) + "\n")
+        cause = re.search(r"^(fuzz: does not hold|.*runtime error|.*ERROR: ).*", output, re.M)  # a long trace pushes it out
+        return f"FAIL {name}: {', '.join(findings) or 'no input was kept'}\n{output[-6000:]}{cause[0] if cause else ''}", False
+    if options.record:
+        store_result(line)
     return (f"PASS {name}: {line['executions']} executions in {took:.0f} s, {line['coverage_edges']} edges, "
             f"{line['features']} features, {line['peak_rss_mb']} MiB"), True
 
 
-def keep(program, _seconds):
+def keep(program, _options):
     """A sample, small to large, of a minimal set; findings stay."""
     name = program.name.removeprefix("fuzz_")
     target = KEPT / name
@@ -125,20 +131,28 @@ def main():
     parser.add_argument("name", nargs="?", default="")
     parser.add_argument("--seconds", type=int, default=60)
     parser.add_argument("--jobs", type=int, default=1)
-    parser.add_argument("--keep", action="store_true")
+    parser.add_argument("--record", action="store_true", help="write each clean run to bench/results/fuzz.jsonl")
+    parser.add_argument("--keep", action="store_true",
+                        help="do not fuzz; replace the kept inputs by two dozen that reach new code (findings stay)")
+    parser.add_argument("--programs", action="store_true", help=argparse.SUPPRESS)  # prints what has to be built
     options = parser.parse_args()
-    programs = [path for path in sorted((BUILD / "tests" / "fuzz").glob("fuzz_*"))
-                if path.is_file() and options.name in path.name and path.name != "fuzz_replay"]
-    exact = [path for path in programs if path.name == "fuzz_" + options.name]
+    known = sorted(path.name.removesuffix("_fuzz.cpp") for path in KEPT.parent.glob("*_fuzz.cpp"))
+    names = [options.name] if options.name in known else [name for name in known if options.name in name]
+    if not names:
+        parser.error(f"no target matches '{options.name}'; the targets are {', '.join(known)}")
+    programs = [f"tests/fuzz/fuzz_{name}" for name in names]
+    if options.programs:
+        print(*programs)
+        return 0
     passed = failed = 0
     with concurrent.futures.ThreadPoolExecutor(options.jobs) as pool:
-        runs = [pool.submit(keep if options.keep else fuzz, path, options.seconds) for path in exact or programs]
+        runs = [pool.submit(keep if options.keep else fuzz, BUILD / path, options) for path in programs]
         for run in concurrent.futures.as_completed(runs):
             text, good = run.result()
             print(text, flush=True)
             passed, failed = passed + good, failed + (not good)
     print(f"{passed} passed, {failed} failed")
-    return 1 if failed or not programs else 0
+    return 1 if failed else 0
 
 
 if __name__ == "__main__":

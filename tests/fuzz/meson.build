@@ -8,34 +8,48 @@ fuzz_targets = {
   'session_frames': transfer_core_dep, 'session_message': transfer_core_dep, 'sidecar': cache_dep,
   'state_files': node_core_dep, 'text': node_core_dep, 'url': handlers_dep,
   'aws_chunked': handlers_dep, 's3_xml': handlers_dep, 'sigv4': handlers_dep,
+  'commands': [], 'hub_listing': [boost_dep, json_dep], 'provenance': xxhash_dep, 'reports': json_dep,
+  's3_listing': [boost_dep, fmt_dep, xml_dep, xxhash_dep], 'snapshot_files': xxhash_dep,
 }
-# Two files of the daemon's, without its other drivers.
-state_files_source = files(
-  '../../src/node/settings/user_file_driver.cpp',
-  '../../src/node/system/state_files_driver.cpp',
-)
-fuzz_sources = [state_files_source]
+# These targets compile a few files of src/, in place of libraries that take minutes.
+fuzzed_files = {
+  'commands': ['control/commands/command_message.cpp', 'control/commands/command_receiver.cpp',
+    'control/commands/node_selector.cpp', 'ops/commands.cpp'],
+  'hub_listing': ['base/files/json_text.cpp', 'http/error.cpp', 'http/url.cpp', 'mirror/huggingface/hub_record.cpp',
+    'mirror/huggingface/hub_route.cpp', 'mirror/huggingface/offline/stored_listing.cpp'],
+  'provenance': ['content/place.cpp', 'node/access/provenance.cpp', 'node/access/provenance_format.cpp',
+    'node/access/provenance_table.cpp'],
+  'reports': ['base/files/json_text.cpp', 'control/commands/node_selector.cpp', 'control/reports/cluster_views.cpp',
+    'control/reports/node_report.cpp', 'control/reports/report_asker.cpp'],
+  's3_listing': ['http/date.cpp', 'http/error.cpp', 'http/url.cpp', 'node/segments/pack_format.cpp', 'objects/s3/conditions.cpp',
+    'objects/s3/listing.cpp', 'objects/s3/s3_error.cpp', 'objects/s3/s3_request.cpp', 'objects/s3/xml_document.cpp'],
+  'snapshot_files': ['control/snapshots/snapshot.cpp'],
+  'state_files': ['node/settings/user_file_driver.cpp', 'node/system/state_files_driver.cpp'],
+}
 fuzz_include = include_directories('..')  # for the samples in tests/unit
-fuzz_deps = []
-fuzz_programs = []
-foreach name, dep : fuzz_targets
+fuzz_sources = []
+foreach name : fuzz_targets.keys()
   fuzz_sources += name + '_fuzz.cpp'
-  fuzz_deps += dep
-  if get_option('fuzz')
-    fuzz_programs += executable('fuzz_' + name, 'target.cpp', 'fuzz_main.cpp', name + '_fuzz.cpp',
-      name == 'state_files' ? state_files_source : [], link_args: '-fsanitize=fuzzer',
-      include_directories: fuzz_include, dependencies: [dep, base_dep])
-  endif
 endforeach
 if get_option('fuzz')
-  alias_target('fuzz_targets', fuzz_programs)
+  fuzz_main_lib = static_library('fuzz_main', 'target.cpp', 'fuzz_main.cpp', dependencies: base_dep)
+  foreach name, dep : fuzz_targets
+    fuzzed_sources = []
+    foreach path : fuzzed_files.get(name, [])
+      fuzzed_sources += '../../src' / path
+    endforeach
+    fuzzed_lib = name in fuzzed_files ? static_library('fuzzed_' + name, fuzzed_sources, dependencies: [dep, base_dep]) : []
+    executable('fuzz_' + name, name + '_fuzz.cpp', link_whole: fuzz_main_lib, link_with: fuzzed_lib,
+      link_args: '-fsanitize=fuzzer', override_options: ['unity=off'],
+      include_directories: fuzz_include, dependencies: [dep, base_dep])
+  endforeach
 endif
 # In the sanitizer build, where replaying says most; elsewhere on request: compiling it takes a minute of CPU.
 if get_option('tests')
   sanitized = get_option('b_sanitize').contains('address')
   fuzz_replay = executable('fuzz_replay', 'target.cpp', 'replay_main.cpp', fuzz_sources,
     build_by_default: sanitized, override_options: ['optimization=0', 'unity=off'],
-    include_directories: fuzz_include, cpp_args: test_check_args, dependencies: [fuzz_deps, base_dep])
+    include_directories: fuzz_include, cpp_args: test_check_args, dependencies: daemon_dep)
   if sanitized
     unit_executables += fuzz_replay
     test('fuzz_corpus', fuzz_replay, args: meson.current_source_dir() / 'corpus', timeout: 120)
