@@ -23,7 +23,7 @@ from harness.mock_registry import MockRegistry, digest_of, error
 from harness.objects import BACKED, LOCAL, Store, create_local_bucket, s3
 from harness.process import Scratch, wait_for
 
-from .release_builds import (builds, execute, expect_no_blame, has_holders, is_complete, is_first_release, read,
+from .release_builds import (builds, close, execute, expect_no_blame, has_holders, is_complete, is_first_release, read,
                              release_commit, wait_complete, write)
 from .release_tour import Tour
 
@@ -420,7 +420,7 @@ def check_upgrade(context, stop):
 
 @case("a data directory that the release closed opens with its identity and its complete, partial and pinned blobs")
 def _(context):
-    check_upgrade(context, lambda node: node.terminate(15))
+    check_upgrade(context, close)
 
 
 @case("the release's pins of an image and a model appear by name, and the model mounts and goes by its name")
@@ -435,7 +435,7 @@ def _(context):
     versions = {f"{HOST}/team/app:v1": image.top.digest, "hf:org/model": repo.resolve()}
     for name in versions:
         old.must(node, "warm", "--pin", name)
-    node.kill9()
+    close(node)
     new.start(context.scratch, node).wait_ready()
     new.must(node, "gc")
 

@@ -1,14 +1,14 @@
-"""Access to blobs that a release has cached, which have no record of their provenance, and to blobs in a mixed cluster."""
+"""Access to blobs that a release has cached, with or without a record of their provenance, and to blobs in a mixed cluster."""
 
 from harness.access import content
 from harness.access.content import PROTOCOLS
 from harness.access.origins import ANONYMOUS, COLLEAGUE, OWNER
 from harness.access.routes import IMPOSTOR_URL, OTHER_REPOSITORY
 from harness.access.tenants import Tenants, state_of
-from harness.cases import case
+from harness.cases import Skip, case, expect, expect_equal
 from harness.process import wait_for
 
-from .release_builds import builds, expect_no_blame, is_first_release, release_directory
+from .release_builds import builds, expect_no_blame, is_first_release, needs_release, release_directory, release_version, switch
 
 
 def released_content(origins):
@@ -61,6 +61,8 @@ def _(context):
 
 @case("under challenge, the release's blobs are closed, fetched once more for an approved caller, and then shared")
 def _(context):
+    if release_version() >= (0, 3, 0):
+        raise Skip("this release records provenance")
     tenants, blobs = upgraded(context, PROTOCOLS)
     first, second = tenants.nodes
     named_by_digest = [blob for blob in blobs if blob.kind in ("manifest", "layer", "URL with a digest", "LFS file")]
@@ -75,6 +77,36 @@ def _(context):
     tenants.expect_served(tenants.nodes, blobs)
     tenants.expect_fetched(blobs, 0, "after their places were recorded")
     tenants.expect_closed(tenants.nodes, blobs, when="after their places were recorded")
+
+
+def check_provenance(context, writer, reader):
+    """The origins stay up, because they approve each caller."""
+    needs_release((0, 3, 0), "provenance")
+    tenants = Tenants(context, 2, PROTOCOLS)
+    first, second = (writer.start(context.scratch, node) for node in tenants.nodes)
+    tenants.cluster.wait_joined()
+    blobs = released_content(tenants.origins)
+    tenants.bring_in(first, blobs)
+    recorded = [state_of(first, blob)["provenance"] for blob in blobs]
+    expect(any(recorded), "no provenance was recorded")
+    tenants.origins.forget_requests()
+    for build in (reader, writer):
+        switch(context.scratch, tenants.cluster, build, build)
+        tenants.wait_held(first, blobs)
+        expect_equal([state_of(first, blob)["provenance"] for blob in blobs], recorded, "the provenance")
+        tenants.expect_closed(tenants.nodes, blobs)
+        tenants.expect_served([second, first], blobs, COLLEAGUE)
+        tenants.expect_fetched(blobs, 0)
+
+
+@case("under challenge, the release's provenance admits the same callers without a download after an upgrade and a rollback")
+def _(context):
+    check_provenance(context, *builds())
+
+
+@case("under challenge, this build's provenance admits the same callers without a download after a rollback")
+def _(context):
+    check_provenance(context, *reversed(builds()))
 
 
 def mixed_cluster(context, challenge):
@@ -103,3 +135,6 @@ def _(context):
 def _(context):
     tenants, blobs = mixed_cluster(context, PROTOCOLS)
     tenants.expect_closed(tenants.nodes[1:], blobs)
+    if release_version() >= (0, 3, 0):  # the nodes exchange provenance
+        tenants.expect_closed(tenants.nodes[:1], blobs)
+        tenants.expect_fetched([blob for blob in blobs if blob.kind != "local object"], 1)

@@ -7,7 +7,7 @@ from harness.cases import Skip, case, expect, expect_equal
 from harness.objects import create_local_bucket, idle_nodes
 from harness.process import wait_for
 
-from .release_builds import builds, expect_no_blame, is_first_release
+from .release_builds import builds, close, expect_no_blame, is_first_release
 from .release_objects import Contents, Load, pieces_on_disk
 
 QUICK_REPAIR = "1s"
@@ -62,10 +62,6 @@ class Site:
         self.contents.finish_uploads(nodes[-1])
         for node in nodes:
             self.contents.expect_served(node)
-
-
-def close(node):
-    expect_equal(node.terminate(30), 0, f"{node.name}: exit code")
 
 
 def kill(node):

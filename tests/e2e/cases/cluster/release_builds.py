@@ -3,14 +3,16 @@
 WAGGLE_RELEASE_BUILD names the directory with the release's waggled and waggle. The directory's name is the release's commit;
 dev.d/release.sh prints such a directory."""
 
+import json
 import os
 import subprocess
 
 from harness.cases import Skip, expect_equal
 from harness.cluster import program
+from harness.operations.commands import environment
 from harness.process import clean_environment, wait_for
 
-FIRST_RELEASE = "8e7604b"
+VERSIONS = {"8e7604b": (0, 1, 0), "f09dcbf5": (0, 2, 0), "b47d5917": (0, 3, 0)}
 
 
 class Build:
@@ -23,13 +25,17 @@ class Build:
         node.process = scratch.start(node.name, [self.waggled, "--config", node.config_path])
         return node
 
-    def run(self, node, *words):
-        return execute(self.waggle, "--api", node.socket, *words)
+    def run(self, node, *words, prefix=()):
+        """`prefix`: a command that runs the rest, such as setpriv."""
+        return execute(*prefix, self.waggle, "--api", node.socket, *words, env=environment(node))
 
-    def must(self, node, *words):
-        done = self.run(node, *words)
-        expect_equal(done.returncode, 0, f"waggle {' '.join(words)}: {done.stderr}")
+    def must(self, node, *words, prefix=()):
+        done = self.run(node, *words, prefix=prefix)
+        expect_equal(done.returncode, 0, f"waggle {' '.join(words)}: {done.stdout}{done.stderr}")
         return done.stdout
+
+    def json(self, node, *words, prefix=()):
+        return json.loads(self.must(node, "--json", *words, prefix=prefix))
 
 
 def release_directory():
@@ -42,14 +48,37 @@ def release_commit():
     return os.path.basename(release_directory())
 
 
+def release_version():
+    return VERSIONS[release_commit()]
+
+
+def needs_release(version, feature):
+    """Skips the case if the release is older than `version`, which introduced `feature`."""
+    if release_version() < version:
+        raise Skip(f"this release has no {feature}")
+
+
 def is_first_release():
     """The first release has no objects, no models and no commands between nodes."""
-    return release_commit() == FIRST_RELEASE
+    return release_version() == (0, 1, 0)
 
 
 def builds():
     """(the release, this tree)"""
     return Build(release_directory()), Build(os.path.dirname(program("waggled")))
+
+
+def close(node):
+    expect_equal(node.terminate(30), 0, f"{node.name}: exit code")
+
+
+def switch(scratch, cluster, *programs):
+    """Stops all nodes, and then starts each with its Build among `programs`."""
+    for node in cluster.nodes:
+        close(node)
+    for node, build in zip(cluster.nodes, programs, strict=True):
+        build.start(scratch, node)
+    cluster.wait_joined()
 
 
 def execute(*words, env=None, text_in=None):

@@ -16,7 +16,7 @@ from harness.objects import BACKED, Store, s3
 from harness.process import wait_for
 from harness.s3_client import error_code, texts
 
-from .release_builds import has_holders, is_first_release, wait_complete, write
+from .release_builds import has_holders, is_first_release, release_version, wait_complete, write
 from .release_objects import completion
 
 UNKNOWN = digest_of(b"nobody has this")
@@ -89,7 +89,7 @@ class Tour:
         answer = s3(self._node, keys=None).request(method, path, query, headers, body)
         where = f"S3 {method} {path} {sorted(query or ())} {headers or ''}"
         self._note_answer(where, answer)
-        if answer.body.startswith(b"<"):
+        if answer.body and "xml" in answer.headers.get("content-type", ""):
             self.facts.add(f"{where}: error {error_code(answer)}")
             self.facts.update(f"{where}: element {element.tag}" for element in ElementTree.fromstring(answer.body).iter())
         return answer
@@ -185,6 +185,13 @@ class Tour:
                        "bench net --size 1MiB", "completion bash", "completion no-such-shell",
                        *(f"registries --config HOME/registries.conf {verb}" for verb in ("show", "apply", "show", "revert"))])
 
+    def use_names(self):
+        self.commands(["mount hf:org/model HOME/mounted", "mount hf:org/missing HOME/missing", "mount", "ls --names",
+                       "ls --names --all", "status --all", "who-has hf:org/model", "who-has hf:org/missing"])
+        for path in ("mounts", "names?nodes=*", "cluster?nodes=*"):
+            self.request("GET", "OPS/api/v1/" + path)
+        self.commands(["umount HOME/mounted"])
+
     def scrape(self):
         for node in (self._node, self._other):
             self.facts.update(re.findall(r"^# TYPE .*", http_get(node.ops + "/metrics").body.decode(), re.MULTILINE))
@@ -198,6 +205,8 @@ class Tour:
             self.use_buckets()
             self.use_models()
             self.operate()
+        if release_version() >= (0, 3, 0):
+            self.use_names()
         self.ask_routes(openapi)
         self.run_verbs()
         self.scrape()
