@@ -7,7 +7,7 @@ from harness.cases import Skip, case, expect, expect_equal
 from harness.objects import create_local_bucket, idle_nodes
 from harness.process import wait_for
 
-from .release_builds import builds, close, expect_no_blame, is_first_release
+from .release_builds import builds, close, expect_no_blame, is_first_release, release_version
 from .release_objects import Contents, Load, pieces_on_disk
 
 QUICK_REPAIR = "1s"
@@ -130,7 +130,8 @@ def _(context):
             site.contents.put(node, f"key-{number}", 4100)
         except AssertionError:
             break
-    expect(400 < number < 999, f"the release took {number} objects")
+    least = 150 if release_version() >= (0, 3, 0) else 400  # from 0.3.0 on, the quota counts whole disk blocks
+    expect(least < number < 999, f"the release took {number} objects")
     replace_all(site, close, "new")
     site.builds["new"].must(node, "gc")
     site.expect_whole()
