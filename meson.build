@@ -1,5 +1,5 @@
-# The defaults give the quickest build of the two programs. A checkout that `./dev` has set up (it has .deps) is one to
-# work in, so there the tests are built too, and each file is compiled by itself.
+# The defaults build the programs with -O2. A checkout that `./dev` has set up (it has .deps) is one to work in, so there
+# the tests are built too, and each file is compiled by itself.
 project('waggle', 'cpp',
   version: '0.3.0', license: 'Apache-2.0', meson_version: '>=1.0',
   default_options: ['cpp_std=c++20', 'warning_level=3', 'b_ndebug=false', 'buildtype=custom', 'optimization=2', 'debug=false',
@@ -39,9 +39,9 @@ endif
 if cpp.get_id() == 'gcc'
   add_project_arguments('--param=ggc-min-heapsize=2000000', language: 'cpp')
 endif
-# It saves a quarter by inlining small functions only, and by skipping passes that gain little in this code. Builds with
-# a build type, such as distributions', keep them.
-if cpp.get_id() == 'gcc' and get_option('buildtype') == 'custom'
+# A quick build saves a quarter by inlining small functions only, and by skipping some passes.
+is_quick = get_option('quick') and get_option('optimization') in ['2', '3']
+if is_quick and cpp.get_id() == 'gcc'
   add_project_arguments('--param=max-inline-insns-single=35', '-fno-inline-functions', '-fno-inline-functions-called-once',
     '-fno-partial-inlining', '-fno-devirtualize-speculatively', '-fno-ipa-cp', '-fno-ipa-icf', '-fno-ipa-modref', '-fno-ipa-sra',
     '-fno-reorder-blocks-and-partition', '-fno-schedule-insns2', '-fno-thread-jumps', '-fno-tree-pta', language: 'cpp')
@@ -53,11 +53,11 @@ add_project_arguments('-DWAGGLE_VERSION="@0@"'.format(meson.project_version()), 
 src_include = include_directories('src')
 # Under sanitizers only what tests run long is optimised: the rest compiles in half the time.
 core_options = get_option('b_sanitize') == 'none' ? [] : ['optimization=1']
-# -O2 is for code that runs for each frame. Code that runs once for each request or chunk compiles a fifth faster with
-# -O1, and code that runs only at the start or for an operator a third faster with -Og.
-is_optimised = get_option('optimization') in ['2', '3']
-request_options = is_optimised ? ['optimization=1'] : []
-control_options = is_optimised ? ['optimization=g'] : []
+# A quick build keeps -O2 for the transfer module and `base`. The rest compiles a fifth faster with -O1, and code that runs
+# only at the start or for an operator a third faster with -Og. The CSI driver compiles in half the time with -O0.
+request_options = is_quick ? ['optimization=1'] : []
+control_options = is_quick ? ['optimization=g'] : []
+csi_options = is_quick ? ['optimization=0'] : []
 # And the tests themselves do without the checks at every dereference: AddressSanitizer sees what matters of them, and
 # they compile in two thirds of the time.
 test_check_args = get_option('b_sanitize').contains('undefined') ? ['-fno-sanitize=null,vptr,alignment,object-size'] : []
@@ -198,13 +198,14 @@ if not has_aegis
 endif
 summary({
   'AEGIS': has_aegis ? 'yes' : 'no, AES-GCM instead; dev.d/aegis.sh fetches it with cargo',
+  'optimisation': is_quick ? 'reduced by -Dquick=true; not for production' : get_option('optimization'),
   'tests': get_option('tests') ? 'yes' : 'no; -Dtests=true builds them',
 })
 
 subdir('src')
 
 # The two programs, at the top of the build directory.
-# Of several copies of an inline function the linker keeps the first, so the libraries built with -O2 lead.
+# Of several copies of an inline function the linker keeps the first, so a quick build's most optimised libraries lead.
 waggled = executable('waggled', 'src/daemon/main.cpp', include_directories: src_include, implicit_include_directories: false,
   link_whole: [transfer_core_lib, transfer_lib, asio_lib, http_lib, node_lib, gossip_core_lib, handlers_lib],
   override_options: control_options, dependencies: [daemon_dep, cli11_dep], install: true)
@@ -216,9 +217,8 @@ programs_dir = meson.current_build_dir()
 built_programs = [waggled, waggle]
 csi_programs = []
 if has_csi
-  # Without optimisation: it only waits for waggled, and compiles in half the time.
   waggle_csi = executable('waggle-csi', csi_sources, include_directories: src_include, implicit_include_directories: false,
-    override_options: ['optimization=0'], dependencies: csi_dep, install: true)
+    override_options: csi_options, dependencies: csi_dep, install: true)
   csi_programs = [waggle_csi]
 endif
 summary({'waggle-csi': has_csi ? 'yes' : 'no; it needs gRPC and protoc'})

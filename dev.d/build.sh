@@ -41,13 +41,28 @@ configure_main() {
   configure build "${unity_options[@]}" -Dtests=true
 }
 
-# build TARGETS...: optimised, in build/.
+configure_quick() {
+  dev.d/setup.sh || exit 1
+  configure build-quick "${unity_options[@]}" -Dtests=true -Dquick=true
+}
+
+compile_with_notice() {
+  if [ ! -e "$1/waggled" ]; then
+    echo "build: the first one takes some minutes; build/compile-$1.log shows the progress" >&2
+  fi
+  compile "$@"
+}
+
+# build TARGETS...: fully optimised, in build/. For packages, the image, benchmarks and the soak.
 build() {
   configure_main
-  if [ ! -e build/waggled ]; then
-    echo "build: the first one takes some minutes; build/compile-build.log shows the progress" >&2
-  fi
-  compile build "$@"
+  compile_with_notice build "$@"
+}
+
+# build_quick TARGETS...: with -Dquick=true, in build-quick/. For the demo and the tests.
+build_quick() {
+  configure_quick
+  compile_with_notice build-quick "$@"
 }
 
 # configure_with_clang DIR OPTIONS...: a debug build with AddressSanitizer and UndefinedBehaviorSanitizer.

@@ -306,8 +306,8 @@ def self_test():
             os.makedirs(os.path.join(root, "src", folder))
         for name in (".clang-format", ".clang-tidy", "ruff.toml"):
             shutil.copy(os.path.join(ROOT, name), root)
-        plant(root, ".gitignore", "/build\n")
-        plant(root, "build/compile_commands.json", "[]")
+        plant(root, ".gitignore", "/build*\n")
+        plant(root, "build-quick/compile_commands.json", "[]")
         plant(root, "src/base/table.cpp", "// p\nvoid Table::Row::clear() {}\n")
         for rule, name, text, names in PLANTED:
             path = plant(root, name, text)

@@ -73,7 +73,7 @@ def shellcheck(root: str, files: list[str]) -> list[str]:
 def compiler_flags(root: str) -> list[str]:
     """The include paths and definitions of all targets together, so that any file compiles with them."""
     flags = {f"-I{root}/{folder}": None for folder in ("src", "tests", "bench")}
-    for entry in json.loads(Path(root, "build", "compile_commands.json").read_text()):
+    for entry in json.loads(Path(root, "build-quick", "compile_commands.json").read_text()):
         for word in shlex.split(entry["command"]):
             if word.startswith(("-D", "-I/", "-isystem/")):
                 flags[word] = None
@@ -113,7 +113,7 @@ def with_includes(root: str, names: list[str]) -> list[Path]:
 def tidy_unit(root: str, group: str, names: list[str], flags: list[str]) -> list[str]:
     """Checks one group. A clean result is cached under a hash of the flags and of the project's files that it reads."""
     cache = Path(root, "build", "tidy")
-    cache.mkdir(exist_ok=True)
+    cache.mkdir(parents=True, exist_ok=True)
     unit = cache / (group.replace("/", "-") + ".cpp")
     unit.write_text(combine_tests.combine([Path(root, name) for name in names]))
     key = hashlib.sha256(" ".join([CLANG_TIDY, *flags]).encode())

@@ -18,7 +18,7 @@ import time
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 COPY = os.path.join(ROOT, "build", "mutants")
-PROGRAMS = os.path.join(COPY, "build", "build.ninja")
+PROGRAMS = os.path.join(COPY, "build-quick", "build.ninja")
 # The copy's objects are those of the tree wherever nothing was changed.
 ENVIRONMENT = {**os.environ, "CCACHE_BASEDIR": COPY, "CCACHE_NOHASHDIR": "1"}
 TEST_SECONDS_MAX = 900
@@ -40,7 +40,7 @@ def refresh_copy():
     if not os.path.exists(os.path.join(COPY, ".deps")):
         os.symlink(os.path.join(ROOT, ".deps"), os.path.join(COPY, ".deps"))
     if not os.path.exists(PROGRAMS):
-        run("meson", "setup", "build", "--unity=on", "--unity-size=128")
+        run("meson", "setup", "build-quick", "-Dquick=true", "--unity=on", "--unity-size=128")
 
 
 def run(*command):
@@ -71,7 +71,7 @@ class Mutant:
         return [guess for guess in guesses if f"build {guess}:" in known] or ["all"]
 
     def build(self):
-        built = run("ninja", "-C", "build", "-j", os.environ.get("WAGGLE_JOBS", str(os.cpu_count())), *self.targets())
+        built = run("ninja", "-C", "build-quick", "-j", os.environ.get("WAGGLE_JOBS", str(os.cpu_count())), *self.targets())
         return built.stdout[-1500:] if built.returncode else None
 
     def failures(self):

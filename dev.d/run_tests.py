@@ -201,7 +201,7 @@ def run_conformance(cases):
 def main():
     parser = argparse.ArgumentParser()
     parser.add_argument("name", nargs="?", default="")
-    parser.add_argument("--build", default="build")
+    parser.add_argument("--build", default="build-quick")
     parser.add_argument("--no-e2e", action="store_true")
     parser.add_argument("--compile", action="store_true", help="only the end-to-end programs are built yet")
     parser.add_argument("--program", default="", help="only the test program of this name")

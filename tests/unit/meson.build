@@ -5,7 +5,7 @@ unit_header_deps = [doctest_dep, declare_dependency(include_directories: include
   compile_args: [test_check_args, '-DDOCTEST_CONFIG_SUPER_FAST_ASSERTS',
     get_option('b_sanitize').contains('address') ? '-DWAGGLE_SANITIZED' : []])]
 unit_deps = [unit_header_deps, declare_dependency(link_whole: doctest_main)]
-# The code under test is compiled as it ships. The tests themselves compile twice as fast without optimisation.
+# The tests themselves compile twice as fast without optimisation.
 unit_options = ['optimization=0', 'unity=off']
 
 unit_programs = {}
