@@ -213,7 +213,6 @@ def main() -> None:
     tempfile.tempdir = os.path.abspath(options.directory)
     end_in_order()
     with Scratch(keep_logs_in="build/bench-logs") as scratch:
-        scratch.kills_at_end = True
         few, many = Site(scratch, 1, options.operations), Site(scratch, 3, options.operations)
         few.fill(FEW_OBJECTS)
         many.fill(options.objects)

@@ -1,23 +1,20 @@
 #!/usr/bin/env python3
-"""Runs the end-to-end cases: `run.py [name] [--list] [--json FILE]`; one PASS, FAIL or SKIP line each."""
+"""Runs the end-to-end cases: `run.py [name] [--list] [--jobs N] [--repeat N] [--json FILE]`; one PASS, FAIL or SKIP line each."""
 
 import argparse
 import importlib
 import json
 import os
 import pathlib
-import re
-import signal
 import sys
-import time
-import traceback
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, HERE)
 
-from harness.cases import CASES, Context, Skip  # noqa: E402
+from harness.cases import CASES  # noqa: E402
 from harness.cluster import ROOT  # noqa: E402
-from harness.process import Scratch, end_in_order  # noqa: E402
+from harness.process import end_in_order  # noqa: E402
+from harness.runner import run_cases  # noqa: E402
 
 
 def load_cases():
@@ -29,29 +26,9 @@ def load_cases():
 CASE_SECONDS_MAX = 240
 
 
-def too_long(_number, _frame):
-    raise AssertionError(f"still running after {CASE_SECONDS_MAX} s")
-
-
-def run_case(name, function):
-    """(status, seconds, what went wrong)"""
-    signal.alarm(CASE_SECONDS_MAX)
-    began = time.monotonic()
-    logs = os.path.join(ROOT, "build", "e2e-logs", re.sub(r"[^a-z0-9]+", "-", name.lower()).strip("-"))
-    try:
-        with Scratch("waggle-e2e-", keep_logs_in=logs) as scratch:
-            function(Context(scratch))
-            signal.alarm(0)
-        return "passed", time.monotonic() - began, ""
-    except Skip as reason:
-        signal.alarm(0)
-        return "skipped", time.monotonic() - began, str(reason)
-    except Exception as error:
-        signal.alarm(0)
-        place = traceback.extract_tb(error.__traceback__)[-1]
-        where = f"{os.path.relpath(place.filename, ROOT)}:{place.lineno}"
-        text = str(error) or type(error).__name__
-        return "failed", time.monotonic() - began, f"{where}: {text}\n  logs: {os.path.relpath(logs, ROOT)}"
+def default_jobs():
+    """Full sizes and sanitized programs need the whole machine."""
+    return 1 if {"WAGGLE_SOAK", "WAGGLE_SANITIZED"} & set(os.environ) else min(len(os.sched_getaffinity(0)), 8)
 
 
 def main():
@@ -59,20 +36,25 @@ def main():
     parser.add_argument("name", nargs="?", default="", help="only cases whose name contains this")
     parser.add_argument("--list", action="store_true")
     parser.add_argument("--json", help="write the results there")
+    parser.add_argument("--jobs", type=int, default=default_jobs(), help="cases at once (default: %(default)s)")
+    parser.add_argument("--repeat", type=int, default=1, help="run each case so many times")
     options = parser.parse_args()
+    if options.jobs < 1 or options.repeat < 1:
+        parser.error("--jobs and --repeat must be at least 1")
     end_in_order()
-    signal.signal(signal.SIGALRM, too_long)
+    os.environ.setdefault("WAGGLE_BUILD", os.path.join(ROOT, "build-quick"))
 
     chosen = [entry for entry in load_cases() if options.name in entry[0]]
     if options.list:
         print("\n".join(name for name, _ in chosen))
         return 0
     results = []
-    for name, function in chosen:
-        status, seconds, reason = run_case(name, function)
-        word = {"passed": "PASS", "skipped": "SKIP", "failed": "FAIL"}[status]
-        print(f"{word} {name} ({seconds:.1f} s)" + (f"\n  {reason}" if reason else ""), flush=True)
-        results.append({"name": name, "status": status, "seconds": seconds})
+    for result in run_cases(chosen * options.repeat, options.jobs, CASE_SECONDS_MAX):
+        word = {"passed": "PASS", "skipped": "SKIP", "failed": "FAIL", "repeated": "RETRY"}[result.status]
+        reason = f"  {result.reason}\n" if result.reason else ""
+        print(f"{word} {result.name} ({result.seconds:.1f} s)\n{result.output}{reason}", end="", flush=True)
+        if result.status != "repeated":
+            results.append({"name": result.name, "status": result.status, "seconds": result.seconds})
     if options.json:
         with open(options.json, "w") as file:
             json.dump(results, file)

@@ -11,13 +11,13 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path[:0] = [os.path.join(os.path.dirname(HERE), "e2e"), HERE]
 
 import run as e2e  # noqa: E402  tests/e2e/run.py
-from harness.cases import CASES  # noqa: E402
+from harness.cases import CASES, on_host_network  # noqa: E402
 
 
 def load_cases():
     for module in ("image_cases", "api_cases", "client_cases", "node_cases", "volume_cases"):
         importlib.import_module(module)
-    return CASES
+    return [(name, on_host_network(function)) for name, function in CASES]
 
 
 if __name__ == "__main__":

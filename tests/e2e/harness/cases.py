@@ -22,13 +22,27 @@ def long_case(name):
     return case(f"{name} [long]") if "WAGGLE_SOAK" in os.environ else lambda function: function
 
 
-def crowd_egress_max(goal):
-    """The most that an origin may send to nodes that download at the same moment, in copies of the content.
+def alone(function):
+    """Put below `case`: no other case runs meanwhile, because this one needs the processors."""
+    function.runs_alone = True
+    return function
 
-    A node fetches for itself when another is late, so the figure depends on how the machine schedules them. `./dev soak
-    crowds` holds it to `goal`. Other runs check that no node has made a download of its own.
-    """
-    return goal if "WAGGLE_SOAK" in os.environ else 1.5
+
+def on_host_network(function):
+    """Put below `case`: it gets no namespaces of its own, and runs alone."""
+    function.uses_host_network = True
+    return alone(function)
+
+
+class ExcessTraffic(AssertionError):
+    """An origin has sent too much. A node fetches for itself when another is late, which a busy machine can cause, so the
+    runner takes the best of three tries. It repeats no other failure."""
+
+
+def expect_copies(copies, what, copies_max=1.05):
+    """`copies`: the bytes that an origin has sent, over the size of the content."""
+    if copies > copies_max:
+        raise ExcessTraffic(f"{what}: the origin sent {copies:.3f} copies; at most {copies_max}")
 
 
 class Skip(Exception):

@@ -12,11 +12,11 @@ CHART = os.path.join(ROOT, "deploy", "helm", "waggle")
 
 
 def helm():
-    """The path of the program; the first call on a machine fetches it."""
-    if not any(map(shutil.which, ("micromamba", "mamba", "conda"))):
-        raise Skip("helm comes from conda-forge: install micromamba")
-    return subprocess.run([os.path.join(ROOT, "dev.d", "helm.sh")], check=True, capture_output=True, text=True,
-                          timeout=200).stdout.strip()
+    """The path of the program."""
+    path = os.path.join(ROOT, ".deps", "conda", "helm", "bin", "helm")
+    if not os.access(path, os.X_OK):
+        raise Skip("run dev.d/helm.sh, which needs micromamba")
+    return path
 
 
 def render(values, *options):

@@ -2,7 +2,6 @@
 
 import json
 import os
-import signal
 import subprocess
 
 from . import process
@@ -73,9 +72,6 @@ class Node:
 
     def start(self, env=None):
         self.process = self._scratch.start(self.name, [program("waggled"), "--config", self.config_path], env=env)
-        # An orderly exit takes 0.6 s. Only a sanitizer needs it, to report leaks.
-        if isinstance(self._scratch, process.Scratch) and "ASAN_OPTIONS" not in os.environ:
-            self._scratch.defer(self.process.signal, signal.SIGKILL)
         return self
 
     def _running_or_fail(self):
@@ -137,6 +133,10 @@ class Node:
         """SIGTERM; the exit code, or Timeout."""
         self.process.signal(15)
         return self.process.wait(deadline)
+
+    def stop(self):
+        """SIGTERM; it must exit with 0."""
+        process.stop_daemons([self.process])
 
 
 class Cluster:

@@ -1,7 +1,6 @@
 """A network of this test's own: addresses that really answer (the metadata service's too), names, a lying DNS."""
 
 import ctypes
-import functools
 import os
 import socket
 import struct
@@ -14,12 +13,14 @@ _CLONE_NEWNS, _CLONE_NEWNET = 0x20000, 0x40000000
 DNS_ADDRESS = "127.0.0.53"
 
 
-@functools.cache
-def enter_private_mounts():
-    """Keeps this thread's mounts from now on out of the mount namespaces that other test processes create; needs root."""
-    if ctypes.CDLL(None, use_errno=True).unshare(_CLONE_NEWNS) != 0:
-        raise OSError(ctypes.get_errno(), "unshare (as root?)")
+def isolate_process():
+    """Gives this process a network with loopback alone, and mounts that no other case sees.
+
+    Without the privilege for that, only process.private_net() keeps cases apart."""
+    if ctypes.CDLL(None).unshare(_CLONE_NEWNS | _CLONE_NEWNET) != 0:
+        return
     subprocess.run(["mount", "--make-rslave", "/"], check=False, capture_output=True)  # fails in a chroot
+    _run("ip", "link", "set", "lo", "up")
 
 
 def enter_private_network(scratch, addresses=(), hosts=None):

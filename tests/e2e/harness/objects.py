@@ -7,7 +7,6 @@
     create_local_bucket(cluster.nodes)                # LOCAL
 """
 
-import atexit
 import contextlib
 import dataclasses
 import functools
@@ -48,15 +47,13 @@ def write_private(path, text):
 
 
 @functools.cache
-def minio_address():
-    """Starts the MinIO that all cases of a run share. Call it from the main thread, outside any network namespace."""
+def minio_address(scratch):
+    """Starts the MinIO that all stores of a case share."""
     program = tool("minio")
-    scratch = process.Scratch("waggle-minio-")
-    atexit.register(scratch.__exit__, None, None, None)
     host = f"{process.private_net()}.253"
     port = process.free_port(host)
-    server = scratch.start("minio", [program, "server", scratch.dir("data"), "--address", f"{host}:{port}", "--quiet"], env={
-        "HOME": scratch.dir("home"), "MINIO_ROOT_USER": STORE_KEYS.access, "MINIO_ROOT_PASSWORD": STORE_KEYS.secret,
+    server = scratch.start("minio", [program, "server", scratch.dir("minio"), "--address", f"{host}:{port}", "--quiet"], env={
+        "HOME": scratch.dir("minio-home"), "MINIO_ROOT_USER": STORE_KEYS.access, "MINIO_ROOT_PASSWORD": STORE_KEYS.secret,
         "MINIO_UPDATE": "off", "MINIO_BROWSER": "off", "MINIO_CALLHOME_ENABLE": "off", "MINIO_API_ODIRECT": "off"})
 
     def is_ready():
@@ -180,7 +177,7 @@ class Store:
     _numbers = itertools.count()
 
     def __init__(self, scratch):
-        address = minio_address()
+        address = minio_address(scratch)
         self.direct = S3Client("http://{}:{}".format(*address), STORE_KEYS)
         self.bucket = self.direct.create_bucket(f"bucket-{next(self._numbers)}")
         scratch.defer(self.direct.request, "DELETE", path_of(self.bucket), None, {"x-minio-force-delete": "true"})
@@ -221,8 +218,6 @@ def tls_config(scratch, addresses):
 
 def idle_nodes(context, count, store=None, config=None, tls=False):
     """A Cluster, not started, that accepts NODE_KEYS. With `store`, BACKED is its bucket and its URLs are allowed."""
-    # Draining takes each node half a second. Sanitizers need the orderly exit to report leaks.
-    context.scratch.kills_at_end = not IS_SOAK and "ASAN_OPTIONS" not in os.environ
     net = process.private_net()
     base = keys_config(context.scratch)
     if store:

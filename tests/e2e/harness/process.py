@@ -12,6 +12,7 @@ import threading
 import time
 
 _PR_SET_PDEATHSIG = 1
+DAEMON_STOP_SECONDS_MAX = 70  # waggled drains for up to 60 s
 
 
 class Timeout(AssertionError):
@@ -54,8 +55,8 @@ def clean_environment():
     return {name: value for name, value in os.environ.items() if not name.startswith(("WAGGLE_", "AWS_"))}
 
 
-def _die_with_parent():
-    ctypes.CDLL(None).prctl(_PR_SET_PDEATHSIG, signal.SIGKILL)
+def die_with_parent(number=signal.SIGKILL):
+    ctypes.CDLL(None).prctl(_PR_SET_PDEATHSIG, number)
 
 
 class Process:
@@ -63,13 +64,14 @@ class Process:
 
     def __init__(self, name, args, log, env=None, cwd=None, pass_fds=()):
         self.name, self.log = name, log
+        self.is_end_expected = False  # the test has killed it, or has taken its exit code
         # The kernel ties the death signal to the starting *thread*, so only the main one may ask for it.
         in_main = threading.current_thread() is threading.main_thread()
         with open(log, "ab") as out:
             self._child = subprocess.Popen(
                 [str(arg) for arg in args], stdin=subprocess.DEVNULL, stdout=out, stderr=out,
                 env={**clean_environment(), **(env or {})}, cwd=cwd, start_new_session=True, pass_fds=pass_fds,
-                preexec_fn=_die_with_parent if in_main else None)
+                preexec_fn=die_with_parent if in_main else None)
 
     @property
     def pid(self):
@@ -79,6 +81,7 @@ class Process:
         return self._child.poll() is None
 
     def exit_code(self):
+        self.is_end_expected |= not self.running()
         return self._child.poll()
 
     def signal(self, number):
@@ -88,11 +91,13 @@ class Process:
     def wait(self, deadline):
         """The exit code; Timeout when it still runs after `deadline` s."""
         try:
-            return self._child.wait(deadline)
+            self._child.wait(deadline)
+            return self.exit_code()
         except subprocess.TimeoutExpired:
             raise Timeout(f"{self.name} (pid {self.pid}) still runs after {deadline} s") from None
 
     def kill(self):
+        self.is_end_expected |= self.running()
         with contextlib.suppress(ProcessLookupError):
             os.killpg(self.pid, signal.SIGKILL)
         self._child.wait()
@@ -111,6 +116,16 @@ class Process:
             return b"\n".join(file.read().splitlines()[-lines:]).decode(errors="replace")
 
 
+def stop_daemons(daemons):
+    """Sends SIGTERM to all of these processes at once. Each must exit with 0."""
+    for daemon in daemons:
+        daemon.signal(signal.SIGTERM)
+        daemon.signal(signal.SIGCONT)
+    for daemon in daemons:
+        if code := daemon.wait(DAEMON_STOP_SECONDS_MAX):
+            raise AssertionError(f"{daemon.name} ended with {code}:\n{daemon.tail()}")
+
+
 class Scratch:
     """A temporary directory and everything started in it; leaving the block ends and removes both."""
 
@@ -119,7 +134,7 @@ class Scratch:
         self._keep_logs_in = keep_logs_in
         self._stack = contextlib.ExitStack()
         self.prefix = []  # words before each command that start() runs
-        self.kills_at_end = False  # set it to end processes with SIGKILL, which is quicker
+        self._daemons = []
         self.failed = False  # set it to keep the logs of a run that ends without an exception
 
     def dir(self, *parts):
@@ -134,8 +149,17 @@ class Scratch:
     def start(self, name, args, **options):
         log = os.path.join(self.dir("logs"), name + ".log")
         process = Process(name, [*self.prefix, *args], log, **options)
-        self.defer(lambda: process.kill() if self.kills_at_end else process.stop())
+        self.defer(process.stop)
+        if any(os.path.basename(str(arg)) == "waggled" for arg in args):
+            self._daemons.append(process)
+            self.defer(self._stop_daemons)
         return process
+
+    def _stop_daemons(self):
+        """Ends every waggled that the test has not ended itself. A test that has failed keeps its own error."""
+        daemons, self._daemons = self._daemons, []
+        if not self.failed:
+            stop_daemons([daemon for daemon in daemons if not daemon.is_end_expected])
 
     def __enter__(self):
         return self
@@ -144,6 +168,9 @@ class Scratch:
         self.failed = self.failed or kind is not None
         try:
             self._stack.close()
+        except Exception:
+            self.failed = True
+            raise
         finally:
             if self.failed and self._keep_logs_in:
                 shutil.rmtree(self._keep_logs_in, ignore_errors=True)

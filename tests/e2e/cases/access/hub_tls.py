@@ -61,7 +61,7 @@ def _(context):
     checked = subprocess.run([program("waggled"), "--config", node.config_path, "--check"], capture_output=True, text=True,
                              timeout=20, env=clean_environment())
     expect(problem in checked.stderr and "the Hugging Face mirror is off" in checked.stderr, checked.stderr)
-    node.kill9()
+    node.stop()
     expect_equal(node.start().wait_ready().api("status")["listeners"]["huggingface"], [], "listeners without a certificate")
 
 

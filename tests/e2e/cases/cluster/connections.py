@@ -5,7 +5,7 @@ import json
 import os
 import subprocess
 
-from harness.cases import Skip, expect, expect_equal, long_case
+from harness.cases import Skip, alone, case, expect, expect_equal, long_case
 from harness.clients import http_pull
 from harness.image import MIB
 from harness.mock_registry import MockRegistry
@@ -39,12 +39,23 @@ def start_pull_from_holder(context, pool):
     return nodes, pull, lambda: registry.blob_bytes() - before
 
 
-@long_case("where each connection is limited, a pull from one holder uses several, and the idle pair keeps one")
-def _(context):
+def pull_from_holder(context):
     with concurrent.futures.ThreadPoolExecutor(1) as pool:
         nodes, pull, origin_bytes = start_pull_from_holder(context, pool)
         pull.result()
     expect_equal(origin_bytes(), 0, "bytes from the registry")
+    return nodes
+
+
+@case("where each connection is limited, a pull from one holder uses several")
+@alone
+def _(context):
+    pull_from_holder(context)
+
+
+@long_case("after a pull on several connections, the idle pair keeps one")
+def _(context):
+    nodes = pull_from_holder(context)
     wait_for(lambda: connection_count(nodes) == 1, 30, "one connection")
 
 

@@ -4,7 +4,7 @@ import http.client
 import signal
 import time
 
-from harness.cases import case, expect, expect_equal
+from harness.cases import alone, case, expect, expect_equal
 from harness.clients import Skopeo, WrongContent, http_get, http_pull
 from harness.flash_crowd import make_clients, release
 from harness.image import MIB
@@ -107,6 +107,7 @@ def _(context):
 
 
 @case("an upstream that accepts and never answers: the reader has a 404 within first_byte")
+@alone
 def _(context):
     registry = context.registry()
     image = context.image(registry, 2 * MIB)

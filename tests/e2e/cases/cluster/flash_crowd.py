@@ -2,7 +2,7 @@
 
 import os
 
-from harness.cases import case, crowd_egress_max, expect, expect_equal, long_case
+from harness.cases import alone, case, expect, expect_copies, expect_equal, long_case
 from harness.clients import Skopeo, http_pull
 from harness.flash_crowd import checks, flash_crowd, make_clients
 from harness.image import MIB
@@ -10,7 +10,7 @@ from harness.image import MIB
 
 # Programs under sanitizers (./dev asan-e2e) are so slow that the processors decide who fetches what, not the swarm.
 # They are judged by the sanitizers' reports and by every digest; the egress, by the programs as they ship.
-EGRESS_MAX = 5 if "WAGGLE_SANITIZED" in os.environ else crowd_egress_max(1.05)
+EGRESS_MAX = 5 if "WAGGLE_SANITIZED" in os.environ else 1.05
 
 
 def crowd(context, nodes, rate, layer_sizes, client_kind=None):
@@ -19,6 +19,7 @@ def crowd(context, nodes, rate, layer_sizes, client_kind=None):
     cluster = context.cluster(registry, nodes)
     clients = make_clients(context.scratch, cluster.nodes, client_kind)
     outcome = flash_crowd(cluster.nodes, clients, image, registry)
+    expect_copies(outcome.egress_blobs / outcome.image_bytes, f"per node: {outcome.nodes}", EGRESS_MAX)
     broken = [text for text, kept in checks(outcome, EGRESS_MAX) if not kept]
     expect(not broken, "; ".join(broken) + f"; per node: {outcome.nodes}")
     for node in cluster.nodes:
@@ -27,6 +28,7 @@ def crowd(context, nodes, rate, layer_sizes, client_kind=None):
 
 
 @case("five nodes fetch one image from upstream once, and a sixth needs none when the registry is gone")
+@alone
 def _(context):
     unit = 20 * MIB if "WAGGLE_SOAK" in os.environ else 7 * MIB
     registry, image, cluster = crowd(context, 5, 40_000_000, [5 * unit, *[unit] * 5])
@@ -44,11 +46,13 @@ def _(context):
 
 
 @case("three nodes and odd layer sizes: egress stays at one image")
+@alone
 def _(context):
     crowd(context, 3, 40_000_000, [1, 262_143, MIB - 1, MIB, 16 * MIB + 1, 33 * MIB + 4097], Skopeo)
 
 
 @case("without a rate limit upstream the egress still stays at one image")
+@alone
 def _(context):
     crowd(context, 4, None, [40 * MIB, 24 * MIB], Skopeo)
 

@@ -5,7 +5,7 @@ import shutil
 import signal
 import threading
 
-from harness.cases import expect, expect_equal, long_case
+from harness.cases import case, expect, expect_equal, long_case
 from harness.clients import http_pull
 from harness.cluster import make_key
 from harness.image import MIB, make_image
@@ -33,7 +33,8 @@ NOTHING = {**{f"dropped {reason}": 0 for reason in KEY_DROPS},
 class Load:
     """New images, each pulled by all nodes at once, until stop(); every digest is checked."""
 
-    def __init__(self, context, registry, nodes):
+    def __init__(self, context, registry, nodes, layer_sizes):
+        self._layer_sizes = layer_sizes
         self._context, self._registry, self._nodes = context, registry, nodes
         self._stop, self.pulls, self.errors = threading.Event(), 0, []
         self._lock = threading.Lock()
@@ -45,7 +46,7 @@ class Load:
         while not self._stop.is_set():
             number += 1
             repo = f"load/{number}"
-            image = make_image(self._context.scratch.dir("images", f"load-{number}"), repo, (10 * MIB, 2 * MIB))
+            image = make_image(self._context.scratch.dir("images", f"load-{number}"), repo, self._layer_sizes)
             self._registry.push(image)
             threads = [threading.Thread(target=self._pull, args=(node, image)) for node in self._nodes]
             for thread in threads:
@@ -91,22 +92,21 @@ def two_keys(context, cluster):
     return [cluster.key_file, second], cluster.nodes[0].api("status")["keys"][0]["id"]
 
 
-@long_case("the cluster key rotates under load: no pull fails, no packet is dropped and no session breaks for its key")
-def _(context):
+def rotate_under_load(context, count, layer_sizes):
     registry = context.registry(40_000_000)
-    cluster = context.cluster(registry, 5)
+    cluster = context.cluster(registry, count)
     nodes = cluster.nodes
     (old, new), old_name = two_keys(context, cluster)
-    load = Load(context, registry, nodes)
-    wait_for(lambda: load.pulls >= 5 or load.errors, 60, "the load runs")
+    load = Load(context, registry, nodes, layer_sizes)
+    wait_for(lambda: load.pulls >= count or load.errors, 60, "the load runs")
 
     step(nodes, [old, new])
     new_name = wait_for(lambda: [k["id"] for k in nodes[0].api("status")["keys"] if k["role"] == "opens"],
                         STEP_SECONDS, "the second key is listed")[0]
-    wait_for(lambda: all((key(node, new_name) or {}).get("accepted_by") == 5 for node in nodes), STEP_SECONDS,
+    wait_for(lambda: all((key(node, new_name) or {}).get("accepted_by") == count for node in nodes), STEP_SECONDS,
              "every node knows that all accept the new key")
     step(nodes, [new, old])
-    wait_for(lambda: all(key(node, new_name)["sealed_with_by"] == 5 for node in nodes), STEP_SECONDS,
+    wait_for(lambda: all(key(node, new_name)["sealed_with_by"] == count for node in nodes), STEP_SECONDS,
              "every node knows that all seal with the new key")
     wait_for(lambda: all(key(node, old_name)["sessions"] == 0 for node in nodes), STEP_SECONDS,
              "every session has moved to the new key")
@@ -115,15 +115,25 @@ def _(context):
     step(nodes, [new])
     wait_for(lambda: all(key(node, old_name) is None for node in nodes), STEP_SECONDS, "the old key is gone")
     pulls = load.pulls
-    wait_for(lambda: load.pulls >= pulls + 5 or load.errors, 60, "the load goes on under the new key")
+    wait_for(lambda: load.pulls >= pulls + count or load.errors, 60, "the load goes on under the new key")
     load.stop()
 
     expect_equal(load.errors, [], "pulls that failed")
     for node in nodes:
         expect_equal(drops(node), NOTHING, f"{node.name}: what was lost for a key's sake")
-        expect_equal(node.alive_members(), 5, f"{node.name}: members alive")
+        expect_equal(node.alive_members(), count, f"{node.name}: members alive")
         expect_equal(node.metrics().total("waggle_members", state="faulty"), 0, f"{node.name}: members faulty")
     print(f"  {load.pulls} pulls, {moved:.0f} ends of sessions moved", flush=True)
+
+
+@case("two nodes rotate the cluster key while they pull, and lose nothing")
+def _(context):
+    rotate_under_load(context, 2, (2 * MIB,))
+
+
+@long_case("the cluster key rotates under load: no pull fails, no packet is dropped and no session breaks for its key")
+def _(context):
+    rotate_under_load(context, 5, (10 * MIB, 2 * MIB))
 
 
 @long_case("a member that missed the new key is named, and nobody promotes it past that member unless forced")

@@ -4,7 +4,7 @@ import concurrent.futures
 import os
 import time
 
-from harness.cases import case, expect, expect_equal, long_case
+from harness.cases import alone, case, expect, expect_equal, long_case
 from harness.clients import http_get
 from harness.lan import MIRROR, Blobs, Dns, Lan
 from harness.process import wait_for
@@ -36,6 +36,7 @@ def _(context):
 
 
 @case("of five thousand addresses behind a name a node tries at most three at once, and is none the worse")
+@alone
 def _(context):
     lan, dns = Lan(context.scratch), Dns()
     wire = lan.switch("wire")
@@ -67,6 +68,7 @@ def _(context):
 
 
 @case("nodes that know a multicast group alone find each other on a switch")
+@alone
 def _(context):
     lan = Lan(context.scratch)
     wire = lan.switch("wire")

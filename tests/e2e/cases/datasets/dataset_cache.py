@@ -2,7 +2,7 @@
 
 import time
 
-from harness.cases import case, expect, expect_equal, long_case
+from harness.cases import case, expect, expect_copies, expect_equal, long_case
 from harness.clients import http_pull
 from harness.cluster import merged
 from harness.datasets.meter import KIB, SMALL_BYTES, data_files, restart_in_order
@@ -153,7 +153,7 @@ def _(context):
     nodes = start_nodes(context, 6, config=merged(store.config(revalidate="5m"), {"transfer": {"mesh_members": 0}})).nodes
     numbers = list(dataset.numbers)
     read_shards(dataset, [(address_of(node), numbers[10 * at:] + numbers[:10 * at]) for at, node in enumerate(nodes)], 10)
-    expect(store.counts()["gets"] <= 1.05 * dataset.count, f"{store.counts()['gets']} GETs for {dataset.count} objects")
+    expect_copies(store.counts()["gets"] / dataset.count, "the dataset")
 
 
 @long_case("objects that wait for the reader's max_download still come mostly from the peer, at that rate")

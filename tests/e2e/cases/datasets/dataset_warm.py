@@ -31,6 +31,8 @@ def _(context):
     read_objects(store, cluster.nodes[0], SET, range(100))
     run(cluster.nodes[0], "warm", "--all", NAME)
     expect_equal(store.counts()["object_bytes"], SET.count * SET.size, "bytes from the store")
+    for node in cluster.nodes:
+        node.kill9()  # what the command has acknowledged must survive a crash
     restart(cluster.nodes)
     before = store.counts()
     for node in cluster.nodes:

@@ -22,7 +22,7 @@ def _(context):
     for key in keys:
         store.put(key, b"old")
         s3(holder).read(BACKED, key)
-    holder.terminate()
+    holder.stop()
     for key in keys:
         s3(writer).must("DELETE", path_of(BACKED, key))
     writer.kill9()

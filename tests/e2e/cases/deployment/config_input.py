@@ -182,7 +182,7 @@ def _(context):
                      ("n1", "rack-1", "e2e", 8 << 30), name)
         expect_equal([http_get(f"{node.mirror}/v2/{image.repo}/manifests/{reference}").status
                       for reference in ("v1", image.manifest.digest)], [404, 200], f"{name}: by tag and by digest")
-        node.kill9()
+        node.stop()
 
 
 @case("the shipped configuration files give no warning")

@@ -71,7 +71,7 @@ def _(context):
     expect("a.test" in " ".join(containerd_findings(node, client.config_file)), "the hidden directory is named")
     waggle_json(*verb, "apply", "--refresh")
     expect_equal(containerd_findings(node, client.config_file), [], "findings after the refresh")
-    node.kill9()
+    node.stop()
     client.pull_by_cri(image, ":v1", host="a.test")
     client.forget_all()
     waggle_json(*verb, "revert", "a.test")

@@ -63,7 +63,7 @@ def _(context):
         expect_equal(host.skopeo(f"{name}/team/app:v1"), image.manifest.digest, f"skopeo from {name}")
         expect_equal(host.buildah(f"{name}/team/app:v1"), image.config.digest, f"buildah from {name}")
         expect_equal({request.agent for request in registries[name].requests}, {"waggle"}, f"clients of {name}")
-    host.node.kill9()
+    host.node.stop()
     for name, image in images.items():
         expect_equal(host.skopeo(f"{name}/team/app:v1"), image.manifest.digest, f"{name} with waggled stopped")
     expect_equal(host.waggle("revert", "a.test"), {"a.test": "reverted"}, "revert of one")

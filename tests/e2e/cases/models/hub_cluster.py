@@ -7,7 +7,7 @@ import shutil
 import signal
 import time
 
-from harness.cases import Skip, case, crowd_egress_max, expect, expect_equal, long_case
+from harness.cases import ExcessTraffic, Skip, alone, case, expect, expect_copies, expect_equal, long_case
 from harness.clients import http_get, http_request
 from harness.hub_clients import (
     IS_SOAK,
@@ -37,10 +37,12 @@ def sharded_model(hub, shard_count, shard_bytes):
 def expect_egress(hub, repo, factor_max):
     factor = hub.file_bytes() / repo.size()
     print(f"  the Hub sent {factor:.4f} times the model")
-    expect(factor <= factor_max or IS_SANITIZED, f"the Hub sent {factor:.3f} times the model; at most {factor_max}")
+    if not IS_SANITIZED:
+        expect_copies(factor, "the model", factor_max)
 
 
 @case("ten nodes take one snapshot at once: each byte and each metadata answer leaves the Hub once")
+@alone
 def _(context):
     hub = MockHub(context.scratch)
     repo = sharded_model(hub, 2, 100 * MIB if IS_SOAK else 17 * MIB)
@@ -52,16 +54,17 @@ def _(context):
         runs = [in_background(expect_snapshot, node.huggingface, repo) for node in nodes]
     for run in runs:
         run.result()
-    expect_egress(hub, repo, crowd_egress_max(1.02))
+    expect_egress(hub, repo, 1.02 if IS_SOAK else 1.05)
     # Each node that fetches a part of an LFS file gets its own signed URL, with a GET that is redirected.
     calls = collections.Counter((request.method, request.target) for request in hub.requests
                                 if request.port == "hub" and (request.method, request.status) != ("GET", 302))
-    # A node also asks for itself when a lookup's registrar is late.
-    repeated = {call: count for call, count in calls.items() if count > (1 if IS_SOAK else len(nodes) // 2)}
-    expect(not repeated or IS_SANITIZED, f"the Hub answered these more than once: {repeated}")
+    repeated = {call: count for call, count in calls.items() if count > 1}
+    if repeated and not IS_SANITIZED:
+        raise ExcessTraffic(f"the Hub answered these more than once: {repeated}")
 
 
 @long_case("when the busiest of ten nodes is killed half-way, the other nine finish and little is fetched again")
+@alone
 def _(context):
     hub = MockHub(context.scratch)
     repo = sharded_model(hub, 2, 100 * MIB if IS_SOAK else 32 * MIB)
@@ -75,7 +78,7 @@ def _(context):
     expect(runs.pop(victim).exception() or IS_SANITIZED, "the node had finished before it was killed")
     for run in runs.values():
         run.result()
-    expect_egress(hub, repo, crowd_egress_max(1.10))
+    expect_egress(hub, repo, 1.10)
 
 
 @case("a daemon that is killed half-way fetches the rest and at most one extent more for each file")
@@ -215,7 +218,7 @@ def time_on_two_nodes(context, size):
     print(f"  {size // MIB} MiB: {seconds:.1f} s, at most {memory // MIB} MiB of memory")
     expect_egress(hub, repo, 1.02)
     for node in nodes:
-        node.kill9()
+        node.stop()
         shutil.rmtree(node.config["node"]["data_dir"])
     return seconds, memory
 

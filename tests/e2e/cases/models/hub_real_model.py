@@ -3,7 +3,7 @@
 import os
 import pathlib
 
-from harness.cases import Skip, case, expect, expect_equal
+from harness.cases import Skip, case, expect, expect_equal, on_host_network
 from harness.hub_clients import (
     ENVIRONMENTS,
     IS_SOAK,
@@ -81,13 +81,14 @@ def _(context):
     files, cache = context.scratch.dir("files"), context.scratch.dir("cache")
     run(node, "mount", f"hf:{NAME}", files)
     run(node, "mount", f"hf:{NAME}", cache, "--layout", "hf-cache")
-    node.kill9()
+    node.stop()
     client = HubClient(context.scratch, "frameworks", node.huggingface, HF_HUB_CACHE=cache, HF_HUB_OFFLINE="1")
     outputs = [client.run("python", "-c", EMBED, name).strip() for name in (str(MODEL), files, NAME)]
     expect(outputs[0].startswith("384 ") and len(set(outputs)) == 1, f"the embeddings: {outputs}")
 
 
 @case("one node fetches it from huggingface.co")
+@on_host_network
 def _(context):
     if "WAGGLE_HUB_ONLINE" not in os.environ:
         raise Skip("./dev soak models-online runs it")

@@ -5,7 +5,7 @@ import os
 import pathlib
 import re
 
-from harness.cases import case, crowd_egress_max, expect, expect_equal
+from harness.cases import alone, case, expect, expect_copies, expect_equal
 from harness.clients import HOST, http_get, http_request
 from harness.cluster import merged, program
 from harness.hub_clients import in_background
@@ -54,6 +54,8 @@ def _(context):
         expect(hashes(repo) < cached(node) == cached(node, "pinned"), f"{node.name} has pinned the files and documents")
 
     hub.stop()
+    for node in nodes:
+        node.kill9()  # what the command has acknowledged must survive a crash
     restart(nodes)
     node = nodes[2]
     expect_equal(json.loads(http_get(f"{node.huggingface}{target}/revision/main").body)["sha"], repo.resolve(), "commit")
@@ -224,22 +226,32 @@ def _(context):
            command.tail())
 
 
-@case("a model of twice the quota reaches the directories of all nodes with one download, by warm --to and by get")
-def _(context):
-    hub, root = MockHub(context.scratch), context.scratch.dir("n1", "models")
+def copy_twice_the_quota(context, verb, option):
+    hub = MockHub(context.scratch)
     nodes = start_nodes(context, hub, merged(hub.config(), {"cache": {"max_bytes": "32MiB"}}), {}, {}, {})
-    for verb, option in (("warm", "--to"), ("get", "-o")):
-        repo = hub.add(f"org/{verb}", {"config.json": os.urandom(99),
-                                       **{f"{n}.bin": Lfs(os.urandom(4 * MIB)) for n in range(16)}})
-        targets, before = [f"{context.scratch.dir(node.name, 'models')}/{verb}" for node in nodes], hub.file_bytes()
-        for job in [in_background(run, node, verb, f"hf:org/{verb}", option, to)
-                    for node, to in zip(nodes, targets, strict=True)]:
-            job.result()
-        for target in targets:
-            expect_directory(target, repo.files())
-        copies = (hub.file_bytes() - before) / repo.size()
-        print(f"  {verb}: the Hub sent {copies:.2f} times the model")
-        expect(copies <= crowd_egress_max(1.1), f"{verb}: the Hub sent {copies:.2f} times the model")
+    repo = hub.add("org/model", {"config.json": os.urandom(99), **{f"{n}.bin": Lfs(os.urandom(4 * MIB)) for n in range(16)}})
+    targets = [f"{context.scratch.dir(node.name, 'models')}/model" for node in nodes]
+    for job in [in_background(run, node, verb, MODEL, option, to) for node, to in zip(nodes, targets, strict=True)]:
+        job.result()
+    for target in targets:
+        expect_directory(target, repo.files())
+    copies = hub.file_bytes() / repo.size()
+    print(f"  {verb}: the Hub sent {copies:.3f} times the model")
+    expect_copies(copies, verb)
+    return hub, nodes
+
+
+@case("a model of twice the quota reaches the directories of all nodes with one download, by get")
+@alone
+def _(context):
+    copy_twice_the_quota(context, "get", "-o")
+
+
+@case("a model of twice the quota reaches the directories of all nodes with one download, by warm --to")
+@alone
+def _(context):
+    hub, nodes = copy_twice_the_quota(context, "warm", "--to")
+    root = context.scratch.dir("n1", "models")
     repo = hub.add("org/single", {"large.bin": Lfs(os.urandom(33 * MIB)), "empty": b""})
     run(nodes[0], "warm", "hf:org/single", "--to", f"{root}/single")
     expect_directory(f"{root}/single", repo.files())

@@ -63,7 +63,7 @@ def sole_holder(context, sizes):
     machine = FaultyMachine(idle_nodes(context, 1, config=ONE_REPLICA).nodes[0])
     create_bucket([machine.start()])
     contents = put_objects([machine.node], sizes)
-    machine.node.kill9()
+    machine.node.stop()
     wait_members([machine.start()])
     return machine, contents
 

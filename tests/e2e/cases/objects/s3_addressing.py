@@ -56,7 +56,7 @@ def _(context):
             expect_equal(hosted(client, host, "GET", key).body, content, f"a GET from {host}")
     expect_equal(bucket_names(client), [dotted, BACKED, LOCAL], "the buckets")
 
-    node.kill9()
+    node.stop()
     node.change_config({"objects": {"domains": ["s3.test"]}})
     node.start().wait_ready()
     use_hosts(context.scratch, {f"{bucket}.s3.test": node.address for bucket in (BACKED, LOCAL)})

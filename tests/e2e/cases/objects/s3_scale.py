@@ -9,7 +9,7 @@ import random
 import threading
 import time
 
-from harness.cases import case, crowd_egress_max, expect, expect_equal
+from harness.cases import alone, case, expect, expect_copies, expect_equal
 from harness.image import MIB
 from harness.objects import BACKED, IS_SOAK, LOCAL, Store, create_local_bucket, peak_memory_bytes, s3, start_nodes
 from harness.process import wait_for
@@ -42,6 +42,7 @@ def read_range(client, content, first, size):
 
 
 @case("four nodes that read one object at once in shuffled 8 MiB ranges fetch it once")
+@alone
 def _(context):
     store = Store(context.scratch)
     content = store.put("key", b"".join(distinct_blocks(OBJECT_BYTES)))
@@ -58,7 +59,7 @@ def _(context):
     share = store.relay.sent_bytes() / OBJECT_BYTES
     print(f"  {OBJECT_BYTES // MIB} MiB on four nodes in {time.monotonic() - began:.1f} s: the store sent {share:.4f} times "
           f"the object in {len(store.relay.requests)} responses; longest silence {silence:.2f} s")
-    expect(share <= crowd_egress_max(1.05), f"the store sent {share:.3f} times the object")
+    expect_copies(share, "the object")
     expect(silence < 3 or not IS_SOAK, f"a reader had no bytes for {silence:.1f} s")
 
 

@@ -3,7 +3,7 @@
 import os
 
 from harness import store as plain
-from harness.cases import case, expect, expect_equal
+from harness.cases import case, expect, expect_copies, expect_equal
 from harness.clients import http_get
 from harness.image import MIB
 from harness.objects import Store, start_nodes, wait_cached
@@ -27,7 +27,7 @@ def _(context):
         expect_equal((answer.status, answer.headers.get("content-range"), answer.body),
                      (206, f"bytes {8 * MIB - 5}-{8 * MIB + 4}/{len(content)}", content[8 * MIB - 5:8 * MIB + 5]), "a range")
     share = store.relay.sent_bytes() / len(content)
-    expect(share <= 1.05, f"the store sent {share:.3f} times the object: {store.relay.requests}")
+    expect_copies(share, store.relay.requests)
 
     wait_cached(nodes[0], len(content))
     good = store.presign("dir/layer")

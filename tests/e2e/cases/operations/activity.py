@@ -114,7 +114,7 @@ def _(context):
     check_failures(n1, registry, broken)
     check_streams(context, n1)
     wait_for(lambda: sum(sample["peer"] for sample in n2.api("history")["samples"]) == size, 10, "the history adds up")
-    n2.terminate()
+    n2.stop()
     streamed = [event["type"] for event in stream_events(stream) if event.get("digest") == layer.digest]
     expect_equal(streamed, ["download_started", "download_completed"], "the stream, which the drain has ended")
     wait_for(lambda: lines(n1, "member n2 left"), 10, "n1 reports that n2 left")

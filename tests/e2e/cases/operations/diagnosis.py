@@ -42,7 +42,6 @@ def endpoint(node):
 
 @case("a wrong key, a wrong name, blocked UDP, TCP blocked one way and an empty DNS name are told apart")
 def _(context):
-    context.scratch.kills_at_end = "ASAN_OPTIONS" not in os.environ
     enter_private_network(context.scratch)
     LyingDns(context.scratch, {})
     cluster = context.idle_cluster(MockRegistry(context.scratch), 3)
@@ -102,7 +101,6 @@ def write_secrets(home, docker_host, password, token, s3_secret):
 @case("refused credentials, an untrusted certificate and a missing store are found before any client asks")
 def _(context):
     scratch, home = context.scratch, context.scratch.dir("secrets")
-    scratch.kills_at_end = "ASAN_OPTIONS" not in os.environ
     registry, trusted = MockRegistry(scratch), Authority(scratch, "trusted")
     in_docker_config = MockRegistry(scratch, tls=trusted.issue("in-docker-config", "127.0.0.1"))
     registry.filters.append(TokenAuth(registry, {"ann": "right-password"}))
@@ -148,7 +146,6 @@ def _(context):
 @case("a full disk, an unreadable Docker config and a pause are named, while a registry and the Hub hang")
 def _(context):
     scratch = context.scratch
-    scratch.kills_at_end = "ASAN_OPTIONS" not in os.environ
     enter_private_network(scratch)
     hanging = socket.create_server(("127.0.0.1", 0))
     scratch.defer(hanging.close)

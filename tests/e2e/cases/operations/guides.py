@@ -14,6 +14,7 @@ from harness.clients import http_get
 from harness.cluster import make_key, to_yaml
 from harness.hub_clients import ENVIRONMENTS, hashes_in, hashes_of
 from harness.hub_content import Lfs
+from harness.image import make_image
 from harness.lan import Lan
 from harness.mock_hub import MockHub
 from harness.mock_registry import Authority, MockRegistry, Response
@@ -85,6 +86,7 @@ class Origins:
             "MINIO_UPDATE": "off", "MINIO_BROWSER": "off", "MINIO_API_ODIRECT": "off"})
         with host.inside():
             self.hub, site = MockHub(scratch, SITE), MockRegistry(scratch, SITE, 443, tls=(certificate, key))
+            site.push(make_image(scratch.dir("images", "nginx"), "library/nginx", [1000]), "1")
         data_set = Response(200, body=tar_with("set.txt", b"a data set"))
         site.filters.append(lambda request, proceed: data_set if request.path == "/set.tar" else proceed(request))
         self.model = self.hub.add("Qwen/Qwen3-8B", {"config.json": b"{}", "model.safetensors": Lfs(os.urandom(300_000)),
@@ -173,7 +175,6 @@ def check_models(machine, origins):
 
 @case("the commands of the README and of the guides work as they are written, on two machines with default settings")
 def _(context):
-    context.scratch.kills_at_end = True
     lan, key = Lan(context.scratch), os.path.join(context.scratch.dir("keys"), "guides.key")
     switch = lan.switch("lan")
     origins = Origins(lan.host("origins", (switch, [f"{STORE}/24", f"{SITE}/24"])))
@@ -187,6 +188,8 @@ def _(context):
         return machine.start(page, f"{before}\n{left.pop(page)}")
 
     check_readme(first, output_of(run(first, "README.md")))
+    expect_file(first, "/home/user/model.gguf", WEIGHTS["model.gguf"])
+    first.path("/home/user/model.gguf").unlink()  # the S3 guide fetches it again
     shard = tar_with("sample.txt", b"the first sample")
     first.write("/home/user/shard-000.tar", shard)
     second.write("/home/user/shard-000.tar", shard)

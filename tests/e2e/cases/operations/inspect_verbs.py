@@ -46,7 +46,6 @@ def blob_digests(node):
 
 
 def three_nodes(context, registry, third):
-    context.scratch.kills_at_end = "ASAN_OPTIONS" not in os.environ
     cluster = context.idle_cluster(registry, 3, {"upstream": {"allow": [HOST]}})
     cluster.nodes[2].change_config(third)
     return cluster.start().nodes

@@ -84,7 +84,6 @@ def expect_alerts_fit(prometheus):
 
 @case("Prometheus scrapes two nodes: every protocol is counted, every dashboard query has data, and no alert fires")
 def _(context):
-    context.scratch.kills_at_end = True
     registry, image = mock_with_image(context, 2 * MIB)
     hub, store = MockHub(context.scratch), Store(context.scratch)
     repo = hub.add("org/model", model_files(MIB))
@@ -113,14 +112,14 @@ def _(context):
     expect_alerts_fit(prometheus)
 
 
-@case("promtool accepts the rules; each alert fires in a test, says what to do, and is in the guide")
+@case("promtool accepts the rules; each alert fires in a test, says what to do, and is documented")
 def _(_context):
     promtool("check", "rules", "--lint=all", "--lint-fatal", ALERTS, f"{ROOT}/deploy/prometheus/coming-from.rules.yaml")
     promtool("test", "rules", ALERT_TESTS, ALERT_TESTS.with_name("prometheus_rules_test.yaml"))
     rules = dict(re.findall(r"- alert: (\w+)\n(.*?)(?=- alert: |\Z)", ALERTS.read_text(), re.S))
     expect(rules, "no alert was found")
     expect_equal(set(re.findall(r"labels: '\{alertname=\"(\w+)\"", ALERT_TESTS.read_text())), set(rules), "tested alerts")
-    guide = pathlib.Path(ROOT, "docs", "guide", "monitoring.md").read_text()
+    guide = pathlib.Path(ROOT, "docs", "reference", "alerts.md").read_text()
     expect_equal(set(re.findall(r"`(Waggle\w+)`", guide)), set(rules), "documented alerts")
     for name, rule in rules.items():
         expect(all(f"{key}: " in rule for key in ("severity", "summary", "description")), f"{name} is incomplete")

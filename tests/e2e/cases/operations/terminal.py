@@ -102,7 +102,7 @@ def _(context):
     terminal.press("fg; echo resumed=$?", "Enter")
     terminal.wait_for("paused", "q: quit")
 
-    node.kill9()
+    node.stop()
     terminal.wait_for("waiting for waggled")
     events.wait_for("reconnecting", "stderr")
     node.start().wait_ready()

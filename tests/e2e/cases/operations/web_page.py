@@ -38,7 +38,6 @@ class Scene:
         scratch = context.scratch
         if os.geteuid() == 0:
             enter_private_network(scratch)
-        scratch.kills_at_end = "ASAN_OPTIONS" not in os.environ
         self.browser = Browser(scratch)
         self.pool = concurrent.futures.ThreadPoolExecutor(4 * len(members))
         scratch.defer(self.pool.shutdown, False)

@@ -92,6 +92,6 @@ def _(context):
         expect_equal(layer.origin_bytes(), layer.size, "bytes from the registry")
     registry.stop()
     for holder in holders:
-        holder.kill9()
+        holder.stop()
     for layer in layers:
         layer.expect_read(node, headers=CONTAINERD)

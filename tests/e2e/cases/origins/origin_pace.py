@@ -90,7 +90,7 @@ def _(context):
     for node in site.nodes[1:]:
         site.read(node)
         expect_equal(site.sent(), 0, f"bytes from the origin for {node.name}")
-        node.kill9()
+        node.stop()
 
 
 for name in ("registry", "object"):

@@ -6,7 +6,7 @@ import os
 import threading
 import time
 
-from harness.cases import case, expect, expect_equal
+from harness.cases import alone, case, expect, expect_copies, expect_equal
 from harness.clients import http_get, http_request
 from harness.image import MIB
 from harness.overlaybd import TAR_HEADER, Layer
@@ -45,6 +45,7 @@ def expect_range(answer, content, first, last, what):
 
 
 @case("overlaybd's sequence: size by one byte, the end, then pieces anywhere; cold at once, warm without upstream")
+@alone
 def _(context):
     store, content = Store(context.scratch), os.urandom(20 * MIB + 4321)
     path, digest = layer(store, content)
@@ -94,6 +95,7 @@ def _(context):
 
 
 @case("an expired signature answers 403, a missing blob 404, and a fresh URL works at once")
+@alone
 def _(context):
     store, content = Store(context.scratch), os.urandom(3 * MIB)
     path, _ = layer(store, content)
@@ -155,7 +157,7 @@ def _(context):
     for thread in threads:
         thread.join()
     expect(not wrong, "\n".join(wrong[:3]))
-    expect(store.body_bytes() < 1.5 * len(content), f"egress {store.body_bytes() / len(content):.2f} of the blob")
+    expect_copies(store.body_bytes() / len(content), "the blob")
 
 
 @case("a layer that the cache cannot hold is streamed from its URL, whole and in ranges")
@@ -275,6 +277,7 @@ def _(context):
 
 
 @case("overlaybd reads on when waggled is killed and started in the middle of a layer")
+@alone
 def _(context):
     registry = context.registry(rate=10e6)
     image = context.image(registry, 24 * MIB)

@@ -6,7 +6,7 @@ import json
 import os
 import re
 
-from harness.cases import case, crowd_egress_max, expect, expect_equal, long_case
+from harness.cases import alone, case, expect, expect_copies, expect_equal, long_case
 from harness.clients import HOST, http_get, http_pull
 from harness.image import MIB
 from harness.mock_pulls import (
@@ -64,13 +64,14 @@ def pull_with_secrets(context, access):
         registry.settle()
         ratio = (registry.log.blob_bytes() - before) / image.blob_bytes
         print(f"  access: {access}, by {'tag' if tag else 'digest'}: the registry sent {ratio:.3f} times the image")
-        expect(ratio <= crowd_egress_max(1.05), f"{reference}: the registry sent {ratio:.2f} times the image")
+        expect_copies(ratio, reference)
     said = refusal(clients[1], image, ":v1", (ANN[0], "wrong"))
     expect("401" in said, f"a wrong secret for a tag that the cluster holds: {said}")
     expect_equal(set(upstream_findings(cluster.nodes[2])), {"ok"}, "doctor on a node that only saw the right secret")
 
 
 @case("three containerds share a private image whose credential is only in the pull request")
+@alone
 def _(context):
     pull_with_secrets(context, "open")
 

@@ -218,7 +218,7 @@ def compare(site, client, node, chosen, oddity):
     pull("with waggle")
     expect(node.metrics().total("waggle_requests_total") > 0, f"{oddity}: waggle was not asked")
     went_past = chosen.reachable and start.source.blob_bytes("containerd") > direct_bytes
-    node.kill9()
+    node.stop()
     waggle_json(*verb, "revert")
     expect(snapshot(site.etc) == before, f"{oddity}: revert did not restore the files")
     site.reset()

@@ -64,7 +64,7 @@ def _(context):
         egress = front.log.blob_bytes() / image.blob_bytes
         expect(egress <= 1.5, f"{fault.name}: egress {egress:.2f}x")
         for node in nodes:
-            node.terminate()
+            node.stop()
 
 
 if FULL:

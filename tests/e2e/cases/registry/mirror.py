@@ -4,7 +4,7 @@ import http.client
 import json
 import time
 
-from harness.cases import case, expect, expect_equal
+from harness.cases import alone, case, expect, expect_equal
 from harness.clients import Containerd, Skopeo, http_get, http_request
 from harness.cluster import MIRROR_PORT
 from harness.image import MIB
@@ -105,6 +105,7 @@ def _(context):
 
 
 @case("on_miss: not_found answers 404 at once and asks upstream for no blob")
+@alone
 def _(context):
     registry, image, node = one_node(context, 2 * MIB, config={"mirror": {"on_miss": "not_found"}})
     began = time.monotonic()
@@ -115,6 +116,7 @@ def _(context):
 
 
 @case("a node whose index is not ready says so on /readyz and answers 404 fast, then serves")
+@alone
 def _(context):
     registry = context.registry()
     image = context.image(registry, MIB)

@@ -18,7 +18,7 @@ STARGZ = os.path.join(ROOT, ".deps", "stargz", "stargz")
 
 def stargz(*arguments):
     if not os.access(STARGZ, os.X_OK):
-        raise Skip("run dev.d/soak/stargz.sh")
+        raise Skip("run dev.d/stargz.sh")
     done = subprocess.run([STARGZ, *arguments], capture_output=True, text=True, timeout=120)
     expect(done.returncode == 0, f"stargz {' '.join(arguments)}: {done.stderr}")
     return done.stdout

@@ -234,7 +234,7 @@ def _(context):
     index = repo.index({**manifests[1], "platform": OWN}, tag="b")
     for tag in "abc":
         repo.run("warm", "--pin", name(tag))
-    repo.node.kill9()
+    repo.node.stop()
     for path in glob.glob(f"{repo.data_dir}/pins/*"):
         os.truncate(path, 0)
     os.remove(f"{repo.data_dir}/pins/{manifests[2]['digest'][7:]}")  # as when only containerd had this manifest

@@ -145,7 +145,7 @@ def _(context):
         pull(nodes[0], image)
         wait_for(lambda: complete(nodes[0], image), 10, "it is complete")
         for node in nodes:
-            node.kill9()
+            node.stop()
         for node in nodes:
             node.start()
         nodes[0].wait_ready()

@@ -202,7 +202,7 @@ def _(context):
     registry = MockRegistry(context.scratch)
     node = context.cluster(registry, 1).nodes[0]
     blobs = {name: Blob(registry).store(node) for name in ("emptied", "halved")}
-    node.kill9()
+    node.stop()
     for name, blob in blobs.items():
         DAMAGES[name](blob.path(node))
         os.remove(blob.sidecar(node))

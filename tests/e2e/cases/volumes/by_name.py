@@ -131,6 +131,6 @@ def _(context):
     expect_equal(status["totals"]["cache"]["disk_bytes"], n2.api("status")["cache"]["disk_bytes"], "the caches' total")
     expect("not included: n3" in run(n1, "ls", "--names", "--all").stderr, "ls names the silent node")
     run(n2, "resume")
-    n2.kill9()
+    n2.stop()
     wait_for(n2.start().alive, 20, "n2 is back")
     expect(not n2.api("status")["paused"], "the pause has come back")

@@ -65,6 +65,7 @@ def _(context):
     subprocess.run(["umount", inner], check=True)
 
     driver.process.kill()
+    node.kill9()
     restart([node])
     expect_equal(hashes_in(target), hashes_of(repo), "the files")
     expect_equal([mount["kind"] for mount in run_json(node, "mount")["mounts"]], ["overlay"], "the mounts")

@@ -6,6 +6,7 @@ import mmap
 import os
 import pathlib
 import shutil
+import signal
 import subprocess
 
 from harness.cases import Skip, case, expect, expect_equal
@@ -16,7 +17,6 @@ from harness.hub_content import Lfs
 from harness.image import MIB
 from harness.mock_hub import MockHub
 from harness.mock_registry import MockRegistry
-from harness.namespace import enter_private_mounts
 from harness.objects import BACKED, Store
 from harness.objects import start_nodes as start_object_nodes
 from harness.operations.artifacts import MODELPACK, ORAS, make_artifact
@@ -30,7 +30,6 @@ WITHOUT_RIGHT_TO_MOUNT = ("setpriv", "--bounding-set=-sys_admin", "--inh-caps=-s
 def needs_root():
     if os.geteuid() != 0:
         raise Skip("needs root to mount")
-    enter_private_mounts()  # waggled keeps a volume while any namespace has a copy of its mount
 
 
 def start_with_model(context, count=1, config=None):
@@ -78,6 +77,7 @@ def _(context):
         expect(os.path.samefile(f"{directory}/model.safetensors", blob_path(node, weights)), "the file is a copy")
 
     with open(f"{first}/model.safetensors", "rb") as file, mmap.mmap(file.fileno(), 0, prot=mmap.PROT_READ) as mapped:
+        node.kill9()
         restart([node])
         expect_equal(set(mounts(node)), {first, second}, "the mounts after a restart")
         expect("is mounted at" in run(node, "rm", MODEL, status=1).stderr, "rm of the name")
@@ -165,7 +165,7 @@ def _(context):
     subprocess.run(["umount", second], check=True)
     expect_equal(mounts(node), {}, "the mounts after the last one")
 
-    node.kill9()
+    node.stop()
     prefix, context.scratch.prefix = context.scratch.prefix, ["unshare", "--pid", "--fork", "--kill-child", "--mount-proc"]
     node.start().wait_ready()
     context.scratch.prefix = prefix
@@ -176,6 +176,7 @@ def _(context):
     container.kill()
     run(node, "umount", directory)
     expect_equal(os.listdir(f"{node.config['node']['data_dir']}/volumes"), [], "what is left of the trees")
+    os.killpg(node.process.pid, signal.SIGTERM)  # unshare passes on the exit code, but no signal
 
 
 @case("a repeated mount undoes what root has changed through a link, and get does not write there")

@@ -25,8 +25,9 @@ def _shim():
     try:
         return program(_SHIM)
     except AssertionError:
-        if os.path.exists(own := os.path.join(ROOT, "build", _SHIM)):
-            return own
+        for build in ("build-quick", "build"):
+            if os.path.exists(own := os.path.join(ROOT, build, _SHIM)):
+                return own
         raise
 
 

@@ -5,7 +5,7 @@ import subprocess
 
 from ..cases import expect_equal
 from ..cluster import merged, program
-from ..process import clean_environment, wait_for
+from ..process import clean_environment, stop_daemons, wait_for
 
 
 def environment(node, token=""):
@@ -42,9 +42,8 @@ def start_nodes(context, upstream, base, *configs):
 
 
 def restart(nodes):
-    """Kills all of them before any starts again."""
-    for node in nodes:
-        node.kill9()
+    """Stops those that the case has not ended before any starts again."""
+    stop_daemons([node.process for node in nodes if not node.process.is_end_expected])
     for node in nodes:
         node.start()
     wait_for(lambda: all(node.ready() and node.alive_members() == len(nodes) for node in nodes), 30, "all are back")

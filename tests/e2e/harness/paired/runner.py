@@ -193,7 +193,6 @@ def _main(seed, restarts, patience, log_level, result_path):
     if os.geteuid() != 0:  # a name server needs namespaces
         scenario = dataclasses.replace(scenario, traits=dataclasses.replace(scenario.traits, dns=0))
     with Scratch("seed-") as scratch:
-        scratch.kills_at_end = True
         direct, waggle = _Pair(scratch, scenario).run(patience, log_level)
     pathlib.Path(result_path).write_text(json.dumps([str(scenario), vars(direct), vars(waggle)]))
 
