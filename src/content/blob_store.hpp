@@ -82,6 +82,11 @@ class BlobStore {
   /// The blob's size and source if this node or the content index knows them. Does no I/O.
   /// Access is not checked, so a client must learn a size from open() instead.
   [[nodiscard]] virtual std::optional<BlobInfo> known(const Digest& digest) const = 0;
+  /// True if this node or a responsive member has the blob. known() also counts members that have
+  /// just left or failed. Does no I/O.
+  [[nodiscard]] virtual bool is_available(const Digest& digest) const {
+    return known(digest).has_value();
+  }
   /// This node, as text for expect_holder() on another node.
   [[nodiscard]] virtual std::string holder_name() const { return {}; }
   /// That node has the blob, so open() need not wait for its announcement.

@@ -9,6 +9,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace waggle::content {
 
@@ -48,6 +49,9 @@ class SharedLookups {
   virtual void keep(std::string_view name, const NamedBlob& value, Reach reach) = 0;
   /// The value that a node kept last, however long ago. Does no I/O.
   [[nodiscard]] virtual std::optional<NamedBlob> last(std::string_view name) const = 0;
+  /// The values that nodes have pinned under the name, whatever last() is; the newest first. Does
+  /// no I/O.
+  [[nodiscard]] virtual std::vector<NamedBlob> pinned(std::string_view name) const = 0;
 };
 
 }  // namespace waggle::content

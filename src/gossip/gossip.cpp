@@ -394,6 +394,18 @@ void Gossip::announce_name(TimePoint now, const NameRecord& name, std::uint64_t 
   impl_->settle(now);
 }
 
+void Gossip::hold_names(TimePoint now, std::vector<std::uint64_t> keys) {
+  impl_->announcements.hold_names(now, std::move(keys));
+  impl_->settle(now);
+}
+
+void Gossip::sync_log(TimePoint now) {
+  impl_->announcements.sync_log(now);
+  impl_->settle(now);
+}
+
+bool Gossip::is_log_syncing() const { return impl_->announcements.is_log_syncing(); }
+
 void Gossip::store_scanned(TimePoint now) {
   impl_->announcements.store_scanned(now);
   impl_->settle(now);

@@ -27,7 +27,7 @@ namespace waggle::gossip {
 /// The protocol versions that this build speaks; what each brought is in
 /// docs/reference/wire-gossip.md.
 inline constexpr std::uint8_t protocol_version_min = 1;
-inline constexpr std::uint8_t protocol_version_max = 4;
+inline constexpr std::uint8_t protocol_version_max = 5;
 
 enum class MemberState : std::uint8_t { alive = 0, suspect = 1, faulty = 2, left = 3 };
 /// A suspect counts as there until it is declared faulty.
@@ -164,6 +164,11 @@ class Gossip {
   /// This node no longer holds it.
   void withdraw(TimePoint now, const Digest& digest);
   void announce_name(TimePoint now, const NameRecord& name, std::uint64_t hlc_ms);
+  /// As Announcements::hold_names.
+  void hold_names(TimePoint now, std::vector<std::uint64_t> keys);
+  /// As Announcements::sync_log.
+  void sync_log(TimePoint now);
+  [[nodiscard]] bool is_log_syncing() const;
   /// All that the store held at the start was announced: the rest of what the last process told is
   /// withdrawn.
   void store_scanned(TimePoint now);

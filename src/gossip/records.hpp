@@ -47,6 +47,7 @@ struct NameRecord {
   Digest digest;
   std::uint64_t size = 0;
   std::string media_type;
+  bool operator==(const NameRecord&) const = default;
 };
 
 }  // namespace waggle::gossip

@@ -21,6 +21,7 @@ mirror_sources = files(
   'huggingface/model_listing.cpp',
   'huggingface/model_reference.cpp',
   'huggingface/snapshot_directory_driver.cpp',
+  'huggingface/offline/listing_choice.cpp',
   'huggingface/offline/stored_listing.cpp',
   'huggingface/offline/stored_listings_driver.cpp',
   'oci/api_paths.cpp',

@@ -8,6 +8,7 @@
 #include "transfer/session/session_message.hpp"
 
 #include <algorithm>
+#include <array>
 #include <functional>
 #include <string>
 #include <type_traits>
@@ -210,6 +211,16 @@ void Distributor::announce_name(TimePoint now, const gossip::NameRecord& name,
   settle(now);
 }
 
+void Distributor::hold_names(TimePoint now, std::vector<std::uint64_t> keys) {
+  gossip_.hold_names(now, std::move(keys));
+  settle(now);
+}
+
+void Distributor::sync_log(TimePoint now) {
+  gossip_.sync_log(now);
+  settle(now);
+}
+
 std::optional<SwarmId> Distributor::open(TimePoint now, const transfer::SwarmKey& key,
                                          std::optional<std::uint64_t> size_hint) {
   now_ = now;
@@ -394,6 +405,16 @@ std::vector<NodeId> Distributor::holders_of(const Digest& digest) {
   std::vector<NodeId> found;
   gossip_.holders(digest, found);
   return found.empty() ? hinted_holders(digest) : found;
+}
+
+bool Distributor::is_available(const Digest& digest) {
+  if (inventory_.size_here(digest)) return true;
+  std::array<NodeId, 8> sample;
+  const std::size_t count = std::min(holders(digest, sample), sample.size());
+  return std::ranges::any_of(std::span(sample).first(count), [this](const NodeId& node) {
+    const gossip::Member* member = gossip_.find(node);
+    return member != nullptr && member->state == gossip::MemberState::alive;
+  });
 }
 
 std::vector<NodeId> Distributor::hinted_holders(const Digest& digest) const {

@@ -128,6 +128,10 @@ class Distributor final : private transfer::ClusterView, private Inventory::Host
   }
   /// Remember a name (a tag's digest) for the cluster.
   void announce_name(TimePoint now, const gossip::NameRecord& name, std::uint64_t hlc_ms);
+  /// As Gossip::hold_names.
+  void hold_names(TimePoint now, std::vector<std::uint64_t> keys);
+  /// As Gossip::sync_log.
+  void sync_log(TimePoint now);
   /// As Gossip::send_app.
   bool send_app(TimePoint now, const NodeId& to, AppKind kind, ByteView payload);
   /// Sends a message of kind `objects` or `directory` over the transfer session, which is dialled
@@ -168,6 +172,9 @@ class Distributor final : private transfer::ClusterView, private Inventory::Host
   [[nodiscard]] bool is_in_cluster(const Digest& digest) {
     return inventory_.size_here(digest) || has_holder(digest);
   }
+  /// As is_in_cluster(), but a holder that is suspected of having failed does not count.
+  [[nodiscard]] bool is_available(const Digest& digest);
+  [[nodiscard]] bool is_live(const NodeId& node) const override;
   [[nodiscard]] std::optional<std::uint64_t> announced_size(const Digest& digest) const override;
   /// Of the copy here, else as announced.
   [[nodiscard]] std::optional<std::uint64_t> known_size(const Digest& digest) const {
@@ -188,7 +195,6 @@ class Distributor final : private transfer::ClusterView, private Inventory::Host
 
   // transfer::ClusterView
   std::span<const NodeId> registrar_candidates() const override;
-  bool is_live(const NodeId& node) const override;
   std::size_t holders(const Digest& digest, std::span<NodeId> out) override;
   std::uint64_t zone(const NodeId& node) const override;
   bool index_ready() const override { return gossip_.index_ready(now_); }

@@ -4,6 +4,7 @@
 #include "base/io/async_driver.hpp"
 #include "control/jobs/pins_driver.hpp"
 #include "control/snapshots/snapshots_driver.hpp"
+#include "gossip/announce/log_barrier.hpp"
 #include "node/core_loop_driver.hpp"
 
 #include <utility>
@@ -61,8 +62,19 @@ boost::asio::awaitable<bool> SnapshotBuilder::mount(SnapshotPtr snapshot) {
   const Mounts::Created created = co_await deps_.mounts.create(snapshot, *options_.mount);
   if (created.may_retry && options_.start_again) co_return true;
   if (created.id.empty()) progress_->fail({}, created.problem);
+  if (!created.id.empty() && !is_canceled_) deps_.snapshots.note_mounted(snapshot->id());
   progress_->set_volume(created.id);
   co_return false;
+}
+
+boost::asio::awaitable<void> SnapshotBuilder::wait_until_announced() {
+  // Later pins prolong the barrier, so each job has its own deadline.
+  const TimePoint deadline = steady_now() + gossip::LogBarrier::time_max;
+  deps_.core.distributor().sync_log(deps_.core.now());
+  deps_.core.pump();
+  while (!is_canceled_ && deps_.core.distributor().gossip().is_log_syncing() &&
+         steady_now() < deadline)
+    co_await sleep_for(std::chrono::milliseconds(2));
 }
 
 boost::asio::awaitable<void> SnapshotBuilder::finish(SnapshotPtr snapshot,
@@ -93,6 +105,8 @@ boost::asio::awaitable<void> SnapshotBuilder::finish(SnapshotPtr snapshot,
   }
   is_finished_ = true;
   for (const Digest& digest : std::exchange(held_, {})) release(digest);
+  if (pins && options_.pin) co_await wait_until_announced();
+  if (is_canceled_) co_return;
   if (runs_again) {
     options_.start_again();
   } else if (pins) {

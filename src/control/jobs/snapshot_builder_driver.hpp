@@ -60,6 +60,8 @@ class SnapshotBuilder {
  private:
   /// @return whether the job should run again
   boost::asio::awaitable<bool> mount(SnapshotPtr snapshot);
+  /// Waits until the other members know this node's blobs and names, so that any can serve the pin.
+  boost::asio::awaitable<void> wait_until_announced();
 
   JobDeps deps_;
   WarmOptions options_;

@@ -87,6 +87,7 @@ void Snapshots::remove(const std::string& id) {
 }
 
 void Snapshots::upkeep(const std::set<std::string>& mounted) {
+  mounted_ = mounted;
   const auto now = std::tuple(inventory_.eviction_count(), inventory_.catalog().blob_count(),
                               inventory_.other_store().size(), snapshots_.size());
   if (std::exchange(examined_, now) == now) return share_names();
@@ -109,20 +110,30 @@ void Snapshots::upkeep(const std::set<std::string>& mounted) {
 
 void Snapshots::share_names() {
   ClusterLookups::Names names;
+  ClusterLookups::Pins pinned;
   for (const SnapshotPtr& snapshot : by_age()) {
-    if (snapshot->names.empty() || incomplete_.contains(snapshot->id())) continue;
+    if (snapshot->names.empty()) continue;
+    const std::string id = snapshot->id();
+    if (incomplete_.contains(id)) continue;
     for (const auto& [name, blob] : snapshot->names) {
-      if (inventory_.size_here(blob.digest)) names[name] = blob;
+      if (!inventory_.size_here(blob.digest)) continue;
+      names[name] = blob;
+      if (pins_.holds(snapshot->pin, blob.digest) || mounted_.contains(id))
+        pinned[name] = {{blob.digest, blob.size, ""}, snapshot->created_ms};
     }
   }
   for (const auto& [pin, blobs] : pins_.images()) names.merge(tag_names_of(pin, inventory_));
-  lookups_.hold(std::move(names));
+  lookups_.hold(std::move(names), std::move(pinned));
 }
 
 void Snapshots::note_pinned(const cache::ImagePin& pin) {
   for (const auto& [name, manifest] : tag_names_of(pin, inventory_))
     lookups_.keep(name, manifest, ClusterLookups::Reach::cluster);
   share_names();
+}
+
+void Snapshots::note_mounted(const std::string& id) {
+  if (mounted_.insert(id).second) share_names();
 }
 
 SnapshotPtr Snapshots::find(const std::string& id) const {

@@ -53,6 +53,8 @@ class Snapshots {
   void share_names();
   /// Makes a new pin the one that answers for its tag while the registry is down.
   void note_pinned(const cache::ImagePin& pin);
+  /// A mounted snapshot answers in an outage like a pinned one.
+  void note_mounted(const std::string& id);
 
   /// By id.
   [[nodiscard]] const std::map<std::string, SnapshotPtr>& all() const { return snapshots_; }
@@ -74,6 +76,7 @@ class Snapshots {
   ClusterLookups& lookups_;
   std::map<std::string, SnapshotPtr> snapshots_;
   std::set<std::string> incomplete_;  ///< ids, as of the last upkeep
+  std::set<std::string> mounted_;     ///< likewise, and those mounted since
   /// Changes whenever a blob or a snapshot comes or goes, so that upkeep() has work to do.
   std::tuple<std::uint64_t, std::size_t, std::size_t, std::size_t> examined_{};
 };

@@ -27,6 +27,8 @@ enum class Kind : std::uint8_t {
   snapshot_pull = 11,
   snapshot_part = 12,
   snapshot_none = 13,
+  log_sync = 14,
+  log_ack = 15,
 };
 
 constexpr MsgLimits message_limits{.depth = 3,
@@ -151,6 +153,12 @@ void write(MsgWriter& out, const AeBuckets& m) {
 }
 void write(MsgWriter& out, const AePull& m) {
   out.array(2).uint(number(Kind::ae_pull)).bin(pack(m.ranges));
+}
+void write(MsgWriter& out, const LogSync& m) {
+  out.array(2).uint(number(Kind::log_sync)).bin(pack(std::vector{m.state}));
+}
+void write(MsgWriter& out, const LogAck& m) {
+  out.array(3).uint(number(Kind::log_ack)).uint(m.incarnation).uint(m.seq);
 }
 void write(MsgWriter& out, const DefinitionPull& m) {
   out.array(2).uint(number(Kind::definition_pull));
@@ -340,7 +348,7 @@ Bytes encode_bulk(const BulkMessage& message) {
 Result<Message> decode_message(ByteView body) {
   if (body.size() > limits::datagram_bytes_max) return make_error_code(BaseError::limit_exceeded);
   MsgReader in = MsgReader::parse(body, message_limits);
-  switch (static_cast<Kind>(in.uint(number(Kind::ae_buckets)))) {
+  switch (static_cast<Kind>(in.uint(number(Kind::log_ack)))) {
     case Kind::records: {
       auto m = read_records(in);
       return finish<Message>(in, std::move(m));
@@ -362,6 +370,16 @@ Result<Message> decode_message(ByteView body) {
       AePull m{read_packed(in, 1, limits::pulls_per_message_max, read_range)};
       if (!ascends(m.ranges)) in.fail(BaseError::malformed);
       return finish<Message>(in, std::move(m));
+    }
+    case Kind::log_sync: {
+      const auto states = read_packed(in, 1, 1, read_state);
+      if (states.empty()) break;
+      return finish<Message>(in, LogSync{states.front()});
+    }
+    case Kind::log_ack: {
+      const std::uint64_t incarnation = in.uint();
+      const LogAck m{incarnation, in.uint()};
+      return finish<Message>(in, m);
     }
     case Kind::definition_pull: {
       DefinitionPull m{read_ids(in, limits::definitions_per_message_max)};

@@ -62,8 +62,18 @@ struct Definitions {
   std::vector<Definition> definitions;
 };
 
-using Message =
-    std::variant<Records, AeRoot, AeStates, AePull, DefinitionPull, Definitions, AeBuckets>;
+/// Asks the receiver to catch up with the sender's own log; answered by LOG_ACK.
+struct LogSync {
+  LogState state;
+};
+/// How much of the receiver's log the sender has applied.
+struct LogAck {
+  std::uint64_t incarnation = 0;
+  std::uint64_t seq = 0;
+};
+
+using Message = std::variant<Records, AeRoot, AeStates, AePull, DefinitionPull, Definitions,
+                             AeBuckets, LogSync, LogAck>;
 
 /// Asks for whole sets; answered by SET_DATA or SET_NONE for each.
 struct SetPull {

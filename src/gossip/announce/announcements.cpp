@@ -16,6 +16,8 @@ namespace {
 /// An import covers only the members known at its start. A joining node therefore postpones it
 /// while more than one in this many of a peer's states name unknown members.
 constexpr std::size_t unknown_members_share = 16;
+/// Approximate size of the replies to a LOG_SYNC, for the reply rate [bytes].
+constexpr std::size_t sync_reply_bytes = 256;
 
 /// A visitor made of one lambda per message type.
 template <typename... Handlers>
@@ -61,6 +63,22 @@ void Announcements::announce_name(TimePoint now, const NameRecord& name, std::ui
   if (local_log_.announce_name(now, replicas_, name, hlc_ms)) broadcaster_.schedule_flush(now);
 }
 
+void Announcements::hold_names(TimePoint now, std::vector<std::uint64_t> keys) {
+  now_ = now;
+  if (local_log_.hold_names(now, replicas_, std::move(keys))) broadcaster_.schedule_flush(now);
+}
+
+void Announcements::sync_log(TimePoint now) {
+  now_ = now;
+  flush(now);
+  const std::uint64_t seq = replicas_.self()->second.log.seq();
+  if (seq == 0 || broadcaster_.version() < LogBarrier::version) return;
+  // A question that overtook the relay would make its receiver pull the records from this node.
+  const bool is_relayed = broadcaster_.mode() == BroadcastMode::relay;
+  barrier_.begin(is_relayed ? now + 2 * Broadcaster::relay_delay : now, seq,
+                 broadcaster_.all_members());
+}
+
 void Announcements::store_scanned(TimePoint now) {
   now_ = now;
   if (local_log_.drop_unconfirmed(now, replicas_)) broadcaster_.schedule_flush(now);
@@ -71,6 +89,7 @@ void Announcements::set_incarnation(TimePoint now, std::uint64_t incarnation) {
   if (incarnation <= replicas_.self()->second.log.incarnation()) return;
   flush(now);  // members need the old log's last records to accept the new log's BASE
   if (local_log_.restart(replicas_, incarnation)) broadcaster_.schedule_urgent_flush(now);
+  if (barrier_.is_waiting()) sync_log(now);
 }
 
 void Announcements::flush(TimePoint now) {
@@ -112,6 +131,7 @@ void Announcements::member_down(TimePoint now, const NodeId& id) {
   now_ = now;
   if (!replicas_.member_down(now, id)) return;
   broadcaster_.remove_member(id);
+  barrier_.member_down(id);
   sets_.cancel_peer(id);
   snapshots_.member_down(now, id);
 }
@@ -139,6 +159,11 @@ void Announcements::handle_message(TimePoint now, const NodeId& from, ByteView b
       [&](const AeBuckets& m) { reconciler_.handle_buckets(now, from, m); },
       [&](const AeStates& m) { handle_states(now, from, m); },
       [&](const AePull& m) { reconciler_.handle_pull(now, from, m); },
+      [&](const LogSync& m) { handle_sync(now, from, m); },
+      [&](const LogAck& m) {
+        const bool is_current = m.incarnation == replicas_.self()->second.log.incarnation();
+        barrier_.handle_ack(from, is_current ? m.seq : 0);
+      },
       [&](const DefinitionPull& m) { serve_definitions(now, replicas_.index(), outbox_, from, m); },
       [&](const Definitions& m) { replicas_.add_definitions(m.definitions); }};
   std::visit(handlers, *message);
@@ -221,6 +246,20 @@ void Announcements::handle_states(TimePoint now, const NodeId& from, const AeSta
   follow_up(now, snapshots_.start(now, replicas_, from));
 }
 
+void Announcements::handle_sync(TimePoint now, const NodeId& from, const LogSync& message) {
+  if (!outbox_.admit_reply(now, sync_reply_bytes)) return;
+  const auto origin = replicas_.origins().find(from);
+  const OriginState local = OriginTable::state_of(origin);
+  outbox_.reply(from, encode(LogAck{local.incarnation, local.seq}));
+  if (snapshots_.running() != nullptr) return;
+  const Repair repair = compare(local, message.state, replicas_.self()->first, from);
+  if (repair == Repair::pull_records) reconciler_.request_missing(origin);
+  if (repair != Repair::pull_set) return;
+  // An origin serves its set to only a few members a second. The others get it from those.
+  if (broadcaster_.mode() == BroadcastMode::unicast) sets_.request(now, from, {&from, 1});
+  reconciler_.hurry(now);
+}
+
 void Announcements::handle_set_data(TimePoint now, const NodeId& from, SetData part) {
   if (const auto set = sets_.take_part(now, from, std::move(part))) {
     auto result = replicas_.install_set(now, from, *set);
@@ -245,6 +284,7 @@ TimerTable<Announcements::Timer> Announcements::timers() const {
   TimerTable<Timer> table;
   table.advance(Timer::flush, broadcaster_.flush_deadline());
   table.advance(Timer::relay, broadcaster_.relay_deadline());
+  table.advance(Timer::barrier, barrier_.deadline());
   table.advance(Timer::repair, reconciler_.deadline());
   table.advance(Timer::expire, sets_.deadline());
   table.advance(Timer::sweep, replicas_.sweep_deadline());
@@ -262,6 +302,10 @@ void Announcements::handle_timeout(TimePoint now) {
         break;
       case Timer::relay:
         broadcaster_.flush_relay(now);
+        break;
+      case Timer::barrier:
+        outbox_.send(barrier_.take_batch(now),
+                     {encode(LogSync{replicas_.origins().wire_state(replicas_.self())})});
         break;
       case Timer::repair:
         if (const auto peer = reconciler_.pick_peer(prng_)) start_repair_round(now, *peer);

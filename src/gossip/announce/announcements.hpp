@@ -16,6 +16,7 @@
 #include "gossip/announce/announcement_stats.hpp"
 #include "gossip/announce/announcement_wire.hpp"
 #include "gossip/announce/broadcaster.hpp"
+#include "gossip/announce/log_barrier.hpp"
 #include "gossip/announce/outbox.hpp"
 #include "gossip/records.hpp"
 #include "gossip/repair/reconciler.hpp"
@@ -52,6 +53,7 @@ struct AnnouncementsConfig {
 ///   ReplicaSet      all logs, the content index and the names
 ///   LocalLog        turns local changes into records and batches
 ///   Broadcaster     sends new records by unicast, relay or multicast
+///   LogBarrier      waits until all members have the local log
 ///   Reconciler      finds and repairs losses by anti-entropy
 ///   SetSync         transfers a whole set when the logs have discarded the missing records
 ///   SnapshotSync    imports a member's whole index when many sets are missing
@@ -76,6 +78,12 @@ class Announcements {
   void withdraw(TimePoint now, const Digest& digest);
   /// Signs the name and announces it when it is newer than what the cluster has. Cost about 36 us.
   void announce_name(TimePoint now, const NameRecord& name, std::uint64_t hlc_ms);
+  /// Keeps these names in every member's table however many others are announced, in place of
+  /// those of the last call. Call it every few seconds.
+  void hold_names(TimePoint now, std::vector<std::uint64_t> keys);
+  /// Sends the unsent records at once. is_log_syncing() is then true until each live member has
+  /// applied them or is given up (LogBarrier). Below LogBarrier::version nobody is waited for.
+  void sync_log(TimePoint now);
   /// Another node is alive or suspect, with this incarnation and key. Repeats change nothing.
   void member_up(TimePoint now, const NodeId& id, std::uint64_t incarnation,
                  const NodePublicKey& key);
@@ -122,6 +130,7 @@ class Announcements {
   [[nodiscard]] std::optional<std::uint64_t> content_size(const Digest& digest) const;
   [[nodiscard]] std::optional<NameRecord> find_name(std::uint64_t key64) const;
   [[nodiscard]] std::uint64_t name_clock_ms(std::uint64_t key64) const;
+  [[nodiscard]] bool is_log_syncing() const { return barrier_.is_waiting(); }
   /// True once this node's root has equalled a peer's.
   [[nodiscard]] bool matched_root() const { return reconciler_.matched_root(); }
   /// The hash over the logs of the live nodes, this one included, that have records (RootTable).
@@ -147,7 +156,7 @@ class Announcements {
 
  private:
   /// Timers that are due at the same time fire in this order.
-  enum class Timer { flush, relay, repair, expire, sweep, snapshot, count };
+  enum class Timer { flush, relay, barrier, repair, expire, sweep, snapshot, count };
 
   [[nodiscard]] TimerTable<Timer> timers() const;
   /// False (and counted) unless `from` is a known remote member.
@@ -156,6 +165,7 @@ class Announcements {
   void start_repair_round(TimePoint now, const NodeId& peer);
   void handle_records(TimePoint now, const NodeId& from, Records message);
   void handle_states(TimePoint now, const NodeId& from, const AeStates& message);
+  void handle_sync(TimePoint now, const NodeId& from, const LogSync& message);
   void handle_set_data(TimePoint now, const NodeId& from, SetData part);
   void follow_up(TimePoint now, const SnapshotSync::Progress& progress);
 
@@ -166,6 +176,7 @@ class Announcements {
   ReplicaSet replicas_;
   LocalLog local_log_;
   Broadcaster broadcaster_;
+  LogBarrier barrier_;
   Reconciler reconciler_;
   SetSync sets_;
   SnapshotServer snapshot_server_;

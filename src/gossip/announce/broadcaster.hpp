@@ -49,6 +49,8 @@ class Broadcaster {
   [[nodiscard]] const RelayPlan& members() const { return plan_; }
   /// @param version  the highest protocol version that all live members speak
   void set_version(std::uint8_t version) { version_ = version; }
+  [[nodiscard]] std::vector<NodeId> all_members() const;
+  [[nodiscard]] std::uint8_t version() const { return version_; }
   [[nodiscard]] bool has_relay_version() const { return version_ >= relay_version; }
   /// The mode in effect; never `automatic`.
   [[nodiscard]] BroadcastMode mode() const;
@@ -85,7 +87,6 @@ class Broadcaster {
   };
 
   [[nodiscard]] std::size_t cluster_size() const { return plan_.member_count() + 1; }
-  [[nodiscard]] std::vector<NodeId> all_members() const;
 
   Outbox& outbox_;
   AnnouncementStats& stats_;

@@ -47,6 +47,11 @@ const SignedName* NameTable::find(std::uint64_t key64) const {
   return found == names_.end() ? nullptr : found->second.name.get();
 }
 
+bool NameTable::is_near_eviction(std::uint64_t key64) const {
+  constexpr std::size_t count = limits::names_max / 4 * 3;
+  return names_.size() > count && written_ - names_.at(key64).written > count;
+}
+
 std::vector<std::shared_ptr<const SignedName>> NameTable::names_of(const NodeId& author) const {
   std::vector<std::shared_ptr<const SignedName>> names;
   const auto found = by_author_.find(author);

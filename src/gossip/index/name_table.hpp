@@ -22,6 +22,8 @@ class NameTable {
   /// True when insert() would take it: worth checking the signature.
   [[nodiscard]] bool is_newer(const SignedName& name) const;
   [[nodiscard]] const SignedName* find(std::uint64_t key64) const;
+  /// True if the table is nearly full and the name is among the older ones. @pre find(key64)
+  [[nodiscard]] bool is_near_eviction(std::uint64_t key64) const;
   /// All current names of one author, oldest written first.
   [[nodiscard]] std::vector<std::shared_ptr<const SignedName>> names_of(const NodeId& author) const;
   /// Up to `count` names from `key64` on, ascending by key.

@@ -49,19 +49,42 @@ bool LocalLog::announce_name(TimePoint now, ReplicaSet& replicas, const NameReco
     ++stats_.refused_names;
     return false;
   }
+  // Hybrid logical clock: this observation follows the known one, even if the wall clocks disagree.
+  const SignedName* const known = replicas.names().find(record.key64);
+  if (known != nullptr && hlc_ms > 0) {
+    if (known->record == record && known->hlc_ms + name_refresh_ms > hlc_ms) return false;
+    hlc_ms = std::clamp(known->hlc_ms + 1, hlc_ms, limits::hlc_ms_max);
+  }
+  if (!append_name(now, replicas, record, hlc_ms)) return false;
+  if (++announced_name_count_ % (limits::names_per_origin_max / 4) != 0) return true;
+  for (const std::uint64_t key : held_names_) {
+    const SignedName* const held = replicas.names().find(key);
+    if (held != nullptr && held->author == replicas.self()->first) renew_name(now, replicas, *held);
+  }
+  return true;
+}
+
+bool LocalLog::hold_names(TimePoint now, ReplicaSet& replicas, std::vector<std::uint64_t> keys) {
+  held_names_ = std::move(keys);
+  bool has_appended = false;
+  for (const std::uint64_t key : held_names_) {
+    const SignedName* const held = replicas.names().find(key);
+    if (held != nullptr && replicas.names().is_near_eviction(key))
+      has_appended = renew_name(now, replicas, *held) || has_appended;
+  }
+  return has_appended;
+}
+
+bool LocalLog::renew_name(TimePoint now, ReplicaSet& replicas, const SignedName& name) {
+  return append_name(now, replicas, name.record, std::min(name.hlc_ms + 1, limits::hlc_ms_max));
+}
+
+bool LocalLog::append_name(TimePoint now, ReplicaSet& replicas, const NameRecord& record,
+                           std::uint64_t hlc_ms) {
   auto name = std::make_shared<SignedName>();
   name->record = record;
   name->author = replicas.self()->first;
   name->hlc_ms = hlc_ms;
-  // Hybrid logical clock: this observation follows the known one, even if the wall clocks disagree.
-  const SignedName* const known = replicas.names().find(record.key64);
-  if (known != nullptr && hlc_ms > 0) {
-    const bool is_current = known->record.digest == record.digest &&
-                            known->record.media_type == record.media_type &&
-                            known->hlc_ms + name_refresh_ms > hlc_ms;
-    if (is_current) return false;
-    name->hlc_ms = std::clamp(known->hlc_ms + 1, hlc_ms, limits::hlc_ms_max);
-  }
   if (!replicas.names().is_newer(*name)) return false;
   name->signature = identity_.sign(name_signed_bytes(replicas.origins().key(), *name));
   replicas.add_own_name(now, name);

@@ -49,6 +49,10 @@ class LocalLog {
   /// @param hlc_ms  time of the observation; 0 for a name that was not observed at the registry
   [[nodiscard]] bool announce_name(TimePoint now, ReplicaSet& replicas, const NameRecord& record,
                                    std::uint64_t hlc_ms);
+  /// A full NameTable evicts its oldest names, so these are announced again before their turn: by
+  /// announce_name() for the limit of one author, and by this call for the limit of all.
+  [[nodiscard]] bool hold_names(TimePoint now, ReplicaSet& replicas,
+                                std::vector<std::uint64_t> keys);
   /// Starts the log of a new incarnation, with a BASE record if the old log had records.
   [[nodiscard]] bool restart(ReplicaSet& replicas, std::uint64_t incarnation);
 
@@ -59,6 +63,11 @@ class LocalLog {
   [[nodiscard]] std::optional<LogTold> poll_journal_entry();
 
  private:
+  /// Signs and appends the name if it is newer than the known one.
+  bool append_name(TimePoint now, ReplicaSet& replicas, const NameRecord& record,
+                   std::uint64_t hlc_ms);
+  /// The clock advances by only one, so that a renewal never outranks a later observation.
+  bool renew_name(TimePoint now, ReplicaSet& replicas, const SignedName& name);
   /// @param records  the batch that starts at `first_seq`; empty if the log discarded some of it
   void queue_journal_entry(const ReplicaSet& replicas, std::uint64_t first_seq,
                            const std::vector<Record>& records);
@@ -66,6 +75,8 @@ class LocalLog {
   const Identity& identity_;
   AnnouncementStats& stats_;
   std::set<Id64> unconfirmed_;  // announced by the previous process, not yet found in the store
+  std::vector<std::uint64_t> held_names_;
+  std::uint64_t announced_name_count_ = 0;  // without renewals
   std::uint64_t sent_seq_ = 0;
   std::deque<LogTold> journal_entries_;
 };

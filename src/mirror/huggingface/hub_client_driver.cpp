@@ -45,6 +45,9 @@ asio::awaitable<Result<HubAnswer>> fetch_git_file(HubEndpoint* endpoint, std::st
   co_return answer_with_body(std::move(bytes), "");
 }
 
+/// In place of a scope: what any caller has seen last. It is never served.
+constexpr const char* any_scope = "any";
+
 /// Names the commit that the route's branch or tag had last.
 std::string branch_name(const HubEndpoint& hub, const HubRoute& route, const std::string& scope) {
   return "hf-branch:" + scope + " " + hub.url() + " " + route.typed_repository() + " " +
@@ -222,6 +225,7 @@ void HubClient::keep_implied(const HubRoute& route, const HubCaller& caller,
   head.commit = record.commit;
   const std::string scope = caller.scope();
   shared_.keep(branch_name(endpoint_, route, scope), head.to_name(), reach);
+  shared_.keep(branch_name(endpoint_, route, any_scope), head.to_name(), reach);
   shared_.keep(name_of(route.at(record.commit), scope), record.to_name(), reach);
 }
 
@@ -241,7 +245,7 @@ asio::awaitable<Result<HubAnswer>> HubClient::ask(HubRoute route, HubCaller call
     const auto stored = co_await from_listing(route, caller, "");
     // The Hub's own document about the same commit may have more fields.
     if (stored && route.kind == HubRoute::Kind::info && exact && exact->digest &&
-        exact->commit == stored->record.commit && store_.known(*exact->digest))
+        exact->commit == stored->record.commit && store_.is_available(*exact->digest))
       co_return HubAnswer{*exact, nullptr, content::Source::local};
     if (stored) co_return *stored;
   }
@@ -253,7 +257,11 @@ asio::awaitable<Result<HubAnswer>> HubClient::ask(HubRoute route, HubCaller call
   const bool has_fallback = fallback().has_value();
   if (has_fallback) patience = std::min(patience, hub_time);
   answer = co_await ask_hub(route, caller, question, patience, has_fallback);
-  const auto known = is_final_answer(answer) ? std::nullopt : fallback();
+  if (is_final_answer(answer)) co_return answer;
+  // A listing may have arrived, or a newer commit may have been lost, while the Hub was asked.
+  const auto stored = co_await from_listing(route, caller, "");
+  if (stored) co_return *stored;
+  const auto known = fallback();
   if (!known) co_return answer;
   warn_stale(route, answer ? "rate limited" : answer.error().message());
   co_return HubAnswer{*known, nullptr, content::Source::local};
@@ -287,7 +295,7 @@ void HubClient::warn_stale(const HubRoute& route, const std::string& cause) {
 
 std::optional<Duration> HubClient::wait_before_listing(const HubRoute& route,
                                                        const HubCaller& caller) {
-  if (route.call == "commits" || !listings_.find(route, caller)) return std::nullopt;
+  if (route.call == "commits" || listings_.find(route, caller).empty()) return std::nullopt;
   return listings_.take_wait(steady_now(), lookups_.answered_at());
 }
 
@@ -310,13 +318,13 @@ void HubClient::note_proxied(const asio::any_io_executor& executor, const HubRou
 
 asio::awaitable<std::optional<HubAnswer>> HubClient::from_listing(HubRoute route, HubCaller caller,
                                                                   std::string body) {
-  const auto name = listings_.find(route, caller);
-  if (!name) co_return std::nullopt;
+  const auto blobs = listings_.find(route, caller);
+  if (blobs.empty()) co_return std::nullopt;
   const BlobOwner owner = owner_of(route, caller);
-  const auto listing = co_await listings_.load(*name, owner);
+  const auto listing = co_await listings_.choose(blobs, owner);
   if (!listing) co_return std::nullopt;
-  if (route.kind != HubRoute::Kind::read && has_newer_commit(route, caller, *listing))
-    co_return std::nullopt;
+  const bool is_outdated = co_await has_newer_commit(route, caller, listing);
+  if (is_outdated) co_return std::nullopt;
   auto stored = listing->answer(route, body);
   if (!stored) co_return std::nullopt;
   warn_stale(route, "no answer in time");
@@ -336,23 +344,66 @@ asio::awaitable<std::optional<HubAnswer>> HubClient::from_listing(HubRoute route
   co_return answer;
 }
 
-bool HubClient::has_newer_commit(const HubRoute& route, const HubCaller& caller,
-                                 const StoredListing& listing) {
-  if (is_commit(route.revision)) return false;
+asio::awaitable<bool> HubClient::has_newer_commit(HubRoute route, HubCaller caller,
+                                                  std::shared_ptr<const StoredListing> listing) {
+  if (route.kind == HubRoute::Kind::read || is_commit(route.revision)) co_return false;
   const auto head = kept(branch_name(endpoint_, route, caller.scope()));
-  if (!head || head->commit == listing.commit) return false;
-  if (head->commit == complete_commit_) return true;
-  const ModelReference model{route.type, route.repository, {}, {}};
-  for (const auto& [path, entry] : listing.entries) {
-    if (!entry.stored) continue;
-    auto file = last_known(model.file_route(head->commit, path), caller);
-    if (!file || !file->is_about_content()) return false;
-    if (file->size == 0) continue;
-    if (!file->digest) file = kept(git_name(route, file->git_sha1, file->size));
-    if (!file || !file->digest || !store_.known(*file->digest)) return false;
+  if (!head || head->commit == listing->commit) co_return false;
+  // A listing that was made with another token may be newer than what this caller has seen.
+  const auto latest = kept(branch_name(endpoint_, route, any_scope));
+  if (latest && latest->commit == listing->commit) co_return false;
+  const HubRoute newer = route.at(head->commit);
+  const bool is_info = route.kind == HubRoute::Kind::info;
+  const std::string key = listing->commit + (is_info ? name_of(newer, caller.scope())
+                                                     : listings_.name_of(newer, caller.scope()));
+  if (const auto checked = newer_commits_.find(steady_now(), key)) co_return *checked;
+  bool has_all = std::ranges::all_of(listing->entries, [&](const auto& entry) {
+    return !entry.second.stored || has_file(newer, entry.first, caller);
+  });
+  const IsAvailable is_available = [this](const Digest& blob) { return store_.is_available(blob); };
+  if (has_all && is_info && is_complete(*listing, is_available))
+    has_all = co_await has_snapshot(newer, caller, listing);
+  newer_commits_.insert(steady_now(), key, *listing, has_all);
+  co_return has_all;
+}
+
+asio::awaitable<bool> HubClient::has_snapshot(HubRoute info, HubCaller caller,
+                                              std::shared_ptr<const StoredListing> listing) {
+  const auto available = [&](const HubRoute& route) {
+    const auto known = last_known(route, caller);
+    return known && known->digest && store_.is_available(*known->digest) ? known : std::nullopt;
+  };
+  if (!available(info)) co_return false;
+  const BlobOwner owner = owner_of(info, caller);
+  const ModelReference model{info.type, info.repository, {}, {}};
+  StoredListing tree;
+  for (HubRoute route = model.tree_route(info.revision);;) {
+    const auto known = route.kind == HubRoute::Kind::tree ? available(route) : std::nullopt;
+    if (!known) co_return false;
+    Result<HubAnswer> answer = HubAnswer{*known, nullptr, content::Source::local};
+    answer = co_await with_body(std::move(answer), owner);
+    if (!answer->body) co_return false;
+    const HubDocument page = HubDocument::from_blob(*answer->body);
+    const std::size_t count_before = tree.entries.size();
+    tree.add_page(page.json);
+    if (page.next_page.empty()) break;
+    if (tree.entries.size() == count_before) co_return false;  // the pages form a loop
+    route = parse_hub_route("GET", page.next_page);
   }
-  complete_commit_ = head->commit;
-  return true;
+  co_return std::ranges::all_of(tree.entries, [&](const auto& entry) {
+    return entry.second.is_directory || listing->entries.contains(entry.first) ||
+           has_file(info, entry.first, caller);
+  });
+}
+
+bool HubClient::has_file(const HubRoute& route, const std::string& path,
+                         const HubCaller& caller) const {
+  const ModelReference model{route.type, route.repository, {}, {}};
+  auto file = last_known(model.file_route(route.revision, path), caller);
+  if (!file || !file->is_about_content()) return false;
+  if (file->size == 0) return true;
+  if (!file->digest) file = kept(git_name(route, file->git_sha1, file->size));
+  return file && file->digest && store_.is_available(*file->digest);
 }
 
 asio::awaitable<Result<HubAnswer>> HubClient::with_body(Result<HubAnswer> answer, BlobOwner owner) {

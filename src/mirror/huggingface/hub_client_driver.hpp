@@ -85,9 +85,17 @@ class HubClient {
   [[nodiscard]] std::optional<HubRecord> last_known_in(const HubRoute& route,
                                                        const std::string& scope) const;
   /// True if the route's branch has moved, and the cluster has the listing's files at the new
-  /// commit.
-  [[nodiscard]] bool has_newer_commit(const HubRoute& route, const HubCaller& caller,
-                                      const StoredListing& listing);
+  /// commit. A description leads clients to all files, so it also needs has_snapshot().
+  boost::asio::awaitable<bool> has_newer_commit(HubRoute route, HubCaller caller,
+                                                std::shared_ptr<const StoredListing> listing);
+  /// True if the cluster has this description, its commit's tree, and the files added since
+  /// `listing`.
+  boost::asio::awaitable<bool> has_snapshot(HubRoute info, HubCaller caller,
+                                            std::shared_ptr<const StoredListing> listing);
+  /// True if the cluster can answer for this path at the route's revision, with the bytes if it
+  /// exists.
+  [[nodiscard]] bool has_file(const HubRoute& route, const std::string& path,
+                              const HubCaller& caller) const;
   void warn_stale(const HubRoute& route, const std::string& cause);
   /// Keeps what an answer about a branch also says about its commit.
   void keep_implied(const HubRoute& route, const HubCaller& caller, const HubAnswer& answer);
@@ -107,7 +115,7 @@ class HubClient {
   Settings settings_;
   HubLookups lookups_;
   StoredListings listings_;
-  std::string complete_commit_;  ///< the last that has_newer_commit() found complete
+  RecentChecks<bool> newer_commits_;  ///< of has_newer_commit()
   std::optional<TimePoint> warned_at_;
 };
 

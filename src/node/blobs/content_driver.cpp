@@ -147,6 +147,10 @@ std::optional<content::BlobInfo> ContentDriver::known(const Digest& digest) cons
   return content::BlobInfo{*size, content::Source::peer};
 }
 
+bool ContentDriver::is_available(const Digest& digest) const {
+  return digest == empty_digest() || deps_.distributor.is_available(digest);
+}
+
 std::string ContentDriver::holder_name() const { return deps_.distributor.self().to_string(); }
 
 void ContentDriver::expect_holder(const Digest& digest, std::uint64_t size, std::string_view name) {

@@ -66,6 +66,7 @@ class ContentDriver final : public content::BlobStore {
   [[nodiscard]] bool still_serves(const Digest& digest) const override;
   [[nodiscard]] bool is_tainted(const content::BlobRef& blob) const override;
   [[nodiscard]] std::optional<content::BlobInfo> known(const Digest& digest) const override;
+  [[nodiscard]] bool is_available(const Digest& digest) const override;
   [[nodiscard]] std::string holder_name() const override;
   void expect_holder(const Digest& digest, std::uint64_t size, std::string_view name) override;
   void note_supplier(const Digest& digest, const content::Supply& supply) override {

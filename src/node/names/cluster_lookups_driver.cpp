@@ -64,18 +64,58 @@ void ClusterLookups::keep(std::string_view name, const content::NamedBlob& value
   if (is_shared_ && reach == Reach::cluster && indexed(kept.key) != value) announce(kept);
 }
 
-void ClusterLookups::hold(Names names) {
+void ClusterLookups::hold(Names names, Pins pins) {
   for (const auto& [name, value] : std::exchange(held_, std::move(names))) {
     // Another holder of the blob still stands for the name.
     if (!held_.contains(name) && last(name) == value &&
         core_.distributor().holders_of(value.digest).empty())
       keep(name, {}, Reach::cluster);
   }
+  for (const auto& [name, value] : std::exchange(pins_, std::move(pins))) {
+    if (!pins_.contains(name)) update_slot(name, std::nullopt);
+  }
   if (!core_.is_ready()) return;
+  std::vector<std::uint64_t> keys;
   for (const auto& [name, value] : held_) {
     const auto current = last(name);
     keep(name, current && exists(*current) ? *current : value, Reach::cluster);
+    if (is_shared_) keys.push_back(key_of(name));
   }
+  for (const auto& [name, value] : pins_) {
+    if (const auto key = update_slot(name, value)) keys.push_back(*key);
+  }
+  core_.distributor().hold_names(core_.now(), std::move(keys));
+  core_.pump();
+}
+
+std::optional<std::uint64_t> ClusterLookups::update_slot(std::string_view name,
+                                                         const std::optional<PinnedValue>& own) {
+  if (!is_shared_) return std::nullopt;
+  const Distributor& distributor = core_.distributor();
+  const std::uint64_t first_key = first_slot_key(name);
+  const auto write = slots_at(first_key).update(
+      distributor.self(), own, [&](const NodeId& node) { return distributor.is_live(node); });
+  if (!write) return std::nullopt;
+  const std::uint64_t key = first_key + write->slot;
+  if (indexed(key) != write->record) announce({key, wall_ms(), write->record});
+  return key;
+}
+
+std::uint64_t ClusterLookups::first_slot_key(std::string_view name) const {
+  return key_of("pinned:" + std::string(name));
+}
+
+PinSlots ClusterLookups::slots_at(std::uint64_t first_key) const {
+  PinSlots::Records records;
+  for (std::size_t slot = 0; is_shared_ && slot < records.size(); ++slot)
+    records.at(slot) = indexed(first_key + slot);
+  return PinSlots(records);
+}
+
+std::vector<content::NamedBlob> ClusterLookups::pinned(std::string_view name) const {
+  const auto own = pins_.find(name);
+  return slots_at(first_slot_key(name))
+      .values(own == pins_.end() ? std::nullopt : std::optional(own->second));
 }
 
 bool ClusterLookups::exists(const content::NamedBlob& value) const {
@@ -122,15 +162,6 @@ void ClusterLookups::announce(const KeptName& name) {
   const gossip::NameRecord record{name.key, name.value.digest, name.value.size,
                                   name.value.media_type};
   core_.distributor().announce_name(core_.now(), record, name.observed_ms);
-  // The index drops a node's oldest names, so the held ones are renewed before their turn comes.
-  if (++announced_count_ % (limits::names_per_origin_max / 4) == 0) {
-    for (const auto& [text, value] : held_) {
-      const std::uint64_t key = key_of(text);
-      if (indexed(key) != value) continue;
-      core_.distributor().announce_name(
-          core_.now(), {key, value.digest, value.size, value.media_type}, wall_ms());
-    }
-  }
   core_.pump();
 }
 

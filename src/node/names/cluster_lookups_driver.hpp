@@ -7,6 +7,7 @@
 #include "node/names/kept_names_driver.hpp"
 #include "node/names/lookup_asker.hpp"
 #include "node/names/lookup_registrar.hpp"
+#include "node/names/pin_slots.hpp"
 
 #include <boost/asio/any_io_executor.hpp>
 #include <boost/asio/awaitable.hpp>
@@ -40,11 +41,14 @@ class ClusterLookups final : public content::SharedLookups {
   void finish(std::string_view name, const std::optional<content::SharedAnswer>& answer) override;
   void keep(std::string_view name, const content::NamedBlob& value, Reach reach) override;
   [[nodiscard]] std::optional<content::NamedBlob> last(std::string_view name) const override;
+  [[nodiscard]] std::vector<content::NamedBlob> pinned(std::string_view name) const override;
 
   using Names = std::map<std::string, content::NamedBlob, std::less<>>;
+  using Pins = std::map<std::string, PinnedValue, std::less<>>;
   /// These names stay known however many others are kept, until the next call. Each is announced
   /// unless the cluster has a value for it whose blob exists.
-  void hold(Names names);
+  /// @param pins  this node's values for pinned(), on every node
+  void hold(Names names, Pins pins);
 
   [[nodiscard]] std::uint64_t key_of(std::string_view name) const;
   [[nodiscard]] const KeptNames& segments() const { return kept_segments_; }
@@ -54,6 +58,11 @@ class ClusterLookups final : public content::SharedLookups {
  private:
   [[nodiscard]] std::vector<NodeId> registrars_of(std::uint64_t key) const;
   [[nodiscard]] std::optional<content::NamedBlob> indexed(std::uint64_t key) const;
+  [[nodiscard]] std::uint64_t first_slot_key(std::string_view name) const;
+  [[nodiscard]] PinSlots slots_at(std::uint64_t first_key) const;
+  /// Announces or withdraws this node's pin of the name. @return the key of its slot, if any
+  std::optional<std::uint64_t> update_slot(std::string_view name,
+                                           const std::optional<PinnedValue>& own);
   void announce(const KeptName& name);
   void receive(const NodeId& from, const LookupMessage& message);
   void send(const LookupSend& send);
@@ -71,7 +80,7 @@ class ClusterLookups final : public content::SharedLookups {
   KeptNames kept_segments_;
   std::function<void(std::uint64_t)> segment_kept_;
   Names held_;
-  std::size_t announced_count_ = 0;
+  Pins pins_;
   ValidAnswers valid_;
   LookupRegistrar registrar_;
   LookupAsker asker_;

@@ -107,6 +107,8 @@ std::vector<std::pair<PacketType, Bytes>> samples(Insider& insider) {
       AeRoot{17, false},
       only_state({id_of(1), incarnation, 2, 3, 1}),
       AeBuckets{},
+      LogSync{{NodeRef{id_of(1)}, 1, 2, 3, 1}},
+      LogAck{incarnation, 2},
       AePull{{range(id_of(1), incarnation, 1)}},
       DefinitionPull{{Id64{1}, Id64{2}}},
       Definitions{{definition}}};

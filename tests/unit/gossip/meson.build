@@ -9,6 +9,7 @@ unit_programs += {'gossip': {'sources': files(
   'announce/announcements_test.cpp',
   'announce/anti_entropy_test.cpp',
   'announce/broadcaster_test.cpp',
+  'announce/log_barrier_test.cpp',
   'announce/outbox_test.cpp',
   'announce/relay_plan_test.cpp',
   'announce/relay_test.cpp',

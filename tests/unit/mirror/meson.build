@@ -3,6 +3,7 @@ unit_programs += {'mirror': {'sources': files(
   'content_name_test.cpp',
   'huggingface/hub_formats_test.cpp',
   'huggingface/hub_route_test.cpp',
+  'huggingface/listing_choice_test.cpp',
   'huggingface/model_listing_test.cpp',
   'huggingface/model_reference_test.cpp',
   'huggingface/stored_listing_test.cpp',

@@ -16,6 +16,7 @@ unit_programs += {'node': {'sources': files(
   'join/hint_book_test.cpp',
   'names/cluster_names_test.cpp',
   'names/name_journal_test.cpp',
+  'names/pin_slots_test.cpp',
   'names/shared_lookup_test.cpp',
   'network/crec_checker_test.cpp',
   'segments/directory_test.cpp',

@@ -28,7 +28,7 @@ asio::awaitable<bool> wait_for_stored_listing(const ModelJobDeps* deps,
   const bool is_alone = core.distributor().gossip().registrar_candidates().size() <= 1;
   const TimePoint deadline =
       std::min(core.now() + stored_listing_wait_max, TimePoint(listings_arrive_within));
-  while (!deps->hub.listings().find(request->model.info_route(), request->caller)) {
+  while (deps->hub.listings().find(request->model.info_route(), request->caller).empty()) {
     if (is_alone || core.now() >= deadline) co_return false;
     co_await sleep_for(std::chrono::milliseconds(20));
   }

@@ -98,7 +98,7 @@ boost::asio::awaitable<void> ModelSnapshots::announce(SnapshotPtr snapshot) cons
     if (!own) continue;
     const auto is_lacking = [&](const auto& other) {
       const auto entry = own->entries.find(other.first);
-      return other.second.stored && deps_.job.store.known(*other.second.stored) &&
+      return other.second.stored && deps_.job.store.is_available(*other.second.stored) &&
              entry != own->entries.end() && !entry->second.stored;
     };
     if (!present || (request_.options.pin && present->commit != own->commit) ||

@@ -1,6 +1,8 @@
 // A refusal is a name whose size is 1 while it holds.
 #include "mirror/huggingface/offline/stored_listings_driver.hpp"
 
+#include "base/io/async_driver.hpp"
+
 #include <algorithm>
 #include <chrono>
 
@@ -29,21 +31,58 @@ bool StoredListings::is_refused(const HubRoute& route, const std::string& scope)
   return refusal && refusal->size > 0;
 }
 
-std::optional<content::NamedBlob> StoredListings::named(const std::string& name) const {
-  auto blob = shared_.last(name);
-  if (!blob || blob->size == 0 || blob->size > StoredListing::bytes_max ||
-      !store_.known(blob->digest))
-    return std::nullopt;
-  return blob;
+bool StoredListings::exists(const content::NamedBlob& blob) const {
+  return blob.size > 0 && blob.size <= StoredListing::bytes_max && store_.known(blob.digest);
 }
 
-std::optional<content::NamedBlob> StoredListings::find(const HubRoute& route,
-                                                       const HubCaller& caller) const {
+std::optional<content::NamedBlob> StoredListings::named(const std::string& name) const {
+  const auto blob = shared_.last(name);
+  return blob && exists(*blob) ? blob : std::nullopt;
+}
+
+std::vector<content::NamedBlob> StoredListings::find_in(const HubRoute& route,
+                                                        const std::string& scope) const {
+  const std::string name = name_of(route, scope);
+  const auto latest = named(name);
+  auto blobs = shared_.pinned(name);
+  std::erase_if(blobs, [&](const auto& blob) { return blob == latest || !exists(blob); });
+  if (latest) blobs.insert(blobs.begin(), *latest);
+  return blobs;
+}
+
+std::vector<content::NamedBlob> StoredListings::find(const HubRoute& route,
+                                                     const HubCaller& caller) const {
   const std::string scope = caller.scope();
-  auto blob = find_in(route, scope);
+  auto blobs = find_in(route, scope);
   // A repository that refuses anonymous callers is public no longer.
-  if (!blob && !is_refused(route, HubCaller().scope())) blob = find_in(route, public_scope);
-  return blob && !is_refused(route, scope) ? blob : std::nullopt;
+  if (blobs.empty() && !is_refused(route, HubCaller().scope()))
+    blobs = find_in(route, public_scope);
+  if (!blobs.empty() && is_refused(route, scope)) blobs.clear();
+  return blobs;
+}
+
+boost::asio::awaitable<std::shared_ptr<const StoredListing>> StoredListings::choose(
+    std::vector<content::NamedBlob> blobs, BlobOwner owner) {
+  const IsAvailable is_available = [this](const Digest& blob) { return store_.is_available(blob); };
+  // Reading from a holder that is gone would only cost time.
+  const auto is_gone = [&](const content::NamedBlob& blob) { return !is_available(blob.digest); };
+  if (!std::ranges::all_of(blobs, is_gone)) std::erase_if(blobs, is_gone);
+  if (blobs.size() == 1) co_return co_await load(blobs.front(), owner);
+  std::string key;
+  for (const content::NamedBlob& blob : blobs) key += blob.digest.hex();
+  if (const auto index = choices_.find(steady_now(), key))
+    co_return co_await load(blobs[*index], owner);
+  std::shared_ptr<const StoredListing> chosen;
+  std::size_t chosen_index = 0;
+  for (std::size_t index = 0; index < blobs.size(); ++index) {
+    const auto listing = co_await load(blobs[index], owner);
+    if (!listing || (chosen && !offers_more(*listing, *chosen, is_available))) continue;
+    chosen = listing;
+    chosen_index = index;
+    if (is_complete(*chosen, is_available)) break;
+  }
+  if (chosen) choices_.insert(steady_now(), key, *chosen, chosen_index);
+  co_return chosen;
 }
 
 boost::asio::awaitable<std::shared_ptr<const StoredListing>> StoredListings::load(
@@ -75,7 +114,7 @@ void StoredListings::note_answer(const HubRoute& route, const HubCaller& caller,
   if (was_refused ? !allows : !refuses) return;
   const HubRoute main = route.at("main");
   const auto has_listing = [&](const HubRoute& at) {
-    return find_in(at, scope) || find_in(at, public_scope);
+    return !find_in(at, scope).empty() || !find_in(at, public_scope).empty();
   };
   if (!was_refused && !has_kept_answers && !has_listing(route) && !has_listing(main)) return;
   shared_.keep(refusal_name(route, scope), {Digest(), refuses ? 1U : 0U, ""},

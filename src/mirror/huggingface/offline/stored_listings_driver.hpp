@@ -5,6 +5,7 @@
 #include "content/shared_lookups.hpp"
 #include "content/small_blobs_driver.hpp"
 #include "mirror/huggingface/hub_endpoint_driver.hpp"
+#include "mirror/huggingface/offline/listing_choice.hpp"
 #include "mirror/huggingface/offline/stored_listing.hpp"
 
 #include <boost/asio/awaitable.hpp>
@@ -14,6 +15,7 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 namespace waggle::mirror {
 
@@ -29,9 +31,14 @@ class StoredListings {
 
   /// The name of the listing for the route's repository and revision.
   [[nodiscard]] std::string name_of(const HubRoute& route, const std::string& scope) const;
-  /// The listing's blob, if a node has it and the Hub has not refused this caller since. No I/O.
-  [[nodiscard]] std::optional<content::NamedBlob> find(const HubRoute& route,
-                                                       const HubCaller& caller) const;
+  /// The blobs of the latest listing and then of the pinned ones, as far as a node has them. None
+  /// if the Hub has refused this caller since. No I/O.
+  [[nodiscard]] std::vector<content::NamedBlob> find(const HubRoute& route,
+                                                     const HubCaller& caller) const;
+  /// The first of these listings, or a pinned one if the cluster has lost files of the first. Null
+  /// if none can be read. @param blobs  from find()
+  [[nodiscard]] boost::asio::awaitable<std::shared_ptr<const StoredListing>> choose(
+      std::vector<content::NamedBlob> blobs, BlobOwner owner);
   /// Null if it cannot be read.
   [[nodiscard]] boost::asio::awaitable<std::shared_ptr<const StoredListing>> load(
       content::NamedBlob blob, BlobOwner owner);
@@ -54,16 +61,16 @@ class StoredListings {
   void note_failure(TimePoint now) { failed_at_ = tried_at_ = now; }
 
  private:
-  [[nodiscard]] std::optional<content::NamedBlob> find_in(const HubRoute& route,
-                                                          const std::string& scope) const {
-    return named(name_of(route, scope));
-  }
+  [[nodiscard]] std::vector<content::NamedBlob> find_in(const HubRoute& route,
+                                                        const std::string& scope) const;
+  [[nodiscard]] bool exists(const content::NamedBlob& blob) const;
   [[nodiscard]] std::string refusal_name(const HubRoute& route, const std::string& scope) const;
 
   std::string hub_url_;
   content::SharedLookups& shared_;
   content::BlobStore& store_;
   std::deque<std::pair<Digest, std::shared_ptr<const StoredListing>>> loaded_;  ///< oldest first
+  RecentChecks<std::size_t> choices_;  ///< indexes into the blobs of choose()
   std::optional<TimePoint> failed_at_;
   TimePoint tried_at_{};
 };

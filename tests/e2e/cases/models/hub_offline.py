@@ -79,6 +79,7 @@ def _(context):
 @case("a branch means the pinned commit until the cluster has all its files at a newer one")
 def _(context):
     hub, files = MockHub(context.scratch), {**model_files(), "README.md": b"old"}
+    hub.page_size = 3
     repo = hub.add("org/model", files)
     pinned = repo.resolve()
     nodes = start_nodes(context, hub, hub.config(revalidate="1ms"), {}, {})
@@ -98,6 +99,109 @@ def _(context):
     expect_snapshot(nodes[1].huggingface, repo)
     hub.stop()
     expect_equal(served("README.md"), (200, newer, b"new"), "the README once the newer commit is whole")
+    expect_snapshot(nodes[1].huggingface, repo)
+
+
+def expect_commit(node, repo, commit):
+    """The branch gives each file of that commit, at the first request."""
+    for path, file in repo.files(commit).items():
+        answer = http_get(file_url(node.huggingface, repo, path))
+        expect_equal((answer.status, answer.headers.get("x-repo-commit")), (200, commit), f"{path} on {node.name}")
+        expect(answer.body == file.read(0, file.size), f"the bytes of {path} on {node.name}")
+
+
+@case("every node serves a pinned commit as soon as the command has returned, also one of many files")
+def _(context):
+    hub = MockHub(context.scratch)
+    repo = hub.add("org/model", model_files())
+    nodes = start_nodes(context, hub, hub.config(revalidate="1ms"), {}, {}, {})
+    for node, file_count in zip(nodes, (0, 0, 150), strict=True):
+        commit = repo.commit({**model_files(), **{f"{number}.txt": os.urandom(9) for number in range(file_count)}})
+        wait_for(lambda node=node, commit=commit: run_json(node, "warm", "--pin", MODEL)["commit"] == commit, 30, "the pin")
+        hub.stop()
+        for reader in sorted(nodes, key=lambda reader, node=node: reader is node):
+            expect_commit(reader, repo, commit)
+        hub.start()
+
+
+def lose_newer_commit(context, fetch):
+    hub = MockHub(context.scratch)
+    repo = hub.add("org/model", model_files())
+    pinned = repo.resolve()
+    *staying, leaving = start_nodes(context, hub, hub.config(revalidate="1ms"), {}, {}, {})
+    run(staying[0], "warm", "--pin", MODEL)
+    newer = repo.commit(model_files())
+    fetch(leaving, repo)
+    hub.stop()
+
+    def wait_for_newer_commit():
+        for node in staying:
+            url = file_url(node.huggingface, repo, "model.safetensors")
+            wait_for(lambda url=url: http_request("HEAD", url).headers.get("x-repo-commit") == newer, 30, "the newer commit")
+
+    wait_for_newer_commit()
+    leaving.stop()
+    for node in reversed(staying):
+        wait_for(lambda node=node: node.alive_members() == 2, 30, "the holder has left")
+        expect_commit(node, repo, pinned)
+        expect_snapshot(node.huggingface, repo, pinned)
+    leaving.start()
+    wait_for_newer_commit()
+
+
+@case("the pinned commit is served while the only node that has downloaded a newer one is away")
+def _(context):
+    lose_newer_commit(context, lambda node, repo: expect_snapshot(node.huggingface, repo))
+
+
+@case("the pinned commit is served while the only node that has warmed a newer one is away")
+def _(context):
+    lose_newer_commit(context, lambda node, _repo: run(node, "warm", MODEL))
+
+
+@case("the pinned commit is served while the only node that has pinned a newer one is away")
+def _(context):
+    lose_newer_commit(context, lambda node, _repo: run(node, "warm", "--pin", MODEL))
+
+
+def described_commit(node):
+    return json.loads(http_get(f"{node.huggingface}/api/models/org/model/revision/main").body).get("sha")
+
+
+@case("a snapshot is of the pinned commit if the cluster lacks a newer one's tree, or a file that it adds")
+def _(context):
+    hub, files = MockHub(context.scratch), model_files()
+    repo = hub.add("org/model", files)
+    pinned = repo.resolve()
+    node, leaving = start_nodes(context, hub, hub.config(revalidate="1ms"), {}, {})
+    run(node, "warm", "--pin", MODEL)
+    newer = repo.commit({**files, "README.md": b"new"})
+    expect_equal(described_commit(node), newer, "the commit from the Hub")
+    expect_commit(node, repo, newer)
+    hub.stop()
+    expect_equal(described_commit(node), pinned, "the commit without the newer tree")
+    hub.start()
+    newer = repo.commit({**files, "added.bin": Lfs(os.urandom(5000))})
+    expect_snapshot(leaving.huggingface, repo)
+    hub.stop()
+    wait_for(lambda: described_commit(node) == newer, 30, "the newer commit is known")
+    leaving.stop()
+    wait_for(lambda: node.alive_members() == 1, 30, "the holder has left")
+    expect_equal(described_commit(node), pinned, "the commit without the added file")
+    expect_snapshot(node.huggingface, repo, pinned)
+
+
+@case("a new pin of a public model also moves the branch for callers with another token")
+def _(context):
+    hub = MockHub(context.scratch)
+    repo = hub.add("org/model", model_files())
+    hub.tokens.add("hf_operator")
+    nodes = start_nodes(context, hub, hub.config(revalidate="1ms"), {}, {})
+    expect_snapshot(nodes[1].huggingface, repo)
+    newer = repo.commit(model_files())
+    run(nodes[0], "warm", "--pin", MODEL, token="hf_operator")
+    hub.stop()
+    expect_commit(nodes[1], repo, newer)
 
 
 @case("the listing of a gated model serves only the token that warmed it, and not after the Hub has refused that")
@@ -120,8 +224,22 @@ def _(context):
         for path in ("absent.json", "config.json", "model.safetensors"):
             expect_equal(status_of(node, repo, path, "hf_reader"), 504, f"{path} after the refusal")
         run(node, "mount", MODEL, context.scratch.dir("model"), token="hf_reader", status=1)
-        node.terminate(15)
+        node.stop()
         node.start().wait_ready()
+
+
+@case("a pinned model is served again in an outage once the Hub has taken back its refusal")
+def _(context):
+    hub = MockHub(context.scratch)
+    repo = hub.add("org/model", model_files(), gated=True, readers={"hf_reader"})
+    hub.tokens.add("hf_reader")
+    (node,) = start_nodes(context, hub, hub.config(revalidate="1ms"), {})
+    run(node, "warm", "--pin", MODEL, token="hf_reader")
+    for readers, status in ((set(), 403), ({"hf_reader"}, 200)):
+        repo.readers = readers
+        wait_for(lambda status=status: status_of(node, repo, "vocab.txt", "hf_reader") == status, 30, f"the Hub's {status}")
+    hub.stop()
+    expect_equal(status_of(node, repo, "config.json", "hf_reader"), 200, "config.json in the outage")
 
 
 @case("a warm of some files of a newer commit leaves the branch at the pinned one, and a warm of all moves it")
@@ -151,7 +269,7 @@ def _(context):
     run(nodes[0], "warm", "--pin", MODEL)
     hub.stop()
     for node in nodes:
-        node.kill9()
+        node.stop()
     os.remove(f"{nodes[0].config['node']['data_dir']}/names")
     restart(nodes)
     for node in reversed(nodes):

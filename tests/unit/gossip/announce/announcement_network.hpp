@@ -67,6 +67,10 @@ class AnnouncementNetwork {
     at(i).announce_name(now_, {key, digest_of(blob), blob, "text/plain"}, hlc);
     pump(i);
   }
+  void sync_log(std::size_t i) {
+    at(i).sync_log(now_);
+    pump(i);
+  }
   void raise_incarnation(std::size_t i) {
     at(i).set_incarnation(now_, ++nodes_[i].incarnation);
     pump(i);

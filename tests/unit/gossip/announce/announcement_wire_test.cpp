@@ -98,6 +98,8 @@ std::vector<Golden> golden_messages() {
        "9503c300ceffffffffc4250201020304010002030000008011111111111111111111111111111111"
        "0100c801efcdab89"},
       {AePull{{{NodeRef::short_of(node_a()), 5, 300}}}, "9204c40900010203040500ac02"},
+      {LogSync{{NodeRef::short_of(node_a()), 1, 2, 3, 2}}, "920ec40c020102030401000203000000"},
+      {LogAck{300, 7}, "930fcd012c07"},
       {DefinitionPull{{Id64{1}, Id64{1ULL << 40U}}}, "9205c41001000000000000000000000000010000"},
       {Definitions{{definition()}},
        "92069192c42101aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaacd"

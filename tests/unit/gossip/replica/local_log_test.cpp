@@ -69,4 +69,34 @@ TEST_SUITE("gossip/local_log") {
     CHECK(publish(2, 5));
     CHECK(replicas.names().find(7)->hlc_ms == 61'001);
   }
+
+  TEST_CASE_FIXTURE(LocalLogFixture, "a name of which only the size changes is announced at once") {
+    CHECK(log.announce_name(now, replicas, {7, Digest(), 1, ""}, 1000));
+    CHECK(log.announce_name(now, replicas, {7, Digest(), 0, ""}, 1001));
+    CHECK(replicas.names().find(7)->record.size == 0);
+  }
+
+  TEST_CASE_FIXTURE(LocalLogFixture, "a held name outlasts a flood of this node's other names") {
+    CHECK_FALSE(log.hold_names(now, replicas, {0}));
+    for (std::uint64_t key = 0; key < limits::names_per_origin_max + 2; ++key)
+      (void)log.announce_name(now, replicas, {key, Digest(), 1, ""}, 1000);
+    CHECK(replicas.names().find(0) != nullptr);
+    CHECK(replicas.names().find(1) == nullptr);
+  }
+
+  TEST_CASE_FIXTURE(LocalLogFixture, "a held name outlasts a flood of many nodes' names") {
+    for (std::uint64_t key = 0; key < 2; ++key)
+      CHECK(log.announce_name(now, replicas, {key, Digest(), 1, ""}, 1000));
+    int renewals = 0;
+    for (std::uint64_t key = 2; key < limits::names_max + 2; ++key) {
+      const auto name = std::make_shared<SignedName>();
+      name->record.key64 = key;
+      name->author.bytes[0] = static_cast<std::byte>(key);
+      replicas.add_own_name(now, name);  // the way in that checks no signature
+      if (key % 10'000 == 0 && log.hold_names(now, replicas, {0})) ++renewals;
+    }
+    CHECK(renewals == 1);
+    CHECK(replicas.names().find(0) != nullptr);
+    CHECK(replicas.names().find(1) == nullptr);
+  }
 }
