@@ -48,6 +48,8 @@ def main():
     if options.list:
         print("\n".join(name for name, _ in chosen))
         return 0
+    if not chosen and not options.json:  # with --json, other kinds of tests may match
+        parser.error(f"no case matches {options.name!r}; see --list")
     results = []
     for result in run_cases(chosen * options.repeat, options.jobs, CASE_SECONDS_MAX):
         word = {"passed": "PASS", "skipped": "SKIP", "failed": "FAIL", "repeated": "RETRY"}[result.status]

@@ -83,6 +83,8 @@ std::vector<Bytes> seeds() {
                 {NodeRef{std::max(a, b)}, 1, 200, 3, 0}}},
       AePull{{{NodeRef::short_of(a), 5, 6}}},
       AeBuckets{},
+      LogSync{{NodeRef::short_of(a), 1, 2, 3, 2}},
+      LogAck{300, 7},
       DefinitionPull{{Id64{1}, Id64{1ULL << 40U}}},
       Definitions{{definition}},
   };

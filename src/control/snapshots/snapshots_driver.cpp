@@ -5,6 +5,7 @@
 #include "base/io/read_file_driver.hpp"
 #include "base/limits.hpp"
 #include "mirror/huggingface/hub_route.hpp"
+#include "mirror/huggingface/offline/stored_listings_driver.hpp"
 #include "mirror/oci/image.hpp"
 #include "mirror/oci/tag_resolver_driver.hpp"
 #include "node/names/cluster_lookups_driver.hpp"
@@ -111,6 +112,7 @@ void Snapshots::upkeep(const std::set<std::string>& mounted) {
 void Snapshots::share_names() {
   ClusterLookups::Names names;
   ClusterLookups::Pins pinned;
+  std::set<std::string> refusals;  // a listing must not outlast the refusal that closes it
   for (const SnapshotPtr& snapshot : by_age()) {
     if (snapshot->names.empty()) continue;
     const std::string id = snapshot->id();
@@ -118,12 +120,13 @@ void Snapshots::share_names() {
     for (const auto& [name, blob] : snapshot->names) {
       if (!inventory_.size_here(blob.digest)) continue;
       names[name] = blob;
+      refusals.insert(mirror::StoredListings::refusal_name_for(name));
       if (pins_.holds(snapshot->pin, blob.digest) || mounted_.contains(id))
         pinned[name] = {{blob.digest, blob.size, ""}, snapshot->created_ms};
     }
   }
   for (const auto& [pin, blobs] : pins_.images()) names.merge(tag_names_of(pin, inventory_));
-  lookups_.hold(std::move(names), std::move(pinned));
+  lookups_.hold(std::move(names), std::move(pinned), refusals);
 }
 
 void Snapshots::note_pinned(const cache::ImagePin& pin) {

@@ -64,7 +64,7 @@ void ClusterLookups::keep(std::string_view name, const content::NamedBlob& value
   if (is_shared_ && reach == Reach::cluster && indexed(kept.key) != value) announce(kept);
 }
 
-void ClusterLookups::hold(Names names, Pins pins) {
+void ClusterLookups::hold(Names names, Pins pins, const std::set<std::string>& flags) {
   for (const auto& [name, value] : std::exchange(held_, std::move(names))) {
     // Another holder of the blob still stands for the name.
     if (!held_.contains(name) && last(name) == value &&
@@ -76,6 +76,12 @@ void ClusterLookups::hold(Names names, Pins pins) {
   }
   if (!core_.is_ready()) return;
   std::vector<std::uint64_t> keys;
+  // First, so that no member knows a held name without the flag that restricts it.
+  for (const std::string& name : flags) {
+    if (const auto value = last(name))
+      keep(name, *value, value->size > 0 ? Reach::cluster : Reach::node);
+    if (is_shared_) keys.push_back(key_of(name));
+  }
   for (const auto& [name, value] : held_) {
     const auto current = last(name);
     keep(name, current && exists(*current) ? *current : value, Reach::cluster);

@@ -14,6 +14,7 @@
 #include <boost/asio/steady_timer.hpp>
 
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -48,7 +49,8 @@ class ClusterLookups final : public content::SharedLookups {
   /// These names stay known however many others are kept, until the next call. Each is announced
   /// unless the cluster has a value for it whose blob exists.
   /// @param pins  this node's values for pinned(), on every node
-  void hold(Names names, Pins pins);
+  /// @param flags  names that any node may set, with a size above 0; once set, they stay known too
+  void hold(Names names, Pins pins, const std::set<std::string>& flags);
 
   [[nodiscard]] std::uint64_t key_of(std::string_view name) const;
   [[nodiscard]] const KeptNames& segments() const { return kept_segments_; }

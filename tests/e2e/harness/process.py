@@ -174,7 +174,8 @@ class Scratch:
         finally:
             if self.failed and self._keep_logs_in:
                 shutil.rmtree(self._keep_logs_in, ignore_errors=True)
-                shutil.copytree(self.dir("logs"), self._keep_logs_in)
+                with contextlib.suppress(OSError):  # another run of the same case may be saving its own
+                    shutil.copytree(self.dir("logs"), self._keep_logs_in)
             self._unmount()
             shutil.rmtree(self.path, ignore_errors=True)
 

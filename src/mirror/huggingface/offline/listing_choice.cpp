@@ -20,12 +20,19 @@ bool is_complete(const StoredListing& listing, const IsAvailable& is_available) 
 
 bool offers_more(const StoredListing& pinned, const StoredListing& latest,
                  const IsAvailable& is_available) {
+  const bool is_damaged = !is_complete(latest, is_available);
   const auto is_lost = [&](const auto& file) {
     if (!file.second.stored) return false;
     const auto other = latest.entries.find(file.first);
-    return other == latest.entries.end() || !can_deliver(other->second, is_available);
+    return other == latest.entries.end() ? is_damaged : !can_deliver(other->second, is_available);
   };
-  return is_complete(pinned, is_available) && std::ranges::any_of(pinned.entries, is_lost);
+  const auto is_lost_addition = [&](const auto& file) {
+    return file.second.stored && !pinned.entries.contains(file.first) &&
+           !can_deliver(file.second, is_available);
+  };
+  return is_complete(pinned, is_available) &&
+         (std::ranges::any_of(pinned.entries, is_lost) ||
+          std::ranges::any_of(latest.entries, is_lost_addition));
 }
 
 }  // namespace waggle::mirror

@@ -9,6 +9,8 @@
 namespace waggle::mirror {
 namespace {
 
+constexpr std::string_view listing_prefix = "hf-listing:";
+constexpr const char* refusal_prefix = "hf-refused:";
 constexpr std::size_t loaded_listings_max = 8;
 constexpr Duration listing_wait = std::chrono::seconds(1);
 constexpr Duration outage_wait = std::chrono::milliseconds(100);
@@ -18,12 +20,21 @@ constexpr Duration outage_known_for = std::chrono::minutes(5);
 }  // namespace
 
 std::string StoredListings::name_of(const HubRoute& route, const std::string& scope) const {
-  return "hf-listing:" + scope + " " + hub_url_ + " " + route.typed_repository() + " " +
-         (route.revision.empty() ? "main" : route.revision);
+  return std::string(listing_prefix) + scope + " " + hub_url_ + " " + route.typed_repository() +
+         " " + (route.revision.empty() ? "main" : route.revision);
 }
 
 std::string StoredListings::refusal_name(const HubRoute& route, const std::string& scope) const {
-  return "hf-refused:" + scope + " " + hub_url_ + " " + route.typed_repository();
+  return refusal_prefix + scope + " " + hub_url_ + " " + route.typed_repository();
+}
+
+std::string StoredListings::refusal_name_for(const std::string& listing_name) {
+  const std::size_t scope_end = listing_name.find(' ');
+  if (!listing_name.starts_with(listing_prefix) || scope_end == std::string::npos) return "";
+  const std::string scope =
+      listing_name.substr(listing_prefix.size(), scope_end - listing_prefix.size());
+  return refusal_prefix + (scope == public_scope ? HubCaller().scope() : scope) +
+         listing_name.substr(scope_end, listing_name.rfind(' ') - scope_end);
 }
 
 bool StoredListings::is_refused(const HubRoute& route, const std::string& scope) const {
@@ -40,18 +51,21 @@ std::optional<content::NamedBlob> StoredListings::named(const std::string& name)
   return blob && exists(*blob) ? blob : std::nullopt;
 }
 
-std::vector<content::NamedBlob> StoredListings::find_in(const HubRoute& route,
-                                                        const std::string& scope) const {
+std::vector<ListingBlob> StoredListings::find_in(const HubRoute& route,
+                                                 const std::string& scope) const {
   const std::string name = name_of(route, scope);
   const auto latest = named(name);
-  auto blobs = shared_.pinned(name);
-  std::erase_if(blobs, [&](const auto& blob) { return blob == latest || !exists(blob); });
-  if (latest) blobs.insert(blobs.begin(), *latest);
+  const auto pinned = shared_.pinned(name);
+  std::vector<ListingBlob> blobs;
+  if (latest) blobs.push_back({*latest, std::ranges::count(pinned, *latest) > 0});
+  for (const content::NamedBlob& blob : pinned) {
+    if (blob != latest && exists(blob)) blobs.push_back({blob, true});
+  }
   return blobs;
 }
 
-std::vector<content::NamedBlob> StoredListings::find(const HubRoute& route,
-                                                     const HubCaller& caller) const {
+std::vector<ListingBlob> StoredListings::find(const HubRoute& route,
+                                              const HubCaller& caller) const {
   const std::string scope = caller.scope();
   auto blobs = find_in(route, scope);
   // A repository that refuses anonymous callers is public no longer.
@@ -62,24 +76,29 @@ std::vector<content::NamedBlob> StoredListings::find(const HubRoute& route,
 }
 
 boost::asio::awaitable<std::shared_ptr<const StoredListing>> StoredListings::choose(
-    std::vector<content::NamedBlob> blobs, BlobOwner owner) {
+    std::vector<ListingBlob> blobs, BlobOwner owner) {
   const IsAvailable is_available = [this](const Digest& blob) { return store_.is_available(blob); };
   // Reading from a holder that is gone would only cost time.
-  const auto is_gone = [&](const content::NamedBlob& blob) { return !is_available(blob.digest); };
+  const auto is_gone = [&](const ListingBlob& one) { return !is_available(one.blob.digest); };
   if (!std::ranges::all_of(blobs, is_gone)) std::erase_if(blobs, is_gone);
-  if (blobs.size() == 1) co_return co_await load(blobs.front(), owner);
+  if (blobs.size() == 1) co_return co_await load(blobs.front().blob, owner);
   std::string key;
-  for (const content::NamedBlob& blob : blobs) key += blob.digest.hex();
+  for (const ListingBlob& one : blobs) key += one.blob.digest.hex() + (one.is_pinned ? "+" : "");
   if (const auto index = choices_.find(steady_now(), key))
-    co_return co_await load(blobs[*index], owner);
+    co_return co_await load(blobs[*index].blob, owner);
   std::shared_ptr<const StoredListing> chosen;
   std::size_t chosen_index = 0;
   for (std::size_t index = 0; index < blobs.size(); ++index) {
-    const auto listing = co_await load(blobs[index], owner);
-    if (!listing || (chosen && !offers_more(*listing, *chosen, is_available))) continue;
-    chosen = listing;
-    chosen_index = index;
-    if (is_complete(*chosen, is_available)) break;
+    const auto listing = co_await load(blobs[index].blob, owner);
+    if (!listing) continue;
+    if (!chosen || offers_more(*listing, *chosen, is_available)) {
+      chosen = listing;
+      chosen_index = index;
+    }
+    // An intact pin outranks older ones, whatever they offer.
+    if (blobs[index].is_pinned && listing->commit == chosen->commit &&
+        is_complete(*chosen, is_available))
+      break;
   }
   if (chosen) choices_.insert(steady_now(), key, *chosen, chosen_index);
   co_return chosen;

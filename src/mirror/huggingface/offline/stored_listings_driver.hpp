@@ -19,6 +19,11 @@
 
 namespace waggle::mirror {
 
+struct ListingBlob {
+  content::NamedBlob blob;
+  bool is_pinned = false;  ///< or mounted, on any node
+};
+
 /// All calls on the node's thread. The object must outlive its coroutines.
 class StoredListings {
  public:
@@ -31,14 +36,15 @@ class StoredListings {
 
   /// The name of the listing for the route's repository and revision.
   [[nodiscard]] std::string name_of(const HubRoute& route, const std::string& scope) const;
+  /// The name of the refusal that closes the listing of this name; empty if it is no listing's.
+  [[nodiscard]] static std::string refusal_name_for(const std::string& listing_name);
   /// The blobs of the latest listing and then of the pinned ones, as far as a node has them. None
   /// if the Hub has refused this caller since. No I/O.
-  [[nodiscard]] std::vector<content::NamedBlob> find(const HubRoute& route,
-                                                     const HubCaller& caller) const;
-  /// The first of these listings, or a pinned one if the cluster has lost files of the first. Null
+  [[nodiscard]] std::vector<ListingBlob> find(const HubRoute& route, const HubCaller& caller) const;
+  /// The first of these listings, or a pinned one that offers more. Null
   /// if none can be read. @param blobs  from find()
   [[nodiscard]] boost::asio::awaitable<std::shared_ptr<const StoredListing>> choose(
-      std::vector<content::NamedBlob> blobs, BlobOwner owner);
+      std::vector<ListingBlob> blobs, BlobOwner owner);
   /// Null if it cannot be read.
   [[nodiscard]] boost::asio::awaitable<std::shared_ptr<const StoredListing>> load(
       content::NamedBlob blob, BlobOwner owner);
@@ -61,8 +67,8 @@ class StoredListings {
   void note_failure(TimePoint now) { failed_at_ = tried_at_ = now; }
 
  private:
-  [[nodiscard]] std::vector<content::NamedBlob> find_in(const HubRoute& route,
-                                                        const std::string& scope) const;
+  [[nodiscard]] std::vector<ListingBlob> find_in(const HubRoute& route,
+                                                 const std::string& scope) const;
   [[nodiscard]] bool exists(const content::NamedBlob& blob) const;
   [[nodiscard]] std::string refusal_name(const HubRoute& route, const std::string& scope) const;
 

@@ -261,6 +261,41 @@ def _(context):
         expected = newer
 
 
+@case("a warm of some files leaves the branch at the pinned commit, also after a newer one was warmed and removed")
+def _(context):
+    hub = MockHub(context.scratch)
+    repo = hub.add("org/model", model_files())
+    pinned = repo.resolve()
+    holder, node = start_nodes(context, hub, hub.config(revalidate="1ms"), {}, {})
+    run(holder, "warm", "--pin", MODEL)
+    repo.commit(model_files())
+    run(node, "warm", MODEL)
+    run(node, "rm", MODEL)
+    repo.commit(model_files())
+    run(node, "warm", MODEL, "--include", "config.json")
+    hub.stop()
+    expect_commit(node, repo, pinned)
+
+
+@case("the holder of a pin keeps a refusal that another node has seen, across a restart without that node")
+def _(context):
+    hub = MockHub(context.scratch)
+    repo = hub.add("org/model", model_files(), gated=True, readers={"hf_reader"})
+    hub.tokens.add("hf_reader")
+    holder, other, witness = start_nodes(context, hub, hub.config(revalidate="1ms"), {}, {}, {})
+    run(holder, "warm", "--pin", MODEL, token="hf_reader")
+    journal = f"{holder.config['node']['data_dir']}/names"
+    size = os.path.getsize(journal)
+    repo.readers.clear()
+    expect_equal(status_of(witness, repo, "vocab.txt", "hf_reader"), 403, "the Hub's answer")
+    hub.stop()
+    wait_for(lambda: os.path.getsize(journal) > size, 20, "the holder has stored the refusal")
+    witness.stop()
+    restart([holder, other])
+    for node in (holder, other):
+        expect_equal(status_of(node, repo, "config.json", "hf_reader"), 504, f"config.json on {node.name}")
+
+
 @case("a pinned model needs none of the names that a node keeps")
 def _(context):
     hub = MockHub(context.scratch)

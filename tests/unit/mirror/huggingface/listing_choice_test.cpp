@@ -32,8 +32,15 @@ TEST_SUITE("mirror/listing_choice") {
     const StoredListing latest = listing_with({{"a", "2"}, {"b", "lost"}});
     CHECK(offers_more(listing_with({{"a", "1"}, {"b", "1"}}), latest, is_not_lost));
     CHECK(offers_more(listing_with({{"a", "1"}, {"renamed", "1"}}), latest, is_not_lost));
+    CHECK(offers_more(listing_with({{"a", "2"}}), latest, is_not_lost));
     CHECK_FALSE(offers_more(listing_with({{"a", "1"}, {"b", ""}}), latest, is_not_lost));
     CHECK_FALSE(offers_more(listing_with({{"a", "lost"}, {"b", "1"}}), latest, is_not_lost));
+  }
+
+  TEST_CASE("a pin offers more than a selection of files, but not than a commit that deletes one") {
+    const StoredListing pinned = listing_with({{"a", "1"}, {"b", "1"}});
+    CHECK(offers_more(pinned, listing_with({{"a", "2"}, {"b", ""}}), is_not_lost));
+    CHECK_FALSE(offers_more(pinned, listing_with({{"a", "2"}}), is_not_lost));
   }
 
   TEST_CASE("a check holds for 100 microseconds for each file") {
