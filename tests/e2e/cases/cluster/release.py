@@ -12,7 +12,7 @@ import re
 import runpy
 import subprocess
 
-from harness.cases import Skip, case, expect, expect_equal
+from harness.cases import Skip, case, expect, expect_copies, expect_equal
 from harness.chart import CHART, configurations, helm
 from harness.clients import HOST, http_get, http_pull
 from harness.cluster import ROOT, make_key, merged
@@ -197,7 +197,7 @@ def _(context):
         at_once(lambda node, image=image: http_pull(node.mirror, image), pullers)
         share = (registry.blob_bytes() - before) / image.blob_bytes
         print(f"  cold, {what}: the registry sent {share:.3f} times the image")
-        expect(share <= 1.05, f"cold, {what}: the registry sent {share:.3f} times the image")
+        expect_copies(share, f"cold, {what}")
     warm = []
     for tag, source, takers in (("from-old", old[0], new), ("from-new", new[0], old)):
         image = context.image(registry, 20 * MIB, 1000, tag=tag)
@@ -314,7 +314,7 @@ def _(context):
                                 f"{node.name}: wrong weights"), old + new)
     for origin, share in (("store", store.relay.sent_bytes() / len(content)), ("Hub", hub.file_bytes() / len(weights))):
         print(f"  the {origin} sent {share:.3f} times the file")
-        expect(share <= 1.05, f"the {origin} sent {share:.3f} times the file")
+        expect_copies(share, origin)
     expect_no_blame(old + new)
 
 
@@ -333,7 +333,7 @@ def _(context):
     content = store.put("key", os.urandom(48 * MIB))
     at_once(lambda node: expect(s3(node).read(BACKED, "key") == content, f"{node.name}: wrong bytes"), new)
     share = store.relay.sent_bytes() / len(content)
-    expect(share <= 1.05, f"the store sent {share:.3f} times the object")
+    expect_copies(share, "the object")
     create_local_bucket(new)
     for number in range(10):
         s3(new[0]).put(LOCAL, f"key-{number}", content[number:5000])
