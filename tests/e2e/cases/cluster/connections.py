@@ -26,7 +26,7 @@ def connection_count(nodes):
     return sum(connections_to(node.address) for node in nodes)
 
 
-def start_pull_from_holder(context, pool):
+def start_pull_from_holder(context, pool, stops_registry=False):
     """Returns while the second node's pull is under way on more than one connection."""
     registry, nodes = shaped_cluster(context, 2, 5_000_000, each_connection=True)
     image = context.image(registry, 64 * MIB)
@@ -34,28 +34,28 @@ def start_pull_from_holder(context, pool):
     wait_for(lambda: all((nodes[1].api(f"blobs/{digest}") or {}).get("holders") for digest in image.digests), 20,
              "the holder is known")
     before = registry.blob_bytes()
+    if stops_registry:
+        registry.stop()
     pull = pool.submit(http_pull, nodes[1].mirror, image)
     wait_for(lambda: connection_count(nodes) > 2, 20, "further connections")
     return nodes, pull, lambda: registry.blob_bytes() - before
 
 
-def pull_from_holder(context):
+@case("where each connection is limited, a pull from one holder uses several")
+@alone
+def _(context):
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        # The reader may prefer the unlimited registry to this slow holder.
+        _, pull, _ = start_pull_from_holder(context, pool, stops_registry=True)
+        pull.result()
+
+
+@long_case("a pull on several connections takes nothing from the registry, and the idle pair keeps one")
+def _(context):
     with concurrent.futures.ThreadPoolExecutor(1) as pool:
         nodes, pull, origin_bytes = start_pull_from_holder(context, pool)
         pull.result()
     expect_equal(origin_bytes(), 0, "bytes from the registry")
-    return nodes
-
-
-@case("where each connection is limited, a pull from one holder uses several")
-@alone
-def _(context):
-    pull_from_holder(context)
-
-
-@long_case("after a pull on several connections, the idle pair keeps one")
-def _(context):
-    nodes = pull_from_holder(context)
     wait_for(lambda: connection_count(nodes) == 1, 30, "one connection")
 
 
