@@ -142,6 +142,8 @@ def _(context):
     [reader] = set(nodes) - {staying, leaving}
     expect_readable(reader, contents)
     wait_for(lambda: with_good_copy([reader], content), TIMEOUT, "the reader has cached the object")
+    # The file appears before its commit ends.
+    wait_for(lambda: any(blob["complete"] for blob in reader.api("blobs")["blobs"]), TIMEOUT, "the commit has ended")
     flip_bit(replica_path(reader, content), chunk=5)
     stop([leaving])
     wait_for(lambda: held([reader]) == 1, TIMEOUT, "the reader has become a holder")
