@@ -19,4 +19,5 @@ content_driver_sources = files(
   'segments/shared_objects_driver.cpp',
   'segments/short_body_driver.cpp',
   'segments/version_probe_driver.cpp',
+  'versions/subject.cpp',
 )

@@ -34,6 +34,7 @@ struct StoreConfig {
   Addressing addressing = Addressing::detect;
   /// How long after `revalidate` cached objects are served while the store fails.
   Duration stale_if_error{};
+  bool keeps_uploads = true;  ///< what clients upload is also cached
 };
 
 /// All calls on the node's thread. Requests may outlive the call that made them, not the store.
