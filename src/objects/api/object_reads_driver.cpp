@@ -448,12 +448,17 @@ asio::awaitable<boost::system::error_code> ObjectReads::check_reader(ObjectName 
                                                                      Credentials caller) {
   const auto store = stores_.find(name.bucket);
   if (store == stores_.end()) co_return MirrorError::no_credential;
-  const auto request = store->second->head_as(std::move(caller), std::move(name.key));
+  const auto request = store->second->read_as(std::move(caller), std::move(name.key));
   const auto head = co_await request->start();
   if (!head) co_return head.error();
   if (head->status == 429 || head->status >= 500) co_return MirrorError::unavailable;
-  co_return head->status == 200 ? boost::system::error_code()
-                                : make_error_code(MirrorError::no_credential);
+  // An empty object has no first byte.
+  if (head->status != 200 && head->status != 206 && head->status != 416)
+    co_return MirrorError::no_credential;
+  // The connection is used again only if its body has been read.
+  Bytes first_byte(1);
+  if (head->status == 206) static_cast<void>(co_await request->read_some(first_byte));
+  co_return boost::system::error_code();
 }
 
 std::string ObjectReads::identity_of(const ObjectName& name) const {

@@ -264,10 +264,11 @@ class SigningStore final : public BackingStore {
     return client_->request(std::move(request));
   }
 
-  [[nodiscard]] std::unique_ptr<UpstreamRequest> head_as(Credentials caller,
+  [[nodiscard]] std::unique_ptr<UpstreamRequest> read_as(Credentials caller,
                                                          std::string key) override {
     StoreRequest request;
-    request.method = "HEAD";
+    request.method = "GET";
+    request.headers = {{"range", "bytes=0-0"}};
     request.key = std::move(key);
     request.caller = std::move(caller);
     return client_->request(std::move(request));

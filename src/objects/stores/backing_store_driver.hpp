@@ -51,8 +51,9 @@ class BackingStore {
   [[nodiscard]] virtual std::unique_ptr<UpstreamRequest> request(std::string method,
                                                                  std::string key, Fields query,
                                                                  Fields headers) = 0;
-  /// The same for a HEAD of the object that is signed with a caller's credentials, or with none.
-  [[nodiscard]] virtual std::unique_ptr<UpstreamRequest> head_as(Credentials caller,
+  /// The same for a GET of the object's first byte that is signed with a caller's credentials, or
+  /// with none. A HEAD would not prove the right to read: it needs no `kms:Decrypt`.
+  [[nodiscard]] virtual std::unique_ptr<UpstreamRequest> read_as(Credentials caller,
                                                                  std::string key) = 0;
   /// One page of the keys below `prefix`, or an error that can be shown to a user.
   virtual boost::asio::awaitable<std::variant<Listing, Error>> list(std::string prefix,
