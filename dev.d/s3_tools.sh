@@ -1,5 +1,5 @@
 #!/bin/bash
-# MinIO, s5cmd and rclone in .deps/conda/s3, and boto3 and webdataset (without PyTorch) in .deps/s3, for the end-to-end
+# MinIO, s5cmd and rclone in .deps/conda/s3, and Python clients (without PyTorch) in .deps/s3, for the end-to-end
 # cases. Does nothing when they are there.
 #   s3_tools.sh clients    also AWS CLI v2, s3fs, pyarrow, DuckDB and the JavaScript SDK in .deps/conda/s3-clients
 set -euo pipefail
@@ -18,7 +18,7 @@ if [ "${1:-}" = clients ]; then
 fi
 
 home=$PWD/.deps/s3
-requirements=('boto3==1.*' 'webdataset==1.*')
+requirements=('boto3==1.*' 'webdataset==1.*' 'obstore==0.12.*' 's3torchconnectorclient==1.*' 'zarr==3.*')
 if [ "$(cat "$home/ready" 2>/dev/null)" = "${requirements[*]}" ]; then exit; fi
 rm -rf "$home"
 python3 -m venv "$home"
