@@ -93,6 +93,7 @@ objects:
   #     read_only: false        # true: every write gets 403
   #     revalidate: 1s          # how long an object's version is cached; 0 = always check, never = objects do not change
   #     stale_if_error: 0s      # how much longer cached objects are served while the store fails
+  #     keep_uploads: true      # false: an upload is cached only when it is read
   #     addressing: auto        # auto | path | virtual: whether the bucket goes into the store's host name
 
 ops:

@@ -122,6 +122,7 @@ class KeyBinder {
     add("objects.buckets.NAME.read_only", flag(bucket.read_only));
     add("objects.buckets.NAME.addressing", choice(bucket.addressing, {"auto", "path", "virtual"}));
     add("objects.buckets.NAME.stale_if_error", duration(bucket.stale_if_error));
+    add("objects.buckets.NAME.keep_uploads", flag(bucket.keep_uploads));
   }
 
   void add_operations(Config& config) {

@@ -36,6 +36,13 @@ struct BucketConfig {
   bool read_only = false;
   std::string addressing = "auto";
   Duration stale_if_error{};
+  bool keep_uploads = true;
+};
+
+/// The rights of one access key. Each item is "BUCKET" or "BUCKET/PREFIX".
+struct GrantConfig {
+  std::vector<std::string> read;
+  std::vector<std::string> write;
 };
 
 /// The keys that the sections `huggingface` and `objects` share. A problem with them turns the
@@ -127,6 +134,7 @@ struct Config {
     Duration repair_after = std::chrono::seconds(10);
     Duration upload_expiry = std::chrono::days(7);
     std::map<std::string, BucketConfig> buckets;
+    std::map<std::string, GrantConfig> grants;  ///< by access key
   } objects;
   struct Ops {
     std::vector<std::string> bind = {"0.0.0.0:30004"};
@@ -195,6 +203,8 @@ struct ConfigResult {
 [[nodiscard]] std::string registry_key(const std::string& name, const std::string& field = {});
 /// The same for a backed bucket.
 [[nodiscard]] std::string bucket_key(const std::string& name, const std::string& field = {});
+/// The same for the grant of an access key.
+[[nodiscard]] std::string grant_key(const std::string& name, const std::string& field = {});
 
 /// Every key's value as text, by dotted path. Equal values have equal texts, however they were
 /// typed.

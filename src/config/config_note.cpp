@@ -56,6 +56,10 @@ std::string bucket_key(const std::string& name, const std::string& field) {
   return "objects.buckets." + name + (field.empty() ? "" : "." + field);
 }
 
+std::string grant_key(const std::string& name, const std::string& field) {
+  return "objects.grants." + name + (field.empty() ? "" : "." + field);
+}
+
 std::string registry_key(const std::string& name, const std::string& field) {
   return "upstream.registries." + name + (field.empty() ? "" : "." + field);
 }

@@ -71,8 +71,8 @@ objects:
   replicas: 2                    # copies of each object of a local bucket
   uploadExpiry: ""               # a multipart upload without a new part for this long is aborted, as 36h; "" = 7d
   # Backed buckets, by the name that clients use. Of each: endpoint, bucket, region, revalidate, staleIfError, addressing,
-  # readOnly, instanceRole, and existingSecret with an AWS credentials file under `key` (credentials). For web identity, see
-  # serviceAccount.
+  # keepUploads, readOnly, instanceRole, and existingSecret with an AWS credentials file under `key` (credentials). For web
+  # identity, see serviceAccount.
   #   weights: { endpoint: "https://s3.eu-west-1.amazonaws.com", region: eu-west-1, existingSecret: s3-weights }
   buckets: {}
 

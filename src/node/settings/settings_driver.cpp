@@ -145,7 +145,8 @@ std::vector<mirror::s3::StoreConfig> store_settings(const Config& config) {
     if (bucket.addressing == "virtual") addressing = mirror::s3::Addressing::virtual_hosted;
     stores.push_back({name, bucket.endpoint, bucket.bucket.empty() ? name : bucket.bucket,
                       bucket.region, bucket.credentials_file, bucket.instance_role,
-                      bucket.revalidate, bucket.read_only, addressing, bucket.stale_if_error});
+                      bucket.revalidate, bucket.read_only, addressing, bucket.stale_if_error,
+                      bucket.keep_uploads});
   }
   return stores;
 }

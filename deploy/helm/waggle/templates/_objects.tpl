@@ -38,6 +38,7 @@ buckets:
   {{- range $name, $bucket := . }}
   {{- $config := pick $bucket "endpoint" "bucket" "region" "revalidate" "addressing" }}
   {{- with $bucket.staleIfError }}{{ $_ := set $config "stale_if_error" . }}{{ end }}
+  {{- if hasKey $bucket "keepUploads" }}{{ $_ := set $config "keep_uploads" $bucket.keepUploads }}{{ end }}
   {{- if $bucket.readOnly }}{{ $_ := set $config "read_only" true }}{{ end }}
   {{- if $bucket.instanceRole }}{{ $_ := set $config "instance_role" true }}{{ end }}
   {{- if $bucket.existingSecret }}{{ $_ := set $config "credentials_file" (printf "/etc/waggle/objects/buckets/%s" $name) }}{{ end }}
