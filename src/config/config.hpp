@@ -37,6 +37,7 @@ struct BucketConfig {
   std::string addressing = "auto";
   Duration stale_if_error{};
   bool keep_uploads = true;
+  bool operator==(const BucketConfig&) const = default;
 };
 
 /// The rights of one access key. Each item is "BUCKET" or "BUCKET/PREFIX".
