@@ -676,6 +676,7 @@ components:
               revalidate_seconds: { type: number, nullable: true, description: "null: never" }
               objects: { type: integer, description: of a local bucket }
               bytes: { type: integer, description: of one copy of each }
+              hidden: { type: boolean, description: "present and true if a backed bucket of this node has the local bucket's name" }
         table:
           type: object
           required: [synced, entries, entries_max, tombstones, bytes, memory_bytes, memory_bytes_max, replicas, replicas_here,

@@ -95,6 +95,11 @@ objects:
   #     stale_if_error: 0s      # how much longer cached objects are served while the store fails
   #     keep_uploads: true      # false: an upload is cached only when it is read
   #     addressing: auto        # auto | path | virtual: whether the bucket goes into the store's host name
+  grants: {}                    # rights by access key; a key that is not listed opens everything
+  # grants:
+  #   trainer:                  # BUCKET or BUCKET/PREFIX; write does not include read
+  #     read: ["data", "weights/llama/", "scratch/team-a/"]
+  #     write: ["scratch/team-a/"]
 
 ops:
   bind: ["0.0.0.0:30004"]       # health and metrics for everyone, the API for loopback

@@ -1,5 +1,5 @@
 // The keys below `objects`, apart from its listeners. Release 0.1 starts with any value in the keys
-// that it knows, so only objects.buckets can hold an error.
+// that it knows, so only later keys can hold an error.
 #include "base/endpoint.hpp"
 #include "base/limits.hpp"
 #include "base/text.hpp"
@@ -11,6 +11,7 @@
 #include <cstddef>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace waggle::node {
 namespace {
@@ -98,12 +99,47 @@ void validate_bucket(ConfigResult& result, const std::string& name, BucketConfig
   }
 }
 
+/// Empty if the item is "BUCKET" or "BUCKET/PREFIX".
+std::string_view grant_item_problem(std::string_view item) {
+  if (item.find('*') != std::string_view::npos)
+    return "has a wildcard; write BUCKET, or BUCKET/PREFIX for all keys that begin with PREFIX";
+  if (!is_bucket_name(item.substr(0, item.find('/'))))
+    return "does not begin with a bucket name; write BUCKET or BUCKET/PREFIX";
+  if (item.ends_with('/')) item.remove_suffix(1);
+  for (const std::string_view segment : mirror::split_at(item, '/')) {
+    if (segment.empty() || segment == "." || segment == "..")
+      return "has //, or a . or .. segment, which a store may resolve to another prefix";
+  }
+  return {};
+}
+
+void validate_grant_items(ConfigResult& result, const std::string& key,
+                          std::vector<std::string>& items) {
+  for (std::string& item : items) {
+    if (mirror::to_lower(item).starts_with("s3://")) item.erase(0, 5);
+    if (const auto problem = grant_item_problem(item); !problem.empty())
+      result.fail(key, in_quotes(item) + " " + std::string(problem));
+  }
+}
+
+void validate_grant(ConfigResult& result, const std::string& name, GrantConfig& grant) {
+  if (name.empty() || name.find_first_of(":/*, \t") != std::string::npos) {
+    // The name is not shown, because it may be ACCESS:SECRET.
+    result.errors.push_back({result.place_of(grant_key(name)), "objects.grants",
+                             "a grant's name is one access key, without its secret or wildcards"});
+    return;
+  }
+  validate_grant_items(result, grant_key(name, "read"), grant.read);
+  validate_grant_items(result, grant_key(name, "write"), grant.write);
+}
+
 }  // namespace
 
 void validate_objects(ConfigResult& result) {
   Config::Objects& objects = result.config.objects;
   const Config::Objects defaults;
   for (auto& [name, bucket] : objects.buckets) validate_bucket(result, name, bucket);
+  for (auto& [name, grant] : objects.grants) validate_grant(result, name, grant);
   if (objects.replicas == 0) {
     objects.replicas = defaults.replicas;
     result.warn("objects.replicas", "must be at least 1; using the default, 2");

@@ -23,7 +23,7 @@ class KeyBinder {
     add_upstream(result.config.upstream, table.registry);
     add_mirror(result.config.mirror);
     add_huggingface(result.config.huggingface);
-    add_objects(result.config.objects, table.bucket);
+    add_objects(result.config.objects, table.bucket, table.grant);
     add_operations(result.config);
   }
 
@@ -102,7 +102,7 @@ class KeyBinder {
     add("huggingface.revalidate", duration(huggingface.revalidate));
   }
 
-  void add_objects(Config::Objects& objects, BucketConfig& bucket) {
+  void add_objects(Config::Objects& objects, BucketConfig& bucket, GrantConfig& grant) {
     add("objects.bind", words(objects.bind));
     add("objects.access", choice(objects.access, {"open", "challenge"}));
     add("objects.access_keys_file", path(objects.access_keys_file, typed_));
@@ -123,6 +123,9 @@ class KeyBinder {
     add("objects.buckets.NAME.addressing", choice(bucket.addressing, {"auto", "path", "virtual"}));
     add("objects.buckets.NAME.stale_if_error", duration(bucket.stale_if_error));
     add("objects.buckets.NAME.keep_uploads", flag(bucket.keep_uploads));
+    add("objects.grants", {KeySpec::Shape::entries, {}});
+    add("objects.grants.NAME.read", texts(grant.read));
+    add("objects.grants.NAME.write", texts(grant.write));
   }
 
   void add_operations(Config& config) {
@@ -196,6 +199,10 @@ std::map<std::string, std::string> config_values(const Config& config) {
   for (const auto& [name, bucket] : config.objects.buckets) {
     table.bucket = bucket;
     add_entry(KeyTable::bucket_fields, bucket_key(name));
+  }
+  for (const auto& [name, grant] : config.objects.grants) {
+    table.grant = grant;
+    add_entry(KeyTable::grant_fields, grant_key(name));
   }
   return values;
 }

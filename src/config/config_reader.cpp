@@ -37,10 +37,14 @@ void ConfigReader::read(const Path& path, int line, const YamlNode& value) {
     if (is_group) return read_group(path, value);
     if (path.key + ".NAME" == KeyTable::bucket_fields)
       return read_entries(path.key, value, result_.config.objects.buckets, table_.bucket);
+    if (path.key + ".NAME" == KeyTable::grant_fields)
+      return read_entries(path.key, value, result_.config.objects.grants, table_.grant);
     return read_entries(path.key, value, result_.config.upstream.registries, table_.registry);
   }
   std::string message = path.key.empty() ? "expected a map of sections" : "expected a map of keys";
-  if (KeyTable::is_in_entry(path.key)) {
+  if (path.key == KeyTable::grant_fields) {
+    message += ", such as { read: [BUCKET], write: [BUCKET/PREFIX] }";
+  } else if (KeyTable::is_in_entry(path.key)) {
     message += ", such as { endpoint: URL }";
   } else if (value.kind == YamlNode::Kind::scalar) {
     message += ": write 'key: value', with a colon and a space";

@@ -161,6 +161,23 @@ KeySpec paths(std::vector<std::string>& field, TypedPaths& typed) {
   });
 }
 
+KeySpec texts(std::vector<std::string>& field) {
+  return {Shape::list,
+          [&field](const YamlNode& node) -> Problem {
+            const char* const expected = R"(expected a list of plain values, such as ["a", "b"])";
+            if (node.kind == YamlNode::Kind::map || node.text.find(',') != std::string::npos)
+              return expected;
+            field.clear();
+            if (!unwrapped(node.text).empty()) field.emplace_back(unwrapped(node.text));
+            for (const auto& item : node.entries) {
+              if (is_collection(*item.value)) return expected;
+              field.emplace_back(unwrapped(item.value->text));
+            }
+            return std::nullopt;
+          },
+          getter(field)};
+}
+
 KeySpec text_map(std::map<std::string, std::string>& field) {
   return {Shape::map,
           [&field](const YamlNode& node) -> Problem {

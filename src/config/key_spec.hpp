@@ -29,18 +29,21 @@ struct KeySpec {
   std::function<std::string()> get{};
 };
 
-/// The keys by dotted path. Those below `registry_fields` write to `registry`, and those below
-/// `bucket_fields` to `bucket`.
+/// The keys by dotted path. Those below `registry_fields` write to `registry`, and likewise for
+/// `bucket` and `grant`.
 struct KeyTable {
   static constexpr const char* registry_fields = "upstream.registries.NAME";
   static constexpr const char* bucket_fields = "objects.buckets.NAME";
+  static constexpr const char* grant_fields = "objects.grants.NAME";
   /// Whether the key is, or lies below, one entry of such a map.
   [[nodiscard]] static bool is_in_entry(const std::string& key) {
-    return key.starts_with(registry_fields) || key.starts_with(bucket_fields);
+    return key.starts_with(registry_fields) || key.starts_with(bucket_fields) ||
+           key.starts_with(grant_fields);
   }
   std::map<std::string, KeySpec> keys;
   RegistryConfig registry;
   BucketConfig bucket;
+  GrantConfig grant;
 };
 
 /// A field must outlive its KeySpec.
@@ -68,6 +71,8 @@ using TypedPaths = std::map<std::string, std::string>;  ///< see ConfigResult::t
 /// A list or a scalar. A path may hold commas and blanks, so an item is split only if every part
 /// is an absolute path.
 [[nodiscard]] KeySpec paths(std::vector<std::string>& field, TypedPaths& typed);
+/// A list whose items are never split, or one item without a comma.
+[[nodiscard]] KeySpec texts(std::vector<std::string>& field);
 [[nodiscard]] KeySpec text_map(std::map<std::string, std::string>& field);
 
 }  // namespace key_kind

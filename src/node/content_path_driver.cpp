@@ -110,7 +110,7 @@ void ContentPath::open(const TransferLimits& limits, mirror::HttpHandler livez) 
                                       *local_, *writers_, files_};
   objects_ = std::make_unique<ObjectServer>(
       executor_, ObjectServer::Deps{config_, table, *shared_, *upstream_, metrics_, activity(),
-                                    worker_count()});
+                                    *names_, worker_count()});
 }
 
 void ContentPath::open_shared_objects(const TransferLimits& limits) {

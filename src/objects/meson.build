@@ -28,6 +28,7 @@ object_table_dep = declare_dependency(link_with: object_table_lib, dependencies:
 objects_sources = files(
   'api/backed_listings_driver.cpp',
   'api/bucket_janitor_driver.cpp',
+  'api/granted_deletes_driver.cpp',
   'api/kept_uploads_driver.cpp',
   'api/local_buckets_driver.cpp',
   'api/object_reads_driver.cpp',
@@ -41,6 +42,7 @@ objects_sources = files(
   's3/body_checks.cpp',
   's3/checksum.cpp',
   's3/conditions.cpp',
+  's3/grant.cpp',
   's3/list_pages.cpp',
   's3/listing.cpp',
   's3/multipart.cpp',

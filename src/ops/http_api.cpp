@@ -7,6 +7,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include <algorithm>
 #include <charconv>
 
 namespace waggle::ops {
@@ -185,10 +186,13 @@ Json to_json(const ObjectsInfo& info) {
                        {"revalidate_seconds", value_or_null(bucket.revalidate_seconds)}});
   }
   for (const LocalBucketInfo& bucket : info.local) {
+    const bool is_hidden =
+        std::ranges::count(info.backed, bucket.name, &BackedBucketInfo::name) > 0;
     buckets.push_back({{"name", bucket.name},
                        {"kind", "local"},
                        {"objects", bucket.objects},
                        {"bytes", bucket.bytes}});
+    if (is_hidden) buckets.back()["hidden"] = true;
   }
   Json lost = Json::array();
   for (const auto& [bucket, key] : info.lost_objects)

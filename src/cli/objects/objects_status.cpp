@@ -65,6 +65,15 @@ std::string lost_objects_text(const nlohmann::ordered_json& reply) {
   return count > lost.size() ? fmt::format("{}and {} more\n", text, count - lost.size()) : text;
 }
 
+std::string hidden_buckets_text(const nlohmann::ordered_json& reply) {
+  std::string names;
+  for (const auto& bucket : reply.at("buckets")) {
+    if (bucket.value("hidden", false)) names += bucket.value("name", "") + "\n";
+  }
+  if (names.empty()) return "";
+  return "\nHIDDEN: local buckets with the name of a backed one; see `waggle doctor`\n" + names;
+}
+
 }  // namespace
 
 int run_objects_status(const Options& options) {
@@ -73,8 +82,9 @@ int run_objects_status(const Options& options) {
     std::vector<std::vector<std::string>> rows{
         {"BUCKET", "KIND", "OBJECTS", "SIZE", "STORE", "REVALIDATE"}};
     for (const auto& bucket : reply.at("buckets")) rows.push_back(bucket_cells(bucket));
-    fmt::print("{}\n{}{}", object_table_text(reply),
-               rows.size() > 1 ? format_table(rows) : "no buckets\n", lost_objects_text(reply));
+    fmt::print("{}\n{}{}{}", object_table_text(reply),
+               rows.size() > 1 ? format_table(rows) : "no buckets\n", hidden_buckets_text(reply),
+               lost_objects_text(reply));
   });
 }
 

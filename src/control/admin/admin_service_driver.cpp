@@ -204,7 +204,7 @@ ops::ObjectsInfo AdminService::objects() {
     return true;
   });
   ops::ObjectsInfo info =
-      objects_view(config_.config.objects.buckets, local_buckets, table.status());
+      objects_view(reloader_.last().config.objects.buckets, local_buckets, table.status());
   for (const Endpoint& endpoint : content_.objects().server().endpoints())
     info.listeners.push_back(endpoint.to_string());
   info.damaged_here = core_.inventory().holds().damaged_replica_count();

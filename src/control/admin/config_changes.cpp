@@ -31,6 +31,8 @@ Config with_reloadable_values(Config running, const Config& fresh) {
   running.cluster.key_files = fresh.cluster.key_files;
   running.log.level = fresh.log.level;
   running.log.modules = fresh.log.modules;
+  running.objects.buckets = fresh.objects.buckets;
+  running.objects.grants = fresh.objects.grants;
   running.transfer.max_upload = fresh.transfer.max_upload;
   running.transfer.max_download = fresh.transfer.max_download;
   const std::uint64_t in_flight = running.upstream.in_flight_per_host;

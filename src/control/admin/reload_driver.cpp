@@ -105,6 +105,7 @@ ops::ReloadResult Reloader::apply(ConfigResult fresh, bool force) {
 
   in_effect_ = std::move(next.config);
   content_.upstream().reconfigure(std::move(upstream));
+  content_.objects().reconfigure(in_effect_);
   network_.set_keys(keys);
   set_log_levels(in_effect_.log.level, in_effect_.log.modules);
   network_.links().set_rates(in_effect_);

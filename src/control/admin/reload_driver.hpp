@@ -1,5 +1,5 @@
 // Reloads the settings that can change at run time, for SIGHUP and `waggle reload`: log level,
-// transfer rates, upstream registries, cluster keys and the files with secrets.
+// transfer rates, upstream registries, backed buckets, grants, cluster keys and secret files.
 #pragma once
 
 #include "config/config.hpp"

@@ -117,6 +117,7 @@ struct DoctorFacts {
     std::uint64_t lost = 0, under_replicated = 0, misplaced = 0, damaged_here = 0;
     bool is_synced = true;
   } objects;
+  std::vector<std::string> hidden_buckets;  ///< local ones with the name of a backed one
 
   /// cache.containerd.content_store.
   struct ContentStore {

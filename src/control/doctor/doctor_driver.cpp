@@ -49,6 +49,7 @@ void add_node_facts(const Doctor::Deps& deps, ops::DoctorFacts& facts) {
   for (const auto& notes : {deps.latest.warnings, named_file_problems(deps.latest)}) {
     for (const ConfigNote& note : notes) facts.config_warnings.push_back(note.to_string());
   }
+  facts.hidden_buckets = deps.content.objects().hidden_buckets();
   facts.ready = deps.core.is_ready();
   facts.is_paused = deps.core.is_paused();
   facts.pause_left = deps.core.pause_switch().time_left(deps.core.now());

@@ -94,6 +94,13 @@ Finding judge_replicas(const DoctorFacts::Objects& objects) {
   return {Level::ok, "replicas", "every local object has its copies (" + wanted + ")", ""};
 }
 
+Finding judge_hidden_bucket(const std::string& name) {
+  return {Level::warn, "buckets", "objects.buckets." + name + " hides the local bucket " + name,
+          "on one node, give that entry another name (keep the store's in `bucket`) and run "
+          "`waggle reload`; move the local objects through that node, delete the local bucket, and "
+          "restore the name"};
+}
+
 }  // namespace
 
 void check_storage(const DoctorFacts& facts, Findings& out) {
@@ -101,6 +108,7 @@ void check_storage(const DoctorFacts& facts, Findings& out) {
   out.push_back(judge_disk(facts));
   out.push_back(judge_content_store(facts));
   if (facts.objects.entries > 0) out.push_back(judge_replicas(facts.objects));
+  for (const std::string& name : facts.hidden_buckets) out.push_back(judge_hidden_bucket(name));
 }
 
 }  // namespace waggle::ops::doctor

@@ -407,7 +407,9 @@ asio::awaitable<void> add_record_holders(Inquiry* inquiry, std::string bucket, s
   if (parts.empty() || parts.back().digest || parts.back().name != key + " segment 0" ||
       parts.back().size > mirror::ObjectRecords::tail_bytes_max || !inquiry->may_ask_upstream())
     co_return;
-  const mirror::s3::StoreConfig& store = inquiry->content().objects().stores().at(bucket)->config();
+  const mirror::s3::BackingStores& stores = inquiry->content().objects().stores();
+  if (!stores.contains(bucket)) co_return;  // a reload has removed it
+  const mirror::s3::StoreConfig& store = stores.at(bucket)->config();
   const Digest name = mirror::s3::source_name(store, {key});
   const std::vector<NodeId> holders = co_await inquiry->content().records().holders(name);
   ExplainedPart& part = parts.back();

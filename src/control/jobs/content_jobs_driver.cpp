@@ -20,6 +20,7 @@
 #include "node/core_loop_driver.hpp"
 #include "node/hub_server_driver.hpp"
 #include "node/objects/object_server_driver.hpp"
+#include "objects/s3/grant.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -289,8 +290,14 @@ std::string ContentJobs::make_job(Entry& entry, const std::string& authorization
   } else {
     ObjectWarmRequest request{std::get<mirror::ObjectReference>(subject), *std::move(options)};
     const mirror::s3::Credentials keys = s3_keys_of(authorization);
-    if (command.as_caller && !request.objects.is_url() && !content_.objects().is_access_key(keys))
-      request.reader = keys;
+    if (command.as_caller && !request.objects.is_url()) {
+      if (!content_.objects().is_access_key(keys)) {
+        request.reader = keys;
+      } else if (const auto grant = content_.objects().grant_of(keys.access_key)) {
+        const auto error = grant->check_prefix({request.objects.bucket, request.objects.key});
+        if (error) return error->message;
+      }
+    }
     entry.job = make_object_warm({deps_, content_.objects().reads(), content_.writers()},
                                  std::move(request), entry.progress);
   }

@@ -5,15 +5,18 @@
 #include "mirror/overlaybd/url_origin_driver.hpp"
 #include "node/activity/request_recorder_driver.hpp"
 #include "node/blobs/fetch_driver.hpp"
+#include "node/core_loop_driver.hpp"
 #include "node/settings/secret_files_driver.hpp"
 #include "node/settings/settings_driver.hpp"
 #include "node/system/log_driver.hpp"
 #include "objects/api/bucket_janitor_driver.hpp"
 #include "objects/api/s3_handler_driver.hpp"
 #include "objects/s3/access_keys.hpp"
+#include "objects/s3/grant.hpp"
 #include "objects/stores/backing_store_driver.hpp"
 #include "ops/metrics.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace waggle::node {
@@ -51,17 +54,7 @@ class AccessKeyFile {
 
 namespace {
 
-mirror::s3::BackingStores open_backing_stores(const boost::asio::any_io_executor& executor,
-                                              const ObjectServer::Deps& deps) {
-  const mirror::s3::StoreServices services{
-      executor, &deps.upstream, aws_environment(),
-      [&metrics = deps.metrics](const auto& head) { count_answer(metrics, head); },
-      [](const std::string& line) { logger(LogModule::objects).warn("{}", line); }};
-  mirror::s3::BackingStores stores;
-  for (const mirror::s3::StoreConfig& store : store_settings(deps.config.config))
-    stores[store.name] = mirror::s3::open_backing_store(store, services);
-  return stores;
-}
+constexpr Duration backed_names_period = std::chrono::seconds(2);
 
 mirror::HttpServerConfig object_http_config(const Config::Objects& config, std::size_t workers) {
   mirror::HttpServerConfig server;
@@ -81,8 +74,10 @@ mirror::HttpServerConfig object_http_config(const Config::Objects& config, std::
 }  // namespace
 
 ObjectServer::ObjectServer(const boost::asio::any_io_executor& executor, const Deps& deps)
-    : table_(executor, deps.table),
-      stores_(open_backing_stores(executor, deps)),
+    : deps_(deps),
+      table_(executor, deps.table),
+      backed_names_(deps.names, deps.table.core.distributor().self()),
+      names_timer_(executor),
       reads_(deps.shared, table_, stores_,
              [&upstream = deps.upstream](const std::string& url) {
                return mirror::url_source(upstream, url, {}, content::Protocol::object);
@@ -92,11 +87,15 @@ ObjectServer::ObjectServer(const boost::asio::any_io_executor& executor, const D
           [](const std::string& line) { logger(LogModule::objects).info("{}", line); })),
       keys_(std::make_unique<AccessKeyFile>(deps.config.config.objects.access_keys_file)) {
   const Config::Objects& config = deps.config.config.objects;
+  reconfigure(deps.config.config);
   handler_ = std::make_unique<mirror::s3::Handler>(
       mirror::s3::Handler::Deps{table_, table_.upload_writers(), stores_, reads_},
       mirror::s3::HandlerConfig{
           config.access == "open", [this](std::string_view key) { return keys_->secret_of(key); },
-          request_recorder(ops::Protocol::object, deps.metrics, deps.activity), config.domains});
+          request_recorder(ops::Protocol::object, deps.metrics, deps.activity), config.domains,
+          [this](std::string_view key) { return grant_of(key); },
+          [this](std::string_view bucket) { return backer_of(bucket); },
+          [&core = deps.table.core] { return core.distributor().ready(core.now()); }});
   mirror::HttpServerConfig http = object_http_config(config, deps.workers);
   may_listen_ = add_certificate(http, config, LogModule::objects);
   server_ = std::make_unique<mirror::HttpServer>(
@@ -116,6 +115,84 @@ void ObjectServer::reread_files() {
   keys_->refresh();
   server_->reread_certificate();
   for (const auto& [name, store] : stores_) store->reread_credentials();
+}
+
+void ObjectServer::reconfigure(const Config& config) {
+  set_stores(config);
+  grants_.clear();
+  for (const auto& [key, grant] : config.objects.grants)
+    grants_[key] = std::make_shared<mirror::s3::Grant>(grant.read, grant.write);
+  watch_names_after(Duration::zero());
+}
+
+void ObjectServer::set_stores(const Config& config) {
+  const mirror::s3::StoreServices services{
+      names_timer_.get_executor(), &deps_.upstream, aws_environment(),
+      [&metrics = deps_.metrics](const auto& head) { count_answer(metrics, head); },
+      [](const std::string& line) { logger(LogModule::objects).warn("{}", line); }};
+  const std::map<std::string, BucketConfig>& wanted = config.objects.buckets;
+  for (const auto& [name, bucket] : buckets_) {
+    if (!wanted.contains(name) || wanted.at(name) != bucket)
+      retired_stores_.emplace_back(bucket, stores_.extract(name));
+  }
+  buckets_ = wanted;
+  for (const mirror::s3::StoreConfig& store : store_settings(config)) {
+    if (stores_.contains(store.name)) continue;
+    const auto earlier = std::ranges::find_if(retired_stores_, [&](const auto& retired) {
+      return retired.second.key() == store.name && retired.first == wanted.at(store.name);
+    });
+    if (earlier == retired_stores_.end()) {
+      stores_[store.name] = mirror::s3::open_backing_store(store, services);
+    } else {
+      earlier->second.mapped()->reread_credentials();
+      stores_.insert(std::move(earlier->second));
+      retired_stores_.erase(earlier);
+    }
+  }
+}
+
+std::shared_ptr<const mirror::s3::Grant> ObjectServer::grant_of(std::string_view access_key) const {
+  const auto found = grants_.find(access_key);
+  return found == grants_.end() ? nullptr : found->second;
+}
+
+std::optional<std::string> ObjectServer::backer_of(std::string_view bucket) const {
+  if (stores_.contains(bucket)) return deps_.config.config.node.name;
+  const gossip::Gossip& gossip = deps_.table.core.distributor().gossip();
+  for (const NodeId& id : gossip.live()) {
+    const gossip::Member& member = *gossip.find(id);
+    if (member.is_self || member.version_max < BackedNames::protocol_version) continue;
+    if (backed_names_.backs(id, bucket)) return member.name;
+  }
+  return std::nullopt;
+}
+
+std::vector<std::string> ObjectServer::hidden_buckets() const {
+  std::vector<std::string> hidden;
+  for (const auto& [name, store] : stores_) {
+    if (table_.find(mirror::s3::bucket_space, name)) hidden.push_back(name);
+  }
+  return hidden;
+}
+
+void ObjectServer::watch_names_after(Duration delay) {
+  names_timer_.expires_after(delay);
+  on_timer(names_timer_, [this](boost::system::error_code canceled) {
+    if (canceled) return;
+    std::vector<std::string> backed;
+    for (const auto& [name, store] : stores_) backed.push_back(name);
+    backed_names_.publish(backed);
+    const std::vector<std::string> before = std::exchange(logged_hidden_, hidden_buckets());
+    for (const std::string& name : logged_hidden_) {
+      if (std::ranges::count(before, name) > 0) continue;
+      logger(LogModule::objects)
+          .warn(
+              "objects.buckets.{0} hides the local bucket {0}; its objects are kept, and "
+              "`waggle doctor` tells how to recover them",
+              name);
+    }
+    watch_names_after(backed_names_period);
+  });
 }
 
 }  // namespace waggle::node

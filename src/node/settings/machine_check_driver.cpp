@@ -214,6 +214,15 @@ std::vector<ConfigNote> named_file_problems(const ConfigResult& result) {
     for (const std::string& problem : file.problems) note(key, problem);
     for (const std::string& doubt : file.doubts) note(key, doubt);
   }
+  // A mistyped name leaves the key that was meant without limits.
+  if (const Config::Objects& objects = result.config.objects; !objects.grants.empty()) {
+    const mirror::s3::AccessKeys keys = read_access_keys(objects.access_keys_file, {}).keys;
+    for (const auto& [name, grant] : objects.grants) {
+      if (keys.contains(name)) continue;
+      note(grant_key(name),
+           "is not a key of objects.access_keys_file; a key without a grant opens every bucket");
+    }
+  }
   // Most machines lack some of the default directories.
   const std::vector<std::string> usual = Config::Upstream().certs_dirs;
   for (const std::string& directory : upstream.certs_dirs) {

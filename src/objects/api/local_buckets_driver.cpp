@@ -4,6 +4,7 @@
 #include "base/io/async_driver.hpp"
 #include "base/text.hpp"
 #include "objects/s3/conditions.hpp"
+#include "objects/s3/grant.hpp"
 #include "objects/s3/list_pages.hpp"
 #include "objects/s3/multipart.hpp"
 #include "objects/s3/object_headers.hpp"
@@ -41,6 +42,7 @@ class LocalOperation {
       : table_(services.table),
         reads_(services.reads),
         writes_(services.writes),
+        grant_(services.grant),
         call_(call),
         name_(call.request.name),
         headers_(with_query_headers(call.exchange->request().headers, call.request.query)),
@@ -198,6 +200,8 @@ class LocalOperation {
       deletion.error = check_version_id(deletion.version_id);
       if (deletion.is_conditional)
         deletion.error = not_implemented("A conditional delete in a local bucket");
+      if (!deletion.error && grant_ != nullptr)
+        deletion.error = grant_->check_object(Right::write, {name_.bucket, deletion.key});
       if (!deletion.error && deletion.key.size() <= key_bytes_max)  // a longer key cannot exist
         removals[0].keys.push_back(deletion.key);
     }
@@ -423,6 +427,7 @@ class LocalOperation {
   const content::ObjectTable& table_;
   ObjectReads& reads_;
   ObjectWrites& writes_;
+  const Grant* grant_;
   Call& call_;
   const ObjectName& name_;
   const Fields headers_;

@@ -15,6 +15,8 @@
 
 namespace waggle::mirror::s3 {
 
+class Grant;
+
 struct LocalReply {
   unsigned status = 200;
   Fields headers;
@@ -25,6 +27,7 @@ struct LocalServices {
   const content::ObjectTable& table;
   ObjectReads& reads;
   ObjectWrites& writes;
+  const Grant* grant = nullptr;  ///< for the keys of DeleteObjects; null: no limits
 };
 
 /// @pre the table is synced, and the bucket exists unless the request creates it

@@ -2,8 +2,10 @@
 #include "objects/api/s3_handler_driver.hpp"
 
 #include "base/io/async_driver.hpp"
+#include "objects/api/granted_deletes_driver.hpp"
 #include "objects/api/local_buckets_driver.hpp"
 #include "objects/s3/authentication.hpp"
+#include "objects/s3/grant.hpp"
 #include "objects/s3/list_pages.hpp"
 #include "objects/s3/object_headers.hpp"
 #include "objects/s3/virtual_hosts.hpp"
@@ -28,11 +30,23 @@ bool is_object_read(Operation operation) {
   return operation == Operation::get_object || operation == Operation::head_object;
 }
 
+/// Reads and deletes are missing, so that a local bucket whose name is taken can be moved away.
+bool adds_to_bucket(std::string_view method, Operation operation) {
+  return method == "PUT" || (method == "POST" && operation != Operation::delete_objects);
+}
+
 /// A store may know a subresource that S3 does not have.
 bool has_unknown_subresource(std::string_view method, const Request& request) {
   return std::ranges::any_of(request.query, [&](const auto& field) {
     return selects_other_operation(method, field.first, field.second);
   });
+}
+
+/// @param grant  null if the caller has no limits
+std::optional<Error> check_grant(const Call& call, const Grant* grant, BucketKind kind) {
+  if (grant == nullptr) return std::nullopt;
+  const HttpRequest& http = call.exchange->request();
+  return grant->check(http.method, call.request, http.headers, kind);
 }
 
 /// Signatures for any region are accepted, so every bucket is in the default one.
@@ -57,27 +71,38 @@ struct Handler::Parts {
   asio::awaitable<std::optional<Error>> answer(Call* call) {
     const HttpRequest& http = call->exchange->request();
     const HostMeaning host = read_host(http.header("Host"), config.domains);
-    auto payload = admit(http, host);
+    std::string access_key;
+    auto payload = admit(http, host, access_key);
     if (const auto* error = std::get_if<Error>(&payload)) co_return *error;
     auto parsed = parse(http, host);
     if (const auto* error = std::get_if<Error>(&parsed)) co_return *error;
     call->request = std::get<Request>(std::move(parsed));
     const auto body = open_request_body(*call->exchange, std::get<Payload>(std::move(payload)));
     call->body = body.get();
-    if (call->request.operation == Operation::list_buckets) co_return co_await list_buckets(call);
+    const std::shared_ptr<const Grant> grant = config.grant_of(access_key);
+    if (call->request.operation == Operation::list_buckets)
+      co_return co_await list_buckets(call, grant.get());
     const auto store = deps.stores.find(call->request.name.bucket);
-    if (store == deps.stores.end()) co_return co_await answer_local(call);
+    if (store == deps.stores.end()) co_return co_await answer_local(call, grant.get());
     if (has_unknown_subresource(http.method, call->request))
       call->request.operation = Operation::other;
-    co_return co_await answer_backed(call, store->second.get());
+    co_return co_await answer_backed(call, store->second.get(), grant.get());
   }
 
-  [[nodiscard]] std::variant<Payload, Error> admit(const HttpRequest& http,
-                                                   const HostMeaning& host) const {
-    if (config.is_open_on_loopback && http.client && http.client->is_loopback())
+  /// @param access_key  receives the caller's key
+  [[nodiscard]] std::variant<Payload, Error> admit(const HttpRequest& http, const HostMeaning& host,
+                                                   std::string& access_key) const {
+    const ReceivedRequest request{http.method, http.target, http.headers, host.bucket};
+    if (config.is_open_on_loopback && http.client && http.client->is_loopback()) {
+      access_key = claimed_access_key(request);
       return describe_payload(http.headers);
-    return authenticate({http.method, http.target, http.headers, host.bucket}, config.secret_of,
-                        static_cast<std::int64_t>(unix_now_ms() / 1000));
+    }
+    // A request may name several keys; the one whose secret is used counts.
+    const SecretLookup secret_of = [&](std::string_view key) {
+      access_key = key;
+      return config.secret_of(key);
+    };
+    return authenticate(request, secret_of, static_cast<std::int64_t>(unix_now_ms() / 1000));
   }
 
   [[nodiscard]] std::variant<Request, Error> parse(const HttpRequest& http,
@@ -108,7 +133,7 @@ struct Handler::Parts {
     co_return table_unsynced();
   }
 
-  asio::awaitable<std::optional<Error>> list_buckets(Call* call) {
+  asio::awaitable<std::optional<Error>> list_buckets(Call* call, const Grant* grant) {
     auto unready = co_await await_table(call);
     if (unready && deps.stores.empty()) co_return unready;  // backed buckets need no other node
     std::map<std::string, std::uint64_t> buckets;
@@ -117,6 +142,8 @@ struct Handler::Parts {
       buckets.emplace(name, bucket->modified_ms);
       return true;
     });
+    if (grant != nullptr)
+      std::erase_if(buckets, [&](const auto& bucket) { return !grant->shows(bucket.first); });
     auto page = list_buckets_xml(buckets, call->request);
     if (const auto* error = std::get_if<Error>(&page)) co_return *error;
     const HeaderList no_headers;
@@ -124,17 +151,45 @@ struct Handler::Parts {
     co_return std::nullopt;
   }
 
-  asio::awaitable<std::optional<Error>> answer_local(Call* call) {
+  /// While a backed bucket is rolled out, what is written to a local one of its name would vanish.
+  asio::awaitable<std::optional<Error>> check_name_is_free(Call* call) const {
+    if (call->request.operation == Operation::create_bucket) {
+      std::function<bool()> is_ready = config.knows_backers;
+      co_await poll_until(call->exchange, std::move(is_ready), table_sync_timeout);
+    }
+    const std::string& bucket = call->request.name.bucket;
+    const auto backer = config.backer_of(bucket);
+    if (!backer) co_return std::nullopt;
+    co_return Error{403, "AccessDenied",
+                    "The bucket " + bucket + " is a backed bucket on the node " + *backer +
+                        ". Add it to objects.buckets on this node too, and run `waggle reload`."};
+  }
+
+  /// Waits for the table, and checks what the caller may do.
+  asio::awaitable<std::optional<Error>> admit_local(Call* call, const Grant* grant) {
+    const Request& request = call->request;
+    if (!deps.table.is_synced()) {
+      auto unready = co_await await_table(call);
+      if (unready) co_return unready;
+    }
+    const bool exists = deps.table.find(bucket_space, request.name.bucket) != nullptr;
+    if (auto error = check_grant(*call, grant, exists ? BucketKind::local : BucketKind::absent))
+      co_return error;
+    if (!adds_to_bucket(call->exchange->request().method, request.operation))
+      co_return std::nullopt;
+    co_return co_await check_name_is_free(call);
+  }
+
+  asio::awaitable<std::optional<Error>> answer_local(Call* call, const Grant* grant) {
     const Request& request = call->request;
     const bool asks_for_tags = call->exchange->request().method == "GET" &&
                                !request.name.key.empty() && request.query.size() == 1 &&
                                request.parameter("tagging");
     if (!request.unsupported.empty() && !asks_for_tags)
-      co_return not_implemented(request.unsupported);
-    if (!deps.table.is_synced()) {
-      auto unready = co_await await_table(call);
-      if (unready) co_return unready;
-    }
+      co_return check_grant(*call, grant, BucketKind::local)
+          .value_or(not_implemented(request.unsupported));
+    auto refusal = co_await admit_local(call, grant);
+    if (refusal) co_return refusal;
     if (request.operation != Operation::create_bucket &&
         !deps.table.find(bucket_space, request.name.bucket)) {
       const bool is_restored = co_await await_bucket(&deps.table, &writes, call);
@@ -151,7 +206,7 @@ struct Handler::Parts {
         co_return error;
       co_await deps.reads.serve(call);
     } else {
-      const LocalServices services{deps.table, deps.reads, writes};
+      const LocalServices services{deps.table, deps.reads, writes, grant};
       auto outcome = co_await run_local_operation(services, call);
       if (const auto* error = std::get_if<Error>(&outcome)) co_return *error;
       auto& reply = std::get<LocalReply>(outcome);
@@ -182,7 +237,9 @@ struct Handler::Parts {
     return std::nullopt;
   }
 
-  asio::awaitable<std::optional<Error>> answer_backed(Call* call, BackingStore* store) {
+  asio::awaitable<std::optional<Error>> answer_backed(Call* call, BackingStore* store,
+                                                      const Grant* grant) {
+    if (auto error = check_grant(*call, grant, BucketKind::backed)) co_return error;
     if (auto error = check_read_only(*call, store->config())) co_return error;
     const Operation operation = call->request.operation;
     if (operation == Operation::create_bucket)
@@ -195,6 +252,11 @@ struct Handler::Parts {
       co_await answer_location(call);
     } else if (is_object_read(operation)) {
       co_await deps.reads.serve(call);
+    } else if (operation == Operation::delete_objects && grant != nullptr) {
+      std::function<asio::awaitable<std::optional<Error>>()> forward = [this, call, store] {
+        return pass_to_store(call, store);
+      };
+      co_return co_await delete_granted(call, grant, std::move(forward));
     } else {
       co_return co_await pass_to_store(call, store);
     }

@@ -17,6 +17,8 @@
 
 namespace waggle::mirror::s3 {
 
+class Grant;
+
 struct HandlerConfig {
   /// Callers on loopback need no key, and their signatures are not checked.
   bool is_open_on_loopback = true;
@@ -24,6 +26,12 @@ struct HandlerConfig {
   std::function<std::optional<std::string>(std::string_view access_key)> secret_of;
   ServedCallback on_served;
   std::vector<std::string> domains;  ///< objects.domains
+  /// Null if `objects.grants` does not list the key.
+  std::function<std::shared_ptr<const Grant>(std::string_view access_key)> grant_of;
+  /// The name of a member that has the bucket in its `objects.buckets`.
+  std::function<std::optional<std::string>(std::string_view bucket)> backer_of;
+  /// False after a start, while backer_of() may overlook members.
+  std::function<bool()> knows_backers;
 };
 
 class Handler {

@@ -259,6 +259,17 @@ std::variant<Payload, Error> authenticate(const ReceivedRequest& request,
       "The request is not signed. Sign it with a key of objects.access_keys_file.");
 }
 
+std::string claimed_access_key(const ReceivedRequest& request) {
+  std::string_view authorization = header_of(request.headers, "authorization");
+  const std::string_view scheme = take_until(authorization, ' ');
+  if (scheme == "AWS") return std::string(take_until(authorization, ':'));
+  const Fields query = decode_query(split_target(request.target).query);
+  std::string_view credential = claim_of_header(authorization, request.headers).credential;
+  if (credential.empty()) credential = claim_of_query(query).credential;
+  if (credential.empty()) credential = parameter_of(query, "AWSAccessKeyId").value_or("");
+  return std::string(take_until(credential, '/'));
+}
+
 std::variant<Payload, Error> describe_payload(const Fields& headers) {
   return payload_of(headers, header_of(headers, payload_header));
 }

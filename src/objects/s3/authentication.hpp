@@ -39,6 +39,9 @@ using SecretLookup = std::function<std::optional<std::string>(std::string_view a
                                                         const SecretLookup& secret_of,
                                                         std::int64_t unix_seconds);
 
+/// The access key that the request names, without any check; empty if it names none.
+[[nodiscard]] std::string claimed_access_key(const ReceivedRequest& request);
+
 /// For a request that needs no signature.
 [[nodiscard]] std::variant<Payload, Error> describe_payload(const Fields& headers);
 

@@ -152,6 +152,29 @@ log:      { level: info, modules: {}, format: text }
     }
   }
 
+  TEST_CASE("a grant's items keep their blanks and commas") {
+    const auto grants =
+        parsed("objects: { grants: { Key: { read: ['s3://abc/a, b/'], write: abc }, none: } }")
+            .objects.grants;
+    CHECK(grants.at("Key").read == std::vector<std::string>{"abc/a, b/"});
+    CHECK(grants.at("Key").write == std::vector<std::string>{"abc"});
+    CHECK(grants.at("none").read.empty());
+  }
+
+  TEST_CASE("a wrong grant is an error with its place") {
+    for (const auto& [entry, message] : std::map<std::string, std::string>{
+             {"k: [abc]", ".k: expected a map of keys, such as { read"},
+             {"k: { reed: [abc] }", ".k.reed: unknown key; did you mean"},
+             {"k: { read: 'abc/a, def' }", ".k.read: expected a list"},
+             {"k: { read: [''] }", ".k.read: '' does not begin with a bucket"},
+             {"k: { write: [abc/*] }", ".k.write: 'abc/*' has a wildcard"},
+             {"k: { write: [abc/a/../] }", ".k.write: 'abc/a/../' has //, or"},
+             {"'k:secret': { read: [abc] }", ": a grant's name is one access key"}}) {
+      const std::string wanted = "w.yaml:3: objects.grants" + message;
+      CHECK(outcome("objects:\n  grants:\n    " + entry).substr(0, wanted.size()) == wanted);
+    }
+  }
+
   TEST_CASE("what release 0.1 accepts below objects is at most a warning") {
     CHECK(parse_config("objects: { replicas: 3 }", "w.yaml", {}).warnings.empty());
     CHECK(parsed("objects: { replicas: 0 }").objects.replicas == 2);

@@ -19,6 +19,7 @@ unit_programs += {'node': {'sources': files(
   'names/pin_slots_test.cpp',
   'names/shared_lookup_test.cpp',
   'network/crec_checker_test.cpp',
+  'objects/backed_names_test.cpp',
   'segments/directory_test.cpp',
   'segments/packs_test.cpp',
   'settings/core_config_test.cpp',

@@ -33,6 +33,9 @@ access_keys_file: /etc/waggle/objects/access-keys
 tls_cert: /etc/waggle/objects/tls.crt
 tls_key: /etc/waggle/objects/tls.key
 {{- end }}
+{{- with $objects.grants }}
+grants: {{ toJson . }}
+{{- end }}
 {{- with $objects.buckets }}
 buckets:
   {{- range $name, $bucket := . }}

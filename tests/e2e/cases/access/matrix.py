@@ -6,10 +6,12 @@ import itertools
 
 from harness.access import content
 from harness.access.content import PROTOCOLS
+from harness.access.grants import BUCKETS, OPERATIONS, READ, WRITE, GrantSite, Target
 from harness.access.origins import ANONYMOUS, COLLEAGUE, FORGER, LATECOMER, OWNER, STRANGER
 from harness.access.routes import FOREIGN_ROUTES, OWN_ROUTES
 from harness.access.tenants import WARM, Cell, Tenants, in_parallel, state_of
 from harness.cases import case, expect, long_case
+from harness.objects import NODE_KEYS
 
 # (what, whose it is, who brings it in). The node's credentials open what belongs to "fleet". They serve an anonymous caller
 # only under `open`; under `challenge`, `warm` is the only way in that uses them for images and models.
@@ -163,3 +165,44 @@ register(case, PROTOCOLS, is_full=False)
 for count in range(len(PROTOCOLS) + 1):
     for setting in itertools.combinations(PROTOCOLS, count):
         register(long_case, setting, is_full=True)
+
+
+# What each access key of harness/access/grants.py may do below each prefix.
+GRANTED = {
+    #                 team/          team-b/
+    "reader":         ({READ},        set()),
+    "writer":         ({WRITE},       set()),
+    "member":         ({READ, WRITE}, set()),
+    "auditor":        ({READ},        {READ}),
+    "nobody":         (set(),         set()),
+    NODE_KEYS.access: ({READ, WRITE}, {READ, WRITE}),
+}
+
+
+def grant_faults(site, target, rights):
+    """The object is cached before the first request."""
+    site.admin.put(target.bucket, target.key, b"old")
+    site.admin.read(target.bucket, target.key)
+    for operation, needed, send in OPERATIONS:
+        answer = send(target)
+        is_refused = answer.status == 403 or b"<Code>AccessDenied<" in answer.body
+        if is_refused == (needed in rights) or answer.status not in (200, 204, 403):
+            yield f"{operation}: {answer.status} {answer.body[:200]!r}"
+    if WRITE not in rights and site.admin.get(target.bucket, target.key).body != b"old":
+        yield "the object has changed"
+
+
+def register_grants(access):
+    @case(f"grants with access {access}: each key may do what the table says, in both kinds of bucket")
+    def _(context):
+        site, faults = GrantSite(context, access), []
+        for bucket, (name, row) in itertools.product(BUCKETS, GRANTED.items()):
+            site.admin.put(bucket, "own/object", b"own")
+            for prefix, rights in zip(("team/", "team-b/"), row, strict=True):
+                target = Target(site, site.client(name), bucket, prefix + name)
+                faults += [f"{target.path}, {fault}" for fault in grant_faults(site, target, rights)]
+        expect(not faults, "\n    ".join(["", *faults]))
+
+
+register_grants("challenge")
+register_grants("open")

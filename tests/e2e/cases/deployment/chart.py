@@ -22,9 +22,10 @@ MODELS = {
 OBJECTS = {
     "objects": {"service": {"enabled": True, "port": 443}, "accessKeys": {"existingSecret": "s3-keys"}, "replicas": 3,
                 "tls": {"existingSecret": "s3-tls"}, "uploadExpiry": "1d12h",
+                "grants": {"trainer": {"read": ["data"], "write": ["data/team-a/"]}, "locked": {}},
                 "buckets": {"weights.v2": {"endpoint": "https://s3.example", "bucket": "team-weights", "region": "eu-west-1",
                                            "revalidate": "never", "existingSecret": "store", "key": "aws"},
-                            "data": {"endpoint": "https://s3.example", "instanceRole": True}}},
+                            "data": {"endpoint": "https://s3.example", "instanceRole": True, "keepUploads": False}}},
     "serviceAccount": {"annotations": {"eks.amazonaws.com/role-arn": "arn:aws:iam::111122223333:role/waggle"}}}
 TENANTS = {
     "multiTenant": True, "hostNames": ["waggle.example"], "roles": {"gpu": {"config": {"mirror": {"tags": "off"}}}},
@@ -40,6 +41,7 @@ REFUSED = [
     ({"objects": {"service": {"enabled": True}}}, "objects.accessKeys"), ({"objects": {"buckets": {"data": {}}}}, "endpoint"),
     ({"multiTenant": True, "roles": {"gpu": {"config": {"objects": {"access": "open"}}}}}, "config.objects.access"),
     ({"multiTenant": True, "extraEnv": [{"name": "WAGGLE_MIRROR_ACCESS", "value": "open"}]}, "WAGGLE_MIRROR_ACCESS"),
+    ({"objects": {"grants": {"trainer": {"read": ["data/*"]}}}}, "trainer"),
     ({"objects": {"uploadExpiry": "a week"}}, "uploadExpiry"), ({"cleanUpObjects": "false"}, "cleanUpObjects")]
 
 
@@ -78,6 +80,13 @@ def _(context):
             expect_equal(done.returncode, 0, f"{name}: {done.stdout}{done.stderr}\n{text}")
             count += 1
     expect(count >= len(DEPLOYMENTS) + 2, f"only {count} configurations were found")
+
+
+@case("the chart passes on grants, also an empty one, and keepUploads")
+def _(_context):
+    text = configurations(render(OBJECTS)[1])[0]
+    for line in ("- data/team-a/", "locked: {}", "keep_uploads: false"):
+        expect(line in text, f"{line} in {text}")
 
 
 @case("the chart mounts containerd's configuration and certificates read-only, and only where the node has that layout")
