@@ -20,8 +20,10 @@ std::uint64_t bytes_of(const Bitfield& held, const BlobLayout& layout) {
   return bytes;
 }
 
-bool is_needed(const CopyEntry& entry) {
-  return !entry.redundant && entry.kind != CopyKind::duplicate_segment;
+Catalog::Rank eviction_rank(const CopyEntry& entry) {
+  using Rank = Catalog::Rank;
+  if (entry.redundant || entry.kind == CopyKind::unread_upload) return Rank::unwanted;
+  return entry.kind == CopyKind::duplicate_segment ? Rank::duplicate : Rank::needed;
 }
 
 }  // namespace
@@ -42,7 +44,7 @@ void Catalog::unlist(Copies::const_iterator copy) {
   if (entry.pinned) {
     pinned_disk_bytes_ -= entry.size + overhead_of(entry.size);
   } else {
-    by_use_.erase({is_needed(entry), entry.last_use, key});
+    by_use_.erase({eviction_rank(entry), entry.last_use, key});
     if (entry.kind != CopyKind::ordinary) segment_bytes_ -= entry.size;
   }
 }
@@ -52,7 +54,7 @@ void Catalog::list(Copies::const_iterator copy) {
   if (entry.pinned) {
     pinned_disk_bytes_ += entry.size + overhead_of(entry.size);
   } else {
-    by_use_.insert({is_needed(entry), entry.last_use, key, &entry});
+    by_use_.insert({eviction_rank(entry), entry.last_use, key, &entry});
     if (entry.kind != CopyKind::ordinary) segment_bytes_ += entry.size;
   }
 }
@@ -250,7 +252,7 @@ void Catalog::check_invariants() const {
     reserved += entry.reserved;
     overhead += overhead_of(entry.size);
     listed += entry.pinned ? 0 : 1;
-    WAGGLE_ASSERT(entry.pinned != by_use_.contains({is_needed(entry), entry.last_use, key}));
+    WAGGLE_ASSERT(entry.pinned != by_use_.contains({eviction_rank(entry), entry.last_use, key}));
     if (!key.origin) {
       ++blobs;
       WAGGLE_ASSERT(entry.bytes == entry.size && entry.reserved == 0);

@@ -34,6 +34,7 @@ enum class CopyKind : std::uint8_t {
   segment,              ///< of a dataset, or a pack of its small objects
   duplicate_segment,    ///< the same, but it came from a node that has it too
   pinned_descriptions,  ///< a small pack without which pinned objects need their store
+  unread_upload,        ///< a segment that a client has written and nobody has read
 };
 
 /// One copy. `size` is the blob's; `bytes` what is on disk now; `reserved` what is promised beyond
@@ -131,19 +132,23 @@ class Catalog {
   [[nodiscard]] std::ranges::subrange<Copies::const_iterator> copies_of(const Digest& digest) const;
   [[nodiscard]] std::size_t blob_count() const { return blob_count_; }
 
+  /// Copies of a lower rank are evicted first.
+  enum class Rank : std::uint8_t {
+    unwanted,   ///< redundant, or an unread upload
+    duplicate,  ///< another node has it too
+    needed,
+  };
   /// A copy in order of eviction among its equals.
   struct UseKey {
-    bool is_needed = true;  ///< neither redundant nor a duplicate
+    Rank rank = Rank::needed;
     TimePoint last_use;
     CopyKey copy;
     const CopyEntry* entry = nullptr;
     bool operator<(const UseKey& other) const {
-      return std::tie(is_needed, last_use, copy) <
-             std::tie(other.is_needed, other.last_use, other.copy);
+      return std::tie(rank, last_use, copy) < std::tie(other.rank, other.last_use, other.copy);
     }
   };
-  /// The copies that are not pinned: redundant ones and duplicates first, then the least recently
-  /// used.
+  /// The copies that are not pinned: by rank, then the least recently used first.
   [[nodiscard]] const std::set<UseKey>& by_use() const { return by_use_; }
 
   /// Recounts everything and asserts that it agrees. O(copies x chunks).

@@ -50,6 +50,8 @@ RoomDecision Eviction::choose(const Catalog& catalog, std::uint64_t needed,
   const std::uint64_t room = catalog.disk_bytes() - catalog.pinned_disk_bytes();
   const bool has_share =
       catalog.segment_bytes() + newcomer.other_open_bytes >= room / 100 * segment_share_percent;
+  const bool is_dispensable =
+      newcomer.kind == CopyKind::duplicate_segment || newcomer.kind == CopyKind::unread_upload;
   std::vector<const Catalog::UseKey*> keepers;
   std::vector<const Catalog::UseKey*> descriptions;
   for (const auto& use : catalog.by_use()) {
@@ -60,13 +62,14 @@ RoomDecision Eviction::choose(const Catalog& catalog, std::uint64_t needed,
       if (newcomer.kind == CopyKind::ordinary) descriptions.push_back(&use);
       continue;
     }
-    const bool is_in_demand = use.is_needed && newcomer.now - entry.last_use < idle_after;
-    if (newcomer.kind == CopyKind::duplicate_segment && is_in_demand) break;
+    const bool is_needed = use.rank == Catalog::Rank::needed;
+    const bool is_in_demand = is_needed && newcomer.now - entry.last_use < idle_after;
+    if (is_dispensable && is_in_demand) break;
     if (newcomer.kind == CopyKind::segment && is_in_demand && has_share &&
         entry.kind == CopyKind::ordinary)
       continue;
     // Only complete blobs are kept for the cluster, and not those that lie here twice.
-    if (newcomer.kind == CopyKind::ordinary && use.is_needed && !use.copy.origin &&
+    if (newcomer.kind == CopyKind::ordinary && is_needed && !use.copy.origin &&
         entry.kind == CopyKind::ordinary && is_keeper(use.copy.digest)) {
       keepers.push_back(&use);
     } else {

@@ -41,11 +41,12 @@ struct Newcomer {
 };
 
 /// A segment displaces other segments, and ordinary blobs only if they are idle or the segments
-/// have less than their share. A duplicate displaces only duplicates and idle copies.
+/// have less than their share. Duplicates and unread uploads displace only each other, and
+/// redundant or idle copies.
 ///
-/// Order: redundant blobs (another store here has them) and duplicates, then blobs and idle
-/// partials by age, keepers, and last the descriptions of pinned objects. Never: copies in use
-/// (readers, active swarms) and pinned blobs. Ties go by key. Deterministic.
+/// Order: redundant blobs (another store here has them) and unread uploads, duplicates, then blobs
+/// and idle partials by age, keepers, and last the descriptions of pinned objects. Never: copies in
+/// use (readers, active swarms) and pinned blobs. Ties go by key. Deterministic.
 class Eviction {
  public:
   /// make_room() drops abandoned downloads beyond this count, so that they never fill the store's

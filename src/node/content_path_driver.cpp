@@ -17,6 +17,7 @@
 #include "node/segments/cluster_records_driver.hpp"
 #include "node/settings/settings_driver.hpp"
 #include "node/settings/transfer_resources_driver.hpp"
+#include "node/store/cached_segments_driver.hpp"
 #include "node/system/log_driver.hpp"
 #include "node/system/state_files_driver.hpp"
 
@@ -86,6 +87,9 @@ void ContentPath::open(const TransferLimits& limits, mirror::HttpHandler livez) 
                                          config.mirror.share_unproven};
   lookups_ = std::make_unique<ClusterLookups>(executor_, core_, lookups);
   open_access();
+  segments_ = std::make_unique<CachedSegments>(
+      CachedSegments::Deps{core_, *local_, *writers_, *provenance_},
+      config.node.data_dir + "/segment-owners");
   content_ = std::make_unique<ContentDriver>(
       executor_, config.mirror,
       ContentDeps{
@@ -127,9 +131,9 @@ void ContentPath::open_shared_objects(const TransferLimits& limits) {
   const PackStore::Deps packs{core_, *local_, *writers_, *content_, payload_->workers(), name_pack};
   records_ = std::make_unique<ClusterRecords>(executor_, packs, *lookups_, limits,
                                               config_.config.node.data_dir);
-  const mirror::SegmentFetches::Deps deps{*content_,      *writers_, writers_->for_datasets(),
-                                          *records_,      *lookups_, fetches_->segments(),
-                                          limits.download};
+  const mirror::SegmentFetches::Deps deps{*content_,       *writers_, writers_->for_datasets(),
+                                          *records_,       *lookups_, fetches_->segments(),
+                                          limits.download, *segments_};
   shared_ = std::make_unique<mirror::SharedObjects>(executor_, deps, std::move(settings));
 }
 
@@ -182,7 +186,10 @@ Activity& ContentPath::activity() const { return activity_->activity(); }
 
 content::BlobWriters& ContentPath::writers() { return *writers_; }
 
-void ContentPath::recover_records() { records_->recover(); }
+void ContentPath::recover_records() {
+  records_->recover();
+  segments_->recover(executor_);
+}
 
 content::RecordCache& ContentPath::records() { return *records_; }
 

@@ -42,6 +42,7 @@ namespace waggle::node {
 class AccessGate;
 class Activity;
 class ActivityDriver;
+class CachedSegments;
 class CacheWriters;
 class ClusterLookups;
 class ClusterRecords;
@@ -127,6 +128,7 @@ class ContentPath {
   std::unique_ptr<FetchDriver> fetches_;
   std::unique_ptr<ClusterLookups> lookups_;
   std::unique_ptr<ProvenanceStore> provenance_;
+  std::unique_ptr<CachedSegments> segments_;
   std::unique_ptr<mirror::AccessDriver> approvals_;
   std::unique_ptr<AccessGate> gate_;
   std::unique_ptr<ContentDriver> content_;

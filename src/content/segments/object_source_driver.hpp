@@ -6,6 +6,7 @@
 #include "content/origin_driver.hpp"
 #include "content/read_report.hpp"
 #include "content/segments/object_version.hpp"
+#include "content/versions/subject.hpp"
 #include "http/client/upstream_driver.hpp"
 
 #include <boost/asio/awaitable.hpp>
@@ -28,6 +29,7 @@ struct ObjectSource {
   Duration stale_if_error{};           ///< how much longer, while the server fails
   content::ContentLabel label;         ///< its name for users, and its protocol
   content::Supply supply;
+  content::Subject subject;
   std::string server;                         ///< see content::Origin::id()
   content::OriginControl* control = nullptr;  ///< outlives all requests
   /// An S3 server has HEAD and honours If-Match. A signed URL is good for GET only.

@@ -23,7 +23,9 @@ SegmentBody::SegmentBody(const boost::asio::any_io_executor& executor, content::
       is_bulk_(object_.known->pattern.is_bulk(range, object_.known->version.size)),
       range_(range),
       reader_(fetches != nullptr ? fetches->new_reader() : 0),
-      wake_(std::make_shared<boost::asio::steady_timer>(executor)) {}
+      wake_(std::make_shared<boost::asio::steady_timer>(executor)) {
+  if (fetches != nullptr) lease_ = fetches->copies().lease_object(object_.source->subject.item);
+}
 
 SegmentBody::~SegmentBody() {
   for (std::size_t i = 1; i < slots_.size(); ++i) {
@@ -174,6 +176,7 @@ void SegmentBody::open_reader(Slot& slot) {
   const ByteRange range{slot.part.first - slot.begin(), slot.part.last - slot.begin()};
   if (slot.piece) {
     const ObjectSource& source = *object_.source;
+    fetches_->copies().open_segment(source.subject.item, lease_, slot.piece->digest);
     BlobOwner owner{
         source.label.protocol, source.label.name, source.supply,
         segment_origin(object_, slot.index()),

@@ -98,6 +98,7 @@ class SegmentBody final : public content::BlobReader {
   const std::uint64_t reader_;
   std::unique_ptr<RangeStream> carried_;  ///< a long response, between two of its segments
   std::shared_ptr<boost::asio::steady_timer> wake_;
+  content::SegmentCopies::Lease lease_;
   std::deque<Slot> slots_;
   Bytes buffer_;
   std::unique_ptr<RangeStream> direct_;

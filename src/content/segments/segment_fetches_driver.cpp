@@ -38,6 +38,7 @@ struct SegmentFetches::Flight : SegmentFetch {
   SourcedVersion object;
   std::uint64_t index = 0;
   std::string lookup;
+  content::SegmentCopies::Lease lease;  ///< the object may be deleted before the commit
   bool is_retry = false;
   bool has_begun = false;
   TimePoint asked{};
@@ -94,8 +95,19 @@ asio::awaitable<Result<content::Piece>> SegmentFetches::store(
   co_return piece;
 }
 
+asio::awaitable<Result<UploadedPiece>> SegmentFetches::store_upload(
+    std::shared_ptr<const ObjectSource> source, std::shared_ptr<const Bytes> bytes) {
+  auto writing =
+      writes_.write(deps_.copies.create_upload_writer(), std::move(bytes), source->supply);
+  const auto piece = co_await std::move(writing);
+  if (!piece) co_return piece.error();
+  source->on_segment(piece->digest);
+  co_return UploadedPiece{*piece, deps_.copies.lease_upload(piece->digest)};
+}
+
 void SegmentFetches::name(const SourcedVersion& object, std::uint64_t index,
                           const content::Piece& piece) {
+  deps_.copies.link(object.source->subject.item, piece.digest);
   deps_.lookups.keep(segment_name(object.source->identity, index),
                      SegmentRecord{piece, object.known->tag}.encode(), Reach::cluster);
 }
@@ -140,6 +152,7 @@ std::shared_ptr<SegmentFetch> SegmentFetches::fetch(const SourcedVersion& object
   flight->object = object;
   flight->index = index;
   flight->lookup = lookup_name(object, index);
+  flight->lease = deps_.copies.lease_object(object.source->subject.item);
   flight->is_retry = is_retry;
   flight->has_begun = has_begun;
   flight->stream = std::move(stream);
@@ -180,7 +193,8 @@ asio::awaitable<void> SegmentFetches::run(std::shared_ptr<Flight> flight) {
     std::optional<content::SharedAnswer> answer;
     if (piece) {
       flight->object.source->on_segment(piece->digest);
-      name(flight->object, flight->index, *piece);
+      deps_.copies.open_segment(flight->object.source->subject.item, flight->lease, piece->digest);
+      deps_.lookups.keep(flight->name(), flight->record_of(*piece), Reach::cluster);
       answer = {SegmentAnswer{*piece, deps_.store.holder_name()}.encode(),
                 segment_answer_valid_for};
     } else {

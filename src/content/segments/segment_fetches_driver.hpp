@@ -5,6 +5,7 @@
 #include "content/blob_writer.hpp"
 #include "content/segments/object_source_driver.hpp"
 #include "content/segments/record_cache_driver.hpp"
+#include "content/segments/segment_copies.hpp"
 #include "content/shared_lookups.hpp"
 #include "content/whole_writes_driver.hpp"
 
@@ -32,6 +33,12 @@ struct SegmentFetch {
   std::vector<std::weak_ptr<boost::asio::steady_timer>> watchers;
 };
 
+/// A blob of an upload; see content::SegmentCopies::lease_upload().
+struct UploadedPiece {
+  content::Piece piece;
+  content::SegmentCopies::Lease lease;
+};
+
 /// All calls on the executor's thread.
 class SegmentFetches {
  public:
@@ -47,6 +54,7 @@ class SegmentFetches {
     content::SharedLookups& lookups;
     content::OriginControl& control;
     std::shared_ptr<RateLimit> download_limit;
+    content::SegmentCopies& copies;
   };
 
   SegmentFetches(boost::asio::any_io_executor executor, Deps deps);
@@ -62,6 +70,10 @@ class SegmentFetches {
   /// Makes bytes that this node has from elsewhere a blob.
   boost::asio::awaitable<Result<content::Piece>> store(std::shared_ptr<const ObjectSource> source,
                                                        std::shared_ptr<const Bytes> bytes);
+  /// The same for bytes that a client uploads.
+  boost::asio::awaitable<Result<UploadedPiece>> store_upload(
+      std::shared_ptr<const ObjectSource> source, std::shared_ptr<const Bytes> bytes);
+  [[nodiscard]] content::SegmentCopies& copies() const { return deps_.copies; }
   /// That blob of this node is the segment.
   void name(const SourcedVersion& object, std::uint64_t index, const content::Piece& piece);
   /// True if some version of the segment was ever fetched.

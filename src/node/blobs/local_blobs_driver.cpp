@@ -65,6 +65,7 @@ void LocalBlobs::discard(const Digest& digest, cache::BlobFile::Store store,
 
 void LocalBlobs::check_chunk(const Digest& digest, ChunkIndex chunk,
                              const std::function<void(bool)>& done) {
+  if (peer_read_) peer_read_(digest);
   const auto offset_in = [chunk](const cache::BlobFile& file) {
     const BlobLayout layout(file.size());
     return to_value(chunk) < layout.chunk_count() ? std::optional(layout.chunk_offset(chunk))

@@ -56,6 +56,8 @@ class LocalBlobs {
   void on_replica_lost(std::function<void(const Digest&)> lost) { replica_lost_ = std::move(lost); }
   /// Names who is told when a mounted blob has left the cache because it was damaged or missing.
   void on_mounted_lost(std::function<void(const Digest&)> lost) { mounted_lost_ = std::move(lost); }
+  /// Names who is told the blob of each check_chunk(); may be empty.
+  void on_peer_read(std::function<void(const Digest&)> read) { peer_read_ = std::move(read); }
 
  private:
   struct Expected {
@@ -72,6 +74,7 @@ class LocalBlobs {
   std::vector<std::function<void()>> sweep_waiters_;
   std::function<void(const Digest&)> replica_lost_;
   std::function<void(const Digest&)> mounted_lost_;
+  std::function<void(const Digest&)> peer_read_;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 

@@ -208,6 +208,16 @@ std::optional<std::uint64_t> Inventory::remove(TimePoint now, const Digest& dige
   return freed;
 }
 
+void Inventory::discard(TimePoint now, const Digest& digest) {
+  if (catalog_.find_blob(digest) == nullptr || holds_.is_protected(digest) ||
+      holds_.is_obsolete(digest))
+    return;
+  holds_.set_obsolete(digest, now);
+  update_flags(digest);
+  if (knows_replicas_) drop_obsolete(now, now, obsolete_per_upkeep_max);
+  host_.settle(now);
+}
+
 std::uint64_t Inventory::collect_garbage(TimePoint now) {
   std::vector<cache::Victim> victims;
   for (const auto& [key, copy] : catalog_.copies()) {

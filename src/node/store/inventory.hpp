@@ -123,6 +123,9 @@ class Inventory {
   /// Deletes the blob's copies in the cache, except for held ones and running downloads.
   /// @return the bytes freed; nullopt if there is nothing to delete
   std::optional<std::uint64_t> remove(TimePoint now, const Digest& digest);
+  /// Deletes a blob that is of no more use, or does so when its readers have left. A blob that is
+  /// pinned or held stays.
+  void discard(TimePoint now, const Digest& digest);
   /// Deletes idle partial downloads, former replicas and redundant copies. Returns the bytes freed.
   std::uint64_t collect_garbage(TimePoint now);
 

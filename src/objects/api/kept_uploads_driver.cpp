@@ -7,16 +7,25 @@
 #include "content/segments/shared_objects_driver.hpp"
 #include "content/small_blobs_driver.hpp"
 #include "http/callback_gate_driver.hpp"
+#include "http/field_names.hpp"
 #include "objects/api/store_sources_driver.hpp"
 #include "objects/s3/conditions.hpp"
 #include "objects/s3/multipart.hpp"
 #include "objects/s3/xml.hpp"
+#include "objects/stores/backing_store_driver.hpp"
 #include "objects/stores/store_messages.hpp"
 
 #include <algorithm>
 #include <utility>
 
 namespace waggle::mirror::s3 {
+namespace {
+
+std::string kept_upload_name(const ObjectSource& source, const Request& request) {
+  return source.identity + " " + std::string(request.parameter("uploadId").value_or(""));
+}
+
+}  // namespace
 
 class KeptUploads::Tap final : public RequestBody {
  public:
@@ -71,7 +80,7 @@ class KeptUploads::Tap final : public RequestBody {
                                             std::shared_ptr<Part> part, std::size_t index,
                                             std::shared_ptr<const Bytes> bytes,
                                             std::shared_ptr<std::uint64_t> buffered_bytes) {
-    const auto piece = co_await fetches->store(source, bytes);
+    const auto piece = co_await fetches->store_upload(source, bytes);
     *buffered_bytes -= bytes->size();
     --part->pending_count;
     part->is_intact = part->is_intact && piece;
@@ -90,18 +99,20 @@ class KeptUploads::Tap final : public RequestBody {
 std::unique_ptr<RequestBody> KeptUploads::observe(Call* call, BackingStore& store) {
   const Operation operation = call->request.operation;
   const HttpRequest& http = call->exchange->request();
+  if (operation == Operation::abort_multipart_upload)
+    uploads_.erase(
+        kept_upload_name(*store_source(shared_, store, {call->request.name.key}), call->request));
   const bool is_upload = operation == Operation::put_object ||
                          operation == Operation::upload_part ||
                          operation == Operation::complete_multipart_upload;
   // The client's key must protect the cached bytes too, and an append is not the whole object.
   const auto is_special = [](const auto& field) {
     const std::string name = to_lower(field.first);
-    return name.starts_with("x-amz-server-side-encryption-customer-") ||
-           name == "x-amz-write-offset-bytes" || name == "content-range" ||
-           name.find("snowball") != std::string::npos;
+    return matches_field(name, {"*-encryption-customer-*", "x-goog-encryption-key*",
+                                "x-amz-write-offset-bytes", "content-range", "*snowball*"});
   };
-  if (!is_upload || !shared_.is_shared() || !shared_.fetches().has_room() ||
-      std::ranges::any_of(http.headers, is_special) ||
+  if (!is_upload || !store.config().keeps_uploads || !shared_.is_shared() ||
+      !shared_.fetches().has_room() || std::ranges::any_of(http.headers, is_special) ||
       std::ranges::any_of(call->request.query, is_special))
     return nullptr;
   const StoreTarget target = StoreTarget::of(call->request, http.headers);
@@ -123,8 +134,7 @@ Call::Delay KeptUploads::answered(const Call& call, Tap& tap, std::string_view e
   if (etag.empty() || !tap.part()->is_intact ||
       tap.size().value_or(tap.part()->size) != tap.part()->size)
     return {};
-  const std::string upload =
-      tap.source()->identity + " " + std::string(request.parameter("uploadId").value_or(""));
+  const std::string upload = kept_upload_name(*tap.source(), request);
   if (request.operation == Operation::upload_part) {
     const auto number = parse_part_number(request.parameter("partNumber").value_or(""));
     if (std::holds_alternative<Error>(number)) return {};
@@ -179,43 +189,50 @@ KeptUploads::Parts KeptUploads::take_completed_parts(const std::string& upload,
 }
 
 boost::asio::awaitable<void> KeptUploads::name_segments(SourcedVersion object, Parts parts) {
-  std::map<std::uint64_t, content::Piece> pieces;  // by their offset in the object
+  Pieces pieces;
   std::uint64_t size = 0;
   for (const auto& part : parts) {
     while (part->pending_count > 0) co_await sleep_for(std::chrono::milliseconds(2));
     if (!part->is_intact) co_return;
-    for (const content::Piece& piece : part->pieces)
-      pieces[std::exchange(size, size + piece.size)] = piece;
+    for (const UploadedPiece& uploaded : part->pieces)
+      pieces[std::exchange(size, size + uploaded.piece.size)] = uploaded;
   }
+  parts.clear();  // they have copies of the leases
   for (std::uint64_t index = 0; index * segment_bytes < size; ++index) {
     const ByteRange segment = object.known->version.segment(index);
     const auto aligned = pieces.find(segment.first);
-    Result<content::Piece> piece = MirrorError::not_stored;
-    if (aligned != pieces.end() && aligned->second.size == segment.size()) {
+    Result<UploadedPiece> piece = MirrorError::not_stored;
+    if (aligned != pieces.end() && aligned->second.piece.size == segment.size()) {
       piece = aligned->second;
     } else {
       piece = co_await join_pieces(object, segment, &pieces);
     }
-    if (piece) shared_.fetches().name(object, index, *piece);
+    if (piece) shared_.fetches().name(object, index, piece->piece);
+    while (!pieces.empty()) {
+      auto& [offset, used] = *pieces.begin();
+      if (offset + used.piece.size > segment.last + 1) break;
+      shared_.fetches().copies().release(used.piece.digest, std::move(used.lease));
+      pieces.erase(pieces.begin());
+    }
   }
 }
 
-boost::asio::awaitable<Result<content::Piece>> KeptUploads::join_pieces(
-    SourcedVersion object, ByteRange segment,
-    const std::map<std::uint64_t, content::Piece>* pieces) {
+boost::asio::awaitable<Result<UploadedPiece>> KeptUploads::join_pieces(SourcedVersion object,
+                                                                       ByteRange segment,
+                                                                       const Pieces* pieces) {
   const auto bytes = std::make_shared<Bytes>();
   const BlobOwner owner{content::Protocol::object, object.source->label.name,
                         object.source->supply};
   for (auto next = std::prev(pieces->upper_bound(segment.first)); bytes->size() < segment.size();
        ++next) {
-    const content::NamedBlob blob{next->second.digest, next->second.size, {}};
+    const content::NamedBlob blob{next->second.piece.digest, next->second.piece.size, {}};
     const auto read = co_await read_small_blob(&shared_.store(), owner, blob, false);
     if (!read) co_return read.error();
     const ByteView rest =
         as_bytes(*read->bytes).subspan(segment.first + bytes->size() - next->first);
     append(*bytes, rest.first(std::min<std::size_t>(rest.size(), segment.size() - bytes->size())));
   }
-  co_return co_await shared_.fetches().store(object.source, bytes);
+  co_return co_await shared_.fetches().store_upload(object.source, bytes);
 }
 
 }  // namespace waggle::mirror::s3

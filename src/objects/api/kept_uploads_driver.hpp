@@ -1,8 +1,7 @@
 // Copies what clients upload to a backed bucket into the cache, so that it is not fetched back.
 #pragma once
 
-#include "content/blob_writer.hpp"
-#include "content/segments/object_source_driver.hpp"
+#include "content/segments/segment_fetches_driver.hpp"
 #include "objects/api/s3_call_driver.hpp"
 
 #include <boost/asio/any_io_executor.hpp>
@@ -47,20 +46,22 @@ class KeptUploads {
   struct Part {
     std::string etag;  ///< without quotes
     std::uint64_t size = 0;
-    std::vector<content::Piece> pieces;
+    std::vector<UploadedPiece> pieces;
     std::size_t pending_count = 0;  ///< of the pieces, not stored yet
     bool is_intact = true;
   };
   using Parts = std::vector<std::shared_ptr<Part>>;
+  using Pieces = std::map<std::uint64_t, UploadedPiece>;  ///< by their offset in the object
 
   [[nodiscard]] Call::Delay answered(const Call& call, Tap& tap, std::string_view etag);
   /// The parts that the request for completion lists; empty unless all are here.
   [[nodiscard]] Parts take_completed_parts(const std::string& upload, std::string_view document);
-  /// Gives the object's segments their names. Those that no piece matches are made of the pieces.
+  /// Gives the object's segments their names. Those that no piece matches are made of the pieces,
+  /// which are freed one by one.
   boost::asio::awaitable<void> name_segments(SourcedVersion object, Parts parts);
-  boost::asio::awaitable<Result<content::Piece>> join_pieces(
-      SourcedVersion object, ByteRange segment,
-      const std::map<std::uint64_t, content::Piece>* pieces);
+  boost::asio::awaitable<Result<UploadedPiece>> join_pieces(SourcedVersion object,
+                                                            ByteRange segment,
+                                                            const Pieces* pieces);
 
   SharedObjects& shared_;
   std::shared_ptr<std::uint64_t> buffered_bytes_ = std::make_shared<std::uint64_t>();

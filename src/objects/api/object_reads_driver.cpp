@@ -388,11 +388,19 @@ asio::awaitable<void> ObjectReads::forward(Call* call, BackingStore* store,
     co_return co_await listings_.serve(call, store);
   const auto observed_body = uploads_.observe(call, *store);
   bool has_written = false;
+  const auto& renamed = call->request.rename_source;
+  const bool is_delete =
+      operation == Operation::delete_object || operation == Operation::delete_objects;
+  std::vector<content::SubjectId> deleted;
   std::function<void(const std::string&)> on_written = [&](const std::string& key) {
     if (!std::exchange(has_written, true)) listings_.written(store->config());
+    if (is_delete || (renamed && renamed->key == key))
+      deleted.push_back(content::Subject::of_object(store->config().bucket, key).item);
     written(key);
   };
   co_await store->forward(call, std::move(on_written));
+  if (call->status / 100 != 2) co_return;
+  for (const content::SubjectId object : deleted) free_copy(object);
 }
 
 asio::awaitable<Opened> ObjectReads::open(ObjectName name, std::optional<RangeSpec> first_byte,
@@ -471,6 +479,10 @@ void ObjectReads::forget(const ObjectName& name) {
   if (store == stores_.end()) return;
   for (const bool is_paying : {false, true})
     shared_.versions().forget(*store_source(shared_, *store->second, {name.key, "", is_paying}));
+}
+
+void ObjectReads::free_copy(content::SubjectId object) {
+  shared_.fetches().copies().free_object(object);
 }
 
 asio::awaitable<std::uint64_t> ObjectReads::remove_records(

@@ -89,6 +89,9 @@ class ObjectReads {
   /// The key was written at the store, so the next read asks there.
   void forget(const ObjectName& name);
 
+  /// The object was deleted, so its segments leave this node's cache. Call it outside the inputs
+  /// and outputs of the node's core. @param object  content::Subject::item
+  void free_copy(content::SubjectId object);
   /// As content::RecordCache::remove(). The next read of such an object looks it up anew.
   boost::asio::awaitable<std::uint64_t> remove_records(
       std::function<bool(std::string_view)> matches);

@@ -75,6 +75,7 @@ std::shared_ptr<const ObjectSource> store_source(const SharedObjects& shared, Ba
       content::Place::of(content::Protocol::object, config.endpoint, "s3://" + config.bucket),
       content::Credential::node};
   if (const auto url = Url::parse(config.endpoint)) source.server = url->origin.to_string();
+  source.subject = content::Subject::of_object(config.bucket, target.key);
   source.is_s3 = true;
   source.is_dataset = purpose != ReadPurpose::keep;
   source.request = [&store, target](const std::optional<RangeSpec>& range,

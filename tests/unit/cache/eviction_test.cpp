@@ -56,6 +56,18 @@ TEST_SUITE("cache/eviction") {
     CHECK(digests(decision) == std::vector{digest_of(2), digest_of(3)});
   }
 
+  TEST_CASE("an unread upload goes before a duplicate, and displaces nothing that is in demand") {
+    Catalog catalog = catalog_of(3, 300);
+    catalog.set_kind(digest_of(1), CopyKind::segment);
+    catalog.set_kind(digest_of(2), CopyKind::duplicate_segment);
+    catalog.set_kind(digest_of(3), CopyKind::unread_upload);
+    const Eviction eviction({.min_free_bytes = 0});
+    const Newcomer upload{CopyKind::unread_upload, at(9)};
+    CHECK(digests(eviction.make_room(catalog, 200, plenty, nobody, nullptr, upload)) ==
+          std::vector{digest_of(3), digest_of(2)});
+    CHECK_FALSE(eviction.make_room(catalog, 300, plenty, nobody, nullptr, upload).possible);
+  }
+
   TEST_CASE("a use moves a blob to the end of the order") {
     Catalog catalog = catalog_of(3, 300);
     catalog.touch(at(9), digest_of(1));

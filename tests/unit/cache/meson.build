@@ -5,6 +5,7 @@ unit_programs += {'cache': {'sources': files(
   'journal_test.cpp',
   'keepers_test.cpp',
   'pin_table_test.cpp',
+  'segment_owners_test.cpp',
   'store_paths_test.cpp',
   'io/memory_file_ops.cpp',
   'io/store_fault_test.cpp',

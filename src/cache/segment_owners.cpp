@@ -1,0 +1,73 @@
+// The end of a lease calls nothing, so a lease may outlive the table.
+#include "cache/segment_owners.hpp"
+
+#include <iterator>
+
+namespace waggle::cache {
+
+bool SegmentOwners::link(Owner owner, const Digest& blob) {
+  if (links_.size() >= links_max || !links_.emplace(owner, blob).second) return false;
+  ++owner_counts_[blob];
+  return true;
+}
+
+std::vector<Digest> SegmentOwners::unlink(Owner owner) {
+  const auto read = reads_.extract(owner);
+  std::vector<Digest> blobs;
+  for (auto next = links_.lower_bound({owner, Digest()});
+       next != links_.end() && next->first == owner; next = erase(next)) {
+    blobs.push_back(next->second);
+    auto& leases = candidates_[next->second];
+    if (read) leases.push_back(read.mapped());
+  }
+  return blobs;
+}
+
+SegmentOwners::Lease SegmentOwners::lease_object(Owner owner) {
+  std::weak_ptr<void>& shared = reads_[owner];
+  Lease lease = shared.lock();
+  if (!lease) shared = lease = std::make_shared<bool>();
+  return lease;
+}
+
+bool SegmentOwners::is_current(Owner owner, const Lease& lease) const {
+  const auto read = reads_.find(owner);
+  return read != reads_.end() && read->second.lock() == lease;
+}
+
+SegmentOwners::Lease SegmentOwners::lease_blob(const Digest& blob) {
+  Lease lease = std::make_shared<bool>();
+  extend(lease, blob);
+  return lease;
+}
+
+bool SegmentOwners::take_if_unused(const Digest& blob) {
+  const auto candidate = candidates_.find(blob);
+  if (candidate == candidates_.end()) return false;
+  std::erase_if(candidate->second, [](const auto& lease) { return lease.expired(); });
+  if (!candidate->second.empty()) return false;
+  candidates_.erase(candidate);
+  return !is_owned(blob);
+}
+
+std::vector<Digest> SegmentOwners::take_unused() {
+  std::erase_if(reads_, [](const auto& read) { return read.second.expired(); });
+  std::vector<Digest> unused;
+  for (auto next = candidates_.begin(); next != candidates_.end();) {
+    const Digest blob = (next++)->first;
+    if (take_if_unused(blob)) unused.push_back(blob);
+  }
+  return unused;
+}
+
+void SegmentOwners::prune(const std::function<bool(const Digest&)>& is_cached) {
+  for (auto next = links_.begin(); next != links_.end();)
+    next = is_cached(next->second) ? std::next(next) : erase(next);
+}
+
+SegmentOwners::Links::iterator SegmentOwners::erase(Links::iterator link) {
+  if (--owner_counts_.at(link->second) == 0) owner_counts_.erase(link->second);
+  return links_.erase(link);
+}
+
+}  // namespace waggle::cache

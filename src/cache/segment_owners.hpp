@@ -1,0 +1,60 @@
+// Which objects of stores each cached segment belongs to, and when a segment is of no more use.
+// A core: it touches no disk. The design is in docs/design/objects.md.
+#pragma once
+
+#include "base/digest.hpp"
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <set>
+#include <utility>
+#include <vector>
+
+namespace waggle::cache {
+
+/// Objects with equal bytes share their blobs, so a blob goes only with its last owner. Calls cost
+/// O(log links) for each blob unless they say otherwise.
+class SegmentOwners {
+ public:
+  using Owner = std::uint64_t;  ///< a hash of the object's name
+  /// Keeps blobs that have no owner, for as long as it has a copy.
+  using Lease = std::shared_ptr<void>;
+  using Links = std::set<std::pair<Owner, Digest>>;
+
+  /// Beyond this, link() is refused, and only eviction removes the blob.
+  static constexpr std::size_t links_max = 524'288;
+
+  /// True if the link is new.
+  bool link(Owner owner, const Digest& blob);
+  /// Removes the owner's links. Returns their blobs, for take_if_unused().
+  std::vector<Digest> unlink(Owner owner);
+  /// For a read: it covers the blobs that unlink() takes from the owner.
+  [[nodiscard]] Lease lease_object(Owner owner);
+  /// False if the owner was unlinked after lease_object() returned this lease.
+  [[nodiscard]] bool is_current(Owner owner, const Lease& lease) const;
+  /// Makes the lease cover the blob too.
+  void extend(const Lease& lease, const Digest& blob) { candidates_[blob].emplace_back(lease); }
+  [[nodiscard]] Lease lease_blob(const Digest& blob);
+
+  /// True, once, if a blob that was unlinked or leased has neither an owner nor a lease.
+  [[nodiscard]] bool take_if_unused(const Digest& blob);
+  /// All such blobs. Costs O(leases).
+  [[nodiscard]] std::vector<Digest> take_unused();
+  /// Forgets the links of blobs that have left the cache. Costs O(links).
+  void prune(const std::function<bool(const Digest&)>& is_cached);
+
+  [[nodiscard]] bool is_owned(const Digest& blob) const { return owner_counts_.contains(blob); }
+  [[nodiscard]] const Links& links() const { return links_; }
+
+ private:
+  Links::iterator erase(Links::iterator link);
+
+  Links links_;
+  std::map<Digest, std::size_t> owner_counts_;
+  std::map<Owner, std::weak_ptr<void>> reads_;
+  std::map<Digest, std::vector<std::weak_ptr<void>>> candidates_;  ///< with their leases
+};
+
+}  // namespace waggle::cache

@@ -1,0 +1,162 @@
+// Evictions are not journalled: a rewrite leaves out the blobs that have gone.
+#include "node/store/cached_segments_driver.hpp"
+
+#include "base/io/async_driver.hpp"
+#include "base/io/read_file_driver.hpp"
+#include "node/access/provenance_store_driver.hpp"
+#include "node/blobs/blob_writers_driver.hpp"
+#include "node/blobs/local_blobs_driver.hpp"
+#include "node/core_loop_driver.hpp"
+#include "node/system/log_driver.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace waggle::node {
+
+CachedSegments::CachedSegments(const Deps& deps, std::string journal_path)
+    : deps_(deps), file_(std::move(journal_path), 0600) {
+  deps_.local.on_peer_read([this](const Digest& blob) { note_read(blob); });
+}
+
+CachedSegments::~CachedSegments() { deps_.local.on_peer_read({}); }
+
+void CachedSegments::recover(const boost::asio::any_io_executor& executor) {
+  constexpr std::size_t file_bytes_max = 128 * limits::MiB;
+  const auto text = read_file(file_.path(), file_bytes_max);
+  if (text && text->starts_with(owner_journal_header)) {
+    ByteView rest = as_bytes(*text).subspan(owner_journal_header.size());
+    while (const auto change = OwnerChange::take_from(rest)) replay(*change);
+  }
+  appends_left_ = 0;
+  spawn(executor, maintain());
+}
+
+void CachedSegments::replay(const OwnerChange& change) {
+  switch (change.kind) {
+    case OwnerChange::Kind::linked:
+      owners_.link(change.owner, change.blob);
+      break;
+    case OwnerChange::Kind::freed:
+      owners_.unlink(change.owner);
+      break;
+    case OwnerChange::Kind::uploaded:
+      deps_.core.inventory().set_kind(change.blob, cache::CopyKind::unread_upload);
+      // This frees the parts of an upload that was never completed.
+      static_cast<void>(owners_.lease_blob(change.blob));
+      break;
+    case OwnerChange::Kind::read:
+      deps_.core.inventory().set_kind(change.blob, cache::CopyKind::segment);
+      break;
+  }
+}
+
+std::unique_ptr<content::BlobWriter> CachedSegments::create_upload_writer() {
+  return deps_.writers.create_of_kind(cache::CopyKind::unread_upload);
+}
+
+CachedSegments::Lease CachedSegments::lease_upload(const Digest& blob) {
+  if (is_unread(blob)) {
+    record({OwnerChange::Kind::uploaded, 0, blob});
+  } else if (!owners_.is_owned(blob)) {
+    return nullptr;  // it was here before, for an unknown reason
+  }
+  return owners_.lease_blob(blob);
+}
+
+void CachedSegments::release(const Digest& blob, Lease lease) {
+  lease.reset();
+  if (owners_.take_if_unused(blob)) discard(blob);
+}
+
+void CachedSegments::link(content::SubjectId object, const Digest& blob) {
+  // A full table counts towards the rewrite too, which makes room in it.
+  if (owners_.link(object, blob) || owners_.links().size() >= cache::SegmentOwners::links_max)
+    record({OwnerChange::Kind::linked, object, blob});
+}
+
+void CachedSegments::note_read(const Digest& blob) {
+  if (!is_unread(blob)) return;
+  deps_.core.inventory().set_kind(blob, cache::CopyKind::segment);
+  record({OwnerChange::Kind::read, 0, blob});
+}
+
+CachedSegments::Lease CachedSegments::lease_object(content::SubjectId object) {
+  return owners_.lease_object(object);
+}
+
+void CachedSegments::open_segment(content::SubjectId object, const Lease& read,
+                                  const Digest& blob) {
+  if (!owners_.is_current(object, read)) return owners_.extend(read, blob);
+  link(object, blob);
+  note_read(blob);
+}
+
+void CachedSegments::free_object(content::SubjectId object) {
+  // 0 owns the segments of all plain URLs.
+  if (object == 0) return;
+  const std::vector<Digest> blobs = owners_.unlink(object);
+  if (!blobs.empty()) record({OwnerChange::Kind::freed, object});
+  for (const Digest& blob : blobs) release(blob, nullptr);
+}
+
+bool CachedSegments::is_unread(const Digest& blob) const {
+  const cache::CopyEntry* copy = deps_.core.inventory().catalog().find_blob(blob);
+  return copy != nullptr && copy->kind == cache::CopyKind::unread_upload;
+}
+
+void CachedSegments::discard(const Digest& blob) {
+  // A file of a model or an image may have the same bytes.
+  const auto is_other = [](const Supplier& supplier) {
+    return supplier.place.protocol != content::Protocol::object;
+  };
+  if (std::ranges::any_of(deps_.provenance.of(blob).suppliers(), is_other)) return;
+  // maintain() comes back to it.
+  if (deps_.core.inventory().catalog().is_being_downloaded(blob))
+    return owners_.extend(nullptr, blob);
+  deps_.core.inventory().discard(deps_.core.now(), blob);
+  deps_.core.pump();
+}
+
+boost::asio::awaitable<void> CachedSegments::maintain() {
+  for (;;) {
+    co_await sleep_for(std::chrono::seconds(1));
+    for (const Digest& blob : owners_.take_unused()) discard(blob);
+  }
+}
+
+void CachedSegments::record(const OwnerChange& change) {
+  if (appends_left_ == 0) {
+    rewrite();
+    // The blob may be about to come from a peer, in which case the rewrite has pruned it.
+    if (change.kind == OwnerChange::Kind::linked) owners_.link(change.owner, change.blob);
+  }
+  --appends_left_;
+  Bytes frame;
+  change.append_to(frame);
+  // After a failure, the next rewrite repairs the file or reports it.
+  if (file_.is_intact()) static_cast<void>(file_.append(frame));
+}
+
+void CachedSegments::rewrite() {
+  constexpr std::size_t appends_min = 16'384;
+  const cache::Catalog& catalog = deps_.core.inventory().catalog();
+  owners_.prune([&](const Digest& blob) { return !catalog.copies_of(blob).empty(); });
+  Bytes journal = to_bytes(as_bytes(owner_journal_header));
+  for (const auto& [owner, blob] : owners_.links())
+    OwnerChange{OwnerChange::Kind::linked, owner, blob}.append_to(journal);
+  for (const auto& [key, copy] : catalog.copies()) {
+    if (copy.kind == cache::CopyKind::unread_upload)
+      OwnerChange{OwnerChange::Kind::uploaded, 0, key.digest}.append_to(journal);
+  }
+  appends_left_ = std::max(appends_min, owners_.links().size());
+  const auto written = file_.replace(std::string(as_text(journal)));
+  if (written || std::exchange(has_failed_, true)) return;
+  logger(LogModule::objects)
+      .warn(
+          "cannot write {}: {}; after a restart, a delete may not free the cached copy. Check the "
+          "disk",
+          file_.path(), written.error().message());
+}
+
+}  // namespace waggle::node

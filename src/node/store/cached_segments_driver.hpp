@@ -1,0 +1,66 @@
+// The node's SegmentCopies: cache::SegmentOwners with a journal, applied to the inventory.
+#pragma once
+
+#include "cache/segment_owners.hpp"
+#include "content/segments/segment_copies.hpp"
+#include "node/store/owner_journal.hpp"
+#include "node/system/append_file_driver.hpp"
+
+#include <boost/asio/any_io_executor.hpp>
+#include <boost/asio/awaitable.hpp>
+
+#include <string>
+
+namespace waggle::node {
+
+class CacheWriters;
+class CoreLoop;
+class LocalBlobs;
+class ProvenanceStore;
+
+/// The journal is not synced. If a part of it is lost, some blobs stay until they are evicted, or
+/// are fetched again.
+class CachedSegments final : public content::SegmentCopies {
+ public:
+  /// All must outlive the object.
+  struct Deps {
+    CoreLoop& core;
+    LocalBlobs& local;
+    CacheWriters& writers;
+    ProvenanceStore& provenance;
+  };
+
+  CachedSegments(const Deps& deps, std::string journal_path);
+  ~CachedSegments() override;
+  CachedSegments(const CachedSegments&) = delete;
+  CachedSegments& operator=(const CachedSegments&) = delete;
+
+  /// Loads the journal. Call it once, when the inventory has the blobs on disk and their kinds.
+  void recover(const boost::asio::any_io_executor& executor);
+
+  [[nodiscard]] std::unique_ptr<content::BlobWriter> create_upload_writer() override;
+  [[nodiscard]] Lease lease_upload(const Digest& blob) override;
+  void release(const Digest& blob, Lease lease) override;
+  void link(content::SubjectId object, const Digest& blob) override;
+  [[nodiscard]] Lease lease_object(content::SubjectId object) override;
+  void open_segment(content::SubjectId object, const Lease& read, const Digest& blob) override;
+  void free_object(content::SubjectId object) override;
+
+ private:
+  [[nodiscard]] bool is_unread(const Digest& blob) const;
+  void note_read(const Digest& blob);
+  void replay(const OwnerChange& change);
+  void discard(const Digest& blob);
+  boost::asio::awaitable<void> maintain();
+  void record(const OwnerChange& change);
+  void rewrite();
+
+  Deps deps_;
+  cache::SegmentOwners owners_;
+  AppendFile file_;
+  /// Until the next rewrite. The first change after recover() causes one, which removes a torn end.
+  std::size_t appends_left_ = SIZE_MAX;
+  bool has_failed_ = false;
+};
+
+}  // namespace waggle::node

@@ -1,0 +1,130 @@
+"""The room that uploads to a backed bucket take in the cache, and when it is freed."""
+
+import os
+import pathlib
+
+from harness.cases import Skip, case, expect, expect_equal
+from harness.objects import BACKED, Store, s3, start_nodes
+from harness.operations.commands import run
+from harness.process import wait_for
+from harness.s3_client import path_of, texts
+
+MIB = 1 << 20
+
+
+def node_and_store(context, quota_mib=64, **settings):
+    store = Store(context.scratch)
+    config = {"cache": {"max_bytes": quota_mib * MIB}, "objects": {"buckets": {BACKED: {"revalidate": "5m", **settings}}}}
+    return start_nodes(context, 1, store, config).nodes[0], store
+
+
+def wait_cached_mib(node, wanted):
+    wait_for(lambda: sum(blob["size"] for blob in node.api("blobs")["blobs"] if blob["complete"]) // MIB == wanted, 30,
+             f"the cache has {wanted} MiB")
+
+
+def fetched_mib(node, store, objects):
+    """Reads the objects, and returns how much of them came from the store."""
+    before = store.relay.sent_bytes()
+    for key, content in objects.items():
+        expect(s3(node).read(BACKED, key) == content, f"{key} has other content")
+    return (store.relay.sent_bytes() - before) // MIB
+
+
+def read_dataset(node, store, name, count):
+    dataset = {f"{name}/{number}": store.put(f"{name}/{number}", os.urandom(4 * MIB)) for number in range(count)}
+    fetched_mib(node, store, dataset)
+    return dataset
+
+
+def restart(node):
+    node.stop()
+    node.start().wait_ready()
+
+
+@case("a job that writes checkpoints and deletes the old ones does not evict its dataset")
+def _(context):
+    node, store = node_and_store(context)
+    dataset = read_dataset(node, store, "data", 8)
+    for step in range(6):
+        s3(node).put(BACKED, f"checkpoint-{step}", os.urandom(12 * MIB))
+        s3(node).delete(BACKED, f"checkpoint-{step - 1}")
+    expect_equal(fetched_mib(node, store, dataset), 0, "the MiB of 32 that the next epoch fetches")
+
+
+@case("unread uploads are evicted first, also after a restart, and one that was read is not")
+def _(context):
+    node, store = node_and_store(context, 22)
+    wanted = read_dataset(node, store, "data", 2) | {"read": os.urandom(4 * MIB)}
+    s3(node).put(BACKED, "read", wanted["read"])
+    wait_cached_mib(node, 12)
+    fetched_mib(node, store, wanted)
+    for step in range(4):
+        s3(node).put(BACKED, f"unread-{step}", os.urandom(4 * MIB))
+    restart(node)
+    read_dataset(node, store, "more", 2)
+    expect_equal(fetched_mib(node, store, wanted), 0, "the MiB that are fetched again")
+
+
+@case("a checkpoint of many small objects does not evict the dataset")
+def _(context):
+    node, store = node_and_store(context, 8)
+    dataset = read_dataset(node, store, "data", 1)
+    for number in range(50):
+        s3(node).put(BACKED, f"chunk-{number}", os.urandom(200_000))
+    expect_equal(fetched_mib(node, store, dataset), 0, "the MiB that the next epoch fetches")
+
+
+@case("parts of 5 MiB take their size once, and those of an aborted or interrupted upload are freed")
+def _(context):
+    node, store = node_and_store(context)
+    client, parts, path = s3(node), [os.urandom(5 * MIB) for _ in range(4)], path_of(BACKED, "unfinished")
+    client.put_parts(BACKED, "key", parts)
+    wait_for(lambda: sorted(blob["size"] // MIB for blob in node.api("blobs")["blobs"] if blob["size"] >= MIB) == [4, 8, 8], 30,
+             "the cache has only the object's segments")
+    for end in (lambda upload: client.must("DELETE", path, upload), lambda _: restart(node)):
+        upload = {"uploadId": texts(client.must("POST", path, {"uploads": ""}).body, "UploadId")[0]}
+        client.must("PUT", path, {**upload, "partNumber": 1}, None, parts[0])
+        wait_cached_mib(node, 25)
+        end(upload)
+        wait_cached_mib(node, 20)
+    expect_equal(fetched_mib(node, store, {"key": b"".join(parts)}), 0, "the MiB that a read fetches")
+
+
+@case("a delete frees the copy after a restart too, unless another key, a pin or a mount needs it")
+def _(context):
+    if os.geteuid() != 0:
+        raise Skip("mounts need root")
+    node, store = node_and_store(context)
+    objects = {key: os.urandom(size * MIB) for key, size in (("pinned", 1), ("mounted/file", 2), ("shared", 4), ("alone", 9))}
+    objects["twin"] = objects["shared"]
+    fetched_mib(node, store, {key: store.put(key, content) for key, content in objects.items()})
+    run(node, "warm", "--pin", f"s3://{BACKED}/pinned")
+    run(node, "mount", f"s3://{BACKED}/mounted/", mount := context.scratch.dir("mount"))
+    wait_cached_mib(node, 16)
+    restart(node)
+    for key in ("pinned", "mounted/file", "shared", "alone"):
+        s3(node).delete(BACKED, key)
+    wait_cached_mib(node, 7)
+    s3(node).delete(BACKED, "twin")
+    wait_cached_mib(node, 3)
+    expect(pathlib.Path(mount, "file").read_bytes() == objects["mounted/file"], "the mounted file has other content")
+
+
+@case("a read that is under way outlasts the delete, and the copy is freed after it")
+def _(context):
+    node, store = node_and_store(context, 128)
+    content = store.put("key", os.urandom(96 * MIB))
+    fetched_mib(node, store, {"key": content})
+    wait_cached_mib(node, 96)
+    with s3(node).open("GET", path_of(BACKED, "key")) as response:
+        s3(node).delete(BACKED, "key")
+        expect(response.read() == content, "the read has other content")
+    wait_cached_mib(node, 0)
+
+
+@case("with keep_uploads false, an upload is not cached")
+def _(context):
+    node, store = node_and_store(context, keep_uploads=False)
+    s3(node).put(BACKED, "key", content := os.urandom(2 * MIB))
+    expect_equal(fetched_mib(node, store, {"key": content}), 2, "the MiB that the first read fetches")

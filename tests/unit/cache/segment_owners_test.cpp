@@ -1,0 +1,55 @@
+// When a segment is of no more use.
+#include "cache/segment_owners.hpp"
+
+#include <doctest/doctest.h>
+
+namespace waggle::cache {
+namespace {
+
+struct OwnedSegment {
+  SegmentOwners owners;
+  const Digest blob = sha256_of(as_bytes("segment"));
+
+  OwnedSegment() { owners.link(1, blob); }
+};
+
+TEST_SUITE("cache/segment_owners") {
+  TEST_CASE_FIXTURE(OwnedSegment, "a blob goes with its last owner, once") {
+    CHECK(owners.link(2, blob));
+    CHECK_FALSE(owners.link(2, blob));
+    CHECK(owners.unlink(1).size() == 1);
+    CHECK_FALSE(owners.take_if_unused(blob));
+    owners.unlink(2);
+    CHECK(owners.take_if_unused(blob));
+    CHECK(owners.take_unused().empty());
+  }
+
+  TEST_CASE_FIXTURE(OwnedSegment, "only a read that began before the delete keeps the blob") {
+    auto earlier = owners.lease_object(1);
+    owners.unlink(1);
+    const auto later = owners.lease_object(1);
+    CHECK_FALSE(owners.is_current(1, earlier));
+    CHECK(owners.is_current(1, later));
+    CHECK(owners.take_unused().empty());
+    earlier.reset();
+    CHECK(owners.take_unused().size() == 1);
+  }
+
+  TEST_CASE_FIXTURE(OwnedSegment, "an upload with the same bytes keeps a deleted object's blob") {
+    auto upload = owners.lease_blob(blob);
+    owners.unlink(1);
+    CHECK_FALSE(owners.take_if_unused(blob));
+    owners.link(2, blob);
+    upload.reset();
+    CHECK(owners.take_unused().empty());
+  }
+
+  TEST_CASE_FIXTURE(OwnedSegment, "an evicted blob loses its owners") {
+    owners.prune([](const Digest&) { return false; });
+    CHECK_FALSE(owners.is_owned(blob));
+    CHECK(owners.links().empty());
+  }
+}
+
+}  // namespace
+}  // namespace waggle::cache
