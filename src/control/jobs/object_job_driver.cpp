@@ -223,8 +223,10 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
     progress_->correct_size(std::exchange(object->size, reading->object.size),
                             reading->object.size);
     object->etag = mirror::s3::unquote_etag(reading->object.etag);
+    // An ETag tells versions apart only within one store, and a bucket's endpoint may change.
+    const std::string source = reference.to_string() + reads_.identity_of(name);
     reading->file = {object->path, object->size,
-                     mirror::version_as_hash(reference.to_string(), reading->object.etag)};
+                     mirror::version_as_hash(source, reading->object.etag)};
     co_return "";
   }
 
