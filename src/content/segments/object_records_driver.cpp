@@ -89,7 +89,7 @@ void ObjectRecords::keep(const ObjectSource& source, const KnownVersion& known,
   content::CachedRecord record;
   record.name = source.name();
   record.label = source.label.name;
-  record.description = record_description(known.version);
+  record.description = std::to_string(known.version.size) + "\n" + known.version.full_description();
   record.tags = tags_of(record.name, known.version);
   record.confirmed = known.confirmed;
   if (excerpt.bytes && excerpt.offset + excerpt.bytes->size() == known.version.size) {

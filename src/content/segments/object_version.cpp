@@ -2,9 +2,10 @@
 #include "content/segments/object_version.hpp"
 
 #include "base/text.hpp"
+#include "http/field_names.hpp"
 
 #include <algorithm>
-#include <array>
+#include <iterator>
 #include <ranges>
 
 namespace waggle::mirror {
@@ -13,24 +14,113 @@ namespace {
 /// Stands among the headers. It is short, because a shared answer has little room.
 constexpr std::string_view checksums_told_mark = "c";
 
+using VersionHeaders = std::vector<std::pair<std::string, std::string>>;
+
+bool is_s3_object_header(std::string_view name) {
+  return matches_field(name, {"content-type",
+                              "cache-control",
+                              "content-disposition",
+                              "content-encoding",
+                              "content-language",
+                              "expires",
+                              "x-amz-archive-status",
+                              "x-amz-checksum-*",
+                              "x-amz-expiration",
+                              "x-amz-meta-*",
+                              "x-amz-missing-meta",
+                              "x-amz-object-lock-*",
+                              "x-amz-replication-status",
+                              "x-amz-request-charged",
+                              "x-amz-restore",
+                              "x-amz-server-side-encryption*",
+                              "x-amz-storage-class",
+                              "x-amz-tagging-count",
+                              "x-amz-version-id",
+                              "x-amz-website-redirect-location"});
+}
+
+/// True if another value of the header means that the object has changed.
+bool identifies_version(std::string_view name) {
+  return is_s3_object_header(name) || is_metadata_field(name) ||
+         (name.starts_with("x-") &&
+          matches_field(name, {"*generation", "*-storage-class", "*-version-id",
+                               ObjectVersion::transcoded_mark}));
+}
+
+/// Includes the headers that a node writes itself.
+bool describes_response(std::string_view name) {
+  return matches_field(name, {"etag",
+                              "last-modified",
+                              "accept-ranges",
+                              "content-range",
+                              "content-md5",
+                              "content-digest",
+                              "content-security-policy",
+                              "age",
+                              "vary",
+                              "via",
+                              "warning",
+                              "retry-after",
+                              "server-timing",
+                              "cf-ray",
+                              "*cache-status",
+                              "*ratelimit*",
+                              "*-server-time",
+                              "x-amz-cf-*",
+                              "x-cache*",
+                              "x-content-type-options",
+                              "x-envoy-*",
+                              "x-frame-options",
+                              "x-guploader-*",
+                              "x-trans-id",
+                              "x-xss-protection"}) ||
+         is_hop_field(name) || is_server_field(name) || is_tracing_field(name);
+}
+
+VersionHeaders::const_iterator find_version_header(const VersionHeaders& headers,
+                                                   std::string_view name) {
+  return std::ranges::find(headers, name, &VersionHeaders::value_type::first);
+}
+
+void insert_version_header(VersionHeaders& headers, VersionHeaders::value_type header) {
+  const auto place = std::ranges::upper_bound(headers, header);
+  headers.insert(place, std::move(header));
+}
+
+std::string with_header_lines(std::string text, const VersionHeaders& headers) {
+  for (const auto& [name, value] : headers)
+    text.append("\n").append(name).append(":").append(value);
+  return text;
+}
+
 }  // namespace
 
 void ObjectVersion::add_header(std::string_view name, std::string_view value) {
-  constexpr auto kept = std::to_array<std::string_view>(
-      {"cache-control", "content-disposition", "content-encoding", "content-language",
-       "content-type", "expires", "x-amz-archive-status", "x-amz-expiration", "x-amz-missing-meta",
-       "x-amz-replication-status", "x-amz-request-charged", "x-amz-restore", "x-amz-storage-class",
-       "x-amz-tagging-count", "x-amz-version-id", "x-amz-website-redirect-location"});
-  constexpr auto kept_prefixes = std::to_array<std::string_view>(
-      {"x-amz-checksum-", "x-amz-object-lock-", "x-amz-server-side-encryption"});
   std::pair header(to_lower(name), std::string(value));
-  const bool is_kept = std::ranges::count(kept, header.first) > 0 ||
-                       std::ranges::any_of(kept_prefixes, [&](std::string_view prefix) {
-                         return header.first.starts_with(prefix);
-                       });
-  if (!header.first.starts_with("x-amz-meta-") && (value.empty() || !is_kept)) return;
-  const auto place = std::ranges::upper_bound(headers, header);
-  headers.insert(place, std::move(header));
+  if (name.empty() || (value.empty() && !is_metadata_field(header.first))) return;
+  if (identifies_version(header.first)) {
+    insert_version_header(headers, std::move(header));
+  } else if (other_headers.size() < other_headers_max && !describes_response(header.first)) {
+    insert_version_header(other_headers, std::move(header));
+  }
+  // Google Cloud Storage computes Expires from the time of each response.
+  const auto expires = find_version_header(headers, "expires");
+  if (expires == headers.end() ||
+      find_version_header(headers, "x-goog-generation") == headers.end())
+    return;
+  insert_version_header(other_headers, *expires);
+  headers.erase(expires);
+}
+
+void ObjectVersion::drop_foreign_headers() {
+  other_headers.clear();
+  std::erase_if(headers, [](const auto& header) {
+    return header.first != checksums_told_mark && !is_s3_object_header(header.first);
+  });
+}
+
+bool ObjectVersion::is_transcoded() const {
+  return find_version_header(headers, transcoded_mark) != headers.end();
 }
 
 void ObjectVersion::note_checksums_told() {
@@ -47,14 +137,19 @@ void ObjectVersion::drop_checksums() {
 }
 
 std::vector<std::pair<std::string, std::string>> ObjectVersion::response_headers() const {
-  return {headers.begin() + (are_checksums_told() ? 1 : 0), headers.end()};
+  VersionHeaders all = other_headers;
+  std::ranges::copy_if(headers, std::back_inserter(all), [](const auto& header) {
+    return header.first != checksums_told_mark && header.first != transcoded_mark;
+  });
+  return all;
 }
 
 std::string ObjectVersion::description() const {
-  std::string text = etag + "\n" + std::to_string(modified_seconds);
-  for (const auto& [name, value] : headers)
-    text.append("\n").append(name).append(":").append(value);
-  return text;
+  return with_header_lines(etag + "\n" + std::to_string(modified_seconds), headers);
+}
+
+std::string ObjectVersion::full_description() const {
+  return with_header_lines(description(), other_headers);
 }
 
 bool ObjectVersion::has_strong_etag() const { return etag.size() > 2 && !etag.starts_with("W/"); }
@@ -68,10 +163,10 @@ std::string ObjectVersion::tag() const {
 }
 
 content::NamedBlob ObjectVersion::to_answer() const {
-  const std::string text = description();
+  const std::string text = full_description();
   const bool fits = text.size() <= limits::media_type_bytes_max &&
                     std::ranges::all_of(text, [](char c) { return (c & 0x80) == 0; });
-  return {sha256_of(as_bytes(text)), size, fits ? text : std::string()};
+  return {sha256_of(as_bytes(description())), size, fits ? text : std::string()};
 }
 
 std::optional<ObjectVersion> ObjectVersion::parse(std::uint64_t size,

@@ -26,16 +26,31 @@ struct ObjectVersion {
   std::string etag;  ///< as in the header
   std::int64_t modified_seconds = 0;
   std::vector<std::pair<std::string, std::string>> headers;  ///< sorted, names in lower case
-  bool operator==(const ObjectVersion&) const = default;
+  /// Headers of unknown meaning. They may differ in each response, so versions are compared without
+  /// them.
+  std::vector<std::pair<std::string, std::string>> other_headers{};
+  bool operator==(const ObjectVersion& other) const {
+    return size == other.size && etag == other.etag && modified_seconds == other.modified_seconds &&
+           headers == other.headers;
+  }
 
-  /// Adds the response header if it describes the object rather than the response.
+  /// A header that a node adds to a store's response: the object is stored with gzip, and the store
+  /// decompresses it for clients that do not accept that.
+  static constexpr std::string_view transcoded_mark = "x-waggle-transcoded";
+  /// Further ones are dropped.
+  static constexpr std::size_t other_headers_max = 32;
+
+  /// Adds the response header unless it is known to describe only the response or the server.
   void add_header(std::string_view name, std::string_view value);
+  /// Leaves only the headers that S3 defines.
+  void drop_foreign_headers();
+  [[nodiscard]] bool is_transcoded() const;
   /// The response that gave the headers would have had the object's checksums.
   void note_checksums_told();
   [[nodiscard]] bool are_checksums_told() const;
   /// For a response with a part of the object, whose checksums may be those of the part.
   void drop_checksums();
-  /// The headers without the mark of note_checksums_told().
+  /// All headers, without the marks.
   [[nodiscard]] std::vector<std::pair<std::string, std::string>> response_headers() const;
   /// Only a strong ETag promises that two responses have the same bytes.
   [[nodiscard]] bool has_strong_etag() const;
@@ -46,8 +61,10 @@ struct ObjectVersion {
 
   /// The answer of a shared lookup: a hash of the description, and the description if it fits.
   [[nodiscard]] content::NamedBlob to_answer() const;
-  /// All but the size, as text.
+  /// What operator== compares, but for the size, as text.
   [[nodiscard]] std::string description() const;
+  /// The same with `other_headers`: the text to store or send.
+  [[nodiscard]] std::string full_description() const;
   /// nullopt if the text is no description.
   [[nodiscard]] static std::optional<ObjectVersion> parse(std::uint64_t size,
                                                           std::string_view description);

@@ -150,6 +150,7 @@ Resolution VersionProbe::read_head(const Result<UpstreamHead>& head) const {
   if (opening_) range = opening_->range;
   auto version = version_of(*head, range);
   if (!version || !version->has_strong_etag()) return resolution;
+  if (!source_->is_s3) version->drop_foreign_headers();
   if (source_->is_s3 && head->status == 200) version->note_checksums_told();
   resolution.known = known_version(*std::move(version), before_);
   return resolution;

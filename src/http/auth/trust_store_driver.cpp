@@ -63,6 +63,17 @@ TlsTrust TrustStore::find(const std::string& registry, const Origin& origin,
   return trust;
 }
 
+void TrustStore::add_authorities(TlsTrust& trust, const std::vector<std::string>& files) {
+  for (const std::string& file : files) {
+    if (scans_.size() >= entries_max) scans_.clear();
+    Scan& scan = scans_["file " + file];
+    if (scan.trust.id.empty() || steady_now() - scan.at >= rescan_after)
+      scan = {{file, {}, "ca " + file_version(file)}, steady_now()};
+    trust.certificates.authorities.push_back(file);
+    trust.id += scan.trust.id;
+  }
+}
+
 Result<std::shared_ptr<TlsContext>> TrustStore::context(const TlsTrust& trust) {
   if (const auto known = contexts_.find(trust.id); known != contexts_.end()) return known->second;
   auto made = std::make_shared<TlsContext>();

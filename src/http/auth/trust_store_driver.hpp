@@ -46,6 +46,8 @@ class TrustStore {
   /// @param as_node  the node's client certificates may be presented
   [[nodiscard]] TlsTrust find(const std::string& registry, const Origin& origin,
                               const std::string& ca_file, bool as_node);
+  /// Makes `trust` include the CAs in these files.
+  void add_authorities(TlsTrust& trust, const std::vector<std::string>& files);
   /// MirrorError::tls_failed when `ca_file` cannot be read. Unreadable certs.d files are skipped.
   [[nodiscard]] Result<std::shared_ptr<TlsContext>> context(const TlsTrust& trust);
 

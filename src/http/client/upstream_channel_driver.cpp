@@ -19,7 +19,9 @@ std::string request_text(const UpstreamMessage& message, const ConnectionLease& 
   const Url& url = message.url;
   std::string text = request_start(message.method, absolute ? url.to_string() : url.target,
                                    url.origin.host_header(), user_agent);
-  text += "Accept-Encoding: identity\r\n";
+  if (!message.headers.starts_with("accept-encoding:") &&
+      message.headers.find("\naccept-encoding:") == std::string::npos)
+    text += "Accept-Encoding: identity\r\n";
   if (absolute && !lease->proxy()->authorization.empty())
     text += "Proxy-Authorization: " + lease->proxy()->authorization + "\r\n";
   if (message.streamed.size > 0) {

@@ -65,6 +65,14 @@ Result<std::string> UpstreamDriver::origin_of_url(std::string_view url) const {
   return mapped->origin.to_string();
 }
 
+std::vector<std::string> UpstreamDriver::ca_files_of(std::string_view url) const {
+  const auto parsed = Url::parse(url);
+  if (!parsed) return {};
+  TlsTrust trust = UpstreamRoute::to_url(services_->rules, parsed->origin, parsed->origin).trust;
+  if (!trust.ca_file.empty()) trust.certificates.authorities.push_back(trust.ca_file);
+  return std::move(trust.certificates.authorities);
+}
+
 bool UpstreamDriver::is_configured(std::string_view registry) const {
   return services_->rules->find(registry) != nullptr;
 }

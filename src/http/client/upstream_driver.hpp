@@ -81,7 +81,10 @@ struct UpstreamTarget {
   bool node_credentials_first = false;
   /// With `url`: the first response is final, whatever it is, and UpstreamHead::headers is set.
   bool is_raw = false;
-  /// Further request headers. Names must be tokens.
+  /// With `url`: files of further CAs. Unreadable ones are skipped.
+  std::vector<std::string> ca_files;
+  /// Further request headers. Names must be tokens. `accept-encoding`, in lower case, replaces the
+  /// default `identity`.
   std::vector<std::pair<std::string, std::string>> headers;
   std::string body;
   /// With `is_raw`, in place of `body`: fills the buffer with the next of `body_size` bytes, and
@@ -187,6 +190,9 @@ class UpstreamDriver {
   /// configuration goes to that registry's endpoint. Errors as above; malformed also for a URL with
   /// a user name in it.
   [[nodiscard]] Result<std::string> origin_of_url(std::string_view url) const;
+
+  /// The files of the CAs that are trusted for the URL beside the system's.
+  [[nodiscard]] std::vector<std::string> ca_files_of(std::string_view url) const;
 
   /// Whether upstream.registries has a section for the registry.
   [[nodiscard]] bool is_configured(std::string_view registry) const;

@@ -177,6 +177,7 @@ class RunningRequest {
     }
     url_ = *std::move(mapped);
     route_ = UpstreamRoute::to_url(services_.rules, named->origin, url_.origin);
+    services_.rules->trust.add_authorities(route_.trust, target_.ca_files);
     return boost::system::in_place_value;
   }
 

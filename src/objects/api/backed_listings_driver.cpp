@@ -54,8 +54,7 @@ boost::asio::awaitable<void> BackedListings::serve(Call* call, BackingStore* sto
   const TimePoint asked = steady_now();
   call->on_store_document = [&](const HttpResponseHead& head, std::string_view document) {
     if (head.status == 200) revalidate(*call, config, document, asked);
-    if (head.status == 200 && is_cached &&
-        document.find("<ListBucketResult") != std::string::npos) {
+    if (head.status == 200 && is_cached && parse_listed_objects(document)) {
       content::CachedRecord page;
       page.name = page_name(*call, config);
       page.label =

@@ -205,6 +205,18 @@ asio::awaitable<std::optional<ObjectPart>> ask_for_part(Call* call, BackingStore
       *place->range, head->etag, {206, headers_for_client(head->headers), place->range->size()}};
 }
 
+/// An object that was uploaded whole, or is empty, is its own first part.
+std::optional<Error> select_local_part(std::string_view number, const OpenObject& object,
+                                       std::optional<RangeSpec>& spec) {
+  if (spec) return Error{400, "InvalidRequest", "A request cannot have both Range and partNumber."};
+  if (object.size > 0 && object.etag.find('-') != std::string::npos)
+    return Error{501, "NotImplemented",
+                 "Local buckets do not support partNumber for multipart objects; use Range."};
+  if (number != "1") return Error{416, "InvalidPartNumber", "The object has only part 1."};
+  if (object.size > 0) spec.emplace();
+  return std::nullopt;
+}
+
 HeaderList validators_of(const OpenObject& object) {
   return {{"ETag", object.etag}, {"Last-Modified", http_date(object.modified_seconds)}};
 }
@@ -273,6 +285,9 @@ asio::awaitable<boost::system::error_code> answer_with_object(Call* call, OpenOb
     call->begin(not_modified_head(object), object.source);
   } else if (spec && !range) {
     Error error{416, "InvalidRange", "The requested range is not satisfiable."};
+    // The AWS Common Runtime recognises an empty object by this size.
+    error.details = {{"RangeRequested", std::string(request.header("Range"))},
+                     {"ActualObjectSize", std::to_string(object.size)}};
     HeaderList headers = {{"Content-Range", unsatisfied_range_text(object.size)}};
     co_await call->fail(std::move(error), std::move(headers));
   } else if (request.is_head() || object.size == 0) {
@@ -307,14 +322,14 @@ asio::awaitable<void> ObjectReads::serve(Call* call) {
 }
 
 asio::awaitable<void> ObjectReads::serve_local(Call* call) {
-  if (call->request.parameter("partNumber")) {
-    Error error{501, "NotImplemented", "Local buckets do not support partNumber; use Range."};
-    co_return co_await call->fail(std::move(error));
-  }
   Opened opened = co_await open(call->request.name);
   if (Error* error = std::get_if<Error>(&opened))
     co_return co_await fail_read(call, std::move(*error));
-  const auto spec = parse_range(call->exchange->request().header("Range"));
+  auto spec = parse_range(call->exchange->request().header("Range"));
+  if (const auto number = call->request.parameter("partNumber")) {
+    auto refusal = select_local_part(*number, std::get<OpenObject>(opened), spec);
+    if (refusal) co_return co_await call->fail(*std::move(refusal));
+  }
   const auto failure =
       co_await answer_with_object(call, std::get<OpenObject>(std::move(opened)), spec);
   if (!failure || call->exchange->client_gone()) co_return;
@@ -332,6 +347,8 @@ asio::awaitable<std::optional<ObjectReads::Bypass>> ObjectReads::serve_cached(Ca
                  "x-amz-server-side-encryption-customer-algorithm")
            .empty())
     co_return Bypass{"only the store can serve an object with a client's encryption key"};
+  if (has_unknown_read_header(request.headers, call->request))
+    co_return Bypass{"the request has a header that only the store can evaluate"};
   const auto spec = parse_range(request.header("Range"));
   std::optional<ObjectPart> part;
   if (call->request.parameter("partNumber")) {
@@ -364,6 +381,8 @@ asio::awaitable<std::optional<ObjectReads::Bypass>> ObjectReads::serve_cached(Ca
       co_await fail_read(call, std::move(error));
       co_return std::nullopt;
     }
+    if (resolution.known->version.is_transcoded() && !accepts_gzip(request.headers))
+      co_return Bypass{"the store decompresses it for clients that do not accept gzip"};
     // Stores differ in what they answer to a range that selects nothing, so a working one says it.
     if (spec && !resolve_range(*spec, resolution.known->version.size) &&
         resolution.source == content::Source::upstream)

@@ -10,8 +10,40 @@ namespace waggle::mirror::s3 {
 
 namespace {
 
-Result<std::vector<ListedObject>> listed_objects(const pugi::xml_node& root) {
-  if (std::string_view(root.name()) != "ListBucketResult") return MirrorError::malformed;
+std::string truncation_of(const pugi::xml_node& root) {
+  return to_lower(trim_pasted(text_of(root.child("IsTruncated"))));
+}
+
+/// The parser itself accepts further elements and text after the root.
+bool is_one_listing(const pugi::xml_node& root, std::string_view xml) {
+  if (std::string_view(root.name()) != "ListBucketResult" || root.next_sibling() ||
+      root.child("Error") || !trim_pasted(xml).ends_with('>'))
+    return false;
+  for (const pugi::xml_node entry : root.children("CommonPrefixes")) {
+    if (entry.first_child() && !entry.child("Prefix")) return false;
+  }
+  const std::string truncation = truncation_of(root);
+  return !root.child("IsTruncated") || truncation == "true" || truncation == "false";
+}
+
+bool is_whole_page(const pugi::xml_node& root) {
+  std::size_t entry_count = 0;
+  for (const pugi::xml_node entry : root.children()) {
+    const std::string_view name = entry.name();
+    if (name == "Contents" || name == "CommonPrefixes") ++entry_count;
+  }
+  const pugi::xml_node counted = root.child("KeyCount");
+  unsigned long long count = 0;
+  if (counted && (!parse_decimal(trim_pasted(text_of(counted)), count) || count > entry_count))
+    return false;
+  if (truncation_of(root) != "true") return !root.child("IsTruncated").empty();
+  // Version 1 has a Marker, and goes on after its last key unless it names another.
+  return !text_of(root.child("NextContinuationToken")).empty() ||
+         !text_of(root.child("NextMarker")).empty() || (root.child("Marker") && entry_count > 0);
+}
+
+Result<std::vector<ListedObject>> listed_objects(const pugi::xml_node& root, std::string_view xml) {
+  if (!is_one_listing(root, xml)) return MirrorError::malformed;
   const bool is_encoded = text_of(root.child("EncodingType")) == "url";
   std::vector<ListedObject> objects;
   for (const pugi::xml_node entry : root.children("Contents")) {
@@ -36,16 +68,18 @@ Result<std::vector<ListedObject>> listed_objects(const pugi::xml_node& root) {
 
 Result<std::vector<ListedObject>> parse_listed_objects(std::string_view xml) {
   pugi::xml_document document;
-  return listed_objects(load_xml(document, xml));
+  const pugi::xml_node root = load_xml(document, xml);
+  if (!is_whole_page(root)) return MirrorError::malformed;
+  return listed_objects(root, xml);
 }
 
 Result<Listing> parse_listing(std::string_view xml) {
   pugi::xml_document document;
   const pugi::xml_node root = load_xml(document, xml);
-  auto objects = listed_objects(root);
+  auto objects = listed_objects(root, xml);
   if (!objects) return objects.error();
   Listing listing{*std::move(objects), {}};
-  if (trim_pasted(text_of(root.child("IsTruncated"))) == "true") {
+  if (truncation_of(root) == "true") {
     listing.next_token = text_of(root.child("NextContinuationToken"));
     if (listing.next_token.empty()) return MirrorError::malformed;
   }

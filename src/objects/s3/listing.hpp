@@ -24,7 +24,8 @@ struct Listing {
 
 /// Fails with MirrorError::malformed.
 [[nodiscard]] Result<Listing> parse_listing(std::string_view xml);
-/// The objects of a page of either version of ListObjects. Fails as parse_listing().
+/// The objects of a page of either version of ListObjects. Fails as parse_listing(), and also
+/// if the page does not say whether and where the listing goes on, or lacks keys that it counts.
 [[nodiscard]] Result<std::vector<ListedObject>> parse_listed_objects(std::string_view xml);
 /// "Code: Message" of an error response; empty if the text is none.
 [[nodiscard]] std::string describe_error_xml(std::string_view xml);

@@ -32,6 +32,11 @@ constexpr UnsupportedHeader unsupported_headers[] = {
     {"x-amz-website-redirect-location", "A website redirect", ""},
     {"x-amz-write-offset-bytes", "Appending", ""},
     {"x-amz-if-match-", "A conditional write", ""},
+    {"cf-copy-destination-if-", "A conditional write", ""},
+    {"x-cos-forbid-overwrite", "A conditional write", "false"},
+    {"x-oss-forbid-overwrite", "A conditional write", "false"},
+    {"x-goog-if-", "A condition on the generation", ""},
+    {"x-goog-encryption-", "Encryption", ""},
 };
 
 bool is_write(Operation operation) {

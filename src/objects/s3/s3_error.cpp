@@ -27,6 +27,8 @@ std::string error_xml(const Error& error, std::string_view resource, std::string
   const pugi::xml_node root = document.append_child("Error");
   add_text(root, "Code", without_controls(error.code));
   add_text(root, "Message", without_controls(error.message));
+  for (const auto& [name, text] : error.details)
+    add_text(root, name.c_str(), without_controls(text));
   add_text(root, "Resource", without_controls(resource));
   add_text(root, "RequestId", without_controls(request_id));
   return save_xml(document);

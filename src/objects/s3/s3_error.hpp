@@ -3,6 +3,8 @@
 
 #include <string>
 #include <string_view>
+#include <utility>
+#include <vector>
 
 namespace waggle::mirror::s3 {
 
@@ -10,6 +12,8 @@ struct Error {
   unsigned status = 500;
   std::string code;     ///< S3's: "NoSuchKey"
   std::string message;  ///< what is wrong and what to do; any bytes
+  /// Further elements of the document, by name.
+  std::vector<std::pair<std::string, std::string>> details{};
 };
 
 /// @param feature  a noun phrase: "Object tagging"

@@ -2,6 +2,7 @@
 #include "objects/s3/s3_request.hpp"
 
 #include "base/text.hpp"
+#include "http/field_names.hpp"
 #include "http/url.hpp"
 #include "objects/s3/xml_document.hpp"
 
@@ -149,6 +150,53 @@ std::optional<Error> read_copy_source(Request& request, const Fields& headers) {
   return std::nullopt;
 }
 
+/// Clients name the source with its bucket or without. A rename never leaves the bucket.
+std::optional<Error> read_rename_source(Request& request, const Fields& headers) {
+  constexpr std::string_view header = "x-amz-rename-source";
+  std::string_view sent = header_of(headers, header);
+  if (sent.empty()) sent = header_of(request.query, header);
+  const std::string text = decode_query_text(sent);
+  const std::string bucket = request.name.bucket + "/";
+  std::string prefix = text.starts_with('/') ? "/" : "";
+  if (text.starts_with(prefix + bucket)) prefix += bucket;
+  auto source = parse_object_name(bucket + text.substr(prefix.size()));
+  if (auto* error = std::get_if<Error>(&source)) return std::move(*error);
+  const std::string& key = std::get<ObjectName>(source).key;
+  // A store that cleans up such a path would rename another object.
+  if (key.empty() || key.starts_with('/') || key.starts_with("./") ||
+      ("/" + key + "/").find("/../") != std::string::npos) {
+    return Error{400, "InvalidArgument",
+                 "x-amz-rename-source must have the form KEY or BUCKET/KEY, without a .. segment."};
+  }
+  request.rename_source = std::get<ObjectName>(std::move(source));
+  request.rename_prefix = std::move(prefix);
+  return std::nullopt;
+}
+
+/// These extensions of other stores name a second object, which the store would open with the
+/// node's rights. Without the header, the request would overwrite its key with an empty object.
+std::optional<Error> refuse_foreign_sources(const Fields& fields) {
+  for (const auto& field : fields) {
+    const std::string name = to_lower(field.first);
+    if (name.starts_with("x-amz-") || is_metadata_field(name)) continue;
+    if (matches_field(
+            name, {"*-copy-from*", "*-copy-source", "*-fetch-source", "*-move-source", "*-rename",
+                   "*-rename-source", "*-symlink-target", "x-object-manifest"}))
+      return not_implemented("The header " + name);
+  }
+  return std::nullopt;
+}
+
+/// Reads the objects that a write names besides its own.
+std::optional<Error> read_sources(std::string_view method, Request& request,
+                                  const Fields& headers) {
+  if (auto error = refuse_foreign_sources(headers)) return error;
+  if (auto error = refuse_foreign_sources(request.query)) return error;
+  if (method != "PUT" || request.name.key.empty()) return std::nullopt;
+  if (request.parameter("renameObject")) return read_rename_source(request, headers);
+  return read_copy_source(request, headers);
+}
+
 std::optional<Operation> bucket_operation(std::string_view method, const Request& request) {
   if (method == "HEAD") return Operation::head_bucket;
   if (method == "POST" && request.parameter("delete")) return Operation::delete_objects;
@@ -272,8 +320,8 @@ std::variant<Request, Error> parse_request(std::string_view method, std::string_
   std::erase_if(request.query,
                 [](const auto& field) { return is_among(dropped_parameters, field.first); });
   if (auto error = check_parameters(request.query)) return *std::move(error);
-  if (method == "PUT" && !request.name.key.empty()) {
-    if (auto error = read_copy_source(request, headers)) return *std::move(error);
+  if (!is_read_method(method)) {
+    if (auto error = read_sources(method, request, headers)) return *std::move(error);
   }
   classify(method, request);
   if (request.operation == Operation::other && !may_forward(method, request))

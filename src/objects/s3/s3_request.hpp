@@ -62,6 +62,10 @@ struct Request {
   Fields query;                           ///< without the parameters of a presigned URL
   std::optional<ObjectName> copy_source;  ///< of x-amz-copy-source
   std::string copy_version;               ///< the source's versionId; may be empty
+  /// Of RenameObject, which deletes it. Its bucket is always that of `name`.
+  std::optional<ObjectName> rename_source;
+  /// What preceded the key in x-amz-rename-source: nothing, "/", "BUCKET/" or "/BUCKET/".
+  std::string rename_prefix;
   /// Not empty: why a local bucket answers NotImplemented, as a noun phrase.
   std::string unsupported;
 

@@ -2,6 +2,7 @@
 // through memory, so that they can be sent again or read; objects are streamed.
 #include "objects/stores/backing_store_driver.hpp"
 
+#include "base/backoff.hpp"
 #include "base/io/async_driver.hpp"
 #include "base/limits.hpp"
 #include "base/text.hpp"
@@ -28,6 +29,11 @@ constexpr std::size_t document_piece_bytes = 16 * limits::KiB;
 /// From then on the blanks with which a store keeps a connection alive reach the client too.
 constexpr Duration document_wait_max = std::chrono::seconds(5);
 constexpr std::string_view early_declaration = R"(<?xml version="1.0" encoding="UTF-8"?>)";
+/// For a caller that has retries of its own.
+constexpr unsigned brief_retries_max = 2;
+/// A job fails if one page of its listing does.
+constexpr BackoffPolicy listing_retry_policy{std::chrono::milliseconds(100),
+                                             std::chrono::seconds(2), 7};
 
 /// One client request on its way through the store.
 class ForwardedCall {
@@ -72,6 +78,9 @@ class ForwardedCall {
     request_.headers = headers_for_store(http.headers, asked);
     request_.silence_max = store_silence_max;
     const Operation operation = asked.operation;
+    request_.unsigned_headers = incidental_headers(http.headers, operation);
+    if (operation == Operation::list_objects || operation == Operation::list_objects_v2)
+      request_.retries_max = brief_retries_max;
     const bool is_other_write =
         operation == Operation::other && http.method != "GET" && !http.is_head();
     if (operation == Operation::put_object || operation == Operation::copy_object ||
@@ -79,6 +88,11 @@ class ForwardedCall {
         operation == Operation::complete_multipart_upload ||
         (is_other_write && !asked.name.key.empty()))
       changed_keys_ = {asked.name.key};
+    if (asked.rename_source) {
+      request_.headers.emplace_back("x-amz-rename-source",
+                                    rename_source_for_store(asked, client_.config().bucket));
+      changed_keys_.push_back(asked.rename_source->key);
+    }
   }
 
   /// Objects are streamed, and so is the result of another operation unless it is known to be
@@ -246,6 +260,23 @@ class ForwardedCall {
   std::unique_ptr<UpstreamRequest> sent_;
 };
 
+std::variant<Listing, Error> listing_in(const Result<StoreReply>& reply,
+                                        const StoreClient& client) {
+  if (!reply) return client.failure(reply.error());
+  if (auto error = error_in(*reply)) return *std::move(error);
+  auto listing = parse_listing(reply->body);
+  if (!listing) return client.failure(MirrorError::rejected);
+  return *std::move(listing);
+}
+
+/// A store that is unreachable or silent is not waited for again.
+bool may_list_again(const Result<StoreReply>& reply, const Error& error) {
+  if (reply) return reply->head.status / 100 != 3 && is_transient_failure(error.status);
+  const auto cause = reply.error();
+  return !is_connect_error(cause) && !is_permanent(cause) && cause != MirrorError::timeout &&
+         cause != MirrorError::canceled;
+}
+
 class SigningStore final : public BackingStore {
  public:
   explicit SigningStore(std::shared_ptr<StoreClient> client) : client_(std::move(client)) {}
@@ -261,6 +292,7 @@ class SigningStore final : public BackingStore {
     request.key = std::move(key);
     request.query = std::move(query);
     request.headers = std::move(headers);
+    request.wants_stored_bytes = true;
     return client_->request(std::move(request));
   }
 
@@ -270,6 +302,7 @@ class SigningStore final : public BackingStore {
     request.method = "GET";
     request.headers = {{"range", "bytes=0-0"}};
     request.key = std::move(key);
+    request.retries_max = brief_retries_max;
     request.caller = std::move(caller);
     return client_->request(std::move(request));
   }
@@ -282,13 +315,16 @@ class SigningStore final : public BackingStore {
     request.query = {{"list-type", "2"}, {"encoding-type", "url"}, {"prefix", std::move(prefix)}};
     if (!token.empty()) request.query.emplace_back("continuation-token", std::move(token));
     request.silence_max = std::chrono::minutes(1);
-    const auto sent = client->request(std::move(request));
-    const auto reply = co_await read_store_reply(sent.get());
-    if (!reply) co_return client->failure(reply.error());
-    if (auto error = error_in(*reply)) co_return *std::move(error);
-    auto listing = parse_listing(reply->body);
-    if (!listing) co_return client->failure(MirrorError::rejected);
-    co_return *std::move(listing);
+    for (Backoff backoff(listing_retry_policy);;) {
+      const auto sent = client->request(request);
+      const auto reply = co_await read_store_reply(sent.get());
+      auto page = listing_in(reply, *client);
+      const auto* error = std::get_if<Error>(&page);
+      if (error == nullptr || backoff.is_exhausted() || !may_list_again(reply, *error))
+        co_return page;
+      const Duration delay = backoff.next_delay();
+      co_await sleep_for(delay);
+    }
   }
 
   asio::awaitable<void> forward(Call* call,

@@ -47,7 +47,7 @@ class BackingStore {
   virtual void reread_credentials() = 0;
   /// A GET or HEAD that is not started yet. start() gets credentials, signs, and returns the first
   /// response whatever its status, with UpstreamHead::headers. It repeats the request by itself for
-  /// expired credentials, a wrong region or a skewed clock.
+  /// expired credentials, a wrong region or a skewed clock. See StoreRequest::wants_stored_bytes.
   [[nodiscard]] virtual std::unique_ptr<UpstreamRequest> request(std::string method,
                                                                  std::string key, Fields query,
                                                                  Fields headers) = 0;
@@ -55,7 +55,8 @@ class BackingStore {
   /// with none. A HEAD would not prove the right to read: it needs no `kms:Decrypt`.
   [[nodiscard]] virtual std::unique_ptr<UpstreamRequest> read_as(Credentials caller,
                                                                  std::string key) = 0;
-  /// One page of the keys below `prefix`, or an error that can be shown to a user.
+  /// One page of the keys below `prefix`, or an error that can be shown to a user. Throttling,
+  /// server errors and malformed pages are retried for about 7 s.
   virtual boost::asio::awaitable<std::variant<Listing, Error>> list(std::string prefix,
                                                                     std::string token) = 0;
   /// Sends the client's request to the store, and the response to the client; both bodies are

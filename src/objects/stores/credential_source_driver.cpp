@@ -9,6 +9,7 @@
 #include "base/user_text.hpp"
 #include "http/client/bounded_body_driver.hpp"
 #include "http/url.hpp"
+#include "objects/stores/store_messages.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -62,8 +63,12 @@ CredentialsOrProblem inspect_credentials_file(const CredentialPlan& plan) {
 }
 
 CredentialSource::CredentialSource(asio::any_io_executor executor, CredentialPlan plan,
-                                   std::function<void(const std::string&)> warn)
-    : executor_(std::move(executor)), plan_(std::move(plan)), warn_(std::move(warn)) {
+                                   std::function<void(const std::string&)> warn,
+                                   Authorities authorities)
+    : executor_(std::move(executor)),
+      plan_(std::move(plan)),
+      warn_(std::move(warn)),
+      authorities_(std::move(authorities)) {
   if (plan_.kind == CredentialKind::fixed && plan_.roles.config_file.empty()) accept(plan_.fixed);
 }
 
@@ -94,8 +99,12 @@ void CredentialSource::read_files() {
 }
 
 Result<Credentials> CredentialSource::held() const {
-  if (!held_) return MirrorError::no_credential;
+  if (!held_) return is_unavailable_ ? MirrorError::unavailable : MirrorError::no_credential;
   return held_->credentials;
+}
+
+bool CredentialSource::has_expired() const {
+  return held_ && held_->expires && *held_->expires <= std::time(nullptr);
 }
 
 std::optional<Result<Credentials>> CredentialSource::current() {
@@ -106,9 +115,8 @@ std::optional<Result<Credentials>> CredentialSource::current() {
     is_refreshing_ = true;
     spawn(executor_, refresh(shared_from_this()));
   }
-  const bool has_expired = held_ && held_->expires && *held_->expires <= std::time(nullptr);
   // While the source fails, a store may well accept credentials that have expired.
-  const bool is_worth_waiting = !held_ || ((has_expired || was_refused_) && problem_.empty());
+  const bool is_worth_waiting = !held_ || ((has_expired() || was_refused_) && problem_.empty());
   if (is_refreshing_ && is_worth_waiting) return std::nullopt;
   return held();
 }
@@ -145,6 +153,7 @@ void CredentialSource::accept(CredentialsOrProblem fetched) {
   }
   held_ = std::get<ExpiringCredentials>(std::move(fetched));
   problem_.clear();
+  is_unavailable_ = false;
   backoff_.reset();
   std::int64_t seconds = credentials_kept_seconds_max;
   if (held_->expires)
@@ -174,6 +183,21 @@ asio::awaitable<void> CredentialSource::refresh(std::shared_ptr<CredentialSource
 
 asio::awaitable<CredentialSource::Reply> CredentialSource::ask(std::string method,
                                                                UpstreamTarget target) {
+  Backoff backoff({.delay_min = std::chrono::milliseconds(100), .retries_max = 3});
+  for (;;) {
+    Reply reply = co_await ask_once(method, target);
+    const bool is_transient = is_transient_failure(reply.status, reply.body);
+    if (!is_transient || backoff.is_exhausted()) {
+      is_unavailable_ = is_transient || (reply.error && !is_permanent(reply.error));
+      co_return reply;
+    }
+    const Duration delay = backoff.next_delay();
+    co_await sleep_for(delay);
+  }
+}
+
+asio::awaitable<CredentialSource::Reply> CredentialSource::ask_once(std::string method,
+                                                                    UpstreamTarget target) {
   Reply reply;
   const auto url = Url::parse(target.url);
   if (!url || is_stopped_) {
@@ -187,6 +211,7 @@ asio::awaitable<CredentialSource::Reply> CredentialSource::ask(std::string metho
   UpstreamDriver& upstream =
       upstreams_.try_emplace(url->origin.to_string(), executor_, std::move(config)).first->second;
   target.is_raw = target.ignores_pauses = true;
+  target.ca_files = authorities_(target.url);
   request_ = upstream.request(std::move(method), std::move(target));
   const auto head = co_await request_->start();
   boost::system::error_code error = head.error();
@@ -194,6 +219,7 @@ asio::awaitable<CredentialSource::Reply> CredentialSource::ask(std::string metho
     reply.status = head->status;
     error = co_await append_body(request_.get(), &reply.body, credentials_reply_bytes_max);
   }
+  reply.error = error;
   if (error) reply.problem = url->origin.to_string() + ": " + error.message();
   co_return reply;
 }

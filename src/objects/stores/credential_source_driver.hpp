@@ -27,12 +27,15 @@ namespace waggle::mirror::s3 {
 /// Contract: owned by a shared_ptr; one thread.
 class CredentialSource : public std::enable_shared_from_this<CredentialSource> {
  public:
-  /// Gets the credentials, or MirrorError::no_credential.
+  /// Gets the credentials, or MirrorError::unavailable while is_unavailable(), or else
+  /// no_credential.
   using Waiter = std::function<void(Result<Credentials>)>;
+  /// Returns the files of the CAs to trust for a URL, beside the system's.
+  using Authorities = std::function<std::vector<std::string>(const std::string& url)>;
 
   /// @param warn  is told once about each new problem
   CredentialSource(boost::asio::any_io_executor executor, CredentialPlan plan,
-                   std::function<void(const std::string&)> warn);
+                   std::function<void(const std::string&)> warn, Authorities authorities);
 
   /// The credentials if nothing has to be waited for. An empty access key: do not sign.
   [[nodiscard]] std::optional<Result<Credentials>> current();
@@ -42,15 +45,19 @@ class CredentialSource : public std::enable_shared_from_this<CredentialSource> {
   void note_refused(const Credentials& used);
   /// The next current() reads the source's files.
   void reread_file() { next_read_ = {}; }
-  /// Ends a running refresh; `warn` is not called again.
+  /// Ends a running refresh; `warn` and `authorities` are not called again.
   void stop();
   [[nodiscard]] const std::string& description() const { return active().description; }
+  /// True if the last refresh failed because its server was throttling, failing or unreachable.
+  [[nodiscard]] bool is_unavailable() const { return is_unavailable_; }
+  [[nodiscard]] bool has_expired() const;
 
  private:
   struct Reply {
     unsigned status = 0;
     std::string body;
     std::string problem;  ///< not empty: there is no response
+    boost::system::error_code error;
   };
 
   /// Where the first credentials of a refresh come from.
@@ -59,7 +66,9 @@ class CredentialSource : public std::enable_shared_from_this<CredentialSource> {
   [[nodiscard]] bool is_fetched() const { return role_ || !plan_.url.empty(); }
   void read_files();
   static boost::asio::awaitable<void> refresh(std::shared_ptr<CredentialSource> self);
+  /// Retries briefly if the server throttles or fails.
   boost::asio::awaitable<Reply> ask(std::string method, UpstreamTarget target);
+  boost::asio::awaitable<Reply> ask_once(std::string method, UpstreamTarget target);
   /// @param secret  is left out of a problem
   boost::asio::awaitable<CredentialsOrProblem> ask_sts(UpstreamTarget target, std::string secret);
   boost::asio::awaitable<CredentialsOrProblem> assume_role(std::string form, Credentials source);
@@ -73,6 +82,7 @@ class CredentialSource : public std::enable_shared_from_this<CredentialSource> {
   boost::asio::any_io_executor executor_;
   CredentialPlan plan_;
   std::function<void(const std::string&)> warn_;
+  Authorities authorities_;
   std::optional<RoleChain> role_;  ///< does not change during a refresh
   std::string role_text_;          ///< the files from which role_ was planned
   /// Its own clients, by origin: the node's must keep refusing the metadata address.
@@ -86,6 +96,7 @@ class CredentialSource : public std::enable_shared_from_this<CredentialSource> {
   Backoff backoff_{BackoffPolicy{std::chrono::seconds(1), std::chrono::seconds(30)}};
   bool is_refreshing_ = false;
   bool was_refused_ = false;
+  bool is_unavailable_ = false;
   bool is_stopped_ = false;
   std::vector<Waiter> waiters_;
 };

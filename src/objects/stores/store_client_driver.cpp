@@ -2,10 +2,13 @@
 // virtual-hosted style would cure it. The caller then reads a copy that is safe to show.
 #include "objects/stores/store_client_driver.hpp"
 
+#include "base/backoff.hpp"
 #include "base/digest.hpp"
 #include "base/io/async_driver.hpp"
 #include "base/limits.hpp"
 #include "base/text.hpp"
+#include "content/segments/object_version.hpp"
+#include "http/auth/ca_file_driver.hpp"
 #include "http/callback_gate_driver.hpp"
 #include "http/client/bounded_body_driver.hpp"
 #include "objects/s3/conditions.hpp"
@@ -30,6 +33,15 @@ constexpr std::int64_t store_skew_seconds_max = 240;  ///< below what any store 
 constexpr Duration store_warning_period = std::chrono::minutes(10);
 constexpr std::size_t store_warnings_max = 64;
 
+/// Google Cloud Storage may send a gzip object without Content-Length.
+UpstreamHead with_stored_size(UpstreamHead head) {
+  unsigned long long size = 0;
+  if (head.status == 200 && !head.content_length &&
+      parse_decimal(head.header("x-goog-stored-content-length"), size))
+    head.content_length = size;
+  return head;
+}
+
 }  // namespace
 
 /// One request, sent until the response is final. Its coroutines keep it alive.
@@ -39,6 +51,43 @@ class StoreClient::Attempts {
       : client_(std::move(client)), request_(std::move(request)) {}
 
   static asio::awaitable<Result<UpstreamHead>> start(std::shared_ptr<Attempts> self) {
+    if (self->request_.wants_stored_bytes) return ask_for_stored_bytes(std::move(self));
+    return ask_with_retries(std::move(self));
+  }
+
+  static asio::awaitable<Result<UpstreamHead>> ask_with_retries(std::shared_ptr<Attempts> self) {
+    Backoff backoff(
+        {.delay_min = std::chrono::milliseconds(100), .retries_max = self->request_.retries_max});
+    for (;;) {
+      auto head = co_await ask(self);
+      if (!head || !is_transient_failure(head->status) || backoff.is_exhausted()) co_return head;
+      const Duration delay = backoff.next_delay();
+      co_await sleep_for(delay);
+    }
+  }
+
+  static asio::awaitable<Result<UpstreamHead>> ask_for_stored_bytes(
+      std::shared_ptr<Attempts> self) {
+    bool was_decompressed = false;
+    if (!self->client_->is_transcoding_) {
+      auto plain = co_await ask(self);
+      if (!plain) co_return plain;
+      was_decompressed = may_be_transcoded(plain->status, plain->headers);
+      // If-Match fails against the weak ETag of decompressed bytes.
+      if (!was_decompressed && plain->status != 412) co_return with_stored_size(*std::move(plain));
+    }
+    self->request_.unsigned_headers.emplace_back("accept-encoding", "gzip");
+    auto head = co_await ask(self);
+    if (!head || head->status / 100 != 2 || head->content_encoding != "gzip") co_return head;
+    const bool is_declared = declares_transcoding(head->headers);
+    if (is_declared) self->client_->is_transcoding_ = true;
+    if (is_declared || was_decompressed)
+      head->headers.emplace_back(ObjectVersion::transcoded_mark, "gzip");
+    co_return with_stored_size(*std::move(head));
+  }
+
+  /// Repeats the request as long as a refusal can be cured.
+  static asio::awaitable<Result<UpstreamHead>> ask(std::shared_ptr<Attempts> self) {
     StoreClient& client = *self->client_;
     for (unsigned attempt = 1;; ++attempt) {
       const auto credentials = co_await self->credentials();
@@ -77,6 +126,11 @@ class StoreClient::Attempts {
         client.credentials_->note_refused(signing.credentials);
         const auto newer = co_await self->credentials();
         is_cured = newer && *newer != signing.credentials;
+        // The refusal is not final if newer credentials are merely late.
+        const CredentialSource& source = *client.credentials_;
+        if (!is_cured && source.is_unavailable() &&
+            (source.has_expired() || refusal.error.code != "AccessDenied"))
+          co_return MirrorError::unavailable;
       }
       if (is_cured && self->may_repeat(attempt)) continue;
       client.warn_refused(self->request_, refusal, !signing.credentials.access_key.empty());
@@ -231,7 +285,21 @@ StoreClient::StoreClient(StoreConfig config, StoreServices services)
       services_.executor,
       plan_credentials(config_.credentials_file, config_.uses_instance_role, config_.region,
                        services_.environment),
-      [this](const std::string& message) { warn(message, message); });
+      [this](const std::string& message) { warn(message, message); },
+      [this](const std::string& url) { return credential_authorities(url); });
+  const auto bundle = services_.environment.find("AWS_CA_BUNDLE");
+  if (bundle == services_.environment.end() || trim_pasted(bundle->second).empty()) return;
+  const std::string problem = ca_file_problem(ca_bundle_.emplace_back(trim_pasted(bundle->second)));
+  if (!problem.empty()) warn("bundle", "AWS_CA_BUNDLE: " + problem);
+}
+
+std::vector<std::string> StoreClient::credential_authorities(const std::string& url) const {
+  std::vector<std::string> files = ca_bundle_;
+  for (const std::string& server : {url, config_.endpoint}) {
+    for (std::string& file : services_.upstream->ca_files_of(server))
+      files.push_back(std::move(file));
+  }
+  return files;
 }
 
 void StoreClient::reread_credentials() { credentials_->reread_file(); }
@@ -299,6 +367,9 @@ UpstreamTarget StoreClient::signed_target(const StoreRequest& request,
   } else if (!request.payload_hash.empty()) {
     target.headers.emplace_back("x-amz-content-sha256", request.payload_hash);
   }
+  target.headers.insert(target.headers.end(), request.unsigned_headers.begin(),
+                        request.unsigned_headers.end());
+  target.ca_files = ca_bundle_;
   return target;
 }
 
@@ -353,7 +424,8 @@ void StoreClient::warn_refused(const StoreRequest& request, const StoreRefusal& 
 }
 
 Error StoreClient::failure(boost::system::error_code error) const {
-  if (error == MirrorError::no_credential) {
+  if (error == MirrorError::no_credential ||
+      (error == MirrorError::unavailable && credentials_->is_unavailable())) {
     return {503, "ServiceUnavailable",
             "this node cannot get credentials for the backing store from " +
                 credentials_->description() + "; its log has the cause"};

@@ -18,6 +18,7 @@
 #include <optional>
 #include <string>
 #include <variant>
+#include <vector>
 
 namespace waggle::mirror::s3 {
 
@@ -40,12 +41,17 @@ struct StoreRequest {
   std::string key;  ///< empty: the bucket
   Fields query;
   Fields headers;
+  Fields unsigned_headers;
   std::string payload_hash;  ///< empty: unsigned, or that of no bytes if there is no body
   std::string body;
   UploadSource* source = nullptr;  ///< in place of `body`; must outlive start()
   Duration silence_max{};          ///< see UpstreamTarget
   /// In place of the node's credentials. Without an access key the request is not signed.
   std::optional<Credentials> caller{};
+  unsigned retries_max = 0;  ///< after throttling or a server error; only for reads
+  /// The object is wanted as it is stored, also if the store would decompress it. The response then
+  /// has ObjectVersion::transcoded_mark.
+  bool wants_stored_bytes = false;
 };
 
 /// Contract: owned by a shared_ptr; one thread.
@@ -81,6 +87,8 @@ class StoreClient : public std::enable_shared_from_this<StoreClient> {
                                              const Signing& signing) const;
   /// @return true if the request has a chance with the region or the clock that the store names
   bool learn(const StoreRefusal& refusal, const UpstreamHead& head, const Signing& signing);
+  /// The CAs for a source of credentials: those of its URL, the store's, and AWS_CA_BUNDLE.
+  [[nodiscard]] std::vector<std::string> credential_authorities(const std::string& url) const;
   /// Logs at most one line for each `subject` in ten minutes.
   void warn(const std::string& subject, const std::string& message);
   void warn_refused(const StoreRequest& request, const StoreRefusal& refusal, bool is_signed);
@@ -95,6 +103,10 @@ class StoreClient : public std::enable_shared_from_this<StoreClient> {
   enum class PathStyle : std::uint8_t { unknown, accepted, refused };
   PathStyle path_style_ = PathStyle::unknown;
   TimePoint next_probe_;
+  /// The store has declared an object as transcoded. Other stores are not offered gzip without
+  /// cause, because a proxy in front of them might compress what is stored plain.
+  bool is_transcoding_ = false;
+  std::vector<std::string> ca_bundle_;  ///< AWS_CA_BUNDLE, if it is set
   std::shared_ptr<CredentialSource> credentials_;
   std::map<std::string, TimePoint> warned_;
 };

@@ -1,8 +1,10 @@
-// Headers pass by a list of what is allowed, so an unknown one stays behind.
+// A header passes unless a rule here gives a reason against it.
 #include "objects/stores/store_messages.hpp"
 
 #include "base/endpoint.hpp"
 #include "base/text.hpp"
+#include "http/field_names.hpp"
+#include "objects/s3/listing.hpp"
 #include "objects/s3/object_headers.hpp"
 
 #include <fmt/format.h>
@@ -21,9 +23,103 @@ bool is_among(std::string_view text, std::initializer_list<std::string_view> cho
   return std::ranges::find(choices, text) != choices.end();
 }
 
-bool describes_content(std::string_view name) {
-  return (name.starts_with("content-") && name != "content-length") ||
-         is_among(name, {"cache-control", "expires"});
+enum class HeaderRole : std::uint8_t { withheld, incidental, significant };
+
+/// The store must see the node as its client: policies may trust an address or a referrer.
+bool identifies_client(std::string_view name) {
+  return matches_field(name, {"host",
+                              "*authorization",
+                              "*user-agent",
+                              "x-amz-date",
+                              "*-content-sha256",
+                              "*-security-token",
+                              "x-amz-s3session-token",
+                              "x-amz-region-set",
+                              "x-goog-date",
+                              "x-goog-api-client",
+                              "x-goog-iam-*",
+                              "*-api-key",
+                              "x-auth-*",
+                              "cookie",
+                              "date",
+                              "origin",
+                              "referer",
+                              "*forwarded*",
+                              "x-real-ip",
+                              "*-client-ip",
+                              "cf-access-*",
+                              "cf-connecting-ip",
+                              "x-scheme"});
+}
+
+/// The store or its proxy would do something other than what the node has checked and reports as
+/// written.
+bool redirects_request(std::string_view name) {
+  return matches_field(
+      name,
+      {"x-amz-copy-source", "x-amz-rename-source", "x-http-method*", "x-method-override", "x-host",
+       "x-original-*", "x-rewrite-url", "x-envoy-*", "x-goog-resumable", "x-minio-force-*",
+       "x-minio-internal-*", "x-minio-source-*", "x-oss-callback*", "x-tos-callback*"});
+}
+
+/// Includes the headers that the message's Connection header names.
+bool is_for_this_hop(std::string_view name, const Fields& headers) {
+  return is_hop_field(name) ||
+         std::ranges::any_of(split_list(header_of(headers, "connection"), ','),
+                             [name](std::string_view option) { return iequals(option, name); });
+}
+
+HeaderRole role_of_header(std::string_view name, const Fields& headers) {
+  if (is_metadata_field(name)) return HeaderRole::significant;
+  if (identifies_client(name) || is_for_this_hop(name, headers) || redirects_request(name) ||
+      matches_field(name,
+                    {"x-amz-trailer", "x-amz-decoded-content-length", "x-amz-te", "x-waggle-*"}))
+    return HeaderRole::withheld;
+  // Some stores read an underscore as a hyphen, which would evade the rules above.
+  if (name.find('_') != std::string_view::npos) return HeaderRole::withheld;
+  // S3 wants all of these signed.
+  if (name.starts_with("x-amz-")) return HeaderRole::significant;
+  // Whoever holds a presigned URL must not be able to add rights to the object.
+  if (matches_field(name, {"*-acl", "*-grant-*"}) &&
+      !header_of(headers, "authorization").starts_with("AWS4-HMAC-SHA256 "))
+    return HeaderRole::withheld;
+  const bool is_incidental =
+      matches_field(name,
+                    {"accept*", "amz-sdk-*", "*clickhouse-*", "cdn-loop", "cf-ipcountry", "cf-ray",
+                     "cf-visitor", "dnt", "icy-metadata", "l5d-*", "pragma", "priority", "sec-*",
+                     "upgrade-insecure-requests", "via", "x-request-start", "x-requested-with"}) ||
+      is_tracing_field(name);
+  return is_incidental ? HeaderRole::incidental : HeaderRole::significant;
+}
+
+/// The cache evaluates it, or it means nothing in a read: some clients send their settings for
+/// uploads with every request.
+bool is_known_in_read(std::string_view name) {
+  return matches_field(name, {"range",
+                              "if-match",
+                              "if-none-match",
+                              "if-modified-since",
+                              "if-unmodified-since",
+                              "if-range",
+                              "x-amz-checksum-*",
+                              "x-amz-expected-bucket-owner",
+                              "x-amz-request-payer",
+                              "cache-control",
+                              "content-*",
+                              "expires",
+                              "x-amz-acl",
+                              "x-amz-api-version",
+                              "x-amz-cf-id",
+                              "x-amz-grant-*",
+                              "x-amz-sdk-*",
+                              "x-amz-server-side-encryption",
+                              "x-amz-server-side-encryption-aws-kms-key-id",
+                              "x-amz-server-side-encryption-bucket-key-enabled",
+                              "x-amz-server-side-encryption-context",
+                              "x-amz-storage-class",
+                              "x-amz-tagging",
+                              "x-goog-project-id"}) ||
+         is_metadata_field(name) || is_tracing_field(name);
 }
 
 std::string codings_without_framing(std::string_view codings) {
@@ -69,49 +165,110 @@ Fields headers_for_store(const Fields& client_headers, const Request& request) {
   std::ranges::copy_if(request.query, std::back_inserter(carried), stands_for_header);
   for (const auto& [typed, value] : with_query_headers(client_headers, carried)) {
     std::string name = to_lower(typed);
-    if (name == "x-amz-copy-source") continue;  // it could name any bucket of the store
+    if (role_of_header(name, client_headers) != HeaderRole::significant) continue;
     if (name == "content-encoding") {
       std::string codings = codings_without_framing(value);
       if (!codings.empty()) passed.emplace_back(std::move(name), std::move(codings));
       continue;
     }
-    const bool is_callers =
-        is_among(name, {"x-amz-date", "x-amz-content-sha256", "x-amz-security-token",
-                        "x-amz-s3session-token", "x-amz-region-set", "x-amz-user-agent",
-                        "x-amz-trailer", "x-amz-decoded-content-length", "x-amz-te"});
-    if (describes_content(name) || name == "range" || name.starts_with("if-") ||
-        (name.starts_with("x-amz-") && !is_callers)) {
-      passed.emplace_back(std::move(name), value);
-    }
+    passed.emplace_back(std::move(name), value);
   }
   return passed;
+}
+
+Fields incidental_headers(const Fields& client_headers, Operation operation) {
+  const bool reads_object =
+      operation == Operation::get_object || operation == Operation::head_object;
+  Fields passed;
+  for (const auto& [typed, value] : client_headers) {
+    std::string name = to_lower(typed);
+    // The node reads the store's documents, so they must be plain XML.
+    if (name == "accept" || (name == "accept-encoding" && !reads_object)) continue;
+    if (role_of_header(name, client_headers) == HeaderRole::incidental)
+      passed.emplace_back(std::move(name), value);
+  }
+  return passed;
+}
+
+bool has_unknown_read_header(const Fields& client_headers, const Request& request) {
+  const auto is_unknown = [&](const Fields::value_type& field) {
+    const std::string name = to_lower(field.first);
+    return role_of_header(name, client_headers) == HeaderRole::significant &&
+           !is_known_in_read(name);
+  };
+  return std::ranges::any_of(client_headers, is_unknown) ||
+         std::ranges::any_of(request.query, [&](const auto& field) {
+           // `generation` is Google's versionId.
+           return matches_field(to_lower(field.first),
+                                {"generation", "x-amz-*", "x-goog-*", "x-oss-*"}) &&
+                  is_unknown(field);
+         });
+}
+
+std::string rename_source_for_store(const Request& request, const std::string& bucket) {
+  const std::string key = request.rename_source.value_or(ObjectName()).key;
+  std::string path = request.rename_prefix.starts_with('/') ? "/" : "";
+  // The store must not take the key's first directory for the bucket.
+  if (request.rename_prefix != path || key.starts_with(bucket + "/")) path += bucket + "/";
+  return encode_path(path + key);
 }
 
 Fields headers_for_client(const Fields& store_headers) {
   Fields passed;
   for (const auto& field : store_headers) {
     const std::string name = to_lower(field.first);
-    const bool is_stores =
-        is_among(name, {"x-amz-request-id", "x-amz-id-2", "x-amz-bucket-region"});
-    if (describes_content(name) || (name.starts_with("x-amz-") && !is_stores) ||
-        is_among(name, {"etag", "last-modified", "accept-ranges", "retry-after"})) {
-      passed.push_back(field);
-    }
+    if (!is_for_this_hop(name, store_headers) && !is_server_field(name)) passed.push_back(field);
   }
   return passed;
+}
+
+bool accepts_gzip(const Fields& client_headers) {
+  for (std::string_view item : split_list(header_of(client_headers, "accept-encoding"), ',')) {
+    if (iequals(trim(take_until(item, ';')), "gzip"))
+      return item.empty() || item.find_first_of("123456789") != std::string_view::npos;
+  }
+  return false;
+}
+
+bool declares_transcoding(const Fields& store_headers) {
+  return iequals(header_of(store_headers, "x-goog-stored-content-encoding"), "gzip") &&
+         to_lower(header_of(store_headers, "cache-control")).find("no-transform") ==
+             std::string::npos;
+}
+
+bool may_be_transcoded(unsigned status, const Fields& store_headers) {
+  if (status / 100 != 2 || !header_of(store_headers, "content-encoding").empty()) return false;
+  return declares_transcoding(store_headers) ||
+         header_of(store_headers, "etag").starts_with("W/") ||
+         (status == 200 && header_of(store_headers, "content-length").empty());
+}
+
+bool is_transient_failure(unsigned status, std::string_view body) {
+  if (status == 408 || status == 429 || (status >= 500 && status != 501)) return true;
+  if (status < 400) return false;
+  // STS reports these with 400 or 403.
+  return matches_field(to_lower(describe_error_xml(body)),
+                       {"throttl*", "requestthrottled*", "requestlimitexceeded:*",
+                        "toomanyrequests*", "slowdown:*", "idpcommunicationerror:*"});
 }
 
 MultipartHeaders split_for_multipart(const Fields& put_headers) {
   MultipartHeaders split;
   for (const auto& field : put_headers) {
     const std::string& name = field.first;
-    if (name.starts_with("x-amz-checksum-") ||
-        is_among(name, {"content-md5", "x-amz-sdk-checksum-algorithm"})) {
+    if (is_metadata_field(name)) {
+      split.create.push_back(field);
       continue;
     }
-    const bool is_for_all = name.starts_with("x-amz-server-side-encryption-customer-") ||
-                            is_among(name, {"x-amz-request-payer", "x-amz-expected-bucket-owner"});
-    const bool is_condition = name.starts_with("if-");
+    if (matches_field(name, {"content-md5", "x-amz-checksum-*", "x-amz-sdk-checksum-algorithm",
+                             "x-goog-hash"})) {
+      continue;
+    }
+    const bool is_for_all = matches_field(
+        name, {"*-server-side-encryption-customer-*", "*-forbid-overwrite", "x-amz-request-payer",
+               "x-amz-expected-bucket-owner", "x-goog-encryption-algorithm",
+               "x-goog-encryption-key*", "x-goog-user-project"});
+    const bool is_condition = matches_field(name, {"if-*", "*-if-*"});
     if (!is_condition) split.create.push_back(field);
     if (is_for_all) split.part.push_back(field);
     if (is_for_all || is_condition) split.complete.push_back(field);

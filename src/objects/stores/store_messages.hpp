@@ -12,14 +12,33 @@
 
 namespace waggle::mirror::s3 {
 
-/// The client's headers that mean something to the store, with names in lower case: none about
-/// the connection, the body's framing or the client's signature. It includes those that a
-/// presigned URL carries in its query, and the request's copy source in place of the client's.
+/// The client's headers that may change the store's answer, with names in lower case: all but those
+/// about the connection, the body's framing and the client's identity, and incidental_headers(). It
+/// includes those that a presigned URL carries in its query, and the request's copy source in place
+/// of the client's.
 [[nodiscard]] Fields headers_for_store(const Fields& client_headers, const Request& request = {});
+/// The other headers that go to the store: those of SDKs and tracers, and Accept-Encoding if an
+/// object is read. They must not be signed, because proxies and Google's front end rewrite them.
+[[nodiscard]] Fields incidental_headers(const Fields& client_headers, Operation operation);
+/// True if a GET or HEAD has a header, also in its query, that only the store can evaluate.
+[[nodiscard]] bool has_unknown_read_header(const Fields& client_headers, const Request& request);
+/// x-amz-rename-source in the form that the client chose. @param bucket  as the store names it
+[[nodiscard]] std::string rename_source_for_store(const Request& request,
+                                                  const std::string& bucket);
 /// The query without the parameters that stand for headers.
 [[nodiscard]] Fields query_for_store(Fields query);
-/// The store's headers that mean something to the client; never Content-Length.
+/// All but the headers about the connection and the store as a server; never Content-Length.
 [[nodiscard]] Fields headers_for_client(const Fields& store_headers);
+
+/// @source RFC 9110 section 12.5.3
+[[nodiscard]] bool accepts_gzip(const Fields& client_headers);
+/// True if the store says that it decompresses this object for clients that do not accept gzip.
+/// @source Google Cloud Storage, "Transcoding of gzip-compressed files"
+[[nodiscard]] bool declares_transcoding(const Fields& store_headers);
+/// True if the response to a request that did not accept gzip may be about decompressed bytes.
+[[nodiscard]] bool may_be_transcoded(unsigned status, const Fields& store_headers);
+/// True if a store or a source of credentials may accept the same request a moment later.
+[[nodiscard]] bool is_transient_failure(unsigned status, std::string_view body = {});
 
 /// The headers of one PutObject, divided among the requests of a multipart upload. Digests of the
 /// whole body go to none.

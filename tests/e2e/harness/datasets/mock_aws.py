@@ -24,11 +24,11 @@ def checksum_headers(content):
 class MockAws(MockRegistry):
     """Has the bucket BACKED, which belongs to OWNER. Only the HTTP server of MockRegistry is used."""
 
-    def __init__(self, scratch):
+    def __init__(self, scratch, **options):
         self.is_requester_pays = False
         self.failure = None  # the Response to every request
         self._objects = {}
-        super().__init__(scratch)
+        super().__init__(scratch, **options)
 
     def put(self, key, content, headers=None):
         self._objects[key] = content, {"ETag": f'"{hashlib.md5(content).hexdigest()}"', "Content-Type": "binary/octet-stream",

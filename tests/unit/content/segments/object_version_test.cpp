@@ -26,6 +26,36 @@ TEST_SUITE("content/object_version") {
     CHECK((version.to_answer().digest != before.digest));
   }
 
+  TEST_CASE("unknown headers are kept, but do not tell versions apart") {
+    const auto answered = [](const char* generation, const char* varying) {
+      ObjectVersion version{9, "\"e\"", 1, {}};
+      version.add_header("Expires", varying);
+      version.add_header("A-Nonce", varying);
+      version.add_header("x-goog-generation", generation);
+      version.note_checksums_told();
+      return version;
+    };
+    const ObjectVersion first = answered("1", "a");
+    CHECK((first == answered("1", "b")));
+    CHECK(first.description() == answered("1", "b").description());
+    CHECK((first != answered("2", "a")));
+    const ObjectVersion sent =
+        ObjectVersion::parse(9, first.to_answer().media_type).value_or(ObjectVersion());
+    CHECK((sent == first));
+    CHECK(sent.response_headers().size() == 3);
+  }
+
+  TEST_CASE("the usual headers of MinIO and AWS take no room in a description") {
+    ObjectVersion version{9, "\"e\"", 1, {}};
+    for (const char* name : {"Accept-Ranges", "Connection", "Content-Length", "Content-Range",
+                             "Content-Security-Policy", "Date", "ETag", "Last-Modified", "Server",
+                             "Strict-Transport-Security", "Vary", "X-Amz-Bucket-Region",
+                             "X-Amz-Id-2", "X-Amz-Request-Id", "X-Content-Type-Options",
+                             "X-Ratelimit-Remaining", "X-Xss-Protection"})
+      version.add_header(name, "1");
+    CHECK(version.full_description() == "\"e\"\n1");
+  }
+
   TEST_CASE("a weak or missing ETag promises nothing") {
     CHECK(ObjectVersion{1, "\"a\"", 0, {}}.has_strong_etag());
     CHECK_FALSE(ObjectVersion{1, "W/\"a\"", 0, {}}.has_strong_etag());

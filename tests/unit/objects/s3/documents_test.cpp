@@ -94,6 +94,27 @@ TEST_SUITE("objects/s3/documents") {
         parse_delete_request(deletion_of(keys + "</Key></Object><Object><Key>k"))));
   }
 
+  TEST_CASE("a page that is cut, malformed or contradicts itself has no objects") {
+    const auto page = [](const std::string& content) {
+      return "<ListBucketResult>" + content + "</ListBucketResult>";
+    };
+    const std::string last = "<IsTruncated>false</IsTruncated>";
+    const std::string more = "<IsTruncated>true</IsTruncated>";
+    const std::string entry = "<Contents><Key>k</Key><Size>1</Size></Contents>";
+    const std::string whole = page(last + entry);
+    for (const std::string& good :
+         {whole + "\n", page(last), page(more + "<Marker/>" + entry),
+          page(more + "<NextContinuationToken>t</NextContinuationToken>")})
+      CHECK_MESSAGE(parse_listed_objects(good).has_value(), good);
+    for (std::size_t size = 0; size < whole.size(); ++size)
+      CHECK(parse_listed_objects(whole.substr(0, size)).has_error());
+    for (const std::string& bad :
+         {whole + whole, whole + "text", page(entry), page(more + entry), page(last + "<Error/>"),
+          page("<IsTruncated>tr</IsTruncated>"), page(last + "<KeyCount>2</KeyCount>" + entry),
+          page(last + "<Contents><Key>k</Key></Contents>")})
+      CHECK_MESSAGE(parse_listed_objects(bad).has_error(), bad);
+  }
+
   TEST_CASE("a store's listing is read, and keeps its keys when the bucket is renamed") {
     const std::string xml =
         "<ListBucketResult><Name>far</Name><IsTruncated>true</IsTruncated><NextContinuationToken>t+"

@@ -146,6 +146,48 @@ TEST_SUITE("objects/stores") {
     CHECK(field_names(split.complete) == "if-none-match ");
   }
 
+  TEST_CASE("headers of SDKs and tracers neither change a request nor bypass the cache") {
+    const Fields usual{{"Host", "h"},
+                       {"Accept", "*/*"},
+                       {"Accept-Encoding", "gzip"},
+                       {"Referer", "r"},
+                       {"amz-sdk-request", "1"},
+                       {"traceparent", "t"},
+                       {"x-amz-api-version", "v"}};
+    CHECK(field_names(headers_for_store(usual)) == "x-amz-api-version ");
+    CHECK(field_names(incidental_headers(usual, Operation::list_objects)) ==
+          "amz-sdk-request traceparent ");
+    CHECK(accepts_gzip(incidental_headers(usual, Operation::get_object)));
+    CHECK_FALSE(accepts_gzip({{"Accept-Encoding", "br, gzip;q=0.0"}}));
+    CHECK_FALSE(has_unknown_read_header(usual, {}));
+    for (const char* name : {"x-goog-encryption-key", "X-Amz-New", "x-minio-extract"})
+      CHECK(has_unknown_read_header({{name, "1"}}, {}));
+  }
+
+  TEST_CASE("an underscore or a presigned URL gains no rights at the store") {
+    CHECK(field_names(headers_for_store(
+              {{"x-amz-copy_source", "b/k"}, {"x-goog-acl", "a"}, {"x-amz-meta-a_b", "c"}})) ==
+          "x-amz-meta-a_b ");
+    CHECK(headers_for_store({{"x-goog-acl", "a"}, {"Authorization", "a"}}).empty());
+    CHECK(
+        headers_for_store({{"x-goog-acl", "a"}, {"Authorization", "AWS4-HMAC-SHA256 a"}}).size() ==
+        1);
+  }
+
+  TEST_CASE("the source of a rename keeps its form, and stays in its bucket") {
+    const auto sent = [](const char* source) {
+      const auto parsed =
+          parse_request("PUT", "/near/new?renameObject", {{"x-amz-rename-source", source}});
+      const auto* request = std::get_if<Request>(&parsed);
+      return request != nullptr ? rename_source_for_store(*request, "far") : "refused";
+    };
+    CHECK(sent("a/b%20c") == "a/b%20c");
+    CHECK(sent("/near/a") == "/far/a");
+    CHECK(sent("far/a") == "far/far/a");
+    for (const char* source : {"", "near/", "//far/a", "a/%2E%2E/b", "a%00"})
+      CHECK(sent(source) == "refused");
+  }
+
   TEST_CASE("a refusal keeps its code and loses what it says about the node's key") {
     const StoreRefusal denied = read_store_refusal(
         403, {}, "<Error><Code>AccessDenied</Code><Message>User AKIA may not</Message></Error>");
