@@ -54,7 +54,8 @@ std::vector<Bytes> seeds() {
   page.label = "s3://b/data/";
   page.description = s3::encode_query({{"Content-Type", "application/xml"}, {"Server", "a b"}});
   page.bytes =
-      "<ListBucketResult><EncodingType>url</EncodingType><Contents><Key>a+%2B&amp;</Key>"
+      "<ListBucketResult><IsTruncated>false</IsTruncated>"
+      "<EncodingType>url</EncodingType><Contents><Key>a+%2B&amp;</Key>"
       "<Size>12</Size><ETag>&quot;0a&quot;</ETag>"
       "<LastModified>2024-02-29T01:02:03.000Z</LastModified></Contents></ListBucketResult>";
   return {node::encode_record(page), bytes_of(page.description), bytes_of(page.bytes)};

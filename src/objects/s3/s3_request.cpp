@@ -155,6 +155,7 @@ std::optional<Error> read_rename_source(Request& request, const Fields& headers)
   constexpr std::string_view header = "x-amz-rename-source";
   std::string_view sent = header_of(headers, header);
   if (sent.empty()) sent = header_of(request.query, header);
+  if (sent.empty()) return std::nullopt;
   const std::string text = decode_query_text(sent);
   const std::string bucket = request.name.bucket + "/";
   std::string prefix = text.starts_with('/') ? "/" : "";

@@ -184,7 +184,7 @@ TEST_SUITE("objects/stores") {
     CHECK(sent("a/b%20c") == "a/b%20c");
     CHECK(sent("/near/a") == "/far/a");
     CHECK(sent("far/a") == "far/far/a");
-    for (const char* source : {"", "near/", "//far/a", "a/%2E%2E/b", "a%00"})
+    for (const char* source : {"/", "near/", "//far/a", "a/%2E%2E/b", "a%00"})
       CHECK(sent(source) == "refused");
   }
 
