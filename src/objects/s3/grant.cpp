@@ -2,7 +2,6 @@
 #include "objects/s3/grant.hpp"
 
 #include "base/text.hpp"
-#include "http/url.hpp"
 #include "objects/s3/xml_document.hpp"
 
 #include <algorithm>
@@ -151,17 +150,13 @@ std::optional<Error> Grant::check(std::string_view method, const Request& reques
   if (request.operation == Operation::list_buckets) return std::nullopt;
   if (!shows(request.name.bucket)) return not_granted("use the bucket " + request.name.bucket);
   if (auto error = check_operation(method, request, kind)) return error;
-  if (request.copy_source) {
-    if (auto error = check_object(Right::read, *request.copy_source)) return error;
-  }
+  if (auto error = check_sources(request)) return error;
   if (kind != BucketKind::backed) return std::nullopt;
   for (const Fields* fields : {&headers, &request.query}) {
     for (const auto& [name, value] : *fields) {
       if (!is_confined_field(name)) return not_granted("send " + name + " to the store");
       if ((name == "uploadId" || name == "versionId") && has_parent_segment(value))
         return not_granted("use a .. segment in " + name);
-      if (!iequals(name, "x-amz-rename-source")) continue;
-      if (auto error = check_rename_source(request.name.bucket, value)) return error;
     }
   }
   return std::nullopt;
@@ -278,12 +273,13 @@ std::optional<Error> Grant::check_subresource(std::string_view method,
   return not_granted("use this operation");
 }
 
-std::optional<Error> Grant::check_rename_source(const std::string& bucket,
-                                                std::string_view text) const {
-  if (text.starts_with('/')) text.remove_prefix(1);
-  const ObjectName source{bucket, percent_decoded(text)};
-  if (auto error = check_object(Right::read, source)) return error;
-  return check_object(Right::write, source);
+std::optional<Error> Grant::check_sources(const Request& request) const {
+  if (request.copy_source) {
+    if (auto error = check_object(Right::read, *request.copy_source)) return error;
+  }
+  if (!request.rename_source) return std::nullopt;
+  if (auto error = check_object(Right::read, *request.rename_source)) return error;
+  return check_object(Right::write, *request.rename_source);
 }
 
 bool is_plain_delete_request(std::string_view xml) {

@@ -41,8 +41,7 @@ class Grant {
   [[nodiscard]] std::optional<Error> check_head(const ObjectName& name) const;
   [[nodiscard]] std::optional<Error> check_subresource(std::string_view method,
                                                        const Request& request) const;
-  [[nodiscard]] std::optional<Error> check_rename_source(const std::string& bucket,
-                                                         std::string_view text) const;
+  [[nodiscard]] std::optional<Error> check_sources(const Request& request) const;
 
   std::vector<ObjectName> read_;  ///< `key` is the prefix
   std::vector<ObjectName> write_;

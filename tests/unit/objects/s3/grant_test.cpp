@@ -74,7 +74,8 @@ TEST_SUITE("objects/grant") {
     CHECK(trainer_gets("PUT /b/w/k", {{"X-Amz-Copy-Source", "data/k"}}) == 200);
     for (const char* source : {"b/w/k", "b/r/../k", "other/k"})
       CHECK(trainer_gets("PUT /b/w/k", {{"X-Amz-Copy-Source", source}}) == 403);
-    CHECK(trainer_gets("PUT /b/w/k?renameObject", {{"X-Amz-Rename-Source", "/rw/k"}}) == 200);
+    for (const char* source : {"/rw/k", "b/rw/k"})
+      CHECK(trainer_gets("PUT /b/w/k?renameObject", {{"X-Amz-Rename-Source", source}}) == 200);
     for (const char* source : {"r/k", "w/k", "b/r/k"})
       CHECK(trainer_gets("PUT /b/w/k?renameObject", {{"X-Amz-Rename-Source", source}}) == 403);
     check_all_get(
