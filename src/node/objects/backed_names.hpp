@@ -12,26 +12,28 @@
 
 namespace waggle::node {
 
-/// A node's record holds a digest of its list of buckets, and a bucket's record counts while it has
-/// the same digest. One record thus withdraws all buckets of an earlier run, whatever they were.
+/// A record counts only for the run that wrote it, because the next run does not know what to
+/// withdraw. The incarnation tells runs apart: a refutation raises it by one, and a start to the
+/// wall clock in milliseconds.
 class BackedNames {
  public:
-  /// The records of a member with an older gossip protocol are from before its downgrade.
-  static constexpr std::uint8_t protocol_version = 5;
+  /// A record ends when its node's incarnation has grown by this much.
+  static constexpr std::uint64_t incarnation_span = 64;
 
   /// @param names  must outlive the object
   BackedNames(content::NameService& names, const NodeId& self) : names_(names), self_(self) {}
 
-  /// Publishes the records that are missing or outdated. Call it periodically: the index evicts
-  /// records. An empty list is published too, since members may have a record of an earlier run
-  /// that this node does not see. @param buckets  sorted
-  void publish(const std::vector<std::string>& buckets);
-  /// Cost: two lookups in memory.
-  [[nodiscard]] bool backs(const NodeId& member, std::string_view bucket) const;
+  /// Publishes the records that are missing or about to end, and withdraws those of the last call's
+  /// other buckets. Call it periodically.
+  void publish(std::vector<std::string> buckets, std::uint64_t incarnation);
+  /// Cost: one lookup in memory. @param incarnation  the member's current one
+  [[nodiscard]] bool backs(const NodeId& member, std::uint64_t incarnation,
+                           std::string_view bucket) const;
 
  private:
   content::NameService& names_;
   NodeId self_;
+  std::vector<std::string> published_;
 };
 
 }  // namespace waggle::node

@@ -161,8 +161,7 @@ std::optional<std::string> ObjectServer::backer_of(std::string_view bucket) cons
   const gossip::Gossip& gossip = deps_.table.core.distributor().gossip();
   for (const NodeId& id : gossip.live()) {
     const gossip::Member& member = *gossip.find(id);
-    if (member.is_self || member.version_max < BackedNames::protocol_version) continue;
-    if (backed_names_.backs(id, bucket)) return member.name;
+    if (!member.is_self && backed_names_.backs(id, member.incarnation, bucket)) return member.name;
   }
   return std::nullopt;
 }
@@ -181,7 +180,8 @@ void ObjectServer::watch_names_after(Duration delay) {
     if (canceled) return;
     std::vector<std::string> backed;
     for (const auto& [name, store] : stores_) backed.push_back(name);
-    backed_names_.publish(backed);
+    const Distributor& node = deps_.table.core.distributor();
+    backed_names_.publish(std::move(backed), node.gossip().find(node.self())->incarnation);
     const std::vector<std::string> before = std::exchange(logged_hidden_, hidden_buckets());
     for (const std::string& name : logged_hidden_) {
       if (std::ranges::count(before, name) > 0) continue;

@@ -27,32 +27,31 @@ struct CountedNames final : content::NameService {
 }  // namespace
 
 TEST_SUITE("node/backed_names") {
-  TEST_CASE("a new run withdraws the buckets of the last one, and of no other node") {
+  TEST_CASE("a name outlasts refutations, and ends with its removal or its node's run") {
     CountedNames names;
-    const NodeId first{{std::byte{1}}};
-    const NodeId second{{std::byte{2}}};
-    BackedNames observer(names, second);
-    observer.publish({"data"});
-    BackedNames(names, first).publish({"data", "weights"});
-    CHECK(observer.backs(first, "data"));
-    BackedNames(names, first).publish({"weights"});
-    CHECK_FALSE(observer.backs(first, "data"));
-    CHECK(observer.backs(first, "weights"));
-    BackedNames(names, first).publish({});
-    CHECK_FALSE(observer.backs(first, "weights"));
-    CHECK(observer.backs(second, "data"));
+    const NodeId node{{std::byte{1}}};
+    BackedNames own(names, node);
+    const BackedNames observer(names, NodeId());
+    own.publish({"data", "weights"}, 1000);
+    CHECK(observer.backs(node, 1003, "data"));
+    CHECK_FALSE(observer.backs(NodeId(), 1003, "data"));
+    own.publish({"weights"}, 1003);
+    CHECK_FALSE(observer.backs(node, 1003, "data"));
+    CHECK(observer.backs(node, 1003, "weights"));
+    CHECK_FALSE(observer.backs(node, 2000, "weights"));
   }
 
-  TEST_CASE("only missing records are published") {
+  TEST_CASE("a record is written only when it is missing or about to end") {
     CountedNames names;
     BackedNames own(names, NodeId());
-    own.publish({});
+    own.publish({}, 1000);
+    own.publish({"data"}, 1000);
+    own.publish({"data"}, 1001);
     CHECK(names.write_count == 1);
-    own.publish({"data"});
-    own.publish({"data"});
-    CHECK(names.write_count == 3);
+    own.publish({"data"}, 1040);
+    CHECK(own.backs(NodeId(), 1080, "data"));
     names.records.clear();
-    own.publish({"data"});
-    CHECK(own.backs(NodeId(), "data"));
+    own.publish({"data"}, 1040);
+    CHECK(own.backs(NodeId(), 1040, "data"));
   }
 }
