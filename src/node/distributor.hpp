@@ -57,7 +57,8 @@ enum class AppKind : std::uint8_t {
   doctor = 5,
   provenance = 6,
   reports = 7,
-  directory = 8
+  directory = 8,
+  writes = 9
 };
 /// Members with an older protocol version drop those kinds.
 inline constexpr std::uint8_t app_services_version = 3;
@@ -69,6 +70,8 @@ inline constexpr std::uint8_t provenance_version = 4;
 inline constexpr std::uint8_t reports_version = 4;
 /// From this protocol version on, members keep the segment directory and read records.
 inline constexpr std::uint8_t directory_version = 4;
+/// From this protocol version on, members tell each other of writes to backed buckets.
+inline constexpr std::uint8_t write_sync_version = 5;
 
 using Command =
     std::variant<Dial, RemoveBlob, RemovePartial, PersistIncarnation, PersistTold, ReportClone,

@@ -27,6 +27,7 @@ object_table_dep = declare_dependency(link_with: object_table_lib, dependencies:
 
 objects_sources = files(
   'api/backed_listings_driver.cpp',
+  'api/backed_writes_driver.cpp',
   'api/bucket_janitor_driver.cpp',
   'api/granted_deletes_driver.cpp',
   'api/kept_uploads_driver.cpp',
@@ -35,6 +36,7 @@ objects_sources = files(
   'api/object_writes_driver.cpp',
   'api/s3_call_driver.cpp',
   'api/s3_handler_driver.cpp',
+  'api/stale_listings_driver.cpp',
   'api/store_sources_driver.cpp',
   's3/access_keys.cpp',
   's3/authentication.cpp',
@@ -47,6 +49,7 @@ objects_sources = files(
   's3/listing.cpp',
   's3/multipart.cpp',
   's3/object_headers.cpp',
+  's3/offline_listing.cpp',
   's3/s3_error.cpp',
   's3/s3_request.cpp',
   's3/signer.cpp',
@@ -59,5 +62,6 @@ objects_sources = files(
   'stores/multipart_put_driver.cpp',
   'stores/store_client_driver.cpp',
   'stores/store_messages.cpp',
+  'stores/store_write.cpp',
   'stores/upload_sources_driver.cpp',
 )

@@ -1,5 +1,5 @@
 // A cached page of a backed bucket's listing: a record with the store's headers and its XML. The
-// input is tried as the record, and as each of these two parts.
+// input is tried as the record, as each of these two parts, and as a page that `warm` has stored.
 #include "node/segments/pack_format.hpp"
 #include "objects/s3/listing.hpp"
 #include "objects/s3/s3_request.hpp"
@@ -35,7 +35,15 @@ void check_document(std::string_view xml) {
          "keys and sizes survive a round trip");
 }
 
+void check_stored_page(std::string_view bytes) {
+  const auto objects = s3::decode_listed_objects(bytes);
+  if (!objects) return;
+  const auto again = s3::decode_listed_objects(s3::encode_listed_objects(*objects));
+  expect(again && again->size() == objects->size(), "a stored page survives a round trip");
+}
+
 void run(ByteView bytes) {
+  check_stored_page(as_text(bytes));
   check_headers(as_text(bytes));
   check_document(as_text(bytes));
   const auto page = node::decode_record(bytes);
@@ -58,7 +66,8 @@ std::vector<Bytes> seeds() {
       "<EncodingType>url</EncodingType><Contents><Key>a+%2B&amp;</Key>"
       "<Size>12</Size><ETag>&quot;0a&quot;</ETag>"
       "<LastModified>2024-02-29T01:02:03.000Z</LastModified></Contents></ListBucketResult>";
-  return {node::encode_record(page), bytes_of(page.description), bytes_of(page.bytes)};
+  return {node::encode_record(page), bytes_of(page.description), bytes_of(page.bytes),
+          bytes_of(s3::encode_listed_objects({{"a/k", 12, "0a", 1}}))};
 }
 
 const Target target("s3_listing", &run, &seeds);

@@ -38,10 +38,7 @@ class ObjectRecords {
   [[nodiscard]] static std::optional<ByteRange> tail_for(const ByteRange& range,
                                                          std::uint64_t size);
 
-  /// Any version's record. @param listed  the directory is asked about a record from before that
-  /// time
-  boost::asio::awaitable<Recalled> recall(std::shared_ptr<const ObjectSource> source,
-                                          std::optional<TimePoint> listed);
+  boost::asio::awaitable<Recalled> find(content::RecordQuery query);
   /// A record of this version that has these bytes.
   boost::asio::awaitable<Recalled> recall_bytes(SourcedVersion object, ByteRange range);
   /// Reads the stream to its end. `stream` must outlive the coroutine.
@@ -56,19 +53,9 @@ class ObjectRecords {
   boost::asio::awaitable<bool> keep_for_job(SourcedVersion object, Contents contents,
                                             content::PackListener listener);
 
-  /// True if another node has written the object, or seen another version, since this one was
-  /// confirmed. @param age_max  the directory is not asked if it or the server was within this time
-  boost::asio::awaitable<bool> is_superseded(SourcedVersion object, Duration age_max);
-  /// The server has described the object in full.
-  void confirm(const ObjectSource& source, const ObjectVersion& version, TimePoint at);
-  /// For a version of which a listing has told size, ETag and time.
-  [[nodiscard]] static content::Confirmation listed(const Digest& name,
-                                                    const ObjectVersion& version);
   [[nodiscard]] content::RecordCache& cache() { return cache_; }
 
  private:
-  boost::asio::awaitable<Recalled> find(content::RecordQuery query);
-
   content::RecordCache& cache_;
   std::shared_ptr<RateLimit> download_limit_;
 };

@@ -104,13 +104,6 @@ class SegmentOrigin final : public content::Origin {
 
 }  // namespace
 
-std::shared_ptr<KnownVersion> known_version(ObjectVersion version,
-                                            std::shared_ptr<KnownVersion> before) {
-  if (before && before->version == version) return before;
-  std::string tag = version.tag();
-  return std::make_shared<KnownVersion>(KnownVersion{std::move(version), std::move(tag), {}});
-}
-
 std::shared_ptr<const content::Origin> segment_origin(SourcedVersion object, std::uint64_t index) {
   return std::make_shared<SegmentOrigin>(std::move(object), index);
 }

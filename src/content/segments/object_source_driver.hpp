@@ -6,7 +6,7 @@
 #include "content/origin_driver.hpp"
 #include "content/read_report.hpp"
 #include "content/segments/object_version.hpp"
-#include "content/versions/subject.hpp"
+#include "content/versions/resolution.hpp"
 #include "http/client/upstream_driver.hpp"
 
 #include <boost/asio/awaitable.hpp>
@@ -40,6 +40,7 @@ struct ObjectSource {
   bool always_shares = false;
   /// Small objects and tails go into records, and segments displace no images and models.
   bool is_dataset = false;
+  bool is_unread = false;  ///< see content::CachedRecord::is_unread
 
   /// The hash of the question.
   [[nodiscard]] Digest name() const { return sha256_of(as_bytes(question)); }
@@ -49,25 +50,14 @@ struct ObjectSource {
   std::function<std::unique_ptr<UpstreamRequest>(const std::optional<RangeSpec>& range,
                                                  const std::string& etag)>
       request;
+  /// content::Subject::changed_by() the object, if its subject is writable.
+  std::function<std::vector<content::SubjectId>()> changed_subjects;
   /// Is told every response, and every count of body bytes.
   std::function<void(const Result<UpstreamHead>&)> on_response;
   std::function<void(std::uint64_t)> on_bytes;
   /// Is told the digest of each segment that this node has fetched.
   std::function<void(const Digest&)> on_segment;
 };
-
-/// One version of an object, as all its readers on this node share it.
-struct KnownVersion {
-  ObjectVersion version;
-  std::string tag;  ///< ObjectVersion::tag()
-  ReadPattern pattern;
-  std::optional<TimePoint> confirmed{};  ///< see content::CachedRecord::confirmed
-  TimePoint checked{};                   ///< see ObjectRecords::is_superseded()
-};
-
-/// Returns `before` if it is the same version, which keeps its ReadPattern. It may be null.
-[[nodiscard]] std::shared_ptr<KnownVersion> known_version(ObjectVersion version,
-                                                          std::shared_ptr<KnownVersion> before);
 
 struct SourcedVersion {
   std::shared_ptr<const ObjectSource> source;

@@ -6,9 +6,13 @@
 #include "base/limits.hpp"
 #include "base/time.hpp"
 #include "content/blob_reader.hpp"
+#include "content/place.hpp"
+#include "content/versions/freshness.hpp"
 
 #include <array>
 #include <cstdint>
+#include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 
@@ -26,9 +30,10 @@ struct CachedRecord {
   std::string description;
   std::uint64_t offset = 0;  ///< of `bytes` in the object
   std::string bytes;
-  /// When the server last said that this is the current version; nullopt: it is outdated.
+  /// For storing it: Freshness::time_to_store(); nullopt: it is outdated.
   std::optional<TimePoint> confirmed;
   Source source = Source::local;
+  bool is_unread = false;  ///< an upload that no client has asked for, which is evicted early
 
   /// False for a page of a listing, which has no tags.
   [[nodiscard]] bool is_object() const { return tags[0] != 0; }
@@ -40,6 +45,36 @@ struct Confirmation {
 
   Digest name;
   std::uint64_t tag = written;
+};
+
+struct RecordQuery {
+  enum class Reach : std::uint8_t {
+    node,
+    directory,
+    members,  ///< also some that the directory does not name, as it may not after a restart
+  };
+
+  Digest name;
+  Subject subject{};
+  Supply supply{};
+  Reach reach = Reach::directory;
+  /// If set, the search goes on past records that are outdated, or not confirmed after this time.
+  std::optional<TimePoint> confirmed_after{};
+  /// The directory is asked for a confirmation of a local record of this age. nullopt: never.
+  std::optional<Duration> age_max{};
+  /// Empty: any record will do.
+  std::function<bool(const CachedRecord&)> accepts{};
+};
+
+struct RecordSearch {
+  std::shared_ptr<const CachedRecord> record;  ///< the best that was found; may be null
+  std::optional<Evidence> evidence{};          ///< nullopt: the record is outdated
+  std::optional<Evidence> stored{};            ///< the same, as this node has it on disk
+  bool is_superseded = false;  ///< the directory has a later confirmation of another version
+  /// Set if no record satisfies the query. Until it is released, other searches wait for this
+  /// node's record.
+  std::shared_ptr<void> claim{};
+  bool is_first = false;  ///< no node had tried before, and all members will wait for the claim
 };
 
 }  // namespace waggle::content

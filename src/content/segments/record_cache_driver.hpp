@@ -7,6 +7,7 @@
 #include "content/name_service.hpp"
 #include "content/place.hpp"
 #include "content/segments/record.hpp"
+#include "content/versions/cluster_writes_driver.hpp"
 
 #include <boost/asio/awaitable.hpp>
 
@@ -20,22 +21,6 @@
 #include <vector>
 
 namespace waggle::content {
-
-struct RecordQuery {
-  Digest name;
-  Supply supply;
-  /// The directory is asked for a confirmation of a local record that is older. nullopt: never.
-  std::optional<Duration> age_max;
-  /// Empty: any record will do.
-  std::function<bool(const CachedRecord&)> accepts;
-};
-
-struct RecordSearch {
-  std::shared_ptr<const CachedRecord> record;  ///< null if no node has one
-  /// Set if there is no record. Until it is released, other searches wait for this node's put().
-  std::shared_ptr<void> claim;
-  bool is_first = false;  ///< the directory knew no node that had tried before
-};
 
 /// A segment's value in SharedLookups, and a node that has its blob.
 struct HeldSegment {
@@ -51,6 +36,8 @@ class RecordCache {
  public:
   virtual ~RecordCache() = default;
 
+  /// The writes that outdate records.
+  [[nodiscard]] virtual ClusterWrites& writes() = 0;
   /// False while the node is paused, and while a member is too old to read records. Content must
   /// then be stored as blobs.
   [[nodiscard]] virtual bool is_shared() = 0;
@@ -67,9 +54,8 @@ class RecordCache {
   virtual boost::asio::awaitable<void> flush() = 0;
   /// @param at  when the request to the server was sent
   virtual void confirm(std::span<const Confirmation> confirmations, TimePoint at) = 0;
-  /// True if the directory has a confirmation from after `confirmed` with none of these tags.
-  virtual boost::asio::awaitable<bool> is_superseded(Digest name, CachedRecord::Tags tags,
-                                                     TimePoint confirmed) = 0;
+  /// Stores a later time for the record that the search has found, without writing it again.
+  virtual void renew(const Digest& name, const RecordSearch& search, TimePoint confirmed) = 0;
   /// A time after which no node has confirmed this name.
   virtual boost::asio::awaitable<TimePoint> last_confirmation(Digest name) = 0;
   /// The nodes that the directory names, and this one if it has the record. Evictions on other

@@ -122,7 +122,7 @@ SharedObjects::SharedObjects(const asio::any_io_executor& executor,
       fetches_(executor, deps),
       records_(deps.records, deps.download_limit),
       versions_(
-          executor, deps.lookups,
+          executor, deps.lookups, deps.records.writes(),
           settings_.is_shared ? VersionProbe::Deps{&fetches_, &records_} : VersionProbe::Deps{}) {}
 
 std::shared_ptr<const ObjectSource> SharedObjects::counted(ObjectSource source) const {
@@ -188,8 +188,9 @@ std::unique_ptr<content::BlobReader> SharedObjects::read_segments(const SourcedV
                                                                   const ByteRange& range,
                                                                   PieceListener on_piece) {
   const std::string version = object.known->tag + object.source->identity;
-  auto on_change = [this, version, source = object.source, counted = readers_](bool is_refuted) {
-    versions_.forget(*source);
+  auto on_change = [this, version, read = SourcedVersion{object.source, object.known},
+                    counted = readers_](bool is_refuted) {
+    versions_.refute(read);
     if (is_refuted) refuted_.push_back(version);
     if (refuted_.size() > refuted_max) refuted_.erase(refuted_.begin());
   };

@@ -35,6 +35,7 @@ class SharedObjects {
   [[nodiscard]] bool is_shared() const { return settings_.is_shared; }
   [[nodiscard]] ObjectVersions& versions() { return versions_; }
   [[nodiscard]] ObjectRecords& records() { return records_; }
+  [[nodiscard]] content::ClusterWrites& writes() { return records_.cache().writes(); }
   [[nodiscard]] SegmentFetches& fetches() { return fetches_; }
   [[nodiscard]] content::BlobStore& store() { return store_; }
   /// If a record has the whole object, makes its bytes the object's segment as well.

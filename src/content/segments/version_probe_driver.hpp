@@ -12,30 +12,11 @@
 
 namespace waggle::mirror {
 
-/// What the server said about an object.
-struct Resolution {
-  /// Null if the server refused, or if its answer does not tell the object's size and ETag.
-  std::shared_ptr<KnownVersion> known;
-  unsigned status = 200;  ///< 0: there was no response
-  boost::system::error_code error;
-  std::string detail;  ///< the host that was refused, or the start of an error's body
-  content::Source source = content::Source::upstream;
-  Excerpt excerpt{};  ///< of `known`: bytes that came with the answer
-  /// What a 404 of an S3 server has said.
-  enum class Absence : std::uint8_t { untold, no_such_key, delete_marker };
-  Absence absence = Absence::untold;
-  bool is_stale = false;  ///< the server fails, and `known` is what it said earlier
-
-  [[nodiscard]] bool is_server_failing() const {
-    return status >= 500 || status == 429 || (status == 0 && error != MirrorError::no_credential);
-  }
-};
-
 /// What the caller is going to read.
 struct ReadIntent {
   std::optional<RangeSpec> range;  ///< nullopt: nothing, or it depends on the version
   bool wants_checksums = false;    ///< which S3 sends only with the whole object, or to a HEAD
-  bool needs_server = false;       ///< no cached answer will do
+  bool needs_server = false;       ///< as in VersionQuery
 };
 
 /// One question, asked once. It must outlive run().

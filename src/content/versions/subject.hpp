@@ -35,7 +35,7 @@ struct Subject {
 
   [[nodiscard]] static Subject of_object(std::string_view bucket, std::string_view key);
   [[nodiscard]] static Subject of_listing(std::string_view bucket, std::string_view prefix);
-  /// The object, and the listings that may name it.
+  /// The object, then the listings that may name it.
   [[nodiscard]] static std::vector<SubjectId> changed_by(std::string_view bucket,
                                                          std::string_view key);
   [[nodiscard]] bool is_writable() const { return item != 0; }

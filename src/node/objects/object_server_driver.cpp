@@ -2,6 +2,7 @@
 #include "node/objects/object_server_driver.hpp"
 
 #include "base/io/async_driver.hpp"
+#include "content/segments/shared_objects_driver.hpp"
 #include "mirror/overlaybd/url_origin_driver.hpp"
 #include "node/activity/request_recorder_driver.hpp"
 #include "node/blobs/fetch_driver.hpp"
@@ -136,6 +137,7 @@ void ObjectServer::set_stores(const Config& config) {
       retired_stores_.emplace_back(bucket, stores_.extract(name));
   }
   buckets_ = wanted;
+  if (!wanted.empty()) deps_.shared.writes().activate();
   for (const mirror::s3::StoreConfig& store : store_settings(config)) {
     if (stores_.contains(store.name)) continue;
     const auto earlier = std::ranges::find_if(retired_stores_, [&](const auto& retired) {

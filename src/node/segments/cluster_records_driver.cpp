@@ -1,4 +1,4 @@
-// Ages cross the network and wall-clock times go to the disk, so the nodes' clocks need not agree.
+// Ages cross the network and the node's own times go to the disk, so clocks need not agree.
 #include "node/segments/cluster_records_driver.hpp"
 
 #include "base/io/async_driver.hpp"
@@ -6,6 +6,7 @@
 #include "node/core_loop_driver.hpp"
 #include "node/names/cluster_lookups_driver.hpp"
 #include "node/names/lookup_message.hpp"
+#include "node/writes/write_sync_driver.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -17,47 +18,15 @@ using DirectoryKind = DirectoryMessage::Kind;
 
 /// A reader that waits for this node's fetch or upload gets its reply before it takes the node for
 /// silent.
-constexpr Duration attempt_wait_max = Directory::reply_time_max * 4 / 5;
-constexpr int search_rounds_max = 3;
+constexpr Duration attempt_wait_max = DirectoryNode::reply_time_max * 4 / 5;
 
-/// nullopt for an outdated record, and for one from the future: the clock was set back.
-std::optional<Duration> age_of(const PackedRecord& record) {
-  const std::uint64_t now_ms = unix_now_ms();
-  if (record.confirmed_unix_ms == 0 || record.confirmed_unix_ms > now_ms) return std::nullopt;
-  return std::chrono::milliseconds(now_ms - record.confirmed_unix_ms + 1);
-}
-
-std::uint64_t confirmed_unix_ms(const content::CachedRecord& record) {
-  if (!record.confirmed) return 0;
-  const auto age = std::chrono::ceil<std::chrono::milliseconds>(steady_now() - *record.confirmed);
-  return unix_now_ms() - std::min(unix_now_ms(), static_cast<std::uint64_t>(age.count()));
+Digest stored_time_digest(std::uint64_t node_ms) {
+  return sha256_of(as_bytes(std::to_string(node_ms)));
 }
 
 std::uint64_t content_bytes_of(ByteView body) {
   const auto record = decode_record(body);
   return record && record->is_object() ? record->bytes.size() : 0;
-}
-
-/// Null unless the body is a record that answers the query.
-std::shared_ptr<content::CachedRecord> accepted_record(ByteView body, std::optional<Duration> age,
-                                                       const content::RecordQuery& query) {
-  auto record = decode_record(body);
-  if (!record || record->name != query.name) return nullptr;
-  if (age) record->confirmed = steady_now() - *age;
-  if (query.accepts && !query.accepts(*record)) return nullptr;
-  return std::make_shared<content::CachedRecord>(*std::move(record));
-}
-
-/// @param asked  when the request for `reply` was sent
-void apply_confirmation(content::CachedRecord& record, const DirectoryMessage& reply,
-                        TimePoint asked) {
-  if (!reply.age || reply.values.empty()) return;
-  const TimePoint at = asked - *reply.age;
-  if (std::ranges::count(record.tags, reply.values.front()) > 0) {
-    record.confirmed = std::max(at, record.confirmed.value_or(at));
-  } else if (record.confirmed < steady_now() - *reply.age) {
-    record.confirmed.reset();
-  }
 }
 
 }  // namespace
@@ -88,9 +57,15 @@ ClusterRecords::ClusterRecords(const boost::asio::any_io_executor& executor,
       core_(deps.core),
       lookups_(lookups),
       upload_limit_(limits.upload),
-      written_(data_dir + "/names-written", written_names_max),
+      writes_(std::make_unique<WriteSyncDriver>(executor, deps.workers, deps.core,
+                                                data_dir + "/writes")),
+      written_(data_dir + "/names-written", 0),
+      renewals_(data_dir + "/names-renewed", renewals_max),
       packs_(executor, deps, data_dir + "/packs"),
-      directory_(executor, deps.core, limits.download, holdings()),
+      directory_(executor, deps.core, limits.download, holdings(),
+                 [this](DirectoryNode::Read read) {
+                   spawn(executor_, answer_read(read.from, std::move(read.request)));
+                 }),
       small_copies_(executor, deps, directory_) {}
 
 void ClusterRecords::recover() {
@@ -101,12 +76,13 @@ void ClusterRecords::recover() {
   }
   core_.inventory().announce_displaced(core_.now());
   lookups_.on_segment_kept([this](DirectoryKey key) { directory_.publish(key); });
+  directory_.start();
 }
 
 ClusterRecords::~ClusterRecords() { lookups_.on_segment_kept({}); }
 
-Directory::Holdings ClusterRecords::holdings() {
-  Directory::Holdings own;
+DirectoryNode::Holdings ClusterRecords::holdings() {
+  DirectoryNode::Holdings own;
   own.keys = [this](std::size_t partition, std::vector<DirectoryKey>& keys) {
     packs_.index().append_keys(partition, keys);
     const auto& names = lookups_.segments().all();
@@ -118,82 +94,59 @@ Directory::Holdings ClusterRecords::holdings() {
   own.has = [this](DirectoryKey key) {
     return packs_.index().find(key) || held_segment(key) != nullptr;
   };
-  own.handle = [this](const NodeId& from, const DirectoryMessage& message) {
-    spawn(executor_, answer_read(from, message));
-  };
   return own;
 }
 
+content::ClusterWrites& ClusterRecords::writes() { return *writes_; }
+
 bool ClusterRecords::is_shared() {
-  return !core_.is_paused() && directory_.do_all_members_take_part();
+  return !core_.is_paused() && directory_.node().do_all_members_take_part(steady_now());
 }
 
 boost::asio::awaitable<content::RecordSearch> ClusterRecords::find(content::RecordQuery query) {
+  using Reach = content::RecordQuery::Reach;
   const DirectoryKey key = directory_key(query.name);
-  Record record = co_await read_local(&query);
-  if (!record && attempts_->contains(key)) {
+  if (core_.is_paused()) query.reach = Reach::node;
+  RecordLookup lookup(query, writes_->freshness(), directory_.node());
+  auto held = co_await read_local(key);
+  lookup.offer_local(held);
+  if (!lookup.is_satisfied() && query.reach == Reach::directory && attempts_->contains(key)) {
     co_await await_attempt(key, false);
-    record = co_await read_local(&query);
+    held = co_await read_local(key);
+    lookup.offer_local(held);
   }
-  if (!record && !core_.is_paused()) co_return co_await search_cluster(&query);
-  if (record) apply_own_write(*record);
-  const TimePoint now = steady_now();
-  const bool is_fresh =
-      record && record->confirmed && (!query.age_max || now - *record->confirmed < *query.age_max);
-  if (!is_fresh && !core_.is_paused() && query.age_max != Duration::zero()) {
-    DirectoryMessage ask{DirectoryKind::ask, 0, {key}};
-    const auto reply = co_await directory_.ask_home(std::move(ask));
-    if (reply) apply_confirmation(*record, *reply, now);
-    apply_own_write(*record);
+  std::shared_ptr<Attempt> attempt;
+  if (!lookup.is_satisfied() && query.reach == Reach::directory)
+    (*attempts_)[key] = attempt = std::make_shared<Attempt>(attempts_, key);
+  while (auto request = lookup.next(steady_now())) {
+    if (attempt) attempt->waits_for_peer = request->to.has_value();
+    auto reply = co_await directory_.call(request->to, std::move(request->message));
+    if (reply && reply->age && is_written_since(key, steady_now() - *reply->age))
+      reply->age.reset();
+    lookup.handle_reply(steady_now(), reply ? std::optional(*std::move(reply)) : std::nullopt);
   }
-  content::RecordSearch search;
-  search.record = std::move(record);
+  if (attempt) attempt->waits_for_peer = false;
+  content::RecordSearch search = lookup.result(steady_now());
+  if (Bytes copy = lookup.take_copy(); !copy.empty()) {
+    packs_.put(*search.record, {writes_->to_disk(search.record->confirmed), std::move(copy)},
+               query.supply);
+  }
+  if (!lookup.is_satisfied()) search.claim = std::move(attempt);
   co_return search;
 }
 
-boost::asio::awaitable<ClusterRecords::Record> ClusterRecords::read_local(
-    const content::RecordQuery* query) {
-  const auto packed = co_await packs_.read(directory_key(query->name));
-  if (!packed) co_return nullptr;
-  co_return accepted_record(packed->body, age_of(*packed), *query);
-}
-
-boost::asio::awaitable<content::RecordSearch> ClusterRecords::search_cluster(
-    const content::RecordQuery* query) {
-  const DirectoryKey key = directory_key(query->name);
-  const auto attempt = std::make_shared<Attempt>(attempts_, key);
-  (*attempts_)[key] = attempt;
-  content::RecordSearch search;
-  DirectoryMessage claim{DirectoryKind::claim, 0, {key}};
-  const DirectoryMessage read{DirectoryKind::read, 0, {key}};
-  bool is_silent = false;
-  for (int round = 0; round < search_rounds_max && !is_silent; ++round) {
-    const TimePoint asked = steady_now();
-    const auto home = co_await directory_.ask_home(claim);
-    search.is_first = home && home->nodes.empty() && round == 0;
-    if (!home || home->nodes.empty()) break;
-    attempt->waits_for_peer = true;
-    for (const NodeId& holder : home->nodes) {
-      auto reply = co_await directory_.call(holder, read);
-      is_silent = is_silent || !reply;
-      if (!reply) continue;
-      const Record record = accepted_record(reply->body, reply->age, *query);
-      if (!record) {
-        if (claim.nodes.size() < DirectoryMessage::nodes_max) claim.nodes.push_back(holder);
-        continue;
-      }
-      apply_confirmation(*record, *home, asked);
-      apply_own_write(*record);
-      record->source = content::Source::peer;
-      const PackedRecord copy{confirmed_unix_ms(*record), std::move(reply->body)};
-      packs_.put(*record, copy, query->supply);
-      search.record = record;
-      co_return search;
-    }
-    attempt->waits_for_peer = false;
-  }
-  search.claim = attempt;
-  co_return search;
+boost::asio::awaitable<std::optional<HeldRecord>> ClusterRecords::read_local(DirectoryKey key) {
+  auto packed = co_await packs_.read(key);
+  if (!packed) co_return std::nullopt;
+  HeldRecord held{std::move(packed->body), std::nullopt};
+  const auto stored = writes_->from_disk(packed->confirmed_unix_ms);
+  if (!stored || is_written_since(key, *stored)) co_return held;
+  held.evidence = {*stored, *stored};
+  if (const auto renewal = renewals_.all().find(key);
+      renewal != renewals_.all().end() &&
+      renewal->second.value.digest == stored_time_digest(packed->confirmed_unix_ms))
+    held.evidence->confirmed = writes_->from_disk(renewal->second.observed_ms).value_or(*stored);
+  co_return held;
 }
 
 boost::asio::awaitable<void> ClusterRecords::await_attempt(DirectoryKey key, bool is_for_peer) {
@@ -213,6 +166,7 @@ boost::asio::awaitable<void> ClusterRecords::answer_read(NodeId from, DirectoryM
   const DirectoryKey key = request.values.front();
   DirectoryMessage reply{DirectoryKind::reply, request.id};
   std::uint64_t content_bytes = 0;
+  std::optional<HeldRecord> held;
   if (request.kind == DirectoryKind::read_blob) {
     reply.body = small_copies_.answer(request);
     content_bytes = reply.body.size();
@@ -220,19 +174,14 @@ boost::asio::awaitable<void> ClusterRecords::answer_read(NodeId from, DirectoryM
     reply.body = LookupMessage{LookupMessage::Kind::answer, key, {*segment}}.encode();
   } else {
     if (attempts_->contains(key)) co_await await_attempt(key, true);
-    auto packed = co_await packs_.read(key);
-    if (packed) {
-      reply.age = age_of(*packed);
-      reply.body = std::move(packed->body);
-      content_bytes = content_bytes_of(reply.body);
-    }
+    held = co_await read_local(key);
+    if (held) content_bytes = content_bytes_of(held->body);
   }
-  if (content_bytes > 0) {
-    const TimePoint read_at = steady_now();
-    const bool may_send = co_await await_upload(content_bytes, deadline);
-    if (reply.age) *reply.age += steady_now() - read_at;
-    if (!may_send) reply = {DirectoryKind::reply, request.id};
-  }
+  bool may_send = true;
+  if (content_bytes > 0) may_send = co_await await_upload(content_bytes, deadline);
+  if (held)
+    reply = reply_with_record(steady_now(), writes_->freshness(), request, *std::move(held));
+  if (!may_send) reply = {DirectoryKind::reply, request.id};
   directory_.send(from, reply);
 }
 
@@ -248,8 +197,10 @@ boost::asio::awaitable<bool> ClusterRecords::await_upload(std::uint64_t bytes, T
 
 boost::asio::awaitable<bool> ClusterRecords::keep(content::RecordQuery query,
                                                   content::PackListener listener, bool is_for_pin) {
-  const Record record = co_await read_local(&query);
-  co_return record&& packs_.keep(directory_key(query.name), std::move(listener), is_for_pin);
+  query.reach = content::RecordQuery::Reach::node;
+  const content::RecordSearch search = co_await find(query);
+  if (!search.record) co_return false;
+  co_return packs_.keep(directory_key(query.name), std::move(listener), is_for_pin);
 }
 
 void ClusterRecords::put(const content::CachedRecord& record, const content::Supply& supply,
@@ -258,64 +209,45 @@ void ClusterRecords::put(const content::CachedRecord& record, const content::Sup
   if (core_.is_paused() ||
       record.description.size() + record.bytes.size() > content::CachedRecord::bytes_max)
     return packs_.index().remove_record(key);
-  packs_.put(record, {confirmed_unix_ms(record), encode_record(record)}, supply);
+  packs_.put(record, {writes_->to_disk(record.confirmed), encode_record(record)}, supply);
   if (!is_claimed) directory_.publish(key);
 }
 
 void ClusterRecords::confirm(std::span<const content::Confirmation> confirmations, TimePoint at) {
   for (const content::Confirmation& confirmation : confirmations) {
-    if (confirmation.tag != content::Confirmation::written) continue;
-    const DirectoryKey key = directory_key(confirmation.name);
-    written_.insert({key, unix_now_ms(), {}});
-    packs_.index().remove_record(key);
+    if (confirmation.tag == content::Confirmation::written)
+      packs_.index().remove_record(directory_key(confirmation.name));
   }
   directory_.confirm(confirmations, at);
 }
 
-TimePoint ClusterRecords::own_write_time(const Digest& name) const {
-  const auto write = written_.all().find(directory_key(name));
-  if (write == written_.all().end()) return TimePoint::min();
-  const std::uint64_t now_ms = unix_now_ms();
-  const std::uint64_t age_ms = now_ms - std::min(now_ms, write->second.observed_ms + 1);
-  return steady_now() - std::chrono::milliseconds(age_ms);
+void ClusterRecords::renew(const Digest& name, const content::RecordSearch& search,
+                           TimePoint confirmed) {
+  if (!search.stored) return;
+  const Digest stored = stored_time_digest(writes_->to_disk(search.stored->checked));
+  renewals_.insert({directory_key(name), writes_->to_disk(confirmed), {stored, 0, {}}});
 }
 
-void ClusterRecords::apply_own_write(content::CachedRecord& record) const {
-  if (record.confirmed <= own_write_time(record.name)) record.confirmed.reset();
-}
-
-boost::asio::awaitable<bool> ClusterRecords::is_superseded(Digest name,
-                                                           content::CachedRecord::Tags tags,
-                                                           TimePoint confirmed) {
-  if (core_.is_paused()) co_return false;
-  content::CachedRecord record;
-  record.tags = tags;
-  record.confirmed = confirmed;
-  DirectoryMessage ask{DirectoryKind::ask, 0, {directory_key(name)}};
-  const TimePoint asked = steady_now();
-  const auto reply = co_await directory_.ask_home(std::move(ask));
-  if (reply) apply_confirmation(record, *reply, asked);
-  co_return !record.confirmed;
+bool ClusterRecords::is_written_since(DirectoryKey key, TimePoint confirmed) const {
+  const auto write = written_.all().find(key);
+  return write != written_.all().end() &&
+         confirmed <= writes_->from_disk(write->second.observed_ms);
 }
 
 boost::asio::awaitable<TimePoint> ClusterRecords::last_confirmation(Digest name) {
-  DirectoryMessage ask{DirectoryKind::ask, 0, {directory_key(name)}};
-  const auto reply = co_await directory_.ask_home(std::move(ask));
+  const auto reply = co_await directory_.ask_home(directory_key(name));
   if (!reply) co_return steady_now();
   // The age was rounded up to a millisecond.
-  if (reply->age)
-    co_return std::max(steady_now() - *reply->age + std::chrono::milliseconds(1),
-                       own_write_time(name));
+  if (reply->age) co_return steady_now() - *reply->age + std::chrono::milliseconds(1);
   // A former home may have had one. The margin lets what is fetched next count as later.
   const TimePoint assumed = steady_now() - std::chrono::milliseconds(100);
   const content::Confirmation written{name};
   directory_.confirm({&written, 1}, assumed);
-  co_return std::max(assumed, own_write_time(name));
+  co_return assumed;
 }
 
 boost::asio::awaitable<std::vector<NodeId>> ClusterRecords::holders(Digest name) {
-  DirectoryMessage ask{DirectoryKind::ask, 0, {directory_key(name)}};
-  const auto reply = co_await directory_.ask_home(std::move(ask));
+  const auto reply = co_await directory_.ask_home(directory_key(name));
   std::vector<NodeId> nodes;
   if (reply) nodes = reply->nodes;
   if (packs_.index().find(directory_key(name))) nodes.push_back(core_.distributor().self());
@@ -325,10 +257,9 @@ boost::asio::awaitable<std::vector<NodeId>> ClusterRecords::holders(Digest name)
 boost::asio::awaitable<std::optional<content::HeldSegment>> ClusterRecords::locate(
     std::string name) {
   if (core_.is_paused()) co_return std::nullopt;
-  DirectoryMessage request{DirectoryKind::ask, 0, {lookups_.key_of(name)}};
-  const auto home = co_await directory_.ask_home(request);
+  const DirectoryMessage request{DirectoryKind::read, 0, {lookups_.key_of(name)}};
+  const auto home = co_await directory_.ask_home(request.values.front());
   if (!home) co_return std::nullopt;
-  request.kind = DirectoryKind::read;
   for (const NodeId& holder : home->nodes) {
     const auto reply = co_await directory_.call(holder, request);
     if (!reply) continue;

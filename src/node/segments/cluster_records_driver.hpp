@@ -7,6 +7,7 @@
 #include "node/names/kept_names_driver.hpp"
 #include "node/segments/directory_driver.hpp"
 #include "node/segments/pack_store_driver.hpp"
+#include "node/segments/record_lookup.hpp"
 #include "node/segments/small_copies_driver.hpp"
 
 #include <map>
@@ -16,11 +17,13 @@
 namespace waggle::node {
 
 class ClusterLookups;
+class WriteSyncDriver;
 
 /// All calls on the executor's thread.
 class ClusterRecords final : public content::RecordCache {
  public:
-  static constexpr std::size_t written_names_max = 131'072;
+  /// Beyond this, a record has the time at which it was stored.
+  static constexpr std::size_t renewals_max = 131'072;
 
   /// @param lookups  has the names of this node's segments; must outlive the object
   ClusterRecords(const boost::asio::any_io_executor& executor, const PackStore::Deps& deps,
@@ -34,6 +37,7 @@ class ClusterRecords final : public content::RecordCache {
   void recover();
   [[nodiscard]] SmallCopies& small_copies() { return small_copies_; }
 
+  [[nodiscard]] content::ClusterWrites& writes() override;
   [[nodiscard]] bool is_shared() override;
   boost::asio::awaitable<content::RecordSearch> find(content::RecordQuery query) override;
   void put(const content::CachedRecord& record, const content::Supply& supply,
@@ -42,8 +46,7 @@ class ClusterRecords final : public content::RecordCache {
                                     bool is_for_pin) override;
   boost::asio::awaitable<void> flush() override { return packs_.flush(); }
   void confirm(std::span<const content::Confirmation> confirmations, TimePoint at) override;
-  boost::asio::awaitable<bool> is_superseded(Digest name, content::CachedRecord::Tags tags,
-                                             TimePoint confirmed) override;
+  void renew(const Digest& name, const content::RecordSearch& search, TimePoint confirmed) override;
   boost::asio::awaitable<TimePoint> last_confirmation(Digest name) override;
   boost::asio::awaitable<std::vector<NodeId>> holders(Digest name) override;
   boost::asio::awaitable<std::optional<content::HeldSegment>> locate(std::string name) override;
@@ -55,14 +58,11 @@ class ClusterRecords final : public content::RecordCache {
   [[nodiscard]] std::map<Digest, bool> packs() override;
 
  private:
-  using Record = std::shared_ptr<content::CachedRecord>;
   /// A search of this node for a key, and the fetch that may follow it.
   struct Attempt;
   using Attempts = std::map<DirectoryKey, std::weak_ptr<Attempt>>;
 
-  boost::asio::awaitable<Record> read_local(const content::RecordQuery* query);
-  /// Asks the home, then its holders, until one has the record or none is left.
-  boost::asio::awaitable<content::RecordSearch> search_cluster(const content::RecordQuery* query);
+  boost::asio::awaitable<std::optional<HeldRecord>> read_local(DirectoryKey key);
   /// Returns when this node's attempt at the key is over, or after a short while.
   /// @param is_for_peer  also returns if the attempt itself waits for a peer
   boost::asio::awaitable<void> await_attempt(DirectoryKey key, bool is_for_peer);
@@ -70,20 +70,20 @@ class ClusterRecords final : public content::RecordCache {
   boost::asio::awaitable<void> answer_read(NodeId from, DirectoryMessage request);
   /// Waits until transfer.max_upload allows so many more bytes. False if that is after `deadline`.
   boost::asio::awaitable<bool> await_upload(std::uint64_t bytes, TimePoint deadline);
-  [[nodiscard]] TimePoint own_write_time(const Digest& name) const;
-  /// A record from before this node's last write of its object is outdated.
-  void apply_own_write(content::CachedRecord& record) const;
+  /// True if the node wrote the key after that time, when it ran 0.3.0.
+  [[nodiscard]] bool is_written_since(DirectoryKey key, TimePoint confirmed) const;
   /// The value of a segment's name, if its blob is here.
   [[nodiscard]] const content::NamedBlob* held_segment(DirectoryKey key) const;
-  [[nodiscard]] Directory::Holdings holdings();
+  [[nodiscard]] DirectoryNode::Holdings holdings();
 
   boost::asio::any_io_executor executor_;
   CoreLoop& core_;
   ClusterLookups& lookups_;
   std::shared_ptr<SharedRateLimit> upload_limit_;
-  /// When this node wrote its latest keys. A home may forget that, and another node keep the
-  /// record.
-  KeptNames written_;
+  std::unique_ptr<WriteSyncDriver> writes_;
+  const KeptNames written_;  ///< see is_written_since()
+  /// Later confirmations of records. The digest names the time that the record has in its pack.
+  KeptNames renewals_;
   PackStore packs_;
   Directory directory_;
   SmallCopies small_copies_;

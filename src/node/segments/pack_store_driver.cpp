@@ -57,7 +57,7 @@ void PackStore::put(const content::CachedRecord& record, const PackedRecord& pac
                     const content::Supply& supply) {
   const DirectoryKey key = directory_key(record.name);
   // An upload is as dispensable as a duplicate. Its first read confirms it, and stores it again.
-  const bool is_unread_upload = !record.confirmed && !record.bytes.empty();
+  const bool is_unread_upload = (record.is_unread || !record.confirmed) && !record.bytes.empty();
   const bool is_duplicate = record.source == content::Source::peer || is_unread_upload;
   if (unwritten_bytes_ >= unwritten_bytes_max) return index_.remove_record(key);
   const std::string_view name = bucket_of_label(record.label);

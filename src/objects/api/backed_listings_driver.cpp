@@ -1,4 +1,4 @@
-// A page is a record. The directory has the time of the last write to each bucket.
+// A page is a record, and content::Freshness decides whether it may be served.
 #include "objects/api/backed_listings_driver.hpp"
 
 #include "base/io/async_driver.hpp"
@@ -8,6 +8,7 @@
 #include "objects/api/store_sources_driver.hpp"
 #include "objects/s3/conditions.hpp"
 #include "objects/s3/listing.hpp"
+#include "objects/s3/offline_listing.hpp"
 #include "objects/stores/backing_store_driver.hpp"
 #include "objects/stores/store_messages.hpp"
 
@@ -29,59 +30,155 @@ Digest page_name(const Call& call, const StoreConfig& store) {
                             encode_query(headers_for_store(call.exchange->request().headers))));
 }
 
+boost::asio::awaitable<void> respond_with_page(Call* call, const content::CachedRecord& page) {
+  HeaderList headers = decode_query(page.description);
+  std::erase_if(headers, [](const auto& field) { return iequals(field.first, "Content-Type"); });
+  return call->respond(200, std::move(headers), page.bytes, page.source);
+}
+
 }  // namespace
+
+struct BackedListings::Lookup {
+  Call* call = nullptr;
+  BackingStore* store = nullptr;
+  std::string prefix;
+  StoreTarget target;
+  content::CachePolicy policy{};
+  content::RecordQuery query{};
+  content::RecordSearch search{};
+  bool is_kept = false;
+};
+
+BackedListings::BackedListings(SharedObjects& shared)
+    : shared_(shared),
+      cache_(shared.records().cache()),
+      freshness_(shared.writes().freshness()),
+      stale_(cache_) {}
+
+bool BackedListings::may_keep() { return shared_.is_shared() && cache_.is_shared(); }
 
 boost::asio::awaitable<void> BackedListings::serve(Call* call, BackingStore* store) {
   const StoreConfig& config = store->config();
-  content::RecordCache& cache = shared_.records().cache();
-  const Duration valid_for = std::min(config.revalidate.value_or(valid_max), valid_max);
-  const bool is_cached = valid_for > uncached_up_to && shared_.is_shared() && cache.is_shared();
-  const content::Supply supply = store_source(shared_, *store, {})->supply;
-  content::RecordSearch search;
+  replace_offline_token(call->request);
+  Lookup lookup{call, store, std::string(call->request.parameter("prefix").value_or("")),
+                StoreTarget::of(call->request, call->exchange->request().headers)};
+  lookup.policy = listing_policy(config, lookup.prefix);
+  lookup.query = {page_name(*call, config), lookup.policy.subject,
+                  store_source(shared_, *store, {})->supply};
+  const bool is_cached = lookup.policy.revalidate > uncached_up_to && may_keep();
+  lookup.is_kept = is_cached || (config.stale_if_error > Duration::zero() && may_keep());
   if (is_cached) {
-    const TimePoint written = co_await cache.last_confirmation(writes_name(config));
-    const TimePoint oldest = std::max(written, steady_now() - valid_for);
-    content::RecordQuery query{page_name(*call, config), supply, Duration::zero(), {}};
-    query.accepts = [oldest](const content::CachedRecord& page) { return page.confirmed > oldest; };
-    search = co_await cache.find(std::move(query));
+    const bool is_answered = co_await serve_cached(&lookup);
+    if (is_answered) co_return;
+  } else if (lookup.is_kept) {
+    lookup.query.reach = content::RecordQuery::Reach::node;
+    lookup.search = co_await cache_.find(lookup.query);
   }
-  if (const auto page = search.record) {
-    revalidate(*call, config, page->bytes, page->confirmed.value_or(TimePoint()));
-    HeaderList headers = decode_query(page->description);
-    std::erase_if(headers, [](const auto& field) { return iequals(field.first, "Content-Type"); });
-    co_return co_await call->respond(200, std::move(headers), page->bytes, page->source);
+  call->has_fallback = lookup.is_kept && config.stale_if_error > Duration::zero();
+  co_await ask_store(&lookup);
+  if (!std::exchange(call->has_fallback, false) || call->exchange->begun()) co_return;
+  co_await await_recovery(lookup.policy.subject, content::Freshness::outage_wait_max);
+  const auto page = co_await stale_.answer(&config, &call->request, lookup.query);
+  if (page) co_return co_await respond_with_page(call, *page);
+  co_await ask_store(&lookup);  // for its error, or because it was only slow
+}
+
+boost::asio::awaitable<bool> BackedListings::serve_cached(Lookup* lookup) {
+  const content::CachePolicy& policy = lookup->policy;
+  const StoreConfig& config = lookup->store->config();
+  co_await await_recovery(policy.subject, content::Freshness::recovery_wait_max);
+  TimePoint oldest = steady_now() - policy.revalidate.value_or(listing_valid_max);
+  if (freshness_.has_older_members()) {
+    const Digest writes = writes_name(config);
+    const TimePoint written = co_await cache_.last_confirmation(writes);
+    oldest = std::max(oldest, written);
   }
-  const TimePoint asked = steady_now();
-  call->on_store_document = [&](const HttpResponseHead& head, std::string_view document) {
-    if (head.status == 200) revalidate(*call, config, document, asked);
-    if (head.status == 200 && is_cached && parse_listed_objects(document)) {
-      content::CachedRecord page;
-      page.name = page_name(*call, config);
-      page.label =
-          display_name({config.name, std::string(call->request.parameter("prefix").value_or(""))});
-      page.description = encode_query(head.headers);
-      page.bytes = document;
-      page.confirmed = asked;
-      cache.put(page, supply, search.claim != nullptr);
-    }
-    search.claim.reset();
+  lookup->query.confirmed_after = oldest;
+  if (!freshness_.is_current(steady_now(), policy.subject))
+    lookup->query.reach = content::RecordQuery::Reach::node;
+  lookup->search = co_await cache_.find(lookup->query);
+  const auto evidence = lookup->search.evidence;
+  if (!evidence || evidence->confirmed <= oldest ||
+      freshness_.judge(steady_now(), policy, evidence) != content::Freshness::Verdict::fresh)
+    co_return false;
+  const content::CachedRecord& page = *lookup->search.record;
+  const auto objects = parse_listed_objects(page.bytes);
+  if (!objects) co_return false;
+  revalidate(config, lookup->target, *objects, evidence->confirmed);
+  co_await respond_with_page(lookup->call, page);
+  co_return true;
+}
+
+boost::asio::awaitable<void> BackedListings::ask_store(Lookup* lookup) {
+  const TimePoint stamp = freshness_.stamp(steady_now(), lookup->policy.subject);
+  lookup->call->on_store_document = [&](const HttpResponseHead& head, std::string_view document) {
+    learn(*lookup, head, document, stamp);
+    lookup->search.claim.reset();
     return Call::Delay();
   };
-  std::function<void(const std::string&)> no_writes;
-  co_await store->forward(call, std::move(no_writes));
-  call->on_store_document = nullptr;
+  co_await lookup->store->forward(lookup->call);
+  lookup->call->on_store_document = nullptr;
+  lookup->search.claim.reset();
 }
 
-void BackedListings::written(const StoreConfig& store) {
+void BackedListings::learn(const Lookup& lookup, const HttpResponseHead& head,
+                           std::string_view document, TimePoint stamp) {
+  const StoreConfig& config = lookup.store->config();
+  const content::RecordSearch& before = lookup.search;
+  const content::Subject& subject = lookup.policy.subject;
+  // An outage must not show what the store has begun to refuse.
+  if ((head.status == 403 || head.status == 404) && config.stale_if_error > Duration::zero() &&
+      lookup.target.expected_owner.empty()) {
+    auto listings = content::Subject::changed_by(config.bucket, lookup.prefix);
+    listings.erase(listings.begin());
+    static_cast<void>(shared_.writes().announce(std::move(listings)));
+  }
+  const auto objects = parse_listed_objects(document);
+  if (head.status != 200 || !objects) return;
+  revalidate(config, lookup.target, *objects, stamp);
+  if (!lookup.is_kept || freshness_.is_outdated(subject, stamp)) return;
+  // A page that is kept only for an outage is not written again for each client that polls.
+  if (lookup.query.reach == content::RecordQuery::Reach::node && before.stored &&
+      before.record->bytes == document && freshness_.is_certain(subject, before.stored->checked)) {
+    if (lookup.policy.is_worth_renewing(*before.stored, stamp))
+      cache_.renew(lookup.query.name, before, stamp);
+    return;
+  }
+  content::CachedRecord page;
+  page.name = lookup.query.name;
+  page.label = display_name({config.name, lookup.prefix});
+  page.description = encode_query(head.headers);
+  page.bytes = document;
+  page.confirmed = stamp;
+  cache_.put(page, lookup.query.supply, before.claim != nullptr);
+}
+
+boost::asio::awaitable<void> BackedListings::await_recovery(content::Subject subject,
+                                                            Duration wait_max) {
+  const TimePoint deadline = steady_now() + wait_max;
+  while (steady_now() < deadline && freshness_.should_wait(steady_now(), subject, wait_max))
+    co_await sleep_for(VersionTable::wait_period);
+}
+
+boost::asio::awaitable<std::variant<Listing, Error>> BackedListings::list(BackingStore* store,
+                                                                          std::string prefix,
+                                                                          std::string token) {
+  const StoreConfig& config = store->config();
+  const TimePoint stamp = freshness_.stamp(steady_now(), listing_policy(config, prefix).subject);
+  auto page = co_await store->list(prefix, token);
+  if (const auto* listing = std::get_if<Listing>(&page)) {
+    revalidate(config, {}, listing->objects, stamp);
+    if (config.stale_if_error > Duration::zero() && may_keep())
+      stale_.keep(config, {prefix, token, stamp, store_source(shared_, *store, {})->supply},
+                  *listing);
+  }
+  co_return page;
+}
+
+void BackedListings::tell_older_members(const StoreConfig& store) {
   const content::Confirmation write{writes_name(store)};
-  if (shared_.is_shared()) shared_.records().cache().confirm({&write, 1}, steady_now());
-}
-
-void BackedListings::revalidate(const Call& call, const StoreConfig& store,
-                                std::string_view document, TimePoint asked) {
-  if (const auto objects = parse_listed_objects(document))
-    revalidate(store, StoreTarget::of(call.request, call.exchange->request().headers), *objects,
-               asked);
+  if (shared_.is_shared() && freshness_.has_older_members())
+    cache_.confirm({&write, 1}, steady_now());
 }
 
 void BackedListings::revalidate(const StoreConfig& store, StoreTarget target,

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "objects/api/s3_call_driver.hpp"
+#include "objects/api/stale_listings_driver.hpp"
 #include "objects/api/store_sources_driver.hpp"
 #include "objects/s3/listing.hpp"
 
@@ -25,26 +26,37 @@ class BackedListings {
  public:
   /// With a `revalidate` up to this, every listing goes to the store.
   static constexpr Duration uncached_up_to = std::chrono::seconds(1);
-  /// Keys that are written past waggle appear after this time at the latest.
-  static constexpr Duration valid_max = std::chrono::minutes(1);
 
   /// @param shared  must outlive the object
-  explicit BackedListings(SharedObjects& shared) : shared_(shared) {}
+  explicit BackedListings(SharedObjects& shared);
 
   /// Answers ListObjects and ListObjectsV2.
   boost::asio::awaitable<void> serve(Call* call, BackingStore* store);
-  /// A key of the bucket may have changed, so no node's cached listing of it is valid.
-  void written(const StoreConfig& store);
+  /// As BackingStore::list(). The pages are kept for an outage.
+  boost::asio::awaitable<std::variant<Listing, Error>> list(BackingStore* store, std::string prefix,
+                                                            std::string token);
+  /// A key of the bucket may have changed. Members of 0.3.0 learn of that from the directory.
+  void tell_older_members(const StoreConfig& store);
 
+ private:
+  /// One request of a client.
+  struct Lookup;
+
+  /// Returns true if the call is answered.
+  boost::asio::awaitable<bool> serve_cached(Lookup* lookup);
+  boost::asio::awaitable<void> ask_store(Lookup* lookup);
+  void learn(const Lookup& lookup, const HttpResponseHead& head, std::string_view document,
+             TimePoint stamp);
+  boost::asio::awaitable<void> await_recovery(content::Subject subject, Duration wait_max);
   /// The store has listed these objects. @param target  its key is ignored
   void revalidate(const StoreConfig& store, StoreTarget target,
                   const std::vector<ListedObject>& objects, TimePoint asked);
-
- private:
-  void revalidate(const Call& call, const StoreConfig& store, std::string_view document,
-                  TimePoint asked);
+  [[nodiscard]] bool may_keep();
 
   SharedObjects& shared_;
+  content::RecordCache& cache_;
+  content::Freshness& freshness_;
+  StaleListings stale_;
 };
 
 }  // namespace waggle::mirror::s3

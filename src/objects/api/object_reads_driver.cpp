@@ -161,19 +161,6 @@ bool doubts_version(const HttpRequest& request, const Resolution& resolution) {
          !is_range_current(request, version.etag, version.modified_seconds);
 }
 
-/// A client plans its reads by a HEAD, and reads a large object in several requests. Those would
-/// meet the new version if this node had missed a write, so the directory is asked for one.
-asio::awaitable<bool> is_superseded(SharedObjects* shared,
-                                    std::shared_ptr<const ObjectSource> source,
-                                    const Resolution* resolution, bool is_head) {
-  if (!resolution->known ||
-      (!is_head && resolution->known->version.size <= ObjectRecords::tail_bytes_max))
-    co_return false;
-  const SourcedVersion object{std::move(source), resolution->known};
-  const Duration age_max = is_head ? Duration::zero() : std::chrono::seconds(1);
-  co_return co_await shared->records().is_superseded(object, age_max);
-}
-
 /// True if the store's own answer tells the client more than resolution_error() could.
 bool has_special_error(const HttpRequest& request, const Resolution& resolution) {
   using Absence = Resolution::Absence;
@@ -317,8 +304,7 @@ asio::awaitable<void> ObjectReads::serve(Call* call) {
   if (!bypass) co_return;
   if (!call->exchange->request().is_head() && !bypass->cause.empty())
     note_read_failure(*call, content::Failure::Kind::passed_through, std::string(bypass->cause));
-  std::function<void(const std::string&)> no_writes;
-  co_await store->second->forward(call, std::move(no_writes));
+  co_await store->second->forward(call);
 }
 
 asio::awaitable<void> ObjectReads::serve_local(Call* call) {
@@ -367,14 +353,12 @@ asio::awaitable<std::optional<ObjectReads::Bypass>> ObjectReads::serve_cached(Ca
                                  !resolution.known->version.are_checksums_told();
     const bool is_other_part =
         part && resolution.known && resolution.known->version.etag != part->etag;
-    bool is_doubted =
+    const bool is_doubted =
         lacks_checksums || (is_cached && (is_other_part || doubts_version(request, resolution)));
-    if (!is_doubted && is_cached)
-      is_doubted = co_await is_superseded(&shared_, source, &resolution, request.is_head());
     if (is_doubted && !resolution.is_stale)
       resolution = co_await ask_again(&shared_, source, std::move(resolution));
     if (!resolution.known) {
-      if (has_special_error(request, resolution)) co_return Bypass{};
+      if (!resolution.is_stale && has_special_error(request, resolution)) co_return Bypass{};
       Error error = resolution_error(resolution, store->config().endpoint);
       if (error.code == not_shareable)
         co_return Bypass{"the store sends no size or no strong ETag"};
@@ -400,26 +384,11 @@ asio::awaitable<std::optional<ObjectReads::Bypass>> ObjectReads::serve_cached(Ca
   co_return Bypass{"reading it in segments failed"};
 }
 
-asio::awaitable<void> ObjectReads::forward(Call* call, BackingStore* store,
-                                           std::function<void(const std::string&)> written) {
+asio::awaitable<void> ObjectReads::forward(Call* call, BackingStore* store) {
   const Operation operation = call->request.operation;
   if (operation == Operation::list_objects || operation == Operation::list_objects_v2)
-    co_return co_await listings_.serve(call, store);
-  const auto observed_body = uploads_.observe(call, *store);
-  bool has_written = false;
-  const auto& renamed = call->request.rename_source;
-  const bool is_delete =
-      operation == Operation::delete_object || operation == Operation::delete_objects;
-  std::vector<content::SubjectId> deleted;
-  std::function<void(const std::string&)> on_written = [&](const std::string& key) {
-    if (!std::exchange(has_written, true)) listings_.written(store->config());
-    if (is_delete || (renamed && renamed->key == key))
-      deleted.push_back(content::Subject::of_object(store->config().bucket, key).item);
-    written(key);
-  };
-  co_await store->forward(call, std::move(on_written));
-  if (call->status / 100 != 2) co_return;
-  for (const content::SubjectId object : deleted) free_copy(object);
+    return listings_.serve(call, store);
+  return writes_.forward(call, store);
 }
 
 asio::awaitable<Opened> ObjectReads::open(ObjectName name, std::optional<RangeSpec> first_byte,
@@ -449,11 +418,7 @@ asio::awaitable<std::variant<Listing, Error>> ObjectReads::list(ObjectName prefi
                                                                 std::string token) {
   constexpr std::size_t page_keys = 1000;
   if (const auto store = stores_.find(prefix.bucket); store != stores_.end()) {
-    const TimePoint asked = steady_now();
-    auto page = co_await store->second->list(std::move(prefix.key), std::move(token));
-    if (const auto* listed = std::get_if<Listing>(&page))
-      listings_.revalidate(store->second->config(), {}, listed->objects, asked);
-    co_return page;
+    co_return co_await listings_.list(store->second.get(), std::move(prefix.key), std::move(token));
   }
   if (!table_.is_synced()) co_return table_unsynced();
   if (!table_.find(bucket_space, prefix.bucket)) co_return no_such_bucket(prefix.bucket);
@@ -491,17 +456,6 @@ asio::awaitable<boost::system::error_code> ObjectReads::check_reader(ObjectName 
 std::string ObjectReads::identity_of(const ObjectName& name) const {
   const auto store = stores_.find(name.bucket);
   return store == stores_.end() ? "" : store_source(shared_, *store->second, {name.key})->identity;
-}
-
-void ObjectReads::forget(const ObjectName& name) {
-  const auto store = stores_.find(name.bucket);
-  if (store == stores_.end()) return;
-  for (const bool is_paying : {false, true})
-    shared_.versions().forget(*store_source(shared_, *store->second, {name.key, "", is_paying}));
-}
-
-void ObjectReads::free_copy(content::SubjectId object) {
-  shared_.fetches().copies().free_object(object);
 }
 
 asio::awaitable<std::uint64_t> ObjectReads::remove_records(

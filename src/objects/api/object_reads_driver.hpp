@@ -7,7 +7,7 @@
 #include "content/object_table.hpp"
 #include "content/segments/object_source_driver.hpp"
 #include "objects/api/backed_listings_driver.hpp"
-#include "objects/api/kept_uploads_driver.hpp"
+#include "objects/api/backed_writes_driver.hpp"
 #include "objects/api/s3_call_driver.hpp"
 #include "objects/api/store_sources_driver.hpp"
 #include "objects/s3/listing.hpp"
@@ -35,8 +35,6 @@ class BackingStore;
 
 /// The space of the ObjectTable whose keys are the names of the local buckets.
 inline constexpr std::string_view bucket_space = "/buckets";
-
-using BackingStores = std::map<std::string, std::unique_ptr<BackingStore>, std::less<>>;
 
 /// One version of an object, ready to be read.
 struct OpenObject {
@@ -68,8 +66,7 @@ class ObjectReads {
   /// Answers GetObject and HeadObject. @pre the bucket exists
   boost::asio::awaitable<void> serve(Call* call);
   /// As BackingStore::forward(). The cache learns from listings and keeps uploads.
-  boost::asio::awaitable<void> forward(Call* call, BackingStore* store,
-                                       std::function<void(const std::string&)> written);
+  boost::asio::awaitable<void> forward(Call* call, BackingStore* store);
   /// @param first_byte  where reading will begin, if it will; this saves a round trip
   /// @param listed_etag  without quotes. If the cached version has another, the store is asked.
   boost::asio::awaitable<std::variant<OpenObject, Error>> open(
@@ -86,12 +83,7 @@ class ObjectReads {
                                                                  Credentials caller);
   /// ObjectSource::identity of an object in a backed bucket; empty for other buckets.
   [[nodiscard]] std::string identity_of(const ObjectName& name) const;
-  /// The key was written at the store, so the next read asks there.
-  void forget(const ObjectName& name);
 
-  /// The object was deleted, so its segments leave this node's cache. Call it outside the inputs
-  /// and outputs of the node's core. @param object  content::Subject::item
-  void free_copy(content::SubjectId object);
   /// As content::RecordCache::remove(). The next read of such an object looks it up anew.
   boost::asio::awaitable<std::uint64_t> remove_records(
       std::function<bool(std::string_view)> matches);
@@ -115,7 +107,7 @@ class ObjectReads {
   const BackingStores& stores_;
   UrlSources url_sources_;
   BackedListings listings_{shared_};
-  KeptUploads uploads_{shared_};
+  BackedWrites writes_{shared_, stores_, listings_};
 };
 
 }  // namespace waggle::mirror::s3

@@ -41,6 +41,8 @@ struct Payload;
 [[nodiscard]] std::unique_ptr<RequestBody> open_request_body(HttpExchange& exchange,
                                                              Payload payload);
 
+struct StoreWrite;
+
 /// Lives until the request is answered.
 struct Call {
   HttpExchange* exchange = nullptr;
@@ -51,6 +53,11 @@ struct Call {
   using Delay = std::function<boost::asio::awaitable<bool>()>;
   /// May be empty. Sees a backing store's answer that is no object, before the client does.
   std::function<Delay(const HttpResponseHead&, std::string_view document)> on_store_document;
+  /// May be empty. Is awaited before that, if the request may have changed keys.
+  /// The status is 0 if the store has not responded.
+  std::function<boost::asio::awaitable<void>(const StoreWrite&, unsigned status)> on_store_write;
+  /// If the backing store fails or is slow, the call is left unanswered.
+  bool has_fallback = false;
 
   // What was answered, for metrics and logs.
   unsigned status = 0;

@@ -276,19 +276,8 @@ struct Handler::Parts {
       }
       source->bucket = other->second->config().bucket;
     }
-    std::function<void(const std::string&)> written = [this, store](const std::string& key) {
-      forget(store->config(), key);
-    };
-    co_await deps.reads.forward(call, store, std::move(written));
+    co_await deps.reads.forward(call, store);
     co_return std::nullopt;
-  }
-
-  /// Several backed buckets may be names for one bucket of a store.
-  void forget(const StoreConfig& changed, const std::string& key) const {
-    for (const auto& [name, store] : deps.stores) {
-      if (store->config().endpoint == changed.endpoint && store->config().bucket == changed.bucket)
-        deps.reads.forget({name, key});
-    }
   }
 
   void report(const Call& call, std::chrono::steady_clock::time_point start) const {

@@ -66,7 +66,7 @@ std::shared_ptr<const ObjectSource> store_source(const SharedObjects& shared, Ba
   ObjectSource source;
   source.identity = object_identity(config, target);
   source.question = object_question(config, target);
-  // A write tells only its key, so it could not end the validity of these answers.
+  // A lifecycle rule may remove an old version, and only the store knows the owner.
   const bool is_always_asked = !target.version_id.empty() || !target.expected_owner.empty();
   source.revalidate = is_always_asked ? Duration::zero() : config.revalidate;
   source.stale_if_error = config.stale_if_error;
@@ -78,6 +78,10 @@ std::shared_ptr<const ObjectSource> store_source(const SharedObjects& shared, Ba
   source.subject = content::Subject::of_object(config.bucket, target.key);
   source.is_s3 = true;
   source.is_dataset = purpose != ReadPurpose::keep;
+  source.is_unread = purpose == ReadPurpose::upload;
+  source.changed_subjects = [&config, key = target.key] {
+    return content::Subject::changed_by(config.bucket, key);
+  };
   source.request = [&store, target](const std::optional<RangeSpec>& range,
                                     const std::string& etag) {
     return object_request(store, target, range, etag);

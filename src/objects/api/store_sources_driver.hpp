@@ -5,6 +5,7 @@
 #include "objects/s3/s3_request.hpp"
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -17,6 +18,8 @@ namespace waggle::mirror::s3 {
 
 class BackingStore;
 struct StoreConfig;
+
+using BackingStores = std::map<std::string, std::unique_ptr<BackingStore>, std::less<>>;
 
 /// What a client has asked of the store. Each field may change the store's answer.
 struct StoreTarget {
@@ -32,6 +35,7 @@ enum class ReadPurpose : std::uint8_t {
   client,  ///< see ObjectSource::is_dataset
   keep,    ///< an operator wants the object on this node, as blobs
   pack,    ///< the same, but a small object stays a record
+  upload,  ///< see ObjectSource::is_unread
 };
 
 /// ObjectSource::name() of the source for that target.

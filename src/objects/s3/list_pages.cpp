@@ -48,7 +48,7 @@ std::string_view common_prefix_of(std::string_view key, const PageQuery& query) 
   return key.substr(0, at == std::string_view::npos ? 0 : at + query.delimiter.size());
 }
 
-Page read_page(const content::ObjectTable& table, std::string_view space, const PageQuery& query) {
+Page read_page(const KeyScan& scan, std::string_view space, const PageQuery& query) {
   Page page;
   std::optional<std::string> next = std::max(query.prefix, query.after);
   const content::ObjectTable::Visitor visit = [&](std::string_view key, const TableObject& object) {
@@ -68,7 +68,7 @@ Page read_page(const content::ObjectTable& table, std::string_view space, const 
   };
   while (next && query.entries_max > 0) {
     const std::string first_key = *std::exchange(next, std::nullopt);
-    table.scan(space, first_key, visit);
+    scan(space, first_key, visit);
   }
   return page;
 }
@@ -87,8 +87,8 @@ std::variant<std::size_t, Error> count_parameter(const Request& request, const c
 /// Writes one response.
 class PageWriter {
  public:
-  PageWriter(const content::ObjectTable& table, const Request& request, std::size_t entries_max)
-      : table_(table),
+  PageWriter(const KeyScan& scan, const Request& request, std::size_t entries_max)
+      : scan_(scan),
         request_(request),
         is_encoded_(request.parameter("encoding-type") == "url"),
         requested_max_(std::to_string(entries_max)),
@@ -103,7 +103,7 @@ class PageWriter {
     return end(page);
   }
 
-  std::variant<std::string, Error> objects_v2() {
+  std::variant<std::string, Error> objects_v2(std::string_view token_prefix) {
     const std::string token = parameter("continuation-token");
     const std::string start_after = parameter("start-after");
     const auto resumed = from_hex(token);
@@ -112,7 +112,9 @@ class PageWriter {
                                     token.empty() ? start_after : std::string(as_text(*resumed)));
     add_text(root_, "KeyCount", std::to_string(page.size()));
     if (request_.parameter("continuation-token")) add_text(root_, "ContinuationToken", token);
-    if (page.is_truncated) add_text(root_, "NextContinuationToken", to_hex(as_bytes(page.last)));
+    if (page.is_truncated)
+      add_text(root_, "NextContinuationToken",
+               std::string(token_prefix) + to_hex(as_bytes(page.last)));
     if (!start_after.empty()) add_key(root_, "StartAfter", start_after);
     const bool shows_owner = iequals(parameter("fetch-owner"), "true");
     for (const auto& [key, object] : page.objects) {
@@ -145,7 +147,7 @@ class PageWriter {
     if (!key_marker.empty())
       query_.after =
           upload_key(key_marker, id_marker.empty() ? std::string(1, past_any_key) : id_marker);
-    const Page page = read_page(table_, upload_space(request_.name.bucket), query_);
+    const Page page = read_page(scan_, upload_space(request_.name.bucket), query_);
     begin("ListMultipartUploadsResult", "Bucket", "MaxUploads", page);
     add_selection();
     add_key(root_, "KeyMarker", key_marker);
@@ -167,11 +169,15 @@ class PageWriter {
     const std::string id = parameter("uploadId");
     const std::string& bucket = request_.name.bucket;
     const std::size_t after = std::min(std::get<std::size_t>(marker), part_number_max);
-    const Page page = read_page(table_, part_space(bucket),
+    const Page page = read_page(scan_, part_space(bucket),
                                 {part_prefix(id), "", part_key(id, after), query_.entries_max});
     begin("ListPartsResult", "Bucket", "MaxParts", page);
     add_text(root_, "Key", request_.name.key);
-    add_upload(root_, id, *table_.find(upload_space(bucket), upload_key(request_.name.key, id)));
+    scan_(upload_space(bucket), upload_key(request_.name.key, id),
+          [&](std::string_view, const TableObject& upload) {
+            add_upload(root_, id, *upload);
+            return false;
+          });
     add_text(root_, "PartNumberMarker", std::to_string(after));
     add_text(root_, "NextPartNumberMarker", std::to_string(part_number_of(page.last)));
     for (const auto& [key, part] : page.objects) {
@@ -208,7 +214,7 @@ class PageWriter {
 
   Page begin_objects(const char* root, std::string after) {
     query_.after = std::move(after);
-    Page page = read_page(table_, request_.name.bucket, query_);
+    Page page = read_page(scan_, request_.name.bucket, query_);
     begin(root, "Name", "MaxKeys", page);
     add_selection();
     return page;
@@ -249,7 +255,7 @@ class PageWriter {
     return save_xml(document_);
   }
 
-  const content::ObjectTable& table_;
+  const KeyScan& scan_;
   const Request& request_;
   const bool is_encoded_;
   const std::string requested_max_;
@@ -262,6 +268,11 @@ class PageWriter {
 
 std::variant<std::string, Error> list_page_xml(const content::ObjectTable& table,
                                                const Request& request) {
+  return list_page_xml(std::bind_front(&content::ObjectTable::scan, &table), request, {});
+}
+
+std::variant<std::string, Error> list_page_xml(const KeyScan& scan, const Request& request,
+                                               std::string_view token_prefix) {
   const char* max_name = "max-keys";
   if (request.operation == Operation::list_multipart_uploads) max_name = "max-uploads";
   if (request.operation == Operation::list_parts) max_name = "max-parts";
@@ -270,10 +281,10 @@ std::variant<std::string, Error> list_page_xml(const content::ObjectTable& table
   if (const auto type = request.parameter("encoding-type").value_or("");
       !type.empty() && type != "url")
     return Error{400, "InvalidArgument", "encoding-type must be url."};
-  PageWriter writer(table, request, std::get<std::size_t>(entries_max));
+  PageWriter writer(scan, request, std::get<std::size_t>(entries_max));
   switch (request.operation) {
     case Operation::list_objects_v2:
-      return writer.objects_v2();
+      return writer.objects_v2(token_prefix);
     case Operation::list_object_versions:
       return writer.versions();
     case Operation::list_multipart_uploads:

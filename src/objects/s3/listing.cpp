@@ -1,6 +1,7 @@
 // Listings and errors from an S3 server.
 #include "objects/s3/listing.hpp"
 
+#include "base/msg.hpp"
 #include "base/text.hpp"
 #include "http/error.hpp"
 #include "objects/s3/conditions.hpp"
@@ -84,6 +85,28 @@ Result<Listing> parse_listing(std::string_view xml) {
     if (listing.next_token.empty()) return MirrorError::malformed;
   }
   return listing;
+}
+
+std::string encode_listed_objects(const std::vector<ListedObject>& objects) {
+  MsgWriter out;
+  out.array(4 * objects.size());
+  for (const ListedObject& object : objects) {
+    out.bin(as_bytes(object.key)).uint(object.size).bin(as_bytes(object.etag));
+    out.uint(static_cast<std::uint64_t>(std::max<std::int64_t>(object.modified_seconds, 0)));
+  }
+  return std::string(as_text(out.bytes()));
+}
+
+Result<std::vector<ListedObject>> decode_listed_objects(std::string_view bytes) {
+  constexpr std::uint64_t seconds_max = 253'402'300'799;  // the end of the year 9999
+  MsgReader in = MsgReader::parse(as_bytes(bytes), {.depth = 1, .elements = bytes.size()});
+  std::vector<ListedObject> objects;
+  while (in.ok() && in.remaining() > 0) {
+    objects.push_back({std::string(as_text(in.bin())), in.uint(), std::string(as_text(in.bin())),
+                       static_cast<std::int64_t>(in.uint(seconds_max))});
+  }
+  if (!in.done()) return in.error();
+  return objects;
 }
 
 std::string describe_error_xml(std::string_view xml) {

@@ -10,6 +10,7 @@
 #include "objects/stores/multipart_put_driver.hpp"
 #include "objects/stores/store_client_driver.hpp"
 #include "objects/stores/store_messages.hpp"
+#include "objects/stores/store_write.hpp"
 #include "objects/stores/upload_sources_driver.hpp"
 
 #include <chrono>
@@ -38,8 +39,7 @@ constexpr BackoffPolicy listing_retry_policy{std::chrono::milliseconds(100),
 /// One client request on its way through the store.
 class ForwardedCall {
  public:
-  ForwardedCall(StoreClient& client, Call& call, std::function<void(const std::string&)> written)
-      : client_(client), call_(call), written_(std::move(written)) {}
+  ForwardedCall(StoreClient& client, Call& call) : client_(client), call_(call) {}
 
   asio::awaitable<void> run() {
     prepare_head();
@@ -49,8 +49,9 @@ class ForwardedCall {
     sent_ = client_.request(std::move(request_));
     if (call_.exchange->client_gone()) sent_->cancel();
     auto head = co_await sent_->start();
+    if (call_.has_fallback && (!head || head->status >= 500 || head->status == 429)) co_return;
     if (!head || (upload_ && !upload_->is_complete() && head->status < 300)) {
-      report_written();
+      co_await report_write(0);
       Error failure = client_.failure(head ? make_error_code(MirrorError::protocol) : head.error());
       if (upload_ && upload_->error()) failure = *upload_->error();
       co_return co_await call_.fail(std::move(failure));
@@ -76,22 +77,15 @@ class ForwardedCall {
     request_.key = asked.name.key;
     request_.query = query_for_store(asked.query);
     request_.headers = headers_for_store(http.headers, asked);
-    request_.silence_max = store_silence_max;
+    if (!call_.has_fallback) request_.silence_max = store_silence_max;
     const Operation operation = asked.operation;
     request_.unsigned_headers = incidental_headers(http.headers, operation);
     if (operation == Operation::list_objects || operation == Operation::list_objects_v2)
       request_.retries_max = brief_retries_max;
-    const bool is_other_write =
-        operation == Operation::other && http.method != "GET" && !http.is_head();
-    if (operation == Operation::put_object || operation == Operation::copy_object ||
-        operation == Operation::delete_object ||
-        operation == Operation::complete_multipart_upload ||
-        (is_other_write && !asked.name.key.empty()))
-      changed_keys_ = {asked.name.key};
+    write_ = StoreWrite::of(http.method, asked, http.headers);
     if (asked.rename_source) {
       request_.headers.emplace_back("x-amz-rename-source",
                                     rename_source_for_store(asked, client_.config().bucket));
-      changed_keys_.push_back(asked.rename_source->key);
     }
   }
 
@@ -154,7 +148,7 @@ class ForwardedCall {
       auto parsed = parse_delete_request(buffered_);
       if (auto* error = std::get_if<Error>(&parsed)) return std::move(*error);
       for (Deletion& each : std::get<DeleteRequest>(parsed).objects)
-        changed_keys_.push_back(std::move(each.key));
+        write_.changes.push_back({std::move(each.key), each.version_id.empty()});
     }
     if (buffered_.size() <= buffered_upload_bytes_max) {
       request_.body = std::move(buffered_);
@@ -166,15 +160,18 @@ class ForwardedCall {
 
   asio::awaitable<void> put_in_parts() {
     auto result = co_await multipart_->run(std::move(buffered_));
-    report_written();
-    if (auto* error = std::get_if<Error>(&result)) co_return co_await call_.fail(std::move(*error));
+    Error* error = std::get_if<Error>(&result);
+    const unsigned status = error != nullptr ? error->status : 200;
+    co_await report_write(status);
+    if (error != nullptr) co_return co_await call_.fail(std::move(*error));
     HttpResponseHead response{200, std::get<Fields>(std::move(result)), 0};
     call_.begin(std::move(response), content::Source::upstream);
   }
 
   /// A write may take effect with the head or with the end of the body, so it is reported twice.
   asio::awaitable<void> relay_stream(HttpResponseHead response) {
-    report_written();
+    const unsigned status = response.status;
+    co_await report_write(status);
     call_.begin(std::move(response), content::Source::upstream);
     if (call_.exchange->request().is_head()) co_return;
     Bytes piece(forwarded_piece_bytes);
@@ -184,7 +181,7 @@ class ForwardedCall {
       if (!count || *count == 0) break;
       co_await write(as_text(ByteView(piece).first(*count)));
     }
-    report_written();
+    co_await report_write(status);
   }
 
   /// A store may send the head of a copy or a completion first, and finish it with the document.
@@ -199,9 +196,10 @@ class ForwardedCall {
       count = MirrorError::too_large;
       if (document.size() <= 4 * xml_bytes_max) count = co_await sent_->read_some(piece);
     }
-    report_written();
+    co_await report_write(response.status);
     const bool has_begun = call_.exchange->begun();
     if (!count && has_begun) co_return cut();
+    if (!count && call_.has_fallback) co_return;
     if (!count) co_return co_await call_.fail(client_.failure(count.error()));
     const StoreConfig& config = client_.config();
     if (config.bucket != config.name) document = rename_bucket(document, config.name);
@@ -242,16 +240,14 @@ class ForwardedCall {
     call_.exchange->cut();
   }
 
-  void report_written() {
-    for (const std::string& key : changed_keys_) {
-      if (written_) written_(key);
-    }
+  asio::awaitable<void> report_write(unsigned status) {
+    if (call_.on_store_write && !write_.changes.empty())
+      co_await call_.on_store_write(write_, status);
   }
 
   StoreClient& client_;
   Call& call_;
-  std::function<void(const std::string&)> written_;
-  std::vector<std::string> changed_keys_;
+  StoreWrite write_;
   StoreRequest request_;
   std::string buffered_;
   std::optional<MemoryUpload> memory_;
@@ -327,10 +323,9 @@ class SigningStore final : public BackingStore {
     }
   }
 
-  asio::awaitable<void> forward(Call* call,
-                                std::function<void(const std::string&)> written) override {
+  asio::awaitable<void> forward(Call* call) override {
     const std::shared_ptr<StoreClient> client = client_;
-    const auto forwarded = std::make_shared<ForwardedCall>(*client, *call, std::move(written));
+    const auto forwarded = std::make_shared<ForwardedCall>(*client, *call);
     call->exchange->on_client_gone([weak = std::weak_ptr(forwarded)] {
       if (const auto running = weak.lock()) running->cancel();
     });

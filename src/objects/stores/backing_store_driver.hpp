@@ -60,10 +60,8 @@ class BackingStore {
   virtual boost::asio::awaitable<std::variant<Listing, Error>> list(std::string prefix,
                                                                     std::string token) = 0;
   /// Sends the client's request to the store, and the response to the client; both bodies are
-  /// streamed. `written` is called with each key that may have changed, before the client gets
-  /// the response. @pre a copy source is a bucket at the same endpoint, named as the store does
-  virtual boost::asio::awaitable<void> forward(Call* call,
-                                               std::function<void(const std::string&)> written) = 0;
+  /// streamed. @pre a copy source is a bucket at the same endpoint, named as the store does
+  virtual boost::asio::awaitable<void> forward(Call* call) = 0;
 };
 
 struct StoreServices {

@@ -30,6 +30,7 @@ unit_programs += {'node': {'sources': files(
   'system/persistent_state_test.cpp',
   'system/state_files_test.cpp',
   'system/told_log_test.cpp',
+  'writes/write_sync_test.cpp',
 ), 'dependencies': [node_dep]}}
 test_cluster_lib = static_library('test_cluster', 'test_cluster.cpp', override_options: unit_options,
   dependencies: [daemon_dep, unit_header_deps])

@@ -1,0 +1,157 @@
+// A journal that cannot be written is emptied, which tells the next run that it has lost entries.
+#include "node/writes/write_sync_driver.hpp"
+
+#include "base/io/async_driver.hpp"
+#include "base/io/read_file_driver.hpp"
+#include "http/callback_gate_driver.hpp"
+#include "node/core_loop_driver.hpp"
+#include "node/system/log_driver.hpp"
+
+#include <random>
+#include <utility>
+
+namespace waggle::node {
+namespace {
+
+constexpr std::size_t write_journal_bytes_max = 128 * limits::MiB;
+constexpr std::size_t write_journal_growth_min = 4 * limits::MiB;
+constexpr Duration write_journal_retry_period = std::chrono::seconds(30);
+
+std::unique_ptr<WriteSync> open_write_sync(const Distributor& distributor,
+                                           const std::string& path) {
+  const gossip::Gossip& gossip = distributor.gossip();
+  std::random_device random;
+  WriteSync::Config config{
+      distributor.self(),
+      make_writer_id(unix_now_ms(), std::uniform_int_distribution<std::uint64_t>()(random)),
+      gossip.app_payload_bytes_max(), [&gossip] { return WriteMembers::of(gossip); }};
+  const auto text = read_file(path, write_journal_bytes_max);
+  std::optional<ByteView> file;
+  if (text || text.error() != boost::system::errc::no_such_file_or_directory)
+    file = text ? as_bytes(*text) : ByteView();
+  return std::make_unique<WriteSync>(std::move(config), steady_now(), unix_now_ms(), file);
+}
+
+}  // namespace
+
+WriteSyncDriver::WriteSyncDriver(boost::asio::any_io_executor executor,
+                                 boost::asio::any_io_executor workers, CoreLoop& core,
+                                 const std::string& path)
+    : executor_(std::move(executor)),
+      workers_(std::move(workers)),
+      core_(core),
+      file_(path, 0600),
+      sync_(open_write_sync(core.distributor(), path)) {
+  core_.on_app(AppKind::writes, [this](const NodeId& from, ByteView payload) {
+    if (const auto message = decode_write_message(payload))
+      sync_->handle_message(steady_now(), from, *message);
+    drain();
+  });
+}
+
+WriteSyncDriver::~WriteSyncDriver() {
+  core_.on_app(AppKind::writes, [](const NodeId&, ByteView) {});
+}
+
+void WriteSyncDriver::activate() {
+  if (sync_->is_active()) return;
+  rewrite();
+  sync_->activate(steady_now());
+  spawn(executor_, tick());
+  spawn(executor_, maintain_file());
+}
+
+boost::asio::awaitable<void> WriteSyncDriver::announce(std::vector<content::SubjectId> ids) {
+  const std::uint64_t count = sync_->write(steady_now(), ids);
+  drain();
+  return await_passed(count);
+}
+
+boost::asio::awaitable<void> WriteSyncDriver::await_passed(std::uint64_t count) {
+  if (sync_->passed_count() >= count) co_return;
+  mirror::CallbackGate<void> gate(executor_);
+  waiting_.emplace(count, gate.callback());
+  static_cast<void>(co_await gate.wait(std::chrono::steady_clock::time_point::max()));
+}
+
+std::uint64_t WriteSyncDriver::to_disk(std::optional<TimePoint> time) {
+  const std::uint64_t node_ms = sync_->to_disk(steady_now(), unix_now_ms(), time);
+  store_frames();
+  return node_ms;
+}
+
+std::optional<TimePoint> WriteSyncDriver::from_disk(std::uint64_t node_ms) {
+  return sync_->from_disk(steady_now(), node_ms);
+}
+
+void WriteSyncDriver::drain() {
+  store_frames();
+  while (const auto send = sync_->poll_send())
+    core_.send_app(send->to, AppKind::writes, encode_write_message(send->message));
+  while (const auto id = sync_->poll_deleted()) {
+    // The listener changes the cache, which it must not do from inside an output of the core.
+    post_task(executor_, [this, id = *id] {
+      if (on_deleted_) on_deleted_(id);
+    });
+  }
+  while (!waiting_.empty() && waiting_.begin()->first <= sync_->passed_count())
+    waiting_.extract(waiting_.begin()).mapped()({});
+}
+
+void WriteSyncDriver::store_frames() {
+  const Bytes frames = sync_->journal().take_frames();
+  if (frames.empty() || !file_.is_intact()) return;
+  needs_sync_ = true;
+  if (!file_.append(frames) || file_.size() > 2 * rewritten_bytes_ + write_journal_growth_min)
+    rewrite();
+}
+
+void WriteSyncDriver::rewrite() {
+  const auto written = file_.replace(std::string(as_text(sync_->snapshot())));
+  rewritten_bytes_ = file_.size();
+  if (std::exchange(has_failed_, !written) || written) return;
+  const Descriptor emptied(
+      ::open(file_.path().c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600));
+  logger(LogModule::objects)
+      .warn(
+          "cannot write {}: {}; after a restart, each cached object is checked at its store. Check "
+          "the disk",
+          file_.path(), written.error().message());
+}
+
+void WriteSyncDriver::log_coverage() {
+  using State = content::Coverage::State;
+  const State state = freshness().state(steady_now());
+  if (state == State::recovering || is_partial_ == (state == State::partial)) return;
+  is_partial_ = !is_partial_;
+  logger(LogModule::objects)
+      .info("{}", is_partial_ ? "members do not answer, so each read of a backed bucket checks its "
+                                "version at the store; see `waggle members`"
+                              : "reads of backed buckets use cached versions again");
+}
+
+boost::asio::awaitable<void> WriteSyncDriver::tick() {
+  for (;;) {
+    sync_->handle_timeout(steady_now());
+    drain();
+    log_coverage();
+    co_await sleep_for(WriteSync::tick_period);
+  }
+}
+
+boost::asio::awaitable<void> WriteSyncDriver::maintain_file() {
+  const std::function<bool()> sync_file = [path = file_.path()] {
+    const Descriptor file(::open(path.c_str(), O_WRONLY | O_CLOEXEC));
+    return file.is_open() && ::fdatasync(file.get()) == 0;
+  };
+  for (;;) {
+    const Duration period = has_failed_ ? write_journal_retry_period : std::chrono::seconds(1);
+    co_await sleep_for(period);
+    bool is_stored = !has_failed_;
+    if (is_stored && std::exchange(needs_sync_, false))
+      is_stored = co_await run_blocking(workers_, sync_file);
+    if (!is_stored) rewrite();
+  }
+}
+
+}  // namespace waggle::node
