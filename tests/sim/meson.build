@@ -1,6 +1,7 @@
 # The simulator: no driver, no Asio.
 sim_lib = static_library('waggle_sim',
   'content.cpp',
+  'directory_host.cpp',
   'fault_plan.cpp',
   'hostile.cpp',
   'network.cpp',
@@ -31,3 +32,6 @@ sim_dep = declare_dependency(link_with: [worlds_lib, sim_lib], include_directori
 
 # Random runs by seed: ./dev sim, ./dev soak.
 executable('storm', 'storm.cpp', dependencies: [sim_dep])
+# Histories of S3 operations by seed, for the checker of the end-to-end tests.
+histories = executable('histories', 'buckets/bucket_node.cpp', 'buckets/histories.cpp', 'buckets/history_run.cpp',
+  override_options: core_options, dependencies: [sim_dep, fmt_dep])

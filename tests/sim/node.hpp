@@ -66,6 +66,7 @@ class Node {
   void dial_failed(const NodeId& peer);
   void pull(const Blob& blob, const std::string& origin, const ReadPlan& plan = {});
   void send_on_session(const NodeId& to, node::AppKind kind, ByteView payload);
+  void send_app(const NodeId& to, node::AppKind kind, ByteView payload);
   void drain();
   void leave();
   void keys_changed();
