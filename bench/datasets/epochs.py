@@ -5,7 +5,8 @@
   epochs   three nodes read two epochs; the second begins with a listing, after `revalidate` has passed
   million  one node caches many objects of 1 KiB and restarts; then a peer reads a sample
   quota    four nodes, each with room for 40 % of a dataset, read three epochs; one line for small and one for large objects
-In each epoch the dataset is shuffled anew and divided among the nodes. The store is synthetic, and every body is checked."""
+In each epoch the dataset is shuffled anew and divided among the nodes. The store is synthetic, and every body is checked.
+With --against, epochs also measures a release, and gives this tree's times and CPU times as ratios to the release's."""
 
 import argparse
 import contextlib
@@ -14,19 +15,20 @@ import os
 import pathlib
 import random
 import re
+import subprocess
 import sys
 import time
 from collections.abc import Iterator
 from typing import Any
+from unittest import mock
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "tests" / "e2e"))
 
-from harness.cases import Context  # noqa: E402
-from harness.cluster import merged  # noqa: E402
+from harness.cluster import Cluster, merged  # noqa: E402
 from harness.datasets.reader import address_of, read_objects, read_shards  # noqa: E402
 from harness.datasets.synthetic import Dataset, SyntheticStore  # noqa: E402
-from harness.objects import BACKED, peak_memory_bytes, s3, start_nodes  # noqa: E402
+from harness.objects import BACKED, keys_config, peak_memory_bytes, s3  # noqa: E402
 from harness.process import Scratch, end_in_order, wait_for  # noqa: E402
 from harness.s3_client import path_of  # noqa: E402
 
@@ -34,6 +36,8 @@ KIB, MIB = 1 << 10, 1 << 20
 QUOTA_SHARE = 0.4
 RESTART_SECONDS_MAX = 1800
 FILL_WORKERS = 64
+RELEASE_RATIO_MAX = 1.15
+SECOND_REQUEST_SHARE_MAX = 0.01
 
 Row = dict[str, Any]
 
@@ -51,10 +55,12 @@ class Site:
     """A store with one dataset, and nodes in front of it."""
 
     def __init__(self, scratch: Scratch, dataset: Dataset, node_count: int, latency: float, revalidate: str,
-                 max_bytes: int | str = "1TiB") -> None:
+                 max_bytes: int | str = "1TiB", first_node: int = 1) -> None:
         self.dataset, self.store = dataset, SyntheticStore(scratch, dataset, latency=latency)
         config = merged(self.store.config(revalidate=revalidate), {"cache": {"max_bytes": max_bytes}})
-        self.cluster = start_nodes(Context(scratch), node_count, config=config)
+        # The store stands in for the registry, which no row uses.
+        self.cluster = Cluster(scratch, self.store, node_count, config=merged(keys_config(scratch), config), first=first_node)
+        self.cluster.start()
         self.nodes = self.cluster.nodes
         self._random = random.Random(1)
         time.sleep(1.2)  # members open their sessions one second after they have met
@@ -92,25 +98,74 @@ class Site:
                 "store": cpu_seconds(self.store.process.pid)}
 
 
+class Epochs:
+    """The two epochs of one build. Another build can be measured while this one waits for `revalidate`."""
+
+    def __init__(self, scratch: Scratch, options: argparse.Namespace, first_node: int = 1) -> None:
+        self._options = options
+        self._site = Site(scratch, Dataset(options.objects, 16 * KIB), 3, options.latency_ms / 1000, f"{options.revalidate}s",
+                          first_node=first_node)
+        self._first: Row = {}
+        self._expiry = 0.0
+
+    def read_direct(self) -> Row:
+        with self._site.measured() as direct:
+            self._site.read_epoch(self._options.workers, is_direct=True)
+        return direct
+
+    def read_first(self) -> None:
+        with self._site.measured() as self._first:
+            self._site.read_epoch(self._options.workers)
+        self._expiry = time.monotonic() + self._options.revalidate
+
+    def read_second(self, direct: Row) -> Row:
+        """Returns the results of both epochs. The time of the second includes its listing. The direct epoch has none."""
+        time.sleep(max(self._expiry - time.monotonic(), 0))
+        with self._site.measured() as second:
+            with self._site.measured() as listing:
+                self._site.list_objects()
+            self._site.read_epoch(self._options.workers)
+        first_ratio, second_ratio = (epoch["seconds"] / direct["seconds"] for epoch in (self._first, second))
+        request_share = second["requests"] / direct["requests"]
+        return {"first_to_direct": round(first_ratio, 2), "second_to_direct": round(second_ratio, 2),
+                "second_request_share": round(request_share, 4),
+                "met": (first_ratio <= 1.3 and second_ratio <= 0.5 and request_share <= SECOND_REQUEST_SHARE_MAX
+                        and second["object_bytes"] == 0),
+                "first": self._first, "second": second, "listing_seconds": listing["seconds"]}
+
+
+def release_build(commit: str) -> str:
+    """The directory of its programs. The first call builds them."""
+    found = subprocess.run([ROOT / "dev.d" / "release.sh", commit], stdout=subprocess.PIPE, text=True, check=False)
+    if found.returncode != 0:
+        sys.exit(found.returncode)
+    return found.stdout.strip()
+
+
+def compared(own: Row, release: Row) -> Row:
+    ratios, tick = {}, 1 / os.sysconf("SC_CLK_TCK")
+    for epoch in ("first", "second"):
+        ratios[f"{epoch}_seconds"] = own[epoch]["seconds"] / release[epoch]["seconds"]
+        ratios[f"{epoch}_cpu"] = own[epoch]["cpu_seconds"]["daemons"] / max(release[epoch]["cpu_seconds"]["daemons"], tick)
+    return {"ratios": {name: round(ratio, 3) for name, ratio in ratios.items()},
+            "met": max(ratios.values()) <= RELEASE_RATIO_MAX and own["second_request_share"] <= SECOND_REQUEST_SHARE_MAX,
+            "release": {name: value for name, value in release.items() if name != "met"}}
+
+
 def epochs(scratch: Scratch, options: argparse.Namespace) -> Row:
-    """The time of the second epoch includes its listing. The direct epoch has none."""
-    site = Site(scratch, Dataset(options.objects, 16 * KIB), 3, options.latency_ms / 1000, f"{options.revalidate}s")
-    with site.measured() as direct:
-        site.read_epoch(options.workers, is_direct=True)
-    with site.measured() as first:
-        site.read_epoch(options.workers)
-    time.sleep(options.revalidate)
-    with site.measured() as second:
-        with site.measured() as listing:
-            site.list_objects()
-        site.read_epoch(options.workers)
-    first_ratio, second_ratio = (epoch["seconds"] / direct["seconds"] for epoch in (first, second))
-    request_share = second["requests"] / direct["requests"]
-    return {"objects": options.objects, "latency_ms": options.latency_ms, "workers": options.workers,
-            "revalidate_seconds": options.revalidate, "first_to_direct": round(first_ratio, 2),
-            "second_to_direct": round(second_ratio, 2), "second_request_share": round(request_share, 4),
-            "met": first_ratio <= 1.3 and second_ratio <= 0.5 and request_share <= 0.01 and second["object_bytes"] == 0,
-            "direct": direct, "first": first, "second": second, "listing_seconds": listing["seconds"]}
+    builds = [Epochs(scratch, options)]
+    if options.against:
+        with mock.patch.dict(os.environ, WAGGLE_BUILD=release_build(options.against)):
+            builds.append(Epochs(scratch, options, first_node=4))
+    direct = builds[0].read_direct()
+    for build in builds:
+        build.read_first()
+    results = [build.read_second(direct) for build in builds]
+    row = {"objects": options.objects, "latency_ms": options.latency_ms, "workers": options.workers,
+           "revalidate_seconds": options.revalidate, **results[0], "direct": direct}
+    if options.against:
+        row["against"] = {"commit": options.against, **compared(*results)}
+    return row
 
 
 def million(scratch: Scratch, options: argparse.Namespace) -> Row:
@@ -182,8 +237,12 @@ def main() -> None:
             ("--large-objects", 500, "large objects for quota"),
             ("--large-mib", 4, "their size")):
         parser.add_argument(option, type=int, default=default, help=f"{meaning}; default: {default}")
-    parser.add_argument("rows", nargs="*", default=list(rows))
+    parser.add_argument("--against", metavar="COMMIT", help="a release to compare epochs with; see dev.d/release.sh --list")
+    parser.add_argument("rows", nargs="*", help="default: all, or epochs with --against")
     options = parser.parse_args()
+    options.rows = options.rows or (["epochs"] if options.against else list(rows))
+    if options.against and "epochs" not in options.rows:
+        parser.error("--against needs the row epochs")
     if unknown := set(options.rows) - set(rows):
         parser.error(f"no such row: {', '.join(sorted(unknown))}")
     end_in_order()
