@@ -91,7 +91,7 @@ objects:
   #     credentials_file: ""    # "": the AWS_* variables, or unsigned requests
   #     instance_role: false    # true: the container's or the instance's role may be used
   #     read_only: false        # true: every write gets 403
-  #     revalidate: 1s          # how long an object's version is cached; 0 = always check, never = objects do not change
+  #     revalidate: 1s          # how late a write past waggle may be seen; 0 = always check, never = there are none
   #     stale_if_error: 0s      # how much longer cached objects are served while the store fails
   #     keep_uploads: true      # false: an upload is cached only when it is read
   #     addressing: auto        # auto | path | virtual: whether the bucket goes into the store's host name
