@@ -41,6 +41,27 @@ SegmentOwners::Lease SegmentOwners::lease_blob(const Digest& blob) {
   return lease;
 }
 
+void SegmentOwners::lease_to_peers(TimePoint now, const std::vector<Digest>& blobs) {
+  const auto lease = std::make_shared<TimePoint>(now + peer_grace);
+  for (const Digest& blob : blobs) {
+    peer_leases_[blob] = lease;
+    extend(lease, blob);
+  }
+}
+
+void SegmentOwners::note_peer_read(TimePoint now, const Digest& blob) {
+  const auto lease = peer_leases_.find(blob);
+  if (lease != peer_leases_.end()) *lease->second = now + peer_grace;
+}
+
+void SegmentOwners::expire_peer_leases(TimePoint now) {
+  std::erase_if(peer_leases_, [now](const auto& lease) { return *lease.second <= now; });
+}
+
+bool SegmentOwners::is_kept_for_peers(const Digest& blob) const {
+  return peer_leases_.contains(blob) && !is_owned(blob);
+}
+
 bool SegmentOwners::take_if_unused(const Digest& blob) {
   const auto candidate = candidates_.find(blob);
   if (candidate == candidates_.end()) return false;

@@ -3,7 +3,9 @@
 #pragma once
 
 #include "base/digest.hpp"
+#include "base/time.hpp"
 
+#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -25,6 +27,8 @@ class SegmentOwners {
 
   /// Beyond this, link() is refused, and only eviction removes the blob.
   static constexpr std::size_t links_max = 524'288;
+  /// A holder does not know of the reads on other nodes, so it waits this long for their requests.
+  static constexpr Duration peer_grace = std::chrono::minutes(1);
 
   /// True if the link is new.
   bool link(Owner owner, const Digest& blob);
@@ -37,6 +41,14 @@ class SegmentOwners {
   /// Makes the lease cover the blob too.
   void extend(const Lease& lease, const Digest& blob) { candidates_[blob].emplace_back(lease); }
   [[nodiscard]] Lease lease_blob(const Digest& blob);
+
+  /// Leases the blobs of a deleted object until no peer has read any of them for peer_grace.
+  void lease_to_peers(TimePoint now, const std::vector<Digest>& blobs);
+  void note_peer_read(TimePoint now, const Digest& blob);
+  /// Costs O(blobs that are leased to peers).
+  void expire_peer_leases(TimePoint now);
+  /// True if the blob is leased to peers and has no owner.
+  [[nodiscard]] bool is_kept_for_peers(const Digest& blob) const;
 
   /// True, once, if a blob that was unlinked or leased has neither an owner nor a lease.
   [[nodiscard]] bool take_if_unused(const Digest& blob);
@@ -55,6 +67,8 @@ class SegmentOwners {
   std::map<Digest, std::size_t> owner_counts_;
   std::map<Owner, std::weak_ptr<void>> reads_;
   std::map<Digest, std::vector<std::weak_ptr<void>>> candidates_;  ///< with their leases
+  /// The blobs of one object share a lease, whose value is its end.
+  std::map<Digest, std::shared_ptr<TimePoint>> peer_leases_;
 };
 
 }  // namespace waggle::cache

@@ -16,7 +16,10 @@ namespace waggle::node {
 
 CachedSegments::CachedSegments(const Deps& deps, std::string journal_path)
     : deps_(deps), file_(std::move(journal_path), 0600) {
-  deps_.local.on_peer_read([this](const Digest& blob) { note_read(blob); });
+  deps_.local.on_peer_read([this](const Digest& blob) {
+    owners_.note_peer_read(deps_.core.now(), blob);
+    note_read(blob);
+  });
 }
 
 CachedSegments::~CachedSegments() { deps_.local.on_peer_read({}); }
@@ -76,7 +79,7 @@ void CachedSegments::link(content::SubjectId object, const Digest& blob) {
 }
 
 void CachedSegments::note_read(const Digest& blob) {
-  if (!is_unread(blob)) return;
+  if (!is_unread(blob) || owners_.is_kept_for_peers(blob)) return;
   deps_.core.inventory().set_kind(blob, cache::CopyKind::segment);
   record({OwnerChange::Kind::read, 0, blob});
 }
@@ -97,7 +100,18 @@ void CachedSegments::free_object(content::SubjectId object) {
   if (object == 0) return;
   const std::vector<Digest> blobs = owners_.unlink(object);
   if (!blobs.empty()) record({OwnerChange::Kind::freed, object});
+  if (deps_.core.distributor().gossip().live().size() > 1) keep_for_peers(blobs);
   for (const Digest& blob : blobs) release(blob, nullptr);
+}
+
+void CachedSegments::keep_for_peers(const std::vector<Digest>& blobs) {
+  owners_.lease_to_peers(deps_.core.now(), blobs);
+  for (const Digest& blob : blobs) {
+    if (!owners_.is_kept_for_peers(blob) || is_other_content(blob)) continue;
+    // Like an upload without an owner, the blob is evicted first, and freed after a restart.
+    deps_.core.inventory().set_kind(blob, cache::CopyKind::unread_upload);
+    record({OwnerChange::Kind::uploaded, 0, blob});
+  }
 }
 
 bool CachedSegments::is_unread(const Digest& blob) const {
@@ -105,12 +119,15 @@ bool CachedSegments::is_unread(const Digest& blob) const {
   return copy != nullptr && copy->kind == cache::CopyKind::unread_upload;
 }
 
-void CachedSegments::discard(const Digest& blob) {
-  // A file of a model or an image may have the same bytes.
+bool CachedSegments::is_other_content(const Digest& blob) const {
   const auto is_other = [](const Supplier& supplier) {
     return supplier.place.protocol != content::Protocol::object;
   };
-  if (std::ranges::any_of(deps_.provenance.of(blob).suppliers(), is_other)) return;
+  return std::ranges::any_of(deps_.provenance.of(blob).suppliers(), is_other);
+}
+
+void CachedSegments::discard(const Digest& blob) {
+  if (is_other_content(blob)) return;
   // maintain() comes back to it.
   if (deps_.core.inventory().catalog().is_being_downloaded(blob))
     return owners_.extend(nullptr, blob);
@@ -121,6 +138,7 @@ void CachedSegments::discard(const Digest& blob) {
 boost::asio::awaitable<void> CachedSegments::maintain() {
   for (;;) {
     co_await sleep_for(std::chrono::seconds(1));
+    owners_.expire_peer_leases(deps_.core.now());
     for (const Digest& blob : owners_.take_unused()) discard(blob);
   }
 }

@@ -10,6 +10,7 @@
 #include <boost/asio/awaitable.hpp>
 
 #include <string>
+#include <vector>
 
 namespace waggle::node {
 
@@ -48,6 +49,9 @@ class CachedSegments final : public content::SegmentCopies {
 
  private:
   [[nodiscard]] bool is_unread(const Digest& blob) const;
+  /// True if a file of a model or an image has the same bytes.
+  [[nodiscard]] bool is_other_content(const Digest& blob) const;
+  void keep_for_peers(const std::vector<Digest>& blobs);
   void note_read(const Digest& blob);
   void replay(const OwnerChange& change);
   void discard(const Digest& blob);

@@ -44,6 +44,27 @@ TEST_SUITE("cache/segment_owners") {
     CHECK(owners.take_unused().empty());
   }
 
+  TEST_CASE_FIXTURE(OwnedSegment, "a peer's read of one blob keeps all of a deleted object") {
+    const TimePoint start{};
+    const Duration grace = SegmentOwners::peer_grace;
+    owners.link(1, sha256_of(as_bytes("next segment")));
+    owners.lease_to_peers(start, owners.unlink(1));
+    owners.note_peer_read(start + grace / 2, blob);
+    owners.expire_peer_leases(start + grace);
+    CHECK(owners.take_unused().empty());
+    owners.expire_peer_leases(start + grace / 2 + grace);
+    CHECK(owners.take_unused().size() == 2);
+  }
+
+  TEST_CASE_FIXTURE(OwnedSegment, "a blob that is written again outlasts the lease to peers") {
+    owners.lease_to_peers(TimePoint{}, owners.unlink(1));
+    CHECK(owners.is_kept_for_peers(blob));
+    owners.link(1, blob);
+    CHECK_FALSE(owners.is_kept_for_peers(blob));
+    owners.expire_peer_leases(TimePoint{} + SegmentOwners::peer_grace);
+    CHECK(owners.take_unused().empty());
+  }
+
   TEST_CASE_FIXTURE(OwnedSegment, "an evicted blob loses its owners") {
     owners.prune([](const Digest&) { return false; });
     CHECK_FALSE(owners.is_owned(blob));

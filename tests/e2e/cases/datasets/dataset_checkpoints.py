@@ -3,7 +3,7 @@
 import os
 import pathlib
 
-from harness.cases import Skip, case, expect, expect_equal
+from harness.cases import Skip, case, expect, expect_equal, long_case
 from harness.objects import BACKED, Store, s3, start_nodes
 from harness.operations.commands import run
 from harness.process import wait_for
@@ -18,8 +18,8 @@ def node_and_store(context, quota_mib=64, **settings):
     return start_nodes(context, 1, store, config).nodes[0], store
 
 
-def wait_cached_mib(node, wanted):
-    wait_for(lambda: sum(blob["size"] for blob in node.api("blobs")["blobs"] if blob["complete"]) // MIB == wanted, 30,
+def wait_cached_mib(node, wanted, timeout=30):
+    wait_for(lambda: sum(blob["size"] for blob in node.api("blobs")["blobs"] if blob["complete"]) // MIB == wanted, timeout,
              f"the cache has {wanted} MiB")
 
 
@@ -121,6 +121,47 @@ def _(context):
         s3(node).delete(BACKED, "key")
         expect(response.read() == content, "the read has other content")
     wait_cached_mib(node, 0)
+
+
+@case("a read outlasts the delete on other nodes, also on one that has not served it yet")
+def _(context):
+    store, path = Store(context.scratch), path_of(BACKED, "key")
+    first, last, reader = start_nodes(context, 3, store).nodes
+    content = store.put("key", os.urandom(128 * MIB))
+    for node, begin, end in ((first, 0, 112), (last, 112, 128)):
+        s3(node).request("GET", path, None, {"Range": f"bytes={begin * MIB}-{end * MIB - 1}"})
+        wait_cached_mib(node, end - begin)
+    with s3(reader).open("GET", path) as response:
+        s3(first).delete(BACKED, "key")
+        expect_equal(s3(last).get(BACKED, "key").status, 404, "a read that begins after the delete")
+        expect(response.read() == content, "the read has other content")
+
+
+def cluster_with_deleted_copy(context):
+    """Returns a node with 8 MiB of a dataset and 8 MiB that were deleted through another node, the store and the dataset."""
+    store = Store(context.scratch)
+    holder, other = start_nodes(context, 2, store, {"cache": {"max_bytes": 22 * MIB}}).nodes
+    dataset = read_dataset(holder, store, "data", 2)
+    deleted = read_dataset(holder, store, "deleted", 2)
+    wait_cached_mib(holder, 16)
+    for key in deleted:
+        s3(other).delete(BACKED, key)
+    return holder, store, dataset
+
+
+@long_case("a delete through one node frees another node's copy")
+def _(context):
+    holder, _, _ = cluster_with_deleted_copy(context)
+    wait_cached_mib(holder, 8, timeout=180)
+
+
+@case("a deleted copy that stays for peers is evicted first, and a restart frees the rest")
+def _(context):
+    holder, store, dataset = cluster_with_deleted_copy(context)
+    dataset |= read_dataset(holder, store, "more", 2)
+    expect_equal(fetched_mib(holder, store, dataset), 0, "the MiB that are fetched again")
+    restart(holder)
+    wait_cached_mib(holder, 16)
 
 
 @case("with keep_uploads false, an upload is not cached")
