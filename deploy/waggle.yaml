@@ -97,8 +97,8 @@ objects:
   #     addressing: auto        # auto | path | virtual: whether the bucket goes into the store's host name
   grants: {}                    # rights by access key; a key that is not listed opens everything
   # grants:
-  #   trainer:                  # BUCKET or BUCKET/PREFIX; write does not include read
-  #     read: ["data", "weights/llama/", "scratch/team-a/"]
+  #   trainer:                  # BUCKET or BUCKET/PREFIX; write includes read
+  #     read: ["data", "weights/llama/"]
   #     write: ["scratch/team-a/"]
 
 ops:

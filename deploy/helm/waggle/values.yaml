@@ -76,7 +76,7 @@ objects:
   #   weights: { endpoint: "https://s3.eu-west-1.amazonaws.com", region: eu-west-1, existingSecret: s3-weights }
   buckets: {}
   # Rights by access key; a key that is not listed opens everything. `write` does not include `read`.
-  #   trainer: { read: ["data", "scratch/team-a/"], write: ["scratch/team-a/"] }
+  #   trainer: { read: ["data"], write: ["scratch/team-a/"] }
   grants: {}
 
 # Models or images that each node fetches and pins when its pod starts. For example:

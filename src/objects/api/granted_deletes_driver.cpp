@@ -1,4 +1,4 @@
-// The store gets the client's document unchanged, and only if all of its keys may be deleted.
+// The store gets only the keys that may be deleted, and no request if there are none.
 #include "objects/api/granted_deletes_driver.hpp"
 
 #include "objects/api/object_writes_driver.hpp"
@@ -52,18 +52,17 @@ boost::asio::awaitable<std::optional<Error>> delete_granted(
   if (!is_plain_delete_request(text))
     co_return malformed_xml("UTF-8 without comments, CDATA, and unknown or repeated fields.");
   auto& request = std::get<DeleteRequest>(parsed);
-  bool is_granted = true;
+  std::size_t refused_count = 0;
   for (Deletion& deletion : request.objects) {
     deletion.error = grant->check_object(Right::write, {call->request.name.bucket, deletion.key});
-    is_granted = is_granted && !deletion.error;
+    if (deletion.error) ++refused_count;
   }
-  if (is_granted) {
+  if (refused_count < request.objects.size()) {
     ReplayedBody body(*call, text);
-    co_return co_await forward();
-  }
-  for (Deletion& deletion : request.objects) {
-    if (!deletion.error)
-      deletion.error = Error{403, "AccessDenied", "The batch has a key outside objects.grants."};
+    if (refused_count > 0) call->partial_delete = &request;
+    auto error = co_await forward();
+    call->partial_delete = nullptr;
+    co_return error;
   }
   const HeaderList no_headers;
   std::string result = delete_result_xml(request);

@@ -41,6 +41,7 @@ struct Payload;
 [[nodiscard]] std::unique_ptr<RequestBody> open_request_body(HttpExchange& exchange,
                                                              Payload payload);
 
+struct DeleteRequest;
 struct StoreWrite;
 
 /// Lives until the request is answered.
@@ -58,6 +59,9 @@ struct Call {
   std::function<boost::asio::awaitable<void>(const StoreWrite&, unsigned status)> on_store_write;
   /// If the backing store fails or is slow, the call is left unanswered.
   bool has_fallback = false;
+  /// Set if the body is a batch delete whose digests are checked, and some of whose keys have an
+  /// error. The backing store gets only the other keys.
+  const DeleteRequest* partial_delete = nullptr;
 
   // What was answered, for metrics and logs.
   unsigned status = 0;

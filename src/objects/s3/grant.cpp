@@ -62,13 +62,12 @@ struct SubresourceRule {
 };
 /// RestoreObject is missing because its body can name another object to write.
 constexpr SubresourceRule object_subresource_rules[] = {
-    {"GET", "acl", Right::read},           {"PUT", "acl", Right::read},
-    {"PUT", "acl", Right::write},          {"GET", "attributes", Right::read},
-    {"GET", "legal-hold", Right::read},    {"PUT", "legal-hold", Right::write},
-    {"PUT", "renameObject", Right::write}, {"GET", "retention", Right::read},
-    {"PUT", "retention", Right::write},    {"POST", "select", Right::read},
-    {"GET", "tagging", Right::read},       {"PUT", "tagging", Right::write},
-    {"DELETE", "tagging", Right::write}};
+    {"GET", "acl", Right::read},         {"PUT", "acl", Right::write},
+    {"GET", "attributes", Right::read},  {"GET", "legal-hold", Right::read},
+    {"PUT", "legal-hold", Right::write}, {"PUT", "renameObject", Right::write},
+    {"GET", "retention", Right::read},   {"PUT", "retention", Right::write},
+    {"POST", "select", Right::read},     {"GET", "tagging", Right::read},
+    {"PUT", "tagging", Right::write},    {"DELETE", "tagging", Right::write}};
 
 Error not_granted(const std::string& what) {
   return {403, "AccessDenied", "This access key may not " + what + " (objects.grants)."};
@@ -143,7 +142,9 @@ bool is_plain_deletion(pugi::xml_node object) {
 }  // namespace
 
 Grant::Grant(const std::vector<std::string>& read, const std::vector<std::string>& write)
-    : read_(granted_prefixes(read)), write_(granted_prefixes(write)) {}
+    : read_(granted_prefixes(read)), write_(granted_prefixes(write)) {
+  read_.insert(read_.end(), write_.begin(), write_.end());
+}
 
 std::optional<Error> Grant::check(std::string_view method, const Request& request,
                                   const Fields& headers, BucketKind kind) const {
@@ -178,8 +179,7 @@ std::optional<Error> Grant::check_prefix(const ObjectName& prefix) const {
 }
 
 bool Grant::shows(std::string_view bucket) const {
-  const auto names_it = [&](const ObjectName& item) { return item.bucket == bucket; };
-  return std::ranges::any_of(read_, names_it) || std::ranges::any_of(write_, names_it);
+  return std::ranges::any_of(read_, [&](const ObjectName& item) { return item.bucket == bucket; });
 }
 
 bool Grant::covers(Right right, const ObjectName& name) const {
@@ -227,8 +227,6 @@ std::optional<Error> Grant::check_operation(std::string_view method, const Reque
     case Operation::head_object:
       return check_head(name);
     case Operation::list_parts:
-      // A store may take a GET with an empty id or another subresource for a read of the object.
-      if (request.parameter("uploadId") == "") return check_object(Right::read, name);
       if (auto error = allow_parameters(request, part_listing_parameters)) return error;
       return check_object(Right::write, name);
     case Operation::put_object:
@@ -239,6 +237,8 @@ std::optional<Error> Grant::check_operation(std::string_view method, const Reque
     case Operation::upload_part_copy:
     case Operation::complete_multipart_upload:
     case Operation::abort_multipart_upload:
+      // A store might take the request for a batch delete, whose keys were not checked.
+      if (request.parameter("delete")) return not_granted("use the parameter delete here");
       return check_object(Right::write, name);
     case Operation::other:
       break;
@@ -261,24 +261,22 @@ std::optional<Error> Grant::check_subresource(std::string_view method,
     if (auto error = allow_parameters(request, readable_configurations)) return error;
     return require(Right::read, request.name);
   }
-  bool is_known = false;
   for (const SubresourceRule& rule : object_subresource_rules) {
     if (rule.method != method || !request.parameter(rule.name)) continue;
     const std::string_view allowed[] = {rule.name, "select-type", "versionId"};
     if (auto error = allow_parameters(request, allowed)) return error;
-    if (auto error = check_object(rule.right, request.name)) return error;
-    is_known = true;
+    return check_object(rule.right, request.name);
   }
-  if (is_known) return std::nullopt;
   return not_granted("use this operation");
 }
 
 std::optional<Error> Grant::check_sources(const Request& request) const {
   if (request.copy_source) {
     if (auto error = check_object(Right::read, *request.copy_source)) return error;
+    if (has_parent_segment(request.copy_version))
+      return not_granted("use a .. segment in versionId");
   }
   if (!request.rename_source) return std::nullopt;
-  if (auto error = check_object(Right::read, *request.rename_source)) return error;
   return check_object(Right::write, *request.rename_source);
 }
 

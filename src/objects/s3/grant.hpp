@@ -11,7 +11,7 @@
 
 namespace waggle::mirror::s3 {
 
-/// Neither right includes the other.
+/// `write` includes `read`.
 enum class Right : std::uint8_t { read, write };
 enum class BucketKind : std::uint8_t { absent, local, backed };
 
@@ -43,7 +43,7 @@ class Grant {
                                                        const Request& request) const;
   [[nodiscard]] std::optional<Error> check_sources(const Request& request) const;
 
-  std::vector<ObjectName> read_;  ///< `key` is the prefix
+  std::vector<ObjectName> read_;  ///< `key` is the prefix; includes the items of `write_`
   std::vector<ObjectName> write_;
 };
 

@@ -5,6 +5,18 @@
 #include "objects/s3/xml_document.hpp"
 
 namespace waggle::mirror::s3 {
+namespace {
+
+void add_deletion_result(pugi::xml_node root, const Deletion& deletion) {
+  const pugi::xml_node entry = root.append_child(deletion.error ? "Error" : "Deleted");
+  add_text(entry, "Key", deletion.key);
+  if (!deletion.version_id.empty()) add_text(entry, "VersionId", deletion.version_id);
+  if (!deletion.error) return;
+  add_text(entry, "Code", deletion.error->code);
+  add_text(entry, "Message", deletion.error->message);
+}
+
+}  // namespace
 
 std::variant<DeleteRequest, Error> parse_delete_request(std::string_view xml) {
   Error malformed = malformed_xml("a Delete element with 1 to " + std::to_string(deleted_keys_max) +
@@ -31,13 +43,30 @@ std::string delete_result_xml(const DeleteRequest& request) {
   pugi::xml_document document;
   pugi::xml_node root = add_root(document, "DeleteResult");
   for (const Deletion& deletion : request.objects) {
-    if (request.is_quiet && !deletion.error) continue;
-    const pugi::xml_node entry = root.append_child(deletion.error ? "Error" : "Deleted");
-    add_text(entry, "Key", deletion.key);
-    if (!deletion.version_id.empty()) add_text(entry, "VersionId", deletion.version_id);
-    if (!deletion.error) continue;
-    add_text(entry, "Code", deletion.error->code);
-    add_text(entry, "Message", deletion.error->message);
+    if (!request.is_quiet || deletion.error) add_deletion_result(root, deletion);
+  }
+  return save_xml(document);
+}
+
+std::string without_refused_deletions(std::string_view xml, const DeleteRequest& request) {
+  pugi::xml_document document;
+  pugi::xml_node root = load_xml(document, xml);
+  pugi::xml_node object = root.child("Object");
+  for (const Deletion& deletion : request.objects) {
+    const pugi::xml_node next = object.next_sibling("Object");
+    if (deletion.error) root.remove_child(object);
+    object = next;
+  }
+  return save_xml(document);
+}
+
+std::string with_refused_deletions(std::string_view result, const DeleteRequest& request) {
+  pugi::xml_document document;
+  const pugi::xml_node root =
+      trim_pasted(result).empty() ? add_root(document, "DeleteResult") : load_xml(document, result);
+  if (std::string_view(root.name()) != "DeleteResult") return std::string(result);
+  for (const Deletion& deletion : request.objects) {
+    if (deletion.error) add_deletion_result(root, deletion);
   }
   return save_xml(document);
 }

@@ -31,6 +31,14 @@ struct DeleteRequest {
 /// Reads the body of DeleteObjects. Fails with MalformedXML.
 [[nodiscard]] std::variant<DeleteRequest, Error> parse_delete_request(std::string_view xml);
 [[nodiscard]] std::string delete_result_xml(const DeleteRequest& request);
+/// The body of DeleteObjects without the objects that have an error. The others keep all fields.
+/// @pre `request` was parsed from `xml`
+[[nodiscard]] std::string without_refused_deletions(std::string_view xml,
+                                                    const DeleteRequest& request);
+/// Adds the objects that have an error to a store's DeleteResult, which may be blank. Any other
+/// document is returned as it is.
+[[nodiscard]] std::string with_refused_deletions(std::string_view result,
+                                                 const DeleteRequest& request);
 
 /// Refuses a body of CreateBucket that is neither empty nor its document: it may be an object.
 [[nodiscard]] std::optional<Error> check_bucket_configuration(std::string_view body);

@@ -3,6 +3,7 @@
 #include "objects/stores/backing_store_driver.hpp"
 
 #include "base/backoff.hpp"
+#include "base/digest.hpp"
 #include "base/io/async_driver.hpp"
 #include "base/limits.hpp"
 #include "base/text.hpp"
@@ -143,6 +144,11 @@ class ForwardedCall {
                      "the checksum that x-amz-trailer names is missing"};
       request_.headers.emplace_back(to_lower(trim(trailer)), checksum);
     }
+    if (call_.partial_delete != nullptr) {
+      buffered_ = without_refused_deletions(buffered_, *call_.partial_delete);
+      replace_body_digests(request_.headers, request_.query, buffered_);
+      request_.payload_hash = to_hex(sha256_of(as_bytes(buffered_)).bytes());
+    }
     const Request& asked = call_.request;
     if (request_.method == "POST" && asked.name.key.empty() && asked.parameter("delete")) {
       auto parsed = parse_delete_request(buffered_);
@@ -203,6 +209,8 @@ class ForwardedCall {
     if (!count) co_return co_await call_.fail(client_.failure(count.error()));
     const StoreConfig& config = client_.config();
     if (config.bucket != config.name) document = rename_bucket(document, config.name);
+    if (call_.partial_delete != nullptr && response.status == 200)
+      document = with_refused_deletions(document, *call_.partial_delete);
     Call::Delay delay;
     if (call_.on_store_document) delay = call_.on_store_document(response, document);
     if (delay) co_await delay();

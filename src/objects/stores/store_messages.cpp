@@ -4,6 +4,7 @@
 #include "base/endpoint.hpp"
 #include "base/text.hpp"
 #include "http/field_names.hpp"
+#include "objects/s3/checksum.hpp"
 #include "objects/s3/listing.hpp"
 #include "objects/s3/object_headers.hpp"
 
@@ -147,6 +148,11 @@ bool stands_for_header(const Fields::value_type& parameter) {
          !algorithm_of_header(name);
 }
 
+bool is_body_digest(const Fields::value_type& field) {
+  return matches_field(to_lower(field.first), {"content-md5", "x-amz-checksum-*",
+                                               "x-amz-sdk-checksum-algorithm", "x-goog-hash"});
+}
+
 }  // namespace
 
 Fields query_for_store(Fields query) {
@@ -213,6 +219,14 @@ std::string rename_source_for_store(const Request& request, const std::string& b
   return encode_path(path + key);
 }
 
+void replace_body_digests(Fields& headers, Fields& query, std::string_view body) {
+  std::erase_if(headers, is_body_digest);
+  std::erase_if(query, is_body_digest);
+  Checksum md5(ChecksumAlgorithm::md5);
+  md5.update(as_bytes(body));
+  headers.emplace_back("content-md5", to_base64(md5.finish()));
+}
+
 Fields headers_for_client(const Fields& store_headers) {
   Fields passed;
   for (const auto& field : store_headers) {
@@ -260,10 +274,7 @@ MultipartHeaders split_for_multipart(const Fields& put_headers) {
       split.create.push_back(field);
       continue;
     }
-    if (matches_field(name, {"content-md5", "x-amz-checksum-*", "x-amz-sdk-checksum-algorithm",
-                             "x-goog-hash"})) {
-      continue;
-    }
+    if (is_body_digest(field)) continue;
     const bool is_for_all = matches_field(
         name, {"*-server-side-encryption-customer-*", "*-forbid-overwrite", "x-amz-request-payer",
                "x-amz-expected-bucket-owner", "x-goog-encryption-algorithm",

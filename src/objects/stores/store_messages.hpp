@@ -27,6 +27,8 @@ namespace waggle::mirror::s3 {
                                                   const std::string& bucket);
 /// The query without the parameters that stand for headers.
 [[nodiscard]] Fields query_for_store(Fields query);
+/// Replaces the client's digests with the Content-MD5 of a body that the node has changed.
+void replace_body_digests(Fields& headers, Fields& query, std::string_view body);
 /// All but the headers about the connection and the store as a server; never Content-Length.
 [[nodiscard]] Fields headers_for_client(const Fields& store_headers);
 

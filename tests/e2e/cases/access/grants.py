@@ -1,5 +1,6 @@
 """objects.grants beyond single operations, which matrix.py has; and the keys of pods' volumes."""
 
+import base64
 import http.server
 import io
 import os
@@ -9,6 +10,7 @@ import subprocess
 import tarfile
 import threading
 import urllib.parse
+import zlib
 
 from harness.access.grants import BUCKETS, GrantSite, delete_batch, keys_of, post_delete, rclone_words, run_client
 from harness.cases import Skip, case, expect, expect_equal, long_case
@@ -83,16 +85,33 @@ def _(context):
             site.admin.put(bucket, key, b"old")
             site.admin.read(bucket, key)
         result = delete_batch(member, bucket, *batch).body
-        deleted = ["team/a"] if bucket == LOCAL else []  # a store gets all of a batch or nothing
-        expect_equal(texts(result, "Deleted/Key"), deleted, f"deleted in {bucket}")
-        expect_equal(texts(result, "Error/Key"), [key for key in batch if key not in deleted], f"refused in {bucket}")
+        expect_equal(texts(result, "Deleted/Key"), ["team/a"], f"deleted in {bucket}")
+        expect_equal(texts(result, "Error/Key"), [key for key in batch if key != "team/a"], f"refused in {bucket}")
         expect_equal(set(texts(result, "Error/Code")), {"AccessDenied"}, "the codes")
-        expect_equal(member.get(bucket, "team/a").status, 404 if deleted else 200, "the granted key")
+        expect_equal(member.get(bucket, "team/a").status, 404, "the granted key")
         post_delete(member, bucket, "<Object><Key>team/a</Key><Key>team-b/a</Key></Object>")
         post_delete(member, bucket, '<Object><Key>team/a</Key></Object><n:Object xmlns:n="n"><Key>team-b/a</Key></n:Object>')
         delete_batch(member, bucket, "team/a")
     expect_equal(list(site.admin.etags(LOCAL)), ["team-b/a"], "the local keys")
     expect_equal(list(site.store.direct.etags(site.store.bucket)), ["team-b/a"], "the store's keys")
+
+
+@case("a quiet batch delete reports only the keys outside the grant, and one with a wrong digest deletes nothing")
+def _(context):
+    site = GrantSite(context)
+    member, keys = site.client("member"), ["team-b/a", "team/a&b"]
+    batch = "<Quiet>true</Quiet><Object><Key>team-b/a</Key></Object><Object><Key>team/a&amp;b</Key></Object>"
+    crc = base64.b64encode(zlib.crc32(f"<Delete>{batch}</Delete>".encode()).to_bytes(4, "big")).decode()
+    for bucket in BUCKETS:
+        for key in keys:
+            site.admin.put(bucket, key, b"old")
+        for wrong in ({"Content-MD5": "A" * 22 + "=="}, {"x-amz-checksum-crc32": "AAAAAA=="}):
+            expect_equal(error_code(post_delete(member, bucket, batch, wrong)), "BadDigest", str(wrong))
+        expect_equal(list(site.admin.etags(bucket)), keys, "the keys after wrong digests")
+        result = post_delete(member, bucket, batch, {"x-amz-checksum-crc32": crc, "x-amz-sdk-checksum-algorithm": "CRC32"}).body
+        expect_equal([texts(result, path) for path in ("Deleted/Key", "Error/Key", "Error/Code")],
+                     [[], ["team-b/a"], ["AccessDenied"]], f"the result in {bucket}")
+        expect_equal(list(site.admin.etags(bucket)), ["team-b/a"], f"the keys of {bucket}")
 
 
 @case("a key sees only its buckets, and no request that could leave its prefix reaches the store")
@@ -114,6 +133,8 @@ def _(context):
             ("PUT", own, {"X-Amz-Meta-Snowball-Auto-Extract": "true"}, None, archive.getvalue()),
             ("PUT", own, {"x-amz-copy-source": f"{BACKED}/team-b/a"}),
             ("PUT", own, {"renameObject": ""}, {"x-amz-rename-source": "team-b/a"}),
+            ("PUT", own, None, {"x-amz-copy-source": f"{own}?versionId=../../team-b/a"}),
+            ("POST", own, {"uploads": "", "delete": ""}),
             ("DELETE", own, None, {"x-minio-force-delete": "true"})):
         expect_equal(error_code(member.request(*request)), "AccessDenied", str(request[:4]))
     copy = member.request("PUT", own, None, {"x-goog-copy-source": f"{site.store.bucket}/team-b/a"})
@@ -174,8 +195,9 @@ def _(context):
     for bucket in BUCKETS:
         for key in ("team/a", "team-b/a"):
             site.admin.put(bucket, key, b"secret" * 1000)
-        expect_equal(publish(context, driver, f"s3://{bucket}/team/", keys_of("reader")), (True, ""), "the reader's volume")
-        for name, prefix in (("writer", "team/"), ("reader", "team-b/"), ("reader", "team"), ("reader", "")):
+        for name in ("reader", "member"):
+            expect_equal(publish(context, driver, f"s3://{bucket}/team/", keys_of(name)), (True, ""), f"the {name}'s volume")
+        for name, prefix in (("member", "team-b/"), ("reader", "team-b/"), ("reader", "team"), ("reader", "")):
             is_mounted, message = publish(context, driver, f"s3://{bucket}/{prefix}", keys_of(name))
             expect(not is_mounted and "objects.grants" in message, f"{name} and {prefix}: {message}")
 

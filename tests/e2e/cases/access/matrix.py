@@ -171,7 +171,6 @@ for count in range(len(PROTOCOLS) + 1):
 GRANTED = {
     #                 team/          team-b/
     "reader":         ({READ},        set()),
-    "writer":         ({WRITE},       set()),
     "member":         ({READ, WRITE}, set()),
     "auditor":        ({READ},        {READ}),
     "nobody":         (set(),         set()),

@@ -19,8 +19,7 @@ def below(*prefixes):
 
 # Each but the last may read and write "own/", which is the other end of copies.
 GRANTS = {"reader": {READ: below("team/", "own/"), WRITE: below("own/")},
-          "writer": {READ: below("own/"), WRITE: below("team/", "own/")},
-          "member": {READ: below("team/", "own/"), WRITE: below("team/", "own/")},
+          "member": {WRITE: below("team/", "own/")},
           "auditor": {READ: list(BUCKETS), WRITE: below("own/")},
           "nobody": {}}
 
@@ -60,10 +59,10 @@ def rclone_words():
     return tool("rclone"), "--retries", "1", "--low-level-retries", "1"
 
 
-def post_delete(client, bucket, objects_xml):
+def post_delete(client, bucket, objects_xml, digests=None):
     body = f"<Delete>{objects_xml}</Delete>".encode()
     digest = base64.b64encode(hashlib.md5(body).digest()).decode()
-    return client.request("POST", path_of(bucket), {"delete": ""}, {"Content-MD5": digest}, body)
+    return client.request("POST", path_of(bucket), {"delete": ""}, digests or {"Content-MD5": digest}, body)
 
 
 def delete_batch(client, bucket, *keys):

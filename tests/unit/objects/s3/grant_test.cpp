@@ -2,6 +2,7 @@
 #include "objects/s3/grant.hpp"
 
 #include "objects/s3/authentication.hpp"
+#include "objects/s3/xml.hpp"
 
 #include <doctest/doctest.h>
 
@@ -12,7 +13,7 @@ namespace {
 /// 200, or the status of the refusal. @param line  "METHOD TARGET"
 unsigned trainer_gets(std::string_view line, const Fields& headers = {},
                       BucketKind kind = BucketKind::backed) {
-  const Grant grant({"data", "all", "b/r/", "b/rw/"}, {"all/", "b/w/", "b/rw/"});
+  const Grant grant({"data", "all", "b/r/", "b/rw/", "b/b/"}, {"all/", "b/w/", "b/rw/", "b/b/"});
   const std::string_view method = line.substr(0, line.find(' '));
   const auto parsed = parse_request(method, line.substr(method.size() + 1), headers);
   if (const auto* error = std::get_if<Error>(&parsed)) return error->status;
@@ -30,21 +31,22 @@ void check_all_get(unsigned status, std::initializer_list<std::string> lines) {
 }  // namespace
 
 TEST_SUITE("objects/grant") {
-  TEST_CASE("reading and writing are separate rights on a bucket or a prefix") {
-    check_all_get(200, {"GET /data/k", "HEAD /b/r/k", "PUT /b/w/k", "DELETE /all/k",
-                        "POST /b/w/k?uploads", "GET /b/w/k?uploadId=1"});
-    check_all_get(403, {"GET /data2/k", "GET /b/r", "GET /b/w/k", "HEAD /b/w/k", "PUT /data/k",
-                        "DELETE /b/r/k?uploadId=1", "GET /b/w/k?uploadId=",
-                        "GET /b/w/k?uploadId=1&torrent", "HEAD /b/w/k?uploadId=1"});
-    check_all_get(404, {"HEAD /b/r"});
+  TEST_CASE("rights apply to a bucket or a prefix, and writing includes reading") {
+    check_all_get(
+        200, {"GET /data/k", "HEAD /b/r/k", "PUT /b/w/k", "DELETE /all/k", "POST /b/w/k?uploads",
+              "GET /b/w/k?uploadId=1", "GET /b/w/k", "HEAD /b/w/k"});
+    check_all_get(403, {"GET /data2/k", "GET /b/r", "PUT /data/k", "DELETE /b/r/k?uploadId=1",
+                        "GET /b/r/k?uploadId=1", "GET /b/w/k?uploadId=1&torrent",
+                        "POST /b/w/k?uploads&delete"});
+    check_all_get(404, {"HEAD /b/r", "HEAD /b/w"});
   }
 
   TEST_CASE("a listing needs one prefix within the grant") {
-    check_all_get(200, {"GET /data", "GET /b?prefix=r/&delimiter=/", "GET /b?versions&prefix=r/x"});
-    check_all_get(403,
-                  {"GET /b", "GET /b?prefix=r", "GET /b?uploads", "GET /b?prefix=w/",
-                   "GET /b?prefix=r/&prefix=", "GET /b?prefix=r/&Prefix=x", "GET /b?prefix=r/../",
-                   "GET /b?versioning&versions", "GET /b?versioning=1"});
+    check_all_get(200, {"GET /data", "GET /b?prefix=w/", "GET /b?prefix=r/&delimiter=/",
+                        "GET /b?versions&prefix=r/x"});
+    check_all_get(403, {"GET /b", "GET /b?prefix=r", "GET /b?uploads", "GET /b?prefix=r/&prefix=",
+                        "GET /b?prefix=r/&Prefix=x", "GET /b?prefix=r/../",
+                        "GET /b?versioning&versions", "GET /b?versioning=1"});
   }
 
   TEST_CASE("a key that a store could resolve to another place is refused") {
@@ -64,19 +66,19 @@ TEST_SUITE("objects/grant") {
   }
 
   TEST_CASE("an object's subresources are refused unless they are known") {
-    check_all_get(200, {"GET /b/r/k?tagging", "PUT /b/w/k?tagging", "PUT /b/rw/k?acl",
+    check_all_get(200, {"GET /b/r/k?tagging", "PUT /b/w/k?tagging", "PUT /b/w/k?acl",
                         "POST /b/r/k?select&select-type=2"});
-    check_all_get(403, {"PUT /b/r/k?tagging", "PUT /b/w/k?acl", "POST /b/r/k?select&uploads",
+    check_all_get(403, {"PUT /b/r/k?tagging", "PUT /b/r/k?acl", "POST /b/r/k?select&uploads",
                         "PUT /all/k?compose", "PUT /all/k?symlink", "POST /all/k?restore"});
   }
 
   TEST_CASE("the source of a copy must be readable, and that of a rename writable too") {
     CHECK(trainer_gets("PUT /b/w/k", {{"X-Amz-Copy-Source", "data/k"}}) == 200);
-    for (const char* source : {"b/w/k", "b/r/../k", "other/k"})
+    for (const char* source : {"b/k", "b/r/k?versionId=../../k", "b/r/../k", "other/k"})
       CHECK(trainer_gets("PUT /b/w/k", {{"X-Amz-Copy-Source", source}}) == 403);
-    for (const char* source : {"/rw/k", "b/rw/k"})
+    for (const char* source : {"/rw/k", "b/rw/k", "w/k", "b/b/k"})
       CHECK(trainer_gets("PUT /b/w/k?renameObject", {{"X-Amz-Rename-Source", source}}) == 200);
-    for (const char* source : {"r/k", "w/k", "b/r/k"})
+    for (const char* source : {"r/k", "b/r/k", "b/k", "/b/k"})
       CHECK(trainer_gets("PUT /b/w/k?renameObject", {{"X-Amz-Rename-Source", source}}) == 403);
     check_all_get(
         403, {"PUT /b/w/k?x-amz-copy-source=b/k", "PUT /b/w/k?renameObject&x-amz-rename-source=k"});
@@ -104,6 +106,21 @@ TEST_SUITE("objects/grant") {
                              "<Object><Key>a<!---->b</Key></Object>", "<Quiet><Object/></Quiet>",
                              "<Object><Key>a<i/>b</Key></Object>"})
       CHECK_FALSE(is_plain_delete_request("<Delete>" + object + more + "</Delete>"));
+  }
+
+  TEST_CASE("a refused key leaves the batch and joins the store's result") {
+    const std::string kept =
+        "<Object><Key> a&#13;&amp;</Key><VersionId>1</VersionId><ETag>e</ETag></Object>";
+    const std::string batch = "<Delete><Object><Key>b</Key></Object>" + kept + "</Delete>";
+    auto request = std::get<DeleteRequest>(parse_delete_request(batch));
+    request.objects.front().error = Error{403, "AccessDenied", "no"};
+    CHECK(without_refused_deletions(batch, request).ends_with("<Delete>" + kept + "</Delete>"));
+    for (const char* result : {"<DeleteResult/>", ""}) {
+      CHECK(with_refused_deletions(result, request)
+                .ends_with("<Error><Key>b</Key><Code>AccessDenied</Code><Message>no</Message></"
+                           "Error></DeleteResult>"));
+    }
+    CHECK(with_refused_deletions("<Error/>", request) == "<Error/>");
   }
 
   TEST_CASE("every form of signature names its access key") {
