@@ -1,6 +1,7 @@
 // The end of a lease calls nothing, so a lease may outlive the table.
 #include "cache/segment_owners.hpp"
 
+#include <algorithm>
 #include <iterator>
 
 namespace waggle::cache {
@@ -41,8 +42,21 @@ SegmentOwners::Lease SegmentOwners::lease_blob(const Digest& blob) {
   return lease;
 }
 
-void SegmentOwners::lease_to_peers(TimePoint now, const std::vector<Digest>& blobs) {
-  const auto lease = std::make_shared<TimePoint>(now + peer_grace);
+bool SegmentOwners::is_being_read(Owner owner) const {
+  const auto read = reads_.find(owner);
+  return read != reads_.end() && !read->second.expired();
+}
+
+std::shared_ptr<TimePoint> SegmentOwners::lease_until(Owner owner, TimePoint end) {
+  std::shared_ptr<TimePoint>& lease = peer_leases_by_owner_[owner];
+  if (!lease) lease = std::make_shared<TimePoint>(end);
+  *lease = std::max(*lease, end);
+  return lease;
+}
+
+void SegmentOwners::lease_to_peers(TimePoint now, Owner owner, const std::vector<Digest>& blobs) {
+  if (blobs.empty()) return;
+  const auto lease = lease_until(owner, now + notice_wait);
   for (const Digest& blob : blobs) {
     peer_leases_[blob] = lease;
     extend(lease, blob);
@@ -55,7 +69,9 @@ void SegmentOwners::note_peer_read(TimePoint now, const Digest& blob) {
 }
 
 void SegmentOwners::expire_peer_leases(TimePoint now) {
-  std::erase_if(peer_leases_, [now](const auto& lease) { return *lease.second <= now; });
+  const auto is_over = [now](const auto& lease) { return *lease.second <= now; };
+  std::erase_if(peer_leases_, is_over);
+  std::erase_if(peer_leases_by_owner_, is_over);
 }
 
 bool SegmentOwners::is_kept_for_peers(const Digest& blob) const {

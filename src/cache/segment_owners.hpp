@@ -27,7 +27,9 @@ class SegmentOwners {
 
   /// Beyond this, link() is refused, and only eviction removes the blob.
   static constexpr std::size_t links_max = 524'288;
-  /// A holder does not know of the reads on other nodes, so it waits this long for their requests.
+  /// After a delete, a holder waits this long for a sign that another node is reading the object.
+  static constexpr Duration notice_wait = std::chrono::seconds(2);
+  /// After each such sign, it waits this long for the next request.
   static constexpr Duration peer_grace = std::chrono::minutes(1);
 
   /// True if the link is new.
@@ -38,12 +40,14 @@ class SegmentOwners {
   [[nodiscard]] Lease lease_object(Owner owner);
   /// False if the owner was unlinked after lease_object() returned this lease.
   [[nodiscard]] bool is_current(Owner owner, const Lease& lease) const;
+  [[nodiscard]] bool is_being_read(Owner owner) const;
   /// Makes the lease cover the blob too.
   void extend(const Lease& lease, const Digest& blob) { candidates_[blob].emplace_back(lease); }
   [[nodiscard]] Lease lease_blob(const Digest& blob);
 
-  /// Leases the blobs of a deleted object until no peer has read any of them for peer_grace.
-  void lease_to_peers(TimePoint now, const std::vector<Digest>& blobs);
+  /// Leases the blobs of a deleted object for notice_wait, or longer if a peer reads it.
+  void lease_to_peers(TimePoint now, Owner owner, const std::vector<Digest>& blobs);
+  void expect_peer_reads(TimePoint now, Owner owner) { lease_until(owner, now + peer_grace); }
   void note_peer_read(TimePoint now, const Digest& blob);
   /// Costs O(blobs that are leased to peers).
   void expire_peer_leases(TimePoint now);
@@ -62,6 +66,7 @@ class SegmentOwners {
 
  private:
   Links::iterator erase(Links::iterator link);
+  std::shared_ptr<TimePoint> lease_until(Owner owner, TimePoint end);
 
   Links links_;
   std::map<Digest, std::size_t> owner_counts_;
@@ -69,6 +74,7 @@ class SegmentOwners {
   std::map<Digest, std::vector<std::weak_ptr<void>>> candidates_;  ///< with their leases
   /// The blobs of one object share a lease, whose value is its end.
   std::map<Digest, std::shared_ptr<TimePoint>> peer_leases_;
+  std::map<Owner, std::shared_ptr<TimePoint>> peer_leases_by_owner_;
 };
 
 }  // namespace waggle::cache

@@ -32,6 +32,10 @@ class SegmentCopies {
   virtual void open_segment(SubjectId object, const Lease& read, const Digest& blob) = 0;
   /// Deletes the object's blobs, except those that are pinned, mounted or part of other content.
   virtual void free_object(SubjectId object) = 0;
+  /// True while lease_object() has a holder, until free_object().
+  [[nodiscard]] virtual bool is_being_read(SubjectId object) const = 0;
+  /// A node is still reading the object, which is deleted. Before or after free_object().
+  virtual void expect_peer_reads(SubjectId object) = 0;
 };
 
 }  // namespace waggle::content

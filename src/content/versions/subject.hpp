@@ -15,12 +15,15 @@ using SubjectId = std::uint64_t;
 [[nodiscard]] constexpr std::uint16_t scope_of(SubjectId id) {
   return static_cast<std::uint16_t>(id >> 48U);
 }
-/// Stands for a write of `id` whose outcome is unknown.
-[[nodiscard]] constexpr SubjectId attempt_of(SubjectId id) { return id | 1U; }
-/// Tells the holders of the object `id` that its cached bytes are of no more use.
-[[nodiscard]] constexpr SubjectId deletion_of(SubjectId id) { return id | 2U; }
-/// Undoes attempt_of() and deletion_of().
+/// Undoes the three functions below.
 [[nodiscard]] constexpr SubjectId plain_id(SubjectId id) { return id & ~SubjectId{3}; }
+/// Stands for a write of `id` whose outcome is unknown.
+[[nodiscard]] constexpr SubjectId attempt_of(SubjectId id) { return plain_id(id) | 1U; }
+/// A notice to the holders of the object `id` that its cached bytes are of no more use.
+[[nodiscard]] constexpr SubjectId deletion_of(SubjectId id) { return plain_id(id) | 2U; }
+/// A notice to them that a read of the deleted object is still running.
+[[nodiscard]] constexpr SubjectId last_read_of(SubjectId id) { return plain_id(id) | 3U; }
+[[nodiscard]] constexpr bool is_notice(SubjectId id) { return (id & 2U) != 0; }
 
 /// An object or a listing. Buckets are named as the store does. The endpoint is left out, because
 /// nodes may reach one store by different addresses; a collision costs one request.

@@ -100,12 +100,16 @@ void CachedSegments::free_object(content::SubjectId object) {
   if (object == 0) return;
   const std::vector<Digest> blobs = owners_.unlink(object);
   if (!blobs.empty()) record({OwnerChange::Kind::freed, object});
-  if (deps_.core.distributor().gossip().live().size() > 1) keep_for_peers(blobs);
+  if (deps_.core.distributor().gossip().live().size() > 1) keep_for_peers(object, blobs);
   for (const Digest& blob : blobs) release(blob, nullptr);
 }
 
-void CachedSegments::keep_for_peers(const std::vector<Digest>& blobs) {
-  owners_.lease_to_peers(deps_.core.now(), blobs);
+void CachedSegments::expect_peer_reads(content::SubjectId object) {
+  owners_.expect_peer_reads(deps_.core.now(), object);
+}
+
+void CachedSegments::keep_for_peers(content::SubjectId object, const std::vector<Digest>& blobs) {
+  owners_.lease_to_peers(deps_.core.now(), object, blobs);
   for (const Digest& blob : blobs) {
     if (!owners_.is_kept_for_peers(blob) || is_other_content(blob)) continue;
     // Like an upload without an owner, the blob is evicted first, and freed after a restart.

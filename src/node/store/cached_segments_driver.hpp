@@ -46,12 +46,16 @@ class CachedSegments final : public content::SegmentCopies {
   [[nodiscard]] Lease lease_object(content::SubjectId object) override;
   void open_segment(content::SubjectId object, const Lease& read, const Digest& blob) override;
   void free_object(content::SubjectId object) override;
+  [[nodiscard]] bool is_being_read(content::SubjectId object) const override {
+    return owners_.is_being_read(object);
+  }
+  void expect_peer_reads(content::SubjectId object) override;
 
  private:
   [[nodiscard]] bool is_unread(const Digest& blob) const;
   /// True if a file of a model or an image has the same bytes.
   [[nodiscard]] bool is_other_content(const Digest& blob) const;
-  void keep_for_peers(const std::vector<Digest>& blobs);
+  void keep_for_peers(content::SubjectId object, const std::vector<Digest>& blobs);
   void note_read(const Digest& blob);
   void replay(const OwnerChange& change);
   void discard(const Digest& blob);

@@ -83,7 +83,7 @@ void WriteSync::learn(TimePoint now, const WritePage& page) {
   if (!added) return;
   journal_.add_page(*added, at);
   for (const content::SubjectId id : added->ids) {
-    if (id == content::deletion_of(id)) deleted_.push_back(content::plain_id(id));
+    if (content::is_notice(id)) notices_.push_back(id);
   }
 }
 
@@ -259,7 +259,7 @@ Duration WriteSync::lease_time() const {
 
 std::optional<WriteSend> WriteSync::poll_send() { return take_front(outbox_); }
 
-std::optional<content::SubjectId> WriteSync::poll_deleted() { return take_front(deleted_); }
+std::optional<content::SubjectId> WriteSync::poll_notice() { return take_front(notices_); }
 
 std::uint64_t WriteSync::to_disk(TimePoint now, std::uint64_t unix_ms,
                                  std::optional<TimePoint> time) {

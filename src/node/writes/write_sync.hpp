@@ -33,7 +33,7 @@ struct WriteMembers {
   [[nodiscard]] static WriteMembers of(const gossip::Gossip& gossip);
 };
 
-/// After each input, store journal().take_frames(), then drain poll_send() and poll_deleted(), then
+/// After each input, store journal().take_frames(), then drain poll_send() and poll_notice(), then
 /// read passed_count(). An active node needs handle_timeout() every tick_period.
 class WriteSync {
  public:
@@ -72,7 +72,7 @@ class WriteSync {
   void handle_timeout(TimePoint now);
 
   [[nodiscard]] std::optional<WriteSend> poll_send();
-  [[nodiscard]] std::optional<content::SubjectId> poll_deleted();
+  [[nodiscard]] std::optional<content::SubjectId> poll_notice();
   [[nodiscard]] std::uint64_t passed_count() const { return barrier_.passed_count(); }
 
   [[nodiscard]] bool is_active() const { return is_active_; }
@@ -118,7 +118,7 @@ class WriteSync {
   std::map<NodeId, TimePoint> missing_;  ///< since when
   std::uint64_t written_count_ = 0;
   std::deque<std::pair<TimePoint, content::SubjectId>> attempts_;  ///< with the time to repeat
-  std::deque<content::SubjectId> deleted_;
+  std::deque<content::SubjectId> notices_;
   TimePoint last_input_{};
   TimePoint resumed_at_{};  ///< after the start or the last stall
   content::Coverage coverage_;

@@ -88,10 +88,10 @@ void WriteSyncDriver::drain() {
   store_frames();
   while (const auto send = sync_->poll_send())
     core_.send_app(send->to, AppKind::writes, encode_write_message(send->message));
-  while (const auto id = sync_->poll_deleted()) {
+  while (const auto id = sync_->poll_notice()) {
     // The listener changes the cache, which it must not do from inside an output of the core.
     post_task(executor_, [this, id = *id] {
-      if (on_deleted_) on_deleted_(id);
+      if (on_notice_) on_notice_(id);
     });
   }
   while (!waiting_.empty() && waiting_.begin()->first <= sync_->passed_count())

@@ -30,8 +30,8 @@ class WriteSyncDriver final : public content::ClusterWrites {
   void activate() override;
   [[nodiscard]] content::Freshness& freshness() override { return sync_->freshness(); }
   boost::asio::awaitable<void> announce(std::vector<content::SubjectId> ids) override;
-  void on_deleted(std::function<void(content::SubjectId)> listener) override {
-    on_deleted_ = std::move(listener);
+  void on_notice(std::function<void(content::SubjectId)> listener) override {
+    on_notice_ = std::move(listener);
   }
 
   // As in WriteSync.
@@ -57,7 +57,7 @@ class WriteSyncDriver final : public content::ClusterWrites {
   bool has_failed_ = false;
   bool is_partial_ = false;  ///< as last logged
   std::multimap<std::uint64_t, std::function<void(Result<void>)>> waiting_;
-  std::function<void(content::SubjectId)> on_deleted_;
+  std::function<void(content::SubjectId)> on_notice_;
 };
 
 }  // namespace waggle::node

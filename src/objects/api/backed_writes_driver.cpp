@@ -24,11 +24,19 @@ boost::asio::awaitable<void> ask_for_description(SharedObjects* shared,
 BackedWrites::BackedWrites(SharedObjects& shared, const BackingStores& stores,
                            BackedListings& listings)
     : shared_(shared), stores_(stores), listings_(listings) {
-  shared_.writes().on_deleted(
-      [this](content::SubjectId object) { shared_.fetches().copies().free_object(object); });
+  shared_.writes().on_notice([this](content::SubjectId notice) { handle_notice(notice); });
 }
 
-BackedWrites::~BackedWrites() { shared_.writes().on_deleted({}); }
+BackedWrites::~BackedWrites() { shared_.writes().on_notice({}); }
+
+void BackedWrites::handle_notice(content::SubjectId notice) {
+  content::SegmentCopies& copies = shared_.fetches().copies();
+  const content::SubjectId object = content::plain_id(notice);
+  if (notice == content::last_read_of(object)) return copies.expect_peer_reads(object);
+  if (copies.is_being_read(object))
+    static_cast<void>(shared_.writes().announce({content::last_read_of(object)}));
+  copies.free_object(object);
+}
 
 boost::asio::awaitable<void> BackedWrites::forward(Call* call, BackingStore* store) {
   const auto observed_body = uploads_.observe(call, *store);

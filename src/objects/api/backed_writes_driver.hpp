@@ -26,6 +26,7 @@ class BackedWrites {
   boost::asio::awaitable<void> forward(Call* call, BackingStore* store);
 
  private:
+  void handle_notice(content::SubjectId notice);
   boost::asio::awaitable<void> report(const StoreConfig* store, const StoreWrite* write,
                                       unsigned status);
   /// Asks the store for the headers of a kept upload, without which it cannot be served in an

@@ -48,7 +48,7 @@ TEST_SUITE("cache/segment_owners") {
     const TimePoint start{};
     const Duration grace = SegmentOwners::peer_grace;
     owners.link(1, sha256_of(as_bytes("next segment")));
-    owners.lease_to_peers(start, owners.unlink(1));
+    owners.lease_to_peers(start, 1, owners.unlink(1));
     owners.note_peer_read(start + grace / 2, blob);
     owners.expire_peer_leases(start + grace);
     CHECK(owners.take_unused().empty());
@@ -56,8 +56,19 @@ TEST_SUITE("cache/segment_owners") {
     CHECK(owners.take_unused().size() == 2);
   }
 
+  TEST_CASE_FIXTURE(OwnedSegment,
+                    "a peer's notice keeps a deleted object, also if it comes first") {
+    owners.link(2, sha256_of(as_bytes("unread")));
+    owners.expect_peer_reads(TimePoint{}, 1);
+    for (const SegmentOwners::Owner owner : {1U, 2U})
+      owners.lease_to_peers(TimePoint{}, owner, owners.unlink(owner));
+    owners.expire_peer_leases(TimePoint{} + SegmentOwners::notice_wait);
+    CHECK(owners.take_unused().size() == 1);
+    CHECK(owners.is_kept_for_peers(blob));
+  }
+
   TEST_CASE_FIXTURE(OwnedSegment, "a blob that is written again outlasts the lease to peers") {
-    owners.lease_to_peers(TimePoint{}, owners.unlink(1));
+    owners.lease_to_peers(TimePoint{}, 1, owners.unlink(1));
     CHECK(owners.is_kept_for_peers(blob));
     owners.link(1, blob);
     CHECK_FALSE(owners.is_kept_for_peers(blob));

@@ -3,7 +3,7 @@
 import os
 import pathlib
 
-from harness.cases import Skip, case, expect, expect_equal, long_case
+from harness.cases import Skip, case, expect, expect_equal
 from harness.objects import BACKED, Store, s3, start_nodes
 from harness.operations.commands import run
 from harness.process import wait_for
@@ -18,8 +18,8 @@ def node_and_store(context, quota_mib=64, **settings):
     return start_nodes(context, 1, store, config).nodes[0], store
 
 
-def wait_cached_mib(node, wanted, timeout=30):
-    wait_for(lambda: sum(blob["size"] for blob in node.api("blobs")["blobs"] if blob["complete"]) // MIB == wanted, timeout,
+def wait_cached_mib(node, wanted):
+    wait_for(lambda: sum(blob["size"] for blob in node.api("blobs")["blobs"] if blob["complete"]) // MIB == wanted, 30,
              f"the cache has {wanted} MiB")
 
 
@@ -134,6 +134,11 @@ def _(context):
     with s3(reader).open("GET", path) as response:
         s3(first).delete(BACKED, "key")
         expect_equal(s3(last).get(BACKED, "key").status, 404, "a read that begins after the delete")
+        # A later delete of an object that nobody reads shows that the holder has had time to free this one.
+        s3(last).put(BACKED, "unread", os.urandom(MIB))
+        wait_cached_mib(last, 17)
+        s3(last).delete(BACKED, "unread")
+        wait_cached_mib(last, 16)
         expect(response.read() == content, "the read has other content")
 
 
@@ -149,10 +154,10 @@ def cluster_with_deleted_copy(context):
     return holder, store, dataset
 
 
-@long_case("a delete through one node frees another node's copy")
+@case("a delete through one node frees another node's copy")
 def _(context):
     holder, _, _ = cluster_with_deleted_copy(context)
-    wait_cached_mib(holder, 8, timeout=180)
+    wait_cached_mib(holder, 8)
 
 
 @case("a deleted copy that stays for peers is evicted first, and a restart frees the rest")
