@@ -350,6 +350,11 @@ void Gossip::set_hints(TimePoint now, std::vector<Endpoint> hints, bool more_exp
   impl_->settle(now);
 }
 
+void Gossip::contact(TimePoint now, const Endpoint& address) {
+  impl_->membership.contact(address);
+  impl_->settle(now);
+}
+
 void Gossip::set_keys(TimePoint now, const KeyRing& keys) {
   impl_->courier.set_keys(keys);
   impl_->membership.set_keys(now, names_of(keys));

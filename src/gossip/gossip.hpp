@@ -145,6 +145,8 @@ class Gossip {
   /// least every 30 s. With `more_expected` some are still being looked up: having none is not
   /// being alone.
   void set_hints(TimePoint now, std::vector<Endpoint> hints, bool more_expected = false);
+  /// Tries once to join through this address, without waiting for it as for a hint.
+  void contact(TimePoint now, const Endpoint& address);
   /// Key rotation: the first key seals from now on, all open. When names or order changed the own
   /// record says so to everyone. @pre 1 or 2 keys
   void set_keys(TimePoint now, const KeyRing& keys);

@@ -75,6 +75,11 @@ void Distributor::set_hints(TimePoint now, std::vector<Endpoint> hints, bool mor
   settle(now);
 }
 
+void Distributor::contact(TimePoint now, const Endpoint& address) {
+  gossip_.contact(now, address);
+  settle(now);
+}
+
 void Distributor::set_keys(TimePoint now, const KeyRing& keys) {
   gossip_.set_keys(now, keys);
   settle(now);

@@ -96,6 +96,8 @@ class Distributor final : private transfer::ClusterView, private Inventory::Host
   void handle_datagram(TimePoint now, Endpoint from, ByteView datagram);
   void handle_timeout(TimePoint now);
   void set_hints(TimePoint now, std::vector<Endpoint> hints, bool more_expected = false);
+  /// As Gossip::contact.
+  void contact(TimePoint now, const Endpoint& address);
   /// The first key seals, all open (rotation).
   void set_keys(TimePoint now, const KeyRing& keys);
   /// This node's addresses changed. @pre as Gossip::set_advertised

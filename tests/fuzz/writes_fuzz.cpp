@@ -16,7 +16,9 @@ constexpr NodeId member{{std::byte{1}}};
 
 node::WriteSync::Config config() {
   const auto members = [] {
-    return node::WriteMembers{{member}, [](const NodeId&) { return false; }};
+    return node::WriteMembers{{member},
+                              [](const NodeId&) { return false; },
+                              [](const NodeId&) { return Endpoint::v4(10, 0, 0, 1, 1); }};
   };
   return {NodeId(), 1, 128, members, 16};
 }

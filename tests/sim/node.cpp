@@ -89,6 +89,11 @@ void Node::lie(Lie lie) {
   sim_.memory().has_liars = true;
 }
 
+void Node::contact(const Endpoint& address) {
+  core_->contact(now(), address);
+  pump();
+}
+
 void Node::send_app(const NodeId& to, node::AppKind kind, ByteView payload) {
   core_->send_app(now(), to, kind, payload);
   pump();

@@ -67,6 +67,7 @@ class Node {
   void pull(const Blob& blob, const std::string& origin, const ReadPlan& plan = {});
   void send_on_session(const NodeId& to, node::AppKind kind, ByteView payload);
   void send_app(const NodeId& to, node::AppKind kind, ByteView payload);
+  void contact(const Endpoint& address);
   void drain();
   void leave();
   void keys_changed();

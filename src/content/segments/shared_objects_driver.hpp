@@ -45,6 +45,9 @@ class SharedObjects {
     return static_cast<std::size_t>(readers_.use_count() - 1);
   }
 
+  /// Counts as such a read until it is destroyed, so that a shutdown waits for it.
+  [[nodiscard]] std::shared_ptr<void> count_as_reader() const { return readers_; }
+
   /// Completes a source with the counting and the control of its traffic.
   [[nodiscard]] std::shared_ptr<const ObjectSource> counted(ObjectSource source) const;
   /// Counts bytes of an object that is kept in the object table itself.

@@ -21,7 +21,7 @@ class ClusterWrites {
   /// Logs the write at once. The result ends when no member serves an older answer, and need not be
   /// awaited. @pre `ids` is not empty
   virtual boost::asio::awaitable<void> announce(std::vector<SubjectId> ids) = 0;
-  /// Names who is told each entry that is_notice(), of any node. It may be empty.
+  /// Names who is told each entry that is_notice(), of any node, in a posted task. It may be empty.
   virtual void on_notice(std::function<void(SubjectId)> listener) = 0;
 };
 

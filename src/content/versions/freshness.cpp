@@ -49,12 +49,15 @@ TimePoint Freshness::stamp(TimePoint now, const Subject& subject) {
 Freshness::Verdict Freshness::judge(TimePoint now, const CachePolicy& policy,
                                     const std::optional<Evidence>& evidence) const {
   const Subject& subject = policy.subject;
-  if (!evidence || !is_certain(subject, evidence->checked)) return Verdict::unusable;
+  if (!evidence || is_outdated(subject, evidence->checked)) return Verdict::unusable;
+  const bool predates_gap = subject.is_writable() && evidence->checked <= gap_end_;
+  if (predates_gap && !coverage_.has_asked_majority) return Verdict::unusable;
   if (subject.is_writable() && state(now) == Coverage::State::recovering) return Verdict::unusable;
   const Duration age = std::max(now - evidence->confirmed, Duration::zero());
   if (policy.revalidate && age >= *policy.revalidate)
     return age - *policy.revalidate < policy.stale_if_error ? Verdict::fallback : Verdict::unusable;
-  const bool is_fresh = is_current(now, subject) && !is_in_doubt(subject, evidence->confirmed);
+  const bool is_fresh =
+      !predates_gap && is_current(now, subject) && !is_in_doubt(subject, evidence->confirmed);
   return is_fresh ? Verdict::fresh : Verdict::fallback;
 }
 
@@ -134,7 +137,8 @@ Freshness::Mark Freshness::writes_of(const Subject& subject) const {
 }
 
 Freshness::Mark Freshness::attempts_of(const Subject& subject) const {
-  return mark_of({attempt_of(subject.item), attempt_of(subject.bucket)});
+  return mark_of(
+      {attempt_of(subject.item), attempt_of(subject.bucket), attempt_of(Subject::everything)});
 }
 
 TimePoint Freshness::floor_of(const Subject& subject) const {

@@ -53,6 +53,8 @@ struct Coverage {
   TimePoint until = TimePoint::max();  ///< from then on the state is `recovering`
   TimePoint recovering_since{};
   bool has_older_members = false;  ///< they report their writes only to the directory
+  /// In a gap, this node can then have missed only writes that a minority made on its own.
+  bool has_asked_majority = false;
 };
 
 class Freshness {

@@ -314,7 +314,8 @@ VersionTable::Effects VersionTable::accept(TimePoint now, Flight& flight, Answer
   effects.known->confirmed = freshness_.time_to_store(policy.subject, *evidence);
   const auto& stored = flight.stored;
   effects.stores_record = !stored || flight.recorded->version != effects.known->version ||
-                          !freshness_.is_certain(policy.subject, stored->checked);
+                          !freshness_.is_certain(policy.subject, stored->checked) ||
+                          freshness_.is_in_doubt(policy.subject, stored->confirmed);
   effects.renews_record =
       stored && !effects.stores_record && policy.is_worth_renewing(*stored, evidence->confirmed);
   return effects;

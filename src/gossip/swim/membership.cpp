@@ -541,6 +541,11 @@ void Membership::ping_hints(std::size_t count) {
   }
 }
 
+void Membership::contact(const Endpoint& address) {
+  if (has_left() || std::ranges::count(table_.self().endpoints, address) > 0) return;
+  outgoing_.push_back({std::nullopt, address, true, make_ping(std::nullopt)});
+}
+
 void Membership::ping_group() {
   if (!config_.join_group) return;
   outgoing_.push_back({std::nullopt, config_.join_group, true, make_ping(std::nullopt)});

@@ -92,6 +92,8 @@ class Membership {
   void handle_fallback_ack(std::uint64_t seq, const NodeId& from) { prober_.handle_ack(seq, from); }
   void handle_timeout(TimePoint now);  // early or repeated calls change nothing
   void set_hints(TimePoint now, std::vector<Endpoint> hints);
+  /// Pings the address once, as if it were a hint.
+  void contact(const Endpoint& address);
   void set_draining(TimePoint now, bool draining);
   void set_keys(TimePoint now, const KeyNames& keys);
   /// Replaces the own addresses under a new incarnation. @pre not empty

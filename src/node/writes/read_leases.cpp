@@ -113,6 +113,7 @@ ReadLeases::Summary ReadLeases::summary(TimePoint now) const {
       continue;
     }
     ++summary.leased_count;
+    if (member.grant.is_active) ++summary.active_count;
     summary.until = std::min(summary.until, member.leased_until);
     summary.has_witness = summary.has_witness || member.grant.is_witness;
     summary.misses_members = summary.misses_members || member.grant.misses_members;

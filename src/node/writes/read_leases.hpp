@@ -24,6 +24,7 @@ class ReadLeases {
 
   struct Summary {
     std::size_t leased_count = 0;
+    std::size_t active_count = 0;        ///< of those, the ones that keep the log
     std::size_t silent_count = 0;        ///< without a lease
     std::size_t pending_count = 0;       ///< neither of these
     TimePoint until = TimePoint::max();  ///< when the first lease ends

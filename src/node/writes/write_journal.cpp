@@ -55,12 +55,12 @@ WriteJournal::WriteJournal(TimePoint now, std::uint64_t unix_ms, ByteView file) 
 }
 
 bool WriteJournal::replay(ByteView file, WriteLog& log, content::Freshness& freshness,
-                          std::set<NodeId>& members) const {
+                          Members& members) const {
   return read_write_frames(file, [&](WriteFrame kind, MsgReader& in) {
     if (kind == WriteFrame::member) {
       const NodeId member{in.bin_array<sizeof(NodeId::bytes)>()};
       members.erase(member);
-      if (in.boolean()) members.insert(member);
+      if (const auto address = Endpoint::from_wire(in.bin())) members[member] = *address;
       return;
     }
     const TimePoint at = from_disk(in.uint(node_ms_max));
@@ -91,9 +91,10 @@ void WriteJournal::add_page(const WritePage& page, TimePoint learned) {
   append(frames_, journal_frame(out.bytes()));
 }
 
-void WriteJournal::add_member(const NodeId& member, bool is_present) {
+void WriteJournal::add_member(const NodeId& member, const std::optional<Endpoint>& address) {
   MsgWriter out = begin_write_frame(WriteFrame::member, 2);
-  append(frames_, journal_frame(out.bin(member.bytes).boolean(is_present).bytes()));
+  append(frames_,
+         journal_frame(out.bin(member.bytes).bin(address ? address->to_wire() : Bytes()).bytes()));
 }
 
 void WriteJournal::reserve(TimePoint time, std::uint64_t unix_ms) {
@@ -109,10 +110,10 @@ void WriteJournal::add_clock() {
 }
 
 Bytes WriteJournal::snapshot(const WriteLog& log, const content::Freshness& freshness,
-                             const std::set<NodeId>& members) {
+                             const Members& members) {
   frames_ = to_bytes(as_bytes(header));
   add_clock();
-  for (const NodeId& member : members) add_member(member, true);
+  for (const auto& [member, address] : members) add_member(member, address);
   for (const auto& [scope, at] : freshness.floors()) {
     MsgWriter out = begin_write_frame(WriteFrame::floor, 2);
     out.uint(to_disk(at));

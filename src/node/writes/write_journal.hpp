@@ -3,12 +3,13 @@
 #pragma once
 
 #include "base/bytes.hpp"
+#include "base/endpoint.hpp"
 #include "base/ids.hpp"
 #include "node/writes/write_log.hpp"
 
 #include <cstdint>
+#include <map>
 #include <optional>
-#include <set>
 #include <string_view>
 
 namespace waggle::node {
@@ -21,25 +22,27 @@ class WriteJournal {
   /// The file reserves the clock so far ahead, and a restart may skip that much.
   static constexpr Duration reserved_time = std::chrono::milliseconds(250);
 
+  using Members = std::map<NodeId, Endpoint>;
+
   /// Sets the clock. @param file  empty if there is none
   WriteJournal(TimePoint now, std::uint64_t unix_ms, ByteView file);
   /// Returns false if the file is damaged, after applying what comes before the damage.
-  bool replay(ByteView file, WriteLog& log, content::Freshness& freshness,
-              std::set<NodeId>& members) const;
+  bool replay(ByteView file, WriteLog& log, content::Freshness& freshness, Members& members) const;
 
   /// Rounds down. TimePoint::min() and 0 stand for each other.
   [[nodiscard]] std::uint64_t to_disk(TimePoint time) const;
   [[nodiscard]] TimePoint from_disk(std::uint64_t node_ms) const;
 
   void add_page(const WritePage& page, TimePoint learned);
-  void add_member(const NodeId& member, bool is_present);
+  /// @param address  nullopt: the member is forgotten
+  void add_member(const NodeId& member, const std::optional<Endpoint>& address);
   /// That time is going to disk, so the next run's clock must begin after it.
   void reserve(TimePoint time, std::uint64_t unix_ms);
   /// What is to be appended to the file.
   [[nodiscard]] Bytes take_frames() { return std::exchange(frames_, {}); }
   /// A whole file, in place of the frames so far.
   [[nodiscard]] Bytes snapshot(const WriteLog& log, const content::Freshness& freshness,
-                               const std::set<NodeId>& members);
+                               const Members& members);
 
  private:
   void add_clock();

@@ -42,7 +42,7 @@ struct WritePage {
 
 class WriteLog {
  public:
-  /// Beyond this the oldest entry is dropped. A write takes two to seven, of at most 150 bytes.
+  /// Beyond this the oldest entry is dropped. A write takes three to seven, of at most 150 bytes.
   static constexpr std::size_t usual_entries_max = 262'144;
   /// Beyond this the oldest writer without entries is forgotten.
   static constexpr std::size_t writers_max = 8192;

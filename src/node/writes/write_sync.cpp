@@ -29,6 +29,9 @@ WriteMembers WriteMembers::of(const gossip::Gossip& gossip) {
     return member != nullptr &&
            (member->state == gossip::MemberState::left || member->version_max < write_sync_version);
   };
+  members.address_of = [&gossip](const NodeId& node) {
+    return gossip.find(node)->endpoints.front();
+  };
   members.is_joining = gossip.expects_members() && gossip.live().size() <= 1;
   return members;
 }
@@ -41,10 +44,9 @@ WriteSync::WriteSync(Config config, TimePoint now, std::uint64_t unix_ms,
       journal_(now, unix_ms, file.value_or(ByteView())),
       barrier_(log_, config_.writer, page_ids_max_, outbox_),
       leases_(log_, config_.writer, page_ids_max_ / 2, outbox_) {
-  std::set<NodeId> members;
-  has_history_ = file && journal_.replay(*file, log_, freshness_, members);
+  has_history_ = file && journal_.replay(*file, log_, freshness_, addresses_);
   if (file && !has_history_) freshness_.raise_floor(std::nullopt, freshness_.mark_time(now));
-  for (const NodeId& member : members) missing_[member] = now;
+  for (const auto& [member, address] : addresses_) missing_[member] = now;
   freshness_.set_gap(freshness_.mark_time(now));
 }
 
@@ -94,6 +96,8 @@ void WriteSync::handle_message(TimePoint now, const NodeId& from, const WriteMes
 
 void WriteSync::handle(TimePoint now, const NodeId& from, const LeaseRequest& request) {
   if (!is_active_ || !std::ranges::binary_search(members_.live, from)) handle_timeout(now);
+  // A member that has left still asks until its process ends.
+  if (!std::ranges::binary_search(members_.live, from)) return;
   barrier_.promise(from, now + lease_time());
   const LeaseGrant grant{request.token,
                          lease_time(),
@@ -107,7 +111,7 @@ void WriteSync::handle(TimePoint now, const NodeId& from, const LeaseRequest& re
 }
 
 void WriteSync::handle(TimePoint now, const NodeId& from, const LeaseGrant& grant) {
-  if (!is_active_) return;
+  if (!is_active_ || !std::ranges::binary_search(members_.live, from)) return;
   // It counts on hearing of each write, even before it has asked for a lease.
   if (grant.is_active) barrier_.promise(from, now + lease_time());
   leases_.handle_grant(now, from, grant, view_);
@@ -156,6 +160,7 @@ void WriteSync::handle_timeout(TimePoint now) {
   for (; !attempts_.empty() && attempts_.front().first <= now; attempts_.pop_front())
     due.insert(attempts_.front().second);
   append(now, std::vector(due.begin(), due.end()));
+  contact_missing(now);
   leases_.handle_timeout(now);
   settle(now);
 }
@@ -184,10 +189,14 @@ void WriteSync::refresh_members(TimePoint now) {
   const std::vector<NodeId> before = std::exchange(members_, config_.members()).live;
   if (view_ != 0 && before == members_.live) return;
   view_ = mix_seed(config_.self.prefix());
+  live_addresses_.clear();
   for (const NodeId& member : members_.live) {
     view_ ^= mix_seed(member.prefix());
+    const Endpoint address = members_.address_of(member);
+    live_addresses_.insert(address);
+    if (std::exchange(addresses_[member], address) != address) journal_.add_member(member, address);
     if (std::ranges::binary_search(before, member)) continue;
-    if (missing_.erase(member) == 0) journal_.add_member(member, true);
+    missing_.erase(member);
     barrier_.promise(member, now + lease_time());
     leases_.add(now, member);
     coverage_.recovering_since = now;
@@ -198,7 +207,7 @@ void WriteSync::refresh_members(TimePoint now) {
     leases_.remove(member);
     if (members_.has_left(member)) barrier_.release(member);
     if (is_orderly) {
-      journal_.add_member(member, false);
+      forget(member);
     } else {
       missing_[member] = now;
       leases_.cross_check(now);
@@ -206,31 +215,52 @@ void WriteSync::refresh_members(TimePoint now) {
   }
 }
 
+void WriteSync::forget(const NodeId& member) {
+  addresses_.erase(member);
+  journal_.add_member(member, std::nullopt);
+}
+
 void WriteSync::forget_missing(TimePoint now) {
   const auto forgotten_count = std::erase_if(missing_, [&](const auto& entry) {
-    const bool is_forgotten = now - entry.second >= missing_time_max ||
-                              (!freshness_.has_gap() && members_.has_left(entry.first));
-    if (is_forgotten) journal_.add_member(entry.first, false);
+    const auto& [member, since] = entry;
+    // A node that was wiped comes back with another id.
+    const bool is_gone =
+        members_.has_left(member) || live_addresses_.contains(addresses_.at(member));
+    const bool is_forgotten = now - since >= missing_time_max || (is_gone && !freshness_.has_gap());
+    if (is_forgotten) forget(member);
     return is_forgotten;
   });
   // Nobody is left who could tell what that member wrote during the gap.
   if (forgotten_count > 0 && is_active_ && freshness_.has_gap())
-    append(now, std::array{content::Subject::everything});
+    append(now, std::array{content::attempt_of(content::Subject::everything)});
+}
+
+void WriteSync::contact_missing(TimePoint now) {
+  // Without a gap, this node has met a member whose gossip knows the missing ones.
+  if (now < contact_at_ || !freshness_.has_gap()) return;
+  contact_at_ = now + contact_period;
+  auto next = missing_.upper_bound(last_contacted_);
+  for (std::size_t left = std::min(contacts_max, missing_.size()); left > 0; --left, ++next) {
+    if (next == missing_.end()) next = missing_.begin();
+    last_contacted_ = next->first;
+    contacts_.push_back(addresses_.at(last_contacted_));
+  }
+}
+
+bool WriteSync::is_searching(TimePoint now, const ReadLeases::Summary& leases) const {
+  if (has_rejoined_ || leases.has_witness) return false;
+  const Duration elapsed = now - resumed_at_;
+  const bool knows_others = !missing_.empty() || leases.silent_count > 0;
+  if (leases.leased_count > 0) return knows_others && elapsed < 2 * contact_period;
+  if (knows_others) return elapsed < rejoin_time_max;
+  // A node that was the last member does not wait long for its seeds.
+  return members_.is_joining && elapsed < (has_history_ ? contact_period : rejoin_time_max);
 }
 
 void WriteSync::settle(TimePoint now) {
   using State = content::Coverage::State;
   const ReadLeases::Summary leases = leases_.summary(now);
-  const Duration elapsed = now - resumed_at_;
-  // A node that was the last member does not wait long for its seeds.
-  const Duration join_time = has_history_ && missing_.empty()
-                                 ? content::Freshness::recovery_wait_max / 2
-                                 : rejoin_time_max;
-  const bool is_alone = leases.leased_count == 0 &&
-                        (members_.is_joining || !missing_.empty() || leases.silent_count > 0);
-  const bool is_recovering =
-      leases.pending_count > 0 || (!has_rejoined_ && is_alone &&
-                                   elapsed < (members_.live.empty() ? join_time : rejoin_time_max));
+  const bool is_recovering = leases.pending_count > 0 || is_searching(now, leases);
   const bool has_asked_all = leases.silent_count == 0 && missing_.empty() && !leases.misses_members;
   if (!is_recovering && (leases.has_witness || has_asked_all)) {
     freshness_.set_gap(std::nullopt);
@@ -246,9 +276,10 @@ void WriteSync::settle(TimePoint now) {
     coverage_.recovering_since = now;
   coverage_ = {state, std::min(leases.until, now + stall_time_min), coverage_.recovering_since,
                members_.has_older};
+  coverage_.has_asked_majority = leases.active_count + 1 > missing_.size() + leases.silent_count;
   freshness_.set_coverage(coverage_);
 
-  has_rejoined_ = has_rejoined_ || !is_recovering || elapsed >= rejoin_time_max;
+  has_rejoined_ = has_rejoined_ || !is_recovering || now - resumed_at_ >= rejoin_time_max;
   if (has_rejoined_) barrier_.begin(now, written_count_);
 }
 
@@ -260,6 +291,8 @@ Duration WriteSync::lease_time() const {
 std::optional<WriteSend> WriteSync::poll_send() { return take_front(outbox_); }
 
 std::optional<content::SubjectId> WriteSync::poll_notice() { return take_front(notices_); }
+
+std::optional<Endpoint> WriteSync::poll_contact() { return take_front(contacts_); }
 
 std::uint64_t WriteSync::to_disk(TimePoint now, std::uint64_t unix_ms,
                                  std::optional<TimePoint> time) {
@@ -273,10 +306,6 @@ std::optional<TimePoint> WriteSync::from_disk(TimePoint now, std::uint64_t node_
   return time;
 }
 
-Bytes WriteSync::snapshot() {
-  std::set<NodeId> members(members_.live.begin(), members_.live.end());
-  for (const auto& [member, since] : missing_) members.insert(member);
-  return journal_.snapshot(log_, freshness_, members);
-}
+Bytes WriteSync::snapshot() { return journal_.snapshot(log_, freshness_, addresses_); }
 
 }  // namespace waggle::node

@@ -26,6 +26,8 @@ struct WriteMembers {
   std::vector<NodeId> live;  ///< sorted; the others that speak this protocol
   /// True for a node that has left, or has come back as an older release.
   std::function<bool(const NodeId&)> has_left;
+  /// Of a live member.
+  std::function<Endpoint(const NodeId&)> address_of;
   bool has_older = false;
   bool is_joining = false;  ///< this node has seeds, and knows no live member
 
@@ -33,7 +35,7 @@ struct WriteMembers {
   [[nodiscard]] static WriteMembers of(const gossip::Gossip& gossip);
 };
 
-/// After each input, store journal().take_frames(), then drain poll_send() and poll_notice(), then
+/// After each input, store journal().take_frames(), then drain the poll functions, then
 /// read passed_count(). An active node needs handle_timeout() every tick_period.
 class WriteSync {
  public:
@@ -47,6 +49,9 @@ class WriteSync {
   static constexpr Duration rejoin_time_max = std::chrono::seconds(5);
   /// A member that has gone without leaving counts for so long.
   static constexpr Duration missing_time_max = std::chrono::minutes(10);
+  /// So many missing members are pinged at their last addresses, in case no seed leads to them.
+  static constexpr std::size_t contacts_max = 8;
+  static constexpr Duration contact_period = std::chrono::milliseconds(500);
   /// The store may still be working on a write whose response was lost, so it is logged again.
   static constexpr Duration attempt_repeat_delay = std::chrono::seconds(10);
   static constexpr std::size_t repeated_attempts_max = 65'536;  ///< more are logged only once
@@ -73,6 +78,8 @@ class WriteSync {
 
   [[nodiscard]] std::optional<WriteSend> poll_send();
   [[nodiscard]] std::optional<content::SubjectId> poll_notice();
+  /// For Gossip::contact().
+  [[nodiscard]] std::optional<Endpoint> poll_contact();
   [[nodiscard]] std::uint64_t passed_count() const { return barrier_.passed_count(); }
 
   [[nodiscard]] bool is_active() const { return is_active_; }
@@ -99,7 +106,11 @@ class WriteSync {
   void notice_stall(TimePoint now);
   void begin_recovery(TimePoint now);
   void refresh_members(TimePoint now);
+  void forget(const NodeId& member);
   void forget_missing(TimePoint now);
+  void contact_missing(TimePoint now);
+  /// True while members may exist that this node has not met since its start or stall.
+  [[nodiscard]] bool is_searching(TimePoint now, const ReadLeases::Summary& leases) const;
   /// Updates the coverage, and lets writes begin.
   void settle(TimePoint now);
   [[nodiscard]] Duration lease_time() const;
@@ -116,6 +127,11 @@ class WriteSync {
   WriteMembers members_;
   std::uint64_t view_ = 0;               ///< see LeaseGrant
   std::map<NodeId, TimePoint> missing_;  ///< since when
+  WriteJournal::Members addresses_;      ///< of the live and the missing
+  std::set<Endpoint> live_addresses_;
+  NodeId last_contacted_;
+  TimePoint contact_at_{};
+  std::deque<Endpoint> contacts_;
   std::uint64_t written_count_ = 0;
   std::deque<std::pair<TimePoint, content::SubjectId>> attempts_;  ///< with the time to repeat
   std::deque<content::SubjectId> notices_;

@@ -88,6 +88,10 @@ void WriteSyncDriver::drain() {
   store_frames();
   while (const auto send = sync_->poll_send())
     core_.send_app(send->to, AppKind::writes, encode_write_message(send->message));
+  while (const auto address = sync_->poll_contact()) {
+    core_.distributor().contact(core_.now(), *address);
+    core_.pump();
+  }
   while (const auto id = sync_->poll_notice()) {
     // The listener changes the cache, which it must not do from inside an output of the core.
     post_task(executor_, [this, id = *id] {

@@ -175,6 +175,22 @@ boost::asio::awaitable<std::variant<Listing, Error>> BackedListings::list(Backin
   co_return page;
 }
 
+boost::asio::awaitable<bool> BackedListings::was_absent(const Call* call, BackingStore* store) {
+  const ObjectName& name = call->request.name;
+  if (store->config().stale_if_error == Duration::zero() || !may_keep() ||
+      call->request.parameter("versionId"))
+    co_return false;
+  Request listing;
+  listing.operation = Operation::list_objects_v2;
+  listing.name.bucket = name.bucket;
+  listing.query = {{"prefix", name.key}, {"max-keys", "1"}, {"encoding-type", "url"}};
+  const content::Supply supply = store_source(shared_, *store, {})->supply;
+  const auto page = co_await stale_.from_complete(&store->config(), &listing, supply);
+  if (!page) co_return false;
+  const auto objects = parse_listed_objects(page->bytes);
+  co_return objects.has_value() && (objects->empty() || objects->front().key != name.key);
+}
+
 void BackedListings::tell_older_members(const StoreConfig& store) {
   const content::Confirmation write{writes_name(store)};
   if (shared_.is_shared() && freshness_.has_older_members())

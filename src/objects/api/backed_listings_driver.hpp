@@ -35,6 +35,8 @@ class BackedListings {
   /// As BackingStore::list(). The pages are kept for an outage.
   boost::asio::awaitable<std::variant<Listing, Error>> list(BackingStore* store, std::string prefix,
                                                             std::string token);
+  /// While the store fails: true if the last known listing lacks the call's key.
+  boost::asio::awaitable<bool> was_absent(const Call* call, BackingStore* store);
   /// A key of the bucket may have changed. Members of 0.3.0 learn of that from the directory.
   void tell_older_members(const StoreConfig& store);
 

@@ -8,6 +8,9 @@
 #include "objects/stores/backing_store_driver.hpp"
 #include "objects/stores/store_write.hpp"
 
+#include <boost/asio/post.hpp>
+#include <boost/asio/this_coro.hpp>
+
 #include <utility>
 
 namespace waggle::mirror::s3 {
@@ -71,6 +74,9 @@ boost::asio::awaitable<void> BackedWrites::report(const StoreConfig* store, cons
     }
   }
   co_await shared_.writes().announce(std::move(entries));
+  // The notices are handled first, so that they free the old version and not the upload.
+  const auto executor = co_await boost::asio::this_coro::executor;
+  co_await boost::asio::post(executor, boost::asio::use_awaitable);
 }
 
 boost::asio::awaitable<bool> BackedWrites::describe(Call* call, BackingStore* store,

@@ -300,6 +300,7 @@ ObjectReads::ObjectReads(SharedObjects& shared, content::ObjectTable& table,
 asio::awaitable<void> ObjectReads::serve(Call* call) {
   const auto store = stores_.find(call->request.name.bucket);
   if (store == stores_.end()) co_return co_await serve_local(call);
+  const auto counted = shared_.count_as_reader();
   const auto bypass = co_await serve_cached(call, store->second.get());
   if (!bypass) co_return;
   if (!call->exchange->request().is_head() && !bypass->cause.empty())
@@ -362,6 +363,9 @@ asio::awaitable<std::optional<ObjectReads::Bypass>> ObjectReads::serve_cached(Ca
       Error error = resolution_error(resolution, store->config().endpoint);
       if (error.code == not_shareable)
         co_return Bypass{"the store sends no size or no strong ETag"};
+      bool is_absent = false;
+      if (resolution.is_server_failing()) is_absent = co_await listings_.was_absent(call, store);
+      if (is_absent) error = missing_key_error();
       co_await fail_read(call, std::move(error));
       co_return std::nullopt;
     }
@@ -385,10 +389,15 @@ asio::awaitable<std::optional<ObjectReads::Bypass>> ObjectReads::serve_cached(Ca
 }
 
 asio::awaitable<void> ObjectReads::forward(Call* call, BackingStore* store) {
+  const auto counted = shared_.count_as_reader();
   const Operation operation = call->request.operation;
   if (operation == Operation::list_objects || operation == Operation::list_objects_v2)
-    return listings_.serve(call, store);
-  return writes_.forward(call, store);
+    co_return co_await listings_.serve(call, store);
+  // Clients send HeadBucket before they read.
+  call->has_fallback =
+      operation == Operation::head_bucket && store->config().stale_if_error > Duration::zero();
+  co_await writes_.forward(call, store);
+  if (call->has_fallback && !call->exchange->begun()) call->begin({200, {}, 0});
 }
 
 asio::awaitable<Opened> ObjectReads::open(ObjectName name, std::optional<RangeSpec> first_byte,

@@ -71,17 +71,25 @@ void StaleListings::keep(const StoreConfig& store, const ListedPage& page, const
 
 boost::asio::awaitable<std::optional<content::CachedRecord>> StaleListings::answer(
     const StoreConfig* store, const Request* request, content::RecordQuery same) {
-  const std::string prefix(request->parameter("prefix").value_or(""));
-  content::CachePolicy policy = listing_policy(*store, prefix);
-  auto best = co_await find(same, policy);
-  if (!OfflineListing::can_answer(*request)) co_return best;
-  for (const std::string& listed : enclosing_prefixes(prefix)) {
-    policy = listing_policy(*store, listed);
+  const auto policy = listing_policy(*store, request->parameter("prefix").value_or(""));
+  auto kept = co_await find(same, policy);
+  if (!OfflineListing::can_answer(*request)) co_return kept;
+  auto made = co_await from_complete(store, request, same.supply);
+  if (kept && (!made || made->confirmed <= kept->confirmed)) co_return kept;
+  co_return made;
+}
+
+boost::asio::awaitable<std::optional<content::CachedRecord>> StaleListings::from_complete(
+    const StoreConfig* store, const Request* request, content::Supply supply) {
+  const auto prefixes = enclosing_prefixes(std::string(request->parameter("prefix").value_or("")));
+  std::optional<content::CachedRecord> best;
+  for (const std::string& listed : prefixes) {
+    const auto policy = listing_policy(*store, listed);
     const content::RecordQuery query{complete_listing_name(*store, "listed", listed),
-                                     policy.subject, same.supply};
+                                     policy.subject, supply};
     auto index = co_await find(query, policy);
     if (!index || (best && index->confirmed <= best->confirmed)) continue;
-    auto response = co_await make_response(store, request, same.supply, index->bytes);
+    auto response = co_await make_response(store, request, supply, index->bytes);
     if (!response) continue;
     index->bytes = *std::move(response);
     best = std::move(index);

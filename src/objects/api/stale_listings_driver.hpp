@@ -49,6 +49,9 @@ class StaleListings {
   boost::asio::awaitable<std::optional<content::CachedRecord>> answer(const StoreConfig* store,
                                                                       const Request* request,
                                                                       content::RecordQuery same);
+  /// The same from complete listings only. @pre OfflineListing::can_answer()
+  boost::asio::awaitable<std::optional<content::CachedRecord>> from_complete(
+      const StoreConfig* store, const Request* request, content::Supply supply);
 
  private:
   struct OpenListing {

@@ -18,7 +18,11 @@ StoreWrite StoreWrite::of(std::string_view method, const Request& request, const
       operation != Operation::complete_multipart_upload && !is_delete && !is_other_write)
     return {};
   StoreWrite write;
-  write.changes.push_back({request.name.key, is_delete && !request.parameter("versionId")});
+  // A copy onto itself changes only the metadata.
+  const bool keeps_bytes = (is_other_write && !request.rename_source) ||
+                           request.parameter("versionId") ||
+                           (request.copy_source && request.copy_source->key == request.name.key);
+  write.changes.push_back({request.name.key, !keeps_bytes});
   if (request.rename_source) write.changes.push_back({request.rename_source->key, true});
   const auto extracts = [](const auto& field) {
     return to_lower(field.first).find("snowball") != std::string::npos;
@@ -38,7 +42,7 @@ std::vector<content::SubjectId> StoreWrite::entries(std::string_view bucket,
   std::set<content::SubjectId> ids;
   for (const Change& change : changes) {
     std::vector<content::SubjectId> changed = Subject::changed_by(bucket, change.key);
-    if (is_done && change.is_deletion) ids.insert(content::deletion_of(changed.front()));
+    if (is_done && change.ends_version) ids.insert(content::deletion_of(changed.front()));
     if (has_other_keys) changed.push_back(Subject::of_object(bucket, change.key).bucket);
     for (const content::SubjectId id : changed) ids.insert(is_done ? id : content::attempt_of(id));
   }

@@ -13,7 +13,7 @@ namespace waggle::mirror::s3 {
 struct StoreWrite {
   struct Change {
     std::string key;
-    bool is_deletion = false;  ///< of the current version
+    bool ends_version = false;  ///< the current version's bytes are deleted or replaced
   };
 
   std::vector<Change> changes;

@@ -98,6 +98,7 @@ void BucketNode::drain() {
   if (disk_.journal) append(*disk_.journal, sync_.journal().take_frames());
   while (const auto send = sync_.poll_send())
     node_.send_app(send->to, node::AppKind::writes, node::encode_write_message(send->message));
+  while (const auto address = sync_.poll_contact()) node_.contact(*address);
   while (!writes_.empty() && writes_.begin()->first <= sync_.passed_count())
     writes_.extract(writes_.begin()).mapped()();
 }

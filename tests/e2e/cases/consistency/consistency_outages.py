@@ -175,6 +175,34 @@ add_warmed_case("by a peer", [1])
 add_warmed_case("after a restart", [0, 1], is_restarted=True)
 
 
+@case("a key that a warmed prefix lacks gives 404 until it is written, and the bucket exists")
+def _(context):
+    testbed = with_tree(context, is_warmed=True)
+    writer, reader = testbed.clients
+    with testbed.outage():
+        for key in ("set/.zattrs", "set/a", "set/z"):
+            expect_equal([read(testbed.bucket, key).status for read in (reader.get, reader.head)], [404, 404], key)
+        expect_equal(reader.request("HEAD", path_of(testbed.bucket)).status, 200, "the bucket")
+    writer.must("PUT", path_of(testbed.bucket, "set/z"), None, {"x-amz-copy-source": f"/{testbed.bucket}/set/top"})
+    with testbed.outage():
+        expect(reader.get(testbed.bucket, "set/z").status != 404, "the copy is absent")
+
+
+@case("cached objects are served after a restart of all nodes from which one does not return")
+def _(context):
+    testbed = started(context, 3, revalidate="never")
+    contents = {"key": testbed.store.put("key", b"content")}
+    testbed.cache(testbed.clients, contents)
+    for node in testbed.nodes:
+        node.stop()
+    with testbed.outage():
+        for node in testbed.nodes[:2]:
+            node.start()
+        testbed.wait_members()
+        for client in testbed.clients[:2]:
+            expect_equal(unserved(testbed, client, contents), {}, "the failures")
+
+
 def add_changed_case(how, change):
     @case(f"no node serves an object or a listing from before {how}, also after a restart")
     def _(context):

@@ -206,3 +206,23 @@ def _(context):
     testbed.wait_members()
     for reader in readers:
         expect_equal(outdated(testbed, reader, early + late), [], f"outdated at {reader.endpoint}")
+
+
+def add_restart_case(who, node_count, restarted, stopped=()):
+    @case(f"the first writes after a restart of {who} are seen by a node that only reads")
+    def _(context):
+        testbed = Testbed(context, node_count, revalidate="5m").start()  # the first two nodes are the seeds
+        testbed.store.put("key", b"old")
+        testbed.cache(testbed.clients, ["key"])
+        for index in (*stopped, *restarted):
+            testbed.nodes[index].stop()
+        testbed.cache(testbed.clients[-1:], ["key"])
+        for node in [testbed.nodes[index].start() for index in restarted]:
+            wait_for(node.alive, DEADLINE, f"{node.name} listens")
+        for index in restarted:
+            testbed.clients[index].put(testbed.bucket, "key", content := os.urandom(8))
+            expect_equal(testbed.clients[-1].read(testbed.bucket, "key"), content, "the object")
+
+
+add_restart_case("all seeds", 5, restarted=(0, 1))
+add_restart_case("a member whose seeds are down", 4, restarted=(2,), stopped=(0, 1))

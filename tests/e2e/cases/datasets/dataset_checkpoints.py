@@ -169,6 +169,15 @@ def _(context):
     wait_cached_mib(holder, 16)
 
 
+@case("an overwrite frees the old version, also one that was read, and keeps the new one")
+def _(context):
+    node, _ = node_and_store(context)
+    for mebibytes in (15, 14, 13):
+        s3(node).put(BACKED, "latest", content := os.urandom(mebibytes * MIB))
+        wait_cached_mib(node, mebibytes)
+        expect(s3(node).read(BACKED, "latest") == content, "the checkpoint has other content")
+
+
 @case("with keep_uploads false, an upload is not cached")
 def _(context):
     node, store = node_and_store(context, keep_uploads=False)

@@ -21,6 +21,8 @@ struct SyncRig {
   std::vector<std::unique_ptr<node::WriteSync>> nodes;
   std::set<std::size_t> cut_off;
   std::set<std::size_t> faulty;
+  std::optional<std::size_t> left;
+  bool has_one_address = false;
   TimePoint now{1h};
   std::uint64_t unix_ms = 1'800'000'000'000;
   node::WriterId last_writer = UINT64_MAX / 2;
@@ -34,11 +36,20 @@ struct SyncRig {
   static NodeId id_of(std::size_t index) {
     return {{static_cast<std::byte>(index >> 8U), static_cast<std::byte>(index)}};
   }
+  static std::size_t index_of(const NodeId& id) {
+    return (std::to_integer<std::size_t>(id.bytes[0]) << 8U) |
+           std::to_integer<std::size_t>(id.bytes[1]);
+  }
+  [[nodiscard]] Endpoint address_of(std::size_t index) const {
+    return Endpoint::v4(10, 0, 0, has_one_address ? 0 : static_cast<std::uint8_t>(index), 1);
+  }
   void start(std::size_t index, std::optional<ByteView> journal) {
     const auto members = [this, index] {
-      node::WriteMembers seen{{}, [](const NodeId&) { return false; }};
+      node::WriteMembers seen{{},
+                              [this](const NodeId& id) { return left == index_of(id); },
+                              [this](const NodeId& id) { return address_of(index_of(id)); }};
       for (std::size_t other = 0; other < nodes.size(); ++other) {
-        if (other != index && faulty.contains(other) == faulty.contains(index))
+        if (other != index && other != left && faulty.contains(other) == faulty.contains(index))
           seen.live.push_back(id_of(other));
       }
       return seen;
@@ -49,12 +60,11 @@ struct SyncRig {
     nodes[index]->activate(now);
   }
   void deliver(std::size_t from, const node::WriteSend& send) {
-    const std::size_t to = (std::to_integer<std::size_t>(send.to.bytes[0]) << 8U) |
-                           std::to_integer<std::size_t>(send.to.bytes[1]);
+    const std::size_t to = index_of(send.to);
     const Bytes bytes = node::encode_write_message(send.message);
     if (bytes.size() > payload_bytes) FAIL("a message does not fit a datagram");
     ++message_count;
-    if (cut_off.contains(from) == cut_off.contains(to))
+    if (to != left && cut_off.contains(from) == cut_off.contains(to))
       nodes[to]->handle_message(now, id_of(from), node::decode_write_message(bytes).value());
   }
   void deliver_all() {
@@ -150,7 +160,8 @@ TEST_SUITE("node/write_sync") {
     cut_off = faulty = {0};
     for (const std::size_t index : {1U, 2U}) start(index, nodes[index]->snapshot());
     run_for(6s);
-    CHECK(judge(1, record) == Verdict::unusable);
+    CHECK((nodes[1]->poll_contact() == address_of(0)));
+    CHECK(judge(1, record) == Verdict::fallback);
     CHECK(judge(1, cache(1)) == Verdict::fresh);
     SUBCASE("it returns") {
       cut_off = faulty = {};
@@ -160,8 +171,27 @@ TEST_SUITE("node/write_sync") {
     SUBCASE("it is forgotten") {
       run_for(node::WriteSync::missing_time_max);
       CHECK_FALSE(nodes[1]->freshness().has_gap());
+      CHECK(judge(1, record) == Verdict::fallback);
+    }
+    SUBCASE("the majority is lost") {
+      cut_off = faulty = {1};
+      run_for(2s);
       CHECK(judge(1, record) == Verdict::unusable);
     }
+  }
+
+  TEST_CASE_FIXTURE(SyncRig, "a member that has left delays no write, although it still asks") {
+    left = 2;
+    run_for(1s);
+    CHECK(write(0) == 0s);
+  }
+
+  TEST_CASE("a missing member does not count once another has its address") {
+    SyncRig rig(4);
+    rig.has_one_address = true;
+    rig.cut_off = rig.faulty = {0, 1};
+    rig.run_for(3s);
+    CHECK(rig.judge(2, rig.cache(2)) == Verdict::fresh);
   }
 
   TEST_CASE_FIXTURE(SyncRig, "a write that may take effect late is logged again") {
