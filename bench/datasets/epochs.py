@@ -10,6 +10,7 @@ With --against, epochs also measures a release, and gives this tree's times and 
 
 import argparse
 import contextlib
+import itertools
 import json
 import os
 import pathlib
@@ -36,6 +37,7 @@ KIB, MIB = 1 << 10, 1 << 20
 QUOTA_SHARE = 0.4
 RESTART_SECONDS_MAX = 1800
 FILL_WORKERS = 64
+TURNS = 10  # of two builds in the second epoch, which is short and CPU-bound, so that drift of the machine hits both
 RELEASE_RATIO_MAX = 1.15
 SECOND_REQUEST_SHARE_MAX = 0.01
 
@@ -65,8 +67,13 @@ class Site:
         self._random = random.Random(1)
         time.sleep(1.2)  # members open their sessions one second after they have met
 
+    def shuffled(self) -> list[int]:
+        return self._random.sample(self.dataset.numbers, self.dataset.count)
+
     def read_epoch(self, workers: int, is_direct: bool = False) -> None:
-        order = self._random.sample(self.dataset.numbers, self.dataset.count)
+        self.read(self.shuffled(), workers, is_direct)
+
+    def read(self, order: list[int], workers: int, is_direct: bool = False) -> None:
         addresses = [self.store.address if is_direct else address_of(node) for node in self.nodes]
         read_shards(self.dataset, [(address, order[at::len(addresses)]) for at, address in enumerate(addresses)], workers)
 
@@ -98,15 +105,20 @@ class Site:
                 "store": cpu_seconds(self.store.process.pid)}
 
 
+def summed(rows: list[Row]) -> Row:
+    return {name: summed([row[name] for row in rows]) if isinstance(value, dict) else round(sum(row[name] for row in rows), 3)
+            for name, value in rows[0].items()}
+
+
 class Epochs:
-    """The two epochs of one build. Another build can be measured while this one waits for `revalidate`."""
+    """The two epochs of one build."""
 
     def __init__(self, scratch: Scratch, options: argparse.Namespace, first_node: int = 1) -> None:
         self._options = options
         self._site = Site(scratch, Dataset(options.objects, 16 * KIB), 3, options.latency_ms / 1000, f"{options.revalidate}s",
                           first_node=first_node)
         self._first: Row = {}
-        self._expiry = 0.0
+        self._second: list[Row] = []  # its listing, then its turns
 
     def read_direct(self) -> Row:
         with self._site.measured() as direct:
@@ -116,15 +128,21 @@ class Epochs:
     def read_first(self) -> None:
         with self._site.measured() as self._first:
             self._site.read_epoch(self._options.workers)
-        self._expiry = time.monotonic() + self._options.revalidate
 
-    def read_second(self, direct: Row) -> Row:
-        """Returns the results of both epochs. The time of the second includes its listing. The direct epoch has none."""
-        time.sleep(max(self._expiry - time.monotonic(), 0))
-        with self._site.measured() as second:
-            with self._site.measured() as listing:
-                self._site.list_objects()
-            self._site.read_epoch(self._options.workers)
+    def read_second(self, turns: int) -> Iterator[None]:
+        """Pauses before each turn."""
+        with self._site.measured() as listing:
+            self._site.list_objects()
+        self._second, order = [listing], self._site.shuffled()
+        for turn in range(turns):
+            yield
+            with self._site.measured() as part:
+                self._site.read(order[turn::turns], self._options.workers)
+            self._second.append(part)
+
+    def results(self, direct: Row) -> Row:
+        """The time of the second epoch includes its listing. The direct epoch has none."""
+        listing, second = self._second[0], summed(self._second)
         first_ratio, second_ratio = (epoch["seconds"] / direct["seconds"] for epoch in (self._first, second))
         request_share = second["requests"] / direct["requests"]
         return {"first_to_direct": round(first_ratio, 2), "second_to_direct": round(second_ratio, 2),
@@ -160,7 +178,9 @@ def epochs(scratch: Scratch, options: argparse.Namespace) -> Row:
     direct = builds[0].read_direct()
     for build in builds:
         build.read_first()
-    results = [build.read_second(direct) for build in builds]
+    time.sleep(options.revalidate)
+    list(itertools.zip_longest(*(build.read_second(TURNS if options.against else 1) for build in builds)))
+    results = [build.results(direct) for build in builds]
     row = {"objects": options.objects, "latency_ms": options.latency_ms, "workers": options.workers,
            "revalidate_seconds": options.revalidate, **results[0], "direct": direct}
     if options.against:

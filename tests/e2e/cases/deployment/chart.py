@@ -82,13 +82,6 @@ def _(context):
     expect(count >= len(DEPLOYMENTS) + 2, f"only {count} configurations were found")
 
 
-@case("the chart passes on grants, also an empty one, and keepUploads")
-def _(_context):
-    text = configurations(render(OBJECTS)[1])[0]
-    for line in ("- data/team-a/", "locked: {}", "keep_uploads: false"):
-        expect(line in text, f"{line} in {text}")
-
-
 @case("the chart mounts containerd's configuration and certificates read-only, and only where the node has that layout")
 def _(_context):
     def mounts(containerd):
@@ -149,12 +142,20 @@ def _(_context):
             data:
               endpoint: https://s3.example
               instance_role: true
+              keep_uploads: false
             weights.v2:
               bucket: team-weights
               credentials_file: /etc/waggle/objects/buckets/weights.v2
               endpoint: https://s3.example
               region: eu-west-1
               revalidate: never
+          grants:
+            locked: {}
+            trainer:
+              read:
+              - data
+              write:
+              - data/team-a/
           replicas: 3
           tls_cert: /etc/waggle/objects/tls.crt
           tls_key: /etc/waggle/objects/tls.key
