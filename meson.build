@@ -206,8 +206,9 @@ subdir('src')
 
 # The two programs, at the top of the build directory.
 # Of several copies of an inline function the linker keeps the first, so a quick build's most optimised libraries lead.
+waggled_libraries = [transfer_core_lib, transfer_lib, asio_lib, http_lib, node_lib, gossip_core_lib, handlers_lib]
 waggled = executable('waggled', 'src/daemon/main.cpp', include_directories: src_include, implicit_include_directories: false,
-  link_whole: [transfer_core_lib, transfer_lib, asio_lib, http_lib, node_lib, gossip_core_lib, handlers_lib],
+  link_whole: waggled_libraries,
   override_options: control_options, dependencies: [daemon_dep, cli11_dep], install: true)
 waggle = executable('waggle', 'src/cli/main.cpp', include_directories: src_include, implicit_include_directories: false,
   override_options: control_options, dependencies: cli_dep, install: true)
@@ -225,6 +226,7 @@ summary({'waggle-csi': has_csi ? 'yes' : 'no; it needs gRPC and protoc'})
 subdir('deploy')
 if get_option('tests')
   subdir('tests')
+  subdir('bench/floor')
 endif
 if get_option('tests') or get_option('fuzz')
   subdir('tests/fuzz')

@@ -31,6 +31,10 @@ def curl_ranges(endpoint: str, name: str, size: int, count: int, directory: str)
         f'range = "{size * part // count}-{size * (part + 1) // count - 1}"\n' for part in range(count)])
 
 
+def discard(endpoint: str, name: str) -> Command:
+    return ["curl", "-sSf", "--noproxy", "*", "-o", "/dev/null", blob_url(endpoint, name)]
+
+
 def aria2(endpoint: str, name: str, directory: str, ca_file: str) -> Command:
     return ["aria2c", "--quiet", "--no-conf", "-x16", "-s16", "-k1M", "--file-allocation=none", "--no-proxy=127.0.0.1",
             f"--ca-certificate={ca_file}", "--dir", directory, "--out", name, blob_url(endpoint, name)]

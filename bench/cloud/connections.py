@@ -7,10 +7,9 @@ import argparse
 import os
 import statistics
 from typing import Any
-from unittest import mock
 
 import clients
-from lab import Scratch, limit_transfers, peak_mib, report, start_nodes
+from lab import Scratch, limit_transfers, peak_mib, programs_of, report, start_nodes
 from origin import MIB, Limits, Origin, make_blob
 
 PAIR_GOAL, CROWD_GOAL = 4, 2
@@ -19,8 +18,7 @@ ORIGIN_COPIES_MAX = 1.15
 
 
 def read(nodes: list[Any], name: str) -> float:
-    return clients.run_together([
-        ["curl", "-sSf", "--noproxy", "*", "-o", "/dev/null", clients.blob_url(node.mirror, name)] for node in nodes])
+    return clients.run_together([clients.discard(node.mirror, name) for node in nodes])
 
 
 def run_once(blobs: str, name: str, limit: int, node_count: int) -> tuple[float, int]:
@@ -56,7 +54,7 @@ def main() -> None:
             runs = [run_once(blobs, name, limit, 2 if row == "pair" else 3) for _ in range(options.runs)]
             other, goal, unit = options.mib * MIB / limit, PAIR_GOAL, "of the limit"
             if row == "crowd":
-                with mock.patch.dict(os.environ, WAGGLE_BUILD=os.path.abspath(options.release)):
+                with programs_of(options.release):
                     other = statistics.median(run_once(blobs, name, limit, 3)[0] for _ in range(options.runs))
                 goal, unit = CROWD_GOAL, "of the release's rate"
             values = sorted(round(other / seconds, 2) for seconds, _ in runs)

@@ -1,70 +1,105 @@
-"""CPU seconds per GiB of the one thread that runs the cores, in each role of a node.
+"""CPU seconds per GiB of the busiest core thread among four nodes that want the same new blobs.
 
-A client reads the blob from every node that receives it, so serving that client counts too. In `warm` one node takes
-the blob from the origin, and then a second one takes it from the first. In `cold` four nodes want it at once, so it is
-relayed while it arrives. The figure of `crowd` is the busiest node's. That of `relay` is for all threads of the busiest node
-that did not fetch, over those of `from a peer` and `to a peer` together."""
+The daemons are hollow (bench/floor/hollow.cpp), so two processors reach the rates of a fast network. The thread pays for each
+chunk and message, and its cost bounds a node's rate on any number of processors."""
 
 import argparse
+import concurrent.futures
+import dataclasses
+import hashlib
+import os
+import socket
 import statistics
+import time
+import urllib.parse
 from typing import Any
 
 import clients
-from lab import Authority, Scratch, cpu_seconds, peak_mib, report, start_nodes
-from origin import MIB, Limits, Origin, make_blob
+from lab import Scratch, cpu_seconds, program, programs_of, report, report_ratios, start_nodes
+from origin import MIB, Limits, Origin
 
-GOAL, CROWD_GOAL, RELAY_GOAL = 0.15, 0.2, 1.4
-
-
-def pull(readers: list[Any], nodes: list[Any], name: str, gib: float) -> list[dict[str, float]]:
-    """What each of `nodes` spends while `readers` read the blob."""
-    before = [(cpu_seconds(node, core_thread_only=True), cpu_seconds(node)) for node in nodes]
-    seconds = clients.run_together([
-        ["curl", "-sSf", "--noproxy", "*", "-o", "/dev/null", clients.blob_url(node.mirror, name)] for node in readers])
-    return [{"value": (cpu_seconds(node, core_thread_only=True) - core) / gib, "all_threads": (cpu_seconds(node) - total) / gib,
-             "seconds": seconds, "peak_mib": peak_mib(node)} for node, (core, total) in zip(nodes, before, strict=True)]
+GIB = 1024 * MIB
+GOAL_AGAINST = 0.5
 
 
-def run_once(origin: Origin, ca_file: str, name: str, options: argparse.Namespace) -> dict[str, dict[str, float]]:
-    config, gib, roles = {"transfer": {"threads": options.threads}}, options.mib / 1024, {}
-    if "warm" in options.cases:
-        with Scratch(keep_logs_in="build/bench-logs") as scratch:
-            first, second = start_nodes(scratch, origin, 2, ca_file, config)
-            [roles["from upstream"]] = pull([first], [first], name, gib)
-            roles["to a peer"], roles["from a peer"] = pull([second], [first, second], name, gib)
-    if "cold" in options.cases:
-        with Scratch(keep_logs_in="build/bench-logs") as scratch:
-            nodes = start_nodes(scratch, origin, 4, ca_file, config)
-            spent = pull(nodes, nodes, name, gib)
-            roles["crowd"] = max(spent, key=lambda one: one["value"])
-            fetcher = max(nodes, key=lambda node: node.source_bytes()["upstream"])
-            relaying = max(one["all_threads"] for one, node in zip(spent, nodes, strict=True) if node is not fetcher)
-        if "warm" in options.cases:
-            both = roles["from a peer"]["all_threads"] + roles["to a peer"]["all_threads"]
-            roles["relay"] = {"value": relaying / both, "all_threads": relaying}
-    return roles
+@dataclasses.dataclass(frozen=True)
+class Row:
+    sizes: list[int]  # all different, because a hollow digest depends on nothing else
+    at_once: int
+
+
+ROWS = {
+    "large": Row([4 * GIB], 1),
+    "layers": Row([32 * MIB + number * 65536 for number in range(60)], 3),
+    "shards": Row([(128 + 4 * number) * MIB for number in range(32)], 32),
+}
+
+
+def make_hollow_blob(directory: str, size: int) -> str:
+    name = hashlib.sha256(str(size).encode()).hexdigest()
+    with open(f"{directory}/{name}", "wb") as file:
+        file.truncate(size)
+    return name
+
+
+def read_hollow(node: Any, name: str) -> None:
+    """The daemon leaves most of the body out, and closes the connection when it would have sent all."""
+    with socket.create_connection((node.address, urllib.parse.urlsplit(node.mirror).port), timeout=120) as connection:
+        connection.sendall(f"GET {clients.blob_url('', name)} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n".encode())
+        answer = connection.makefile("rb").read()
+    if not answer.startswith(b"HTTP/1.1 200"):
+        raise RuntimeError(f"{node.name} answered {answer[:200]!r}")
+
+
+def run_once(blobs: str, names: list[str], row: Row, build: str | None, options: argparse.Namespace) -> dict[str, float]:
+    with Scratch(keep_logs_in="build/bench-logs") as scratch:
+        programs = scratch.dir("programs")
+        os.symlink(program("waggle"), f"{programs}/waggle")
+        with programs_of(build):
+            os.symlink(program("bench/floor/waggled_hollow"), f"{programs}/waggled")
+        origin = Origin(blobs, Limits(latency=0))
+        scratch.defer(origin.stop)
+        with programs_of(programs):
+            nodes = start_nodes(scratch, origin, options.nodes, "", {"transfer": {"threads": options.threads}})
+        before, began = [cpu_seconds(node, core_thread_only=True) for node in nodes], time.monotonic()
+        pools = [concurrent.futures.ThreadPoolExecutor(row.at_once) for _ in nodes]
+        reads = [pool.submit(read_hollow, node, name) for name in names for node, pool in zip(nodes, pools, strict=True)]
+        for read in reads:
+            read.result()
+        seconds, total = time.monotonic() - began, sum(row.sizes)
+        costs = sorted((cpu_seconds(node, core_thread_only=True) - idle) / (total / GIB)
+                       for node, idle in zip(nodes, before, strict=True))
+        if any(sum(node.source_bytes().values()) < total for node in nodes):
+            raise RuntimeError("a node did not get all blobs")
+        return {"busiest": costs[-1], "least_busy": costs[0], "mb_per_s": total / seconds / 1e6,
+                "origin_x": origin.counts.body_bytes / total}
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--cases", default="warm,cold")
-    parser.add_argument("--mib", type=int, default=1024)
+    parser.add_argument("rows", nargs="*", metavar="ROW", help=f"of {', '.join(ROWS)}; default: all")
+    parser.add_argument("--nodes", type=int, default=4)
     parser.add_argument("--threads", type=int, default=4)
-    parser.add_argument("--runs", type=int, default=3)
-    parser.add_argument("--tls", choices=("on", "off"), default="on", help="to the origin")
+    parser.add_argument("--runs", type=int, default=5)
+    parser.add_argument("--against", metavar="DIR", help="the build directory of another commit, which takes turns too")
     options = parser.parse_args()
-    with Scratch() as scratch:
-        name, authority = make_blob(scratch.dir("blobs"), options.mib * MIB), Authority(scratch)
-        certificate = authority.issue("origin", "127.0.0.1") if options.tls == "on" else None
-        origin = Origin(scratch.dir("blobs"), Limits(latency=0), certificate)
-        runs = [run_once(origin, authority.certificate, name, options) for _ in range(options.runs)]
-    for role in runs[0]:
-        medians = {key: round(statistics.median(run[role][key] for run in runs), 3) for key in runs[0][role]}
-        values = sorted(round(run[role]["value"], 3) for run in runs)
-        goal = {"crowd": CROWD_GOAL, "relay": RELAY_GOAL}.get(role, GOAL)
-        report("core_thread", {"role": role, "mib": options.mib, "threads": options.threads, "tls": options.tls == "on",
-                               "runs": options.runs}, unit="of from and to a peer" if role == "relay" else "s/GiB",
-               spread=[values[0], values[-1]], **medians, goal=goal, met=medians["value"] <= goal)
+    if unknown := set(options.rows) - set(ROWS):
+        parser.error(f"no row is called {', '.join(unknown)}")
+    for name in options.rows or ROWS:
+        with Scratch() as scratch:
+            row, blobs = ROWS[name], scratch.dir("blobs")
+            names = [make_hollow_blob(blobs, size) for size in row.sizes]
+            builds = [None, options.against] if options.against else [None]
+            runs = [[run_once(blobs, names, row, build, options) for build in builds] for _ in range(options.runs)]
+        own, *other = ([run[side]["busiest"] for run in runs] for side in range(len(builds)))
+        params = {"nodes": options.nodes, "threads": options.threads, "runs": options.runs}
+        medians = {key: round(statistics.median(run[0][key] for run in runs), 3) for key in runs[0][0]}
+        value = medians.pop("busiest")
+        report(f"core_thread/{name}", params, value=value, unit="s/GiB", spread=[round(min(own), 3), round(max(own), 3)],
+               allows_gbit=round(8 * GIB / 1e9 / value), **medians)
+        if other:
+            report_ratios(f"core_thread/{name}/against", params, own, other[0], "of the other build's",
+                          GOAL_AGAINST if name != "large" else None)
 
 
 if __name__ == "__main__":

@@ -1,27 +1,31 @@
 """What the cloud benchmarks share: daemons with their data in memory, their resource use, and the result lines."""
 
+import contextlib
 import json
 import os
 import platform
 import re
+import statistics
 import subprocess
 import sys
 import tempfile
 import time
+from collections.abc import Iterator
 from typing import Any
+from unittest import mock
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 sys.path.insert(0, os.path.join(ROOT, "tests", "e2e"))
 tempfile.tempdir = "/dev/shm"
 
-from harness.cluster import Cluster, merged  # noqa: E402
+from harness.cluster import Cluster, merged, program  # noqa: E402
 from harness.mock_registry import Authority  # noqa: E402
 from harness.process import Scratch, wait_for  # noqa: E402
 from harness.shaping.disk import limited_disk  # noqa: E402
 from harness.shaping.network import limit_transfers  # noqa: E402
 
-__all__ = ["Authority", "Scratch", "cpu_seconds", "limit_transfers", "limited_disk", "peak_mib", "report", "start_nodes",
-           "wait_for"]
+__all__ = ["ROOT", "Authority", "Cluster", "Scratch", "cpu_seconds", "limit_transfers", "limited_disk", "peak_mib", "program",
+           "programs_of", "report", "report_ratios", "start_nodes", "wait_for", "warm_memory"]
 
 
 def start_nodes(scratch: Scratch, origin: object, count: int, ca_file: str, config: dict[str, Any]) -> list[Any]:
@@ -30,6 +34,21 @@ def start_nodes(scratch: Scratch, origin: object, count: int, ca_file: str, conf
     if count > 1:
         time.sleep(1.2)  # members open their sessions one second after they have met
     return nodes
+
+
+@contextlib.contextmanager
+def programs_of(directory: str | None) -> Iterator[None]:
+    """Nodes that start meanwhile run that build. None: this one."""
+    with mock.patch.dict(os.environ, {"WAGGLE_BUILD": os.path.abspath(directory)} if directory else {}):
+        yield
+
+
+def warm_memory(size: int) -> None:
+    """A virtual machine returns free memory to its host within seconds, and the next use of such a page is slow."""
+    with tempfile.TemporaryFile() as file:
+        block = bytes(1 << 20)
+        for _ in range(size // len(block)):
+            file.write(block)
 
 
 def cpu_seconds(node: Any, core_thread_only: bool = False) -> float:
@@ -51,3 +70,15 @@ def report(name: str, params: dict[str, Any], **figures: Any) -> None:
     print(json.dumps({"name": name, "params": params, **figures, "date": time.strftime("%F"),
                       "machine": f"{platform.machine()} {os.cpu_count()} CPUs", "commit": commit.stdout.strip()}),
           flush=True)
+
+
+def report_ratios(name: str, params: dict[str, Any], own: list[float], other: list[float], unit: str, goal: float | None,
+                  **figures: Any) -> None:
+    """The median of the ratios of alternating runs, and the medians of both sides."""
+    ratios = sorted(round(mine / theirs, 3) for mine, theirs in zip(own, other, strict=True))
+    value = statistics.median(ratios)
+    with open("/proc/cpuinfo") as file:
+        has_sha = bool({"sha_ni", "sha2"} & set(file.read().split()))
+    report(name, {**params, "runs": len(own), "sha_instructions": has_sha}, value=value, unit=unit, spread=[ratios[0], ratios[-1]],
+           **({"goal": goal, "met": value <= goal} if goal else {}), own=round(statistics.median(own), 3),
+           other=round(statistics.median(other), 3), **figures)

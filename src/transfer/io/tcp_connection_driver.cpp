@@ -175,9 +175,11 @@ boost::system::result<void> TcpConnection::open(const Record& record) {
     return position ? take_position(*position) : position.error();
   }
   if (record.kind == RecordKind::payload) {
-    auto made = shared_.frames->allocate(record.body.size() - payload_sealed_bytes(0));
-    const auto frame =
-        opener_.open_payload(record, [&made](const PayloadHeader&) { return made.second; });
+    std::pair<SharedBytes, MutableByteView> made;
+    const auto frame = opener_.open_payload(record, [&](const PayloadHeader& header) {
+      made = shared_.frames->allocate(header.length);
+      return made.second;
+    });
     if (!frame) return frame.error();
     if (frame->header.relayed) loop_->poll->pace().received(id_, frame->header.length);
     received_.emplace_back(
@@ -349,8 +351,7 @@ void TcpConnection::seal(Batch& batch) {
     // A record that has been given its index cannot be left out.
     header.is_void = !data;
     if (!data) std::ranges::fill(room, std::byte{0});
-    sealer_.seal_payload(header, data ? *data : ByteView(room), record);
-    batch.size += record.size();
+    batch.size += sealer_.seal_payload(header, data ? *data : ByteView(room), record);
   }
   batch.run.records.clear();
 }

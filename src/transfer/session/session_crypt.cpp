@@ -232,8 +232,8 @@ void SessionSealer::seal_control(ByteView message, Bytes& out) {
   }
 }
 
-void SessionSealer::seal_payload(const PayloadHeader& header, ByteView data,
-                                 MutableByteView record) {
+std::size_t SessionSealer::seal_payload(const PayloadHeader& header, ByteView data,
+                                        MutableByteView record) {
   WAGGLE_ASSERT(header.length <= limits::payload_bytes_max && data.size() == header.length);
   WAGGLE_ASSERT(record.size() == payload_record_bytes(header.length));
   const std::size_t sealed_bytes = payload_sealed_bytes(header.length);
@@ -245,6 +245,7 @@ void SessionSealer::seal_payload(const PayloadHeader& header, ByteView data,
   header.to_wire(head);
   payload_.seal(clear, head, data, body);
   if (key_is_spent(payload_bytes_, sealed_bytes, rekey_after_)) payload_.rekey();
+  return record.size();
 }
 
 void SessionSealer::seal_position(const StreamPosition& position, MutableByteView record) {

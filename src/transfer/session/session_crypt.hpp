@@ -89,7 +89,8 @@ class SessionSealer {
   void seal_control(ByteView message, Bytes& out);
   /// Seals one payload record. `data` may lie in payload_data(record), or apart from the record.
   /// @pre data.size() == header.length, record.size() == payload_record_bytes(header.length)
-  void seal_payload(const PayloadHeader& header, ByteView data, MutableByteView record);
+  /// @return the bytes written
+  std::size_t seal_payload(const PayloadHeader& header, ByteView data, MutableByteView record);
   void seal_payload(const PayloadHeader& header, MutableByteView record) {
     seal_payload(header, payload_data(record), record);
   }
