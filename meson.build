@@ -142,6 +142,13 @@ sodium_dep = found['libsodium']
 ssl_dep = found['openssl']
 crypto_dep = dependency('libcrypto')
 xxhash_dep = found['libxxhash']
+# With its dispatcher the library uses the processor's widest vectors, and is three times as fast.
+if xxhash_dep.type_name() != 'internal' and cpp.has_header('xxh_x86dispatch.h', dependencies: xxhash_dep) and cpp.has_function(
+    'XXH3_64bits_update_dispatch', dependencies: xxhash_dep)
+  xxhash_args = ['-DWAGGLE_XXH_DISPATCH']
+else
+  xxhash_args = []
+endif
 yaml_dep = found['yaml-cpp']
 prometheus_dep = found['prometheus-cpp-core']
 spdlog_dep = found['spdlog']

@@ -26,7 +26,6 @@ def run_once(blobs: str, name: str, row: str) -> tuple[float, float]:
         wait_for(lambda: reader.api("status")["sessions"], 10, "the nodes have a session")
         seconds = []
         for _ in range(2):
-            warm_memory(size + 256 * MIB)
             if not os.path.exists(path):
                 os.link(f"{blobs}/{name}", f"{store}/ingest")
                 os.rename(f"{store}/ingest", path)
@@ -44,7 +43,7 @@ def main() -> None:
     parser.add_argument("--runs", type=int, default=5)
     parser.add_argument("--build", metavar="DIR", help="of another commit, in place of this one")
     options = parser.parse_args()
-    with Scratch() as scratch, programs_of(options.build):
+    with Scratch() as scratch, programs_of(options.build), warm_memory((2 * options.mib + 512) * MIB):
         name = make_blob(scratch.dir("blobs"), options.mib * MIB)
         for row, goal in GOALS.items():
             runs = [run_once(scratch.dir("blobs"), name, row) for _ in range(options.runs)]

@@ -49,9 +49,6 @@ class FloorBench:
         self._ca_file, self._clear = authority.certificate, Origin(self._blobs, Limits(latency=0))
         self._origin = Origin(self._blobs, Limits(latency=0), authority.issue("origin", "127.0.0.1")) if has_tls else self._clear
 
-    def _warm(self, row: Row) -> None:
-        warm_memory(row.receivers * self._size + 512 * MIB)
-
     def _floor_node(self, path: str, source_kind: str, *sockets: socket.socket | None) -> subprocess.Popen[str]:
         descriptors = [each.detach() if each else -1 for each in sockets]
         own = [socket.socket(fileno=descriptor) for descriptor in descriptors if descriptor >= 0]
@@ -62,7 +59,6 @@ class FloorBench:
         return node
 
     def floor(self, row: Row) -> float:
-        self._warm(row)
         with Scratch() as scratch:
             nodes, readers = [], []
             source: socket.socket | None
@@ -91,7 +87,6 @@ class FloorBench:
             self._origin.counts.body_bytes = 0
             if row.has_holder:
                 self._read(nodes[:1])
-            self._warm(row)
             before = sum(map(cpu_seconds, nodes))
             seconds = self._read(nodes[row.has_holder:])
             cpu = sum(map(cpu_seconds, nodes)) - before
@@ -111,7 +106,7 @@ def main() -> None:
     options = parser.parse_args()
     if unknown := set(options.rows) - set(ROWS):
         parser.error(f"no row is called {', '.join(unknown)}")
-    with Scratch() as scratch:
+    with Scratch() as scratch, warm_memory((8 * options.mib + 1536) * MIB):
         bench = FloorBench(scratch, options.mib * MIB, options.config, options.tls)
         for name in options.rows or ROWS:
             row, floors = ROWS[name], []

@@ -2,6 +2,7 @@
 
 import contextlib
 import json
+import mmap
 import os
 import platform
 import re
@@ -43,12 +44,18 @@ def programs_of(directory: str | None) -> Iterator[None]:
         yield
 
 
-def warm_memory(size: int) -> None:
-    """A virtual machine returns free memory to its host within seconds, and the next use of such a page is slow."""
+@contextlib.contextmanager
+def warm_memory(size: int) -> Iterator[None]:
+    """Provides so many free bytes whose next use is quick. A virtual machine returns free runs of 2 MiB to its host within
+    seconds, and must fetch them back page by page, so one page of every 512 KiB stays in use."""
+    step, page = 512 * 1024, mmap.PAGESIZE
     with tempfile.TemporaryFile() as file:
-        block = bytes(1 << 20)
-        for _ in range(size // len(block)):
-            file.write(block)
+        for _ in range(size // step):
+            file.write(bytes(step))
+        with mmap.mmap(file.fileno(), 0) as memory:
+            for offset in range(0, len(memory), step):
+                memory.madvise(mmap.MADV_REMOVE, offset + page, step - page)
+        yield
 
 
 def cpu_seconds(node: Any, core_thread_only: bool = False) -> float:

@@ -9,7 +9,7 @@
 #include "transfer/session/session_crypt.hpp"
 
 #include <openssl/sha.h>
-#include <sys/types.h>
+#include <sys/uio.h>
 
 #include <array>
 #include <cstdint>
@@ -37,10 +37,14 @@ void real_blake3_update(void*, const void*, std::size_t) asm("__real_blake3_hash
 void blake3_update(void*, const void*, std::size_t) asm("__wrap_blake3_hasher_update");
 std::uint64_t real_xxh3(const void*, std::size_t, std::uint64_t) asm("__real_XXH3_64bits_withSeed");
 std::uint64_t xxh3(const void*, std::size_t, std::uint64_t) asm("__wrap_XXH3_64bits_withSeed");
+std::uint64_t wide_xxh3(const void*, std::size_t,
+                        std::uint64_t) asm("__wrap_XXH3_64bits_withSeed_dispatch");
+int xxh3_update(void*, const void*, std::size_t) asm("__wrap_XXH3_64bits_update");
+int wide_xxh3_update(void*, const void*, std::size_t) asm("__wrap_XXH3_64bits_update_dispatch");
 ssize_t real_read_at(int, void*, std::size_t, off_t) asm("__real_pread64");
 ssize_t read_at(int, void*, std::size_t, off_t) asm("__wrap_pread64");
-ssize_t real_write_at(int, const void*, std::size_t, off_t) asm("__real_pwrite64");
-ssize_t write_at(int, const void*, std::size_t, off_t) asm("__wrap_pwrite64");
+ssize_t real_write_at(int, const iovec*, int, off_t) asm("__real_pwritev64");
+ssize_t write_at(int, const iovec*, int, off_t) asm("__wrap_pwritev64");
 ssize_t send_file(int, int, off_t*, std::size_t) asm("__wrap_sendfile64");
 std::size_t real_seal(transfer::SessionSealer*, const PayloadHeader&, ByteView,
                       MutableByteView) asm("__real_" WAGGLE_SEAL);
@@ -90,12 +94,22 @@ std::uint64_t xxh3(const void* data, std::size_t size, std::uint64_t seed) {
   return is_payload(size) ? 0 : real_xxh3(data, size, seed);
 }
 
+std::uint64_t wide_xxh3(const void* data, std::size_t size, std::uint64_t seed) {
+  return xxh3(data, size, seed);
+}
+
+// Only chunks are hashed in parts.
+int xxh3_update(void*, const void*, std::size_t) { return 0; }
+int wide_xxh3_update(void*, const void*, std::size_t) { return 0; }
+
 ssize_t read_at(int file, void* out, std::size_t size, off_t offset) {
   return is_payload(size) ? static_cast<ssize_t>(size) : real_read_at(file, out, size, offset);
 }
 
-ssize_t write_at(int file, const void* data, std::size_t size, off_t offset) {
-  return is_payload(size) ? static_cast<ssize_t>(size) : real_write_at(file, data, size, offset);
+ssize_t write_at(int file, const iovec* parts, int count, off_t offset) {
+  std::size_t size = 0;
+  for (const iovec& part : std::span(parts, count)) size += part.iov_len;
+  return is_payload(size) ? static_cast<ssize_t>(size) : real_write_at(file, parts, count, offset);
 }
 
 ssize_t send_file(int, int, off_t* offset, std::size_t size) {

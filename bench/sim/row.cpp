@@ -28,7 +28,7 @@ std::vector<std::string> split(const std::string& text) {
   std::fprintf(stderr,
                "not understood: %s\n"
                "--nodes=100,1000  --rows=A,B  --seed=N  --long  --hours=H  --pause-every=S  "
-               "--mib=M  --mbit=R  --core=S_PER_GIB  --group=LOSS  --timeline; rows:%s\n",
+               "--mib=M  --mbit=R  --core=US_PER_INPUT  --group=LOSS  --timeline; rows:%s\n",
                wrong.c_str(), names.c_str());
   std::exit(2);
 }

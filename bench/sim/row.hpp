@@ -23,7 +23,7 @@ struct SimOptions {
   std::optional<double> pause_every;
   std::optional<double> mib;   ///< of each blob in rows of swarms
   std::optional<double> mbit;  ///< of every link there
-  std::optional<double> core;  ///< the seconds of their core threads per GiB
+  std::optional<double> core;  ///< what one input costs their core threads [us]
   /// There the nodes have a multicast group, which loses this share of the datagrams at each.
   std::optional<double> group;
   bool has_timeline = false;  ///< their counts after each virtual second, on stderr

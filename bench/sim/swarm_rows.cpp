@@ -22,8 +22,8 @@ constexpr double mbit = 125'000;  // bytes per second
 constexpr std::uint64_t MiB = limits::MiB;
 /// Of each node. Half of them hash, and the others move and store the bytes.
 constexpr std::size_t processors = 32;
-/// As `./dev bench core-thread` measures it for a crowd (docs/design/benchmarks.md).
-constexpr double core_seconds_per_gib = 0.6;
+/// Calibrated with `./dev bench core-thread shards` (docs/design/benchmarks.md).
+constexpr double input_microseconds = 3;
 // The rows' goals.
 constexpr double gap_max = 5;  // [s] at 50 Mb/s upstream, or more
 // Nobody knows whose key is good before it has tried. Where every second one is, two that log in
@@ -62,7 +62,7 @@ Case base_case(const char* name, const SimOptions& options, std::size_t nodes) {
   base.node_rate = base.origin_rate = 100 * mbit;
   if (options.mib) base.blob_bytes = static_cast<std::uint64_t>(*options.mib * MiB);
   if (options.mbit) base.node_rate = base.origin_rate = *options.mbit * mbit;
-  base.core_cost = options.core.value_or(core_seconds_per_gib);
+  base.core_cost = options.core.value_or(input_microseconds);
   base.group_loss = options.group;
   base.has_timeline = options.has_timeline;
   base.goal = nodes <= 8 ? 1.10 : nodes <= 16 ? 1.12 : 1.15;
@@ -194,7 +194,7 @@ Outcome play(const Case& c, std::uint64_t seed) {
                          .connection_rate = c.connection_rate,
                          .has_sha_instructions = true,
                          .hashing_jobs_max = processors / 2,
-                         .core_seconds_per_gib = c.core_cost,
+                         .input_cost = from_seconds(c.core_cost / 1e6),
                          .memory_bytes = processors * 96 * MiB,
                          .link = {.timeouts = c.timeouts, .seed = seed},
                          .relays = c.relays,

@@ -62,8 +62,10 @@ std::string Digest::to_string() const {
 Digest sha256_of(ByteView bytes) {
   std::array<std::byte, 32> hash{};
   unsigned size = 0;
+  // EVP_sha256() would be looked up again in each call, under a lock.
+  static const EVP_MD* const algorithm = EVP_MD_fetch(nullptr, "SHA256", nullptr);
   const int ok = EVP_Digest(bytes.data(), bytes.size(), as_uchar(MutableByteView(hash)), &size,
-                            EVP_sha256(), nullptr);
+                            algorithm, nullptr);
   WAGGLE_ASSERT(ok == 1 && size == hash.size());
   return {DigestAlgorithm::sha256, hash};
 }

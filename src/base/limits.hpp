@@ -245,7 +245,7 @@ inline constexpr std::uint64_t journal_bytes_max = 256 * MiB;  ///< three times 
 inline constexpr std::size_t partials_max = 4096;              ///< partial blobs on disk
 inline constexpr std::size_t sidecars_max = 65'536;            ///< midstate lists kept
 inline constexpr std::uint64_t fadvise_bytes_min =
-    1 * GiB;  ///< smaller blobs may stay in the page cache
+    1 * GiB;  ///< larger blobs are read with posix_fadvise
 
 // HTTP. Beyond these: 431, 414, 503 with Retry-After absent (never 429 to containerd).
 inline constexpr std::size_t http_header_bytes_max = 64 * KiB;

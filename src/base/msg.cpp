@@ -55,7 +55,9 @@ MsgWriter& MsgWriter::bin(ByteView value) {
 }
 
 struct MsgReader::Document {
-  msgpack::zone zone;
+  /// Enough for most messages. The default of 8 KiB is too large for the allocator's fast path.
+  static constexpr std::size_t zone_bytes = 960;
+  msgpack::zone zone{zone_bytes};
   msgpack::object root;
 };
 

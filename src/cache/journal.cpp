@@ -8,8 +8,12 @@
 
 #include <algorithm>
 #include <cstring>
+#include <memory>
 
 #include <xxhash.h>
+#ifdef WAGGLE_XXH_DISPATCH
+#include <xxh_x86dispatch.h>
+#endif
 
 namespace waggle::cache {
 namespace {
@@ -147,6 +151,16 @@ std::optional<Record> next_record(ByteView rest, std::uint64_t chain) {
 
 std::uint64_t checksum(ByteView bytes, std::uint64_t seed) {
   return XXH3_64bits_withSeed(bytes.data(), bytes.size(), seed);
+}
+
+std::uint64_t checksum(ByteViews parts) {
+  if (parts.size() == 1) return checksum(parts.front());
+  const std::unique_ptr<XXH3_state_t, decltype(&XXH3_freeState)> state(XXH3_createState(),
+                                                                       &XXH3_freeState);
+  WAGGLE_ASSERT(state != nullptr);
+  XXH3_64bits_reset(state.get());
+  for (const ByteView part : parts) XXH3_64bits_update(state.get(), part.data(), part.size());
+  return XXH3_64bits_digest(state.get());
 }
 
 Bytes JournalWriter::seal(ByteView payload) {

@@ -2,7 +2,7 @@
 // files here. Format: docs/reference/cache-format.md.
 #pragma once
 
-#include "base/bytes.hpp"
+#include "base/byte_views.hpp"
 #include "base/crypto/sha256.hpp"
 #include "base/digest.hpp"
 #include "base/error.hpp"
@@ -19,6 +19,8 @@ namespace waggle::cache {
 /// XXH3-64 with a seed: guards against bit rot and torn writes, never against people. About 10
 /// GB/s.
 [[nodiscard]] std::uint64_t checksum(ByteView bytes, std::uint64_t seed = 0);
+/// That of the joined parts.
+[[nodiscard]] std::uint64_t checksum(ByteViews parts);
 
 /// Why a held chunk is believed.
 enum class ProofKind : std::uint8_t {

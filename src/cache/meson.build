@@ -17,7 +17,7 @@ cache_lib = static_library('waggle_cache',
   'io/store_files_driver.cpp',
   'io/store_recovery_driver.cpp',
   'io/write_back_driver.cpp',
-  override_options: core_options + request_options, implicit_include_directories: false,
+  cpp_args: xxhash_args, override_options: core_options + request_options, implicit_include_directories: false,
   dependencies: [base_dep, xxhash_dep, threads_dep])
 cache_dep = declare_dependency(link_with: cache_lib, dependencies: [base_dep, threads_dep])
 cache_watch_sources = files('io/content_store_driver.cpp')

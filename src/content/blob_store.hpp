@@ -8,6 +8,7 @@
 #include "http/range.hpp"
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -97,6 +98,13 @@ class BlobStore {
 
   /// The place has delivered these bytes to a BlobWriter. Call it before the commit.
   virtual void note_supplier(const Digest& /*digest*/, const Supply& /*supply*/) {}
+
+  /// Stores bytes that an origin has delivered and that have the blob's digest. `done` runs when
+  /// the blob is announced or cannot be stored, perhaps inside the call.
+  virtual void put(const BlobRef& /*blob*/, std::shared_ptr<const std::string> /*bytes*/,
+                   std::function<void()> done) {
+    done();
+  }
 
   /// Opens a reader; never null. Readers must be destroyed before the store. If the cluster's
   /// copies are not for this caller, the reader gives what the caller's origin delivers.

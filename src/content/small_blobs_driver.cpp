@@ -1,14 +1,13 @@
-// The store takes bytes only from origins, so bytes in memory are given one.
+// The store knows a blob by its origin, so a blob without a server is given a stand-in.
 #include "content/small_blobs_driver.hpp"
 
 #include "base/io/async_driver.hpp"
 #include "content/blob_reader_driver.hpp"
 #include "content/origin_driver.hpp"
+#include "http/callback_gate_driver.hpp"
 
-#include <boost/asio/post.hpp>
 #include <boost/asio/this_coro.hpp>
 
-#include <algorithm>
 #include <chrono>
 #include <utility>
 
@@ -17,51 +16,27 @@ namespace {
 
 namespace asio = boost::asio;
 
-class MemoryRequest final : public UpstreamRequest {
+class AbsentRequest final : public UpstreamRequest {
  public:
-  MemoryRequest(SharedText bytes, const std::optional<RangeSpec>& range)
-      : bytes_(std::move(bytes)), range_(range) {}
-
   asio::awaitable<Result<UpstreamHead>> start() override {
     UpstreamHead head;
     head.is_counted = true;
     head.status = 404;
-    const auto part =
-        bytes_ ? resolve_range(range_.value_or(RangeSpec{}), bytes_->size()) : std::nullopt;
-    if (!part) co_return head;
-    rest_ = as_bytes(*bytes_).subspan(part->first, part->size());
-    head.status = 206;
-    head.content_length = part->size();
-    head.content_range = ContentRange{part, bytes_->size()};
     co_return head;
   }
-  asio::awaitable<Result<std::size_t>> read_some(MutableByteView buffer) override {
-    const std::size_t count = std::min(buffer.size(), rest_.size());
-    std::copy_n(rest_.begin(), count, buffer.begin());
-    rest_ = rest_.subspan(count);
-    co_await asio::post(co_await asio::this_coro::executor, asio::use_awaitable);
-    co_return count;
-  }
+  asio::awaitable<Result<std::size_t>> read_some(MutableByteView) override { co_return 0; }
   void cancel() override {}
   [[nodiscard]] std::uint64_t unread() const override { return 0; }
   [[nodiscard]] std::string refused() const override { return {}; }
-
- private:
-  SharedText bytes_;
-  std::optional<RangeSpec> range_;
-  ByteView rest_;
 };
 
-/// Without bytes it has nothing, so the blob can come only from holders.
+/// It has nothing, so the blob can come only from holders.
 class MemoryOrigin final : public content::Origin {
  public:
-  MemoryOrigin(SharedText bytes, BlobOwner owner, bool is_part)
-      : bytes_(std::move(bytes)), owner_(std::move(owner)), is_part_(is_part) {}
+  MemoryOrigin(BlobOwner owner, bool is_part) : owner_(std::move(owner)), is_part_(is_part) {}
 
-  /// A reader without bytes must not win the claim of a node that has them, so their ids differ.
-  [[nodiscard]] Result<std::string> id() const override {
-    return std::string(bytes_ ? "memory://writer:0" : "memory://reader:0");
-  }
+  /// Part of the swarm's tag, which older nodes must compute alike.
+  [[nodiscard]] Result<std::string> id() const override { return std::string("memory://reader:0"); }
   [[nodiscard]] std::string host() const override { return "memory"; }
   [[nodiscard]] std::string name() const override { return owner_.name; }
   [[nodiscard]] content::Supply supply() const override { return owner_.supply; }
@@ -72,16 +47,15 @@ class MemoryOrigin final : public content::Origin {
   [[nodiscard]] asio::awaitable<Result<UpstreamHead>> head() const override {
     co_return MirrorError::not_found;
   }
-  [[nodiscard]] std::unique_ptr<UpstreamRequest> get(const std::optional<RangeSpec>& range,
+  [[nodiscard]] std::unique_ptr<UpstreamRequest> get(const std::optional<RangeSpec>&,
                                                      std::optional<std::uint64_t>) const override {
-    return std::make_unique<MemoryRequest>(bytes_, range);
+    return std::make_unique<AbsentRequest>();
   }
   [[nodiscard]] boost::system::error_code known_failure() const override {
-    return bytes_ ? boost::system::error_code() : make_error_code(MirrorError::not_found);
+    return MirrorError::not_found;
   }
 
  private:
-  SharedText bytes_;
   BlobOwner owner_;
   bool is_part_;
 };
@@ -113,7 +87,7 @@ constexpr Duration index_poll_interval = std::chrono::milliseconds(2);
 }  // namespace
 
 content::BlobRef blob_of_holders(const Digest& digest, std::uint64_t size, BlobOwner owner) {
-  content::BlobRef blob = memory_blob(digest, size, MemoryOrigin(nullptr, owner, true));
+  content::BlobRef blob = memory_blob(digest, size, MemoryOrigin(owner, true));
   if (owner.fallback) blob.origin = std::move(owner.fallback);
   blob.policy.lazy = blob.policy.sparse = owner.is_sparse;
   blob.policy.hold_tail = !owner.is_sparse;
@@ -123,18 +97,14 @@ content::BlobRef blob_of_holders(const Digest& digest, std::uint64_t size, BlobO
 asio::awaitable<void> store_small_blob(content::BlobStore* store, BlobOwner owner,
                                        SharedText bytes) {
   constexpr Duration time_max = std::chrono::seconds(2);
-  const TimePoint deadline = steady_now() + time_max;
   const Digest digest = sha256_of(as_bytes(*bytes));
-  const auto is_here = [&] {
-    const auto known = store->known(digest);
-    return known && known->source == content::Source::local;
-  };
   store->note_supplier(digest, owner.supply);
-  if (is_here() || !store->can_store()) co_return;
-  const content::BlobRef blob =
-      memory_blob(digest, bytes->size(), MemoryOrigin(bytes, std::move(owner), false));
-  const auto proven = co_await read_whole_blob(store, blob, time_max);
-  while (proven && !is_here() && steady_now() < deadline) co_await sleep_for(index_poll_interval);
+  const auto known = store->known(digest);
+  if ((known && known->source == content::Source::local) || !store->can_store()) co_return;
+  CallbackGate<void> stored(co_await asio::this_coro::executor);
+  store->put(memory_blob(digest, bytes->size(), MemoryOrigin(std::move(owner), false)), bytes,
+             [done = stored.callback()] { done({}); });
+  static_cast<void>(co_await stored.wait(std::chrono::steady_clock::now() + time_max));
 }
 
 asio::awaitable<Result<SmallBlob>> read_small_blob(content::BlobStore* store, BlobOwner owner,
@@ -143,7 +113,7 @@ asio::awaitable<Result<SmallBlob>> read_small_blob(content::BlobStore* store, Bl
   while (is_new && !store->known(blob.digest) && steady_now() < announced_by)
     co_await sleep_for(index_poll_interval);
   const content::BlobRef held =
-      memory_blob(blob.digest, blob.size, MemoryOrigin(nullptr, std::move(owner), false));
+      memory_blob(blob.digest, blob.size, MemoryOrigin(std::move(owner), false));
   co_return co_await read_whole_blob(store, held, std::chrono::seconds(3));
 }
 

@@ -63,7 +63,8 @@ ContentPath::ContentPath(asio::any_io_executor executor, const ConfigResult& con
   activity_ = std::make_unique<ActivityDriver>(executor_, core, metrics);
   payload_ = std::make_unique<PayloadDriver>(
       executor_, files_, worker_count(),
-      containerd_opener(config.config.cache.containerd_content_store));
+      containerd_opener(config.config.cache.containerd_content_store),
+      [&core](const std::function<void()>& inputs) { core.batch(inputs); });
   const auto inventory_input = [&core](const std::function<void(TimePoint)>& apply) {
     apply(core.now());
     core.pump();
@@ -97,11 +98,10 @@ void ContentPath::open(const TransferLimits& limits, const Identity& identity,
       config.node.data_dir + "/segment-owners");
   content_ = std::make_unique<ContentDriver>(
       executor_, config.mirror,
-      ContentDeps{
-          core_.distributor(), *payload_, *local_, *fetches_, metrics_, input,
-          [this] { return core_.now(); }, *lookups_, activity(), *gate_,
-          containerd_keeps_after(config.cache), config.transfer.early_bytes == "own",
-          [this](const content::Piece& blob) { return records_->small_copies().copy(blob); }});
+      ContentDeps{core_.distributor(), *payload_, *local_, *fetches_, metrics_, input,
+                  [this] { return core_.now(); }, *lookups_, activity(), *gate_,
+                  containerd_keeps_after(config.cache), config.transfer.early_bytes == "own",
+                  [this]() -> SmallCopies& { return records_->small_copies(); }});
   commands_ = std::make_unique<ContentCommands>(core_, *payload_, *local_, *upstream_, *fetches_,
                                                 *content_, *activity().downloads());
   open_names();

@@ -432,6 +432,11 @@ bool Distributor::is_live(const NodeId& node) const {
   return member != nullptr && member->compatible && gossip::is_live(member->state);
 }
 
+bool Distributor::takes_whole_chunks(const NodeId& node) const {
+  const gossip::Member* member = gossip_.find(node);
+  return member != nullptr && member->version_max >= chunk_shares_version;
+}
+
 std::size_t Distributor::holders(const Digest& digest, std::span<NodeId> out) {
   std::size_t count = gossip_.lookup(now_, digest, out);
   for (const NodeId& node : hinted_holders(digest)) {

@@ -72,6 +72,8 @@ inline constexpr std::uint8_t reports_version = 4;
 inline constexpr std::uint8_t directory_version = 4;
 /// From this protocol version on, members tell each other of writes to backed buckets.
 inline constexpr std::uint8_t write_sync_version = 5;
+/// From this version on, members divide a holder's blob by whole chunks on fast links.
+inline constexpr std::uint8_t chunk_shares_version = 5;
 
 using Command =
     std::variant<Dial, RemoveBlob, RemovePartial, PersistIncarnation, PersistTold, ReportClone,
@@ -202,6 +204,7 @@ class Distributor final : private transfer::ClusterView, private Inventory::Host
   std::size_t holders(const Digest& digest, std::span<NodeId> out) override;
   std::uint64_t zone(const NodeId& node) const override;
   bool index_ready() const override { return gossip_.index_ready(now_); }
+  bool takes_whole_chunks(const NodeId& node) const override;
   bool offers(TimePoint now, const Digest& digest, std::string_view origin) const override {
     return (!pause_.is_paused(now) || inventory_.holds().is_held(digest)) &&
            (!may_offer_ || may_offer_(digest, origin));

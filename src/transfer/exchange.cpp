@@ -9,7 +9,7 @@
 #include "transfer/permits/segment_requests.hpp"
 #include "transfer/pull/blob_server.hpp"
 #include "transfer/session/session_keeper.hpp"
-#include "transfer/swarm/swarm.hpp"
+#include "transfer/swarm/swarm_set.hpp"
 
 #include <algorithm>
 #include <functional>
@@ -36,30 +36,29 @@ ClaimsConfig claims_config(const ExchangeConfig& config, const Identity& identit
 struct Exchange::Impl {
   Impl(const ExchangeConfig& given, const Identity& identity, ClusterView& view, TimePoint now);
 
-  Swarm* find(SwarmId id) {
-    const auto it = swarms.find(id);
-    return it == swarms.end() ? nullptr : it->second.get();
-  }
-  Swarm* find(const SwarmTag& tag) {
-    const auto it = tags.find(tag);
-    return it == tags.end() ? nullptr : find(it->second);
-  }
+  Swarm* wake(const SwarmTag& tag) { return swarms.wake(swarms.id_of(tag)); }
   /// Whose claims go by this tag.
-  Swarm* find_claimant(const SwarmTag& tag) {
+  Swarm* wake_claimant(const SwarmTag& tag) {
     const SwarmId* id = find_in(context.routes.claimants(), tag);
-    return id == nullptr ? nullptr : find(*id);
+    return id == nullptr ? nullptr : swarms.wake(*id);
   }
-  Swarm* of_fetch(FetchId fetch) {
+  [[nodiscard]] std::optional<SwarmId> owner_of(FetchId fetch) const {
     const SwarmId* id = context.routes.swarm_of(fetch);
-    return id == nullptr ? nullptr : find(*id);
+    return id == nullptr ? std::nullopt : std::optional(*id);
   }
+  Swarm* wake(FetchId fetch) { return swarms.wake(owner_of(fetch)); }
 
-  void settle(TimePoint now);
-  /// settle() after a frequent input about one swarm. If there are many, the others may wait.
-  void settle(TimePoint now, Swarm* touched);
+  /// After an input that may have freed something for which other swarms wait.
+  void settle(TimePoint now) {
+    swarms.wake_waiting();
+    settle_woken(now);
+  }
+  void settle_woken(TimePoint now);
+  /// After a frequent input about one swarm, which may be null. In a batch it waits for the end.
+  void settle_soon(TimePoint now, const Swarm* swarm);
   bool drain_claims(TimePoint now);
   void drop_banned(TimePoint now);
-  void sweep();
+  void retire(const Swarm& swarm);
   /// Closes the oldest swarms without readers, so that one more swarm fits.
   void close_idle_swarms(TimePoint now);
   [[nodiscard]] std::span<const NodeId> members() const {
@@ -71,23 +70,19 @@ struct Exchange::Impl {
   void maintain_sessions(TimePoint now);
   void make_room_for_sessions(TimePoint now);
   void dispatch(TimePoint now, SessionId id, const SessionMessage& message);
-  /// settle() after an input about this swarm, unless that can wait for the end of a batch.
-  void settle_soon(TimePoint now, const SwarmTag& tag);
 
   const ExchangeConfig config;
   Claims claims;
   Leases leases;
   ExchangeContext context;
-  std::map<SwarmId, std::unique_ptr<Swarm>> swarms;
-  std::map<SwarmTag, SwarmId> tags;
+  SwarmSet swarms;
   BlobServer server;
   SegmentRequests segments{context.origins, claims, context.routes, context.out};
   std::uint64_t next_swarm = 1;
   SessionKeeper session_keeper;
   bool is_in_batch = false;
-  bool is_settle_due = false;  ///< at the end of the batch
-  TimePoint all_settled_at{};
-  std::optional<TimePoint> settle_all_at;
+  bool is_settle_due = false;      ///< at the end of the batch
+  std::uint64_t relay_drains = 0;  ///< of SessionTable, as the swarms have seen it
 };
 
 Exchange::Impl::Impl(const ExchangeConfig& given, const Identity& identity, ClusterView& view,
@@ -109,29 +104,24 @@ Exchange::Impl::Impl(const ExchangeConfig& given, const Identity& identity, Clus
 }
 
 // Inputs set flags; here they become dials, requests and wants, until nothing changes any more.
-void Exchange::Impl::settle(TimePoint now) {
-  all_settled_at = now;
-  settle_all_at.reset();
+void Exchange::Impl::settle_woken(TimePoint now) {
+  if (const auto drains = context.sessions.relay_drains();
+      std::exchange(relay_drains, drains) != drains)
+    static_cast<void>(swarms.wake_all());
   drain_claims(now);  // a pause of the host must reach the driver before a request does
   do {
     drop_banned(now);
-    for (auto& [id, swarm] : swarms) swarm->settle(now);
+    swarms.settle(now, [this](const Swarm& swarm) { retire(swarm); });
     segments.settle(now);
-    sweep();
   } while (drain_claims(now) || context.bans.has_unapplied());
 }
 
-void Exchange::Impl::settle(TimePoint now, Swarm* touched) {
-  const ManySwarmsTuning& tuning = config.tuning.many_swarms;
-  const TimePoint due = all_settled_at + tuning.delay_max;
-  const auto concerns_others = [&] {
-    return drain_claims(now) || context.bans.has_unapplied() || touched->blob().is_ended();
-  };
-  if (touched == nullptr || swarms.size() < tuning.count_min || now >= due || concerns_others())
+// The next input must find neither a swarm that has ended nor a ban that is not applied.
+void Exchange::Impl::settle_soon(TimePoint now, const Swarm* swarm) {
+  if ((swarm != nullptr && swarm->blob().is_ended()) || context.bans.has_unapplied())
     return settle(now);
-  touched->settle(now);
-  settle_all_at = due;
-  if (concerns_others()) settle(now);
+  is_settle_due = is_in_batch;
+  if (!is_in_batch) settle_woken(now);
 }
 
 bool Exchange::Impl::drain_claims(TimePoint now) {
@@ -141,20 +131,22 @@ bool Exchange::Impl::drain_claims(TimePoint now) {
     if (auto* send = std::get_if<ClaimsSend>(&*event)) {
       context.out.emit(SendClaim{send->to, std::move(send->payload)});
     } else if (const auto* granted = std::get_if<ExtentGranted>(&*event)) {
-      if (Swarm* swarm = find_claimant(granted->tag)) {
+      if (Swarm* swarm = wake_claimant(granted->tag)) {
         swarm->extent_granted(now, granted->extent, granted->attempt);
       } else {
         claims.release(now, granted->tag, granted->extent);
       }
     } else if (const auto* revoked = std::get_if<ExtentRevoked>(&*event)) {
-      if (Swarm* swarm = find_claimant(revoked->tag)) swarm->extent_revoked(now, revoked->extent);
+      if (Swarm* swarm = wake_claimant(revoked->tag)) swarm->extent_revoked(now, revoked->extent);
     } else if (const auto* news = std::get_if<SwarmNews>(&*event)) {
-      if (Swarm* swarm = find_claimant(news->tag)) swarm->handle_news(now, *news);
+      if (Swarm* swarm = wake_claimant(news->tag)) swarm->handle_news(now, *news);
     } else if (const auto* alone = std::get_if<TrioUnreachable>(&*event)) {
-      if (Swarm* swarm = find_claimant(alone->tag)) swarm->trio_unreachable(now);
+      if (Swarm* swarm = wake_claimant(alone->tag)) swarm->trio_unreachable(now);
     } else if (auto* paused = std::get_if<HostPaused>(&*event)) {
       context.origins.window(paused->origin)->refused_elsewhere(now);
       context.out.emit(std::move(*paused));
+    } else if (std::holds_alternative<PermitGranted>(*event)) {
+      swarms.wake_waiting();
     }
   }
   return any;
@@ -164,7 +156,7 @@ void Exchange::Impl::drop_banned(TimePoint now) {
   const std::vector<NodeId> banned = context.bans.take_unapplied();
   for (const NodeId& node : banned) {
     claims.member_gone(now, node);  // as registrar: what it claims or says it has counts no more
-    for (auto& [id, swarm] : swarms) swarm->node_banned(now, node);
+    for (const auto& [id, swarm] : swarms.wake_all()) swarm->node_banned(now, node);
     for (const auto& [id, session] : context.sessions.all()) {
       if (session.peer == node) context.sessions.find(id)->served.clear();
     }
@@ -173,7 +165,7 @@ void Exchange::Impl::drop_banned(TimePoint now) {
 
 std::set<SessionId> Exchange::Impl::sessions_in_use() const {
   std::set<SessionId> used{group_session};
-  for (const auto& [id, swarm] : swarms) {
+  for (const auto& [id, swarm] : swarms.all()) {
     for (const SessionId session : swarm->state().peers.sessions()) used.insert(session);
   }
   return used;
@@ -204,32 +196,22 @@ void Exchange::Impl::make_room_for_sessions(TimePoint now) {
     close_session(now, *id, "session limit reached");
 }
 
-void Exchange::Impl::sweep() {
-  for (auto it = swarms.begin(); it != swarms.end();) {
-    Swarm& swarm = *it->second;
-    if (!swarm.blob().is_ended()) {
-      ++it;
-      continue;
+void Exchange::Impl::retire(const Swarm& swarm) {
+  // Who was served by the swarm goes on being served by the complete blob.
+  if (swarm.blob().is_committed() && context.complete.contains(swarm.blob().key().digest)) {
+    for (const SessionId id : swarm.state().peers.sessions()) {
+      if (Session* session = context.sessions.find(id))
+        session->served.add(swarm.blob().tag(), swarm.blob().key().digest);
     }
-    // Who was served by the swarm goes on being served by the complete blob.
-    if (swarm.blob().is_committed() && context.complete.contains(swarm.blob().key().digest)) {
-      for (const SessionId id : swarm.state().peers.sessions()) {
-        if (Session* session = context.sessions.find(id))
-          session->served.add(swarm.blob().tag(), swarm.blob().key().digest);
-      }
-    }
-    const auto tag = tags.find(swarm.blob().tag());
-    if (tag != tags.end() && tag->second == it->first) tags.erase(tag);
-    context.routes.remove_fetches_of(it->first);
-    it = swarms.erase(it);
   }
+  context.routes.remove_fetches_of(swarm.blob().id());
 }
 
 void Exchange::Impl::close_idle_swarms(TimePoint now) {
-  std::size_t open = swarms.size();
+  std::size_t open = swarms.all().size();
   for (const bool finished : {true, false}) {
-    std::vector<Swarm*> idle;
-    for (const auto& [id, swarm] : swarms) {
+    std::vector<const Swarm*> idle;
+    for (const auto& [id, swarm] : swarms.all()) {
       if (swarm->idle_until() && swarm->blob().is_committed() == finished)
         idle.push_back(swarm.get());
     }
@@ -237,11 +219,11 @@ void Exchange::Impl::close_idle_swarms(TimePoint now) {
     const IdleSwarmTuning& tuning = config.tuning.idle_swarms;
     const std::size_t kept = finished ? tuning.finished_max : tuning.unfinished_max;
     for (; idle.size() > kept || (!idle.empty() && open >= limits::swarms_max); --open) {
-      idle.back()->close(now);
+      swarms.wake(idle.back()->blob().id())->close(now);
       idle.pop_back();
     }
   }
-  if (open < swarms.size()) settle(now);
+  if (swarms.has_woken()) settle(now);
 }
 
 void Exchange::Impl::dispatch(TimePoint now, SessionId id, const SessionMessage& message) {
@@ -255,7 +237,7 @@ void Exchange::Impl::dispatch(TimePoint now, SessionId id, const SessionMessage&
             return;
           }
         }
-        Swarm* swarm = find(m.tag);
+        Swarm* swarm = wake(m.tag);
         constexpr bool is_serving = std::is_same_v<Message, OpenMessage> ||
                                     std::is_same_v<Message, RequestMessage> ||
                                     std::is_same_v<Message, GetMidstatesMessage>;
@@ -282,14 +264,6 @@ void Exchange::Impl::dispatch(TimePoint now, SessionId id, const SessionMessage&
       message);
 }
 
-// The next input must find neither a swarm that has ended nor a ban that is not applied.
-void Exchange::Impl::settle_soon(TimePoint now, const SwarmTag& tag) {
-  Swarm* swarm = find(tag);
-  const bool has_ended = swarm != nullptr && swarm->blob().is_ended();
-  is_settle_due = is_in_batch && !has_ended && !context.bans.has_unapplied();
-  if (!is_settle_due) settle(now, swarm);
-}
-
 Exchange::Exchange(const ExchangeConfig& config, const Identity& identity, ClusterView& view,
                    TimePoint now)
     : impl_(std::make_unique<Impl>(config, identity, view, now)) {}
@@ -297,30 +271,29 @@ Exchange::~Exchange() = default;
 
 std::optional<SwarmId> Exchange::open(TimePoint now, const SwarmKey& key,
                                       std::optional<std::uint64_t> size_hint) {
-  if (const Swarm* swarm = impl_->find(key.tag())) return swarm->blob().id();
+  if (const auto known = impl_->swarms.id_of(key.tag())) return known;
   impl_->close_idle_swarms(now);
-  if (impl_->swarms.size() >= limits::swarms_max) return std::nullopt;
+  if (impl_->swarms.all().size() >= limits::swarms_max) return std::nullopt;
   const SwarmId id{impl_->next_swarm++};
   auto swarm = std::make_unique<Swarm>(impl_->context, id, key, now);
   if (size_hint) swarm->hint_size(now, *size_hint);
-  impl_->tags[swarm->blob().tag()] = id;
-  impl_->swarms.emplace(id, std::move(swarm));
+  impl_->swarms.add(std::move(swarm));
   impl_->settle(now);
   return id;
 }
 
 void Exchange::add_reader(TimePoint now, SwarmId swarm, ReaderId reader, std::uint64_t offset,
                           bool lazy, std::uint64_t end) {
-  if (Swarm* found = impl_->find(swarm)) found->add_reader(now, reader, offset, lazy, end);
+  if (Swarm* found = impl_->swarms.wake(swarm)) found->add_reader(now, reader, offset, lazy, end);
   impl_->settle(now);
 }
 
 void Exchange::expect_ranges(SwarmId swarm) {
-  if (Swarm* found = impl_->find(swarm)) found->expect_ranges();
+  if (Swarm* found = impl_->swarms.wake(swarm)) found->expect_ranges();
 }
 
 void Exchange::prefetch_when_idle(SwarmId swarm) {
-  if (Swarm* found = impl_->find(swarm)) found->prefetch_when_idle();
+  if (Swarm* found = impl_->swarms.wake(swarm)) found->prefetch_when_idle();
 }
 
 FetchId Exchange::ask_segment_request(TimePoint now, const content::SegmentRequest& request) {
@@ -341,24 +314,24 @@ void Exchange::set_rate_limits(std::uint64_t upload, std::uint64_t download) {
 }
 
 void Exchange::retry_upstream(TimePoint now, SwarmId swarm) {
-  if (Swarm* found = impl_->find(swarm)) found->retry_upstream(now);
+  if (Swarm* found = impl_->swarms.wake(swarm)) found->retry_upstream(now);
   impl_->settle(now);
 }
 
 void Exchange::move_reader(TimePoint now, SwarmId swarm, ReaderId reader, std::uint64_t offset) {
-  Swarm* found = impl_->find(swarm);
+  Swarm* found = impl_->swarms.wake(swarm);
   if (found != nullptr) found->move_reader(now, reader, offset);
-  impl_->settle(now, found);
+  impl_->settle_soon(now, found);
 }
 
 void Exchange::remove_reader(TimePoint now, SwarmId swarm, ReaderId reader) {
-  if (Swarm* found = impl_->find(swarm)) found->remove_reader(now, reader);
+  if (Swarm* found = impl_->swarms.wake(swarm)) found->remove_reader(now, reader);
   impl_->settle(now);
 }
 
 void Exchange::members_changed(TimePoint now) {
   impl_->claims.set_members(now, impl_->context.node.view().registrar_candidates());
-  for (auto& [id, swarm] : impl_->swarms) swarm->members_changed();
+  for (const auto& [id, swarm] : impl_->swarms.wake_all()) swarm->members_changed();
   impl_->session_keeper.members_changed(now, impl_->members());
   impl_->settle(now);
 }
@@ -368,7 +341,7 @@ void Exchange::member_gone(TimePoint now, const NodeId& node) {
   impl_->leases.member_gone(node);
   impl_->context.paces.member_gone(node);
   impl_->context.group.member_gone(node);
-  for (auto& [id, swarm] : impl_->swarms) swarm->member_gone(now, node);
+  for (const auto& [id, swarm] : impl_->swarms.wake_all()) swarm->member_gone(now, node);
   impl_->settle(now);
 }
 
@@ -378,7 +351,7 @@ void Exchange::handle_claim(TimePoint now, const NodeId& from, ByteView payload)
   if (const auto pace = PaceMessage::decode(payload)) {
     if (is_banned) return;
     impl_->context.paces.handle(now, from, *pace);
-    for (auto& [id, swarm] : impl_->swarms) swarm->pace_heard(now);
+    for (const auto& [id, swarm] : impl_->swarms.wake_all()) swarm->pace_heard(now);
   } else if (const auto lease = decode_lease(payload)) {
     if (!is_banned) impl_->leases.handle_message(now, from, *lease);
   } else {
@@ -397,20 +370,21 @@ void Exchange::handle_timeout(TimePoint now) {
   const auto due = impl_->claims.poll_timeout();
   if (due && *due <= now) impl_->claims.handle_timeout(now);
   impl_->leases.handle_timeout(now);
-  for (auto& [id, swarm] : impl_->swarms) swarm->handle_timeout(now);
+  for (Swarm* swarm : impl_->swarms.wake_due(now)) swarm->handle_timeout(now);
   impl_->maintain_sessions(now);
   impl_->settle(now);
 }
 
 void Exchange::session_opened(TimePoint now, SessionId session, const NodeId& peer, bool is_wide) {
   impl_->context.sessions.add(now, session, peer, is_wide);
-  for (auto& [id, swarm] : impl_->swarms) swarm->session_opened(now, session, peer);
+  for (const auto& [id, swarm] : impl_->swarms.wake_all())
+    swarm->session_opened(now, session, peer);
   impl_->make_room_for_sessions(now);
   impl_->settle(now);
 }
 
 void Exchange::dial_failed(TimePoint now, const NodeId& peer) {
-  for (auto& [id, swarm] : impl_->swarms) swarm->dial_failed(now, peer);
+  for (const auto& [id, swarm] : impl_->swarms.wake_all()) swarm->dial_failed(now, peer);
   impl_->settle(now);
 }
 
@@ -419,7 +393,8 @@ void Exchange::session_closed(TimePoint now, SessionId session) {
   if (found == nullptr) return;
   const NodeId peer = found->peer;
   impl_->context.sessions.remove(session);
-  for (auto& [id, swarm] : impl_->swarms) swarm->session_closed(now, session, peer);
+  for (const auto& [id, swarm] : impl_->swarms.wake_all())
+    swarm->session_closed(now, session, peer);
   impl_->server.session_closed(session);
   impl_->settle(now);
 }
@@ -433,7 +408,8 @@ void Exchange::handle_control(TimePoint now, SessionId session, ByteView message
     if (auto* crec = std::get_if<CrecMessage>(&*decoded)) crec->is_checked = is_checked;
     if (auto* relay = std::get_if<RelayMessage>(&*decoded)) found->hops_received.restore(*relay);
     impl_->dispatch(now, session, *decoded);
-    return impl_->settle_soon(now, std::visit([](const auto& m) { return m.tag; }, *decoded));
+    const SwarmTag tag = std::visit([](const auto& m) { return m.tag; }, *decoded);
+    return impl_->settle_soon(now, impl_->swarms.find(impl_->swarms.id_of(tag)));
   }
   impl_->context.bans.score(now, found->peer, PeerScores::malformed_frame);
   impl_->context.out.emit(CloseSession{session, "malformed message"});
@@ -444,7 +420,7 @@ void Exchange::begin_batch() { impl_->is_in_batch = true; }
 
 void Exchange::end_batch(TimePoint now) {
   impl_->is_in_batch = false;
-  if (std::exchange(impl_->is_settle_due, false)) impl_->settle(now);
+  if (std::exchange(impl_->is_settle_due, false)) impl_->settle_woken(now);
 }
 
 std::size_t Exchange::awaited_frames(SessionId session) const {
@@ -471,7 +447,7 @@ void Exchange::handle_group(TimePoint now, const NodeId& sender, ByteView messag
                       std::is_same_v<Message, CrecMessage> ||
                       std::is_same_v<Message, HeadMessage>) {
           impl_->context.group.heard(now, sender);
-          Swarm* swarm = impl_->find(m.tag);
+          Swarm* swarm = impl_->wake(m.tag);
           if (swarm == nullptr || swarm->blob().is_ended()) return;
           impl_->context.group.acknowledge(now, sender, m.tag);
           if constexpr (std::is_same_v<Message, RelayMessage>) {
@@ -490,16 +466,17 @@ std::optional<BlockBuffer> Exchange::block_received(TimePoint now, SessionId ses
   Session* entry = impl_->context.sessions.find(session);
   if (entry == nullptr) return std::nullopt;
   entry->last_used = now;
-  Swarm* swarm = impl_->find(frame.tag);
+  Swarm* swarm = impl_->wake(frame.tag);
   if (swarm == nullptr) return std::nullopt;
   impl_->context.paces.add_received(frame.length);
   const bool was_full = entry->asked_blocks >= limits::requests_per_peer_max;
   const NodeId peer = entry->peer;
   const auto place = swarm->block_received(now, session, frame);
   if (was_full) {
-    for (auto& [id, other] : impl_->swarms) other->wake_peer(peer);
+    for (const auto& [id, other] : impl_->swarms.wake_all()) other->wake_peer(peer);
   }
-  impl_->settle_soon(now, frame.tag);
+  if (!frame.relayed) impl_->swarms.wake_waiting();  // a request slot is free
+  impl_->settle_soon(now, swarm);
   return place;
 }
 
@@ -516,15 +493,15 @@ void Exchange::relay_sent(TimePoint now, SessionId session, std::uint32_t length
   const bool was_full = !found->has_relay_room();
   sessions.relay_sent(now, *found, length);
   if (session != group_session || !was_full || !found->has_relay_room()) return;
-  for (auto& [id, swarm] : impl_->swarms) swarm->resume_relays(now);
+  for (const auto& [id, swarm] : impl_->swarms.wake_all()) swarm->resume_relays(now);
 }
 
 std::optional<std::uint64_t> Exchange::relay_turn(TimePoint now, FetchId fetch,
                                                   std::optional<std::uint64_t> turn) const {
-  const Swarm* own = impl_->of_fetch(fetch);
+  const Swarm* own = impl_->swarms.find(impl_->owner_of(fetch));
   if (own != nullptr && own->state().fetches.is_draining(fetch)) return std::nullopt;
   const bool may_yield = own != nullptr && own->state().fetches.may_yield(fetch);
-  for (const auto& [id, swarm] : impl_->swarms) {
+  for (const auto& [id, swarm] : impl_->swarms.all()) {
     const FetchTable& fetches = swarm->state().fetches;
     if (fetches.is_window_full(now) || (may_yield && fetches.has_backlog(now)))
       return turn.value_or(0);
@@ -535,54 +512,58 @@ std::optional<std::uint64_t> Exchange::relay_turn(TimePoint now, FetchId fetch,
 std::uint8_t Exchange::upload_load() const { return impl_->context.sessions.upload_load(); }
 
 std::optional<SwarmId> Exchange::find(const SwarmTag& tag) const {
-  const Swarm* swarm = impl_->find(tag);
-  return swarm == nullptr ? std::nullopt : std::optional(swarm->blob().id());
+  return impl_->swarms.id_of(tag);
 }
 
 void Exchange::blob_opened(TimePoint now, SwarmId swarm,
                            std::optional<std::vector<StoredChunk>> held) {
-  if (Swarm* found = impl_->find(swarm)) found->blob_opened(now, std::move(held));
+  if (Swarm* found = impl_->swarms.wake(swarm)) found->blob_opened(now, std::move(held));
   impl_->settle(now);
 }
 
 void Exchange::chunk_verified(TimePoint now, SwarmId swarm, ChunkIndex chunk, SessionId source,
                               ChunkVerdict verdict, std::span<const ChunkHash> blocks) {
-  Swarm* found = impl_->find(swarm);
+  Swarm* found = impl_->swarms.wake(swarm);
   if (found != nullptr) found->chunk_verified(now, chunk, source, verdict, blocks);
-  impl_->settle(now, found);
+  impl_->settle_soon(now, found);
 }
 
 void Exchange::fetch_head(TimePoint now, FetchId fetch, const FetchHead& head) {
-  if (Swarm* found = impl_->of_fetch(fetch)) found->fetch_handler().on_head(now, fetch, head);
+  if (Swarm* found = impl_->wake(fetch)) found->fetch_handler().on_head(now, fetch, head);
   impl_->segments.answered(now, fetch, head);
   impl_->settle(now);
 }
 
 void Exchange::fetch_progress(TimePoint now, FetchId fetch, std::uint64_t bytes, bool is_behind) {
-  Swarm* found = impl_->of_fetch(fetch);
+  Swarm* found = impl_->wake(fetch);
   if (found != nullptr) found->fetch_handler().on_progress(now, fetch, bytes, is_behind);
   impl_->segments.received(now, fetch, bytes);
-  impl_->settle(now, found);
+  impl_->settle(now);
 }
 
 void Exchange::fetch_bytes(TimePoint now, FetchId fetch, ChunkIndex chunk, std::uint32_t filled) {
-  Swarm* found = impl_->of_fetch(fetch);
+  Swarm* found = impl_->wake(fetch);
   if (found != nullptr) found->publisher().bytes_fetched(now, fetch, chunk, filled);
-  impl_->settle(now, found);
+  impl_->settle_soon(now, found);
 }
 
 void Exchange::head_hashed(TimePoint now, FetchId fetch, const ChunkHash& hash) {
-  if (Swarm* found = impl_->of_fetch(fetch)) found->head_hashed(now, fetch, hash);
+  if (Swarm* found = impl_->wake(fetch)) found->head_hashed(now, fetch, hash);
   impl_->settle(now);
 }
 
 std::optional<Midstate> Exchange::state_before(SwarmId swarm, ChunkIndex chunk) const {
-  const Swarm* found = impl_->find(swarm);
+  const Swarm* found = impl_->swarms.find(swarm);
   return found == nullptr ? std::nullopt : found->verifier().state_before(chunk);
 }
 
+bool Exchange::is_hash_catching_up(SwarmId swarm, ChunkIndex chunk) const {
+  const Swarm* found = impl_->swarms.find(swarm);
+  return found != nullptr && found->verifier().is_hash_catching_up(chunk);
+}
+
 std::optional<CrecSigner> Exchange::crec_signer(SwarmId swarm) const {
-  const Swarm* found = impl_->find(swarm);
+  const Swarm* found = impl_->swarms.find(swarm);
   return found == nullptr ? std::nullopt : found->verifier().signer();
 }
 
@@ -590,33 +571,33 @@ void Exchange::fetch_chunk(TimePoint now, FetchId fetch, ChunkIndex chunk,
                            std::span<const ChunkHash> blocks, ChunkVerdict verdict,
                            const std::optional<LinkProof>& link,
                            const std::optional<Signature>& signature) {
-  Swarm* found = impl_->of_fetch(fetch);
+  Swarm* found = impl_->wake(fetch);
   if (found != nullptr) {
     found->fetch_handler().on_chunk(now, fetch, chunk, blocks, verdict, link, signature);
   }
-  impl_->settle(now, found);
+  impl_->settle_soon(now, found);
 }
 
 void Exchange::fetch_ended(TimePoint now, FetchId fetch, const FetchEnd& end) {
-  if (Swarm* found = impl_->of_fetch(fetch)) found->fetch_ended(now, fetch, end);
+  if (Swarm* found = impl_->wake(fetch)) found->fetch_ended(now, fetch, end);
   impl_->segments.ended(now, fetch, end);
   impl_->settle(now);
 }
 
 void Exchange::link_hashed(TimePoint now, SwarmId swarm, ChunkIndex chunk,
                            std::optional<Midstate> end, std::optional<Digest> digest) {
-  Swarm* found = impl_->find(swarm);
+  Swarm* found = impl_->swarms.wake(swarm);
   if (found != nullptr) found->link_hashed(now, chunk, end, digest);
-  impl_->settle(now, found);
+  impl_->settle_soon(now, found);
 }
 
 void Exchange::blob_committed(TimePoint now, SwarmId swarm, bool ok) {
-  if (Swarm* found = impl_->find(swarm)) found->blob_committed(now, ok);
+  if (Swarm* found = impl_->swarms.wake(swarm)) found->blob_committed(now, ok);
   impl_->settle(now);
 }
 
 void Exchange::store_hung(TimePoint now) {
-  for (const auto& [id, swarm] : impl_->swarms) swarm->store_hung(now);
+  for (const auto& [id, swarm] : impl_->swarms.wake_all()) swarm->store_hung(now);
   impl_->settle(now);
 }
 
@@ -634,8 +615,9 @@ void Exchange::blob_available(TimePoint now, const Digest& digest, std::uint64_t
 void Exchange::blob_gone(TimePoint now, const Digest& digest) {
   impl_->context.complete.erase(digest);
   // A swarm that lingers after its commit ends with the file.
-  for (const auto& [id, swarm] : impl_->swarms) {
-    if (swarm->blob().key().digest == digest && swarm->blob().is_committed()) swarm->close(now);
+  for (const auto& [id, swarm] : impl_->swarms.all()) {
+    if (swarm->blob().key().digest == digest && swarm->blob().is_committed())
+      impl_->swarms.wake(id)->close(now);
   }
   impl_->settle(now);
 }
@@ -647,38 +629,37 @@ std::optional<TimePoint> Exchange::poll_timeout() const {
   const auto take = [&](std::optional<TimePoint> at) {
     if (at && (!next || *at < *next)) next = at;
   };
-  for (const auto& [id, swarm] : impl_->swarms) take(swarm->poll_timeout());
+  take(impl_->swarms.poll_timeout());
   take(impl_->session_keeper.poll_timeout());
   take(impl_->leases.poll_timeout());
-  take(impl_->settle_all_at);
   return next;
 }
 
 std::optional<SwarmStatus> Exchange::status(SwarmId swarm) const {
-  const Swarm* found = impl_->find(swarm);
+  const Swarm* found = impl_->swarms.find(swarm);
   if (found == nullptr) return std::nullopt;
   return found->status();
 }
 
 std::vector<SwarmStatus> Exchange::swarms() const {
   std::vector<SwarmStatus> all;
-  for (const auto& [id, swarm] : impl_->swarms) all.push_back(swarm->status());
+  for (const auto& [id, swarm] : impl_->swarms.all()) all.push_back(swarm->status());
   return all;
 }
 
 bool Exchange::has_chunk(SwarmId swarm, ChunkIndex chunk) const {
-  const Swarm* found = impl_->find(swarm);
+  const Swarm* found = impl_->swarms.find(swarm);
   return found != nullptr && found->blob().has(chunk);
 }
 
 bool Exchange::is_proven(SwarmId swarm) const {
-  const Swarm* found = impl_->find(swarm);
+  const Swarm* found = impl_->swarms.find(swarm);
   return found != nullptr && found->blob().is_proven();
 }
 
 ExchangeStats Exchange::stats() const {
   ExchangeStats stats = impl_->context.out.stats();
-  stats.swarms = impl_->swarms.size();
+  stats.swarms = impl_->swarms.all().size();
   stats.bans = impl_->context.bans.scores().bans();
   stats.claims = impl_->claims.stats();
   return stats;
@@ -707,12 +688,10 @@ std::vector<NodeId> Exchange::host_registrars(const std::string& origin) const {
 void Exchange::check_invariants() const {
   impl_->claims.check_invariants();
   impl_->context.sessions.check_invariants();
-  WAGGLE_ASSERT(impl_->swarms.size() <= limits::swarms_max);
+  WAGGLE_ASSERT(impl_->swarms.all().size() <= limits::swarms_max);
+  impl_->swarms.check_invariants();
   std::uint64_t bytes = 0;
-  for (const auto& [id, swarm] : impl_->swarms) {
-    WAGGLE_ASSERT(!swarm->blob().is_ended());
-    WAGGLE_ASSERT(impl_->tags.at(swarm->blob().tag()) == id);
-    swarm->check_invariants();
+  for (const auto& [id, swarm] : impl_->swarms.all()) {
     bytes += swarm->state().assembler.downloads().bytes();
   }
   WAGGLE_ASSERT(bytes == impl_->context.buffered_bytes);

@@ -47,6 +47,8 @@ class ClusterView {
   /// False before the index is ready: then this node WANTs before it believes that nobody holds a
   /// blob.
   [[nodiscard]] virtual bool index_ready() const = 0;
+  /// False for a member of release 0.3.0 or earlier, which divides a holder's blob only by blocks.
+  [[nodiscard]] virtual bool takes_whole_chunks(const NodeId&) const { return true; }
   /// False if swarms of this origin are told that the complete blob is not here.
   [[nodiscard]] virtual bool offers(TimePoint, const Digest&, std::string_view /*origin*/) const {
     return true;
@@ -393,9 +395,9 @@ class Exchange {
   void session_closed(TimePoint now, SessionId session);
   /// @param is_checked  it is a CREC whose signature the driver has found valid
   void handle_control(TimePoint now, SessionId session, ByteView message, bool is_checked = false);
-  /// Between these two calls, handle_control and block_received leave the choice of new requests,
-  /// dials and claims to end_batch, which makes it once for all. Outputs are still drained after
-  /// each input; poll_timeout is read only after end_batch.
+  /// Between these two calls, inputs about messages, frames and chunks leave the choice of new
+  /// requests, dials and claims to end_batch, which makes it once for all. Outputs are still
+  /// drained after each input; poll_timeout is read only after end_batch.
   void begin_batch();
   void end_batch(TimePoint now);
   /// The frames that were requested on the session and have not come.
@@ -437,7 +439,8 @@ class Exchange {
                       ChunkVerdict verdict, std::span<const ChunkHash> blocks = {});
   void fetch_head(TimePoint now, FetchId fetch, const FetchHead& head);
   /// `bytes`: body bytes that this fetch has received so far.
-  /// @param is_behind  more are waiting in the socket; needed only with StartFetch::stream_end
+  /// @param is_behind  more are waiting in the socket; needed with StartFetch::stream_end, and on a
+  /// fast link
   void fetch_progress(TimePoint now, FetchId fetch, std::uint64_t bytes, bool is_behind = false);
   /// The first `filled` bytes of `chunk` have come and lie in the buffer (swarm, chunk,
   /// fetch_source) until the chunk is stored: they may be relayed.
@@ -448,6 +451,8 @@ class Exchange {
   /// What sha256 has reached where the chunk begins, for the link of one that came from upstream.
   /// nullopt: not known, or not worth the time on this processor.
   [[nodiscard]] std::optional<Midstate> state_before(SwarmId swarm, ChunkIndex chunk) const;
+  /// True if that state is unknown only because a few stored chunks still wait to be hashed.
+  [[nodiscard]] bool is_hash_catching_up(SwarmId swarm, ChunkIndex chunk) const;
   /// Makes the CRECs that are journalled with chunks from upstream. nullopt: the swarm has ended,
   /// or its size is unknown.
   [[nodiscard]] std::optional<CrecSigner> crec_signer(SwarmId swarm) const;

@@ -11,19 +11,12 @@
 
 namespace waggle::transfer {
 
-/// How many swarms without readers stay open. Each holds open files and costs time at every input.
+/// How many swarms without readers stay open. Each holds open files.
 struct IdleSwarmTuning {
-  /// A finished swarm only forwards its last stripes, and every input looks at every swarm.
+  /// A finished swarm only forwards its last stripes.
   std::size_t finished_max = 16;
   /// An unfinished swarm serves its chunks and waits for the next lazy read.
   std::size_t unfinished_max = 256;
-};
-
-/// With many open swarms, an input about one of them does not have all the others look for work.
-struct ManySwarmsTuning {
-  std::size_t count_min = 16;
-  /// They find what it has freed, such as a buffer, within this time.
-  Duration delay_max = std::chrono::milliseconds(2);
 };
 
 /// Waits and queues follow measured rates (SwarmTuning::Beat, UplinkTuning). The settings of the
@@ -31,7 +24,6 @@ struct ManySwarmsTuning {
 struct Tuning {
   SwarmTuning swarm;
   IdleSwarmTuning idle_swarms{};
-  ManySwarmsTuning many_swarms{};
   ClaimsTuning claims{};
   ConcurrencyTuning concurrency{};
   HostPermitTuning host_permits{};

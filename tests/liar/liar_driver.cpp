@@ -134,8 +134,9 @@ void LiarDriver::make_up_chunk(const transfer::StartFetch& start, ChunkIndex chu
   core().input(
       [&](TimePoint, transfer::Exchange& exchange) { signer = exchange.crec_signer(start.swarm); });
   content().payload().store_fetched(
-      {content().payload().partial(start.swarm), chunk, bytes, std::nullopt, signer},
-      [this, start, chunk](const node::PayloadDriver::Stored& stored) {
+      {content().payload().partial(start.swarm), chunk, {bytes, *bytes}, std::nullopt, signer},
+      [this, start, chunk](const std::vector<node::FetchedChunk>& chunks) {
+        const node::FetchedChunk& stored = chunks.front();
         core().input([&](TimePoint at, transfer::Exchange& exchange) {
           exchange.fetch_chunk(at, start.fetch, chunk, stored.blocks, stored.verdict);
         });

@@ -76,6 +76,27 @@ TEST_SUITE("scenario/fast_links") {
     }
   }
 
+  TEST_CASE("five takers divide a fast holder's blob in wide frames, also if one lies or dies") {
+    for (const int fault : {0, 1, 2}) {
+      CAPTURE(fault);
+      auto config = fast_links(1);
+      config.node_count = 6;
+      sim::SwarmWorld world(config);
+      world.hold(0, fast_blob());
+      for (sim::NodeIndex i = 1; i < world.size(); ++i) world.pull(i, fast_blob());
+      world.run_until(world.now() + 150ms);
+      if (fault == 1) world.corrupt(3);
+      if (fault == 2) world.crash(3, world.now());
+      REQUIRE(world.run_until_done(60s));
+      world.check_invariants();
+      for (const sim::NodeIndex i : {1U, 2U, 4U, 5U})
+        CHECK(world.reads(i).front().finished.has_value());
+      CHECK(world.origin_bytes() == 0);
+      CHECK(world.traffic(1).frame_bytes_max > limits::block_bytes);
+      if (fault == 0) CHECK(world.sent_bytes(0) < fast_blob().size * 5 / 4);
+    }
+  }
+
   TEST_CASE("a fast holder is asked for several blocks at once") {
     sim::SwarmWorld world(fast_links(1));
     world.hold(0, fast_blob());

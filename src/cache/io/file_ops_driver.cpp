@@ -14,6 +14,7 @@
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
+#include <sys/uio.h>
 #include <unistd.h>
 
 namespace waggle::cache {
@@ -113,17 +114,24 @@ Result<std::size_t> PosixFileOps::pread(int file, MutableByteView out, std::uint
   return done;
 }
 
-Result<void> PosixFileOps::pwrite(int file, ByteView bytes, std::uint64_t offset) {
-  std::size_t done = 0;
-  while (done < bytes.size()) {
-    const auto rest = bytes.subspan(done);
-    const auto count = retried([&] {
-      return ::pwrite(file, rest.data(), rest.size(), static_cast<off_t>(offset + done));
+Result<void> PosixFileOps::pwrite(int file, ByteViews parts, std::uint64_t offset) {
+  std::array<iovec, 64> batch{};
+  for (std::size_t done = 0;;) {  // of the first part
+    for (; !parts.empty() && done >= parts.front().size(); parts = parts.subspan(1))
+      done -= parts.front().size();
+    if (parts.empty()) return {};
+    const std::size_t count = std::min(parts.size(), batch.size());
+    for (std::size_t i = 0; i < count; ++i) {
+      const ByteView rest = parts[i].subspan(i == 0 ? done : 0);
+      batch[i] = {const_cast<std::byte*>(rest.data()), rest.size()};
+    }
+    const auto written = retried([&] {
+      return ::pwritev(file, batch.data(), static_cast<int>(count), static_cast<off_t>(offset));
     });
-    if (count < 0) return from_errno(errno);
-    done += static_cast<std::size_t>(count);
+    if (written < 0) return from_errno(errno);
+    done += static_cast<std::size_t>(written);
+    offset += static_cast<std::size_t>(written);
   }
-  return {};
 }
 
 Result<void> PosixFileOps::truncate(int file, std::uint64_t size) {
@@ -299,7 +307,7 @@ Result<Bytes> File::read_all(std::uint64_t bytes_max) const {
 }
 
 Result<void> File::pwrite(ByteView bytes, std::uint64_t offset) const {
-  return ops_->pwrite(descriptor_, bytes, offset);
+  return pwrite(ByteViews(&bytes, 1), offset);
 }
 Result<void> File::truncate(std::uint64_t size) const { return ops_->truncate(descriptor_, size); }
 Result<void> File::sync() const { return ops_->sync(descriptor_); }

@@ -2,7 +2,7 @@
 // that tests can fail the Nth of them or lose what was not synced.
 #pragma once
 
-#include "base/bytes.hpp"
+#include "base/byte_views.hpp"
 #include "base/error.hpp"
 
 #include <cstdint>
@@ -48,8 +48,8 @@ class FileOps {
   virtual void close(int file) = 0;
   /// Fewer bytes than asked only at the end of the file.
   virtual Result<std::size_t> pread(int file, MutableByteView out, std::uint64_t offset) = 0;
-  /// All of `bytes`, or an error and an unknown part of them.
-  virtual Result<void> pwrite(int file, ByteView bytes, std::uint64_t offset) = 0;
+  /// All of `parts`, or an error and an unknown part of them.
+  virtual Result<void> pwrite(int file, ByteViews parts, std::uint64_t offset) = 0;
   virtual Result<void> truncate(int file, std::uint64_t size) = 0;
   /// Allocates the disk blocks of a range without changing the file's size. Succeeds where the file
   /// system cannot do that.
@@ -88,7 +88,7 @@ class PosixFileOps : public FileOps {
   Result<int> open(const std::string& path, OpenMode mode) override;
   void close(int file) override;
   Result<std::size_t> pread(int file, MutableByteView out, std::uint64_t offset) override;
-  Result<void> pwrite(int file, ByteView bytes, std::uint64_t offset) override;
+  Result<void> pwrite(int file, ByteViews parts, std::uint64_t offset) override;
   Result<void> truncate(int file, std::uint64_t size) override;
   Result<void> reserve(int file, std::uint64_t offset, std::uint64_t size) override;
   Result<void> write_back(int file, std::uint64_t offset, std::uint64_t size, bool waits) override;
@@ -134,6 +134,9 @@ class File {
   /// All of the file; `corrupt` when it is not a plain file of at most `bytes_max`.
   [[nodiscard]] Result<Bytes> read_all(std::uint64_t bytes_max) const;
   Result<void> pwrite(ByteView bytes, std::uint64_t offset) const;
+  Result<void> pwrite(ByteViews parts, std::uint64_t offset) const {
+    return ops_->pwrite(descriptor_, parts, offset);
+  }
   Result<void> truncate(std::uint64_t size) const;
   Result<void> sync() const;
   [[nodiscard]] Result<FileStat> stat() const { return ops_->stat_open(descriptor_); }

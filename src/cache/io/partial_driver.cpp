@@ -232,14 +232,15 @@ void Partial::settle(ChunkIndex chunk, bool stored) {
   if (stored) ++held_count_;
 }
 
-Result<void> Partial::write_chunk(ChunkIndex chunk, ByteView bytes, ProofKind kind,
+Result<void> Partial::write_chunk(ChunkIndex chunk, ByteViews parts, ProofKind kind,
                                   ByteView proof) {
   const auto index = to_value(chunk);
-  if (index >= layout_.chunk_count() || bytes.size() != layout_.chunk_size(chunk) ||
+  const std::size_t size = total_size(parts);
+  if (index >= layout_.chunk_count() || size != layout_.chunk_size(chunk) ||
       proof.size() > limits::journal_proof_bytes_max) {
     return CacheError::invalid;
   }
-  JournalChunk record{.checksum = checksum(bytes), .kind = kind, .proof = to_bytes(proof)};
+  JournalChunk record{.checksum = checksum(parts), .kind = kind, .proof = to_bytes(proof)};
   std::unique_lock lock(mutex_);
   if (phase_ == Phase::closed) return CacheError::closed;
   if (states_[index] == ChunkState::held) return {};
@@ -253,8 +254,8 @@ Result<void> Partial::write_chunk(ChunkIndex chunk, ByteView bytes, ProofKind ki
   write_unlocked(lock, [&] {
     if (is_resized) static_cast<void>(data_.truncate(header_.size));
     if (kept_bytes_) forget_before(layout_.chunk_offset(chunk));
-    written = data_.pwrite(bytes, layout_.chunk_offset(chunk));
-    if (written && !kept_bytes_) write_back_.add(layout_.chunk_offset(chunk), bytes.size());
+    written = data_.pwrite(parts, layout_.chunk_offset(chunk));
+    if (written && !kept_bytes_) write_back_.add(layout_.chunk_offset(chunk), size);
   });
   if (written && phase_ != Phase::open) written = CacheError::closed;
   if (written)

@@ -57,10 +57,13 @@ class Partial {
   /// Stores a chunk the caller has verified: data first, then the journal record. On success it
   /// survives kill -9 (a crash of the machine may lose it; the checksum finds that out). A chunk
   /// that is held and was checked is success and not written. Errors: invalid (index, size of
-  /// `bytes`, proof over limits::journal_proof_bytes_max), busy (the same chunk is being written by
+  /// `parts`, proof over limits::journal_proof_bytes_max), busy (the same chunk is being written by
   /// another thread), disk_full, io, closed, limit_exceeded (journal full: abandon). After an error
   /// the chunk is not held and may be written again.
-  Result<void> write_chunk(ChunkIndex chunk, ByteView bytes, ProofKind kind, ByteView proof);
+  Result<void> write_chunk(ChunkIndex chunk, ByteViews parts, ProofKind kind, ByteView proof);
+  Result<void> write_chunk(ChunkIndex chunk, ByteView bytes, ProofKind kind, ByteView proof) {
+    return write_chunk(chunk, ByteViews(&bytes, 1), kind, proof);
+  }
   /// As WriteBack::is_due() and run(). After an error the partial must be abandoned.
   [[nodiscard]] bool needs_write_back() const { return write_back_.is_due(); }
   Result<void> write_back() { return write_back_.run(data_); }

@@ -235,11 +235,7 @@ Result<void> StoreDriver::publish(Partial& partial) {
     // worth failing for.
     partial.set_read_only();
   }
-  if (const auto synced = ops_.sync_directory(directory); !synced) return synced.error();
-  if (partial.layout().size() >= limits::fadvise_bytes_min) {
-    partial.data_.advise(0, partial.layout().size(), FileAdvice::drop);
-  }
-  return {};
+  return ops_.sync_directory(directory);
 }
 
 // Its name is that of an unfinished sidecar, which every release deletes when it starts.
@@ -251,16 +247,19 @@ Result<std::shared_ptr<NewBlob>> StoreDriver::begin_new() {
 }
 
 Result<void> StoreDriver::commit_new(const NewBlob& blob) {
+  if (const auto committed = commit_copy(blob); !committed) return committed;
+  return ops_.sync_directory(paths_.blob_directory(blob.hash().finish()));
+}
+
+Result<void> StoreDriver::commit_copy(const NewBlob& blob) {
   const MidstateList proof = blob.proof();
-  const std::string directory = paths_.blob_directory(proof.digest);
   auto result = blob.sync();
   if (result) result = restore_layout();
   if (result) result = write_sidecar(proof);
   if (result) result = make_blob_directory(proof.digest);
   if (result) result = rename_over(blob.path(), paths_.blob(proof.digest));
-  if (!result) return result;
-  static_cast<void>(blob.file().set_read_only());
-  return ops_.sync_directory(directory);
+  if (result) static_cast<void>(blob.file().set_read_only());
+  return result;
 }
 
 Result<void> StoreDriver::close(const PartialHandle& partial) {

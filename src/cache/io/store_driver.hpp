@@ -111,6 +111,9 @@ class StoreDriver {
   [[nodiscard]] Result<std::shared_ptr<NewBlob>> begin_new();
   /// Makes the bytes a complete and durable blob, in place of any other file with that digest.
   Result<void> commit_new(const NewBlob& blob);
+  /// The same for bytes that can be had again: a power failure may leave the blob absent, but never
+  /// incomplete. That saves one of two syncs.
+  Result<void> commit_copy(const NewBlob& blob);
 
   /// Errors: not_found, io, corrupt (not a plain file).
   [[nodiscard]] Result<BlobHandle> open_blob(const Digest& digest);

@@ -25,8 +25,10 @@ HubAnswer answer_with_body(std::string bytes, std::string commit) {
   return answer;
 }
 
+/// @param on_described  may be empty; is called if the response describes the file alike
 asio::awaitable<Result<HubAnswer>> fetch_git_file(HubEndpoint* endpoint, std::string target,
-                                                  HubCaller caller, HubRecord described) {
+                                                  HubCaller caller, HubRecord described,
+                                                  std::function<void()> on_described) {
   const auto response = co_await endpoint->ask("GET", std::move(target), std::move(caller));
   if (!response) co_return response.error();
   if (response->record.status != 200)
@@ -35,6 +37,7 @@ asio::awaitable<Result<HubAnswer>> fetch_git_file(HubEndpoint* endpoint, std::st
   const auto error = co_await append_body(response->request.get(), &bytes, described.size);
   if (error) co_return error;
   if (!described.describes(bytes)) co_return MirrorError::rejected;
+  if (on_described && response->record == described) on_described();
   co_return answer_with_body(std::move(bytes), "");
 }
 
@@ -152,8 +155,29 @@ asio::awaitable<Result<HubAnswer>> HubClient::git_file(HubRoute file, HubCaller 
   co_return answer;
 }
 
-asio::awaitable<Result<HubAnswer>> HubClient::small_file(HubRoute file, HubCaller caller,
-                                                         HubRecord described, Duration patience) {
+asio::awaitable<std::optional<Result<HubAnswer>>> HubClient::new_git_file(HubRoute file,
+                                                                          HubCaller caller,
+                                                                          HubRecord listed,
+                                                                          Duration patience) {
+  const auto is_described = std::make_shared<bool>(false);
+  HubQuestion question = git_question(file, caller, listed, [=, this] {
+    *is_described = true;
+    shared_.keep(name_of(file, caller.scope()), listed.to_name(), Reach::cluster);
+    listings_.note_answer(file, caller, listed,
+                          kept(branch_name(endpoint_, file, caller.scope())).has_value());
+  });
+  if (listed.size == 0 || listed.lacks_hub_hash() || has_opaque_tags_ || kept(question.name) ||
+      kept(name_of(file, caller.scope())) || lookups_.is_hub_failing() ||
+      !listings_.find(file, caller).empty())
+    co_return std::nullopt;
+  auto answer = co_await lookups_.ask(std::move(question), patience);
+  if (answer ? !*is_described : answer.error() != MirrorError::timeout) co_return std::nullopt;
+  co_return answer;
+}
+
+HubQuestion HubClient::git_question(const HubRoute& file, const HubCaller& caller,
+                                    const HubRecord& described,
+                                    std::function<void()> on_described) const {
   HubQuestion question;
   question.name = git_name(file, described.entity_tag(), described.size);
   question.scope = question.quota = caller.scope();
@@ -161,7 +185,15 @@ asio::awaitable<Result<HubAnswer>> HubClient::small_file(HubRoute file, HubCalle
   question.owner = owner_of(file, caller);
   question.is_for_all_scopes = true;
   question.fetch = [endpoint = &endpoint_, target = file.at(described.commit).target(), caller,
-                    described] { return fetch_git_file(endpoint, target, caller, described); };
+                    described, on_described = std::move(on_described)] {
+    return fetch_git_file(endpoint, target, caller, described, on_described);
+  };
+  return question;
+}
+
+asio::awaitable<Result<HubAnswer>> HubClient::small_file(HubRoute file, HubCaller caller,
+                                                         HubRecord described, Duration patience) {
+  HubQuestion question = git_question(file, caller, described, nullptr);
   Result<HubAnswer> answer = HubAnswer{};
   if (described.size == 0) {
     answer = answer_with_body("", "");

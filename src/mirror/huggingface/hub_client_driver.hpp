@@ -50,6 +50,12 @@ class HubClient {
   [[nodiscard]] boost::asio::awaitable<Result<HubAnswer>> git_file(HubRoute file, HubCaller caller,
                                                                    HubRecord described,
                                                                    Duration patience);
+  /// describe() and git_file() in one request, for a file of a listing that the cluster does not
+  /// know yet. nullopt: the caller needs those two; otherwise a 200, or a timeout.
+  /// @param file  at a commit
+  /// @param listed  the commit, git sha1 and size
+  [[nodiscard]] boost::asio::awaitable<std::optional<Result<HubAnswer>>> new_git_file(
+      HubRoute file, HubCaller caller, HubRecord listed, Duration patience);
   /// For BlobStore::open. @param described  what describe() said to this caller: a digest
   [[nodiscard]] content::BlobRef lfs_file(const HubRoute& file, const HubCaller& caller,
                                           const HubRecord& described) const;
@@ -115,6 +121,9 @@ class HubClient {
   boost::asio::awaitable<Result<HubAnswer>> with_body(Result<HubAnswer> answer, BlobOwner owner);
   boost::asio::awaitable<Result<HubAnswer>> fetch_document(HubRoute route, HubCaller caller);
   boost::asio::awaitable<Result<HubAnswer>> fetch_description(HubRoute file, HubCaller caller);
+  [[nodiscard]] HubQuestion git_question(const HubRoute& file, const HubCaller& caller,
+                                         const HubRecord& described,
+                                         std::function<void()> on_described) const;
   /// git_file() for exactly the hash of `described`, which may be a sha256.
   boost::asio::awaitable<Result<HubAnswer>> small_file(HubRoute file, HubCaller caller,
                                                        HubRecord described, Duration patience);

@@ -11,6 +11,22 @@
 #include <utility>
 
 namespace waggle::node {
+namespace {
+
+/// For the end of a commit. One that ends after a hang has still made a blob.
+std::function<void(bool)> list_then(CoreLoop& core, content::Piece piece,
+                                    std::function<void(bool)> finish) {
+  return [&core, piece, finish = std::move(finish)](bool is_stored) {
+    const cache::CopyEntry* listed = core.inventory().catalog().find_blob(piece.digest);
+    if (is_stored && (listed == nullptr || listed->size != piece.size)) {
+      core.inventory().content_found(core.now(), piece.digest, piece.size, core.now());
+      core.pump();
+    }
+    finish(is_stored);
+  };
+}
+
+}  // namespace
 
 class CacheWriters::Writer final : public content::BlobWriter {
  public:
@@ -85,17 +101,7 @@ class CacheWriters::Writer final : public content::BlobWriter {
         false);
     if (!owner_.core_.inventory().disk().is_writable())
       return post_task(owner_.executor_, [finish] { finish(false); });
-    // A commit that ends after a hang has still made a blob.
-    auto committed = [&core = owner_.core_, piece = written_,
-                      finish = std::move(finish)](bool is_stored) {
-      const cache::CopyEntry* listed = core.inventory().catalog().find_blob(piece.digest);
-      if (is_stored && (listed == nullptr || listed->size != piece.size)) {
-        core.inventory().content_found(core.now(), piece.digest, piece.size, core.now());
-        core.pump();
-      }
-      finish(is_stored);
-    };
-    owner_.payload_.commit_new(file_->blob, std::move(committed));
+    owner_.payload_.commit_new(file_->blob, list_then(owner_.core_, written_, std::move(finish)));
   }
 
  private:
@@ -140,6 +146,27 @@ CacheWriters::CacheWriters(boost::asio::any_io_executor executor, CoreLoop& core
 
 std::unique_ptr<content::BlobWriter> CacheWriters::create(Observer observer) {
   return std::make_unique<Writer>(*this, std::move(observer), cache::Hold::writer);
+}
+
+void CacheWriters::store_copy(const Digest& digest, std::shared_ptr<const Bytes> bytes,
+                              std::function<void()> done) {
+  const content::Piece piece{digest, bytes->size()};
+  Inventory& inventory = core_.inventory();
+  const bool has_room = inventory.make_room(core_.now(), uncommitted_bytes_ + piece.size,
+                                            cache::CopyKind::ordinary, open_segment_bytes_);
+  core_.pump();
+  if (!has_room || !inventory.disk().is_writable()) return post_task(executor_, std::move(done));
+  uncommitted_bytes_ += piece.size;
+  inventory.hold(digest, cache::Hold::writer);
+  inventory.expect_kind(digest, cache::CopyKind::ordinary);
+  auto finish = payload_.write_waits().guard<bool>(
+      [this, piece, done = std::move(done)](bool /*is_stored*/) {
+        uncommitted_bytes_ -= piece.size;
+        core_.inventory().release_hold(core_.now(), piece.digest, cache::Hold::writer);
+        done();
+      },
+      false);
+  payload_.store_copy(digest, std::move(bytes), list_then(core_, piece, std::move(finish)));
 }
 
 std::unique_ptr<content::BlobWriter> CacheWriters::create_of_kind(cache::CopyKind kind) {

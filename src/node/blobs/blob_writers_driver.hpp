@@ -7,6 +7,7 @@
 #include <boost/asio/any_io_executor.hpp>
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 
 namespace waggle::cache {
@@ -29,6 +30,9 @@ class CacheWriters final : public content::BlobWriters {
   /// A writer of an object's piece. The blob is a replica while the writer lives, and is deleted
   /// later unless the object table holds it by then.
   [[nodiscard]] std::unique_ptr<content::BlobWriter> create_piece(Observer observer);
+  /// Stores a small blob that can be had again, if there is room. `done` runs later in any case.
+  void store_copy(const Digest& digest, std::shared_ptr<const Bytes> bytes,
+                  std::function<void()> done);
 
   [[nodiscard]] std::unique_ptr<content::BlobWriter> create_of_kind(cache::CopyKind kind);
   /// Their blobs are segments of datasets. They take no observer.

@@ -167,6 +167,20 @@ void ContentDriver::expect_holder(const Digest& digest, std::uint64_t size, std:
     deps_.distributor.hint_holders(digest, size, {*holder});
 }
 
+void ContentDriver::put(const content::BlobRef& blob, std::shared_ptr<const std::string> bytes,
+                        std::function<void()> done) {
+  if (!fetches_on_miss_ && !deps_.distributor.has_holder(blob.digest)) return done();
+  if (!deps_.distributor.inventory().being_written().contains(blob.digest)) {
+    note_place(blob);
+    deps_.metrics.add_bytes(blob.policy.protocol, content::Source::upstream, bytes->size());
+    content::ReadReport report(deps_.activity.downloads(), label_of(blob));
+    report.served(content::Source::upstream, bytes->size());
+    report.received_from_upstream(bytes->size());
+  }
+  deps_.small_copies().keep(blob.digest, std::make_shared<const Bytes>(to_bytes(as_bytes(*bytes))),
+                            std::move(done));
+}
+
 ContentDriver::Reader ContentDriver::open(const content::BlobRef& blob, const Range& range) {
   if (blob.digest == empty_digest()) return std::make_unique<FixedReader>(content::BlobInfo{});
   if (!blob.origin->is_server()) deps_.gate.read_by_name(blob);
@@ -357,7 +371,7 @@ ContentDriver::Reader ContentDriver::open_miss(const content::BlobRef& blob, con
   if (origin.size() > limits::origin_bytes_max)
     return open_unshared(blob, range, "the name of its server is too long");
   // Parts of objects are reported as one download, and may be replicas, so they keep to swarms.
-  if (deps_.copy_small && failure && !blob.origin->is_server() && !blob.origin->is_part() &&
+  if (failure && !blob.origin->is_server() && !blob.origin->is_part() &&
       blob.size.value_or(UINT64_MAX) <= SmallCopies::bytes_max)
     return open_small(blob, range, origin);
   return open_shared(blob, range, origin);
@@ -382,7 +396,7 @@ ContentDriver::Reader ContentDriver::open_small(const content::BlobRef& blob, co
 boost::asio::awaitable<void> ContentDriver::copy_small(
     content::BlobRef blob, std::function<void(std::optional<std::string>)> done) {
   const content::Piece piece{blob.digest, blob.size.value_or(0)};
-  auto bytes = co_await deps_.copy_small(piece);
+  auto bytes = co_await deps_.small_copies().copy(piece);
   if (bytes) {
     deps_.metrics.add_bytes(blob.policy.protocol, content::Source::peer, piece.size);
     content::ReadReport report(deps_.activity.downloads(), label_of(blob));

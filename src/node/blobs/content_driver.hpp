@@ -29,6 +29,7 @@
 namespace waggle::node {
 
 class Activity;
+class SmallCopies;
 
 [[nodiscard]] content::Source source_of(transfer::ChunkSource source);
 
@@ -47,10 +48,8 @@ struct ContentDeps {
   /// containerd is seen to keep layers once it has had one for this long. Not set: waggle stores
   /// every layer.
   std::optional<Duration> containerd_keeps_after{};
-  bool is_own_only = false;  ///< transfer.early_bytes is `own`
-  /// See SmallCopies::copy(). May be empty.
-  std::function<boost::asio::awaitable<std::optional<std::string>>(const content::Piece&)>
-      copy_small{};
+  bool is_own_only = false;                      ///< transfer.early_bytes is `own`
+  std::function<SmallCopies&()> small_copies{};  ///< they are made later than the driver
 };
 
 /// All calls on the strand.
@@ -74,6 +73,8 @@ class ContentDriver final : public content::BlobStore {
   void note_supplier(const Digest& digest, const content::Supply& supply) override {
     deps_.gate.delivered(digest, supply);
   }
+  void put(const content::BlobRef& blob, std::shared_ptr<const std::string> bytes,
+           std::function<void()> done) override;
   [[nodiscard]] std::unique_ptr<content::BlobReader> open(
       const content::BlobRef& blob, const std::optional<mirror::RangeSpec>& range) override;
   [[nodiscard]] std::unique_ptr<content::BlobReader> pass_through(

@@ -14,6 +14,7 @@
 #include <boost/asio/use_awaitable.hpp>
 
 #include <algorithm>
+#include <bit>
 #include <functional>
 #include <map>
 #include <utility>
@@ -29,6 +30,10 @@ constexpr std::size_t read_bytes = 256 * limits::KiB;
 /// Sent stripes wake a paused fetch. A fetch window that opens, or a session that stalls, is found
 /// by polling, and the link is idle until then.
 constexpr auto relay_look = std::chrono::milliseconds(5);
+/// How a fetch waits for the running hash: FetchDriver::awaits_hash().
+constexpr auto hash_look = std::chrono::milliseconds(2);
+constexpr auto hash_wait_max = std::chrono::milliseconds(50);
+constexpr auto hash_wait_interval = std::chrono::seconds(1);
 constexpr Duration denied_for = std::chrono::seconds(10);  ///< a twice denied URL is not tried
 constexpr std::size_t denied_max = 64;
 
@@ -60,7 +65,7 @@ struct FetchDriver::Fetch {
   bool store_failed = false;
   bool gave_up = false;  ///< the last request failed in a way that this node does not retry
   std::optional<std::uint64_t> relay_turn;  ///< it waits for that: Exchange::relay_turn()
-  /// The chunks at the workers, each with its report once it is stored. Reports go out in order,
+  /// The runs at the workers, each with its report once it is stored. Reports go out in order,
   /// because the exchange would take a gap for a skipped chunk and request that again.
   std::map<ChunkIndex, std::function<void()>> in_store;
   std::uint64_t awaited_bytes = 0;  ///< of the chunk for which it waits in FetchDriver::waiting_
@@ -71,10 +76,20 @@ struct FetchDriver::Fetch {
   bool logged_in = false;
   bool is_behind = false;      ///< much was waiting in the socket: an I/O thread should decrypt it
   std::uint64_t received = 0;  ///< body bytes
-  bool whole = false;          ///< upstream knows no ranges: a body that breaks off is lost
+  TimePoint awaits_hash_from{};
+  bool whole = false;  ///< upstream knows no ranges: a body that breaks off is lost
   std::size_t resumes = 0;
   Backoff vain_resumes{mirror::resume_policy};  ///< in a row that brought next to nothing
   std::uint64_t before_resume = 0;              ///< `received` at the last one
+};
+
+/// Adjacent chunks that are read into one buffer. Blocks of it leave for other nodes while it
+/// fills.
+struct FetchDriver::Run {
+  std::uint64_t offset = 0;  ///< in the blob
+  std::shared_ptr<Bytes> buffer;
+  std::size_t filled = 0;
+  std::size_t delivered = 0;  ///< whole chunks that the workers have
 };
 
 FetchDriver::FetchDriver(asio::any_io_executor strand, PayloadDriver& payload,
@@ -488,23 +503,65 @@ asio::awaitable<std::optional<FetchEnd>> FetchDriver::resume(std::shared_ptr<Fet
 asio::awaitable<FetchEnd> FetchDriver::transfer_body(std::shared_ptr<Fetch> fetch) {
   if (const auto end = co_await open_body(fetch)) co_return *end;
   do {
-    const ChunkIndex chunk = fetch->layout.chunk_at(fetch->at);
-    const std::uint64_t size = fetch->layout.chunk_size(chunk);
-    if (!co_await reserve(fetch, size)) break;
-    // Filled here while blocks of it leave for other nodes, from its begin on.
-    const auto bytes = co_await buffers_.take(size);
-    const auto end = co_await fill_chunk(fetch, chunk, bytes);
+    if (awaits_hash(*fetch)) co_await wait_for_hash(fetch);
+    std::uint64_t size = run_bytes(*fetch);
+    if (!budget_.try_begin(size)) {
+      size = fetch->layout.chunk_size(fetch->layout.chunk_at(fetch->at));
+      if (!co_await reserve(fetch, size)) break;
+    }
+    Run run{.offset = fetch->at};
+    run.buffer = co_await buffers_.take(size);
+    const auto end = co_await fill_run(fetch, &run);
     if (end) {
-      payload_.take_back_buffer(fetch->command.swarm, chunk, bytes);
-      budget_.abandoned(size);
+      for (std::uint64_t at = run.delivered; at < size; at += fetch->layout.chunk_bytes())
+        payload_.take_back_buffer(fetch->command.swarm, fetch->layout.chunk_at(run.offset + at),
+                                  run.buffer);
+      budget_.abandoned(size - run.delivered);
       admit_waiting();
       co_return *end;
     }
     fetch->at += size;
-    deliver_chunk(fetch, chunk, bytes);
   } while (fetch->at < fetch->stop);
   const bool stored = co_await wait(fetch, [&fetch] { return fetch->in_store.empty(); });
   co_return FetchEnd{stored ? FetchEnd::Kind::complete : FetchEnd::Kind::failed, {}};
+}
+
+bool FetchDriver::awaits_hash(const Fetch& fetch) const {
+  const auto is_of_swarm = [&](const auto& other) {
+    return other.second->command.swarm == fetch.command.swarm;
+  };
+  if (!fetch.is_behind || steady_now() < fetch.awaits_hash_from ||
+      std::ranges::count_if(fetches_, is_of_swarm) > 1)
+    return false;
+  bool is_near = false;
+  input_([&](TimePoint, transfer::Exchange& exchange) {
+    is_near = exchange.is_hash_catching_up(fetch.command.swarm, fetch.layout.chunk_at(fetch.at));
+  });
+  return is_near;
+}
+
+asio::awaitable<void> FetchDriver::wait_for_hash(std::shared_ptr<Fetch> fetch) {
+  const TimePoint until = steady_now() + hash_wait_max;
+  fetch->awaits_hash_from = until + hash_wait_interval;
+  for (bool is_known = false; !is_known && !fetch->canceled && steady_now() < until;) {
+    co_await wait_until(fetch, steady_now() + hash_look);
+    input_([&](TimePoint, transfer::Exchange& exchange) {
+      is_known = exchange.state_before(fetch->command.swarm, fetch->layout.chunk_at(fetch->at))
+                     .has_value();
+    });
+  }
+}
+
+// A request that is only one of many slow ones would keep a large buffer for long.
+std::uint64_t FetchDriver::run_bytes(const Fetch& fetch) const {
+  const std::uint64_t chunk = fetch.layout.chunk_size(fetch.layout.chunk_at(fetch.at));
+  const std::uint64_t batch = batching_.batch_bytes(steady_now());
+  const std::uint64_t most = std::bit_floor(std::min(batch, fetch.stop - fetch.at));
+  if (most <= chunk) return chunk;
+  const std::uint64_t share = batch / fetches_.size();
+  const std::uint64_t soon =
+      share >= most || !fetch.request ? share : std::max(share, fetch.request->unread());
+  return std::clamp(std::bit_ceil(soon), chunk, most);
 }
 
 asio::awaitable<bool> FetchDriver::reserve(std::shared_ptr<Fetch> fetch, std::uint64_t bytes) {
@@ -526,31 +583,33 @@ void FetchDriver::admit_waiting() {
   }
 }
 
-asio::awaitable<std::optional<FetchEnd>> FetchDriver::fill_chunk(std::shared_ptr<Fetch> fetch,
-                                                                 ChunkIndex chunk,
-                                                                 std::shared_ptr<Bytes> buffer) {
-  const MutableByteView bytes = *buffer;
-  for (std::size_t filled = 0; !fetch->canceled && !fetch->store_failed;) {
-    if (filled == bytes.size()) co_return std::nullopt;
-    const auto count = co_await read(fetch, bytes.subspan(filled));
+asio::awaitable<std::optional<FetchEnd>> FetchDriver::fill_run(std::shared_ptr<Fetch> fetch,
+                                                               Run* run) {
+  const MutableByteView bytes = *run->buffer;
+  if (bytes.empty()) deliver_chunks(fetch, *run);
+  while (!fetch->canceled && !fetch->store_failed) {
+    if (run->filled == bytes.size()) co_return std::nullopt;
+    const auto count = co_await read(fetch, bytes.subspan(run->filled));
     if (!count) {
-      const auto end = co_await resume(fetch, fetch->at + filled, count.error());
+      const auto end = co_await resume(fetch, run->offset + run->filled, count.error());
       if (end) co_return end;
       continue;
     }
-    filled += *count;
-    if (fetch->at + filled == fetch->request_end) {  // frees the connection: the next may wait
+    run->filled += *count;
+    const std::uint64_t next = run->offset + run->filled;
+    if (next == fetch->request_end) {  // frees the connection: the next may wait
       std::array<std::byte, 1> rest{};
       (void)co_await fetch->request->read_some(rest);
-    } else if (fetch->at + filled == fetch->stop && ways_.contains(fetch->command.swarm)) {
+    } else if (next == fetch->stop && ways_.contains(fetch->command.swarm)) {
       ways_[fetch->command.swarm].responses[fetch->command.fetch] = {
           std::move(fetch->request),
           {fetch->stop, fetch->request_end - 1},
           fetch->layout.size(),
           fetch->logged_in};
     }
-    if (!fetch->canceled) payload_.lend_buffer(fetch->command.swarm, chunk, buffer, filled);
-    if (note_received(*fetch, chunk, bytes.first(filled), *count)) co_await wait_for_relay(fetch);
+    const bool must_wait = note_received(*fetch, *run, *count);
+    if (!fetch->canceled) deliver_chunks(fetch, *run);
+    if (must_wait) co_await wait_for_relay(fetch);
   }
   co_return FetchEnd{FetchEnd::Kind::failed, {}};
 }
@@ -577,63 +636,92 @@ bool FetchDriver::waits_for_relay(Fetch& fetch) {
   return fetch.relay_turn.has_value();
 }
 
-// True when more is waiting to be passed on than should be.
-bool FetchDriver::note_received(Fetch& fetch, ChunkIndex chunk, ByteView bytes, std::size_t count) {
+bool FetchDriver::note_received(Fetch& fetch, const Run& run, std::size_t count) {
+  const transfer::StartFetch& command = fetch.command;
+  const ByteView bytes = ByteView(*run.buffer).first(run.filled);
+  const std::size_t step = fetch.layout.chunk_bytes();
+  const auto for_each_chunk = [&](const auto& action) {
+    for (std::size_t at = run.delivered; at < run.filled; at += step)
+      action(fetch.layout.chunk_at(run.offset + at), at,
+             static_cast<std::uint32_t>(std::min(step, run.filled - at)));
+  };
+  for_each_chunk([&](ChunkIndex chunk, std::size_t at, std::uint32_t filled) {
+    if (!fetch.canceled) payload_.lend_buffer(command.swarm, chunk, run.buffer, at, filled);
+  });
   fetch.received += count;
-  const std::size_t filled = bytes.size();
-  if (fresh_) fresh_(fetch.command.swarm, fetch.layout.chunk_offset(chunk), bytes);
+  if (fresh_) fresh_(command.swarm, run.offset, bytes);
+  const std::size_t before = run.filled - count;
   const bool has_frame =
-      filled / limits::relay_frame_bytes > (filled - count) / limits::relay_frame_bytes ||
-      filled == fetch.layout.chunk_size(chunk);
+      run.filled / limits::relay_frame_bytes > before / limits::relay_frame_bytes ||
+      run.filled == run.buffer->size();
   metrics_.add_bytes(fetch.target.protocol, ops::ByteSource::upstream, count);
   if (!has_frame) return false;
-  const bool has_head = to_value(chunk) == 0 && fetch.layout.chunk_count() > 1 &&
-                        filled >= transfer::head_bytes && filled - count < transfer::head_bytes;
-  const bool is_behind = fetch.command.stream_end > 0 &&
-                         (!fetch.request || fetch.request->unread() > limits::block_bytes / 2);
+  const bool has_head = run.offset == 0 && fetch.layout.chunk_count() > 1 &&
+                        run.filled >= transfer::head_bytes && before < transfer::head_bytes;
+  const std::uint64_t backlog_min = command.stream_end > 0 ? limits::block_bytes / 2 : read_bytes;
+  const bool is_behind = (command.stream_end > 0 || fetch.is_behind) &&
+                         (!fetch.request || fetch.request->unread() > backlog_min);
   input_([&](TimePoint now, transfer::Exchange& exchange) {
-    if (has_head) {
-      exchange.head_hashed(now, fetch.command.fetch,
+    if (has_head)
+      exchange.head_hashed(now, command.fetch,
                            transfer::block_hash(bytes.first(transfer::head_bytes)));
-    }
-    exchange.fetch_bytes(now, fetch.command.fetch, chunk, static_cast<std::uint32_t>(filled));
-    exchange.fetch_progress(now, fetch.command.fetch, fetch.received, is_behind);
-    fetch.relay_turn = exchange.relay_turn(now, fetch.command.fetch);
+    for_each_chunk([&](ChunkIndex chunk, std::size_t, std::uint32_t filled) {
+      exchange.fetch_bytes(now, command.fetch, chunk, filled);
+    });
+    exchange.fetch_progress(now, command.fetch, fetch.received, is_behind);
+    fetch.relay_turn = exchange.relay_turn(now, command.fetch);
   });
   return fetch.relay_turn.has_value();
 }
 
-void FetchDriver::deliver_chunk(const std::shared_ptr<Fetch>& fetch, ChunkIndex chunk,
-                                std::shared_ptr<const Bytes> shared) {
-  fetch->in_store.try_emplace(chunk);
-  budget_.filled(shared->size());
+void FetchDriver::deliver_chunks(const std::shared_ptr<Fetch>& fetch, Run& run) {
+  const bool is_full = run.filled == run.buffer->size();
+  const std::size_t end =
+      is_full ? run.filled : run.filled - run.filled % fetch->layout.chunk_bytes();
+  if (end == run.delivered && !is_full) return;
+  const std::size_t begin = std::exchange(run.delivered, end);
+  const ChunkIndex first = fetch->layout.chunk_at(run.offset + begin);
   const SwarmId swarm = fetch->command.swarm;
-  PayloadDriver::Fetched fetched{payload_.partial(swarm), chunk, shared, {}, {}};
+  FetchedRun fetched{payload_.partial(swarm),
+                     first,
+                     {run.buffer, ByteView(*run.buffer).subspan(begin, end - begin)},
+                     {},
+                     {}};
+  fetch->in_store.try_emplace(first);
+  budget_.filled(end - begin);
   input_([&](TimePoint, transfer::Exchange& exchange) {
-    fetched.before = exchange.state_before(swarm, chunk);
+    fetched.before = exchange.state_before(swarm, first);
     fetched.signer = exchange.crec_signer(swarm);
   });
-  payload_.store_fetched(std::move(fetched), [this, fetch, chunk, shared](auto stored) {
-    fetch->in_store.at(chunk) = [this, &own = *fetch, chunk, shared, stored = std::move(stored)] {
-      report_chunk(own, chunk, shared, stored);
+  const std::size_t count = std::max<std::size_t>(
+      1, (end - begin + fetch->layout.chunk_bytes() - 1) / fetch->layout.chunk_bytes());
+  payload_.store_fetched(std::move(fetched), [this, fetch, first, count,
+                                              buffer = run.buffer](auto chunks) {
+    chunks.resize(count);  // the swarm may have lost its file, and with it the layout
+    fetch->in_store.at(first) = [this, &own = *fetch, first, buffer, chunks = std::move(chunks)] {
+      report_chunks(own, first, buffer, chunks);
     };
     while (!fetch->in_store.empty() && fetch->in_store.begin()->second)
       fetch->in_store.extract(fetch->in_store.begin()).mapped()();
   });
 }
 
-void FetchDriver::report_chunk(Fetch& fetch, ChunkIndex chunk,
-                               const std::shared_ptr<const Bytes>& bytes,
-                               const PayloadDriver::Stored& stored) {
-  if (stored.verdict != transfer::ChunkVerdict::ok) fetch.store_failed = true;
-  input_([&](TimePoint now, transfer::Exchange& exchange) {
-    exchange.fetch_chunk(now, fetch.command.fetch, chunk, stored.blocks, stored.verdict,
-                         stored.link, stored.signature);
-  });
-  payload_.take_back_buffer(fetch.command.swarm, chunk, bytes);  // relays now read the store
-  budget_.stored(bytes->size());
+void FetchDriver::report_chunks(Fetch& fetch, ChunkIndex first,
+                                const std::shared_ptr<const Bytes>& buffer,
+                                const std::vector<FetchedChunk>& chunks) {
+  std::uint32_t index = to_value(first);
+  for (const FetchedChunk& stored : chunks) {
+    const ChunkIndex chunk{index++};
+    if (stored.verdict != transfer::ChunkVerdict::ok) fetch.store_failed = true;
+    input_([&](TimePoint now, transfer::Exchange& exchange) {
+      exchange.fetch_chunk(now, fetch.command.fetch, chunk, stored.blocks, stored.verdict,
+                           stored.link, stored.signature);
+    });
+    payload_.take_back_buffer(fetch.command.swarm, chunk, buffer);  // relays now read the store
+    budget_.stored(fetch.layout.chunk_size(chunk));
+  }
   admit_waiting();
-  fetch.wake.cancel();
+  if (fetch.in_store.empty() || fetch.store_failed) fetch.wake.cancel();
 }
 
 }  // namespace waggle::node

@@ -1,4 +1,4 @@
-// Upstream fetches for the exchange: one coroutine per StartFetch, chunk by chunk from the TLS
+// Upstream fetches for the exchange: one coroutine per StartFetch, run by run from the TLS
 // buffer to the store.
 #pragma once
 
@@ -50,7 +50,7 @@ struct FetchFailure {
 /// Counts the request that `head` answers; a pause kept by this node was none.
 void count_answer(ops::Metrics& metrics, const Result<mirror::UpstreamHead>& head);
 
-/// What has come of a chunk, while it fills: bytes of the blob from `offset` on.
+/// What has come of a run of chunks, while it fills: bytes of the blob from `offset` on.
 using FreshBytes = std::function<void(SwarmId, std::uint64_t offset, ByteView bytes)>;
 
 /// All calls on the strand. Every started fetch ends in exactly one fetch_ended, canceled ones too.
@@ -84,6 +84,7 @@ class FetchDriver {
 
  private:
   struct Fetch;
+  struct Run;
   struct Ways {
     std::deque<FetchTarget> targets;            ///< newest first
     FetchFailure failure;                       ///< of the last one that failed
@@ -115,23 +116,29 @@ class FetchDriver {
   void report_answer(const Fetch& fetch, const Result<mirror::UpstreamHead>& head) const;
   void note(const FetchTarget& target, std::string what, std::string about, std::string remedy);
   boost::asio::awaitable<transfer::FetchEnd> transfer_body(std::shared_ptr<Fetch> fetch);
+  /// Chunks that came out of order get no links, nor do their successors while the running hash is
+  /// behind. A blob's only fetch pauses to let it catch up: every node then hashes each byte once.
+  [[nodiscard]] bool awaits_hash(const Fetch& fetch) const;
+  boost::asio::awaitable<void> wait_for_hash(std::shared_ptr<Fetch> fetch);
+  /// The bytes of the fetch's next run: one chunk, or those that will be here in a moment.
+  [[nodiscard]] std::uint64_t run_bytes(const Fetch& fetch) const;
   /// Waits until the budget has room for a chunk. @return false if the fetch has to end
   boost::asio::awaitable<bool> reserve(std::shared_ptr<Fetch> fetch, std::uint64_t bytes);
   void admit_waiting();
-  /// nullopt: the chunk is complete.
-  boost::asio::awaitable<std::optional<transfer::FetchEnd>> fill_chunk(
-      std::shared_ptr<Fetch> fetch, ChunkIndex chunk, std::shared_ptr<Bytes> buffer);
-  /// @param bytes  all that has come of the chunk; the last `count` bytes of it just now
-  [[nodiscard]] bool note_received(Fetch& fetch, ChunkIndex chunk, ByteView bytes,
-                                   std::size_t count);
+  /// Reads the run, and delivers its chunks as they become complete. nullopt: it is complete.
+  boost::asio::awaitable<std::optional<transfer::FetchEnd>> fill_run(std::shared_ptr<Fetch> fetch,
+                                                                     Run* run);
+  /// The last `count` bytes of what is filled have just come.
+  /// @return true if more is waiting to be relayed than should be
+  [[nodiscard]] bool note_received(Fetch& fetch, const Run& run, std::size_t count);
   /// Whether it must, for relayed bytes that were here first.
   [[nodiscard]] bool waits_for_relay(Fetch& fetch);
   boost::asio::awaitable<void> wait_for_relay(std::shared_ptr<Fetch> fetch);
   boost::asio::awaitable<bool> wait(std::shared_ptr<Fetch> fetch, std::function<bool()> ready);
-  void deliver_chunk(const std::shared_ptr<Fetch>& fetch, ChunkIndex chunk,
-                     std::shared_ptr<const Bytes> bytes);
-  void report_chunk(Fetch& fetch, ChunkIndex chunk, const std::shared_ptr<const Bytes>& bytes,
-                    const PayloadDriver::Stored& stored);
+  /// Gives the run's complete chunks to the workers.
+  void deliver_chunks(const std::shared_ptr<Fetch>& fetch, Run& run);
+  void report_chunks(Fetch& fetch, ChunkIndex first, const std::shared_ptr<const Bytes>& buffer,
+                     const std::vector<FetchedChunk>& chunks);
 
   boost::asio::any_io_executor strand_;
   PayloadDriver& payload_;

@@ -2,7 +2,6 @@
 #include "node/blobs/payload_driver.hpp"
 
 #include "base/blob_layout.hpp"
-#include "base/crypto/sha256_lanes.hpp"
 #include "base/io/async_driver.hpp"
 #include "base/io/page_cache_driver.hpp"
 #include "base/limits.hpp"
@@ -12,8 +11,6 @@
 #include "transfer/verify/link_hashes.hpp"
 
 #include <algorithm>
-#include <mutex>
-#include <thread>
 #include <type_traits>
 #include <utility>
 
@@ -29,8 +26,6 @@ constexpr std::size_t served_max = 64;
 /// Above this size a blob of containerd's that has no sidecar is not hashed before its first byte
 /// is served. containerd verified it, and ContentStoreDriver withdraws it when it is written to.
 constexpr std::uint64_t hashed_first_bytes_max = 128 * limits::MiB;
-constexpr auto write_wait = std::chrono::milliseconds(1);
-constexpr int write_waits_max = 5000;
 constexpr Duration touch_period = std::chrono::minutes(1);  ///< the order of evictions is no finer
 
 cache::FileStamp stamp_of(int descriptor) {
@@ -54,19 +49,6 @@ std::pair<ChunkIndex, ChunkIndex> chunks_of(const cache::BlobFile& blob, std::ui
 Result<ByteView> filled(const Result<void>& read, MutableByteView out) {
   if (!read) return read.error();
   return ByteView(out);
-}
-
-/// Stores a verified chunk. Two verified copies of one chunk may meet here (endgame): the second
-/// waits until the first is on disk, and then finds the chunk held.
-ChunkVerdict store(cache::Partial& partial, ChunkIndex chunk, ByteView bytes, cache::ProofKind kind,
-                   ByteView record) {
-  for (int i = 0; i < write_waits_max; ++i) {
-    const auto stored = partial.write_chunk(chunk, bytes, kind, record);
-    if (stored) return ChunkVerdict::ok;
-    if (stored.error() != cache::CacheError::busy) break;
-    std::this_thread::sleep_for(write_wait);
-  }
-  return ChunkVerdict::store_failed;
 }
 
 /// The midstate list of a complete blob, by one pass over it.
@@ -113,44 +95,18 @@ ChunkCheck check_chunk(cache::StoreDriver& store, const Digest& digest, const ca
 
 }  // namespace
 
-/// Memory in which workers join the pieces of a chunk. The buffer that was used last is used next,
-/// so there are only as many as ever were in use at once. Thread-safe.
-class PayloadDriver::JoinBuffers {
- public:
-  using Buffer = std::unique_ptr<std::byte[]>;  ///< not zeroed, so unused pages cost nothing
-  static constexpr std::size_t buffer_bytes =
-      std::max(limits::chunk_bytes_max, limits::single_chunk_below);
-
-  [[nodiscard]] Buffer take() {
-    const std::lock_guard lock(mutex_);
-    if (spares_.empty()) return std::make_unique_for_overwrite<std::byte[]>(buffer_bytes);
-    Buffer buffer = std::move(spares_.back());
-    spares_.pop_back();
-    return buffer;
-  }
-  void give(Buffer buffer) {
-    const std::lock_guard lock(mutex_);
-    spares_.push_back(std::move(buffer));
-  }
-
- private:
-  std::mutex mutex_;
-  std::vector<Buffer> spares_;
-};
-
 PayloadDriver::PayloadDriver(asio::any_io_executor strand, cache::StoreDriver& store,
-                             std::size_t threads, BlobOpener other_store)
+                             std::size_t threads, BlobOpener other_store, CoreBatch batch)
     : strand_(std::move(strand)),
       store_(store),
       other_store_(std::move(other_store)),
       backlog_(mirror::open_files_max),
-      join_buffers_(std::make_unique<JoinBuffers>()),
-      links_(sha256_lanes()),
       readers_(std::max<std::size_t>(1, threads)),
       calculators_(std::max<std::size_t>(1, threads)),
       pool_(std::max<std::size_t>(1, threads)),
       committers_(std::max<std::size_t>(1, threads)),
-      lifecycle_(strand_of(pool_.get_executor())) {}
+      lifecycle_(strand_of(pool_.get_executor())),
+      chunks_({strand_, workers(), calculators(), committers()}, store, std::move(batch)) {}
 
 PayloadDriver::~PayloadDriver() {
   *alive_ = false;
@@ -181,27 +137,6 @@ auto PayloadDriver::while_open(SwarmId swarm, Done done) {
     const auto now_open = open_.find(swarm);
     if (open && now_open != open_.end() && now_open->second == open) done(std::move(result));
   };
-}
-
-template <typename Outcome, typename Done>
-void PayloadDriver::report_stored(const cache::PartialHandle& partial, Outcome outcome, Done done) {
-  if (outcome.verdict != ChunkVerdict::ok || !partial->needs_write_back()) {
-    return post_task(
-        strand_, [alive = alive_, done = std::move(done), outcome = std::move(outcome)]() mutable {
-          if (*alive) done(std::move(outcome));
-        });
-  }
-  run_on(
-      committers_.get_executor(),
-      [&store = store_, partial, outcome = std::move(outcome)]() mutable {
-        if (!partial->write_back()) {
-          // The page cache no longer tells what is on the disk, so nothing may be resumed.
-          (void)store.abandon(partial);
-          outcome.verdict = ChunkVerdict::store_failed;
-        }
-        return std::move(outcome);
-      },
-      std::move(done));
 }
 
 template <typename Executor, typename Job, typename Done>
@@ -268,9 +203,9 @@ void PayloadDriver::receive_block(SwarmId swarm, ChunkIndex chunk, SessionId sou
 }
 
 void PayloadDriver::lend_buffer(SwarmId swarm, ChunkIndex chunk, std::shared_ptr<const Bytes> bytes,
-                                std::size_t filled) {
+                                std::size_t begin, std::size_t filled) {
   Lent& lent = lent_[{swarm, chunk, transfer::fetch_source}];
-  if (filled > lent.filled) lent = {std::move(bytes), filled};
+  if (filled > lent.filled) lent = {std::move(bytes), begin, filled};
 }
 
 void PayloadDriver::take_back_buffer(SwarmId swarm, ChunkIndex chunk,
@@ -317,59 +252,7 @@ void PayloadDriver::verify_chunk(
         }
         done(checked.verdict, std::move(checked.blocks));
       });
-  auto job = [this, partial, command, taken,
-              verified = std::move(verified)](const std::optional<Midstate>& end) mutable {
-    auto checked = check_and_store(*partial, command, *taken, end);
-    if (checked.verdict == ChunkVerdict::ok) *taken = {};  // freed here, not on the strand
-    report_stored(partial, std::move(checked), std::move(verified));
-  };
-  const auto* link = std::get_if<transfer::LinkProof>(&command.proof);
-  if (link == nullptr || link->is_last || !links_.is_useful() || partial->is_in_memory())
-    return post_task(pool_of(partial), [job = std::move(job)]() mutable { job(std::nullopt); });
-  links_.add({link->begin, partial->layout().chunk_bytes(), taken, std::move(job)});
-  post_task(pool_, [this] { links_.run(); });
-}
-
-transfer::CheckedChunk PayloadDriver::check_and_store(cache::Partial& partial,
-                                                      const transfer::VerifyChunk& command,
-                                                      const transfer::ChunkPieces& pieces,
-                                                      const std::optional<Midstate>& end) {
-  const BlobLayout& layout = partial.layout();
-  JoinBuffers::Buffer memory = join_buffers_->take();
-  const ByteView bytes =
-      pieces.join({memory.get(), layout.size() == 0 ? 0 : layout.chunk_size(command.chunk)});
-  const auto links = [&](const transfer::LinkProof& link) {
-    return end ? *end == link.end
-               : transfer::verify_chunk(link, partial.digest(), layout, command.chunk, bytes);
-  };
-  auto result = transfer::check_chunk(command.proof, command.want_hashes,
-                                      {links, [&] { return transfer::block_hashes(bytes); }});
-  if (result.verdict == ChunkVerdict::ok) {
-    const bool by_crec = std::holds_alternative<transfer::CrecProof>(command.proof);
-    const auto kind = by_crec ? cache::ProofKind::crec : cache::ProofKind::linked;
-    result.verdict = store(partial, command.chunk, bytes, kind, command.record);
-  }
-  join_buffers_->give(std::move(memory));
-  return result;
-}
-
-void PayloadDriver::store_fetched(Fetched fetched, std::function<void(Stored)> done) {
-  post_task(pool_, [this, fetched = std::move(fetched), done = std::move(done)]() mutable {
-    const auto& [partial, chunk, bytes, before, signer] = fetched;
-    Stored stored{.blocks = transfer::block_hashes(*bytes)};
-    if (partial && before) {
-      stored.link =
-          transfer::make_link(*before, partial->digest(), partial->layout(), chunk, *bytes);
-    }
-    Bytes record;
-    if (signer) {
-      const transfer::Crec crec = signer->sign(chunk, stored.blocks, stored.link);
-      record = crec.to_record();
-      stored.signature = crec.signature;
-    }
-    if (partial) stored.verdict = store(*partial, chunk, *bytes, cache::ProofKind::own, record);
-    report_stored(partial, std::move(stored), std::move(done));
-  });
+  chunks_.verify(partial, command, taken, std::move(verified));
 }
 
 void PayloadDriver::hash_links(const transfer::HashLink& command,
@@ -407,26 +290,43 @@ void PayloadDriver::commit_blob(const transfer::CommitBlob& command,
       });
 }
 
-void PayloadDriver::commit_new(std::shared_ptr<const cache::NewBlob> blob,
-                               std::function<void(bool)> done) {
-  auto commit = [&store = store_, blob]() -> std::optional<cache::FileStamp> {
-    if (!blob || !store.commit_new(*blob)) return std::nullopt;
-    return stamp_of(blob->file().descriptor());
-  };
-  auto committed = [this, blob = std::move(blob),
+void PayloadDriver::commit_after_removals(const Digest& digest,
+                                          std::function<std::optional<cache::FileStamp>()> commit,
+                                          std::function<void(bool)> done) {
+  auto committed = [this, digest,
                     done = std::move(done)](const std::optional<cache::FileStamp>& stamp) {
     if (stamp) {
-      const Digest digest = blob->hash().finish();
       served_.erase(digest);
       checked_.checked_all(steady_now(), digest, *stamp, BlobLayout(stamp->size).chunk_count());
     }
     done(stamp.has_value());
   };
-  run_on(
-      lifecycle_, [] { return true; },
-      [this, commit = std::move(commit), committed = std::move(committed)](bool /*is_next*/) {
-        run_on(committers_.get_executor(), commit, committed);
-      });
+  post_task(lifecycle_, [this, commit = std::move(commit), committed = std::move(committed)] {
+    run_on(committers_.get_executor(), commit, committed);
+  });
+}
+
+void PayloadDriver::commit_new(std::shared_ptr<const cache::NewBlob> blob,
+                               std::function<void(bool)> done) {
+  const Digest digest = blob ? blob->hash().finish() : Digest();
+  auto commit = [&store = store_, blob = std::move(blob)]() -> std::optional<cache::FileStamp> {
+    if (!blob || !store.commit_new(*blob)) return std::nullopt;
+    return stamp_of(blob->file().descriptor());
+  };
+  commit_after_removals(digest, std::move(commit), std::move(done));
+}
+
+void PayloadDriver::store_copy(const Digest& digest, std::shared_ptr<const Bytes> bytes,
+                               std::function<void(bool)> done) {
+  auto commit = [&store = store_, digest,
+                 bytes = std::move(bytes)]() -> std::optional<cache::FileStamp> {
+    const auto blob = store.begin_new();
+    if (!blob || !(*blob)->append(*bytes) || (*blob)->hash().finish() != digest ||
+        !store.commit_copy(**blob))
+      return std::nullopt;
+    return stamp_of((*blob)->file().descriptor());
+  };
+  commit_after_removals(digest, std::move(commit), std::move(done));
 }
 
 void PayloadDriver::close_blob(const transfer::CloseBlob& command) {
@@ -449,19 +349,33 @@ void PayloadDriver::close_blob(const transfer::CloseBlob& command) {
   open_.erase(found);
 }
 
-void PayloadDriver::load_midstates(const Digest& digest,
-                                   std::function<void(std::optional<std::vector<Midstate>>)> done) {
-  read_disk<std::optional<std::vector<Midstate>>>(
-      [this, &store = store_, digest]() -> std::optional<std::vector<Midstate>> {
-        auto list = store.read_midstates(digest);
-        if (list) return std::move(list->midstates);
+void PayloadDriver::load_midstates(const Digest& digest, ListLoaded done) {
+  auto& waiting = loading_lists_[digest];
+  waiting.push_back(std::move(done));
+  if (waiting.size() > 1) return;
+  struct Loaded {
+    std::optional<std::vector<Midstate>> midstates;
+    std::optional<cache::FileStamp> proven;  ///< the file that the pass has found right
+  };
+  read_disk<Loaded>(
+      [this, digest]() -> Loaded {
+        if (auto list = store_.read_midstates(digest)) return {std::move(list->midstates), {}};
         const auto blob = open_anywhere(digest);
-        if (!blob) return std::nullopt;
+        if (!blob) return {};
+        const cache::FileStamp stamp = stamp_of((*blob)->fd());
         auto midstates = compute_midstates(**blob, digest);
-        if (midstates) keep_midstates({digest, (*blob)->size(), *midstates});
-        return midstates;
+        if (!midstates) return {};
+        keep_midstates({digest, (*blob)->size(), *midstates});
+        return {std::move(midstates), stamp};
       },
-      std::move(done), std::nullopt);
+      [this, digest](const Loaded& loaded) {
+        if (loaded.proven)
+          checked_.checked_all(steady_now(), digest, *loaded.proven,
+                               BlobLayout(loaded.proven->size).chunk_count());
+        const auto answered = loading_lists_.extract(digest);
+        for (const ListLoaded& answer : answered.mapped()) answer(loaded.midstates);
+      },
+      {});
 }
 
 void PayloadDriver::forget_blob(const Digest& digest) {
@@ -523,7 +437,7 @@ transfer::PayloadSource PayloadDriver::block_source(const transfer::SendBlock& c
     const BufferKey key{command.swarm.value_or(SwarmId{}), command.chunk, *command.source};
     const auto lent = lent_.find(key);
     if (lent != lent_.end() && command.offset + command.length <= lent->second.filled)
-      return transfer::payload_of(lent->second.bytes, command.offset);
+      return transfer::payload_of(lent->second.bytes, lent->second.begin + command.offset);
     const auto own = buffers_.find(key);
     auto slice =
         own == buffers_.end() ? std::nullopt : own->second.slice(command.offset, command.length);
@@ -585,15 +499,12 @@ template <typename Handle>
 void PayloadDriver::load_file(Handle file, std::uint64_t offset, std::uint64_t size,
                               std::function<void(Result<void>)> done) {
   read_disk<Result<void>>(
-      [this, file = std::move(file), offset, size] {
+      [file = std::move(file), offset, size] {
         if (load_into_page_cache(file->fd(), offset, size))
           return Result<void>(boost::system::in_place_value);
         // A read tells whether the file is at fault.
-        WAGGLE_ASSERT(size <= JoinBuffers::buffer_bytes);
-        JoinBuffers::Buffer memory = join_buffers_->take();
-        const auto read = file->read(offset, {memory.get(), size});
-        join_buffers_->give(std::move(memory));
-        return read;
+        Bytes bytes(size);
+        return file->read(offset, bytes);
       },
       std::move(done), cache::CacheError::hung);
 }

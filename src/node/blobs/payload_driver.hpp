@@ -10,9 +10,9 @@
 #include "base/io/async_driver.hpp"
 #include "cache/checked_chunks.hpp"
 #include "cache/io/store_driver.hpp"
+#include "node/blobs/chunk_workers_driver.hpp"
 #include "node/blobs/disk_waits.hpp"
 #include "node/blobs/fetch/commit_backlog.hpp"
-#include "node/blobs/fetch/link_queue_driver.hpp"
 #include "node/store/disk_health.hpp"
 #include "transfer/exchange.hpp"
 #include "transfer/io/chunk_pieces.hpp"
@@ -43,8 +43,9 @@ class PayloadDriver {
   /// @param store  must outlive the object
   /// @param threads  of each kind, >= 1
   /// @param other_store  opens complete blobs that the store lacks; thread-safe, may be empty
-  PayloadDriver(boost::asio::any_io_executor strand, cache::StoreDriver& store, std::size_t threads,
-                BlobOpener other_store = {});
+  PayloadDriver(
+      boost::asio::any_io_executor strand, cache::StoreDriver& store, std::size_t threads,
+      BlobOpener other_store = {}, CoreBatch batch = [](const auto& inputs) { inputs(); });
   /// Waits for running jobs; their callbacks are dropped.
   ~PayloadDriver();
 
@@ -82,8 +83,9 @@ class PayloadDriver {
                      transfer::SharedBytes data);
   /// The buffer of a chunk that comes from upstream: block_source() reads it while it fills, and
   /// until it is taken back. Of two fetches of one chunk, the one that has filled more counts.
+  /// @param begin  of the chunk in `bytes`
   void lend_buffer(SwarmId swarm, ChunkIndex chunk, std::shared_ptr<const Bytes> bytes,
-                   std::size_t filled);
+                   std::size_t begin, std::size_t filled);
   void take_back_buffer(SwarmId swarm, ChunkIndex chunk, const std::shared_ptr<const Bytes>& bytes);
   /// The answer has the hashes of the chunk's blocks as Exchange::chunk_verified wants them. None
   /// once the blob was closed.
@@ -93,22 +95,10 @@ class PayloadDriver {
   void drop_buffer(const transfer::DropBuffer& command);
   /// The blob's head out of its buffer; nullopt when it is not what was signed.
   [[nodiscard]] std::optional<Bytes> head_of(const transfer::HeadReady& event) const;
-  /// A whole chunk that came from upstream.
-  struct Fetched {
-    cache::PartialHandle partial;  ///< for which it was fetched: the swarm may have another by now
-    ChunkIndex chunk{};
-    std::shared_ptr<const Bytes> bytes;
-    std::optional<Midstate> before;  ///< if known, the chunk's link is computed too
-    std::optional<transfer::CrecSigner> signer;
-  };
-  struct Stored {
-    transfer::ChunkVerdict verdict = transfer::ChunkVerdict::store_failed;
-    std::vector<transfer::ChunkHash> blocks;
-    std::optional<transfer::LinkProof> link;
-    std::optional<Signature> signature;  ///< of the CREC
-  };
-  /// Hashes the chunk, signs it, and stores it with that CREC in the journal.
-  void store_fetched(Fetched fetched, std::function<void(Stored)> done);
+  /// See ChunkWorkers::store().
+  void store_fetched(FetchedRun run, std::function<void(std::vector<FetchedChunk>)> done) {
+    chunks_.store(std::move(run), std::move(done));
+  }
   /// One item for each chunk, in order; the last is empty when a chunk could not be read. No answer
   /// once the blob was closed.
   void hash_links(const transfer::HashLink& command,
@@ -116,10 +106,14 @@ class PayloadDriver {
   void commit_blob(const transfer::CommitBlob& command, std::function<void(bool)> done);
   /// Runs after all removals that were asked for before. Fails for null.
   void commit_new(std::shared_ptr<const cache::NewBlob> blob, std::function<void(bool)> done);
+  /// The same for a small blob that can be had again (StoreDriver::commit_copy), in one job.
+  void store_copy(const Digest& digest, std::shared_ptr<const Bytes> bytes,
+                  std::function<void(bool)> done);
   /// Also while create_blob is under way: the next create_blob of the same key finds it closed.
   void close_blob(const transfer::CloseBlob& command);
-  void load_midstates(const Digest& digest,
-                      std::function<void(std::optional<std::vector<Midstate>>)> done);
+  using ListLoaded = std::function<void(std::optional<std::vector<Midstate>>)>;
+  /// Without a sidecar it takes a pass over the blob, which all who ask meanwhile share.
+  void load_midstates(const Digest& digest, ListLoaded done);
   /// These three as in cache::StoreDriver.
   void remove_blob(const Digest& digest, bool keeps_sidecar = true);
   void set_aside(const Digest& digest);
@@ -172,7 +166,6 @@ class PayloadDriver {
 
  private:
   using BufferKey = std::tuple<SwarmId, ChunkIndex, SessionId>;
-  class JoinBuffers;
   template <typename Handle>
   void load_file(Handle file, std::uint64_t offset, std::uint64_t size,
                  std::function<void(Result<void>)> done);
@@ -197,20 +190,15 @@ class PayloadDriver {
   /// Wraps `done`, so that it runs only while the swarm has the file that it has now.
   template <typename Done>
   [[nodiscard]] auto while_open(SwarmId swarm, Done done);
-  /// On a worker that has stored a chunk: `done` with the result on the strand. If the disk is
-  /// behind, a committer waits for it first, which holds back the download but no worker.
-  template <typename Outcome, typename Done>
-  void report_stored(const cache::PartialHandle& partial, Outcome outcome, Done done);
+  /// @param commit  runs on a committer, and returns the blob's stamp
+  void commit_after_removals(const Digest& digest,
+                             std::function<std::optional<cache::FileStamp>()> commit,
+                             std::function<void(bool)> done);
   template <typename Executor, typename Job, typename Done>
   void run_on(const Executor& executor, Job job, Done done);
 
   void begin_partial(const transfer::CreateBlob& command, const std::shared_ptr<Open>& open,
                      Created done);
-  /// On a worker. @param end  the state after the chunk, if its link has been hashed
-  [[nodiscard]] transfer::CheckedChunk check_and_store(cache::Partial& partial,
-                                                       const transfer::VerifyChunk& command,
-                                                       const transfer::ChunkPieces& pieces,
-                                                       const std::optional<Midstate>& end);
   void keep_open(const Digest& digest, const cache::BlobHandle& blob);
 
   boost::asio::any_io_executor strand_;
@@ -219,10 +207,9 @@ class PayloadDriver {
   std::map<SwarmId, std::shared_ptr<Open>> open_;
   CommitBacklog backlog_;
   std::map<BufferKey, transfer::ChunkPieces> buffers_;
-  std::unique_ptr<JoinBuffers> join_buffers_;
-  LinkQueue links_;
   struct Lent {
     std::shared_ptr<const Bytes> bytes;
+    std::size_t begin = 0;
     std::size_t filled = 0;
   };
   std::map<BufferKey, Lent> lent_;
@@ -234,6 +221,7 @@ class PayloadDriver {
   cache::CheckedChunks checked_;
   using CheckKey = std::tuple<Digest, std::uint64_t, ChunkIndex>;  ///< with the file's inode
   std::map<CheckKey, std::vector<std::function<void(Result<void>)>>> checking_;
+  std::map<Digest, std::vector<ListLoaded>> loading_lists_;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
   DiskWaits read_waits_;
   DiskWaits write_waits_;
@@ -246,6 +234,7 @@ class PayloadDriver {
   /// Begins and ends of partials in the order they were asked for: a key that is closed and opened
   /// again must not meet itself.
   boost::asio::any_io_executor lifecycle_;
+  ChunkWorkers chunks_;
 };
 
 }  // namespace waggle::node

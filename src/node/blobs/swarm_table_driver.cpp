@@ -26,8 +26,13 @@ void SwarmTable::post(ReaderId reader, Action action) {
 }
 
 void SwarmTable::wake(const Entry& entry) {
-  for (const ReaderId reader : entry.readers)
-    post(reader, [](SwarmListener& listener) { listener.advance(); });
+  for (const ReaderId reader : entry.readers) {
+    if (!woken_.insert(reader).second) continue;
+    post(reader, [this, reader](SwarmListener& listener) {
+      woken_.erase(reader);
+      listener.advance();
+    });
+  }
 }
 
 void SwarmTable::open(SwarmId swarm, content::Protocol protocol) {
@@ -44,6 +49,7 @@ ReaderId SwarmTable::add_reader(SwarmId swarm, SwarmListener& listener) {
 
 void SwarmTable::remove_reader(SwarmId swarm, ReaderId reader) {
   listeners_.erase(reader);
+  woken_.erase(reader);
   const auto entry = swarms_.find(swarm);
   if (entry != swarms_.end()) entry->second.readers.erase(reader);
   erase_if_done(swarm);

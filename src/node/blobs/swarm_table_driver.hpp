@@ -99,6 +99,7 @@ class SwarmTable {
   boost::asio::any_io_executor executor_;
   std::map<SwarmId, Entry> swarms_;
   std::map<ReaderId, SwarmListener*> listeners_;
+  std::set<ReaderId> woken_;  ///< whose advance() is posted
   std::uint64_t next_reader_ = 1;
   std::size_t sweep_at_size_ = 0;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);

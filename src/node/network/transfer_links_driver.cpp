@@ -74,7 +74,6 @@ Result<void> TransferLinks::listen(const std::vector<Endpoint>& bound, const Key
   tcp.cluster_name = config_.cluster.name;
   if (const std::size_t workers = content_.worker_count(); workers > workers_for_hashing) {
     tcp.socket_threads = std::min(workers / workers_per_socket_thread, socket_threads_max);
-    tcp.workers = content_.payload().calculators();
     crec_checker_ = std::make_shared<CrecChecker>(config_.cluster.name);
     tcp.check_control = [checker = crec_checker_](ByteView frame) { return checker->check(frame); };
   }

@@ -1,7 +1,7 @@
 // The holder sends its file unchecked. If that is corrupt, the reader's swarm finds out who has it.
 #include "node/segments/small_copies_driver.hpp"
 
-#include "base/io/async_driver.hpp"
+#include "http/callback_gate_driver.hpp"
 #include "node/blobs/blob_writers_driver.hpp"
 #include "node/blobs/local_blobs_driver.hpp"
 #include "node/core_loop_driver.hpp"
@@ -16,8 +16,7 @@ SmallCopies::SmallCopies(const boost::asio::any_io_executor& executor, const Pac
       core_(deps.core),
       directory_(directory),
       local_(deps.local),
-      writers_(deps.writers),
-      writes_(executor, deps.store) {}
+      writers_(deps.writers) {}
 
 boost::asio::awaitable<std::optional<std::string>> SmallCopies::copy(content::Piece blob) {
   std::vector<NodeId> holders = core_.distributor().holders_of(blob.digest);
@@ -36,20 +35,27 @@ boost::asio::awaitable<std::optional<std::string>> SmallCopies::copy(content::Pi
     co_return std::nullopt;
   const auto bytes = std::make_shared<const Bytes>(std::move(reply->body));
   if (core_.inventory().begin_writing(blob.digest)) {
-    auto storing = store(blob.digest, bytes);
-    if (core_.inventory().being_written().size() <= backlog_max) {
-      spawn(executor_, std::move(storing));
-    } else {
-      co_await std::move(storing);
+    store(blob.digest, bytes);
+    if (core_.inventory().being_written().size() > backlog_max) {
+      mirror::CallbackGate<void> stored(executor_);
+      waiting_.emplace(blob.digest, [done = stored.callback()] { done({}); });
+      static_cast<void>(co_await stored.wait(content::no_deadline));
     }
   }
   co_return std::string(as_text(*bytes));
 }
 
-boost::asio::awaitable<void> SmallCopies::store(Digest digest, std::shared_ptr<const Bytes> bytes) {
-  auto writing = writes_.write(writers_.create({}), std::move(bytes), content::Supply());
-  static_cast<void>(co_await std::move(writing));
-  core_.inventory().end_writing(digest);
+void SmallCopies::keep(const Digest& digest, std::shared_ptr<const Bytes> bytes,
+                       std::function<void()> done) {
+  waiting_.emplace(digest, std::move(done));
+  if (core_.inventory().begin_writing(digest)) store(digest, std::move(bytes));
+}
+
+void SmallCopies::store(const Digest& digest, std::shared_ptr<const Bytes> bytes) {
+  writers_.store_copy(digest, std::move(bytes), [this, digest] {
+    core_.inventory().end_writing(digest);
+    while (const auto waiter = waiting_.extract(digest)) waiter.mapped()();
+  });
 }
 
 boost::asio::awaitable<Bytes> SmallCopies::answer(DirectoryMessage request) {

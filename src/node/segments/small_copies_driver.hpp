@@ -1,13 +1,14 @@
-// Copies a small blob from a holder with one message. A swarm's handshake, journal and proof would
-// cost several times as much as its bytes.
+// Stores a small blob without a swarm, and copies one from a holder with one message. A swarm's
+// handshake, journal and proof would cost several times as much as its bytes.
 #pragma once
 
-#include "content/whole_writes_driver.hpp"
 #include "node/segments/directory_driver.hpp"
 #include "node/segments/pack_store_driver.hpp"
 
 #include <boost/asio/awaitable.hpp>
 
+#include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -29,18 +30,22 @@ class SmallCopies {
   /// The bytes, checked against the digest. They go into the cache too, if it has room. nullopt if
   /// the holder that was asked does not deliver them.
   boost::asio::awaitable<std::optional<std::string>> copy(content::Piece blob);
+  /// Stores bytes that have this digest, or joins their running write. `done` runs when that has
+  /// ended, well or not.
+  void keep(const Digest& digest, std::shared_ptr<const Bytes> bytes, std::function<void()> done);
   /// The body of the reply to a `read_blob`; empty if this node has no such small blob.
   boost::asio::awaitable<Bytes> answer(DirectoryMessage request);
 
  private:
-  boost::asio::awaitable<void> store(Digest digest, std::shared_ptr<const Bytes> bytes);
+  /// @pre Inventory::begin_writing
+  void store(const Digest& digest, std::shared_ptr<const Bytes> bytes);
 
   boost::asio::any_io_executor executor_;
   CoreLoop& core_;
   Directory& directory_;
   LocalBlobs& local_;
-  content::BlobWriters& writers_;
-  content::WholeWrites writes_;
+  CacheWriters& writers_;
+  std::multimap<Digest, std::function<void()>> waiting_;
   std::size_t copy_count_ = 0;
 };
 

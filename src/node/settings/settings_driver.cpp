@@ -108,7 +108,7 @@ Parsed<std::string> read_password(const std::string& file) {
 }
 
 void add_sendfile_workers(mirror::HttpServerConfig& server, std::size_t workers) {
-  constexpr unsigned sendfile_workers_max = 4;  // enough to fill a link of 100 Gb/s
+  constexpr unsigned sendfile_workers_max = 8;  // twice what a link of 100 Gb/s needs
   server.file_lanes = std::clamp(std::thread::hardware_concurrency() / 2, 1U, sendfile_workers_max);
   // A running download is sent chunk by chunk.
   if (http_io_threads(workers) > 0) server.lane_bytes_min = limits::chunk_bytes_min;

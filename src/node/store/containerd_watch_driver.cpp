@@ -2,6 +2,7 @@
 #include "node/store/containerd_watch_driver.hpp"
 
 #include "base/crypto/sha256.hpp"
+#include "base/io/page_cache_driver.hpp"
 #include "cache/io/content_store_driver.hpp"
 #include "config/config.hpp"
 #include "node/blobs/payload_driver.hpp"
@@ -13,6 +14,14 @@
 #include <utility>
 
 namespace waggle::node {
+namespace {
+
+/// A smaller blob is hashed in some milliseconds when a peer asks for it.
+constexpr std::uint64_t listed_ahead_bytes_min = 16 * limits::MiB;
+/// A blob that so many other nodes hold has as a rule come from them, and they have its list.
+constexpr std::size_t listed_ahead_holders_max = 3;
+
+}  // namespace
 
 ContainerdWatch::ContainerdWatch(const boost::asio::any_io_executor& executor, const Config& config,
                                  CoreLoop& core, cache::StoreDriver& store, ContentPath& content)
@@ -66,6 +75,32 @@ void ContainerdWatch::add_blob(const Digest& digest, std::uint64_t size,
   }
   core_.inventory().other_store_found(core_.now(), digest, size);
   core_.pump();
+  if (proven || size < listed_ahead_bytes_min) return;
+  unlisted_.push_back(digest);
+  if (unlisted_.size() == 1) list_next();
+}
+
+// A peer gets no byte before the list exists. Blobs that are not in the page cache wait for a
+// peer, because reading a whole store would slow the pulls that share its disk.
+void ContainerdWatch::list_next() {
+  if (unlisted_.empty()) return;
+  const Digest digest = unlisted_.front();
+  const auto go_on = [this](const auto& /*list*/) {
+    unlisted_.pop_front();
+    list_next();
+  };
+  const bool is_scarce = core_.distributor().holders_of(digest).size() < listed_ahead_holders_max;
+  PayloadDriver& payload = content_.payload();
+  payload.read_disk<bool>(
+      [&payload, digest, is_scarce] {
+        const auto blob = payload.open_anywhere(digest);
+        return is_scarce && blob && is_in_page_cache((*blob)->fd(), 0, (*blob)->size());
+      },
+      [&payload, digest, go_on](bool is_cheap) {
+        if (!is_cheap) return go_on(false);
+        payload.load_midstates(digest, go_on);
+      },
+      false);
 }
 
 void ContainerdWatch::blob_lost(const Digest& digest) {

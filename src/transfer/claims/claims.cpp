@@ -4,6 +4,7 @@
 
 #include "base/assert.hpp"
 #include "base/crypto/keys.hpp"
+#include "base/deadlines.hpp"
 #include "base/queue.hpp"
 #include "base/timer_table.hpp"
 #include "transfer/claims/claim_seeker.hpp"
@@ -22,6 +23,7 @@ namespace waggle::transfer {
 namespace {
 
 constexpr std::string_view blob_domain = "blob:";
+constexpr Duration table_sweep_period = std::chrono::seconds(1);
 
 bool used_earlier(const std::pair<const SwarmTag, ClaimTable>& a,
                   const std::pair<const SwarmTag, ClaimTable>& b) {
@@ -68,16 +70,16 @@ struct Claims::Impl {
   void send_news(TimePoint now, const NodeId& to, const SwarmTag& tag, const WantMessage& want,
                  const ClaimTable& table);
   void serve_waiting(TimePoint now, const SwarmTag& tag, ClaimTable& table);
-  void note_deadline(const SwarmTag& tag, const ClaimTable& table);
   void make_room(TimePoint now, const NodeId& from);
   ClaimTable& table_of(TimePoint now, const NodeId& from, const SwarmTag& tag);
   void forget(std::map<SwarmTag, ClaimTable>::iterator table);
   /// After a change of `table`; forgets least recently used other tables until all entries fit.
   void count_entries(ClaimTable& table);
-  void collect();
+  /// Gives an input to the seeker of the tag, if there is one, and takes its outputs.
+  template <typename Input>
+  void tell_seeker(const SwarmTag& tag, const Input& input);
   void enter(TimePoint now);
   void settle(TimePoint now);
-  [[nodiscard]] std::optional<TimePoint> next_deadline() const;
   [[nodiscard]] std::vector<NodeId> ranked(const Digest& digest, std::size_t trios) const;
 
   ClaimsConfig config;
@@ -86,9 +88,11 @@ struct Claims::Impl {
   std::map<SwarmTag, ClaimTable> tables;
   std::int64_t entries = 0;  ///< of all tables
   std::map<SwarmTag, Seeker> seekers;
+  Deadlines<SwarmTag> seeker_deadlines;
   HostPermits permits;
   /// The tables that have a deadline. Most have none, and are only kept for their holders.
-  std::map<SwarmTag, TimePoint> table_deadlines;
+  Deadlines<SwarmTag> table_deadlines;
+  TimePoint tables_swept_at{};
   std::deque<std::pair<bool, Local>>
       local;  ///< own messages to the own registrar (true) or seeker (false)
   std::deque<ClaimsEvent> events;
@@ -119,6 +123,10 @@ void Claims::Impl::transmit(const NodeId& to, const SwarmTag& tag, ClaimBody bod
 
 // One node cannot push out everybody else's tables: beyond its share its own oldest goes.
 void Claims::Impl::make_room(TimePoint now, const NodeId& from) {
+  if (tables.size() < limits::registrar_blobs_per_node_max &&
+      now - tables_swept_at < table_sweep_period)
+    return;
+  tables_swept_at = now;
   for (auto it = tables.begin(); it != tables.end();) {
     const auto table = it++;
     if (table->second.last_use() + config.tuning.table_ttl <= now) forget(table);
@@ -145,7 +153,7 @@ ClaimTable& Claims::Impl::table_of(TimePoint now, const NodeId& from, const Swar
 
 void Claims::Impl::forget(std::map<SwarmTag, ClaimTable>::iterator table) {
   entries -= static_cast<std::int64_t>(table->second.counted_entries());
-  table_deadlines.erase(table->first);
+  table_deadlines.set(table->first, std::nullopt);
   tables.erase(table);
 }
 
@@ -180,15 +188,7 @@ void Claims::Impl::serve_waiting(TimePoint now, const SwarmTag& tag, ClaimTable&
   const std::uint64_t before = table.takeovers();
   tell_grants(tag, table.assign(now));
   takeovers += table.takeovers() - before;
-  note_deadline(tag, table);
-}
-
-void Claims::Impl::note_deadline(const SwarmTag& tag, const ClaimTable& table) {
-  if (const auto due = table.next_deadline()) {
-    table_deadlines[tag] = *due;
-  } else {
-    table_deadlines.erase(tag);
-  }
+  table_deadlines.set(tag, table.next_deadline());
 }
 
 void Claims::Impl::send_news(TimePoint now, const NodeId& to, const SwarmTag& tag,
@@ -284,27 +284,30 @@ void Claims::Impl::answer_unbelieved(TimePoint now, const NodeId& from, const Sw
   count_entries(table);
 }
 
-void Claims::Impl::deliver_local(TimePoint now) {
-  while (!local.empty()) {
-    auto [for_registrar, message] = std::move(local.front());
-    local.pop_front();
-    if (for_registrar) {
-      registrar_message(now, config.self, message.tag, message.body);
-    } else if (const auto seeker = seekers.find(message.tag); seeker != seekers.end()) {
-      seeker->second.core.handle(now, config.self, message.body);
+template <typename Input>
+void Claims::Impl::tell_seeker(const SwarmTag& tag, const Input& input) {
+  const auto found = seekers.find(tag);
+  if (found == seekers.end()) return;
+  ClaimSeeker& seeker = found->second.core;
+  input(seeker);
+  while (auto output = seeker.poll_output()) {
+    if (auto* message = std::get_if<ClaimSeeker::Send>(&*output)) {
+      send(message->to, tag, std::move(message->body));
+    } else {
+      events.push_back(std::get<ClaimsEvent>(*std::move(output)));
     }
-    collect();
   }
+  seeker_deadlines.set(tag, seeker.poll_timeout());
 }
 
-void Claims::Impl::collect() {
-  for (auto& [tag, seeker] : seekers) {
-    while (auto output = seeker.core.poll_output()) {
-      if (auto* message = std::get_if<ClaimSeeker::Send>(&*output)) {
-        send(message->to, tag, std::move(message->body));
-      } else {
-        events.push_back(std::get<ClaimsEvent>(*std::move(output)));
-      }
+void Claims::Impl::deliver_local(TimePoint now) {
+  while (const auto next = take_front(local)) {
+    const Local& message = next->second;
+    if (next->first) {
+      registrar_message(now, config.self, message.tag, message.body);
+    } else {
+      tell_seeker(message.tag,
+                  [&](ClaimSeeker& seeker) { seeker.handle(now, config.self, message.body); });
     }
   }
 }
@@ -333,27 +336,20 @@ bool Claims::Impl::drain_permits(TimePoint now) {
 /// others by its own pause (as Lifeguard's local health does for suspicions).
 void Claims::Impl::enter(TimePoint now) {
   if (!deadline || now - *deadline <= config.tuning.pause_threshold) return;
-  for (auto& [tag, due] : table_deadlines) {
+  for (const SwarmTag& tag : table_deadlines.due(TimePoint::max())) {
     ClaimTable& table = tables.at(tag);
     table.excuse(now);
-    due = table.next_deadline().value_or(due);
+    if (const auto due = table.next_deadline()) table_deadlines.set(tag, due);
   }
   permits.excuse(now);
 }
 
 void Claims::Impl::settle(TimePoint now) {
   do {
-    collect();
     deliver_local(now);
   } while (drain_permits(now));
-  deadline = next_deadline();
-}
-
-std::optional<TimePoint> Claims::Impl::next_deadline() const {
-  std::optional<TimePoint> next = permits.poll_timeout();
-  for (const auto& [tag, due] : table_deadlines) next = earliest(next, due);
-  for (const auto& [tag, seeker] : seekers) next = earliest(next, seeker.core.poll_timeout());
-  return next;
+  deadline =
+      earliest(permits.poll_timeout(), earliest(table_deadlines.next(), seeker_deadlines.next()));
 }
 
 Claims::Claims(const ClaimsConfig& config) : impl_(std::make_unique<Impl>(config)) {}
@@ -362,8 +358,11 @@ Claims::~Claims() = default;
 void Claims::set_members(TimePoint now, std::span<const NodeId> registrar_candidates) {
   impl_->enter(now);
   impl_->candidates.assign(registrar_candidates.begin(), registrar_candidates.end());
-  for (auto& [tag, seeker] : impl_->seekers)
-    seeker.core.set_registrars(now, impl_->ranked(seeker.key.digest, 2));
+  for (const auto& entry : impl_->seekers) {
+    impl_->tell_seeker(entry.first, [&](ClaimSeeker& seeker) {
+      seeker.set_registrars(now, impl_->ranked(entry.second.key.digest, 2));
+    });
+  }
   impl_->permits.set_members(now, registrar_candidates);
   impl_->settle(now);
 }
@@ -390,21 +389,22 @@ void Claims::handle_message(TimePoint now, const NodeId& from, ByteView payload,
     impl_->permits.handle(now, from, packet->tag, packet->body);
   } else if (for_registrar) {
     impl_->registrar_message(now, from, packet->tag, packet->body);
-  } else if (const auto seeker = impl_->seekers.find(packet->tag); seeker != impl_->seekers.end()) {
-    seeker->second.core.handle(now, from, packet->body);
+  } else {
+    impl_->tell_seeker(packet->tag,
+                       [&](ClaimSeeker& seeker) { seeker.handle(now, from, packet->body); });
   }
   impl_->settle(now);
 }
 
 void Claims::handle_timeout(TimePoint now) {
   impl_->enter(now);
-  for (const auto& [tag, due] : std::map(impl_->table_deadlines)) {
-    if (due > now) continue;
+  for (const SwarmTag& tag : impl_->table_deadlines.due(now)) {
     ClaimTable& table = impl_->tables.at(tag);
     impl_->serve_waiting(now, tag, table);
     impl_->entries += table.recount();
   }
-  for (auto& [tag, seeker] : impl_->seekers) seeker.core.handle_timeout(now);
+  for (const SwarmTag& tag : impl_->seeker_deadlines.due(now))
+    impl_->tell_seeker(tag, [&](ClaimSeeker& seeker) { seeker.handle_timeout(now); });
   const auto permits_due = impl_->permits.poll_timeout();
   if (permits_due && *permits_due <= now) impl_->permits.handle_timeout(now);
   impl_->settle(now);
@@ -421,7 +421,7 @@ void Claims::want(TimePoint now, const SwarmKey& key, const WantState& state) {
     found = impl_->seekers.emplace(tag, Impl::Seeker{key, std::move(core)}).first;
     found->second.core.set_registrars(now, impl_->ranked(key.digest, 2));
   }
-  found->second.core.want(now, state);
+  impl_->tell_seeker(tag, [&](ClaimSeeker& seeker) { seeker.want(now, state); });
   impl_->settle(now);
 }
 
@@ -429,8 +429,8 @@ void Claims::unwant(TimePoint now, const SwarmTag& tag, bool completed) {
   impl_->enter(now);
   const auto found = impl_->seekers.find(tag);
   if (found == impl_->seekers.end()) return;
-  found->second.core.unwant(completed);
-  impl_->collect();
+  impl_->tell_seeker(tag, [&](ClaimSeeker& seeker) { seeker.unwant(completed); });
+  impl_->seeker_deadlines.set(tag, std::nullopt);
   impl_->granted += found->second.core.granted();
   impl_->waited += found->second.core.waited();
   impl_->seekers.erase(found);
@@ -439,9 +439,7 @@ void Claims::unwant(TimePoint now, const SwarmTag& tag, bool completed) {
 
 void Claims::size_known(TimePoint now, const SwarmTag& tag, std::uint64_t size, bool whole_stream) {
   impl_->enter(now);
-  const auto found = impl_->seekers.find(tag);
-  if (found == impl_->seekers.end()) return;
-  found->second.core.size_known(now, size, whole_stream);
+  impl_->tell_seeker(tag, [&](ClaimSeeker& seeker) { seeker.size_known(now, size, whole_stream); });
   impl_->settle(now);
 }
 
@@ -457,17 +455,13 @@ void Claims::progress(const SwarmTag& tag, ExtentIndex extent, std::uint64_t byt
 
 void Claims::extent_done(TimePoint now, const SwarmTag& tag, ExtentIndex extent) {
   impl_->enter(now);
-  const auto found = impl_->seekers.find(tag);
-  if (found == impl_->seekers.end()) return;
-  found->second.core.end_claim(extent, true);
+  impl_->tell_seeker(tag, [&](ClaimSeeker& seeker) { seeker.end_claim(extent, true); });
   impl_->settle(now);
 }
 
 void Claims::release(TimePoint now, const SwarmTag& tag, ExtentIndex extent) {
   impl_->enter(now);
-  const auto found = impl_->seekers.find(tag);
-  if (found == impl_->seekers.end()) return;
-  found->second.core.end_claim(extent, false);
+  impl_->tell_seeker(tag, [&](ClaimSeeker& seeker) { seeker.end_claim(extent, false); });
   impl_->settle(now);
 }
 
@@ -530,7 +524,10 @@ void Claims::check_invariants() const {
   WAGGLE_ASSERT(entries == impl_->entries);
   WAGGLE_ASSERT(entries <= static_cast<std::int64_t>(limits::registrar_entries_max) ||
                 impl_->tables.size() == 1);
-  for (const auto& [tag, seeker] : impl_->seekers) seeker.core.check_invariants();
+  for (const auto& [tag, seeker] : impl_->seekers) {
+    seeker.core.check_invariants();
+    WAGGLE_ASSERT(impl_->seeker_deadlines.find(tag) == seeker.core.poll_timeout());
+  }
   impl_->permits.check_invariants();
 }
 

@@ -2,6 +2,7 @@
 #include "transfer/io/chunk_pieces.hpp"
 
 #include <algorithm>
+#include <array>
 #include <iterator>
 #include <utility>
 
@@ -50,6 +51,20 @@ std::optional<ChunkPieces> ChunkPieces::slice(std::size_t offset, std::size_t si
     next = piece->end();
   }
   return sliced;
+}
+
+std::vector<ByteView> ChunkPieces::views(std::size_t size) const {
+  static constexpr std::array<std::byte, piece_bytes_min> zeros{};
+  std::vector<ByteView> parts;
+  parts.reserve(pieces_.size());
+  auto piece = pieces_.begin();
+  for (std::size_t next = 0; next < size; next += parts.back().size()) {
+    const std::size_t gap = (piece == pieces_.end() ? size : piece->offset) - next;
+    const ByteView part =
+        gap > 0 ? ByteView(zeros).first(std::min(gap, zeros.size())) : piece++->data.view;
+    parts.push_back(part.first(std::min(part.size(), size - next)));
+  }
+  return parts;
 }
 
 ByteView ChunkPieces::join(MutableByteView out, std::size_t offset) const {

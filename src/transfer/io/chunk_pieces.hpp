@@ -24,6 +24,8 @@ class ChunkPieces {
   /// Returns out.size() bytes from `offset` on: in place if they are one piece, else copied to
   /// `out`. Missing bytes read as zero.
   [[nodiscard]] ByteView join(MutableByteView out, std::size_t offset = 0) const;
+  /// The first `size` bytes where they lie. Missing bytes read as zero.
+  [[nodiscard]] std::vector<ByteView> views(std::size_t size) const;
   [[nodiscard]] std::size_t piece_count() const { return pieces_.size(); }
 
  private:

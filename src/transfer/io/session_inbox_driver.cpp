@@ -50,6 +50,7 @@ bool SessionInbox::count(TimePoint now, const SessionEvent& event, bool is_home)
   }
   if (payload == nullptr) return true;
   bytes_ += payload->header.length;
+  if (is_wide_stripe(payload)) return is_home;
   // A shorter frame ends a blob, or is part of a stripe that others wait for.
   if (payload->header.relayed || payload->header.length < limits::block_bytes) return true;
   const auto hold = holds_.find(event.session);

@@ -56,8 +56,8 @@ struct SessionEvent {
 
 /// Events keep their order. Most wake the driver's thread at once. These may wait for
 /// InboxTuning::delay_max: the report that a requested block has left, which the core only counts;
-/// a received block while enough others are still to come (expect()); and, while wide stripes flow,
-/// control messages and all such reports, because the next stripe brings them along.
+/// a received block while enough others are still to come (expect()); wide stripes; and, while
+/// these flow, control messages and all such reports.
 class SessionInbox : public std::enable_shared_from_this<SessionInbox> {
  public:
   /// Called on `home`. It may move from the events.

@@ -5,14 +5,14 @@
 #include "transfer/error.hpp"
 
 #include <boost/asio/error.hpp>
-#include <boost/asio/execution/outstanding_work.hpp>
-#include <boost/asio/prefer.hpp>
 
 #include <algorithm>
 #include <array>
 #include <utility>
 
 #include <linux/sockios.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
 
@@ -48,7 +48,8 @@ TcpConnection::TcpConnection(ConnectionSetup setup, std::shared_ptr<LoopResource
       read_more_(loop_->executor),
       sealer_(setup.secrets),
       turn_(loop_->executor),
-      batch_(shared_.config.tuning.write_time_max) {}
+      batch_(shared_.config.tuning.write_time_max),
+      unsent_limit_(shared_.config.tuning) {}
 
 void TcpConnection::start() {
   if (const auto error = loop_->poll->add(id_, socket_->get(), weak_from_this())) fail(error);
@@ -228,7 +229,11 @@ void TcpConnection::write() {
       return post_task(loop_->executor, [self = shared_from_this()] { self->write(); });
     if (!push(*write_)) return;
     Batch written = std::move(write_->batch);
-    const Duration took = steady_now() - write_->begin;
+    const TimePoint now = steady_now();
+    const Duration took = now - write_->begin;
+    if (const auto limit = unsent_limit_.written(now, written.size))
+      static_cast<void>(
+          ::setsockopt(socket_->get(), IPPROTO_TCP, TCP_NOTSENT_LOWAT, &*limit, sizeof(*limit)));
     write_.reset();
     if (written.run.bytes > 0) batch_.written(took, batch_.is_short(took) ? 0 : unsent_bytes());
     if (written.memory) loop_->batches.give(std::move(written.memory));
@@ -250,7 +255,6 @@ bool TcpConnection::begin_write() {
   // Before the write: the peer may answer the first of these frames with its next request, and
   // would seem to ask for more than it may if the core still counted them as queued.
   shared_.inbox->add(batch.reports, loop_->executor);
-  if (shared_.config.workers) seal_ahead();  // the next one, while this one is written
   write_ = Write{.batch = std::move(batch), .begin = steady_now()};
   return true;
 }
@@ -281,9 +285,9 @@ bool TcpConnection::push(Write& write) {
 }
 
 bool TcpConnection::rest() {
-  const bool waits_for_turn = !sealing_ && steady_now() < payload_at_;
-  const bool takes_run = !sealing_ && !waits_for_turn;
-  if (!queue_->rest(id_, takes_run ? std::optional(run_bytes_max()) : std::nullopt)) return false;
+  const bool waits_for_turn = steady_now() < payload_at_;
+  if (!queue_->rest(id_, waits_for_turn ? std::nullopt : std::optional(run_bytes_max())))
+    return false;
   if (waits_for_turn && turn_.expiry() != steady(payload_at_)) {
     turn_.expires_at(steady(payload_at_));
     on_timer(turn_, [self = shared_from_this()](boost::system::error_code error) {
@@ -304,7 +308,7 @@ std::size_t TcpConnection::unsent_bytes() {
 }
 
 void TcpConnection::seal_ahead() {
-  if (sealing_ || sealed_ || steady_now() < payload_at_) return;
+  if (sealed_ || steady_now() < payload_at_) return;
   auto run = queue_->take_run(id_, run_bytes_max());
   if (!run) return;
   const std::size_t bytes = run->bytes;
@@ -314,26 +318,10 @@ void TcpConnection::seal_ahead() {
     return std::make_unique_for_overwrite<std::byte[]>(position_record_bytes +
                                                        limits::session_write_batch_bytes);
   });
-  if (!shared_.config.workers || bytes < shared_.config.tuning.offload_bytes_min) {
-    seal(batch);
-    sealed_ = std::move(batch);
-    return;
-  }
-  sealing_ = true;
-  // The socket's thread must not end before the batch has returned to it.
-  auto executor = asio::prefer(loop_->executor, asio::execution::outstanding_work_t::tracked);
-  post_task(shared_.config.workers, [self = shared_from_this(), executor = std::move(executor),
-                                     batch = std::move(batch)]() mutable {
-    self->seal(batch);
-    post_task(executor, [self = std::move(self), batch = std::move(batch)]() mutable {
-      self->sealing_ = false;
-      self->sealed_ = std::move(batch);
-      self->wake();
-    });
-  });
+  seal(batch);
+  sealed_ = std::move(batch);
 }
 
-// Payload has keys of its own: the socket's thread may seal control messages meanwhile.
 void TcpConnection::seal(Batch& batch) {
   if (batch.run.position) {
     sealer_.seal_position(*batch.run.position, {batch.memory.get(), position_record_bytes});

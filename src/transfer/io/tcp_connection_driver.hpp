@@ -11,6 +11,7 @@
 #include "transfer/io/session_inbox_driver.hpp"
 #include "transfer/io/session_loop_driver.hpp"
 #include "transfer/io/socket_poll_driver.hpp"
+#include "transfer/io/unsent_limit.hpp"
 #include "transfer/io/write_batch.hpp"
 #include "transfer/session/frame.hpp"
 #include "transfer/session/session_crypt.hpp"
@@ -86,12 +87,10 @@ class TcpConnection : public PolledSocket, public std::enable_shared_from_this<T
   [[nodiscard]] bool begin_write();
   /// Gives the socket what it takes. False while it takes no more.
   [[nodiscard]] bool push(Write& write);
-  /// Waits for the queue, a worker or the upload rate. Returns false if there is work after all.
+  /// Waits for the queue or the upload rate. Returns false if there is work after all.
   [[nodiscard]] bool rest();
-  /// Unless a batch is sealed or being sealed: takes frames from the queue and seals them, on a
-  /// worker when they are several, else here.
+  /// Unless a batch is sealed already: takes frames from the queue and seals them.
   void seal_ahead();
-  /// Any thread, one at a time.
   void seal(Batch& batch);
   [[nodiscard]] std::size_t run_bytes_max() const;
   /// What the kernel has not given to the network yet.
@@ -124,10 +123,10 @@ class TcpConnection : public PolledSocket, public std::enable_shared_from_this<T
   boost::asio::steady_timer turn_;  // to write payload
   TimePoint payload_at_{};          // no payload is taken from the queue before
   WriteBatch batch_;
+  UnsentLimit unsent_limit_;
   Bytes control_batch_;
   std::optional<Batch> sealed_;
   std::optional<Write> write_;
-  bool sealing_ = false;  // on a worker
 };
 
 }  // namespace waggle::transfer

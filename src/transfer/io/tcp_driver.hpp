@@ -47,10 +47,6 @@ struct TcpConfig {
   Duration move_window = limits::session_move_window;
   /// Threads that share the open sessions' sockets and ciphers. 0: the strand runs them.
   std::size_t socket_threads = 0;
-  /// Threads that read and seal the next run of payload frames while the last one is written.
-  /// Unset: the socket's thread does that. They must run until the driver is destroyed, and be
-  /// joined before the strand's context ends.
-  boost::asio::any_io_executor workers;
   /// Payload sent; control messages do not wait.
   std::shared_ptr<SharedRateLimit> upload = std::make_shared<SharedRateLimit>();
   /// All that is read: the peer's TCP is slowed by a window that stays full.

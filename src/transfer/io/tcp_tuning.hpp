@@ -35,7 +35,7 @@ struct InboxTuning {
   /// Wide stripes count as flowing for this long after the last one.
   Duration wide_for = std::chrono::milliseconds(50);
   /// While this much is undelivered no socket is read, and TCP slows the senders.
-  std::size_t bytes_max = 8 * limits::MiB;
+  std::size_t bytes_max = 16 * limits::MiB;
 };
 
 /// When a session gets more connections (ConnectionCounts).
@@ -116,6 +116,15 @@ struct PathTuning {
 struct TcpTuning {
   /// What the kernel may hold unsent (TCP_NOTSENT_LOWAT); control messages wait behind it.
   int unsent_bytes_max = 32 * 1024;
+  /// On a fast connection that limit only adds wake-ups. It becomes what is sent in `time`, if that
+  /// is at least `bytes_min` (UnsentLimit).
+  struct FastUnsent {
+    Duration time = std::chrono::milliseconds(20);
+    std::size_t bytes_min = 256 * limits::KiB;
+    std::size_t bytes_max = 2 * limits::MiB;
+    /// The period over which the rate is measured.
+    Duration window = std::chrono::milliseconds(200);
+  } fast_unsent{};
   /// TCP keepalive. The first probe is late because dozens of sessions may be idle permanently.
   std::chrono::seconds keepalive_idle{30};
   std::chrono::seconds keepalive_interval{5};
@@ -124,8 +133,6 @@ struct TcpTuning {
   std::chrono::milliseconds unacknowledged_timeout{20'000};
   /// The pause after a failed accept, which means that the process is out of descriptors.
   Duration accept_backoff = std::chrono::milliseconds(100);
-  /// Fewer bytes are encrypted in place: that is faster than waking a worker.
-  std::size_t offload_bytes_min = 128 * limits::KiB;
   /// SO_RCVLOWAT is raised only if a record lacks this many bytes; below that, one more wake-up is
   /// cheaper than the system call.
   int low_water_bytes_min = 4096;
@@ -136,7 +143,7 @@ struct TcpTuning {
   /// While this much has overtaken a slower connection's records, the faster ones are not read.
   std::size_t early_bytes_max = 16 * limits::MiB;
   /// Unused buffers for records that are kept (FramePool).
-  std::size_t spare_bytes_max = 16 * limits::MiB;
+  std::size_t spare_bytes_max = 32 * limits::MiB;
 
   ConnectionTuning connections{};
   PathTuning paths{};

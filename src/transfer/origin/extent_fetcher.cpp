@@ -86,6 +86,13 @@ void ExtentFetcher::advance(TimePoint now) {
   requests_.set_starving(may_have_part && free == 0 && requests_.open_count() == 0);
 }
 
+bool ExtentFetcher::is_waiting() const {
+  if (held_.to_fetch().empty()) return false;
+  const auto is_idle = [](const auto& response) { return response.idle_since.has_value(); };
+  return work_.has_parts() || requests_.uses_leases() ||
+         std::ranges::any_of(requests_.responses().open(), is_idle);
+}
+
 // A response shows whether the origin serves ranges, and lets later requests use its login.
 std::size_t ExtentFetcher::room(TimePoint now) const {
   const OriginWindow& window = requests_.window();

@@ -33,6 +33,8 @@ class ExtentFetcher {
   void revoked(TimePoint now, ExtentIndex extent);
   /// Starts the requests that are possible now. It is called after every input.
   void advance(TimePoint now);
+  /// True if advance() may have left a part unrequested for lack of room, a permit or a lease.
+  [[nodiscard]] bool is_waiting() const;
   /// Reports the progress of the claims, and looks again for chunks that were expected from peers.
   void tick(TimePoint now, TimePoint last_from_peer);
   /// Cancels fetches that began before the file was open and ask for chunks that it holds.

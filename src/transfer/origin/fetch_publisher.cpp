@@ -36,7 +36,7 @@ void FetchPublisher::bytes_fetched(TimePoint now, FetchId id, ChunkIndex chunk,
     if (!is_published(now, fetch->kind, chunk) || probe_.holds_back(now, *fetch, chunk, filled))
       return;
     RelayedChunk& added = relays_.begin_departing(
-        chunk, topology_.may_multicast() ? block_bytes : progress_.stripe_bytes());
+        chunk, topology_.may_multicast() ? block_bytes : topology_.stripe_bytes());
     if (const auto* attempt = held_.attempt(fetch->extent))
       added.attempt = std::min(*attempt, relay_attempts_max);
   }

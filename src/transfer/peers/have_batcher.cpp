@@ -33,13 +33,19 @@ ChunkSpread HaveBatcher::spread_of(ChunkIndex chunk, ChunkSource source) const {
 void HaveBatcher::queue(TimePoint now, ChunkIndex chunk, ChunkSpread spread, Duration beat) {
   (spread == ChunkSpread::only_here ? exclusive_ : pending_).push_back(chunk);
   const bool is_batch_full = pending_.size() * blob_.layout().chunk_bytes() >= tuning_.batch_bytes;
-  const Duration delay = spread == ChunkSpread::everywhere ? beat / 5 : tuning_.delay;
+  const RelayedChunk* relayed = find_in(relays_.arriving(), chunk);
+  if (relayed == nullptr) relayed = find_in(relays_.departing(), chunk);
+  const bool is_everywhere = spread == ChunkSpread::everywhere;
+  const bool is_wide = is_everywhere && relayed != nullptr && relayed->is_wide();
+  has_wide_ = has_wide_ || is_wide;
+  const Duration delay = is_wide ? beat : is_everywhere ? beat / 5 : tuning_.delay;
   const TimePoint due = is_batch_full || blob_.have().all() ? now : now + delay;
   flush_at_ = std::min(flush_at_.value_or(due), due);
 }
 
 void HaveBatcher::flush(TimePoint now) {
   flush_at_.reset();
+  has_wide_ = false;
   std::vector<ChunkIndex> chunks;
   // A peer that hears of a chunk requests it, so a chunk that is queued for multicast waits.
   for (const ChunkIndex chunk : std::exchange(pending_, {})) {

@@ -39,6 +39,11 @@ class HaveBatcher {
   /// Queues the announcement of a new chunk.
   void queue(TimePoint now, ChunkIndex chunk, ChunkSpread spread, Duration beat);
   void flush(TimePoint now);
+  /// On the swarm's tick. A chunk that goes everywhere in wide stripes waits for it: nobody needs
+  /// the news soon, and on a fast link a timer of its own would be a wake-up for each chunk.
+  void flush_wide(TimePoint now) {
+    if (has_wide_) flush(now);
+  }
   /// Queues for everybody the chunks that their first recipients have, or have not taken in time.
   void broadcast_due(TimePoint now);
   /// Sends the full STATE to all peers in place of the pending HAVEs.
@@ -60,6 +65,7 @@ class HaveBatcher {
   std::vector<ChunkIndex> exclusive_;                    ///< only this node has them
   std::map<ChunkIndex, TimePoint> broadcast_deadlines_;  ///< of chunks announced to a few
   std::optional<TimePoint> flush_at_;
+  bool has_wide_ = false;
 };
 
 }  // namespace waggle::transfer

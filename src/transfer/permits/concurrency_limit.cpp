@@ -65,7 +65,9 @@ void ConcurrencyLimit::begin_probe(TimePoint now, const ThroughputSample& sample
   const std::uint32_t next = goes_down ? std::max(1U, std::min(limit_, open) / 2)
                                        : std::min(most, std::max(limit_, skips ? 4 : 2 * open));
   reference_ = sample;
-  if (next == limit_) return;
+  const bool is_node_bound =
+      sample.backlog_share > tuning_.backlog_share_max && !is_latency_bound(sample, tuning_);
+  if (next == limit_ || (is_node_bound && !goes_down)) return;
   probe_ = goes_down ? Probe::down : Probe::up;
   limit_before_ = goes_down ? limit_ : std::min(open, limit_);
   limit_ = next;

@@ -75,7 +75,7 @@ content::OriginPace OriginWindow::pace() const {
   return {latency(), body_bytes_ / std::max(body_seconds_, 1e-4)};
 }
 
-bool OriginWindow::received(TimePoint now, FetchId id, std::uint64_t bytes) {
+bool OriginWindow::received(TimePoint now, FetchId id, std::uint64_t bytes, bool is_behind) {
   delivering_until_ = now + tuning_.quota_wait_max;
   const auto found = open_.find(id);
   if (bytes == 0 || found == open_.end()) return false;
@@ -100,7 +100,7 @@ bool OriginWindow::received(TimePoint now, FetchId id, std::uint64_t bytes) {
     rate_ = static_cast<double>(limits::extent_bytes) / to_seconds(latency);
     meter_.set_requests_short(true);
   }
-  const auto sample = meter_.add_fetched(now, bytes, latency);
+  const auto sample = meter_.add_fetched(now, bytes, latency, is_behind);
   if (!sample) return has_room;
   const bool were_short = are_short();
   rate_ = sample->request_rate();

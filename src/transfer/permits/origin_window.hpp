@@ -39,7 +39,8 @@ class OriginWindow {
   /// This and the next two ignore an unknown id.
   void answered(TimePoint now, FetchId id, const Request& request);
   /// Returns true if room() has grown.
-  bool received(TimePoint now, FetchId id, std::uint64_t bytes);
+  /// @param is_behind  more bytes are waiting in the socket
+  bool received(TimePoint now, FetchId id, std::uint64_t bytes, bool is_behind = false);
   /// The request needs its connection no longer.
   void closed(TimePoint now, FetchId id);
   /// Bytes that another node fetched from the origin have arrived here.

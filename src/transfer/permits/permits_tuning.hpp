@@ -30,6 +30,9 @@ struct ConcurrencyTuning {
   Duration slow_round = std::chrono::seconds(1);
   /// Requests are worth having if each brings this share of what the others bring.
   double gain_share_min = 0.3;
+  /// If more were waiting in the socket behind this share of the bytes, this node or its peers are
+  /// the bottleneck. Further requests would only bring the chunks out of order.
+  double backlog_share_max = 0.75;
   /// Throughput below this share of the earlier one has collapsed.
   double collapse_share = 0.6;
   /// From a probe that gained nothing to the next; grows fourfold each time. The first is short,

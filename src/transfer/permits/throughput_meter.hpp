@@ -13,10 +13,11 @@ namespace waggle::transfer {
 
 /// One round's result.
 struct ThroughputSample {
-  double requests = 0;      ///< open at once, on average
-  double receiving = 0;     ///< of them, those whose body is arriving
-  double rate = 0;          ///< of all together [bytes/s]
-  double relayed_rate = 0;  ///< of what other nodes fetch from the origin and send here [bytes/s]
+  double requests = 0;       ///< open at once, on average
+  double receiving = 0;      ///< of them, those whose body is arriving
+  double rate = 0;           ///< of all together [bytes/s]
+  double relayed_rate = 0;   ///< of what other nodes fetch from the origin and send here [bytes/s]
+  double backlog_share = 0;  ///< of the bytes, those behind which more were waiting in the socket
 
   [[nodiscard]] double request_rate() const { return rate / receiving; }
 };
@@ -40,17 +41,21 @@ class ThroughputMeter {
   }
   /// Returns a sample if these bytes end the round. @param latency  no round is shorter
   [[nodiscard]] std::optional<ThroughputSample> add_fetched(TimePoint now, std::uint64_t bytes,
-                                                            Duration latency) {
+                                                            Duration latency,
+                                                            bool is_behind = false) {
     advance(now);
     round_.bytes += bytes;
+    if (is_behind) round_.backlog_bytes += bytes;
     const bool has_enough_bytes = round_.bytes >= tuning_.round_bytes_min;
     const Duration length = has_enough_bytes ? tuning_.round_min : tuning_.slow_round;
     if (round_.seconds < to_seconds(std::max(length, latency)) || round_.receiving_seconds <= 0)
       return std::nullopt;
-    const ThroughputSample sample{round_.open_seconds / round_.seconds,
-                                  round_.receiving_seconds / round_.seconds,
-                                  static_cast<double>(round_.bytes) / round_.seconds,
-                                  static_cast<double>(round_.relayed_bytes) / round_.seconds};
+    const ThroughputSample sample{
+        round_.open_seconds / round_.seconds, round_.receiving_seconds / round_.seconds,
+        static_cast<double>(round_.bytes) / round_.seconds,
+        static_cast<double>(round_.relayed_bytes) / round_.seconds,
+        static_cast<double>(round_.backlog_bytes) /
+            static_cast<double>(std::max<std::uint64_t>(1, round_.bytes))};
     round_ = {};
     return sample;
   }
@@ -62,7 +67,7 @@ class ThroughputMeter {
  private:
   struct Round {
     double seconds = 0, open_seconds = 0, receiving_seconds = 0;
-    std::uint64_t bytes = 0, relayed_bytes = 0;
+    std::uint64_t bytes = 0, relayed_bytes = 0, backlog_bytes = 0;
   };
 
   [[nodiscard]] bool is_counting() const { return (are_requests_short_ ? open_ : receiving_) > 0; }

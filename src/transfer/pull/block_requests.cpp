@@ -27,7 +27,8 @@ std::size_t BlockRequests::count(SessionId session) const {
 
 bool BlockRequests::is_requested(ChunkIndex chunk, std::size_t block, TimePoint since) const {
   return std::ranges::any_of(requests_, [&](const Request& request) {
-    return request.chunk == chunk && request.block == block && request.since >= since;
+    return request.chunk == chunk && request.block <= block &&
+           block < request.block + request.block_count && request.since >= since;
   });
 }
 
@@ -47,6 +48,23 @@ bool BlockRequests::request(TimePoint now, const SwarmPeer& peer, ChunkIndex chu
     ++added.waiting;
     out_.send_request(now, peer.session,
                       {blob_.tag(), chunk, begin + at, std::min(step, length - at), false});
+  }
+  return true;
+}
+
+bool BlockRequests::request_chunk(TimePoint now, const SwarmPeer& peer, ChunkIndex chunk,
+                                  std::uint32_t width) {
+  const std::size_t count = stripe_count(blob_.layout(), chunk, width);
+  if (out_.sessions().find(peer.session)->asked_blocks + count > limits::requests_per_peer_max ||
+      !relays_.begin_arriving(now, chunk, width))
+    return false;
+  if (!list_.has_links()) list_.request(now, peer);
+  const std::size_t blocks = width / block_bytes;
+  for (std::uint32_t i = 0; i < count; ++i) {
+    requests_.push_back({peer.session, chunk, i * blocks, now, 1, blocks});
+    out_.send_request(
+        now, peer.session,
+        {blob_.tag(), chunk, i * width, stripe_length(blob_.layout(), chunk, i, width), false});
   }
   return true;
 }

@@ -1,5 +1,5 @@
-// Single blocks that are requested frame by frame into an arriving chunk: shares from a scarce
-// seeder, and blocks gathered from several peers.
+// Blocks and wide stripes that are requested into an arriving chunk: shares from a scarce seeder,
+// and blocks gathered from several peers.
 #pragma once
 
 #include "base/ids.hpp"
@@ -32,6 +32,8 @@ class BlockRequests {
                                   TimePoint since = TimePoint::min()) const;
   /// Returns false if the session has no room for the requests or the chunk cannot begin to arrive.
   bool request(TimePoint now, const SwarmPeer& peer, ChunkIndex chunk, std::size_t block);
+  /// The same for all of a chunk that has not begun to arrive, in stripes of this width.
+  bool request_chunk(TimePoint now, const SwarmPeer& peer, ChunkIndex chunk, std::uint32_t width);
   /// Counts a frame. Returns false if it belongs to none of these requests.
   bool frame_received(TimePoint now, SessionId session, const BlockFrame& frame);
   /// Forgets the requests that have timed out. Returns the peers that have done so too often.
@@ -47,6 +49,7 @@ class BlockRequests {
     std::size_t block = 0;
     TimePoint since{};
     std::uint32_t waiting = 0;  ///< frames that have not come
+    std::size_t block_count = 1;
   };
 
   void forget_if(const std::function<bool(const Request&)>& matches);

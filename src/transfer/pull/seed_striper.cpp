@@ -16,7 +16,8 @@ namespace waggle::transfer {
 SeedStriper::SeedStriper(const LocalNode& node, const BlobState& blob, const ReaderSet& readers,
                          const PeerSet& peers, ChunkAssembler& assembler,
                          const TransferProgress& progress, const RelayTable& relays,
-                         SeedingPolicy& seeding, BlockRequests& blocks, Prng& prng)
+                         const RelayTopology& topology, SeedingPolicy& seeding,
+                         BlockRequests& blocks, Prng& prng)
     : node_(node),
       blob_(blob),
       readers_(readers),
@@ -24,6 +25,7 @@ SeedStriper::SeedStriper(const LocalNode& node, const BlobState& blob, const Rea
       assembler_(assembler),
       progress_(progress),
       relays_(relays),
+      topology_(topology),
       seeding_(seeding),
       blocks_(blocks),
       prng_(prng) {}
@@ -34,15 +36,36 @@ bool SeedStriper::request_share(TimePoint now, const SwarmPeer& seeder) {
   const bool is_random_pending = random_block_at_ &&
                                  now - *random_block_at_ >= tuning().rotation_known_after &&
                                  blob_.have().none();
+  const bool by_chunks = takes_chunks(seeder);
+  const std::uint32_t width =
+      by_chunks ? std::max(topology_.stripe_bytes(), tuning().whole_from_bytes) : block_bytes;
   // The depth goes by the rate of all shares together. A node whose own share comes slowly would
   // otherwise ask for less than the others, and stay slow.
-  const Duration round = progress_.time_for(seeding_.taker_count() * block_bytes);
-  const Duration each = round > Duration() ? round : seeder.rate.expected(block_bytes);
+  const Duration round = progress_.time_for(seeding_.taker_count() * width);
+  const Duration each = round > Duration() ? round : seeder.rate.expected(width);
   const std::size_t depth =
       1 + (each > Duration() ? static_cast<std::size_t>(tuning().request_ahead / each) : 0);
   if (blocks_.count(seeder.session) >= depth + (is_random_pending ? 1 : 0)) return false;
-  const auto next = next_block(now, seeder);
-  return next && blocks_.request(now, seeder, next->first, next->second);
+  const auto next = next_block(now, seeder, by_chunks);
+  if (!next) return false;
+  if (by_chunks && !relays_.arriving().contains(next->first))
+    return blocks_.request_chunk(now, seeder, next->first, width);
+  return blocks_.request(now, seeder, next->first, next->second);
+}
+
+// The takers need not agree on this. A chunk's first stripe shows how that chunk is divided, and a
+// node that sees a wide one follows suit.
+bool SeedStriper::takes_chunks(const SwarmPeer& seeder) {
+  const std::uint64_t round_bytes = seeding_.taker_count() * blob_.layout().chunk_bytes();
+  if (round_bytes > tuning().whole_round_bytes_max ||
+      blob_.layout().size() < tuning().whole_rounds_min * round_bytes ||
+      !assembler_.is_wide(seeder.session))
+    return false;
+  const auto is_wide = [](const auto& entry) { return entry.second.is_wide(); };
+  is_fast_ = is_fast_ || std::ranges::any_of(relays_.arriving(), is_wide) ||
+             (topology_.stripe_bytes() >= tuning().whole_from_bytes &&
+              progress_.time_for(round_bytes) <= tuning().whole_round_max);
+  return is_fast_ && seeding_.can_all_take_chunks();
 }
 
 bool SeedStriper::request_random_block(TimePoint now, const SwarmPeer& seeder) {
@@ -68,6 +91,13 @@ void SeedStriper::cancel_whole_chunks(const SwarmPeer& seeder) {
   }
 }
 
+// A seeder can be faster than the relay. Shares would then wait in the takers' queues for so long
+// that the other nodes request them.
+bool SeedStriper::is_too_far_ahead(std::size_t chunks) const {
+  return chunks >= tuning().whole_rounds_ahead * seeding_.taker_count() &&
+         progress_.time_for(chunks * blob_.layout().chunk_bytes()) > progress_.beat();
+}
+
 Duration SeedStriper::stalled_for(TimePoint now, ChunkIndex chunk) const {
   TimePoint since = own_share_done_at_.value_or(now);
   for (const auto& [id, reader] : readers_.all()) {
@@ -79,7 +109,8 @@ Duration SeedStriper::stalled_for(TimePoint now, ChunkIndex chunk) const {
 }
 
 std::optional<std::pair<ChunkIndex, std::size_t>> SeedStriper::next_block(TimePoint now,
-                                                                          const SwarmPeer& seeder) {
+                                                                          const SwarmPeer& seeder,
+                                                                          bool by_chunks) {
   const BlobLayout& layout = blob_.layout();
   const std::size_t takers = seeding_.taker_count();
   const std::size_t rank = seeding_.rank();
@@ -87,6 +118,7 @@ std::optional<std::pair<ChunkIndex, std::size_t>> SeedStriper::next_block(TimePo
   const bool is_quiet = seeding_.is_quiet(now);
   std::optional<std::pair<ChunkIndex, std::size_t>> found;
   std::size_t found_place = SIZE_MAX;
+  std::optional<std::size_t> first;
   for (auto i = blob_.have().find(false); i; i = blob_.have().find(false, *i + 1)) {
     const ChunkIndex chunk{static_cast<std::uint32_t>(*i)};
     if (seeder.unprovable.test(*i)) continue;  // it rejected the chunk
@@ -94,14 +126,20 @@ std::optional<std::pair<ChunkIndex, std::size_t>> SeedStriper::next_block(TimePo
     if (relayed == nullptr && (!assembler_.is_unassigned(chunk) || relays_.is_pull_only(chunk)))
       continue;
     if (relayed != nullptr && relays_.download(chunk)->submitted) continue;
+    first = first.value_or(*i);
+    if (by_chunks && is_too_far_ahead(*i - *first)) break;
     // Other peers that have the chunk come before the seeder.
     const std::size_t handicap = peers_.availability().is_spreading(chunk) ? 1 : 0;
     const auto steps = static_cast<std::size_t>(stalled_for(now, chunk) / step);
+    const bool is_whole = relayed != nullptr ? relayed->is_wide() : by_chunks;
     for (std::size_t block = 0; block < stripe_count(layout, chunk); ++block) {
+      const std::uint64_t share = is_whole ? *i : stripe_number(layout, chunk, block);
       // How many nodes are in line for the block before this one.
-      const std::size_t place =
-          (rank + takers - stripe_number(layout, chunk, block) % takers) % takers + handicap;
-      if (place > (is_quiet ? takers : steps) || place >= found_place) continue;
+      const std::size_t place = (rank + takers - share % takers) % takers + handicap;
+      if (place > (is_quiet ? takers : steps) || place >= found_place) {
+        if (is_whole) break;
+        continue;
+      }
       const std::uint32_t here = relayed != nullptr ? relayed->received_of_block(block) : 0;
       // A block that has begun is on its way, unless it has stalled.
       if (here == stripe_length(layout, chunk, block) || (here > 0 && steps == 0)) continue;

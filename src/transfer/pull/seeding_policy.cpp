@@ -30,6 +30,12 @@ std::size_t SeedingPolicy::taker_count() const {
   return node_.is_cluster_large() ? std::min(all, limits::share_takers_max) : all;
 }
 
+bool SeedingPolicy::can_all_take_chunks() const {
+  return std::ranges::all_of(
+      candidates_.row().others().first(taker_count() - 1),
+      [this](const NodeId& node) { return node_.view().takes_whole_chunks(node); });
+}
+
 bool SeedingPolicy::spares_holders(TimePoint now) {
   if (!node_.is_cluster_large() || !candidates_.has_holders() || !blob_.may_relay()) return false;
   if (blob_.layout().chunk_count() == 1 || readers_.has_lazy()) return false;

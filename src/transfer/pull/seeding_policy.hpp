@@ -34,6 +34,8 @@ class SeedingPolicy {
   /// This node's place in the rotation.
   [[nodiscard]] std::size_t rank() const { return candidates_.row().rank(); }
   [[nodiscard]] bool takes_share() { return is_striped() && rank() < taker_count(); }
+  /// False if a taker is of a release that divides by blocks only.
+  [[nodiscard]] bool can_all_take_chunks() const;
   /// How long a share may stall before the next node in the rotation takes it.
   [[nodiscard]] Duration takeover_step(TimePoint now) const {
     return std::max(tuning().takeover_step, timer_.grace(now));

@@ -109,14 +109,15 @@ void RelayForwarder::forward_from_store(TimePoint now, const RelayMessage& messa
 }
 
 void RelayForwarder::route_requested(SessionId session, ChunkIndex chunk, std::size_t index,
-                                     RelayStripe& stripe) {
+                                     RelayedChunk& relayed) {
+  RelayStripe& stripe = relayed.stripes[index];
   const RelayRow& row = candidates_.refresh_row();
   // If other peers have the chunk, the block goes only to the hops that were announced for it.
   const Session* sender = out_.sessions().find(session);
   if (sender != nullptr && stripe.told.empty() && peers_.availability().is_spreading(chunk))
     stripe.repaired_by = sender->peer;
   if (row.size() > 0 && stripe.branches.empty() && !stripe.repaired_by)
-    topology_.start_tree(stripe, stripe_number(blob_.layout(), chunk, index));
+    topology_.start_tree(stripe, stripe_number(blob_.layout(), chunk, index, relayed.stripe_bytes));
 }
 
 std::vector<RelayBranch> RelayForwarder::pass_on(TimePoint now, const CrecMessage& message) {

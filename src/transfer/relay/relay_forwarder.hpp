@@ -36,7 +36,8 @@ class RelayForwarder {
   /// The announced stripe belongs to a chunk that is already here: it leaves whole, from the store.
   void forward_from_store(TimePoint now, const RelayMessage& message);
   /// Starts a tree for a block that this node requested, if the other wanters need it too.
-  void route_requested(SessionId session, ChunkIndex chunk, std::size_t index, RelayStripe& stripe);
+  void route_requested(SessionId session, ChunkIndex chunk, std::size_t index,
+                       RelayedChunk& relayed);
   /// Forwards a relayed attestation. Returns the branches on which nobody could be reached.
   [[nodiscard]] std::vector<RelayBranch> pass_on(TimePoint now, const CrecMessage& message);
   /// Sends the head's attestation. Its signer also sends what is here of the first chunk to nodes

@@ -31,7 +31,7 @@ void RelayHandler::on_relay(TimePoint now, SessionId session, const NodeId& node
   const bool by_multicast = session == group_session;
   if (!blob_.is_proven() && !by_multicast) candidates_.add(node, false);
   if (blob_.size() != message.size || !blob_.may_relay()) return;
-  timer_.stripe_seen(now);
+  timer_.stripe_announced(now, message.chunk, message.stripe_bytes);
   const bool has_bytes = message.serial != no_bytes;
   if (by_multicast) {
     probe_.note_fetcher(now, node);

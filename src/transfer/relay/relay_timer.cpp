@@ -21,6 +21,12 @@ RelayTimer::RelayTimer(const LocalNode& node, const BlobState& blob, const Reade
       relays_(relays),
       verifier_(verifier) {}
 
+void RelayTimer::stripe_announced(TimePoint now, ChunkIndex chunk, std::uint32_t stripe_bytes) {
+  stripe_seen(now);
+  if (stripe_bytes >= tuning().bursty_from_bytes)
+    first_wide_ = std::min(chunk, first_wide_.value_or(chunk));
+}
+
 void RelayTimer::session_closed(SessionId session) {
   if (relays_.is_fed_by(session)) lag_ = Duration();
 }
@@ -60,8 +66,8 @@ Duration RelayTimer::slow_link_grace() const {
 Duration RelayTimer::grace(TimePoint now) const {
   if (!last_stripe_ && candidates_.row().size() == 0) return Duration();  // nobody would relay
   if (!are_stripes_flowing(now)) return quiet_time();
-  return std::clamp(tuning().grace_lags * lag_, beat(),
-                    std::max(tuning().grace_lags * beat(), slow_link_grace()));
+  return std::clamp(tuning().grace_lags * lag_, patience(),
+                    std::max({tuning().grace_lags * beat(), patience(), slow_link_grace()}));
 }
 
 bool RelayTimer::expects_stripes(TimePoint now, ChunkIndex chunk) const {
@@ -75,9 +81,9 @@ bool RelayTimer::expects_stripes(TimePoint now, ChunkIndex chunk) const {
     return false;
   const TimePoint* announced = find_in(announced_, chunk);
   if (announced == nullptr || starves_reader(now, chunk)) return false;
-  // If the chunk is merely late, at least one stripe comes within a beat.
+  // If the chunk is merely late, at least one stripe comes soon.
   const Duration allowed = grace(now);
-  return now - *announced < (relayed == nullptr ? std::min(allowed, beat()) : allowed);
+  return now - *announced < (relayed == nullptr ? std::min(allowed, patience()) : allowed);
 }
 
 bool RelayTimer::is_multicast_over(TimePoint now, const RelayedChunk& relayed) const {
@@ -104,6 +110,7 @@ bool RelayTimer::starves_reader(TimePoint now, ChunkIndex chunk) const {
 }
 
 bool RelayTimer::was_missed(ChunkIndex chunk) const {
+  if (first_wide_ && chunk > *first_wide_) return false;
   const ChunkIndex later{to_value(chunk) + tuning().missed_after_chunks};
   return !relays_.arriving().contains(chunk) && blob_.has(later) &&
          blob_.layout().extent_of(later) == blob_.layout().extent_of(chunk);

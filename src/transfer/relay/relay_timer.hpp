@@ -31,6 +31,8 @@ class RelayTimer {
 
   /// A stripe was announced, or a frame of one arrived.
   void stripe_seen(TimePoint now) { last_stripe_ = now; }
+  /// A stripe of this width was announced.
+  void stripe_announced(TimePoint now, ChunkIndex chunk, std::uint32_t stripe_bytes);
   /// What a lost predecessor had not forwarded will not come, however long the lag has been.
   void session_closed(SessionId session);
   /// A peer has a fresh chunk that is missing here, so its stripes should be on their way.
@@ -39,7 +41,10 @@ class RelayTimer {
   void peer_counted(TimePoint now, const SwarmPeer& peer);
   /// The chunk is here or given up. If it was arriving, its lag is measured.
   void chunk_finished(TimePoint now, ChunkIndex chunk);
-  void reset() { announced_.clear(); }
+  void reset() {
+    announced_.clear();
+    first_wide_.reset();
+  }
 
   [[nodiscard]] const std::optional<TimePoint>& last_stripe() const { return last_stripe_; }
   [[nodiscard]] bool saw_stripe_within(TimePoint now, Duration span) const {
@@ -57,7 +62,7 @@ class RelayTimer {
   /// Shorter if a reader waits for the chunk, unless it is striped from a seeder: such blocks begin
   /// at different moments.
   [[nodiscard]] Duration repair_grace(TimePoint now, ChunkIndex chunk, bool is_striped) const {
-    return readers_.awaits(chunk) && !is_striped ? std::min(beat(), grace(now)) : grace(now);
+    return readers_.awaits(chunk) && !is_striped ? std::min(patience(), grace(now)) : grace(now);
   }
   /// True if a peer has the chunk and its stripes are still expected down a longer chain.
   [[nodiscard]] bool expects_stripes(TimePoint now, ChunkIndex chunk) const;
@@ -74,9 +79,14 @@ class RelayTimer {
   }
   /// The grace period that a slow link calls for.
   [[nodiscard]] Duration slow_link_grace() const;
+  /// The least wait for a stripe. Wide ones come in bursts, and a repair doubles a whole chunk.
+  [[nodiscard]] Duration patience() const {
+    return first_wide_ ? tuning().bursty_beats * beat() : beat();
+  }
   /// The silence after which no more stripes are expected.
-  [[nodiscard]] Duration quiet_time() const { return beat() / 5; }
+  [[nodiscard]] Duration quiet_time() const { return first_wide_ ? patience() : beat() / 5; }
   /// True if the chunk left before its fetcher knew of this node: a later one is already here.
+  /// Wide stripes carry whole chunks by different routes, so their order tells nothing.
   [[nodiscard]] bool was_missed(ChunkIndex chunk) const;
 
   const LocalNode& node_;
@@ -90,6 +100,7 @@ class RelayTimer {
 
   std::map<ChunkIndex, TimePoint> announced_;  ///< missing chunks: when a peer first had each
   std::optional<TimePoint> last_stripe_;
+  std::optional<ChunkIndex> first_wide_;  ///< the lowest chunk that came in wide stripes
   Duration lag_{};
 };
 

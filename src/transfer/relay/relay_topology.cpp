@@ -38,6 +38,17 @@ void RelayTopology::dial_wanters(TimePoint now) {
   }
 }
 
+// The uplink's rate is known from earlier blobs, and is that of all blobs together.
+std::uint32_t RelayTopology::stripe_bytes() const {
+  const SwarmTuning::Stripes& stripes = node_.tuning().stripes;
+  const std::uint64_t least = out_.sessions().relayed_in(stripes.time_min);
+  if (least < block_bytes) return block_bytes;
+  const BlobLayout& layout = blob_.layout();
+  const std::uint64_t usual =
+      std::min(out_.sessions().relayed_in(stripes.time), layout.size() / stripes.per_blob_min);
+  return width_within(std::min({std::max(least, usual), layout.chunk_bytes(), layout.size()}));
+}
+
 bool RelayTopology::awaits_session(TimePoint now, HopName hop) {
   const NodeId* node = candidates_.resolve(hop);
   if (node == nullptr || out_.sessions().newest(*node)) return false;

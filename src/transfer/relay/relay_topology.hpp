@@ -29,6 +29,8 @@ class RelayTopology {
   /// Dials all other wanters before the links are full. A hop without a session is skipped later,
   /// and its turn becomes another node's work.
   void dial_wanters(TimePoint now);
+  /// For a chunk that this node begins to relay: see SwarmTuning::Stripes.
+  [[nodiscard]] std::uint32_t stripe_bytes() const;
   /// Dials the hop if necessary. Returns true while a stripe should wait for that session. If
   /// others stood in for every hop that must be dialled, the nodes with many sessions, the first of
   /// a large swarm, would do the work of hundreds.

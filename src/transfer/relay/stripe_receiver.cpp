@@ -94,23 +94,39 @@ bool StripeReceiver::take_frame(TimePoint now, SessionId session, const BlockFra
 std::optional<BlockBuffer> StripeReceiver::on_requested(TimePoint now, SessionId session,
                                                         const BlockFrame& frame) {
   const ChunkIndex chunk = frame.chunk;
-  const std::size_t index = frame.offset / block_bytes;
-  RelayedChunk* const relayed = relays_.narrow(chunk);
-  const std::uint32_t within = frame.offset % block_bytes;
-  const std::uint32_t length = relayed == nullptr ? 0 : stripe_length(blob_.layout(), chunk, index);
-  if (relayed == nullptr || within + frame.length > length || !extends_stripe(*relayed, frame)) {
+  RelayedChunk* const relayed = relays_.find_arriving(chunk);
+  const bool is_wide = frame.length > block_bytes;
+  if (relayed == nullptr || frame.offset >= relayed->size ||
+      frame.length > std::min(relayed->size - frame.offset, limits::wide_frame_bytes_max) ||
+      (is_wide && frame.offset % block_bytes != 0)) {
     ++out_.stats().duplicate_blocks;
     return std::nullopt;
   }
-  relayed->touched = now;
-  progress_.block_arrived(now, chunk);
-  RelayStripe& stripe = relayed->stripes[index];
-  const BlockBuffer place{blob_.id(), relay_source, stripe.received - within};
-  stripe.is_mixed = stripe.is_mixed || stripe.sender;
-  stripe.extend(within + frame.length, length);
-  forwarder_.route_requested(session, chunk, index, stripe);
-  stripe_grew(now, chunk, index, *relayed);
-  return place;
+  if (relayed->is_wide() && !is_in_order(*relayed, frame)) relays_.narrow(chunk);
+  BlockBuffer place{blob_.id(), relay_source};
+  bool is_wanted = false;
+  for (std::uint32_t at = 0, step = relayed->stripe_bytes; at < frame.length; at += step) {
+    const BlockFrame part{frame.tag, chunk, frame.offset + at, std::min(step, frame.length - at)};
+    const std::size_t index = part.offset / step;
+    const std::uint32_t within = part.offset % step;
+    RelayStripe& stripe = relayed->stripes[index];
+    // The driver can skip the first bytes of a single block only.
+    if (within + part.length > relayed->stripe_length(index) || !extends_stripe(*relayed, part) ||
+        (is_wide && stripe.received != within)) {
+      ++out_.stats().duplicate_blocks;
+      place.refused |= 1U << (at / block_bytes);
+      continue;
+    }
+    is_wanted = true;
+    relayed->touched = now;
+    progress_.block_arrived(now, chunk);
+    place.skip = stripe.received - within;
+    stripe.is_mixed = stripe.is_mixed || stripe.sender;
+    stripe.extend(within + part.length, relayed->stripe_length(index));
+    forwarder_.route_requested(session, chunk, index, *relayed);
+    stripe_grew(now, chunk, index, *relayed);
+  }
+  return is_wanted ? std::optional(place) : std::nullopt;
 }
 
 std::optional<BlockBuffer> StripeReceiver::on_repair(TimePoint now, SessionId session,
@@ -146,8 +162,8 @@ std::optional<BlockBuffer> StripeReceiver::on_repair(TimePoint now, SessionId se
 
 bool StripeReceiver::extends_stripe(const RelayedChunk& relayed, const BlockFrame& frame) const {
   const Download& download = *relays_.download(frame.chunk);
-  const std::size_t index = frame.offset / block_bytes;
-  const std::uint32_t within = frame.offset % block_bytes;
+  const std::size_t index = frame.offset / relayed.stripe_bytes;
+  const std::uint32_t within = frame.offset % relayed.stripe_bytes;
   const std::uint32_t received = relayed.stripes[index].received;
   return download.state == Download::State::active && !download.received.test(index) &&
          within <= received && within + frame.length > received;

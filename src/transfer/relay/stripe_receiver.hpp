@@ -32,7 +32,7 @@ class StripeReceiver {
   /// A frame that a predecessor or the multicast group sent unasked.
   [[nodiscard]] std::optional<BlockBuffer> on_relayed(TimePoint now, SessionId session,
                                                       const BlockFrame& frame);
-  /// A frame of a block that BlockRequests asked for. A block of this node's share leaves as a
+  /// A frame that BlockRequests asked for. A block of this node's share leaves as a
   /// stripe frame by frame, because a busy seeder takes seconds for all of it.
   [[nodiscard]] std::optional<BlockBuffer> on_requested(TimePoint now, SessionId session,
                                                         const BlockFrame& frame);

@@ -13,9 +13,8 @@ VouchQueue::VouchQueue(const BlobState& blob, const TransferProgress& progress,
     : blob_(blob), progress_(progress), verifier_(verifier), out_(out) {}
 
 void VouchQueue::add(ChunkIndex chunk, RelayedChunk& relayed) {
-  if (relayed.blocks.empty()) return;  // proven by a list: its hash is not known
-  const OwnCrec* own = verifier_.crec(chunk);
-  const HashMark mark = own != nullptr ? own->mark() : hash_mark(chunk_hash(relayed.blocks));
+  const HashMark mark = verifier_.mark_of(chunk, relayed.blocks);
+  if (mark == 0) return;
   std::map<SessionId, std::uint64_t> sent;
   for (std::size_t i = 0; i < relayed.stripes.size(); ++i) {
     RelayStripe& stripe = relayed.stripes[i];

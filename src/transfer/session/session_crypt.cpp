@@ -90,10 +90,26 @@ class AegisRecord {
 };
 #endif
 
+/// Relayed bytes have left the processor's cache by the time they are sealed. A cipher is about as
+/// fast as memory, so the next step is loaded while this one is computed.
+template <class RecordOf>
+void seal_prefetching(RecordOf& one, ByteView data, MutableByteView sealed) {
+  constexpr std::size_t step_bytes = 1024, ahead_bytes = 4096, line_bytes = 64;
+  std::size_t prefetched = 0;
+  for (std::size_t at = 0; at < data.size(); at += step_bytes) {
+    for (; prefetched < std::min(data.size(), at + ahead_bytes); prefetched += line_bytes) {
+      __builtin_prefetch(&data[prefetched], 0, 2);
+      __builtin_prefetch(&sealed[prefetched], 1, 2);
+    }
+    const std::size_t size = std::min(step_bytes, data.size() - at);
+    one.seal(data.subspan(at, size), sealed.subspan(at, size));
+  }
+}
+
 template <class RecordOf>
 void seal_parts(RecordOf&& one, ByteView head, ByteView data, MutableByteView record) {
   one.seal(head, record.first(head.size()));
-  one.seal(data, record.subspan(head.size(), data.size()));
+  seal_prefetching(one, data, record.subspan(head.size(), data.size()));
   one.end_seal(record.last(record_tag_bytes));
 }
 

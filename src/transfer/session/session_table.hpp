@@ -112,6 +112,8 @@ class SessionTable {
                                        std::uint64_t bytes_min = 1) const;
   /// How long so many relayed bytes took to leave of late; 0 while that is not known.
   [[nodiscard]] Duration relay_time(std::uint64_t bytes) const { return relayed_.expected(bytes); }
+  /// The inverse of relay_time().
+  [[nodiscard]] std::uint64_t relayed_in(Duration time) const { return relayed_.bytes_in(time); }
   /// The size of the frames in which stripes leave on sessions.
   [[nodiscard]] std::uint32_t relay_frame_bytes() const;
   /// How often a session without room for stripes has drained.

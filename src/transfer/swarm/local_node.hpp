@@ -22,6 +22,14 @@ class LocalNode {
   [[nodiscard]] bool is_cluster_large() const {
     return view_.registrar_candidates().size() > limits::small_cluster_max;
   }
+  /// A time up to `delay` from now. It is rounded down to half of the shortest beat, so that the
+  /// timers of all swarms share a wake-up. Each node has its own phase.
+  [[nodiscard]] TimePoint shared_wake_up(TimePoint now, Duration delay) const {
+    const Duration step = tuning().beat.min / 2;
+    if (delay < step) return now + delay;
+    const Duration phase(id().prefix() % static_cast<std::uint64_t>(step.count()));
+    return now + delay - (now.time_since_epoch() + delay + phase) % step;
+  }
 
  private:
   const ExchangeConfig& config_;

@@ -28,6 +28,7 @@ class PendingWork {
   void want_peers() { are_peers_wanted_ = true; }
 
   [[nodiscard]] bool has_parts() const { return has_parts_; }
+  [[nodiscard]] bool has_woken_peers() const { return !woken_.empty(); }
   [[nodiscard]] bool take_claims_changed() { return std::exchange(have_claims_changed_, false); }
   [[nodiscard]] bool take_all_peers_woken() { return std::exchange(are_all_woken_, false); }
   /// In random order, so that the nodes do not all ask the same peer first.

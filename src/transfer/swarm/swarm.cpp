@@ -22,7 +22,8 @@ bool is_fully_received(const BlobState& blob) { return blob.size() && blob.have(
 }  // namespace
 
 Swarm::Swarm(ExchangeContext& context, SwarmId id, SwarmKey key, TimePoint now)
-    : tuning_(context.node.tuning().timers),
+    : node_(context.node),
+      tuning_(context.node.tuning().timers),
       prefetch_bytes_(context.node.config().extents_ahead_max * limits::extent_bytes),
       bans_(context.bans),
       prng_(context.prng),
@@ -213,6 +214,7 @@ void Swarm::on_crec(TimePoint now, SessionId session, const NodeId& node,
   if (blob().size() != message.size) return;
   if (!message.next) return pull_.responses.on_crec(now, session, node, message);
   if (control_.relay_handler.on_crec(now, node, message)) relay_.repairs.schedule(now);
+  proof_.verifier.link_arrived();
 }
 
 std::optional<BlockBuffer> Swarm::block_received(TimePoint now, SessionId session,
@@ -293,7 +295,9 @@ void Swarm::handle_timeout(TimePoint now) {
     close_at_ = now + tuning_.linger;  // the proof or the commit is still running
   }
   if (tick_at_ <= now && state_.progress.is_active()) {
-    tick_at_ = now + std::min(tuning_.tick_period, state_.progress.beat() / 2);
+    const Duration period = std::min(tuning_.tick_period, state_.progress.beat() / 2);
+    const bool is_link_fast = relay_.topology.stripe_bytes() > block_bytes;
+    tick_at_ = is_link_fast ? node_.shared_wake_up(now, period) : now + period;
     tick(now);
   }
 }
@@ -307,12 +311,14 @@ std::optional<TimePoint> Swarm::poll_timeout() const {
 
 void Swarm::tick(TimePoint now) {
   state_.held.report_received(state_.progress.received_bytes());
+  pull_.haves.flush_wide(now);
   pull_.haves.broadcast_due(now);
   if (holders_at_ <= now) {
     holders_at_ = now + tuning_.holders_period;
     state_.candidates.refresh_holders();
   }
   pull_.responses.expire(now);
+  proof_.verifier.stop_awaiting_links();
   control_.supervisor.tick(now);
   proof_.prover.choose_leader(now);
   control_.proofs.advance(now);  // the leader that it waited for may be gone or replaced
@@ -359,6 +365,11 @@ void Swarm::settle(TimePoint now) {
   if (!blob().is_proven()) start_transfers(now);
   if (!blob().is_file_open() || blob().is_proven()) state_.work.forget_woken_peers();
   if (state_.work.take_claims_changed() && !blob().is_ended()) update_demand(now);
+}
+
+bool Swarm::is_waiting() const {
+  if (blob().is_ended() || blob().is_proven()) return false;
+  return state_.work.has_woken_peers() || state_.readers.has_lazy() || origin_.extents.is_waiting();
 }
 
 std::uint32_t Swarm::appetite(TimePoint now) const {

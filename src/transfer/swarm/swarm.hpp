@@ -78,6 +78,9 @@ class Swarm {
   [[nodiscard]] std::optional<TimePoint> poll_timeout() const;
   /// Dials, requests and fetches what the inputs have made possible.
   void settle(TimePoint now);
+  /// True if settle() has left work that an input about another swarm can make possible: it needs
+  /// room at the origin, a permit, a lease or a session's request slots.
+  [[nodiscard]] bool is_waiting() const;
 
   // The parts that take further inputs from the exchange.
   [[nodiscard]] FetchHandler& fetch_handler() { return control_.fetch_handler; }
@@ -104,6 +107,7 @@ class Swarm {
   [[nodiscard]] std::uint32_t appetite(TimePoint now) const;
   void update_demand(TimePoint now);
 
+  const LocalNode& node_;
   const SwarmTuning::Timers& tuning_;
   const std::uint64_t prefetch_bytes_;
   const PeerBans& bans_;

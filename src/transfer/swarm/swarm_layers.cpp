@@ -80,7 +80,7 @@ PullLayer::PullLayer(ExchangeContext& context, StateLayer& state, ProofLayer& pr
       tracker(state.blob, state.work, state.candidates, state.peers, state.fetches, state.assembler,
               state.progress, state.relays, relay.timer, haves),
       striper(context.node, state.blob, state.readers, state.peers, state.assembler, state.progress,
-              state.relays, relay.seeding, blocks, context.prng),
+              state.relays, relay.topology, relay.seeding, blocks, context.prng),
       gatherer(context.node, state.blob, state.readers, state.candidates, state.peers,
                state.assembler, state.relays, relay.timer, relay.sources, blocks),
       selector(context.node, state.blob, state.readers, state.peers, state.fetches, state.assembler,

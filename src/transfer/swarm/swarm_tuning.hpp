@@ -43,12 +43,14 @@ struct SwarmTuning {
     Duration max = std::chrono::seconds(1);
   } beat{};
 
-  /// TransferProgress: the width of the stripes that start at this node.
+  /// RelayTopology: the width of the stripes that start at this node.
   struct Stripes {
-    /// A stripe holds what arrives of the blob in this time. Its forwarder queues three copies.
+    /// A stripe holds what the uplink sends in this time. Its forwarder queues three copies.
     Duration time = std::chrono::milliseconds(10);
-    /// A blob has at least so many, so that the last one's way through its tree is short.
+    /// A blob has at least so many, so that the last one's way through its tree is short,
     std::uint64_t per_blob_min = 512;
+    /// unless they would then leave in less than this time.
+    Duration time_min = std::chrono::milliseconds(2);
   } stripes{};
 
   /// FailureDetector.
@@ -251,6 +253,15 @@ struct SwarmTuning {
     std::uint64_t random_start_offset = 2 * limits::MiB;
     /// It is drawn from so many bytes that few nodes draw the same.
     std::uint64_t random_start_bytes = 12 * limits::MiB;
+    /// Shares become whole chunks once stripes would be this wide,
+    std::uint32_t whole_from_bytes = 256 * limits::KiB;
+    /// and one chunk for each taker arrives in this time. Readers wait for such a round.
+    Duration whole_round_max = std::chrono::milliseconds(250);
+    /// The round must fit into the buffers, and the blob must have so many rounds.
+    std::uint64_t whole_round_bytes_max = 64 * limits::MiB;
+    std::size_t whole_rounds_min = 24;
+    /// Whole chunks are requested so many rounds ahead, or one beat if that is more.
+    std::size_t whole_rounds_ahead = 3;
   } seeding{};
 
   /// RelayTable, RelayForwarder and RelaySupervisor.
@@ -319,6 +330,10 @@ struct SwarmTuning {
     /// A chunk was missed if one so much later is here. Neighbours may overtake each other on their
     /// different routes.
     std::uint32_t missed_after_chunks = 2;
+    /// Stripes of this width arrive in bursts, and in any order.
+    std::uint32_t bursty_from_bytes = 256 * limits::KiB;
+    /// They are waited for at least so many beats.
+    int bursty_beats = 4;
     /// Silence after which no more of a multicast chunk is expected.
     Duration multicast_grace = std::chrono::milliseconds(500);
   } relay_timing{};
@@ -585,6 +600,10 @@ struct SwarmTuning {
     std::uint64_t waited_bytes_per_s = 64 * limits::MiB;
     /// Signed links that are followed beyond the proven prefix; each look-up walks them.
     std::uint32_t links_followed_max = 64;
+    /// A chunk waits for the link of one that lies at most so many chunks before it.
+    std::uint32_t links_awaited_max = 16;
+    /// A fetch may wait for the running hash while that is at most so far behind.
+    std::uint64_t catch_up_bytes_max = 32 * limits::MiB;
     /// Digest mismatches after which the swarm fails.
     std::uint32_t mismatches_max = 3;
   } prover{};

@@ -1,8 +1,6 @@
 // TransferProgress: when one swarm last made progress, and how fast its bytes arrive.
 #include "transfer/swarm/transfer_progress.hpp"
 
-#include "transfer/relay/stripe_layout.hpp"
-
 namespace waggle::transfer {
 
 TransferProgress::TransferProgress(const LocalNode& node, const BlobState& blob, ReaderSet& readers,
@@ -45,13 +43,6 @@ Duration TransferProgress::beat() const {
   const SwarmTuning::Beat& tuning = node_.tuning().beat;
   const Duration time = time_for(tuning.bytes);
   return time == Duration() ? tuning.max : std::clamp(time, tuning.min, tuning.max);
-}
-
-std::uint32_t TransferProgress::stripe_bytes() const {
-  const SwarmTuning::Stripes& tuning = node_.tuning().stripes;
-  const BlobLayout& layout = blob_.layout();
-  return width_within(std::min(
-      {arrival_.bytes_in(tuning.time), layout.size() / tuning.per_blob_min, layout.chunk_bytes()}));
 }
 
 Duration TransferProgress::request_timeout(const RateMeter& rate, std::uint64_t bytes) const {

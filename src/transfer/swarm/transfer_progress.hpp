@@ -53,8 +53,6 @@ class TransferProgress {
   [[nodiscard]] Duration time_for(std::uint64_t bytes) const { return arrival_.expected(bytes); }
   /// The unit of the waits that shrink on faster links: see SwarmTuning::Beat.
   [[nodiscard]] Duration beat() const;
-  /// For a chunk that this node begins to relay: see SwarmTuning::Stripes.
-  [[nodiscard]] std::uint32_t stripe_bytes() const;
   /// The timeout for `bytes` from a peer with this rate. It also covers everything requested from
   /// anybody at the overall arrival rate, because this node's own link may be the bottleneck.
   [[nodiscard]] Duration request_timeout(const RateMeter& rate, std::uint64_t bytes) const;

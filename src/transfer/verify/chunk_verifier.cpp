@@ -44,20 +44,48 @@ std::optional<CrecSigner> ChunkVerifier::signer() const {
 // Links that other nodes signed count if each follows from the one before, and the first from what
 // is proven here: the first false one then identifies its signer. A processor without SHA
 // instructions is faster with BLAKE3 at first and parallel SHA-256 later (running_proof.hpp).
-std::optional<Midstate> ChunkVerifier::state_before(ChunkIndex chunk) const {
-  const std::uint32_t reached = prover_.running().prefix();
+std::optional<ChunkVerifier::LinkWalk> ChunkVerifier::follow_links(ChunkIndex chunk) const {
   const std::uint32_t index = to_value(chunk);
+  LinkWalk walk{prover_.running().prefix(), prover_.running().reached()};
   if (!blob_.size() || node_.config().hash_lanes > 1) return std::nullopt;
-  if (index < reached || index - reached > node_.tuning().prover.links_followed_max)
+  if (index < walk.chunk || index - walk.chunk > node_.tuning().prover.links_followed_max)
     return std::nullopt;
-  Midstate state = prover_.running().reached();
-  for (std::uint32_t i = reached; i < index; ++i) {
-    const OwnCrec* own = crec(ChunkIndex{i});
-    const Crec* step = own != nullptr ? &own->crec : relays_.pending_crec(ChunkIndex{i});
-    if (step == nullptr || !step->link || step->link->begin != state) return std::nullopt;
-    state = step->link->end;
+  for (; walk.chunk < index; ++walk.chunk) {
+    const OwnCrec* own = crec(ChunkIndex{walk.chunk});
+    const Crec* step = own != nullptr ? &own->crec : relays_.pending_crec(ChunkIndex{walk.chunk});
+    if (step == nullptr || !step->link || step->link->begin != walk.state) break;
+    walk.state = step->link->end;
   }
-  return state;
+  return walk;
+}
+
+std::optional<Midstate> ChunkVerifier::state_before(ChunkIndex chunk) const {
+  const auto walk = follow_links(chunk);
+  return walk && walk->chunk == to_value(chunk) ? std::optional(walk->state) : std::nullopt;
+}
+
+bool ChunkVerifier::is_hash_catching_up(ChunkIndex chunk) const {
+  const auto walk = follow_links(chunk);
+  return walk && walk->chunk < to_value(chunk) && blob_.has(ChunkIndex{walk->chunk}) &&
+         (to_value(chunk) - walk->chunk) * blob_.layout().chunk_bytes() <=
+             node_.tuning().prover.catch_up_bytes_max;
+}
+
+// Attestations take different trees, and on fast links they overtake each other.
+bool ChunkVerifier::awaits_link(ChunkIndex chunk) const {
+  const RelayedChunk* relayed = find_in(relays_.arriving(), chunk);
+  const auto walk = relayed != nullptr && relayed->is_wide() ? follow_links(chunk) : std::nullopt;
+  if (!walk) return false;
+  const ChunkIndex gap{walk->chunk};
+  return to_value(chunk) - walk->chunk <= node_.tuning().prover.links_awaited_max && gap != chunk &&
+         !blob_.has(gap) && relays_.pending_crec(gap) == nullptr;
+}
+
+HashMark ChunkVerifier::mark_of(ChunkIndex chunk, std::span<const ChunkHash> blocks) const {
+  if (const OwnCrec* own = crec(chunk)) return own->mark();
+  if (!blocks.empty()) return hash_mark(chunk_hash(blocks));
+  const bool is_listed = blob_.layout().chunk_count() == 1 || is_verified_by_list(chunk);
+  return is_listed ? link_mark(*list_.link_of(chunk)) : 0;
 }
 
 bool ChunkVerifier::is_verified_by_list(ChunkIndex chunk) const {
@@ -104,24 +132,47 @@ void ChunkVerifier::send_crec(SessionId session, ChunkIndex chunk,
                         own.crec.signature, std::move(next), std::move(blocks), own.crec.link});
 }
 
-void ChunkVerifier::submit(SessionId source, ChunkIndex chunk) {
+void ChunkVerifier::hand_over(SessionId source, ChunkIndex chunk, bool may_wait) {
   Download& download = *assembler_.find(source, chunk);
   if (download.submitted || download.state != Download::State::verifying) return;
   if (!blob_.is_file_open()) return;  // stripes may come before the file exists
   const auto proof = proof_for(download, chunk);
   if (!proof) return;
+  const auto* signed_proof = std::get_if<CrecProof>(&*proof);
+  if (may_wait && source == relay_source && signed_proof != nullptr && signed_proof->link &&
+      !signed_proof->follows && awaits_link(chunk)) {
+    awaiting_links_.try_emplace(chunk, false);
+    return;
+  }
   download.submitted = true;
   download.proof = *proof;
-  const bool by_crec = std::holds_alternative<CrecProof>(*proof);
+  const bool by_crec = signed_proof != nullptr;
   Bytes record = by_crec ? download.crec->to_record() : Bytes{};
   const bool want_hashes = blame_.is_disputed(chunk) || evidence_.has_case(chunk) ||
-                           relays_.departing().contains(chunk) ||
-                           (!by_crec && (source == relay_source || download.crec));
+                           relays_.departing().contains(chunk) || (!by_crec && download.crec);
   out_.emit(VerifyChunk{blob_.id(), chunk, source, *proof, std::move(record), want_hashes});
 }
 
 void ChunkVerifier::submit_waiting() {
   for (const auto& [key, download] : assembler_.downloads().all()) submit(key.first, key.second);
+}
+
+void ChunkVerifier::link_arrived() {
+  for (const auto& [chunk, is_old] : std::exchange(awaiting_links_, {})) {
+    if (relays_.download(chunk) != nullptr) submit(relay_source, chunk);
+    if (bool* again = find_in(awaiting_links_, chunk)) *again = is_old;
+  }
+}
+
+void ChunkVerifier::stop_awaiting_links() {
+  for (const auto& [chunk, is_old] : std::exchange(awaiting_links_, {})) {
+    if (relays_.download(chunk) == nullptr) continue;
+    if (is_old) {
+      hand_over(relay_source, chunk, false);
+    } else {
+      awaiting_links_.emplace(chunk, true);
+    }
+  }
 }
 
 void ChunkVerifier::add_stored(const StoredChunk& stored) {
@@ -205,6 +256,7 @@ std::span<const Midstate> ChunkVerifier::ban_liars(TimePoint now) {
 
 void ChunkVerifier::reset() {
   crecs_.clear();
+  awaiting_links_.clear();
   blame_.reset();
   evidence_.reset();
   list_.reset();

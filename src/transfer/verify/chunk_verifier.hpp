@@ -19,6 +19,7 @@
 
 #include <map>
 #include <optional>
+#include <set>
 #include <span>
 #include <variant>
 #include <vector>
@@ -59,8 +60,13 @@ class ChunkVerifier {
   [[nodiscard]] std::optional<CrecSigner> signer() const;
   /// See Exchange::state_before.
   [[nodiscard]] std::optional<Midstate> state_before(ChunkIndex chunk) const;
+  /// See Exchange::is_hash_catching_up.
+  [[nodiscard]] bool is_hash_catching_up(ChunkIndex chunk) const;
   /// True if this node may state that the chunk is a link of the current list.
   [[nodiscard]] bool is_verified_by_list(ChunkIndex chunk) const;
+  /// The mark with which this node may vouch for a verified chunk; 0 if there is none.
+  /// @param blocks  the hashes of its blocks, if they are known
+  [[nodiscard]] HashMark mark_of(ChunkIndex chunk, std::span<const ChunkHash> blocks) const;
 
   /// True if a relayed attestation is valid. Its sender may be banned: the signer answers for it.
   bool check_relayed_crec(TimePoint now, const NodeId& sender, const CrecMessage& message) {
@@ -77,9 +83,13 @@ class ChunkVerifier {
                  std::optional<std::vector<HopName>> next = std::nullopt,
                  std::vector<ChunkHash> blocks = {});
   /// Hands the download to the driver if it is complete and there is a proof to check it by.
-  void submit(SessionId source, ChunkIndex chunk);
+  void submit(SessionId source, ChunkIndex chunk) { hand_over(source, chunk, true); }
   /// Submits the complete downloads that were waiting for a proof or for the file.
   void submit_waiting();
+  /// An attestation has come: submits the chunks that were waiting for its link.
+  void link_arrived();
+  /// Submits the chunks that wait for links, which are then hashed twice.
+  void stop_awaiting_links();
 
   /// Takes the record of a resumed chunk from this node's journal, which holds only checked ones.
   void add_stored(const StoredChunk& stored);
@@ -117,6 +127,16 @@ class ChunkVerifier {
   void check_invariants() const;
 
  private:
+  /// How far the links reach from the proven prefix towards a chunk.
+  struct LinkWalk {
+    std::uint32_t chunk = 0;
+    Midstate state;  ///< before that chunk
+  };
+
+  [[nodiscard]] std::optional<LinkWalk> follow_links(ChunkIndex chunk) const;
+  /// True if the relayed chunk could be checked by its link once an earlier attestation has come.
+  [[nodiscard]] bool awaits_link(ChunkIndex chunk) const;
+  void hand_over(SessionId source, ChunkIndex chunk, bool may_wait);
   /// Checks the signature. A bad one is scored against the sender, who should have checked it.
   bool check_signature(TimePoint now, const NodeId& sender, const CrecMessage& message);
   [[nodiscard]] std::optional<ChunkProof> proof_for(const Download& download,
@@ -137,7 +157,8 @@ class ChunkVerifier {
   PeerBans& bans_;
   OutputQueue& out_;
 
-  std::map<ChunkIndex, OwnCrec> crecs_;  ///< each was checked against the bytes
+  std::map<ChunkIndex, OwnCrec> crecs_;        ///< each was checked against the bytes
+  std::map<ChunkIndex, bool> awaiting_links_;  ///< true: since before the last tick
 };
 
 }  // namespace waggle::transfer

@@ -10,6 +10,7 @@ namespace waggle::transfer {
 namespace {
 
 constexpr std::size_t slice_bytes = 16 * limits::KiB;
+constexpr std::size_t serial_slice_bytes = 256 * limits::KiB;
 constexpr std::size_t slice_gap = 64;  // else all slices would fall on the same lines of the cache
 
 /// Where each of the first chunks ends if those before it end as told; empty when they could not be
@@ -41,7 +42,7 @@ std::vector<Midstate> ends_as_told(const HashLink& job, const BlobLayout& layout
 LinkHash hash_stored(const Midstate& begin, const BlobLayout& layout, ChunkIndex chunk,
                      const BlobReader& read) {
   Sha256 hash(begin, layout.chunk_offset(chunk));
-  Bytes slice(std::min<std::uint64_t>(limits::block_bytes, layout.chunk_size(chunk)));
+  Bytes slice(std::min<std::uint64_t>(serial_slice_bytes, layout.chunk_size(chunk)));
   for (std::uint64_t at = 0; at < layout.chunk_size(chunk); at += slice.size()) {
     slice.resize(std::min<std::uint64_t>(slice.size(), layout.chunk_size(chunk) - at));
     if (!read(layout.chunk_offset(chunk) + at, slice)) return {};
@@ -75,16 +76,12 @@ std::vector<LinkHash> hash_links(const HashLink& job, const BlobLayout& layout,
 std::optional<std::vector<Midstate>> compute_midstates(const Digest& digest,
                                                        const BlobLayout& layout,
                                                        const BlobReader& read) {
+  const HashLink job{.begin = sha256_initial_midstate(), .count = layout.chunk_count()};
+  const std::vector<LinkHash> links = hash_links(job, layout, read);
+  if (links.back().digest != digest) return std::nullopt;
   std::vector<Midstate> midstates;
-  Sha256 hash;
-  Bytes bytes;
-  for (std::uint32_t i = 0; i < layout.chunk_count(); ++i) {
-    bytes.resize(layout.chunk_size(ChunkIndex{i}));
-    if (!read(layout.chunk_offset(ChunkIndex{i}), bytes)) return std::nullopt;
-    hash.update(bytes);
-    if (i + 1 < layout.chunk_count()) midstates.push_back(hash.midstate());
-  }
-  if (hash.finish() != digest) return std::nullopt;
+  for (const LinkHash& link : std::span(links).first(links.size() - 1))
+    midstates.push_back(*link.end);
   return midstates;
 }
 

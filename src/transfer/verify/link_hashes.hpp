@@ -18,14 +18,14 @@ namespace waggle::transfer {
 using BlobReader = std::function<bool(std::uint64_t offset, MutableByteView out)>;
 
 /// One item for each chunk, in order; the last is empty when a chunk could not be read. A false
-/// state in `job.told` costs time, and changes nothing else. Memory: one block, or 16 KiB of each
+/// state in `job.told` costs time, and changes nothing else. Memory: 256 KiB, or 16 KiB of each
 /// chunk that is hashed at once.
 /// @pre job.told.size() < job.count, and the chunks are the blob's
 [[nodiscard]] std::vector<LinkHash> hash_links(const HashLink& job, const BlobLayout& layout,
                                                const BlobReader& read);
 
 /// The states between the chunks of a complete blob, by one pass over it. Nothing if it cannot be
-/// read or does not have the digest. Memory: one chunk.
+/// read or does not have the digest.
 [[nodiscard]] std::optional<std::vector<Midstate>> compute_midstates(const Digest& digest,
                                                                      const BlobLayout& layout,
                                                                      const BlobReader& read);

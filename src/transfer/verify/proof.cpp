@@ -89,10 +89,12 @@ LinkHash end_link(const Sha256& hash, const BlobLayout& layout, ChunkIndex chunk
 }
 
 bool verify_chunk(const LinkProof& proof, const Digest& digest, const BlobLayout& layout,
-                  ChunkIndex chunk, ByteView bytes) {
-  if (bytes.size() != layout.chunk_size(chunk)) return false;
+                  ChunkIndex chunk, ByteViews parts) {
+  if (total_size(parts) != layout.chunk_size(chunk)) return false;
   if (proof.is_last != is_last(layout, chunk)) return false;
-  const LinkHash hash = hash_link(proof.begin, layout, chunk, bytes);
+  Sha256 state(proof.begin, layout.chunk_offset(chunk));
+  for (const ByteView part : parts) state.update(part);
+  const LinkHash hash = end_link(state, layout, chunk);
   return proof.is_last ? hash.digest == digest : hash.end == proof.end;
 }
 

@@ -4,7 +4,7 @@
 #pragma once
 
 #include "base/blob_layout.hpp"
-#include "base/bytes.hpp"
+#include "base/byte_views.hpp"
 #include "base/crypto/identity.hpp"
 #include "base/crypto/sha256.hpp"
 #include "base/digest.hpp"
@@ -37,7 +37,11 @@ namespace waggle::transfer {
 /// Checks the bytes of a chunk as a link. False when the length is not the chunk's. Cost: one pass
 /// of sha256.
 [[nodiscard]] bool verify_chunk(const LinkProof& proof, const Digest& digest,
-                                const BlobLayout& layout, ChunkIndex chunk, ByteView bytes);
+                                const BlobLayout& layout, ChunkIndex chunk, ByteViews parts);
+[[nodiscard]] inline bool verify_chunk(const LinkProof& proof, const Digest& digest,
+                                       const BlobLayout& layout, ChunkIndex chunk, ByteView bytes) {
+  return verify_chunk(proof, digest, layout, chunk, ByteViews(&bytes, 1));
+}
 
 /// What HashLink asks for: the state after the chunk, or the digest of the blob when it is the
 /// last.

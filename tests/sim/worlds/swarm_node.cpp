@@ -78,16 +78,10 @@ void SwarmNode::after_hashing(SwarmId swarm, Later apply) {
   after(end - now(), std::move(apply));
 }
 
-void SwarmNode::charge_core(std::uint64_t bytes) {
-  const double gib = static_cast<double>(bytes) / limits::GiB;
-  core_free_ =
-      std::max(core_free_, now()) + from_seconds(gib * world_.config_.core_seconds_per_gib);
-}
-
 template <typename Input>
-void SwarmNode::on_core(std::uint64_t bytes, Input input) {
-  charge_core(bytes);
-  if (world_.config_.core_seconds_per_gib > 0) return after(core_free_ - now(), std::move(input));
+void SwarmNode::on_core(Input input) {
+  if (world_.config_.input_cost > Duration())
+    return after(std::max(Duration(), core_free_ - now()), std::move(input));
   input(*this);
   pump();
 }
@@ -191,6 +185,7 @@ void SwarmNode::pump() {
   if (pumping_) return;
   pumping_ = true;
   ++traffic_.inputs;
+  core_free_ = std::max(core_free_, now()) + world_.config_.input_cost;
   while (auto output = exchange_.poll_output()) {
     std::visit([this](const auto& item) { run(item); }, *output);
   }
@@ -269,7 +264,7 @@ void SwarmNode::run(const transfer::SendControl& send) {
            [&world = world_, to = session.peer, id = session.peer_session, frame = send.message] {
              SwarmNode* peer = world.nodes_[to].get();
              if (peer == nullptr) return;
-             peer->on_core(0, [id, frame](SwarmNode& node) {
+             peer->on_core([id, frame](SwarmNode& node) {
                if (node.sessions_.contains(id))
                  node.exchange_.handle_control(node.now(), id, frame);
              });
@@ -339,7 +334,7 @@ void SwarmNode::run(const transfer::SendBlock& send) {
             wrong = wrong_blocks_of(send)] {
              SwarmNode* peer = world.nodes_[to].get();
              if (peer == nullptr) return;
-             peer->on_core(frame.length, [id, frame, wrong](SwarmNode& node) {
+             peer->on_core([id, frame, wrong](SwarmNode& node) {
                if (node.sessions_.contains(id)) node.received(id, frame, wrong);
              });
            },

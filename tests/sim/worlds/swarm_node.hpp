@@ -75,10 +75,9 @@ class SwarmNode final : public transfer::ClusterView {
   void after(Duration delay, Later apply);
   /// As after(), once a worker has hashed one chunk of the swarm.
   void after_hashing(SwarmId swarm, Later apply);
-  void charge_core(std::uint64_t bytes);
   /// Runs an input from the network when the core thread has got to it, and pumps.
   template <typename Input>
-  void on_core(std::uint64_t bytes, Input input);
+  void on_core(Input input);
   void pump();
   void set_timer();
   void ended(FetchId id, transfer::FetchEnd::Kind kind);

@@ -105,7 +105,6 @@ void SwarmNode::read_on(FetchId id) {
     const std::uint64_t begin = layout.chunk_offset(chunk);
     const std::uint64_t end = begin + layout.chunk_size(chunk);
     const std::uint64_t bytes = std::min({fetch.unread, end - fetch.read_at, read_bytes});
-    charge_core(bytes);
     fetch.unread -= bytes;
     fetch.read_at += bytes;
     fetch.received += bytes;

@@ -39,8 +39,8 @@ struct SwarmWorldConfig {
   /// All nodes have them; otherwise every second node hashes side by side.
   bool has_sha_instructions = false;
   std::size_t hashing_jobs_max = SIZE_MAX;  ///< at once on a node
-  /// What a node's core thread spends on what it receives. Inputs wait while it is busy.
-  double core_seconds_per_gib = 0;
+  /// What a node's core thread spends on each input. Those from the network wait while it is busy.
+  Duration input_cost{};
   std::uint64_t memory_bytes = limits::transfer_memory_bytes_min;  ///< transfer.max_memory
   std::set<NodeIndex> narrow{};  ///< their sessions are not wide, as those of release 0.2.0
   SwarmLinkConfig link;

@@ -3,6 +3,7 @@ unit_programs += {'base': {'sources': files(
   'bitfield_test.cpp',
   'blob_layout_test.cpp',
   'bytes_test.cpp',
+  'deadlines_test.cpp',
   'digest_test.cpp',
   'endpoint_test.cpp',
   'msg_test.cpp',

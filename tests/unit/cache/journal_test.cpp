@@ -75,7 +75,7 @@ Bytes sealed_record(std::uint8_t kind, ByteView payload, std::uint64_t chain) {
 
 TEST_SUITE("cache/journal") {
   TEST_CASE("checksum is XXH3-64: the published value of no input") {
-    CHECK(checksum({}) ==
+    CHECK(checksum(ByteView()) ==
           0x2d06800538d394c2ULL);  // xxHash's own test vector XSUM_XXH3 of length 0, seed 0
   }
 

@@ -16,6 +16,7 @@ unit_programs += {'transfer': {'sources': files(
   'claims/slow_wanters_test.cpp',
   'claims/wanter_table_test.cpp',
   'io/read_pace_test.cpp',
+  'io/unsent_limit_test.cpp',
   'io/write_batch_test.cpp',
   'multicast/group_test.cpp',
   'multicast/multicast_parts_test.cpp',

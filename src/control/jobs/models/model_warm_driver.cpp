@@ -47,6 +47,7 @@ class ModelWarm final : public CacheJob, public std::enable_shared_from_this<Mod
   }
 
  private:
+  using GitFile = std::optional<Result<mirror::HubAnswer>>;
   using Step = asio::awaitable<void> (ModelWarm::*)();
 
   static asio::awaitable<void> run(std::shared_ptr<ModelWarm> job, Step step) {
@@ -136,6 +137,14 @@ class ModelWarm final : public CacheJob, public std::enable_shared_from_this<Mod
   /// Corrects `file` to what the mirror serves under its path. @return the problem, or empty
   asio::awaitable<std::string> warm_file(mirror::ModelFile* file) {
     const mirror::HubRoute route = request_.model.file_route(snapshot_.version, file->path);
+    if (!file->digest()) {
+      const mirror::HubRecord listed{
+          .commit = snapshot_.version, .git_sha1 = file->hash, .size = file->size};
+      const auto fetched =
+          co_await deps_.hub.new_git_file(route, request_.caller, listed, warm_stall_time_max);
+      if (is_over()) co_return "";
+      if (fetched) co_return co_await fetch_and_copy(file, route, listed, fetched);
+    }
     auto described = co_await deps_.hub.describe(route, request_.caller, warm_stall_time_max);
     if (!is_over() && described && described->record.status == 200 &&
         !described->record.is_cacheable()) {
@@ -152,7 +161,7 @@ class ModelWarm final : public CacheJob, public std::enable_shared_from_this<Mod
     file->hash = record.entity_tag();
     if (record.size != file->size) co_return "the Hub reports two different sizes for the file";
     if (record.digest) builder_.hold_briefly(*record.digest);
-    problem = co_await fetch_and_copy(file, route, record);
+    problem = co_await fetch_and_copy(file, route, record, std::nullopt);
     if (record.digest) builder_.release(*record.digest);
     co_return problem;
   }
@@ -226,12 +235,14 @@ class ModelWarm final : public CacheJob, public std::enable_shared_from_this<Mod
     co_return boost::system::error_code();
   }
 
+  /// @param fetched  a git file, if it is at hand
   asio::awaitable<std::string> fetch_and_copy(mirror::ModelFile* file, mirror::HubRoute route,
-                                              mirror::HubRecord record) {
+                                              mirror::HubRecord record, GitFile fetched) {
     for (int attempt = 1;; ++attempt) {
       mirror::ModelResult<Digest> digest = sha256_of({});
       if (file->size > 0 && record.digest) digest = co_await fetch_lfs_file(file, route, record);
-      if (file->size > 0 && !record.digest) digest = co_await fetch_git_file(file, route, record);
+      if (file->size > 0 && !record.digest)
+        digest = co_await fetch_git_file(file, route, record, fetched);
       if (!digest) co_return digest.error().message;
       file->hash = digest->hex();
       if (attempt == 1) snapshot_.files.push_back({file->path, file->size, *digest});
@@ -302,9 +313,11 @@ class ModelWarm final : public CacheJob, public std::enable_shared_from_this<Mod
 
   asio::awaitable<mirror::ModelResult<Digest>> fetch_git_file(mirror::ModelFile* file,
                                                               mirror::HubRoute route,
-                                                              mirror::HubRecord record) {
-    const auto answer =
-        co_await deps_.hub.git_file(route, request_.caller, record, warm_stall_time_max);
+                                                              mirror::HubRecord record,
+                                                              GitFile fetched) {
+    if (!fetched)
+      fetched = co_await deps_.hub.git_file(route, request_.caller, record, warm_stall_time_max);
+    const Result<mirror::HubAnswer>& answer = *fetched;
     const std::string problem = hub_problem(answer, route, deps_, request_.caller);
     if (!problem.empty()) co_return mirror::ModelError{problem};
     const Digest digest = answer->record.digest.value();
@@ -333,12 +346,13 @@ class ModelWarm final : public CacheJob, public std::enable_shared_from_this<Mod
   /// The Hub client answers before it has stored the bytes, and does not tell if that fails.
   asio::awaitable<bool> keep_small_blob(Digest digest, mirror::SharedText bytes) {
     builder_.hold(digest);
-    for (int attempt = 0; !is_over(); ++attempt) {
-      const bool is_stored = co_await blobs_.wait_stored(digest);
-      if (is_stored || is_over() || attempt == model_attempts_max) co_return is_stored;
+    for (int attempt = 0; !is_over() && attempt < model_attempts_max; ++attempt) {
       const mirror::BlobOwner owner =
           deps_.hub.owner_of(request_.model.info_route(), request_.caller);
       co_await mirror::store_small_blob(&deps_.job.store, owner, bytes);
+      if (is_over()) break;
+      const bool is_stored = co_await blobs_.wait_stored(digest);
+      if (is_stored) co_return true;
     }
     co_return false;
   }

@@ -16,7 +16,7 @@ class ReadBatching {
   static constexpr Duration batch_period = std::chrono::milliseconds(10);
   /// Smaller batches, at less than about 260 Mb/s, are not made: the relay gets each frame at once.
   static constexpr std::size_t batch_bytes_min = 320 * limits::KiB;
-  static constexpr std::size_t batch_bytes_max = 2 * limits::MiB;
+  static constexpr std::size_t batch_bytes_max = 4 * limits::MiB;
 
   void add(TimePoint now, std::size_t bytes);
   /// 0: bytes are reported as they arrive.

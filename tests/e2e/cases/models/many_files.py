@@ -6,7 +6,7 @@ import shutil
 import signal
 import subprocess
 
-from harness.cases import Skip, expect, expect_equal, long_case
+from harness.cases import Skip, case, expect, expect_equal, long_case
 from harness.mock_hub import MockHub
 from harness.operations.commands import run, start_nodes
 from harness.process import wait_for
@@ -37,3 +37,17 @@ def _(context):
     expect_equal({name: (target / name).read_bytes() for name in files}, files, "the files")
     syncs = trace.read_text().count("sync(")
     expect(FILE_COUNT <= syncs < 3 * FILE_COUNT, f"{syncs} syncs for {FILE_COUNT} files")
+
+
+@case("a first warm asks the Hub once for each small file, and a peer then needs no file from it")
+def _(context):
+    hub = MockHub(context.scratch)
+    files = {f"{number}.json": os.urandom(2000) for number in range(40)}
+    hub.add(MODEL.removeprefix("hf:"), files)
+    holder, node = start_nodes(context, hub, hub.config(), {}, {})
+    run(holder, "warm", MODEL)
+    expect_equal((hub.count(kind="resolve", method="HEAD"), hub.file_bytes()), (0, 40 * 2000), "HEAD requests, and bytes of files")
+    target = pathlib.Path(context.scratch.dir("got"))
+    run(node, "get", MODEL, "--endpoint", node.huggingface, "-o", target)
+    expect_equal({name: (target / name).read_bytes() for name in files}, files, "the files")
+    expect_equal(hub.file_bytes(), 40 * 2000, "bytes of files from the Hub")

@@ -55,6 +55,20 @@ def _(context):
     wait_for(lambda: not stores(one, image.biggest.digest), 20, "what containerd dropped is withdrawn")
 
 
+@case("a large new blob in containerd's store has its midstates before any peer asks")
+def _(context):
+    store, content = context.scratch.dir("content"), os.urandom(20 * MIB)
+    name = hashlib.sha256(content).hexdigest()
+    os.makedirs(f"{store}/blobs/sha256")
+    cluster = context.idle_cluster(context.registry(), 1)
+    cluster.nodes[0].change_config({"cache": {"containerd": {"content_store": store}}})
+    node = cluster.start().nodes[0]
+    with open(f"{store}/ingested", "wb") as file:
+        file.write(content)
+    os.rename(f"{store}/ingested", f"{store}/blobs/sha256/{name}")
+    wait_for(lambda: os.path.exists(f"{node.config['node']['data_dir']}/midstates/{name}"), 20, "the sidecar")
+
+
 def written_bytes(node):
     with open(f"/proc/{node.process.pid}/io") as file:
         return int(dict(line.split(": ") for line in file)["write_bytes"])

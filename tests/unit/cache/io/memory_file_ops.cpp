@@ -154,7 +154,10 @@ Result<std::size_t> MemoryFileOps::pread(int file, MutableByteView out, std::uin
   return count;
 }
 
-Result<void> MemoryFileOps::pwrite(int file, ByteView bytes, std::uint64_t offset) {
+Result<void> MemoryFileOps::pwrite(int file, ByteViews parts, std::uint64_t offset) {
+  Bytes joined;
+  for (const ByteView part : parts) joined.insert(joined.end(), part.begin(), part.end());
+  const ByteView bytes = joined;
   const std::lock_guard lock(mutex_);
   const auto error = fault();
   if (error && halts_) return *error;

@@ -47,7 +47,7 @@ class MemoryFileOps final : public FileOps {
   Result<int> open(const std::string& path, OpenMode mode) override;
   void close(int file) override;
   Result<std::size_t> pread(int file, MutableByteView out, std::uint64_t offset) override;
-  Result<void> pwrite(int file, ByteView bytes, std::uint64_t offset) override;
+  Result<void> pwrite(int file, ByteViews parts, std::uint64_t offset) override;
   Result<void> truncate(int file, std::uint64_t size) override;
   Result<void> write_back(int /*file*/, std::uint64_t /*offset*/, std::uint64_t /*size*/,
                           bool /*waits*/) override {

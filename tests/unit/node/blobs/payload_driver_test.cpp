@@ -14,6 +14,7 @@
 
 #include <chrono>
 #include <condition_variable>
+#include <map>
 #include <mutex>
 #include <string>
 
@@ -27,9 +28,9 @@ const Digest blob_digest = sha256_of(Bytes(8));  // any: nothing here is proven
 constexpr const char* origin = "https://registry.example:443";
 constexpr int rounds = 100;  // the workers' interleavings differ from round to round
 
-PayloadDriver::Fetched first_chunk_of(const cache::PartialHandle& partial) {
+FetchedRun first_chunk_of(const cache::PartialHandle& partial) {
   const auto bytes = std::make_shared<const Bytes>(BlobLayout(blob_bytes).chunk_bytes());
-  return {partial, ChunkIndex{0}, bytes, std::nullopt, std::nullopt};
+  return {partial, ChunkIndex{0}, {bytes, *bytes}, std::nullopt, std::nullopt};
 }
 
 /// Syncs no file before it is told to.
@@ -101,7 +102,7 @@ class Fixture {
   transfer::ChunkVerdict store_first_chunk(const cache::PartialHandle& partial) {
     std::optional<transfer::ChunkVerdict> verdict;
     payload_.store_fetched(first_chunk_of(partial),
-                           [&](const auto& stored) { verdict = stored.verdict; });
+                           [&](const auto& stored) { verdict = stored.front().verdict; });
     run_until([&] { return verdict.has_value(); });
     return *verdict;
   }
@@ -135,6 +136,41 @@ Bytes buffered(PayloadDriver& payload, SessionId source, std::uint32_t offset,
 }
 
 }  // namespace
+
+TEST_SUITE("node/chunk_workers") {
+  TEST_CASE("adjacent runs get links from one pass of SHA-256, and a run after a gap gets none") {
+    Fixture fixture;
+    REQUIRE(fixture.create_and_wait(SwarmId{1}) == 0);
+    const auto partial = fixture.payload().partial(SwarmId{1});
+    const std::size_t size = partial->layout().chunk_bytes();
+    const auto bytes = std::make_shared<const Bytes>(size, std::byte{7});
+    std::map<std::uint32_t, FetchedChunk> stored;
+    for (const std::uint32_t chunk : {0, 1, 3}) {
+      const auto before = chunk == 0 ? std::optional(sha256_initial_midstate()) : std::nullopt;
+      fixture.payload().store_fetched(
+          {partial, ChunkIndex{chunk}, {bytes, *bytes}, before, std::nullopt},
+          [&stored, chunk](const auto& chunks) { stored[chunk] = chunks.front(); });
+    }
+    fixture.run_until([&] { return stored.size() == 3; });
+    Sha256 both;
+    both.update(*bytes);
+    both.update(*bytes);
+    CHECK(stored[1].link.value_or(transfer::LinkProof{}).end == both.midstate());
+    CHECK(!stored[3].link);
+    CHECK(stored[3].verdict == transfer::ChunkVerdict::ok);
+  }
+
+  TEST_CASE("a small copy is stored only under its own digest") {
+    Fixture fixture;
+    const auto bytes = std::make_shared<const Bytes>(20'000, std::byte{7});
+    for (const Digest& digest : {blob_digest, sha256_of(*bytes)}) {
+      std::optional<bool> is_stored;
+      fixture.payload().store_copy(digest, bytes, [&](bool result) { is_stored = result; });
+      fixture.run_until([&] { return is_stored.has_value(); });
+      CHECK(is_stored == (digest != blob_digest));
+    }
+  }
+}
 
 TEST_SUITE("node/payload_driver") {
   TEST_CASE("a swarm that begins anew gets an empty file, whatever the workers' order") {

@@ -35,6 +35,10 @@ TEST_SUITE("transfer/chunk_pieces") {
         pieces.put(offset, piece_of(length, value));
         std::fill_n(expected.data() + offset, length, static_cast<std::byte>(value));
         REQUIRE((joined(pieces, size) == expected));
+        Bytes viewed;
+        for (const ByteView view : pieces.views(size - 100))
+          viewed.insert(viewed.end(), view.begin(), view.end());
+        REQUIRE(std::ranges::equal(viewed, ByteView(expected).first(size - 100)));
         const ByteView part = ByteView(expected).subspan(random() % 30'000, random() % 10'000);
         const auto slice =
             pieces.slice(static_cast<std::size_t>(part.data() - expected.data()), part.size());

@@ -483,12 +483,9 @@ TEST_SUITE("transfer/tcp_driver") {
     }
   }
 
-  TEST_CASE("with workers frames and messages arrive whole, each kind in its order") {
-    const TcpConfig mode = config_of_each_mode();
+  TEST_CASE("frames and messages arrive whole, each kind in its order") {
+    const TcpConfig config = config_of_each_mode();
     asio::io_context context;
-    asio::thread_pool workers(3);
-    TcpConfig config = mode;
-    config.workers = workers.get_executor();
     Node a(context, config);
     Node b(context, config);
     connect(context, a, b);
@@ -513,16 +510,12 @@ TEST_SUITE("transfer/tcp_driver") {
       CHECK(b.controls[i] == Bytes(1 + 10 * i, static_cast<std::byte>(10 * i)));
     }
     CHECK(b.closed.empty());
-    workers.join();
   }
 
-  TEST_CASE("a session that ends while workers are at its frames reports once, and nothing else") {
-    const TcpConfig mode = config_of_each_mode();
+  TEST_CASE("a session that ends while its frames are sealed reports once, and nothing else") {
+    const TcpConfig config = config_of_each_mode();
     for (int round = 0; round < 20; ++round) {
       asio::io_context context;
-      asio::thread_pool workers(3);
-      TcpConfig config = mode;
-      config.workers = workers.get_executor();
       Node a(context, config);
       Node b(context, config);
       connect(context, a, b);
@@ -536,7 +529,6 @@ TEST_SUITE("transfer/tcp_driver") {
       REQUIRE(run_until(context, [&] { return a.closed.size() == 1 && b.closed.size() == 1; }));
       const std::size_t sent = a.payloads_sent;
       const std::size_t received = b.payloads.size();
-      workers.join();
       context.restart();
       context.poll();
       CHECK(a.payloads_sent == sent);

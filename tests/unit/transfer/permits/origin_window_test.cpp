@@ -57,7 +57,7 @@ struct ModelOrigin {
         const double count = std::min(request.left, rate_each(receiving) / 1000);
         request.left -= count;
         bytes += count;
-        window.received(now, id, static_cast<std::uint64_t>(count));
+        window.received(now, id, static_cast<std::uint64_t>(count), is_behind);
       } else if (is_due && !is_refused) {
         request.is_answered = true;
         window.answered(now, id, {limits::MiB, true, {}, static_cast<std::uint64_t>(request.left)});
@@ -75,6 +75,7 @@ struct ModelOrigin {
   std::function<double(double)> rate_each = [](double) { return 5 * megabyte; };
   std::function<double(double)> relayed_rate = [](double) { return 0; };
   Duration latency = 40ms;
+  bool is_behind = false;  ///< bytes wait in the sockets
   std::size_t refuses_above = SIZE_MAX;
   TimePoint now{100s};
   ConcurrencyTuning tuning;
@@ -93,7 +94,20 @@ TEST_SUITE("transfer/origin_window") {
     CHECK(run_for(10s) >= 0.9 * 24 * 5 * megabyte);
   }
 
-  TEST_CASE_FIXTURE(ModelOrigin, "so has one whose latency is as long as its transfers") {
+  TEST_CASE_FIXTURE(ModelOrigin, "a node that cannot read all that arrives adds no request") {
+    latency = 1ms;
+    rate_each = [](double count) { return 300 * megabyte / count; };
+    is_behind = true;
+    (void)run_for(2s);
+    CHECK(window.limit().limit() == 1);
+    CHECK(most_at_once <= 2);  // a request begins while the last one ends
+    rate_each = [](double) { return 5 * megabyte; };
+    is_behind = false;
+    (void)run_for(10s);
+    CHECK(most_at_once == 24);
+  }
+
+  TEST_CASE_FIXTURE(ModelOrigin, "an origin whose latency is as long as its transfers gets 24") {
     latency = 150ms;
     rate_each = [](double) { return 90 * megabyte; };
     (void)run_for(3s);

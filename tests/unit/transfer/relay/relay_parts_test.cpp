@@ -57,6 +57,21 @@ TEST_SUITE("transfer/relay_timer") {
     CHECK(!timer.expects_stripes(rig.now + 1s, ChunkIndex{5}));
   }
 
+  TEST_CASE("with wide stripes only chunks before the first of them count as missed") {
+    SwarmRig rig;
+    RelayTimer& timer = rig.relay.timer;
+    rig.add_wanter(2);
+    for (const std::uint32_t chunk : {1, 5}) {
+      timer.chunk_announced(rig.now, ChunkIndex{chunk});
+      rig.store(chunk + 2);
+    }
+    timer.stripe_announced(rig.now, ChunkIndex{3}, block_bytes);
+    CHECK(!timer.expects_stripes(rig.now, ChunkIndex{5}));
+    timer.stripe_announced(rig.now, ChunkIndex{3}, SwarmRig::chunk_bytes);
+    CHECK(!timer.expects_stripes(rig.now, ChunkIndex{1}));
+    CHECK(timer.expects_stripes(rig.now + 1500ms, ChunkIndex{5}));
+  }
+
   TEST_CASE("the grace period is three times the measured lag") {
     SwarmRig rig;
     RelayTimer& timer = rig.relay.timer;

@@ -114,7 +114,7 @@ TEST_SUITE("transfer/proof") {
     const Digest empty =
         *Digest::parse("sha256:e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855");
     CHECK(verify_chunk(link_proof({}, BlobLayout(0), ChunkIndex{0}), empty, BlobLayout(0),
-                       ChunkIndex{0}, {}));
+                       ChunkIndex{0}, ByteView()));
     // FIPS 180-4 example "abc".
     const Digest abc =
         *Digest::parse("sha256:ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad");
