@@ -23,7 +23,7 @@ constexpr std::uint64_t MiB = limits::MiB;
 /// Of each node. Half of them hash, and the others move and store the bytes.
 constexpr std::size_t processors = 32;
 /// Calibrated with `./dev bench core-thread shards` (docs/design/benchmarks.md).
-constexpr double input_microseconds = 3;
+constexpr double input_microseconds = 6.5;
 // The rows' goals.
 constexpr double gap_max = 5;  // [s] at 50 Mb/s upstream, or more
 // Nobody knows whose key is good before it has tried. Where every second one is, two that log in
@@ -302,7 +302,7 @@ void print_case(const Case& c, const SimOptions& options) {
                                    {"seed", options.seed}};
   if (c.files > 1) params["files"] = c.files;
   if (c.connection_rate) params["connection_mbit"] = *c.connection_rate / mbit;
-  params["core_s_per_gib"] = c.core_cost;
+  params["core_us_per_input"] = c.core_cost;
   if (c.group_loss) params["group_loss"] = *c.group_loss;
   if (!c.is_warm) params["origin_mbit"] = c.origin_rate / mbit;
   nlohmann::ordered_json spread = {{"bound_s", rounded(bound)},
