@@ -118,7 +118,8 @@ def main() -> None:
                         results.append(bench.waggle(row))
             for build, results in runs.items():
                 params = {"mib": options.mib, "config": options.config, "tls": options.tls, **({"build": build} if build else {})}
-                report_ratios(f"floor/{name}", params, [run["cpu"] for run in results], floors, "of the floor's CPU time", row.goal,
+                report_ratios(f"floor/{name}", params, [run["cpu"] for run in results], floors, "of the floor's CPU time",
+                              row.goal,
                               seconds=round(statistics.median(run["seconds"] for run in results), 2))
 
 

@@ -86,6 +86,7 @@ def report_ratios(name: str, params: dict[str, Any], own: list[float], other: li
     value = statistics.median(ratios)
     with open("/proc/cpuinfo") as file:
         has_sha = bool({"sha_ni", "sha2"} & set(file.read().split()))
-    report(name, {**params, "runs": len(own), "sha_instructions": has_sha}, value=value, unit=unit, spread=[ratios[0], ratios[-1]],
+    report(name, {**params, "runs": len(own), "sha_instructions": has_sha}, value=value, unit=unit,
+           spread=[ratios[0], ratios[-1]],
            **({"goal": goal, "met": value <= goal} if goal else {}), own=round(statistics.median(own), 3),
            other=round(statistics.median(other), 3), **figures)

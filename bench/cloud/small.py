@@ -1,7 +1,9 @@
 """What small files cost.
 
-`blobs`: three nodes read 400 new blobs of 20 KB, 32 at once. The value is their CPU time over that for the same bytes as S3 objects.
-`warm`: the time of the first `waggle warm` of a model of 5,000 files of 8 KiB, over a release's. The data directory is on the disk."""
+`blobs`: three nodes read 400 new blobs of 20 KB, 32 at once. The value is their CPU time over that for the same bytes as
+S3 objects.
+`warm`: the time of the first `waggle warm` of a model of 5,000 files of 8 KiB, over a release's. The data directory is on
+the disk."""
 
 import argparse
 import os
@@ -22,7 +24,8 @@ def blobs(options: argparse.Namespace) -> None:
     with Scratch() as for_blobs, Scratch() as for_objects:
         row = ROWS["small-32"]
         sides = RowBench(for_blobs, row, {}, as_objects=False), RowBench(for_objects, row, {}, as_objects=True)
-        runs = [[1000 * side.waggle(tls=False)["cpu_s"] / len(row.sizes) / row.nodes for side in sides] for _ in range(options.runs)]
+        runs = [[1000 * side.waggle(tls=False)["cpu_s"] / len(row.sizes) / row.nodes for side in sides]
+                for _ in range(options.runs)]
     report_ratios("small/blobs", {"nodes": row.nodes}, [run[0] for run in runs], [run[1] for run in runs],
                   "of an object's CPU time, each in ms per node", BLOBS_GOAL)
 

@@ -59,14 +59,16 @@ void when_removable(const boost::asio::any_io_executor& executor, CacheJobs& cac
   spawn(executor, cache.wait_until_removable(), std::move(remove));
 }
 
-std::string why_not_kept(CoreLoop& core, const Config& config, std::uint64_t size) {
+std::string why_not_kept(CoreLoop& core, const ContentPath& content, const Config& config,
+                         std::uint64_t size) {
   const Inventory& inventory = core.inventory();
   const cache::Catalog& catalog = inventory.catalog();
   const std::string start = "downloaded but not cached: ";
   if (core.is_paused()) return start + "this node was paused; run `waggle resume`";
   if (!inventory.disk().is_writable())
     return start + "this node's disk is " + std::string(to_text(inventory.disk().state));
-  const std::uint64_t needed = size + catalog.overhead_of(size) + catalog.reserved();
+  const std::uint64_t needed =
+      size + catalog.overhead_of(size) + catalog.reserved() + content.uncommitted_bytes();
   if (needed > inventory.quota_room_bytes()) return start + full_cache_problem(catalog, size);
   if (needed > inventory.disk_room_bytes())
     return start + "the disk would have less than cache.min_free left; free some space";
@@ -109,7 +111,9 @@ ContentJobs::ContentJobs(const boost::asio::any_io_executor& executor, CoreLoop&
             cache.snapshots(),
             cache.mounts(),
             [&core](const Digest& digest) { return storage_of(core.inventory(), digest); },
-            [&core, &config](std::uint64_t size) { return why_not_kept(core, config, size); },
+            [&core, &content, &config](std::uint64_t size) {
+              return why_not_kept(core, content, config, size);
+            },
             [&content](const content::Place& place, const Digest& digest) {
               return content.provenance().of(digest).has(place);
             }},

@@ -170,7 +170,10 @@ asio::awaitable<std::optional<Result<HubAnswer>>> HubClient::new_git_file(HubRou
       kept(name_of(file, caller.scope())) || lookups_.is_hub_failing() ||
       !listings_.find(file, caller).empty())
     co_return std::nullopt;
+  const BlobOwner owner = question.owner;
   auto answer = co_await lookups_.ask(std::move(question), patience);
+  // Another node has just fetched it. Once its copy is in the index, so is its description.
+  if (lacks_body(answer)) static_cast<void>(co_await with_body(answer, owner));
   if (answer ? !*is_described : answer.error() != MirrorError::timeout) co_return std::nullopt;
   co_return answer;
 }

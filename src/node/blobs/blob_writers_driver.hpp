@@ -37,6 +37,7 @@ class CacheWriters final : public content::BlobWriters {
   [[nodiscard]] std::unique_ptr<content::BlobWriter> create_of_kind(cache::CopyKind kind);
   /// Their blobs are segments of datasets. They take no observer.
   [[nodiscard]] content::BlobWriters& for_datasets() { return datasets_; }
+  [[nodiscard]] std::uint64_t uncommitted_bytes() const { return uncommitted_bytes_; }
 
  private:
   class Writer;

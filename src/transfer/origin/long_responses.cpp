@@ -31,10 +31,12 @@ void LongResponses::set_chunks(FetchId fetch, std::uint32_t next, std::uint32_t 
   response->end = end;
 }
 
-void LongResponses::received(FetchId fetch, std::uint64_t bytes, bool is_behind) {
+void LongResponses::received(TimePoint now, FetchId fetch, std::uint64_t bytes, bool is_behind) {
   const Response* response = find(fetch);
   if (response == nullptr || !response->is_lead) return;
   since_drained_ = is_behind ? since_drained_ + bytes : 0;
+  if (2 * since_drained_ >= backlog_) behind_at_ = now;
+  if (now - behind_at_ >= backlog_memory) backlog_ = 0;
   backlog_ = std::max(since_drained_, backlog_ - std::min(backlog_, bytes / 8));
 }
 

@@ -35,7 +35,7 @@ class LongResponses {
   /// The header has shown the blob's size.
   void set_chunks(FetchId fetch, std::uint32_t next, std::uint32_t end);
   /// @param is_behind  more bytes were already waiting in the socket
-  void received(FetchId fetch, std::uint64_t bytes, bool is_behind);
+  void received(TimePoint now, FetchId fetch, std::uint64_t bytes, bool is_behind);
   void fetch_read(TimePoint now, FetchId fetch);
   /// The response of an incomplete fetch is lost.
   void fetch_ended(FetchId fetch, bool is_complete);
@@ -52,6 +52,9 @@ class LongResponses {
   [[nodiscard]] std::uint64_t lead_backlog() const { return backlog_; }
 
  private:
+  /// A backlog is forgotten if not even half of it has recurred for this long.
+  static constexpr Duration backlog_memory = std::chrono::milliseconds(300);
+
   [[nodiscard]] Response* find(FetchId fetch);
   void close_dropped();
 
@@ -59,6 +62,7 @@ class LongResponses {
   std::vector<Response> responses_;
   std::uint64_t since_drained_ = 0;  ///< bytes of the lead since its socket was last empty
   std::uint64_t backlog_ = 0;        ///< the decaying maximum of that
+  TimePoint behind_at_{};
 };
 
 }  // namespace waggle::transfer

@@ -174,7 +174,7 @@ bool OriginRequests::received(TimePoint now, FetchId id, std::uint64_t bytes, bo
   const std::uint64_t before = fetches_.bytes_arrived(now, id, bytes);
   const std::uint64_t added = bytes - std::min(bytes, before);
   const bool has_room = window_->received(now, id, added, is_behind);
-  responses_.received(id, added, is_behind);
+  responses_.received(now, id, added, is_behind);
   if (fetch.is_read) return has_room;
   if (fetch.is_lead) fetches_.lead_advanced(now, id, time_to_tail(fetch), is_behind);
   if (fetch.end == 0 || bytes < bytes_of(fetch)) {

@@ -1,10 +1,12 @@
 """Models of many small files. `./dev bench mounts many` has their times."""
 
+import concurrent.futures
 import os
 import pathlib
 import shutil
 import signal
 import subprocess
+import time
 
 from harness.cases import Skip, case, expect, expect_equal, long_case
 from harness.mock_hub import MockHub
@@ -46,8 +48,19 @@ def _(context):
     hub.add(MODEL.removeprefix("hf:"), files)
     holder, node = start_nodes(context, hub, hub.config(), {}, {})
     run(holder, "warm", MODEL)
-    expect_equal((hub.count(kind="resolve", method="HEAD"), hub.file_bytes()), (0, 40 * 2000), "HEAD requests, and bytes of files")
+    expect_equal((hub.count(kind="resolve", method="HEAD"), hub.file_bytes()), (0, 40 * 2000), "HEADs, and bytes")
     target = pathlib.Path(context.scratch.dir("got"))
     run(node, "get", MODEL, "--endpoint", node.huggingface, "-o", target)
     expect_equal({name: (target / name).read_bytes() for name in files}, files, "the files")
     expect_equal(hub.file_bytes(), 40 * 2000, "bytes of files from the Hub")
+
+
+@long_case("nodes that warm a model at once share its small files")
+def _(context):
+    hub = MockHub(context.scratch)
+    hub.add(MODEL.removeprefix("hf:"), {f"{number}.json": os.urandom(2000) for number in range(300)})
+    hub.filters.append(lambda request, answer: (time.sleep(0.02), answer(request))[1])  # a distant Hub
+    nodes = start_nodes(context, hub, hub.config(), {}, {}, {}, {})
+    with concurrent.futures.ThreadPoolExecutor(len(nodes)) as pool:
+        list(pool.map(lambda node: run(node, "warm", MODEL), nodes))
+    expect(hub.file_bytes() < 2 * 300 * 2000, f"the Hub sent {hub.count(kind='resolve', method='GET')} files to four nodes")

@@ -142,12 +142,14 @@ TEST_SUITE("transfer/long_responses") {
     CHECK(bytes <= 40 * limits::MiB);
   }
 
-  TEST_CASE("one empty socket does not clear the lead's backlog") {
+  TEST_CASE("one empty socket does not clear the lead's backlog, but 300 ms without one do") {
     SwarmRig rig;
     LongResponses& responses = rig.origin.requests.responses();
     responses.add({FetchId{1}, 4, 16, true});
-    responses.received(FetchId{1}, 1000, true);
-    responses.received(FetchId{1}, 800, false);
+    responses.received(rig.now, FetchId{1}, 1000, true);
+    responses.received(rig.now + 299ms, FetchId{1}, 800, false);
     CHECK(responses.lead_backlog() == 900);
+    responses.received(rig.now + 300ms, FetchId{1}, 1, false);
+    CHECK(responses.lead_backlog() == 0);
   }
 }
