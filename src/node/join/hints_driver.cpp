@@ -3,6 +3,7 @@
 #include "node/join/hints_driver.hpp"
 
 #include "base/io/async_driver.hpp"
+#include "base/io/detached_thread_driver.hpp"
 #include "node/system/log_driver.hpp"
 
 #include <algorithm>
@@ -100,7 +101,7 @@ void HintsDriver::look_up(const HintQuery& query) {
     });
   };
   try {
-    std::thread(std::move(run)).detach();
+    run_detached(std::move(run));
   } catch (const std::system_error& error) {
     book_.handle_failure(deps_.now(), query.name, error.what());
   }

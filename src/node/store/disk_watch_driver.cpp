@@ -3,6 +3,7 @@
 
 #include "base/io/async_driver.hpp"
 #include "base/io/descriptor_driver.hpp"
+#include "base/io/detached_thread_driver.hpp"
 #include "node/system/state_files_driver.hpp"
 
 #include <array>
@@ -31,7 +32,7 @@ class WatchedFileOps final : public cache::PosixFileOps {
     if (!is_main_thread || ::fstat(file, &status) != 0 || status.st_nlink > 0)
       return PosixFileOps::close(file);
     try {
-      std::thread([file] { ::close(file); }).detach();
+      run_detached([file] { ::close(file); });
     } catch (const std::system_error&) {
       PosixFileOps::close(file);
     }

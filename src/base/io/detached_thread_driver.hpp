@@ -1,0 +1,22 @@
+// Starts a thread that nobody joins.
+#pragma once
+
+#include <functional>
+#include <future>
+#include <thread>
+#include <utility>
+
+namespace waggle {
+
+/// The thread waits until it is detached: glibc's pthread_detach() reads freed memory if the thread
+/// ends during the call. Throws std::system_error if no thread can be started.
+inline void run_detached(std::function<void()> work) {
+  std::promise<void> detached;
+  std::thread([work = std::move(work), is_detached = detached.get_future()] {
+    is_detached.wait();
+    work();
+  }).detach();
+  detached.set_value();
+}
+
+}  // namespace waggle
