@@ -11,12 +11,12 @@ namespace waggle {
 /// The thread waits until it is detached: glibc's pthread_detach() reads freed memory if the thread
 /// ends during the call. Throws std::system_error if no thread can be started.
 inline void run_detached(std::function<void()> work) {
-  std::promise<void> detached;
-  std::thread([work = std::move(work), is_detached = detached.get_future()] {
-    is_detached.wait();
+  std::promise<void> released;
+  std::thread([work = std::move(work), is_released = released.get_future()] {
+    is_released.wait();
     work();
   }).detach();
-  detached.set_value();
+  released.set_value();
 }
 
 }  // namespace waggle
