@@ -93,8 +93,9 @@ void ContainerdWatch::list_next() {
   PayloadDriver& payload = content_.payload();
   payload.read_disk<bool>(
       [&payload, digest, is_scarce] {
+        if (!is_scarce) return false;
         const auto blob = payload.open_anywhere(digest);
-        return is_scarce && blob && is_in_page_cache((*blob)->fd(), 0, (*blob)->size());
+        return blob && is_in_page_cache((*blob)->fd(), 0, (*blob)->size());
       },
       [&payload, digest, go_on](bool is_cheap) {
         if (!is_cheap) return go_on(false);

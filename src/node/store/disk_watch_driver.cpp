@@ -9,7 +9,6 @@
 #include <array>
 #include <atomic>
 #include <system_error>
-#include <thread>
 #include <utility>
 
 #include <fcntl.h>

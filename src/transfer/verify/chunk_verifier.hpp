@@ -19,7 +19,6 @@
 
 #include <map>
 #include <optional>
-#include <set>
 #include <span>
 #include <variant>
 #include <vector>
@@ -88,7 +87,7 @@ class ChunkVerifier {
   void submit_waiting();
   /// An attestation has come: submits the chunks that were waiting for its link.
   void link_arrived();
-  /// Submits the chunks that wait for links, which are then hashed twice.
+  /// On each tick: submits the chunks that have waited since the last one. They are hashed twice.
   void stop_awaiting_links();
 
   /// Takes the record of a resumed chunk from this node's journal, which holds only checked ones.
