@@ -33,6 +33,7 @@ int real_sha256_update(SHA256_CTX*, const void*, std::size_t) asm("__real_SHA256
 int sha256_update(SHA256_CTX*, const void*, std::size_t) asm("__wrap_SHA256_Update");
 int real_sha256_final(unsigned char*, SHA256_CTX*) asm("__real_SHA256_Final");
 int sha256_final(unsigned char*, SHA256_CTX*) asm("__wrap_SHA256_Final");
+std::size_t sha256_lanes() asm("__wrap__ZN6waggle12sha256_lanesEv");
 void real_blake3_update(void*, const void*, std::size_t) asm("__real_blake3_hasher_update");
 void blake3_update(void*, const void*, std::size_t) asm("__wrap_blake3_hasher_update");
 std::uint64_t real_xxh3(const void*, std::size_t, std::uint64_t) asm("__real_XXH3_64bits_withSeed");
@@ -69,6 +70,9 @@ std::uint64_t hashed_bytes(const SHA256_CTX& context) {
 }
 
 }  // namespace
+
+// As with SHA instructions. The vector code would hash the payload that is not there.
+std::size_t sha256_lanes() { return 1; }
 
 int sha256_update(SHA256_CTX* context, const void* data, std::size_t size) {
   if (!is_payload(size)) return real_sha256_update(context, data, size);

@@ -4,6 +4,7 @@ executable('floor_node', 'floor_node.cpp', implicit_include_directories: false, 
 # waggled's own libraries, with the functions that touch payload replaced by those of hollow.cpp.
 hollow_link_args = []
 foreach symbol : ['SHA256_Update', 'SHA256_Final', 'blake3_hasher_update', 'pread64', 'pwritev64', 'sendfile64',
+    '_ZN6waggle12sha256_lanesEv',
     'XXH3_64bits_withSeed', 'XXH3_64bits_update', 'XXH3_64bits_withSeed_dispatch', 'XXH3_64bits_update_dispatch',
     '_ZN6waggle8transfer13SessionSealer12seal_payloadERKNS0_13PayloadHeaderESt4spanIKSt4byteLm18446744073709551615EES5_IS6_Lm18446744073709551615EE',
     '_ZN6waggle8transfer13SessionOpener12open_payloadERKNS0_6RecordERKSt8functionIFSt4spanISt4byteLm18446744073709551615EERKNS0_13PayloadHeaderEEE',
