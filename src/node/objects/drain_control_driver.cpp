@@ -21,6 +21,7 @@ using DrainState = objects::HandoverStatus::State;
 
 constexpr Duration drain_follow_interval = std::chrono::milliseconds(100);
 constexpr Duration drain_unread_max = std::chrono::seconds(5);
+constexpr Duration drain_mark_wait_max = std::chrono::seconds(4);
 
 const char* drain_state_text(DrainState state) {
   switch (state) {
@@ -49,7 +50,7 @@ DrainControl::DrainControl(StateWriter& writer, CoreLoop& core, ObjectTableDrive
 ops::DrainInfo DrainControl::start(bool stays) {
   stays_ = stays;
   is_following_ = true;
-  done_at_.reset();
+  ended_at_.reset();
   core_.distributor().drain(core_.now());
   core_.pump();
   const bool was_active = is_active();
@@ -62,7 +63,7 @@ ops::DrainInfo DrainControl::start(bool stays) {
 ops::DrainInfo DrainControl::progress() {
   follow(true);
   const objects::HandoverStatus status = table_.handover();
-  return {drain_state_text(status.state),
+  return {drain_state_text(awaits_mark() ? DrainState::running : status.state),
           stays_,
           status.objects,
           status.objects_left,
@@ -76,27 +77,51 @@ bool DrainControl::is_active() const {
   return state == DrainState::running || state == DrainState::done;
 }
 
-void DrainControl::follow(bool is_watched) {
-  if (!is_following_) return;
+bool DrainControl::awaits_mark() const {
+  return mark_writes_ > 0 && ended_at_ && core_.now() - *ended_at_ < drain_mark_wait_max;
+}
+
+void DrainControl::record_end() {
   const objects::HandoverStatus status = table_.handover();
-  const std::string mark = data_dir_ + std::string(JournalFile::drained_name);
-  if (status.state == DrainState::failed) {
-    is_following_ = false;
-    writer_.run([mark] { return cache::posix_file_ops().unlink(mark); });
+  const bool is_done = status.state == DrainState::done;
+  ended_at_ = core_.now();
+  ++mark_writes_;
+  // The write fails if the node has no table, and an uninstaller then needs no mark.
+  writer_.run(
+      [is_done, mark = data_dir_ + std::string(JournalFile::drained_name)] {
+        return is_done ? write_file_atomically(mark, "", 0644)
+                       : cache::posix_file_ops().unlink(mark);
+      },
+      [this, is_done](const Result<void>& written) {
+        --mark_writes_;
+        if (!is_done || written ||
+            written.error() == boost::system::errc::no_such_file_or_directory)
+          return;
+        logger(LogModule::objects)
+            .warn("cannot write {}{}: {}; uninstallers will not know that this node is drained",
+                  data_dir_, JournalFile::drained_name, written.error().message());
+      });
+  if (!is_done) {
     logger(LogModule::objects)
         .error("this node cannot be drained and stays a member: {}",
                printable_text(status.problem));
+  } else if (status.objects > 0) {
+    logger(LogModule::objects).info("all replicas are handed over; this node may be removed");
+  }
+}
+
+void DrainControl::follow(bool is_watched) {
+  if (!is_following_) return;
+  const DrainState state = table_.handover().state;
+  if (state == DrainState::failed) {
+    is_following_ = false;
+    record_end();
     core_.distributor().drain(core_.now(), core_.is_draining());
     return core_.pump();
   }
-  if (status.state == DrainState::done && !done_at_) {
-    done_at_ = core_.now();
-    // It fails if the node has no table, and an uninstaller then needs no mark.
-    writer_.run([mark] { return write_file_atomically(mark, "", 0644); });
-    if (status.objects > 0)
-      logger(LogModule::objects).info("all replicas are handed over; this node may be removed");
-  }
-  if (done_at_ && (stays_ || is_watched || core_.now() - *done_at_ >= drain_unread_max)) {
+  if (state == DrainState::done && !ended_at_) record_end();
+  if (ended_at_ && !awaits_mark() &&
+      (stays_ || is_watched || core_.now() - *ended_at_ >= drain_unread_max)) {
     is_following_ = false;
     if (!stays_) shut_down_();
     return;

@@ -32,6 +32,10 @@ class DrainControl {
  private:
   /// Acts on the end of the hand-over. @param is_watched  the result is being reported
   void follow(bool is_watched);
+  /// Logs the result, and writes or removes the mark that uninstallers look for.
+  void record_end();
+  /// The result is not reported before the mark agrees with it, unless the disk hangs.
+  [[nodiscard]] bool awaits_mark() const;
 
   StateWriter& writer_;
   CoreLoop& core_;
@@ -41,7 +45,8 @@ class DrainControl {
   boost::asio::steady_timer timer_;
   bool stays_ = false;
   bool is_following_ = false;
-  std::optional<TimePoint> done_at_;
+  std::optional<TimePoint> ended_at_;  ///< of the hand-over, done or failed
+  unsigned mark_writes_ = 0;           ///< that are under way
 };
 
 }  // namespace waggle::node

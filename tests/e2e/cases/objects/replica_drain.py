@@ -3,6 +3,7 @@
 import concurrent.futures
 import os
 
+from harness.buckets.machine_faults import can_preload
 from harness.buckets.replicas import (
     ONE_REPLICA,
     TIMEOUT,
@@ -24,7 +25,8 @@ from harness.buckets.replicas import (
     wait_members,
     wait_replicated,
 )
-from harness.cases import case, expect, expect_equal, long_case
+from harness.cases import Skip, case, expect, expect_equal, long_case
+from harness.cluster import program
 from harness.image import MIB
 from harness.objects import idle_nodes
 from harness.process import wait_for
@@ -93,6 +95,18 @@ def _(context):
     expect(not is_marked_drained(node), "the node is still marked as drained after a restart")
     put_objects([node], [5000], "last")
     expect_equal(held([node]), 1, "its replicas after a PUT through it")
+
+
+@case("on a slow disk, drain ends only when the mark for uninstallers is written")
+def _(context):
+    if not can_preload():
+        raise Skip("no library can be preloaded before the sanitizer's runtime")
+    *_, node = nodes = start_bucket(context, 3).nodes
+    stop([node])
+    node.start({"LD_PRELOAD": program("tests/slow_sync/slow_sync.so")})
+    wait_members(nodes)
+    expect_drained(node, "--stay")
+    expect(is_marked_drained(node), "the node is not marked as drained")
 
 
 @long_case("a drain that would leave fewer nodes than replicas fails, and the node goes on")
