@@ -95,9 +95,8 @@ content::BlobRef blob_of_holders(const Digest& digest, std::uint64_t size, BlobO
 }
 
 asio::awaitable<void> store_small_blob(content::BlobStore* store, BlobOwner owner,
-                                       SharedText bytes) {
+                                       SharedText bytes, Digest digest) {
   constexpr Duration time_max = std::chrono::seconds(2);
-  const Digest digest = sha256_of(as_bytes(*bytes));
   store->note_supplier(digest, owner.supply);
   const auto known = store->known(digest);
   if ((known && known->source == content::Source::local) || !store->can_store()) co_return;

@@ -34,10 +34,10 @@ struct BlobOwner {
 [[nodiscard]] content::BlobRef blob_of_holders(const Digest& digest, std::uint64_t size,
                                                BlobOwner owner);
 
-/// Stores the bytes under their sha256. Returns when they are announced, or after 2 s.
+/// Stores the bytes under `digest`, their sha256. Returns when they are announced, or after 2 s.
 /// @param store  must outlive the coroutine
 boost::asio::awaitable<void> store_small_blob(content::BlobStore* store, BlobOwner owner,
-                                              SharedText bytes);
+                                              SharedText bytes, Digest digest);
 
 /// Reads a blob from the cache or from its holders, in 3 s at most; no origin is asked.
 /// @param is_new  a node has just stored it, so its announcement may still be under way

@@ -81,18 +81,29 @@ void CoreLoop::pump() {
   is_pumping_ = true;
   run_or_terminate([this] { deliver_outputs(); });
   is_pumping_ = false;
+  // The inputs that are ready now run first, and their messages share the datagrams.
+  if (distributor_.has_unsent_claims() && !std::exchange(is_flush_posted_, true)) {
+    post_task(timer_.get_executor(), [this] {
+      is_flush_posted_ = false;
+      if (is_stopped_) return;
+      while (const auto transmit = distributor_.poll_transmit()) outputs_.transmit(*transmit);
+      pump();
+    });
+  }
   is_timer_stale_ = is_in_batch_;
   if (is_in_batch_) return;
   const auto deadline = distributor_.poll_timeout();
   const auto wake =
       deadline ? started_ + deadline->time_since_epoch() : asio::steady_timer::time_point::max();
-  if (timer_.expiry() != wake) timer_.expires_at(wake);
+  // Most inputs postpone the deadline, and an early wake-up costs less than moving it each time.
+  const bool is_unset = timer_.expiry() < started_;
+  if (is_unset || wake < timer_.expiry()) timer_.expires_at(wake);
 }
 
 void CoreLoop::deliver_outputs() {
   for (bool moved = true; moved;) {
     moved = false;
-    while (const auto transmit = distributor_.poll_transmit()) {
+    while (const auto transmit = distributor_.poll_transmit(true)) {
       outputs_.transmit(*transmit);
       moved = true;
     }
@@ -116,7 +127,9 @@ asio::awaitable<void> CoreLoop::deliver_timeouts() {
   while (!is_stopped_) {
     const auto [cancelled] = co_await timer_.async_wait(no_throw);
     if (cancelled) continue;  // pump() moved the deadline
-    distributor_.handle_timeout(now());
+    timer_.expires_at(asio::steady_timer::time_point::max());
+    if (const auto due = distributor_.poll_timeout(); due && *due <= now())
+      distributor_.handle_timeout(now());
     pump();
     // A deadline that is already due must not turn this loop into a busy wait.
     if (timer_.expiry() <= std::chrono::steady_clock::now())

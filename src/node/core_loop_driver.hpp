@@ -86,7 +86,8 @@ class CoreLoop {
   boost::asio::steady_timer timer_;
   bool is_pumping_ = false;
   bool is_in_batch_ = false;
-  bool is_timer_stale_ = false;  ///< a pump in this batch left the timer as it was
+  bool is_flush_posted_ = false;  ///< of the claim messages
+  bool is_timer_stale_ = false;   ///< a pump in this batch left the timer as it was
   bool is_draining_ = false;
   bool is_stopped_ = false;
 };

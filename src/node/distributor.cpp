@@ -23,6 +23,7 @@ enum class Channel : std::uint8_t { exchange = 1, gossip = 2, objects = 3, direc
 
 /// Kinds of sealed app payloads.
 constexpr std::uint8_t app_kind_claims = 1;
+constexpr std::uint8_t app_kind_claim_bundle = 10;
 constexpr std::size_t app_messages_max = 64;
 
 constexpr Duration bulk_wait_max = std::chrono::seconds(3);
@@ -277,6 +278,9 @@ bool Distributor::route_gossip() {
             pass_changes();
             if (item.kind == app_kind_claims) {
               exchange_.handle_claim(now_, item.from, item.payload);
+            } else if (item.kind == app_kind_claim_bundle) {
+              for (const ByteView message : ClaimBundles::split(item.payload))
+                exchange_.handle_claim(now_, item.from, message);
             } else if (app_messages_.size() < app_messages_max) {
               app_messages_.push_back(std::move(item));
             }
@@ -308,11 +312,14 @@ bool Distributor::route_exchange() {
           if constexpr (std::is_same_v<T, transfer::EnsureSession>) {
             ensure_session(item.node);
           } else if constexpr (std::is_same_v<T, transfer::SendClaim>) {
-            gossip_.send_app(now_, item.to, app_kind_claims, item.payload);
+            send_claim(item.to, item.payload);
           } else if constexpr (std::is_same_v<T, transfer::SendControl>) {
             commands_.push_back(
                 transfer::SendControl{item.session, on_channel(Channel::exchange, item.message)});
           } else if constexpr (std::is_same_v<T, transfer::CreateBlob>) {
+            // An earlier release may have left a journal.
+            if (inventory_.catalog().find_partial(item.key.digest, item.key.origin) != nullptr)
+              item.is_temporary = false;
             if (inventory_.begin_download(now_, item)) return commands_.push_back(std::move(item));
             exchange_.blob_opened(now_, item.swarm, std::nullopt);
           } else if constexpr (std::is_same_v<T, transfer::CloseBlob>) {
@@ -331,6 +338,25 @@ bool Distributor::route_exchange() {
         *output);
   }
   return routed;
+}
+
+void Distributor::send_claim(const NodeId& to, ByteView message) {
+  const gossip::Member* member = gossip_.find(to);
+  if (member != nullptr && member->version_max >= claim_bundles_version) {
+    if (bundles_.add(to, message, gossip_.app_payload_bytes_max())) return;
+    flush_claims();
+  }
+  gossip_.send_app(now_, to, app_kind_claims, message);
+}
+
+void Distributor::flush_claims() {
+  for (const auto& [to, bundle] : bundles_.take())
+    gossip_.send_app(now_, to, app_kind_claim_bundle, bundle);
+}
+
+std::optional<gossip::Transmit> Distributor::poll_transmit(bool holds_claims) {
+  if (!holds_claims) flush_claims();
+  return gossip_.poll_transmit();
 }
 
 void Distributor::serve(TimePoint now, const Digest& digest, std::optional<std::uint64_t> size) {

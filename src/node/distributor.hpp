@@ -10,6 +10,7 @@
 #include "base/time.hpp"
 #include "gossip/gossip.hpp"
 #include "node/store/holder_hints.hpp"
+#include "node/network/claim_bundles.hpp"
 #include "node/store/inventory.hpp"
 #include "node/system/pause_switch.hpp"
 #include "transfer/exchange.hpp"
@@ -74,6 +75,8 @@ inline constexpr std::uint8_t directory_version = 4;
 inline constexpr std::uint8_t write_sync_version = 5;
 /// From this version on, members divide a holder's blob by whole chunks on fast links.
 inline constexpr std::uint8_t chunk_shares_version = 5;
+/// From this version on, members take several claim messages in one datagram.
+inline constexpr std::uint8_t claim_bundles_version = 5;
 
 using Command =
     std::variant<Dial, RemoveBlob, RemovePartial, PersistIncarnation, PersistTold, ReportClone,
@@ -160,7 +163,9 @@ class Distributor final : private transfer::ClusterView, private Inventory::Host
   [[nodiscard]] const PauseSwitch& pause_switch() const { return pause_; }
 
   // Outputs.
-  [[nodiscard]] std::optional<gossip::Transmit> poll_transmit() { return gossip_.poll_transmit(); }
+  /// @param holds_claims  claim messages stay, to share datagrams with those of the next inputs
+  [[nodiscard]] std::optional<gossip::Transmit> poll_transmit(bool holds_claims = false);
+  [[nodiscard]] bool has_unsent_claims() const { return !bundles_.empty(); }
   [[nodiscard]] std::optional<Command> poll_command();
   /// APP datagrams other than the exchange's. Those beyond app_messages_max unread are dropped.
   /// An empty one of kind `directory` tells that a session with that node has ended.
@@ -218,6 +223,8 @@ class Distributor final : private transfer::ClusterView, private Inventory::Host
 
   bool route_gossip();  ///< true when it moved anything
   bool route_exchange();
+  void send_claim(const NodeId& to, ByteView message);
+  void flush_claims();
   void ensure_session(const NodeId& node);
   [[nodiscard]] bool advertises(const NodeId& node, const Endpoint& remote) const;
   void close_session_if_moved(const NodeId& node);
@@ -233,6 +240,7 @@ class Distributor final : private transfer::ClusterView, private Inventory::Host
   transfer::Exchange exchange_;
   Inventory inventory_;
   std::deque<Command> commands_;
+  ClaimBundles bundles_;
   std::deque<gossip::AppMessage> app_messages_;
   bool have_members_changed_ = false;
   std::map<SessionId, NodeId> sessions_;

@@ -278,14 +278,14 @@ std::optional<SwarmId> Exchange::open(TimePoint now, const SwarmKey& key,
   auto swarm = std::make_unique<Swarm>(impl_->context, id, key, now);
   if (size_hint) swarm->hint_size(now, *size_hint);
   impl_->swarms.add(std::move(swarm));
-  impl_->settle(now);
+  impl_->settle_woken(now);
   return id;
 }
 
 void Exchange::add_reader(TimePoint now, SwarmId swarm, ReaderId reader, std::uint64_t offset,
                           bool lazy, std::uint64_t end) {
   if (Swarm* found = impl_->swarms.wake(swarm)) found->add_reader(now, reader, offset, lazy, end);
-  impl_->settle(now);
+  impl_->settle_woken(now);
 }
 
 void Exchange::expect_ranges(SwarmId swarm) {
@@ -356,6 +356,7 @@ void Exchange::handle_claim(TimePoint now, const NodeId& from, ByteView payload)
     if (!is_banned) impl_->leases.handle_message(now, from, *lease);
   } else {
     impl_->claims.handle_message(now, from, payload, !is_banned);
+    return impl_->settle_woken(now);  // a granted permit wakes those that wait
   }
   impl_->settle(now);
 }
@@ -592,8 +593,9 @@ void Exchange::link_hashed(TimePoint now, SwarmId swarm, ChunkIndex chunk,
 }
 
 void Exchange::blob_committed(TimePoint now, SwarmId swarm, bool ok) {
-  if (Swarm* found = impl_->swarms.wake(swarm)) found->blob_committed(now, ok);
-  impl_->settle(now);
+  Swarm* found = impl_->swarms.wake(swarm);
+  if (found != nullptr) found->blob_committed(now, ok);
+  impl_->settle_soon(now, found);
 }
 
 void Exchange::store_hung(TimePoint now) {

@@ -150,6 +150,7 @@ struct CreateBlob {
   SwarmId swarm{};
   SwarmKey key;
   std::uint64_t size = 0;
+  bool is_temporary = false;  ///< it needs no journal, because it is never resumed
 };
 /// Hash the buffered bytes of (swarm, chunk, source) against the proof and, if they match, store
 /// them with `record` (the serialized CREC; empty for a link). Answer: chunk_verified. A buffer of

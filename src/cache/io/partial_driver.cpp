@@ -204,7 +204,7 @@ bool Partial::retire() {
 
 Result<void> Partial::append(std::unique_lock<std::mutex>& lock,
                              const std::function<Bytes(JournalWriter&)>& make) {
-  if (kept_bytes_) return {};
+  if (is_in_memory() || is_temporary()) return {};
   Result<void> written = CacheError::limit_exceeded;
   ++appenders_;
   lock.unlock();

@@ -81,6 +81,8 @@ class Partial {
   /// Chunks that failed their checksum since the last call; they are no longer held.
   [[nodiscard]] std::vector<ChunkIndex> take_dropped();
   [[nodiscard]] bool is_in_memory() const { return kept_bytes_.has_value(); }
+  /// See StoreDriver::begin_temporary.
+  [[nodiscard]] bool is_temporary() const { return !temporary_path_.empty(); }
   /// The data file's descriptor, for sendfile of held chunks that were written or read by this
   /// process.
   [[nodiscard]] int fd() const { return data_.descriptor(); }
@@ -127,6 +129,7 @@ class Partial {
   const std::string directory_;
   const JournalHeader header_;
   const BlobLayout layout_;
+  std::string temporary_path_;  // not empty: of the only file
   File data_;
   File journal_;
   WriteBack write_back_;

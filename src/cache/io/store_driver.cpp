@@ -238,9 +238,46 @@ Result<void> StoreDriver::publish(Partial& partial) {
   return ops_.sync_directory(directory);
 }
 
-// Its name is that of an unfinished sidecar, which every release deletes when it starts.
+std::string StoreDriver::temporary_path() {
+  return paths_.sidecar(sha256_of({})) + ".tmp" + std::to_string(++temporary_count_);
+}
+
+Result<void> StoreDriver::place(const std::string& path, const MidstateList& proof) {
+  auto result = write_sidecar(proof);
+  if (result) result = make_blob_directory(proof.digest);
+  if (result.error() == CacheError::not_found && restore_layout())
+    result = make_blob_directory(proof.digest);
+  return result ? rename_over(path, paths_.blob(proof.digest)) : result;
+}
+
+Result<PartialHandle> StoreDriver::begin_temporary(const Digest& digest, std::uint64_t size) {
+  if (size > limits::blob_bytes_max) return CacheError::invalid;
+  PartialHandle partial(new Partial(ops_, {}, {.digest = digest, .origin = {}, .size = size}));
+  partial->temporary_path_ = temporary_path();
+  auto file = create_file(partial->temporary_path_);
+  if (!file) return file.error();
+  partial->data_ = *std::move(file);
+  if (const auto sized = partial->data_.truncate(size); !sized) {
+    static_cast<void>(discard(*partial));
+    return sized.error();
+  }
+  partial->note_own_write();
+  return partial;
+}
+
+Result<void> StoreDriver::commit_temporary(Partial& partial, const MidstateList& proof) {
+  WAGGLE_ASSERT(partial.is_temporary() && proof.size == partial.layout().size());
+  const std::lock_guard commit_lock(partial.commit_mutex_);
+  auto result = partial.seal();
+  if (result) result = place(partial.temporary_path_, proof);
+  if (!result) return result;
+  partial.set_phase(Partial::Phase::committed);
+  partial.set_read_only();
+  return ops_.sync_directory(paths_.blob_directory(proof.digest));
+}
+
 Result<std::shared_ptr<NewBlob>> StoreDriver::begin_new() {
-  std::string path = paths_.sidecar(sha256_of({})) + ".tmp" + std::to_string(++temporary_count_);
+  std::string path = temporary_path();
   auto file = create_file(path);
   if (!file) return file.error();
   return std::make_shared<NewBlob>(*std::move(file), std::move(path));
@@ -252,19 +289,18 @@ Result<void> StoreDriver::commit_new(const NewBlob& blob) {
 }
 
 Result<void> StoreDriver::commit_copy(const NewBlob& blob) {
-  const MidstateList proof = blob.proof();
   auto result = blob.sync();
-  if (result) result = restore_layout();
-  if (result) result = write_sidecar(proof);
-  if (result) result = make_blob_directory(proof.digest);
-  if (result) result = rename_over(blob.path(), paths_.blob(proof.digest));
+  if (result) result = place(blob.path(), blob.proof());
   if (result) static_cast<void>(blob.file().set_read_only());
   return result;
 }
 
 Result<void> StoreDriver::close(const PartialHandle& partial) {
   const std::lock_guard commit_lock(partial->commit_mutex_);
-  if (!partial->retire()) return {};
+  const bool was_open = partial->retire();
+  if (partial->is_temporary() && partial->phase() != Partial::Phase::committed)
+    return discard(*partial);
+  if (!was_open) return {};
   const std::lock_guard lock(mutex_);
   open_.erase({partial->digest(), partial->origin()});
   return {};
@@ -281,6 +317,7 @@ Result<void> StoreDriver::abandon(const PartialHandle& partial) {
 }
 
 Result<void> StoreDriver::discard(Partial& partial) {
+  if (partial.is_temporary()) return ops_.unlink(partial.temporary_path_);
   // A handle that was closed before may outlive a newer partial of the same name: its files are
   // not ours.
   if (!is_current(partial)) return {};

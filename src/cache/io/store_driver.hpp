@@ -89,6 +89,10 @@ class StoreDriver {
   [[nodiscard]] Result<PartialHandle> begin(const Digest& digest, const std::string& origin,
                                             std::uint64_t size,
                                             Existing existing = Existing::refuse);
+  /// A partial of one file, without a journal. close() and a restart delete it.
+  [[nodiscard]] Result<PartialHandle> begin_temporary(const Digest& digest, std::uint64_t size);
+  /// commit() for such a partial, which becomes the blob that `proof` names.
+  Result<void> commit_temporary(Partial& partial, const MidstateList& proof);
   /// Makes the blob complete and durable: checks resumed chunks nobody has read yet, syncs the
   /// data, writes the sidecar, renames into blobs/, syncs the directories. Reads through the handle
   /// go on working, writes are closed. May be called again after an error other than closed.
@@ -174,6 +178,10 @@ class StoreDriver {
   /// The directory exists afterwards, also after a power loss.
   Result<void> make_blob_directory(const Digest& digest);
   Result<void> publish(Partial& partial);
+  /// The name of an unfinished sidecar, which every release deletes when it starts.
+  [[nodiscard]] std::string temporary_path();
+  /// Makes the synced file at `path` a blob.
+  Result<void> place(const std::string& path, const MidstateList& proof);
   /// Deletes the files of a closed partial, unless a newer one has its name; `commit_mutex_` is
   /// held.
   Result<void> discard(Partial& partial);

@@ -122,7 +122,7 @@ asio::awaitable<std::optional<Result<HubAnswer>>> HubLookups::attempt(
   const bool is_throttled = answer && answer->record.status == 429;
   if (answer && answer->body) {
     flight->answer(answer);  // this node's callers need not wait for the disk
-    co_await store_small_blob(&store_, question.owner, answer->body);
+    co_await store_small_blob(&store_, question.owner, answer->body, answer->record.digest.value());
   }
   share(question, answer);
   if (!is_throttled) co_return answer;

@@ -165,14 +165,14 @@ void PayloadDriver::begin_partial(const transfer::CreateBlob& command,
                                   const std::shared_ptr<Open>& open, Created done) {
   run_on(
       open->is_in_memory ? calculators() : lifecycle_,
-      [&store = store_, open, key = command.key, size = command.size] {
+      [&store = store_, open, key = command.key, size = command.size, is_temporary = command.is_temporary] {
         if (open->is_in_memory)
           return cache::Partial::in_memory(key.digest, size,
                                            transfer::is_narrow(key)
                                                ? transfer::narrow_window_bytes
                                                : transfer::transient_kept_bytes);
         // A file at the blob's path is a stray one, or a copy that this reader may not have.
-        auto begun =
+        auto begun = is_temporary ? store.begin_temporary(key.digest, size) :
             store.begin(key.digest, key.origin, size, cache::StoreDriver::Existing::replace);
         if (begun) open->made = *begun;
         return begun;
@@ -278,7 +278,11 @@ void PayloadDriver::commit_blob(const transfer::CommitBlob& command,
       committers_.get_executor(),
       [&store = store_, partial,
        midstates = command.midstates]() -> std::optional<cache::FileStamp> {
-        if (!partial || !store.commit(partial, midstates)) return std::nullopt;
+        if (!partial) return std::nullopt;
+        const auto committed = partial->is_temporary()
+            ? store.commit_temporary(*partial, {partial->digest(), partial->layout().size(), midstates})
+            : store.commit(partial, midstates);
+        if (!committed) return std::nullopt;
         return stamp_of(partial->fd());
       },
       [this, partial, done = std::move(done)](const std::optional<cache::FileStamp>& committed) {

@@ -100,20 +100,20 @@ bool Inventory::begin_download(TimePoint now, const transfer::CreateBlob& create
   if (!evict_for(missing, &own, {expected_kind(digest), now}) ||
       !catalog_.begin(now, digest, origin, create.size))
     return false;
-  partials_[create.swarm] = create.key;
+  partials_[create.swarm] = create;
   return true;
 }
 
 void Inventory::chunk_ready(TimePoint now, const transfer::ChunkReady& ready) {
   const auto partial = partials_.find(ready.swarm);
   if (partial == partials_.end()) return;
-  catalog_.chunk_stored(now, partial->second.digest, partial->second.origin, ready.chunk);
+  catalog_.chunk_stored(now, partial->second.key.digest, partial->second.key.origin, ready.chunk);
 }
 
 void Inventory::committed(TimePoint now, const transfer::SwarmCommitted& done) {
   const auto partial = partials_.find(done.swarm);
   WAGGLE_ASSERT(partial != partials_.end());
-  catalog_.commit(now, partial->second.digest, partial->second.origin,
+  catalog_.commit(now, partial->second.key.digest, partial->second.key.origin,
                   holds_.is_protected(done.digest));
   partials_.erase(partial);
   blob_stored(now, done.digest, done.size);
@@ -122,9 +122,9 @@ void Inventory::committed(TimePoint now, const transfer::SwarmCommitted& done) {
 void Inventory::close_blob(TimePoint now, const transfer::CloseBlob& close) {
   const auto partial = partials_.find(close.swarm);
   if (partial == partials_.end()) return;
-  const auto& [digest, origin] = partial->second;
+  const auto& [digest, origin] = partial->second.key;
   catalog_.end(now, digest, origin);
-  if (close.discard) catalog_.erase({digest, origin});
+  if (close.discard || partial->second.is_temporary) catalog_.erase({digest, origin});
   partials_.erase(partial);
 }
 

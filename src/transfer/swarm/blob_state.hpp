@@ -78,9 +78,11 @@ class BlobState {
   [[nodiscard]] bool trusts_only_own_fetches() const { return trust_ == Trust::own_fetches_only; }
   /// True if some chunk since the last clear_chunks() did not come straight from the origin.
   [[nodiscard]] bool has_foreign_chunks() const { return has_foreign_chunks_; }
+  /// True for less than one block, which is not worth a relay, a signature or a journal.
+  [[nodiscard]] bool is_small() const { return size_ && *size_ < block_bytes; }
   /// True if chunks may travel as relayed stripes. False while the size is unknown.
   [[nodiscard]] bool may_relay() const {
-    return node_.config().relays && !is_recovering() && size_ && *size_ >= block_bytes;
+    return node_.config().relays && !is_recovering() && size_ && !is_small();
   }
 
   /// After a new size the caller must call clear_chunks().

@@ -19,6 +19,7 @@ unit_programs += {'node': {'sources': files(
   'names/name_journal_test.cpp',
   'names/pin_slots_test.cpp',
   'names/shared_lookup_test.cpp',
+  'network/claim_bundles_test.cpp',
   'network/crec_checker_test.cpp',
   'objects/backed_names_test.cpp',
   'segments/directory_test.cpp',

@@ -111,8 +111,9 @@ void Net::fetch_step(Node& node, FetchId id) {
     const auto blocks = blocks_of(store.layout, chunk, {node.signs_true_hashes ? 0 : variant});
     const auto link =
         link_of(store.key, store.layout, chunk, variant, node.exchange->state_before(swarm, chunk));
-    CHECK(node.exchange->crec_signer(swarm)->sign(chunk, blocks, link).to_record().size() ==
-          record_bytes(link));
+    const auto signer = node.exchange->crec_signer(swarm);
+    CHECK(signer.has_value() == (store.layout.size() >= limits::block_bytes));
+    if (signer) CHECK(signer->sign(chunk, blocks, link).to_record().size() == record_bytes(link));
     fetch->second.received += bytes;
     node.exchange->fetch_progress(now_, id, fetch->second.received);
     pump(node);

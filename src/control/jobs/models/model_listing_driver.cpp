@@ -131,7 +131,7 @@ asio::awaitable<std::string> find_model_blobs(ModelJobDeps deps, ModelRequest re
   const cache::Catalog& catalog = deps.job.core.inventory().catalog();
   for (const auto& document : listed.documents) {
     // The listing may have stored it just now, and a download under way cannot be deleted.
-    co_await mirror::store_small_blob(&deps.job.store, owner, document.second);
+    co_await mirror::store_small_blob(&deps.job.store, owner, document.second, document.first);
     const TimePoint deadline = steady_now() + warm_stall_time_max;
     while (catalog.is_being_downloaded(document.first) && steady_now() < deadline)
       co_await sleep_for(std::chrono::milliseconds(10));

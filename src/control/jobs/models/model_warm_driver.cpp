@@ -349,7 +349,7 @@ class ModelWarm final : public CacheJob, public std::enable_shared_from_this<Mod
     for (int attempt = 0; !is_over() && attempt < model_attempts_max; ++attempt) {
       const mirror::BlobOwner owner =
           deps_.hub.owner_of(request_.model.info_route(), request_.caller);
-      co_await mirror::store_small_blob(&deps_.job.store, owner, bytes);
+      co_await mirror::store_small_blob(&deps_.job.store, owner, bytes, digest);
       if (is_over()) break;
       const bool is_stored = co_await blobs_.wait_stored(digest);
       if (is_stored) co_return true;

@@ -498,6 +498,36 @@ TEST_SUITE("cache/store_driver") {
     }
   }
 
+  TEST_CASE("a temporary partial is one file, which a commit, a close or a restart takes away") {
+    const ScratchDirectory scratch;
+    auto store = open_real(scratch);
+    const std::size_t files = files_below(scratch.data());
+    const TestBlob blob(20'000, 1);
+    const PartialHandle partial = *store->begin_temporary(sha256_of({}), blob.bytes.size());
+    const MidstateList proof{blob.digest, blob.bytes.size(), {}};
+    CHECK(store->commit_temporary(*partial, proof).error() == CacheError::incomplete);
+    REQUIRE(write(partial, blob, 0));
+    CHECK(files_below(scratch.data()) == files + 1);
+    SUBCASE("commit") {
+      REQUIRE(store->commit_temporary(*partial, proof));
+      REQUIRE(store->close(partial));
+      Bytes read(blob.bytes.size());
+      REQUIRE(store->open_blob(blob.digest).value()->read(0, read));
+      CHECK(read == blob.bytes);
+      CHECK(store->proven_size(blob.digest) == blob.bytes.size());
+      REQUIRE(store->remove(blob.digest, false));
+    }
+    SUBCASE("close") {
+      REQUIRE(store->close(partial));
+      CHECK(store->commit_temporary(*partial, proof).error() == CacheError::closed);
+    }
+    SUBCASE("restart") {
+      store.reset();
+      REQUIRE(open_real(scratch)->recover());
+    }
+    CHECK(files_below(scratch.data()) == files);
+  }
+
   TEST_CASE("disk statistics are the file system's") {
     const ScratchDirectory scratch;
     const auto stats = open_real(scratch)->disk_stats();
