@@ -32,6 +32,7 @@ class Row:
 ROWS = {
     "large": Row([768 * MIB], Limits(15 * MB), 1, 1, "aria2", 1.2),
     "shared": Row([256 * MIB], Limits(5 * MB), 3, 1, "aria2", 1.2),
+    "shared-slow": Row([128 * MIB], Limits(1.5 * MB), 3, 1, "aria2", 1.2),
     "small-8": Row([20_000] * 400, Limits(), 3, 8, "direct", 1.3),
     "small-32": Row([20_000] * 400, Limits(), 3, 32, "direct", 2),
     "medium": Row([3 * MIB] * 60, Limits(8 * MB), 3, 16, "direct", 1.3),
@@ -98,7 +99,7 @@ def run_row(name: str, bench: RowBench, tls: bool, runs: int) -> None:
     params = {"nodes": row.nodes, "tls": tls, "runs": runs, **({"objects": True} if bench.as_objects else {})}
     report(f"cloud/{name}", params, value=value, unit=f"of {row.alternative}",
            spread=[ratios[0], ratios[-1]], goal=row.goal, met=value <= row.goal and medians["origin_x"] <= ORIGIN_BYTES_GOAL,
-           alternative_s=round(other, 3), **medians)
+           runs_within_goal=sum(ratio <= row.goal for ratio in ratios), alternative_s=round(other, 3), **medians)
 
 
 def main() -> None:

@@ -22,6 +22,12 @@ double growth(const ThroughputSample& from, const ThroughputSample& to) {
   return std::min(to.requests / from.requests, to.receiving / from.receiving);
 }
 
+/// The share by which the rate has grown. What this node only takes away from other fetchers on a
+/// shared link does not count.
+double gain(const ThroughputSample& from, const ThroughputSample& to) {
+  return (to.rate - std::max(0.0, from.relayed_rate - to.relayed_rate)) / from.rate - 1;
+}
+
 /// On a fast link requests fall into step, and the link idles while they all wait for responses.
 /// More of them then gain little each, but they are the only remedy.
 bool is_latency_bound(const ThroughputSample& sample, const ConcurrencyTuning& tuning) {
@@ -34,6 +40,7 @@ bool is_latency_bound(const ThroughputSample& sample, const ConcurrencyTuning& t
 
 void ConcurrencyLimit::update(TimePoint now, const ThroughputSample& sample, std::uint32_t blobs) {
   if (!reference_) reference_ = sample;
+  if (reconsider(now, sample)) return;
   // The total alone also falls when many requests happen to be waiting for their response.
   const bool has_fallen =
       sample.rate < tuning_.collapse_share * reference_->rate &&
@@ -55,7 +62,35 @@ void ConcurrencyLimit::update(TimePoint now, const ThroughputSample& sample, std
   }
 }
 
+// A round is short, and one pause of the node or the origin can spoil it.
+bool ConcurrencyLimit::reconsider(TimePoint now, const ThroughputSample& sample) {
+  constexpr int rounds_min = 4;
+  if (rejected_ && growth(rejected_->reference, sample) < effective_change) rejected_.reset();
+  if (!rejected_) return false;
+  ThroughputSample& sum = rejected_->sum;
+  sum = {sum.requests + sample.requests, sum.receiving + sample.receiving, sum.rate + sample.rate,
+         sum.relayed_rate + sample.relayed_rate};
+  const double count = ++rejected_->rounds;
+  const ThroughputSample mean{sum.requests / count, sum.receiving / count, sum.rate / count,
+                              sum.relayed_rate / count};
+  const ThroughputSample& before = rejected_->reference;
+  // Many looks at noise would each have a chance to pass, so they need twice the gain.
+  if (count < rounds_min ||
+      gain(before, mean) < 2 * tuning_.gain_share_min * (growth(before, mean) - 1))
+    return false;
+  if (std::exchange(has_collapsed_, false)) capped_until_ = now;
+  limit_ = rejected_->limit;
+  rejected_.reset();
+  reference_ = mean;
+  has_failed_ = was_low_ = false;
+  next_probe_ = Probe::up;
+  next_probe_at_ = now;
+  probe_interval_ = tuning_.probe_interval_min;
+  return true;
+}
+
 void ConcurrencyLimit::begin_probe(TimePoint now, const ThroughputSample& sample) {
+  rejected_.reset();
   const std::uint32_t open = std::max(1U, whole_requests(sample));
   // An upward probe that cannot take effect would never be judged, and would end all probing.
   const bool has_no_room = ceiling_ && *ceiling_ < effective_change * sample.requests;
@@ -77,9 +112,7 @@ void ConcurrencyLimit::begin_probe(TimePoint now, const ThroughputSample& sample
 void ConcurrencyLimit::judge_increase(TimePoint now, const ThroughputSample& sample,
                                       bool has_fallen) {
   const double added = growth(*reference_, sample) - 1;
-  // What this node only takes away from other fetchers on a shared link is no gain.
-  const double taken = std::max(0.0, reference_->relayed_rate - sample.relayed_rate);
-  const double gained = (sample.rate - taken) / reference_->rate - 1;
+  const double gained = gain(*reference_, sample);
   const bool pays =
       gained >= tuning_.gain_share_min * added || is_latency_bound(*reference_, tuning_);
   const bool had_failed = std::exchange(has_failed_, has_fallen || !pays);
@@ -88,16 +121,23 @@ void ConcurrencyLimit::judge_increase(TimePoint now, const ThroughputSample& sam
   if (!has_failed_) {
     probe_interval_ = tuning_.probe_interval_min;
     next_probe_ = Probe::up;
-    return begin_probe(now, sample);
+    // More requests do not make each one faster. Such a round has read what had piled up.
+    request_rates_ = {request_rates_[1], reference_->request_rate()};
+    ThroughputSample steady = sample;
+    if (request_rates_[0] > 0)
+      steady.rate = std::min(sample.rate, std::ranges::max(request_rates_) * sample.receiving);
+    return begin_probe(now, steady);
   }
+  const Rejected rejected{*reference_, limit_, sample, 1};
   revert(now);
-  if (!has_collapsed_) {
-    if (had_failed || has_fallen) next_probe_ = Probe::down;
-    return;
+  if (has_collapsed_) {
+    // The next probe goes half as far, if that is far enough to be judged.
+    const std::uint32_t middle = (limit_ + whole_requests(sample)) / 2;
+    cap(now, middle > effective_change * limit_ ? middle : limit_);
+  } else if (had_failed || has_fallen) {
+    next_probe_ = Probe::down;
   }
-  // The next probe goes half as far, if that is far enough to be judged.
-  const std::uint32_t middle = (limit_ + whole_requests(sample)) / 2;
-  cap(now, middle > effective_change * limit_ ? middle : limit_);
+  rejected_ = rejected;
 }
 
 void ConcurrencyLimit::judge_decrease(TimePoint now, const ThroughputSample& sample) {
@@ -114,6 +154,7 @@ void ConcurrencyLimit::judge_decrease(TimePoint now, const ThroughputSample& sam
 
 void ConcurrencyLimit::revert(TimePoint now) {
   limit_ = limit_before_;
+  request_rates_ = {};
   const double spacing = static_cast<double>(tuning_.probe_spacing_bytes) / reference_->rate;
   next_probe_at_ =
       now + std::max(probe_interval_, std::min(from_seconds(spacing), tuning_.probe_interval_max));
@@ -128,6 +169,7 @@ void ConcurrencyLimit::cap(TimePoint now, std::uint32_t requests) {
   }
   capped_until_ = now + cap_time_;
   cap_ = std::max(1U, requests);
+  rejected_.reset();
   limit_ = std::min(limit_, cap_);
   probe_ = Probe::none;
   next_probe_ = Probe::up;

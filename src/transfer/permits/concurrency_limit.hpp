@@ -6,6 +6,7 @@
 #include "transfer/permits/permits_tuning.hpp"
 #include "transfer/permits/throughput_meter.hpp"
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -42,6 +43,16 @@ class ConcurrencyLimit {
  private:
   enum class Probe : std::uint8_t { none, up, down };
 
+  /// An increase that was taken back, while its requests are still running.
+  struct Rejected {
+    ThroughputSample reference;
+    std::uint32_t limit = 0;
+    ThroughputSample sum{};
+    int rounds = 0;
+  };
+
+  /// Returns true if the mean of all its rounds shows that the increase paid after all.
+  bool reconsider(TimePoint now, const ThroughputSample& sample);
   void begin_probe(TimePoint now, const ThroughputSample& sample);
   void judge_increase(TimePoint now, const ThroughputSample& sample, bool has_fallen);
   void judge_decrease(TimePoint now, const ThroughputSample& sample);
@@ -51,6 +62,9 @@ class ConcurrencyLimit {
   std::uint32_t limit_ = 1;
   std::uint32_t limit_before_ = 0;             ///< of the running probe
   std::optional<ThroughputSample> reference_;  ///< the latest sample outside a probe
+  std::optional<Rejected> rejected_;
+  /// The rate of one request before each of the last two increases in a row that paid.
+  std::array<double, 2> request_rates_{};
   Probe probe_ = Probe::none;
   Probe next_probe_ = Probe::up;
   TimePoint next_probe_at_{};

@@ -136,6 +136,34 @@ TEST_SUITE("transfer/origin_window") {
     CHECK(window.limit().limit() <= 4);
   }
 
+  TEST_CASE("one noisy round does not decide the limit") {
+    const ConcurrencyTuning tuning;
+    ConcurrencyLimit limit(tuning);
+    TimePoint now{100s};
+    const auto measure = [&](double requests, double rate) {
+      limit.update(now += 50ms, {requests, requests, rate * megabyte, 0}, 1);
+    };
+    for (const double requests : {1, 2, 4, 8}) measure(requests, 2 * requests);
+    SUBCASE("a burst before an increase") {
+      measure(16, 44);
+      measure(24, 46);
+      CHECK(limit.limit() >= 24);
+    }
+    SUBCASE("a pause after it") {
+      for (const double rate : {12, 32, 32, 32}) measure(16, rate);
+      CHECK(limit.limit() == 16);
+    }
+    SUBCASE("a pause that looks like a collapse") {
+      for (const double rate : {2, 2, 32, 32, 32, 32, 32}) measure(16, rate);
+      CHECK(limit.limit() >= 16);
+      CHECK_FALSE(limit.is_capped(now));
+    }
+    SUBCASE("but a burst on a full link is no gain") {
+      for (const double rate : {12, 30, 8, 16, 16}) measure(16, rate);
+      CHECK(limit.limit() == 8);
+    }
+  }
+
   TEST_CASE("after a useless increase, a limit that memory keeps from rising is probed downward") {
     const ConcurrencyTuning tuning;
     ConcurrencyLimit limit(tuning);
