@@ -161,8 +161,8 @@ void Catalog::end(TimePoint now, const Digest& digest, const std::string& origin
   use(copy, now);
 }
 
-void Catalog::commit(TimePoint now, const Digest& digest, const std::string& origin, bool pinned) {
-  const auto copy = find_begun(digest, origin);
+void Catalog::commit_as(TimePoint now, const CopyKey& partial, const Digest& digest, bool pinned) {
+  const auto copy = find_begun(partial.digest, partial.origin.value());
   WAGGLE_ASSERT(copy->second.held.all());
   const std::uint64_t size = copy->second.size;
   erase(copy);

@@ -105,7 +105,11 @@ class Catalog {
   void end(TimePoint now, const Digest& digest, const std::string& origin);
   /// The partial became the complete blob, retained by nobody. @pre the partial is begun and holds
   /// every chunk
-  void commit(TimePoint now, const Digest& digest, const std::string& origin, bool pinned = false);
+  void commit(TimePoint now, const Digest& digest, const std::string& origin, bool pinned = false) {
+    commit_as(now, {digest, origin}, digest, pinned);
+  }
+  /// The same for a partial that was begun under a stand-in for `digest`.
+  void commit_as(TimePoint now, const CopyKey& partial, const Digest& digest, bool pinned);
   /// The copy is gone from disk (evicted, removed, abandoned). False when there was none.
   bool erase(const CopyKey& key);
 

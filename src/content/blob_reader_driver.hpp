@@ -51,6 +51,8 @@ class BlobReader {
   virtual Async<BodyPart> next(mirror::ByteRange rest, Deadline deadline) = 0;
   /// Ends the current wait and all later ones with MirrorError::canceled.
   virtual void cancel();
+  /// ReadPolicy::is_prefetch, for the reader of an object or of a provisional blob.
+  virtual void set_prefetch(bool /*is_prefetch*/) {}
 
   /// A descriptor whose file holds exactly the proven blob, for sendfile after open(). It stays
   /// open as long as the reader lives. nullopt: read through next().

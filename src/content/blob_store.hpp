@@ -17,6 +17,7 @@
 namespace waggle::content {
 
 class Origin;
+class ProvisionalBlob;
 
 /// What the client of one read needs.
 struct ReadPolicy {
@@ -42,6 +43,8 @@ struct ReadPolicy {
   bool can_fall_back = false;
   /// The client is containerd, which writes the blob to its own store.
   bool is_containerd = false;
+  /// Nobody waits for the bytes, so other reads go first.
+  bool is_prefetch = false;
 
   /// Makes the read lazy and sparse if the client asks for a short range.
   void follow_range(const std::optional<mirror::RangeSpec>& range, std::uint64_t bytes_max) {
@@ -112,6 +115,12 @@ class BlobStore {
   ///               Clients often abandon an open range, so it is not fetched to its end for them.
   [[nodiscard]] virtual std::unique_ptr<BlobReader> open(
       const BlobRef& blob, const std::optional<mirror::RangeSpec>& range) = 0;
+
+  /// Joins the nodes that want the same content, whose digest is a stand-in. Null if the relay
+  /// cannot carry it, or no other node could want it. @pre blob.size
+  [[nodiscard]] virtual std::shared_ptr<ProvisionalBlob> open_provisional(const BlobRef& /*blob*/) {
+    return nullptr;
+  }
 
   /// Opens content whose digest is unknown. It goes from the origin to this one client and is not
   /// verified, cached or shared.

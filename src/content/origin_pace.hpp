@@ -33,6 +33,8 @@ struct OriginAdvice {
   OriginPace pace;
   std::size_t room = 0;            ///< for further requests beside those that are running
   bool wants_one_request = false;  ///< requests cost more than they gain
+  /// Peers send this node so much that a request for the same bytes would only share its link.
+  bool is_link_busy = false;
 };
 
 }  // namespace waggle::content

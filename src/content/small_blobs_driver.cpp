@@ -91,11 +91,12 @@ content::BlobRef blob_of_holders(const Digest& digest, std::uint64_t size, BlobO
   if (owner.fallback) blob.origin = std::move(owner.fallback);
   blob.policy.lazy = blob.policy.sparse = owner.is_sparse;
   blob.policy.hold_tail = !owner.is_sparse;
+  blob.policy.is_prefetch = owner.is_prefetch;
   return blob;
 }
 
-asio::awaitable<void> store_small_blob(content::BlobStore* store, BlobOwner owner,
-                                       SharedText bytes, Digest digest) {
+asio::awaitable<void> store_small_blob(content::BlobStore* store, BlobOwner owner, SharedText bytes,
+                                       Digest digest) {
   constexpr Duration time_max = std::chrono::seconds(2);
   store->note_supplier(digest, owner.supply);
   const auto known = store->known(digest);

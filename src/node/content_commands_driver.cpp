@@ -79,11 +79,13 @@ void ContentCommands::execute(const transfer::HashLink& hash) {
 }
 
 void ContentCommands::execute(const transfer::CommitBlob& commit) {
-  payload_.commit_blob(commit, [this, swarm = commit.swarm](bool ok) {
+  const auto done = [this, swarm = commit.swarm](bool ok) {
     core_.input([&](TimePoint at, transfer::Exchange& exchange) {
       exchange.blob_committed(at, swarm, ok);
     });
-  });
+  };
+  if (commit.digest && !content_.swarm_named(commit.swarm, *commit.digest)) return done(false);
+  payload_.commit_blob(commit, done);
 }
 
 void ContentCommands::execute(const transfer::CloseBlob& close) {
@@ -131,6 +133,7 @@ void ContentCommands::execute(const transfer::SwarmProven& proven) {
 }
 
 void ContentCommands::execute(const transfer::SwarmCommitted& committed) {
+  content_.swarm_committed(committed.swarm);
   logger(LogModule::transfer).debug("blob {} is stored in the cache", committed.digest.to_string());
 }
 

@@ -101,7 +101,8 @@ void ContentPath::open(const TransferLimits& limits, const Identity& identity,
       ContentDeps{core_.distributor(), *payload_, *local_, *fetches_, metrics_, input,
                   [this] { return core_.now(); }, *lookups_, activity(), *gate_,
                   containerd_keeps_after(config.cache), config.transfer.early_bytes == "own",
-                  [this]() -> SmallCopies& { return records_->small_copies(); }});
+                  [this]() -> SmallCopies& { return records_->small_copies(); },
+                  config.transfer.relay});
   commands_ = std::make_unique<ContentCommands>(core_, *payload_, *local_, *upstream_, *fetches_,
                                                 *content_, *activity().downloads());
   open_names();

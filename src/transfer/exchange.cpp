@@ -9,6 +9,7 @@
 #include "transfer/permits/segment_requests.hpp"
 #include "transfer/pull/blob_server.hpp"
 #include "transfer/session/session_keeper.hpp"
+#include "transfer/swarm/scope.hpp"
 #include "transfer/swarm/swarm_set.hpp"
 
 #include <algorithm>
@@ -19,6 +20,8 @@
 
 namespace waggle::transfer {
 namespace {
+
+constexpr std::uint64_t feed_rate_min = 1'000'000;  ///< in bytes per second
 
 ClaimsConfig claims_config(const ExchangeConfig& config, const Identity& identity) {
   return {.self = identity.node_id(),
@@ -246,8 +249,10 @@ void Exchange::Impl::dispatch(TimePoint now, SessionId id, const SessionMessage&
         if constexpr (std::is_same_v<Message, CloseMessage>) session.served.erase(m.tag);
         if constexpr (std::is_same_v<Message, OpenMessage>) {
           // It takes nothing any more, and gives to all that ask.
-          served = served || (swarm != nullptr && swarm->blob().is_committed());
+          served = served || (swarm != nullptr && swarm->blob().is_cached());
         }
+        if constexpr (std::is_same_v<Message, RequestMessage>)
+          context.uplink.requested(now, node, m.tag, m.length);
         if constexpr (std::is_same_v<Message, HaveMessage>)
           SessionTable::pull_over(session, m.tag, m.chunks);
         if constexpr (std::is_same_v<Message, HearMessage>) {
@@ -272,6 +277,11 @@ Exchange::~Exchange() = default;
 std::optional<SwarmId> Exchange::open(TimePoint now, const SwarmKey& key,
                                       std::optional<std::uint64_t> size_hint) {
   if (const auto known = impl_->swarms.id_of(key.tag())) return known;
+  // As a feeder or a hop, a node with a low rate limit would set everybody's pace.
+  const SwarmTuning::SlowHolders& slow = impl_->config.tuning.swarm.slow_holders;
+  if (mode_of(key.origin) == SwarmMode::provisional &&
+      impl_->context.paces.own_limit() * slow.factor < slow.origin_rate_max)
+    return std::nullopt;
   impl_->close_idle_swarms(now);
   if (impl_->swarms.all().size() >= limits::swarms_max) return std::nullopt;
   const SwarmId id{impl_->next_swarm++};
@@ -292,6 +302,15 @@ void Exchange::expect_ranges(SwarmId swarm) {
   if (Swarm* found = impl_->swarms.wake(swarm)) found->expect_ranges();
 }
 
+void Exchange::set_prefetch(SwarmId swarm, ReaderId reader, bool is_prefetch) {
+  if (Swarm* found = impl_->swarms.wake(swarm)) found->set_prefetch(reader, is_prefetch);
+}
+
+void Exchange::feed(TimePoint now, SwarmId swarm, std::uint64_t size) {
+  if (Swarm* found = impl_->swarms.wake(swarm)) found->feed(now, size);
+  impl_->settle(now);
+}
+
 void Exchange::prefetch_when_idle(SwarmId swarm) {
   if (Swarm* found = impl_->swarms.wake(swarm)) found->prefetch_when_idle();
 }
@@ -303,10 +322,13 @@ FetchId Exchange::ask_segment_request(TimePoint now, const content::SegmentReque
 }
 
 content::OriginAdvice Exchange::advise(TimePoint now, const std::string& origin,
-                                       std::uint64_t bytes) {
+                                       std::uint64_t bytes, bool is_prefetch) {
   const auto window = impl_->context.origins.window(origin);
-  return {window->pace(), impl_->segments.room(now, origin),
-          window->has_quota(now) || window->is_one_request_quicker(bytes)};
+  const std::size_t room = impl_->segments.room(now, origin);
+  if (room == 0 && bytes > 0 && !is_prefetch) window->reader_waits(now);
+  return {window->pace(), is_prefetch && window->does_reader_wait(now) ? 0 : room,
+          window->has_quota(now) || window->is_one_request_quicker(bytes),
+          impl_->context.downlink.is_busy(now, window->pace())};
 }
 
 void Exchange::set_rate_limits(std::uint64_t upload, std::uint64_t download) {
@@ -352,6 +374,12 @@ void Exchange::handle_claim(TimePoint now, const NodeId& from, ByteView payload)
     if (is_banned) return;
     impl_->context.paces.handle(now, from, *pace);
     for (const auto& [id, swarm] : impl_->swarms.wake_all()) swarm->pace_heard(now);
+  } else if (const auto notice = PrecedenceMessage::decode(payload)) {
+    if (is_banned) return;
+    if (notice->kind == PrecedenceMessage::Kind::wait)
+      return impl_->context.uplink.awaited(now, from, notice->tag);
+    if (Swarm* swarm = impl_->wake(notice->tag)) swarm->pause().handle(now, notice->kind);
+    return impl_->settle_woken(now);
   } else if (const auto lease = decode_lease(payload)) {
     if (!is_banned) impl_->leases.handle_message(now, from, *lease);
   } else {
@@ -470,6 +498,8 @@ std::optional<BlockBuffer> Exchange::block_received(TimePoint now, SessionId ses
   Swarm* swarm = impl_->wake(frame.tag);
   if (swarm == nullptr) return std::nullopt;
   impl_->context.paces.add_received(frame.length);
+  impl_->context.downlink.received(now, frame.length, true,
+                                   swarm->state().readers.are_all_prefetch());
   const bool was_full = entry->asked_blocks >= limits::requests_per_peer_max;
   const NodeId peer = entry->peer;
   const auto place = swarm->block_received(now, session, frame);
@@ -501,10 +531,22 @@ std::optional<std::uint64_t> Exchange::relay_turn(TimePoint now, FetchId fetch,
                                                   std::optional<std::uint64_t> turn) const {
   const Swarm* own = impl_->swarms.find(impl_->owner_of(fetch));
   if (own != nullptr && own->state().fetches.is_draining(fetch)) return std::nullopt;
+  if (own != nullptr && own->state().pause.is_paused(now)) {
+    const SwarmFetch* paused = own->state().fetches.find(fetch);
+    const Duration interval = impl_->config.tuning.precedence.trickle_interval;
+    if (paused != nullptr && now - paused->last_progress < interval) return turn.value_or(0);
+  }
+  // Peers can leave a finished segment's holder for the origin, but not its feeder.
+  const std::uint64_t uplink_rate = impl_->context.sessions.relayed_in(std::chrono::seconds(1));
+  if (own != nullptr && own->blob().is_provisional() && uplink_rate > 0 &&
+      uplink_rate < feed_rate_min)
+    return std::nullopt;
   const bool may_yield = own != nullptr && own->state().fetches.may_yield(fetch);
   for (const auto& [id, swarm] : impl_->swarms.all()) {
     const FetchTable& fetches = swarm->state().fetches;
-    if (fetches.is_window_full(now) || (may_yield && fetches.has_backlog(now)))
+    // The window of one segment among many is too narrow to tell that all links are behind.
+    const bool counts = swarm.get() == own || !swarm->blob().is_provisional();
+    if ((counts && fetches.is_window_full(now)) || (may_yield && fetches.has_backlog(now)))
       return turn.value_or(0);
   }
   return impl_->context.sessions.relay_turn(now, turn);
@@ -538,7 +580,7 @@ void Exchange::fetch_head(TimePoint now, FetchId fetch, const FetchHead& head) {
 void Exchange::fetch_progress(TimePoint now, FetchId fetch, std::uint64_t bytes, bool is_behind) {
   Swarm* found = impl_->wake(fetch);
   if (found != nullptr) found->fetch_handler().on_progress(now, fetch, bytes, is_behind);
-  impl_->segments.received(now, fetch, bytes);
+  impl_->segments.received(now, fetch, bytes, is_behind);
   impl_->settle(now);
 }
 
@@ -574,6 +616,10 @@ void Exchange::fetch_chunk(TimePoint now, FetchId fetch, ChunkIndex chunk,
                            const std::optional<Signature>& signature) {
   Swarm* found = impl_->wake(fetch);
   if (found != nullptr) {
+    const std::uint64_t bytes = found->blob().layout().chunk_bytes();
+    impl_->context.downlink.received(now, bytes, false, found->state().readers.are_all_prefetch());
+    // The holders of other segments are not slow if a feed takes its share of the link.
+    if (found->blob().is_provisional()) impl_->context.paces.add_received(bytes);
     found->fetch_handler().on_chunk(now, fetch, chunk, blocks, verdict, link, signature);
   }
   impl_->settle_soon(now, found);
@@ -618,7 +664,7 @@ void Exchange::blob_gone(TimePoint now, const Digest& digest) {
   impl_->context.complete.erase(digest);
   // A swarm that lingers after its commit ends with the file.
   for (const auto& [id, swarm] : impl_->swarms.all()) {
-    if (swarm->blob().key().digest == digest && swarm->blob().is_committed())
+    if (swarm->blob().digest() == digest && swarm->blob().is_committed())
       impl_->swarms.wake(id)->close(now);
   }
   impl_->settle(now);

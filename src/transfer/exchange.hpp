@@ -210,6 +210,7 @@ struct HashLink {
 struct CommitBlob {
   SwarmId swarm{};
   std::vector<Midstate> midstates;
+  std::optional<Digest> digest{};  ///< of a provisional swarm: what replaces its stand-in
 };
 /// The swarm ended, or begins anew; `discard`: its chunks are worthless (digest mismatch), delete
 /// them; else keep them for a resume. What was commanded for it and is not answered yet is void:
@@ -347,7 +348,8 @@ class Exchange {
   Exchange& operator=(const Exchange&) = delete;
 
   // Readers.
-  /// Opens (or finds) the swarm of `key`. nullopt when limits::swarms_max swarms are busy.
+  /// Opens (or finds) the swarm of `key`. nullopt when limits::swarms_max swarms are busy, and for a
+  /// provisional swarm on a node with a low rate limit.
   /// @param size_hint  of an earlier partial download: its file is opened at once. Upstream or a
   /// prover corrects it.
   /// @pre the blob is not complete here
@@ -363,6 +365,11 @@ class Exchange {
   void prefetch_when_idle(SwarmId swarm);
   /// A client reads the whole blob in ranges, so a response of the origin goes on between them.
   void expect_ranges(SwarmId swarm);
+  /// Nobody waits for this reader, so its swarm gives way to those with other readers.
+  void set_prefetch(SwarmId swarm, ReaderId reader, bool is_prefetch);
+  /// This node fetches what its provisional swarm lacks, with one StartFetch. The swarm fails if
+  /// that does. @pre size >= limits::single_chunk_below
+  void feed(TimePoint now, SwarmId swarm, std::uint64_t size);
   void move_reader(TimePoint now, SwarmId swarm, ReaderId reader, std::uint64_t offset);
   /// The last reader's leaving lets begun requests finish, releases the rest, and closes the swarm
   /// after 30 s (or at once when nothing is under way).
@@ -376,7 +383,7 @@ class Exchange {
   [[nodiscard]] FetchId ask_segment_request(TimePoint now, const content::SegmentRequest& request);
   /// @param bytes  what the reader has still to fetch
   [[nodiscard]] content::OriginAdvice advise(TimePoint now, const std::string& origin,
-                                             std::uint64_t bytes);
+                                             std::uint64_t bytes, bool is_prefetch = false);
 
   // Cluster.
   /// transfer.max_upload and max_download [bytes/s]; 0: none. The drivers enforce them.
@@ -455,7 +462,7 @@ class Exchange {
   /// True if that state is unknown only because a few stored chunks still wait to be hashed.
   [[nodiscard]] bool is_hash_catching_up(SwarmId swarm, ChunkIndex chunk) const;
   /// Makes the CRECs that are journalled with chunks from upstream. nullopt: the swarm has ended,
-  /// or its size is unknown.
+  /// its size is unknown, or the blob is too small to have a journal.
   [[nodiscard]] std::optional<CrecSigner> crec_signer(SwarmId swarm) const;
   /// The chunk is stored. @param signature  of its CREC, if the driver has made one
   void fetch_chunk(TimePoint now, FetchId fetch, ChunkIndex chunk,

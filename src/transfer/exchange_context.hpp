@@ -11,6 +11,7 @@
 #include "transfer/output_queue.hpp"
 #include "transfer/permits/leases.hpp"
 #include "transfer/permits/peer_paces.hpp"
+#include "transfer/precedence/uplink.hpp"
 #include "transfer/session/session_table.hpp"
 #include "transfer/swarm/local_node.hpp"
 #include "transfer/verify/blame_ledger.hpp"
@@ -47,6 +48,8 @@ struct ExchangeContext {
   PeerBans bans;
   OriginLedger origins;
   PeerPaces paces{origins, out};
+  Downlink downlink{node.config().tuning.precedence, node.tuning().slow_holders};
+  Uplink uplink{node.config().tuning.precedence, downlink, out};
   MulticastGroup group;
   SwarmRoutes routes;
   TaintedDigests tainted;

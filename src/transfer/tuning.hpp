@@ -4,6 +4,7 @@
 #include "transfer/claims/claims_tuning.hpp"
 #include "transfer/memory_scale.hpp"
 #include "transfer/permits/permits_tuning.hpp"
+#include "transfer/precedence/precedence_tuning.hpp"
 #include "transfer/session/session_tuning.hpp"
 #include "transfer/swarm/swarm_tuning.hpp"
 
@@ -27,6 +28,7 @@ struct Tuning {
   ClaimsTuning claims{};
   ConcurrencyTuning concurrency{};
   HostPermitTuning host_permits{};
+  PrecedenceTuning precedence{};
   LeaseTuning leases{};
   SessionKeeperTuning session_keeper{};
   UplinkTuning uplink{};

@@ -1,7 +1,9 @@
 // Messages between wanters and registrars.
+#include "node/network/claim_bundles.hpp"
 #include "target.hpp"
 #include "transfer/claims/claim_wire.hpp"
 #include "transfer/permits/peer_paces.hpp"
+#include "transfer/precedence/precedence_message.hpp"
 
 namespace waggle::fuzz {
 namespace {
@@ -11,6 +13,10 @@ using namespace waggle::transfer;
 void run(ByteView bytes) {
   if (const auto pace = PaceMessage::decode(bytes))
     expect(pace->origin.size() <= limits::origin_bytes_max, "an origin keeps its limit");
+  if (const auto notice = PrecedenceMessage::decode(bytes))
+    expect(PrecedenceMessage::decode(notice->encode()).has_value(), "a notice encodes again");
+  for (const ByteView message : node::ClaimBundles::split(bytes))
+    expect(message.end() <= bytes.end(), "a message lies within its bundle");
   const auto packet = decode_claim(bytes);
   if (!packet) return;
   const Bytes again = encode_claim(*packet);
@@ -54,6 +60,7 @@ std::vector<Bytes> seeds() {
   for (const auto& body : bodies) out.push_back(encode_claim({tag, body}));
   for (const auto kind : {PaceMessage::Kind::ask, PaceMessage::Kind::answer})
     out.push_back(PaceMessage{kind, "https://registry.test:443"}.encode());
+  out.push_back(PrecedenceMessage{}.encode());
   return out;
 }
 

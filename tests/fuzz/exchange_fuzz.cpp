@@ -7,6 +7,7 @@
 #include "transfer/exchange.hpp"
 #include "transfer/permits/lease_wire.hpp"
 #include "transfer/permits/peer_paces.hpp"
+#include "transfer/precedence/precedence_message.hpp"
 #include "transfer/session/session_message.hpp"
 #include "transfer/verify/proof.hpp"
 
@@ -197,7 +198,8 @@ class World {
       } else if (const auto* claim = std::get_if<SendClaim>(&*output)) {
         expect(decode_claim(claim->payload).has_value() ||
                    decode_lease(claim->payload).has_value() ||
-                   PaceMessage::decode(claim->payload).has_value(),
+                   PaceMessage::decode(claim->payload).has_value() ||
+                   PrecedenceMessage::decode(claim->payload).has_value(),
                "claims that are sent decode");
       } else if (const auto* block = std::get_if<SendBlock>(&*output)) {
         expect(block->length >= 1 && block->length <= limits::block_bytes, "a block is one");

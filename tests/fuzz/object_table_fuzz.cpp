@@ -32,7 +32,9 @@ class CheckingHost final : public Host {
   void release(const Digest& digest, std::uint64_t) override {
     expect(holds_[digest]-- > 0, "only what is held is released");
   }
-  void start_copy(CopyId id, const Piece&, std::vector<NodeId>) override { copies.push_back(id); }
+  void start_copy(CopyId id, const Piece&, std::vector<NodeId>, bool) override {
+    copies.push_back(id);
+  }
   void cancel_copy(CopyId) override {}
   void write_journal(JournalWrite) override {
     expect(!std::exchange(is_writing, true), "one journal write at a time");

@@ -67,8 +67,10 @@ class SegmentResponse final : public ForwardingRequest {
 
 class SegmentOrigin final : public content::Origin {
  public:
-  SegmentOrigin(SourcedVersion object, std::uint64_t index)
-      : object_(std::move(object)), segment_(object_.known->version.segment(index)) {}
+  SegmentOrigin(SourcedVersion object, std::uint64_t index, SegmentRequester requester)
+      : object_(std::move(object)),
+        segment_(object_.known->version.segment(index)),
+        requester_(std::move(requester)) {}
 
   [[nodiscard]] Result<std::string> id() const override { return object_.source->server; }
   [[nodiscard]] std::string host() const override { return object_.source->server; }
@@ -89,6 +91,7 @@ class SegmentOrigin final : public content::Origin {
                                                      std::optional<std::uint64_t>) const override {
     const ByteRange part = resolve_range(spec.value_or(RangeSpec{}), segment_.size())
                                .value_or(ByteRange{0, segment_.size() - 1});
+    if (requester_) return requester_(part);
     return std::make_unique<SegmentResponse>(
         object_, segment_, ByteRange{segment_.first + part.first, segment_.first + part.last});
   }
@@ -100,12 +103,14 @@ class SegmentOrigin final : public content::Origin {
  private:
   SourcedVersion object_;
   ByteRange segment_;
+  SegmentRequester requester_;
 };
 
 }  // namespace
 
-std::shared_ptr<const content::Origin> segment_origin(SourcedVersion object, std::uint64_t index) {
-  return std::make_shared<SegmentOrigin>(std::move(object), index);
+std::shared_ptr<const content::Origin> segment_origin(SourcedVersion object, std::uint64_t index,
+                                                      SegmentRequester requester) {
+  return std::make_shared<SegmentOrigin>(std::move(object), index, std::move(requester));
 }
 
 RangeStream::RangeStream(SourcedVersion object, const ByteRange& range,
@@ -114,6 +119,18 @@ RangeStream::RangeStream(SourcedVersion object, const ByteRange& range,
     : object_(std::move(object)), rest_(range), reader_(reader), request_(std::move(started)) {}
 
 boost::asio::awaitable<Result<std::size_t>> RangeStream::read(MutableByteView buffer) {
+  const std::size_t bytes_min = std::exchange(has_bytes_, true) ? buffer.size() : 1;
+  const auto count = co_await read_uncounted(buffer, bytes_min);
+  if (count) object_.source->on_bytes(*count);
+  co_return count;
+}
+
+void RangeStream::seek(std::uint64_t offset) {
+  if (std::exchange(rest_.first, offset) != offset) request_.reset();
+}
+
+boost::asio::awaitable<Result<std::size_t>> RangeStream::read_uncounted(MutableByteView buffer,
+                                                                        std::size_t bytes_min) {
   Backoff backoff(resume_policy);
   // The cluster's own reading ahead may be what uses up the server's connections.
   const TimePoint throttled_until = steady_now() + std::chrono::seconds(20);
@@ -123,11 +140,12 @@ boost::asio::awaitable<Result<std::size_t>> RangeStream::read(MutableByteView bu
     boost::system::error_code error;
     if (!request_) error = co_await start();
     if (!error) {
-      const std::size_t bytes_min = std::exchange(has_bytes_, true) ? buffer.size() : 1;
-      const auto count = co_await request_->read_batch(buffer, bytes_min);
+      auto reading = bytes_min == 0
+                         ? request_->read_some(buffer)
+                         : request_->read_batch(buffer, std::min(bytes_min, buffer.size()));
+      const auto count = co_await std::move(reading);
       if (count && *count > 0) {
         rest_.first += *count;
-        object_.source->on_bytes(*count);
         std::array<std::byte, 1> end{};
         if (is_complete()) (void)co_await request_->read_some(end);  // frees the connection
         co_return count;
@@ -154,6 +172,7 @@ void RangeStream::cancel() {
 
 boost::asio::awaitable<boost::system::error_code> RangeStream::start() {
   const ObjectSource& source = *object_.source;
+  has_asked_ = true;
   request_ = source.control->govern({source.server, reader_.value_or(0), rest_.size(), !reader_},
                                     request_of(object_, rest_));
   const auto head = co_await request_->start();

@@ -47,6 +47,7 @@ content::Async<BodyPart> SegmentBody::next(ByteRange rest, content::Deadline) {
     std::optional<Result<BodyPart>> part;
     if (!direct_ && slots_.front().reader) part = co_await read_piece(deadline);
     if (!direct_ && !slots_.front().reader) part = poll(slots_.front());
+    if (part) excused_silences_ = 0;
     if (direct_) part = co_await read_direct();
     if (part && !*part && direct_ && is_stopgap_) {
       direct_.reset();
@@ -55,7 +56,7 @@ content::Async<BodyPart> SegmentBody::next(ByteRange rest, content::Deadline) {
     }
     if (part) {
       if (!*part && part->error() == MirrorError::changed)
-        on_change_(slots_.front().reader && !direct_);
+        on_change_(!direct_ && slots_.front().reader);
       note_part(report_, *part);
       co_return *part;
     }
@@ -63,6 +64,7 @@ content::Async<BodyPart> SegmentBody::next(ByteRange rest, content::Deadline) {
       deadline += extra_wait(slots_.front(), std::exchange(is_extended, true));
     if (std::chrono::steady_clock::now() >= deadline) {
       break_silence(slots_.front());
+      deadline = std::chrono::steady_clock::now() + silence_max;
     } else {
       co_await wait(deadline);
     }
@@ -77,7 +79,8 @@ void SegmentBody::cancel() {
 }
 
 void SegmentBody::slide_window() {
-  if (!slots_.empty() && streams_on(slots_.back()) && slots_.back().fetch->piece)
+  if (!slots_.empty() && streams_on(slots_.back()) && slots_.back().fetch->is_own() &&
+      slots_.back().fetch->is_filled())
     carried_ = std::move(slots_.back().fetch->stream);
   for (; !slots_.empty() && slots_.front().part.last < rest_.first; slots_.pop_front()) {
     const Slot& done = slots_.front();
@@ -98,11 +101,28 @@ void SegmentBody::slide_window() {
     slots_.push_back(std::move(slot));
   }
   open_fetched();
+  listen_ahead(std::min(window, window_max));
+}
+
+// The node that leads a read may double its requests at any time.
+void SegmentBody::listen_ahead(std::uint64_t window) {
+  const std::uint64_t opened = slots_.empty() ? rest_.first / segment_bytes : slots_.back().index();
+  listeners_.erase(listeners_.begin(), listeners_.upper_bound(opened));
+  if (slots_.empty() || !slots_.back().fetch || !is_bulk_) return;
+  const std::uint64_t end =
+      std::min(slots_.front().index() + std::min<std::uint64_t>(window, 2 * slots_.size() + 2),
+               rest_.last / segment_bytes + 1);
+  listened_end_ = std::max(listened_end_, opened + 1);
+  for (; listened_end_ < end && fetches_->has_room(); ++listened_end_) {
+    if (fetches_->held(object_, listened_end_)) continue;
+    if (auto listener = fetches_->listen(object_, listened_end_))
+      listeners_[listened_end_] = watch(std::move(listener));
+  }
 }
 
 void SegmentBody::open_fetched() {
   for (Slot& slot : slots_) {
-    if (!slot.fetch || slot.fetch->writer || !slot.fetch->piece) continue;
+    if (!slot.fetch || slot.fetch->is_filled() || !slot.fetch->piece) continue;
     slot.piece = std::exchange(slot.fetch, nullptr)->piece;
     slot.silences = 0;  // they say nothing about the holder
     open_reader(slot);
@@ -130,8 +150,15 @@ bool SegmentBody::open_slot(Slot& slot) {
   if (fetches_ == nullptr) return !is_ahead;
   if (is_ahead) slot.share = fetches_->read_ahead().take();
   if (is_ahead && !slot.share) return false;
-  if (auto running = fetches_->running(object_, slot.index())) {
-    watch(slot, std::move(running));
+  const auto heard = listeners_.find(slot.index());
+  if (heard != listeners_.end() && heard->second->is_filled()) {
+    slot.fetch = heard->second;
+    return true;
+  }
+  const auto running = fetches_->running(object_, slot.index());
+  if (running && (running->role != SegmentFetch::Role::listener || running->filled > 0)) {
+    slot.is_hit = running->is_filled();
+    fetch(slot, false, false);
     return true;
   }
   slot.piece = fetches_->held(object_, slot.index());
@@ -141,39 +168,51 @@ bool SegmentBody::open_slot(Slot& slot) {
     return true;
   }
   if (!fetches_->has_room()) return !is_ahead;
-  const auto advice = fetches_->advise(*object_.source, rest_.last + 1 - slot.part.first);
-  if (is_ahead && advice.room == 0 && !carried_) return false;
+  const auto advice = advise(rest_.last + 1 - slot.part.first);
+  if (is_ahead && advice.room == 0 && !carried_) {
+    // On full links a lease takes long, so the node that leads a crowd gets the next one early.
+    const SegmentFetch* last = slots_.back().fetch.get();
+    if (last == nullptr || !last->is_own() || last->filled < segment_bytes / 2 ||
+        !fetches_->is_shared(object_))
+      return false;
+  }
   // At a quota, reading ahead would take the turn of the request that the client waits for.
   const SegmentFetch* first = is_ahead ? slots_.front().fetch.get() : nullptr;
-  if (advice.wants_one_request && first != nullptr && first->writer && first->filled == 0)
+  if (advice.wants_one_request && first != nullptr && first->is_own() && first->filled == 0)
     return false;
-  if (is_worth_fetching(slot, advice.pace)) fetch(slot, false, advice.wants_one_request);
+  if (is_worth_fetching(slot, advice)) fetch(slot, false, advice.wants_one_request);
   return true;
 }
 
-bool SegmentBody::is_worth_fetching(const Slot& slot, const content::OriginPace& pace) {
+bool SegmentBody::is_worth_fetching(const Slot& slot, const content::OriginAdvice& advice) {
   const std::uint64_t asked = object_.known->pattern.add_part(slot.part);
   const bool expects_more = is_bulk_ || asked >= ReadPattern::small_bytes;
   if (!expects_more && !object_.source->always_shares) return false;
   const std::uint64_t unasked = expects_more ? slot.part.first - slot.begin() : segment_bytes;
-  return pace.time_for(unasked) <= unasked_time_max + pace.time_for(std::max(asked, range_.size()));
+  const content::OriginPace& pace = advice.pace;
+  return pace.time_for(unasked) <=
+             unasked_time_max + pace.time_for(std::max(asked, range_.size())) ||
+         (expects_more && is_in_crowd(advice));
 }
 
 void SegmentBody::fetch(Slot& slot, bool is_retry, bool takes_rest) {
-  std::unique_ptr<RangeStream> stream = std::move(carried_);
+  std::shared_ptr<RangeStream> stream = std::move(carried_);
   if (!stream || stream->rest().first != slot.begin()) {
     const std::uint64_t last = takes_rest ? rest_.last / segment_bytes : slot.index();
-    stream = std::make_unique<RangeStream>(
+    stream = std::make_shared<RangeStream>(
         object_, ByteRange{slot.begin(), object_.known->version.segment(last).last}, reader_);
   }
-  watch(slot, fetches_->fetch(object_, slot.index(), is_retry, std::move(stream)));
+  slot.fetch = watch(fetches_->fetch(object_, slot.index(), is_retry, std::move(stream)));
 }
 
-void SegmentBody::watch(Slot& slot, std::shared_ptr<SegmentFetch> fetch) {
+std::shared_ptr<SegmentFetch> SegmentBody::watch(std::shared_ptr<SegmentFetch> fetch) {
   report_.needs_network();
   if (!std::exchange(is_following_, true)) follow_fetches();
-  fetch->watchers.push_back(wake_);
-  slot.fetch = std::move(fetch);
+  if (std::ranges::none_of(fetch->watchers,
+                           [this](const auto& each) { return each.lock() == wake_; }))
+    fetch->watchers.push_back(wake_);
+  if (!is_prefetch_) fetches_->set_awaited(*fetch);
+  return fetch;
 }
 
 void SegmentBody::open_reader(Slot& slot) {
@@ -182,9 +221,12 @@ void SegmentBody::open_reader(Slot& slot) {
     const ObjectSource& source = *object_.source;
     fetches_->copies().open_segment(source.subject.item, lease_, slot.piece->digest);
     BlobOwner owner{
-        source.label.protocol, source.label.name, source.supply,
+        source.label.protocol,
+        source.label.name,
+        source.supply,
         segment_origin(object_, slot.index()),
-        range_.size() <= ReadPattern::small_bytes && 2 * range.size() < slot.piece->size};
+        range_.size() <= ReadPattern::small_bytes && 2 * range.size() < slot.piece->size,
+        is_prefetch_};
     slot.reader = std::make_unique<PieceReader>(wake_->get_executor(), store_, std::move(owner),
                                                 *slot.piece, range);
   }
@@ -201,20 +243,33 @@ boost::asio::awaitable<std::optional<Result<BodyPart>>> SegmentBody::read_piece(
   co_return std::nullopt;
 }
 
+std::optional<BodyPart> SegmentBody::read_arrived(const Slot& slot) {
+  const SegmentFetch& fetch = *slot.fetch;
+  const std::uint64_t offset = rest_.first - slot.begin();
+  const std::uint64_t size = std::min(fetch.filled - offset, slot.part.last + 1 - rest_.first);
+  // The listener is told the digest when the slot is left.
+  if (on_piece_ && offset + size == fetch.size() && !fetch.piece && !fetch.error)
+    return std::nullopt;
+  served_file_ = fetch.file;
+  if (slot.is_hit) object_.source->on_hit(size);
+  const content::Source source = slot.is_hit ? content::Source::local : fetch.source;
+  if (fetch.descriptor >= 0) return BodyPart{size, fetch.descriptor, offset, {}, source};
+  buffer_ = to_bytes(ByteView(fetch.head).subspan(offset, size));
+  return BodyPart{size, -1, 0, buffer_, source};
+}
+
 std::optional<Result<BodyPart>> SegmentBody::poll(Slot& slot) {
   const std::uint64_t offset = rest_.first - slot.begin();
-  if (slot.has_arrived(rest_.first)) {
-    const std::uint64_t size =
-        std::min(slot.fetch->filled - offset, slot.part.last + 1 - rest_.first);
-    return BodyPart{size, slot.fetch->writer->descriptor(), offset, {}, content::Source::upstream};
-  }
+  if (slot.has_arrived(rest_.first)) return read_arrived(slot);
   if (slot.fetch && slot.fetch->error == MirrorError::changed)
     return Result<BodyPart>(slot.fetch->error);
   if (slot.fetch && slot.fetch->error) retry(slot);
-  if (slot.fetch && slot.fetch->writer && slot.fetch->filled < offset) {
-    const content::OriginPace pace = fetches_->advise(*object_.source, 0).pace;
+  if (slot.fetch && slot.fetch->is_own() && slot.fetch->filled < offset) {
+    const content::OriginAdvice advice = advise();
+    const content::OriginPace& pace = advice.pace;
     if (pace.time_for(offset - slot.fetch->filled) >
-        pace.latency + std::max(stream_wait_max, pace.time_for(range_.size() / 2)))
+            pace.latency + std::max(stream_wait_max, pace.time_for(range_.size() / 2)) &&
+        !is_in_crowd(advice))
       begin_direct(slot.part.last);
   }
   if (!slot.fetch) {
@@ -254,16 +309,24 @@ void SegmentBody::retry(Slot& slot) {
 // A second request would not be answered before the one that is under way, and at a quota it would
 // take that one's turn.
 Duration SegmentBody::extra_wait(const Slot& slot, bool is_extended) const {
-  const content::OriginAdvice advice = fetches_->advise(*object_.source, limits::blob_bytes_max);
-  const bool is_own = slot.fetch && slot.fetch->writer;
-  if (is_own && advice.wants_one_request) return silence_max;
+  const content::OriginAdvice advice = advise(limits::blob_bytes_max);
+  const bool is_own = slot.fetch && slot.fetch->is_own();
+  if ((is_own && advice.wants_one_request) || slot.has_arrived(rest_.first)) return silence_max;
   return is_extended ? Duration() : advice.pace.latency + (is_own ? silence_max : Duration());
 }
 
 // The amount doubles, so a segment that never comes costs a few silences.
 void SegmentBody::break_silence(Slot& slot) {
-  const std::uint64_t bytes = (16 * limits::KiB) << std::min(slot.silences, 9U);
-  if (!slot.reader || !fetches_->is_at_download_limit()) ++slot.silences;
+  // A reader in the middle of a segment waits for long, though its bytes are getting nearer.
+  if (slot.fetch && std::exchange(slot.seen_filled, slot.fetch->filled) != slot.fetch->filled)
+    excused_silences_ %= 2;
+  const bool is_excused =
+      (is_prefetch_ || advise().is_link_busy) && ++excused_silences_ <= excused_silences_max;
+  // Such a read only keeps the client waiting, for which every other silence is enough.
+  if (is_excused && (is_prefetch_ || excused_silences_ % 2 == 1)) return;
+  const std::uint64_t bytes =
+      is_excused ? limits::KiB : (16 * limits::KiB) << std::min(slot.silences, 9U);
+  if (!is_excused && (!slot.reader || !fetches_->is_at_download_limit())) ++slot.silences;
   if (slot.reader && slot.silences >= 2) retry(slot);
   begin_direct(std::min(slot.part.last, rest_.first + bytes - 1));
   direct_->forbid_retries();

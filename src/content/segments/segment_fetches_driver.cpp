@@ -2,10 +2,11 @@
 #include "content/segments/segment_fetches_driver.hpp"
 
 #include "base/io/async_driver.hpp"
-#include "content/blob_reader_driver.hpp"
+#include "content/segments/segment_relay_driver.hpp"
 #include "http/callback_gate_driver.hpp"
 #include "http/open_files_driver.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace waggle::mirror {
@@ -23,29 +24,40 @@ constexpr Duration segment_answer_valid_for = std::chrono::seconds(5);
 
 constexpr unsigned small_run_min = 4;
 
-std::string lookup_name(const SourcedVersion& object, std::uint64_t index) {
-  return segment_name(object.known->tag + object.source->identity, index);
-}
-
-void notify_watchers(const SegmentFetch& fetch) {
-  for (const auto& watcher : fetch.watchers) {
-    if (const auto timer = watcher.lock()) timer->cancel();
-  }
-}
+constexpr Duration flight_poll_period = std::chrono::milliseconds(250);
+/// A listener that no reader has reached by then gives up.
+constexpr Duration listen_time_max = std::chrono::seconds(30);
+/// Once the lookup has ended, a silent relay is given up after this time, or after the second if
+/// the fetcher has finished and this node's link is busy.
+constexpr Duration relay_silence_max = std::chrono::seconds(1);
+constexpr Duration busy_relay_silence_max = std::chrono::seconds(5);
 
 }  // namespace
 
 struct SegmentFetches::Flight : SegmentFetch {
-  SourcedVersion object;
-  std::uint64_t index = 0;
+  explicit Flight(const asio::any_io_executor& executor) : wake(executor) {}
+
   std::string lookup;
   content::SegmentCopies::Lease lease;  ///< the object may be deleted before the commit
   bool is_retry = false;
   bool has_begun = false;
-  TimePoint asked{};
-  std::optional<CallbackGate<std::optional<content::SharedAnswer>>> turn;
+  TimePoint began = steady_now();  ///< to listen, and then to ask
+  bool has_turn = false;           ///< the lookup has brought `answer`, or else the lease
+  std::optional<content::SharedAnswer> answer;
+  TimePoint turn_at{};
+  std::unique_ptr<SegmentRelay> relay;
+  std::unique_ptr<content::BlobWriter> writer;
+  asio::steady_timer wake;
 
-  [[nodiscard]] std::uint64_t size() const { return object.known->version.segment(index).size(); }
+  [[nodiscard]] bool is_relaying() const { return relay && !relay->result(); }
+  [[nodiscard]] Result<content::Piece> relayed() const {
+    const Result<content::Piece> none = MirrorError::unavailable;
+    return relay ? relay->result().value_or(none) : none;
+  }
+  asio::awaitable<void> wait() {
+    wake.expires_after(flight_poll_period);
+    co_await wake.async_wait(no_throw);
+  }
   [[nodiscard]] std::string name() const { return segment_name(object.source->identity, index); }
   [[nodiscard]] content::NamedBlob record_of(const content::Piece& stored) const {
     return SegmentRecord{stored, object.known->tag}.encode();
@@ -55,10 +67,12 @@ struct SegmentFetches::Flight : SegmentFetch {
 SegmentFetches::SegmentFetches(asio::any_io_executor executor, Deps deps)
     : executor_(std::move(executor)), deps_(std::move(deps)), read_ahead_(open_files_max) {}
 
-// The executor destroys the suspended coroutines later than what these two refer to.
+// The executor destroys the suspended coroutines later than what these refer to.
 SegmentFetches::~SegmentFetches() {
   for (const auto& [name, flight] : flights_) {
+    flight->relay.reset();
     flight->writer.reset();
+    if (flight->stream) flight->stream->drop_request();  // a feed may share the stream
     flight->stream.reset();
   }
 }
@@ -137,43 +151,90 @@ bool SegmentFetches::is_named(const ObjectSource& source, std::uint64_t index) c
   return deps_.lookups.last(segment_name(source.identity, index)).has_value();
 }
 
+std::shared_ptr<SegmentFetches::Flight> SegmentFetches::find(const SourcedVersion& object,
+                                                             std::uint64_t index) const {
+  if (flights_.empty()) return nullptr;
+  const auto found = flights_.find(SegmentFetch::lookup_name(object, index));
+  return found == flights_.end() ? nullptr : found->second;
+}
+
 std::shared_ptr<SegmentFetch> SegmentFetches::running(const SourcedVersion& object,
                                                       std::uint64_t index) const {
-  if (flights_.empty()) return nullptr;
-  const auto found = flights_.find(lookup_name(object, index));
-  return found == flights_.end() ? nullptr : found->second;
+  return find(object, index);
+}
+
+std::shared_ptr<SegmentFetches::Flight> SegmentFetches::prepare(const SourcedVersion& object,
+                                                                std::uint64_t index) {
+  auto flight = std::make_shared<Flight>(executor_);
+  flight->object = object;
+  flight->index = index;
+  flight->lookup = SegmentFetch::lookup_name(object, index);
+  flight->lease = deps_.copies.lease_object(object.source->subject.item);
+  flight->relay = SegmentRelay::open(executor_, deps_.store, *flight,
+                                     [&wake = flight->wake] { wake.cancel(); });
+  return flight;
+}
+
+void SegmentFetches::launch(const std::shared_ptr<Flight>& flight) {
+  if (flights_.emplace(flight->lookup, flight).second) spawn(executor_, run(flight));
+}
+
+std::shared_ptr<SegmentFetch> SegmentFetches::listen(const SourcedVersion& object,
+                                                     std::uint64_t index) {
+  if (auto present = find(object, index)) return present;
+  const auto flight = prepare(object, index);
+  if (!flight->relay) return nullptr;
+  launch(flight);
+  return flight;
 }
 
 std::shared_ptr<SegmentFetch> SegmentFetches::fetch(const SourcedVersion& object,
                                                     std::uint64_t index, bool is_retry,
-                                                    std::unique_ptr<RangeStream> stream,
+                                                    std::shared_ptr<RangeStream> stream,
                                                     bool has_begun) {
-  if (auto present = running(object, index)) return present;
-  const auto flight = std::make_shared<Flight>();
-  flight->object = object;
-  flight->index = index;
-  flight->lookup = lookup_name(object, index);
-  flight->lease = deps_.copies.lease_object(object.source->subject.item);
+  auto flight = find(object, index);
+  if (!flight) flight = prepare(object, index);
+  if (flight->role != SegmentFetch::Role::listener || flight->is_filled()) return flight;
+  flight->role = SegmentFetch::Role::asker;
   flight->is_retry = is_retry;
   flight->has_begun = has_begun;
   flight->stream = std::move(stream);
-  flights_[flight->lookup] = flight;
   // At once, so that a node whose request has begun asks before it tells others the version.
-  flight->asked = steady_now();
-  deps_.lookups.begin(
-      flight->lookup, segment_wait_max,
-      [done = flight->turn.emplace(executor_).callback()](
-          std::optional<content::SharedAnswer> shared) { done(std::move(shared)); });
-  spawn(executor_, run(flight));
+  flight->began = steady_now();
+  deps_.lookups.begin(flight->lookup, segment_wait_max,
+                      [weak = std::weak_ptr(flight)](std::optional<content::SharedAnswer> answer) {
+                        const auto asking = weak.lock();
+                        if (!asking) return;
+                        asking->has_turn = true;
+                        asking->turn_at = steady_now();
+                        asking->answer = std::move(answer);
+                        asking->wake.cancel();
+                      });
+  launch(flight);
   return flight;
 }
 
-content::OriginAdvice SegmentFetches::advise(const ObjectSource& source,
-                                             std::uint64_t bytes) const {
-  content::OriginAdvice advice = deps_.control.advise(source.server, bytes);
+void SegmentFetches::set_awaited(const SegmentFetch& fetch) {
+  const auto flight = find(fetch.object, fetch.index);
+  if (flight && flight->relay) flight->relay->set_awaited();
+}
+
+bool SegmentFetches::is_shared(const SourcedVersion& object) const {
+  return std::ranges::any_of(flights_, [&object](const auto& entry) {
+    const Flight& flight = *entry.second;
+    return flight.object.known->tag == object.known->tag && flight.relay &&
+           flight.relay->has_peers();
+  });
+}
+
+content::OriginAdvice SegmentFetches::advise(const ObjectSource& source, std::uint64_t bytes,
+                                             bool is_prefetch) const {
+  content::OriginAdvice advice = deps_.control.advise(source.server, bytes, is_prefetch);
   if (fetching_ >= busy_count) advice.room = 0;
   for (const auto& [name, flight] : flights_) {
-    if (advice.room > 0 && !flight->writer && flight->object.source->server == source.server)
+    const bool has_request = flight->is_own() && flight->stream && flight->stream->has_asked();
+    if (advice.room > 0 && flight->role != SegmentFetch::Role::listener && !has_request &&
+        !flight->is_filled() && flight->object.source->server == source.server)
       --advice.room;
   }
   return advice;
@@ -184,45 +245,77 @@ bool SegmentFetches::has_room() const {
 }
 
 asio::awaitable<void> SegmentFetches::run(std::shared_ptr<Flight> flight) {
-  bool is_found = co_await ask_cluster(flight);
-  if (!is_found && !flight->is_retry && !flight->has_begun)
-    is_found = co_await ask_directory(flight);
-  if (!is_found) {
-    ++fetching_;
-    const auto piece = co_await download(flight);
-    --fetching_;
-    std::optional<content::SharedAnswer> answer;
-    if (piece) {
-      flight->object.source->on_segment(piece->digest);
-      deps_.copies.open_segment(flight->object.source->subject.item, flight->lease, piece->digest);
-      deps_.lookups.keep(flight->name(), flight->record_of(*piece), Reach::cluster);
-      answer = {SegmentAnswer{*piece, deps_.store.holder_name()}.encode(),
-                segment_answer_valid_for};
-    } else {
-      flight->error = piece.error();
-      if (flight->error == MirrorError::not_stored)
-        full_until_ = steady_now() + std::chrono::seconds(5);
+  while (must_wait(*flight)) co_await flight->wait();
+  if (flight->relayed()) {
+    conclude(*flight, flight->relayed());
+  } else if (flight->has_turn && !take_answer(*flight)) {
+    bool is_found = false;
+    if (!flight->is_retry && !flight->has_begun) is_found = co_await ask_directory(flight);
+    if (!is_found) {
+      ++fetching_;
+      const auto piece = co_await download(flight);
+      --fetching_;
+      conclude(*flight, piece);
     }
-    deps_.lookups.finish(flight->lookup, answer);
   }
-  if (!flight->writer || flight->error || (flight->stream && flight->stream->is_complete()))
+  if (!flight->piece && !flight->error) flight->error = MirrorError::unavailable;  // a listener
+  if (!flight->relayed()) flight->relay.reset();
+  if (!flight->is_own() || flight->error || (flight->stream && flight->stream->is_complete()))
     flight->stream.reset();
   flights_.erase(flight->lookup);
-  notify_watchers(*flight);
+  flight->notify_watchers();
 }
 
-asio::awaitable<bool> SegmentFetches::ask_cluster(std::shared_ptr<Flight> flight) {
-  const auto taken = co_await flight->turn->wait(no_deadline);
-  if (!taken || !*taken) co_return false;
-  const SegmentAnswer answer = SegmentAnswer::decode((*taken)->value);
-  if (answer.piece.size != flight->size()) co_return false;
-  const TimePoint fetched = steady_now() + (*taken)->valid_for - segment_answer_valid_for;
-  if (flight->is_retry && fetched <= flight->asked) co_return false;
+// A lease can also come from a registrar that took the first one for dead, while the bytes flow.
+bool SegmentFetches::must_wait(Flight& flight) const {
+  if (flight.relayed()) return false;
+  const bool is_listener = flight.role == SegmentFetch::Role::listener;
+  const auto silence = flight.is_relaying() ? flight.relay->silence() : std::nullopt;
+  if (!is_listener && !flight.has_turn) return true;
+  if (is_listener && flight.is_relaying() && steady_now() - flight.began < listen_time_max &&
+      (flight.watchers.empty() ||
+       !std::ranges::all_of(flight.watchers, [](const auto& each) { return each.expired(); })))
+    return true;
+  if (!silence) return false;
+  if (flight.is_filled() || !flight.answer) return *silence < relay_silence_max;
+  if (!flight.relay->has_peers()) return false;
+  if (advise(*flight.object.source, 0, true).is_link_busy) return *silence < busy_relay_silence_max;
+  // Only the swarm of the finished blob can leave slow holders for the origin.
+  return *silence < relay_silence_max &&
+         (steady_now() - flight.turn_at < relay_silence_max || 2 * flight.filled > flight.size());
+}
+
+bool SegmentFetches::take_answer(Flight& flight) {
+  if (!flight.answer) return false;
+  const SegmentAnswer answer = SegmentAnswer::decode(flight.answer->value);
+  if (answer.piece.size != flight.size()) return false;
+  const TimePoint fetched = steady_now() + flight.answer->valid_for - segment_answer_valid_for;
+  if (flight.is_retry && fetched <= flight.began) return false;
   // The fetcher's announcement may still be under way.
   deps_.store.expect_holder(answer.piece.digest, answer.piece.size, answer.holder);
-  deps_.lookups.keep(flight->name(), flight->record_of(answer.piece), Reach::node);
-  flight->piece = answer.piece;
-  co_return true;
+  deps_.lookups.keep(flight.name(), flight.record_of(answer.piece), Reach::node);
+  flight.piece = answer.piece;
+  return true;
+}
+
+void SegmentFetches::conclude(Flight& flight, const Result<content::Piece>& piece) {
+  if (!piece) {
+    flight.error = piece.error();
+    if (flight.error == MirrorError::not_stored)
+      full_until_ = steady_now() + std::chrono::seconds(5);
+    return deps_.lookups.finish(flight.lookup, std::nullopt);
+  }
+  flight.piece = *piece;
+  const ObjectSource& source = *flight.object.source;
+  source.on_segment(piece->digest);
+  deps_.copies.open_segment(source.subject.item, flight.lease, piece->digest);
+  const bool has_lease = flight.is_own() || (flight.has_turn && !flight.answer);
+  deps_.lookups.keep(flight.name(), flight.record_of(*piece),
+                     has_lease ? Reach::cluster : Reach::node);
+  if (!has_lease && (flight.answer || flight.role == SegmentFetch::Role::listener)) return;
+  deps_.lookups.finish(flight.lookup, content::SharedAnswer{
+                                          SegmentAnswer{*piece, deps_.store.holder_name()}.encode(),
+                                          segment_answer_valid_for});
 }
 
 asio::awaitable<bool> SegmentFetches::ask_directory(std::shared_ptr<Flight> flight) {
@@ -234,6 +327,17 @@ asio::awaitable<bool> SegmentFetches::ask_directory(std::shared_ptr<Flight> flig
 }
 
 asio::awaitable<Result<content::Piece>> SegmentFetches::download(std::shared_ptr<Flight> flight) {
+  flight->role = SegmentFetch::Role::fetcher;
+  if (flight->relayed()) co_return flight->relayed();
+  if (!flight->is_relaying()) co_return co_await write(flight);
+  flight->relay->feed();
+  while (flight->is_relaying()) co_await flight->wait();
+  co_return flight->relayed();
+}
+
+asio::awaitable<Result<content::Piece>> SegmentFetches::write(std::shared_ptr<Flight> flight) {
+  flight->filled = 0;
+  flight->source = content::Source::upstream;
   flight->writer = writers_of(*flight->object.source).create({});
   const auto block = std::make_shared<Bytes>();
   while (!flight->piece) {
@@ -247,9 +351,10 @@ asio::awaitable<Result<content::Piece>> SegmentFetches::download(std::shared_ptr
     flight->writer->async_write(block, written.callback());
     const auto result = co_await written.wait(no_deadline);
     if (!result) co_return result.error();
+    flight->descriptor = flight->writer->descriptor();
     flight->filled += *count;
-    if (flight->filled == flight->size()) flight->piece = flight->writer->written();
-    notify_watchers(*flight);
+    if (flight->is_filled()) flight->piece = flight->writer->written();
+    flight->notify_watchers();
     if (due > steady_now()) co_await sleep_for(due - steady_now());
   }
   deps_.store.note_supplier(flight->writer->written().digest, flight->object.source->supply);

@@ -7,6 +7,7 @@
 #include "content/segments/read_ahead_quota.hpp"
 #include "content/segments/record_cache_driver.hpp"
 #include "content/segments/segment_copies.hpp"
+#include "content/segments/segment_fetch_driver.hpp"
 #include "content/shared_lookups.hpp"
 #include "content/whole_writes_driver.hpp"
 
@@ -20,19 +21,6 @@
 #include <vector>
 
 namespace waggle::mirror {
-
-/// A segment that this node or another one is fetching. It ends with `piece` or with `error`.
-struct SegmentFetch {
-  /// If this node fetches, the first `filled` bytes are in the writer's file.
-  std::unique_ptr<content::BlobWriter> writer;
-  std::uint64_t filled = 0;
-  std::optional<content::Piece> piece;
-  boost::system::error_code error;
-  /// If it reaches beyond the segment, the reader may take it for the next one once `piece` is set.
-  std::unique_ptr<RangeStream> stream;
-  /// Are canceled after each change.
-  std::vector<std::weak_ptr<boost::asio::steady_timer>> watchers;
-};
 
 /// A blob of an upload; see content::SegmentCopies::lease_upload().
 struct UploadedPiece {
@@ -87,8 +75,14 @@ class SegmentFetches {
   /// @param is_retry  the holders have failed, so only a fetch that is still running counts
   /// @param has_begun  the stream has its response, so the directory is not asked
   std::shared_ptr<SegmentFetch> fetch(const SourcedVersion& object, std::uint64_t index,
-                                      bool is_retry, std::unique_ptr<RangeStream> stream,
+                                      bool is_retry, std::shared_ptr<RangeStream> stream,
                                       bool has_begun = false);
+  /// Takes the segment if another node fetches it while the result has a watcher. May be null.
+  std::shared_ptr<SegmentFetch> listen(const SourcedVersion& object, std::uint64_t index);
+  /// A client waits for the segment, which is otherwise a prefetch.
+  void set_awaited(const SegmentFetch& fetch);
+  /// True if other nodes want a segment of this version that is under way.
+  [[nodiscard]] bool is_shared(const SourcedVersion& object) const;
 
   /// True if the last few objects that were opened at the source's server were small.
   [[nodiscard]] bool expects_small(const ObjectSource& source) const;
@@ -98,7 +92,8 @@ class SegmentFetches {
   [[nodiscard]] std::uint64_t new_reader() { return ++readers_; }
   /// As OriginControl::advise. Segments that other nodes are fetching take room too, so the node
   /// that leads a read fetches all of it, and one concurrency limit governs it.
-  [[nodiscard]] content::OriginAdvice advise(const ObjectSource& source, std::uint64_t bytes) const;
+  [[nodiscard]] content::OriginAdvice advise(const ObjectSource& source, std::uint64_t bytes,
+                                             bool is_prefetch) const;
   /// False for a few seconds after the cache has refused a segment, and while the node is paused.
   [[nodiscard]] bool has_room() const;
   /// For all readers of this node, those of local buckets too.
@@ -110,12 +105,23 @@ class SegmentFetches {
   struct Flight;
 
   boost::asio::awaitable<void> run(std::shared_ptr<Flight> flight);
-  /// Returns true if another node has fetched the segment.
-  boost::asio::awaitable<bool> ask_cluster(std::shared_ptr<Flight> flight);
+  [[nodiscard]] std::shared_ptr<Flight> find(const SourcedVersion& object,
+                                             std::uint64_t index) const;
+  /// A listener that is not running yet.
+  [[nodiscard]] std::shared_ptr<Flight> prepare(const SourcedVersion& object, std::uint64_t index);
+  void launch(const std::shared_ptr<Flight>& flight);
+  /// True while there is nothing to do but to wait for the lookup or for the relay.
+  [[nodiscard]] bool must_wait(Flight& flight) const;
+  /// Returns true if the lookup has named the segment's holder.
+  bool take_answer(Flight& flight);
+  /// Names the blob that this node has stored, and ends the lookup.
+  void conclude(Flight& flight, const Result<content::Piece>& piece);
   /// Returns true if the directory knows a holder.
   boost::asio::awaitable<bool> ask_directory(std::shared_ptr<Flight> flight);
   [[nodiscard]] content::BlobWriters& writers_of(const ObjectSource& source) const;
   boost::asio::awaitable<Result<content::Piece>> download(std::shared_ptr<Flight> flight);
+  /// The same without the relay.
+  boost::asio::awaitable<Result<content::Piece>> write(std::shared_ptr<Flight> flight);
 
   boost::asio::any_io_executor executor_;
   Deps deps_;

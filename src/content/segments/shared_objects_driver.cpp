@@ -56,6 +56,7 @@ class PiecesBody final : public content::BlobReader {
     co_return MirrorError::canceled;
   }
 
+  void set_prefetch(bool is_prefetch) override { is_prefetch_ = is_prefetch; }
   void cancel() override {
     BlobReader::cancel();
     if (!slots_.empty() && slots_.front().reader) slots_.front().reader->cancel();
@@ -100,9 +101,11 @@ class PiecesBody final : public content::BlobReader {
 
   void open_slot(Slot& slot) {
     locate_(slot.piece);
-    slot.reader = std::make_unique<PieceReader>(
-        executor_, store_, BlobOwner{report_.label().protocol, report_.label().name}, slot.piece,
-        rest_of(slot));
+    slot.reader = std::make_unique<PieceReader>(executor_, store_,
+                                                BlobOwner{.protocol = report_.label().protocol,
+                                                          .name = report_.label().name,
+                                                          .is_prefetch = is_prefetch_},
+                                                slot.piece, rest_of(slot));
   }
 
   content::BlobStore& store_;
@@ -116,6 +119,7 @@ class PiecesBody final : public content::BlobReader {
   std::deque<Slot> slots_;
   std::size_t next_piece_ = 0;
   std::uint64_t next_begin_ = 0;
+  bool is_prefetch_ = false;
 };
 
 }  // namespace
@@ -143,6 +147,9 @@ std::shared_ptr<const ObjectSource> SharedObjects::counted(ObjectSource source) 
   shared->on_bytes = [this, label](std::uint64_t bytes) {
     settings_.on_bytes(label->protocol, content::Source::upstream, bytes);
     if (const auto observer = settings_.observer.lock()) observer->upstream_bytes(*label, bytes);
+  };
+  shared->on_hit = [this, label](std::uint64_t bytes) {
+    settings_.on_bytes(label->protocol, content::Source::local, bytes);
   };
   shared->on_segment = [this, label](const Digest& digest) {
     if (const auto observer = settings_.observer.lock()) observer->part_stored(*label, digest);

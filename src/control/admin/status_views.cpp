@@ -71,6 +71,9 @@ std::vector<ops::SwarmInfo> swarm_views(const transfer::Exchange& exchange,
   }
   std::vector<ops::SwarmInfo> infos;
   for (const auto& swarm : exchange.swarms()) {
+    // It only listens for a segment.
+    if (!swarm.size && transfer::mode_of(swarm.key.origin) == transfer::SwarmMode::provisional)
+      continue;
     infos.push_back({swarm.key.digest.to_string(), transfer::server_of(swarm.key.origin),
                      swarm.size, swarm.have_bytes, swarm.peers, swarm.readers, swarm.proven});
     const auto found = by_key.find({swarm.key.digest, swarm.key.origin});
@@ -218,8 +221,10 @@ ops::ObjectsInfo objects_view(const std::map<std::string, BucketConfig>& backed,
 
 std::set<Digest> local_digests(const Distributor& distributor) {
   std::set<Digest> digests;
-  for (const auto& [key, copy] : distributor.inventory().catalog().copies())
-    digests.insert(key.digest);
+  for (const auto& [key, copy] : distributor.inventory().catalog().copies()) {
+    if (!key.origin || transfer::mode_of(*key.origin) != transfer::SwarmMode::provisional)
+      digests.insert(key.digest);
+  }
   for (const auto& [digest, copy] : distributor.inventory().other_store()) digests.insert(digest);
   return digests;
 }

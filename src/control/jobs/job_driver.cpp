@@ -72,6 +72,7 @@ asio::awaitable<Result<std::string>> BlobPrefetcher::read(
     content::BlobRef blob, std::optional<std::uint64_t> text_bytes_max, Sink sink) {
   if (is_canceled_) co_return mirror::MirrorError::canceled;
   blob.policy.needs_copy = text_bytes_max.has_value();
+  blob.policy.is_prefetch = !is_awaited_;
   const auto reader = keep_open(deps_.store.open(blob, std::nullopt));
   const auto info = co_await reader->open(stall_deadline());
   if (!info) co_return info.error();

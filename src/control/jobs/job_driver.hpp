@@ -82,8 +82,9 @@ class BlobPrefetcher {
   enum class Sizes : std::uint8_t { added_on_open, known };
 
   /// @param progress  must outlive the object
-  BlobPrefetcher(JobDeps deps, JobProgress& progress, Sizes sizes)
-      : deps_(std::move(deps)), progress_(progress), sizes_(sizes) {}
+  /// @param is_awaited  a mount waits, so the job does not give way to other readers
+  BlobPrefetcher(JobDeps deps, JobProgress& progress, Sizes sizes, bool is_awaited)
+      : deps_(std::move(deps)), progress_(progress), sizes_(sizes), is_awaited_(is_awaited) {}
 
   /// Takes each part of a blob. @return false to end the read
   using Sink = std::function<boost::asio::awaitable<bool>(content::BodyPart)>;
@@ -114,6 +115,7 @@ class BlobPrefetcher {
   JobDeps deps_;
   JobProgress& progress_;
   Sizes sizes_;
+  bool is_awaited_;
   std::set<Digest> stored_;
   /// Owned here and not by the coroutines, which may outlive the BlobStore.
   std::list<std::unique_ptr<content::BlobReader>> readers_;

@@ -246,6 +246,7 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
     }
     if (!is_over() && reading->file.size > 0)
       reading->body = reading->object.read({0, reading->file.size - 1}, piece_listener(*reading));
+    if (reading->body) reading->body->set_prefetch(!request_.options.mount);
     while (reading->body && !is_over()) {
       const mirror::ByteRange rest{reading->read_bytes, reading->file.size - 1};
       const auto part = co_await reading->body->next(rest, content::no_deadline);

@@ -43,7 +43,7 @@ class ImageJob final : public CacheJob,
         walk_(deps.executor, registries, image, warm_stall_time_max),
         unpins_(!options),
         progress_(std::move(progress)),
-        blobs_(deps, *progress_, BlobPrefetcher::Sizes::added_on_open),
+        blobs_(deps, *progress_, BlobPrefetcher::Sizes::added_on_open, options && options->mount),
         builder_(deps, options.value_or(WarmOptions()), progress_) {
     if (options && options->caller) walk_.act_for(*options->caller);
   }

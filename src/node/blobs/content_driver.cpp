@@ -11,7 +11,7 @@
 #include "node/blobs/local_reader_driver.hpp"
 #include "node/blobs/mending_reader.hpp"
 #include "node/blobs/origin_reader_driver.hpp"
-#include "node/blobs/swarm_reader_driver.hpp"
+#include "node/blobs/provisional_reader_driver.hpp"
 #include "node/segments/small_copies_driver.hpp"
 #include "transfer/swarm/scope.hpp"
 #include "transfer/swarm/transient.hpp"
@@ -35,6 +35,9 @@ constexpr unsigned streams_per_read_max = 4;
 constexpr Duration stream_wait_max = std::chrono::seconds(60);
 /// Well below the 10 s that huggingface_hub waits for the next byte.
 constexpr Duration trickle_interval_max = std::chrono::seconds(2);
+
+/// Further segments are shared only when they are complete.
+constexpr std::size_t provisional_swarms_max = limits::swarms_max / 4;
 
 constexpr std::string_view paused_cause = "this node is paused";
 
@@ -292,9 +295,36 @@ ContentDriver::Reader ContentDriver::open_in_memory(const content::BlobRef& blob
   if (!swarm) return nullptr;
   streams_.memory().add(*swarm, blob.digest, size, is_narrow);
   note_place(blob);
-  const SwarmReader::Deps deps{swarms_,       activity_,     deps_.payload,
-                               deps_.fetches, deps_.metrics, deps_.input};
-  return std::make_unique<SwarmReader>(deps, *swarm, blob, range);
+  return std::make_unique<SwarmReader>(reader_deps(), *swarm, blob, range);
+}
+
+SwarmReader::Deps ContentDriver::reader_deps() {
+  return {swarms_, activity_, deps_.payload, deps_.fetches, deps_.metrics, deps_.input};
+}
+
+void ContentDriver::expect_copy(const content::BlobRef& blob) {
+  deps_.distributor.inventory().expect_kind(blob.digest, blob.origin->is_dataset()
+                                                             ? cache::CopyKind::duplicate_segment
+                                                             : cache::CopyKind::ordinary);
+}
+
+std::shared_ptr<content::ProvisionalBlob> ContentDriver::open_provisional(
+    const content::BlobRef& blob) {
+  const auto server = blob.origin->id();
+  // A blob of one chunk is verified by its digest alone.
+  if (!deps_.relays || !server || blob.size < limits::single_chunk_below ||
+      deps_.distributor.gossip().live().size() < 2)
+    return nullptr;
+  const transfer::SwarmKey key{blob.digest,
+                               transfer::with_mode(*server, transfer::SwarmMode::provisional)};
+  if (key.origin.size() > limits::origin_bytes_max ||
+      deps_.distributor.exchange().find(key.tag()) || provisional_.size() >= provisional_swarms_max)
+    return nullptr;
+  const auto swarm = join_swarm(blob, key.origin);
+  if (!swarm) return nullptr;
+  expect_copy(blob);
+  const ProvisionalReader::Deps deps{reader_deps(), deps_.distributor, deps_.gate, provisional_};
+  return std::make_shared<ProvisionalReader>(deps, *swarm, blob);
 }
 
 ContentDriver::Reader ContentDriver::pass_through(std::shared_ptr<const content::Origin> origin,
@@ -411,9 +441,7 @@ ContentDriver::Reader ContentDriver::open_shared(const content::BlobRef& blob, c
   if (!deps_.distributor.inventory().disk().is_writable())
     return std::make_unique<FixedReader>(MirrorError::not_stored);
   const gossip::Gossip& gossip = deps_.distributor.gossip();
-  deps_.distributor.inventory().expect_kind(blob.digest, blob.origin->is_dataset()
-                                                             ? cache::CopyKind::duplicate_segment
-                                                             : cache::CopyKind::ordinary);
+  expect_copy(blob);
   if (!gossip.content_size(blob.digest) && gossip.live().size() <= ahead_members_max)
     blob.origin->connect_ahead();
   const auto swarm = join_swarm(blob, origin_id);
@@ -427,15 +455,14 @@ ContentDriver::Reader ContentDriver::open_shared(const content::BlobRef& blob, c
     return std::make_unique<FixedReader>(MirrorError::not_stored);
   if (deps_.distributor.exchange().is_tainted(deps_.now(), blob.digest, origin_id))
     swarms_.set_tainted(*swarm);
-  const SwarmReader::Deps deps{swarms_,       activity_,     deps_.payload,
-                               deps_.fetches, deps_.metrics, deps_.input};
   std::unique_ptr<Trickle> trickle;
   const bool withholds = withholds_peer_bytes(blob);
   if (withholds) {
     const Duration interval = std::min<Duration>(first_byte_ / 4, trickle_interval_max);
     trickle = std::make_unique<Trickle>(strand_, deps_.payload, deps_.metrics, blob, interval);
   }
-  Reader reader = std::make_unique<SwarmReader>(deps, *swarm, blob, range, std::move(trickle));
+  Reader reader =
+      std::make_unique<SwarmReader>(reader_deps(), *swarm, blob, range, std::move(trickle));
   if (!blob.policy.lazy || blob.policy.can_fall_back || !(lazy_reads_from_upstream_ || withholds))
     return reader;
   // The swarm reader is not read. It keeps the download going, so that the blob gets proven.
@@ -473,7 +500,9 @@ std::optional<SwarmId> ContentDriver::join_swarm(const content::BlobRef& blob,
     } else {
       const bool is_claim =
           transfer::is_isolated(origin_id) && deps_.distributor.is_in_cluster(blob.digest);
-      deps_.activity.swarm_joined(*swarm, label_of(blob), role_of(blob, origin_id), !is_claim);
+      const bool is_stand_in = transfer::mode_of(origin_id) == transfer::SwarmMode::provisional;
+      deps_.activity.swarm_joined(*swarm, label_of(blob), role_of(blob, origin_id),
+                                  !is_claim && !is_stand_in);
     }
     const bool may_retry =
         deps_.fetches.add_target(*swarm, {blob.origin, blob.size, blob.policy.protocol});
@@ -512,6 +541,18 @@ void ContentDriver::swarm_proven(SwarmId swarm) {
   swarms_.set_proven(swarm);
 }
 
+// Only the reader knows whose the bytes are.
+bool ContentDriver::swarm_named(SwarmId swarm, const Digest& digest) {
+  const auto found = provisional_.find(swarm);
+  if (found != provisional_.end()) found->second->named(digest);
+  return found != provisional_.end();
+}
+
+void ContentDriver::swarm_committed(SwarmId swarm) {
+  if (const auto found = provisional_.find(swarm); found != provisional_.end())
+    found->second->ended(true);
+}
+
 void ContentDriver::swarm_closed(SwarmId swarm, bool discard) {
   if (!discard) deps_.gate.swarm_ended(swarm);
   swarms_.close(swarm, discard);
@@ -519,6 +560,8 @@ void ContentDriver::swarm_closed(SwarmId swarm, bool discard) {
 
 void ContentDriver::swarm_failed(SwarmId swarm, transfer::SwarmError error) {
   deps_.gate.swarm_ended(swarm);
+  if (const auto found = provisional_.find(swarm); found != provisional_.end())
+    found->second->ended(false);
   // After this error the reader of a transient swarm continues from another source.
   if (streams_.memory().remove(swarm)) error = transfer::SwarmError::store_failed;
   if (error == transfer::SwarmError::bad_upstream) {

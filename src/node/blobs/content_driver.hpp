@@ -13,6 +13,7 @@
 #include "node/blobs/payload_driver.hpp"
 #include "node/blobs/read_activity.hpp"
 #include "node/blobs/stream_queue_driver.hpp"
+#include "node/blobs/swarm_reader_driver.hpp"
 #include "node/blobs/swarm_table_driver.hpp"
 #include "node/distributor.hpp"
 #include "ops/metrics.hpp"
@@ -29,6 +30,7 @@
 namespace waggle::node {
 
 class Activity;
+class ProvisionalReader;
 class SmallCopies;
 
 [[nodiscard]] content::Source source_of(transfer::ChunkSource source);
@@ -50,6 +52,7 @@ struct ContentDeps {
   std::optional<Duration> containerd_keeps_after{};
   bool is_own_only = false;                      ///< transfer.early_bytes is `own`
   std::function<SmallCopies&()> small_copies{};  ///< they are made later than the driver
+  bool relays = true;                            ///< transfer.relay
 };
 
 /// All calls on the strand.
@@ -77,6 +80,8 @@ class ContentDriver final : public content::BlobStore {
            std::function<void()> done) override;
   [[nodiscard]] std::unique_ptr<content::BlobReader> open(
       const content::BlobRef& blob, const std::optional<mirror::RangeSpec>& range) override;
+  [[nodiscard]] std::shared_ptr<content::ProvisionalBlob> open_provisional(
+      const content::BlobRef& blob) override;
   [[nodiscard]] std::unique_ptr<content::BlobReader> pass_through(
       std::shared_ptr<const content::Origin> origin, content::Protocol protocol,
       const std::optional<mirror::RangeSpec>& range) override;
@@ -86,6 +91,9 @@ class ContentDriver final : public content::BlobStore {
   void chunk_ready(SwarmId swarm, ChunkIndex chunk, transfer::ChunkSource from);
   void head_ready(SwarmId swarm, Bytes head) { swarms_.set_head(swarm, std::move(head)); }
   void swarm_proven(SwarmId swarm);
+  /// A provisional swarm has found its digest. Returns false if it must not be committed.
+  [[nodiscard]] bool swarm_named(SwarmId swarm, const Digest& digest);
+  void swarm_committed(SwarmId swarm);
   void swarm_tainted(const transfer::SwarmTainted& tainted);
   void swarm_failed(SwarmId swarm, transfer::SwarmError error);
   /// @param discard  the bytes were wrong: readers that have served some fail, the others wait
@@ -141,6 +149,9 @@ class ContentDriver final : public content::BlobStore {
                                                   const std::string& origin_id);
   /// Content without a server has only its holders' word for its digest, so a proof adds nothing.
   [[nodiscard]] bool withholds_peer_bytes(const content::BlobRef& blob) const;
+  /// The cache will get a copy that other nodes have too.
+  void expect_copy(const content::BlobRef& blob);
+  [[nodiscard]] SwarmReader::Deps reader_deps();
   void note_place(const content::BlobRef& blob);
 
   boost::asio::any_io_executor strand_;
@@ -150,6 +161,7 @@ class ContentDriver final : public content::BlobStore {
   Duration first_byte_;            ///< mirror.first_byte
   ReadActivity activity_;
   SwarmTable swarms_;
+  std::map<SwarmId, ProvisionalReader*> provisional_;
   std::map<Digest, std::string> places_;
   StreamQueue streams_;
   std::optional<SwarmId> bench_swarm_;  ///< of the latest `waggle bench net`

@@ -165,15 +165,17 @@ void PayloadDriver::begin_partial(const transfer::CreateBlob& command,
                                   const std::shared_ptr<Open>& open, Created done) {
   run_on(
       open->is_in_memory ? calculators() : lifecycle_,
-      [&store = store_, open, key = command.key, size = command.size, is_temporary = command.is_temporary] {
+      [&store = store_, open, key = command.key, size = command.size,
+       is_temporary = command.is_temporary] {
         if (open->is_in_memory)
           return cache::Partial::in_memory(key.digest, size,
                                            transfer::is_narrow(key)
                                                ? transfer::narrow_window_bytes
                                                : transfer::transient_kept_bytes);
         // A file at the blob's path is a stray one, or a copy that this reader may not have.
-        auto begun = is_temporary ? store.begin_temporary(key.digest, size) :
-            store.begin(key.digest, key.origin, size, cache::StoreDriver::Existing::replace);
+        auto begun = is_temporary ? store.begin_temporary(key.digest, size)
+                                  : store.begin(key.digest, key.origin, size,
+                                                cache::StoreDriver::Existing::replace);
         if (begun) open->made = *begun;
         return begun;
       },
@@ -274,24 +276,29 @@ void PayloadDriver::commit_blob(const transfer::CommitBlob& command,
                                 std::function<void(bool)> done) {
   const auto partial = this->partial(command.swarm);
   backlog_.commit_began();
-  run_on(
-      committers_.get_executor(),
-      [&store = store_, partial,
-       midstates = command.midstates]() -> std::optional<cache::FileStamp> {
-        if (!partial) return std::nullopt;
-        const auto committed = partial->is_temporary()
-            ? store.commit_temporary(*partial, {partial->digest(), partial->layout().size(), midstates})
+  const Digest digest = command.digest.value_or(partial ? partial->digest() : Digest());
+  auto commit = [&store = store_, partial, digest,
+                 midstates = command.midstates]() -> std::optional<cache::FileStamp> {
+    if (!partial) return std::nullopt;
+    const auto committed =
+        partial->is_temporary()
+            ? store.commit_temporary(*partial, {digest, partial->layout().size(), midstates})
             : store.commit(partial, midstates);
-        if (!committed) return std::nullopt;
-        return stamp_of(partial->fd());
-      },
-      [this, partial, done = std::move(done)](const std::optional<cache::FileStamp>& committed) {
-        if (committed)
-          checked_.checked_all(steady_now(), partial->digest(), *committed,
-                               partial->layout().chunk_count());
-        backlog_.commit_ended();
-        done(committed.has_value());
-      });
+    return committed ? std::optional(stamp_of(partial->fd())) : std::nullopt;
+  };
+  auto ended = [this, done = std::move(done)](bool is_stored) {
+    backlog_.commit_ended();
+    done(is_stored);
+  };
+  // Any other file was created after the removals of its digest.
+  if (command.digest) return commit_after_removals(digest, std::move(commit), std::move(ended));
+  run_on(committers_.get_executor(), std::move(commit),
+         [this, digest, ended = std::move(ended)](const std::optional<cache::FileStamp>& stamp) {
+           if (stamp)
+             checked_.checked_all(steady_now(), digest, *stamp,
+                                  BlobLayout(stamp->size).chunk_count());
+           ended(stamp.has_value());
+         });
 }
 
 void PayloadDriver::commit_after_removals(const Digest& digest,

@@ -36,6 +36,13 @@ SwarmReader::SwarmReader(const Deps& deps, SwarmId swarm, const content::BlobRef
     if (blob.policy.prefetches) exchange.prefetch_when_idle(swarm_);
     if (range && !blob.policy.lazy && !is_segment_) exchange.expect_ranges(swarm_);
     exchange.add_reader(now, swarm_, id_, reported_offset_, blob.policy.lazy, end);
+    if (blob.policy.is_prefetch) exchange.set_prefetch(swarm_, id_, true);
+  });
+}
+
+void SwarmReader::set_prefetch(bool is_prefetch) {
+  deps_.input([&](TimePoint, transfer::Exchange& exchange) {
+    exchange.set_prefetch(swarm_, id_, is_prefetch);
   });
 }
 

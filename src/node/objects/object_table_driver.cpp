@@ -179,9 +179,9 @@ class ObjectTableDriver::Impl final : public objects::Host,
         self->input_later([](objects::TableCore& core, TimePoint now) { core.files_checked(now); });
     });
   }
-  void start_copy(objects::CopyId id, const content::Piece& piece,
-                  std::vector<NodeId> sources) override {
-    copies_.start(id, piece, std::move(sources));
+  void start_copy(objects::CopyId id, const content::Piece& piece, std::vector<NodeId> sources,
+                  bool is_repair) override {
+    copies_.start(id, piece, std::move(sources), is_repair);
   }
   void cancel_copy(objects::CopyId id) override { copies_.cancel(id); }
   void write_journal(objects::JournalWrite step) override {

@@ -39,8 +39,8 @@ ReplicaCopies::ReplicaCopies(const boost::asio::any_io_executor& executor, CoreL
       timer_(executor, boost::asio::steady_timer::time_point::max()) {}
 
 void ReplicaCopies::start(objects::CopyId id, const content::Piece& piece,
-                          std::vector<NodeId> sources) {
-  copies_.emplace(id, Copy{piece, std::move(sources)});
+                          std::vector<NodeId> sources, bool is_repair) {
+  copies_.emplace(id, Copy{piece, std::move(sources), is_repair});
   post(id, [this, id](Copy& copy) { begin(id, copy); });
 }
 
@@ -83,7 +83,9 @@ void ReplicaCopies::open(objects::CopyId id, Copy& copy) {
   if (is_here) return finish(id, objects::CopyResult::failed);
   core_.distributor().hint_holders(piece.digest, piece.size, copy.sources);
   copy.deadline = core_.now() + copy_stall_max;
-  copy.reader = store_.open(mirror::blob_of_holders(piece.digest, piece.size, {}), std::nullopt);
+  copy.reader = store_.open(
+      mirror::blob_of_holders(piece.digest, piece.size, {.is_prefetch = copy.is_repair}),
+      std::nullopt);
   copy.reader->start<void>(timer_.get_executor(), download(&copy), [this, id](Result<void> result) {
     post(id, [this, id, result](Copy& same) { download_ended(id, same, result.error()); });
   });

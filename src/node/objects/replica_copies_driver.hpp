@@ -32,13 +32,15 @@ class ReplicaCopies {
                 content::BlobStore& store, ReplicaRestorer& restorer, Finished finished);
 
   /// Neither call feeds the core loop before it returns.
-  void start(objects::CopyId id, const content::Piece& piece, std::vector<NodeId> sources);
+  void start(objects::CopyId id, const content::Piece& piece, std::vector<NodeId> sources,
+             bool is_repair);
   void cancel(objects::CopyId id);
 
  private:
   struct Copy {
     content::Piece piece;
     std::vector<NodeId> sources;
+    bool is_repair = false;
     std::unique_ptr<content::BlobReader> reader{};
     std::uint64_t arrived_bytes = 0;
     TimePoint deadline = TimePoint::max();  ///< of the next progress

@@ -113,8 +113,8 @@ void Inventory::chunk_ready(TimePoint now, const transfer::ChunkReady& ready) {
 void Inventory::committed(TimePoint now, const transfer::SwarmCommitted& done) {
   const auto partial = partials_.find(done.swarm);
   WAGGLE_ASSERT(partial != partials_.end());
-  catalog_.commit(now, partial->second.key.digest, partial->second.key.origin,
-                  holds_.is_protected(done.digest));
+  catalog_.commit_as(now, {partial->second.key.digest, partial->second.key.origin}, done.digest,
+                     holds_.is_protected(done.digest));
   partials_.erase(partial);
   blob_stored(now, done.digest, done.size);
 }

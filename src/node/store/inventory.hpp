@@ -194,7 +194,7 @@ class Inventory {
   cache::Holds holds_;
   bool knows_replicas_ = true;
   std::function<bool(const Digest&)> is_piece_;
-  std::map<SwarmId, transfer::CreateBlob> partials_;    ///< what each open swarm writes to
+  std::map<SwarmId, transfer::CreateBlob> partials_;  ///< what each open swarm writes to
   std::map<Digest, cache::CopyKind> expected_kinds_;  ///< none is ordinary
   std::unordered_set<Digest> being_written_;
   std::map<Digest, OtherCopy> other_store_;

@@ -183,7 +183,7 @@ void Coordinator::ask(const Write& write, Slot& slot) {
   Message message{Message::Kind::poll, write.id};
   if (slot.step == Step::asked) {
     message.kind = Message::Kind::prepare;
-    message.number = write.plan.trusts_replicas ? 1 : 0;
+    message.number = write.plan.trusts_replicas ? 1 : write.plan.is_repair ? 2 : 0;
     message.pieces = write.plan.records.front().pieces();
     message.nodes = write.plan.sources;
     for (std::size_t i = 0; i < write.replaced_clocks.size(); ++i)

@@ -36,6 +36,7 @@ class Coordinator {
     std::vector<NodeId> sources;     ///< other nodes that have the pieces but do not hold them
     bool trusts_replicas = false;    ///< holders need not verify the pieces that they hold already
     bool only_copies = false;        ///< the plan ends after phase 1
+    bool is_repair = false;          ///< no client waits for the copies
     std::function<void(Outcome)> done;
   };
 

@@ -42,6 +42,7 @@ void Holder::prepare(const WriteKey& key, Message message) {
     stage.sources = std::move(message.nodes);
     stage.names = std::move(message.hashes);
     stage.trusts_replicas = message.number == 1;
+    stage.is_repair = message.number == 2;
     for (const Piece& piece : stage.pieces) context_.host().hold(piece.digest);
     start_copies(key, stage);
   }
@@ -107,7 +108,7 @@ void Holder::start_copies(const WriteKey& key, Stage& stage) {
     const CopyId id{context_.next_id()};
     stage.copies.insert(id);
     copies_.emplace(id, key);
-    context_.host().start_copy(id, piece, std::move(sources));
+    context_.host().start_copy(id, piece, std::move(sources), stage.is_repair);
   }
 }
 

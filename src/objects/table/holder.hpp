@@ -37,6 +37,7 @@ class Holder {
     std::vector<NodeId> sources;       ///< nodes that have them, besides their holders
     std::vector<std::uint64_t> names;  ///< hashes of the names that are written
     bool trusts_replicas = false;      ///< a piece that is a replica here is not verified again
+    bool is_repair = false;
     std::size_t next_piece = 0;
     std::set<CopyId> copies;
     TimePoint heard;

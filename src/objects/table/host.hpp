@@ -63,7 +63,8 @@ class Host {
   virtual void check_files() = 0;
   /// Gets a good copy of the blob into the store: verifies the one that is there, repairs it, or
   /// fetches it. TableCore::copy_finished follows, unless the copy is cancelled.
-  virtual void start_copy(CopyId id, const content::Piece& piece, std::vector<NodeId> sources) = 0;
+  virtual void start_copy(CopyId id, const content::Piece& piece, std::vector<NodeId> sources,
+                          bool is_repair) = 0;
   virtual void cancel_copy(CopyId id) = 0;
 
   /// TableCore::journal_written follows. Only one write is under way at a time.

@@ -102,6 +102,12 @@ void ClaimSeeker::end_claim(ExtentIndex extent, bool done) {
   repeats_[extent] = tuning_.done_repeats;
 }
 
+void ClaimSeeker::assume(TimePoint now, ExtentIndex extent) {
+  held_[extent] = {1, 0, {}};
+  timers_.arm(Timer::progress, now + tuning_.progress_interval);
+  send_want(now);
+}
+
 void ClaimSeeker::send_want(TimePoint now) {
   WantMessage message;
   message.request = want_request_ = prng_.next() >> 1U;

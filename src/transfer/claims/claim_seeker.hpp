@@ -45,6 +45,7 @@ class ClaimSeeker {
   void received(std::uint64_t bytes) { received_ = bytes; }
   void progress(ExtentIndex extent, std::uint64_t bytes);
   void end_claim(ExtentIndex extent, bool done);
+  void assume(TimePoint now, ExtentIndex extent);
   void handle(TimePoint now, const NodeId& from, const ClaimBody& body);
   void handle_timeout(TimePoint now);
 

@@ -465,6 +465,12 @@ void Claims::release(TimePoint now, const SwarmTag& tag, ExtentIndex extent) {
   impl_->settle(now);
 }
 
+void Claims::assume(TimePoint now, const SwarmTag& tag, ExtentIndex extent) {
+  impl_->enter(now);
+  impl_->tell_seeker(tag, [&](ClaimSeeker& seeker) { seeker.assume(now, extent); });
+  impl_->settle(now);
+}
+
 void Claims::ask_permit(TimePoint now, const std::string& origin, const PermitId& permit) {
   impl_->enter(now);
   impl_->permits.ask(now, origin, permit);

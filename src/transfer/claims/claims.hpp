@@ -140,6 +140,9 @@ class Claims {
   void extent_done(TimePoint now, const SwarmTag& tag, ExtentIndex extent);
   /// Gives a claim back: upstream failed, or no reader is left.
   void release(TimePoint now, const SwarmTag& tag, ExtentIndex extent);
+  /// Holds the extent without a vote, because a lease has chosen this node. The registrars then
+  /// tell it all wanters.
+  void assume(TimePoint now, const SwarmTag& tag, ExtentIndex extent);
   /// Asks the origin's registrars for a permit; holds_permit() shows when it is granted.
   void ask_permit(TimePoint now, const std::string& origin, const PermitId& permit);
   /// The permit's request has brought so many bytes.

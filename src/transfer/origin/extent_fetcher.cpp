@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <set>
+#include <utility>
 
 namespace waggle::transfer {
 namespace {
@@ -70,7 +71,18 @@ void ExtentFetcher::revoked(TimePoint now, ExtentIndex extent) {
   work_.claims_changed();
 }
 
+// As a bypass, the fetch relays only what is not on its way from another node.
+void ExtentFetcher::continue_feed(TimePoint now) {
+  if (!blob_.is_file_open() || !std::exchange(is_feed_due_, false)) return;
+  const auto first = blob_.have().find(false);
+  if (!first) return;
+  held_.assume(now, ExtentIndex{0});
+  requests_.start(now, FetchKind::bypass, ExtentIndex{0},
+                  {static_cast<std::uint32_t>(*first), blob_.layout().chunk_count()});
+}
+
 void ExtentFetcher::advance(TimePoint now) {
+  if (blob_.is_provisional()) return continue_feed(now);
   if (requests_.had_lazy_reader()) requests_.renew_leases(now);
   continue_whole(now);
   const bool may_fetch =
@@ -82,6 +94,8 @@ void ExtentFetcher::advance(TimePoint now) {
   const bool may_have_part = may_fetch && (work_.has_parts() || requests_.uses_leases());
   std::size_t free = may_have_part ? room(now) : 0;
   while (free > 0 && start_next(now, free)) free = room(now);
+  if (may_have_part && work_.has_parts() && !readers_.are_all_prefetch())
+    requests_.window().reader_waits(now);
   if (free == 0) requests_.permits().resize(now, 0);
   requests_.set_starving(may_have_part && free == 0 && requests_.open_count() == 0);
 }
@@ -100,6 +114,7 @@ std::size_t ExtentFetcher::room(TimePoint now) const {
   const std::size_t open = requests_.open_count();
   if (open == 0) return window.admits_blob(now, buffer_bytes) ? 1 : 0;
   if (!upstream_.serves_ranges() || requests_.is_streaming()) return 0;
+  if (window.does_reader_wait(now) && readers_.are_all_prefetch()) return 0;
   return std::min(requests_.room(now),
                   tuning().requests_max - std::min(open, tuning().requests_max));
 }
@@ -387,6 +402,7 @@ void ExtentFetcher::shed_requests(TimePoint now) {
 }
 
 void ExtentFetcher::tick(TimePoint now, TimePoint last_from_peer) {
+  if (blob_.is_provisional()) return held_.report_progress(ExtentIndex{0}, blob_.have_bytes());
   requests_.report_permits(now);
   distrusts_peers_ = !held_.to_fetch().empty() && (distrusts_peers_ || !fetches_.is_fetching()) &&
                      now - last_from_peer >= tuning().peers_silent_after;

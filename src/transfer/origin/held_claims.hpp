@@ -68,6 +68,11 @@ class HeldClaims {
   /// Forgets a claim that a registrar has revoked.
   void forget(ExtentIndex extent);
   void release(TimePoint now, ExtentIndex extent);
+  /// See Claims::assume.
+  void assume(TimePoint now, ExtentIndex extent) {
+    owned_.insert(extent);
+    claims_.assume(now, tag_, extent);
+  }
   void release_whole(TimePoint now);
   void release_all(TimePoint now);
   /// Releases the extents that are not being fetched: the last reader has left.

@@ -81,7 +81,8 @@ void OriginRequests::open(TimePoint now, SwarmFetch fetch, StartFetch command,
   const FetchId id = fetches_.add(fetch);
   if (fetch.permit) permits_.take(*fetch.permit);
   if (fetch.kind != FetchKind::bypass) ++open_count_;
-  window_->opened(now, id, describe(fetch));
+  // The request behind a feed is in the window already, as a segment's.
+  if (!blob_.is_provisional()) window_->opened(now, id, describe(fetch));
   if (plan.continues) {
     responses_.resume(*plan.continues, id, fetch.end);
   } else if (command.stream_end > 0) {

@@ -10,7 +10,8 @@ ChunkSources::ChunkSources(const CandidateSet& candidates, const PeerSet& peers,
                            const ChunkAssembler& assembler, const TransferProgress& progress,
                            const RelayTable& relays, const BlameLedger& blame,
                            const MidstateList& list, const MulticastChannel& multicast,
-                           const RelayTimer& timer, const SwarmTuning::Sources& tuning)
+                           const RelayTimer& timer, const FeederRelief& relief,
+                           const SwarmTuning::Sources& tuning)
     : candidates_(candidates),
       peers_(peers),
       assembler_(assembler),
@@ -20,6 +21,7 @@ ChunkSources::ChunkSources(const CandidateSet& candidates, const PeerSet& peers,
       list_(list),
       multicast_(multicast),
       timer_(timer),
+      relief_(relief),
       tuning_(tuning) {}
 
 bool ChunkSources::any_peer_has(TimePoint now, ChunkIndex chunk) const {
@@ -45,6 +47,7 @@ bool ChunkSources::may_request(TimePoint now, const SwarmPeer& peer, ChunkIndex 
   if (!peer.has(chunk) || peer.unprovable.test(to_value(chunk)) || !list_.can_check(peer))
     return false;
   if (blame_.is_set_aside(now, peer.node) || timer_.expects_stripes(now, chunk)) return false;
+  if (relief_.spares(now, peer, chunk)) return false;
   // Other peers have the chunk, or will have it in a moment.
   const bool has_other_source =
       peers_.availability().count(chunk) > 1 ||
@@ -63,7 +66,7 @@ bool ChunkSources::have_holders_failed(TimePoint now) const {
   // While stripes come, a holder that has no room for this node yet has not failed.
   if (all_refuse && !timer_.saw_stripe_within(now, tuning_.holder_timeout)) return true;
   const bool is_crowded = candidates_.wanters_outnumber_holders(peers_.availability().complete());
-  const int factor = is_crowded ? tuning_.crowded_timeout_factor : 1;
+  const int factor = is_crowded || is_link_busy_ ? tuning_.crowded_timeout_factor : 1;
   if (now - progress_.last_from_peer() < factor * tuning_.holder_timeout) return false;
   return !list_.is_awaited(now);
 }

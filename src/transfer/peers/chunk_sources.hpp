@@ -5,6 +5,7 @@
 #include "base/time.hpp"
 #include "transfer/multicast/multicast_channel.hpp"
 #include "transfer/peers/candidate_set.hpp"
+#include "transfer/peers/feeder_relief.hpp"
 #include "transfer/peers/peer_set.hpp"
 #include "transfer/pull/chunk_assembler.hpp"
 #include "transfer/relay/relay_table.hpp"
@@ -22,10 +23,13 @@ class ChunkSources {
                const ChunkAssembler& assembler, const TransferProgress& progress,
                const RelayTable& relays, const BlameLedger& blame, const MidstateList& list,
                const MulticastChannel& multicast, const RelayTimer& timer,
-               const SwarmTuning::Sources& tuning);
+               const FeederRelief& relief, const SwarmTuning::Sources& tuning);
 
   /// Slow holders are still asked for chunks, but nothing waits for them.
   void set_holders_slow(bool are_slow) { are_holders_slow_ = are_slow; }
+  /// See Downlink::is_busy. A silence of the holders is then borne for longer.
+  void set_link_busy(bool is_busy) { is_link_busy_ = is_busy; }
+  [[nodiscard]] bool is_link_busy() const { return is_link_busy_; }
   [[nodiscard]] bool are_holders_slow() const { return are_holders_slow_; }
 
   /// True if a peer claims the chunk and could be asked for it. Without a midstate list a complete
@@ -60,8 +64,10 @@ class ChunkSources {
   const MidstateList& list_;
   const MulticastChannel& multicast_;
   const RelayTimer& timer_;
+  const FeederRelief& relief_;
   const SwarmTuning::Sources& tuning_;
   bool are_holders_slow_ = false;
+  bool is_link_busy_ = false;
 };
 
 }  // namespace waggle::transfer

@@ -125,6 +125,8 @@ void PeerConnector::rejected(TimePoint now, const NodeId& node, RejectReason rea
 void PeerConnector::closed(TimePoint now, SessionId session, const NodeId& node) {
   if (peers_.on_session(session, node) == nullptr) return;
   drop(now, node, false);
+  // Nodes listen for segments that they may never read, and must not stay hops after that.
+  if (blob_.is_provisional()) return candidates_.remove(node);
   if (candidates_.find(node) != nullptr) candidates_.retry_at(node, now + tuning().suspended_for);
 }
 

@@ -49,6 +49,9 @@ class OriginWindow {
   void hear(const content::OriginPace& pace) { heard_pace_ = pace; }
   /// The origin has served a further request for a blob.
   void spent(TimePoint now) { spent_until_ = now + tuning_.quota_known_for; }
+  /// A client's read could use another request, so prefetches leave the next room to it.
+  void reader_waits(TimePoint now) { reader_waits_until_ = now + tuning_.part_time / 2; }
+  [[nodiscard]] bool does_reader_wait(TimePoint now) const { return now < reader_waits_until_; }
   /// The origin answered a request, which is closed by now, with 429 or 503.
   void refused(TimePoint now);
   /// When a swarm that met the origin's quota may try again. Swarms take turns.
@@ -145,7 +148,7 @@ class OriginWindow {
   std::optional<std::size_t> refused_above_;  ///< binds all requests while the limit is capped
   double body_rate_ = 0;  ///< of the last complete body, which may be shorter than a round
   TimePoint delivering_until_{}, quota_until_{}, last_attempt_{};
-  TimePoint refusal_known_until_{}, spent_until_{};
+  TimePoint refusal_known_until_{}, spent_until_{}, reader_waits_until_{};
   std::size_t receiving_peak_ = 0;
   Backoff quota_backoff_{tuning_.quota_backoff};
   double body_bytes_ = 0, body_seconds_ = 0;  ///< recent sums over all requests, for pace()

@@ -43,11 +43,11 @@ void SegmentRequests::answered(TimePoint now, FetchId id, const FetchHead& head)
   found->second.window->answered(now, id, describe(request));
 }
 
-void SegmentRequests::received(TimePoint now, FetchId id, std::uint64_t bytes) {
+void SegmentRequests::received(TimePoint now, FetchId id, std::uint64_t bytes, bool is_behind) {
   const auto found = entries_.find(id);
   if (found == entries_.end()) return;
   Entry& entry = found->second;
-  entry.window->received(now, id, bytes - std::exchange(entry.received, bytes));
+  entry.window->received(now, id, bytes - std::exchange(entry.received, bytes), is_behind);
   if (!entry.request.is_direct) claims_.permit_progress(now, permit_of(id, entry.request), bytes);
 }
 

@@ -26,7 +26,7 @@ class SegmentRequests {
 
   [[nodiscard]] FetchId ask(TimePoint now, const content::SegmentRequest& request);
   void answered(TimePoint now, FetchId id, const FetchHead& head);
-  void received(TimePoint now, FetchId id, std::uint64_t bytes);
+  void received(TimePoint now, FetchId id, std::uint64_t bytes, bool is_behind);
   void ended(TimePoint now, FetchId id, const FetchEnd& end);
   /// Starts the requests that have room and a permit, and cancels those that do harm.
   void settle(TimePoint now);

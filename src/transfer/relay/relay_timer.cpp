@@ -28,13 +28,17 @@ void RelayTimer::stripe_announced(TimePoint now, ChunkIndex chunk, std::uint32_t
 }
 
 void RelayTimer::session_closed(SessionId session) {
-  if (relays_.is_fed_by(session)) lag_ = Duration();
+  if (!relays_.is_fed_by(session)) return;
+  lag_ = Duration();
+  has_lost_hop_ = true;
 }
 
 void RelayTimer::peer_counted(TimePoint now, const SwarmPeer& peer) {
   const Bitfield& have = blob_.have();
-  // The fetcher of a blob that has just begun to come sends these chunks to joiners unasked.
-  if (!peer.all && peer.have.count() <= node_.tuning().peers.young_blob_chunks) {
+  // The fetcher of a blob that has just begun to come sends these chunks to joiners unasked. One
+  // of ten segments may have few chunks and yet be too old for that.
+  if (!peer.all && !blob_.is_provisional() &&
+      peer.have.count() <= node_.tuning().peers.young_blob_chunks) {
     for (auto i = peer.have.find(true); i; i = peer.have.find(true, *i + 1)) {
       if (!have.test(*i)) chunk_announced(now, ChunkIndex{static_cast<std::uint32_t>(*i)});
     }
@@ -72,8 +76,10 @@ Duration RelayTimer::grace(TimePoint now) const {
 
 bool RelayTimer::expects_stripes(TimePoint now, ChunkIndex chunk) const {
   if (relays_.failures().contains(chunk) || !blob_.may_relay()) return false;
-  const bool is_relay_over =
-      last_stripe_ ? now - *last_stripe_ >= tuning().relay_lasts : candidates_.row().size() == 0;
+  if (blob_.is_provisional() && now - blob_.began() < beat() / 5) return true;  // see peer_counted
+  const bool is_relay_over = last_stripe_
+                                 ? now - *last_stripe_ >= tuning().relay_lasts && !is_link_shared_
+                                 : candidates_.row().size() == 0;
   if (is_relay_over || was_missed(chunk)) return false;
   const RelayedChunk* relayed = find_in(relays_.arriving(), chunk);
   if (relayed != nullptr &&
@@ -96,7 +102,8 @@ bool RelayTimer::is_overdue(TimePoint now, TimePoint since) const {
   if (candidates_.has_holders() && !verifier_.is_cold_pull() &&
       candidates_.wanters_outnumber_holders(peers_.availability().complete()))
     return false;
-  return now - since >= std::max(tuning().starves_after, slow_link_grace());
+  return now - since >= std::max({tuning().starves_after, slow_link_grace(),
+                                  is_link_shared_ ? patience() : Duration()});
 }
 
 bool RelayTimer::starves_reader(TimePoint now, ChunkIndex chunk) const {
@@ -110,7 +117,7 @@ bool RelayTimer::starves_reader(TimePoint now, ChunkIndex chunk) const {
 }
 
 bool RelayTimer::was_missed(ChunkIndex chunk) const {
-  if (first_wide_ && chunk > *first_wide_) return false;
+  if (is_link_shared_ || (first_wide_ && chunk > *first_wide_)) return false;
   const ChunkIndex later{to_value(chunk) + tuning().missed_after_chunks};
   return !relays_.arriving().contains(chunk) && blob_.has(later) &&
          blob_.layout().extent_of(later) == blob_.layout().extent_of(chunk);

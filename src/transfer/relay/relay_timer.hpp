@@ -41,6 +41,9 @@ class RelayTimer {
   void peer_counted(TimePoint now, const SwarmPeer& peer);
   /// The chunk is here or given up. If it was arriving, its lag is measured.
   void chunk_finished(TimePoint now, ChunkIndex chunk);
+  /// See Downlink::is_shared. Stripes then queue behind those of other swarms, at every hop, so
+  /// neither a pause nor their order is a sign of a loss.
+  void set_link_shared(bool is_shared) { is_link_shared_ = is_shared && !has_lost_hop_; }
   void reset() {
     announced_.clear();
     first_wide_.reset();
@@ -72,6 +75,10 @@ class RelayTimer {
   [[nodiscard]] bool is_overdue(TimePoint now, TimePoint since) const;
   /// True if a reader has waited so long that the chunk is pulled whatever may be on its way.
   [[nodiscard]] bool starves_reader(TimePoint now, ChunkIndex chunk) const;
+  /// The silence after which no more stripes are expected.
+  [[nodiscard]] Duration quiet_time() const {
+    return first_wide_ || is_link_shared_ ? patience() : beat() / 5;
+  }
 
  private:
   [[nodiscard]] const SwarmTuning::RelayTiming& tuning() const {
@@ -81,10 +88,9 @@ class RelayTimer {
   [[nodiscard]] Duration slow_link_grace() const;
   /// The least wait for a stripe. Wide ones come in bursts, and a repair doubles a whole chunk.
   [[nodiscard]] Duration patience() const {
-    return first_wide_ ? tuning().bursty_beats * beat() : beat();
+    if (first_wide_) return tuning().bursty_beats * beat();
+    return is_link_shared_ ? tuning().grace_lags * beat() : beat();
   }
-  /// The silence after which no more stripes are expected.
-  [[nodiscard]] Duration quiet_time() const { return first_wide_ ? patience() : beat() / 5; }
   /// True if the chunk left before its fetcher knew of this node: a later one is already here.
   /// Wide stripes carry whole chunks by different routes, so their order tells nothing.
   [[nodiscard]] bool was_missed(ChunkIndex chunk) const;
@@ -102,6 +108,8 @@ class RelayTimer {
   std::optional<TimePoint> last_stripe_;
   std::optional<ChunkIndex> first_wide_;  ///< the lowest chunk that came in wide stripes
   Duration lag_{};
+  bool is_link_shared_ = false;
+  bool has_lost_hop_ = false;
 };
 
 }  // namespace waggle::transfer

@@ -49,6 +49,7 @@ struct Session {
   TimePoint relay_rests_until{};                ///< it stood still: no stripe before
   Duration relay_rest{};                        ///< how long the last time
   TimePoint slow_until{};                       ///< others say that its node gets things slowly
+  TimePoint feeds_until{};                      ///< see FeederRelief
   HopMemory hops_sent{}, hops_received{};
 
   /// Something of what it asked for has not come there yet.

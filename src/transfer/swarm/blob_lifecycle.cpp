@@ -42,8 +42,8 @@ void BlobLifecycle::restart(TimePoint now) {
   peers_.broadcast_state();
 }
 
-void BlobLifecycle::prove(TimePoint now) {
-  blob_.mark_proven();
+void BlobLifecycle::prove(TimePoint now, const Digest& digest) {
+  blob_.mark_proven(digest);
   assembler_.drop_all();
   requests_.abandon_all(now);
   blob_.commit(verifier_.ban_liars(now));
@@ -53,7 +53,7 @@ void BlobLifecycle::committed(TimePoint now, bool ok) {
   if (!blob_.is_proven() || blob_.is_committed()) return;
   if (!ok) return fail(now, SwarmError::store_failed);
   blob_.mark_committed();
-  held_.withdraw(now, true);
+  held_.withdraw(now, !blob_.is_provisional());
   haves_.send_state();
 }
 

@@ -33,7 +33,7 @@ class BlobLifecycle {
   /// an empty file.
   void restart(TimePoint now);
   /// The digest matches: stops all transfers, bans the liars and commits the blob.
-  void prove(TimePoint now);
+  void prove(TimePoint now, const Digest& digest);
   /// The driver's answer to CommitBlob.
   void committed(TimePoint now, bool ok);
   void fail(TimePoint now, SwarmError error);

@@ -24,7 +24,9 @@ BlobState::BlobState(const LocalNode& node, OutputQueue& out, SwarmId id, SwarmK
       work_(work),
       complete_(complete),
       name_(name_of(id, std::move(key), node.id(), now)),
-      server_(server_of(name_.key.origin)) {}
+      server_(server_of(name_.key.origin)),
+      is_provisional_(mode_of(name_.key.origin) == SwarmMode::provisional),
+      digest_(name_.key.digest) {}
 
 std::uint64_t BlobState::have_bytes() const {
   if (!size_) return 0;
@@ -34,7 +36,7 @@ std::uint64_t BlobState::have_bytes() const {
 }
 
 HaveMap BlobState::have_map() const {
-  if (is_committed_) return {.all = true, .chunks = {}};
+  if (is_committed_ && !is_provisional_) return {.all = true, .chunks = {}};
   if (!size_ || !file_.is_open) return {};
   return {.all = false, .chunks = have_};
 }
@@ -66,7 +68,7 @@ bool BlobState::complete_extent(ExtentIndex extent) {
 void BlobState::create_file() {
   close_file(true);
   file_ = {.opens_pending = file_.opens_pending + 1, .is_created = true, .is_open = false};
-  out_.emit(CreateBlob{name_.id, name_.key, *size_, is_small()});
+  out_.emit(CreateBlob{name_.id, name_.key, *size_, is_small() || is_provisional_});
   work_.sources_changed();
 }
 
@@ -76,17 +78,25 @@ bool BlobState::file_answered(bool is_open) {
   return true;
 }
 
+void BlobState::mark_proven(const Digest& digest) {
+  WAGGLE_ASSERT(is_provisional_ || digest == digest_);
+  is_proven_ = true;
+  digest_ = digest;
+}
+
 void BlobState::commit(std::span<const Midstate> midstates) {
   out_.emit(SwarmProven{name_.id});
   if (is_transient(name_.key)) return;
-  out_.emit(CommitBlob{name_.id, {midstates.begin(), midstates.end()}});
+  out_.emit(CommitBlob{name_.id,
+                       {midstates.begin(), midstates.end()},
+                       is_provisional_ ? std::optional(digest_) : std::nullopt});
   work_.claims_changed();
 }
 
 void BlobState::mark_committed() {
   is_committed_ = true;
-  complete_[name_.key.digest] = *size_;
-  out_.emit(SwarmCommitted{name_.id, name_.key.digest, *size_});
+  complete_[digest_] = *size_;
+  out_.emit(SwarmCommitted{name_.id, digest_, *size_});
 }
 
 void BlobState::end(bool discard) {

@@ -41,6 +41,11 @@ class BlobState {
   [[nodiscard]] std::uint64_t turn() const { return name_.turn; }
   [[nodiscard]] TimePoint began() const { return name_.began; }
 
+  /// See SwarmMode::provisional. Even when complete, such a swarm is a peer and never a holder.
+  [[nodiscard]] bool is_provisional() const { return is_provisional_; }
+  /// The key's, or a provisional swarm's real one once it is proven.
+  [[nodiscard]] const Digest& digest() const { return digest_; }
+
   /// In bytes; empty while unknown.
   [[nodiscard]] const std::optional<std::uint64_t>& size() const { return size_; }
   /// True if the origin stated the size. Otherwise it is a hint.
@@ -62,7 +67,7 @@ class BlobState {
   [[nodiscard]] HaveMap have_map() const;
   /// The `swarm` field of a SendBlock that reads from the store: empty once the blob is committed.
   [[nodiscard]] std::optional<SwarmId> partial_file() const {
-    return is_committed_ ? std::nullopt : std::optional(name_.id);
+    return is_committed_ && !is_provisional_ ? std::nullopt : std::optional(name_.id);
   }
 
   [[nodiscard]] bool is_file_open() const { return file_.is_open; }
@@ -99,7 +104,7 @@ class BlobState {
   bool file_answered(bool is_open);
 
   void lower_trust() { trust_ = is_recovering() ? Trust::own_fetches_only : Trust::links_only; }
-  void mark_proven() { is_proven_ = true; }
+  void mark_proven(const Digest& digest);
   /// Reports the proof, and asks the driver to commit the file unless the swarm is transient.
   void commit(std::span<const Midstate> midstates);
   /// The driver has committed the file, so the node serves the blob from its cache.
@@ -127,6 +132,8 @@ class BlobState {
 
   const SwarmName name_;
   const std::string server_;
+  const bool is_provisional_;
+  Digest digest_;
   std::optional<std::uint64_t> size_;
   bool is_size_confirmed_ = false;
   BlobLayout layout_;

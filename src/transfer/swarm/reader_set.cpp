@@ -185,6 +185,16 @@ bool ReaderSet::has_transient_window() const {
          blob_.have().run_length(window.first) >= window.end - window.first;
 }
 
+void ReaderSet::set_prefetch(ReaderId id, bool is_prefetch) {
+  if (const auto found = readers_.find(id); found != readers_.end())
+    found->second.is_prefetch = is_prefetch;
+}
+
+bool ReaderSet::are_all_prefetch() const {
+  return !readers_.empty() &&
+         std::ranges::all_of(readers_, [](const auto& entry) { return entry.second.is_prefetch; });
+}
+
 bool ReaderSet::has_lazy() const {
   return std::ranges::any_of(readers_, [](const auto& entry) { return entry.second.lazy; });
 }

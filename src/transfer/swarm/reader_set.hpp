@@ -26,6 +26,7 @@ struct SwarmReader {
   bool lazy = false;
   Duration patience{};    ///< before a bypass; for a lazy reader only if no peer has the chunk
   std::uint64_t end = 0;  ///< of a sparse reader's range
+  bool is_prefetch = false;
 };
 
 /// Uniform in [0, bound).
@@ -91,6 +92,11 @@ class ReaderSet {
   [[nodiscard]] bool are_sparse() const;
   /// False only if the readers are sparse, and the chunk is in none of their ranges.
   [[nodiscard]] bool wants(ChunkIndex chunk) const;
+
+  /// See Exchange::set_prefetch.
+  void set_prefetch(ReaderId id, bool is_prefetch);
+  /// False without readers.
+  [[nodiscard]] bool are_all_prefetch() const;
 
  private:
   [[nodiscard]] const SwarmTuning::Readers& tuning() const { return node_.tuning().readers; }

@@ -43,18 +43,24 @@ enum class SwarmMode : std::uint8_t {
   normal,
   transient,  ///< see transient.hpp
   recovery,   ///< the claims after a digest mismatch
+  /// The key's digest is a stand-in, and the real one is whatever the attested chunks hash to.
+  /// Nothing is fetched except by Exchange::feed(). Reasons: docs/design/objects.md.
+  provisional,
 };
+inline constexpr std::string_view provisional_suffix = " provisional";
 inline constexpr std::string_view transient_suffix = " transient";
 inline constexpr std::string_view recovery_suffix = " again";
 
 [[nodiscard]] inline std::string with_mode(std::string origin, SwarmMode mode) {
   if (mode == SwarmMode::transient) origin += transient_suffix;
   if (mode == SwarmMode::recovery) origin += recovery_suffix;
+  if (mode == SwarmMode::provisional) origin += provisional_suffix;
   return origin;
 }
 
 [[nodiscard]] inline SwarmMode mode_of(std::string_view origin) {
   if (origin.ends_with(transient_suffix)) return SwarmMode::transient;
+  if (origin.ends_with(provisional_suffix)) return SwarmMode::provisional;
   return origin.ends_with(recovery_suffix) ? SwarmMode::recovery : SwarmMode::normal;
 }
 

@@ -1,6 +1,7 @@
 // The inputs that concern several parts of a swarm, and the order in which the parts run.
 #include "transfer/swarm/swarm.hpp"
 
+#include "base/assert.hpp"
 #include "base/timer_table.hpp"
 #include "transfer/swarm/scope.hpp"
 #include "transfer/swarm/transient.hpp"
@@ -26,6 +27,7 @@ Swarm::Swarm(ExchangeContext& context, SwarmId id, SwarmKey key, TimePoint now)
       tuning_(context.node.tuning().timers),
       prefetch_bytes_(context.node.config().extents_ahead_max * limits::extent_bytes),
       bans_(context.bans),
+      downlink_(context.downlink),
       prng_(context.prng),
       tick_at_(random_tick(now, prng_, tuning_.tick_period)),
       close_at_(now + tuning_.linger),
@@ -66,6 +68,13 @@ void Swarm::add_reader(TimePoint now, ReaderId reader, std::uint64_t offset, boo
   state_.work.sources_changed();
 }
 
+void Swarm::feed(TimePoint now, std::uint64_t size) {
+  WAGGLE_ASSERT(blob().is_provisional() && BlobLayout(size).chunk_count() > 1);
+  if (blob().is_proven()) return;
+  control_.lifecycle.confirm_size(now, size);
+  origin_.extents.feed();
+}
+
 void Swarm::move_reader(TimePoint now, ReaderId reader, std::uint64_t offset) {
   state_.readers.move(now, reader, offset);
   if (is_transient(blob().key()) || state_.readers.are_sparse()) state_.work.wake_all_peers();
@@ -77,6 +86,7 @@ void Swarm::remove_reader(TimePoint now, ReaderId reader) {
   state_.work.claims_changed();
   if (!state_.readers.empty()) return;
   if (is_transient(blob().key())) return close(now);
+  if (blob().is_provisional() && !blob().is_proven()) return close(now);
   // If another node took the claims over, what is in flight here would be sent twice.
   if (expects_ranges_ && reader != prefetch_reader && !removed->lazy && blob().size() &&
       !origin_.requests.responses().open().empty()) {
@@ -213,6 +223,7 @@ void Swarm::on_crec(TimePoint now, SessionId session, const NodeId& node,
   if (message.next && !blob().is_ended()) hint_size(now, message.size);
   if (blob().size() != message.size) return;
   if (!message.next) return pull_.responses.on_crec(now, session, node, message);
+  relay_.relief.note_signer(now, message.signer);
   if (control_.relay_handler.on_crec(now, node, message)) relay_.repairs.schedule(now);
   proof_.verifier.link_arrived();
 }
@@ -220,6 +231,7 @@ void Swarm::on_crec(TimePoint now, SessionId session, const NodeId& node,
 std::optional<BlockBuffer> Swarm::block_received(TimePoint now, SessionId session,
                                                  const BlockFrame& frame) {
   std::optional<BlockBuffer> place;
+  from_peers_.add(now, frame.length);
   if (frame.relayed) {
     origin_.requests.window().relayed(now, frame.length);
     if (session == group_session) relay_.multicast.frame_heard(now);
@@ -246,6 +258,10 @@ void Swarm::blob_opened(TimePoint now, std::optional<std::vector<StoredChunk>> h
   if (!state_.blob.file_answered(held.has_value())) return;
   if (!held) return control_.lifecycle.fail(now, SwarmError::store_failed);
   state_.readers.restart_lazy_waits(now);
+  if (blob().is_provisional()) {  // the time in which it only listened was no wait
+    state_.progress.restart(now);
+    state_.readers.note_progress(now, ChunkIndex{0}, true);
+  }
   control_.intake.resume(now, *held);
   origin_.extents.skip_resumed_chunks(now);
   proof_.verifier.submit_waiting();
@@ -279,6 +295,8 @@ void Swarm::head_hashed(TimePoint now, FetchId fetch, const ChunkHash& hash) {
 }
 
 void Swarm::fetch_ended(TimePoint now, FetchId fetch, const FetchEnd& end) {
+  if (blob().is_provisional() && !is_fully_received(blob()) && end.kind != FetchEnd::Kind::complete)
+    return control_.lifecycle.fail(now, SwarmError::unreachable);
   if (control_.fetch_handler.on_end(now, fetch, end) && !control_.failures.do_peers_offer())
     control_.lifecycle.fail(now, SwarmError::not_found);
 }
@@ -310,13 +328,17 @@ std::optional<TimePoint> Swarm::poll_timeout() const {
 }
 
 void Swarm::tick(TimePoint now) {
-  state_.held.report_received(state_.progress.received_bytes());
+  // One segment among many says too little about whether this node is slow.
+  state_.held.report_received(blob().is_provisional()
+                                  ? downlink_.received_bytes() - link_bytes_before_
+                                  : state_.progress.received_bytes());
   pull_.haves.flush_wide(now);
   pull_.haves.broadcast_due(now);
   if (holders_at_ <= now) {
     holders_at_ = now + tuning_.holders_period;
     state_.candidates.refresh_holders();
   }
+  relay_.timer.set_link_shared(downlink_.is_shared(now, from_peers_));
   pull_.responses.expire(now);
   proof_.verifier.stop_awaiting_links();
   control_.supervisor.tick(now);
@@ -326,6 +348,13 @@ void Swarm::tick(TimePoint now) {
   state_.work.sources_changed();
   origin_.extents.tick(now, state_.progress.last_from_peer());
   if (state_.readers.empty() || blob().is_proven()) return;
+  state_.pause.tick(now);
+  if (state_.pause.is_paused(now)) {  // the silence is nobody's failure
+    state_.progress.restart(now);
+    for (const auto& [id, reader] : state_.readers.all()) state_.readers.restart_wait(now, id);
+    return;
+  }
+  relay_.sources.set_link_busy(downlink_.is_busy(now, origin_.requests.window().pace()));
   origin_.slow_holders.tick(now);
   // Nothing is asked of the holders while the reader leaves its window full.
   if (is_transient(blob().key()) && blob().size() && state_.readers.has_transient_window())
@@ -342,7 +371,7 @@ void Swarm::tick(TimePoint now) {
   if (relay_.multicast.is_heard(now)) relay_.multicast_receiver.request_room_if_late(now);
   origin_.bypass.serve_all(now);
   pull_.connector.replace_worst(now);
-  if (blob().is_ended()) return;
+  if (blob().is_ended() || blob().is_provisional()) return;
   if (const auto error = control_.failures.check_progress(now))
     control_.lifecycle.fail(now, *error);
 }
@@ -393,7 +422,7 @@ void Swarm::start_transfers(TimePoint now) {
     pull_.connector.fill(now, relay_.seeding.spares_holders(now));
   if (blob().is_file_open()) origin_.bypass.serve_lazy(now);
   origin_.extents.advance(now);
-  if (blob().is_file_open()) pull_.pulls.run(now, has_readers);
+  if (blob().is_file_open()) pull_.pulls.run(now, has_readers && !state_.pause.is_paused(now));
 }
 
 std::optional<TimePoint> Swarm::idle_until() const {

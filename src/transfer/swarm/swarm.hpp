@@ -26,6 +26,10 @@ class Swarm {
   void add_reader(TimePoint now, ReaderId reader, std::uint64_t offset, bool lazy = false,
                   std::uint64_t end = 0);
   void prefetch_when_idle() { prefetches_ = true; }
+  void set_prefetch(ReaderId reader, bool is_prefetch) {
+    state_.readers.set_prefetch(reader, is_prefetch);
+  }
+  void feed(TimePoint now, std::uint64_t size);
   void move_reader(TimePoint now, ReaderId reader, std::uint64_t offset);
   void remove_reader(TimePoint now, ReaderId reader);
   void expect_ranges() { expects_ranges_ = true; }
@@ -85,6 +89,7 @@ class Swarm {
   // The parts that take further inputs from the exchange.
   [[nodiscard]] FetchHandler& fetch_handler() { return control_.fetch_handler; }
   [[nodiscard]] FetchPublisher& publisher() { return origin_.publisher; }
+  [[nodiscard]] PrefetchPause& pause() { return state_.pause; }
 
   // Memory reads.
   [[nodiscard]] const StateLayer& state() const { return state_; }
@@ -111,9 +116,12 @@ class Swarm {
   const SwarmTuning::Timers& tuning_;
   const std::uint64_t prefetch_bytes_;
   const PeerBans& bans_;
+  const Downlink& downlink_;
   Prng& prng_;
   TimePoint tick_at_;
   TimePoint holders_at_{};
+  RecentRate from_peers_;
+  const std::uint64_t link_bytes_before_ = downlink_.received_bytes();
   std::optional<TimePoint> close_at_;
   bool prefetches_ = false;
   std::uint32_t sparse_reads_ = 0;

@@ -17,7 +17,9 @@ StateLayer::StateLayer(ExchangeContext& context, SwarmId id, SwarmKey key, TimeP
            context.prng),
       assembler(blob, fetches, work, context.out, context.buffered_bytes),
       progress(context.node, blob, readers, fetches, assembler, now),
-      relays(context.node, blob, assembler, context.out, context.prng) {}
+      relays(context.node, blob, assembler, context.out, context.prng),
+      pause(blob, readers, candidates, peers, assembler.downloads(), context.downlink,
+            context.uplink, context.out, context.node.config().tuning.precedence) {}
 
 ProofLayer::ProofLayer(ExchangeContext& context, StateLayer& state)
     : blame(context.node, state.blob, context.archive),
@@ -34,8 +36,9 @@ RelayLayer::RelayLayer(ExchangeContext& context, StateLayer& state, ProofLayer& 
                 context.bans, context.out, state.readers),
       timer(context.node, state.blob, state.readers, state.candidates, state.peers, state.progress,
             state.relays, proof.verifier),
+      relief(context.node, state.blob, state.peers, state.progress, timer, context.sessions),
       sources(state.candidates, state.peers, state.assembler, state.progress, state.relays,
-              proof.blame, proof.list, multicast, timer, context.node.tuning().sources),
+              proof.blame, proof.list, multicast, timer, relief, context.node.tuning().sources),
       topology(context.node, state.blob, state.candidates, multicast, context.bans, context.out,
                context.prng),
       head(context.node, state.blob, state.relays, proof.verifier, topology, context.bans,

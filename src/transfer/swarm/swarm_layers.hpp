@@ -23,6 +23,7 @@
 #include "transfer/peers/peer_connector.hpp"
 #include "transfer/peers/peer_set.hpp"
 #include "transfer/peers/peer_tracker.hpp"
+#include "transfer/precedence/prefetch_pause.hpp"
 #include "transfer/pull/block_gatherer.hpp"
 #include "transfer/pull/block_requests.hpp"
 #include "transfer/pull/chunk_assembler.hpp"
@@ -74,6 +75,7 @@ struct StateLayer {
   ChunkAssembler assembler;
   TransferProgress progress;
   RelayTable relays;
+  PrefetchPause pause;
 };
 
 /// Verification of chunks and of the whole blob, and blame.
@@ -93,6 +95,7 @@ struct RelayLayer {
 
   MulticastChannel multicast;
   RelayTimer timer;
+  FeederRelief relief;
   ChunkSources sources;
   RelayTopology topology;
   HeadAttestation head;

@@ -31,8 +31,9 @@ std::optional<TimePoint> BlobProver::deadline() const {
 }
 
 void BlobProver::reset() {
-  running_ = RunningProof(blob_.key().digest, blob_.layout(), node_.config().hash_lanes,
-                          tuning().job_bytes_max);
+  const auto digest = blob_.is_provisional() ? std::nullopt : std::optional(blob_.key().digest);
+  running_ =
+      RunningProof(digest, blob_.layout(), node_.config().hash_lanes, tuning().job_bytes_max);
   leader_.reset();
   awaiting_states_since_.reset();
 }

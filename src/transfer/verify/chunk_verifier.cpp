@@ -47,7 +47,8 @@ std::optional<CrecSigner> ChunkVerifier::signer() const {
 std::optional<ChunkVerifier::LinkWalk> ChunkVerifier::follow_links(ChunkIndex chunk) const {
   const std::uint32_t index = to_value(chunk);
   LinkWalk walk{prover_.running().prefix(), prover_.running().reached()};
-  if (!blob_.size() || (node_.config().hash_lanes > 1 && blob_.layout().chunk_count() > 1)) return std::nullopt;
+  if (!blob_.size() || (node_.config().hash_lanes > 1 && blob_.layout().chunk_count() > 1))
+    return std::nullopt;
   if (index < walk.chunk || index - walk.chunk > node_.tuning().prover.links_followed_max)
     return std::nullopt;
   for (; walk.chunk < index; ++walk.chunk) {

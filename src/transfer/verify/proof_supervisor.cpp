@@ -29,7 +29,7 @@ void ProofSupervisor::resume_recovery(TimePoint now) {
 void ProofSupervisor::advance(TimePoint now) {
   if (blob_.is_proven() || blob_.is_ended() || !blob_.size()) return;
   const RunningProof::Verdict verdict = prover_.advance(now);
-  if (verdict == RunningProof::Verdict::proven) lifecycle_.prove(now);
+  if (verdict == RunningProof::Verdict::proven) lifecycle_.prove(now, prover_.running().digest());
   if (verdict == RunningProof::Verdict::refuted) digest_mismatched(now);
 }
 
@@ -42,6 +42,7 @@ void ProofSupervisor::link_hashed(TimePoint now, ChunkIndex chunk, std::optional
 
 void ProofSupervisor::on_midstates(TimePoint now, SessionId session, const NodeId& node,
                                    const MidstatesMessage& message) {
+  if (blob_.is_provisional()) return;  // a list ends in a digest
   auto list = list_.add_part(now, session, node, message);
   if (!list) return;
   // Chunks that passed the former list need not pass this one. The digest will show which is true.

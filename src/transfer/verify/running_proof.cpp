@@ -5,8 +5,8 @@
 
 namespace waggle::transfer {
 
-RunningProof::RunningProof(const Digest& digest, const BlobLayout& layout, std::size_t lanes,
-                           std::uint64_t job_bytes)
+RunningProof::RunningProof(const std::optional<Digest>& digest, const BlobLayout& layout,
+                           std::size_t lanes, std::uint64_t job_bytes)
     : digest_(digest),
       layout_(layout),
       running_(sha256_initial_midstate()),
@@ -14,7 +14,7 @@ RunningProof::RunningProof(const Digest& digest, const BlobLayout& layout, std::
       job_bytes_(job_bytes) {}
 
 void RunningProof::add_link(ChunkIndex chunk, const LinkProof& link) {
-  if (to_value(chunk) >= prefix_) links_[chunk] = link;
+  if (to_value(chunk) >= prefix_ && (digest_ || !link.is_last)) links_[chunk] = link;
 }
 
 void RunningProof::tell(ChunkIndex first, std::span<const Midstate> states) {
@@ -82,7 +82,8 @@ void RunningProof::hashed(ChunkIndex chunk, std::optional<Midstate> end,
   const bool is_last = prefix_ + 1 == layout_.chunk_count();
   if (!is_last && end) {
     pass(end);
-  } else if (is_last && digest == digest_) {
+  } else if (is_last && digest && (!digest_ || digest == digest_)) {
+    digest_ = digest;
     pass(std::nullopt);
   } else {
     verdict_ = Verdict::refuted;

@@ -41,7 +41,8 @@ class RunningProof {
   RunningProof() = default;
   /// @param lanes  chunks that are best hashed at once; 1: there is nothing to wait for
   /// @param job_bytes  the most that one job hashes, but one chunk at least
-  RunningProof(const Digest& digest, const BlobLayout& layout, std::size_t lanes = 1,
+  /// @param digest  nullopt: any is right
+  RunningProof(const std::optional<Digest>& digest, const BlobLayout& layout, std::size_t lanes = 1,
                std::uint64_t job_bytes = job_bytes_max);
 
   /// The chunk is present and was verified as this link.
@@ -61,6 +62,8 @@ class RunningProof {
   /// The outstanding job has answers to come.
   [[nodiscard]] bool is_hashing() const { return hashing_ > 0; }
   [[nodiscard]] Verdict verdict() const { return verdict_; }
+  /// @pre the verdict is `proven`
+  [[nodiscard]] const Digest& digest() const { return digest_.value(); }
   [[nodiscard]] std::uint32_t prefix() const { return prefix_; }
   /// The state after the prefix, unless that is the whole blob.
   [[nodiscard]] const Midstate& reached() const { return running_; }
@@ -71,7 +74,7 @@ class RunningProof {
   void pass(std::optional<Midstate> end);
   [[nodiscard]] std::uint32_t present(const Bitfield& have, std::uint32_t most) const;
 
-  Digest digest_;
+  std::optional<Digest> digest_;
   BlobLayout layout_;
   Verdict verdict_ = Verdict::open;
   std::uint32_t prefix_ = 0;  ///< chunks passed

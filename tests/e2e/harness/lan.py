@@ -194,6 +194,10 @@ class Host:
             run("tc", "-n", namespace, "qdisc", "replace", "dev", device, "root", "tbf", "rate", f"{mbit}mbit",
                 "burst", burst, "latency", f"{queue_ms}ms")
 
+    def unshape(self):
+        for namespace, device in ((self.namespace, "eth0"), (self.lan.switches, self.ports[0])):
+            run("tc", "-n", namespace, "qdisc", "del", "dev", device, "root")
+
     # Firewall, on everything that arrives.
     def drop_from(self, addresses):
         families = {"ip": [a for a in addresses if ":" not in a], "ip6": [a for a in addresses if ":" in a]}

@@ -49,9 +49,12 @@ def write_private(path, text):
 @functools.cache
 def minio_address(scratch):
     """Starts the MinIO that all stores of a case share."""
-    program = tool("minio")
     host = f"{process.private_net()}.253"
-    port = process.free_port(host)
+    return start_minio(scratch, host, process.free_port(host))
+
+
+def start_minio(scratch, host, port):
+    program = tool("minio")
     server = scratch.start("minio", [program, "server", scratch.dir("minio"), "--address", f"{host}:{port}", "--quiet"], env={
         "HOME": scratch.dir("minio-home"), "MINIO_ROOT_USER": STORE_KEYS.access, "MINIO_ROOT_PASSWORD": STORE_KEYS.secret,
         "MINIO_UPDATE": "off", "MINIO_BROWSER": "off", "MINIO_CALLHOME_ENABLE": "off", "MINIO_API_ODIRECT": "off"})

@@ -3,6 +3,7 @@
 
 #include "base/crypto/keys.hpp"
 #include "transfer/permits/lease_wire.hpp"
+#include "transfer/swarm/scope.hpp"
 #include "transfer/verify/proof.hpp"
 
 #include <doctest/doctest.h>
@@ -107,6 +108,18 @@ Blob Net::make_blob(std::uint64_t size, const std::string&, const std::string& o
   blob.key = {Digest(DigestAlgorithm::sha256, state.bytes), origin};
   blobs_[blob.key.digest] = blob;
   return blob;
+}
+
+Blob Net::stand_in_for(const Blob& blob) {
+  Blob provisional = blob;
+  provisional.key = {sha256_of(blob.key.digest.bytes()),
+                     with_mode(blob.key.origin, SwarmMode::provisional)};
+  return blobs_[provisional.key.digest] = provisional;
+}
+
+void Net::feed(std::size_t n, const Blob& blob) {
+  exchange(n).feed(now_, exchange(n).find(blob.key.tag()).value(), blob.size);
+  pump(*nodes_[n]);
 }
 
 void Net::give(std::size_t n, const Blob& blob, bool announced) {
@@ -433,11 +446,12 @@ void Net::carry(Node& node, CommitBlob command) {
   const Partial& partial = node.partials.at(command.swarm);
   if (partial.layout.size() > 0) CHECK(partial.chunks.size() == partial.layout.chunk_count());
   for (const auto& [chunk, variant] : partial.chunks) CHECK(variant == 0);
-  CHECK(command.midstates == list_of(partial.key.digest, false));
+  const Digest digest = command.digest.value_or(partial.key.digest);
+  CHECK(command.midstates == list_of(digest, false));
   at(now_ + config_.commit_time,
-     [this, &node, swarm = command.swarm, key = partial.key, size = partial.layout.size()] {
+     [this, &node, swarm = command.swarm, digest, size = partial.layout.size()] {
        if (node.dead) return;
-       node.complete[key.digest] = size;
+       node.complete[digest] = size;
        node.exchange->blob_committed(now_, swarm, true);
        pump(node);
      });

@@ -77,6 +77,10 @@ class Net {
 
   [[nodiscard]] Blob make_blob(std::uint64_t size, const std::string& name = "blob",
                                const std::string& origin = "https://origin:443");
+  /// The same bytes under the key of a provisional swarm.
+  [[nodiscard]] Blob stand_in_for(const Blob& blob);
+  /// See Exchange::feed. @pre pull()
+  void feed(std::size_t n, const Blob& blob);
   /// Node `n` holds the blob complete; `announced`: everybody's index says so.
   void give(std::size_t n, const Blob& blob, bool announced = true);
   /// Opens the blob on node `n` with a reader that consumes in order; its result is asked below.

@@ -51,6 +51,8 @@ unit_programs += {'transfer': {'sources': files(
   'session/session_table_test.cpp',
   'session/session_wire_test.cpp',
   'swarm/large_swarm_test.cpp',
+  'precedence/precedence_test.cpp',
+  'swarm/provisional_test.cpp',
   'swarm/swarm_commit_test.cpp',
   'swarm/swarm_lead_test.cpp',
   'swarm/swarm_parts_test.cpp',

@@ -34,7 +34,8 @@ class ModelWarm final : public CacheJob, public std::enable_shared_from_this<Mod
       : deps_(deps),
         request_(std::move(request)),
         progress_(std::move(progress)),
-        blobs_(deps.job, *progress_, BlobPrefetcher::Sizes::known),
+        blobs_(deps.job, *progress_, BlobPrefetcher::Sizes::known,
+               request_.options.mount.has_value()),
         builder_(deps.job, request_.options, progress_),
         snapshots_(deps_, request_) {}
 

@@ -13,6 +13,8 @@ namespace waggle::node {
 
 /// A long response that nobody reads for this time is closed; its reader resumes it.
 constexpr Duration unread_time_max = std::chrono::seconds(1);
+/// With more in its socket, a response waits for this node or its peers, and not for the origin.
+constexpr std::uint64_t backlog_bytes_min = 128 * limits::KiB;
 
 class SegmentControl::Request final : public mirror::ForwardingRequest {
  public:
@@ -63,8 +65,9 @@ class SegmentControl::Request final : public mirror::ForwardingRequest {
     if (!count && is_shed_) co_return mirror::MirrorError::short_body;
     if (!count || !id_) co_return count;
     received_ += *count;
-    shared_->input([this](TimePoint now, transfer::Exchange& exchange) {
-      exchange.fetch_progress(now, *id_, received_);
+    const bool is_behind = *count == buffer.size() && unread() > backlog_bytes_min;
+    shared_->input([&](TimePoint now, transfer::Exchange& exchange) {
+      exchange.fetch_progress(now, *id_, received_, is_behind);
     });
     if (*count == 0 || received_ == length_) end({transfer::FetchEnd::Kind::complete, {}});
     if (id_ && purpose_.bytes > mirror::segment_bytes) shed_when_unread();
@@ -105,10 +108,11 @@ SegmentControl::SegmentControl(boost::asio::any_io_executor executor, CoreInput 
     : executor_(std::move(executor)),
       shared_(std::make_shared<Shared>(Shared{std::move(input), {}})) {}
 
-content::OriginAdvice SegmentControl::advise(const std::string& origin, std::uint64_t bytes) {
+content::OriginAdvice SegmentControl::advise(const std::string& origin, std::uint64_t bytes,
+                                             bool is_prefetch) {
   content::OriginAdvice advice;
   shared_->input([&](TimePoint now, transfer::Exchange& exchange) {
-    advice = exchange.advise(now, origin, bytes);
+    advice = exchange.advise(now, origin, bytes, is_prefetch);
   });
   return advice;
 }

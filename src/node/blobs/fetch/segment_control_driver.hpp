@@ -21,8 +21,8 @@ class SegmentControl final : public content::OriginControl {
   SegmentControl(boost::asio::any_io_executor executor, CoreInput input);
   ~SegmentControl() override { stop(); }
 
-  [[nodiscard]] content::OriginAdvice advise(const std::string& origin,
-                                             std::uint64_t bytes) override;
+  [[nodiscard]] content::OriginAdvice advise(const std::string& origin, std::uint64_t bytes,
+                                             bool is_prefetch) override;
   [[nodiscard]] std::unique_ptr<mirror::UpstreamRequest> govern(
       content::SegmentRequest purpose, std::unique_ptr<mirror::UpstreamRequest> request) override;
 

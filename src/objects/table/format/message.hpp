@@ -29,7 +29,7 @@ struct Message {
   static constexpr std::size_t block_bytes_max = 512 * limits::KiB;
 
   enum class Kind : std::uint8_t {
-    prepare = 1,  ///< hold and copy `pieces`
+    prepare = 1,  ///< hold and copy `pieces`. `number` 1: trust replicas; 2: it is a repair
     poll,         ///< keep a prepared write, and tell its state
     commit,       ///< journal `records`; `number` is the round, from 1
     abort,        ///< forget a prepared write

@@ -136,6 +136,7 @@ std::size_t Repairer::inspect(const RecordTable::Entry& entry, bool is_retry) {
   if (is_retry) retrying_.insert(record.name);
   Coordinator::Plan plan = repair->plan;
   plan.records.push_back(record);
+  plan.is_repair = true;
   plan.done = [this, name = record.name, kind = *std::move(repair)](Coordinator::Outcome outcome) {
     finished(name, kind, std::move(outcome));
   };

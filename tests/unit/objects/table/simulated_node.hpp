@@ -151,7 +151,8 @@ class SimulatedNode final : public Host {
   void release(const Digest& digest, std::uint64_t /*object_bytes*/) override {
     if (--holds.at(digest) == 0) holds.erase(digest);
   }
-  void start_copy(CopyId copy, const Piece& piece, std::vector<NodeId> sources) override {
+  void start_copy(CopyId copy, const Piece& piece, std::vector<NodeId> sources,
+                  bool /*is_repair*/) override {
     copies_.insert(copy);
     after(copy_time_min + some_time(), [=, this](TableCore& core, TimePoint now) {
       if (copies_.erase(copy) == 0) return;

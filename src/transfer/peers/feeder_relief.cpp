@@ -1,0 +1,31 @@
+// The mark is on the session, so the swarms of finished segments see it too.
+#include "transfer/peers/feeder_relief.hpp"
+
+#include <algorithm>
+
+namespace waggle::transfer {
+
+void FeederRelief::note_signer(TimePoint now, const NodePublicKey& signer) {
+  const auto session = blob_.is_provisional() ? sessions_.newest(signer.node_id()) : std::nullopt;
+  if (session) sessions_.find(*session)->feeds_until = now + timer_.beat();
+}
+
+bool FeederRelief::feeds(TimePoint now, const SwarmPeer& peer) const {
+  const Session* session = sessions_.find(peer.session);
+  return session != nullptr && now < session->feeds_until;
+}
+
+bool FeederRelief::spares(TimePoint now, const SwarmPeer& peer, ChunkIndex chunk) const {
+  const bool is_sole = blob_.is_provisional() && peers_.availability().count(chunk) == 1;
+  if ((!is_sole && !feeds(now, peer)) || now - progress_.last_from_peer() >= timer_.quiet_time())
+    return false;
+  // Nodes join each segment a little after its feeder. One of them asks for what all have missed.
+  const auto turn = [&](const NodeId& node) { return mix_seed(node.prefix() + to_value(chunk)); };
+  return std::ranges::any_of(peers_.all(), [&](const auto& entry) {
+    const SwarmPeer& other = entry.second;
+    if (is_sole) return other.node != peer.node && turn(other.node) < turn(node_.id());
+    return other.has(chunk) && !feeds(now, other);
+  });
+}
+
+}  // namespace waggle::transfer

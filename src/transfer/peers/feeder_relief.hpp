@@ -1,0 +1,39 @@
+// Keeps requests away from a node that feeds provisional swarms. Its uplink has room for one copy
+// of each segment, and sets the pace of all who read the object.
+#pragma once
+
+#include "transfer/peers/peer_set.hpp"
+#include "transfer/relay/relay_timer.hpp"
+#include "transfer/session/session_table.hpp"
+
+namespace waggle::transfer {
+
+class FeederRelief {
+ public:
+  /// All must outlive the object.
+  FeederRelief(const LocalNode& node, const BlobState& blob, const PeerSet& peers,
+               const TransferProgress& progress, const RelayTimer& timer, SessionTable& sessions)
+      : node_(node),
+        blob_(blob),
+        peers_(peers),
+        progress_(progress),
+        timer_(timer),
+        sessions_(sessions) {}
+
+  /// That node has signed a chunk of this swarm that is being relayed.
+  void note_signer(TimePoint now, const NodePublicKey& signer);
+  /// True if the chunk should come from another peer. Never while the swarm stands still.
+  [[nodiscard]] bool spares(TimePoint now, const SwarmPeer& peer, ChunkIndex chunk) const;
+
+ private:
+  [[nodiscard]] bool feeds(TimePoint now, const SwarmPeer& peer) const;
+
+  const LocalNode& node_;
+  const BlobState& blob_;
+  const PeerSet& peers_;
+  const TransferProgress& progress_;
+  const RelayTimer& timer_;
+  SessionTable& sessions_;
+};
+
+}  // namespace waggle::transfer

@@ -1,0 +1,39 @@
+// What all swarms of a node receive, and whether its prefetches should pause for its clients.
+// Reasons: docs/design/relay.md.
+#pragma once
+
+#include "content/origin_pace.hpp"
+#include "transfer/precedence/pause_trial.hpp"
+#include "transfer/precedence/recent_rate.hpp"
+#include "transfer/swarm/swarm_tuning.hpp"
+
+namespace waggle::transfer {
+
+class Downlink {
+ public:
+  /// Both must outlive the object.
+  Downlink(const PrecedenceTuning& tuning, const SwarmTuning::SlowHolders& holders)
+      : holders_(holders), trial_(tuning) {}
+
+  void received(TimePoint now, std::uint64_t bytes, bool is_from_peer, bool is_prefetch);
+  [[nodiscard]] std::uint64_t received_bytes() const { return received_bytes_; }
+  /// True while the peers together are not slow beside one connection to that origin.
+  [[nodiscard]] bool is_busy(TimePoint now, const content::OriginPace& origin) const;
+  /// True if a good part of what peers send is for other swarms than the one with this flow.
+  [[nodiscard]] bool is_shared(TimePoint now, const RecentRate& own) const;
+
+  [[nodiscard]] double prefetch_rate(TimePoint now) const { return prefetch_.at(now); }
+  void reader_waits(TimePoint now) { trial_.reader_waits(now); }
+  /// See PauseTrial::update.
+  bool update_pause(TimePoint now) {
+    return trial_.update(now, readers_.at(now), prefetch_.at(now));
+  }
+
+ private:
+  const SwarmTuning::SlowHolders& holders_;
+  RecentRate peers_, readers_, prefetch_;
+  std::uint64_t received_bytes_ = 0;
+  PauseTrial trial_;
+};
+
+}  // namespace waggle::transfer

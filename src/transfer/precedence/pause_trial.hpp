@@ -1,0 +1,32 @@
+// Decides whether prefetches pause for the clients that share one direction of a link with them.
+#pragma once
+
+#include "transfer/precedence/precedence_tuning.hpp"
+
+#include <optional>
+
+namespace waggle::transfer {
+
+class PauseTrial {
+ public:
+  /// @param tuning  must outlive the object
+  explicit PauseTrial(const PrecedenceTuning& tuning) : tuning_(tuning), rest_(tuning.rest_min) {}
+
+  void reader_waits(TimePoint now);
+  /// Begins or ends the pause. Returns true while it lasts. Rates are in bytes per second.
+  bool update(TimePoint now, double reader_rate, double prefetch_rate);
+
+ private:
+  struct Pause {
+    TimePoint began;
+    double reader_rate_min = 0;  ///< that justifies it
+  };
+
+  const PrecedenceTuning& tuning_;
+  TimePoint reader_waits_until_{};
+  std::optional<Pause> pause_;
+  TimePoint rests_until_{};
+  Duration rest_;
+};
+
+}  // namespace waggle::transfer

@@ -1,0 +1,26 @@
+// The notices by which waiting clients go before prefetches. They travel like claim messages;
+// format: docs/reference/wire-claims.md.
+#pragma once
+
+#include "base/bytes.hpp"
+#include "base/error.hpp"
+#include "base/ids.hpp"
+
+namespace waggle::transfer {
+
+struct PrecedenceMessage {
+  /// The numbers continue those of the pace messages. Older nodes drop them.
+  enum class Kind : std::uint8_t {
+    yield = 20,  ///< the sender's link is wanted for other content
+    need = 21,   ///< the answer, to all wanters, of a node whose client waits for this blob
+    wait = 22,   ///< a client waits for what the sender requests from the receiver
+  };
+  Kind kind = Kind::yield;
+  SwarmTag tag;
+
+  [[nodiscard]] Bytes encode() const;
+  /// Fails for anything else, claim messages included.
+  [[nodiscard]] static Result<PrecedenceMessage> decode(ByteView payload);
+};
+
+}  // namespace waggle::transfer

@@ -1,0 +1,44 @@
+// The relay pushes, so a receiver can free its link only by asking those who fetch.
+#include "transfer/precedence/prefetch_pause.hpp"
+
+#include <algorithm>
+
+namespace waggle::transfer {
+
+void PrefetchPause::tick(TimePoint now) {
+  if (readers_.empty() || blob_.is_proven()) return;
+  if (readers_.are_all_prefetch()) {
+    if (!downlink_.update_pause(now) && !uplink_.is_pausing(now)) return;
+    paused_until_ = now + tuning_.notice_time;
+    return tell_wanters(PrecedenceMessage::Kind::yield);
+  }
+  if (now < paused_until_) tell_wanters(PrecedenceMessage::Kind::need);
+  if (!blob_.is_file_open() || readers_.missing_bytes() < tuning_.reader_bytes_min) return;
+  downlink_.reader_waits(now);
+  for (const auto& [node, peer] : peers_.all()) {
+    if (peer.all && downloads_.active_of(peer.session) > 0)
+      out_.emit(
+          SendClaim{node, PrecedenceMessage{PrecedenceMessage::Kind::wait, blob_.tag()}.encode()});
+  }
+}
+
+void PrefetchPause::handle(TimePoint now, PrecedenceMessage::Kind kind) {
+  const TimePoint until = now + tuning_.notice_time;
+  if (kind == PrecedenceMessage::Kind::need) {
+    needed_until_ = until;
+  } else if (repaid_at_ < now + tuning_.pause_max) {
+    repaid_at_ = std::max(repaid_at_, now) + 2 * (until - std::max(now, paused_until_));
+    paused_until_ = until;
+  }
+}
+
+void PrefetchPause::tell_wanters(PrecedenceMessage::Kind kind) {
+  const Bytes message = PrecedenceMessage{kind, blob_.tag()}.encode();
+  std::size_t count = 0;
+  for (const auto& [node, candidate] : candidates_.all()) {
+    if (!candidate.holder && ++count <= limits::small_cluster_max)
+      out_.emit(SendClaim{node, message});
+  }
+}
+
+}  // namespace waggle::transfer
