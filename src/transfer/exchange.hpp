@@ -348,8 +348,8 @@ class Exchange {
   Exchange& operator=(const Exchange&) = delete;
 
   // Readers.
-  /// Opens (or finds) the swarm of `key`. nullopt when limits::swarms_max swarms are busy, and for a
-  /// provisional swarm on a node with a low rate limit.
+  /// Opens (or finds) the swarm of `key`. nullopt when limits::swarms_max swarms are busy, and for
+  /// a provisional swarm on a node with a low rate limit.
   /// @param size_hint  of an earlier partial download: its file is opened at once. Upstream or a
   /// prover corrects it.
   /// @pre the blob is not complete here
