@@ -22,7 +22,7 @@ class FeederRelief {
 
   /// That node has signed a chunk of this swarm that is being relayed.
   void note_signer(TimePoint now, const NodePublicKey& signer);
-  /// True if the chunk should come from another peer. Never while the swarm stands still.
+  /// True if the chunk should come from another peer. False while the download is stalled.
   [[nodiscard]] bool spares(TimePoint now, const SwarmPeer& peer, ChunkIndex chunk) const;
 
  private:
