@@ -156,12 +156,14 @@ bool SegmentBody::open_slot(Slot& slot) {
     return true;
   }
   const auto running = fetches_->running(object_, slot.index());
-  if (running && (running->role != SegmentFetch::Role::listener || running->filled > 0)) {
+  const auto held = fetches_->held(object_, slot.index());
+  // A listener beside a reader of the finished blob would bring the segment a second time.
+  if (running && (running->role != SegmentFetch::Role::listener || running->filled > 0 || held)) {
     slot.is_hit = running->is_filled();
     fetch(slot, false, false);
     return true;
   }
-  slot.piece = fetches_->held(object_, slot.index());
+  slot.piece = held;
   if (slot.piece) {
     if (slots_.size() >= (fetches_->has_room() ? held_window_max : memory_window_max)) return false;
     open_reader(slot);

@@ -22,6 +22,7 @@ struct SegmentFetch {
 
   SourcedVersion object;
   std::uint64_t index = 0;
+  std::string lookup;  ///< see lookup_name()
   Role role = Role::listener;
   /// The first so many bytes can be read: from the file if there is one, else from `head`.
   std::uint64_t filled = 0;

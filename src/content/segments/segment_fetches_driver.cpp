@@ -2,6 +2,7 @@
 #include "content/segments/segment_fetches_driver.hpp"
 
 #include "base/io/async_driver.hpp"
+#include "content/segments/flight_state.hpp"
 #include "content/segments/segment_relay_driver.hpp"
 #include "http/callback_gate_driver.hpp"
 #include "http/open_files_driver.hpp"
@@ -25,19 +26,12 @@ constexpr Duration segment_answer_valid_for = std::chrono::seconds(5);
 constexpr unsigned small_run_min = 4;
 
 constexpr Duration flight_poll_period = std::chrono::milliseconds(250);
-/// A listener that no reader has reached by then gives up.
-constexpr Duration listen_time_max = std::chrono::seconds(30);
-/// Once the lookup has ended, a silent relay is given up after this time, or after the second if
-/// the fetcher has finished and this node's link is busy.
-constexpr Duration relay_silence_max = std::chrono::seconds(1);
-constexpr Duration busy_relay_silence_max = std::chrono::seconds(5);
 
 }  // namespace
 
 struct SegmentFetches::Flight : SegmentFetch {
   explicit Flight(const asio::any_io_executor& executor) : wake(executor) {}
 
-  std::string lookup;
   content::SegmentCopies::Lease lease;  ///< the object may be deleted before the commit
   bool is_retry = false;
   bool has_begun = false;
@@ -215,8 +209,8 @@ std::shared_ptr<SegmentFetch> SegmentFetches::fetch(const SourcedVersion& object
 }
 
 void SegmentFetches::set_awaited(const SegmentFetch& fetch) {
-  const auto flight = find(fetch.object, fetch.index);
-  if (flight && flight->relay) flight->relay->set_awaited();
+  const auto found = flights_.find(fetch.lookup);
+  if (found != flights_.end() && found->second->relay) found->second->relay->set_awaited();
 }
 
 bool SegmentFetches::is_shared(const SourcedVersion& object) const {
@@ -246,18 +240,19 @@ bool SegmentFetches::has_room() const {
 
 asio::awaitable<void> SegmentFetches::run(std::shared_ptr<Flight> flight) {
   while (must_wait(*flight)) co_await flight->wait();
-  if (flight->relayed()) {
-    conclude(*flight, flight->relayed());
-  } else if (flight->has_turn && !take_answer(*flight)) {
-    bool is_found = false;
-    if (!flight->is_retry && !flight->has_begun) is_found = co_await ask_directory(flight);
-    if (!is_found) {
+  if (!flight->relayed() && flight->has_turn && !take_answer(*flight)) {
+    const bool may_use_holder = !flight->is_retry && !flight->has_begun;
+    if (may_use_holder) static_cast<void>(co_await locate(flight->object, flight->index));
+    // The relay may have begun meanwhile, and a holder would send the same bytes again.
+    while (must_wait(*flight)) co_await flight->wait();
+    if (!flight->relayed() && !(may_use_holder && take_holder(*flight))) {
       ++fetching_;
       const auto piece = co_await download(flight);
       --fetching_;
       conclude(*flight, piece);
     }
   }
+  if (!flight->piece && flight->relayed()) conclude(*flight, flight->relayed());
   if (!flight->piece && !flight->error) flight->error = MirrorError::unavailable;  // a listener
   if (!flight->relayed()) flight->relay.reset();
   if (!flight->is_own() || flight->error || (flight->stream && flight->stream->is_complete()))
@@ -266,23 +261,23 @@ asio::awaitable<void> SegmentFetches::run(std::shared_ptr<Flight> flight) {
   flight->notify_watchers();
 }
 
-// A lease can also come from a registrar that took the first one for dead, while the bytes flow.
 bool SegmentFetches::must_wait(Flight& flight) const {
   if (flight.relayed()) return false;
   const bool is_listener = flight.role == SegmentFetch::Role::listener;
-  const auto silence = flight.is_relaying() ? flight.relay->silence() : std::nullopt;
-  if (!is_listener && !flight.has_turn) return true;
-  if (is_listener && flight.is_relaying() && steady_now() - flight.began < listen_time_max &&
-      (flight.watchers.empty() ||
-       !std::ranges::all_of(flight.watchers, [](const auto& each) { return each.expired(); })))
-    return true;
-  if (!silence) return false;
-  if (flight.is_filled() || !flight.answer) return *silence < relay_silence_max;
-  if (!flight.relay->has_peers()) return false;
-  if (advise(*flight.object.source, 0, true).is_link_busy) return *silence < busy_relay_silence_max;
-  // Only the swarm of the finished blob can leave slow holders for the origin.
-  return *silence < relay_silence_max &&
-         (steady_now() - flight.turn_at < relay_silence_max || 2 * flight.filled > flight.size());
+  FlightState state{.awaits_lookup = !is_listener && !flight.has_turn};
+  if (!flight.is_relaying()) return state.must_wait();
+  const auto has_left = [](const auto& watcher) { return watcher.expired(); };
+  if (is_listener && (flight.watchers.empty() || !std::ranges::all_of(flight.watchers, has_left)))
+    state.listened_for = steady_now() - flight.began;
+  state.silence = flight.relay->silence();
+  state.received_share =
+      static_cast<double>(flight.relay->received_bytes()) / static_cast<double>(flight.size());
+  if (flight.answer) {
+    state.answer_age = steady_now() - flight.turn_at;
+    state.has_peers = flight.relay->has_peers();
+    state.is_link_busy = advise(*flight.object.source, 0, true).is_link_busy;
+  }
+  return state.must_wait();
 }
 
 bool SegmentFetches::take_answer(Flight& flight) {
@@ -318,17 +313,15 @@ void SegmentFetches::conclude(Flight& flight, const Result<content::Piece>& piec
                                           segment_answer_valid_for});
 }
 
-asio::awaitable<bool> SegmentFetches::ask_directory(std::shared_ptr<Flight> flight) {
-  const bool is_held = co_await locate(flight->object, flight->index);
-  if (!is_held) co_return false;
-  flight->piece = held(flight->object, flight->index);
-  deps_.lookups.finish(flight->lookup, std::nullopt);  // those who wait find it the same way
-  co_return true;
+bool SegmentFetches::take_holder(Flight& flight) {
+  flight.piece = held(flight.object, flight.index);
+  // Those who wait find it the same way.
+  if (flight.piece) deps_.lookups.finish(flight.lookup, std::nullopt);
+  return flight.piece.has_value();
 }
 
 asio::awaitable<Result<content::Piece>> SegmentFetches::download(std::shared_ptr<Flight> flight) {
   flight->role = SegmentFetch::Role::fetcher;
-  if (flight->relayed()) co_return flight->relayed();
   if (!flight->is_relaying()) co_return co_await write(flight);
   flight->relay->feed();
   while (flight->is_relaying()) co_await flight->wait();

@@ -116,8 +116,8 @@ class SegmentFetches {
   bool take_answer(Flight& flight);
   /// Names the blob that this node has stored, and ends the lookup.
   void conclude(Flight& flight, const Result<content::Piece>& piece);
-  /// Returns true if the directory knows a holder.
-  boost::asio::awaitable<bool> ask_directory(std::shared_ptr<Flight> flight);
+  /// Returns true if a node is known to hold the segment.
+  bool take_holder(Flight& flight);
   [[nodiscard]] content::BlobWriters& writers_of(const ObjectSource& source) const;
   boost::asio::awaitable<Result<content::Piece>> download(std::shared_ptr<Flight> flight);
   /// The same without the relay.

@@ -81,7 +81,7 @@ std::unique_ptr<SegmentRelay> SegmentRelay::open(const boost::asio::any_io_execu
     return std::make_unique<FeedRequest>(feed, range);
   };
   relay->blob_ = store.open_provisional(
-      {stand_in_for(SegmentFetch::lookup_name(fetch.object, fetch.index)),
+      {stand_in_for(fetch.lookup),
        fetch.size(),
        segment_origin(fetch.object, fetch.index, request),
        {.protocol = fetch.object.source->label.protocol, .hold_tail = false, .is_prefetch = true}});
@@ -108,7 +108,7 @@ void SegmentRelay::feed() {
 std::optional<Duration> SegmentRelay::silence() {
   const TimePoint now = steady_now();
   const std::uint64_t bytes = std::max(blob_->received_bytes(), fetch_.filled);
-  if (std::exchange(received_bytes_, bytes) != bytes || fetch_.is_filled()) received_at_ = now;
+  if (std::exchange(received_bytes_, bytes) != bytes || bytes == fetch_.size()) received_at_ = now;
   return bytes > 0 ? std::optional(now - received_at_) : std::nullopt;
 }
 

@@ -27,6 +27,8 @@ class SegmentRelay {
   [[nodiscard]] bool has_peers() const { return blob_->has_peers(); }
   /// Since the call that last saw new bytes. nullopt before the first; zero once all are here.
   [[nodiscard]] std::optional<Duration> silence();
+  /// As of the last silence().
+  [[nodiscard]] std::uint64_t received_bytes() const { return received_bytes_; }
   /// The stored blob, or why there is none.
   [[nodiscard]] const std::optional<Result<content::Piece>>& result() const { return result_; }
 

@@ -13,7 +13,7 @@ from harness.hub_content import Lfs
 from harness.image import MIB
 from harness.mock_hub import MockHub
 from harness.mock_registry import MockRegistry, error
-from harness.objects import BACKED, LOCAL, Store, create_local_bucket, s3, start_nodes, wait_same_index
+from harness.objects import BACKED, LOCAL, Store, create_local_bucket, s3, start_nodes, wait_cached, wait_same_index
 from harness.process import wait_for
 from harness.s3_client import byte_range
 
@@ -141,6 +141,7 @@ def _(context):
     expect(read_in_ranges(n1, "dir/big", size) == data, "the object on n1")
     expect_equal(store.relay.requested_bytes(size), size, "bytes that the store was asked for")
     expect_equal(only_download(n1, name)["bytes"], sources(upstream=size), "n1's download")
+    wait_cached(n1, size)  # the event comes before the commit
     wait_same_index([n1, n2])
     for _ in range(2):
         expect(s3(n2).read(BACKED, "dir/big") == data, "the object on n2")
