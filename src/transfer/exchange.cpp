@@ -279,7 +279,7 @@ std::optional<SwarmId> Exchange::open(TimePoint now, const SwarmKey& key,
   if (const auto known = impl_->swarms.id_of(key.tag())) return known;
   // As a feeder or a hop, a node with a low rate limit would set everybody's pace.
   const SwarmTuning::SlowHolders& slow = impl_->config.tuning.swarm.slow_holders;
-  if (mode_of(key.origin) == SwarmMode::provisional &&
+  if (is_provisional(key.origin) &&
       impl_->context.paces.own_limit() * slow.factor < slow.origin_rate_max)
     return std::nullopt;
   impl_->close_idle_swarms(now);
@@ -537,10 +537,10 @@ std::optional<std::uint64_t> Exchange::relay_turn(TimePoint now, FetchId fetch,
     if (paused != nullptr && now - paused->last_progress < interval) return turn.value_or(0);
   }
   // Peers can leave a finished segment's holder for the origin, but not its feeder.
-  const std::uint64_t uplink_rate = impl_->context.sessions.relayed_in(std::chrono::seconds(1));
-  if (own != nullptr && own->blob().is_provisional() && uplink_rate > 0 &&
-      uplink_rate < feed_rate_min)
-    return std::nullopt;
+  if (own != nullptr && own->blob().is_provisional()) {
+    const std::uint64_t uplink_rate = impl_->context.sessions.relayed_in(std::chrono::seconds(1));
+    if (uplink_rate > 0 && uplink_rate < feed_rate_min) return std::nullopt;
+  }
   const bool may_yield = own != nullptr && own->state().fetches.may_yield(fetch);
   for (const auto& [id, swarm] : impl_->swarms.all()) {
     const FetchTable& fetches = swarm->state().fetches;
@@ -550,6 +550,13 @@ std::optional<std::uint64_t> Exchange::relay_turn(TimePoint now, FetchId fetch,
       return turn.value_or(0);
   }
   return impl_->context.sessions.relay_turn(now, turn);
+}
+
+std::size_t Exchange::read_bytes_max(TimePoint now, FetchId fetch) const {
+  const Swarm* own = impl_->swarms.find(impl_->owner_of(fetch));
+  const bool is_paused = own != nullptr && own->state().pause.is_paused(now) &&
+                         !own->state().fetches.is_draining(fetch);
+  return is_paused ? impl_->config.tuning.precedence.trickle_bytes : SIZE_MAX;
 }
 
 std::uint8_t Exchange::upload_load() const { return impl_->context.sessions.upload_load(); }

@@ -128,7 +128,8 @@ struct SendBlock {
   /// Set: from the buffer of (swarm, chunk, source), where these bytes are by now; the driver keeps
   /// it for them, whatever becomes of the chunk.
   std::optional<SessionId> source{};
-  bool gently = false;  ///< to the group: half of each link is for others
+  bool gently = false;       ///< to the group: half of each link is for others
+  bool is_prefetch = false;  ///< frames of other blobs may overtake it
 };
 /// The peer needs no more of the chunk: blocks it asked for and that have not left are taken back,
 /// relayed ones not. Answer: block_sent for each.
@@ -435,6 +436,8 @@ class Exchange {
   /// @param turn  what it answered when this wait began
   [[nodiscard]] std::optional<std::uint64_t> relay_turn(
       TimePoint now, FetchId fetch, std::optional<std::uint64_t> turn = std::nullopt) const;
+  /// For the read that follows such a wait.
+  [[nodiscard]] std::size_t read_bytes_max(TimePoint now, FetchId fetch) const;
   /// The swarm a tag belongs to.
   [[nodiscard]] std::optional<SwarmId> find(const SwarmTag& tag) const;
 

@@ -72,8 +72,7 @@ std::vector<ops::SwarmInfo> swarm_views(const transfer::Exchange& exchange,
   std::vector<ops::SwarmInfo> infos;
   for (const auto& swarm : exchange.swarms()) {
     // It only listens for a segment.
-    if (!swarm.size && transfer::mode_of(swarm.key.origin) == transfer::SwarmMode::provisional)
-      continue;
+    if (!swarm.size && transfer::is_provisional(swarm.key.origin)) continue;
     infos.push_back({swarm.key.digest.to_string(), transfer::server_of(swarm.key.origin),
                      swarm.size, swarm.have_bytes, swarm.peers, swarm.readers, swarm.proven});
     const auto found = by_key.find({swarm.key.digest, swarm.key.origin});
@@ -222,8 +221,7 @@ ops::ObjectsInfo objects_view(const std::map<std::string, BucketConfig>& backed,
 std::set<Digest> local_digests(const Distributor& distributor) {
   std::set<Digest> digests;
   for (const auto& [key, copy] : distributor.inventory().catalog().copies()) {
-    if (!key.origin || transfer::mode_of(*key.origin) != transfer::SwarmMode::provisional)
-      digests.insert(key.digest);
+    if (!key.origin || !transfer::is_provisional(*key.origin)) digests.insert(key.digest);
   }
   for (const auto& [digest, copy] : distributor.inventory().other_store()) digests.insert(digest);
   return digests;

@@ -500,9 +500,8 @@ std::optional<SwarmId> ContentDriver::join_swarm(const content::BlobRef& blob,
     } else {
       const bool is_claim =
           transfer::is_isolated(origin_id) && deps_.distributor.is_in_cluster(blob.digest);
-      const bool is_stand_in = transfer::mode_of(origin_id) == transfer::SwarmMode::provisional;
       deps_.activity.swarm_joined(*swarm, label_of(blob), role_of(blob, origin_id),
-                                  !is_claim && !is_stand_in);
+                                  !is_claim && !transfer::is_provisional(origin_id));
     }
     const bool may_retry =
         deps_.fetches.add_target(*swarm, {blob.origin, blob.size, blob.policy.protocol});

@@ -65,6 +65,7 @@ struct FetchDriver::Fetch {
   bool store_failed = false;
   bool gave_up = false;  ///< the last request failed in a way that this node does not retry
   std::optional<std::uint64_t> relay_turn;  ///< it waits for that: Exchange::relay_turn()
+  std::size_t next_read_max = SIZE_MAX;     ///< Exchange::read_bytes_max()
   /// The runs at the workers, each with its report once it is stored. Reports go out in order,
   /// because the exchange would take a gap for a skipped chunk and request that again.
   std::map<ChunkIndex, std::function<void()>> in_store;
@@ -454,7 +455,8 @@ asio::awaitable<Result<std::size_t>> FetchDriver::read(std::shared_ptr<Fetch> fe
                                                        MutableByteView room) {
   const std::size_t batch = batching_.batch_bytes(steady_now());
   const std::size_t bytes_max = batch > 0 ? ReadBatching::batch_bytes_max : read_bytes;
-  room = room.first(std::min({room.size(), bytes_max, download_->step()}));
+  room = room.first(std::min(
+      {room.size(), bytes_max, download_->step(), std::exchange(fetch->next_read_max, SIZE_MAX)}));
   // A small rest of the chunk would be a batch of its own.
   std::size_t bytes_min = room.size() <= 2 * batch ? room.size() : batch;
   // Clients and peers wait for the first bytes, and the core times the origin by them.
@@ -632,6 +634,7 @@ void FetchDriver::relay_moved() {
 bool FetchDriver::waits_for_relay(Fetch& fetch) {
   input_([&](TimePoint now, transfer::Exchange& exchange) {
     fetch.relay_turn = exchange.relay_turn(now, fetch.command.fetch, fetch.relay_turn);
+    if (!fetch.relay_turn) fetch.next_read_max = exchange.read_bytes_max(now, fetch.command.fetch);
   });
   return fetch.relay_turn.has_value();
 }

@@ -285,7 +285,7 @@ void TransferLinks::send_block(const transfer::SendBlock& send) {
   transfer::PayloadSource source = content_.payload().block_source(send);
   if (send.session == transfer::group_session)
     return multicast_->send_payload(header, std::move(source), send.gently);
-  tcp_->send_payload(send.session, header, std::move(source));
+  tcp_->send_payload(send.session, header, std::move(source), send.is_prefetch);
 }
 
 bool TransferLinks::receive_payload(SessionId session, const transfer::PayloadHeader& header,

@@ -66,12 +66,17 @@ std::optional<SendQueue::Wakes> SendQueue::push_control(Bytes message) {
 }
 
 std::optional<SendQueue::Wakes> SendQueue::push_payload(const PayloadHeader& header,
-                                                        PayloadSource source) {
+                                                        PayloadSource source, bool is_prefetch) {
   WAGGLE_ASSERT(header.length <= limits::wide_frame_bytes_max);
   auto frame = std::make_shared<OutgoingFrame>(header, std::move(source));
   const std::lock_guard lock(mutex_);
   bytes_ += wire_bytes_of(*frame);
-  payloads_.push_back({std::move(frame), controls_pushed_});
+  const auto goes_first = [&](const Queued& queued) {
+    return is_prefetch || !queued.is_prefetch || queued.next_record > 0 ||
+           queued.frame->header().tag == header.tag;
+  };
+  payloads_.insert(std::find_if(payloads_.rbegin(), payloads_.rend(), goes_first).base(),
+                   {std::move(frame), controls_pushed_, is_prefetch});
   if (bytes_ > shared_->config.send_queue_bytes_max) return std::nullopt;
   return deal();
 }
@@ -238,7 +243,7 @@ PayloadRun SendQueue::cut_run(Writer& writer, std::size_t bytes_max) {
     if (run.bytes > 0 && run.bytes + more > bytes_max) break;
     run.bytes += more;
     run.records.emplace_back(queued.frame, queued.next_record++);
-    position.controls = queued.controls_before;
+    position.controls = std::max(position.controls, queued.controls_before);
     if (queued.next_record == queued.frame->record_count()) payloads_.pop_front();
   }
   bytes_ -= run.bytes;

@@ -79,8 +79,8 @@ class SendQueue {
 
   /// nullopt: a limit is exceeded, and the session must be closed.
   [[nodiscard]] std::optional<Wakes> push_control(Bytes message);
-  [[nodiscard]] std::optional<Wakes> push_payload(const PayloadHeader& header,
-                                                  PayloadSource source);
+  [[nodiscard]] std::optional<Wakes> push_payload(const PayloadHeader& header, PayloadSource source,
+                                                  bool is_prefetch);
   /// See TcpDriver::recall_payload.
   std::size_t recall(const SwarmTag& tag, ChunkIndex chunk);
   void clear();
@@ -112,6 +112,7 @@ class SendQueue {
   struct Queued {
     std::shared_ptr<OutgoingFrame> frame;
     std::uint64_t controls_before = 0;
+    bool is_prefetch = false;
     std::uint32_t next_record = 0;
   };
   struct Writer {

@@ -161,8 +161,9 @@ void SessionHandle::send_control(Bytes message) {
   if (!closed_) wake(sending_->push_control(std::move(message)));
 }
 
-void SessionHandle::send_payload(const PayloadHeader& header, PayloadSource source) {
-  if (!closed_) wake(sending_->push_payload(header, std::move(source)));
+void SessionHandle::send_payload(const PayloadHeader& header, PayloadSource source,
+                                 bool is_prefetch) {
+  if (!closed_) wake(sending_->push_payload(header, std::move(source), is_prefetch));
 }
 
 void SessionHandle::wake(const std::optional<SendQueue::Wakes>& wakes) {

@@ -92,7 +92,7 @@ class SessionHandle {
                 std::shared_ptr<TcpShared> shared, Closed closed);
 
   void send_control(Bytes message);
-  void send_payload(const PayloadHeader& header, PayloadSource source);
+  void send_payload(const PayloadHeader& header, PayloadSource source, bool is_prefetch);
   std::size_t recall_payload(const SwarmTag& tag, ChunkIndex chunk) {
     return sending_->recall(tag, chunk);
   }

@@ -121,7 +121,8 @@ class TcpDriver::Core : public std::enable_shared_from_this<TcpDriver::Core> {
     return found == by_peer_.end() ? nullptr : sessions_.at(found->second);
   }
   void send_control(SessionId id, Bytes message);
-  void send_payload(SessionId id, const PayloadHeader& header, PayloadSource source);
+  void send_payload(SessionId id, const PayloadHeader& header, PayloadSource source,
+                    bool is_prefetch);
   [[nodiscard]] std::size_t connection_count() const;
   [[nodiscard]] TcpShared& shared() const { return *shared_; }
   [[nodiscard]] std::size_t session_count() const { return sessions_.size(); }
@@ -723,13 +724,13 @@ void TcpDriver::Core::send_control(SessionId id, Bytes message) {
   session->send_control(std::move(message));
 }
 
-void TcpDriver::Core::send_payload(SessionId id, const PayloadHeader& header,
-                                   PayloadSource source) {
+void TcpDriver::Core::send_payload(SessionId id, const PayloadHeader& header, PayloadSource source,
+                                   bool is_prefetch) {
   const auto found = sessions_.find(id);
   if (found == sessions_.end()) return;
   keeper_->watch(found->second);
   watch_path(*found->second);
-  found->second->send_payload(header, std::move(source));
+  found->second->send_payload(header, std::move(source), is_prefetch);
 }
 
 std::size_t TcpDriver::Core::connection_count() const {
@@ -902,8 +903,9 @@ void TcpDriver::send_control(SessionId session, Bytes message) {
   core_->send_control(session, std::move(message));
 }
 
-void TcpDriver::send_payload(SessionId session, const PayloadHeader& header, PayloadSource source) {
-  core_->send_payload(session, header, std::move(source));
+void TcpDriver::send_payload(SessionId session, const PayloadHeader& header, PayloadSource source,
+                             bool is_prefetch) {
+  core_->send_payload(session, header, std::move(source), is_prefetch);
 }
 
 bool TcpDriver::is_wide(SessionId session) const {

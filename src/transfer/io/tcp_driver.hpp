@@ -147,7 +147,9 @@ class TcpDriver {
   /// True if the session takes frames of up to limits::wide_frame_bytes_max.
   [[nodiscard]] bool is_wide(SessionId session) const;
   /// Queues a payload frame. @pre header.length <= limits::payload_bytes_max, unless is_wide()
-  void send_payload(SessionId session, const PayloadHeader& header, PayloadSource source);
+  /// @param is_prefetch  later frames of other blobs go first, unless they are prefetches too
+  void send_payload(SessionId session, const PayloadHeader& header, PayloadSource source,
+                    bool is_prefetch = false);
   /// Takes back the queued payload frames of a chunk that are not relayed ones. O(queue).
   /// @return how many; those sealed already leave
   std::size_t recall_payload(SessionId session, const SwarmTag& tag, ChunkIndex chunk);

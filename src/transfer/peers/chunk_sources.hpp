@@ -29,7 +29,6 @@ class ChunkSources {
   void set_holders_slow(bool are_slow) { are_holders_slow_ = are_slow; }
   /// See Downlink::is_busy. A silence of the holders is then borne for longer.
   void set_link_busy(bool is_busy) { is_link_busy_ = is_busy; }
-  [[nodiscard]] bool is_link_busy() const { return is_link_busy_; }
   [[nodiscard]] bool are_holders_slow() const { return are_holders_slow_; }
 
   /// True if a peer claims the chunk and could be asked for it. Without a midstate list a complete

@@ -1,4 +1,4 @@
-// The mark is on the session, so the swarms of finished segments see it too.
+// The mark is on the session, so the swarms of other blobs see it too.
 #include "transfer/peers/feeder_relief.hpp"
 
 #include <algorithm>
@@ -6,8 +6,8 @@
 namespace waggle::transfer {
 
 void FeederRelief::note_signer(TimePoint now, const NodePublicKey& signer) {
-  const auto session = blob_.is_provisional() ? sessions_.newest(signer.node_id()) : std::nullopt;
-  if (session) sessions_.find(*session)->feeds_until = now + timer_.beat();
+  if (const auto session = sessions_.newest(signer.node_id()))
+    sessions_.find(*session)->feeds_until = now + timer_.beat();
 }
 
 bool FeederRelief::feeds(TimePoint now, const SwarmPeer& peer) const {
@@ -16,10 +16,11 @@ bool FeederRelief::feeds(TimePoint now, const SwarmPeer& peer) const {
 }
 
 bool FeederRelief::spares(TimePoint now, const SwarmPeer& peer, ChunkIndex chunk) const {
-  const bool is_sole = blob_.is_provisional() && peers_.availability().count(chunk) == 1;
-  if ((!is_sole && !feeds(now, peer)) || now - progress_.last_from_peer() >= timer_.quiet_time())
-    return false;
-  // Nodes join each segment a little after its feeder. One of them asks for what all have missed.
+  const bool is_sole = peers_.availability().count(chunk) == 1;
+  // A segment's only source is its feeder, also before a signature has shown that.
+  const bool is_feeder = feeds(now, peer) || (is_sole && blob_.is_provisional());
+  if (!is_feeder || now - progress_.last_from_peer() >= timer_.quiet_time()) return false;
+  // Nodes join each blob a little after its feeder. One of them asks for what all have missed.
   const auto turn = [&](const NodeId& node) { return mix_seed(node.prefix() + to_value(chunk)); };
   return std::ranges::any_of(peers_.all(), [&](const auto& entry) {
     const SwarmPeer& other = entry.second;

@@ -1,5 +1,5 @@
-// Keeps requests away from a node that feeds provisional swarms. Its uplink has room for one copy
-// of each segment, and sets the pace of all who read the object.
+// Keeps requests away from a node that feeds the relay from an origin. Its uplink has room for one
+// copy of each chunk, and sets the pace of all wanters.
 #pragma once
 
 #include "transfer/peers/peer_set.hpp"

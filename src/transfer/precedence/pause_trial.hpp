@@ -19,7 +19,7 @@ class PauseTrial {
  private:
   struct Pause {
     TimePoint began;
-    double reader_rate_min = 0;  ///< that justifies it
+    double reader_rate = 0, prefetch_rate = 0;  ///< before it
   };
 
   const PrecedenceTuning& tuning_;

@@ -14,6 +14,9 @@ void PrefetchPause::tick(TimePoint now) {
   }
   if (now < paused_until_) tell_wanters(PrecedenceMessage::Kind::need);
   if (!blob_.is_file_open() || readers_.missing_bytes() < tuning_.reader_bytes_min) return;
+  // A pause outlasts the last wait by two notices, and the link should not be idle that long.
+  const Duration left = progress_.time_for(readers_.missing_bytes());
+  if (left > Duration() && left < 2 * tuning_.notice_time) return;
   downlink_.reader_waits(now);
   for (const auto& [node, peer] : peers_.all()) {
     if (peer.all && downloads_.active_of(peer.session) > 0)

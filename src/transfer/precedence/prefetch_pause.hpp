@@ -7,6 +7,7 @@
 #include "transfer/precedence/uplink.hpp"
 #include "transfer/pull/downloads.hpp"
 #include "transfer/swarm/reader_set.hpp"
+#include "transfer/swarm/transfer_progress.hpp"
 
 namespace waggle::transfer {
 
@@ -14,13 +15,15 @@ class PrefetchPause {
  public:
   /// All must outlive the object.
   PrefetchPause(const BlobState& blob, const ReaderSet& readers, const CandidateSet& candidates,
-                const PeerSet& peers, const Downloads& downloads, Downlink& downlink,
-                const Uplink& uplink, OutputQueue& out, const PrecedenceTuning& tuning)
+                const PeerSet& peers, const Downloads& downloads, const TransferProgress& progress,
+                Downlink& downlink, const Uplink& uplink, OutputQueue& out,
+                const PrecedenceTuning& tuning)
       : blob_(blob),
         readers_(readers),
         candidates_(candidates),
         peers_(peers),
         downloads_(downloads),
+        progress_(progress),
         downlink_(downlink),
         uplink_(uplink),
         out_(out),
@@ -41,6 +44,7 @@ class PrefetchPause {
   const CandidateSet& candidates_;
   const PeerSet& peers_;
   const Downloads& downloads_;
+  const TransferProgress& progress_;
   Downlink& downlink_;
   const Uplink& uplink_;
   OutputQueue& out_;

@@ -12,14 +12,15 @@ namespace waggle::transfer {
 
 RequestServer::RequestServer(const LocalNode& node, const BlobState& blob,
                              const CandidateSet& candidates, PeerSet& peers,
-                             const FetchTable& fetches, const MidstateList& list,
-                             const BlobProver& prover, ChunkVerifier& verifier,
-                             const PeerBans& bans, OutputQueue& out)
+                             const FetchTable& fetches, const RelayTable& relays,
+                             const MidstateList& list, const BlobProver& prover,
+                             ChunkVerifier& verifier, const PeerBans& bans, OutputQueue& out)
     : node_(node),
       blob_(blob),
       candidates_(candidates),
       peers_(peers),
       fetches_(fetches),
+      relays_(relays),
       list_(list),
       prover_(prover),
       verifier_(verifier),
@@ -44,7 +45,9 @@ void RequestServer::on_request(TimePoint now, SessionId session, const NodeId& n
       message.crec_wanted || !(blob_.is_proven() || layout.chunk_count() == 1 || by_list);
   if (needs_crec && verifier_.crec(chunk) == nullptr) return reject(chunk, RejectReason::no_proof);
   const Session& asker = *out_.sessions().find(session);
-  if (!asker.is_served() && is_busy_fetching(now, chunk, node))
+  const bool would_go_twice = relays_.is_pushed(now, chunk, hop_name(node)) &&
+                              out_.sessions().has_relay_backlog(now, tuning().backlog_max);
+  if (would_go_twice || (!asker.is_served() && is_busy_fetching(now, chunk, node)))
     return out_.send(session, BusyMessage{blob_.tag(), busy_retry_ms(asker)});
   if (!out_.admit_request(now, session, message, layout.chunk_size(chunk))) return;
   if (message.offset == 0 && needs_crec) {

@@ -7,6 +7,7 @@
 #include "transfer/output_queue.hpp"
 #include "transfer/peers/candidate_set.hpp"
 #include "transfer/peers/peer_set.hpp"
+#include "transfer/relay/relay_table.hpp"
 #include "transfer/swarm/blob_state.hpp"
 #include "transfer/swarm/local_node.hpp"
 #include "transfer/swarm/swarm_tuning.hpp"
@@ -20,9 +21,9 @@ namespace waggle::transfer {
 class RequestServer {
  public:
   RequestServer(const LocalNode& node, const BlobState& blob, const CandidateSet& candidates,
-                PeerSet& peers, const FetchTable& fetches, const MidstateList& list,
-                const BlobProver& prover, ChunkVerifier& verifier, const PeerBans& bans,
-                OutputQueue& out);
+                PeerSet& peers, const FetchTable& fetches, const RelayTable& relays,
+                const MidstateList& list, const BlobProver& prover, ChunkVerifier& verifier,
+                const PeerBans& bans, OutputQueue& out);
 
   void on_request(TimePoint now, SessionId session, const NodeId& node,
                   const RequestMessage& message);
@@ -38,6 +39,7 @@ class RequestServer {
   const CandidateSet& candidates_;
   PeerSet& peers_;
   const FetchTable& fetches_;
+  const RelayTable& relays_;
   const MidstateList& list_;
   const BlobProver& prover_;
   ChunkVerifier& verifier_;

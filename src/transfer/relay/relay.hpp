@@ -120,6 +120,12 @@ struct RelayStripe {
       return branch.to ? branch.sent < received : branch.by_group || !branch.rest.empty();
     });
   }
+  /// True if none of its trees has a first hop yet, so that it can begin with another list.
+  [[nodiscard]] bool is_unsent() const {
+    return !cast_at && std::ranges::none_of(branches, [](const RelayBranch& branch) {
+      return branch.to || branch.sent > 0;
+    });
+  }
   /// It is still to leave by the cluster's multicast group.
   [[nodiscard]] bool waits_for_group() const {
     return std::any_of(branches.begin(), branches.end(),

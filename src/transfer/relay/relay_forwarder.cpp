@@ -23,11 +23,13 @@ void mark_complete(RelayedChunk& relayed, bool sent_verified_bytes) {
 
 }  // namespace
 
-RelayForwarder::RelayForwarder(const BlobState& blob, CandidateSet& candidates,
-                               const PeerSet& peers, RelayTable& relays, ChunkVerifier& verifier,
-                               MulticastChannel& multicast, RelayTopology& topology,
-                               HeadAttestation& head, VouchQueue& vouches, OutputQueue& out)
+RelayForwarder::RelayForwarder(const BlobState& blob, const ReaderSet& readers,
+                               CandidateSet& candidates, const PeerSet& peers, RelayTable& relays,
+                               ChunkVerifier& verifier, MulticastChannel& multicast,
+                               RelayTopology& topology, HeadAttestation& head, VouchQueue& vouches,
+                               OutputQueue& out)
     : blob_(blob),
+      readers_(readers),
       candidates_(candidates),
       peers_(peers),
       relays_(relays),
@@ -151,7 +153,6 @@ void RelayForwarder::forward_head(TimePoint now) {
 
 void RelayForwarder::finish_own(TimePoint now, ChunkIndex chunk, RelayedChunk relayed,
                                 bool sent_verified_bytes) {
-  relays_.note_departure(now);
   relayed.is_own = true;
   mark_complete(relayed, sent_verified_bytes);
   forward_crec(now, chunk, relayed);
@@ -174,15 +175,18 @@ void RelayForwarder::finish_relayed(TimePoint now, ChunkIndex chunk, RelayedChun
 void RelayForwarder::retry(TimePoint now, ChunkIndex chunk, RelayedChunk& relayed) {
   if (blob_.is_ended()) return;
   const RelayRow& row = candidates_.refresh_row();
+  if (relayed.is_own && row.size() > 0) relays_.note_departure(now);
   const bool is_young = relays_.serves_joiners(now);
+  const bool was_unsent = relayed.is_own && !relayed.has_left();
   if (relayed.waits_for_group() && !multicast_.is_usable(now)) relayed.leave_group(now);
   for (std::size_t i = 0; i < relayed.stripes.size() && row.size() > 0; ++i) {
     const RelayStripe& stripe = relayed.stripes[i];
-    const bool is_past = !is_young && !stripe.told.empty() && !stripe.cast_at;
+    const bool is_past = !is_young && !stripe.is_unsent() && !stripe.cast_at;
     if (relayed.is_own && !is_past) topology_.cover_wanters(now, chunk, i, relayed);
     forward(now, chunk, i, relayed);
   }
   forward_crec(now, chunk, relayed);
+  if (was_unsent && relayed.has_left()) relayed.touched = now;
 }
 
 void RelayForwarder::retry_stored(TimePoint now) {
@@ -269,6 +273,7 @@ std::uint32_t RelayForwarder::frame_bytes_max(std::uint32_t stripe_bytes) const 
 
 void RelayForwarder::send_frame(TimePoint now, SendBlock block) {
   if (block.session == group_session) return multicast_.send(now, std::move(block));
+  block.is_prefetch = readers_.are_all_prefetch();
   out_.send_relayed(now, std::move(block));
 }
 

@@ -14,6 +14,7 @@
 #include "transfer/relay/relay_topology.hpp"
 #include "transfer/relay/vouch_queue.hpp"
 #include "transfer/swarm/blob_state.hpp"
+#include "transfer/swarm/reader_set.hpp"
 #include "transfer/verify/chunk_verifier.hpp"
 
 #include <cstddef>
@@ -25,10 +26,10 @@ namespace waggle::transfer {
 
 class RelayForwarder {
  public:
-  RelayForwarder(const BlobState& blob, CandidateSet& candidates, const PeerSet& peers,
-                 RelayTable& relays, ChunkVerifier& verifier, MulticastChannel& multicast,
-                 RelayTopology& topology, HeadAttestation& head, VouchQueue& vouches,
-                 OutputQueue& out);
+  RelayForwarder(const BlobState& blob, const ReaderSet& readers, CandidateSet& candidates,
+                 const PeerSet& peers, RelayTable& relays, ChunkVerifier& verifier,
+                 MulticastChannel& multicast, RelayTopology& topology, HeadAttestation& head,
+                 VouchQueue& vouches, OutputQueue& out);
 
   /// Sends what has arrived of a stripe down each of its branches, in whole frames. A frame of a
   /// wide stripe holds all the blocks that have come.
@@ -76,6 +77,7 @@ class RelayForwarder {
   void forward_crec(TimePoint now, ChunkIndex chunk, RelayedChunk& relayed);
 
   const BlobState& blob_;
+  const ReaderSet& readers_;
   CandidateSet& candidates_;
   const PeerSet& peers_;
   RelayTable& relays_;

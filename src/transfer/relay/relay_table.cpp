@@ -150,6 +150,19 @@ void RelayTable::drop_unfetched(const FetchTable& fetches) {
 
 // On fast links a chunk is complete before a hop is dialled. If it were dropped, every node after
 // that hop would pull it.
+bool RelayTable::has_expired(TimePoint now, const RelayedChunk& stored) const {
+  const bool is_unsent = stored.is_own && !stored.has_left();
+  return now - stored.touched >= (is_unsent ? tuning_.unsent_for : tuning_.stored_for);
+}
+
+bool RelayTable::is_pushed(TimePoint now, ChunkIndex chunk, HopName hop) const {
+  const auto found = stored_.find(chunk);
+  return found != stored_.end() && found->second.is_own && !has_expired(now, found->second) &&
+         std::ranges::all_of(found->second.stripes, [hop](const RelayStripe& stripe) {
+           return stripe.told.contains(hop);
+         });
+}
+
 bool RelayTable::can_store(const RelayedChunk& relayed) const {
   const std::size_t kept = stored_.size();
   if (relayed.waits() && kept < tuning_.stored_chunks_max) return true;

@@ -105,7 +105,7 @@ class RelayTable {
   [[nodiscard]] std::optional<RelayedChunk> take_departing(ChunkIndex chunk);
   /// Forgets the departing chunks that no fetch will complete.
   void drop_unfetched(const FetchTable& fetches);
-  /// A chunk that this node fetched is complete.
+  /// A chunk that this node fetched is complete, and has a recipient.
   void note_departure(TimePoint now) { first_departed_ = first_departed_.value_or(now); }
   /// True for a moment after the first departure. Later a joiner's link has room only for fresh
   /// chunks.
@@ -113,6 +113,9 @@ class RelayTable {
     return first_departed_ && now - *first_departed_ < tuning_.joiners_served_for;
   }
 
+  /// True if this node has fetched the chunk, and its stripes are on their way to `hop` or wait
+  /// here.
+  [[nodiscard]] bool is_pushed(TimePoint now, ChunkIndex chunk, HopName hop) const;
   [[nodiscard]] bool can_store(const RelayedChunk& relayed) const;
   RelayedChunk& store(TimePoint now, ChunkIndex chunk, RelayedChunk relayed);
   /// Calls `retry(chunk, entry)` for each stored chunk. If its time is then over, calls
@@ -121,8 +124,7 @@ class RelayTable {
     for (auto it = stored_.begin(); it != stored_.end();) {
       auto& [chunk, relayed] = *it;
       retry(chunk, relayed);
-      const bool is_over =
-          now - relayed.touched >= tuning_.stored_for && !relayed.waits_for_group();
+      const bool is_over = has_expired(now, relayed) && !relayed.waits_for_group();
       if (is_over) finish(chunk, relayed);
       it = is_over ? stored_.erase(it) : std::next(it);
     }
@@ -148,6 +150,7 @@ class RelayTable {
   void check_invariants() const;
 
  private:
+  [[nodiscard]] bool has_expired(TimePoint now, const RelayedChunk& stored) const;
   const BlobState& blob_;
   ChunkAssembler& assembler_;
   OutputQueue& out_;

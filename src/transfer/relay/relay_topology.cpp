@@ -159,6 +159,11 @@ void RelayTopology::cover_wanters(TimePoint now, RelayStripe& route, std::uint64
 void RelayTopology::cover_wanters(TimePoint now, ChunkIndex chunk, std::size_t index,
                                   RelayedChunk& relayed) {
   RelayStripe& stripe = relayed.stripes[index];
+  const std::uint64_t row = candidates_.row().version();
+  if (relayed.is_own && stripe.is_unsent() && std::exchange(stripe.told_row, row) != row) {
+    stripe.branches.clear();
+    stripe.told.clear();
+  }
   if (stripe.told.empty())
     return start(now, stripe, stripe_number(blob_.layout(), chunk, index, relayed.stripe_bytes));
   auto joiners = take_late_joiners(now, stripe);
@@ -239,7 +244,9 @@ std::optional<SessionId> RelayTopology::random_recipient(TimePoint now, const Re
     if (candidates_.is_slow(hop) || std::ranges::find(joiners, hop) != joiners.end()) continue;
     const NodeId* node = candidates_.resolve(hop);
     const auto session = node == nullptr ? std::nullopt : out_.sessions().newest(*node);
-    if (session && out_.sessions().find(*session)->takes_stripes(now)) able.push_back(*session);
+    // A full queue does not matter, because the recipient is only sent a list.
+    if (session && now >= out_.sessions().find(*session)->relay_rests_until)
+      able.push_back(*session);
   }
   if (able.empty()) return std::nullopt;
   return able[prng_.below(able.size())];

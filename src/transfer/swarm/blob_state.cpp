@@ -25,7 +25,7 @@ BlobState::BlobState(const LocalNode& node, OutputQueue& out, SwarmId id, SwarmK
       complete_(complete),
       name_(name_of(id, std::move(key), node.id(), now)),
       server_(server_of(name_.key.origin)),
-      is_provisional_(mode_of(name_.key.origin) == SwarmMode::provisional),
+      is_provisional_(transfer::is_provisional(name_.key.origin)),
       digest_(name_.key.digest) {}
 
 std::uint64_t BlobState::have_bytes() const {

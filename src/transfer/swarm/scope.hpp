@@ -64,4 +64,8 @@ inline constexpr std::string_view recovery_suffix = " again";
   return origin.ends_with(recovery_suffix) ? SwarmMode::recovery : SwarmMode::normal;
 }
 
+[[nodiscard]] inline bool is_provisional(std::string_view origin) {
+  return mode_of(origin) == SwarmMode::provisional;
+}
+
 }  // namespace waggle::transfer

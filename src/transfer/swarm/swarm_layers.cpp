@@ -18,7 +18,7 @@ StateLayer::StateLayer(ExchangeContext& context, SwarmId id, SwarmKey key, TimeP
       assembler(blob, fetches, work, context.out, context.buffered_bytes),
       progress(context.node, blob, readers, fetches, assembler, now),
       relays(context.node, blob, assembler, context.out, context.prng),
-      pause(blob, readers, candidates, peers, assembler.downloads(), context.downlink,
+      pause(blob, readers, candidates, peers, assembler.downloads(), progress, context.downlink,
             context.uplink, context.out, context.node.config().tuning.precedence) {}
 
 ProofLayer::ProofLayer(ExchangeContext& context, StateLayer& state)
@@ -44,8 +44,8 @@ RelayLayer::RelayLayer(ExchangeContext& context, StateLayer& state, ProofLayer& 
       head(context.node, state.blob, state.relays, proof.verifier, topology, context.bans,
            context.out),
       vouches(state.blob, state.progress, proof.verifier, context.out),
-      forwarder(state.blob, state.candidates, state.peers, state.relays, proof.verifier, multicast,
-                topology, head, vouches, context.out),
+      forwarder(state.blob, state.readers, state.candidates, state.peers, state.relays,
+                proof.verifier, multicast, topology, head, vouches, context.out),
       multicast_receiver(state.blob, state.readers, state.peers, state.fetches, state.relays, timer,
                          sources, context.group, context.out, context.node.tuning().multicast),
       seeding(context.node, state.blob, state.readers, state.candidates, state.peers,
@@ -92,8 +92,8 @@ PullLayer::PullLayer(ExchangeContext& context, StateLayer& state, ProofLayer& pr
             relay.repairs, striper, gatherer, selector),
       responses(context.node, state.blob, state.peers, state.assembler, state.progress,
                 state.relays, proof.list, proof.verifier, blocks, connector),
-      server(context.node, state.blob, state.candidates, state.peers, state.fetches, proof.list,
-             proof.prover, proof.verifier, context.bans, context.out) {}
+      server(context.node, state.blob, state.candidates, state.peers, state.fetches, state.relays,
+             proof.list, proof.prover, proof.verifier, context.bans, context.out) {}
 
 ControlLayer::ControlLayer(ExchangeContext& context, StateLayer& state, ProofLayer& proof,
                            RelayLayer& relay, OriginLayer& origin, PullLayer& pull)

@@ -270,9 +270,12 @@ struct SwarmTuning {
     Duration abandoned_after = std::chrono::seconds(10);
     /// A stored chunk is forwarded this long. What has not left by then is pulled.
     Duration stored_for = std::chrono::seconds(1);
-    /// Nodes that join this soon after the first chunk get earlier chunks unasked; they would all
-    /// ask the fetcher.
-    Duration joiners_served_for = std::chrono::milliseconds(500);
+    /// The same for one that this node has fetched and not sent yet. A fetcher's client finishes
+    /// each file first, so it begins the next one before the others do.
+    Duration unsent_for = std::chrono::seconds(3);
+    /// Nodes that join this soon after the first recipient get earlier chunks unasked; they would
+    /// all ask the fetcher.
+    Duration joiners_served_for = std::chrono::seconds(1);
     /// Of stored chunks that are kept for such joiners.
     std::uint64_t stored_bytes_max = 8 * limits::MiB;
     /// Stored chunks in all, if a stripe still waits for its hop.

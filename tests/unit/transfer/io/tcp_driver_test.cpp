@@ -228,6 +228,23 @@ TEST_SUITE("transfer/tcp_driver") {
     CHECK(a.driver.queued_bytes(id) == 0);
   }
 
+  TEST_CASE("a frame overtakes the prefetch frames of other blobs, but none of its own blob") {
+    asio::io_context context;
+    Node a(context);
+    Node b(context);
+    connect(context, a, b);
+    const auto send = [&](std::uint8_t blob, std::uint32_t chunk, bool is_prefetch) {
+      PayloadHeader header = header_of(chunk, 10);
+      header.tag.bytes[0] = std::byte{blob};
+      a.driver.send_payload(a.opened[0].id, header, payload_of(block(10)), is_prefetch);
+      return header;
+    };
+    const std::vector sent{send(1, 0, true), send(2, 1, true), send(3, 2, false),
+                           send(1, 3, false)};
+    REQUIRE(run_until(context, [&] { return b.payloads.size() == sent.size(); }));
+    CHECK(b.payloads == std::vector{sent[2], sent[0], sent[3], sent[1]});
+  }
+
   TEST_CASE("stripes that come for a while are read now and then: all of them, and what follows") {
     const TcpConfig mode = config_of_each_mode();
     asio::io_context context;

@@ -274,6 +274,31 @@ TEST_SUITE("transfer/fetch_publisher") {
     CHECK(rig.emitted<SendBlock>().size() == 5);
   }
 
+  TEST_CASE("chunks that were fetched before any wanter came leave the fetcher once") {
+    SwarmRig rig;
+    constexpr std::uint32_t chunks = 16;
+    for (std::uint32_t chunk = 0; chunk < chunks; ++chunk) {
+      rig.store(chunk);
+      rig.origin.publisher.chunk_stored(rig.now, ChunkIndex{chunk}, fetch_source,
+                                        SwarmRig::blocks());
+    }
+    rig.relay.forwarder.serve_joiners(rig.now += 1500ms);
+    for (std::uint64_t joiner = 2; joiner <= 7; ++joiner) {
+      rig.add_wanter(joiner);
+      rig.add_peer(joiner);
+      rig.relay.forwarder.serve_joiners(rig.now += 50ms);
+    }
+    const RequestMessage request{rig.tag, ChunkIndex{0}, 0, block_bytes, false};
+    rig.pull.server.on_request(rig.now, SessionId{7}, SwarmRig::node(7), request);
+    CHECK(rig.sent<BusyMessage>(7).size() == 1);
+    std::uint64_t bytes = 0;
+    for (const SendBlock& block : rig.emitted<SendBlock>()) bytes += block.length;
+    CHECK(bytes == std::uint64_t{chunks} * SwarmRig::chunk_bytes);
+    rig.clear_outputs();
+    rig.pull.server.on_request(rig.now + 1s, SessionId{7}, SwarmRig::node(7), request);
+    CHECK(rig.emitted<SendBlock>().size() == 1);  // the stripe may have been lost
+  }
+
   TEST_CASE("a bypass's chunk is published only if no peer has it") {
     SwarmRig rig;
     FetchPublisher& publisher = rig.origin.publisher;

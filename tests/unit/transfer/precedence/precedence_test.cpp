@@ -61,6 +61,18 @@ TEST_SUITE("transfer/precedence") {
     CHECK(paused_share(2'000'000) < 0.1);
   }
 
+  TEST_CASE("a pause is not judged while the prefetch's queues are still draining") {
+    const PrecedenceTuning tuning;
+    PauseTrial trial(tuning);
+    TimePoint now = TimePoint{} + 100s;
+    for (int tick = 0; tick < 20; ++tick, now += 100ms) {
+      trial.reader_waits(now);
+      REQUIRE(trial.update(now, 1e6, 9e6));
+    }
+    CHECK(trial.update(now, 5e6, 4e6));
+    CHECK_FALSE(trial.update(now, 1e6, 0));
+  }
+
   TEST_CASE_FIXTURE(PrefetchRig, "other nodes together get about half of a prefetch's time") {
     int paused = 0;
     for (int step = 0; step < 6000; ++step, now += 10ms) {
