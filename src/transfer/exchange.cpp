@@ -495,6 +495,7 @@ std::optional<BlockBuffer> Exchange::block_received(TimePoint now, SessionId ses
   Session* entry = impl_->context.sessions.find(session);
   if (entry == nullptr) return std::nullopt;
   entry->last_used = now;
+  if (!frame.relayed) entry->answered_at = now;
   Swarm* swarm = impl_->wake(frame.tag);
   if (swarm == nullptr) return std::nullopt;
   impl_->context.paces.add_received(frame.length);

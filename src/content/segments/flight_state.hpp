@@ -20,7 +20,7 @@ struct FlightState {
   bool awaits_lookup = false;
   std::optional<Duration> listened_for{};  ///< set while a reader listens to a running relay
   std::optional<Duration> silence{};       ///< set once a running relay has brought bytes
-  std::optional<Duration> answer_age{};    ///< set if the lookup has named the finished blob
+  std::optional<Duration> answer_age{};    ///< of the lookup; set if the finished blob is known
   double received_share = 0;
   bool has_peers = false;
   bool is_link_busy = false;

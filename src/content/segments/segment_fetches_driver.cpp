@@ -261,7 +261,7 @@ asio::awaitable<void> SegmentFetches::run(std::shared_ptr<Flight> flight) {
   flight->notify_watchers();
 }
 
-bool SegmentFetches::must_wait(Flight& flight) const {
+bool SegmentFetches::must_wait(Flight& flight) {
   if (flight.relayed()) return false;
   const bool is_listener = flight.role == SegmentFetch::Role::listener;
   FlightState state{.awaits_lookup = !is_listener && !flight.has_turn};
@@ -272,7 +272,7 @@ bool SegmentFetches::must_wait(Flight& flight) const {
   state.silence = flight.relay->silence();
   state.received_share =
       static_cast<double>(flight.relay->received_bytes()) / static_cast<double>(flight.size());
-  if (flight.answer) {
+  if (flight.answer || (flight.has_turn && state.silence && held(flight.object, flight.index))) {
     state.answer_age = steady_now() - flight.turn_at;
     state.has_peers = flight.relay->has_peers();
     state.is_link_busy = advise(*flight.object.source, 0, true).is_link_busy;

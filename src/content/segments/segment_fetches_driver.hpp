@@ -111,7 +111,7 @@ class SegmentFetches {
   [[nodiscard]] std::shared_ptr<Flight> prepare(const SourcedVersion& object, std::uint64_t index);
   void launch(const std::shared_ptr<Flight>& flight);
   /// True while there is nothing to do but to wait for the lookup or for the relay.
-  [[nodiscard]] bool must_wait(Flight& flight) const;
+  [[nodiscard]] bool must_wait(Flight& flight);
   /// Returns true if the lookup has named the segment's holder.
   bool take_answer(Flight& flight);
   /// Names the blob that this node has stored, and ends the lookup.

@@ -98,6 +98,11 @@ class ChunkAssembler {
   /// fewer packets and wake-ups. They also let a blob with nothing under way there make a start.
   [[nodiscard]] bool awaits_batch(SessionId session) const;
 
+  /// True if the session has brought a requested block, of any blob, after that time.
+  [[nodiscard]] bool has_answered_since(SessionId session, TimePoint since) const {
+    const Session* entry = out_.sessions().find(session);
+    return entry != nullptr && entry->answered_at > since;
+  }
   /// @pre the session is up
   [[nodiscard]] bool is_wide(SessionId session) const {
     return out_.sessions().find(session)->is_wide;

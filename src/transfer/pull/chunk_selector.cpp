@@ -91,13 +91,17 @@ std::optional<ChunkIndex> ChunkSelector::pick_in_order(TimePoint now, const Swar
   return overdue;
 }
 
+// On a link that other blobs share, a second request would wait as long as the first.
+Duration ChunkSelector::hedge_wait_min() const {
+  return std::max(tuning_.endgame_wait_min, timer_.quiet_time());
+}
+
 std::optional<ChunkIndex> ChunkSelector::pick_blocking(TimePoint now, const SwarmPeer& peer) const {
   if (!peer.all || peers_.availability().complete() < 2 || peers_.are_seeders_scarce() ||
       (!peer.rate.rate() && !readers_.are_sparse()))
     return std::nullopt;
-  const Duration wait =
-      std::max(tuning_.endgame_wait_min,
-               tuning_.hedge_factor * peer.rate.expected(blob_.layout().chunk_bytes()));
+  const Duration wait = std::max(
+      hedge_wait_min(), tuning_.hedge_factor * peer.rate.expected(blob_.layout().chunk_bytes()));
   for (const PlaybackWindow& window : readers_.picker().windows()) {
     const ChunkIndex chunk{window.first};
     if (assembler_.is_lagging(now, chunk, wait) && sources_.may_request(now, peer, chunk))
@@ -128,7 +132,7 @@ std::optional<ChunkIndex> ChunkSelector::pick_overdue(TimePoint now, const Swarm
   const Bitfield& have = blob_.have();
   const Downloads& downloads = assembler_.downloads();
   const Duration wait =
-      std::max(tuning_.endgame_wait_min, 2 * peer.rate.expected(blob_.layout().chunk_bytes()));
+      std::max(hedge_wait_min(), 2 * peer.rate.expected(blob_.layout().chunk_bytes()));
   for (auto i = have.find(false); i && *i < end; i = have.find(false, *i + 1)) {
     const ChunkIndex chunk{static_cast<std::uint32_t>(*i)};
     if (!sources_.may_request(now, peer, chunk)) continue;

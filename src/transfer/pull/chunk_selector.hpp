@@ -40,6 +40,7 @@ class ChunkSelector {
                                                          const SwarmPeer& peer) const;
 
  private:
+  [[nodiscard]] Duration hedge_wait_min() const;
   /// A reader's next chunk that another holder is slow to send.
   [[nodiscard]] std::optional<ChunkIndex> pick_blocking(TimePoint now, const SwarmPeer& peer) const;
   /// For a transient swarm.

@@ -65,9 +65,11 @@ void ResponseHandler::on_busy(TimePoint now, SessionId session, const NodeId& no
   peers_.mark_busy(node, now + std::chrono::milliseconds(message.retry_ms));
   blocks_.forget(session);
   relays_.end_repairs(session);
-  assembler_.drop_if(session, [](ChunkIndex, const Download& download) {
-    return download.state != Download::State::verifying;
-  });
+  // The peer may have accepted some requests, whose blocks would keep its queue full for nothing.
+  for (const ChunkIndex chunk : assembler_.downloads().chunks_of(session)) {
+    if (assembler_.find(session, chunk)->state != Download::State::verifying)
+      assembler_.cancel(session, chunk);
+  }
 }
 
 void ResponseHandler::expire(TimePoint now) {
@@ -83,6 +85,11 @@ void ResponseHandler::expire(TimePoint now) {
       assembler_.drop(session, chunk);
       continue;
     }
+    // The request waits behind those of other blobs. Asking again would only lengthen the queues.
+    if (now - download->started < tuning().block_credit &&
+        assembler_.has_answered_since(
+            session, std::max(download->started, now - node_.config().request_timeout_min)))
+      continue;
     assembler_.make_late(session, chunk);
     download->deadline = now + tuning().timeout_factor * node_.config().request_timeout_min;
     if (peers_.on_session(session, node) == nullptr) continue;

@@ -30,6 +30,7 @@ struct Session {
   TimePoint last_used{};
   ServedBlobs served;
   std::uint32_t asked_blocks = 0;   ///< blocks this node waits for on it
+  TimePoint answered_at{};          ///< when the last of those came
   std::uint32_t unsent_blocks = 0;  ///< blocks the driver has not reported as sent
   TimePoint blocks_moved{};         ///< when it last did, or had none
   /// A chunk that the other end pulls, until it says that it has it: what sockets have taken may

@@ -248,6 +248,26 @@ TEST_SUITE("transfer/response_handler") {
   }
 }
 
+TEST_SUITE("transfer/shared_session") {
+  TEST_CASE_FIXTURE(SwarmRig, "a request behind those of other blobs is late only after 6 s") {
+    add_seeder(2);
+    const Download& download =
+        state.assembler.start(now, SessionId{2}, node(2), ChunkIndex{0}, now + 1s);
+    for (int second = 1; second <= 6; ++second) {
+      context.sessions.find(SessionId{2})->answered_at = now += 1s;
+      pull.responses.expire(now);
+      CHECK((download.state == Download::State::late) == (second == 6));
+    }
+  }
+
+  TEST_CASE_FIXTURE(SwarmRig, "after BUSY, the requests that the peer has accepted are canceled") {
+    add_seeder(2);
+    state.assembler.start(now, SessionId{2}, node(2), ChunkIndex{0}, now + 1s);
+    pull.responses.on_busy(now, SessionId{2}, node(2), {tag, 100});
+    CHECK(sent<CancelMessage>(2).size() == 1);
+  }
+}
+
 TEST_SUITE("transfer/request_server") {
   TEST_CASE("the first block of an unproven chunk follows its attestation") {
     SwarmRig rig;
