@@ -192,7 +192,8 @@ paths:
       summary: Remove a volume that is no longer attached. Unix socket only.
       operationId: releaseMount
       parameters:
-        - { name: volume, in: query, required: true, schema: { type: string } }
+        - { name: volume, in: query, required: false, schema: { type: string } }
+        - { name: directory, in: query, required: false, schema: { type: string }, description: "instead: all volumes of this directory; its mount jobs are canceled" }
       responses:
         "200":
           description: false if there was no such volume, or if it is kept because waggled sees another mount of it
@@ -369,6 +370,8 @@ paths:
                         bytes_per_second: { type: integer, description: "of the last 5 s; the average once it has ended" }
                         seconds_left: { type: integer, nullable: true }
                         commit: { type: string, description: of a model }
+                        warning: { type: string, description: "such as that the origin has not confirmed the version" }
+                        not_found: { type: boolean, description: "the job has failed because the origin does not have the name" }
                         not_cached: { type: array, items: { type: string }, description: digests of the image that the cache cannot or need not hold }
         "403": { $ref: "#/components/responses/Error" }
     post:
@@ -397,6 +400,7 @@ paths:
       description: >
         An unknown parameter is an error. Without `nodes`, an Authorization header is used for the Hugging Face Hub in place
         of the node's token. No token is sent to another node. `mount` makes a volume for the caller to attach: see /api/v1/mounts.
+        It is canceled if nobody asks for its progress for five minutes.
       operationId: startCommand
       parameters:
         - { name: verb, in: query, required: true, schema: { type: string, enum: [warm, mount, umount, rm, unpin, pause, resume] } }
@@ -407,6 +411,10 @@ paths:
         - { name: to, in: query, required: false, schema: { type: string }, description: "for a model or objects: an absolute path within cluster.warm_directories" }
         - { name: mount, in: query, required: false, schema: { type: string }, description: "an absolute path; with warm, within cluster.warm_directories" }
         - { name: layout, in: query, required: false, schema: { type: string, enum: [files, hf-cache] } }
+        - { name: with, in: query, required: false, schema: { type: array, items: { type: string } }, description: further repositories of an hf-cache mount }
+        - { name: replace, in: query, required: false, schema: { type: boolean }, description: the directory of the mount may show another version }
+        - { name: offline, in: query, required: false, schema: { type: boolean }, description: mount the pinned version without asking its origin }
+        - { name: from, in: query, required: false, schema: { type: string }, description: "with warm of a model: an absolute path that may have its files" }
         - name: as_caller
           in: query
           required: false
@@ -419,9 +427,49 @@ paths:
       responses:
         "200":
           description: begun
-          content: { application/json: { schema: { type: object, required: [id], properties: { id: { type: string } } } } }
+          content: { application/json: { schema: { type: object, required: [id], properties: { id: { type: string }, job: { type: string, description: "its id in /api/v1/jobs" } } } } }
         "400": { $ref: "#/components/responses/Error" }
         "403": { $ref: "#/components/responses/Error" }
+  /api/v1/jobs:
+    get:
+      summary: This node's running jobs, and the mounts whose results wait for their callers.
+      operationId: jobs
+      responses:
+        "200":
+          description: jobs, oldest first; each also has the fields of a node's progress with a command
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [jobs]
+                properties:
+                  jobs:
+                    type: array
+                    items:
+                      type: object
+                      required: [id, verb, name, directory, state, size, have_bytes]
+                      properties:
+                        id: { type: string }
+                        verb: { type: string }
+                        name: { type: string }
+                        directory: { type: string, description: empty if the job has none }
+                        state: { $ref: "#/components/schemas/CommandState" }
+                        size: { type: integer }
+                        have_bytes: { type: integer }
+        "403": { $ref: "#/components/responses/Error" }
+    delete:
+      summary: Cancel a job. Unix socket only.
+      operationId: cancelJob
+      parameters:
+        - { name: id, in: query, required: true, schema: { type: string } }
+        - { name: leave, in: query, required: false, schema: { type: boolean }, description: cancel it only if it is a mount without another caller }
+      responses:
+        "200":
+          description: done
+          content: { application/json: { schema: { type: object, required: [id, canceled], properties: { id: { type: string }, canceled: { type: boolean } } } } }
+        "400": { $ref: "#/components/responses/Error" }
+        "403": { $ref: "#/components/responses/Error" }
+        "409": { $ref: "#/components/responses/Error" }
   /api/v1/commands/{id}:
     get:
       summary: How far each node is with one of the last 128 commands that were begun here.
@@ -457,6 +505,8 @@ paths:
                         bytes_per_second: { type: integer, description: "of the last 5 s; the average once it has ended" }
                         seconds_left: { type: integer, nullable: true }
                         commit: { type: string, description: of a model }
+                        warning: { type: string, description: "such as that the origin has not confirmed the version" }
+                        not_found: { type: boolean, description: "the job has failed because the origin does not have the name" }
                         volume: { type: string, description: "of mount: the directory that holds the files" }
         "403": { $ref: "#/components/responses/Error" }
         "404": { $ref: "#/components/responses/Error" }
@@ -899,6 +949,7 @@ components:
         kind: { type: string, enum: [bind, link, overlay, detaching, detached] }
         bytes: { type: integer }
         files: { type: integer }
+        with: { type: array, description: further repositories, items: { type: object, properties: { name: { type: string }, version: { type: string } } } }
         damaged_files: { type: integer, description: that wait for a good copy }
         volume: { type: string, description: on the unix socket only }
         path: { type: string, description: "of the tree to attach; on the unix socket only" }

@@ -2,6 +2,7 @@
 #include "base/text.hpp"
 #include "base/user_text.hpp"
 #include "cli/arguments.hpp"
+#include "cli/commands/node_command.hpp"
 #include "cli/terminal/progress_driver.hpp"
 #include "cli/terminal/terminal_driver.hpp"
 #include "cli/verb.hpp"
@@ -66,6 +67,7 @@ int run_image_job(const Options& options, const std::string& path, const std::st
   progress.clear();
   Json job = newest_of(*reply, image);
   job["resolved"] = *name;
+  print_warning(job);
   const bool failed = job.value("state", "") == "failed";
   if (options.json) {
     print_json(job);

@@ -36,6 +36,8 @@ control_sources = files(
   'jobs/content_jobs_driver.cpp',
   'jobs/job_driver.cpp',
   'jobs/job_progress.cpp',
+  'jobs/job_table.cpp',
+  'jobs/models/model_import_driver.cpp',
   'jobs/models/model_listing_driver.cpp',
   'jobs/models/model_pins.cpp',
   'jobs/models/model_snapshot_driver.cpp',
@@ -59,5 +61,6 @@ control_sources = files(
   'snapshots/snapshot.cpp',
   'snapshots/snapshot_routes_driver.cpp',
   'snapshots/snapshots_driver.cpp',
+  'snapshots/volume_layout.cpp',
   'snapshots/volume_tree_driver.cpp',
 )

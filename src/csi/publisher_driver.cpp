@@ -7,7 +7,9 @@
 #include "base/user_text.hpp"
 #include "cli/commands/mount_verbs.hpp"
 #include "cli/http_client_driver.hpp"
+#include "http/url.hpp"
 #include "mirror/mount_point_driver.hpp"
+#include "ops/commands.hpp"
 
 #include <unistd.h>
 #include <nlohmann/json.hpp>
@@ -42,8 +44,20 @@ Reply call(const std::string& api, const char* method, const std::string& target
   Json body = parse_ordered_json(reply->body);
   if (!body.is_object()) return {{Kind::failed, api + " is not waggled's socket"}};
   if (reply->status == 200) return {{}, std::move(body)};
-  return {{reply->status == 400 ? Kind::invalid : Kind::pending,
-           text_in(body.value("error", Json()), "message")}};
+  const Json error = body.value("error", Json());
+  const bool is_wrong = reply->status == 400 && text_in(error, "hint") != ops::retry_hint;
+  return {{is_wrong ? Kind::invalid : Kind::pending, text_in(error, "message")}};
+}
+
+bool is_absent(const std::string& path) {
+  return ::access(path.c_str(), F_OK) != 0 && errno == ENOENT;
+}
+
+/// True if kubelet's directory of pods is visible, and no longer has this volume.
+bool is_deleted_pod_volume(const std::string& directory) {
+  const std::size_t pod_end = directory.find("/volumes/kubernetes.io~csi/");
+  if (pod_end == std::string::npos || pod_end == 0) return false;
+  return !is_absent(directory.substr(0, directory.rfind('/', pod_end - 1))) && is_absent(directory);
 }
 
 std::string progress_text(const Json& job) {
@@ -67,7 +81,10 @@ Outcome compare_with_published(const std::string& api, const std::string& direct
     if (text_in(mount, "directory") != directory || text_in(mount, "kind").starts_with("detach") ||
         text_in(mount, "name").empty())
       continue;
-    if (text_in(mount, "name") == request.name && text_in(mount, "layout") == request.layout &&
+    std::vector<std::string> with;
+    for (const Json& one : mount.value("with", Json::array())) with.push_back(text_in(one, "name"));
+    if (text_in(mount, "name") == request.name && with == request.with &&
+        text_in(mount, "layout") == request.layout &&
         text_in(mount, "selection") == request.selection &&
         text_in(mount, "kind") == (is_read_only ? "bind" : "overlay"))
       return {};
@@ -127,8 +144,10 @@ Outcome Publisher::fetch(const VolumeRequest& request, const Publication& public
     if (polled.outcome.kind != Kind::done) return polled.outcome;
     const Json job = polled.body.value("/nodes/0"_json_pointer, Json::object());
     volume = text_in(job, "volume");
-    if (polled.body.value("succeeded", false)) return {};
-    if (polled.body.value("ended", false)) return {Kind::failed, text_in(job, "problem")};
+    if (polled.body.value("succeeded", false)) return {Kind::done, text_in(job, "warning")};
+    if (polled.body.value("ended", false))
+      return {job.value("not_found", false) ? Kind::not_found : Kind::failed,
+              text_in(job, "problem")};
     if (Clock::now() >= until || publication.is_cancelled())
       return {Kind::pending, progress_text(job) + "; the download goes on"};
   }
@@ -144,7 +163,7 @@ Outcome Publisher::attach(const std::string& directory, const Publication& publi
   if (const auto vacant = point->check_vacant(); !vacant)
     return {Kind::failed, vacant.error().message};
   std::string volume;
-  const Outcome fetched = fetch(*request, publication, next_wait(directory), volume);
+  Outcome fetched = fetch(*request, publication, next_wait(directory), volume);
   if (fetched.kind != Kind::done) return {fetched.kind, request->name + ": " + fetched.message};
   const std::string target =
       volume_target(volume) + (publication.is_read_only ? "" : "&kind=overlay");
@@ -153,7 +172,7 @@ Outcome Publisher::attach(const std::string& directory, const Publication& publi
   const std::string tree = text_in(confirmed.body, "path");
   const auto mounted = publication.is_read_only ? point->bind(tree) : point->overlay(tree);
   static_cast<void>(call(api_, mounted ? "POST" : "DELETE", target));
-  if (mounted) return {};
+  if (mounted) return fetched;
   return {Kind::failed, mounted.error().message +
                             (publication.is_read_only ? "" : "; try readOnly: true in the volume")};
 }
@@ -166,14 +185,45 @@ Outcome Publisher::detach(const std::string& directory) {
   }
   if (::rmdir(directory.c_str()) != 0 && errno != ENOENT)
     return {Kind::failed, "cannot remove " + directory + ": " + last_system_error().message()};
-  const Reply listed = call(api_, "GET", "/api/v1/mounts");
-  if (listed.outcome.kind != Kind::done) return listed.outcome;
-  for (const Json& mount : listed.body.value("mounts", Json::array())) {
-    if (text_in(mount, "directory") != directory) continue;
-    const Reply released = call(api_, "DELETE", volume_target(text_in(mount, "volume")));
-    if (released.outcome.kind != Kind::done) return released.outcome;
-  }
+  report_unpublished(directory);
   return {};
+}
+
+void Publisher::report_unpublished(const std::string& directory) {
+  const Reply reply =
+      call(api_, "DELETE", "/api/v1/mounts?directory=" + mirror::encode_component(directory));
+  const std::scoped_lock lock(mutex_);
+  if (reply.outcome.kind != Kind::done) unreported_.insert(directory);
+}
+
+void Publisher::catch_up() {
+  std::set<std::string> directories;
+  if (!has_listed_) {
+    const Reply listed = call(api_, "GET", "/api/v1/mounts");
+    if (listed.outcome.kind != Kind::done) return;
+    has_listed_ = true;
+    for (const Json& mount : listed.body.value("mounts", Json::array())) {
+      if (is_deleted_pod_volume(text_in(mount, "directory")))
+        directories.insert(text_in(mount, "directory"));
+    }
+  }
+  {
+    const std::scoped_lock lock(mutex_);
+    if (directories.empty() && unreported_.empty()) return;
+    unreported_.merge(directories);
+    directories = unreported_;
+  }
+  if (!is_daemon_up()) return;
+  for (const std::string& directory : directories) {
+    static_cast<void>(alone(directory, [&] {
+      {
+        const std::scoped_lock lock(mutex_);
+        unreported_.erase(directory);
+      }
+      if (is_absent(directory)) report_unpublished(directory);  // else it was published again
+      return Outcome();
+    }));
+  }
 }
 
 }  // namespace waggle::csi

@@ -21,7 +21,8 @@ struct Outcome {
     busy,     ///< another call for the volume is running
     pending,  ///< the download goes on, or waggled does not answer; ask again
     failed,
-    conflict,  ///< the target is published with other arguments
+    conflict,   ///< the target is published with other arguments
+    not_found,  ///< the origin does not have the source
   };
   Kind kind = Kind::done;
   std::string message{};
@@ -45,6 +46,8 @@ class Publisher {
   [[nodiscard]] bool is_daemon_up() const;
   [[nodiscard]] Outcome publish(const Publication& publication);
   [[nodiscard]] Outcome unpublish(const std::string& target);
+  /// Tells waggled of the volumes that were unpublished while it was down. From one thread only.
+  void catch_up();
 
  private:
   /// Runs `work` unless another call has the directory.
@@ -54,11 +57,14 @@ class Publisher {
   [[nodiscard]] Outcome fetch(const VolumeRequest& request, const Publication& publication,
                               std::chrono::seconds wait, std::string& volume) const;
   [[nodiscard]] Outcome attach(const std::string& directory, const Publication& publication);
+  void report_unpublished(const std::string& directory);
   [[nodiscard]] Outcome detach(const std::string& directory);
 
   std::string api_;
-  std::mutex mutex_;  // guards what follows
+  bool has_listed_ = false;  ///< catch_up() has looked for what an earlier run has left
+  std::mutex mutex_;         // guards what follows
   std::set<std::string> running_;
+  std::set<std::string> unreported_;  ///< directories
   std::map<std::string, std::chrono::seconds>
       waits_;  ///< of the last call that found a download under way
 };

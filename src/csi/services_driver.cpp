@@ -30,9 +30,11 @@ void log_line(const std::string& text) { fmt::print(stderr, "{}\n", printable_te
 /// kubelet takes UNAVAILABLE and ABORTED to mean that the operation may still be under way.
 Status status_of(const char* call, const std::string& target, const Outcome& outcome) {
   constexpr std::array codes = {grpc::OK,          grpc::INVALID_ARGUMENT,    grpc::ABORTED,
-                                grpc::UNAVAILABLE, grpc::FAILED_PRECONDITION, grpc::ALREADY_EXISTS};
+                                grpc::UNAVAILABLE, grpc::FAILED_PRECONDITION, grpc::ALREADY_EXISTS,
+                                grpc::NOT_FOUND};
   log_line(
       fmt::format("{} {}: {}", call, target, outcome.message.empty() ? "done" : outcome.message));
+  if (outcome.kind == Outcome::Kind::done) return Status::OK;
   return {codes.at(static_cast<std::size_t>(outcome.kind)), printable_text(outcome.message)};
 }
 
@@ -170,8 +172,8 @@ int serve(const ServiceOptions& options) {
     return 1;
   }
   log_line(fmt::format("{} {} is listening on {}", driver_name, WAGGLE_VERSION, options.socket));
-  int received = 0;
-  ::sigwait(&signals, &received);
+  constexpr timespec catch_up_period{2, 0};
+  while (::sigtimedwait(&signals, nullptr, &catch_up_period) < 0) publisher.catch_up();
   server->Shutdown(std::chrono::system_clock::now() + std::chrono::seconds(1));
   return 0;
 }

@@ -22,6 +22,17 @@ std::string value_in(const Strings& strings, const char* key) {
   return found == strings.end() ? "" : std::string(mirror::trim_pasted(found->second));
 }
 
+/// Separated by commas or line breaks.
+std::vector<std::string> list_in(const Strings& strings, const char* key) {
+  std::string text = value_in(strings, key);
+  std::ranges::replace(text, '\n', ',');
+  std::vector<std::string> items;
+  for (const std::string_view typed : mirror::split_at(text, ','))
+    items.emplace_back(mirror::trim_pasted(typed));
+  std::erase(items, "");
+  return items;
+}
+
 Authorization header_value(std::string text) {
   if (printable_text(text) != text) return ModelError{"the secret has a control character"};
   return {boost::system::in_place_value, std::move(text)};
@@ -70,12 +81,12 @@ mirror::ModelResult<VolumeRequest> VolumeRequest::of(const std::string& director
                                                      const Strings& attributes,
                                                      const Strings& secrets) {
   for (const auto& [key, value] : attributes) {
-    const bool is_known =
-        key == "source" || key == "layout" || key == "include" || key == "exclude";
+    const bool is_known = key == "source" || key == "layout" || key == "include" ||
+                          key == "exclude" || key == "offline" || key == "with";
     if (!is_known && !key.starts_with("csi.storage.k8s.io/") &&
         !key.starts_with("storage.kubernetes.io/"))
       return ModelError{"volumeAttributes has the unknown key " + mirror::quote_name(key) +
-                        "; use source, layout, include and exclude"};
+                        "; use source, layout, include, exclude, offline and with"};
   }
   const std::string source = value_in(attributes, "source");
   const mirror::ContentName name = mirror::read_content_name(source);
@@ -96,15 +107,17 @@ mirror::ModelResult<VolumeRequest> VolumeRequest::of(const std::string& director
     request.layout = layout;
   add("layout", request.layout);
   for (const char* list : {"include", "exclude"}) {
-    std::string globs = value_in(attributes, list);
-    std::ranges::replace(globs, '\n', ',');
-    for (const std::string_view typed : mirror::split_at(globs, ',')) {
-      const std::string_view glob = mirror::trim_pasted(typed);
+    for (const std::string& glob : list_in(attributes, list)) {
       add(list, glob);
-      if (!glob.empty()) request.selection.append(" --").append(list).append(" ").append(glob);
+      request.selection.append(" --").append(list).append(" ").append(glob);
     }
   }
   request.selection.erase(0, 1);
+  add("offline", mirror::to_lower(value_in(attributes, "offline")));
+  for (const std::string& typed : list_in(attributes, "with")) {
+    add("with", typed);
+    request.with.push_back(mirror::shown_name(mirror::read_content_name(typed)));
+  }
   return request;
 }
 

@@ -5,6 +5,7 @@
 
 #include <map>
 #include <string>
+#include <vector>
 
 namespace waggle::csi {
 
@@ -16,6 +17,7 @@ struct VolumeRequest {
   std::string authorization;  ///< from the pod's secret; may be empty
   std::string layout = "files";
   std::string selection{};  ///< the globs, as waggled lists them for a mount
+  std::vector<std::string> with{};
 
   /// The error names the attribute or the key of the secret, and never shows a secret.
   [[nodiscard]] static mirror::ModelResult<VolumeRequest> of(const std::string& directory,

@@ -200,7 +200,8 @@ void Daemon::open_admin(ConfigLoader loader) {
   const OperatorRoutes::Deps route_deps{config_.config, *core_,     *store_,
                                         *content_,      *commands_, *network_};
   operator_routes_ = std::make_unique<OperatorRoutes>(executor, route_deps, *admin_server_);
-  const SnapshotRoutes::Deps snapshot_deps{config_.config, *core_, random_, *jobs_, *admin_};
+  const SnapshotRoutes::Deps snapshot_deps{config_.config, *core_,         random_,
+                                           *jobs_,         *content_jobs_, *admin_};
   snapshot_routes_ = std::make_unique<SnapshotRoutes>(executor, snapshot_deps, *admin_server_);
 }
 
@@ -277,6 +278,7 @@ asio::awaitable<void> Daemon::upkeep() {
     const auto [stopped] = co_await timer.async_wait(no_throw);
     if (stopped) co_return;
     jobs_->upkeep();
+    content_jobs_->upkeep();
     content_->provenance().upkeep();
     discovery_->upkeep();
     network_->upkeep();

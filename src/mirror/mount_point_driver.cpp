@@ -1,10 +1,12 @@
 // Targets are named through /proc/self/fd, so that no link can be put in their way.
 #include "mirror/mount_point_driver.hpp"
 
+#include "base/io/read_file_driver.hpp"
 #include "mirror/huggingface/hub_route.hpp"
 #include "mirror/huggingface/snapshot_directory_driver.hpp"
 
 #include <fcntl.h>
+#include <sys/file.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
@@ -13,11 +15,32 @@
 #include <cerrno>
 #include <filesystem>
 #include <system_error>
+#include <thread>
 
 namespace waggle::mirror {
 namespace {
 
 constexpr unsigned long read_only_mount_flags = MS_RDONLY | MS_NOSUID | MS_NODEV;
+// From open_tree(2) and move_mount(2); older C libraries lack these names.
+constexpr long open_tree_call = 428, move_mount_call = 429;
+constexpr unsigned clones_tree = 1, moves_between_descriptors = 0x44, moves_beneath = 0x200;
+constexpr auto lookup_time_max = std::chrono::milliseconds(500);
+
+/// Needs Linux 6.5. @return false, with errno set
+bool mount_beneath(int source, int target) {
+  return ::syscall(move_mount_call, source, "", target, "",
+                   moves_between_descriptors | moves_beneath) == 0;
+}
+
+/// The kernel checks the caller's right and the flags before the descriptors.
+bool can_mount_beneath() { return !mount_beneath(-1, -1) && errno == EBADF; }
+
+/// Empty if it is unknown. Unlike statx(2), this works before Linux 5.8.
+std::string mount_id_of(const Descriptor& descriptor) {
+  const auto info = read_file("/proc/self/fdinfo/" + std::to_string(descriptor.get()), 4096);
+  const std::size_t begin = info ? info->find("mnt_id:") : std::string::npos;
+  return begin == std::string::npos ? "" : info->substr(begin, info->find('\n', begin) - begin);
+}
 
 std::string descriptor_path(const Descriptor& descriptor) {
   return "/proc/self/fd/" + std::to_string(descriptor.get());
@@ -102,16 +125,24 @@ bool MountPoint::shows(const std::string& tree) const {
 }
 
 bool MountPoint::is_mounted() const {
-  struct statx status {};
-  struct stat parent {};
-  struct stat own {};
-  if (::statx(parent_.get(), name_.c_str(), AT_SYMLINK_NOFOLLOW, STATX_INO, &status) == 0 &&
-      (status.stx_attributes_mask & STATX_ATTR_MOUNT_ROOT) != 0)
-    return (status.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0;
-  // Before Linux 5.8 only a mount of another file system can be told.
-  return ::fstat(parent_.get(), &parent) == 0 &&
-         ::fstatat(parent_.get(), name_.c_str(), &own, AT_SYMLINK_NOFOLLOW) == 0 &&
-         own.st_dev != parent.st_dev;
+  const Descriptor own(::openat(parent_.get(), name_.c_str(), O_PATH | O_NOFOLLOW | O_CLOEXEC));
+  return own.is_open() && mount_id_of(own) != mount_id_of(parent_);
+}
+
+bool MountPoint::is_link() const {
+  struct stat status {};
+  return ::fstatat(parent_.get(), name_.c_str(), &status, AT_SYMLINK_NOFOLLOW) == 0 &&
+         S_ISLNK(status.st_mode);
+}
+
+// Any user can lock a directory that they may read, so the wait has an end.
+Descriptor MountPoint::lock() const {
+  Descriptor parent(::openat(parent_.get(), ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+  for (int attempt = 0; attempt < 1000; ++attempt) {
+    if (::flock(parent.get(), LOCK_EX | LOCK_NB) == 0 || errno != EWOULDBLOCK) break;
+    std::this_thread::sleep_for(std::chrono::milliseconds(10));
+  }
+  return parent;
 }
 
 bool MountPoint::is_stale_link() const {
@@ -154,15 +185,22 @@ Descriptor MountPoint::open_target() const {
 
 // A remount does not propagate to other mount namespaces. The target is therefore bound from a
 // mount that is read-only already, and is never writable anywhere.
-int MountPoint::try_bind(const std::string& tree) const {
+int MountPoint::try_bind(const std::string& tree, bool is_beneath) const {
   const Descriptor target = open_target();
   if (!target.is_open()) return errno;
   const unsigned long flags =
       MS_REMOUNT | MS_BIND | read_only_mount_flags | inherited_mount_flags(tree);
   if (::mount(tree.c_str(), tree.c_str(), nullptr, MS_BIND, nullptr) != 0) return errno;
-  const bool is_bound =
-      ::mount(nullptr, tree.c_str(), nullptr, flags, nullptr) == 0 &&
-      ::mount(tree.c_str(), descriptor_path(target).c_str(), nullptr, MS_BIND, nullptr) == 0;
+  bool is_bound = ::mount(nullptr, tree.c_str(), nullptr, flags, nullptr) == 0;
+  Descriptor clone;
+  if (is_bound && is_beneath) {
+    clone = Descriptor(static_cast<int>(
+        ::syscall(open_tree_call, AT_FDCWD, tree.c_str(), clones_tree | O_CLOEXEC)));
+    is_bound = clone.is_open() && mount_beneath(clone.get(), target.get());
+  } else if (is_bound) {
+    is_bound =
+        ::mount(tree.c_str(), descriptor_path(target).c_str(), nullptr, MS_BIND, nullptr) == 0;
+  }
   const int number = is_bound ? 0 : errno;
   ::umount2(tree.c_str(), MNT_DETACH);
   return number;
@@ -173,20 +211,48 @@ ModelResult<void> MountPoint::bind(const std::string& tree) const {
   return number == 0 ? ModelResult<void>() : failure("mount " + quote_name(tree) + " on", number);
 }
 
-ModelResult<std::string> MountPoint::attach(const std::string& tree) const {
+ModelResult<std::string> MountPoint::attach(const std::string& tree, bool is_replaceable) const {
   if (const auto vacant = check_vacant(); !vacant) return vacant.error();
   if (::access(tree.c_str(), R_OK | X_OK) != 0) {
     return ModelError{"cannot read " + quote_name(tree) + ": " +
                       std::generic_category().message(errno) +
                       "; this user must be able to enter waggled's node.data_dir"};
   }
-  const int number = try_bind(tree);
+  const int number = is_replaceable && !can_mount_beneath() ? EPERM : try_bind(tree);
   if (number == 0) return {boost::system::in_place_value, "bind"};
   if (number != EPERM && number != EACCES) return failure("mount on", number);
   if ((::unlinkat(parent_.get(), name_.c_str(), AT_REMOVEDIR) != 0 && errno != ENOENT) ||
       ::symlinkat(tree.c_str(), parent_.get(), name_.c_str()) != 0)
     return failure("mount on, or make a link at,", errno);
   return {boost::system::in_place_value, "link"};
+}
+
+ModelResult<void> MountPoint::check_replaceable() const {
+  if (is_link() || can_mount_beneath()) return {};
+  return ModelError{"replacing the bind mount on " + quote_name(shown_) +
+                    " needs Linux 6.5 and the right to mount; run `waggle umount` once, and "
+                    "--replace then makes a link, which it can switch"};
+}
+
+ModelResult<std::string> MountPoint::replace(const std::string& tree) const {
+  if (const auto able = check_replaceable(); !able) return able.error();
+  const bool links = is_link();
+  int number = 0;
+  if (links) {
+    const std::string staged =
+        ".waggle-" + std::filesystem::path(tree).parent_path().filename().string();
+    if (::symlinkat(tree.c_str(), parent_.get(), staged.c_str()) != 0 ||
+        ::renameat(parent_.get(), staged.c_str(), parent_.get(), name_.c_str()) != 0)
+      number = errno;
+    ::unlinkat(parent_.get(), staged.c_str(), 0);
+  } else {
+    number = try_bind(tree, true);
+    const std::string path = descriptor_path(parent_) + "/" + name_;
+    if (number == 0 && ::umount2(path.c_str(), UMOUNT_NOFOLLOW | MNT_DETACH) != 0) number = errno;
+  }
+  if (number != 0) return failure("replace", number);
+  std::this_thread::sleep_for(lookup_time_max);
+  return {boost::system::in_place_value, links ? "link" : "bind"};
 }
 
 ModelResult<void> MountPoint::overlay(const std::string& tree) const {
@@ -202,9 +268,7 @@ ModelResult<void> MountPoint::overlay(const std::string& tree) const {
 }
 
 ModelResult<void> MountPoint::detach() const {
-  struct stat status {};
-  if (::fstatat(parent_.get(), name_.c_str(), &status, AT_SYMLINK_NOFOLLOW) == 0 &&
-      S_ISLNK(status.st_mode)) {
+  if (is_link()) {
     return ::unlinkat(parent_.get(), name_.c_str(), 0) == 0 ? ModelResult<void>()
                                                             : failure("remove the link", errno);
   }

@@ -40,8 +40,16 @@ class MountPoint {
   [[nodiscard]] ModelResult<void> check_vacant() const;
 
   /// A read-only bind mount; without the right to mount, a symbolic link.
+  /// @param is_replaceable  it is also a link if this kernel cannot replace a mount
   /// @return "bind" or "link"
-  [[nodiscard]] ModelResult<std::string> attach(const std::string& tree) const;
+  [[nodiscard]] ModelResult<std::string> attach(const std::string& tree, bool is_replaceable) const;
+  /// Fails unless replace() can work. @pre it shows a tree
+  [[nodiscard]] ModelResult<void> check_replaceable() const;
+  /// Shows `tree` instead, with no moment between. Returns when lookups that were under way have
+  /// had time to leave the old tree. @return the kind, which stays the same
+  [[nodiscard]] ModelResult<std::string> replace(const std::string& tree) const;
+  /// Makes other callers of lock() in the same parent directory wait, for up to 10 s.
+  [[nodiscard]] Descriptor lock() const;
   [[nodiscard]] ModelResult<void> bind(const std::string& tree) const;
   /// An overlay without a writable layer. Unlike a bind mount, it stays read-only when a container
   /// runtime mounts it again with the option `rw`.
@@ -53,8 +61,9 @@ class MountPoint {
   MountPoint() = default;
   /// Creates the directory if it is missing. errno tells why the result is not open.
   [[nodiscard]] Descriptor open_target() const;
-  /// @return 0 or an errno
-  [[nodiscard]] int try_bind(const std::string& tree) const;
+  [[nodiscard]] bool is_link() const;
+  /// @param is_beneath  below the mount that is there  @return 0 or an errno
+  [[nodiscard]] int try_bind(const std::string& tree, bool is_beneath = false) const;
   [[nodiscard]] ModelError failure(const std::string& action, int number) const;
 
   Descriptor parent_;

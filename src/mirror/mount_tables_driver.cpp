@@ -12,11 +12,10 @@
 namespace waggle::mirror {
 namespace {
 
-/// nullopt if the table cannot be read, as after the process has ended.
-std::optional<bool> has_mount_of(int process, const std::string& volume_id) {
-  const auto table = read_file("/proc/" + std::to_string(process) + "/mountinfo", 64 * limits::MiB);
-  if (!table) return std::nullopt;
-  return table->find(volume_id) != std::string::npos;
+/// Empty if it cannot be read, as after the process has ended.
+std::string mount_table_of(int process) {
+  auto table = read_file("/proc/" + std::to_string(process) + "/mountinfo", 64 * limits::MiB);
+  return table ? *std::move(table) : std::string();
 }
 
 /// Equal for processes with the same table. Empty if the caller may not inspect the process.
@@ -30,24 +29,31 @@ std::string mount_view_of(const std::filesystem::path& process) {
 
 }  // namespace
 
-std::optional<int> find_process_with_mount(const std::string& volume_id,
-                                           std::optional<int> likely) {
-  if (likely && has_mount_of(*likely, volume_id).value_or(false)) return likely;
+MountUsers find_mount_users(MountUsers likely) {
+  std::set<std::string> sought;
+  for (auto& [id, process] : likely) {
+    if (process && mount_table_of(*process).find(id) != std::string::npos) continue;
+    process.reset();
+    sought.insert(id);
+  }
   std::set<std::string> views;
   std::error_code error;
-  for (std::filesystem::directory_iterator entry("/proc", error), end; !error && entry != end;
-       entry.increment(error)) {
+  for (std::filesystem::directory_iterator entry("/proc", error), end;
+       !error && entry != end && !sought.empty(); entry.increment(error)) {
     const std::string name = entry->path().filename().string();
     int process = 0;
     if (std::from_chars(name.data(), name.data() + name.size(), process).ec != std::errc())
       continue;
     const std::string view = mount_view_of(entry->path());
     if (views.contains(view)) continue;
-    const auto has_mount = has_mount_of(process, volume_id);
-    if (has_mount.value_or(false)) return process;
-    if (has_mount.has_value() && !view.empty()) views.insert(view);
+    const std::string table = mount_table_of(process);
+    std::erase_if(sought, [&](const std::string& id) {
+      if (table.find(id) != std::string::npos) likely[id] = process;
+      return likely[id].has_value();
+    });
+    if (!table.empty() && !view.empty()) views.insert(view);
   }
-  return std::nullopt;
+  return likely;
 }
 
 }  // namespace waggle::mirror

@@ -112,6 +112,18 @@ std::string ObjectReference::file_name() const {
   return is_safe_path(name) && name.find('/') == std::string::npos ? name : std::string();
 }
 
+std::string sibling_warning(const ObjectReference& prefix,
+                            const std::vector<SelectedObject>& objects) {
+  const auto is_inside = [directory = prefix.key + "/"](const SelectedObject& object) {
+    return object.key.starts_with(directory);
+  };
+  const auto sibling = std::ranges::find_if_not(objects, is_inside);
+  if (prefix.is_directory() || sibling == objects.end() || std::ranges::none_of(objects, is_inside))
+    return {};
+  return "the prefix also matches " + quote_name(sibling->key) +
+         "; end it with / to get only the directory";
+}
+
 ObjectSelection::ObjectSelection(std::string prefix, ModelFilter filter)
     : prefix_(std::move(prefix)), filter_(std::move(filter)) {}
 

@@ -45,6 +45,10 @@ struct SelectedObject {
   std::string etag;  ///< without quotes
 };
 
+/// Empty, unless the prefix is a whole directory's name and also the beginning of other names.
+[[nodiscard]] std::string sibling_warning(const ObjectReference& prefix,
+                                          const std::vector<SelectedObject>& objects);
+
 /// Collects the keys that are listed below a prefix. Directory markers are left out.
 class ObjectSelection {
  public:

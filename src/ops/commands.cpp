@@ -9,20 +9,32 @@
 namespace waggle::ops {
 namespace {
 
+constexpr std::array<std::pair<std::string_view, bool NodeCommand::*>, 4> command_flags{
+    {{"pin", &NodeCommand::pin},
+     {"as_caller", &NodeCommand::as_caller},
+     {"replace", &NodeCommand::replace},
+     {"offline", &NodeCommand::offline}}};
+
 /// @return what is wrong with the parameter, or empty
 std::string take_command_parameter(NodeCommand& command, const std::string& name,
                                    const std::string& value) {
   if (value.empty()) return "the parameter '" + name + "' is empty";
   if (std::ranges::any_of(value, [](unsigned char c) { return c < ' ' || c == 0x7f; }))
     return "the parameter '" + name + "' has a control character";
+  for (const auto& [flag, member] : command_flags) {
+    if (name != flag) continue;
+    command.*member = value == "true";
+    if (value == "true" || value == "false") return {};
+    return "the parameter '" + name + "' must be true or false";
+  }
   if (name == "verb") {
     command.verb = value;
   } else if (name == "what") {
     command.what = value;
-  } else if (name == "pin" || name == "as_caller") {
-    if (value != "true" && value != "false")
-      return "the parameter '" + name + "' must be true or false";
-    (name == "pin" ? command.pin : command.as_caller) = value == "true";
+  } else if (name == "with") {
+    command.with.push_back(value);
+  } else if (name == "from") {
+    command.from = value;
   } else if (name == "mount") {
     command.mount = value;
   } else if (name == "layout") {
@@ -63,11 +75,14 @@ std::optional<NodeCommand> NodeCommand::parse(const Parameters& parameters, std:
 Parameters NodeCommand::to_parameters() const {
   Parameters parameters{{"verb", verb}};
   if (!what.empty()) parameters.emplace_back("what", what);
-  if (pin) parameters.emplace_back("pin", "true");
+  for (const auto& [flag, member] : command_flags) {
+    if (this->*member) parameters.emplace_back(flag, "true");
+  }
   if (!to.empty()) parameters.emplace_back("to", to);
   if (!mount.empty()) parameters.emplace_back("mount", mount);
   if (!layout.empty()) parameters.emplace_back("layout", layout);
-  if (as_caller) parameters.emplace_back("as_caller", "true");
+  if (!from.empty()) parameters.emplace_back("from", from);
+  for (const std::string& name : with) parameters.emplace_back("with", name);
   for (const std::string& glob : include) parameters.emplace_back("include", glob);
   for (const std::string& glob : exclude) parameters.emplace_back("exclude", glob);
   if (!nodes.empty()) parameters.emplace_back("nodes", nodes);
@@ -86,6 +101,10 @@ std::string NodeCommand::to_string() const {
                      (to.empty() ? "" : " --to " + to);
   if (!mount.empty()) text += " --mount " + mount;
   if (!layout.empty()) text += " --layout " + layout;
+  if (replace) text += " --replace";
+  if (offline) text += " --offline";
+  if (!from.empty()) text += " --from " + from;
+  for (const std::string& name : with) text += " --with " + name;
   if (!duration.empty()) text += " --for " + duration;
   if (size > 0) text += " --size " + std::to_string(size);
   for (const std::string& glob : include) text += " --include " + glob;

@@ -30,6 +30,10 @@ struct NodeCommand {
   std::string layout{};  ///< of the mount: "files" or "hf-cache"; empty: "files"
   /// Only the caller's own credentials give access, and none of the node's.
   bool as_caller = false;
+  bool replace = false;             ///< the mount takes the place of one that the directory shows
+  bool offline = false;             ///< the pinned version is mounted, and no origin is asked
+  std::vector<std::string> with{};  ///< further repositories of an hf-cache mount
+  std::string from{};               ///< a directory that may have a model's files
   bool operator==(const NodeCommand&) const = default;
 
   /// A parameter that this version does not know is an error, so that no part of a newer command
@@ -66,6 +70,8 @@ struct CommandProgress {
   std::uint64_t bytes_per_second = 0;  ///< of the last seconds; the average once it has ended
   std::string commit{};                ///< that a model's revision resolved to
   std::string volume{};                ///< that a mount has made; not sent to other nodes
+  std::string warning{};
+  bool is_not_found = false;  ///< the origin does not have the name; not sent to other nodes
   bool operator==(const CommandProgress&) const = default;
 
   [[nodiscard]] bool has_ended() const {
@@ -92,10 +98,15 @@ struct CommandInfo {
   [[nodiscard]] bool has_succeeded() const;
 };
 
+/// The hint of the API's error for CommandStart::is_busy.
+inline constexpr std::string_view retry_hint = "the same command may succeed later";
+
 /// Either the id of a command that has begun, or what is wrong with it.
 struct CommandStart {
   std::uint64_t id = 0;
   std::string problem{};
+  bool is_busy = false;   ///< the command is right, but this node cannot take it now
+  std::uint64_t job = 0;  ///< of a command for this node alone, if it has one
 };
 
 }  // namespace waggle::ops

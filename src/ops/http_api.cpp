@@ -96,16 +96,6 @@ Json to_json(const VerifyInfo& pass) {
           {"rotten", pass.rotten}};
 }
 
-void add_progress(Json& out, const CommandProgress& progress) {
-  out["state"] = to_text(progress.state);
-  out["problem"] = progress.problem;
-  out["size"] = progress.size;
-  out["have_bytes"] = progress.have_bytes;
-  out["bytes_per_second"] = progress.bytes_per_second;
-  out["seconds_left"] = value_or_null(progress.seconds_left());
-  if (!progress.commit.empty()) out["commit"] = progress.commit;
-}
-
 Json to_json(const WarmInfo& image) {
   Json out = {{"image", image.image}};
   add_progress(out, image.progress);
@@ -305,8 +295,11 @@ ApiResponse start_command(const ApiRequest& request, ApiSource& source) {
   CommandStart start;
   if (const auto command = NodeCommand::parse(request.parameters, start.problem))
     start = source.start_command(*command, request.authorization);
-  if (!start.problem.empty()) return api_error(400, "NOT_BEGUN", start.problem, "");
-  return api_json({{"id", hex(start.id)}});
+  if (!start.problem.empty())
+    return api_error(400, "NOT_BEGUN", start.problem, start.is_busy ? retry_hint : "");
+  Json begun = {{"id", hex(start.id)}};
+  if (start.job != 0) begun["job"] = std::to_string(start.job);
+  return api_json(begun);
 }
 
 ApiResponse read(const ApiRequest& request, ApiSource& source) {
@@ -404,6 +397,18 @@ std::optional<std::string> ApiRequest::parameter(std::string_view name) const {
     if (key == name) joined = joined ? *joined + "," + value : value;
   }
   return joined;
+}
+
+void add_progress(Json& out, const CommandProgress& progress) {
+  out["state"] = to_text(progress.state);
+  out["problem"] = progress.problem;
+  out["size"] = progress.size;
+  out["have_bytes"] = progress.have_bytes;
+  out["bytes_per_second"] = progress.bytes_per_second;
+  out["seconds_left"] = value_or_null(progress.seconds_left());
+  if (!progress.commit.empty()) out["commit"] = progress.commit;
+  if (!progress.warning.empty()) out["warning"] = progress.warning;
+  if (progress.is_not_found) out["not_found"] = true;
 }
 
 ApiResponse api_json(const Json& body) { return {200, "application/json", dump_json(body) + "\n"}; }

@@ -270,4 +270,7 @@ struct ApiResponse {
 [[nodiscard]] std::string error_body(std::string_view code, std::string_view message,
                                      std::string_view hint);
 
+/// Sets the fields that every view of a job has.
+void add_progress(nlohmann::ordered_json& out, const CommandProgress& progress);
+
 }  // namespace waggle::ops

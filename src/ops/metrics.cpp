@@ -144,6 +144,10 @@ struct Metrics::Impl {
           .Add({});
   Gauge& replica_bytes =
       gauges("replica_bytes", "Size of the objects that this node holds").Add({});
+  Gauge& mounts = gauges("mounts", "Mounts on this node").Add({});
+  Gauge& mounts_damaged = gauges("mounts_damaged", "Mounts with a file that may be wrong").Add({});
+  Gauge& mounted_bytes = gauges("mounted_bytes", "Size of the mounted versions, each once").Add({});
+  Gauge& jobs_running = gauges("jobs_running", "Running jobs, such as warms and mounts").Add({});
   Family<Gauge>& client_connections =
       gauges("client_connections",
              "Open client connections by port; one to a port with TLS counts as three");
@@ -280,6 +284,10 @@ void Metrics::set_levels(const CoreLevels& levels) {
   m.objects_misplaced.Set(static_cast<double>(levels.objects_misplaced));
   m.replicas_damaged.Set(static_cast<double>(levels.replicas_damaged));
   m.replica_bytes.Set(static_cast<double>(levels.replica_bytes));
+  m.mounts.Set(static_cast<double>(levels.mounts));
+  m.mounts_damaged.Set(static_cast<double>(levels.mounts_damaged));
+  m.mounted_bytes.Set(static_cast<double>(levels.mounted_bytes));
+  m.jobs_running.Set(static_cast<double>(levels.jobs_running));
   follow(m.announcement_lag, m.announcement_lag_seen, levels.announcement_lag);
   follow(m.gossip_tx, levels.gossip_tx_bytes);
   follow(m.gossip_rx, levels.gossip_rx_bytes);

@@ -40,6 +40,7 @@ struct CoreLevels {
   bool objects_synced = false;
   std::uint64_t objects_lost = 0, objects_under_replicated = 0, objects_misplaced = 0;
   std::uint64_t replicas_damaged = 0, replica_bytes = 0;
+  std::uint64_t mounts = 0, mounts_damaged = 0, mounted_bytes = 0, jobs_running = 0;
 };
 
 using Protocol = content::Protocol;

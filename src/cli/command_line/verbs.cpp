@@ -3,6 +3,7 @@
 #include "base/text.hpp"
 #include "cli/command_line/parser.hpp"
 #include "cli/commands/cluster_verbs.hpp"
+#include "cli/commands/job_verbs.hpp"
 #include "cli/commands/mount_verbs.hpp"
 #include "cli/commands/node_command.hpp"
 #include "cli/get/get_verb.hpp"
@@ -87,11 +88,29 @@ void add_selection(CLI::App& verb, NodeCommandOptions& command) {
       ->allow_extra_args(false);
 }
 
-CLI::Option* add_layout(CLI::App& verb, NodeCommandOptions& command) {
-  return verb
-      .add_option("--layout", command.layout,
+void add_mount_options(CLI::App& verb, NodeCommandOptions& command, CLI::Option* needed) {
+  verb.add_option("--layout", command.layout,
                   "files (default), or hf-cache for use as HF_HUB_CACHE")
-      ->transform(CLI::IsMember({"files", "hf-cache"}, CLI::ignore_case));
+      ->transform(CLI::IsMember({"files", "hf-cache"}, CLI::ignore_case))
+      ->needs(needed);
+  verb.add_option("--with", command.with, "further repositories in the same hf-cache")
+      ->check(empty_value_problem)
+      ->needs(needed);
+  verb.add_flag("--replace", command.replace,
+                "switch a mounted directory to this version in one step")
+      ->needs(needed);
+  verb.add_flag("--offline", command.offline, "mount the pinned version without asking its origin")
+      ->needs(needed);
+}
+
+void add_jobs(CLI::App& app, const Options& options, std::string& id, int& code) {
+  auto* jobs =
+      app.add_subcommand("jobs", "list this node's running warms and mounts, or cancel one");
+  jobs->require_subcommand(0, 1);
+  auto* cancel = jobs->add_subcommand("cancel", "stop a job and its download");
+  cancel->add_option("ID", id, "as `waggle jobs` shows it")->required();
+  jobs->callback(
+      [&, cancel] { code = cancel->parsed() ? run_jobs_cancel(options, id) : run_jobs(options); });
 }
 
 /// `waggle mount` and `waggle umount`.
@@ -105,7 +124,7 @@ void add_mount(CLI::App& app, const Options& options, NodeCommandOptions& comman
           ->check(empty_value_problem);
   name->needs(add_path(*mount, "DIR", command.mount, "a new or empty directory")
                   ->check(empty_value_problem));
-  add_layout(*mount, command)->needs(name);
+  add_mount_options(*mount, command, name);
   add_selection(*mount, command);
   mount->callback([&] { code = run_mount(options, command); });
   auto* umount = app.add_subcommand("umount", "end a mount, so that its files may be evicted");
@@ -114,6 +133,7 @@ void add_mount(CLI::App& app, const Options& options, NodeCommandOptions& comman
       ->check(empty_value_problem);
   add_node_selector(*umount, command.nodes, command.all);
   umount->callback([&] { code = run_umount(options, command); });
+  add_jobs(app, options, command.what, code);
 }
 
 /// What an operator does with the cache.
@@ -144,7 +164,10 @@ void add_cache(CLI::App& app, const Options& options, NodeCommandOptions& cache,
   auto* mount = add_path(*warm, "--mount", cache.mount,
                          "also mount the files on this directory, within cluster.warm_directories")
                     ->check(empty_value_problem);
-  add_layout(*warm, cache)->needs(mount);
+  add_mount_options(*warm, cache, mount);
+  add_path(*warm, "--from", cache.from,
+           "take a model's matching files from this directory or Hugging Face cache")
+      ->check(empty_value_problem);
   add_selection(*warm, cache);
   add("unpin", "allow pinned content to be evicted again")
       ->add_option("WHAT", cache.what, "the name given to `waggle warm`, or the digest of one blob")

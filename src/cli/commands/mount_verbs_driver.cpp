@@ -5,6 +5,7 @@
 #include "base/user_text.hpp"
 #include "cli/commands/progress_table.hpp"
 #include "cli/table.hpp"
+#include "cli/terminal/interrupt_driver.hpp"
 #include "cli/terminal/terminal_driver.hpp"
 #include "mirror/mount_point_driver.hpp"
 #include "mirror/mount_tables_driver.hpp"
@@ -39,6 +40,9 @@ void print_mounts(const MountJson& reply) {
          short_version(mount.value("version", "")),
          format_bytes(mount.value("bytes", std::uint64_t{0})), mount.value("layout", ""),
          mount.value("kind", "") + (damaged > 0 ? fmt::format(", {} damaged", damaged) : "")});
+    for (const MountJson& with : mount.value("with", MountJson::array()))
+      rows.push_back({mount.value("directory", ""), with.value("name", ""),
+                      short_version(with.value("version", "")), "-", "-", "-"});
   }
   fmt::print("{}", format_table(rows));
 }
@@ -57,19 +61,26 @@ std::optional<std::vector<MountJson>> mounts_at(const Options& options,
   return mounts;
 }
 
+/// The mount that the directory shows, or a null value; nullopt after the user was told a failure.
+std::optional<MountJson> mount_shown_at(const Options& options, const std::string& directory,
+                                        const mirror::ModelResult<MountPoint>& point) {
+  const auto mounts = mounts_at(options, directory, point);
+  if (!mounts) return std::nullopt;
+  const bool is_shown = !mounts->empty() && point->shows(mounts->front().value("path", ""));
+  return std::optional<MountJson>(std::in_place, is_shown ? mounts->front() : MountJson());
+}
+
+/// @param attach  gets the tree's path, and returns the kind
 /// @return the mount as waggled describes it; nullopt after the user was told
-std::optional<MountJson> attach_volume(const Options& options, const MountPoint& point,
-                                       const std::string& id) {
-  const auto confirmed = post(exact(options), volume_target(id) + "&kind=bind");
+std::optional<MountJson> attach_volume(
+    const Options& options, const std::string& id, const std::string& likely_kind,
+    const std::function<mirror::ModelResult<std::string>(const std::string&)>& attach) {
+  const auto confirmed = post(exact(options), volume_target(id) + "&kind=" + likely_kind);
   if (!confirmed) return std::nullopt;
-  const std::string warning = point.exposure_warning();
-  const auto kind = point.attach(confirmed->value("path", ""));
-  if (kind && !warning.empty()) print_error("warning: " + warning);
+  const auto kind = attach(confirmed->value("path", ""));
   if (kind) return post(exact(options), volume_target(id) + "&kind=" + *kind);
   print_error(kind.error().message);
-  // Another `waggle mount` of the same content may have been faster.
-  if (!point.shows(confirmed->value("path", "")))
-    static_cast<void>(remove(options, volume_target(id)));
+  static_cast<void>(remove(options, volume_target(id)));
   return std::nullopt;
 }
 
@@ -96,17 +107,75 @@ bool detach_volume(const Options& options, const MountPoint& point, const MountJ
 /// @return whether the volume is kept; nullopt after the user was told of a failure
 std::optional<bool> release_volume(const Options& options, const MountJson& mount) {
   const std::string id = mount.value("volume", "");
-  const auto process = mirror::find_process_with_mount(id);
+  const auto process = mirror::find_mount_users({{id, std::nullopt}}).at(id);
   const bool succeeded = process ? post(options, volume_target(id) + "&kind=detached").has_value()
                                  : remove(options, volume_target(id)).has_value();
   if (!succeeded) return std::nullopt;
   if (process) {
     print_error(fmt::format(
         "process {} has another mount of these files, so they are kept; if `waggle mount` still "
-        "lists them after that mount has ended, repeat this command",
+        "lists them after that mount has ended, repeat `waggle umount`",
         *process));
   }
   return process.has_value();
+}
+
+std::optional<MountJson> replace_volume(const Options& options, const MountPoint& point,
+                                        const MountJson& old, const std::string& id) {
+  const std::string target = volume_target(old.value("volume", "")) + "&kind=";
+  if (!post(options, target + "detaching")) return std::nullopt;
+  auto mount = attach_volume(options, id, old.value("kind", "") == "link" ? "link" : "bind",
+                             [&](const std::string& tree) { return point.replace(tree); });
+  if (point.shows(old.value("path", ""))) {
+    static_cast<void>(post(options, target + old.value("kind", "")));
+  } else {
+    static_cast<void>(release_volume(options, old));
+  }
+  return mount;
+}
+
+mirror::ModelError already_mounted(const std::string& directory, const MountJson& mount) {
+  return {fmt::format("{} already shows {} at {}; use --replace, or run `waggle umount` first",
+                      mirror::quote_name(directory), mount.value("name", ""),
+                      short_version(mount.value("version", "")))};
+}
+
+mirror::ModelError only_alias(const std::string& directory, const MountJson& mount) {
+  return {mirror::quote_name(directory) + " only shows the mount at " +
+          mirror::quote_name(mount.value("directory", "")) +
+          "; remove it with rm or umount(8), or name that directory"};
+}
+
+/// Finds what would make a download useless. @param shown  from mount_shown_at()
+mirror::ModelResult<void> check_mount_point(const NodeCommandOptions& command,
+                                            const MountPoint& point, const MountJson& shown) {
+  if (shown.is_null()) return point.check_vacant();
+  if (is_alias(shown, command.mount)) return only_alias(command.mount, shown);
+  if (command.replace) return point.check_replaceable();
+  const std::string name = shown.value("name", "");
+  if (name.empty() || name == shown_subject(command.what)) return {};
+  return already_mounted(command.mount, shown);
+}
+
+/// Another command may have mounted or replaced the directory during the download.
+std::optional<MountJson> place_volume(const Options& options, const NodeCommandOptions& command,
+                                      const mirror::ModelResult<MountPoint>& point,
+                                      const std::string& id) {
+  const Descriptor lock = point->lock();
+  auto shown = mount_shown_at(options, command.mount, point);
+  if (!shown || (!shown->is_null() && shown->value("volume", "") == id)) return shown;
+  if (shown->is_null()) {
+    const std::string warning = point->exposure_warning();
+    auto mount = attach_volume(options, id, "bind", [&](const std::string& tree) {
+      return point->attach(tree, command.replace);
+    });
+    if (mount && !warning.empty()) print_error("warning: " + warning);
+    return mount;
+  }
+  if (command.replace) return replace_volume(options, *point, *shown, id);
+  static_cast<void>(remove(options, volume_target(id)));
+  print_error(already_mounted(command.mount, *shown).message);
+  return std::nullopt;
 }
 
 int show_mounted(const Options& options, const std::optional<MountJson>& reply) {
@@ -117,59 +186,13 @@ int show_mounted(const Options& options, const std::optional<MountJson>& reply) 
         mount.value("kind", "") == "link" ? "linked from" : "mounted on",
         mount.value("directory", ""));
     fmt::print("{}\n", printable_text(line));
+    for (const MountJson& with : mount.value("with", MountJson::array()))
+      fmt::print("  with {} at {}\n", printable_text(with.value("name", "")),
+                 short_version(with.value("version", "")));
   });
 }
 
-}  // namespace
-
-std::string volume_target(const std::string& id) {
-  return "/api/v1/mounts?volume=" + mirror::encode_component(id);
-}
-
-int run_mount(const Options& options, NodeCommandOptions command) {
-  if (command.what.empty())
-    return show_reply(options, fetch(options, "/api/v1/mounts"), print_mounts);
-  command.mount = mirror::mount_path_of(command.mount);
-  const auto point = MountPoint::open(command.mount, MountPoint::Parents::create);
-  if (!point) return mount_failed(point.error());
-  if (point->is_stale_link()) static_cast<void>(point->detach());
-  const auto earlier = mounts_at(options, command.mount, point);
-  if (!earlier) return exit_failed;
-  const bool is_mounted = !earlier->empty() && point->shows(earlier->front().value("path", ""));
-  const auto already_mounted = [&] {
-    const MountJson& mount = earlier->front();
-    return mount_failed({fmt::format("{} already shows {} at {}; run `waggle umount` first",
-                                     mirror::quote_name(command.mount), mount.value("name", ""),
-                                     short_version(mount.value("version", "")))});
-  };
-  if (is_mounted && earlier->front().value("name", "") != shown_subject(command.what))
-    return already_mounted();
-  if (const auto vacant = point->check_vacant(); !vacant && !is_mounted)
-    return mount_failed(vacant.error());
-  const auto job = run_job(options, "mount", command);
-  if (!job) return exit_failed;
-  if (job->value("state", "") != "done") {
-    if (options.json) print_json(*job);
-    return mount_failed({job->value("resolved", "") + ": " + job->value("problem", "")});
-  }
-  const std::string id = job->value("volume", "");
-  if (!is_mounted) return show_mounted(options, attach_volume(options, *point, id));
-  if (earlier->front().value("volume", "") == id) return show_mounted(options, earlier->front());
-  static_cast<void>(remove(options, volume_target(id)));
-  return already_mounted();
-}
-
-int run_umount(const Options& options, const NodeCommandOptions& command) {
-  if (command.all || !command.nodes.empty()) {
-    if (command.mount.starts_with('/'))
-      return run_on_nodes(
-          options,
-          command_target("umount", command.mount, {.nodes = command.nodes, .all = command.all}),
-          format_outcome);
-    print_error("with --nodes or --all, the directory must be an absolute path");
-    return exit_usage;
-  }
-  const std::string directory = mirror::mount_path_of(command.mount);
+int unmount_here(const Options& options, const std::string& directory) {
   const auto point = MountPoint::open(directory, MountPoint::Parents::existing);
   const auto mounts = mounts_at(options, directory, point);
   if (!mounts) return exit_failed;
@@ -183,10 +206,7 @@ int run_umount(const Options& options, const NodeCommandOptions& command) {
   if (is_stale) {
     if (const auto removed = point->detach(); !removed) return mount_failed(removed.error());
   } else if (point && point->shows(first.value("path", ""))) {
-    if (is_alias(first, directory))
-      return mount_failed({mirror::quote_name(directory) + " only shows the mount at " +
-                           mirror::quote_name(first.value("directory", "")) +
-                           "; remove it with rm or umount(8), or name that directory"});
+    if (is_alias(first, directory)) return mount_failed(only_alias(directory, first));
     if (!detach_volume(options, *point, first)) return exit_failed;
   } else if (point && point->is_mounted()) {
     return mount_failed({"something else is mounted on " + mirror::quote_name(directory) +
@@ -201,6 +221,54 @@ int run_umount(const Options& options, const NodeCommandOptions& command) {
   if (options.json)
     print_json({{"directory", directory}, {"name", first.value("name", "")}, {"kept", is_kept}});
   return exit_ok;
+}
+
+}  // namespace
+
+std::string volume_target(const std::string& id) {
+  return "/api/v1/mounts?volume=" + mirror::encode_component(id);
+}
+
+int run_mount(const Options& options, NodeCommandOptions command) {
+  if (command.what.empty())
+    return show_reply(options, fetch(options, "/api/v1/mounts"), print_mounts);
+  command.mount = mirror::mount_path_of(command.mount);
+  const auto point = MountPoint::open(command.mount, MountPoint::Parents::create);
+  if (!point) return mount_failed(point.error());
+  {
+    const Descriptor lock = point->lock();
+    if (point->is_stale_link()) static_cast<void>(point->detach());
+    const auto shown = mount_shown_at(options, command.mount, point);
+    if (!shown) return exit_failed;
+    if (const auto fit = check_mount_point(command, *point, *shown); !fit)
+      return mount_failed(fit.error());
+  }
+  catch_interruption();
+  const auto job = run_job(options, "mount", command);
+  if (!job) return exit_failed;
+  if (job->value("state", "") != "done") {
+    if (options.json) print_json(*job);
+    return mount_failed({job->value("resolved", "") + ": " + job->value("problem", "")});
+  }
+  auto mount = place_volume(options, command, point, job->value("volume", ""));
+  if (mount && job->contains("warning")) (*mount)["warning"] = job->at("warning");
+  return show_mounted(options, mount);
+}
+
+int run_umount(const Options& options, const NodeCommandOptions& command) {
+  if (command.all || !command.nodes.empty()) {
+    if (command.mount.starts_with('/'))
+      return run_on_nodes(
+          options,
+          command_target("umount", command.mount, {.nodes = command.nodes, .all = command.all}),
+          format_outcome);
+    print_error("with --nodes or --all, the directory must be an absolute path");
+    return exit_usage;
+  }
+  const std::string directory = mirror::mount_path_of(command.mount);
+  const int code = unmount_here(options, directory);
+  if (code != exit_ok && options.json) print_json({{"directory", directory}, {"state", "failed"}});
+  return code;
 }
 
 }  // namespace waggle::cli

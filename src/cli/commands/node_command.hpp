@@ -21,6 +21,10 @@ struct NodeCommandOptions {
   std::vector<std::string> exclude{};
   std::vector<std::string> nodes{};  ///< selectors; none: this node alone
   bool all = false;
+  bool replace = false;
+  bool offline = false;
+  std::vector<std::string> with{};
+  std::string from{};
 };
 
 /// Starts the command and waits until it has ended on every node that it selects.
@@ -44,6 +48,9 @@ struct NodeCommandOptions {
 [[nodiscard]] std::string names_target(const std::string& name, const NodeCommandOptions& command);
 /// The name as waggled lists it; the text itself if it is no name.
 [[nodiscard]] std::string shown_subject(const std::string& typed);
+
+/// Prints the warning of a job or a node, if it has one.
+void print_warning(const nlohmann::ordered_json& job);
 
 /// Shows a row for each node. @param nodes  as in the API's answer about a command
 void show_node_progress(ProgressDisplay& display, const nlohmann::ordered_json& nodes);

@@ -6,8 +6,10 @@
 
 #include "base/text.hpp"
 #include "cli/arguments.hpp"
+#include "cli/commands/job_verbs.hpp"
 #include "cli/commands/progress_table.hpp"
 #include "cli/get/hub_home_driver.hpp"
+#include "cli/terminal/interrupt_driver.hpp"
 #include "cli/terminal/progress_driver.hpp"
 #include "cli/terminal/terminal_driver.hpp"
 #include "http/url.hpp"
@@ -87,6 +89,12 @@ std::optional<CommandJson> run_with_bar(const Options& options, const std::strin
   const auto started = post(options, target, authorization);
   if (!started) return std::nullopt;
   return poll_command(options, started->at("id").get<std::string>(), [&](const CommandJson& nodes) {
+    if (is_interrupted()) {
+      progress.clear();
+      static_cast<void>(
+          call_api(options.api, "DELETE", job_target(started->value("job", "")) + "&leave=true"));
+      end_by_interruption();
+    }
     for (const CommandJson& node : nodes) {
       progress.set_totals(node.value("size", std::uint64_t{0}), 0);
       progress.set_done(node.value("have_bytes", std::uint64_t{0}), 0);
@@ -105,6 +113,7 @@ std::string job_outcome_text(const std::string& verb, const NodeCommandOptions& 
 int run_job_here(const Options& options, const std::string& verb, NodeCommandOptions command) {
   if (!command.to.empty()) command.to = std::filesystem::absolute(command.to).string();
   if (!command.mount.empty()) command.mount = std::filesystem::absolute(command.mount).string();
+  if (!command.from.empty()) command.from = std::filesystem::absolute(command.from).string();
   const std::string name = shown_subject(command.what);
   const bool is_name =
       !std::holds_alternative<std::string>(mirror::read_content_name(command.what));
@@ -140,6 +149,8 @@ std::string_view command_usage_problem(const NodeCommandOptions& command, bool i
   const bool is_about_files = !command.to.empty() || (selects && command.mount.empty());
   if (is_about_files && !names_model(command.what) && !names_objects(command.what))
     return "--to, --include and --exclude need a model, written hf:REPO[@REV], or objects";
+  if (!command.from.empty() && !names_model(command.what))
+    return "--from needs a model, written hf:REPO[@REV]";
   if (!is_local && !command.to.empty() && !command.to.starts_with('/'))
     return "with --nodes or --all, --to needs an absolute path";
   if (!is_local && !command.mount.empty() && !command.mount.starts_with('/'))
@@ -171,6 +182,10 @@ std::string command_target(const std::string& verb, const std::string& subject,
   if (!command.to.empty()) add("to", command.to);
   if (!command.mount.empty()) add("mount", command.mount);
   if (!command.layout.empty()) add("layout", command.layout);
+  if (command.replace) add("replace", "true");
+  if (command.offline) add("offline", "true");
+  if (!command.from.empty()) add("from", command.from);
+  for (const std::string& name : command.with) add("with", shown_subject(name));
   for (const std::string& glob : command.include) add("include", glob);
   for (const std::string& glob : command.exclude) add("exclude", glob);
   return target + selector_parameters(command);
@@ -207,7 +222,12 @@ std::optional<CommandJson> run_job(const Options& options, const std::string& ve
               {"resolved", shown},
               {"not_cached", CommandJson::array()}});
   if (verb == "rm") job["freed_bytes"] = job.at("size").get<std::uint64_t>();
+  print_warning(job);
   return job;
+}
+
+void print_warning(const CommandJson& job) {
+  if (job.contains("warning")) print_error("warning: " + printable_text(job.value("warning", "")));
 }
 
 void show_node_progress(ProgressDisplay& display, const nlohmann::ordered_json& nodes) {

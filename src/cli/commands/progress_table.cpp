@@ -68,6 +68,7 @@ std::string format_outcome(const NodeJson& nodes) {
   std::vector<std::vector<std::string>> rows{{"NODE", "STATE", "SIZE", "RATE", "NOTE"}};
   for (const NodeJson& node : nodes) {
     std::string note = node.value("problem", "");
+    if (note.empty()) note = node.value("warning", "");
     if (note.empty() && node.contains("commit"))
       note = "commit " + node.value("commit", "").substr(0, commit_digits_shown);
     rows.push_back(node_cells(node));

@@ -1,17 +1,11 @@
-// The signal handler resets itself, so a second signal ends the process.
+// Each client has a thread and a connection of its own.
 #include "cli/objects/s3_client_driver.hpp"
 
 #include <atomic>
-#include <csignal>
 #include <future>
 #include <vector>
 
 namespace waggle::cli {
-namespace {
-
-std::atomic<bool> interruption_seen = false;
-
-}  // namespace
 
 mirror::ModelResult<void> list_objects(
     MirrorClient& client, const mirror::s3::ObjectName& prefix,
@@ -52,16 +46,5 @@ mirror::ModelResult<void> run_clients(const MirrorAccess& access, Progress& prog
   if (has_failed) return failure;
   return {};
 }
-
-void catch_interruption() {
-  struct sigaction action {};
-  action.sa_handler = [](int) { interruption_seen = true; };
-  action.sa_flags = static_cast<int>(SA_RESETHAND);
-  for (const int number : {SIGINT, SIGTERM}) ::sigaction(number, &action, nullptr);
-}
-
-bool is_interrupted() { return interruption_seen; }
-
-void forget_interruption() { interruption_seen = false; }
 
 }  // namespace waggle::cli

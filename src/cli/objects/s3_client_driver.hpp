@@ -2,6 +2,7 @@
 #pragma once
 
 #include "cli/get/mirror_client_driver.hpp"
+#include "cli/terminal/interrupt_driver.hpp"
 #include "objects/s3/listing.hpp"
 
 #include <functional>
@@ -22,11 +23,5 @@ using ClientStep = std::function<mirror::ModelResult<Step>(MirrorClient&)>;
 /// stops all.
 [[nodiscard]] mirror::ModelResult<void> run_clients(const MirrorAccess& access, Progress& progress,
                                                     unsigned count, const ClientStep& step);
-
-/// From here on the first SIGINT or SIGTERM only makes is_interrupted() true.
-void catch_interruption();
-[[nodiscard]] bool is_interrupted();
-/// Lets run_clients work again, to clean up.
-void forget_interruption();
 
 }  // namespace waggle::cli

@@ -231,6 +231,15 @@ std::string AdminService::metrics() {
   levels.objects_under_replicated = table.under_replicated;
   levels.objects_misplaced = table.misplaced;
   levels.replica_bytes = table.bytes_here;
+  std::set<std::string> counted;
+  for (const auto& [id, volume] : jobs_.mounts().all()) {
+    if (volume.record.kind.empty()) continue;
+    ++levels.mounts;
+    levels.mounts_damaged += volume.lost.empty() ? 0 : 1;
+    for (const SnapshotPtr& snapshot : volume.snapshots)
+      levels.mounted_bytes += counted.insert(snapshot->id()).second ? snapshot->bytes : 0;
+  }
+  levels.jobs_running = content_jobs_.table().running_count();
   metrics_.set_levels(levels);
   metrics_.set_clients(content_.server().client_stats());
   return metrics_.expose();

@@ -45,20 +45,21 @@ ClusterCommands::ClusterCommands(const asio::any_io_executor& executor, const De
 ops::CommandStart ClusterCommands::start(const ops::NodeCommand& command,
                                          std::string_view authorization) {
   if (std::string problem = command_problem(command); !problem.empty()) return {0, problem};
-  if (!make_room()) return {0, too_many_commands};
+  if (!make_room()) return {0, too_many_commands, true};
   Started started{deps_.random.next_number(), command};
   if (command.nodes.empty()) {
     const JobStart job = deps_.jobs.start(command, authorization);
-    if (!job.progress) return {0, job.refusal};
+    if (!job.progress) return {0, job.refusal, job.is_busy};
     const auto same = std::ranges::find(started_, job.progress, &Started::own_job);
-    if (same != started_.end()) return {same->id};
+    if (same != started_.end()) return {same->id, "", false, job.id};
+    started.job = job.id;
     started.own_job = job.progress;
   } else if (std::string problem = start_on_selected(started); !problem.empty()) {
     return {0, problem};
   }
   started_.push_back(std::move(started));
   drain();
-  return {started_.back().id};
+  return {started_.back().id, "", false, started_.back().job};
 }
 
 ops::CommandStart ClusterCommands::start_on(const NodeId& node, const ops::NodeCommand& command) {
@@ -76,6 +77,7 @@ ops::CommandStart ClusterCommands::start_on(const NodeId& node, const ops::NodeC
 std::optional<ops::CommandInfo> ClusterCommands::find(std::uint64_t id) const {
   const auto started = std::ranges::find(started_, id, &Started::id);
   if (started == started_.end()) return std::nullopt;
+  deps_.jobs.polled(started->job);
   return info_of(*started);
 }
 
@@ -143,7 +145,7 @@ std::string ClusterCommands::start_on_selected(Started& started) {
       .info("command for nodes {}: {}", loggable(started.command.nodes),
             loggable(sent.to_string()));
   if (!has_self) return {};
-  const JobStart job = deps_.jobs.start(sent, {});
+  const JobStart job = deps_.jobs.start(started.command, {});
   started.own_job = job.progress;
   if (!job.progress) {
     started.settled.push_back({deps_.config.node.name,

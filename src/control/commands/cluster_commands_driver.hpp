@@ -59,6 +59,7 @@ class ClusterCommands {
                                         std::string_view authorization);
   /// Sends the command, unchecked, to one other member. @pre command.nodes has only label terms
   [[nodiscard]] ops::CommandStart start_on(const NodeId& node, const ops::NodeCommand& command);
+  /// Counts as a sign of life of the command's caller.
   [[nodiscard]] std::optional<ops::CommandInfo> find(std::uint64_t id) const;
 
  private:
@@ -71,6 +72,7 @@ class ClusterCommands {
     ops::NodeCommand command;
     std::vector<ops::NodeProgress> settled{};      ///< nodes whose outcome was known at once
     std::shared_ptr<const JobProgress> own_job{};  ///< null if this node has none
+    std::uint64_t job = 0;                         ///< its id
     std::map<NodeId, Remote> remote{};             ///< the sender's nodes
     std::unique_ptr<CommandSender> sender{};
   };

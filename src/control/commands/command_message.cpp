@@ -39,7 +39,8 @@ std::string reported_text(std::string_view text, std::size_t bytes_max) {
 ops::CommandProgress read_command_progress(MsgReader& in) {
   ops::CommandProgress progress;
   progress.state = static_cast<ops::CommandState>(in.uint(to_value(ops::CommandState::skipped)));
-  progress.problem = reported_text(in.str(), command_problem_bytes_max);
+  (progress.state == ops::CommandState::done ? progress.warning : progress.problem) =
+      reported_text(in.str(), command_problem_bytes_max);
   progress.size = in.uint();
   progress.have_bytes = in.uint();
   progress.bytes_per_second = in.uint();
@@ -76,7 +77,9 @@ Bytes CommandMessage::encode() const {
       break;
     case Kind::report:
       begin(6).uint(to_value(progress.state));
-      out.str(std::string_view(progress.problem).substr(0, command_problem_bytes_max));
+      out.str(std::string_view(progress.state == ops::CommandState::done ? progress.warning
+                                                                         : progress.problem)
+                  .substr(0, command_problem_bytes_max));
       out.uint(progress.size).uint(progress.have_bytes).uint(progress.bytes_per_second);
       out.str(std::string_view(progress.commit).substr(0, reported_commit_bytes_max));
       break;

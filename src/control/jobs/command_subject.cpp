@@ -5,6 +5,7 @@
 #include "config/config_value.hpp"
 
 #include <algorithm>
+#include <set>
 
 namespace waggle::node {
 namespace {
@@ -29,18 +30,42 @@ std::string umount_problem(const ops::NodeCommand& command) {
   return command.what.starts_with('/') ? "" : "umount needs an absolute path";
 }
 
+std::string with_problem(const ops::NodeCommand& command, const CommandSubject& subject) {
+  constexpr std::size_t repositories_max = 64;
+  if (command.with.empty()) return {};
+  if (command.layout != "hf-cache") return "--with needs --layout hf-cache";
+  if (command.with.size() > repositories_max) return "--with takes at most 64 repositories";
+  if (!command.to.empty()) return "--with and --to exclude each other";
+  std::set folders{std::get<mirror::ModelReference>(subject).cache_folder()};
+  for (const std::string& typed : command.with) {
+    const mirror::ContentName name = mirror::read_content_name(typed);
+    const auto* model = std::get_if<mirror::ModelReference>(&name);
+    if (model == nullptr) return "--with needs repositories of the Hub, written hf:REPO[@REV]";
+    if (!folders.insert(model->cache_folder()).second)
+      return mirror::quote_name(model->repository) +
+             " is named twice; a mount has one version of it";
+  }
+  return {};
+}
+
 std::string mount_problem(const ops::NodeCommand& command, const CommandSubject& subject) {
   if (command.verb == "mount" && (command.mount.empty() || !command.nodes.empty()))
     return "mount needs a directory and no selector; for other nodes, use warm --mount";
   if (command.as_caller && command.verb != "mount")
     return "the parameter 'as_caller' applies to mount only";
+  if (command.mount.empty() && (command.replace || command.offline || !command.with.empty()))
+    return "--replace, --offline and --with need --mount";
+  if (command.offline && command.as_caller &&
+      !std::holds_alternative<mirror::ModelReference>(subject))
+    return "offline needs a repository of the Hub, because other origins must approve each caller";
+  if (command.offline && !command.to.empty()) return "--offline and --to exclude each other";
   if (command.mount.empty()) return command.layout.empty() ? "" : "--layout needs --mount";
   if (!command.mount.starts_with('/')) return "--mount needs an absolute path";
   if (!command.layout.empty() && command.layout != "files" && command.layout != "hf-cache")
     return "the layout must be files or hf-cache";
   if (command.layout == "hf-cache" && !std::holds_alternative<mirror::ModelReference>(subject))
     return "the layout hf-cache needs a repository of the Hub, written hf:REPO[@REV]";
-  return {};
+  return with_problem(command, subject);
 }
 
 std::string pause_problem(const ops::NodeCommand& command) {
@@ -89,6 +114,9 @@ std::string command_problem(const ops::NodeCommand& command) {
       (!command.to.empty() || (selects && command.mount.empty())))
     return "--to, --include and --exclude need a model, written hf:REPO[@REV], or objects";
   if (!command.to.empty() && !command.to.starts_with('/')) return "--to needs an absolute path";
+  if (!command.from.empty() && (command.verb != "warm" || !command.from.starts_with('/') ||
+                                !std::holds_alternative<mirror::ModelReference>(subject)))
+    return "--from needs an absolute path, and a model to warm, written hf:REPO[@REV]";
   return mount_problem(command, subject);
 }
 

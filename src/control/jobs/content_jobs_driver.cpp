@@ -96,6 +96,10 @@ boost::asio::awaitable<void> unmount_for_job(Mounts* mounts, WarmDirectory place
   progress->end(steady_now());
 }
 
+boost::asio::awaitable<void> cancel_for_nobody(ContentJobs* jobs, JobId id) {
+  static_cast<void>(co_await jobs->cancel(id, "canceled, because its caller is gone"));
+}
+
 }  // namespace
 
 ContentJobs::ContentJobs(const boost::asio::any_io_executor& executor, CoreLoop& core,
@@ -110,6 +114,7 @@ ContentJobs::ContentJobs(const boost::asio::any_io_executor& executor, CoreLoop&
             cache.pins_driver(),
             cache.snapshots(),
             cache.mounts(),
+            table_,
             [&core](const Digest& digest) { return storage_of(core.inventory(), digest); },
             [&core, &content, &config](std::uint64_t size) {
               return why_not_kept(core, content, config, size);
@@ -121,8 +126,8 @@ ContentJobs::ContentJobs(const boost::asio::any_io_executor& executor, CoreLoop&
                                             config.node.data_dir + "/pause")) {}
 
 ContentJobs::~ContentJobs() {
-  for (const Entry& entry : jobs_) {
-    if (entry.job) entry.job->cancel();
+  for (const auto& [id, worker] : workers_) {
+    if (const auto job = worker.lock()) job->cancel();
   }
 }
 
@@ -138,30 +143,54 @@ JobStart ContentJobs::start(const ops::NodeCommand& command, std::string_view au
   if (command.verb == "umount" && core_.inventory().disk().state != DiskState::hung)
     return start_unmount(command);
   refusal = cache_.disk_refusal();
-  if (!refusal.empty()) return {nullptr, refusal};
+  if (!refusal.empty()) return {nullptr, refusal, true};
   if (command.verb == "mount" && origin)
     return {nullptr, "only this node's own operator can mount"};
   if (command.verb == "warm" && core_.is_paused()) return {nullptr, std::string(paused_refusal)};
   const CommandSubject subject = subject_of(command);
   if (const auto* digest = std::get_if<Digest>(&subject)) return start_on_blob(command, *digest);
-  Entry entry{std::make_shared<JobProgress>(steady_now(), command.shown_what()), nullptr,
-              command.verb != "rm", command, sha256_of(as_bytes(authorization)).hex()};
-  // kubelet repeats its call until the download has ended.
-  const auto same = std::ranges::find_if(jobs_, [&entry](const Entry& other) {
-    return other.command == entry.command && other.caller == entry.caller &&
-           !other.progress->has_ended();
-  });
-  if (command.verb == "mount" && same != jobs_.end()) return {same->progress};
-  if (!make_room()) return {nullptr, too_many_jobs};
-  refusal = make_job(entry, std::string(authorization), true);
-  if (!refusal.empty()) return {nullptr, refusal};
-  jobs_.push_back(entry);
-  if (command.verb == "rm") {
-    when_removable(deps_.executor, cache_, [job = entry.job] { job->start(); });
-  } else if (entry.job) {
-    entry.job->start();
+  const std::string caller = sha256_of(as_bytes(authorization)).hex();
+  auto id = table_.join(steady_now(), command, caller);
+  if (!id) {
+    id = table_.add(steady_now(), command, caller);
+    if (!id) return {nullptr, too_many_jobs, true};
+    refusal = run(*id, {std::string(authorization), origin.has_value()}, true);
   }
-  return {entry.progress};
+  if (refusal.empty()) return {table_.all().at(*id).progress, "", false, *id};
+  table_.remove(*id);
+  return {nullptr, refusal};
+}
+
+void ContentJobs::polled(JobId id) { table_.polled(steady_now(), id); }
+
+boost::asio::awaitable<std::string> ContentJobs::cancel(JobId id, std::string cause) {
+  const auto found = table_.all().find(id);
+  if (found == table_.all().end() || !found->second.is_open())
+    co_return "no job with this id is running; `waggle jobs` lists them";
+  const std::shared_ptr<const JobProgress> progress = found->second.progress;
+  const bool needs_caller = found->second.needs_caller();
+  table_.discard(id);
+  // A job that is building its volume cannot be stopped, but may yet run once more.
+  while (!progress->has_ended()) {
+    if (const auto job = workers_[id].lock(); job && job->stop(cause)) break;
+    if (!needs_caller) co_return "this job downloads nothing any more, and ends by itself";
+    co_await sleep_for(std::chrono::milliseconds(20));
+  }
+  if (needs_caller) co_await cache_.mounts().release_unconfirmed(progress->at(steady_now()).volume);
+  co_return "";
+}
+
+void ContentJobs::cancel_unwanted(JobId id) { spawn(deps_.executor, cancel_for_nobody(this, id)); }
+
+void ContentJobs::cancel_mounts_at(const std::string& directory) {
+  for (const auto& [id, job] : table_.all()) {
+    if (job.needs_caller() && job.is_open() && job.command.mount == directory) cancel_unwanted(id);
+  }
+}
+
+void ContentJobs::upkeep() {
+  for (const JobId id : table_.abandoned(steady_now())) cancel_unwanted(id);
+  std::erase_if(workers_, [](const auto& entry) { return entry.second.expired(); });
 }
 
 JobStart ContentJobs::start_on_blob(const ops::NodeCommand& command, const Digest& digest) {
@@ -203,42 +232,40 @@ JobStart ContentJobs::start_bench(const ops::NodeCommand& command, const NodeId&
   if (!digest || command.size == 0 || command.size > limits::blob_bytes_max)
     return {nullptr, "bench needs the digest and the size of a blob"};
   if (core_.is_paused()) return {nullptr, std::string(paused_refusal)};
-  if (!make_room()) return {nullptr, too_many_jobs};
-  const auto progress = std::make_shared<JobProgress>(steady_now(), command.what);
-  jobs_.push_back({progress, make_bench_fetch(deps_, *digest, command.size, sender, progress)});
-  jobs_.back().job->start();
+  const auto id = table_.add(steady_now(), command, "");
+  if (!id) return {nullptr, too_many_jobs};
+  const auto progress = table_.all().at(*id).progress;
+  const auto job = make_bench_fetch(deps_, *digest, command.size, sender, progress);
+  workers_[*id] = job;
+  job->start();
   return {progress};
 }
 
 std::vector<ops::WarmInfo> ContentJobs::warm_infos() const {
   std::vector<ops::WarmInfo> infos;
-  for (const Entry& entry : jobs_) {
-    if (!entry.is_listed) continue;
+  for (const auto& [id, entry] : table_.all()) {
+    if (entry.command.verb == "rm" || entry.command.verb == "bench") continue;
     const JobProgress& job = *entry.progress;
     infos.push_back({job.what(), job.at(steady_now()), job.not_cached()});
   }
   return infos;
 }
 
-bool ContentJobs::make_room() {
-  if (jobs_.size() < jobs_max) return true;
-  const auto ended =
-      std::ranges::find_if(jobs_, [](const Entry& entry) { return entry.progress->has_ended(); });
-  if (ended == jobs_.end()) return false;
-  jobs_.erase(ended);
-  return true;
-}
-
 std::optional<WarmOptions> ContentJobs::warm_options(const ops::NodeCommand& command,
-                                                     const std::string& authorization,
+                                                     const Caller& caller,
                                                      std::string& refusal) const {
   WarmOptions options{{command.include, command.exclude}, command.pin};
   const std::vector<std::string>& allowed = config_.cluster.warm_directories;
   if (!command.to.empty()) options.to = find_warm_directory(command.to, allowed, refusal);
-  if (command.as_caller) options.caller = authorization;
+  if (command.as_caller) options.caller = caller.authorization;
+  if (!command.from.empty() && caller.is_remote)
+    static_cast<void>(find_warm_directory(command.from, allowed, refusal));
+  options.is_offline = command.offline;
+  options.asks_afresh = !caller.is_remote && command.nodes.empty() && !command.as_caller;
   if (!command.mount.empty()) {
     MountRequest& mount = options.mount.emplace(
         MountRequest{command.mount, command.layout.empty() ? "files" : command.layout});
+    mount.replaces = command.replace;
     if (command.verb == "warm") mount.place = find_warm_directory(command.mount, allowed, refusal);
     if (mount.place) mount.directory = mount.place->path();
     if (mount.place && mount.place->relative.empty())
@@ -247,34 +274,45 @@ std::optional<WarmOptions> ContentJobs::warm_options(const ops::NodeCommand& com
   return refusal.empty() ? std::optional(std::move(options)) : std::nullopt;
 }
 
-void ContentJobs::start_again(const std::shared_ptr<JobProgress>& progress,
-                              const std::string& authorization) {
-  const auto entry = std::ranges::find(jobs_, progress, &Entry::progress);
-  progress->start_again();
-  if (entry != jobs_.end() && make_job(*entry, authorization, false).empty())
-    return entry->job->start();
-  progress->fail({}, "a cached file was damaged; run the command again");
-  progress->end(steady_now());
+void ContentJobs::start_again(JobId id, const Caller& caller) {
+  JobProgress& progress = *table_.all().at(id).progress;
+  progress.start_again();
+  if (run(id, caller, false).empty()) return;
+  progress.fail({}, "a cached file was damaged; run the command again");
+  progress.end(steady_now());
 }
 
-std::string ContentJobs::make_job(Entry& entry, const std::string& authorization,
-                                  bool is_first_run) {
+std::string ContentJobs::run(JobId id, const Caller& caller, bool is_first_run) {
+  const JobTable::Job& entry = table_.all().at(id);
+  std::string refusal;
+  auto options = warm_options(entry.command, caller, refusal);
+  if (!options) return refusal;
+  options->job = id;
+  if (is_first_run) options->start_again = [this, id, caller] { start_again(id, caller); };
+  const auto job = make_job(entry, *std::move(options), caller.authorization, refusal);
+  workers_[id] = job;
+  if (entry.command.verb == "rm") {
+    when_removable(deps_.executor, cache_, [job] { job->start(); });
+  } else if (job) {
+    job->start();
+  }
+  return refusal;
+}
+
+std::shared_ptr<CacheJob> ContentJobs::make_job(const JobTable::Job& entry, WarmOptions options,
+                                                const std::string& authorization,
+                                                std::string& refusal) {
   const ops::NodeCommand& command = entry.command;
   const CommandSubject subject = subject_of(command);
-  std::string refusal;
-  auto options = warm_options(command, authorization, refusal);
-  if (!options) return refusal;
-  if (is_first_run)
-    options->start_again = [this, progress = entry.progress, authorization] {
-      start_again(progress, authorization);
-    };
   const auto* image = std::get_if<mirror::ImageName>(&subject);
   const auto* model = std::get_if<mirror::ModelReference>(&subject);
   const ModelJobDeps model_deps{deps_, content_.hub().client(), content_.local_blobs(),
                                 content_.writers()};
   const bool is_nodes = authorization.empty() && !command.as_caller;
-  const mirror::HubCaller caller =
+  mirror::HubCaller caller =
       is_nodes ? content_.hub().node_caller() : mirror::HubCaller{authorization, true};
+  caller.is_offline = command.offline;
+  caller.keeps_public_access = command.offline && !command.as_caller;
   if (command.verb == "rm") {
     RemovalRequest request{subject, [this](const Digest& digest, JobProgress& progress) {
                              const Inventory& inventory = core_.inventory();
@@ -289,29 +327,36 @@ std::string ContentJobs::make_job(Entry& entry, const std::string& authorization
         return find_model_blobs(model_deps, asked, blobs, commit);
       };
     }
-    entry.job = make_removal(deps_, cache_.named_content(), std::move(request), entry.progress);
-  } else if (image != nullptr) {
-    entry.job = make_image_job(deps_, content_.registries(), *image,
-                               command.verb == "unpin" ? std::nullopt : options, entry.progress);
-  } else if (command.verb == "unpin") {
-    unpin_matching(deps_, pins_named(subject), entry.progress);
-  } else if (model != nullptr) {
-    entry.job = make_model_warm(model_deps, {*model, caller, *std::move(options)}, entry.progress);
-  } else {
-    ObjectWarmRequest request{std::get<mirror::ObjectReference>(subject), *std::move(options)};
-    const mirror::s3::Credentials keys = s3_keys_of(authorization);
-    if (command.as_caller && !request.objects.is_url()) {
-      if (!content_.objects().is_access_key(keys)) {
-        request.reader = keys;
-      } else if (const auto grant = content_.objects().grant_of(keys.access_key)) {
-        const auto error = grant->check_prefix({request.objects.bucket, request.objects.key});
-        if (error) return error->message;
-      }
-    }
-    entry.job = make_object_warm({deps_, content_.objects().reads(), content_.writers()},
-                                 std::move(request), entry.progress);
+    return make_removal(deps_, cache_.named_content(), std::move(request), entry.progress);
   }
-  return {};
+  if (image != nullptr) {
+    return make_image_job(deps_, content_.registries(), *image,
+                          command.verb == "unpin" ? std::nullopt : std::optional(options),
+                          entry.progress);
+  }
+  if (command.verb == "unpin") {
+    unpin_matching(deps_, pins_named(subject), entry.progress);
+    return nullptr;
+  }
+  if (model != nullptr) {
+    ModelRequest request{*model, caller, std::move(options), {}, command.from};
+    for (const std::string& name : command.with)
+      request.with.push_back(std::get<mirror::ModelReference>(mirror::read_content_name(name)));
+    return make_model_warm(model_deps, std::move(request), entry.progress);
+  }
+  ObjectWarmRequest request{std::get<mirror::ObjectReference>(subject), std::move(options)};
+  const mirror::s3::Credentials keys = s3_keys_of(authorization);
+  if (command.as_caller && !request.objects.is_url()) {
+    if (!content_.objects().is_access_key(keys)) {
+      request.reader = keys;
+    } else if (const auto grant = content_.objects().grant_of(keys.access_key)) {
+      const auto error = grant->check_prefix({request.objects.bucket, request.objects.key});
+      if (error) refusal = error->message;
+      if (error) return nullptr;
+    }
+  }
+  return make_object_warm({deps_, content_.objects().reads(), content_.writers()},
+                          std::move(request), entry.progress);
 }
 
 }  // namespace waggle::node

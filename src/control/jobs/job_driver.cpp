@@ -70,7 +70,9 @@ std::shared_ptr<content::BlobReader> BlobPrefetcher::keep_open(
 
 asio::awaitable<Result<std::string>> BlobPrefetcher::read(
     content::BlobRef blob, std::optional<std::uint64_t> text_bytes_max, Sink sink) {
-  if (is_canceled_) co_return mirror::MirrorError::canceled;
+  if (is_canceled_ || progress_.has_ended()) co_return mirror::MirrorError::canceled;
+  if (avoids_origins_ && !deps_.store.is_available(blob.digest))
+    co_return mirror::MirrorError::not_found;
   blob.policy.needs_copy = text_bytes_max.has_value();
   blob.policy.is_prefetch = !is_awaited_;
   const auto reader = keep_open(deps_.store.open(blob, std::nullopt));
@@ -94,7 +96,7 @@ asio::awaitable<Result<std::string>> BlobPrefetcher::read(
     }
     bool goes_on = true;
     if (sink) goes_on = co_await sink(*part);
-    if (!goes_on || is_canceled_) co_return mirror::MirrorError::canceled;
+    if (!goes_on || is_canceled_ || progress_.has_ended()) co_return mirror::MirrorError::canceled;
     if (text_bytes_max) text += as_text(part->memory);
     at += part->size;
     progress_.add_fetched(steady_now(), part->size);
@@ -145,6 +147,10 @@ void BlobPrefetcher::fail_if_lost(std::string_view whole) {
     progress_.fail(digest.to_string(), "this part of the " + std::string(whole) +
                                            " was lost during the download; run the command again");
   }
+}
+
+void BlobPrefetcher::interrupt() {
+  for (const auto& reader : readers_) reader->cancel();
 }
 
 void BlobPrefetcher::cancel() {

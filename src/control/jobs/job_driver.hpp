@@ -7,7 +7,7 @@
 #include "cache/pin_table.hpp"
 #include "content/blob_reader_driver.hpp"
 #include "content/blob_store.hpp"
-#include "control/jobs/job_progress.hpp"
+#include "control/jobs/job_table.hpp"
 
 #include <boost/asio/any_io_executor.hpp>
 #include <boost/asio/awaitable.hpp>
@@ -35,6 +35,10 @@ inline constexpr Duration warm_stall_time_max = std::chrono::minutes(5);
 inline constexpr std::string_view paused_refusal =
     "this node is paused; run `waggle resume` on it first";
 
+inline constexpr std::string_view unpinned_problem =
+    "--offline finds no pinned copy that this caller may read; run `waggle warm --pin` with the "
+    "same name, token, --include and --exclude while the origin is up";
+
 /// For the user, when `size` more bytes do not fit into the quota.
 [[nodiscard]] std::string full_cache_problem(const cache::Catalog& catalog, std::uint64_t size);
 
@@ -48,6 +52,7 @@ struct JobDeps {
   PinsDriver& pins;
   Snapshots& snapshots;
   Mounts& mounts;
+  JobTable& table;
   std::function<BlobStorage(const Digest&)> storage_of;
   /// For the user: why a blob of this size was downloaded and is not in the cache.
   std::function<std::string(std::uint64_t)> why_not_kept;
@@ -61,6 +66,9 @@ class CacheJob {
   virtual ~CacheJob() = default;
   virtual void start() = 0;
   virtual void cancel() = 0;
+  /// Fails the job with this problem, and ends its downloads and holds. Returns false if it is too
+  /// late for that, or the job downloads nothing.
+  virtual bool stop(const std::string& /*problem*/) { return false; }
 };
 
 /// Ends a job once its changes of pins are on disk.
@@ -86,6 +94,8 @@ class BlobPrefetcher {
   BlobPrefetcher(JobDeps deps, JobProgress& progress, Sizes sizes, bool is_awaited)
       : deps_(std::move(deps)), progress_(progress), sizes_(sizes), is_awaited_(is_awaited) {}
 
+  /// From now on, a blob that no node holds fails with MirrorError::not_found.
+  void avoid_origins() { avoids_origins_ = true; }
   /// Takes each part of a blob. @return false to end the read
   using Sink = std::function<boost::asio::awaitable<bool>(content::BodyPart)>;
   /// Reads the blob to its end. A read that fails takes its bytes out of the progress again.
@@ -104,6 +114,8 @@ class BlobPrefetcher {
   /// @param whole  such as "image"
   void fail_if_lost(std::string_view whole);
 
+  /// Ends the reads under way with MirrorError::canceled.
+  void interrupt();
   void cancel();
   [[nodiscard]] bool is_canceled() const { return is_canceled_; }
 
@@ -116,6 +128,7 @@ class BlobPrefetcher {
   JobProgress& progress_;
   Sizes sizes_;
   bool is_awaited_;
+  bool avoids_origins_ = false;
   std::set<Digest> stored_;
   /// Owned here and not by the coroutines, which may outlive the BlobStore.
   std::list<std::unique_ptr<content::BlobReader>> readers_;

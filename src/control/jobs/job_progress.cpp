@@ -27,13 +27,31 @@ void JobProgress::fail(const std::string& subject, const std::string& problem) {
   if (!has_failed()) progress_.problem = subject.empty() ? problem : subject + ": " + problem;
 }
 
+void JobProgress::warn(const std::string& text) {
+  constexpr std::size_t enough_bytes = 1024;
+  std::string& warning = progress_.warning;
+  if (warning.size() < enough_bytes) warning += (warning.empty() ? "" : "; ") + text;
+}
+
 void JobProgress::end(TimePoint now) {
+  followed_.reset();
   progress_.state = has_failed() ? ops::CommandState::failed : ops::CommandState::done;
   progress_.bytes_per_second = bytes_per_second_of(fetched_bytes_, now - began_);
   samples_.clear();
 }
 
 ops::CommandProgress JobProgress::at(TimePoint now) const {
+  ops::CommandProgress progress = own_at(now);
+  if (!followed_) return progress;
+  const ops::CommandProgress other = followed_->own_at(now);
+  progress.state = ops::CommandState::fetching;
+  progress.size = other.size;
+  progress.have_bytes = other.have_bytes;
+  progress.bytes_per_second = other.bytes_per_second;
+  return progress;
+}
+
+ops::CommandProgress JobProgress::own_at(TimePoint now) const {
   ops::CommandProgress progress = progress_;
   const TimePoint from = std::max(began_, now - rate_window);
   const auto first =

@@ -8,6 +8,7 @@
 #include <chrono>
 #include <cstdint>
 #include <deque>
+#include <memory>
 #include <string>
 #include <utility>
 #include <vector>
@@ -22,7 +23,11 @@ class JobProgress {
   /// @param what  as the operator wrote it
   JobProgress(TimePoint now, std::string what) : what_(std::move(what)), began_(now) {}
 
-  void begin_fetching() { progress_.state = ops::CommandState::fetching; }
+  void begin_fetching() {
+    if (!has_ended()) progress_.state = ops::CommandState::fetching;
+  }
+  /// Shows the bytes of that job, for which this one waits. Null ends that.
+  void follow(std::shared_ptr<const JobProgress> other) { followed_ = std::move(other); }
   void set_commit(std::string commit) { progress_.commit = std::move(commit); }
   void set_volume(std::string id) { progress_.volume = std::move(id); }
   /// The job runs once more.
@@ -37,18 +42,25 @@ class JobProgress {
   void note_not_cached(std::string digest) { not_cached_.push_back(std::move(digest)); }
   /// The first problem is kept. The job goes on until end(). @param subject  may be empty
   void fail(const std::string& subject, const std::string& problem);
+  /// The failure is that the origin does not have the name.
+  void note_not_found() { progress_.is_not_found = true; }
+  void warn(const std::string& text);
   void end(TimePoint now);
 
   [[nodiscard]] bool has_failed() const { return !progress_.problem.empty(); }
   [[nodiscard]] bool has_ended() const { return progress_.has_ended(); }
+  [[nodiscard]] std::uint64_t fetched_bytes() const { return fetched_bytes_; }
   [[nodiscard]] const std::string& what() const { return what_; }
   [[nodiscard]] const std::vector<std::string>& not_cached() const { return not_cached_; }
   [[nodiscard]] ops::CommandProgress at(TimePoint now) const;
 
  private:
+  [[nodiscard]] ops::CommandProgress own_at(TimePoint now) const;
+
   std::string what_;
   TimePoint began_;
   ops::CommandProgress progress_{ops::CommandState::resolving};
+  std::shared_ptr<const JobProgress> followed_;
   std::vector<std::string> not_cached_;
   std::uint64_t fetched_bytes_ = 0;
   /// fetched_bytes_ just before these times, oldest first.

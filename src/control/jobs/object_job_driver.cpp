@@ -44,6 +44,17 @@ constexpr std::string_view objects_refused_problem =
     "the caller's keys may not read these objects; it needs an AWS_ACCESS_KEY_ID and an "
     "AWS_SECRET_ACCESS_KEY of the store, or of objects.access_keys_file";
 
+constexpr std::string_view objects_changed_problem =
+    "it has changed since it was listed, so the files would be of two versions; run the command "
+    "again when the writer has finished";
+
+std::string version_of(const std::vector<mirror::SelectedObject>& objects) {
+  Sha256 versions;
+  for (const mirror::SelectedObject& object : objects)
+    versions.update(as_bytes(object.key + "\n" + mirror::s3::quote_etag(object.etag) + "\n"));
+  return versions.finish().hex().substr(0, 40);
+}
+
 /// The root stands for what was asked; a URL's query enters only this hash.
 cache::ImagePin object_pin(const ObjectWarmRequest& request) {
   return {sha256_of(as_bytes(request.objects.to_string() + request.options.filter_text())),
@@ -62,13 +73,23 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
         builder_(deps_, request_.options, progress_),
         snapshot_{object_pin(request_), {}} {}
 
-  void start() override { spawn(&ObjectWarm::begin); }
+  void start() override {
+    spawn(request_.options.is_offline ? &ObjectWarm::mount_stored : &ObjectWarm::begin);
+  }
 
   void cancel() override {
     is_canceled_ = true;
     builder_.cancel();
     packs_.reset();
     writer_.reset();
+  }
+
+  bool stop(const std::string& problem) override {
+    if (!builder_.stop(problem)) return false;
+    for (const auto& weak : bodies_) {
+      if (const auto body = weak.lock()) body->cancel();
+    }
+    return true;
   }
 
  private:
@@ -80,7 +101,7 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
   struct Reading {
     mirror::s3::OpenObject object;
     mirror::ModelFile file;
-    std::unique_ptr<content::BlobReader> body;
+    std::shared_ptr<content::BlobReader> body;
     std::shared_ptr<Pieces> pieces = std::make_shared<Pieces>();
     std::optional<content::Piece> whole;  ///< the blob that is the whole object, for a mount
     std::size_t seen_count = 0;           ///< of `pieces`: the first so many were seen in the cache
@@ -98,9 +119,33 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
   void spawn(Step step) { waggle::spawn(deps_.executor, run(shared_from_this(), step)); }
 
   [[nodiscard]] bool is_over() const { return is_canceled_ || progress_->has_failed(); }
+  [[nodiscard]] bool makes_files() const { return request_.options.to || request_.options.mount; }
   /// A mount needs the pieces only until each object is one blob.
   [[nodiscard]] bool keeps_pieces() const {
     return request_.options.pin || (request_.options.needs_cache() && !request_.options.mount);
+  }
+
+  /// Only this node's own snapshots know which objects make a version.
+  asio::awaitable<void> mount_stored() {
+    const auto newest = [this](bool needs_pin) {
+      return deps_.snapshots.newest([&](const Snapshot& other) {
+        return other.pin == snapshot_.pin &&
+               (needs_pin ? deps_.snapshots.state_of(other).is_pinned : !other.files.empty());
+      });
+    };
+    const SnapshotPtr pinned = newest(true);
+    const SnapshotPtr stored = pinned ? pinned : newest(false);
+    if (!stored || stored->files.empty() || !deps_.snapshots.state_of(*stored).is_complete) {
+      progress_->fail({},
+                      "--offline needs objects that this node has as files; run `waggle warm --pin "
+                      "--mount` on it while the store is up");
+    } else {
+      for (const Digest& blob : stored->blobs()) builder_.hold(blob);
+      progress_->add_size(stored->bytes);
+      progress_->add_present(stored->bytes);
+      builder_.add(stored, [](const cache::ImagePin&) { return false; });
+    }
+    co_await builder_.finish();
   }
 
   asio::awaitable<void> begin() {
@@ -116,10 +161,14 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
       // Before the progress tells sizes.
       if (!is_over() && !objects_.empty()) co_await check_reader(objects_.front().key);
       if (is_over()) objects_.clear();
+      const std::string warning = mirror::sibling_warning(request_.objects, objects_);
+      if (!warning.empty() && !request_.reader) progress_->warn(warning);
+      if (!objects_.empty() && !objects_.front().etag.empty() && makes_files())
+        snapshot_.version = version_of(objects_);
     }
     if (!is_over() && request_.options.mount) {
-      find_whole_blobs();
-      builder_.check_room(bytes_without_whole_blob());
+      const SnapshotBuilder::Missing missing = [this] { return find_whole_blobs(); };
+      co_await builder_.reserve(&snapshot_, missing);
     }
     if (!is_over() && request_.options.to) {
       writer_ = std::make_unique<SnapshotWriter>();
@@ -156,11 +205,14 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
         const auto added = selection.add(object.key, object.size, object.etag);
         if (!added) co_return added.error().message;
       }
+      if (token.empty() && listing.objects.empty() && listing.next_token.empty() &&
+          !request_.reader)
+        progress_->note_not_found();
       if (listing.next_token.empty()) break;
       if (listing.next_token == token) co_return "the store repeats one page of the listing";
       token = listing.next_token;
     }
-    auto selected = selection.take(request_.options.to || request_.options.mount);
+    auto selected = selection.take(makes_files());
     if (!selected) co_return selected.error().message;
     objects_ = std::move(*selected);
     co_return "";
@@ -184,11 +236,15 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
 
   /// @return the problem, or empty
   asio::awaitable<std::string> warm_object(mirror::SelectedObject* object) {
+    const std::string listed_etag = object->etag;
     // An object that does not get into a pack is read again as a blob.
     for (int attempt = packs_->takes(*object) ? 0 : 1;; ++attempt) {
       Reading reading;
       reading.attempt = attempt;
       std::string problem = co_await open(object, &reading);
+      if (problem.empty() && !is_over() && makes_files() && !listed_etag.empty() &&
+          object->etag != listed_etag)
+        problem = co_await check_unchanged(object->key, listed_etag);
       if (problem.empty() && !is_over()) problem = co_await read(&reading);
       if (problem.empty() && !is_over() && keeps_pieces()) problem = co_await keep(&reading);
       if (problem.empty() && !is_over()) record(*object, reading);
@@ -203,11 +259,30 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
     }
   }
 
+  /// Asks for a listing, in which a store may spell ETags differently. @return the problem, or
+  /// empty
+  asio::awaitable<std::string> check_unchanged(std::string key, std::string listed_etag) {
+    const mirror::s3::ObjectName name{request_.objects.bucket, std::move(key)};
+    const auto page = co_await reads_.list(name, std::string());
+    if (const auto* error = std::get_if<mirror::s3::Error>(&page)) co_return text_of(*error);
+    for (const mirror::s3::ListedObject& object : std::get<mirror::s3::Listing>(page).objects) {
+      if (object.key == name.key && object.etag == listed_etag) co_return "";
+    }
+    co_return std::string(objects_changed_problem);
+  }
+
+  /// An ETag tells versions apart only within one store, and a bucket's endpoint may change.
+  [[nodiscard]] std::string hash_of(const std::string& key, const std::string& quoted_etag) const {
+    mirror::ObjectReference reference = request_.objects;
+    reference.key = key;
+    return mirror::version_as_hash(
+        reference.to_string() + reads_.identity_of({reference.bucket, key}), quoted_etag);
+  }
+
   /// Corrects the size and ETag of `object` to those of the version which is read.
   asio::awaitable<std::string> open(mirror::SelectedObject* object, Reading* reading) {
-    mirror::ObjectReference reference = request_.objects;
-    reference.key = object->key;
-    const mirror::s3::ObjectName name{reference.bucket, reference.key};
+    const mirror::ObjectReference& reference = request_.objects;
+    const mirror::s3::ObjectName name{reference.bucket, object->key};
     const std::optional<mirror::RangeSpec> from_start = mirror::RangeSpec();
     auto opening = reference.is_url()
                        ? reads_.open_url(reference.url)
@@ -217,16 +292,14 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
     auto opened = co_await std::move(opening);
     if (const auto* error = std::get_if<mirror::s3::Error>(&opened)) {
       reading->may_retry = error->status >= 500 && error->code != "NotShareable";
+      if (error->status == 404 && reference.is_url()) progress_->note_not_found();
       co_return text_of(*error);
     }
     reading->object = std::get<mirror::s3::OpenObject>(std::move(opened));
     progress_->correct_size(std::exchange(object->size, reading->object.size),
                             reading->object.size);
     object->etag = mirror::s3::unquote_etag(reading->object.etag);
-    // An ETag tells versions apart only within one store, and a bucket's endpoint may change.
-    const std::string source = reference.to_string() + reads_.identity_of(name);
-    reading->file = {object->path, object->size,
-                     mirror::version_as_hash(source, reading->object.etag)};
+    reading->file = {object->path, object->size, hash_of(object->key, reading->object.etag)};
     co_return "";
   }
 
@@ -237,7 +310,7 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
     if (failure) co_return failure->message;
     std::optional<WholeBlob> whole;
     if (request_.options.mount && !is_over()) {
-      reading->whole = take_whole_blob(*reading);
+      reading->whole = take_whole_blob(reading->file.hash, reading->file.size);
       if (!reading->whole) whole.emplace(deps_.executor, writers_);
       if (reading->whole && !writer_ && !keeps_pieces()) {
         progress_->add_present(reading->file.size);
@@ -247,6 +320,8 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
     if (!is_over() && reading->file.size > 0)
       reading->body = reading->object.read({0, reading->file.size - 1}, piece_listener(*reading));
     if (reading->body) reading->body->set_prefetch(!request_.options.mount);
+    std::erase_if(bodies_, [](const auto& body) { return body.expired(); });
+    bodies_.push_back(reading->body);
     while (reading->body && !is_over()) {
       const mirror::ByteRange rest{reading->read_bytes, reading->file.size - 1};
       const auto part = co_await reading->body->next(rest, content::no_deadline);
@@ -305,34 +380,33 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
     if (error) progress_->fail("cannot check the caller's keys at the store", error.message());
   }
 
-  void find_whole_blobs() {
-    const SnapshotPtr earlier = deps_.snapshots.newest([this](const Snapshot& other) {
-      return other.pin.name == snapshot_.pin.name && !other.files.empty();
-    });
-    if (!earlier) return;
-    for (const SnapshotEntry& file : earlier->files) whole_blobs_[file.path] = file;
-  }
-
-  /// An object of one segment may be in the cache as that segment, so it does not count.
-  [[nodiscard]] std::uint64_t bytes_without_whole_blob() const {
-    std::uint64_t bytes = 0;
+  /// Holds the files of earlier mounts that are still current. @return see SnapshotBuilder::Missing
+  std::optional<std::uint64_t> find_whole_blobs() {
+    for (const auto& [id, other] : deps_.snapshots.all()) {
+      if (other->pin.name != snapshot_.pin.name) continue;
+      for (const SnapshotEntry& file : other->files)
+        whole_blobs_[file.etag] = {file.digest, file.size};
+    }
+    if (request_.objects.is_url()) return 0;
+    std::optional<std::uint64_t> bytes;
     for (const mirror::SelectedObject& object : objects_) {
-      if (object.size > mirror::segment_bytes && !whole_blobs_.contains(object.path))
-        bytes += object.size;
+      if (take_whole_blob(hash_of(object.key, mirror::s3::quote_etag(object.etag)), object.size))
+        continue;
+      // An object of one segment may be in the cache as that segment, so it does not count.
+      bytes = bytes.value_or(0) + (object.size > mirror::segment_bytes ? object.size : 0);
     }
     return bytes;
   }
 
   /// The blob of this version from an earlier mount, if it is still here.
-  std::optional<content::Piece> take_whole_blob(const Reading& reading) {
-    if (reading.file.size == 0) return content::Piece{sha256_of({}), 0};
-    const auto found = whole_blobs_.find(reading.file.path);
-    if (found == whole_blobs_.end() || found->second.etag != reading.file.hash ||
-        found->second.size != reading.file.size ||
+  std::optional<content::Piece> take_whole_blob(const std::string& hash, std::uint64_t size) {
+    if (size == 0) return content::Piece{sha256_of({}), 0};
+    const auto found = whole_blobs_.find(hash);
+    if (found == whole_blobs_.end() || found->second.size != size ||
         deps_.storage_of(found->second.digest) != BlobStorage::complete)
       return std::nullopt;
     builder_.hold(found->second.digest);
-    return content::Piece{found->second.digest, found->second.size};
+    return found->second;
   }
 
   void record(const mirror::SelectedObject& object, const Reading& reading) {
@@ -399,17 +473,10 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
       if (keeps_pieces() && deps_.storage_of(digest) == BlobStorage::absent)
         progress_->fail({}, std::string(objects_lost_problem));
     }
-    Sha256 versions;
-    for (const mirror::SelectedObject& object : objects_)
-      versions.update(as_bytes(object.key + "\n" + mirror::s3::quote_etag(object.etag) + "\n"));
-    snapshot_.version = versions.finish().hex().substr(0, 40);
-    // The job is remembered for its progress, which needs none of these.
-    objects_ = std::vector<mirror::SelectedObject>();
-    files_ = std::vector<mirror::ModelFile>();
-    whole_blobs_.clear();
-    const SnapshotPtr snapshot = builder_.seal(std::exchange(snapshot_, {}));
-    const cache::PinTable::Filter replaces_no_other = [](const cache::ImagePin&) { return false; };
-    co_await builder_.finish(snapshot, replaces_no_other);
+    if (snapshot_.version.empty()) snapshot_.version = version_of(objects_);
+    builder_.add(builder_.seal(std::exchange(snapshot_, {})),
+                 [](const cache::ImagePin&) { return false; });
+    co_await builder_.finish();
   }
 
   JobDeps deps_;
@@ -420,9 +487,10 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
   SnapshotBuilder builder_;
   Snapshot snapshot_;
   std::shared_ptr<WarmPacks> packs_;  ///< null before the listing, and when the job is over
-  /// The files of an earlier mount of this name, by path.
-  std::map<std::string, SnapshotEntry> whole_blobs_;
-  std::unique_ptr<SnapshotWriter> writer_;  ///< with a target directory
+  /// The files of earlier mounts of this name, by hash_of().
+  std::map<std::string, content::Piece> whole_blobs_;
+  std::vector<std::weak_ptr<content::BlobReader>> bodies_;  ///< that are being read
+  std::unique_ptr<SnapshotWriter> writer_;                  ///< with a target directory
   std::vector<mirror::SelectedObject> objects_;
   std::vector<mirror::ModelFile> files_;  ///< that the writer has staged
   std::set<Digest> stored_;               ///< the pieces and packs that were seen in the cache

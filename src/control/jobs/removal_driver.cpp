@@ -79,7 +79,9 @@ class Removal final : public CacheJob, public std::enable_shared_from_this<Remov
   asio::awaitable<void> end_unconfirmed_mounts() {
     std::vector<std::string> ids;
     for (const auto& [id, volume] : deps_.mounts.all()) {
-      if (!volume.snapshot || !is_meant(*volume.snapshot)) continue;
+      if (std::ranges::none_of(volume.snapshots,
+                               [this](const auto& one) { return is_meant(*one); }))
+        continue;
       if (volume.record.kind.empty()) {
         ids.push_back(id);
       } else {

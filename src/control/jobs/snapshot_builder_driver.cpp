@@ -2,6 +2,7 @@
 #include "control/jobs/snapshot_builder_driver.hpp"
 
 #include "base/io/async_driver.hpp"
+#include "base/user_text.hpp"
 #include "control/jobs/pins_driver.hpp"
 #include "control/snapshots/snapshots_driver.hpp"
 #include "gossip/announce/log_barrier.hpp"
@@ -25,14 +26,53 @@ std::string WarmOptions::filter_text() const {
   return text;
 }
 
-void SnapshotBuilder::check_room(std::uint64_t missing_bytes) {
-  if (is_canceled_ || missing_bytes == 0 || (!options_.pin && !options_.mount)) return;
-  const Inventory& inventory = deps_.core.inventory();
-  if (deps_.core.is_paused()) {
-    progress_->fail({}, std::string(paused_refusal));
-  } else if (missing_bytes > inventory.quota_room_bytes()) {
-    progress_->fail({}, full_cache_problem(inventory.catalog(), missing_bytes));
+boost::asio::awaitable<void> SnapshotBuilder::reserve(const Snapshot* outline, Missing missing) {
+  if (is_over() || (!options_.pin && !options_.mount)) co_return;
+  if (options_.mount && !deps_.mounts.shown_at(options_.mount->directory).empty()) {
+    co_await deps_.mounts.sweep();
+    check_directory(*outline);
   }
+  const std::string version = outline->id() + (options_.mount ? " mount" : "");
+  while (!is_over()) {
+    progress_->follow(nullptr);
+    const auto bytes = missing();
+    if (!bytes) break;
+    if (*bytes > 0 && deps_.core.is_paused())
+      co_return progress_->fail({}, std::string(paused_refusal));
+    const JobTable::Admission admission =
+        deps_.table.admit(options_.job, {version, *bytes}, deps_.core.inventory().room_bytes());
+    if (admission == JobTable::Admission::fetch) break;
+    if (admission == JobTable::Admission::no_room) progress_->fail({}, room_problem(*bytes));
+    while (!is_over() && !deps_.table.may_retry(options_.job))
+      co_await sleep_for(std::chrono::milliseconds(20));
+  }
+}
+
+void SnapshotBuilder::check_directory(const Snapshot& outline) {
+  if (is_over() || !options_.mount || options_.mount->replaces) return;
+  const std::string& directory = options_.mount->directory;
+  const std::vector<SnapshotPtr> shown = deps_.mounts.shown_at(directory);
+  if (shown.empty()) return;
+  const Snapshot& other = *shown[std::min(made_.size(), shown.size() - 1)];
+  if (other.pin.name == outline.pin.name && other.selection == options_.selection() &&
+      (outline.version.empty() || other.version == outline.version))
+    return;
+  progress_->fail({}, mirror::quote_name(directory) + " already shows " + other.pin.name + " at " +
+                          other.version + "; use --replace, or run `waggle umount` first");
+}
+
+std::string SnapshotBuilder::room_problem(std::uint64_t bytes) const {
+  const Inventory& inventory = deps_.core.inventory();
+  if (bytes > inventory.quota_room_bytes()) return full_cache_problem(inventory.catalog(), bytes);
+  return "the disk is too full; this needs " + format_bytes(bytes) + ", and only " +
+         format_bytes(inventory.disk_room_bytes()) +
+         " are free or can be evicted above cache.min_free; free some space";
+}
+
+void SnapshotBuilder::warn_last_known(const std::string& version, std::string_view origin) {
+  if (options_.is_offline) return;
+  progress_->warn(version + " is the last known version, which " + std::string(origin) +
+                  " has not confirmed; there may be a newer one");
 }
 
 void SnapshotBuilder::hold(const Digest& digest) {
@@ -55,16 +95,64 @@ SnapshotPtr SnapshotBuilder::seal(Snapshot snapshot) const {
   return std::make_shared<const Snapshot>(std::move(snapshot));
 }
 
-boost::asio::awaitable<bool> SnapshotBuilder::mount(SnapshotPtr snapshot) {
-  const bool is_saved = co_await deps_.snapshots.is_saved(snapshot->id());
-  if (!is_saved) progress_->fail({}, "cannot write the snapshot to disk; see waggled's log");
-  if (!is_saved || is_canceled_ || !options_.mount) co_return false;
-  const Mounts::Created created = co_await deps_.mounts.create(snapshot, *options_.mount);
+void SnapshotBuilder::add(SnapshotPtr snapshot, cache::PinTable::Filter replaced) {
+  made_.push_back({std::move(snapshot), std::move(replaced)});
+}
+
+boost::asio::awaitable<void> SnapshotBuilder::record() {
+  for (Made& made : made_) {
+    if (is_over()) break;
+    const std::string id = made.snapshot->id();
+    const SnapshotPtr old = deps_.snapshots.find(id);
+    // The same version may come with newer metadata, which the pin has to cover.
+    made.needs_pin =
+        options_.pin || (old && old != made.snapshot && deps_.snapshots.state_of(*old).is_pinned);
+    deps_.snapshots.add(made.snapshot);
+    const bool is_saved = co_await deps_.snapshots.is_saved(id);
+    if (!is_saved && options_.mount)
+      progress_->fail({}, "cannot write the snapshot to disk; see waggled's log");
+  }
+}
+
+boost::asio::awaitable<bool> SnapshotBuilder::mount() {
+  if (is_over() || !options_.mount) co_return false;
+  std::vector<SnapshotPtr> snapshots;
+  snapshots.reserve(made_.size());
+  for (const Made& made : made_) snapshots.push_back(made.snapshot);
+  const Mounts::Created created = co_await deps_.mounts.create(snapshots, *options_.mount);
   if (created.may_retry && options_.start_again) co_return true;
   if (created.id.empty()) progress_->fail({}, created.problem);
-  if (!created.id.empty() && !is_canceled_) deps_.snapshots.note_mounted(snapshot->id());
+  for (const SnapshotPtr& snapshot : snapshots) {
+    if (!is_over()) deps_.snapshots.note_mounted(snapshot->id());
+  }
   progress_->set_volume(created.id);
   co_return false;
+}
+
+bool SnapshotBuilder::pin() {
+  for (const Made& made : made_) {
+    if (!made.needs_pin) continue;
+    const cache::ImagePin& own = made.snapshot->pin;
+    deps_.pins.change([&](cache::PinTable& table) {
+      table.remove([&](const cache::ImagePin& pin) { return pin == own || made.replaced(pin); });
+      for (const Digest& blob : made.snapshot->blobs()) table.add(own, blob);
+    });
+    deps_.snapshots.note_pinned(own);
+  }
+  return std::ranges::any_of(made_, &Made::needs_pin);
+}
+
+void SnapshotBuilder::release_all() {
+  is_finished_ = true;
+  for (const Digest& digest : std::exchange(held_, {})) release(digest);
+}
+
+bool SnapshotBuilder::stop(const std::string& problem) {
+  if (is_finishing_) return false;
+  progress_->fail({}, problem);
+  progress_->end(steady_now());
+  release_all();
+  return true;
 }
 
 boost::asio::awaitable<void> SnapshotBuilder::wait_until_announced() {
@@ -77,34 +165,13 @@ boost::asio::awaitable<void> SnapshotBuilder::wait_until_announced() {
     co_await sleep_for(std::chrono::milliseconds(2));
 }
 
-boost::asio::awaitable<void> SnapshotBuilder::finish(SnapshotPtr snapshot,
-                                                     cache::PinTable::Filter replaced) {
+boost::asio::awaitable<void> SnapshotBuilder::finish() {
+  is_finishing_ = true;
+  co_await record();
+  const bool runs_again = co_await mount();
   if (is_canceled_) co_return;
-  bool pins = false;
-  bool runs_again = false;
-  if (!progress_->has_failed()) {
-    const SnapshotPtr old = deps_.snapshots.find(snapshot->id());
-    // The same version may come with newer metadata, which the pin has to cover.
-    pins = options_.pin || (old && old != snapshot && deps_.snapshots.state_of(*old).is_pinned);
-    deps_.snapshots.add(snapshot);
-    if (options_.mount) {
-      runs_again = co_await mount(snapshot);
-    } else {
-      static_cast<void>(co_await deps_.snapshots.is_saved(snapshot->id()));
-    }
-  }
-  if (is_canceled_) co_return;
-  pins = pins && !runs_again && !progress_->has_failed();
-  if (pins) {
-    deps_.pins.change([&](cache::PinTable& table) {
-      table.remove(
-          [&](const cache::ImagePin& pin) { return pin == snapshot->pin || replaced(pin); });
-      for (const Digest& blob : snapshot->blobs()) table.add(snapshot->pin, blob);
-    });
-    deps_.snapshots.note_pinned(snapshot->pin);
-  }
-  is_finished_ = true;
-  for (const Digest& digest : std::exchange(held_, {})) release(digest);
+  const bool pins = !runs_again && !progress_->has_failed() && pin();
+  release_all();
   if (pins && options_.pin) co_await wait_until_announced();
   if (is_canceled_) co_return;
   if (runs_again) {

@@ -25,6 +25,11 @@ struct WarmOptions {
   std::optional<std::string> caller{};
   /// Runs the job once more with the same progress; empty in that second run.
   std::function<void()> start_again{};
+  JobId job = 0;
+  bool is_offline = false;
+  /// An operator has given the command to this node alone, so no recent answer of the origin will
+  /// do.
+  bool asks_afresh = false;
 
   /// A directory that is complete needs the cache no more.
   [[nodiscard]] bool needs_cache() const { return pin || mount || !to; }
@@ -41,8 +46,13 @@ class SnapshotBuilder {
       : deps_(std::move(deps)), options_(std::move(options)), progress_(std::move(progress)) {}
 
   [[nodiscard]] const WarmOptions& options() const { return options_; }
-  /// Fails a pin or a mount before its download, if the cache could not keep so many more bytes.
-  void check_room(std::uint64_t missing_bytes);
+  /// What a job has yet to store; nullopt if nothing.
+  using Missing = std::function<std::optional<std::uint64_t>()>;
+  /// Waits until a pin or a mount may download, or fails it: see JobTable::admit.
+  /// @param outline  the snapshot without its blobs; must outlive the call
+  boost::asio::awaitable<void> reserve(const Snapshot* outline, Missing missing);
+  /// The origin has not confirmed that this version is the current one.
+  void warn_last_known(const std::string& version, std::string_view origin);
   /// Keeps a blob from eviction and `rm` until finish(), if the job needs the cache. Call it before
   /// the download, so that later blobs do not evict earlier ones.
   void hold(const Digest& digest);
@@ -52,14 +62,31 @@ class SnapshotBuilder {
 
   /// Completes a new snapshot's selection and time.
   [[nodiscard]] SnapshotPtr seal(Snapshot snapshot) const;
-  /// Ends the job. @param snapshot  ignored if the job has failed
   /// @param replaced  the pins that a new pin takes the place of
-  boost::asio::awaitable<void> finish(SnapshotPtr snapshot, cache::PinTable::Filter replaced);
+  void add(SnapshotPtr snapshot, cache::PinTable::Filter replaced);
+  /// Ends the job. Its snapshots are ignored if it has failed.
+  boost::asio::awaitable<void> finish();
+  /// See CacheJob::stop.
+  bool stop(const std::string& problem);
   void cancel() { is_canceled_ = true; }
 
  private:
+  struct Made {
+    SnapshotPtr snapshot;
+    cache::PinTable::Filter replaced;
+    bool needs_pin = false;
+  };
+
+  [[nodiscard]] bool is_over() const { return is_canceled_ || progress_->has_failed(); }
+  /// Fails a mount whose directory shows another version.
+  void check_directory(const Snapshot& outline);
+  [[nodiscard]] std::string room_problem(std::uint64_t bytes) const;
+  boost::asio::awaitable<void> record();
   /// @return whether the job should run again
-  boost::asio::awaitable<bool> mount(SnapshotPtr snapshot);
+  boost::asio::awaitable<bool> mount();
+  /// @return whether any snapshot needed a pin
+  bool pin();
+  void release_all();
   /// Waits until the other members know this node's blobs and names, so that any can serve the pin.
   boost::asio::awaitable<void> wait_until_announced();
 
@@ -67,6 +94,8 @@ class SnapshotBuilder {
   WarmOptions options_;
   std::shared_ptr<JobProgress> progress_;
   std::set<Digest> held_;
+  std::vector<Made> made_;
+  bool is_finishing_ = false;
   bool is_canceled_ = false;
   bool is_finished_ = false;
 };

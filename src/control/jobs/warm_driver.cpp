@@ -46,6 +46,7 @@ class ImageJob final : public CacheJob,
         blobs_(deps, *progress_, BlobPrefetcher::Sizes::added_on_open, options && options->mount),
         builder_(deps, options.value_or(WarmOptions()), progress_) {
     if (options && options->caller) walk_.act_for(*options->caller);
+    if (options && options->is_offline) blobs_.avoid_origins();
   }
 
   void start() override { spawn(unpins_ ? &ImageJob::unpin : &ImageJob::fetch); }
@@ -54,6 +55,12 @@ class ImageJob final : public CacheJob,
     blobs_.cancel();
     builder_.cancel();
     walk_.cancel();
+  }
+
+  bool stop(const std::string& problem) override {
+    if (unpins_ || !builder_.stop(problem)) return false;
+    cancel();
+    return true;
   }
 
  private:
@@ -127,12 +134,41 @@ class ImageJob final : public CacheJob,
     if (!options.mount || options.caller || error == MirrorError::not_found ||
         mirror::is_unauthorized(error))
       return error;
-    const std::string name = walk_.image().to_string();
-    const SnapshotPtr stored =
-        deps_.snapshots.newest([&](const Snapshot& other) { return other.pin.name == name; });
-    const auto digest = Digest::parse(stored ? stored->version : "");
-    if (!digest) return error;
-    return mirror::ImageRoot{*digest};
+    const auto stored = deps_.snapshots.offline_root(walk_.image().to_string(), options.is_offline);
+    if (!stored) return error;
+    return mirror::ImageRoot{*stored, false, true};
+  }
+
+  /// Sets root_. nullopt: the job has failed, or is canceled.
+  asio::awaitable<std::optional<mirror::ImageRoot>> resolve() {
+    const WarmOptions& options = builder_.options();
+    Result<mirror::ImageRoot> root = MirrorError::unavailable;
+    if (!options.is_offline || walk_.image().is_by_digest()) root = co_await walk_.resolve();
+    if (is_canceled()) co_return std::nullopt;
+    if (!root) root = stored_root(root.error());
+    if (root) {
+      root_ = root->digest;
+      if (root->is_last_known) builder_.warn_last_known(root_.to_string(), "the registry");
+      co_return *root;
+    }
+    if (options.is_offline) fail({}, std::string(unpinned_problem));
+    if (options.caller && mirror::is_unauthorized(root.error()))
+      fail(
+          {},
+          "the registry does not give it to this caller; it needs a .dockerconfigjson with access");
+    if (root.error() == MirrorError::not_found) progress_->note_not_found();
+    fail({}, root.error(), mirror::OciSubject::manifest);
+    co_return std::nullopt;
+  }
+
+  [[nodiscard]] std::optional<std::uint64_t> missing_bytes() const {
+    std::optional<std::uint64_t> bytes;
+    for (const auto& [digest, wanted] : waiting_) {
+      if (!wanted.is_optional && is_cacheable(digest) &&
+          deps_.storage_of(digest) == BlobStorage::absent)
+        bytes = bytes.value_or(0) + std::min(wanted.size, limits::blob_bytes_max);
+    }
+    return bytes;
   }
 
   [[nodiscard]] bool has_plain_files() const {
@@ -142,18 +178,8 @@ class ImageJob final : public CacheJob,
   }
 
   asio::awaitable<void> fetch() {
-    auto root = co_await walk_.resolve();
-    if (is_canceled()) co_return;
-    if (!root) root = stored_root(root.error());
-    if (!root && builder_.options().caller && mirror::is_unauthorized(root.error()))
-      fail(
-          {},
-          "the registry does not give it to this caller; it needs a .dockerconfigjson with access");
-    if (!root) {
-      fail({}, root.error(), mirror::OciSubject::manifest);
-      co_return progress_->end(steady_now());
-    }
-    root_ = root->digest;
+    const auto root = co_await resolve();
+    if (!root) co_return co_await builder_.finish();
     co_await walk(*root);
     if (is_canceled()) co_return;
     if (builder_.options().mount && !has_plain_files()) {
@@ -161,13 +187,10 @@ class ImageJob final : public CacheJob,
                    ? "none of its layers is a file that matches"
                    : "its layers are archives; only an artifact of plain files can be mounted");
     }
-    std::uint64_t missing_bytes = 0;
-    for (const auto& [digest, wanted] : waiting_) {
-      if (!wanted.is_optional && is_cacheable(digest) &&
-          deps_.storage_of(digest) == BlobStorage::absent)
-        missing_bytes += std::min(wanted.size, limits::blob_bytes_max);
-    }
-    builder_.check_room(missing_bytes);
+    const Snapshot planned = outline();
+    const SnapshotBuilder::Missing missing = [this] { return missing_bytes(); };
+    co_await builder_.reserve(&planned, missing);
+    if (is_canceled()) co_return;
     if (has_failed() || waiting_.empty()) co_return co_await finish_fetch();
     progress_->begin_fetching();
     worker_count_ = std::min(waiting_.size(), warm_blobs_at_once);
@@ -227,11 +250,15 @@ class ImageJob final : public CacheJob,
     }
   }
 
-  [[nodiscard]] Snapshot make_snapshot() {
+  [[nodiscard]] Snapshot outline() const {
     const std::string filter = builder_.options().filter_text();
     const Digest pin_root =
         filter.empty() ? root_ : sha256_of(as_bytes(root_.to_string() + filter));
-    Snapshot snapshot{{pin_root, walk_.image().to_string()}, root_.to_string()};
+    return {{pin_root, walk_.image().to_string()}, root_.to_string()};
+  }
+
+  [[nodiscard]] Snapshot make_snapshot() {
+    Snapshot snapshot = outline();
     for (const Digest& digest : blobs_.stored()) {
       const auto known = deps_.store.known(digest);
       snapshot.parts.push_back({"", known ? known->size : 0, digest});
@@ -255,7 +282,8 @@ class ImageJob final : public CacheJob,
     const cache::PinTable::Filter replaced = [own = snapshot->pin](const cache::ImagePin& image) {
       return image.root == own.root ? image.name.empty() : is_pinned_as(image, own.name);
     };
-    co_await builder_.finish(snapshot, replaced);
+    builder_.add(snapshot, replaced);
+    co_await builder_.finish();
   }
 
   bool remove_pins(const cache::PinTable::Filter& matches) {

@@ -3,7 +3,6 @@
 
 #include "base/io/read_file_driver.hpp"
 #include "base/limits.hpp"
-#include "mirror/mount_tables_driver.hpp"
 
 #include <sys/stat.h>
 
@@ -50,13 +49,6 @@ MountSighting MountWatch::look_at(const std::string& directory, const std::strin
     sighting.state = MountSighting::State::absent;
   }
   return sighting;
-}
-
-void MountWatch::look_at_processes(MountSighting& sighting, const std::string& id,
-                                   std::optional<int> likely) {
-  if (sighting.state != MountSighting::State::absent) return;
-  sighting.process = mirror::find_process_with_mount(id, likely);
-  if (sighting.process) sighting.state = MountSighting::State::elsewhere;
 }
 
 }  // namespace waggle::node

@@ -33,10 +33,6 @@ class MountWatch {
   /// Sees the mounts of waggled's own mount namespace only.
   [[nodiscard]] MountSighting look_at(const std::string& directory, const std::string& tree,
                                       const std::string& id) const;
-  /// Turns `absent` into `elsewhere` if another process has a mount of the volume.
-  /// @param likely  the process of an earlier sighting
-  static void look_at_processes(MountSighting& sighting, const std::string& id,
-                                std::optional<int> likely);
 
  private:
   std::string mount_table_;

@@ -11,6 +11,7 @@
 #include "http/callback_gate_driver.hpp"
 #include "mirror/content_name.hpp"
 #include "mirror/mount_point_driver.hpp"
+#include "mirror/mount_tables_driver.hpp"
 #include "node/blobs/local_blobs_driver.hpp"
 #include "node/content_path_driver.hpp"
 #include "node/core_loop_driver.hpp"
@@ -58,6 +59,76 @@ bool is_repairable(const MountRecord& record) {
 /// The mount's absence proves its end only if waggled is able to see it.
 bool is_visible(bool was_seen, const MountRecord& record, const MountSighting& sighting) {
   return was_seen || (record.parent_inode != 0 && record.parent_inode == sighting.parent_inode);
+}
+
+struct Watched {
+  Mounts::Volume volume;
+  std::string tree;
+};
+using Sightings = std::map<std::string, MountSighting>;
+
+/// Blocks.
+Sightings look_at_all(const std::map<std::string, Watched>& places) {
+  const MountWatch watch;
+  Sightings sightings;
+  mirror::MountUsers absent;
+  for (const auto& [id, place] : places) {
+    const Mounts::Volume& volume = place.volume;
+    const MountSighting& sighting = sightings[id] =
+        watch.look_at(volume.is_unmounted ? "" : volume.record.directory, place.tree, id);
+    const bool may_end = volume.is_unmounted || volume.record.kind == "detached" ||
+                         is_visible(volume.was_seen, volume.record, sighting);
+    if (may_end && sighting.state == MountSighting::State::absent) absent[id] = volume.process;
+  }
+  for (const auto& [id, process] : mirror::find_mount_users(absent)) {
+    sightings[id].process = process;
+    if (process) sightings[id].state = MountSighting::State::elsewhere;
+  }
+  return sightings;
+}
+
+/// To have seen the directory says nothing about the mounts that are left.
+void mark_detached(Mounts::Volume& volume) {
+  volume.record.kind = "detached";
+  volume.record.parent_inode = 0;
+  volume.was_seen = volume.is_unmounted = false;
+}
+
+enum class VolumeVerdict : std::uint8_t { keep, save, release };
+
+/// @param was_visible  see is_visible(), as of before the look
+VolumeVerdict judge_volume(Mounts::Volume& volume, const MountSighting& sighting, bool was_visible,
+                           TimePoint looked_at) {
+  using State = MountSighting::State;
+  MountRecord& record = volume.record;
+  volume.process = sighting.process;
+  volume.is_shown = sighting.state == State::shown;
+  if (volume.is_unmounted) {
+    if (sighting.state != State::elsewhere) return VolumeVerdict::release;
+    mark_detached(volume);
+    volume.was_seen = true;
+    return VolumeVerdict::save;
+  }
+  if (record.kind.empty())
+    return volume.created < looked_at - Mounts::unconfirmed_time_max ? VolumeVerdict::release
+                                                                     : VolumeVerdict::keep;
+  if (record.kind == "detaching") return VolumeVerdict::keep;
+  const bool is_detached = record.kind == "detached";
+  if (sighting.state == (is_detached ? State::elsewhere : State::shown)) volume.was_seen = true;
+  if (volume.is_shown && !is_detached &&
+      std::exchange(record.parent_inode, sighting.parent_inode) != sighting.parent_inode)
+    return VolumeVerdict::save;
+  if (sighting.state != State::absent || !was_visible) return VolumeVerdict::keep;
+  logger(LogModule::cache)
+      .info("{} is no longer mounted; its files may be evicted again", loggable(record.directory));
+  return VolumeVerdict::release;
+}
+
+MountRecord record_for(const std::vector<SnapshotPtr>& snapshots, const MountRequest& request) {
+  MountRecord record{request.directory, request.layout, snapshots.front()->id()};
+  for (std::size_t i = 1; i < snapshots.size(); ++i)
+    record.further_ids.push_back(snapshots[i]->id());
+  return record;
 }
 
 /// The name of this very version, if the protocol has one: a branch or a tag may have moved.
@@ -112,7 +183,7 @@ asio::any_io_executor Mounts::ordered() {
   return ordered_;
 }
 
-void Mounts::load(const Snapshots& snapshots) {
+void Mounts::load(Snapshots& snapshots) {
   std::error_code error;
   for (std::filesystem::directory_iterator file(directory_, error), end; !error && file != end;
        file.increment(error)) {
@@ -121,7 +192,7 @@ void Mounts::load(const Snapshots& snapshots) {
     const auto text = read_file(record_of(id), limits::MiB, PipeTimeouts{});
     const auto record = text ? MountRecord::decode(*text) : std::nullopt;
     if (record && (record->kind == "link" || !has_rebooted_since(*record))) {
-      add(id, *record, snapshots.find(record->snapshot_id));
+      restore(id, *record, snapshots);
     } else if (record ||
                (!text && text.error() == boost::system::errc::no_such_file_or_directory)) {
       ::unlink(record_of(id).c_str());
@@ -134,86 +205,138 @@ void Mounts::load(const Snapshots& snapshots) {
   }
 }
 
-SnapshotPtr Mounts::hold(SnapshotPtr snapshot) {
-  for (const Digest& blob : snapshot->blobs()) core_.inventory().hold(blob, cache::Hold::mount);
-  return snapshot;
+void Mounts::restore(const std::string& id, const MountRecord& record, Snapshots& snapshots) {
+  std::vector<SnapshotPtr> found;
+  for (const std::string& snapshot_id : record.snapshot_ids()) {
+    SnapshotPtr snapshot = snapshots.find(snapshot_id);
+    if (!snapshot) snapshot = snapshots.load_file(folder_of(id) + "/" + snapshot_id);
+    if (snapshot) found.push_back(std::move(snapshot));
+  }
+  Volume& volume = volumes_[id] = {record, {}, steady_now()};
+  set_snapshots(volume, found);
+  std::set<std::string> marks;
+  std::error_code error;
+  for (std::filesystem::directory_iterator file(folder_of(id), error), end; !error && file != end;
+       file.increment(error))
+    marks.insert(file->path().string());
+  for (const SnapshotPtr& snapshot : found) {
+    for (const SnapshotEntry& file : snapshot->files) {
+      if (marks.contains(mark_of(id, file.digest))) volume.lost.insert(file.digest);
+      if (file.size > 0 && !core_.inventory().size_here(file.digest)) mark_lost(id, file.digest);
+    }
+  }
 }
 
-void Mounts::add(const std::string& id, MountRecord record, SnapshotPtr snapshot) {
-  Volume& volume = volumes_[id] = {std::move(record), nullptr, steady_now()};
-  if (!snapshot) return;
-  volume.snapshot = hold(std::move(snapshot));
-  for (const SnapshotEntry& file : volume.snapshot->files) {
-    if (file.size > 0 && !core_.inventory().size_here(file.digest)) volume.lost.insert(file.digest);
+void Mounts::set_snapshots(Volume& volume, std::vector<SnapshotPtr> snapshots) {
+  Inventory& inventory = core_.inventory();
+  for (const SnapshotPtr& snapshot : snapshots) {
+    for (const Digest& blob : snapshot->blobs()) inventory.hold(blob, cache::Hold::mount);
   }
+  for (const SnapshotPtr& snapshot : std::exchange(volume.snapshots, std::move(snapshots))) {
+    for (const Digest& blob : snapshot->blobs()) {
+      inventory.touch(core_.now(), blob);  // waggled has not seen the reads through the mount
+      inventory.release_hold(core_.now(), blob, cache::Hold::mount);
+    }
+  }
+}
+
+bool Mounts::mark_lost(const std::string& id, const Digest& digest) {
+  if (!volumes_.at(id).lost.insert(digest).second) return false;
+  post_task(ordered(), [path = mark_of(id, digest)] {
+    static_cast<void>(write_file_atomically(path, "", 0600));
+  });
+  return true;
+}
+
+std::vector<SnapshotPtr> Mounts::shown_at(const std::string& directory) const {
+  for (const auto& [id, volume] : volumes_) {
+    if (volume.is_shown && volume.record.directory == directory) return volume.snapshots;
+  }
+  return {};
 }
 
 VolumeTree Mounts::volume_tree(const std::string& id) const {
   const Volume& volume = volumes_.at(id);
-  return {store_, tree_of(id), volume.snapshot, volume.record.layout,
+  return {store_, tree_of(id), volume.snapshots, volume.record.layout,
           [this] { return is_stopping_.load(); }};
 }
 
 std::set<std::string> Mounts::snapshot_ids() const {
   std::set<std::string> ids;
-  for (const auto& [id, volume] : volumes_) ids.insert(volume.record.snapshot_id);
+  for (const auto& [id, volume] : volumes_) {
+    for (const std::string& snapshot : volume.record.snapshot_ids()) ids.insert(snapshot);
+  }
   return ids;
 }
 
-asio::awaitable<Mounts::Created> Mounts::create(SnapshotPtr snapshot, MountRequest request) {
+asio::awaitable<Mounts::Created> Mounts::create(std::vector<SnapshotPtr> snapshots,
+                                                MountRequest request) {
   co_await sweep();
   Created created;
-  const std::string snapshot_id = snapshot->id();
+  const std::vector<std::string> ids = record_for(snapshots, request).snapshot_ids();
+  const auto is_same = [](const SnapshotPtr& a, const SnapshotPtr& b) {
+    return a->has_same_files(*b);
+  };
   for (auto& [id, volume] : volumes_) {
     const MountRecord& record = volume.record;
-    if (record.directory != request.directory || record.snapshot_id != snapshot_id ||
-        record.layout != request.layout || record.is_ending() || volume.created == TimePoint::max())
+    if (record.directory != request.directory || record.layout != request.layout ||
+        record.is_ending() || volume.is_unmounted || volume.created == TimePoint::max())
       continue;
-    if (!volume.snapshot) volume.snapshot = hold(snapshot);
+    if (record.snapshot_ids() == ids && volume.snapshots.size() < ids.size())
+      set_snapshots(volume, snapshots);
+    if (!std::ranges::equal(volume.snapshots, snapshots, is_same)) continue;
     volume.created = steady_now();
     created.id = id;
   }
   const bool is_new = created.id.empty();
   if (is_new) {
-    created = co_await build(snapshot, request);
+    created = co_await build(snapshots, request);
   } else {
     const std::string id = created.id;
     created = co_await fill(id, false);
   }
   if (created.id.empty() || !request.place) co_return created;
-  created.problem = co_await attach(created.id, *request.place);
+  created.problem = co_await attach(created.id, *request.place, request.replaces);
   if (created.problem.empty()) co_return created;
   if (is_new) co_await release(created.id);
   created.id.clear();
   co_return created;
 }
 
-asio::awaitable<Mounts::Created> Mounts::build(SnapshotPtr snapshot, MountRequest request) {
+asio::awaitable<Mounts::Created> Mounts::build(std::vector<SnapshotPtr> snapshots,
+                                               MountRequest request) {
   if (volumes_.size() >= mounts_max)
     co_return Created{"", "this node has the limit of 4096 mounts; see `waggle mount`"};
   // Whoever can guess the id could read the files.
   std::array<std::byte, volume_id_bytes> random{};
   randombytes_buf(random.data(), random.size());
   const std::string id = to_hex(random);
-  add(id, {request.directory, request.layout, snapshot->id()}, snapshot);
-  volumes_.at(id).created = TimePoint::max();  // until the tree is whole
+  Volume& volume = volumes_[id] = {record_for(snapshots, request), {}};
+  volume.created = TimePoint::max();  // until the tree is whole
+  set_snapshots(volume, std::move(snapshots));
   co_return co_await fill(id, true);
 }
 
 asio::awaitable<Mounts::Created> Mounts::fill(std::string id, bool is_new) {
-  const SnapshotPtr snapshot = volumes_.at(id).snapshot;
+  const std::vector<SnapshotPtr> snapshots = volumes_.at(id).snapshots;
   LocalBlobs& local = content_.local_blobs();
   std::map<Digest, cache::BlobHandle> foreign;
-  for (const SnapshotEntry& file : snapshot->files) {
-    if (file.size == 0 || core_.inventory().catalog().find_blob(file.digest) != nullptr) continue;
-    auto blob = co_await local.open_later(file.digest);
-    if (blob) foreign[file.digest] = std::move(blob);
+  for (const SnapshotPtr& snapshot : snapshots) {
+    for (const SnapshotEntry& file : snapshot->files) {
+      if (file.size == 0 || core_.inventory().catalog().find_blob(file.digest) != nullptr) continue;
+      auto blob = co_await local.open_later(file.digest);
+      if (blob) foreign[file.digest] = std::move(blob);
+    }
   }
   if (!volumes_.contains(id)) co_return Created{"", "the mount was ended meanwhile"};
   const std::function<VolumeTree::Outcome()> job =
-      [tree = volume_tree(id), foreign, directory = directory_, folder = folder_of(id)] {
+      [tree = volume_tree(id), foreign, snapshots, directory = directory_, folder = folder_of(id)] {
         if (::mkdir(directory.c_str(), 0711) == 0) ::chmod(directory.c_str(), 0711);
         if (::mkdir(folder.c_str(), 0700) == 0) ::chmod(folder.c_str(), closed_folder_mode);
+        // Without a spare copy, one damaged file would cost the mount its name and its holds.
+        for (const SnapshotPtr& snapshot : snapshots)
+          static_cast<void>(
+              write_file_atomically(folder + "/" + snapshot->id(), snapshot->encode(), 0600));
         return tree.build(foreign);
       };
   // Two callers may repeat a mount at once.
@@ -231,20 +354,26 @@ asio::awaitable<Mounts::Created> Mounts::fill(std::string id, bool is_new) {
                     !outcome.damaged.empty()};
 }
 
-asio::awaitable<std::string> Mounts::attach(std::string id, WarmDirectory place) {
+asio::awaitable<std::string> Mounts::attach(std::string id, WarmDirectory place, bool replaces) {
   const auto volume = volumes_.find(id);
   const std::string earlier = volume == volumes_.end() ? "" : volume->second.record.kind;
   std::string problem = co_await confirm(id, "link");
   if (!problem.empty()) co_return problem;
+  std::map<std::string, std::string> rivals;  // their trees, by id
+  for (const auto& [other, its] : volumes_) {
+    if (replaces && its.record.directory == place.path()) rivals[other] = tree_of(other);
+  }
   using Attached = std::pair<std::string, std::string>;  // the kind, or the problem
-  const std::function<Attached()> job = [place, earlier, tree = tree_of(id)] {
+  const std::function<Attached()> job = [place, earlier, rivals, tree = tree_of(id)] {
     const auto point = mirror::MountPoint::open_below(place.root, place.relative,
                                                       mirror::MountPoint::Parents::create);
     if (!point) return Attached("", point.error().message);
     if (point->shows(tree)) return Attached(earlier.empty() ? "link" : earlier, "");
     if (const std::string warning = point->exposure_warning(); !warning.empty())
       logger(LogModule::cache).warn("{}", loggable(warning));
-    const auto kind = point->attach(tree);
+    const bool shows_rival =
+        std::ranges::any_of(rivals, [&](const auto& rival) { return point->shows(rival.second); });
+    const auto kind = shows_rival ? point->replace(tree) : point->attach(tree, !rivals.empty());
     return kind ? Attached(*kind, "") : Attached("", kind.error().message);
   };
   const Attached attached = co_await result_on(ordered(), job);
@@ -254,17 +383,13 @@ asio::awaitable<std::string> Mounts::attach(std::string id, WarmDirectory place)
 
 asio::awaitable<std::string> Mounts::confirm(std::string id, std::string kind) {
   const auto volume = volumes_.find(id);
-  if (volume == volumes_.end())
+  if (volume == volumes_.end() || volume->second.is_unmounted)
     co_return "waggled has no such volume: it was restarted, or the content was removed; mount it again";
   MountRecord& record = volume->second.record;
   std::string problem;
   // "detaching" is not written, so that a full disk does not prevent an unmount.
   if (std::exchange(record.kind, kind) != kind && kind != "detaching") {
-    if (kind == "detached") {
-      // To have seen the directory says nothing about the mounts that are left.
-      volume->second.was_seen = false;
-      record.parent_inode = 0;
-    }
+    if (kind == "detached") mark_detached(volume->second);
     note_boot(record);
     problem = co_await save(id);
   }
@@ -285,10 +410,7 @@ asio::awaitable<std::string> Mounts::save(std::string id) {
 asio::awaitable<void> Mounts::release(std::string id) {
   const auto volume = volumes_.extract(id);
   if (!volume) co_return;
-  if (const SnapshotPtr& snapshot = volume.mapped().snapshot) {
-    for (const Digest& blob : snapshot->blobs())
-      core_.inventory().release_hold(core_.now(), blob, cache::Hold::mount);
-  }
+  set_snapshots(volume.mapped(), {});
   const std::function<bool()> job = [record = record_of(id), folder = folder_of(id)] {
     ::unlink(record.c_str());
     VolumeTree::remove(folder);
@@ -297,20 +419,24 @@ asio::awaitable<void> Mounts::release(std::string id) {
   co_await run_blocking(ordered(), job);
 }
 
+asio::awaitable<void> Mounts::release_unconfirmed(std::string id) {
+  const auto volume = volumes_.find(id);
+  if (volume != volumes_.end() && volume->second.record.kind.empty()) co_await release(id);
+}
+
 asio::awaitable<void> Mounts::release_unless_shown(std::string id) {
-  auto volume = volumes_.find(id);
+  const auto volume = volumes_.find(id);
   if (volume == volumes_.end()) co_return;
-  if (volume->second.record.kind.empty()) co_return co_await release(id);
-  const std::function<MountSighting()> look = [id, tree = tree_of(id)] {
-    MountSighting sighting = MountWatch().look_at("", tree, id);
-    MountWatch::look_at_processes(sighting, id, std::nullopt);
-    return sighting;
-  };
-  const MountSighting sighting = co_await result_on(ordered(), look);
-  if (sighting.state != MountSighting::State::elsewhere) co_return co_await release(id);
-  static_cast<void>(co_await confirm(id, "detached"));
-  volume = volumes_.find(id);
-  if (volume != volumes_.end()) volume->second.was_seen = true;
+  volume->second.is_unmounted = true;
+  co_await sweep_until(content::no_deadline);
+}
+
+asio::awaitable<void> Mounts::release_at(std::string directory) {
+  for (auto& [id, volume] : volumes_) {
+    if (volume.record.directory == directory && volume.created != TimePoint::max())
+      volume.is_unmounted = true;
+  }
+  co_await sweep();
 }
 
 asio::awaitable<std::string> Mounts::unmount(WarmDirectory place) {
@@ -336,63 +462,46 @@ asio::awaitable<std::string> Mounts::unmount(WarmDirectory place) {
 }
 
 asio::awaitable<void> Mounts::sweep() {
-  if (volumes_.empty()) co_return;
+  return sweep_until(std::chrono::steady_clock::now() + mount_sweep_time_max);
+}
+
+asio::awaitable<void> Mounts::sweep_until(std::chrono::steady_clock::time_point deadline) {
+  if (volumes_.empty() && !is_sweeping_) co_return;
   mirror::CallbackGate<void> gate(executor_);
-  spawn(executor_, release_ended(), [done = gate.callback()] { done({}); });
-  static_cast<void>(co_await gate.wait(std::chrono::steady_clock::now() + mount_sweep_time_max));
+  next_sweep_.emplace_back([done = gate.callback()] { done({}); });
+  if (!std::exchange(is_sweeping_, true)) spawn(executor_, run_sweeps());
+  static_cast<void>(co_await gate.wait(deadline));
+}
+
+asio::awaitable<void> Mounts::run_sweeps() {
+  while (!next_sweep_.empty()) {
+    const auto waiters = std::exchange(next_sweep_, {});
+    co_await release_ended();
+    for (const auto& done : waiters) done();
+  }
+  is_sweeping_ = false;
 }
 
 asio::awaitable<void> Mounts::release_ended() {
-  using Sightings = std::map<std::string, MountSighting>;
-  struct Watched {
-    MountRecord record;
-    std::string tree;
-    bool was_seen = false;
-    std::optional<int> process;
-  };
   std::map<std::string, Watched> places;
-  for (const auto& [id, volume] : volumes_)
-    places[id] = {volume.record, tree_of(id), volume.was_seen, volume.process};
-  const std::function<Sightings()> look = [places] {
-    const MountWatch watch;
-    Sightings sightings;
-    for (const auto& [id, place] : places) {
-      MountSighting sighting = watch.look_at(place.record.directory, place.tree, id);
-      const bool may_end = is_visible(place.was_seen, place.record, sighting);
-      if (may_end || place.record.kind == "detached")
-        MountWatch::look_at_processes(sighting, id, place.process);
-      sightings[id] = sighting;
-    }
-    return sightings;
-  };
+  for (const auto& [id, volume] : volumes_) places[id] = {volume, tree_of(id)};
+  const std::function<Sightings()> look = [places] { return look_at_all(places); };
   const TimePoint looked_at = steady_now();
   const Sightings sightings = co_await result_on(ordered(), look);
   std::vector<std::string> ended;
   std::vector<std::string> changed;
   for (const auto& [id, sighting] : sightings) {
+    const Volume& before = places.at(id).volume;
     const auto found = volumes_.find(id);
-    if (found == volumes_.end() || found->second.record.kind != places.at(id).record.kind) continue;
-    Volume& volume = found->second;
-    volume.process = sighting.process;
-    std::uint64_t& parent = volume.record.parent_inode;
-    const bool is_detached = volume.record.kind == "detached";
-    if (volume.record.kind.empty()) {
-      if (volume.created < looked_at - unconfirmed_time_max) ended.push_back(id);
-    } else if (volume.record.kind == "detaching") {
+    if (found == volumes_.end() || found->second.record.kind != before.record.kind ||
+        found->second.is_unmounted != before.is_unmounted)
       continue;
-    } else if (sighting.state == MountSighting::State::elsewhere) {
-      volume.was_seen = volume.was_seen || is_detached;
-    } else if (sighting.state == MountSighting::State::shown && !is_detached) {
-      volume.was_seen = true;
-      if (std::exchange(parent, sighting.parent_inode) != sighting.parent_inode)
-        changed.push_back(id);
-    } else if (sighting.state == MountSighting::State::absent &&
-               is_visible(places.at(id).was_seen, places.at(id).record, sighting)) {
-      logger(LogModule::cache)
-          .info("{} is no longer mounted; its files may be evicted again",
-                loggable(volume.record.directory));
-      ended.push_back(id);
-    }
+    const bool was_visible = is_visible(before.was_seen, before.record, sighting);
+    const VolumeVerdict verdict = judge_volume(found->second, sighting, was_visible, looked_at);
+    if (verdict == VolumeVerdict::save) changed.push_back(id);
+    if (verdict != VolumeVerdict::release) continue;
+    found->second.is_unmounted = true;  // nobody may take it up while the others are removed
+    ended.push_back(id);
   }
   for (const std::string& id : ended) co_await release(id);
   for (const std::string& id : changed) {
@@ -402,16 +511,17 @@ asio::awaitable<void> Mounts::release_ended() {
 
 void Mounts::note_lost(const Digest& digest) {
   for (auto& [id, volume] : volumes_) {
-    if (!volume.snapshot) continue;
-    const auto file = std::ranges::find(volume.snapshot->files, digest, &SnapshotEntry::digest);
-    if (file == volume.snapshot->files.end() || !volume.lost.insert(digest).second) continue;
-    logger(LogModule::cache)
-        .error("{} in {} may have wrong bytes; {}", loggable(file->path),
-               loggable(volume.record.directory),
-               is_repairable(volume.record)
-                   ? "it is replaced from a peer, or else after `waggle warm " +
-                         loggable(exact_name_of(*volume.snapshot)) + "`"
-                   : "delete its pod, so that it mounts again");
+    for (const SnapshotPtr& snapshot : volume.snapshots) {
+      const auto file = std::ranges::find(snapshot->files, digest, &SnapshotEntry::digest);
+      if (file == snapshot->files.end() || !mark_lost(id, digest)) continue;
+      logger(LogModule::cache)
+          .error("{} in {} may have wrong bytes; {}", loggable(file->path),
+                 loggable(volume.record.directory),
+                 is_repairable(volume.record)
+                     ? "it is replaced from a peer, or else after `waggle warm " +
+                           loggable(exact_name_of(*snapshot)) + "`"
+                     : "delete its pod, so that it mounts again");
+    }
   }
 }
 
@@ -434,14 +544,17 @@ asio::awaitable<void> Mounts::repair(std::string id) {
   const VolumeTree::Outcome outcome = co_await result_on(threads(), job);
   const auto volume = volumes_.find(id);
   if (volume == volumes_.end() || !outcome.problem.empty()) co_return;
-  for (const Digest& digest : back) volume->second.lost.erase(digest);
+  for (const Digest& digest : back) {
+    volume->second.lost.erase(digest);
+    post_task(ordered(), [path = mark_of(id, digest)] { ::unlink(path.c_str()); });
+  }
   logger(LogModule::cache)
       .info("repaired {}; processes that had its files open must open them again",
             loggable(volume->second.record.directory));
 }
 
 asio::awaitable<void> Mounts::run_upkeep() {
-  co_await release_ended();
+  co_await sweep_until(content::no_deadline);
   std::vector<std::string> damaged;
   for (const auto& [id, volume] : volumes_) {
     if (!volume.lost.empty() && is_repairable(volume.record)) damaged.push_back(id);

@@ -31,6 +31,7 @@ struct MountRequest {
   std::string layout;
   /// Set: waggled attaches the tree itself. Otherwise the caller does, and calls confirm().
   std::optional<WarmDirectory> place{};
+  bool replaces = false;  ///< a mount that the directory shows
 };
 
 /// All calls on the executor's thread.
@@ -42,11 +43,13 @@ class Mounts {
 
   struct Volume {
     MountRecord record;
-    SnapshotPtr snapshot;  ///< null if its file was lost
+    std::vector<SnapshotPtr> snapshots;  ///< without those whose files were lost
     TimePoint created{};
     bool was_seen = false;    ///< in this run; of a detached volume, one of its other mounts
     std::set<Digest> lost{};  ///< blobs that have left the cache, so that their files may be wrong
     std::optional<int> process{};  ///< that had another mount of it at the last look
+    bool is_shown = false;         ///< by its directory, at the last look
+    bool is_unmounted = false;     ///< by its user; the next look releases or detaches it
   };
   struct Created {
     std::string id;  ///< empty after a problem
@@ -62,17 +65,21 @@ class Mounts {
   Mounts& operator=(const Mounts&) = delete;
 
   /// Blocks. @pre the catalog is restored, and nothing has been evicted yet
-  void load(const Snapshots& snapshots);
-  /// Returns the existing volume if it has the same directory, snapshot and layout, after it has
+  void load(Snapshots& snapshots);
+  /// Returns the existing volume if it has the same directory, files and layout, after it has
   /// undone any changes to its tree.
-  [[nodiscard]] boost::asio::awaitable<Created> create(SnapshotPtr snapshot, MountRequest request);
+  [[nodiscard]] boost::asio::awaitable<Created> create(std::vector<SnapshotPtr> snapshots,
+                                                       MountRequest request);
   /// Makes the volume outlast waggled. Call it before the tree is attached, and again afterwards.
   /// @param kind  see MountRecord  @return the problem, or empty
   [[nodiscard]] boost::asio::awaitable<std::string> confirm(std::string id, std::string kind);
   /// Ends the holds at once, and removes the tree. Does nothing for an unknown id.
   boost::asio::awaitable<void> release(std::string id);
+  boost::asio::awaitable<void> release_unconfirmed(std::string id);
   /// Releases the volume, unless waggled sees a mount of it. It is then kept until that has ended.
   boost::asio::awaitable<void> release_unless_shown(std::string id);
+  /// The same for all volumes of a directory, in the background if that takes over 2 s.
+  boost::asio::awaitable<void> release_at(std::string directory);
   /// Detaches and releases what waggled has attached. @return the problem, or empty
   [[nodiscard]] boost::asio::awaitable<std::string> unmount(WarmDirectory place);
   /// Releases the volumes whose mounts were ended by other means. Returns within 2 s.
@@ -82,6 +89,8 @@ class Mounts {
 
   /// By id.
   [[nodiscard]] const std::map<std::string, Volume>& all() const { return volumes_; }
+  /// As of the last sweep. Empty if waggled has seen no mount there.
+  [[nodiscard]] std::vector<SnapshotPtr> shown_at(const std::string& directory) const;
   [[nodiscard]] std::set<std::string> snapshot_ids() const;
   [[nodiscard]] std::string tree_of(const std::string& id) const { return folder_of(id) + "/tree"; }
 
@@ -92,15 +101,24 @@ class Mounts {
     return folder_of(id) + ".mount";
   }
   [[nodiscard]] VolumeTree volume_tree(const std::string& id) const;
-  /// @return `snapshot`, whose blobs are now held
-  [[nodiscard]] SnapshotPtr hold(SnapshotPtr snapshot);
-  void add(const std::string& id, MountRecord record, SnapshotPtr snapshot);
+  /// An empty file that says that the volume's copy of the blob may be wrong.
+  [[nodiscard]] std::string mark_of(const std::string& id, const Digest& blob) const {
+    return folder_of(id) + "/damaged-" + blob.hex();
+  }
+  void restore(const std::string& id, const MountRecord& record, Snapshots& snapshots);
+  /// Moves the volume's holds to these snapshots.
+  void set_snapshots(Volume& volume, std::vector<SnapshotPtr> snapshots);
+  /// @return whether the mark is new
+  bool mark_lost(const std::string& id, const Digest& digest);
   void note_lost(const Digest& digest);
-  boost::asio::awaitable<Created> build(SnapshotPtr snapshot, MountRequest request);
+  boost::asio::awaitable<Created> build(std::vector<SnapshotPtr> snapshots, MountRequest request);
   /// Makes the volume's tree match its snapshot. @param is_new  nobody uses the tree yet
   boost::asio::awaitable<Created> fill(std::string id, bool is_new);
-  boost::asio::awaitable<std::string> attach(std::string id, WarmDirectory place);
+  boost::asio::awaitable<std::string> attach(std::string id, WarmDirectory place, bool replaces);
   boost::asio::awaitable<std::string> save(std::string id);
+  /// Waits for a sweep that begins after this call. All callers of that time share it.
+  boost::asio::awaitable<void> sweep_until(std::chrono::steady_clock::time_point deadline);
+  boost::asio::awaitable<void> run_sweeps();
   boost::asio::awaitable<void> release_ended();
   boost::asio::awaitable<void> repair(std::string id);
   boost::asio::awaitable<void> run_upkeep();
@@ -115,6 +133,8 @@ class Mounts {
   cache::StorePaths store_;
   std::string directory_;
   std::map<std::string, Volume> volumes_;
+  std::vector<std::function<void()>> next_sweep_;  ///< its waiters
+  bool is_sweeping_ = false;
   bool is_in_upkeep_ = false;
   std::atomic<bool> is_stopping_ = false;
   std::unique_ptr<boost::asio::thread_pool> threads_;

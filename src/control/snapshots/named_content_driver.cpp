@@ -170,7 +170,8 @@ std::vector<NameRow> NamedContent::rows(bool with_holders) {
   observe_images();
   std::set<std::string> mounted;
   for (const auto& [id, volume] : mounts_.all()) {
-    if (!volume.record.kind.empty()) mounted.insert(volume.record.snapshot_id);
+    if (volume.record.kind.empty()) continue;
+    for (const std::string& snapshot : volume.record.snapshot_ids()) mounted.insert(snapshot);
   }
   std::vector<NameRow> rows;
   auto bare_pins = pins_.images();

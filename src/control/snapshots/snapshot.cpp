@@ -13,6 +13,8 @@ namespace {
 
 constexpr std::string_view snapshot_file_header = "waggle-snapshot-1\n";
 constexpr std::string_view mount_file_header = "waggle-mount-1\n";
+/// Only for a mount of several snapshots, so that release 0.3.0 can read all others.
+constexpr std::string_view joint_mount_file_header = "waggle-mount-2\n";
 
 std::string checked_file(std::string_view header, const MsgWriter& body) {
   Bytes checksum;
@@ -71,6 +73,14 @@ bool Snapshot::has_packs() const {
   return pin.name.starts_with("s3://") && std::ranges::count(parts, "", &SnapshotEntry::path) > 0;
 }
 
+bool Snapshot::has_same_files(const Snapshot& other) const {
+  return id() == other.id() ||
+         (pin.name == other.pin.name && version == other.version && selection == other.selection &&
+          std::ranges::equal(files, other.files, [](const auto& a, const auto& b) {
+            return a.path == b.path && a.digest == b.digest;
+          }));
+}
+
 std::vector<Digest> Snapshot::blobs() const {
   std::vector<Digest> digests;
   for (const auto* entries : {&files, &parts}) {
@@ -116,15 +126,28 @@ std::optional<Snapshot> Snapshot::decode(std::string_view file) {
   return in.done() ? std::optional(std::move(snapshot)) : std::nullopt;
 }
 
+std::vector<std::string> MountRecord::snapshot_ids() const {
+  std::vector<std::string> ids{snapshot_id};
+  ids.insert(ids.end(), further_ids.begin(), further_ids.end());
+  return ids;
+}
+
 std::string MountRecord::encode() const {
   MsgWriter out;
-  out.array(7).str(directory).str(layout).str(snapshot_id).str(kind).str(boot_id);
+  out.array(7 + further_ids.size())
+      .str(directory)
+      .str(layout)
+      .str(snapshot_id)
+      .str(kind)
+      .str(boot_id);
   out.uint(uptime_seconds).uint(parent_inode);
-  return checked_file(mount_file_header, out);
+  for (const std::string& id : further_ids) out.str(id);
+  return checked_file(further_ids.empty() ? mount_file_header : joint_mount_file_header, out);
 }
 
 std::optional<MountRecord> MountRecord::decode(std::string_view file) {
-  MsgReader in = checked_body(mount_file_header, file);
+  const bool is_joint = file.starts_with(joint_mount_file_header);
+  MsgReader in = checked_body(is_joint ? joint_mount_file_header : mount_file_header, file);
   MountRecord record;
   record.directory = in.str();
   record.layout = in.str();
@@ -133,6 +156,7 @@ std::optional<MountRecord> MountRecord::decode(std::string_view file) {
   record.boot_id = in.str();
   record.uptime_seconds = in.uint();
   record.parent_inode = in.uint();
+  while (is_joint && in.ok() && in.remaining() > 0) record.further_ids.emplace_back(in.str());
   return in.done() ? std::optional(std::move(record)) : std::nullopt;
 }
 

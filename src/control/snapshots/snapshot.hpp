@@ -43,6 +43,8 @@ struct Snapshot {
   [[nodiscard]] std::string id() const;
   /// True if some parts are packs of small objects. Those have no path.
   [[nodiscard]] bool has_packs() const;
+  /// True if a mount of the other would show the same, though a URL's signature may differ.
+  [[nodiscard]] bool has_same_files(const Snapshot& other) const;
   /// Each once, in order, without that of no bytes.
   [[nodiscard]] std::vector<Digest> blobs() const;
 
@@ -63,8 +65,10 @@ struct MountRecord {
   std::uint64_t uptime_seconds = 0;  ///< of the machine
   /// Of the directory's parent, once waggled has seen the mount itself; else 0.
   std::uint64_t parent_inode = 0;
+  std::vector<std::string> further_ids{};  ///< of the snapshots of --with
   bool operator==(const MountRecord&) const = default;
 
+  [[nodiscard]] std::vector<std::string> snapshot_ids() const;
   [[nodiscard]] bool is_ending() const { return kind == "detaching" || kind == "detached"; }
   [[nodiscard]] std::string encode() const;
   [[nodiscard]] static std::optional<MountRecord> decode(std::string_view file);

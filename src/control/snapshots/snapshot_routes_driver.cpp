@@ -2,11 +2,13 @@
 #include "control/snapshots/snapshot_routes_driver.hpp"
 
 #include "base/files/json_text.hpp"
+#include "base/text.hpp"
 #include "config/config.hpp"
 #include "control/admin/admin_server_driver.hpp"
 #include "control/admin/admin_service_driver.hpp"
 #include "control/commands/node_selector.hpp"
 #include "control/jobs/cache_jobs_driver.hpp"
+#include "control/jobs/content_jobs_driver.hpp"
 #include "mirror/content_name.hpp"
 
 #include <nlohmann/json.hpp>
@@ -25,16 +27,26 @@ constexpr std::string_view names_route = "/api/v1/names";
 MountJson mount_json(const Mounts& mounts, const std::string& id, bool shows_path) {
   const Mounts::Volume& volume = mounts.all().at(id);
   const Snapshot snapshot_lost;
-  const Snapshot& snapshot = volume.snapshot ? *volume.snapshot : snapshot_lost;
+  const Snapshot& snapshot = volume.snapshots.empty() ? snapshot_lost : *volume.snapshots.front();
+  std::uint64_t bytes = 0;
+  std::size_t files = 0;
+  MountJson with = MountJson::array();
+  for (const SnapshotPtr& one : volume.snapshots) {
+    bytes += one->bytes;
+    files += one->files.size();
+    if (one.get() != &snapshot)
+      with.push_back({{"name", one->pin.name}, {"version", one->version}});
+  }
   MountJson json = {{"directory", volume.record.directory},
                     {"name", snapshot.pin.name},
                     {"version", snapshot.version},
                     {"selection", snapshot.selection},
                     {"layout", volume.record.layout},
                     {"kind", volume.record.kind},
-                    {"bytes", snapshot.bytes},
-                    {"files", snapshot.files.size()},
+                    {"bytes", bytes},
+                    {"files", files},
                     {"damaged_files", volume.lost.size()}};
+  if (!with.empty()) json["with"] = with;
   if (shows_path) json.update({{"volume", id}, {"path", mounts.tree_of(id)}});
   return json;
 }
@@ -63,6 +75,8 @@ SnapshotRoutes::SnapshotRoutes(const asio::any_io_executor& executor, const Deps
   };
   add("GET", "/api/v1/cluster", Access::read, &SnapshotRoutes::show_reports);
   add("GET", names_route, Access::read, &SnapshotRoutes::show_reports);
+  add("GET", "/api/v1/jobs", Access::read, &SnapshotRoutes::list_jobs);
+  add("DELETE", "/api/v1/jobs", Access::admin, &SnapshotRoutes::cancel_job);
   add("GET", "/api/v1/mounts", Access::read, &SnapshotRoutes::list_mounts);
   add("POST", "/api/v1/mounts", Access::admin, &SnapshotRoutes::change_mount);
   add("DELETE", "/api/v1/mounts", Access::admin, &SnapshotRoutes::change_mount);
@@ -119,7 +133,9 @@ SnapshotRoutes::Answer SnapshotRoutes::list_mounts(const ops::ApiRequest* reques
   MountJson list = MountJson::array();
   for (const auto& [id, volume] : mounts.all()) {
     if (volume.record.kind.empty() ||
-        (volume.snapshot && request->redact.hides_name(volume.snapshot->pin.name)))
+        std::ranges::any_of(volume.snapshots, [&](const SnapshotPtr& one) {
+          return request->redact.hides_name(one->pin.name);
+        }))
       continue;
     list.push_back(mount_json(mounts, id, request->access == ops::ApiRequest::Access::admin));
   }
@@ -138,6 +154,15 @@ SnapshotRoutes::Answer SnapshotRoutes::change_mount(const ops::ApiRequest* reque
     co_return ops::api_error(
         400, "NOT_BEGUN",
         "the parameter 'kind' must be bind, link, overlay, detaching or detached");
+  const std::string directory = request->parameter("directory").value_or("");
+  if (request->method == "DELETE" && !directory.empty()) {
+    deps_.jobs.cancel_mounts_at(directory);
+    co_await mounts.release_at(directory);
+    const bool is_released = std::ranges::none_of(mounts.all(), [&](const auto& entry) {
+      return entry.second.record.directory == directory;
+    });
+    co_return ops::api_json({{"released", is_released}});
+  }
   if (request->method == "DELETE") {
     const bool existed = mounts.all().contains(id);
     co_await mounts.release_unless_shown(id);
@@ -148,6 +173,39 @@ SnapshotRoutes::Answer SnapshotRoutes::change_mount(const ops::ApiRequest* reque
     co_return ops::api_json(mount_json(mounts, id, true));
   co_return ops::api_error(409, "NOT_DONE",
                            problem.empty() ? "the mount was ended meanwhile" : problem);
+}
+
+SnapshotRoutes::Answer SnapshotRoutes::list_jobs(const ops::ApiRequest* request) {
+  MountJson list = MountJson::array();
+  for (const auto& [id, job] : deps_.jobs.table().all()) {
+    const ops::NodeCommand& command = job.command;
+    const auto is_hidden = [&](const std::string& name) {
+      return request->redact.hides_name(name);
+    };
+    // Only the operator may see the digests that rm and bench name.
+    const bool is_shown =
+        request->access == ops::ApiRequest::Access::admin ||
+        ((command.verb == "warm" || command.verb == "mount") && !is_hidden(command.shown_what()) &&
+         std::ranges::none_of(command.with, is_hidden));
+    if (!job.is_open() || !is_shown) continue;
+    list.push_back({{"id", std::to_string(id)},
+                    {"verb", command.verb},
+                    {"name", command.shown_what()},
+                    {"directory", command.mount.empty() ? command.to : command.mount}});
+    ops::add_progress(list.back(), job.progress->at(steady_now()));
+  }
+  co_return ops::api_json({{"jobs", list}});
+}
+
+SnapshotRoutes::Answer SnapshotRoutes::cancel_job(const ops::ApiRequest* request) {
+  unsigned long long id = 0;
+  if (!mirror::parse_decimal(request->parameter("id").value_or(""), id))
+    co_return ops::api_error(400, "NOT_BEGUN", "a job's id is a number; `waggle jobs` lists them");
+  const bool is_unwanted = request->parameter("leave") != "true" || deps_.jobs.leave(id);
+  std::string problem;
+  if (is_unwanted) problem = co_await deps_.jobs.cancel(id, "canceled by an operator");
+  if (!problem.empty()) co_return ops::api_error(409, "NOT_DONE", problem);
+  co_return ops::api_json({{"id", std::to_string(id)}, {"canceled", is_unwanted}});
 }
 
 }  // namespace waggle::node

@@ -1,4 +1,5 @@
-// The ops API's routes for content by name, for mounts, and for the figures of the whole cluster.
+// The ops API's routes for content by name, for mounts and jobs, and for the figures of the whole
+// cluster.
 #pragma once
 
 #include "control/reports/cluster_reports_driver.hpp"
@@ -12,6 +13,7 @@ namespace waggle::node {
 class AdminServer;
 class AdminService;
 class CacheJobs;
+class ContentJobs;
 struct Config;
 
 /// All calls on the executor's thread.
@@ -23,6 +25,7 @@ class SnapshotRoutes {
     CoreLoop& core;
     RandomSource& random;
     CacheJobs& cache;
+    ContentJobs& jobs;
     AdminService& service;
   };
 
@@ -37,6 +40,8 @@ class SnapshotRoutes {
   Answer show_reports(const ops::ApiRequest* request);
   Answer list_mounts(const ops::ApiRequest* request);
   Answer change_mount(const ops::ApiRequest* request);
+  Answer list_jobs(const ops::ApiRequest* request);
+  Answer cancel_job(const ops::ApiRequest* request);
 
   Deps deps_;
   ClusterReports reports_;

@@ -39,17 +39,21 @@ Snapshots::Snapshots(const boost::asio::any_io_executor& disk, std::string direc
       pins_(pins),
       lookups_(lookups) {}
 
-void Snapshots::load() {
+SnapshotPtr Snapshots::load_file(const std::string& path) {
   constexpr std::size_t file_bytes_max = 1024 * limits::MiB;
+  const auto text = read_file(path, file_bytes_max, PipeTimeouts{});
+  auto snapshot = text ? Snapshot::decode(*text) : std::nullopt;
+  if (!snapshot) return nullptr;
+  const std::string id = snapshot->id();
+  return snapshots_[id] = std::make_shared<const Snapshot>(*std::move(snapshot));
+}
+
+void Snapshots::load() {
   std::error_code error;
   for (std::filesystem::directory_iterator file(directory_, error), end; !error && file != end;
        file.increment(error)) {
     if (!mirror::is_lower_hex(file->path().filename().string(), 32)) continue;
-    const auto text = read_file(file->path(), file_bytes_max, PipeTimeouts{});
-    if (auto snapshot = text ? Snapshot::decode(*text) : std::nullopt) {
-      const std::string id = snapshot->id();
-      snapshots_[id] = std::make_shared<const Snapshot>(*std::move(snapshot));
-    } else {
+    if (!load_file(file->path())) {
       logger(LogModule::cache)
           .warn(
               "{} is damaged, or of a newer waggled; its blobs stay cached, and `waggle warm` "
@@ -150,6 +154,14 @@ SnapshotPtr Snapshots::newest(const std::function<bool(const Snapshot&)>& matche
     if ((!best || snapshot->created_ms > best->created_ms) && matches(*snapshot)) best = snapshot;
   }
   return best;
+}
+
+std::optional<Digest> Snapshots::offline_root(const std::string& image, bool prefers_pin) const {
+  const auto pinned = prefers_pin ? lookups_.last(mirror::pinned_name_of(image)) : std::nullopt;
+  if (pinned && pinned->size > 0) return pinned->digest;
+  const SnapshotPtr stored = newest([&](const Snapshot& other) { return other.pin.name == image; });
+  const auto digest = Digest::parse(stored ? stored->version : "");
+  return digest ? std::optional(*digest) : std::nullopt;
 }
 
 std::vector<SnapshotPtr> Snapshots::by_age() const {

@@ -40,6 +40,8 @@ class Snapshots {
 
   /// Blocks.
   void load();
+  /// Lists the snapshot in that file. Null if it cannot be read. Blocks.
+  SnapshotPtr load_file(const std::string& path);
   /// Lists it at once, and writes its file in the background. A failure to write is logged.
   void add(const SnapshotPtr& snapshot);
   /// Waits for the writes so far. @return whether the snapshot is on disk
@@ -62,6 +64,10 @@ class Snapshots {
   [[nodiscard]] SnapshotPtr find(const std::string& id) const;
   /// The one that was made last among those that match; null if there is none.
   [[nodiscard]] SnapshotPtr newest(const std::function<bool(const Snapshot&)>& matches) const;
+  /// The manifest that stands for an image's tag without its registry: that of this node's newest
+  /// snapshot, unless the cluster's pin is preferred and there is one.
+  [[nodiscard]] std::optional<Digest> offline_root(const std::string& image,
+                                                   bool prefers_pin) const;
   /// Costs O(its blobs).
   [[nodiscard]] State state_of(const Snapshot& snapshot) const;
 

@@ -27,7 +27,8 @@ int write_tree_file(const std::string& path, int source, std::string_view text =
   const Descriptor file(
       ::open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, tree_file_mode));
   if (!file.is_open() || ::fchmod(file.get(), tree_file_mode) != 0) return errno;
-  if (::write(file.get(), text.data(), text.size()) < 0) return errno;
+  const ssize_t written = ::write(file.get(), text.data(), text.size());
+  if (written != std::ssize(text)) return written < 0 ? errno : ENOSPC;
   for (off_t offset = 0; source >= 0;) {
     const ssize_t count = ::sendfile(file.get(), source, &offset, std::size_t{1} << 30U);
     if (count < 0 && errno != EINTR) return errno;
@@ -36,28 +37,25 @@ int write_tree_file(const std::string& path, int source, std::string_view text =
   return (source < 0 && text.empty()) || ::fdatasync(file.get()) == 0 ? 0 : errno;
 }
 
-void add_parents(std::set<std::string>& directories, const std::string& path) {
-  for (std::size_t end = path.find('/'); end != std::string::npos; end = path.find('/', end + 1))
-    directories.insert(path.substr(0, end));
-}
-
 }  // namespace
 
-// Source: huggingface_hub's page "Understand caching". Its clients accept plain files in
-// snapshots/.
-VolumeTree::VolumeTree(cache::StorePaths store, std::string root, SnapshotPtr snapshot,
-                       const std::string& layout, std::function<bool()> is_cancelled)
-    : store_(std::move(store)),
-      root_(std::move(root)),
-      snapshot_(std::move(snapshot)),
-      is_cancelled_(std::move(is_cancelled)) {
-  const auto model = mirror::ModelReference::parse(snapshot_->pin.name);
-  if (layout != "hf-cache" || !model) return;
-  const std::string folder = model->cache_folder();
-  prefix_ = folder + "/snapshots/" + snapshot_->version + "/";
-  blobs_ = folder + "/blobs/";
-  if (!model->revision.starts_with("main/")) refs_.insert(folder + "/refs/main");
-  if (!mirror::is_commit(model->revision)) refs_.insert(folder + "/refs/" + model->revision);
+VolumeLayout VolumeTree::read_layout() const {
+  using mirror::StoredListing;
+  VolumeLayout layout;
+  for (const SnapshotPtr& snapshot : snapshots_) {
+    if (!is_hub_cache_) {
+      layout.add_files(*snapshot);
+      continue;
+    }
+    std::optional<StoredListing> listing;
+    for (const auto& [name, blob] : snapshot->names) {
+      const auto text = read_file(store_.blob(blob.digest), StoredListing::bytes_max);
+      if (text && sha256_of(as_bytes(*text)) == blob.digest) listing = StoredListing::decode(*text);
+      if (listing) break;
+    }
+    layout.add_repository(*snapshot, listing);
+  }
+  return layout;
 }
 
 int VolumeTree::verify(const SnapshotEntry& file, const std::string& path) const {
@@ -107,21 +105,19 @@ void VolumeTree::note(Outcome& outcome, const SnapshotEntry& file, int number) {
     outcome.problem = "cannot mount " + mirror::quote_name(file.path) + ": " + cause;
 }
 
-std::string VolumeTree::prune(const std::set<std::string>& directories,
-                              std::set<std::string>& kept) const {
+std::string VolumeTree::prune(const VolumeLayout& layout, std::set<std::string>& kept) const {
   namespace fs = std::filesystem;
   if (::chmod(root_.c_str(), 0755) != 0) return {};
   kept.insert("");
-  std::map<std::string, const SnapshotEntry*> files;
-  for (const SnapshotEntry& file : snapshot_->files) files[prefix_ + file.path] = &file;
+  const std::map<std::string, const SnapshotEntry*> files(layout.files.begin(), layout.files.end());
   const auto is_right = [&](const std::string& name, fs::file_type type) {
     const std::string path = root_ + "/" + name;
     if (type == fs::file_type::directory)
-      return directories.contains(name) && ::chmod(path.c_str(), 0755) == 0;
+      return layout.directories.contains(name) && ::chmod(path.c_str(), 0755) == 0;
     if (type != fs::file_type::regular) return false;
-    if (refs_.contains(name)) {
-      const auto commit = read_file(path, snapshot_->version.size() + 1);
-      return commit && *commit == snapshot_->version;
+    if (const auto text = layout.texts.find(name); text != layout.texts.end()) {
+      const auto found = read_file(path, text->second.size() + 1);
+      return found && *found == text->second;
     }
     const auto file = files.find(name);
     return file != files.end() && (verify(*file->second, path) == 0 || is_cancelled_());
@@ -147,45 +143,42 @@ std::string VolumeTree::prune(const std::set<std::string>& directories,
 }
 
 VolumeTree::Outcome VolumeTree::build(const std::map<Digest, cache::BlobHandle>& foreign) const {
-  std::set<std::string> directories{""};
-  for (const SnapshotEntry& file : snapshot_->files) {
-    if (!mirror::is_safe_path(file.path))
-      return {mirror::quote_name(file.path) + " is not a safe relative path; exclude it"};
-    add_parents(directories, prefix_ + file.path);
+  const VolumeLayout layout = read_layout();
+  for (const auto& [name, file] : layout.files) {
+    if (!mirror::is_safe_path(file->path))
+      return {mirror::quote_name(file->path) + " is not a safe relative path; exclude it"};
   }
-  for (const std::string& ref : refs_) add_parents(directories, ref);
-  add_parents(directories, blobs_);
   std::set<std::string> kept;
-  Outcome outcome{prune(directories, kept)};
-  if (outcome.problem.empty()) outcome = add_missing(directories, kept, foreign);
-  for (const std::string& directory : directories)
+  Outcome outcome{prune(layout, kept)};
+  if (outcome.problem.empty()) outcome = add_missing(layout, kept, foreign);
+  for (const std::string& directory : layout.directories)
     ::chmod((root_ + "/" + directory).c_str(), tree_directory_mode);
   return outcome;
 }
 
 VolumeTree::Outcome VolumeTree::add_missing(
-    const std::set<std::string>& directories, const std::set<std::string>& kept,
+    const VolumeLayout& layout, const std::set<std::string>& kept,
     const std::map<Digest, cache::BlobHandle>& foreign) const {
   const auto failure = [](const std::string& path, int number) {
     return Outcome{"cannot create " + mirror::quote_name(path) + ": " +
                    std::generic_category().message(number)};
   };
-  for (const std::string& directory : directories) {
+  for (const std::string& directory : layout.directories) {
     const std::string path = root_ + "/" + directory;
     if (!kept.contains(directory) && ::mkdir(path.c_str(), 0700) != 0) return failure(path, errno);
   }
-  for (const std::string& ref : refs_) {
-    if (kept.contains(ref)) continue;
-    if (const int number = write_tree_file(root_ + "/" + ref, -1, snapshot_->version))
-      return failure(ref, number);
+  for (const auto& [name, text] : layout.texts) {
+    if (kept.contains(name)) continue;
+    if (const int number = write_tree_file(root_ + "/" + name, -1, text))
+      return failure(name, number);
   }
   Outcome outcome;
-  for (const SnapshotEntry& file : snapshot_->files) {
-    if (kept.contains(prefix_ + file.path)) continue;
-    const auto other = foreign.find(file.digest);
-    const int number = place(file, root_ + "/" + prefix_ + file.path,
-                             other == foreign.end() ? -1 : other->second->fd());
-    note(outcome, file, number);
+  for (const auto& [name, file] : layout.files) {
+    if (kept.contains(name)) continue;
+    const auto other = foreign.find(file->digest);
+    const int number =
+        place(*file, root_ + "/" + name, other == foreign.end() ? -1 : other->second->fd());
+    note(outcome, *file, number);
     if (number != 0 && number != EBADMSG) return outcome;
   }
   return outcome;
@@ -194,15 +187,16 @@ VolumeTree::Outcome VolumeTree::add_missing(
 VolumeTree::Outcome VolumeTree::relink(const std::set<Digest>& blobs) const {
   Outcome outcome;
   const std::string staged = root_ + ".new";
-  for (const SnapshotEntry& file : snapshot_->files) {
-    if (!blobs.contains(file.digest)) continue;
-    const std::filesystem::path path = root_ + "/" + prefix_ + file.path;
-    int number = place(file, staged, -1);
+  const VolumeLayout layout = read_layout();
+  for (const auto& [name, file] : layout.files) {
+    if (!blobs.contains(file->digest)) continue;
+    const std::filesystem::path path = root_ + "/" + name;
+    int number = place(*file, staged, -1);
     ::chmod(path.parent_path().c_str(), 0755);
     if (number == 0 && ::rename(staged.c_str(), path.c_str()) != 0) number = errno;
     ::chmod(path.parent_path().c_str(), tree_directory_mode);
     ::unlink(staged.c_str());
-    note(outcome, file, number);
+    note(outcome, *file, number);
   }
   return outcome;
 }

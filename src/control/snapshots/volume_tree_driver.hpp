@@ -4,7 +4,7 @@
 
 #include "cache/io/store_driver.hpp"
 #include "cache/store_paths.hpp"
-#include "control/snapshots/snapshot.hpp"
+#include "control/snapshots/volume_layout.hpp"
 
 #include <functional>
 #include <map>
@@ -21,10 +21,15 @@ class VolumeTree {
     std::set<Digest> damaged{};  ///< blobs whose files are missing or wrong
   };
 
-  /// @param layout  "hf-cache" needs a snapshot of the Hub
+  /// @param layout  "hf-cache" needs snapshots of the Hub
   /// @param is_cancelled  asked during long reads
-  VolumeTree(cache::StorePaths store, std::string root, SnapshotPtr snapshot,
-             const std::string& layout, std::function<bool()> is_cancelled);
+  VolumeTree(cache::StorePaths store, std::string root, std::vector<SnapshotPtr> snapshots,
+             const std::string& layout, std::function<bool()> is_cancelled)
+      : store_(std::move(store)),
+        root_(std::move(root)),
+        snapshots_(std::move(snapshots)),
+        is_hub_cache_(layout == "hf-cache"),
+        is_cancelled_(std::move(is_cancelled)) {}
 
   /// Of an existing tree it keeps what is right, and removes or replaces the rest. A blob that
   /// something has written to since it was verified is verified again.
@@ -35,26 +40,23 @@ class VolumeTree {
   static void remove(const std::string& root);
 
  private:
+  [[nodiscard]] VolumeLayout read_layout() const;
   /// @return 0, an errno, or EBADMSG if the bytes are wrong
   [[nodiscard]] int place(const SnapshotEntry& file, const std::string& path, int foreign) const;
   [[nodiscard]] int verify(const SnapshotEntry& file, const std::string& path) const;
   /// Removes all that does not belong into the tree, and makes its directories writable.
-  /// @param directories, kept  paths below the root; `kept` gets those that are left
+  /// @param kept  gets the paths below the root that are left
   /// @return the problem, or empty
-  [[nodiscard]] std::string prune(const std::set<std::string>& directories,
-                                  std::set<std::string>& kept) const;
-  [[nodiscard]] Outcome add_missing(const std::set<std::string>& directories,
-                                    const std::set<std::string>& kept,
+  [[nodiscard]] std::string prune(const VolumeLayout& layout, std::set<std::string>& kept) const;
+  [[nodiscard]] Outcome add_missing(const VolumeLayout& layout, const std::set<std::string>& kept,
                                     const std::map<Digest, cache::BlobHandle>& foreign) const;
   static void note(Outcome& outcome, const SnapshotEntry& file, int number);
 
   cache::StorePaths store_;
   std::string root_;
-  SnapshotPtr snapshot_;
+  std::vector<SnapshotPtr> snapshots_;
+  bool is_hub_cache_;
   std::function<bool()> is_cancelled_;
-  std::string prefix_;          ///< of the files' paths below the root
-  std::set<std::string> refs_;  ///< files that hold the commit
-  std::string blobs_;           ///< an empty directory that the Hub's clients expect
 };
 
 }  // namespace waggle::node

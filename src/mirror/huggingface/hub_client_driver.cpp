@@ -67,6 +67,11 @@ bool is_immutable(const HubRoute& route) {
   return is_commit(route.revision) && (route.kind == HubRoute::Kind::file || is_plain_tree);
 }
 
+/// As a proxy sends it in the Hub's place.
+bool is_web_page(const UpstreamHead& head) {
+  return head.status == 200 && head.content_type.starts_with("text/html");
+}
+
 bool lacks_body(const Result<HubAnswer>& answer) {
   return answer && !answer->body && answer->record.status == 200;
 }
@@ -120,6 +125,9 @@ asio::awaitable<Result<HubAnswer>> HubClient::fetch_description(HubRoute file, H
   const auto response = co_await endpoint_.ask("HEAD", file.target(), caller);
   if (!response) co_return response.error();
   HubAnswer answer{response->record, nullptr, content::Source::upstream};
+  if (is_web_page(response->head) && answer.record.commit.empty() &&
+      file.path.find(".htm") == std::string::npos && !listings_.find(file, caller).empty())
+    co_return MirrorError::protocol;
   if (!answer.record.digest || response->has_linked_tag) co_return answer;
   // A mirror that follows redirects passes on the CDN's ETag, which only looks like a sha256.
   const auto listed = co_await listed_hashes_.find(file, caller, answer.record);
@@ -129,14 +137,42 @@ asio::awaitable<Result<HubAnswer>> HubClient::fetch_description(HubRoute file, H
 
 asio::awaitable<Result<HubAnswer>> HubClient::document(HubRoute route, HubCaller caller,
                                                        Duration patience) {
-  HubQuestion question = question_about(route, caller);
-  question.owner = owner_of(route, caller);
-  question.fetch = [this, route, caller] { return fetch_document(route, caller); };
+  HubQuestion question = document_question(route, caller);
   auto answer = co_await ask(route, caller, question, patience);
   answer = co_await with_body(std::move(answer), question.owner);
   if (!lacks_body(answer)) co_return answer;
   question.is_forced = true;
   co_return co_await ask(std::move(route), std::move(caller), std::move(question), patience);
+}
+
+asio::awaitable<Result<HubAnswer>> HubClient::current_info(HubRoute info, HubCaller caller,
+                                                           Duration patience, bool asks_afresh) {
+  if (!caller.is_offline && !is_commit(info.revision) && has_stand_in(info, caller)) {
+    HubQuestion question = document_question(info, caller);
+    question.is_forced = asks_afresh;
+    auto answer = co_await ask_hub(info, caller, question, command_wait, true);
+    answer = co_await with_body(std::move(answer), question.owner);
+    if (is_final_answer(answer) && !lacks_body(answer)) co_return answer;
+    if (!answer) listings_.note_failure(steady_now());
+    if (!is_final_answer(answer)) {
+      answer = co_await document(info, caller, patience);
+      if (answer)
+        answer->is_last_known = answer->source == content::Source::local || answer->is_last_known;
+      co_return answer;
+    }
+  }
+  co_return co_await document(std::move(info), std::move(caller), patience);
+}
+
+HubQuestion HubClient::document_question(const HubRoute& route, const HubCaller& caller) {
+  HubQuestion question = question_about(route, caller);
+  question.owner = owner_of(route, caller);
+  question.fetch = [this, route, caller] { return fetch_document(route, caller); };
+  return question;
+}
+
+bool HubClient::has_stand_in(const HubRoute& route, const HubCaller& caller) const {
+  return last_known(route, caller) || !listings_.find(route, caller).empty();
 }
 
 asio::awaitable<Result<HubAnswer>> HubClient::git_file(HubRoute file, HubCaller caller,
@@ -166,8 +202,8 @@ asio::awaitable<std::optional<Result<HubAnswer>>> HubClient::new_git_file(HubRou
     listings_.note_answer(file, caller, listed,
                           kept(branch_name(endpoint_, file, caller.scope())).has_value());
   });
-  if (listed.size == 0 || listed.lacks_hub_hash() || has_opaque_tags_ || kept(question.name) ||
-      kept(name_of(file, caller.scope())) || lookups_.is_hub_failing() ||
+  if (caller.is_offline || listed.size == 0 || listed.lacks_hub_hash() || has_opaque_tags_ ||
+      kept(question.name) || kept(name_of(file, caller.scope())) || lookups_.is_hub_failing() ||
       !listings_.find(file, caller).empty())
     co_return std::nullopt;
   const BlobOwner owner = question.owner;
@@ -203,12 +239,15 @@ asio::awaitable<Result<HubAnswer>> HubClient::small_file(HubRoute file, HubCalle
   } else if (const auto known = kept(question.name)) {
     shared_.keep(question.name, known->to_name(), Reach::node);
     answer = HubAnswer{*known, nullptr, content::Source::local};
+  } else if (caller.is_offline) {
+    co_return MirrorError::not_found;
   } else {
     answer = co_await lookups_.ask(question, patience);
   }
   answer = co_await with_body(std::move(answer), question.owner);
   const bool is_wrong = answer && answer->body && !described.describes(*answer->body);
   if (!is_wrong && !lacks_body(answer)) co_return answer;
+  if (caller.is_offline) co_return MirrorError::not_found;
   question.is_forced = true;  // the cluster has lost the bytes, or a member has named others
   co_return co_await lookups_.ask(std::move(question), patience);
 }
@@ -321,6 +360,11 @@ void HubClient::keep_implied(const HubRoute& route, const HubCaller& caller,
 
 asio::awaitable<Result<HubAnswer>> HubClient::ask(HubRoute route, HubCaller caller,
                                                   HubQuestion question, Duration patience) {
+  if (caller.is_offline) {
+    const auto pinned = co_await from_listing(route, caller, "");
+    if (!pinned) co_return MirrorError::not_found;
+    co_return *pinned;
+  }
   const auto exact = question.is_forced ? std::nullopt : kept(question.name);
   if (exact && exact->is_about_content() && is_immutable(route) && !caller.is_clients) {
     shared_.keep(question.name, exact->to_name(), Reach::node);
@@ -336,7 +380,7 @@ asio::awaitable<Result<HubAnswer>> HubClient::ask(HubRoute route, HubCaller call
     // The Hub's own document about the same commit may have more fields.
     if (stored && route.kind == HubRoute::Kind::info && exact && exact->digest &&
         exact->commit == stored->record.commit && store_.is_available(*exact->digest))
-      co_return HubAnswer{*exact, nullptr, content::Source::local};
+      co_return HubAnswer{*exact, nullptr, content::Source::local, true};
     if (stored) co_return *stored;
   }
   const auto fallback = [&] {
@@ -354,7 +398,7 @@ asio::awaitable<Result<HubAnswer>> HubClient::ask(HubRoute route, HubCaller call
   const auto known = fallback();
   if (!known) co_return answer;
   warn_stale(route, answer ? "rate limited" : answer.error().message());
-  co_return HubAnswer{*known, nullptr, content::Source::local};
+  co_return HubAnswer{*known, nullptr, content::Source::local, true};
 }
 
 asio::awaitable<Result<HubAnswer>> HubClient::ask_hub(HubRoute route, HubCaller caller,
@@ -400,10 +444,7 @@ void HubClient::note_proxied(const asio::any_io_executor& executor, const HubRou
   listings_.note_failure(steady_now());
   // The call was canceled, so only another request can tell when the Hub is back.
   const HubRoute info{HubRoute::Kind::info, route.type, route.repository, "main", {}, {}};
-  HubQuestion question = question_about(info, caller);
-  question.owner = owner_of(info, caller);
-  question.fetch = [this, info, caller] { return fetch_document(info, caller); };
-  spawn(executor, probe_hub(&lookups_, std::move(question)));
+  spawn(executor, probe_hub(&lookups_, document_question(info, caller)));
 }
 
 asio::awaitable<std::optional<HubAnswer>> HubClient::from_listing(HubRoute route, HubCaller caller,
@@ -417,13 +458,14 @@ asio::awaitable<std::optional<HubAnswer>> HubClient::from_listing(HubRoute route
   if (is_outdated) co_return std::nullopt;
   auto stored = listing->answer(route, body);
   if (!stored) co_return std::nullopt;
-  warn_stale(route, "no answer in time");
+  if (!caller.is_offline) warn_stale(route, "no answer in time");
   HubAnswer answer{stored->record, nullptr, content::Source::local};
   if (route.kind != HubRoute::Kind::file && stored->record.status == 200) {
     const HubDocument document{std::move(stored->json), {}};
     answer = answer_with_body(document.to_blob(), listing->commit);
     answer.source = content::Source::local;
   }
+  answer.is_last_known = true;
   if (stored->git_digest) {
     HubRecord bytes;
     bytes.digest = stored->git_digest;
@@ -436,7 +478,8 @@ asio::awaitable<std::optional<HubAnswer>> HubClient::from_listing(HubRoute route
 
 asio::awaitable<bool> HubClient::has_newer_commit(HubRoute route, HubCaller caller,
                                                   std::shared_ptr<const StoredListing> listing) {
-  if (route.kind == HubRoute::Kind::read || is_commit(route.revision)) co_return false;
+  if (route.kind == HubRoute::Kind::read || is_commit(route.revision) || caller.is_offline)
+    co_return false;
   const auto head = kept(branch_name(endpoint_, route, caller.scope()));
   if (!head || head->commit == listing->commit) co_return false;
   // A listing that was made with another token may be newer than what this caller has seen.
@@ -502,7 +545,7 @@ asio::awaitable<Result<HubAnswer>> HubClient::with_body(Result<HubAnswer> answer
   const content::NamedBlob name = answer->record.to_name();
   const bool is_new = answer->source == content::Source::peer;
   const auto blob = co_await read_small_blob(&store_, std::move(owner), name, is_new);
-  if (blob) co_return HubAnswer{answer->record, blob->bytes, blob->source};
+  if (blob) co_return HubAnswer{answer->record, blob->bytes, blob->source, answer->is_last_known};
   co_return answer;
 }
 
@@ -515,7 +558,10 @@ asio::awaitable<Result<HubAnswer>> HubClient::fetch_document(HubRoute route, Hub
   const auto error = co_await append_body(response->request.get(), &text, hub_document_bytes_max);
   if (error) co_return error;
   auto json = clean_hub_json(text);
+  if (!json && is_web_page(response->head) && has_stand_in(route, caller))
+    co_return MirrorError::protocol;
   if (!json) co_return MirrorError::rejected;
+  if (json->is_public.value_or(false)) listings_.note_public(route, caller);
   if (json->is_public && !caller.authorization.empty()) {
     const content::NamedBlob open_scope{Digest(), 0, *json->is_public ? caller.scope() : ""};
     shared_.keep(public_name(endpoint_, route), open_scope, Reach::cluster);

@@ -26,6 +26,9 @@ class HubClient {
   /// How long an answer about a commit holds for a client's token.
   static constexpr Duration token_valid_for = std::chrono::seconds(60);
 
+  /// How long a command waits for the Hub before it takes the last known commit.
+  static constexpr Duration command_wait = std::chrono::seconds(10);
+
   struct Settings {
     Duration revalidate{};  ///< how long an answer about a branch, or a refusal, holds
     std::function<void(const std::string&)> warn;  ///< writes a line to the log; required
@@ -45,6 +48,13 @@ class HubClient {
   /// that can only be proxied. @param route  `info`, `tree`, or the call "refs"
   [[nodiscard]] boost::asio::awaitable<Result<HubAnswer>> document(HubRoute route, HubCaller caller,
                                                                    Duration patience);
+  /// document() for a command that resolves a revision, and gives a slow Hub more time than a
+  /// client.
+  /// @param asks_afresh  even an answer that is younger than Settings::revalidate does not count
+  [[nodiscard]] boost::asio::awaitable<Result<HubAnswer>> current_info(HubRoute info,
+                                                                       HubCaller caller,
+                                                                       Duration patience,
+                                                                       bool asks_afresh);
   /// A 200 has the file's bytes, verified, and their sha256.
   /// @param described  what describe() said to this caller: a git sha1, and a size within the limit
   [[nodiscard]] boost::asio::awaitable<Result<HubAnswer>> git_file(HubRoute file, HubCaller caller,
@@ -94,6 +104,9 @@ class HubClient {
  private:
   [[nodiscard]] std::string name_of(const HubRoute& route, const std::string& scope) const;
   [[nodiscard]] HubQuestion question_about(const HubRoute& route, const HubCaller& caller) const;
+  [[nodiscard]] HubQuestion document_question(const HubRoute& route, const HubCaller& caller);
+  /// True if something could stand in for the Hub's answer.
+  [[nodiscard]] bool has_stand_in(const HubRoute& route, const HubCaller& caller) const;
   [[nodiscard]] std::optional<HubRecord> last_known_in(const HubRoute& route,
                                                        const std::string& scope) const;
   /// True if the route's branch has moved, and the cluster has the listing's files at the new

@@ -22,6 +22,10 @@ struct HubCaller {
   std::string authorization;  ///< the header's value; empty: nobody
   /// The client sent it, so the Hub is asked again from time to time whether it still holds.
   bool is_clients = false;
+  /// Stored listings answer in the Hub's place, the pinned ones first.
+  bool is_offline = false;
+  /// An operator may use the listing of a repository that was public, though the Hub has closed it.
+  bool keeps_public_access = false;
 
   /// A hash that stands for the token in names. Callers of one scope share the Hub's answers.
   [[nodiscard]] std::string scope() const;

@@ -21,6 +21,7 @@ struct HubAnswer {
   /// Set if this node has the bytes that `record.digest` names in memory.
   SharedText body;
   content::Source source = content::Source::upstream;
+  bool is_last_known = false;  ///< it stands in for an answer that the Hub has not given
 };
 
 struct HubQuestion {

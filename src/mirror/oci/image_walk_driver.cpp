@@ -69,7 +69,8 @@ asio::awaitable<Result<ImageRoot>> ImageWalk::resolve() {
   const auto look_up = [&](auto done) { registries_.async_resolve_tag(request, std::move(done)); };
   const auto tag = co_await call<ResolvedTag>(look_up);
   if (!tag) co_return tag.error();
-  co_return ImageRoot{tag->digest, tag->media_type.ends_with("+prettyjws")};
+  co_return ImageRoot{tag->digest, tag->media_type.ends_with("+prettyjws"),
+                      tag->source != content::Source::upstream};
 }
 
 asio::awaitable<std::string> ImageWalk::walk(ImageRoot root, Visitor* visitor) {

@@ -19,6 +19,7 @@ namespace waggle::mirror {
 struct ImageRoot {
   Digest digest;
   bool is_signed = false;  ///< Docker schema 1 with signatures: its bytes do not have its digest
+  bool is_last_known = false;  ///< the registry has not confirmed that its tag still means it
 };
 
 /// One operation at a time, on the executor's thread. The object must outlive its coroutines.

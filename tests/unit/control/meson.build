@@ -9,6 +9,7 @@ unit_programs += {'control': {'sources': files(
   'doctor/doctor_parts_test.cpp',
   'explain/explanation_test.cpp',
   'jobs/job_parts_test.cpp',
+  'jobs/job_table_test.cpp',
   'reports/report_asker_test.cpp',
   'snapshots/snapshot_test.cpp',
 ), 'dependencies': [daemon_dep]}}

@@ -30,6 +30,8 @@ struct ModelRequest {
   mirror::ModelReference model;
   mirror::HubCaller caller;
   WarmOptions options;
+  std::vector<mirror::ModelReference> with{};  ///< further repositories of the mount
+  std::string from{};                          ///< see ModelImport
 };
 
 struct ListedModel {
@@ -37,6 +39,8 @@ struct ListedModel {
   std::vector<mirror::ModelFile> files;  ///< the selected ones
   /// The Hub's answers that the list was read from, as the cluster stores them.
   std::map<Digest, mirror::SharedText> documents;
+  bool is_last_known = false;  ///< the Hub has not confirmed the commit
+  bool is_not_found = false;
 };
 
 // These two ask what huggingface_hub's snapshot_download asks, so that the cluster shares the

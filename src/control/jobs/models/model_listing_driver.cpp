@@ -38,13 +38,22 @@ asio::awaitable<bool> wait_for_stored_listing(const ModelJobDeps* deps,
 asio::awaitable<mirror::ModelResult<mirror::HubDocument>> read_model_document(
     const ModelJobDeps* deps, const ModelRequest* request, mirror::HubRoute route,
     ListedModel* listed) {
-  auto answer = co_await deps->hub.document(route, request->caller, warm_stall_time_max);
+  const bool is_info = route.kind == mirror::HubRoute::Kind::info;
+  auto asking = is_info ? deps->hub.current_info(route, request->caller, warm_stall_time_max,
+                                                 request->options.asks_afresh)
+                        : deps->hub.document(route, request->caller, warm_stall_time_max);
+  auto answer = co_await std::move(asking);
   bool is_stored = true;
   if (!answer) is_stored = co_await wait_for_stored_listing(deps, request);
   if (!answer && is_stored)
     answer = co_await deps->hub.document(route, request->caller, warm_stall_time_max);
   std::string problem = hub_problem(answer, route, *deps, request->caller);
-  if (!is_stored)
+  if (answer && is_info) {
+    listed->is_last_known = answer->is_last_known && !mirror::is_commit(route.revision);
+    listed->is_not_found =
+        answer->record.status == 404 || answer->record.error_code == "RepoNotFound";
+  }
+  if (!is_stored && !request->caller.is_offline)
     problem +=
         "; without the Hub, a node must have warmed this revision, with the same token if it "
         "is gated or private";
@@ -143,6 +152,7 @@ asio::awaitable<std::string> find_model_blobs(ModelJobDeps deps, ModelRequest re
 
 std::string hub_problem(const Result<mirror::HubAnswer>& answer, const mirror::HubRoute& route,
                         const ModelJobDeps& deps, const mirror::HubCaller& caller) {
+  if (!answer && caller.is_offline) return std::string(unpinned_problem);
   if (!answer) return deps.hub.endpoint().url() + ": " + answer.error().message();
   const unsigned status = answer->record.status;
   if (status == 200) return {};

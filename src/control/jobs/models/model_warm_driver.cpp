@@ -3,6 +3,7 @@
 #include "control/jobs/models/model_job_driver.hpp"
 
 #include "base/io/async_driver.hpp"
+#include "control/jobs/models/model_import_driver.hpp"
 #include "control/jobs/models/model_pins.hpp"
 #include "control/jobs/models/model_snapshot_driver.hpp"
 #include "control/jobs/snapshot_writer_driver.hpp"
@@ -47,6 +48,12 @@ class ModelWarm final : public CacheJob, public std::enable_shared_from_this<Mod
     writer_.reset();
   }
 
+  bool stop(const std::string& problem) override {
+    if (!builder_.stop(problem)) return false;
+    blobs_.interrupt();
+    return true;
+  }
+
  private:
   using GitFile = std::optional<Result<mirror::HubAnswer>>;
   using Step = asio::awaitable<void> (ModelWarm::*)();
@@ -59,13 +66,22 @@ class ModelWarm final : public CacheJob, public std::enable_shared_from_this<Mod
 
   [[nodiscard]] bool is_over() const { return blobs_.is_canceled() || progress_->has_failed(); }
   void note(const std::string& subject, const std::string& problem) {
-    if (!problem.empty()) progress_->fail(subject, problem);
+    if (problem.empty()) return;
+    const std::string model = next_model_ > 0 ? request_.model.to_string() : "";
+    progress_->fail(model + (model.empty() || subject.empty() ? "" : ": ") + subject, problem);
   }
 
   asio::awaitable<void> begin() {
-    note({}, co_await resolve_model(&deps_, &request_, &listed_));
-    if (is_over()) co_return progress_->end(steady_now());
-    progress_->set_commit(listed_.listing.commit);
+    if (!request_.from.empty()) {
+      import_ = std::make_unique<ModelImport>(request_.from);
+      note({}, co_await import_->check());
+    }
+    if (!is_over()) note({}, co_await resolve_model(&deps_, &request_, &listed_));
+    if (listed_.is_not_found) progress_->note_not_found();
+    if (is_over()) co_return co_await builder_.finish();
+    if (next_model_ == 0) progress_->set_commit(listed_.listing.commit);
+    if (listed_.is_last_known)
+      builder_.warn_last_known(request_.model.repository + "@" + listed_.listing.commit, "the Hub");
     snapshot_ = snapshots_.outline(listed_.listing);
     SnapshotPtr stored;
     if (!request_.options.to) stored = co_await snapshots_.find_stored(snapshot_);
@@ -76,14 +92,18 @@ class ModelWarm final : public CacheJob, public std::enable_shared_from_this<Mod
       co_return co_await end_with(stored);
     }
     if (!is_over()) note({}, co_await list_model_files(&deps_, &request_, &listed_));
-    if (!is_over()) builder_.check_room(missing_bytes());
+    for (const mirror::ModelFile& file : listed_.files) {
+      if (const auto digest = file.digest()) builder_.hold(*digest);
+    }
+    const SnapshotBuilder::Missing missing = [this] { return missing_bytes(); };
+    co_await builder_.reserve(&snapshot_, missing);
     if (!is_over()) co_await snapshots_.add_refs(&listed_);
-    if (is_over()) co_return progress_->end(steady_now());
+    if (is_over()) co_return co_await builder_.finish();
     co_await begin_fetching();
   }
 
   /// Of LFS files only; the digests of the others are not known yet.
-  [[nodiscard]] std::uint64_t missing_bytes() const {
+  [[nodiscard]] std::optional<std::uint64_t> missing_bytes() const {
     std::set<Digest> seen;
     std::uint64_t bytes = 0;
     for (const mirror::ModelFile& file : listed_.files) {
@@ -92,7 +112,7 @@ class ModelWarm final : public CacheJob, public std::enable_shared_from_this<Mod
           seen.insert(*digest).second)
         bytes += file.size;
     }
-    return bytes;
+    return bytes > 0 ? std::optional(bytes) : std::nullopt;
   }
 
   asio::awaitable<void> begin_fetching() {
@@ -257,6 +277,31 @@ class ModelWarm final : public CacheJob, public std::enable_shared_from_this<Mod
     }
   }
 
+  /// Puts the file into the cache, if the directory of --from has it with the right hash.
+  asio::awaitable<void> import_file(const mirror::ModelFile* file, const content::BlobRef* blob) {
+    const auto paths = co_await import_->find(request_.model, snapshot_.version, *file);
+    for (const std::string& path : paths) {
+      if (is_over() || deps_.job.storage_of(blob->digest) != BlobStorage::absent) break;
+      WholeBlob copy(deps_.job.executor, deps_.writers);
+      std::uint64_t counted = 0;
+      const std::function<bool(std::uint64_t)> goes_on = [&](std::uint64_t bytes) {
+        progress_->add_fetched(steady_now(), bytes);
+        counted += bytes;
+        return !is_over();
+      };
+      co_await import_->copy(path, file->size, &copy, goes_on);
+      progress_->take_back(counted);  // the read that follows counts the file
+      if (is_over()) break;
+      if (counted < file->size || copy.written().digest != blob->digest) {
+        progress_->warn(mirror::quote_name(file->path) + " was not taken from --from, because " +
+                        (counted < file->size ? "it could not be copied" : "its hash differs"));
+        continue;
+      }
+      deps_.job.store.note_supplier(blob->digest, blob->origin->supply());
+      static_cast<void>(co_await copy.commit(false));
+    }
+  }
+
   /// A file that the cache cannot take goes straight to the target directory.
   asio::awaitable<mirror::ModelResult<Digest>> fetch_lfs_file(const mirror::ModelFile* file,
                                                               mirror::HubRoute route,
@@ -264,6 +309,9 @@ class ModelWarm final : public CacheJob, public std::enable_shared_from_this<Mod
     const content::BlobRef blob = deps_.hub.lfs_file(route, request_.caller, record);
     builder_.hold(blob.digest);
     bool streams = file->size > room_bytes_;
+    if (import_ && !streams) co_await import_file(file, &blob);
+    if (!is_over() && request_.options.is_offline && !deps_.job.store.is_available(blob.digest))
+      co_return mirror::ModelError{std::string(unpinned_problem)};
     for (int failures = 0, pauses = 0; !is_over();) {
       Result<std::string> read = std::string();
       if (streams) read = co_await stream_file(file, blob);
@@ -384,11 +432,15 @@ class ModelWarm final : public CacheJob, public std::enable_shared_from_this<Mod
 
   asio::awaitable<void> end_with(SnapshotPtr snapshot) {
     listed_ = {};
-    if (!is_over()) co_await snapshots_.announce(snapshot);
+    if (!is_over() && !request_.options.is_offline) co_await snapshots_.announce(snapshot);
     const cache::PinTable::Filter replaced = [own = snapshot->pin](const cache::ImagePin& pin) {
       return is_outdated_by(pin, own);
     };
-    co_await builder_.finish(std::move(snapshot), replaced);
+    builder_.add(std::move(snapshot), replaced);
+    if (is_over() || next_model_ == request_.with.size()) co_return co_await builder_.finish();
+    request_.model = request_.with[next_model_++];
+    next_file_ = 0;
+    spawn(&ModelWarm::begin);
   }
 
   ModelJobDeps deps_;
@@ -398,6 +450,8 @@ class ModelWarm final : public CacheJob, public std::enable_shared_from_this<Mod
   SnapshotBuilder builder_;
   ModelSnapshots snapshots_;
   std::unique_ptr<SnapshotWriter> writer_;  ///< with a target directory
+  std::unique_ptr<ModelImport> import_;     ///< with --from
+  std::size_t next_model_ = 0;              ///< of ModelRequest::with
   ListedModel listed_;
   Snapshot snapshot_;
   /// What the cache can take, if the files only pass through it.

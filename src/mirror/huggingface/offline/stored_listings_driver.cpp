@@ -72,6 +72,9 @@ std::vector<ListingBlob> StoredListings::find(const HubRoute& route,
   if (blobs.empty() && !is_refused(route, HubCaller().scope()))
     blobs = find_in(route, public_scope);
   if (!blobs.empty() && is_refused(route, scope)) blobs.clear();
+  if (blobs.empty() && caller.keeps_public_access) blobs = find_in(route, public_scope);
+  if (caller.is_offline && std::ranges::any_of(blobs, &ListingBlob::is_pinned))
+    std::erase_if(blobs, [](const ListingBlob& one) { return !one.is_pinned; });
   return blobs;
 }
 
@@ -138,6 +141,14 @@ void StoredListings::note_answer(const HubRoute& route, const HubCaller& caller,
   if (!was_refused && !has_kept_answers && !has_listing(route) && !has_listing(main)) return;
   shared_.keep(refusal_name(route, scope), {Digest(), refuses ? 1U : 0U, ""},
                content::SharedLookups::Reach::cluster);
+}
+
+void StoredListings::note_public(const HubRoute& route, const HubCaller& caller) {
+  for (const std::string& scope : {caller.scope(), HubCaller().scope()}) {
+    if (is_refused(route, scope))
+      shared_.keep(refusal_name(route, scope), {Digest(), 0, ""},
+                   content::SharedLookups::Reach::cluster);
+  }
 }
 
 Duration StoredListings::take_wait(TimePoint now, TimePoint answered_at) {

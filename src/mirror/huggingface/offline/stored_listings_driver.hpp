@@ -52,6 +52,8 @@ class StoredListings {
   /// the Hub gives it a file again. @param has_kept_answers  about the repository, for this caller
   void note_answer(const HubRoute& route, const HubCaller& caller, const HubRecord& record,
                    bool has_kept_answers);
+  /// The Hub has told the caller that the repository is public, which ends such refusals too.
+  void note_public(const HubRoute& route, const HubCaller& caller);
   [[nodiscard]] bool is_refused(const HubRoute& route, const std::string& scope) const;
 
   /// The listing that has this name at present, if a node has it. No I/O.

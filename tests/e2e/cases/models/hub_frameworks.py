@@ -106,3 +106,17 @@ def _(context):
         for client, seconds in load_all(node).items():
             print(f"  {client}, {fault} Hub: {seconds:.2f} s, {seconds / usual[client]:.2f} times its time with the Hub")
         hub.stop()
+
+
+@case("transformers loads two repositories by name from one mount, offline")
+def _(context):
+    if not IS_SOAK:
+        raise Skip("./dev soak volumes runs it")
+    hub, model = hub_with_model(context)
+    hub.add("org/second", model.files())
+    expected = load(context, hub.endpoint.replace("127.0.0.1", "localhost"), "transformers", HF_HUB_DISABLE_XET="1")[0]
+    (node,), cache = start_nodes(context, hub, hub.config(), {}), context.scratch.dir("cache")
+    run(node, "mount", f"hf:{NAME}", cache, "--layout", "hf-cache", "--with", "hf:org/second")
+    node.stop()
+    client = HubClient(context.scratch, "frameworks", node.huggingface, HF_HUB_CACHE=cache, HF_HUB_OFFLINE="1")
+    expect_equal([client.run("python", "-c", EMBED, name) for name in (NAME, "org/second")], [expected] * 2, "the embeddings")

@@ -21,6 +21,21 @@ def run(node, *words, status=0, token="", prefix=()):
     return done
 
 
+def start(context, node, *words):
+    """Like run(), in the background. Returns the subprocess.Popen."""
+    process = subprocess.Popen([program("waggle"), "--api", node.socket, *words], stdout=subprocess.PIPE,
+                               stderr=subprocess.STDOUT, text=True, env=environment(node))
+    context.scratch.defer(process.kill)
+    return process
+
+
+def finish(process, status=0):
+    """Returns the output of a command from start()."""
+    output = process.communicate(timeout=120)[0]
+    expect_equal(process.returncode, status, f"{process.args[3:]}: {output}")
+    return output
+
+
 def run_json(node, *words, **options):
     return json.loads(run(node, "--json", *words, **options).stdout)
 

@@ -4,13 +4,14 @@ import os
 import re
 import struct
 import subprocess
+import threading
 import urllib.parse
 
 from ..cases import Skip
 from ..cluster import program
 from ..process import wait_for
 
-OK, INVALID_ARGUMENT, ALREADY_EXISTS, FAILED_PRECONDITION, UNAVAILABLE = 0, 3, 6, 9, 14
+OK, INVALID_ARGUMENT, NOT_FOUND, ALREADY_EXISTS, FAILED_PRECONDITION, UNAVAILABLE = 0, 3, 5, 6, 9, 14
 
 
 def _varint(number):
@@ -44,7 +45,7 @@ class CsiDriver:
 
     def call(self, method, message=b"", seconds=120):
         """(status, its message, the response); the status is None without an answer."""
-        head = os.path.join(self._home, "head")
+        head = os.path.join(self._home, f"head-{threading.get_ident()}")
         with open(head, "w"):
             pass
         done = subprocess.run([

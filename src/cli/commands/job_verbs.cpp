@@ -1,0 +1,41 @@
+// A row for each job that runs, or whose result waits for its caller.
+#include "cli/commands/job_verbs.hpp"
+
+#include "base/text.hpp"
+#include "base/user_text.hpp"
+#include "cli/table.hpp"
+#include "http/url.hpp"
+
+#include <fmt/format.h>
+
+namespace waggle::cli {
+
+std::string job_target(const std::string& id) {
+  return "/api/v1/jobs?id=" + mirror::encode_component(mirror::trim_pasted(id));
+}
+
+int run_jobs(const Options& options) {
+  return show_reply(
+      options, fetch(options, "/api/v1/jobs"), [](const nlohmann::ordered_json& reply) {
+        std::vector<std::vector<std::string>> rows{
+            {"ID", "VERB", "NAME", "STATE", "SIZE", "DIRECTORY"}};
+        for (const auto& job : reply.at("jobs")) {
+          const auto bytes = [&job](const char* field) {
+            return format_bytes(job.value(field, std::uint64_t{0}));
+          };
+          rows.push_back({job.value("id", ""), job.value("verb", ""), job.value("name", ""),
+                          job.value("state", ""), bytes("have_bytes") + " of " + bytes("size"),
+                          job.value("directory", "")});
+        }
+        fmt::print("{}", format_table(rows));
+      });
+}
+
+int run_jobs_cancel(const Options& options, const std::string& id) {
+  return show_reply(options, remove(options, job_target(id)),
+                    [](const nlohmann::ordered_json& reply) {
+                      fmt::print("job {} canceled\n", reply.value("id", ""));
+                    });
+}
+
+}  // namespace waggle::cli

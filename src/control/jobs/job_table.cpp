@@ -1,0 +1,109 @@
+// A job waits only for admitted jobs, and those wait for nobody, so there is no cycle.
+#include "control/jobs/job_table.hpp"
+
+#include "base/assert.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace waggle::node {
+
+std::optional<JobId> JobTable::join(TimePoint now, const ops::NodeCommand& command,
+                                    const std::string& caller) {
+  for (auto& [id, job] : jobs_) {
+    if (!job.needs_caller() || !job.is_open() || job.caller != caller || job.command != command)
+      continue;
+    // An operator who repeats a command wants the version that is current then.
+    if (job.progress->has_ended() && !command.as_caller) continue;
+    job.asked_at = now;
+    ++job.caller_count;
+    return id;
+  }
+  return std::nullopt;
+}
+
+std::optional<JobId> JobTable::add(TimePoint now, ops::NodeCommand command, std::string caller) {
+  for (auto job = jobs_.begin(); job != jobs_.end() && jobs_.size() >= jobs_max;)
+    job = job->second.is_open() ? std::next(job) : jobs_.erase(job);
+  std::erase_if(waits_, [this](const auto& wait) { return !jobs_.contains(wait.first); });
+  if (running_count() >= jobs_max || jobs_.size() >= jobs_max + results_max) return std::nullopt;
+  auto progress = std::make_shared<JobProgress>(now, command.shown_what());
+  jobs_.emplace(++last_id_, Job{std::move(command), std::move(caller), std::move(progress), now});
+  return last_id_;
+}
+
+void JobTable::polled(TimePoint now, JobId id) {
+  const auto job = jobs_.find(id);
+  if (job == jobs_.end()) return;
+  job->second.asked_at = now;
+  if (job->second.progress->has_ended()) discard(id);
+}
+
+bool JobTable::leave(JobId id) {
+  Job& job = jobs_.at(id);
+  job.caller_count -= std::min<std::size_t>(job.caller_count, 1);
+  return job.needs_caller() && job.caller_count == 0;
+}
+
+std::vector<JobId> JobTable::abandoned(TimePoint now) const {
+  std::vector<JobId> ids;
+  for (const auto& [id, job] : jobs_) {
+    if (job.needs_caller() && job.is_open() && now - job.asked_at >= caller_gap_max)
+      ids.push_back(id);
+  }
+  return ids;
+}
+
+JobTable::Admission JobTable::admit(JobId id, Need need, std::uint64_t room_bytes) {
+  Job& job = jobs_.at(id);
+  WAGGLE_ASSERT(!job.progress->has_ended());
+  job.need.reset();
+  job.progress->follow(nullptr);
+  waits_.erase(id);
+  std::uint64_t reserved = 0;
+  std::map<JobId, std::string> admitted;
+  for (const auto& [other_id, other] : jobs_) {
+    const Need* its = need_of(other_id);
+    if (its == nullptr) continue;
+    if (its->version == need.version) {
+      job.progress->follow(other.progress);
+      waits_[id] = {{other_id, its->version}};
+      return Admission::wait;
+    }
+    admitted[other_id] = its->version;
+    // What it has fetched is held, and so already missing from the room.
+    reserved +=
+        its->bytes - std::min(its->bytes, other.progress->fetched_bytes() - other.fetched_before);
+  }
+  if (need.bytes > room_bytes) return Admission::no_room;
+  // The others may fail, or bring some of the same blobs.
+  if (need.bytes > 0 && reserved > room_bytes - need.bytes) {
+    waits_[id] = std::move(admitted);
+    return Admission::wait;
+  }
+  job.need = std::move(need);
+  job.fetched_before = job.progress->fetched_bytes();
+  return Admission::fetch;
+}
+
+bool JobTable::may_retry(JobId id) const {
+  const auto wait = waits_.find(id);
+  return wait == waits_.end() || std::ranges::any_of(wait->second, [this](const auto& other) {
+           const Need* need = need_of(other.first);
+           return need == nullptr || need->version != other.second;
+         });
+}
+
+std::size_t JobTable::running_count() const {
+  return static_cast<std::size_t>(std::ranges::count_if(
+      jobs_, [](const auto& entry) { return !entry.second.progress->has_ended(); }));
+}
+
+const JobTable::Need* JobTable::need_of(JobId id) const {
+  const auto found = jobs_.find(id);
+  if (found == jobs_.end()) return nullptr;
+  const Job& job = found->second;
+  return job.need && !job.progress->has_ended() ? &*job.need : nullptr;
+}
+
+}  // namespace waggle::node

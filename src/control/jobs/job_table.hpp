@@ -1,0 +1,87 @@
+// The life of this node's jobs: who wants each, which may download, and how long a result waits.
+// A core. Design: docs/design/snapshots.md.
+#pragma once
+
+#include "control/jobs/job_progress.hpp"
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace waggle::node {
+
+using JobId = std::uint64_t;
+
+class JobTable {
+ public:
+  /// So many may run, and so many are remembered together with those.
+  static constexpr std::size_t jobs_max = 64;
+  /// Further results are remembered until their callers come back.
+  static constexpr std::size_t results_max = 1024;
+  /// A mount's caller asks at least this often. kubelet pauses for up to 122 s.
+  static constexpr Duration caller_gap_max = std::chrono::minutes(5);
+
+  /// What a job is about to download.
+  struct Need {
+    std::string version;      ///< equal for jobs that would store the same blobs
+    std::uint64_t bytes = 0;  ///< that a pin or a mount will keep
+  };
+  enum class Admission : std::uint8_t { fetch, wait, no_room };
+
+  struct Job {
+    ops::NodeCommand command;
+    std::string caller;  ///< a hash of the credentials
+    std::shared_ptr<JobProgress> progress;
+    TimePoint asked_at{};
+    std::size_t caller_count = 1;
+    bool is_collected = false;  ///< nobody waits for its result
+    std::optional<Need> need{};
+    std::uint64_t fetched_before = 0;  ///< when it was admitted
+
+    /// Only its caller can attach such a job's volume, so it is useless without one.
+    [[nodiscard]] bool needs_caller() const { return command.verb == "mount"; }
+    [[nodiscard]] bool is_open() const {
+      return !progress->has_ended() || (needs_caller() && !is_collected);
+    }
+  };
+
+  /// The same mount of the same caller, if it is running, or has ended unseen by a pod.
+  [[nodiscard]] std::optional<JobId> join(TimePoint now, const ops::NodeCommand& command,
+                                          const std::string& caller);
+  /// nullopt at a limit.
+  [[nodiscard]] std::optional<JobId> add(TimePoint now, ops::NodeCommand command,
+                                         std::string caller);
+  /// For a job that could not begin.
+  void remove(JobId id) { jobs_.erase(id); }
+  /// A caller has been told the progress.
+  void polled(TimePoint now, JobId id);
+  /// One caller has given up. Returns true if the job is then unwanted.
+  [[nodiscard]] bool leave(JobId id);
+  /// Nobody will come for the job's result.
+  void discard(JobId id) { jobs_.at(id).is_collected = true; }
+  /// The open mounts whose callers have stopped asking.
+  [[nodiscard]] std::vector<JobId> abandoned(TimePoint now) const;
+
+  /// After `wait`, the job shows the progress of another job of its version, if there is one. It
+  /// asks again once may_retry() is true, with what is missing then.
+  /// @param room_bytes  what the cache could keep beside all that is held
+  [[nodiscard]] Admission admit(JobId id, Need need, std::uint64_t room_bytes);
+  [[nodiscard]] bool may_retry(JobId id) const;
+
+  /// Oldest first.
+  [[nodiscard]] const std::map<JobId, Job>& all() const { return jobs_; }
+  [[nodiscard]] std::size_t running_count() const;
+
+ private:
+  /// What the job was admitted for; null once it has ended.
+  [[nodiscard]] const Need* need_of(JobId id) const;
+
+  std::map<JobId, Job> jobs_;
+  std::map<JobId, std::map<JobId, std::string>> waits_;  ///< for these jobs, with their versions
+  JobId last_id_ = 0;
+};
+
+}  // namespace waggle::node

@@ -1,0 +1,76 @@
+// Source of the cache's layout: huggingface_hub's page "Understand caching".
+#include "control/jobs/models/model_import_driver.hpp"
+
+#include "base/io/descriptor_driver.hpp"
+#include "base/limits.hpp"
+
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <filesystem>
+#include <set>
+
+namespace waggle::node {
+
+boost::asio::awaitable<std::string> ModelImport::check() {
+  const auto error = std::make_shared<boost::system::error_code>();
+  const std::function<bool()> enter = [error, path = directory_ + "/."] {
+    if (::access(path.c_str(), X_OK) != 0) *error = last_system_error();
+    return !*error;
+  };
+  const bool is_readable = co_await run_blocking(thread_.get_executor(), enter);
+  if (is_readable) co_return "";
+  co_return "waggled cannot read " + mirror::quote_name(directory_) + ": " + error->message() +
+      "; --from needs a directory that its user may read and its sandbox shows";
+}
+
+boost::asio::awaitable<std::vector<std::string>> ModelImport::find(mirror::ModelReference model,
+                                                                   std::string commit,
+                                                                   mirror::ModelFile file) {
+  const std::filesystem::path root = directory_;
+  const auto paths = std::make_shared<std::vector<std::string>>(1, root / file.path);
+  const std::string name = model.cache_folder();
+  const auto add_folder = [&](const std::filesystem::path& folder) {
+    paths->push_back(folder / "blobs" / file.hash);
+    paths->push_back(folder / "snapshots" / commit / file.path);
+  };
+  add_folder(root);
+  add_folder(root / name);
+  add_folder(root / "hub" / name);
+  const std::function<bool()> keep_fitting = [paths, size = file.size] {
+    std::set<std::pair<dev_t, ino_t>> seen;
+    std::erase_if(*paths, [&](const std::string& path) {
+      struct stat status {};
+      return ::stat(path.c_str(), &status) != 0 || !S_ISREG(status.st_mode) ||
+             static_cast<std::uint64_t>(status.st_size) != size ||
+             !seen.emplace(status.st_dev, status.st_ino).second;
+    });
+    return true;
+  };
+  co_await run_blocking(thread_.get_executor(), keep_fitting);
+  co_return *paths;
+}
+
+boost::asio::awaitable<void> ModelImport::copy(std::string path, std::uint64_t size,
+                                               WholeBlob* blob,
+                                               std::function<bool(std::uint64_t)> goes_on) {
+  const auto block = std::make_shared<Bytes>();
+  const std::function<bool()> read = [block, path, file = std::make_shared<Descriptor>()] {
+    if (!file->is_open())
+      *file = Descriptor(::open(path.c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC));
+    const ssize_t count = ::read(file->get(), block->data(), block->size());
+    block->resize(static_cast<std::size_t>(std::max<ssize_t>(count, 0)));
+    return count > 0;
+  };
+  for (bool is_fine = true; is_fine && size > 0; size -= block->size()) {
+    block->resize(std::min<std::uint64_t>(size, limits::MiB));
+    is_fine = co_await run_blocking(thread_.get_executor(), read);
+    if (!is_fine || !goes_on(block->size())) break;
+    const content::BodyPart part = content::BodyPart::of(*block);
+    is_fine = co_await blob->append(part);
+  }
+}
+
+}  // namespace waggle::node

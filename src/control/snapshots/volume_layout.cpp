@@ -1,0 +1,52 @@
+// Source: huggingface_hub's page "Understand caching". Its clients accept plain files in
+// snapshots/.
+#include "control/snapshots/volume_layout.hpp"
+
+#include "base/files/json_text.hpp"
+#include "mirror/huggingface/model_reference.hpp"
+
+#include <nlohmann/json.hpp>
+
+namespace waggle::node {
+namespace {
+
+/// Only the mounted files, because snapshot_download fails offline if a listed file is missing.
+std::string cached_tree_of(const Snapshot& snapshot, const mirror::StoredListing& listing) {
+  nlohmann::json files = nlohmann::json::object();
+  for (const SnapshotEntry& file : snapshot.files) {
+    const auto entry = listing.entries.find(file.path);
+    if (entry == listing.entries.end()) continue;
+    files[file.path] = {{"size", file.size}, {"blob_id", entry->second.oid}};
+    if (!entry->second.lfs_oid.empty())
+      files[file.path].update({{"lfs_sha256", file.digest.hex()}, {"lfs_size", file.size}});
+  }
+  return dump_json(nlohmann::json{{"format_version", 1}, {"files", files}});
+}
+
+}  // namespace
+
+void VolumeLayout::add_files(const Snapshot& snapshot, const std::string& prefix) {
+  for (const SnapshotEntry& file : snapshot.files)
+    add_parents(files.emplace_back(prefix + file.path, &file).first);
+}
+
+void VolumeLayout::add_repository(const Snapshot& snapshot,
+                                  const std::optional<mirror::StoredListing>& listing) {
+  const auto model = mirror::ModelReference::parse(snapshot.pin.name);
+  if (!model) return add_files(snapshot);
+  const std::string folder = model->cache_folder();
+  const std::string& commit = snapshot.version;
+  add_files(snapshot, folder + "/snapshots/" + commit + "/");
+  add_parents(folder + "/blobs/");
+  if (!model->revision.starts_with("main/")) texts[folder + "/refs/main"] = commit;
+  if (!mirror::is_commit(model->revision)) texts[folder + "/refs/" + model->revision] = commit;
+  if (listing) texts[folder + "/trees/" + commit + ".json"] = cached_tree_of(snapshot, *listing);
+  for (const auto& [path, text] : texts) add_parents(path);
+}
+
+void VolumeLayout::add_parents(const std::string& path) {
+  for (std::size_t end = path.find('/'); end != std::string::npos; end = path.find('/', end + 1))
+    directories.insert(path.substr(0, end));
+}
+
+}  // namespace waggle::node

@@ -1,0 +1,129 @@
+"""Seeded sequences of commands, new versions, outages and restarts, compared with a model of what each directory shows."""
+
+import os
+import random
+
+from harness.cases import case, expect, expect_equal
+from harness.clients import HOST
+from harness.cluster import merged
+from harness.hub_clients import IS_SOAK, hashes_in
+from harness.hub_content import Lfs
+from harness.image import MIB
+from harness.mock_hub import MockHub
+from harness.mock_registry import MockRegistry
+from harness.objects import BACKED, Store
+from harness.objects import start_nodes as start_object_nodes
+from harness.operations.artifacts import make_artifact
+from harness.operations.commands import cached, finish, restart, run, run_json, start
+from harness.process import wait_for
+
+from .mount import MODEL, mounts, needs_root, sha256s
+from .mount_jobs import jobs, volumes
+
+ARTIFACT, OBJECTS = f"{HOST}/model:v1", f"s3://{BACKED}/m/"
+NAMES = (MODEL, ARTIFACT, OBJECTS)
+
+
+class World:
+    """The cache holds three mounts, three pins and two more versions."""
+
+    def __init__(self, context, seed):
+        self.context, self.random = context, random.Random(seed)
+        self.hub, self.registry, self.store = MockHub(context.scratch), MockRegistry(context.scratch), Store(context.scratch)
+        self.repo = self.hub.add("org/model", {"a": b""})
+        self.current, self.shown, self.pushes = {}, {}, 0
+        for name in NAMES:
+            self.push(name)
+        upstream = {"registries": {HOST: {"endpoint": self.registry.endpoint}},
+                    "allow_local": [self.store.relay.address, self.hub.cdn.removeprefix("http://")]}
+        config = merged(self.hub.config(), {"upstream": upstream, "cache": {"max_bytes": "19MiB"}})
+        self.node = start_object_nodes(context, 1, self.store, config).nodes[0]
+        self.directories = [f"{context.scratch.path}/{letter}" for letter in "abc"]
+
+    def push(self, name):
+        files = {path: self.random.randbytes(MIB) for path in "ab"}
+        self.current[name], self.pushes = sha256s(files), self.pushes + 1
+        if name == MODEL:
+            self.repo.commit({path: Lfs(content) for path, content in files.items()})
+        elif name == ARTIFACT:
+            self.registry.push(make_artifact(self.context.scratch, f"push{self.pushes}", files), "v1", "model")
+        else:
+            for path, content in files.items():
+                self.store.put(f"m/{path}", content)
+
+    def origin_bytes(self):
+        return self.hub.file_bytes() + self.registry.blob_bytes() + self.store.relay.sent_bytes()
+
+    def mount(self, name):
+        directory, replaces, wanted = self.random.choice(self.directories), self.random.random() < 0.7, (name, self.current[name])
+        if not replaces and self.shown.get(directory, wanted) != wanted:
+            run(self.node, "mount", name, directory, status=1)
+            return
+        before = self.origin_bytes()
+        mounted = run_json(self.node, "mount", name, directory, "--replace")
+        expect(name != MODEL or mounted["version"] == self.repo.resolve(), f"the reported version: {mounted}")
+        expect(wanted not in self.shown.values() or self.origin_bytes() - before < MIB, "a mounted version was fetched again")
+        self.shown[directory] = wanted
+
+    def umount(self, _):
+        directory = self.random.choice(self.directories)
+        run(self.node, "umount", directory, status=0 if self.shown.pop(directory, None) else 1)
+
+    def warm(self, name):
+        run(self.node, "warm", name, *self.random.choice(([], ["--pin"])))
+
+    def remove(self, name):
+        run(self.node, "warm", name)
+        run(self.node, "rm", name, status=int(any(name == other for other, _ in self.shown.values())))
+
+    def cancel(self, _):
+        self.push(MODEL)
+        self.hub.hold_beyond(MIB // 2)
+        command = start(self.context, self.node, "mount", MODEL, self.random.choice(self.directories), "--replace")
+        wait_for(lambda: jobs(self.node), 30, "the job is listed")
+        run(self.node, "jobs", "cancel", jobs(self.node)[0]["id"])
+        expect("canceled" in finish(command, 1), "the command's message")
+        self.hub.release()
+
+    def outage(self, _):
+        run(self.node, "warm", "--pin", MODEL)
+        directory = self.random.choice(self.directories)
+        self.hub.stop()
+        expect("last known" in run(self.node, "mount", MODEL, directory, "--replace").stderr, "no warning")
+        self.hub.start()
+        self.shown[directory] = (MODEL, self.current[MODEL])
+
+    def crash(self, _):
+        self.node.kill9()
+        restart([self.node])
+
+    def step(self):
+        actions = (*[self.mount, self.push] * 4, self.warm, self.warm, self.umount, self.remove, self.cancel, self.outage, self.crash)
+        action, name = self.random.choice(actions), self.random.choice(NAMES)
+        action(name)
+        found = {directory: (mount["name"], hashes_in(directory + "/")) for directory, mount in mounts(self.node).items()}
+        expect_equal(found, self.shown, f"the mounts after {action.__name__} of {name}")
+
+    def expect_no_leftovers(self):
+        for directory in self.shown:
+            run(self.node, "umount", directory)
+        for name in NAMES:
+            run(self.node, "warm", name)
+            run(self.node, "rm", name)
+        expect_equal((jobs(self.node), volumes(self.node)), ([], []), "the jobs and volumes")
+        wait_for(lambda: not cached(self.node, "pinned"), 10, "nothing is held")
+        expect(not any(os.path.ismount(directory) for directory in self.directories), "a directory is still mounted")
+
+
+def add_case(seed):
+    @case(f"seed {seed}: each directory shows the version that its command reported, and no hold or job is left")
+    def _(context):
+        needs_root()
+        world = World(context, seed)
+        for _ in range(40):
+            world.step()
+        world.expect_no_leftovers()
+
+
+for number in range(1, 21 if IS_SOAK else 2):
+    add_case(number)
