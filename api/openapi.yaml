@@ -436,7 +436,7 @@ paths:
       operationId: jobs
       responses:
         "200":
-          description: jobs, oldest first; each also has the fields of a node's progress with a command
+          description: jobs, oldest first
           content:
             application/json:
               schema:
@@ -453,6 +453,12 @@ paths:
                         verb: { type: string }
                         name: { type: string }
                         directory: { type: string, description: empty if the job has none }
+                        problem: { type: string }
+                        warning: { type: string }
+                        not_found: { type: boolean }
+                        commit: { type: string }
+                        bytes_per_second: { type: integer }
+                        seconds_left: { type: integer, nullable: true }
                         state: { $ref: "#/components/schemas/CommandState" }
                         size: { type: integer }
                         have_bytes: { type: integer }

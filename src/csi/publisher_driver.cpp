@@ -2,6 +2,7 @@
 // download's progress therefore shows that progress at the pod.
 #include "csi/publisher_driver.hpp"
 
+#include "base/api_hints.hpp"
 #include "base/backoff.hpp"
 #include "base/files/json_text.hpp"
 #include "base/user_text.hpp"
@@ -9,7 +10,6 @@
 #include "cli/http_client_driver.hpp"
 #include "http/url.hpp"
 #include "mirror/mount_point_driver.hpp"
-#include "ops/commands.hpp"
 
 #include <unistd.h>
 #include <nlohmann/json.hpp>
@@ -45,7 +45,7 @@ Reply call(const std::string& api, const char* method, const std::string& target
   if (!body.is_object()) return {{Kind::failed, api + " is not waggled's socket"}};
   if (reply->status == 200) return {{}, std::move(body)};
   const Json error = body.value("error", Json());
-  const bool is_wrong = reply->status == 400 && text_in(error, "hint") != ops::retry_hint;
+  const bool is_wrong = reply->status == 400 && text_in(error, "hint") != retry_hint;
   return {{is_wrong ? Kind::invalid : Kind::pending, text_in(error, "message")}};
 }
 

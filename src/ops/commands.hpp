@@ -98,9 +98,6 @@ struct CommandInfo {
   [[nodiscard]] bool has_succeeded() const;
 };
 
-/// The hint of the API's error for CommandStart::is_busy.
-inline constexpr std::string_view retry_hint = "the same command may succeed later";
-
 /// Either the id of a command that has begun, or what is wrong with it.
 struct CommandStart {
   std::uint64_t id = 0;

@@ -1,6 +1,7 @@
 // Routes of the ops API and their JSON.
 #include "ops/http_api.hpp"
 
+#include "base/api_hints.hpp"
 #include "base/digest.hpp"
 #include "base/files/json_text.hpp"
 #include "ops/activity_json.hpp"

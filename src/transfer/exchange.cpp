@@ -351,6 +351,14 @@ void Exchange::remove_reader(TimePoint now, SwarmId swarm, ReaderId reader) {
   impl_->settle(now);
 }
 
+void Exchange::close_unread(TimePoint now, const Digest& digest) {
+  for (const auto& [id, swarm] : impl_->swarms.all()) {
+    if (swarm->blob().digest() == digest && swarm->idle_until() && !swarm->blob().is_committed())
+      impl_->swarms.wake(id)->close(now);
+  }
+  impl_->settle(now);
+}
+
 void Exchange::members_changed(TimePoint now) {
   impl_->claims.set_members(now, impl_->context.node.view().registrar_candidates());
   for (const auto& [id, swarm] : impl_->swarms.wake_all()) swarm->members_changed();

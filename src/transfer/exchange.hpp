@@ -438,6 +438,8 @@ class Exchange {
       TimePoint now, FetchId fetch, std::optional<std::uint64_t> turn = std::nullopt) const;
   /// For the read that follows such a wait.
   [[nodiscard]] std::size_t read_bytes_max(TimePoint now, FetchId fetch) const;
+  /// Ends the blob's unfinished swarms that have no reader, which would otherwise keep their room.
+  void close_unread(TimePoint now, const Digest& digest);
   /// The swarm a tag belongs to.
   [[nodiscard]] std::optional<SwarmId> find(const SwarmTag& tag) const;
 

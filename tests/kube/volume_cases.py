@@ -35,14 +35,14 @@ def install(context, control, chart):
     return pods
 
 
-def reader_pod(name, node, secret):
+def reader_pod(name, node, secret, source="hf:org/model", sub_path=""):
     """It has no program but the one that sleeps, so the test reads through its root directory."""
-    volume = {"driver": "csi.waggle.dev", "volumeAttributes": {"source": "hf:org/model"},
+    volume = {"driver": "csi.waggle.dev", "volumeAttributes": {"source": source},
               **({"nodePublishSecretRef": {"name": secret}} if secret else {})}
     return json.dumps({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": name}, "spec": {
         "nodeName": node, "terminationGracePeriodSeconds": 1, "automountServiceAccountToken": False,
         "containers": [{"name": "reader", "image": "localhost/pause:1", "imagePullPolicy": "Never",
-                        "volumeMounts": [{"name": "model", "mountPath": "/model"}]}],
+                        "volumeMounts": [{"name": "model", "mountPath": "/model", "subPath": sub_path}]}],
         "volumes": [{"name": "model", "csi": volume}]}})
 
 
@@ -96,6 +96,35 @@ def _(context):
     for node in nodes:
         wait_for(lambda node=node: not os.listdir(node.path("/var/lib/waggle/data/volumes")), 60,
                  f"{node.name} has no volume", every=1)
+
+
+@case("a pod that is deleted in mid-download ends its job; subPath works; a new pod gets the new revision beside the old one")
+def _(context):
+    lab, control, (node, *_) = start_cluster(context)
+    with lab.host("hub", f"{NET}.3").inside():
+        hub = MockHub(context.scratch, f"{NET}.3")
+    repo = hub.add("org/model", {"sub/version": b"old"})
+    hub.add("org/large", {"model.safetensors": Lfs(os.urandom(48 * MIB))})
+    daemons = install(context, control, {"config": hub.config(revalidate="10ms"), "csi": {"enabled": True}})
+
+    def jobs():
+        return [job for pod in daemons for job in json.loads(
+            control.kubectl("-n", "waggle", "exec", pod, "-c", "waggled", "--", "waggle", "--json", "jobs"))["jobs"]]
+
+    hub.rate = 128 * 1024
+    control.kubectl("create", "-f", "-", input=reader_pod("deleted", node.name, None, "hf:org/large"))
+    wait_for(lambda: any(job["have_bytes"] for job in jobs()), 60, "the download runs", every=1)
+    control.kubectl("delete", "pod", "deleted", "--timeout=120s")
+    wait_for(lambda: not jobs(), 60, "the job ends", every=1)
+    hub.rate = None
+    for version in ("old", "new"):
+        repo.commit({"sub/version": version.encode()})
+        control.kubectl("create", "-f", "-", input=reader_pod(version, node.name, None, sub_path="sub"))
+        control.kubectl("wait", "--for=condition=Ready", f"pod/{version}", "--timeout=120s")
+    for version in ("old", "new"):
+        expect_equal(node.run("cat", model_directory(control, node, version) + "/version"), version, "the pod's revision")
+        control.kubectl("delete", "pod", version, "--timeout=120s")
+    wait_for(lambda: not os.listdir(node.path("/var/lib/waggle/data/volumes")), 60, "no volume is left", every=1)
 
 
 @case("the chart's object API keeps an object on two nodes, and its PodMonitor names ports that serve metrics")

@@ -178,6 +178,10 @@ spec:
             - -c
             - |
               cd /var/lib/waggle/data || exit 0
+              if grep -qs kubernetes.io~csi volumes/*.mount; then
+                echo "kept /var/lib/waggle/data: pods have volumes there. Set cleanUp=false, delete those pods, and clean up again." >/report/kept
+                exec cat /report/kept
+              fi
               # A directory that this user cannot enter may have a journal too.
               undrained=$(find . -name objects -prune | while read -r objects; do
                 if [ -e "$objects/drained" ]; then continue; fi

@@ -105,17 +105,16 @@ bool detach_volume(const Options& options, const MountPoint& point, const MountJ
 
 /// Has waggled release the volume, unless another mount shows it.
 /// @return whether the volume is kept; nullopt after the user was told of a failure
-std::optional<bool> release_volume(const Options& options, const MountJson& mount) {
+std::optional<bool> release_volume(const Options& options, const MountJson& mount,
+                                   std::string_view advice) {
   const std::string id = mount.value("volume", "");
   const auto process = mirror::find_mount_users({{id, std::nullopt}}).at(id);
   const bool succeeded = process ? post(options, volume_target(id) + "&kind=detached").has_value()
                                  : remove(options, volume_target(id)).has_value();
   if (!succeeded) return std::nullopt;
   if (process) {
-    print_error(fmt::format(
-        "process {} has another mount of these files, so they are kept; if `waggle mount` still "
-        "lists them after that mount has ended, repeat `waggle umount`",
-        *process));
+    print_error(fmt::format("process {} has another mount of version {}, so its files are kept{}",
+                            *process, short_version(mount.value("version", "")), advice));
   }
   return process.has_value();
 }
@@ -129,7 +128,7 @@ std::optional<MountJson> replace_volume(const Options& options, const MountPoint
   if (point.shows(old.value("path", ""))) {
     static_cast<void>(post(options, target + old.value("kind", "")));
   } else {
-    static_cast<void>(release_volume(options, old));
+    static_cast<void>(release_volume(options, old, ""));
   }
   return mount;
 }
@@ -144,6 +143,16 @@ mirror::ModelError only_alias(const std::string& directory, const MountJson& mou
   return {mirror::quote_name(directory) + " only shows the mount at " +
           mirror::quote_name(mount.value("directory", "")) +
           "; remove it with rm or umount(8), or name that directory"};
+}
+
+/// Releases earlier versions whose containers have ended, which waggled may be unable to see.
+void release_replaced(const Options& options, const std::string& directory) {
+  const mirror::ModelResult<MountPoint> unopened = mirror::ModelError{};
+  for (const MountJson& mount :
+       mounts_at(options, directory, unopened).value_or(std::vector<MountJson>())) {
+    if (mount.value("kind", "") == "detached")
+      static_cast<void>(release_volume(options, mount, ""));
+  }
 }
 
 /// Finds what would make a download useless. @param shown  from mount_shown_at()
@@ -214,7 +223,9 @@ int unmount_here(const Options& options, const std::string& directory) {
   }
   bool is_kept = false;
   for (const MountJson& mount : *mounts) {
-    const auto kept = release_volume(options, mount);
+    const auto kept = release_volume(
+        options, mount,
+        "; if `waggle mount` still lists them after that mount has ended, repeat this command");
     if (!kept) return exit_failed;
     is_kept = is_kept || *kept;
   }
@@ -243,6 +254,7 @@ int run_mount(const Options& options, NodeCommandOptions command) {
     if (const auto fit = check_mount_point(command, *point, *shown); !fit)
       return mount_failed(fit.error());
   }
+  if (command.replace) release_replaced(options, command.mount);
   catch_interruption();
   const auto job = run_job(options, "mount", command);
   if (!job) return exit_failed;

@@ -6,6 +6,7 @@
 #include "content/origin_driver.hpp"
 #include "control/jobs/pins_driver.hpp"
 #include "mirror/huggingface/file_hasher_driver.hpp"
+#include "node/core_loop_driver.hpp"
 
 #include <boost/asio/steady_timer.hpp>
 
@@ -69,6 +70,17 @@ std::shared_ptr<content::BlobReader> BlobPrefetcher::keep_open(
 }
 
 asio::awaitable<Result<std::string>> BlobPrefetcher::read(
+    content::BlobRef blob, std::optional<std::uint64_t> text_bytes_max, Sink sink) {
+  auto text = co_await read_to_end(blob, text_bytes_max, std::move(sink));
+  if (!is_canceled_ && progress_.has_ended()) {
+    deps_.core.input([&](TimePoint now, transfer::Exchange& exchange) {
+      exchange.close_unread(now, blob.digest);
+    });
+  }
+  co_return text;
+}
+
+asio::awaitable<Result<std::string>> BlobPrefetcher::read_to_end(
     content::BlobRef blob, std::optional<std::uint64_t> text_bytes_max, Sink sink) {
   if (is_canceled_ || progress_.has_ended()) co_return mirror::MirrorError::canceled;
   if (avoids_origins_ && !deps_.store.is_available(blob.digest))

@@ -124,6 +124,9 @@ class BlobPrefetcher {
       std::unique_ptr<content::BlobReader> reader);
 
  private:
+  boost::asio::awaitable<Result<std::string>> read_to_end(
+      content::BlobRef blob, std::optional<std::uint64_t> text_bytes_max, Sink sink);
+
   JobDeps deps_;
   JobProgress& progress_;
   Sizes sizes_;

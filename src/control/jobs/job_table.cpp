@@ -14,7 +14,7 @@ std::optional<JobId> JobTable::join(TimePoint now, const ops::NodeCommand& comma
     if (!job.needs_caller() || !job.is_open() || job.caller != caller || job.command != command)
       continue;
     // An operator who repeats a command wants the version that is current then.
-    if (job.progress->has_ended() && !command.as_caller) continue;
+    if (command.replace || (job.progress->has_ended() && !command.as_caller)) continue;
     job.asked_at = now;
     ++job.caller_count;
     return id;
@@ -92,6 +92,16 @@ bool JobTable::may_retry(JobId id) const {
            const Need* need = need_of(other.first);
            return need == nullptr || need->version != other.second;
          });
+}
+
+bool JobTable::may_set(JobId id, const std::string& subject, const std::string& version) {
+  const auto oldest = std::ranges::find_if(
+      jobs_, [](const auto& entry) { return !entry.second.progress->has_ended(); });
+  WAGGLE_ASSERT(oldest != jobs_.end() && oldest->first <= id);
+  std::erase_if(settings_, [&](const auto& entry) { return entry.second.first < oldest->first; });
+  auto& last = settings_[subject];
+  if (last.first <= id) last = {id, version};
+  return last.second == version;
 }
 
 std::size_t JobTable::running_count() const {

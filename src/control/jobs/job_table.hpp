@@ -71,6 +71,10 @@ class JobTable {
   [[nodiscard]] Admission admit(JobId id, Need need, std::uint64_t room_bytes);
   [[nodiscard]] bool may_retry(JobId id) const;
 
+  /// The job is about to make `version` the one that `subject`, a pin or a directory, has. False if
+  /// a later job has given it another, which a slower one must not undo.
+  [[nodiscard]] bool may_set(JobId id, const std::string& subject, const std::string& version);
+
   /// Oldest first.
   [[nodiscard]] const std::map<JobId, Job>& all() const { return jobs_; }
   [[nodiscard]] std::size_t running_count() const;
@@ -81,6 +85,8 @@ class JobTable {
 
   std::map<JobId, Job> jobs_;
   std::map<JobId, std::map<JobId, std::string>> waits_;  ///< for these jobs, with their versions
+  /// By subject, while an earlier job runs: who set it last, and to what.
+  std::map<std::string, std::pair<JobId, std::string>> settings_;
   JobId last_id_ = 0;
 };
 

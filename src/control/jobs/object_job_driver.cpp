@@ -166,10 +166,7 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
       if (!objects_.empty() && !objects_.front().etag.empty() && makes_files())
         snapshot_.version = version_of(objects_);
     }
-    if (!is_over() && request_.options.mount) {
-      const SnapshotBuilder::Missing missing = [this] { return find_whole_blobs(); };
-      co_await builder_.reserve(&snapshot_, missing);
-    }
+    if (!request_.objects.is_url()) co_await reserve();
     if (!is_over() && request_.options.to) {
       writer_ = std::make_unique<SnapshotWriter>();
       const auto failure = co_await writer_->open(*request_.options.to);
@@ -186,6 +183,11 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
         std::ranges::all_of(objects_, [this](const auto& object) { return packs_->takes(object); });
     worker_count_ = are_all_packed ? warm_small_objects_at_once : warm_objects_at_once;
     for (std::size_t i = worker_count_; i > 0; --i) spawn(&ObjectWarm::work);
+  }
+
+  asio::awaitable<void> reserve() {
+    const SnapshotBuilder::Missing missing = [this] { return find_whole_blobs(); };
+    if (request_.options.mount) co_await builder_.reserve(&snapshot_, missing);
   }
 
   /// Fills objects_. @return the problem, or empty
@@ -245,6 +247,8 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
       if (problem.empty() && !is_over() && makes_files() && !listed_etag.empty() &&
           object->etag != listed_etag)
         problem = co_await check_unchanged(object->key, listed_etag);
+      if (problem.empty() && request_.objects.is_url())
+        co_await reserve();  // its size is known now
       if (problem.empty() && !is_over()) problem = co_await read(&reading);
       if (problem.empty() && !is_over() && keeps_pieces()) problem = co_await keep(&reading);
       if (problem.empty() && !is_over()) record(*object, reading);
@@ -387,7 +391,6 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
       for (const SnapshotEntry& file : other->files)
         whole_blobs_[file.etag] = {file.digest, file.size};
     }
-    if (request_.objects.is_url()) return 0;
     std::optional<std::uint64_t> bytes;
     for (const mirror::SelectedObject& object : objects_) {
       if (take_whole_blob(hash_of(object.key, mirror::s3::quote_etag(object.etag)), object.size))

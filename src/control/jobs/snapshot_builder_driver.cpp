@@ -99,6 +99,21 @@ void SnapshotBuilder::add(SnapshotPtr snapshot, cache::PinTable::Filter replaced
   made_.push_back({std::move(snapshot), std::move(replaced)});
 }
 
+void SnapshotBuilder::check_order() {
+  if (is_over()) return;
+  std::string versions;
+  for (const Made& made : made_) {
+    const Snapshot& snapshot = *made.snapshot;
+    versions += snapshot.version;
+    if (options_.pin && !deps_.table.may_set(options_.job, snapshot.pin.name + snapshot.selection,
+                                             snapshot.version))
+      return progress_->fail({}, "a later command has pinned another version, which stays");
+  }
+  if (options_.mount && options_.mount->replaces &&
+      !deps_.table.may_set(options_.job, options_.mount->directory, versions))
+    progress_->fail({}, "a later command has mounted another version, which stays");
+}
+
 boost::asio::awaitable<void> SnapshotBuilder::record() {
   for (Made& made : made_) {
     if (is_over()) break;
@@ -137,7 +152,7 @@ bool SnapshotBuilder::pin() {
       table.remove([&](const cache::ImagePin& pin) { return pin == own || made.replaced(pin); });
       for (const Digest& blob : made.snapshot->blobs()) table.add(own, blob);
     });
-    deps_.snapshots.note_pinned(own);
+    deps_.snapshots.note_pinned(*made.snapshot);
   }
   return std::ranges::any_of(made_, &Made::needs_pin);
 }
@@ -167,6 +182,7 @@ boost::asio::awaitable<void> SnapshotBuilder::wait_until_announced() {
 
 boost::asio::awaitable<void> SnapshotBuilder::finish() {
   is_finishing_ = true;
+  check_order();
   co_await record();
   const bool runs_again = co_await mount();
   if (is_canceled_) co_return;

@@ -81,6 +81,8 @@ class SnapshotBuilder {
   /// Fails a mount whose directory shows another version.
   void check_directory(const Snapshot& outline);
   [[nodiscard]] std::string room_problem(std::uint64_t bytes) const;
+  /// Fails the job if its pin or mount would undo that of a later command.
+  void check_order();
   boost::asio::awaitable<void> record();
   /// @return whether the job should run again
   boost::asio::awaitable<bool> mount();

@@ -59,7 +59,9 @@ class ImageJob final : public CacheJob,
 
   bool stop(const std::string& problem) override {
     if (unpins_ || !builder_.stop(problem)) return false;
-    cancel();
+    blobs_.interrupt();
+    walk_.cancel();
+    waiting_.clear();
     return true;
   }
 

@@ -271,6 +271,15 @@ std::set<std::string> Mounts::snapshot_ids() const {
 
 asio::awaitable<Mounts::Created> Mounts::create(std::vector<SnapshotPtr> snapshots,
                                                 MountRequest request) {
+  while (!creating_.insert(request.directory).second)
+    co_await sleep_for(std::chrono::milliseconds(10));
+  Created created = co_await create_alone(std::move(snapshots), request);
+  creating_.erase(request.directory);
+  co_return created;
+}
+
+asio::awaitable<Mounts::Created> Mounts::create_alone(std::vector<SnapshotPtr> snapshots,
+                                                      MountRequest request) {
   co_await sweep();
   Created created;
   const std::vector<std::string> ids = record_for(snapshots, request).snapshot_ids();
@@ -280,7 +289,7 @@ asio::awaitable<Mounts::Created> Mounts::create(std::vector<SnapshotPtr> snapsho
   for (auto& [id, volume] : volumes_) {
     const MountRecord& record = volume.record;
     if (record.directory != request.directory || record.layout != request.layout ||
-        record.is_ending() || volume.is_unmounted || volume.created == TimePoint::max())
+        record.is_ending() || volume.is_unmounted)
       continue;
     if (record.snapshot_ids() == ids && volume.snapshots.size() < ids.size())
       set_snapshots(volume, snapshots);
@@ -339,7 +348,7 @@ asio::awaitable<Mounts::Created> Mounts::fill(std::string id, bool is_new) {
               write_file_atomically(folder + "/" + snapshot->id(), snapshot->encode(), 0600));
         return tree.build(foreign);
       };
-  // Two callers may repeat a mount at once.
+  // A tree that is in use may be released meanwhile.
   const asio::any_io_executor executor = is_new ? threads() : ordered();
   const VolumeTree::Outcome outcome = co_await result_on(executor, job);
   if (const auto volume = volumes_.find(id); volume != volumes_.end() && outcome.problem.empty()) {

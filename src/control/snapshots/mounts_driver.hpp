@@ -111,6 +111,8 @@ class Mounts {
   /// @return whether the mark is new
   bool mark_lost(const std::string& id, const Digest& digest);
   void note_lost(const Digest& digest);
+  boost::asio::awaitable<Created> create_alone(std::vector<SnapshotPtr> snapshots,
+                                               MountRequest request);
   boost::asio::awaitable<Created> build(std::vector<SnapshotPtr> snapshots, MountRequest request);
   /// Makes the volume's tree match its snapshot. @param is_new  nobody uses the tree yet
   boost::asio::awaitable<Created> fill(std::string id, bool is_new);
@@ -134,6 +136,7 @@ class Mounts {
   std::string directory_;
   std::map<std::string, Volume> volumes_;
   std::vector<std::function<void()>> next_sweep_;  ///< its waiters
+  std::set<std::string> creating_;                 ///< directories for which create() is running
   bool is_sweeping_ = false;
   bool is_in_upkeep_ = false;
   std::atomic<bool> is_stopping_ = false;

@@ -125,7 +125,10 @@ void Snapshots::share_names() {
       if (!inventory_.size_here(blob.digest)) continue;
       names[name] = blob;
       refusals.insert(mirror::StoredListings::refusal_name_for(name));
-      if (pins_.holds(snapshot->pin, blob.digest) || mounted_.contains(id))
+      const bool is_pinned = pins_.holds(snapshot->pin, blob.digest);
+      if (is_pinned && !name.ends_with(snapshot->version))
+        names[mirror::StoredListings::last_pin_name(name)] = blob;
+      if (is_pinned || mounted_.contains(id))
         pinned[name] = {{blob.digest, blob.size, ""}, snapshot->created_ms};
     }
   }
@@ -133,9 +136,13 @@ void Snapshots::share_names() {
   lookups_.hold(std::move(names), std::move(pinned), refusals);
 }
 
-void Snapshots::note_pinned(const cache::ImagePin& pin) {
-  for (const auto& [name, manifest] : tag_names_of(pin, inventory_))
-    lookups_.keep(name, manifest, ClusterLookups::Reach::cluster);
+void Snapshots::note_pinned(const Snapshot& snapshot) {
+  ClusterLookups::Names names = tag_names_of(snapshot.pin, inventory_);
+  for (const auto& [name, listing] : snapshot.names) {
+    if (!name.ends_with(snapshot.version))
+      names[mirror::StoredListings::last_pin_name(name)] = listing;
+  }
+  for (const auto& [name, blob] : names) lookups_.keep(name, blob, ClusterLookups::Reach::cluster);
   share_names();
 }
 

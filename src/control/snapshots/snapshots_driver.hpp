@@ -53,8 +53,8 @@ class Snapshots {
   /// Announces the names of complete snapshots and the tags of pinned images that the cluster
   /// lacks.
   void share_names();
-  /// Makes a new pin the one that answers for its tag while the registry is down.
-  void note_pinned(const cache::ImagePin& pin);
+  /// Makes a new pin the one that answers for its tag or branch without the origin.
+  void note_pinned(const Snapshot& snapshot);
   /// A mounted snapshot answers in an outage like a pinned one.
   void note_mounted(const std::string& id);
 

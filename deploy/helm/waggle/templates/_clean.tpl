@@ -17,6 +17,10 @@ initContainers:
       - -c
       - |
         cd {{ include "waggle.dataDir" .root }} || exit 0
+        if grep -qs kubernetes.io~csi volumes/*.mount; then
+          echo "kept {{ .cache.hostPath }}/data: pods have volumes there. Set cleanUp=false, delete those pods, and clean up again." >/report/kept
+          exec cat /report/kept
+        fi
         # A directory that this user cannot enter may have a journal too.
         undrained=$(find . -name objects -prune | while read -r objects; do
           if [ -e "$objects/drained" ]; then continue; fi

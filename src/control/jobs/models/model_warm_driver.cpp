@@ -280,6 +280,7 @@ class ModelWarm final : public CacheJob, public std::enable_shared_from_this<Mod
   /// Puts the file into the cache, if the directory of --from has it with the right hash.
   asio::awaitable<void> import_file(const mirror::ModelFile* file, const content::BlobRef* blob) {
     const auto paths = co_await import_->find(request_.model, snapshot_.version, *file);
+    has_import_candidate_ = has_import_candidate_ || !paths.empty();
     for (const std::string& path : paths) {
       if (is_over() || deps_.job.storage_of(blob->digest) != BlobStorage::absent) break;
       WholeBlob copy(deps_.job.executor, deps_.writers);
@@ -413,6 +414,8 @@ class ModelWarm final : public CacheJob, public std::enable_shared_from_this<Mod
   }
 
   asio::awaitable<void> finish() {
+    if (import_ && !is_over() && !has_import_candidate_)
+      progress_->warn("--from has none of the large files of " + request_.model.repository);
     if (!is_over() && writer_) {
       const auto failure = co_await writer_->publish(std::move(listed_.files));
       if (failure) progress_->fail({}, failure->message);
@@ -452,6 +455,7 @@ class ModelWarm final : public CacheJob, public std::enable_shared_from_this<Mod
   std::unique_ptr<SnapshotWriter> writer_;  ///< with a target directory
   std::unique_ptr<ModelImport> import_;     ///< with --from
   std::size_t next_model_ = 0;              ///< of ModelRequest::with
+  bool has_import_candidate_ = false;
   ListedModel listed_;
   Snapshot snapshot_;
   /// What the cache can take, if the files only pass through it.

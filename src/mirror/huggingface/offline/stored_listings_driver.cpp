@@ -67,12 +67,15 @@ std::vector<ListingBlob> StoredListings::find_in(const HubRoute& route,
 std::vector<ListingBlob> StoredListings::find(const HubRoute& route,
                                               const HubCaller& caller) const {
   const std::string scope = caller.scope();
-  auto blobs = find_in(route, scope);
+  const auto find_for = [&](const std::string& owner) {
+    const auto pin = caller.is_offline ? named(last_pin_name(name_of(route, owner))) : std::nullopt;
+    return pin ? std::vector<ListingBlob>{{*pin, true}} : find_in(route, owner);
+  };
+  auto blobs = find_for(scope);
   // A repository that refuses anonymous callers is public no longer.
-  if (blobs.empty() && !is_refused(route, HubCaller().scope()))
-    blobs = find_in(route, public_scope);
+  if (blobs.empty() && !is_refused(route, HubCaller().scope())) blobs = find_for(public_scope);
   if (!blobs.empty() && is_refused(route, scope)) blobs.clear();
-  if (blobs.empty() && caller.keeps_public_access) blobs = find_in(route, public_scope);
+  if (blobs.empty() && caller.keeps_public_access) blobs = find_for(public_scope);
   if (caller.is_offline && std::ranges::any_of(blobs, &ListingBlob::is_pinned))
     std::erase_if(blobs, [](const ListingBlob& one) { return !one.is_pinned; });
   return blobs;

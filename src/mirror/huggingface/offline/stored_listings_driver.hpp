@@ -36,6 +36,10 @@ class StoredListings {
 
   /// The name of the listing for the route's repository and revision.
   [[nodiscard]] std::string name_of(const HubRoute& route, const std::string& scope) const;
+  /// Names the listing that was pinned last. Unlike the pinned values of a name, it ignores mounts.
+  [[nodiscard]] static std::string last_pin_name(const std::string& listing_name) {
+    return "pinned-" + listing_name;
+  }
   /// The name of the refusal that closes the listing of this name; empty if it is no listing's.
   [[nodiscard]] static std::string refusal_name_for(const std::string& listing_name);
   /// The blobs of the latest listing and then of the pinned ones, as far as a node has them. None

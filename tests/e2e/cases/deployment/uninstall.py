@@ -236,7 +236,7 @@ def clean_up(scratch, manifests, files, data_dir=f"{DATA}/data", objects_mode=0o
     root.path("/parent").symlink_to("var/lib")
     root.path("/report").mkdir()
     if os.path.exists("/usr/bin/busybox"):
-        for name in ("sh", "cat", "find", "rm", "rmdir"):
+        for name in ("sh", "cat", "find", "grep", "rm", "rmdir"):
             root.path(f"/opt/bin/{name}").symlink_to("/usr/bin/busybox")
     root.run("chown", "-R", f"{POD_USER}:{POD_USER}", f"{DATA}/data", "/report")
     if files != CACHE:
@@ -262,6 +262,9 @@ def _(context):
     for manifests in (rendered(), (DEPLOY / "kustomize/clean-up/waggle.yaml").read_text()):
         expect_deleted(manifests, CACHE)
         expect_deleted(manifests, DRAINED)
+        root, log = clean_up(context.scratch, manifests, (*DRAINED, "volumes/kubernetes.io~csi.mount"))  # it holds its name
+        root.expect_data_whole()
+        expect("pods have volumes" in log, log)
         for options in ({}, {"data_dir": f"{DATA}/data/own"}, {"objects_mode": 0}):
             root, log = clean_up(context.scratch, manifests, OBJECTS, **options)
             root.expect_data_whole()

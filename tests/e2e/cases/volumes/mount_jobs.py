@@ -112,6 +112,22 @@ def _(context):
     expect_equal(hashes(repo) & cached(node), set(), "the files after rm")
 
 
+@case("the room of a canceled download goes to the job that waits for it")
+def _(context):
+    hub, _, (node,) = start_with_model(context, config={"cache": {"max_bytes": "32MiB"}})
+    for name in ("first", "second"):
+        hub.add(f"org/{name}", {"weights": Lfs(os.urandom(20 * MIB))})
+    hub.hold_beyond(MIB)
+    first = start(context, node, "mount", "hf:org/first", context.scratch.dir("first"))
+    wait_for(lambda: any(job["have_bytes"] for job in jobs(node)), 30, "the first job has bytes")
+    second = start(context, node, "mount", "hf:org/second", context.scratch.dir("second"))
+    wait_for(lambda: len(jobs(node)) == 2, 30, "the second job waits")
+    first.send_signal(signal.SIGINT)
+    finish(first, -signal.SIGINT)
+    hub.release()
+    finish(second)
+
+
 @case("volumes are unpublished together, and while waggled is down, and then released")
 def _(context):
     hub, _, (node,) = start_with_model(context)
@@ -122,7 +138,8 @@ def _(context):
                               for pod in range(pods))
     attributes = {**SOURCE, "layout": "hf-cache", "with": "hf:org/adapter\n"}
     for target in (first, second, *others):
-        expect_equal(driver.publish(target, {**attributes, "offline": str(target != first)}, readonly=False), (OK, ""), target)
+        answer = driver.publish(target, {**attributes, "offline": str(target != first)}, readonly=target in others[::2])
+        expect_equal(answer, (OK, ""), target)
     expect_equal(sorted(os.listdir(second)), ["models--org--adapter", "models--org--model"], "the repositories")
     with concurrent.futures.ThreadPoolExecutor(pods) as pool:
         expect_equal(set(pool.map(driver.unpublish, others)), {(OK, "")}, "the answers")

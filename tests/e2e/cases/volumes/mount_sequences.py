@@ -98,7 +98,8 @@ class World:
         restart([self.node])
 
     def step(self):
-        actions = (*[self.mount, self.push] * 4, self.warm, self.warm, self.umount, self.remove, self.cancel, self.outage, self.crash)
+        actions = (*[self.mount, self.push] * 4, self.warm, self.warm, self.umount, self.remove,
+                   self.cancel, self.outage, self.crash)
         action, name = self.random.choice(actions), self.random.choice(NAMES)
         action(name)
         found = {directory: (mount["name"], hashes_in(directory + "/")) for directory, mount in mounts(self.node).items()}

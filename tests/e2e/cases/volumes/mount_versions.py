@@ -76,7 +76,7 @@ def _(context):
     pinned = hashes_of(repo)
     run(holder, "warm", "--pin", MODEL)
     repo.commit(model_files())
-    run(holder, "warm", MODEL)
+    run(holder, "mount", MODEL, context.scratch.dir("newer"))
     run(holder, "warm", "--pin", "hf:org/gated", token="hf_reader")
     hub.filters.append(lambda *_: Response(404, {"X-Error-Code": "RepoNotFound"}, b""))
     directory, other = context.scratch.dir("model"), context.scratch.dir("other")
@@ -128,6 +128,26 @@ def _(context):
     store.relay.stop()
     run(node, "mount", name, context.scratch.dir("offline"), "--offline")
     expect_equal([hashes_in(directory), hashes_in(context.scratch.dir("offline"))], [sha256s(files)] * 2, "the files")
+
+
+@case("a slow pin or --replace does not undo a later one, and concurrent ones leave one volume")
+def _(context):
+    hub, repo, (node,) = start_with_model(context)
+    directory = f"{context.scratch.dir('n1', 'models')}/model"
+    for words in (("warm", "--pin", MODEL), ("mount", MODEL, directory, "--replace")):
+        repo.commit(model_files(3 * MIB))
+        hub.hold_beyond(MIB)
+        slow = start(context, node, *words)
+        wait_for(lambda: [job["state"] for job in node.api("jobs")["jobs"]] == ["fetching"], 30, "the first job fetches")
+        repo.commit({"config.json": os.urandom(100)})
+        run(node, *words)
+        hub.release()
+        expect("a later command" in finish(slow, 1), "the slow command's message")
+    expect_equal(hashes_in(directory + "/"), hashes_of(repo), "the files")
+    names = [hub.add(f"org/{letter}", {letter: b"x"}).name for letter in "abc"]
+    for command in [start(context, node, "warm", f"hf:{name}", "--mount", directory, "--replace") for name in names]:
+        command.communicate(timeout=60)
+    expect_equal(len(run_json(node, "mount")["mounts"]), 1, "the volumes")
 
 
 def keep_opening(path, has_ended):

@@ -120,6 +120,17 @@ TEST_SUITE("control/job_table") {
     CHECK_FALSE(table.join(now, pod_mount(1, 0), "a"));
   }
 
+  TEST_CASE("an earlier job may not set another version than a later one has") {
+    JobTable table;
+    const JobId earlier = table.add({}, {"warm", "a"}, "").value_or(0);
+    const JobId later = table.add({}, {"warm", "a"}, "").value_or(0);
+    CHECK(table.may_set(later, "a", "2"));
+    table.all().at(later).progress->end({});
+    CHECK_FALSE(table.may_set(earlier, "a", "1"));
+    CHECK(table.may_set(earlier, "a", "2"));
+    CHECK(table.may_set(earlier, "b", "1"));
+  }
+
   TEST_CASE("a mount is unwanted when its callers have left or are silent, and a warm never is") {
     JobTable table;
     const TimePoint now{};
