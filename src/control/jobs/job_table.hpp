@@ -1,4 +1,4 @@
-// The life of this node's jobs: who wants each, which may download, and how long a result waits.
+// JobTable tracks each job's callers, admits downloads, and retains results for their callers.
 // A core. Design: docs/design/snapshots.md.
 #pragma once
 

@@ -148,8 +148,6 @@ void RelayTable::drop_unfetched(const FetchTable& fetches) {
                 [&](const auto& entry) { return !fetches.covers(to_value(entry.first)); });
 }
 
-// On fast links a chunk is complete before a hop is dialled. If it were dropped, every node after
-// that hop would pull it.
 bool RelayTable::has_expired(TimePoint now, const RelayedChunk& stored) const {
   const bool is_unsent = stored.is_own && !stored.has_left();
   return now - stored.touched >= (is_unsent ? tuning_.unsent_for : tuning_.stored_for);
@@ -163,6 +161,8 @@ bool RelayTable::is_pushed(TimePoint now, ChunkIndex chunk, HopName hop) const {
          });
 }
 
+// On fast links a chunk is complete before a hop is dialled. If it were dropped, every node after
+// that hop would pull it.
 bool RelayTable::can_store(const RelayedChunk& relayed) const {
   const std::size_t kept = stored_.size();
   if (relayed.waits() && kept < tuning_.stored_chunks_max) return true;

@@ -1,4 +1,4 @@
-"""The life of a mount's job and volume: sharing, room, results, cancellation, and the end of pods."""
+"""Mount jobs and volumes: shared downloads, admission, results, cancellation, and pod deletion."""
 
 import concurrent.futures
 import os

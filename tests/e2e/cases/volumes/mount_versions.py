@@ -24,7 +24,7 @@ from .mount import MODEL, WITHOUT_RIGHT_TO_MOUNT, expect_read_only, mounts, need
 
 def slow_api(request, proceed):
     if "/revision/" in request.path:
-        time.sleep(1.4)  # longer than clients are kept waiting
+        time.sleep(1.4)  # injected latency, above the Hub timeout for HTTP clients
     return proceed(request)
 
 
