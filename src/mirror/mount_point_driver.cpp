@@ -2,6 +2,7 @@
 #include "mirror/mount_point_driver.hpp"
 
 #include "base/io/read_file_driver.hpp"
+#include "base/io/selinux_driver.hpp"
 #include "mirror/huggingface/hub_route.hpp"
 #include "mirror/huggingface/snapshot_directory_driver.hpp"
 
@@ -261,9 +262,15 @@ ModelResult<void> MountPoint::overlay(const std::string& tree) const {
   if (!target.is_open()) return failure("mount " + quote_name(tree) + " on", errno);
   // The kernel wants two layers; the empty target is the second.
   const std::string layers = "lowerdir=" + descriptor_path(files) + ":" + descriptor_path(target);
-  if (::mount("waggle", descriptor_path(target).c_str(), "overlay", read_only_mount_flags,
-              layers.c_str()) != 0)
-    return failure("mount an overlay on", errno);
+  const auto mount_with = [&target](const std::string& options) {
+    return ::mount("waggle", descriptor_path(target).c_str(), "overlay", read_only_mount_flags,
+                   options.c_str()) == 0;
+  };
+  // With a fixed context, the container runtime does not try to relabel the read-only files.
+  if (!selinux_label_of(tree).empty() &&
+      mount_with(layers + ",context=" + std::string(container_label)))
+    return {};
+  if (!mount_with(layers)) return failure("mount an overlay on", errno);
   return {};
 }
 

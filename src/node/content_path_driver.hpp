@@ -93,6 +93,7 @@ class ContentPath {
   [[nodiscard]] ContentCommands& commands() { return *commands_; }
   [[nodiscard]] content::BlobStore& store();
   [[nodiscard]] content::NameService& name_service() { return *names_; }
+  [[nodiscard]] CachedSegments& segments() { return *segments_; }
   [[nodiscard]] ClusterLookups& lookups() { return *lookups_; }
   [[nodiscard]] content::RecordCache& records();
   [[nodiscard]] ProvenanceStore& provenance() { return *provenance_; }

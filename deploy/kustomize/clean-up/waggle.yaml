@@ -179,7 +179,7 @@ spec:
             - |
               cd /var/lib/waggle/data || exit 0
               if grep -qs kubernetes.io~csi volumes/*.mount; then
-                echo "kept /var/lib/waggle/data: pods have volumes there. Set cleanUp=false, delete those pods, and clean up again." >/report/kept
+                echo "kept /var/lib/waggle/data: pods have volumes there. Install waggle again, delete those pods, and repeat the clean-up." >/report/kept
                 exec cat /report/kept
               fi
               # A directory that this user cannot enter may have a journal too.

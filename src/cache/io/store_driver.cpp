@@ -19,28 +19,31 @@
 
 namespace waggle::cache {
 
-Result<BlobHandle> BlobFile::open(FileOps& ops, std::string path, Store store) {
+Result<BlobHandle> BlobFile::open(FileOps& ops, std::string path, Store store,
+                                  const std::optional<Slice>& slice) {
   auto file = File::open(ops, path, OpenMode::read);
   if (!file) return file.error();
   const auto stat = file->stat();
   if (!stat) return stat.error();
-  if (!stat->regular) return CacheError::corrupt;
+  if (!stat->regular || (slice && slice->offset + slice->size > stat->size))
+    return CacheError::corrupt;
   if (stat->size >= limits::fadvise_bytes_min) file->advise(0, stat->size, FileAdvice::sequential);
-  return std::make_shared<const BlobFile>(std::move(*file), std::move(path), *stat, store);
+  return std::make_shared<const BlobFile>(std::move(*file), std::move(path), *stat, store, slice);
 }
 
 bool BlobFile::is_in_place() const {
   const auto stat = file_.ops().stat(path_);
-  return stat && stat->inode == inode_ && stat->size == size_;
+  return stat && stat->inode == inode_ && stat->size == file_size_;
 }
 
 Result<void> BlobFile::read(std::uint64_t offset, MutableByteView out) const {
   if (offset > size_ || out.size() > size_ - offset) return CacheError::invalid;
-  return file_.pread_exactly(out, offset);
+  return file_.pread_exactly(out, file_offset() + offset);
 }
 
 void BlobFile::drop_cached(std::uint64_t offset, std::uint64_t size) const {
-  if (size_ >= limits::fadvise_bytes_min) file_.advise(offset, size, FileAdvice::drop);
+  if (size_ >= limits::fadvise_bytes_min)
+    file_.advise(file_offset() + offset, size, FileAdvice::drop);
 }
 
 class StoreDriver::Claim {
@@ -354,6 +357,10 @@ void StoreDriver::forget(const Partial& partial) {
 
 Result<BlobHandle> StoreDriver::open_blob(const Digest& digest) {
   return BlobFile::open(ops_, paths_.blob(digest), BlobFile::Store::own);
+}
+
+Result<BlobHandle> StoreDriver::open_slice(const Slice& slice) {
+  return BlobFile::open(ops_, paths_.blob(slice.whole), BlobFile::Store::slice, slice);
 }
 
 bool StoreDriver::is_path_cached(const Digest& digest) const {

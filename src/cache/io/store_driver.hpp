@@ -8,6 +8,7 @@
 #include "cache/io/partial_driver.hpp"
 #include "cache/io/store_recovery_driver.hpp"
 #include "cache/journal.hpp"
+#include "cache/slice_table.hpp"
 #include "cache/store_paths.hpp"
 
 #include <atomic>
@@ -30,20 +31,27 @@ class NewBlob;
 /// A complete blob, open for reading; goes on working after remove(). Thread-safe.
 class BlobFile {
  public:
-  enum class Store : std::uint8_t { own, containerd };
+  enum class Store : std::uint8_t { own, containerd, slice };
 
   /// Errors: not_found, denied, io, corrupt (not a plain file).
-  [[nodiscard]] static Result<std::shared_ptr<const BlobFile>> open(FileOps& ops, std::string path,
-                                                                    Store store);
-  BlobFile(File file, std::string path, const FileStat& stat, Store store)
+  /// @param slice  set: the blob is only that range of the file
+  [[nodiscard]] static Result<std::shared_ptr<const BlobFile>> open(
+      FileOps& ops, std::string path, Store store, const std::optional<Slice>& slice = {});
+  BlobFile(File file, std::string path, const FileStat& stat, Store store,
+           const std::optional<Slice>& slice)
       : file_(std::move(file)),
         path_(std::move(path)),
-        size_(stat.size),
+        slice_(slice),
+        file_size_(stat.size),
+        size_(slice ? slice->size : stat.size),
         inode_(stat.inode),
         store_(store) {}
 
   /// As it was when the file was opened.
   [[nodiscard]] std::uint64_t size() const { return size_; }
+  [[nodiscard]] const std::optional<Slice>& slice() const { return slice_; }
+  /// Where the blob begins in fd().
+  [[nodiscard]] std::uint64_t file_offset() const { return slice_ ? slice_->offset : 0; }
   [[nodiscard]] std::uint64_t inode() const { return inode_; }
   [[nodiscard]] Store store() const { return store_; }
   /// True when its path still names this file and the size is unchanged. One system call.
@@ -60,6 +68,8 @@ class BlobFile {
  private:
   File file_;
   std::string path_;
+  std::optional<Slice> slice_;
+  std::uint64_t file_size_;
   std::uint64_t size_;
   std::uint64_t inode_;
   Store store_;
@@ -121,6 +131,7 @@ class StoreDriver {
 
   /// Errors: not_found, io, corrupt (not a plain file).
   [[nodiscard]] Result<BlobHandle> open_blob(const Digest& digest);
+  [[nodiscard]] Result<BlobHandle> open_slice(const Slice& slice);
   /// True if the kernel can open the blob without the disk. False before Linux 5.12. Never blocks.
   [[nodiscard]] bool is_path_cached(const Digest& digest) const;
   /// True when the blob's path holds a plain file of this size.

@@ -32,10 +32,11 @@ int run_jobs(const Options& options) {
 }
 
 int run_jobs_cancel(const Options& options, const std::string& id) {
-  return show_reply(options, remove(options, job_target(id)),
-                    [](const nlohmann::ordered_json& reply) {
-                      fmt::print("job {} canceled\n", reply.value("id", ""));
-                    });
+  const auto answer = remove(options, job_target(id));
+  if (!answer && options.json) print_json({{"id", id}, {"canceled", false}});
+  return show_reply(options, answer, [](const nlohmann::ordered_json& reply) {
+    fmt::print("job {} canceled\n", reply.value("id", ""));
+  });
 }
 
 }  // namespace waggle::cli

@@ -242,6 +242,10 @@ ops::BlobInfo blob_view(TimePoint now, const Distributor& distributor, const Dig
     if (copy.last_use > recovered_use_max) info.idle_seconds = to_seconds(now - copy.last_use);
     info.have_bytes = std::max(info.have_bytes, copy.bytes);
   }
+  if (const auto slice = distributor.inventory().slices().find(digest)) {
+    info.size = info.have_bytes = slice->size;
+    info.size_known = info.complete = true;
+  }
   if (info.have_bytes > 0 || info.complete) info.stores.emplace_back("waggle");
   const auto& other_store = distributor.inventory().other_store();
   if (const auto other = other_store.find(digest); other != other_store.end()) {

@@ -100,7 +100,7 @@ void CacheJobs::upkeep() {
   // Until then, containerd's store may not have been read.
   if (core_.is_ready()) {
     named_.observe_images();
-    snapshots_.upkeep(mounts_.snapshot_ids());
+    snapshots_.upkeep(mounts_.table().snapshot_ids());
   }
   core_.inventory().disk_free(core_.now(), store_.free_bytes());
   core_.pump();
@@ -143,6 +143,8 @@ ops::CacheChange CacheJobs::remove_blob(const Digest& digest) {
   if (core_.inventory().may_be_replica(digest) &&
       core_.inventory().catalog().find_blob(digest) != nullptr)
     return {"this node does not know yet which blobs are replicas of local buckets; try again", 0};
+  if (const auto slice = core_.inventory().slices().find(digest))
+    return {"the blob is a part of " + slice->whole.to_string() + "; remove that one", 0};
   const bool is_containerds = core_.inventory().other_store().contains(digest);
   return {is_containerds ? "the blob is in containerd's store; remove its image with containerd"
                          : "this node has no copy of the blob, or is still downloading it",

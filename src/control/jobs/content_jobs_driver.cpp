@@ -9,7 +9,7 @@
 #include "control/jobs/cache_jobs_driver.hpp"
 #include "control/jobs/command_subject.hpp"
 #include "control/jobs/models/model_job_driver.hpp"
-#include "control/jobs/object_job_driver.hpp"
+#include "control/jobs/objects/object_job_driver.hpp"
 #include "control/jobs/pause_control_driver.hpp"
 #include "control/jobs/removal_driver.hpp"
 #include "control/jobs/warm_driver.hpp"
@@ -19,7 +19,9 @@
 #include "node/content_path_driver.hpp"
 #include "node/core_loop_driver.hpp"
 #include "node/hub_server_driver.hpp"
+#include "node/names/cluster_lookups_driver.hpp"
 #include "node/objects/object_server_driver.hpp"
+#include "node/store/cached_segments_driver.hpp"
 #include "objects/s3/grant.hpp"
 
 #include <algorithm>
@@ -111,6 +113,7 @@ ContentJobs::ContentJobs(const boost::asio::any_io_executor& executor, CoreLoop&
       deps_{executor,
             core,
             content.store(),
+            content.lookups(),
             cache.pins_driver(),
             cache.snapshots(),
             cache.mounts(),
@@ -266,6 +269,7 @@ std::optional<WarmOptions> ContentJobs::warm_options(const ops::NodeCommand& com
     MountRequest& mount = options.mount.emplace(
         MountRequest{command.mount, command.layout.empty() ? "files" : command.layout});
     mount.replaces = command.replace;
+    mount.is_for_pod = command.as_caller;
     if (command.verb == "warm") mount.place = find_warm_directory(command.mount, allowed, refusal);
     if (mount.place) mount.directory = mount.place->path();
     if (mount.place && mount.place->relative.empty())
@@ -355,8 +359,9 @@ std::shared_ptr<CacheJob> ContentJobs::make_job(const JobTable::Job& entry, Warm
       if (error) return nullptr;
     }
   }
-  return make_object_warm({deps_, content_.objects().reads(), content_.writers()},
-                          std::move(request), entry.progress);
+  return make_object_warm(
+      {deps_, content_.objects().reads(), content_.writers(), content_.segments()},
+      std::move(request), entry.progress);
 }
 
 }  // namespace waggle::node

@@ -7,6 +7,7 @@
 #include "cache/pin_table.hpp"
 #include "content/blob_reader_driver.hpp"
 #include "content/blob_store.hpp"
+#include "content/shared_lookups.hpp"
 #include "control/jobs/job_table.hpp"
 
 #include <boost/asio/any_io_executor.hpp>
@@ -49,6 +50,7 @@ struct JobDeps {
   boost::asio::any_io_executor executor;
   CoreLoop& core;
   content::BlobStore& store;
+  content::SharedLookups& lookups;
   PinsDriver& pins;
   Snapshots& snapshots;
   Mounts& mounts;

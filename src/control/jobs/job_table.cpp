@@ -25,7 +25,6 @@ std::optional<JobId> JobTable::join(TimePoint now, const ops::NodeCommand& comma
 std::optional<JobId> JobTable::add(TimePoint now, ops::NodeCommand command, std::string caller) {
   for (auto job = jobs_.begin(); job != jobs_.end() && jobs_.size() >= jobs_max;)
     job = job->second.is_open() ? std::next(job) : jobs_.erase(job);
-  std::erase_if(waits_, [this](const auto& wait) { return !jobs_.contains(wait.first); });
   if (running_count() >= jobs_max || jobs_.size() >= jobs_max + results_max) return std::nullopt;
   auto progress = std::make_shared<JobProgress>(now, command.shown_what());
   jobs_.emplace(++last_id_, Job{std::move(command), std::move(caller), std::move(progress), now});
@@ -59,7 +58,7 @@ JobTable::Admission JobTable::admit(JobId id, Need need, std::uint64_t room_byte
   WAGGLE_ASSERT(!job.progress->has_ended());
   job.need.reset();
   job.progress->follow(nullptr);
-  waits_.erase(id);
+  job.awaited.clear();
   std::uint64_t reserved = 0;
   std::map<JobId, std::string> admitted;
   for (const auto& [other_id, other] : jobs_) {
@@ -67,7 +66,7 @@ JobTable::Admission JobTable::admit(JobId id, Need need, std::uint64_t room_byte
     if (its == nullptr) continue;
     if (its->version == need.version) {
       job.progress->follow(other.progress);
-      waits_[id] = {{other_id, its->version}};
+      job.awaited = {{other_id, its->version}};
       return Admission::wait;
     }
     admitted[other_id] = its->version;
@@ -78,7 +77,7 @@ JobTable::Admission JobTable::admit(JobId id, Need need, std::uint64_t room_byte
   if (need.bytes > room_bytes) return Admission::no_room;
   // The others may fail, or bring some of the same blobs.
   if (need.bytes > 0 && reserved > room_bytes - need.bytes) {
-    waits_[id] = std::move(admitted);
+    job.awaited = std::move(admitted);
     return Admission::wait;
   }
   job.need = std::move(need);
@@ -87,8 +86,8 @@ JobTable::Admission JobTable::admit(JobId id, Need need, std::uint64_t room_byte
 }
 
 bool JobTable::may_retry(JobId id) const {
-  const auto wait = waits_.find(id);
-  return wait == waits_.end() || std::ranges::any_of(wait->second, [this](const auto& other) {
+  const auto& awaited = jobs_.at(id).awaited;
+  return awaited.empty() || std::ranges::any_of(awaited, [this](const auto& other) {
            const Need* need = need_of(other.first);
            return need == nullptr || need->version != other.second;
          });

@@ -39,7 +39,8 @@ class JobTable {
     std::size_t caller_count = 1;
     bool is_collected = false;  ///< nobody waits for its result
     std::optional<Need> need{};
-    std::uint64_t fetched_before = 0;  ///< when it was admitted
+    std::uint64_t fetched_before = 0;        ///< when it was admitted
+    std::map<JobId, std::string> awaited{};  ///< the jobs that it waits for, with their versions
 
     /// Only its caller can attach such a job's volume, so it is useless without one.
     [[nodiscard]] bool needs_caller() const { return command.verb == "mount"; }
@@ -84,7 +85,6 @@ class JobTable {
   [[nodiscard]] const Need* need_of(JobId id) const;
 
   std::map<JobId, Job> jobs_;
-  std::map<JobId, std::map<JobId, std::string>> waits_;  ///< for these jobs, with their versions
   /// By subject, while an earlier job runs: who set it last, and to what.
   std::map<std::string, std::pair<JobId, std::string>> settings_;
   JobId last_id_ = 0;

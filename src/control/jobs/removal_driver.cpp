@@ -69,7 +69,7 @@ class Removal final : public CacheJob, public std::enable_shared_from_this<Remov
     const Inventory& inventory = deps_.core.inventory();
     for (const Digest& blob : blobs_) {
       const bool stays = deps_.pins.table().is_pinned(blob) || inventory.holds().is_replica(blob) ||
-                         inventory.holds().is_mounted(blob);
+                         inventory.holds().is_mounted(blob) || inventory.has_needed_slices(blob);
       if (!stays && !inventory.catalog().copies_of(blob).empty()) request_.remove(blob, *progress_);
     }
     end_when_pins_are_saved(deps_.pins, progress_);
@@ -129,7 +129,7 @@ class Removal final : public CacheJob, public std::enable_shared_from_this<Remov
     auto model = std::get<mirror::ModelReference>(request_.name);
     model.revision = commit;
     progress_->set_commit(commit);
-    const std::set<std::string> mounted = deps_.mounts.snapshot_ids();
+    const std::set<std::string> mounted = deps_.mounts.table().snapshot_ids();
     take_snapshots([&](const Snapshot& snapshot) {
       return mirror::is_named_by(model, snapshot.pin.name, snapshot.version) &&
              !deps_.snapshots.state_of(snapshot).is_pinned && !mounted.contains(snapshot.id());
@@ -144,7 +144,11 @@ class Removal final : public CacheJob, public std::enable_shared_from_this<Remov
     std::set<Digest> spared;
     for (const auto& [id, snapshot] : deps_.snapshots.all()) {
       const bool is_same_bucket = !bucket.empty() && snapshot->pin.name.starts_with(bucket);
-      for (const SnapshotEntry& file : snapshot->files) spared.insert(file.digest);
+      const std::string folder = snapshot->pin.name.substr(0, snapshot->pin.name.rfind('/') + 1);
+      for (const SnapshotEntry& file : snapshot->files)
+        (is_same_bucket && (folder + file.path).starts_with(bucket + objects->key) ? blobs_
+                                                                                   : spared)
+            .insert(file.digest);
       for (const SnapshotEntry& part : snapshot->parts)
         (is_same_bucket && part.path.starts_with(objects->key) ? blobs_ : spared)
             .insert(part.digest);

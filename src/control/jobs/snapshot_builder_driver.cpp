@@ -28,7 +28,7 @@ std::string WarmOptions::filter_text() const {
 
 boost::asio::awaitable<void> SnapshotBuilder::reserve(const Snapshot* outline, Missing missing) {
   if (is_over() || (!options_.pin && !options_.mount)) co_return;
-  if (options_.mount && !deps_.mounts.shown_at(options_.mount->directory).empty()) {
+  if (options_.mount && !deps_.mounts.table().shown_at(options_.mount->directory).empty()) {
     co_await deps_.mounts.sweep();
     check_directory(*outline);
   }
@@ -51,7 +51,7 @@ boost::asio::awaitable<void> SnapshotBuilder::reserve(const Snapshot* outline, M
 void SnapshotBuilder::check_directory(const Snapshot& outline) {
   if (is_over() || !options_.mount || options_.mount->replaces) return;
   const std::string& directory = options_.mount->directory;
-  const std::vector<SnapshotPtr> shown = deps_.mounts.shown_at(directory);
+  const std::vector<SnapshotPtr> shown = deps_.mounts.table().shown_at(directory);
   if (shown.empty()) return;
   const Snapshot& other = *shown[std::min(made_.size(), shown.size() - 1)];
   if (other.pin.name == outline.pin.name && other.selection == options_.selection() &&
@@ -87,6 +87,24 @@ void SnapshotBuilder::hold_briefly(const Digest& digest) {
 void SnapshotBuilder::release(const Digest& digest) {
   if (!is_canceled_)
     deps_.core.inventory().release_hold(deps_.core.now(), digest, cache::Hold::writer);
+}
+
+// The store does not tell if a write fails, and may be busy with an earlier one of the same blob.
+boost::asio::awaitable<bool> SnapshotBuilder::keep_small_blob(mirror::BlobOwner owner,
+                                                              Digest digest,
+                                                              mirror::SharedText bytes) {
+  constexpr int attempts_max = 3;
+  hold(digest);
+  const TimePoint deadline = steady_now() + warm_stall_time_max;
+  for (int attempt = 0; !is_over() && attempt < attempts_max; ++attempt) {
+    if (options_.mount) deps_.core.inventory().allow_overdraft(digest, bytes->size());
+    co_await mirror::store_small_blob(&deps_.store, owner, bytes, digest);
+    while (!is_over() && deps_.storage_of(digest) == BlobStorage::committing &&
+           steady_now() < deadline)
+      co_await sleep_for(std::chrono::milliseconds(10));
+    if (!is_over() && deps_.storage_of(digest) == BlobStorage::complete) co_return true;
+  }
+  co_return false;
 }
 
 SnapshotPtr SnapshotBuilder::seal(Snapshot snapshot) const {
@@ -159,7 +177,11 @@ bool SnapshotBuilder::pin() {
 
 void SnapshotBuilder::release_all() {
   is_finished_ = true;
-  for (const Digest& digest : std::exchange(held_, {})) release(digest);
+  for (const Digest& digest : std::exchange(held_, {})) {
+    // A job that finds its blobs cached does not read them, and yet has used them.
+    if (!is_over()) deps_.core.inventory().touch(deps_.core.now(), digest);
+    release(digest);
+  }
 }
 
 bool SnapshotBuilder::stop(const std::string& problem) {

@@ -1,6 +1,7 @@
 // The end of every warm, whatever its protocol: records the snapshot, and pins or mounts it.
 #pragma once
 
+#include "content/small_blobs_driver.hpp"
 #include "control/jobs/job_driver.hpp"
 #include "control/jobs/warm_directory.hpp"
 #include "control/snapshots/mounts_driver.hpp"
@@ -59,6 +60,9 @@ class SnapshotBuilder {
   /// The same, whatever the options are, and until release().
   void hold_briefly(const Digest& digest);
   void release(const Digest& digest);
+  /// Stores and holds bytes that are at hand. @return whether they are in the cache
+  boost::asio::awaitable<bool> keep_small_blob(mirror::BlobOwner owner, Digest digest,
+                                               mirror::SharedText bytes);
 
   /// Completes a new snapshot's selection and time.
   [[nodiscard]] SnapshotPtr seal(Snapshot snapshot) const;

@@ -65,9 +65,13 @@ asio::awaitable<SnapshotWriter::Outcome> SnapshotWriter::add(mirror::ModelFile f
     const auto state = directory.has(file);
     if (!state || *state == mirror::SnapshotDirectory::State::present)
       return snapshot_outcome(state);
-    if (blob) return snapshot_outcome(directory.copy(file, blob->fd()));
-    auto empty = directory.begin(file);
-    return empty ? snapshot_outcome(empty->finish()) : snapshot_outcome(empty);
+    if (blob && !blob->slice()) return snapshot_outcome(directory.copy(file, blob->fd()));
+    auto begun = directory.begin(file);
+    if (!begun) return snapshot_outcome(begun);
+    auto written = begun->restart();
+    if (written && blob)
+      written = append_body_part(*begun, {blob->size(), blob->fd(), blob->file_offset()});
+    return snapshot_outcome(written ? begun->finish() : written);
   });
 }
 

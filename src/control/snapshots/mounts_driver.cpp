@@ -1,4 +1,4 @@
-// In doubt a volume is kept: that costs space, whereas a wrong release takes a model's files away.
+// A volume may be released during any wait, so each step looks it up again.
 #include "control/snapshots/mounts_driver.hpp"
 
 #include "base/io/async_driver.hpp"
@@ -56,13 +56,8 @@ bool is_repairable(const MountRecord& record) {
   return record.kind == "bind" || record.kind == "link" || record.is_ending();
 }
 
-/// The mount's absence proves its end only if waggled is able to see it.
-bool is_visible(bool was_seen, const MountRecord& record, const MountSighting& sighting) {
-  return was_seen || (record.parent_inode != 0 && record.parent_inode == sighting.parent_inode);
-}
-
 struct Watched {
-  Mounts::Volume volume;
+  VolumeState volume;
   std::string tree;
 };
 using Sightings = std::map<std::string, MountSighting>;
@@ -73,11 +68,11 @@ Sightings look_at_all(const std::map<std::string, Watched>& places) {
   Sightings sightings;
   mirror::MountUsers absent;
   for (const auto& [id, place] : places) {
-    const Mounts::Volume& volume = place.volume;
+    const VolumeState& volume = place.volume;
     const MountSighting& sighting = sightings[id] =
         watch.look_at(volume.is_unmounted ? "" : volume.record.directory, place.tree, id);
-    const bool may_end = volume.is_unmounted || volume.record.kind == "detached" ||
-                         is_visible(volume.was_seen, volume.record, sighting);
+    const bool may_end =
+        volume.is_unmounted || volume.record.kind == "detached" || volume.is_visible(sighting);
     if (may_end && sighting.state == MountSighting::State::absent) absent[id] = volume.process;
   }
   for (const auto& [id, process] : mirror::find_mount_users(absent)) {
@@ -85,43 +80,6 @@ Sightings look_at_all(const std::map<std::string, Watched>& places) {
     if (process) sightings[id].state = MountSighting::State::elsewhere;
   }
   return sightings;
-}
-
-/// To have seen the directory says nothing about the mounts that are left.
-void mark_detached(Mounts::Volume& volume) {
-  volume.record.kind = "detached";
-  volume.record.parent_inode = 0;
-  volume.was_seen = volume.is_unmounted = false;
-}
-
-enum class VolumeVerdict : std::uint8_t { keep, save, release };
-
-/// @param was_visible  see is_visible(), as of before the look
-VolumeVerdict judge_volume(Mounts::Volume& volume, const MountSighting& sighting, bool was_visible,
-                           TimePoint looked_at) {
-  using State = MountSighting::State;
-  MountRecord& record = volume.record;
-  volume.process = sighting.process;
-  volume.is_shown = sighting.state == State::shown;
-  if (volume.is_unmounted) {
-    if (sighting.state != State::elsewhere) return VolumeVerdict::release;
-    mark_detached(volume);
-    volume.was_seen = true;
-    return VolumeVerdict::save;
-  }
-  if (record.kind.empty())
-    return volume.created < looked_at - Mounts::unconfirmed_time_max ? VolumeVerdict::release
-                                                                     : VolumeVerdict::keep;
-  if (record.kind == "detaching") return VolumeVerdict::keep;
-  const bool is_detached = record.kind == "detached";
-  if (sighting.state == (is_detached ? State::elsewhere : State::shown)) volume.was_seen = true;
-  if (volume.is_shown && !is_detached &&
-      std::exchange(record.parent_inode, sighting.parent_inode) != sighting.parent_inode)
-    return VolumeVerdict::save;
-  if (sighting.state != State::absent || !was_visible) return VolumeVerdict::keep;
-  logger(LogModule::cache)
-      .info("{} is no longer mounted; its files may be evicted again", loggable(record.directory));
-  return VolumeVerdict::release;
 }
 
 MountRecord record_for(const std::vector<SnapshotPtr>& snapshots, const MountRequest& request) {
@@ -161,7 +119,8 @@ Mounts::Mounts(asio::any_io_executor executor, CoreLoop& core, ContentPath& cont
       core_(core),
       content_(content),
       store_(data_dir),
-      directory_((std::filesystem::absolute(data_dir) / "volumes").lexically_normal().string()) {
+      directory_((std::filesystem::absolute(data_dir) / "volumes").lexically_normal().string()),
+      table_(core.inventory()) {
   content_.local_blobs().on_mounted_lost([this](const Digest& digest) { note_lost(digest); });
 }
 
@@ -212,8 +171,8 @@ void Mounts::restore(const std::string& id, const MountRecord& record, Snapshots
     if (!snapshot) snapshot = snapshots.load_file(folder_of(id) + "/" + snapshot_id);
     if (snapshot) found.push_back(std::move(snapshot));
   }
-  Volume& volume = volumes_[id] = {record, {}, steady_now()};
-  set_snapshots(volume, found);
+  table_.add(core_.now(), id, record, found);
+  table_.set_ready(core_.now(), id);
   std::set<std::string> marks;
   std::error_code error;
   for (std::filesystem::directory_iterator file(folder_of(id), error), end; !error && file != end;
@@ -221,52 +180,24 @@ void Mounts::restore(const std::string& id, const MountRecord& record, Snapshots
     marks.insert(file->path().string());
   for (const SnapshotPtr& snapshot : found) {
     for (const SnapshotEntry& file : snapshot->files) {
-      if (marks.contains(mark_of(id, file.digest))) volume.lost.insert(file.digest);
+      if (marks.contains(mark_of(id, file.digest))) table_.set_lost(id, file.digest, true);
       if (file.size > 0 && !core_.inventory().size_here(file.digest)) mark_lost(id, file.digest);
     }
   }
 }
 
-void Mounts::set_snapshots(Volume& volume, std::vector<SnapshotPtr> snapshots) {
-  Inventory& inventory = core_.inventory();
-  for (const SnapshotPtr& snapshot : snapshots) {
-    for (const Digest& blob : snapshot->blobs()) inventory.hold(blob, cache::Hold::mount);
-  }
-  for (const SnapshotPtr& snapshot : std::exchange(volume.snapshots, std::move(snapshots))) {
-    for (const Digest& blob : snapshot->blobs()) {
-      inventory.touch(core_.now(), blob);  // waggled has not seen the reads through the mount
-      inventory.release_hold(core_.now(), blob, cache::Hold::mount);
-    }
-  }
-}
-
 bool Mounts::mark_lost(const std::string& id, const Digest& digest) {
-  if (!volumes_.at(id).lost.insert(digest).second) return false;
+  if (!table_.set_lost(id, digest, true)) return false;
   post_task(ordered(), [path = mark_of(id, digest)] {
     static_cast<void>(write_file_atomically(path, "", 0600));
   });
   return true;
 }
 
-std::vector<SnapshotPtr> Mounts::shown_at(const std::string& directory) const {
-  for (const auto& [id, volume] : volumes_) {
-    if (volume.is_shown && volume.record.directory == directory) return volume.snapshots;
-  }
-  return {};
-}
-
 VolumeTree Mounts::volume_tree(const std::string& id) const {
-  const Volume& volume = volumes_.at(id);
+  const Volume& volume = all().at(id);
   return {store_, tree_of(id), volume.snapshots, volume.record.layout,
           [this] { return is_stopping_.load(); }};
-}
-
-std::set<std::string> Mounts::snapshot_ids() const {
-  std::set<std::string> ids;
-  for (const auto& [id, volume] : volumes_) {
-    for (const std::string& snapshot : volume.record.snapshot_ids()) ids.insert(snapshot);
-  }
-  return ids;
 }
 
 asio::awaitable<Mounts::Created> Mounts::create(std::vector<SnapshotPtr> snapshots,
@@ -281,28 +212,13 @@ asio::awaitable<Mounts::Created> Mounts::create(std::vector<SnapshotPtr> snapsho
 asio::awaitable<Mounts::Created> Mounts::create_alone(std::vector<SnapshotPtr> snapshots,
                                                       MountRequest request) {
   co_await sweep();
-  Created created;
-  const std::vector<std::string> ids = record_for(snapshots, request).snapshot_ids();
-  const auto is_same = [](const SnapshotPtr& a, const SnapshotPtr& b) {
-    return a->has_same_files(*b);
-  };
-  for (auto& [id, volume] : volumes_) {
-    const MountRecord& record = volume.record;
-    if (record.directory != request.directory || record.layout != request.layout ||
-        record.is_ending() || volume.is_unmounted)
-      continue;
-    if (record.snapshot_ids() == ids && volume.snapshots.size() < ids.size())
-      set_snapshots(volume, snapshots);
-    if (!std::ranges::equal(volume.snapshots, snapshots, is_same)) continue;
-    volume.created = steady_now();
-    created.id = id;
-  }
+  Created created{table_.reuse(core_.now(), record_for(snapshots, request), snapshots)};
   const bool is_new = created.id.empty();
   if (is_new) {
     created = co_await build(snapshots, request);
   } else {
     const std::string id = created.id;
-    created = co_await fill(id, false);
+    created = co_await fill(id, false, request.is_for_pod);
   }
   if (created.id.empty() || !request.place) co_return created;
   created.problem = co_await attach(created.id, *request.place, request.replaces);
@@ -314,20 +230,18 @@ asio::awaitable<Mounts::Created> Mounts::create_alone(std::vector<SnapshotPtr> s
 
 asio::awaitable<Mounts::Created> Mounts::build(std::vector<SnapshotPtr> snapshots,
                                                MountRequest request) {
-  if (volumes_.size() >= mounts_max)
+  if (all().size() >= VolumeTable::volumes_max)
     co_return Created{"", "this node has the limit of 4096 mounts; see `waggle mount`"};
   // Whoever can guess the id could read the files.
   std::array<std::byte, volume_id_bytes> random{};
   randombytes_buf(random.data(), random.size());
   const std::string id = to_hex(random);
-  Volume& volume = volumes_[id] = {record_for(snapshots, request), {}};
-  volume.created = TimePoint::max();  // until the tree is whole
-  set_snapshots(volume, std::move(snapshots));
-  co_return co_await fill(id, true);
+  table_.add(core_.now(), id, record_for(snapshots, request), snapshots);
+  co_return co_await fill(id, true, request.is_for_pod);
 }
 
-asio::awaitable<Mounts::Created> Mounts::fill(std::string id, bool is_new) {
-  const std::vector<SnapshotPtr> snapshots = volumes_.at(id).snapshots;
+asio::awaitable<Mounts::Created> Mounts::fill(std::string id, bool is_new, bool is_for_pod) {
+  const std::vector<SnapshotPtr> snapshots = all().at(id).snapshots;
   LocalBlobs& local = content_.local_blobs();
   std::map<Digest, cache::BlobHandle> foreign;
   for (const SnapshotPtr& snapshot : snapshots) {
@@ -337,22 +251,29 @@ asio::awaitable<Mounts::Created> Mounts::fill(std::string id, bool is_new) {
       if (blob) foreign[file.digest] = std::move(blob);
     }
   }
-  if (!volumes_.contains(id)) co_return Created{"", "the mount was ended meanwhile"};
-  const std::function<VolumeTree::Outcome()> job =
-      [tree = volume_tree(id), foreign, snapshots, directory = directory_, folder = folder_of(id)] {
-        if (::mkdir(directory.c_str(), 0711) == 0) ::chmod(directory.c_str(), 0711);
-        if (::mkdir(folder.c_str(), 0700) == 0) ::chmod(folder.c_str(), closed_folder_mode);
-        // Without a spare copy, one damaged file would cost the mount its name and its holds.
-        for (const SnapshotPtr& snapshot : snapshots)
-          static_cast<void>(
-              write_file_atomically(folder + "/" + snapshot->id(), snapshot->encode(), 0600));
-        return tree.build(foreign);
-      };
+  if (!all().contains(id)) co_return Created{"", "the mount was ended meanwhile"};
+  const std::function<VolumeTree::Outcome()> job = [tree = volume_tree(id), foreign, snapshots,
+                                                    is_for_pod, directory = directory_,
+                                                    folder = folder_of(id)] {
+    if (::mkdir(directory.c_str(), 0711) == 0) ::chmod(directory.c_str(), 0711);
+    if (::mkdir(folder.c_str(), 0700) == 0) ::chmod(folder.c_str(), closed_folder_mode);
+    // Without a spare copy, one damaged file would cost the mount its name and its holds.
+    for (const SnapshotPtr& snapshot : snapshots)
+      static_cast<void>(
+          write_file_atomically(folder + "/" + snapshot->id(), snapshot->encode(), 0600));
+    VolumeTree::Outcome built = tree.build(foreign);
+    const std::string problem =
+        is_for_pod && built.problem.empty() ? tree.label_for_containers() : "";
+    if (!problem.empty())
+      logger(LogModule::cache)
+          .warn("cannot give a pod's volume its SELinux label: {}; run waggled as spc_t", problem);
+    return built;
+  };
   // A tree that is in use may be released meanwhile.
   const asio::any_io_executor executor = is_new ? threads() : ordered();
   const VolumeTree::Outcome outcome = co_await result_on(executor, job);
-  if (const auto volume = volumes_.find(id); volume != volumes_.end() && outcome.problem.empty()) {
-    volume->second.created = steady_now();
+  if (all().contains(id) && outcome.problem.empty()) {
+    table_.set_ready(core_.now(), id);
     co_return Created{id};
   }
   if (is_new) co_await release(id);
@@ -364,13 +285,13 @@ asio::awaitable<Mounts::Created> Mounts::fill(std::string id, bool is_new) {
 }
 
 asio::awaitable<std::string> Mounts::attach(std::string id, WarmDirectory place, bool replaces) {
-  const auto volume = volumes_.find(id);
-  const std::string earlier = volume == volumes_.end() ? "" : volume->second.record.kind;
+  const auto volume = all().find(id);
+  const std::string earlier = volume == all().end() ? "" : volume->second.record.kind;
   std::string problem = co_await confirm(id, "link");
   if (!problem.empty()) co_return problem;
-  std::map<std::string, std::string> rivals;  // their trees, by id
-  for (const auto& [other, its] : volumes_) {
-    if (replaces && its.record.directory == place.path()) rivals[other] = tree_of(other);
+  std::vector<std::string> rivals;  // their trees
+  for (const auto& [other, its] : all()) {
+    if (replaces && its.record.directory == place.path()) rivals.push_back(tree_of(other));
   }
   using Attached = std::pair<std::string, std::string>;  // the kind, or the problem
   const std::function<Attached()> job = [place, earlier, rivals, tree = tree_of(id)] {
@@ -381,7 +302,7 @@ asio::awaitable<std::string> Mounts::attach(std::string id, WarmDirectory place,
     if (const std::string warning = point->exposure_warning(); !warning.empty())
       logger(LogModule::cache).warn("{}", loggable(warning));
     const bool shows_rival =
-        std::ranges::any_of(rivals, [&](const auto& rival) { return point->shows(rival.second); });
+        std::ranges::any_of(rivals, [&](const auto& rival) { return point->shows(rival); });
     const auto kind = shows_rival ? point->replace(tree) : point->attach(tree, !rivals.empty());
     return kind ? Attached(*kind, "") : Attached("", kind.error().message);
   };
@@ -391,24 +312,19 @@ asio::awaitable<std::string> Mounts::attach(std::string id, WarmDirectory place,
 }
 
 asio::awaitable<std::string> Mounts::confirm(std::string id, std::string kind) {
-  const auto volume = volumes_.find(id);
-  if (volume == volumes_.end() || volume->second.is_unmounted)
+  const auto verdict = table_.confirm(id, kind);
+  if (!verdict)
     co_return "waggled has no such volume: it was restarted, or the content was removed; mount it again";
-  MountRecord& record = volume->second.record;
   std::string problem;
-  // "detaching" is not written, so that a full disk does not prevent an unmount.
-  if (std::exchange(record.kind, kind) != kind && kind != "detaching") {
-    if (kind == "detached") mark_detached(volume->second);
-    note_boot(record);
-    problem = co_await save(id);
-  }
+  if (verdict == VolumeTable::Verdict::save) problem = co_await save(id);
   co_await sweep();
   co_return problem;
 }
 
 asio::awaitable<std::string> Mounts::save(std::string id) {
   const std::function<std::string()> job = [path = record_of(id), folder = folder_of(id),
-                                            record = volumes_.at(id).record] {
+                                            record = all().at(id).record]() mutable {
+    note_boot(record);
     ::chmod(folder.c_str(), record.kind == "link" ? open_folder_mode : closed_folder_mode);
     const auto written = write_file_atomically(path, record.encode(), 0600);
     return written ? std::string() : "cannot write " + path + ": " + written.error().message();
@@ -417,9 +333,7 @@ asio::awaitable<std::string> Mounts::save(std::string id) {
 }
 
 asio::awaitable<void> Mounts::release(std::string id) {
-  const auto volume = volumes_.extract(id);
-  if (!volume) co_return;
-  set_snapshots(volume.mapped(), {});
+  if (!table_.release(core_.now(), id)) co_return;
   const std::function<bool()> job = [record = record_of(id), folder = folder_of(id)] {
     ::unlink(record.c_str());
     VolumeTree::remove(folder);
@@ -429,29 +343,24 @@ asio::awaitable<void> Mounts::release(std::string id) {
 }
 
 asio::awaitable<void> Mounts::release_unconfirmed(std::string id) {
-  const auto volume = volumes_.find(id);
-  if (volume != volumes_.end() && volume->second.record.kind.empty()) co_await release(id);
+  const auto volume = all().find(id);
+  if (volume != all().end() && volume->second.record.kind.empty()) co_await release(id);
 }
 
 asio::awaitable<void> Mounts::release_unless_shown(std::string id) {
-  const auto volume = volumes_.find(id);
-  if (volume == volumes_.end()) co_return;
-  volume->second.is_unmounted = true;
+  table_.set_unmounted(id);
   co_await sweep_until(content::no_deadline);
 }
 
 asio::awaitable<void> Mounts::release_at(std::string directory) {
-  for (auto& [id, volume] : volumes_) {
-    if (volume.record.directory == directory && volume.created != TimePoint::max())
-      volume.is_unmounted = true;
-  }
+  table_.set_unmounted_at(directory);
   co_await sweep();
 }
 
 asio::awaitable<std::string> Mounts::unmount(WarmDirectory place) {
   const std::string directory = place.path();
   std::vector<std::string> ids;
-  for (const auto& [id, volume] : volumes_) {
+  for (const auto& [id, volume] : all()) {
     // A detached volume may have mounts that only `waggle umount` on this node can see.
     if (volume.record.directory == directory && volume.record.kind != "detached") ids.push_back(id);
   }
@@ -475,7 +384,7 @@ asio::awaitable<void> Mounts::sweep() {
 }
 
 asio::awaitable<void> Mounts::sweep_until(std::chrono::steady_clock::time_point deadline) {
-  if (volumes_.empty() && !is_sweeping_) co_return;
+  if (all().empty() && !is_sweeping_) co_return;
   mirror::CallbackGate<void> gate(executor_);
   next_sweep_.emplace_back([done = gate.callback()] { done({}); });
   if (!std::exchange(is_sweeping_, true)) spawn(executor_, run_sweeps());
@@ -493,33 +402,32 @@ asio::awaitable<void> Mounts::run_sweeps() {
 
 asio::awaitable<void> Mounts::release_ended() {
   std::map<std::string, Watched> places;
-  for (const auto& [id, volume] : volumes_) places[id] = {volume, tree_of(id)};
+  for (const auto& [id, volume] : all())
+    places[id] = {static_cast<const VolumeState&>(volume), tree_of(id)};
   const std::function<Sightings()> look = [places] { return look_at_all(places); };
-  const TimePoint looked_at = steady_now();
+  const TimePoint looked_at = core_.now();
   const Sightings sightings = co_await result_on(ordered(), look);
   std::vector<std::string> ended;
   std::vector<std::string> changed;
   for (const auto& [id, sighting] : sightings) {
-    const Volume& before = places.at(id).volume;
-    const auto found = volumes_.find(id);
-    if (found == volumes_.end() || found->second.record.kind != before.record.kind ||
-        found->second.is_unmounted != before.is_unmounted)
-      continue;
-    const bool was_visible = is_visible(before.was_seen, before.record, sighting);
-    const VolumeVerdict verdict = judge_volume(found->second, sighting, was_visible, looked_at);
-    if (verdict == VolumeVerdict::save) changed.push_back(id);
-    if (verdict != VolumeVerdict::release) continue;
-    found->second.is_unmounted = true;  // nobody may take it up while the others are removed
+    const VolumeState& before = places.at(id).volume;
+    const VolumeTable::Verdict verdict = table_.judge(looked_at, id, before, sighting);
+    if (verdict == VolumeTable::Verdict::save) changed.push_back(id);
+    if (verdict != VolumeTable::Verdict::release) continue;
+    if (!before.is_unmounted && !before.record.kind.empty())
+      logger(LogModule::cache)
+          .info("{} is no longer mounted; its files may be evicted again",
+                loggable(before.record.directory));
     ended.push_back(id);
   }
   for (const std::string& id : ended) co_await release(id);
   for (const std::string& id : changed) {
-    if (volumes_.contains(id)) static_cast<void>(co_await save(id));
+    if (all().contains(id)) static_cast<void>(co_await save(id));
   }
 }
 
 void Mounts::note_lost(const Digest& digest) {
-  for (auto& [id, volume] : volumes_) {
+  for (const auto& [id, volume] : all()) {
     for (const SnapshotPtr& snapshot : volume.snapshots) {
       const auto file = std::ranges::find(snapshot->files, digest, &SnapshotEntry::digest);
       if (file == snapshot->files.end() || !mark_lost(id, digest)) continue;
@@ -535,9 +443,9 @@ void Mounts::note_lost(const Digest& digest) {
 }
 
 asio::awaitable<void> Mounts::repair(std::string id) {
-  if (!volumes_.contains(id)) co_return;
+  if (!all().contains(id)) co_return;
   std::set<Digest> back;
-  const std::set<Digest> lost = volumes_.at(id).lost;
+  const std::set<Digest> lost = all().at(id).lost;
   for (const Digest& digest : lost) {
     const auto size = core_.distributor().known_size(digest);
     if (core_.inventory().catalog().find_blob(digest) != nullptr) {
@@ -546,15 +454,15 @@ asio::awaitable<void> Mounts::repair(std::string id) {
       co_await fetch_from_holders(&content_.store(), digest, *size);
     }
   }
-  if (back.empty() || !volumes_.contains(id)) co_return;
+  if (back.empty() || !all().contains(id)) co_return;
   const std::function<VolumeTree::Outcome()> job = [tree = volume_tree(id), back] {
     return tree.relink(back);
   };
   const VolumeTree::Outcome outcome = co_await result_on(threads(), job);
-  const auto volume = volumes_.find(id);
-  if (volume == volumes_.end() || !outcome.problem.empty()) co_return;
+  const auto volume = all().find(id);
+  if (volume == all().end() || !outcome.problem.empty()) co_return;
   for (const Digest& digest : back) {
-    volume->second.lost.erase(digest);
+    table_.set_lost(id, digest, false);
     post_task(ordered(), [path = mark_of(id, digest)] { ::unlink(path.c_str()); });
   }
   logger(LogModule::cache)
@@ -565,7 +473,7 @@ asio::awaitable<void> Mounts::repair(std::string id) {
 asio::awaitable<void> Mounts::run_upkeep() {
   co_await sweep_until(content::no_deadline);
   std::vector<std::string> damaged;
-  for (const auto& [id, volume] : volumes_) {
+  for (const auto& [id, volume] : all()) {
     if (!volume.lost.empty() && is_repairable(volume.record)) damaged.push_back(id);
   }
   for (const std::string& id : damaged) co_await repair(id);
@@ -573,7 +481,7 @@ asio::awaitable<void> Mounts::run_upkeep() {
 }
 
 void Mounts::upkeep() {
-  if (!volumes_.empty() && !std::exchange(is_in_upkeep_, true)) spawn(executor_, run_upkeep());
+  if (!all().empty() && !std::exchange(is_in_upkeep_, true)) spawn(executor_, run_upkeep());
 }
 
 }  // namespace waggle::node

@@ -1,10 +1,10 @@
-// The trees under volumes/ and the holds on their blobs, from a mount's creation until it has
-// ended. Design: docs/design/snapshots.md.
+// Runs the VolumeTable: builds, watches, repairs and removes the trees under volumes/.
+// Design: docs/design/snapshots.md.
 #pragma once
 
 #include "base/time.hpp"
 #include "control/jobs/warm_directory.hpp"
-#include "control/snapshots/snapshot.hpp"
+#include "control/snapshots/volume_table.hpp"
 #include "control/snapshots/volume_tree_driver.hpp"
 
 #include <boost/asio/any_io_executor.hpp>
@@ -32,25 +32,12 @@ struct MountRequest {
   /// Set: waggled attaches the tree itself. Otherwise the caller does, and calls confirm().
   std::optional<WarmDirectory> place{};
   bool replaces = false;  ///< a mount that the directory shows
+  bool is_for_pod = false;
 };
 
 /// All calls on the executor's thread.
 class Mounts {
  public:
-  static constexpr std::size_t mounts_max = 4096;
-  /// A tree that nobody confirms is removed after this time.
-  static constexpr Duration unconfirmed_time_max = std::chrono::minutes(5);
-
-  struct Volume {
-    MountRecord record;
-    std::vector<SnapshotPtr> snapshots;  ///< without those whose files were lost
-    TimePoint created{};
-    bool was_seen = false;    ///< in this run; of a detached volume, one of its other mounts
-    std::set<Digest> lost{};  ///< blobs that have left the cache, so that their files may be wrong
-    std::optional<int> process{};  ///< that had another mount of it at the last look
-    bool is_shown = false;         ///< by its directory, at the last look
-    bool is_unmounted = false;     ///< by its user; the next look releases or detaches it
-  };
   struct Created {
     std::string id;  ///< empty after a problem
     std::string problem{};
@@ -88,10 +75,8 @@ class Mounts {
   void upkeep();
 
   /// By id.
-  [[nodiscard]] const std::map<std::string, Volume>& all() const { return volumes_; }
-  /// As of the last sweep. Empty if waggled has seen no mount there.
-  [[nodiscard]] std::vector<SnapshotPtr> shown_at(const std::string& directory) const;
-  [[nodiscard]] std::set<std::string> snapshot_ids() const;
+  [[nodiscard]] const std::map<std::string, Volume>& all() const { return table_.all(); }
+  [[nodiscard]] const VolumeTable& table() const { return table_; }
   [[nodiscard]] std::string tree_of(const std::string& id) const { return folder_of(id) + "/tree"; }
 
  private:
@@ -106,8 +91,6 @@ class Mounts {
     return folder_of(id) + "/damaged-" + blob.hex();
   }
   void restore(const std::string& id, const MountRecord& record, Snapshots& snapshots);
-  /// Moves the volume's holds to these snapshots.
-  void set_snapshots(Volume& volume, std::vector<SnapshotPtr> snapshots);
   /// @return whether the mark is new
   bool mark_lost(const std::string& id, const Digest& digest);
   void note_lost(const Digest& digest);
@@ -115,7 +98,7 @@ class Mounts {
                                                MountRequest request);
   boost::asio::awaitable<Created> build(std::vector<SnapshotPtr> snapshots, MountRequest request);
   /// Makes the volume's tree match its snapshot. @param is_new  nobody uses the tree yet
-  boost::asio::awaitable<Created> fill(std::string id, bool is_new);
+  boost::asio::awaitable<Created> fill(std::string id, bool is_new, bool is_for_pod);
   boost::asio::awaitable<std::string> attach(std::string id, WarmDirectory place, bool replaces);
   boost::asio::awaitable<std::string> save(std::string id);
   /// Waits for a sweep that begins after this call. All callers of that time share it.
@@ -134,7 +117,7 @@ class Mounts {
   ContentPath& content_;
   cache::StorePaths store_;
   std::string directory_;
-  std::map<std::string, Volume> volumes_;
+  VolumeTable table_;
   std::vector<std::function<void()>> next_sweep_;  ///< its waiters
   std::set<std::string> creating_;                 ///< directories for which create() is running
   bool is_sweeping_ = false;

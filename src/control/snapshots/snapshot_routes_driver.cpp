@@ -25,7 +25,7 @@ constexpr std::string_view names_route = "/api/v1/names";
 
 /// @param shows_path  whoever knows the tree's path may be able to read the files
 MountJson mount_json(const Mounts& mounts, const std::string& id, bool shows_path) {
-  const Mounts::Volume& volume = mounts.all().at(id);
+  const Volume& volume = mounts.all().at(id);
   const Snapshot snapshot_lost;
   const Snapshot& snapshot = volume.snapshots.empty() ? snapshot_lost : *volume.snapshots.front();
   std::uint64_t bytes = 0;

@@ -3,6 +3,7 @@
 
 #include "base/io/descriptor_driver.hpp"
 #include "base/io/read_file_driver.hpp"
+#include "base/io/selinux_driver.hpp"
 #include "mirror/huggingface/file_hasher_driver.hpp"
 #include "mirror/huggingface/model_reference.hpp"
 
@@ -22,19 +23,23 @@ namespace {
 constexpr mode_t tree_directory_mode = 0555;
 constexpr mode_t tree_file_mode = 0444;
 
-/// @param source  below 0: the file gets `text`  @return 0 or an errno
-int write_tree_file(const std::string& path, int source, std::string_view text = {}) {
+/// @param source  null: the file gets `text`  @return 0 or an errno
+int write_tree_file(const std::string& path, const cache::BlobFile* source,
+                    std::string_view text = {}) {
   const Descriptor file(
       ::open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, tree_file_mode));
   if (!file.is_open() || ::fchmod(file.get(), tree_file_mode) != 0) return errno;
   const ssize_t written = ::write(file.get(), text.data(), text.size());
   if (written != std::ssize(text)) return written < 0 ? errno : ENOSPC;
-  for (off_t offset = 0; source >= 0;) {
-    const ssize_t count = ::sendfile(file.get(), source, &offset, std::size_t{1} << 30U);
+  auto offset = static_cast<off_t>(source == nullptr ? 0 : source->file_offset());
+  const off_t end = offset + static_cast<off_t>(source == nullptr ? 0 : source->size());
+  while (source != nullptr && offset < end) {
+    const ssize_t count =
+        ::sendfile(file.get(), source->fd(), &offset, static_cast<std::size_t>(end - offset));
     if (count < 0 && errno != EINTR) return errno;
     if (count == 0) break;
   }
-  return (source < 0 && text.empty()) || ::fdatasync(file.get()) == 0 ? 0 : errno;
+  return (source == nullptr && text.empty()) || ::fdatasync(file.get()) == 0 ? 0 : errno;
 }
 
 }  // namespace
@@ -79,18 +84,22 @@ int VolumeTree::verify(const SnapshotEntry& file, const std::string& path) const
   return 0;
 }
 
-int VolumeTree::place(const SnapshotEntry& file, const std::string& path, int foreign) const {
-  if (file.size == 0) return write_tree_file(path, -1);
+int VolumeTree::place(const SnapshotEntry& file, const std::string& path,
+                      const cache::BlobFile* foreign) const {
+  if (file.size == 0) return write_tree_file(path, nullptr);
   const std::string blob = store_.blob(file.digest);
-  int number = EXDEV;
-  if (foreign < 0) number = ::link(blob.c_str(), path.c_str()) == 0 ? 0 : errno;
+  int number = 0;
+  if (foreign != nullptr) {
+    number = write_tree_file(path, foreign);
+  } else if (::link(blob.c_str(), path.c_str()) != 0) {
+    number = errno;
+  }
   if (number == ENOENT) return EBADMSG;
   // The blob is on another file system, has too many links, or belongs to another user.
   if (number == EXDEV || number == EMLINK || number == EPERM) {
-    const Descriptor own(foreign < 0 ? ::open(blob.c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC)
-                                     : -1);
-    if (foreign < 0 && !own.is_open()) return errno;
-    number = write_tree_file(path, foreign < 0 ? own.get() : foreign);
+    const auto own =
+        cache::BlobFile::open(cache::posix_file_ops(), blob, cache::BlobFile::Store::own);
+    if (own) number = write_tree_file(path, own->get());
   }
   return number != 0 ? number : verify(file, path);
 }
@@ -169,7 +178,7 @@ VolumeTree::Outcome VolumeTree::add_missing(
   }
   for (const auto& [name, text] : layout.texts) {
     if (kept.contains(name)) continue;
-    if (const int number = write_tree_file(root_ + "/" + name, -1, text))
+    if (const int number = write_tree_file(root_ + "/" + name, nullptr, text))
       return failure(name, number);
   }
   Outcome outcome;
@@ -177,7 +186,7 @@ VolumeTree::Outcome VolumeTree::add_missing(
     if (kept.contains(name)) continue;
     const auto other = foreign.find(file->digest);
     const int number =
-        place(*file, root_ + "/" + name, other == foreign.end() ? -1 : other->second->fd());
+        place(*file, root_ + "/" + name, other == foreign.end() ? nullptr : other->second.get());
     note(outcome, *file, number);
     if (number != 0 && number != EBADMSG) return outcome;
   }
@@ -191,7 +200,8 @@ VolumeTree::Outcome VolumeTree::relink(const std::set<Digest>& blobs) const {
   for (const auto& [name, file] : layout.files) {
     if (!blobs.contains(file->digest)) continue;
     const std::filesystem::path path = root_ + "/" + name;
-    int number = place(*file, staged, -1);
+    int number = place(*file, staged, nullptr);
+    if (selinux_label_of(root_) == container_label) set_container_label(staged);
     ::chmod(path.parent_path().c_str(), 0755);
     if (number == 0 && ::rename(staged.c_str(), path.c_str()) != 0) number = errno;
     ::chmod(path.parent_path().c_str(), tree_directory_mode);
@@ -199,6 +209,16 @@ VolumeTree::Outcome VolumeTree::relink(const std::set<Digest>& blobs) const {
     note(outcome, *file, number);
   }
   return outcome;
+}
+
+std::string VolumeTree::label_for_containers() const {
+  if (selinux_label_of(store_.root()).empty()) return {};
+  bool is_labeled = set_container_label(root_);
+  std::error_code error;
+  for (std::filesystem::recursive_directory_iterator entry(root_, error), end;
+       is_labeled && !error && entry != end; entry.increment(error))
+    is_labeled = set_container_label(entry->path());
+  return is_labeled ? "" : std::generic_category().message(errno);
 }
 
 void VolumeTree::remove(const std::string& root) {

@@ -33,16 +33,19 @@ class VolumeTree {
 
   /// Of an existing tree it keeps what is right, and removes or replaces the rest. A blob that
   /// something has written to since it was verified is verified again.
-  /// @param foreign  the blobs that only containerd has; they are copied
+  /// @param foreign  the blobs without a file of their own in the cache; they are copied
   [[nodiscard]] Outcome build(const std::map<Digest, cache::BlobHandle>& foreign) const;
   /// Replaces the files of these blobs by the cache's present ones.
   [[nodiscard]] Outcome relink(const std::set<Digest>& blobs) const;
+  /// Lets containers read the tree, if the cache has SELinux labels. @return the problem, or empty
+  [[nodiscard]] std::string label_for_containers() const;
   static void remove(const std::string& root);
 
  private:
   [[nodiscard]] VolumeLayout read_layout() const;
   /// @return 0, an errno, or EBADMSG if the bytes are wrong
-  [[nodiscard]] int place(const SnapshotEntry& file, const std::string& path, int foreign) const;
+  [[nodiscard]] int place(const SnapshotEntry& file, const std::string& path,
+                          const cache::BlobFile* foreign) const;
   [[nodiscard]] int verify(const SnapshotEntry& file, const std::string& path) const;
   /// Removes all that does not belong into the tree, and makes its directories writable.
   /// @param kept  gets the paths below the root that are left

@@ -26,6 +26,8 @@ struct HubCaller {
   bool is_offline = false;
   /// An operator may use the listing of a repository that was public, though the Hub has closed it.
   bool keeps_public_access = false;
+  /// It asks only about files at or below this path, so a listing of just those may answer it.
+  std::string folder{};
 
   /// A hash that stands for the token in names. Callers of one scope share the Hub's answers.
   [[nodiscard]] std::string scope() const;

@@ -84,8 +84,7 @@ void ProvenanceStore::adopt_marks() {
 void ProvenanceStore::upkeep() {
   const Inventory& inventory = core_.inventory();
   const auto has_bytes = [&inventory](const Digest& digest) {
-    return !inventory.catalog().copies_of(digest).empty() ||
-           inventory.other_store().contains(digest);
+    return !inventory.catalog().copies_of(digest).empty() || inventory.size_here(digest);
   };
   if (table_.sweep(core_.now(), has_bytes)) {
     journal_.rewrite();

@@ -153,7 +153,8 @@ void CacheWriters::store_copy(const Digest& digest, std::shared_ptr<const Bytes>
   const content::Piece piece{digest, bytes->size()};
   Inventory& inventory = core_.inventory();
   const bool has_room = inventory.make_room(core_.now(), uncommitted_bytes_ + piece.size,
-                                            cache::CopyKind::ordinary, open_segment_bytes_);
+                                            cache::CopyKind::ordinary, open_segment_bytes_) ||
+                        inventory.may_overdraw(digest);
   core_.pump();
   if (!has_room || !inventory.disk().is_writable()) return post_task(executor_, std::move(done));
   uncommitted_bytes_ += piece.size;

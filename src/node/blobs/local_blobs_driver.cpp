@@ -11,7 +11,9 @@
 namespace waggle::node {
 
 LocalBlobs::LocalBlobs(boost::asio::any_io_executor strand, Deps deps)
-    : strand_(std::move(strand)), deps_(std::move(deps)) {}
+    : strand_(std::move(strand)), deps_(std::move(deps)) {
+  deps_.payload.use_slices(deps_.inventory.slices());
+}
 
 cache::BlobHandle LocalBlobs::open(const Digest& digest) {
   using Store = cache::BlobFile::Store;
@@ -24,6 +26,12 @@ cache::BlobHandle LocalBlobs::open(const Digest& digest) {
     discard(digest, Store::own,
             file.error() == cache::CacheError::not_found ? "is missing" : "is damaged");
     sweep();  // files are seldom deleted one at a time
+  }
+  if (const auto slice = deps_.inventory.slices().find(digest)) {
+    auto file = deps_.payload.open_current(digest, slice->size, Store::slice);
+    if (file) return *std::move(file);
+    if (file.error() != cache::CacheError::exhausted)
+      discard(slice->whole, Store::own, "is missing or damaged");
   }
   const auto other = deps_.inventory.other_store().find(digest);
   if (other == deps_.inventory.other_store().end()) return nullptr;
@@ -42,7 +50,9 @@ void LocalBlobs::prepare_open(const Digest& digest, std::function<void()> then) 
   if (can_open(digest)) return then();
   // The worker's handle keeps the path in the kernel's cache until then.
   deps_.payload.read_disk<Result<cache::BlobHandle>>(
-      [&payload = deps_.payload, digest] { return payload.open_anywhere(digest); },
+      [&payload = deps_.payload, digest, slice = deps_.payload.slice_of(digest)] {
+        return payload.open_anywhere(digest, slice);
+      },
       [alive = alive_, then = std::move(then)](const Result<cache::BlobHandle>&) {
         if (*alive) then();
       },
@@ -62,7 +72,7 @@ boost::asio::awaitable<Bytes> LocalBlobs::read(Digest digest, std::uint64_t offs
   const cache::BlobHandle file = co_await open_later(digest);
   if (!file || offset + size > file->size()) co_return Bytes();
   const auto bytes = std::make_shared<Bytes>(size);
-  if (is_in_page_cache(file->fd(), offset, size))
+  if (is_in_page_cache(file->fd(), file->file_offset() + offset, size))
     co_return file->read(offset, *bytes) ? std::move(*bytes) : Bytes();
   mirror::CallbackGate<void> gate(strand_);
   deps_.payload.read(file, offset, *bytes,
@@ -73,8 +83,10 @@ boost::asio::awaitable<Bytes> LocalBlobs::read(Digest digest, std::uint64_t offs
 
 void LocalBlobs::report_corrupt(const Digest& digest, const cache::BlobFile& file) {
   const cache::BlobHandle current = open(digest);
-  if (current && current->store() == file.store() && current->inode() == file.inode())
-    discard(digest, file.store(), "is corrupt");
+  if (!current || current->store() != file.store() || current->inode() != file.inode()) return;
+  if (const auto& slice = file.slice())
+    return discard(slice->whole, cache::BlobFile::Store::own, "is corrupt");
+  discard(digest, file.store(), "is corrupt");
 }
 
 void LocalBlobs::discard(const Digest& digest, cache::BlobFile::Store store,
@@ -116,11 +128,15 @@ void LocalBlobs::check_chunk(const Digest& digest, ChunkIndex chunk,
     const cache::BlobHandle opened = open(digest);
     if (!opened || to_value(chunk) >= BlobLayout(opened->size()).chunk_count()) return done(false);
     const std::uint64_t offset = BlobLayout(opened->size()).chunk_offset(chunk);
-    deps_.payload.check(digest, opened, offset, [this, digest, opened, done](Result<void> sound) {
-      if (sound.error() == cache::CacheError::corrupt) report_corrupt(digest, *opened);
-      const cache::BlobHandle current = sound ? open(digest) : nullptr;
-      done(current && current->inode() == opened->inode());
-    });
+    deps_.payload.check(digest, opened, offset,
+                        [this, digest, chunk, opened, done](Result<void> sound) {
+                          if (sound.error() == cache::CacheError::corrupt)
+                            report_corrupt(digest, *opened);
+                          const cache::BlobHandle current = sound ? open(digest) : nullptr;
+                          if (current && current->slice() != opened->slice())
+                            return check_chunk(digest, chunk, done);
+                          done(current && current->inode() == opened->inode());
+                        });
   });
 }
 
@@ -129,7 +145,7 @@ void LocalBlobs::prepare_chunk(const Digest& digest, const cache::BlobHandle& fi
   const BlobLayout layout(file->size());
   const std::uint64_t offset = layout.chunk_offset(chunk);
   const std::uint64_t size = layout.chunk_size(chunk);
-  if (is_in_page_cache(file->fd(), offset, size)) return done(true);
+  if (is_in_page_cache(file->fd(), file->file_offset() + offset, size)) return done(true);
   deps_.payload.load(file, offset, size, [this, digest, file, done](Result<void> read) {
     if (!read && read.error() != cache::CacheError::hung) report_corrupt(digest, *file);
     done(read.has_value());

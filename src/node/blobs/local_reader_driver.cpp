@@ -66,20 +66,21 @@ content::Async<content::BodyPart> LocalReader::next(mirror::ByteRange rest,
   if (needs_copy_) copy_ = std::make_shared<Bytes>(bytes);
   Result<void> result;
   if (!is_sound(rest.first, 1)) result = co_await ask_worker(Work::check, rest.first, 1, deadline);
-  if (result && (copy_ || !is_in_page_cache(blob_->fd(), rest.first, bytes)))
+  if (result && (copy_ || !is_in_page_cache(blob_->fd(), blob_->file_offset() + rest.first, bytes)))
     result = co_await ask_worker(copy_ ? Work::copy : Work::load, rest.first, bytes, deadline);
   if (!result) co_return result.error();
   file_bytes_sent(bytes);
   if (copy_) co_return content::BodyPart::of(*copy_);
-  co_return content::BodyPart{bytes, blob_->fd(), rest.first};
+  co_return content::BodyPart{bytes, blob_->fd(), blob_->file_offset() + rest.first};
 }
 
 std::optional<int> LocalReader::complete_file_descriptor() const {
-  if (!asked_ || !is_sound(asked_->first, asked_->size())) return std::nullopt;
+  if (!asked_ || blob_->slice() || !is_sound(asked_->first, asked_->size())) return std::nullopt;
   return blob_->fd();
 }
 
 std::optional<mirror::LastingFile> LocalReader::lasting_file() const {
+  if (blob_->slice()) return std::nullopt;
   mirror::LastingFile file;
   file.kept = blob_;
   file.descriptor = blob_->fd();

@@ -36,6 +36,12 @@ cache::FileStamp stamp_of(int descriptor) {
           static_cast<std::uint64_t>(info.st_size), info.st_ino};
 }
 
+cache::FileStamp stamp_of(const cache::BlobFile& blob) {
+  cache::FileStamp stamp = stamp_of(blob.fd());
+  if (blob.slice()) stamp.size = blob.size();
+  return stamp;
+}
+
 /// The chunks that bytes of a blob lie in: the first, and one past the last. @pre size > 0, or
 /// unused
 std::pair<ChunkIndex, ChunkIndex> chunks_of(const cache::BlobFile& blob, std::uint64_t offset,
@@ -72,7 +78,7 @@ ChunkCheck check_chunk(cache::StoreDriver& store, const Digest& digest, const ca
                        ChunkIndex chunk, const std::function<void(cache::MidstateList)>& keep) {
   const BlobLayout layout(blob.size());
   ChunkCheck result;
-  result.stamp = stamp_of(blob.fd());
+  result.stamp = stamp_of(blob);
   if (result.stamp.size != blob.size()) return result;
   const auto list = store.read_midstates(digest);
   if (!list || list->midstates.size() + 1 != layout.chunk_count()) {
@@ -369,11 +375,11 @@ void PayloadDriver::load_midstates(const Digest& digest, ListLoaded done) {
     std::optional<cache::FileStamp> proven;  ///< the file that the pass has found right
   };
   read_disk<Loaded>(
-      [this, digest]() -> Loaded {
+      [this, digest, slice = slice_of(digest)]() -> Loaded {
         if (auto list = store_.read_midstates(digest)) return {std::move(list->midstates), {}};
-        const auto blob = open_anywhere(digest);
+        const auto blob = open_anywhere(digest, slice);
         if (!blob) return {};
-        const cache::FileStamp stamp = stamp_of((*blob)->fd());
+        const cache::FileStamp stamp = stamp_of(**blob);
         auto midstates = compute_midstates(**blob, digest);
         if (!midstates) return {};
         keep_midstates({digest, (*blob)->size(), *midstates});
@@ -390,7 +396,10 @@ void PayloadDriver::load_midstates(const Digest& digest, ListLoaded done) {
 }
 
 void PayloadDriver::forget_blob(const Digest& digest) {
-  served_.erase(digest);
+  std::erase_if(served_, [&digest](const auto& entry) {
+    const auto& slice = entry.second.blob->slice();
+    return entry.first == digest || (slice && slice->whole == digest);
+  });
   checked_.forget(digest);
 }
 
@@ -507,11 +516,11 @@ void PayloadDriver::read(cache::BlobHandle blob, std::uint64_t offset, MutableBy
 }
 
 template <typename Handle>
-void PayloadDriver::load_file(Handle file, std::uint64_t offset, std::uint64_t size,
-                              std::function<void(Result<void>)> done) {
+void PayloadDriver::load_file(Handle file, std::uint64_t file_offset, std::uint64_t offset,
+                              std::uint64_t size, std::function<void(Result<void>)> done) {
   read_disk<Result<void>>(
-      [file = std::move(file), offset, size] {
-        if (load_into_page_cache(file->fd(), offset, size))
+      [file = std::move(file), file_offset, offset, size] {
+        if (load_into_page_cache(file->fd(), file_offset + offset, size))
           return Result<void>(boost::system::in_place_value);
         // A read tells whether the file is at fault.
         Bytes bytes(size);
@@ -522,12 +531,13 @@ void PayloadDriver::load_file(Handle file, std::uint64_t offset, std::uint64_t s
 
 void PayloadDriver::load(cache::BlobHandle blob, std::uint64_t offset, std::uint64_t size,
                          std::function<void(Result<void>)> done) {
-  load_file(std::move(blob), offset, size, std::move(done));
+  const std::uint64_t file_offset = blob->file_offset();
+  load_file(std::move(blob), file_offset, offset, size, std::move(done));
 }
 
 void PayloadDriver::load(cache::PartialHandle partial, std::uint64_t offset, std::uint64_t size,
                          std::function<void(Result<void>)> done) {
-  load_file(std::move(partial), offset, size, std::move(done));
+  load_file(std::move(partial), 0, offset, size, std::move(done));
 }
 
 void PayloadDriver::check(cache::PartialHandle partial, std::uint64_t offset, std::uint64_t size,
@@ -535,8 +545,10 @@ void PayloadDriver::check(cache::PartialHandle partial, std::uint64_t offset, st
   read_partial(partial, [=] { return partial->check(offset, size); }, std::move(done));
 }
 
-Result<cache::BlobHandle> PayloadDriver::open_anywhere(const Digest& digest) const {
+Result<cache::BlobHandle> PayloadDriver::open_anywhere(
+    const Digest& digest, const std::optional<cache::Slice>& slice) const {
   auto blob = store_.open_blob(digest);
+  if (!blob && slice) blob = store_.open_slice(*slice);
   if (blob || !other_store_) return blob;
   auto other = other_store_(digest);
   return other ? other : blob;
@@ -549,7 +561,7 @@ cache::BlobHandle PayloadDriver::find_open(const Digest& digest) const {
 
 Result<cache::BlobHandle> PayloadDriver::open_blob(const Digest& digest) {
   if (auto open = find_open(digest)) return open;
-  auto blob = open_anywhere(digest);
+  auto blob = open_anywhere(digest, slice_of(digest));
   if (blob) keep_open(digest, *blob);
   return blob;
 }
@@ -561,8 +573,14 @@ Result<cache::BlobHandle> PayloadDriver::open_current(const Digest& digest, std:
     if (open->store() == store && open->size() == size && open->is_in_place()) return open;
     served_.erase(found);
   }
-  auto blob =
-      store == cache::BlobFile::Store::own ? store_.open_blob(digest) : other_store_(digest);
+  Result<cache::BlobHandle> blob = cache::CacheError::not_found;
+  if (store == cache::BlobFile::Store::own) {
+    blob = store_.open_blob(digest);
+  } else if (store == cache::BlobFile::Store::containerd) {
+    blob = other_store_(digest);
+  } else if (const auto slice = slice_of(digest)) {
+    blob = store_.open_slice(*slice);
+  }
   if (!blob) return blob;
   if ((*blob)->size() != size) return cache::CacheError::corrupt;
   keep_open(digest, *blob);
@@ -577,14 +595,14 @@ void PayloadDriver::keep_open(const Digest& digest, const cache::BlobHandle& blo
 bool PayloadDriver::is_checked(const Digest& digest, const cache::BlobFile& blob,
                                std::uint64_t offset, std::uint64_t size) const {
   const auto [first, end] = chunks_of(blob, offset, size);
-  return size == 0 || checked_.trusts(steady_now(), digest, stamp_of(blob.fd()), first, end);
+  return size == 0 || checked_.trusts(steady_now(), digest, stamp_of(blob), first, end);
 }
 
 std::function<bool(std::uint64_t, std::uint64_t)> PayloadDriver::checked_part(
     const Digest& digest, const cache::BlobHandle& blob) const {
   return [blob, known = checked_.find(digest)](std::uint64_t offset, std::uint64_t size) {
     const auto [first, end] = chunks_of(*blob, offset, size);
-    return known && known->trusts(steady_now(), stamp_of(blob->fd()), first, end);
+    return known && known->trusts(steady_now(), stamp_of(*blob), first, end);
   };
 }
 

@@ -49,6 +49,12 @@ class PayloadDriver {
   /// Waits for running jobs; their callbacks are dropped.
   ~PayloadDriver();
 
+  /// Blobs without a file of their own are looked up there. It must outlive the object.
+  void use_slices(const cache::SliceTable& slices) { slices_ = &slices; }
+  [[nodiscard]] std::optional<cache::Slice> slice_of(const Digest& digest) const {
+    return slices_ == nullptr ? std::nullopt : slices_->find(digest);
+  }
+
   /// The workers that write files, for jobs of others. They end with this object.
   [[nodiscard]] boost::asio::any_io_executor workers() { return pool_.get_executor(); }
   /// The same for jobs that only read files.
@@ -145,8 +151,9 @@ class PayloadDriver {
   [[nodiscard]] bool can_open_at_once(const Digest& digest) const {
     return served_.contains(digest) || store_.is_path_cached(digest);
   }
-  /// Of whichever store. Thread-safe.
-  [[nodiscard]] Result<cache::BlobHandle> open_anywhere(const Digest& digest) const;
+  /// Of whichever store. Thread-safe. @param slice  from slice_of()
+  [[nodiscard]] Result<cache::BlobHandle> open_anywhere(
+      const Digest& digest, const std::optional<cache::Slice>& slice = {}) const;
   /// The file that `store` has at the blob's path now. Errors: corrupt (not a plain file of `size`
   /// bytes), not_found, denied, io.
   [[nodiscard]] Result<cache::BlobHandle> open_current(const Digest& digest, std::uint64_t size,
@@ -167,7 +174,7 @@ class PayloadDriver {
  private:
   using BufferKey = std::tuple<SwarmId, ChunkIndex, SessionId>;
   template <typename Handle>
-  void load_file(Handle file, std::uint64_t offset, std::uint64_t size,
+  void load_file(Handle file, std::uint64_t file_offset, std::uint64_t offset, std::uint64_t size,
                  std::function<void(Result<void>)> done);
   /// A partial from create_blob to close_blob.
   struct Open {
@@ -204,6 +211,7 @@ class PayloadDriver {
   boost::asio::any_io_executor strand_;
   cache::StoreDriver& store_;
   const BlobOpener other_store_;
+  const cache::SliceTable* slices_ = nullptr;
   std::map<SwarmId, std::shared_ptr<Open>> open_;
   CommitBacklog backlog_;
   std::map<BufferKey, transfer::ChunkPieces> buffers_;

@@ -109,7 +109,9 @@ boost::asio::awaitable<bool> ReplicaRestorer::salvage(content::Piece piece,
     auto job = std::make_shared<Job>(Job{piece, std::move(sources)});
     is_good = co_await restore(std::move(job));
   }
-  if (!is_good && inventory.other_store().contains(piece.digest)) is_good = co_await import(piece);
+  if (!is_good &&
+      (inventory.other_store().contains(piece.digest) || inventory.slices().find(piece.digest)))
+    is_good = co_await import(piece);
   in_progress_.erase(piece.digest);
   if (!is_good) co_return false;
   co_return is_stored(piece);

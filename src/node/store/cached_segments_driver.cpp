@@ -11,6 +11,25 @@
 #include <utility>
 
 namespace waggle::node {
+namespace {
+
+void append_slices(const Digest& whole, const cache::SliceTable::Parts& parts, Bytes& out) {
+  OwnerChange{OwnerChange::Kind::whole, parts.size(), whole}.append_to(out);
+  for (const auto& [digest, size] : parts)
+    OwnerChange{OwnerChange::Kind::slice, size, digest}.append_to(out);
+}
+
+cache::SliceTable::Parts take_slices(std::uint64_t count, ByteView& journal) {
+  cache::SliceTable::Parts parts;
+  for (ByteView rest = journal; parts.size() < count; journal = rest) {
+    const auto change = OwnerChange::take_from(rest);
+    if (!change || change->kind != OwnerChange::Kind::slice) break;
+    parts.emplace_back(change->blob, change->owner);
+  }
+  return parts;
+}
+
+}  // namespace
 
 CachedSegments::CachedSegments(const Deps& deps, std::string journal_path)
     : deps_(deps),
@@ -30,14 +49,20 @@ void CachedSegments::recover(const boost::asio::any_io_executor& executor) {
   static_cast<void>(journal_.load([this](ByteView file) {
     if (!as_text(file).starts_with(owner_journal_header)) return false;
     file = file.subspan(owner_journal_header.size());
-    while (const auto change = OwnerChange::take_from(file)) replay(*change);
+    while (const auto change = OwnerChange::take_from(file)) replay(*change, file);
     return file.empty();
   }));
   spawn(executor, maintain());
 }
 
-void CachedSegments::replay(const OwnerChange& change) {
+void CachedSegments::replay(const OwnerChange& change, ByteView& rest) {
   switch (change.kind) {
+    case OwnerChange::Kind::whole:
+      deps_.core.inventory().add_slices(deps_.core.now(), change.blob,
+                                        take_slices(change.owner, rest));
+      break;
+    case OwnerChange::Kind::slice:
+      break;
     case OwnerChange::Kind::linked:
       owners_.link(change.owner, change.blob);
       break;
@@ -77,6 +102,20 @@ void CachedSegments::link(content::SubjectId object, const Digest& blob) {
   // A full table counts towards the rewrite too, which makes room in it.
   if (owners_.link(object, blob) || owners_.links().size() >= cache::SegmentOwners::links_max)
     record({OwnerChange::Kind::linked, object, blob});
+}
+
+boost::asio::awaitable<void> CachedSegments::join(Digest whole,
+                                                  std::vector<content::Piece> pieces) {
+  cache::SliceTable::Parts parts;
+  for (const content::Piece& piece : pieces) parts.emplace_back(piece.digest, piece.size);
+  if (!deps_.core.inventory().add_slices(deps_.core.now(), whole, parts)) co_return;
+  deps_.core.pump();
+  Bytes frames;
+  append_slices(whole, parts, frames);
+  journal_.append(frames, true);
+  co_await journal_.await_written(std::chrono::seconds(3));
+  deps_.core.inventory().drop_sliced_copies(deps_.core.now());
+  deps_.core.pump();
 }
 
 void CachedSegments::note_read(const Digest& blob) {
@@ -157,17 +196,21 @@ void CachedSegments::record(const OwnerChange& change) {
 JournalSnapshot CachedSegments::snapshot() {
   const cache::Catalog& catalog = deps_.core.inventory().catalog();
   auto links = snapshot_of(owners_.links(), [this, &catalog](auto link, Bytes& out) {
-    if (catalog.copies_of(link.second).empty()) return owners_.forget(link.first, link.second);
+    if (catalog.copies_of(link.second).empty() && !deps_.core.inventory().size_here(link.second))
+      return owners_.forget(link.first, link.second);
     OwnerChange{OwnerChange::Kind::linked, link.first, link.second}.append_to(out);
   });
   auto uploads = snapshot_of(catalog.copies(), [](const auto& copy, Bytes& out) {
     if (copy.second.kind == cache::CopyKind::unread_upload)
       OwnerChange{OwnerChange::Kind::uploaded, 0, copy.first.digest}.append_to(out);
   });
-  return [links = std::move(links), uploads = std::move(uploads),
-          has_links = true](Bytes& out) mutable {
-    if (has_links) has_links = links(out);
-    return has_links || uploads(out);
+  auto slices = snapshot_of(
+      deps_.core.inventory().slices().wholes(),
+      [](const auto& whole, Bytes& out) { append_slices(whole.first, whole.second.parts, out); });
+  return [left = std::vector{std::move(uploads), std::move(links), std::move(slices)}](
+             Bytes& out) mutable {
+    while (!left.empty() && !left.back()(out)) left.pop_back();
+    return !left.empty();
   };
 }
 

@@ -19,8 +19,8 @@ class CoreLoop;
 class LocalBlobs;
 class ProvenanceStore;
 
-/// The journal is not synced. If a part of it is lost, some blobs stay until they are evicted, or
-/// are fetched again.
+/// The journal is synced only for slices. If a part of it is lost, some blobs stay until they are
+/// evicted, or are fetched again.
 class CachedSegments final : public content::SegmentCopies {
  public:
   /// All must outlive the object.
@@ -44,6 +44,7 @@ class CachedSegments final : public content::SegmentCopies {
   [[nodiscard]] Lease lease_upload(const Digest& blob) override;
   void release(const Digest& blob, Lease lease) override;
   void link(content::SubjectId object, const Digest& blob) override;
+  boost::asio::awaitable<void> join(Digest whole, std::vector<content::Piece> pieces) override;
   [[nodiscard]] Lease lease_object(content::SubjectId object) override;
   void open_segment(content::SubjectId object, const Lease& read, const Digest& blob) override;
   void free_object(content::SubjectId object) override;
@@ -58,7 +59,8 @@ class CachedSegments final : public content::SegmentCopies {
   [[nodiscard]] bool is_other_content(const Digest& blob) const;
   void keep_for_peers(content::SubjectId object, const std::vector<Digest>& blobs);
   void note_read(const Digest& blob);
-  void replay(const OwnerChange& change);
+  /// @param rest  of the journal; a whole takes its slices from there
+  void replay(const OwnerChange& change, ByteView& rest);
   void discard(const Digest& blob);
   boost::asio::awaitable<void> maintain();
   void record(const OwnerChange& change);

@@ -90,6 +90,47 @@ void Inventory::other_store_lost(TimePoint now, const Digest& digest) {
   host_.settle(now);
 }
 
+bool Inventory::add_slices(TimePoint now, const Digest& whole,
+                           const cache::SliceTable::Parts& parts) {
+  const cache::CopyEntry* own = catalog_.find_blob(whole);
+  if (own == nullptr || parts.size() < 2 || slices_.wholes().contains(whole)) return false;
+  std::uint64_t left = own->size;
+  for (const auto& [digest, size] : parts) {
+    if (size == 0 || size > left || size_here(digest).value_or(size) != size) return false;
+    left -= size;
+  }
+  if (left > 0) return false;
+  slices_.add(whole, parts);
+  for (const auto& [digest, size] : parts) {
+    update_flags(digest);
+    if (catalog_.find_blob(digest) != nullptr) {
+      sliced_copies_.insert(digest);
+      continue;
+    }
+    host_.serve(now, digest, size);
+    if (announces_parts()) announce(now, digest, size);
+  }
+  host_.settle(now);
+  return true;
+}
+
+void Inventory::drop_sliced_copies(TimePoint now) {
+  if (!knows_replicas_ || !disk_.is_writable()) return;
+  for (const Digest& digest : std::exchange(sliced_copies_, {})) {
+    const cache::CopyEntry* own = catalog_.find_blob(digest);
+    if (own == nullptr || !slices_.find(digest) || holds_.is_replica(digest) ||
+        slices_.wholes().contains(digest))
+      continue;
+    if (own->users > 0 || holds_.is_held(digest) || !slices_.replaces_copy(digest)) {
+      sliced_copies_.insert(digest);
+      continue;
+    }
+    catalog_.erase({digest, std::nullopt});
+    host_.execute(RemoveBlob{digest});
+  }
+  host_.settle(now);
+}
+
 bool Inventory::begin_download(TimePoint now, const transfer::CreateBlob& create) {
   if (transfer::is_transient(create.key)) return true;
   const auto& [digest, origin] = create.key;
@@ -145,6 +186,16 @@ void Inventory::release_hold(TimePoint now, const Digest& digest, cache::Hold ki
   update_flags(digest);
 }
 
+bool Inventory::retain(TimePoint now, const Digest& digest) {
+  if (const auto slice = slices_.find(digest)) catalog_.touch(now, slice->whole);
+  return catalog_.retain(now, digest);
+}
+
+void Inventory::touch(TimePoint now, const Digest& digest) {
+  if (const auto slice = slices_.find(digest)) catalog_.touch(now, slice->whole);
+  catalog_.touch(now, digest);
+}
+
 void Inventory::set_knows_replicas(TimePoint now, bool knows_replicas) {
   if (std::exchange(knows_replicas_, knows_replicas) != knows_replicas && knows_replicas)
     disk_free(now, disk_free_bytes_);
@@ -162,7 +213,9 @@ cache::CopyKind Inventory::expected_kind(const Digest& digest) const {
   return found == expected_kinds_.end() ? cache::CopyKind::ordinary : found->second;
 }
 
-bool Inventory::announces_parts() const { return catalog_.blob_count() <= announced_pieces_max; }
+bool Inventory::announces_parts() const {
+  return catalog_.blob_count() + slices_.slice_count() <= announced_pieces_max;
+}
 
 void Inventory::announce_displaced(TimePoint now) {
   if (catalog_.blob_count() <= limits::ids_per_origin_max) return;
@@ -185,9 +238,20 @@ bool Inventory::make_room(TimePoint now, std::uint64_t bytes, cache::CopyKind ki
   return has_room;
 }
 
+void Inventory::allow_overdraft(const Digest& digest, std::uint64_t size) {
+  if (catalog_.pinned_disk_bytes() <= catalog_.quota_bytes()) return overdrawn_.clear();
+  if (size_here(digest)) return;
+  std::erase_if(overdrawn_, [this](const auto& blob) { return !holds_.is_protected(blob.first); });
+  const std::uint64_t space = size + catalog_.overhead_of(size);
+  std::uint64_t total = space;
+  for (const auto& [other, bytes] : overdrawn_) total += bytes;
+  if (total <= overdraft_bytes_max && space <= disk_room_bytes()) overdrawn_[digest] = space;
+}
+
 void Inventory::disk_free(TimePoint now, std::uint64_t bytes) {
   disk_free_bytes_ = bytes;
   if (knows_replicas_ && disk_.is_writable()) {
+    if (!sliced_copies_.empty()) drop_sliced_copies(now);
     evict(now, eviction_.relieve(catalog_, bytes, keeper_test(now)).victims);
     drop_doubles(now);
     drop_obsolete(now, now, obsolete_per_upkeep_max);
@@ -244,6 +308,7 @@ std::uint64_t Inventory::collect_garbage(TimePoint now) {
 
 std::optional<std::uint64_t> Inventory::size_here(const Digest& digest) const {
   if (const auto* own = catalog_.find_blob(digest)) return own->size;
+  if (const auto slice = slices_.find(digest)) return slice->size;
   const auto other = other_store_.find(digest);
   return other == other_store_.end() ? std::nullopt : std::optional(other->second.size);
 }
@@ -260,7 +325,16 @@ std::uint64_t Inventory::disk_room_bytes() const {
 }
 
 void Inventory::update_flags(const Digest& digest) {
-  if (!catalog_.set_pinned(digest, holds_.is_protected(digest))) return;
+  update_own_flags(digest);
+  if (slices_.slice_count() == 0) return;
+  // A replica always has a file of its own.
+  const bool is_wanted = holds_.is_protected(digest) && !holds_.is_replica(digest);
+  for (const Digest& whole : slices_.set_wanted(digest, is_wanted)) update_own_flags(whole);
+}
+
+void Inventory::update_own_flags(const Digest& digest) {
+  if (!catalog_.set_pinned(digest, holds_.is_protected(digest) || has_needed_slices(digest)))
+    return;
   catalog_.set_redundant(digest, other_store_.contains(digest) || holds_.is_obsolete(digest));
 }
 
@@ -268,15 +342,23 @@ void Inventory::blob_stored(TimePoint now, const Digest& digest, std::uint64_t s
   if (holds_.clear_damaged(digest))
     host_.execute(RemoveBlob{digest, RemoveBlob::Files::replaced_damaged});
   update_flags(digest);
+  if (slices_.find(digest)) sliced_copies_.insert(digest);
   const auto kind = expected_kinds_.extract(digest);
   if (kind) catalog_.set_kind(digest, kind.mapped());
   if (announces_parts() || (!kind && !is_piece(digest))) announce(now, digest, size);
 }
 
 void Inventory::forget_blob(TimePoint now, const Digest& digest) {
-  if (other_store_.contains(digest)) return;
-  host_.serve(now, digest, std::nullopt);
-  withdraw(now, digest);
+  cache::SliceTable::Parts gone = slices_.remove(digest);
+  gone.emplace_back(digest, 0);
+  for (const auto& [blob, size] : gone) {
+    if (size_here(blob)) {
+      update_flags(blob);  // another whole may be needed now
+    } else {
+      host_.serve(now, blob, std::nullopt);
+      withdraw(now, blob);
+    }
+  }
 }
 
 void Inventory::announce(TimePoint now, const Digest& digest, std::uint64_t size) {

@@ -5,6 +5,7 @@
 #include "base/crypto/siphash.hpp"
 #include "cache/eviction.hpp"
 #include "cache/holds.hpp"
+#include "cache/slice_table.hpp"
 #include "node/store/disk_health.hpp"
 #include "transfer/exchange.hpp"
 
@@ -58,6 +59,8 @@ class Inventory {
     virtual void settle(TimePoint now) = 0;
   };
 
+  static constexpr std::uint64_t overdraft_bytes_max = 64 * limits::MiB;
+
   /// @param host  must outlive the object
   Inventory(const InventoryConfig& config, const NodeId& self, const IdKey& id_key, Host& host);
 
@@ -76,6 +79,11 @@ class Inventory {
   /// and a copy in the cache becomes redundant.
   void other_store_found(TimePoint now, const Digest& digest, std::uint64_t size);
   void other_store_lost(TimePoint now, const Digest& digest);
+  /// The cached blob consists of these blobs, which are served from it for as long as it stays.
+  /// False if that is known already, or cannot be true.
+  bool add_slices(TimePoint now, const Digest& whole, const cache::SliceTable::Parts& parts);
+  /// Deletes the separate copies of slices, except those that are held or being read.
+  void drop_sliced_copies(TimePoint now);
 
   // Events of swarms.
   /// Evicts and reserves what the download needs. False if it does not fit.
@@ -96,9 +104,9 @@ class Inventory {
   void release_hold(TimePoint now, const Digest& digest, cache::Hold kind,
                     std::uint64_t read_bytes = 0);
   /// Keeps the complete blob for a reader until release(). False if the cache does not have it.
-  bool retain(TimePoint now, const Digest& digest) { return catalog_.retain(now, digest); }
+  bool retain(TimePoint now, const Digest& digest);
   void release(TimePoint now, const Digest& digest) { catalog_.release(now, digest); }
-  void touch(TimePoint now, const Digest& digest) { catalog_.touch(now, digest); }
+  void touch(TimePoint now, const Digest& digest);
   /// Of a blob that is here.
   void set_kind(const Digest& digest, cache::CopyKind kind) { catalog_.set_kind(digest, kind); }
   /// Of a blob that is about to be downloaded or written.
@@ -119,6 +127,12 @@ class Inventory {
   [[nodiscard]] bool make_room(TimePoint now, std::uint64_t bytes,
                                cache::CopyKind kind = cache::CopyKind::ordinary,
                                std::uint64_t other_open_bytes = 0);
+  /// While pins and mounts exceed a lowered quota, lets this small blob of a mount exceed it too.
+  /// Such blobs take at most overdraft_bytes_max together.
+  void allow_overdraft(const Digest& digest, std::uint64_t size);
+  [[nodiscard]] bool may_overdraw(const Digest& digest) const {
+    return overdrawn_.contains(digest);
+  }
   /// Reports the file system's free space. Evicts down to the quota and the minimum free space.
   void disk_free(TimePoint now, std::uint64_t bytes);
   /// Without writes nothing new fits and nothing is evicted. Without reads nothing is announced.
@@ -137,13 +151,18 @@ class Inventory {
     TimePoint since;
   };
   [[nodiscard]] const cache::Catalog& catalog() const { return catalog_; }
+  [[nodiscard]] const cache::SliceTable& slices() const { return slices_; }
+  /// True if the blob must stay for the sake of its slices.
+  [[nodiscard]] bool has_needed_slices(const Digest& digest) const {
+    return slices_.is_needed(digest, catalog_);
+  }
   [[nodiscard]] const cache::Holds& holds() const { return holds_; }
   [[nodiscard]] const std::map<Digest, OtherCopy>& other_store() const { return other_store_; }
   /// True if containerd has had a layer for `time`, and has not lately dropped one soon after its
   /// pull, as it does with discard_unpacked_layers.
   [[nodiscard]] bool does_other_store_keep(TimePoint now, Duration time) const;
   [[nodiscard]] std::uint64_t other_store_bytes() const { return other_bytes_; }
-  /// The size of a complete blob in either store.
+  /// The size of a complete blob in either store, or of a slice.
   [[nodiscard]] std::optional<std::uint64_t> size_here(const Digest& digest) const;
   /// What a new blob could take if everything evictable were evicted: under the quota, on the disk,
   /// and under both.
@@ -167,8 +186,10 @@ class Inventory {
  private:
   /// Brings the catalog's `pinned` and `redundant` up to date.
   void update_flags(const Digest& digest);
+  void update_own_flags(const Digest& digest);
   void blob_stored(TimePoint now, const Digest& digest, std::uint64_t size);
-  /// Stops serving and announcing a blob that has left the cache, unless the other store has it.
+  /// Stops serving and announcing a blob that has left the cache, and its slices, as far as they
+  /// have no other copy.
   void forget_blob(TimePoint now, const Digest& digest);
   /// The index takes only so many blobs of one node, so a new one may displace the oldest.
   void announce(TimePoint now, const Digest& digest, std::uint64_t size);
@@ -192,6 +213,9 @@ class Inventory {
   cache::Catalog catalog_;
   cache::Eviction eviction_;
   cache::Holds holds_;
+  cache::SliceTable slices_;
+  std::set<Digest> sliced_copies_;             ///< slices that may be in the catalog too
+  std::map<Digest, std::uint64_t> overdrawn_;  ///< with their space on the disk
   bool knows_replicas_ = true;
   std::function<bool(const Digest&)> is_piece_;
   std::map<SwarmId, transfer::CreateBlob> partials_;  ///< what each open swarm writes to

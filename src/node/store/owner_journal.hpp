@@ -14,10 +14,10 @@ inline constexpr std::string_view owner_journal_header = "waggle-segment-owners-
 
 struct OwnerChange {
   /// The numbers are stored. Readers skip other kinds.
-  enum class Kind : std::uint8_t { linked, freed, uploaded, read };
+  enum class Kind : std::uint8_t { linked, freed, uploaded, read, whole, slice };
 
   Kind kind = Kind::linked;
-  std::uint64_t owner = 0;  ///< of `linked` and `freed`
+  std::uint64_t owner = 0;  ///< of `linked` and `freed`; else a count of slices, or the size of one
   Digest blob{};            ///< of all but `freed`
   bool operator==(const OwnerChange&) const = default;
 

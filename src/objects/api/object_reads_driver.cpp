@@ -423,6 +423,21 @@ asio::awaitable<Opened> ObjectReads::open_url(std::string url) {
                                  ReadPurpose::client, std::string());
 }
 
+std::shared_ptr<const ObjectSource> ObjectReads::source_of(const ObjectName& name,
+                                                           const std::string& url) const {
+  if (!url.empty()) return shared_.counted(url_sources_(url));
+  const auto store = stores_.find(name.bucket);
+  return store == stores_.end() ? nullptr : store_source(shared_, *store->second, {name.key});
+}
+
+std::unique_ptr<content::BlobReader> ObjectReads::read_pieces(
+    const ObjectSource& source, const std::vector<content::Piece>& pieces,
+    OpenObject::PieceListener on_piece) {
+  return shared_.read(
+      source.label, std::make_shared<const std::vector<content::Piece>>(pieces),
+      [](const content::Piece&) {}, std::move(on_piece));
+}
+
 asio::awaitable<std::variant<Listing, Error>> ObjectReads::list(ObjectName prefix,
                                                                 std::string token) {
   constexpr std::size_t page_keys = 1000;
@@ -463,8 +478,8 @@ asio::awaitable<boost::system::error_code> ObjectReads::check_reader(ObjectName 
 }
 
 std::string ObjectReads::identity_of(const ObjectName& name) const {
-  const auto store = stores_.find(name.bucket);
-  return store == stores_.end() ? "" : store_source(shared_, *store->second, {name.key})->identity;
+  const auto source = source_of(name, "");
+  return source ? source->identity : "";
 }
 
 asio::awaitable<std::uint64_t> ObjectReads::remove_records(

@@ -75,6 +75,13 @@ class ObjectReads {
   /// The same for an http(s) URL. Fails with the code NotShareable if the server tells no size or
   /// no strong ETag, or ignores ranges.
   boost::asio::awaitable<std::variant<OpenObject, Error>> open_url(std::string url);
+  /// Null in a local bucket. @param url  if it is not empty, it counts instead of the name
+  [[nodiscard]] std::shared_ptr<const ObjectSource> source_of(const ObjectName& name,
+                                                              const std::string& url) const;
+  /// Reads an object from the holders of its pieces alone.
+  [[nodiscard]] std::unique_ptr<content::BlobReader> read_pieces(
+      const ObjectSource& source, const std::vector<content::Piece>& pieces,
+      OpenObject::PieceListener on_piece);
   /// One page of the keys below a prefix, in either kind of bucket.
   boost::asio::awaitable<std::variant<Listing, Error>> list(ObjectName prefix, std::string token);
   /// Asks whether the store gives the object to these credentials. Fails with no_credential if it

@@ -8,8 +8,10 @@ unit_programs += {'control': {'sources': files(
   'doctor/diagnosis_test.cpp',
   'doctor/doctor_parts_test.cpp',
   'explain/explanation_test.cpp',
+  'jobs/file_window_test.cpp',
   'jobs/job_parts_test.cpp',
   'jobs/job_table_test.cpp',
   'reports/report_asker_test.cpp',
   'snapshots/snapshot_test.cpp',
+  'snapshots/volume_life_test.cpp',
 ), 'dependencies': [daemon_dep]}}

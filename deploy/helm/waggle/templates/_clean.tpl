@@ -18,7 +18,7 @@ initContainers:
       - |
         cd {{ include "waggle.dataDir" .root }} || exit 0
         if grep -qs kubernetes.io~csi volumes/*.mount; then
-          echo "kept {{ .cache.hostPath }}/data: pods have volumes there. Set cleanUp=false, delete those pods, and clean up again." >/report/kept
+          echo "kept {{ .cache.hostPath }}/data: pods have volumes there. Install waggle again, delete those pods, and repeat the clean-up." >/report/kept
           exec cat /report/kept
         fi
         # A directory that this user cannot enter may have a journal too.

@@ -41,6 +41,7 @@ struct ListedModel {
   std::map<Digest, mirror::SharedText> documents;
   bool is_last_known = false;  ///< the Hub has not confirmed the commit
   bool is_not_found = false;
+  bool lacks_folder = false;  ///< by the Hub's last answer
 };
 
 // These two ask what huggingface_hub's snapshot_download asks, so that the cluster shares the

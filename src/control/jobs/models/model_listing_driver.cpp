@@ -48,6 +48,7 @@ asio::awaitable<mirror::ModelResult<mirror::HubDocument>> read_model_document(
   if (!answer && is_stored)
     answer = co_await deps->hub.document(route, request->caller, warm_stall_time_max);
   std::string problem = hub_problem(answer, route, *deps, request->caller);
+  listed->lacks_folder = answer && answer->record.status == 404;
   if (answer && is_info) {
     listed->is_last_known = answer->is_last_known && !mirror::is_commit(route.revision);
     listed->is_not_found =
@@ -60,6 +61,37 @@ asio::awaitable<mirror::ModelResult<mirror::HubDocument>> read_model_document(
   if (!problem.empty()) co_return mirror::ModelError{problem};
   listed->documents[answer->record.digest.value()] = answer->body;
   co_return mirror::HubDocument::from_blob(*answer->body);
+}
+
+/// The first page of the caller's folder, or of its parent if it names a file.
+asio::awaitable<mirror::ModelResult<mirror::HubDocument>> read_folder_page(
+    const ModelJobDeps* deps, const ModelRequest* request, ListedModel* listed) {
+  std::string folder = listed->listing.folder = request->caller.folder;
+  mirror::HubRoute route = request->model.tree_route(listed->listing.commit);
+  route.path = request->model.file_route({}, folder).path;
+  auto page = co_await read_model_document(deps, request, route, listed);
+  if (listed->lacks_folder) {
+    folder.resize(folder.find('/') == std::string::npos ? 0 : folder.rfind('/'));
+    route.path = request->model.file_route({}, folder).path;
+    route.query.clear();
+    page = co_await read_model_document(deps, request, route, listed);
+  }
+  listed->is_not_found = listed->lacks_folder;
+  if (!folder.empty()) listed->listing.entries[folder].is_directory = true;
+  co_return page;
+}
+
+/// A tree of one page costs no more than a folder of it, and can answer all clients in an outage.
+asio::awaitable<mirror::ModelResult<mirror::HubDocument>> read_first_page(
+    const ModelJobDeps* deps, const ModelRequest* request, ListedModel* listed) {
+  const mirror::HubRoute route = request->model.tree_route(listed->listing.commit);
+  if (!deps->hub.listings().has_folder(route, request->caller)) {
+    ModelRequest whole = *request;
+    whole.caller.folder.clear();
+    auto page = co_await read_model_document(deps, &whole, route, listed);
+    if (!page || page->next_page.empty() || request->caller.folder.empty()) co_return page;
+  }
+  co_return co_await read_folder_page(deps, request, listed);
 }
 
 /// The cache knows git files by their sha256, which the listing lacks.
@@ -107,16 +139,17 @@ asio::awaitable<std::string> resolve_model(const ModelJobDeps* deps, const Model
 asio::awaitable<std::string> list_model_files(const ModelJobDeps* deps, const ModelRequest* request,
                                               ListedModel* listed) {
   mirror::ModelListing selection(request->options.filter, request->model.path);
-  for (mirror::HubRoute route = request->model.tree_route(listed->listing.commit);;) {
-    const auto page = co_await read_model_document(deps, request, route, listed);
+  auto page = co_await read_first_page(deps, request, listed);
+  for (;;) {
     if (!page) co_return page.error().message;
     if (const auto added = selection.add_page(page->json); !added) co_return added.error().message;
     if (listed->listing.entries.size() < mirror::model_files_max)
       listed->listing.add_page(page->json);
     if (page->next_page.empty()) break;
-    route = mirror::parse_hub_route("GET", page->next_page);
+    const mirror::HubRoute route = mirror::parse_hub_route("GET", page->next_page);
     if (route.kind != mirror::HubRoute::Kind::tree)
       co_return "the Hub's link to the next page of files leads elsewhere";
+    page = co_await read_model_document(deps, request, route, listed);
   }
   auto files = selection.files();
   if (!files) co_return files.error().message;

@@ -36,10 +36,15 @@ boost::asio::awaitable<SnapshotPtr> ModelSnapshots::find_stored(Snapshot outline
       snapshots.newest([&](const Snapshot& other) { return other.pin == outline.pin; });
   if (!stored || stored->files.empty() || !snapshots.state_of(*stored).has_all_blobs)
     co_return nullptr;
+  const auto has_listing = [&](const std::string& folder) {
+    return stored->names.contains(
+        deps_.hub.listings().name_of(request_.model.info_route(), outline.scope, folder));
+  };
+  const bool is_listed = has_listing("") || has_listing(request_.caller.folder);
   if (outline.scope == mirror::StoredListings::public_scope)
-    co_return stored->scope == outline.scope ? stored : nullptr;
-  const std::string name = deps_.hub.listings().name_of(request_.model.info_route(), outline.scope);
-  if (!stored->names.contains(name)) co_return nullptr;
+    co_return stored->scope == outline.scope && (is_listed || stored->names.empty()) ? stored
+                                                                                     : nullptr;
+  if (!is_listed) co_return nullptr;
   const auto probe = std::ranges::max_element(stored->files, {}, weight_as_probe);
   const mirror::HubRoute route = request_.model.file_route(stored->version, probe->path);
   const auto answer = co_await deps_.hub.describe(route, request_.caller, warm_stall_time_max);
@@ -73,8 +78,8 @@ boost::asio::awaitable<std::shared_ptr<const mirror::StoredListing>> ModelSnapsh
 boost::asio::awaitable<void> ModelSnapshots::add_stored_files(
     std::string scope, mirror::StoredListing* listing) const {
   const mirror::StoredListings& listings = deps_.hub.listings();
-  const auto blob =
-      listings.named(listings.name_of(request_.model.info_route().at(listing->commit), scope));
+  const auto blob = listings.named(
+      listings.name_of(request_.model.info_route().at(listing->commit), scope, listing->folder));
   const auto other = co_await load(blob);
   if (!other) co_return;
   for (auto& [path, entry] : listing->entries) {
@@ -86,8 +91,11 @@ boost::asio::awaitable<void> ModelSnapshots::add_stored_files(
 boost::asio::awaitable<void> ModelSnapshots::announce(SnapshotPtr snapshot) const {
   mirror::StoredListings& listings = deps_.hub.listings();
   const mirror::HubRoute route = request_.model.info_route();
-  const std::vector names{listings.name_of(route, snapshot->scope),
-                          listings.name_of(route.at(snapshot->version), snapshot->scope)};
+  std::set<std::string> names;
+  for (const std::string& folder : {std::string(), request_.caller.folder}) {
+    names.insert(listings.name_of(route, snapshot->scope, folder));
+    names.insert(listings.name_of(route.at(snapshot->version), snapshot->scope, folder));
+  }
   for (const std::string& name : names) {
     const auto value = snapshot->names.find(name);
     auto blob = listings.named(name);
@@ -130,7 +138,7 @@ mirror::SharedText ModelSnapshots::describe(Snapshot& snapshot,
   }
   const mirror::HubRoute route = request_.model.info_route();
   for (const mirror::HubRoute& named : {route, route.at(listing.commit)})
-    snapshot.names[deps_.hub.listings().name_of(named, snapshot.scope)] = value;
+    snapshot.names[deps_.hub.listings().name_of(named, snapshot.scope, listing.folder)] = value;
   snapshot.parts.push_back({"", value.size, value.digest});
   return blob;
 }

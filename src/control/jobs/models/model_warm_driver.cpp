@@ -3,6 +3,7 @@
 #include "control/jobs/models/model_job_driver.hpp"
 
 #include "base/io/async_driver.hpp"
+#include "control/jobs/models/file_window_driver.hpp"
 #include "control/jobs/models/model_import_driver.hpp"
 #include "control/jobs/models/model_pins.hpp"
 #include "control/jobs/models/model_snapshot_driver.hpp"
@@ -38,7 +39,9 @@ class ModelWarm final : public CacheJob, public std::enable_shared_from_this<Mod
         blobs_(deps.job, *progress_, BlobPrefetcher::Sizes::known,
                request_.options.mount.has_value()),
         builder_(deps.job, request_.options, progress_),
-        snapshots_(deps_, request_) {}
+        snapshots_(deps_, request_) {
+    if (request_.options.is_offline) blobs_.avoid_origins();
+  }
 
   void start() override { spawn(&ModelWarm::begin); }
 
@@ -72,6 +75,9 @@ class ModelWarm final : public CacheJob, public std::enable_shared_from_this<Mod
   }
 
   asio::awaitable<void> begin() {
+    // A warm or a pin prepares the cluster for clients, which may ask about any file.
+    if (request_.options.mount && !request_.options.pin)
+      request_.caller.folder = request_.model.path;
     if (!request_.from.empty()) {
       import_ = std::make_unique<ModelImport>(request_.from);
       note({}, co_await import_->check());
@@ -123,6 +129,9 @@ class ModelWarm final : public CacheJob, public std::enable_shared_from_this<Mod
     for (const mirror::ModelFile& file : listed_.files) snapshot_.bytes += file.size;
     progress_->add_size(snapshot_.bytes);
     if (!request_.options.needs_cache()) room_bytes_ = deps_.job.core.inventory().room_bytes();
+    if (snapshot_.bytes > room_bytes_)
+      window_ =
+          std::make_unique<FileWindowDriver>(deps_.job, builder_, snapshot_.id(), room_bytes_);
     if (request_.options.to) {
       writer_ = std::make_unique<SnapshotWriter>();
       const auto failure = co_await writer_->open(*request_.options.to);
@@ -141,15 +150,14 @@ class ModelWarm final : public CacheJob, public std::enable_shared_from_this<Mod
   asio::awaitable<void> work() {
     while (!is_over() && next_file_ < listed_.files.size()) {
       mirror::ModelFile* const file = &listed_.files[next_file_];
-      // The other half of the room keeps the files before, for nodes that are a little behind.
-      if (open_bytes_ > 0 && open_bytes_ + file->size > room_bytes_ / 2) {
+      const auto number = window_ ? window_->open(*file) : next_file_;
+      if (!number) {
         co_await sleep_for(model_room_poll_period);
         continue;
       }
       ++next_file_;
-      open_bytes_ += file->size;
       const std::string problem = co_await warm_file(file);
-      open_bytes_ -= file->size;
+      if (window_ && !is_over()) window_->close(*number);
       note(mirror::quote_name(file->path), problem);
     }
     if (--worker_count_ == 0) co_await finish();
@@ -311,8 +319,6 @@ class ModelWarm final : public CacheJob, public std::enable_shared_from_this<Mod
     builder_.hold(blob.digest);
     bool streams = file->size > room_bytes_;
     if (import_ && !streams) co_await import_file(file, &blob);
-    if (!is_over() && request_.options.is_offline && !deps_.job.store.is_available(blob.digest))
-      co_return mirror::ModelError{std::string(unpinned_problem)};
     for (int failures = 0, pauses = 0; !is_over();) {
       Result<std::string> read = std::string();
       if (streams) read = co_await stream_file(file, blob);
@@ -329,6 +335,7 @@ class ModelWarm final : public CacheJob, public std::enable_shared_from_this<Mod
         continue;
       }
       if (is_over()) co_return mirror::ModelError{read.error().message()};
+      if (request_.options.is_offline) co_return mirror::ModelError{std::string(unpinned_problem)};
       const Duration pause = deps_.hub.endpoint().pause_left(request_.caller.scope());
       if (pause > Duration::zero() ? ++pauses > model_pauses_max : ++failures == model_attempts_max)
         co_return mirror::ModelError{deps_.hub.endpoint().url() + ": " + read.error().message()};
@@ -393,18 +400,13 @@ class ModelWarm final : public CacheJob, public std::enable_shared_from_this<Mod
     co_return digest;
   }
 
-  /// The Hub client answers before it has stored the bytes, and does not tell if that fails.
   asio::awaitable<bool> keep_small_blob(Digest digest, mirror::SharedText bytes) {
-    builder_.hold(digest);
-    for (int attempt = 0; !is_over() && attempt < model_attempts_max; ++attempt) {
-      const mirror::BlobOwner owner =
-          deps_.hub.owner_of(request_.model.info_route(), request_.caller);
-      co_await mirror::store_small_blob(&deps_.job.store, owner, bytes, digest);
-      if (is_over()) break;
-      const bool is_stored = co_await blobs_.wait_stored(digest);
-      if (is_stored) co_return true;
-    }
-    co_return false;
+    if (is_over()) co_return false;
+    const mirror::BlobOwner owner =
+        deps_.hub.owner_of(request_.model.info_route(), request_.caller);
+    const bool is_kept = co_await builder_.keep_small_blob(owner, digest, std::move(bytes));
+    if (!is_kept) co_return false;
+    co_return co_await blobs_.wait_stored(digest);
   }
 
   asio::awaitable<void> keep_metadata(Digest digest, mirror::SharedText bytes) {
@@ -414,6 +416,7 @@ class ModelWarm final : public CacheJob, public std::enable_shared_from_this<Mod
   }
 
   asio::awaitable<void> finish() {
+    if (window_ && !blobs_.is_canceled()) window_->end();
     if (import_ && !is_over() && !has_import_candidate_)
       progress_->warn("--from has none of the large files of " + request_.model.repository);
     if (!is_over() && writer_) {
@@ -460,7 +463,7 @@ class ModelWarm final : public CacheJob, public std::enable_shared_from_this<Mod
   Snapshot snapshot_;
   /// What the cache can take, if the files only pass through it.
   std::uint64_t room_bytes_ = UINT64_MAX;
-  std::uint64_t open_bytes_ = 0;  ///< of the files that are being fetched
+  std::unique_ptr<FileWindowDriver> window_;  ///< if they exceed that
   std::size_t next_file_ = 0;
   std::size_t worker_count_ = 0;
 };

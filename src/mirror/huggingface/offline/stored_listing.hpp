@@ -37,7 +37,10 @@ struct StoredListing {
   bool is_public = false;                ///< neither private nor gated
   std::string info;                      ///< the Hub's JSON
   std::string refs;                      ///< the same; may be empty
-  std::map<std::string, Entry> entries;  ///< the whole tree, by path
+  std::map<std::string, Entry> entries;  ///< by path
+  /// Set: the entries cover only this path, and not the whole tree. It is a part of the name, and
+  /// not of the blob.
+  std::string folder;
 
   /// Takes the entries of one page of the recursive tree.
   void add_page(std::string_view tree_json);

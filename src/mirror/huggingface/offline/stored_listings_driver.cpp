@@ -19,9 +19,12 @@ constexpr Duration outage_known_for = std::chrono::minutes(5);
 
 }  // namespace
 
-std::string StoredListings::name_of(const HubRoute& route, const std::string& scope) const {
+std::string StoredListings::name_of(const HubRoute& route, const std::string& scope,
+                                    const std::string& folder) const {
+  // No revision has a colon.
+  const std::string part = folder.empty() ? "" : sha256_of(as_bytes(folder)).hex() + ":";
   return std::string(listing_prefix) + scope + " " + hub_url_ + " " + route.typed_repository() +
-         " " + (route.revision.empty() ? "main" : route.revision);
+         " " + part + (route.revision.empty() ? "main" : route.revision);
 }
 
 std::string StoredListings::refusal_name(const HubRoute& route, const std::string& scope) const {
@@ -51,9 +54,9 @@ std::optional<content::NamedBlob> StoredListings::named(const std::string& name)
   return blob && exists(*blob) ? blob : std::nullopt;
 }
 
-std::vector<ListingBlob> StoredListings::find_in(const HubRoute& route,
-                                                 const std::string& scope) const {
-  const std::string name = name_of(route, scope);
+std::vector<ListingBlob> StoredListings::find_in(const HubRoute& route, const std::string& scope,
+                                                 const std::string& folder) const {
+  const std::string name = name_of(route, scope, folder);
   const auto latest = named(name);
   const auto pinned = shared_.pinned(name);
   std::vector<ListingBlob> blobs;
@@ -69,7 +72,9 @@ std::vector<ListingBlob> StoredListings::find(const HubRoute& route,
   const std::string scope = caller.scope();
   const auto find_for = [&](const std::string& owner) {
     const auto pin = caller.is_offline ? named(last_pin_name(name_of(route, owner))) : std::nullopt;
-    return pin ? std::vector<ListingBlob>{{*pin, true}} : find_in(route, owner);
+    if (pin) return std::vector<ListingBlob>{{*pin, true}};
+    auto found = find_in(route, owner, caller.folder);
+    return found.empty() && !caller.folder.empty() ? find_in(route, owner) : found;
   };
   auto blobs = find_for(scope);
   // A repository that refuses anonymous callers is public no longer.
@@ -79,6 +84,11 @@ std::vector<ListingBlob> StoredListings::find(const HubRoute& route,
   if (caller.is_offline && std::ranges::any_of(blobs, &ListingBlob::is_pinned))
     std::erase_if(blobs, [](const ListingBlob& one) { return !one.is_pinned; });
   return blobs;
+}
+
+bool StoredListings::has_folder(const HubRoute& route, const HubCaller& caller) const {
+  return !caller.folder.empty() && (!find_in(route, caller.scope(), caller.folder).empty() ||
+                                    !find_in(route, public_scope, caller.folder).empty());
 }
 
 boost::asio::awaitable<std::shared_ptr<const StoredListing>> StoredListings::choose(
@@ -139,7 +149,8 @@ void StoredListings::note_answer(const HubRoute& route, const HubCaller& caller,
   if (was_refused ? !allows : !refuses) return;
   const HubRoute main = route.at("main");
   const auto has_listing = [&](const HubRoute& at) {
-    return !find_in(at, scope).empty() || !find_in(at, public_scope).empty();
+    return !find_in(at, scope).empty() || !find_in(at, public_scope).empty() ||
+           has_folder(at, caller);
   };
   if (!was_refused && !has_kept_answers && !has_listing(route) && !has_listing(main)) return;
   shared_.keep(refusal_name(route, scope), {Digest(), refuses ? 1U : 0U, ""},

@@ -35,7 +35,9 @@ class StoredListings {
       : hub_url_(std::move(hub_url)), shared_(shared), store_(store) {}
 
   /// The name of the listing for the route's repository and revision.
-  [[nodiscard]] std::string name_of(const HubRoute& route, const std::string& scope) const;
+  /// @param folder  see StoredListing::folder
+  [[nodiscard]] std::string name_of(const HubRoute& route, const std::string& scope,
+                                    const std::string& folder = {}) const;
   /// Names the listing that was pinned last. Unlike the pinned values of a name, it ignores mounts.
   [[nodiscard]] static std::string last_pin_name(const std::string& listing_name) {
     return "pinned-" + listing_name;
@@ -45,6 +47,8 @@ class StoredListings {
   /// The blobs of the latest listing and then of the pinned ones, as far as a node has them. None
   /// if the Hub has refused this caller since. No I/O.
   [[nodiscard]] std::vector<ListingBlob> find(const HubRoute& route, const HubCaller& caller) const;
+  /// True if find() has a listing of only the caller's folder.
+  [[nodiscard]] bool has_folder(const HubRoute& route, const HubCaller& caller) const;
   /// The first of these listings, or a pinned one that offers more. Null
   /// if none can be read. @param blobs  from find()
   [[nodiscard]] boost::asio::awaitable<std::shared_ptr<const StoredListing>> choose(
@@ -73,8 +77,8 @@ class StoredListings {
   void note_failure(TimePoint now) { failed_at_ = tried_at_ = now; }
 
  private:
-  [[nodiscard]] std::vector<ListingBlob> find_in(const HubRoute& route,
-                                                 const std::string& scope) const;
+  [[nodiscard]] std::vector<ListingBlob> find_in(const HubRoute& route, const std::string& scope,
+                                                 const std::string& folder = {}) const;
   [[nodiscard]] bool exists(const content::NamedBlob& blob) const;
   [[nodiscard]] std::string refusal_name(const HubRoute& route, const std::string& scope) const;
 

@@ -14,11 +14,12 @@ from harness.mock_registry import MockRegistry
 from harness.objects import BACKED, Store
 from harness.objects import start_nodes as start_object_nodes
 from harness.operations.artifacts import make_artifact
-from harness.operations.commands import cached, finish, restart, run, run_json, start
+from harness.operations.commands import cached, finish, hashes, restart, run, run_json, start
 from harness.process import wait_for
 
 from .mount import MODEL, mounts, needs_root, sha256s
 from .mount_jobs import jobs, volumes
+from .mount_space import stored_mib
 
 ARTIFACT, OBJECTS = f"{HOST}/model:v1", f"s3://{BACKED}/m/"
 NAMES = (MODEL, ARTIFACT, OBJECTS)
@@ -31,13 +32,13 @@ class World:
         self.context, self.random = context, random.Random(seed)
         self.hub, self.registry, self.store = MockHub(context.scratch), MockRegistry(context.scratch), Store(context.scratch)
         self.repo = self.hub.add("org/model", {"a": b""})
-        self.current, self.shown, self.pushes = {}, {}, 0
+        self.current, self.shown, self.pushes, self.fillers = {}, {}, 0, []
         for name in NAMES:
             self.push(name)
         upstream = {"registries": {HOST: {"endpoint": self.registry.endpoint}},
                     "allow_local": [self.store.relay.address, self.hub.cdn.removeprefix("http://")]}
         config = merged(self.hub.config(), {"upstream": upstream, "cache": {"max_bytes": "19MiB"}})
-        self.node = start_object_nodes(context, 1, self.store, config).nodes[0]
+        self.node, self.peer = start_object_nodes(context, 2, self.store, config).nodes
         self.directories = [f"{context.scratch.path}/{letter}" for letter in "abc"]
 
     def push(self, name):
@@ -64,6 +65,25 @@ class World:
         expect(name != MODEL or mounted["version"] == self.repo.resolve(), f"the reported version: {mounted}")
         expect(wanted not in self.shown.values() or self.origin_bytes() - before < MIB, "a mounted version was fetched again")
         self.shown[directory] = wanted
+
+    def mount_on_peer(self, name):
+        run(self.node, "warm", "--pin", name)
+        before, directory = self.origin_bytes(), f"{self.context.scratch.path}/peer"
+        run(self.peer, "mount", name, directory, *self.random.choice(([], ["--offline"])))
+        expect_equal(hashes_in(directory), self.current[name], "the peer's files")
+        expect(self.origin_bytes() - before < MIB, "the peer has fetched what the cluster has")
+        run(self.peer, "umount", directory)
+        run(self.peer, "rm", name)
+
+    def pressure(self, _):
+        """Fills the cache with models. The oldest is used again and again, and so must outlast the second."""
+        models = []
+        while len(models) < 3 or hashes(models[1]) <= cached(self.node):
+            self.fillers.append(f"hf:org/filler{len(self.fillers)}")
+            models.append(self.hub.add(self.fillers[-1].removeprefix("hf:"), {"a": Lfs(self.random.randbytes(2 * MIB))}))
+            run(self.node, "warm", self.fillers[-1])
+            expect(hashes(models[0]) <= cached(self.node), "the model that was used last is evicted")
+            run(self.node, "warm", self.fillers[-len(models)])
 
     def umount(self, _):
         directory = self.random.choice(self.directories)
@@ -95,11 +115,11 @@ class World:
 
     def crash(self, _):
         self.node.kill9()
-        restart([self.node])
+        restart([self.node, self.peer])
 
     def step(self):
         actions = (*[self.mount, self.push] * 4, self.warm, self.warm, self.umount, self.remove,
-                   self.cancel, self.outage, self.crash)
+                   self.cancel, self.outage, self.crash, self.mount_on_peer, self.pressure)
         action, name = self.random.choice(actions), self.random.choice(NAMES)
         action(name)
         found = {directory: (mount["name"], hashes_in(directory + "/")) for directory, mount in mounts(self.node).items()}
@@ -108,16 +128,16 @@ class World:
     def expect_no_leftovers(self):
         for directory in self.shown:
             run(self.node, "umount", directory)
-        for name in NAMES:
-            run(self.node, "warm", name)
+        for name in (*NAMES, *self.fillers):
             run(self.node, "rm", name)
+        wait_for(lambda: run(self.node, "gc") and stored_mib(self.node) == stored_mib(self.peer) == 0, 20, "no file is left")
         expect_equal((jobs(self.node), volumes(self.node)), ([], []), "the jobs and volumes")
         wait_for(lambda: not cached(self.node, "pinned"), 10, "nothing is held")
         expect(not any(os.path.ismount(directory) for directory in self.directories), "a directory is still mounted")
 
 
 def add_case(seed):
-    @case(f"seed {seed}: each directory shows the version that its command reported, and no hold or job is left")
+    @case(f"seed {seed}: each directory shows the version that its command reported, and no hold, job or file is left")
     def _(context):
         needs_root()
         world = World(context, seed)

@@ -1,5 +1,5 @@
 // Pins and mounts need a blob for each object, so they keep only descriptions in packs.
-#include "control/jobs/warm_packs_driver.hpp"
+#include "control/jobs/objects/warm_packs_driver.hpp"
 
 #include "control/snapshots/snapshots_driver.hpp"
 #include "node/core_loop_driver.hpp"

@@ -1,13 +1,15 @@
 // Lists the objects, then reads several at a time like any client. All nodes read them in the same
 // order, so they fetch each one together.
-#include "control/jobs/object_job_driver.hpp"
+#include "control/jobs/objects/object_job_driver.hpp"
 
 #include "base/crypto/sha256.hpp"
 #include "base/io/async_driver.hpp"
 #include "base/limits.hpp"
 #include "content/segments/object_version.hpp"
+#include "control/jobs/objects/object_files_driver.hpp"
+#include "control/jobs/objects/pinned_objects_driver.hpp"
+#include "control/jobs/objects/warm_packs_driver.hpp"
 #include "control/jobs/snapshot_writer_driver.hpp"
-#include "control/jobs/warm_packs_driver.hpp"
 #include "control/jobs/whole_blob_driver.hpp"
 #include "control/snapshots/snapshots_driver.hpp"
 #include "http/error.hpp"
@@ -71,10 +73,14 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
         request_(std::move(request)),
         progress_(std::move(progress)),
         builder_(deps_, request_.options, progress_),
-        snapshot_{object_pin(request_), {}} {}
+        snapshot_{object_pin(request_), {}},
+        whole_files_(deps_, builder_, deps.copies) {
+    if (const auto source = source_of(request_.objects.key))
+      pinned_ = std::make_unique<PinnedObjects>(deps_, snapshot_.pin, source->supply);
+  }
 
   void start() override {
-    spawn(request_.options.is_offline ? &ObjectWarm::mount_stored : &ObjectWarm::begin);
+    spawn(request_.options.is_offline ? &ObjectWarm::begin_offline : &ObjectWarm::begin);
   }
 
   void cancel() override {
@@ -125,7 +131,26 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
     return request_.options.pin || (request_.options.needs_cache() && !request_.options.mount);
   }
 
-  /// Only this node's own snapshots know which objects make a version.
+  [[nodiscard]] std::shared_ptr<const mirror::ObjectSource> source_of(
+      const std::string& key) const {
+    return reads_.source_of({request_.objects.bucket, key}, request_.objects.url);
+  }
+
+  asio::awaitable<void> begin_offline() {
+    if (pinned_) snapshot_.version = co_await pinned_->load();
+    if (is_canceled_) co_return;
+    if (snapshot_.version.empty()) co_return co_await mount_stored();
+    const std::size_t folder_size = request_.objects.key.rfind('/') + 1;
+    for (const auto& [key, object] : pinned_->all()) {
+      const std::string path =
+          key.size() > folder_size ? key.substr(folder_size) : request_.objects.file_name();
+      objects_.push_back(
+          {key, path, object.size, std::string(mirror::s3::unquote_etag(object.etag))});
+    }
+    co_await begin_fetching();
+  }
+
+  /// Without the list of a pin, only this node's own snapshots know which objects make a version.
   asio::awaitable<void> mount_stored() {
     const auto newest = [this](bool needs_pin) {
       return deps_.snapshots.newest([&](const Snapshot& other) {
@@ -136,9 +161,7 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
     const SnapshotPtr pinned = newest(true);
     const SnapshotPtr stored = pinned ? pinned : newest(false);
     if (!stored || stored->files.empty() || !deps_.snapshots.state_of(*stored).is_complete) {
-      progress_->fail({},
-                      "--offline needs objects that this node has as files; run `waggle warm --pin "
-                      "--mount` on it while the store is up");
+      progress_->fail({}, std::string(unpinned_problem));
     } else {
       for (const Digest& blob : stored->blobs()) builder_.hold(blob);
       progress_->add_size(stored->bytes);
@@ -166,6 +189,10 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
       if (!objects_.empty() && !objects_.front().etag.empty() && makes_files())
         snapshot_.version = version_of(objects_);
     }
+    co_await begin_fetching();
+  }
+
+  asio::awaitable<void> begin_fetching() {
     if (!request_.objects.is_url()) co_await reserve();
     if (!is_over() && request_.options.to) {
       writer_ = std::make_unique<SnapshotWriter>();
@@ -250,6 +277,9 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
       if (problem.empty() && request_.objects.is_url())
         co_await reserve();  // its size is known now
       if (problem.empty() && !is_over()) problem = co_await read(&reading);
+      if (problem.empty() && !is_over() && reading.whole)
+        co_await whole_files_.join(*reading.whole, *reading.pieces,
+                                   reading.object.version.source.get());
       if (problem.empty() && !is_over() && keeps_pieces()) problem = co_await keep(&reading);
       if (problem.empty() && !is_over()) record(*object, reading);
       if (problem.empty() && writer_) files_.push_back(std::move(reading.file));
@@ -288,6 +318,7 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
     const mirror::ObjectReference& reference = request_.objects;
     const mirror::s3::ObjectName name{reference.bucket, object->key};
     const std::optional<mirror::RangeSpec> from_start = mirror::RangeSpec();
+    if (request_.options.is_offline) co_return open_pinned(*object, *reading);
     auto opening = reference.is_url()
                        ? reads_.open_url(reference.url)
                        : reads_.open(name, from_start,
@@ -307,6 +338,23 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
     co_return "";
   }
 
+  /// @return the problem, or empty
+  std::string open_pinned(const mirror::SelectedObject& object, Reading& reading) {
+    const PinnedObjects::Object& pinned = pinned_->all().at(object.key);
+    const auto source = reading.object.version.source = source_of(object.key);
+    reading.object.etag = pinned.etag;
+    reading.object.read = [this, source, pieces = pinned.pieces](const mirror::ByteRange&,
+                                                                 auto on_piece) {
+      return reads_.read_pieces(*source, pieces, std::move(on_piece));
+    };
+    reading.file = {object.path, object.size, hash_of(object.key, pinned.etag)};
+    for (const content::Piece& piece : pinned.pieces) {
+      if (!deps_.store.is_available(piece.digest)) return "no node has all of the pinned version";
+      whole_files_.attribute(piece.digest, source.get());
+    }
+    return {};
+  }
+
   asio::awaitable<std::string> read(Reading* reading) {
     SnapshotWriter::Stream stream;
     SnapshotWriter::Outcome failure;
@@ -314,9 +362,12 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
     if (failure) co_return failure->message;
     std::optional<WholeBlob> whole;
     if (request_.options.mount && !is_over()) {
-      reading->whole = take_whole_blob(reading->file.hash, reading->file.size);
+      reading->whole = whole_files_.take(reading->file.hash, reading->file.size);
       if (!reading->whole) whole.emplace(deps_.executor, writers_);
-      if (reading->whole && !writer_ && !keeps_pieces()) {
+      if (reading->whole && !writer_ && (!keeps_pieces() || is_joined(*reading))) {
+        *reading->pieces = is_joined(*reading) ? whole_files_.pieces_of(*reading->whole) : Pieces();
+        if (reading->pieces->empty() && reading->file.size > 0)
+          reading->pieces->push_back(*reading->whole);
         progress_->add_present(reading->file.size);
         co_return "";
       }
@@ -348,6 +399,7 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
     }
     if (whole && !is_over()) {
       builder_.hold(whole->written().digest);
+      whole_files_.attribute(whole->written().digest, reading->object.version.source.get());
       const bool is_here = deps_.storage_of(whole->written().digest) != BlobStorage::absent;
       reading->whole = co_await whole->commit(is_here);
       if (!reading->whole && !is_over()) co_return deps_.why_not_kept(reading->file.size);
@@ -365,12 +417,14 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
     }
   }
 
-  /// Holds each piece at once, so that later pieces do not evict it.
+  /// Holds each piece at once, so that later pieces do not evict it. A mounted file has their
+  /// bytes.
   mirror::s3::OpenObject::PieceListener piece_listener(const Reading& reading) {
     if (reading.is_packed()) return {};
     return [job = weak_from_this(), pieces = reading.pieces](const content::Piece& piece) {
       pieces->push_back(piece);
-      if (const auto self = job.lock(); self && !self->is_over() && self->keeps_pieces())
+      if (const auto self = job.lock();
+          self && !self->is_over() && self->keeps_pieces() && !self->request_.options.mount)
         self->builder_.hold(piece.digest);
     };
   }
@@ -386,14 +440,11 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
 
   /// Holds the files of earlier mounts that are still current. @return see SnapshotBuilder::Missing
   std::optional<std::uint64_t> find_whole_blobs() {
-    for (const auto& [id, other] : deps_.snapshots.all()) {
-      if (other->pin.name != snapshot_.pin.name) continue;
-      for (const SnapshotEntry& file : other->files)
-        whole_blobs_[file.etag] = {file.digest, file.size};
-    }
+    const mirror::ObjectReference& name = request_.objects;
+    whole_files_.find_earlier(name.is_url() ? name.shown() : "s3://" + name.bucket);
     std::optional<std::uint64_t> bytes;
     for (const mirror::SelectedObject& object : objects_) {
-      if (take_whole_blob(hash_of(object.key, mirror::s3::quote_etag(object.etag)), object.size))
+      if (whole_files_.take(hash_of(object.key, mirror::s3::quote_etag(object.etag)), object.size))
         continue;
       // An object of one segment may be in the cache as that segment, so it does not count.
       bytes = bytes.value_or(0) + (object.size > mirror::segment_bytes ? object.size : 0);
@@ -401,15 +452,9 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
     return bytes;
   }
 
-  /// The blob of this version from an earlier mount, if it is still here.
-  std::optional<content::Piece> take_whole_blob(const std::string& hash, std::uint64_t size) {
-    if (size == 0) return content::Piece{sha256_of({}), 0};
-    const auto found = whole_blobs_.find(hash);
-    if (found == whole_blobs_.end() || found->second.size != size ||
-        deps_.storage_of(found->second.digest) != BlobStorage::complete)
-      return std::nullopt;
-    builder_.hold(found->second.digest);
-    return found->second;
+  /// True if the object's file stands for its pieces.
+  [[nodiscard]] bool is_joined(const Reading& reading) const {
+    return reading.whole && !whole_files_.pieces_of(*reading.whole).empty();
   }
 
   void record(const mirror::SelectedObject& object, const Reading& reading) {
@@ -417,7 +462,9 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
     if (reading.whole)
       snapshot_.files.push_back(
           {object.path, object.size, reading.whole->digest, reading.file.hash});
-    if (request_.options.mount && !keeps_pieces()) return;
+    if (pinned_ && packs_->is_pinning())
+      pinned_->add(object.key, {object.size, reading.object.etag, *reading.pieces});
+    if (request_.options.mount && (!keeps_pieces() || is_joined(reading))) return;
     for (const content::Piece& piece : *reading.pieces)
       snapshot_.parts.push_back({object.key, piece.size, piece.digest});
   }
@@ -430,7 +477,7 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
       reading->may_retry = true;
       co_return is_kept ? "" : "it is in no pack";
     }
-    if (version.source && version.source->is_s3) co_await packs_->keep_description(version);
+    if (version.known && version.source->is_s3) co_await packs_->keep_description(version);
     const Pieces pieces = *reading->pieces;
     const TimePoint began = steady_now();
     std::uint64_t kept_bytes = 0;
@@ -477,6 +524,11 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
         progress_->fail({}, std::string(objects_lost_problem));
     }
     if (snapshot_.version.empty()) snapshot_.version = version_of(objects_);
+    const SnapshotPtr old = deps_.snapshots.find(snapshot_.id());
+    if (pinned_ && !is_over() &&
+        (request_.options.pin || (old && deps_.snapshots.state_of(*old).is_pinned)) &&
+        pinned_->all().size() == objects_.size())
+      co_await pinned_->store(&snapshot_, &builder_);
     builder_.add(builder_.seal(std::exchange(snapshot_, {})),
                  [](const cache::ImagePin&) { return false; });
     co_await builder_.finish();
@@ -490,8 +542,8 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
   SnapshotBuilder builder_;
   Snapshot snapshot_;
   std::shared_ptr<WarmPacks> packs_;  ///< null before the listing, and when the job is over
-  /// The files of earlier mounts of this name, by hash_of().
-  std::map<std::string, content::Piece> whole_blobs_;
+  ObjectFiles whole_files_;
+  std::unique_ptr<PinnedObjects> pinned_;                   ///< null in a local bucket
   std::vector<std::weak_ptr<content::BlobReader>> bodies_;  ///< that are being read
   std::unique_ptr<SnapshotWriter> writer_;                  ///< with a target directory
   std::vector<mirror::SelectedObject> objects_;

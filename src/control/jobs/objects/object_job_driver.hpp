@@ -2,6 +2,7 @@
 #pragma once
 
 #include "content/blob_writer.hpp"
+#include "content/segments/segment_copies.hpp"
 #include "control/jobs/job_driver.hpp"
 #include "control/jobs/snapshot_builder_driver.hpp"
 #include "mirror/object_reference.hpp"
@@ -20,6 +21,7 @@ struct ObjectJobDeps {
   JobDeps job;
   mirror::s3::ObjectReads& reads;
   content::BlobWriters& writers;
+  content::SegmentCopies& copies;
 };
 
 struct ObjectWarmRequest {
@@ -30,7 +32,7 @@ struct ObjectWarmRequest {
 };
 
 /// A pin covers the versions that the job has read, and replaces the pin of an earlier job with the
-/// same name and filter. For a mount, an object of several pieces is also stored as one blob.
+/// same name and filter. For a mount, an object of several pieces becomes one blob.
 [[nodiscard]] std::shared_ptr<CacheJob> make_object_warm(const ObjectJobDeps& deps,
                                                          ObjectWarmRequest request,
                                                          std::shared_ptr<JobProgress> progress);

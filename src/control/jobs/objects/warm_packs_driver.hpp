@@ -42,6 +42,9 @@ class WarmPacks : public std::enable_shared_from_this<WarmPacks> {
   /// The sizes of the packs with objects. They are all known once the records are flushed.
   [[nodiscard]] const std::map<Digest, std::uint64_t>& packs() const { return packs_; }
 
+  /// True if the job pins, or a version of its objects is pinned.
+  [[nodiscard]] bool is_pinning() const { return is_pinning_; }
+
  private:
   using Contents = mirror::ObjectRecords::Contents;
 

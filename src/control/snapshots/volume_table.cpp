@@ -1,0 +1,156 @@
+// In doubt a volume is kept: that costs space, whereas a wrong release takes a model's files away.
+#include "control/snapshots/volume_table.hpp"
+
+#include "base/assert.hpp"
+#include "node/store/inventory.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace waggle::node {
+namespace {
+
+/// To have seen the directory says nothing about the mounts that are left.
+void mark_detached(Volume& volume) {
+  volume.record.kind = "detached";
+  volume.record.parent_inode = 0;
+  volume.was_seen = volume.is_unmounted = false;
+}
+
+/// @param was_visible  as of before the look
+VolumeTable::Verdict judge_volume(Volume& volume, const MountSighting& sighting, bool was_visible,
+                                  TimePoint looked_at) {
+  using State = MountSighting::State;
+  using Verdict = VolumeTable::Verdict;
+  MountRecord& record = volume.record;
+  if (volume.is_unmounted) {
+    if (sighting.state != State::elsewhere) return Verdict::release;
+    mark_detached(volume);
+    volume.was_seen = true;
+    return Verdict::save;
+  }
+  if (record.kind.empty()) {
+    const Duration age = looked_at - volume.ready_at.value_or(looked_at);
+    return age > VolumeTable::unconfirmed_time_max ? Verdict::release : Verdict::keep;
+  }
+  if (record.kind == "detaching") return Verdict::keep;
+  const bool is_detached = record.kind == "detached";
+  if (sighting.state == (is_detached ? State::elsewhere : State::shown)) volume.was_seen = true;
+  if (volume.is_shown && !is_detached &&
+      std::exchange(record.parent_inode, sighting.parent_inode) != sighting.parent_inode)
+    return Verdict::save;
+  return sighting.state == State::absent && was_visible ? Verdict::release : Verdict::keep;
+}
+
+}  // namespace
+
+void VolumeTable::add(TimePoint now, const std::string& id, MountRecord record,
+                      std::vector<SnapshotPtr> snapshots) {
+  WAGGLE_ASSERT(!volumes_.contains(id));
+  Volume& volume = volumes_[id];
+  volume.record = std::move(record);
+  set_snapshots(now, volume, std::move(snapshots));
+}
+
+std::string VolumeTable::reuse(TimePoint now, const MountRecord& wanted,
+                               const std::vector<SnapshotPtr>& snapshots) {
+  const auto is_same = [](const SnapshotPtr& a, const SnapshotPtr& b) {
+    return a->has_same_files(*b);
+  };
+  for (auto& [id, volume] : volumes_) {
+    const MountRecord& record = volume.record;
+    if (record.directory != wanted.directory || record.layout != wanted.layout ||
+        record.is_ending() || volume.is_unmounted)
+      continue;
+    if (record.snapshot_ids() == wanted.snapshot_ids() &&
+        volume.snapshots.size() < snapshots.size())
+      set_snapshots(now, volume, snapshots);
+    if (!std::ranges::equal(volume.snapshots, snapshots, is_same)) continue;
+    volume.ready_at = now;
+    return id;
+  }
+  return {};
+}
+
+void VolumeTable::set_ready(TimePoint now, const std::string& id) {
+  if (Volume* volume = find(id)) volume->ready_at = now;
+}
+
+std::optional<VolumeTable::Verdict> VolumeTable::confirm(const std::string& id,
+                                                         const std::string& kind) {
+  Volume* volume = find(id);
+  if (volume == nullptr || volume->is_unmounted) return std::nullopt;
+  // "detaching" is not written, so that a full disk does not prevent an unmount.
+  if (std::exchange(volume->record.kind, kind) == kind || kind == "detaching") return Verdict::keep;
+  if (kind == "detached") mark_detached(*volume);
+  return Verdict::save;
+}
+
+void VolumeTable::set_unmounted(const std::string& id) {
+  if (Volume* volume = find(id)) volume->is_unmounted = true;
+}
+
+void VolumeTable::set_unmounted_at(const std::string& directory) {
+  for (auto& [id, volume] : volumes_) {
+    if (volume.record.directory == directory && volume.ready_at) volume.is_unmounted = true;
+  }
+}
+
+VolumeTable::Verdict VolumeTable::judge(TimePoint looked_at, const std::string& id,
+                                        const VolumeState& before, const MountSighting& sighting) {
+  Volume* volume = find(id);
+  if (volume == nullptr || volume->record.kind != before.record.kind ||
+      volume->is_unmounted != before.is_unmounted)
+    return Verdict::keep;
+  volume->process = sighting.process;
+  volume->is_shown = sighting.state == MountSighting::State::shown;
+  const Verdict verdict = judge_volume(*volume, sighting, before.is_visible(sighting), looked_at);
+  if (verdict == Verdict::release) volume->is_unmounted = true;  // so that nobody reuses it
+  return verdict;
+}
+
+bool VolumeTable::release(TimePoint now, const std::string& id) {
+  const auto volume = volumes_.extract(id);
+  if (volume) set_snapshots(now, volume.mapped(), {});
+  return !volume.empty();
+}
+
+bool VolumeTable::set_lost(const std::string& id, const Digest& blob, bool is_lost) {
+  Volume* volume = find(id);
+  if (volume == nullptr) return false;
+  return is_lost ? volume->lost.insert(blob).second : volume->lost.erase(blob) > 0;
+}
+
+std::vector<SnapshotPtr> VolumeTable::shown_at(const std::string& directory) const {
+  for (const auto& [id, volume] : volumes_) {
+    if (volume.is_shown && volume.record.directory == directory) return volume.snapshots;
+  }
+  return {};
+}
+
+std::set<std::string> VolumeTable::snapshot_ids() const {
+  std::set<std::string> ids;
+  for (const auto& [id, volume] : volumes_) {
+    for (const std::string& snapshot : volume.record.snapshot_ids()) ids.insert(snapshot);
+  }
+  return ids;
+}
+
+Volume* VolumeTable::find(const std::string& id) {
+  const auto found = volumes_.find(id);
+  return found == volumes_.end() ? nullptr : &found->second;
+}
+
+void VolumeTable::set_snapshots(TimePoint now, Volume& volume, std::vector<SnapshotPtr> snapshots) {
+  for (const SnapshotPtr& snapshot : snapshots) {
+    for (const Digest& blob : snapshot->blobs()) inventory_.hold(blob, cache::Hold::mount);
+  }
+  for (const SnapshotPtr& snapshot : std::exchange(volume.snapshots, std::move(snapshots))) {
+    for (const Digest& blob : snapshot->blobs()) {
+      inventory_.touch(now, blob);
+      inventory_.release_hold(now, blob, cache::Hold::mount);
+    }
+  }
+}
+
+}  // namespace waggle::node

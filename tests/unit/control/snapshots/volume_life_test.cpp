@@ -1,0 +1,361 @@
+// Seeded histories of the cores behind mounts: JobTable, VolumeTable, PinTable and Inventory. The
+// test plays their drivers, the origins and the kernel, and keeps its own model of what must hold.
+#include "base/prng.hpp"
+#include "control/jobs/job_table.hpp"
+#include "control/snapshots/volume_table.hpp"
+#include "node/store/inventory.hpp"
+
+#include <doctest/doctest.h>
+
+#include <array>
+
+using namespace std::chrono_literals;
+using namespace waggle;
+using namespace waggle::node;
+
+namespace {
+
+constexpr std::uint64_t life_file_bytes = 10;
+constexpr std::uint64_t life_quota = 160;
+
+cache::SliceTable::Parts halves_of(const Digest& file) {
+  return {{sha256_of(as_bytes(file.hex() + "0")), life_file_bytes / 2},
+          {sha256_of(as_bytes(file.hex() + "1")), life_file_bytes / 2}};
+}
+
+/// Versions of a name have three files, and share some of them.
+SnapshotPtr life_snapshot(const std::string& name, std::uint64_t version) {
+  Snapshot snapshot{{sha256_of(as_bytes(name)), name}, std::to_string(version)};
+  for (std::uint64_t file = 1; file <= 3; ++file) {
+    const std::string path = std::to_string(file);
+    snapshot.files.push_back(
+        {path, life_file_bytes, sha256_of(as_bytes(name + path + std::to_string(version / file)))});
+  }
+  return std::make_shared<const Snapshot>(std::move(snapshot));
+}
+
+/// What outlasts a restart, and what peers were told.
+struct LifeDisk final : Inventory::Host {
+  struct File {
+    TimePoint last_use;
+    bool is_object = false;
+  };
+  std::map<Digest, File> files;
+  std::set<Digest> announced;
+  std::map<std::string, Volume> records;
+  std::function<void(const Digest&)> on_removal;
+
+  void serve(TimePoint /*now*/, const Digest& /*digest*/,
+             std::optional<std::uint64_t> /*size*/) override {}
+  void announce(TimePoint /*now*/, const Digest& digest,
+                std::optional<std::uint64_t> size) override {
+    announced.erase(digest);
+    if (size) announced.insert(digest);
+  }
+  void execute(RemoveBlob remove) override {
+    on_removal(remove.digest);
+    files.erase(remove.digest);
+  }
+  void execute(RemovePartial /*remove*/) override {}
+  std::vector<NodeId> holders_of(const Digest& /*digest*/) override { return {}; }
+  void settle(TimePoint /*now*/) override {}
+};
+
+struct LifeDaemon {
+  struct Work {
+    SnapshotPtr snapshot;
+    bool is_admitted = false;
+  };
+  explicit LifeDaemon(LifeDisk& disk)
+      : inventory({life_quota}, NodeId(), IdKey::for_cluster("test"), disk) {}
+
+  Inventory inventory;
+  VolumeTable volumes{inventory};
+  JobTable jobs;
+  std::map<JobId, Work> work;
+  /// By directory: the latest --replace that got as far as its volume, and its snapshot.
+  std::map<std::string, std::pair<JobId, std::string>> replaced_by;
+  /// A look that has not been judged yet.
+  std::map<std::string, std::pair<VolumeState, MountSighting>> look;
+};
+
+class VolumeLife {
+ public:
+  explicit VolumeLife(std::uint64_t seed) : prng_(seed) {
+    disk_.on_removal = [this](const Digest& blob) { check_removal(blob); };
+    restart();
+  }
+
+  void step() {
+    now_ += 1s;
+    const std::string name = names.at(prng_.below(names.size()));
+    const std::string directory = "/" + std::to_string(prng_.below(3));
+    const std::uint64_t choice = prng_.below(40);
+    if (choice < 8)
+      start({.verb = "mount", .what = name, .mount = directory, .replace = choice < 6});
+    if (choice / 3 == 3) start({.verb = "warm", .what = name, .pin = choice > 9});
+    if (choice / 6 == 2) ++versions_[name];
+    if (choice / 2 == 9) unmount(directory, choice == 18);
+    if (choice == 20) remove(name);
+    if (choice == 21) absent_origin_ = absent_origin_.empty() ? name : "";
+    if (choice == 22) restart();
+    if (choice == 23 && !daemon_->work.empty()) end(daemon_->work.begin()->first);
+    if (choice == 24 && shown_.contains(directory)) container_ = shown_.at(directory);
+    if (choice == 25) container_ = {};
+    if (choice >= 34) look();
+    for (const auto& [id, job] : daemon_->jobs.all()) {
+      if (!job.progress->has_ended() && prng_.below(3) > 0) advance(id, job);
+    }
+    check();
+  }
+
+  void expect_no_leftovers() {
+    for (int round = 0; round < 500 && daemon_->jobs.running_count() > 0; ++round) {
+      for (const auto& [id, job] : daemon_->jobs.all()) {
+        if (!job.progress->has_ended()) advance(id, job);
+      }
+    }
+    REQUIRE(daemon_->jobs.running_count() == 0);
+    container_ = {};
+    for (const char* directory : {"/0", "/1", "/2"}) unmount(directory, true);
+    look();
+    look();
+    for (const char* name : names) remove(name);
+    REQUIRE(daemon_->volumes.all().empty());
+    REQUIRE(disk_.files.size() + disk_.announced.size() +
+                daemon_->inventory.slices().slice_count() ==
+            0);
+  }
+
+  [[nodiscard]] std::size_t eviction_count() const { return eviction_count_; }
+
+ private:
+  static constexpr std::array names{"hf:a/b", "registry/a:v1", "s3://b/a/"};
+  struct Shown {
+    std::string volume;
+    SnapshotPtr reported;
+  };
+
+  void start(const ops::NodeCommand& command) {
+    if (!daemon_->jobs.join(now_, command, ""))
+      static_cast<void>(daemon_->jobs.add(now_, command, ""));
+  }
+
+  void advance(JobId id, const JobTable::Job& job) {
+    Inventory& inventory = daemon_->inventory;
+    LifeDaemon::Work& work = daemon_->work[id];
+    if (!work.snapshot) {
+      work.snapshot = life_snapshot(job.command.what, versions_[job.command.what]);
+      for (const Digest& blob : work.snapshot->blobs()) inventory.hold(blob, cache::Hold::writer);
+    }
+    std::vector<Digest> missing = work.snapshot->blobs();
+    std::erase_if(missing,
+                  [&](const Digest& blob) { return inventory.size_here(blob).has_value(); });
+    if (missing.empty()) return finish(id, job.command, work.snapshot);
+    if (!work.is_admitted && (job.command.pin || job.needs_caller())) {
+      if (!daemon_->jobs.may_retry(id)) return;
+      const auto admission = daemon_->jobs.admit(
+          id, {work.snapshot->id(), missing.size() * life_file_bytes}, inventory.room_bytes());
+      work.is_admitted = admission == JobTable::Admission::fetch;
+      if (admission == JobTable::Admission::no_room) end(id);
+      return;
+    }
+    if (job.command.what == absent_origin_ || !inventory.make_room(now_, life_file_bytes))
+      return end(id);
+    REQUIRE_MESSAGE(!disk_.files.contains(missing.front()), "a stored file is fetched");
+    disk_.files[missing.front()] = {now_, job.command.what.starts_with("s3:")};
+    list(missing.front());
+    job.progress->add_fetched(now_, life_file_bytes);
+  }
+
+  void list(const Digest& blob) {
+    const LifeDisk::File& file = disk_.files.at(blob);
+    daemon_->inventory.content_found(now_, blob, life_file_bytes, file.last_use);
+    if (file.is_object) daemon_->inventory.add_slices(now_, blob, halves_of(blob));
+  }
+
+  void finish(JobId id, const ops::NodeCommand& command, const SnapshotPtr& snapshot) {
+    if (command.pin && daemon_->jobs.may_set(id, command.what, snapshot->version))
+      set_pin(command.what, snapshot);
+    const bool may_mount = command.replace
+                               ? daemon_->jobs.may_set(id, command.mount, snapshot->id())
+                               : !shown_.contains(command.mount);
+    if (!command.mount.empty() && may_mount) mount(id, command, snapshot);
+    end(id);
+  }
+
+  /// A pin of objects names their segments.
+  void set_pin(const std::string& name, const SnapshotPtr& snapshot) {
+    pins_.remove([&name](const cache::ImagePin& pin) { return pin.name == name; });
+    pinned_[name] = snapshot;
+    for (const Digest& blob : snapshot ? snapshot->blobs() : std::vector<Digest>()) {
+      for (const auto& [half, size] : halves_of(blob))
+        pins_.add(snapshot->pin, name.starts_with("s3:") ? half : blob);
+    }
+    for (const Digest& blob : pins_.take_changed())
+      daemon_->inventory.set_pinned(blob, pins_.is_pinned(blob));
+  }
+
+  void mount(JobId id, const ops::NodeCommand& command, const SnapshotPtr& snapshot) {
+    VolumeTable& volumes = daemon_->volumes;
+    if (command.replace) {
+      auto& last = daemon_->replaced_by[command.mount];
+      last = std::max(last, {id, snapshot->id()});
+      REQUIRE_MESSAGE(last.second == snapshot->id(), "a slow job undoes a later one");
+    }
+    const MountRecord record{command.mount, "files", snapshot->id()};
+    look();
+    look();
+    std::string volume = volumes.reuse(now_, record, {snapshot});
+    if (volume.empty())
+      volumes.add(now_, volume = std::to_string(++volume_count_), record, {snapshot});
+    volumes.set_ready(now_, volume);
+    if (prng_.below(10) == 0) return;  // the caller has died
+    look();
+    if (!volumes.confirm(volume, "bind")) return;
+    disk_.records[volume] = volumes.all().at(volume);
+    const Shown old = std::exchange(shown_[command.mount], {volume, snapshot});
+    if (old.reported && old.volume != volume) volumes.set_unmounted(old.volume);
+  }
+
+  void end(JobId id) {
+    for (const Digest& blob : daemon_->work.at(id).snapshot->blobs())
+      daemon_->inventory.release_hold(now_, blob, cache::Hold::writer);
+    daemon_->work.erase(id);
+    daemon_->jobs.all().at(id).progress->end(now_);
+    daemon_->jobs.polled(now_, id);
+  }
+
+  void unmount(const std::string& directory, bool tells_daemon) {
+    shown_.erase(directory);
+    if (tells_daemon) daemon_->volumes.set_unmounted_at(directory);
+  }
+
+  /// Judges the previous look, which may be outdated by now, and takes the next.
+  void look() {
+    VolumeTable& volumes = daemon_->volumes;
+    for (const auto& [id, seen] : std::exchange(daemon_->look, {})) {
+      const auto verdict = volumes.judge(now_, id, seen.first, seen.second);
+      if (verdict == VolumeTable::Verdict::save) disk_.records[id] = volumes.all().at(id);
+      if (verdict != VolumeTable::Verdict::release) continue;
+      for (const Digest& blob : volumes.all().at(id).snapshots.front()->blobs())
+        disk_.files.at(blob).last_use = now_;
+      volumes.release(now_, id);
+      disk_.records.erase(id);
+    }
+    for (const auto& [id, volume] : volumes.all()) {
+      using State = MountSighting::State;
+      const auto shown = shown_.find(volume.record.directory);
+      State state = container_.volume == id ? State::elsewhere : State::absent;
+      if (shown != shown_.end() && shown->second.volume == id) state = State::shown;
+      daemon_->look[id] = {static_cast<const VolumeState&>(volume), {state, 1}};
+    }
+  }
+
+  void remove(const std::string& name) {
+    set_pin(name, nullptr);
+    is_removing_ = true;
+    for (std::uint64_t version = 0; version <= versions_[name]; ++version) {
+      for (const Digest& blob : life_snapshot(name, version)->blobs())
+        daemon_->inventory.remove(now_, blob);
+    }
+    is_removing_ = false;
+  }
+
+  void restart() {
+    daemon_ = std::make_unique<LifeDaemon>(disk_);
+    disk_.announced.clear();
+    for (const Digest& blob : pins_.blobs()) daemon_->inventory.set_pinned(blob, true);
+    for (const auto& [blob, file] : disk_.files) list(blob);
+    for (const auto& [id, volume] : disk_.records) {
+      daemon_->volumes.add(now_, id, volume.record, volume.snapshots);
+      daemon_->volumes.set_ready(now_, id);
+    }
+    daemon_->inventory.disk_free(now_, limits::blob_bytes_max);
+  }
+
+  void check_removal(const Digest& blob) {
+    std::set<Digest> needed;
+    const auto add = [&needed](const SnapshotPtr& snapshot) {
+      if (!snapshot) return;
+      for (const SnapshotEntry& file : snapshot->files) needed.insert(file.digest);
+    };
+    for (const auto& [name, snapshot] : pinned_) add(snapshot);
+    for (const auto& [id, work] : daemon_->work) add(work.snapshot);
+    for (const auto& [id, volume] : daemon_->volumes.all()) add(volume.snapshots.front());
+    REQUIRE_MESSAGE(!needed.contains(blob), "a file in use is deleted");
+    if (is_removing_) return;
+    ++eviction_count_;
+    const auto is_older = [&](const auto& other) {
+      return !needed.contains(other.first) && other.second.last_use < disk_.files.at(blob).last_use;
+    };
+    REQUIRE_MESSAGE(std::ranges::none_of(disk_.files, is_older),
+                    "eviction has passed over an older file");
+  }
+
+  void check() const {
+    const auto is_right = [this](const Shown& shown) {
+      const auto volume = daemon_->volumes.all().find(shown.volume);
+      return !shown.reported || (volume != daemon_->volumes.all().end() &&
+                                 *volume->second.snapshots.front() == *shown.reported);
+    };
+    REQUIRE(is_right(container_));
+    for (const auto& [directory, shown] : shown_) REQUIRE(is_right(shown));
+    std::size_t served = 0;
+    for (const auto& [blob, file] : disk_.files) served += file.is_object ? 3 : 1;
+    REQUIRE(disk_.announced.size() == served);
+    REQUIRE(disk_.files.size() * life_file_bytes <= life_quota);
+  }
+
+  Prng prng_;
+  TimePoint now_{};
+  LifeDisk disk_;
+  cache::PinTable pins_;
+  std::unique_ptr<LifeDaemon> daemon_;
+  std::map<std::string, std::uint64_t> versions_;
+  std::map<std::string, SnapshotPtr> pinned_;
+  std::map<std::string, Shown> shown_;  ///< by directory
+  Shown container_;
+  std::string absent_origin_;
+  std::size_t volume_count_ = 0;
+  std::size_t eviction_count_ = 0;
+  bool is_removing_ = false;
+};
+
+}  // namespace
+
+TEST_SUITE("control/volume_life") {
+  TEST_CASE(
+      "in 500 histories mounts keep their versions, the oldest file goes first, and nothing is "
+      "left") {
+    std::size_t evictions = 0;
+    for (std::uint64_t seed = 0; seed < 500; ++seed) {
+      CAPTURE(seed);
+      VolumeLife life(seed);
+      for (int step = 0; step < 150; ++step) life.step();
+      life.expect_no_leftovers();
+      evictions += life.eviction_count();
+    }
+    CHECK(evictions > 0);
+  }
+
+  TEST_CASE("a pin of one version does not protect another that shares a segment") {
+    LifeDisk disk;
+    LifeDaemon daemon(disk);
+    Inventory& inventory = daemon.inventory;
+    const auto blob = [](std::string_view text) { return sha256_of(as_bytes(text)); };
+    for (const std::string_view text : {"aab", "aac"}) {
+      inventory.content_found({}, blob(text), 3, {});
+      CHECK_FALSE(inventory.add_slices({}, blob(text), {{blob("a"), 1}, {blob("a"), 1}}));
+      CHECK(inventory.add_slices({}, blob(text),
+                                 {{blob("a"), 1}, {blob("a"), 1}, {blob(text.substr(2)), 1}}));
+    }
+    CHECK((inventory.slices().find(blob("c")) == cache::Slice{blob("aac"), 2, 1}));
+    inventory.set_pinned(blob("a"), true);
+    inventory.set_pinned(blob("c"), true);
+    CHECK_FALSE(inventory.catalog().find_blob(blob("aab"))->pinned);
+    inventory.content_lost({}, blob("aac"));
+    CHECK(inventory.catalog().find_blob(blob("aab"))->pinned);
+    CHECK((disk.announced == std::set{blob("aab"), blob("a"), blob("b")}));
+  }
+}
