@@ -77,6 +77,7 @@ libraries = {
   'CLI11': {'apt': 'libcli11-dev', 'dnf': 'cli11-devel', 'conda': 'cli11', 'wrap': 'cli11'},
   'nlohmann_json': {'apt': 'nlohmann-json3-dev', 'dnf': 'json-devel', 'conda': 'nlohmann_json', 'wrap': 'nlohmann_json'},
   'pugixml': {'apt': 'libpugixml-dev', 'dnf': 'pugixml-devel', 'conda': 'pugixml'},
+  'libzstd': {'apt': 'libzstd-dev', 'dnf': 'libzstd-devel', 'conda': 'zstd'},
   'zlib': {'apt': 'zlib1g-dev', 'dnf': 'zlib-devel', 'conda': 'zlib'},
   'tomlplusplus': {'apt': 'libtomlplusplus-dev', 'dnf': 'tomlplusplus-devel', 'conda': 'tomlplusplus'},
 }
@@ -159,6 +160,7 @@ json_dep = found['nlohmann_json']
 toml_dep = found['tomlplusplus'].partial_dependency(includes: true)
 xml_dep = found['pugixml']
 zlib_dep = found['zlib']
+zstd_dep = found['libzstd']
 doctest_dep = found.get('doctest', [])
 threads_dep = dependency('threads')
 

@@ -179,10 +179,11 @@ paths:
       description: >
         A volume that is not confirmed within five minutes is removed. Send the kind `detaching` before the directory is
         unmounted. Afterwards send `detached` if other mounts still show the volume, and otherwise delete it.
+        The kind `copy` leaves the volume unconfirmed, lets the caller read it, and begins the five minutes anew.
       operationId: confirmMount
       parameters:
         - { name: volume, in: query, required: true, schema: { type: string } }
-        - { name: kind, in: query, required: false, schema: { type: string, enum: [bind, link, overlay, detaching, detached] } }
+        - { name: kind, in: query, required: false, schema: { type: string, enum: [bind, link, overlay, detaching, detached, copy] } }
       responses:
         "200": { description: the mount, content: { application/json: { schema: { $ref: "#/components/schemas/Mount" } } } }
         "400": { $ref: "#/components/responses/Error" }
@@ -415,6 +416,7 @@ paths:
         - { name: replace, in: query, required: false, schema: { type: boolean }, description: the directory of the mount may show another version }
         - { name: offline, in: query, required: false, schema: { type: boolean }, description: mount the pinned version without asking its origin }
         - { name: from, in: query, required: false, schema: { type: string }, description: "with warm of a model: an absolute path that may have its files" }
+        - { name: draft, in: query, required: false, schema: { type: string }, description: "with warm of waggle://NAME: follow the upload that has this id" }
         - name: as_caller
           in: query
           required: false
@@ -427,9 +429,33 @@ paths:
       responses:
         "200":
           description: begun
-          content: { application/json: { schema: { type: object, required: [id], properties: { id: { type: string }, job: { type: string, description: "its id in /api/v1/jobs" } } } } }
+          content: { application/json: { schema: { type: object, required: [id], properties: { id: { type: string }, job: { type: string, description: "its id in /api/v1/jobs" }, warning: { type: string } } } } }
         "400": { $ref: "#/components/responses/Error" }
         "403": { $ref: "#/components/responses/Error" }
+  /api/v1/publications:
+    post:
+      summary: Publish a tree of files. Unix sockets only.
+      operationId: publish
+      parameters:
+        - { name: what, in: query, required: true, schema: { type: string }, description: "waggle://NAME" }
+        - { name: public, in: query, required: false, schema: { type: boolean } }
+        - { name: keep, in: query, required: false, schema: { type: integer, minimum: 1, maximum: 1000 } }
+        - { name: draft, in: query, required: false, schema: { type: string }, description: a random id by which other nodes follow }
+      requestBody:
+        description: see docs/reference/publication-format.md
+        content: { application/octet-stream: { schema: { type: string, format: binary } } }
+      responses:
+        "200":
+          description: published
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [name, version, bytes, files]
+                properties: { name: { type: string }, version: { type: string }, bytes: { type: integer }, files: { type: integer } }
+        "400": { $ref: "#/components/responses/Error" }
+        "403": { $ref: "#/components/responses/Error" }
+        "409": { $ref: "#/components/responses/Error" }
   /api/v1/jobs:
     get:
       summary: This node's running jobs, and the mounts whose results wait for their callers.

@@ -109,9 +109,11 @@ ops:
   bind: ["0.0.0.0:30004"]       # health and metrics for everyone, the API for loopback
   expose: health                # health | all: also the read-only API and the web page for everyone who reaches ops.bind
   socket: /run/waggle/waggle.sock   # the full API, including calls that change state; mode 0660; "" = none
+  user_socket: ""               # for every local user, such as /run/waggle/user.sock; "" = none
 
 cache:
   max_bytes: 20%                # cache quota: a size, or a share of the file system
+  max_user_bytes: 25%           # what one user's mounts and publications may hold: a size, or a share of the quota
   min_free: 20%                 # space to leave free on the file system, even if other programs fill it
   # Serve containerd's blobs to the cluster, and drop waggle's copy of them after `own_copy`; content_store "" = off.
   containerd: { content_store: /var/lib/containerd/io.containerd.content.v1.content, own_copy: 10m }

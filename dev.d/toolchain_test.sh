@@ -7,7 +7,7 @@ cd "$(dirname "$0")/.."
 
 python=$(command -v python3)
 bin=$(dev.d/conda.sh toolchain gcc gxx meson ninja pkg-config cmake 'libboost-devel>=1.89' 'fmt>=11' 'spdlog>=1.15' openssl \
-  libsodium xxhash yaml-cpp prometheus-cpp cli11 nlohmann_json tomlplusplus pugixml zlib doctest)
+  libsodium xxhash yaml-cpp prometheus-cpp cli11 nlohmann_json tomlplusplus pugixml zlib zstd doctest)
 # conda-forge's msgpack-cxx would hold Boost at an older version.
 if [ ! -e .deps/msgpack/usr/include/msgpack.hpp ]; then dev.d/msgpack.sh .deps/msgpack/usr; fi
 prefix=$(dirname "$bin")

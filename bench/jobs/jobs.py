@@ -21,6 +21,7 @@ from typing import Any
 
 from lab import ROOT, Scratch, program, programs_of, report, warm_memory
 from peers.swarm.lab import Blob
+from publications import publish_tree, publish_versions
 from rack import BUCKET, MODEL, Rack
 
 from harness.objects import STORE_KEYS, tool
@@ -33,6 +34,8 @@ TIME_GOAL, COPIES_GOAL, BESIDE_PREFETCH_GOAL = 1.15, 1.05, 2
 ENVIRONMENT = {"AWS_ACCESS_KEY_ID": STORE_KEYS.access, "AWS_SECRET_ACCESS_KEY": STORE_KEYS.secret, "no_proxy": "*",
                "AWS_EC2_METADATA_DISABLED": "true", "HF_HUB_DISABLE_XET": "1", "HF_HUB_DISABLE_PROGRESS_BARS": "1",
                "HF_HUB_DISABLE_TELEMETRY": "1"}
+# A bind mount would end with the mount namespace of `ip netns exec`.
+WITHOUT_RIGHT_TO_MOUNT = ("setpriv", "--bounding-set=-sys_admin", "--inh-caps=-sys_admin")
 Figures = dict[str, float]
 
 
@@ -61,11 +64,13 @@ ROWS = {
     "put": Row("s3", 1, "boto3", warm="put"),
 }
 BESIDE_PREFETCH = "beside-prefetch"
+PUBLISHED_FILES, PUBLISH_TREE, PUBLISH_GOAL = {"publish": 9, "publish-file": 1}, "publish-tree", 1.2
 
 
 def waggle(node: Any, *words: str) -> float:
     began = time.monotonic()
-    done = subprocess.run(["ip", "netns", "exec", node.host.namespace, program("waggle"), "--api", node.socket, *words],
+    done = subprocess.run(["ip", "netns", "exec", node.host.namespace, *WITHOUT_RIGHT_TO_MOUNT,
+                           program("waggle"), "--api", node.socket, *words],
                           env={**clean_environment(), **ENVIRONMENT}, capture_output=True, text=True, timeout=600)
     if done.returncode:
         raise RuntimeError(f"waggle {' '.join(words)}: {done.stdout}{done.stderr}")
@@ -177,8 +182,20 @@ def summarise(name: str, runs: list[Figures], options: argparse.Namespace, goal:
            met=value <= goal and copies_max <= COPIES_GOAL, copies_max=copies_max, **medians, **more)
 
 
+def run_publish_row(name: str, scratch: Scratch, options: argparse.Namespace) -> None:
+    count, runs = PUBLISHED_FILES.get(name), []
+    rack = Rack(scratch, 1 + (options.nodes or 7) if count else 2, options.mbit, options.queue_ms)
+    for _ in range(options.runs):
+        with rack.daemons(options.config) as nodes:
+            runs.append(publish_versions(rack, nodes, [options.mib * MIB // count // 2 * 2] * count, waggle) if count
+                        else publish_tree(rack, nodes, options.tree, waggle))
+    summarise(name, runs, options, PUBLISH_GOAL, "of the bound" if count else "of tar's time")
+
+
 def run_row(name: str, options: argparse.Namespace) -> None:
     with Scratch(keep_logs_in="build/bench-logs") as scratch:
+        if name in (*PUBLISHED_FILES, PUBLISH_TREE):
+            return run_publish_row(name, scratch, options)
         rack = Rack(scratch, options.nodes or (5 if name == BESIDE_PREFETCH else 7), options.mbit, options.queue_ms)
         if name == BESIDE_PREFETCH:
             model = Job(rack, ROWS[options.prefetch], options.mib * MIB)
@@ -194,7 +211,7 @@ def run_row(name: str, options: argparse.Namespace) -> None:
 
 
 def main() -> None:
-    names = [*ROWS, BESIDE_PREFETCH]
+    names = [*ROWS, BESIDE_PREFETCH, *PUBLISHED_FILES, PUBLISH_TREE]
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("rows", nargs="*", metavar="ROW", help=f"of {', '.join(names)}; default: all")
     parser.add_argument("--nodes", type=int, help=f"default: 7, and 5 for {BESIDE_PREFETCH}")
@@ -204,6 +221,7 @@ def main() -> None:
     parser.add_argument("--image-mib", type=int, default=24, help=f"for {BESIDE_PREFETCH}")
     parser.add_argument("--prefetch", choices=("model-warm", "model-held", "s3-warm"), default="model-warm",
                         help=f"for {BESIDE_PREFETCH}")
+    parser.add_argument("--tree", default=".deps/s3", metavar="DIR", help=f"for {PUBLISH_TREE}")
     parser.add_argument("--runs", type=int, default=3)
     parser.add_argument("--no-direct", action="store_true", help="leave the direct download out")
     parser.add_argument("--build", metavar="DIR", help="the programs of another build")

@@ -231,6 +231,11 @@ class HttpStream {
         return error;
       sent += static_cast<std::uint64_t>(count);
     }
+    while (total < body.size()) {
+      const ByteView bytes = body.produce();
+      if (bytes.empty()) return BaseError::truncated;
+      if (const Error error = send(bytes, count_piece)) return error;
+    }
     return {};
   }
 
@@ -276,6 +281,8 @@ namespace {
 constexpr std::chrono::seconds api_timeout{10};
 /// Three of the daemon's keep-alive intervals.
 constexpr std::chrono::seconds api_stream_silence_max{45};
+/// A publication may wait for the room that other jobs have reserved.
+constexpr std::chrono::seconds upload_silence_max{3600};
 constexpr std::size_t api_reply_bytes_max = 256 * limits::MiB;
 constexpr std::size_t socket_path_size_max = 107;
 
@@ -313,7 +320,7 @@ Result<ApiReply> run_api_call(const std::string& api, MirrorRequest request,
     request.headers.emplace_back("Authorization", authorization);
 
   auto deadline = Clock::now() + api_timeout;
-  HttpStream stream(*address, api_stream_silence_max,
+  HttpStream stream(*address, request.body.produce ? upload_silence_max : api_stream_silence_max,
                     [&] { return Clock::now() > deadline || (is_cancelled && is_cancelled()); });
   // Users see the messages of these errors.
   const auto explained = [&](HttpStream::Error error) -> HttpStream::Error {
@@ -323,7 +330,7 @@ Result<ApiReply> run_api_call(const std::string& api, MirrorRequest request,
     return stream.has_response_begun() ? HttpError::partial_message : HttpError::end_of_stream;
   };
   if (const auto error = stream.connect()) return explained(error);
-  deadline = Clock::now() + api_timeout;
+  deadline = request.body.produce ? Clock::time_point::max() : Clock::now() + api_timeout;
   const std::string head =
       request_head(request.method, request.target, address->host, request.headers);
   if (const auto error = stream.exchange(head, request)) return explained(error);
@@ -361,10 +368,21 @@ HttpStream::Error exchange_with_mirror(HttpStream& stream, const MirrorAccess& a
 
 }  // namespace
 
+std::string default_api(const std::string& operator_socket) {
+  constexpr const char* user_socket = "/run/waggle/user.sock";
+  return ::access(operator_socket.c_str(), W_OK) != 0 && ::access(user_socket, W_OK) == 0
+             ? user_socket
+             : operator_socket;
+}
+
 Result<ApiReply> call_api(const std::string& api, const std::string& method,
                           const std::string& path, const std::string& authorization,
                           const std::function<bool()>& is_cancelled) {
   return run_api_call(api, {method, path}, authorization, {}, is_cancelled);
+}
+
+Result<ApiReply> upload_to_api(const std::string& api, const std::string& path, MirrorBody body) {
+  return run_api_call(api, {"POST", path, {}, std::move(body)}, {}, {}, {});
 }
 
 Result<ApiReply> stream_api(const std::string& api, const std::string& path,
@@ -376,7 +394,7 @@ Result<ApiReply> stream_api(const std::string& api, const std::string& path,
 }
 
 std::uint64_t MirrorBody::size() const {
-  std::uint64_t bytes = file_bytes;
+  std::uint64_t bytes = file_bytes + produced_bytes;
   for (const ByteView part : memory) bytes += part.size();
   return bytes;
 }

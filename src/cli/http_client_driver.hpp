@@ -24,6 +24,9 @@ struct ApiReply {
   std::string body;
 };
 
+/// The users' socket, if there is one and the caller may not open the operator's; else that one.
+[[nodiscard]] std::string default_api(const std::string& operator_socket);
+
 /// One request, at most 10 s. @param api  "/run/waggle/waggle.sock" or "http://127.0.0.1:30004"
 /// Errors: whatever the system says of connecting, reading and writing; malformed for an `api` of
 /// neither form. @param authorization  the header's value; sent over a unix socket only
@@ -66,9 +69,16 @@ struct MirrorBody {
   std::uint64_t file_bytes = 0;
   /// If set, is told how many bytes this attempt has sent so far.
   std::function<void(std::uint64_t)> on_sent{};
+  /// So many further bytes come from `produce`. An empty piece breaks the request off.
+  std::uint64_t produced_bytes = 0;
+  std::function<ByteView()> produce{};
 
   [[nodiscard]] std::uint64_t size() const;
 };
+
+/// POSTs a body, for as long as that takes. Errors as for call_api.
+[[nodiscard]] Result<ApiReply> upload_to_api(const std::string& api, const std::string& path,
+                                             MirrorBody body);
 
 struct MirrorRequest {
   std::string method;

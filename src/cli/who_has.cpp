@@ -10,7 +10,8 @@ namespace waggle::cli {
 
 int run_who_has(const Options& options, const std::string& digest) {
   // REPOSITORY@DIGEST is an image if a node lists it, and otherwise one blob of that repository.
-  if (!names_blob(digest) && (!parse_digest_argument(digest) || is_listed_name(options, digest)))
+  if (!names_blob(digest) && (digest.starts_with("waggle://") || !parse_digest_argument(digest) ||
+                              is_listed_name(options, digest)))
     return run_who_has_name(options, digest);
   const auto resolved = resolve_digest(options, digest);
   if (!resolved) return exit_failed;

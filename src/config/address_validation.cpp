@@ -1,4 +1,5 @@
 // The keys that hold network addresses.
+#include "base/host_list.hpp"
 #include "base/text.hpp"
 #include "config/address_text.hpp"
 #include "config/join_hint.hpp"
@@ -57,6 +58,12 @@ void validate_advertise(ConfigResult& result) {
 /// Each hint by itself; and one group per family, since a node is in one cluster.
 void validate_join(ConfigResult& result) {
   const char* const key = "cluster.join";
+  for (const std::string& list : std::exchange(result.config.cluster.join, {})) {
+    std::string problem;
+    for (std::string& entry : expand_host_list(list, problem))
+      result.config.cluster.join.push_back(std::move(entry));
+    if (!problem.empty()) result.fail(key, in_quotes(list) + " " + problem);
+  }
   std::set<bool> group_families;
   for (const std::string& text : result.config.cluster.join) {
     const auto parsed = parse_join_hint(text);

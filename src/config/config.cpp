@@ -42,7 +42,7 @@ class KeyBinder {
     add("cluster.key_files", paths(cluster.key_files, typed_));
     add("cluster.bind", words(cluster.bind));
     add("cluster.advertise", words(cluster.advertise));
-    add("cluster.join", words(cluster.join));
+    add("cluster.join", host_lists(cluster.join));
     add("cluster.broadcast", choice(cluster.broadcast, {"auto", "relay", "unicast", "multicast"}));
     add("cluster.packet_bytes", size(cluster.packet_bytes));
     add("cluster.accept", words(cluster.accept));
@@ -136,8 +136,10 @@ class KeyBinder {
     add("ops.bind", words(config.ops.bind));
     add("ops.expose", choice(config.ops.expose, {"health", "all"}));
     add("ops.socket", path(config.ops.socket, typed_));
+    add("ops.user_socket", path(config.ops.user_socket, typed_));
 
     add("cache.max_bytes", size_or_percent(config.cache.max_bytes));
+    add("cache.max_user_bytes", size_or_percent(config.cache.max_user_bytes));
     add("cache.min_free", size_or_percent(config.cache.min_free));
     add("cache.containerd.content_store", path(config.cache.containerd_content_store, typed_));
     add("cache.containerd.images", path(config.cache.containerd_images, typed_));

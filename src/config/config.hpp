@@ -143,9 +143,11 @@ struct Config {
     std::vector<std::string> bind = {"0.0.0.0:30004"};
     std::string expose = "health";
     std::string socket = "/run/waggle/waggle.sock";
+    std::string user_socket;
   } ops;
   struct Cache {
     SizeOrPercent max_bytes{.bytes = 0, .percent = 20, .is_percent = true};
+    SizeOrPercent max_user_bytes{.bytes = 0, .percent = 25, .is_percent = true};  ///< of the quota
     SizeOrPercent min_free{.bytes = 0, .percent = 20, .is_percent = true};
     std::string containerd_content_store = "/var/lib/containerd/io.containerd.content.v1.content";
     std::string containerd_images;  ///< ignored, like the next; releases up to 0.2 had them

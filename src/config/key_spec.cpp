@@ -1,6 +1,7 @@
 // The kinds of values: each checks the shape of its YAML node and parses the text.
 #include "config/key_spec.hpp"
 
+#include "base/host_list.hpp"
 #include "base/text.hpp"
 
 #include <algorithm>
@@ -140,6 +141,16 @@ KeySpec count(std::uint64_t& field) { return parsed_value(field, parse_count); }
 KeySpec duration(Duration& field) { return parsed_value(field, parse_duration); }
 KeySpec flag(bool& field) { return parsed_value(field, parse_bool); }
 KeySpec words(std::vector<std::string>& field) { return list_value(field, split_items); }
+
+KeySpec host_lists(std::vector<std::string>& field) {
+  return list_value(field, [](const std::string& given) {
+    std::vector<std::string> items;
+    for (const std::string_view item : split_outside_brackets(unwrapped(given), ",; \t\r\n")) {
+      if (!unwrapped(item).empty()) items.emplace_back(unwrapped(item));
+    }
+    return items;
+  });
+}
 
 KeySpec duration_or_never(std::optional<Duration>& field) {
   return one_value(field, Shape::scalar, [&field](const std::string& typed) -> Problem {

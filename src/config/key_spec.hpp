@@ -68,6 +68,8 @@ using TypedPaths = std::map<std::string, std::string>;  ///< see ConfigResult::t
 [[nodiscard]] KeySpec flag(bool& field);
 /// A list or a scalar; each item is split further by split_items().
 [[nodiscard]] KeySpec words(std::vector<std::string>& field);
+/// The same, but a comma inside brackets separates nothing.
+[[nodiscard]] KeySpec host_lists(std::vector<std::string>& field);
 /// A list or a scalar. A path may hold commas and blanks, so an item is split only if every part
 /// is an absolute path.
 [[nodiscard]] KeySpec paths(std::vector<std::string>& field, TypedPaths& typed);

@@ -19,6 +19,8 @@ enum class Credential : std::uint8_t { none, node, caller };
 /// It holds no secret.
 struct Place {
   static constexpr std::size_t text_bytes_max = 256;
+  /// In place of a server, for what `waggle publish` has brought in.
+  static constexpr std::string_view publication_server = "publication";
 
   /// A longer text is cut and ends in its hash, so that distinct places stay distinct.
   [[nodiscard]] static Place of(Protocol protocol, std::string_view server, std::string_view name);

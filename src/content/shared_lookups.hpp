@@ -45,6 +45,8 @@ class SharedLookups {
   };
   /// Names with this prefix are many, so they are kept apart and displace no others from the disk.
   static constexpr std::string_view segment_prefix = "segment:";
+  /// Of the values that nodes hold for such a name, the one with the greatest media type counts.
+  static constexpr std::string_view ordered_prefix = "ordered:";
   /// Records the value for last().
   virtual void keep(std::string_view name, const NamedBlob& value, Reach reach) = 0;
   /// The value that a node kept last, however long ago. Does no I/O.

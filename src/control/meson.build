@@ -67,4 +67,17 @@ control_sources = files(
   'snapshots/volume_layout.cpp',
   'snapshots/volume_table.cpp',
   'snapshots/volume_tree_driver.cpp',
+  'users/user_rules.cpp',
+)
+
+# These touch every byte of a publication, so a quick build optimises them more than the above.
+publication_sources = files(
+  'publications/bundler.cpp',
+  'publications/delta.cpp',
+  'publications/delta_files_driver.cpp',
+  'publications/publication.cpp',
+  'publications/publication_job_driver.cpp',
+  'publications/publication_warm_driver.cpp',
+  'publications/publish_driver.cpp',
+  'publications/publish_route_driver.cpp',
 )

@@ -9,6 +9,7 @@
 #include "control/commands/operator_routes_driver.hpp"
 #include "control/jobs/cache_jobs_driver.hpp"
 #include "control/jobs/content_jobs_driver.hpp"
+#include "control/publications/publish_route_driver.hpp"
 #include "control/snapshots/snapshot_routes_driver.hpp"
 #include "node/access/provenance_store_driver.hpp"
 #include "node/activity/activity_driver.hpp"
@@ -67,6 +68,7 @@ std::uint64_t draw_seed(RandomSource& random) {
 
 void remove_ops_socket(const Config& config) {
   if (!config.ops.socket.empty()) ::unlink(config.ops.socket.c_str());
+  if (!config.ops.user_socket.empty()) ::unlink(config.ops.user_socket.c_str());
 }
 
 /// Skips all destructors: responses under way are coroutines that the io_context would destroy
@@ -203,6 +205,7 @@ void Daemon::open_admin(ConfigLoader loader) {
   const SnapshotRoutes::Deps snapshot_deps{config_.config, *core_,         random_,
                                            *jobs_,         *content_jobs_, *admin_};
   snapshot_routes_ = std::make_unique<SnapshotRoutes>(executor, snapshot_deps, *admin_server_);
+  add_publish_route(*admin_server_, *content_jobs_);
 }
 
 void Daemon::open_lifecycle() {

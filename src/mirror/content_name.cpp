@@ -1,4 +1,5 @@
-// A text is tried as a digest, a repository of the Hub, objects and an image, in this order.
+// A text is tried as a digest, a publication, a repository of the Hub, objects and an image, in
+// this order.
 #include "mirror/content_name.hpp"
 
 #include "base/text.hpp"
@@ -19,6 +20,11 @@ bool names_model(std::string_view typed) {
 
 ContentName read_content_name(std::string_view typed) {
   if (const auto digest = Digest::parse(typed)) return *digest;
+  if (PublicationName::is_meant(typed)) {
+    const auto publication = PublicationName::parse(typed);
+    if (!publication) return publication.error().message;
+    return *publication;
+  }
   if (names_model(typed)) {
     const auto model = ModelReference::parse(typed);
     if (!model) return model.error().message;
@@ -39,10 +45,14 @@ std::string shown_name(const ContentName& name) {
   if (const auto* image = std::get_if<ImageName>(&name)) return image->to_string();
   if (const auto* model = std::get_if<ModelReference>(&name)) return model->to_string();
   if (const auto* objects = std::get_if<ObjectReference>(&name)) return objects->shown();
+  if (const auto* publication = std::get_if<PublicationName>(&name))
+    return publication->to_string();
   return {};
 }
 
 bool is_named_by(const ContentName& wanted, std::string_view name, std::string_view version) {
+  if (const auto* publication = std::get_if<PublicationName>(&wanted))
+    return name == publication->name && version.starts_with(publication->version);
   if (const auto* objects = std::get_if<ObjectReference>(&wanted)) {
     std::string prefix = objects->shown();
     if (objects->is_url()) return name == prefix;

@@ -5,6 +5,7 @@
 #include "mirror/huggingface/model_reference.hpp"
 #include "mirror/object_reference.hpp"
 #include "mirror/oci/image.hpp"
+#include "mirror/publications/publication_name.hpp"
 
 #include <string>
 #include <string_view>
@@ -13,7 +14,8 @@
 namespace waggle::mirror {
 
 /// What a text names, or why it names nothing.
-using ContentName = std::variant<std::string, Digest, ImageName, ModelReference, ObjectReference>;
+using ContentName =
+    std::variant<std::string, Digest, ImageName, ModelReference, ObjectReference, PublicationName>;
 
 [[nodiscard]] ContentName read_content_name(std::string_view typed);
 

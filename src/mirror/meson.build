@@ -3,6 +3,8 @@ mirror_sources = files(
   'access_driver.cpp',
   'access_table.cpp',
   'content_name.cpp',
+  'publications/publication_name.cpp',
+  'publications/tree_manifest.cpp',
   'mount_point_driver.cpp',
   'mount_tables_driver.cpp',
   'object_reference.cpp',

@@ -35,6 +35,8 @@ std::string take_command_parameter(NodeCommand& command, const std::string& name
     command.with.push_back(value);
   } else if (name == "from") {
     command.from = value;
+  } else if (name == "draft") {
+    command.draft = value;
   } else if (name == "mount") {
     command.mount = value;
   } else if (name == "layout") {
@@ -82,6 +84,7 @@ Parameters NodeCommand::to_parameters() const {
   if (!mount.empty()) parameters.emplace_back("mount", mount);
   if (!layout.empty()) parameters.emplace_back("layout", layout);
   if (!from.empty()) parameters.emplace_back("from", from);
+  if (!draft.empty()) parameters.emplace_back("draft", draft);
   for (const std::string& name : with) parameters.emplace_back("with", name);
   for (const std::string& glob : include) parameters.emplace_back("include", glob);
   for (const std::string& glob : exclude) parameters.emplace_back("exclude", glob);

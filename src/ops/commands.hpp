@@ -14,6 +14,24 @@ namespace waggle::ops {
 
 using Parameters = std::vector<std::pair<std::string, std::string>>;
 
+/// Who calls over a unix socket. The default stands for another node's operator.
+struct LocalCaller {
+  static constexpr std::uint32_t unknown = UINT32_MAX;
+  static constexpr std::string_view unknown_problem =
+      "waggled cannot tell users apart, because it runs in a user namespace; under systemd, set "
+      "PrivateUsers=no";
+
+  std::uint32_t uid = 0;
+  bool is_privileged = true;  ///< root, or waggled's own user
+  bool is_user = false;       ///< has come through ops.user_socket
+  bool operator==(const LocalCaller&) const = default;
+
+  /// nullopt for an operator.
+  [[nodiscard]] std::optional<std::uint32_t> user() const {
+    return is_user ? std::optional(uid) : std::nullopt;
+  }
+};
+
 struct NodeCommand {
   std::string verb;  ///< warm, mount, umount, rm, unpin, pause or resume; between nodes also bench
   std::string what;  ///< an image, a digest, hf:REPO[@REV], s3://BUCKET/PREFIX or a URL; of umount,
@@ -34,6 +52,8 @@ struct NodeCommand {
   bool offline = false;             ///< the pinned version is mounted, and no origin is asked
   std::vector<std::string> with{};  ///< further repositories of an hf-cache mount
   std::string from{};               ///< a directory that may have a model's files
+  std::string draft{};              ///< the id of a publication that is still being read
+  LocalCaller caller{};             ///< not a parameter
   bool operator==(const NodeCommand&) const = default;
 
   /// A parameter that this version does not know is an error, so that no part of a newer command
@@ -104,6 +124,7 @@ struct CommandStart {
   std::string problem{};
   bool is_busy = false;   ///< the command is right, but this node cannot take it now
   std::uint64_t job = 0;  ///< of a command for this node alone, if it has one
+  std::string warning{};
 };
 
 }  // namespace waggle::ops

@@ -258,7 +258,7 @@ ApiResponse blob(std::string_view text, ApiSource& source, const Redaction& reda
   if (!Digest::parse(text)) return bad_digest(text);
   const auto found = source.blob(text);
   const auto shown = redact(found ? std::vector{*found} : std::vector<BlobInfo>());
-  if (redact.is_active() && shown.empty()) {
+  if ((redact.is_active() || found) && shown.empty()) {
     return api_error(404, "BLOB_UNKNOWN", "no node holds this blob, or this port does not show it",
                      redaction_hint);
   }
@@ -270,8 +270,7 @@ ApiResponse blob(std::string_view text, ApiSource& source, const Redaction& reda
   return api_json(to_json(shown.front()));
 }
 
-ApiResponse command_progress(std::string_view text, ApiSource& source, const Redaction& redact,
-                             bool is_admin) {
+ApiResponse command_progress(std::string_view text, ApiSource& source, const ApiRequest& request) {
   std::uint64_t id = 0;
   std::from_chars(text.data(), text.data() + text.size(), id, 16);
   auto info = hex(id) == text ? source.command(id) : std::nullopt;
@@ -280,9 +279,10 @@ ApiResponse command_progress(std::string_view text, ApiSource& source, const Red
                      "command " + std::string(text) + " is unknown on this node",
                      "waggled forgets commands when it restarts; run the command again");
   }
-  if (redact.hides_name(info->command.what)) return content_hidden();
+  const bool is_own = request.may_act_for(info->command.caller.user());
+  if (!is_own && request.redact.hides_name(info->command.what)) return content_hidden();
   for (NodeProgress& node : info->nodes) {
-    if (!is_admin) node.progress.volume.clear();
+    if (!is_own) node.progress.volume.clear();
   }
   return api_json({{"id", text},
                    {"verb", info->command.verb},
@@ -294,12 +294,15 @@ ApiResponse command_progress(std::string_view text, ApiSource& source, const Red
 
 ApiResponse start_command(const ApiRequest& request, ApiSource& source) {
   CommandStart start;
-  if (const auto command = NodeCommand::parse(request.parameters, start.problem))
+  if (auto command = NodeCommand::parse(request.parameters, start.problem)) {
+    command->caller = request.caller;
     start = source.start_command(*command, request.authorization);
+  }
   if (!start.problem.empty())
     return api_error(400, "NOT_BEGUN", start.problem, start.is_busy ? retry_hint : "");
   Json begun = {{"id", hex(start.id)}};
   if (start.job != 0) begun["job"] = std::to_string(start.job);
+  if (!start.warning.empty()) begun["warning"] = start.warning;
   return api_json(begun);
 }
 
@@ -324,8 +327,7 @@ ApiResponse read(const ApiRequest& request, ApiSource& source) {
   if (request.path.starts_with(blobs))
     return blob(digest_in_path(request.path.substr(blobs.size())), source, redact);
   if (request.path.starts_with(commands))
-    return command_progress(request.path.substr(commands.size()), source, redact,
-                            request.access == Access::admin);
+    return command_progress(request.path.substr(commands.size()), source, request);
   return api_error(404, "NOT_FOUND", "no such path: " + std::string(request.path),
                    "GET /openapi.yaml lists the routes");
 }
@@ -363,6 +365,15 @@ ApiResponse changed(const CacheChange& change) {
 ApiResponse begun(const std::string& problem) {
   if (!problem.empty()) return api_error(400, "NOT_BEGUN", problem, "");
   return api_json({{"started", true}});
+}
+
+ApiResponse change_for_user(ApiRequest request, ApiSource& source) {
+  const bool warms = request.path == "/api/v1/warm";
+  if (warms) request.parameters.emplace_back("verb", "warm");
+  if (request.method == "POST" && (warms || request.path == "/api/v1/commands"))
+    return start_command(request, source);
+  return api_error(403, "FORBIDDEN", "only an operator can do this",
+                   "users can publish, get, warm and mount on their own node");
 }
 
 ApiResponse admin(const ApiRequest& request, ApiSource& source) {
@@ -458,6 +469,7 @@ ApiResponse handle_api(const ApiRequest& request, ApiSource& source) {
     return api_error(405, "METHOD_NOT_ALLOWED",
                      std::string(request.method) + " is not allowed here", "");
   }
+  if (request.access == Access::user) return change_for_user(request, source);
   if (request.access != Access::admin) {
     return api_error(403, "FORBIDDEN", "changes are allowed over the unix socket only",
                      "use `waggle` on the node");

@@ -233,7 +233,7 @@ struct ApiRequest {
   std::string_view path;   ///< without the query
   std::string_view nonce;  ///< value of the query parameter "nonce", for /livez
   /// How far the caller is trusted, decided by the listener it came through.
-  enum class Access : std::uint8_t { health, read, admin } access = Access::health;
+  enum class Access : std::uint8_t { health, read, user, admin } access = Access::health;
   bool force = false;                ///< query parameter "force" is "true", for reload
   std::string_view what;             ///< query parameter "what": a digest or an image
   bool pin = false;                  ///< query parameter "pin" is "true", for warm
@@ -241,7 +241,12 @@ struct ApiRequest {
   std::string_view authorization{};  ///< the header
   bool stay = false;                 ///< query parameter "stay" is "true", for drain
   Redaction redact{};                ///< what this caller must not see
+  LocalCaller caller{LocalCaller::unknown, false};
 
+  /// True for an operator, and for that very user. @param user  nullopt: an operator
+  [[nodiscard]] bool may_act_for(const std::optional<std::uint32_t>& user) const {
+    return access == Access::admin || (access == Access::user && user == caller.uid);
+  }
   /// The values of a parameter, joined by commas; nullopt if the request has none.
   [[nodiscard]] std::optional<std::string> parameter(std::string_view name) const;
 };

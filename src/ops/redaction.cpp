@@ -14,7 +14,9 @@ constexpr const char* details_hidden = "the details name content, which this por
 }  // namespace
 
 bool Redaction::hides_name(std::string_view name) const {
-  if (!is_active() || name.empty()) return false;
+  if (secrecy_of_ && mirror::iequals(mirror::trim_pasted(name).substr(0, 9), "waggle://"))
+    return true;
+  if (!is_active() || name.empty()) return is_secret(name);
   if (const auto digest = Digest::parse(name)) return secrecy_of_(*digest) != Secrecy::open;
   if (is_secret(name.substr(name.rfind('@') + 1))) return true;
   const std::string text = mirror::to_lower(mirror::trim_pasted(name));
@@ -25,9 +27,9 @@ bool Redaction::hides_name(std::string_view name) const {
 }
 
 bool Redaction::is_secret(std::string_view digest) const {
-  if (!is_active()) return false;
+  if (!secrecy_of_) return false;
   const auto parsed = Digest::parse(digest);
-  return parsed && secrecy_of_(*parsed) == Secrecy::secret;
+  return parsed && secrecy_of_(*parsed) >= (is_active() ? Secrecy::secret : Secrecy::personal);
 }
 
 bool Redaction::hides(const BlobInfo& blob) const {

@@ -1,5 +1,5 @@
 // What the ops port leaves out while a protocol is set to `challenge`: the digests, names and
-// events of that protocol's content. Design: docs/design/security.md.
+// events of that protocol's content. It never shows publications. Design: docs/design/security.md.
 #pragma once
 
 #include "base/digest.hpp"
@@ -27,12 +27,16 @@ struct WarmInfo;
 class Redaction {
  public:
   /// What a blob's provenance says. `unknown`: it has none, and no node holds it.
-  enum class Secrecy : std::uint8_t { open, unknown, secret };
+  /// `personal`: it is part of a private publication.
+  enum class Secrecy : std::uint8_t { open, unknown, secret, personal };
 
   /// Hides nothing.
   Redaction() = default;
   Redaction(content::AccessPolicy policy, std::function<Secrecy(const Digest&)> secrecy_of)
       : policy_(policy), secrecy_of_(std::move(secrecy_of)) {}
+
+  /// Only publications stay hidden.
+  void show_all_protocols() { policy_ = {}; }
 
   [[nodiscard]] bool is_active() const { return policy_.challenges_any(); }
   /// @param name  as users write it, or a digest; an empty one is shown

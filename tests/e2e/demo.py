@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """`./dev demo`: five nodes pull one image at one moment; then the registry goes, and a sixth pulls from peers;
-then all six get one model, and root mounts it.
+then all six get one model and two versions of a directory, and root mounts the model.
 
 Everything it starts is its own: a registry and a Hugging Face Hub on loopback, six waggled on 127.0.0.11 to .16,
 one client each. It ends all of it and removes its files, also when interrupted.
@@ -21,6 +21,7 @@ from harness.hub_clients import hashes_in, hashes_of  # noqa: E402
 from harness.image import MIB, make_image  # noqa: E402
 from harness.mock_hub import Lfs, MockHub  # noqa: E402
 from harness.operations.commands import run as run_waggle  # noqa: E402
+from harness.operations.trees import change_values, describe_tree, write_tree  # noqa: E402
 from harness.process import Scratch, end_in_order  # noqa: E402
 from harness.registry import Registry  # noqa: E402
 
@@ -109,9 +110,25 @@ def model(scratch, cluster, hub, promises):
     return repo
 
 
+def publish(scratch, cluster, promises):
+    """Part four: a checkpoint that no origin has."""
+    first, last = cluster.nodes[0], cluster.nodes[-1]
+    print(f"\n4. {first.name} runs `waggle publish DIR waggle://demo --all`, changes 2 % of the values, and does it again")
+    source, received = write_tree(scratch.dir("checkpoint"), {"weights": os.urandom(16 * MIB)}), []
+    for version in (1, 2):
+        change_values(f"{source}/weights", 0.02)
+        before = last.metrics().total("waggle_bytes_total", source="peer")
+        run_waggle(first, "publish", source, "waggle://demo", "--all")
+        received.append(last.metrics().total("waggle_bytes_total", source="peer") - before)
+        print(f"   version {version}: {last.name} received {received[-1] / MIB:.1f} MiB")
+    run_waggle(last, "get", "waggle://demo", "-o", scratch.dir("received"))
+    promises.judge("the second version is right", describe_tree(scratch.dir("received")) == describe_tree(source))
+    promises.judge("it took less than a twentieth of the bytes", received[1] < received[0] / 20)
+
+
 def mount(scratch, node, repo, promises):
-    """Part four: the model as a directory."""
-    print(f"\n4. {node.name} runs `waggle mount hf:{repo.name} DIR`, and its waggled is killed")
+    """Part five: the model as a directory."""
+    print(f"\n5. {node.name} runs `waggle mount hf:{repo.name} DIR`, and its waggled is killed")
     directory, began = scratch.dir("mounted"), time.monotonic()
     run_waggle(node, "mount", f"hf:{repo.name}", directory)
     print(f"   the mount took {time.monotonic() - began:.2f} s")
@@ -145,6 +162,7 @@ def main():
             crowd(cluster, clients, image, registry, promises)
             late_node(scratch, cluster, type(clients[0]), image, registry, promises)
             repo = model(scratch, cluster, hub, promises)
+            publish(scratch, cluster, promises)
             if os.geteuid() == 0:
                 mount(scratch, cluster.nodes[0], repo, promises)
             scratch.failed = promises.failed > 0

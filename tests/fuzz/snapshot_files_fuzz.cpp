@@ -60,7 +60,7 @@ void check_snapshot(const Snapshot& snapshot) {
 void run(ByteView bytes) {
   for (const std::string& file :
        {std::string(as_text(bytes)), file_with("waggle-snapshot-1\n", bytes),
-        file_with("waggle-mount-1\n", bytes)}) {
+        file_with("waggle-mount-1\n", bytes), file_with("waggle-mount-2\n", bytes)}) {
     const auto snapshot = decode_and_check<Snapshot>(file);
     const auto mount = decode_and_check<MountRecord>(file);
     expect(!snapshot || !mount, "no file is of both kinds");

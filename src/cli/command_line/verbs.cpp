@@ -7,9 +7,11 @@
 #include "cli/commands/mount_verbs.hpp"
 #include "cli/commands/node_command.hpp"
 #include "cli/get/get_verb.hpp"
+#include "cli/http_client_driver.hpp"
 #include "cli/inspect/inspect_options.hpp"
 #include "cli/live/live_verbs.hpp"
 #include "cli/objects/object_verbs.hpp"
+#include "cli/publish/publish_verb.hpp"
 #include "cli/runtimes/containerd_config.hpp"
 #include "cli/terminal/terminal_driver.hpp"
 #include "cli/verb.hpp"
@@ -104,13 +106,29 @@ void add_mount_options(CLI::App& verb, NodeCommandOptions& command, CLI::Option*
 }
 
 void add_jobs(CLI::App& app, const Options& options, std::string& id, int& code) {
-  auto* jobs =
-      app.add_subcommand("jobs", "list this node's running warms and mounts, or cancel one");
+  auto* jobs = app.add_subcommand(
+      "jobs", "list this node's running warms, mounts and publications, or cancel one");
   jobs->require_subcommand(0, 1);
   auto* cancel = jobs->add_subcommand("cancel", "stop a job and its download");
   cancel->add_option("ID", id, "as `waggle jobs` shows it")->required();
   jobs->callback(
       [&, cancel] { code = cancel->parsed() ? run_jobs_cancel(options, id) : run_jobs(options); });
+}
+
+void add_publish(CLI::App& app, const Options& options, int& code) {
+  const auto publish = std::make_shared<PublishOptions>();
+  auto* verb =
+      app.add_subcommand("publish", "make a file or a directory the newest version of a name");
+  add_path(*verb, "PATH", publish->path, "a file or a directory")
+      ->required()
+      ->check(empty_value_problem);
+  verb->add_option("NAME", publish->command.what, "waggle://NAME")->required();
+  add_node_selector(*verb, publish->command.nodes, publish->command.all);
+  verb->add_flag("--public", publish->is_public, "let every user and pod read this version");
+  verb->add_option("--keep", publish->keep, "number of versions that stay pinned on this node")
+      ->check(CLI::Range(1U, 1000U).description(""))
+      ->capture_default_str();
+  verb->callback([&options, &code, publish] { code = run_publish(options, *publish); });
 }
 
 /// `waggle mount` and `waggle umount`.
@@ -119,8 +137,9 @@ void add_mount(CLI::App& app, const Options& options, NodeCommandOptions& comman
       "mount", "show a model, an artifact or objects as a read-only directory, or list the mounts");
   auto* name =
       mount
-          ->add_option("NAME", command.what,
-                       "hf:REPO[@REV], registry/repository:tag, s3://BUCKET/PREFIX or a URL")
+          ->add_option(
+              "NAME", command.what,
+              "hf:REPO[@REV], registry/repository:tag, s3://BUCKET/PREFIX, waggle://NAME or a URL")
           ->check(empty_value_problem);
   name->needs(add_path(*mount, "DIR", command.mount, "a new or empty directory")
                   ->check(empty_value_problem));
@@ -155,7 +174,8 @@ void add_cache(CLI::App& app, const Options& options, NodeCommandOptions& cache,
   verify->callback([&] { code = run_verify(options, cache.what); });
   auto* warm = add("warm", "prefetch an image, a model or objects into the cache");
   warm->add_option("WHAT", cache.what,
-                   "registry/repository:tag or @digest, hf:REPO[@REV], s3://BUCKET/PREFIX or a URL")
+                   "registry/repository:tag or @digest, hf:REPO[@REV], s3://BUCKET/PREFIX, "
+                   "waggle://NAME or a URL")
       ->required();
   warm->add_flag("--pin", cache.pin, "protect the content from eviction until `waggle unpin`");
   add_path(*warm, "--to", cache.to,
@@ -411,6 +431,7 @@ int run(int argc, char** argv) {
   app.require_subcommand(1);
   app.fallthrough();
   Options options;
+  options.api = default_api(options.api);
   app.add_option("--api", options.api, "unix socket or http:// URL of waggled's ops API")
       ->envname("WAGGLE_API")
       ->transform(api_address)
@@ -461,6 +482,7 @@ int run(int argc, char** argv) {
   keygen->callback([&] { code = run_keygen(options, file); });
   add_cache(app, options, cache, code);
   add_mount(app, options, cache, code);
+  add_publish(app, options, code);
   add_get(app, options, code);
   add_objects(app, options, code);
   ContainerdOptions containerd;

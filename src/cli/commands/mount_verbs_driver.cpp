@@ -162,7 +162,9 @@ mirror::ModelResult<void> check_mount_point(const NodeCommandOptions& command,
   if (is_alias(shown, command.mount)) return only_alias(command.mount, shown);
   if (command.replace) return point.check_replaceable();
   const std::string name = shown.value("name", "");
-  if (name.empty() || name == shown_subject(command.what)) return {};
+  if (name.empty() || name == shown_subject(command.what) ||
+      shown_subject(command.what).starts_with(name + "@sha256:"))
+    return {};
   return already_mounted(command.mount, shown);
 }
 

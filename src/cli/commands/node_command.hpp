@@ -55,6 +55,10 @@ void print_warning(const nlohmann::ordered_json& job);
 /// Shows a row for each node. @param nodes  as in the API's answer about a command
 void show_node_progress(ProgressDisplay& display, const nlohmann::ordered_json& nodes);
 
+/// Shows a command's progress until it has ended. @param started  the API's answer to its start
+[[nodiscard]] std::optional<nlohmann::ordered_json> await_nodes(
+    const Options& options, const nlohmann::ordered_json& started);
+
 /// Starts the command of the API's `target`, and shows its progress and then its outcome.
 /// @param outcome_text  formats the API's list of nodes
 [[nodiscard]] int run_on_nodes(

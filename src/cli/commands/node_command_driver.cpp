@@ -12,6 +12,7 @@
 #include "cli/terminal/interrupt_driver.hpp"
 #include "cli/terminal/progress_driver.hpp"
 #include "cli/terminal/terminal_driver.hpp"
+#include "http/auth/auth_challenge.hpp"
 #include "http/url.hpp"
 #include "mirror/content_name.hpp"
 
@@ -34,8 +35,22 @@ constexpr BackoffPolicy command_polls{std::chrono::milliseconds(10),
                                       std::chrono::milliseconds(250)};
 constexpr std::size_t progress_rows_max = 40;
 
+/// Also for a publication.
 bool names_objects(const std::string& typed) {
-  return !names_model(typed) && mirror::ObjectReference::is_meant(typed);
+  return mirror::PublicationName::is_meant(typed) ||
+         (!names_model(typed) && mirror::ObjectReference::is_meant(typed));
+}
+
+/// The caller's S3 keys, which waggled may ask of a user but not of an operator.
+std::string s3_authorization() {
+  const auto variable = [](const char* name) {
+    const char* value = std::getenv(name);
+    return std::string(mirror::trim_pasted(value == nullptr ? "" : value));
+  };
+  const std::string key = variable("AWS_ACCESS_KEY_ID");
+  return key.empty() ? ""
+                     : mirror::basic_authorization(key, variable("AWS_SECRET_ACCESS_KEY") + "\n" +
+                                                            variable("AWS_SESSION_TOKEN"));
 }
 
 /// The argument in the spelling that waggled reads; nullopt after the user was told its fault.
@@ -200,7 +215,7 @@ std::optional<CommandJson> run_job(const Options& options, const std::string& ve
                                    const NodeCommandOptions& command) {
   const auto subject = resolve_subject(options, verb, command.what);
   if (!subject) return std::nullopt;
-  std::string authorization;
+  std::string authorization = subject->starts_with("s3://") ? s3_authorization() : "";
   if (verb != "unpin" && names_model(command.what)) {
     const auto token = read_hub_token();
     if (!token) {
@@ -238,14 +253,17 @@ void show_node_progress(ProgressDisplay& display, const nlohmann::ordered_json& 
   });
 }
 
+std::optional<CommandJson> await_nodes(const Options& options, const CommandJson& started) {
+  print_warning(started);
+  ProgressDisplay display(options);
+  return poll_command(options, started.at("id").get<std::string>(),
+                      [&](const CommandJson& nodes) { show_node_progress(display, nodes); });
+}
+
 int run_on_nodes(const Options& options, const std::string& target,
                  const std::function<std::string(const CommandJson&)>& outcome_text) {
   auto reply = post(options, target);
-  if (reply) {
-    ProgressDisplay display(options);
-    reply = poll_command(options, reply->at("id").get<std::string>(),
-                         [&](const CommandJson& nodes) { show_node_progress(display, nodes); });
-  }
+  if (reply) reply = await_nodes(options, *reply);
   if (!reply) return exit_failed;
   const CommandJson& nodes = reply->at("nodes");
   if (options.json) {

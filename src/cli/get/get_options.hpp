@@ -27,5 +27,7 @@ struct GetOptions {
 /// With the output "-" it prints the object instead.
 [[nodiscard]] mirror::ModelResult<void> get_objects(const Options& options, const GetOptions& get,
                                                     const mirror::ObjectReference& objects);
+/// Reports its own failures. @return the exit code
+[[nodiscard]] int get_publication(const Options& options, const GetOptions& get);
 
 }  // namespace waggle::cli

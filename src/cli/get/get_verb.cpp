@@ -6,6 +6,7 @@
 #include "cli/command_line/parser.hpp"
 #include "cli/get/get_options.hpp"
 #include "cli/terminal/terminal_driver.hpp"
+#include "mirror/publications/publication_name.hpp"
 
 #include <CLI/CLI.hpp>
 
@@ -43,6 +44,7 @@ int run_get(const Options& options, const GetOptions& get) {
     return run_get_objects(options, get, shown);
   if (get.output == "-")
     return get_usage_error("-o -: for a repository or a blob, get writes files only; name a path");
+  if (mirror::PublicationName::is_meant(get.what)) return get_publication(options, get);
   if (mirror::ModelReference::is_meant(get.what)) {
     const auto model = mirror::ModelReference::parse(get.what);
     if (!model) return get_usage_error(shown + ": " + model.error().message);
@@ -63,10 +65,11 @@ int run_get(const Options& options, const GetOptions& get) {
 
 void add_get(CLI::App& app, const Options& options, int& code) {
   const auto get = std::make_shared<GetOptions>();
-  auto* verb =
-      app.add_subcommand("get", "download a Hugging Face repository, objects, a URL or a blob");
+  auto* verb = app.add_subcommand(
+      "get", "download a Hugging Face repository, objects, a publication, a URL or a blob");
   verb->add_option("WHAT", get->what,
-                   "hf:[datasets/]OWNER/NAME[@REVISION], s3://BUCKET/KEY, s3://BUCKET/PREFIX/, a "
+                   "hf:[datasets/]OWNER/NAME[@REVISION], s3://BUCKET/KEY, s3://BUCKET/PREFIX/, "
+                   "waggle://NAME, a "
                    "URL or sha256:...")
       ->required();
   add_path(*verb, "-o,--output", get->output,

@@ -73,6 +73,14 @@ asio::awaitable<void> drain_and_wait(mirror::HttpExchange* exchange, AdminServic
   co_await respond(exchange, std::move(response));
 }
 
+void listen_on_socket(mirror::HttpServer& server, const std::string& key, const std::string& path,
+                      unsigned mode) {
+  make_parent_directory(path);
+  if (const auto bound = server.listen_unix(path, mode); !bound)
+    throw StartError(1, "cannot bind " + key + " " + path + ": " + bound.error().message() +
+                            "; choose a path that waggled may write and no other waggled uses");
+}
+
 }  // namespace
 
 AdminServer::AdminServer(const asio::any_io_executor& executor, const ConfigResult& config,
@@ -80,7 +88,7 @@ AdminServer::AdminServer(const asio::any_io_executor& executor, const ConfigResu
     : service_(service),
       expose_(config.config.ops.expose),
       server_(executor, admin_server_config(),
-              [this](mirror::HttpExchange& exchange) { return serve(exchange); }) {
+              [this](mirror::HttpExchange& exchange) { return serve(exchange, false); }) {
   for (const ops::WebFile& file : ops::web_files()) {
     add_route({"GET", std::string(file.path), ops::ApiRequest::Access::read,
                [&file](mirror::HttpExchange& exchange, const ops::ApiRequest&) {
@@ -88,12 +96,22 @@ AdminServer::AdminServer(const asio::any_io_executor& executor, const ConfigResu
                }});
   }
   listeners.listen(server_, config, "ops.bind", config.config.ops.bind);
-  const std::string& socket = config.config.ops.socket;
-  if (socket.empty()) return;
-  make_parent_directory(socket);
-  if (const auto bound = server_.listen_unix(socket, 0660); !bound)
-    throw StartError(1, "cannot bind ops.socket " + socket + ": " + bound.error().message() +
-                            "; choose a path that waggled may write and no other waggled uses");
+  const Config::Ops& settings = config.config.ops;
+  if (!settings.user_socket.empty()) {
+    user_server_.emplace(executor, admin_server_config(),
+                         [this](mirror::HttpExchange& exchange) { return serve(exchange, true); });
+    listen_on_socket(*user_server_, "ops.user_socket", settings.user_socket, 0666);
+  }
+  if (!settings.socket.empty()) listen_on_socket(server_, "ops.socket", settings.socket, 0660);
+}
+
+void AdminServer::identify(const mirror::HttpRequest& request, bool is_user, ops::ApiRequest& api) {
+  api.access = is_user ? ops::ApiRequest::Access::user : api_access(request.client, expose_);
+  api.caller = {request.uid.value_or(ops::LocalCaller::unknown),
+                request.uid == 0U || request.uid == ::geteuid(), is_user};
+  if (!is_user && !request.client) return;
+  api.redact = service_.redaction();
+  if (expose_ == "all") api.redact.show_all_protocols();
 }
 
 // The server owns the exchange for as long as these coroutines run.
@@ -105,7 +123,7 @@ asio::awaitable<void> AdminServer::serve_livez(mirror::HttpExchange& exchange) {
   co_await respond(&exchange, std::move(response));
 }
 
-asio::awaitable<void> AdminServer::serve(mirror::HttpExchange& exchange) {
+asio::awaitable<void> AdminServer::serve(mirror::HttpExchange& exchange, bool is_user) {
   const mirror::HttpRequest& request = exchange.request();
   const std::string path = request.target.substr(0, request.target.find('?'));
   const std::string nonce = query_parameter(request.target, "nonce");
@@ -117,8 +135,7 @@ asio::awaitable<void> AdminServer::serve(mirror::HttpExchange& exchange) {
   api.stay = query_parameter(request.target, "stay") == "true";
   api.parameters = query_parameters(request.target);
   api.authorization = request.header("Authorization");
-  api.access = api_access(request.client, expose_);
-  if (request.client && expose_ != "all") api.redact = service_.redaction();
+  identify(request, is_user, api);
   for (const Route& route : routes_) {
     const bool matches = route.path == path && (route.method == request.method ||
                                                 (route.method == "GET" && request.is_head()));

@@ -1,4 +1,4 @@
-// The HTTP side of the operator's API, on ops.bind and ops.socket.
+// The HTTP side of the operator's API, on ops.bind, ops.socket and ops.user_socket.
 #pragma once
 
 #include "http/server/http_server_driver.hpp"
@@ -40,12 +40,15 @@ class AdminServer {
   void add_route(Route route) { routes_.push_back(std::move(route)); }
 
  private:
-  boost::asio::awaitable<void> serve(mirror::HttpExchange& exchange);
+  boost::asio::awaitable<void> serve(mirror::HttpExchange& exchange, bool is_user);
+  /// Sets who the caller is, and what it may do and see.
+  void identify(const mirror::HttpRequest& request, bool is_user, ops::ApiRequest& api);
 
   AdminService& service_;
   std::string expose_;  ///< ops.expose
   std::vector<Route> routes_;
   mirror::HttpServer server_;
+  std::optional<mirror::HttpServer> user_server_;
 };
 
 }  // namespace waggle::node

@@ -143,6 +143,8 @@ ops::Redaction AdminService::redaction() {
     if (record.empty()) {
       return distributor.known_size(digest) ? Secrecy::secret : Secrecy::unknown;
     }
+    if (std::ranges::all_of(record.suppliers(), &Supplier::is_private_publication))
+      return Secrecy::personal;
     const bool is_secret = std::ranges::any_of(record.suppliers(), [&](const Supplier& supplier) {
       return supplier.audience_under(provenance.policy()) == Audience::place;
     });

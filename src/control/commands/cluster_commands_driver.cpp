@@ -7,6 +7,7 @@
 #include "control/commands/node_selector.hpp"
 #include "control/jobs/command_subject.hpp"
 #include "control/jobs/content_jobs_driver.hpp"
+#include "control/users/user_rules.hpp"
 #include "node/core_loop_driver.hpp"
 #include "node/system/log_driver.hpp"
 #include "node/system/log_limiter.hpp"
@@ -21,8 +22,20 @@ namespace asio = boost::asio;
 
 namespace {
 
+constexpr std::uint8_t publications_version = 5;  ///< of the gossip protocol
 constexpr const char* too_many_commands =
     "too many commands are running on this node; try again when some have ended";
+
+std::string selector_warning(CoreLoop& core, const std::string& nodes) {
+  std::string problem;
+  const auto selector = NodeSelector::parse(nodes, problem);
+  if (!selector) return {};
+  std::vector<std::string> names;
+  for (const gossip::Member& member : core.distributor().gossip().members()) {
+    if (gossip::is_live(member.state)) names.push_back(member.name);
+  }
+  return selector->warning(names);
+}
 
 }  // namespace
 
@@ -44,6 +57,8 @@ ClusterCommands::ClusterCommands(const asio::any_io_executor& executor, const De
 
 ops::CommandStart ClusterCommands::start(const ops::NodeCommand& command,
                                          std::string_view authorization) {
+  if (std::string problem = user_problem(command, deps_.config); !problem.empty())
+    return {0, problem};
   if (std::string problem = command_problem(command); !problem.empty()) return {0, problem};
   if (!make_room()) return {0, too_many_commands, true};
   Started started{deps_.random.next_number(), command};
@@ -59,7 +74,8 @@ ops::CommandStart ClusterCommands::start(const ops::NodeCommand& command,
   }
   started_.push_back(std::move(started));
   drain();
-  return {started_.back().id, "", false, started_.back().job};
+  return {started_.back().id, "", false, started_.back().job,
+          selector_warning(deps_.core, command.nodes)};
 }
 
 ops::CommandStart ClusterCommands::start_on(const NodeId& node, const ops::NodeCommand& command) {
@@ -171,14 +187,17 @@ std::string ClusterCommands::begin_sending(const ops::NodeCommand& sent, Started
 }
 
 void ClusterCommands::add_remote(const gossip::Member& member, Started& started) {
-  if (member.version_max >= app_services_version) {
+  const bool is_publication = mirror::PublicationName::is_meant(started.command.what);
+  if (member.version_max >= (is_publication ? publications_version : app_services_version)) {
     started.remote.emplace(member.id, Remote{member.name});
     return;
   }
-  started.settled.push_back({member.name,
-                             member.id.to_string(),
-                             {ops::CommandState::too_old,
-                              "this node's waggled is too old for cluster commands; upgrade it"}});
+  started.settled.push_back(
+      {member.name,
+       member.id.to_string(),
+       {ops::CommandState::too_old, std::string("this node's waggled is too old for ") +
+                                        (is_publication ? "publications" : "cluster commands") +
+                                        "; upgrade it"}});
 }
 
 bool ClusterCommands::select(const NodeSelector& selector, Started& started) const {

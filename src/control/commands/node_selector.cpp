@@ -1,6 +1,7 @@
 // Names match without regard to letter case, as host names do; zones and labels match exactly.
 #include "control/commands/node_selector.hpp"
 
+#include "base/host_list.hpp"
 #include "base/text.hpp"
 
 #include <fnmatch.h>
@@ -10,19 +11,18 @@
 namespace waggle::node {
 namespace {
 
-/// A comma inside brackets, as in gpu-[1,2], separates no terms.
-std::vector<std::string_view> split_terms(std::string_view text) {
-  std::vector<std::string_view> terms;
-  std::size_t begin = 0;
-  for (std::size_t end = 0; end < text.size(); ++end) {
-    if (text[end] == '[' && text.find(']', end) != std::string_view::npos)
-      end = text.find(']', end);
-    if (text[end] != ',') continue;
-    terms.push_back(text.substr(begin, end - begin));
-    begin = end + 1;
+/// True if a bracket lists or spans numbers of several digits, which no glob can mean.
+bool is_host_list(std::string_view term) {
+  const auto are_digits = [](char a, char b) {
+    return a >= '0' && a <= '9' && b >= '0' && b <= '9';
+  };
+  for (mirror::take_until(term, '['); !term.empty(); mirror::take_until(term, '[')) {
+    const std::string_view inner = mirror::take_until(term, ']');
+    if (inner.find_first_of(",-") != std::string_view::npos &&
+        std::ranges::adjacent_find(inner, are_digits) != inner.end())
+      return true;
   }
-  terms.push_back(text.substr(begin));
-  return terms;
+  return false;
 }
 
 }  // namespace
@@ -31,7 +31,7 @@ std::optional<NodeSelector> NodeSelector::parse(std::string_view text, std::stri
   constexpr std::string_view zone_prefix = "zone=";
   constexpr std::string_view label_prefix = "label=";
   NodeSelector selector;
-  for (const std::string_view part : split_terms(text)) {
+  for (const std::string_view part : split_outside_brackets(text, ",")) {
     const std::string_view term = mirror::trim_pasted(part);
     const std::size_t key_end = term.find('=', label_prefix.size());
     if (term.starts_with(zone_prefix) && term != zone_prefix) {
@@ -41,7 +41,10 @@ std::optional<NodeSelector> NodeSelector::parse(std::string_view text, std::stri
       const std::string key(term.substr(label_prefix.size(), key_end - label_prefix.size()));
       selector.labels_[key].emplace(term.substr(key_end + 1));
     } else if (!term.empty() && term.find('=') == std::string_view::npos) {
-      selector.names_.emplace(term);
+      const std::string fault = selector.add_name(term);
+      if (fault.empty()) continue;
+      problem = ("'" + std::string(term) + "' ").append(fault);
+      return std::nullopt;
     } else {
       problem = "'" + std::string(term) +
                 "' is not a valid node selector; use a name, a glob such as gpu-*, zone=X or "
@@ -50,6 +53,37 @@ std::optional<NodeSelector> NodeSelector::parse(std::string_view text, std::stri
     }
   }
   return selector;
+}
+
+std::string NodeSelector::add_name(std::string_view term) {
+  std::string problem;
+  const std::vector<std::string> hosts = expand_host_list(term, problem);
+  if (is_host_list(term)) {
+    names_.insert(hosts.begin(), hosts.end());
+  } else {
+    names_.emplace(term);
+    if (hosts.empty() && problem.find("limit") != std::string::npos) problem.clear();
+    if (!hosts.empty() && hosts.front() != term &&
+        hosts.front().find_first_of("*?[") == std::string::npos)
+      ambiguous_.emplace(term, hosts);
+  }
+  return names_.size() > host_list_names_max ? "exceeds the limit of 16384 names" : problem;
+}
+
+std::string NodeSelector::warning(const std::vector<std::string>& members) const {
+  std::set<std::string> live;
+  for (const std::string& name : members) live.insert(mirror::to_lower(name));
+  for (const auto& [glob, hosts] : ambiguous_) {
+    for (const std::string& host : hosts) {
+      const bool matches = ::fnmatch(glob.c_str(), host.c_str(), FNM_NOESCAPE) == 0;
+      if (matches == live.contains(mirror::to_lower(host))) continue;
+      if (matches) return ("'" + glob + "' includes ").append(host) + ", which is no live member";
+      return ("'" + glob +
+              "' is read as a glob, with one digit for each bracket; Slurm would mean ")
+          .append(host);
+    }
+  }
+  return {};
 }
 
 bool NodeSelector::matches_member(std::string_view name, std::string_view zone) const {

@@ -1,4 +1,5 @@
-// Which nodes a command is for: name globs, zone=X and label=K=V, joined by commas.
+// Which nodes a command is for: name globs, Slurm's host lists, zone=X and label=K=V, joined by
+// commas.
 #pragma once
 
 #include <map>
@@ -26,8 +27,15 @@ class NodeSelector {
   [[nodiscard]] std::string label_terms() const;
   /// The name terms without a wildcard.
   [[nodiscard]] std::vector<std::string> exact_names() const;
+  /// Says where a pattern is read as a glob, and Slurm would mean other nodes; else empty.
+  [[nodiscard]] std::string warning(const std::vector<std::string>& members) const;
 
  private:
+  /// @return the problem, or empty
+  std::string add_name(std::string_view term);
+
+  /// The globs that are host lists too, with the names that those have.
+  std::map<std::string, std::vector<std::string>> ambiguous_;
   std::set<std::string> names_;
   std::set<std::string, std::less<>> zones_;
   std::map<std::string, std::set<std::string>> labels_;

@@ -26,6 +26,7 @@ std::string objects_problem(const ops::NodeCommand& command,
 std::string umount_problem(const ops::NodeCommand& command) {
   ops::NodeCommand plain{command.verb, command.what};
   plain.nodes = command.nodes;
+  plain.caller = command.caller;
   if (plain != command) return "umount takes no parameters but 'what' and 'nodes'";
   return command.what.starts_with('/') ? "" : "umount needs an absolute path";
 }
@@ -56,6 +57,7 @@ std::string mount_problem(const ops::NodeCommand& command, const CommandSubject&
   if (command.mount.empty() && (command.replace || command.offline || !command.with.empty()))
     return "--replace, --offline and --with need --mount";
   if (command.offline && command.as_caller &&
+      !std::holds_alternative<mirror::PublicationName>(subject) &&
       !std::holds_alternative<mirror::ModelReference>(subject))
     return "offline needs a repository of the Hub, because other origins must approve each caller";
   if (command.offline && !command.to.empty()) return "--offline and --to exclude each other";
@@ -68,9 +70,19 @@ std::string mount_problem(const ops::NodeCommand& command, const CommandSubject&
   return with_problem(command, subject);
 }
 
+std::string publication_problem(const ops::NodeCommand& command, const CommandSubject& subject) {
+  const bool is_publication = std::holds_alternative<mirror::PublicationName>(subject);
+  if (is_publication && !command.to.empty())
+    return "a publication needs --mount or `waggle get`, not --to";
+  if (!command.draft.empty() && (!is_publication || !command.mount.empty()))
+    return "the parameter 'draft' applies only to a plain warm of a publication";
+  return mount_problem(command, subject);
+}
+
 std::string pause_problem(const ops::NodeCommand& command) {
   ops::NodeCommand plain{command.verb, ""};
   plain.nodes = command.nodes;
+  plain.caller = command.caller;
   if (command.verb == "pause") plain.duration = command.duration;
   if (plain != command) {
     return command.verb == "pause" ? "pause takes no parameters but 'for' and 'nodes'"
@@ -117,7 +129,7 @@ std::string command_problem(const ops::NodeCommand& command) {
   if (!command.from.empty() && (command.verb != "warm" || !command.from.starts_with('/') ||
                                 !std::holds_alternative<mirror::ModelReference>(subject)))
     return "--from needs an absolute path, and a model to warm, written hf:REPO[@REV]";
-  return mount_problem(command, subject);
+  return publication_problem(command, subject);
 }
 
 std::optional<Duration> pause_duration(const ops::NodeCommand& command) {

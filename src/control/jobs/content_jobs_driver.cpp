@@ -13,6 +13,9 @@
 #include "control/jobs/pause_control_driver.hpp"
 #include "control/jobs/removal_driver.hpp"
 #include "control/jobs/warm_driver.hpp"
+#include "control/publications/draft.hpp"
+#include "control/publications/publication_job_driver.hpp"
+#include "control/users/user_rules.hpp"
 #include "http/auth/docker_config.hpp"
 #include "node/access/provenance_store_driver.hpp"
 #include "node/blobs/local_blobs_driver.hpp"
@@ -140,6 +143,7 @@ JobStart ContentJobs::start(const ops::NodeCommand& command, std::string_view au
                             const std::optional<CommandOrigin>& origin) {
   if (command.verb == "bench" && origin) return start_bench(command, origin->id);
   std::string refusal = command_problem(command);
+  if (refusal.empty()) refusal = owner_problem(command);
   if (!refusal.empty()) return {nullptr, refusal};
   if (command.verb == "pause" || command.verb == "resume")
     return switch_pause(command, origin ? origin->shown : "the local operator");
@@ -162,6 +166,54 @@ JobStart ContentJobs::start(const ops::NodeCommand& command, std::string_view au
   if (refusal.empty()) return {table_.all().at(*id).progress, "", false, *id};
   table_.remove(*id);
   return {nullptr, refusal};
+}
+
+JobStart ContentJobs::publish(const ops::NodeCommand& command, Upload upload) {
+  std::string refusal = user_problem(command, config_);
+  if (!refusal.empty()) return {nullptr, refusal};
+  const auto name = mirror::PublicationName::parse(command.what);
+  refusal = cache_.disk_refusal();
+  if (core_.is_paused()) refusal = paused_refusal;
+  if (!config_.mirror.share_unproven) refusal = "publications need mirror.share_unproven: true";
+  if (command.caller.uid == ops::LocalCaller::unknown) refusal = ops::LocalCaller::unknown_problem;
+  if (!name || !name->version.empty())
+    refusal = "publish needs a name without a version, written waggle://NAME";
+  auto options = warm_options(command, {}, refusal);
+  const auto id = options ? table_.add(steady_now(), command, "") : std::nullopt;
+  if (!options || !id) {
+    Draft(deps_.lookups, command.draft).end(std::nullopt);
+    return {nullptr, refusal.empty() ? too_many_jobs : refusal};
+  }
+  options->job = *id;
+  const auto progress = table_.all().at(*id).progress;
+  const auto job = make_publish(publication_deps(), {*name, command, std::move(*options)},
+                                std::move(upload), progress);
+  workers_[*id] = job;
+  job->start();
+  return {progress, "", false, *id};
+}
+
+PublicationDeps ContentJobs::publication_deps() const {
+  return {deps_, content_.local_blobs(), content_.writers(), content_.payload().readers(),
+          config_.node.data_dir};
+}
+
+bool ContentJobs::may_read(const ops::LocalCaller& caller, const std::string& name) const {
+  const auto publication = Publication::find(deps_.lookups, {name});
+  return publication && publication->is_readable_by(caller);
+}
+
+std::string ContentJobs::owner_problem(const ops::NodeCommand& command) const {
+  if (!command.caller.is_user || (command.verb != "rm" && command.verb != "unpin")) return {};
+  const std::string name = std::get<mirror::PublicationName>(subject_of(command)).name;
+  std::vector versions{Publication::find(deps_.lookups, {name})};
+  for (const auto& [id, snapshot] : deps_.snapshots.all()) {
+    if (snapshot->pin.name == name) versions.push_back(Publication::of(*snapshot));
+  }
+  for (const auto& version : versions) {
+    if (version && version->owner != command.caller.uid) return version->refusal();
+  }
+  return {};
 }
 
 void ContentJobs::polled(JobId id) { table_.polled(steady_now(), id); }
@@ -260,7 +312,10 @@ std::optional<WarmOptions> ContentJobs::warm_options(const ops::NodeCommand& com
   WarmOptions options{{command.include, command.exclude}, command.pin};
   const std::vector<std::string>& allowed = config_.cluster.warm_directories;
   if (!command.to.empty()) options.to = find_warm_directory(command.to, allowed, refusal);
-  if (command.as_caller) options.caller = caller.authorization;
+  options.user = command.caller.user();
+  options.user_bytes_max =
+      config_.cache.max_user_bytes.resolve(core_.inventory().catalog().quota_bytes());
+  if (needs_own_credentials(command, config_)) options.caller = caller.authorization;
   if (!command.from.empty() && caller.is_remote)
     static_cast<void>(find_warm_directory(command.from, allowed, refusal));
   options.is_offline = command.offline;
@@ -269,6 +324,7 @@ std::optional<WarmOptions> ContentJobs::warm_options(const ops::NodeCommand& com
     MountRequest& mount = options.mount.emplace(
         MountRequest{command.mount, command.layout.empty() ? "files" : command.layout});
     mount.replaces = command.replace;
+    mount.user = options.user;
     mount.is_for_pod = command.as_caller;
     if (command.verb == "warm") mount.place = find_warm_directory(command.mount, allowed, refusal);
     if (mount.place) mount.directory = mount.place->path();
@@ -312,11 +368,11 @@ std::shared_ptr<CacheJob> ContentJobs::make_job(const JobTable::Job& entry, Warm
   const auto* model = std::get_if<mirror::ModelReference>(&subject);
   const ModelJobDeps model_deps{deps_, content_.hub().client(), content_.local_blobs(),
                                 content_.writers()};
-  const bool is_nodes = authorization.empty() && !command.as_caller;
+  const bool is_nodes = authorization.empty() && !options.caller;
   mirror::HubCaller caller =
       is_nodes ? content_.hub().node_caller() : mirror::HubCaller{authorization, true};
   caller.is_offline = command.offline;
-  caller.keeps_public_access = command.offline && !command.as_caller;
+  caller.keeps_public_access = command.offline && !options.caller;
   if (command.verb == "rm") {
     RemovalRequest request{subject, [this](const Digest& digest, JobProgress& progress) {
                              const Inventory& inventory = core_.inventory();
@@ -342,6 +398,9 @@ std::shared_ptr<CacheJob> ContentJobs::make_job(const JobTable::Job& entry, Warm
     unpin_matching(deps_, pins_named(subject), entry.progress);
     return nullptr;
   }
+  if (const auto* publication = std::get_if<mirror::PublicationName>(&subject))
+    return make_publication_warm(publication_deps(), {*publication, command, std::move(options)},
+                                 entry.progress);
   if (model != nullptr) {
     ModelRequest request{*model, caller, std::move(options), {}, command.from};
     for (const std::string& name : command.with)
@@ -350,7 +409,7 @@ std::shared_ptr<CacheJob> ContentJobs::make_job(const JobTable::Job& entry, Warm
   }
   ObjectWarmRequest request{std::get<mirror::ObjectReference>(subject), std::move(options)};
   const mirror::s3::Credentials keys = s3_keys_of(authorization);
-  if (command.as_caller && !request.objects.is_url()) {
+  if (request.options.caller && !request.objects.is_url()) {
     if (!content_.objects().is_access_key(keys)) {
       request.reader = keys;
     } else if (const auto grant = content_.objects().grant_of(keys.access_key)) {

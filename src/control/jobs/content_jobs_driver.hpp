@@ -21,6 +21,8 @@ class ContentPath;
 class CoreLoop;
 class PauseControl;
 struct Config;
+struct PublicationDeps;
+struct Upload;
 struct WarmOptions;
 
 /// The other node that sent a command.
@@ -50,6 +52,10 @@ class ContentJobs {
   /// @param origin  nullopt: this node's own operator
   [[nodiscard]] JobStart start(const ops::NodeCommand& command, std::string_view authorization,
                                const std::optional<CommandOrigin>& origin = std::nullopt);
+  /// Unless it is refused, the job ends with a call of Upload::done.
+  [[nodiscard]] JobStart publish(const ops::NodeCommand& command, Upload upload);
+  /// True if the name is that of a publication which the caller may read.
+  [[nodiscard]] bool may_read(const ops::LocalCaller& caller, const std::string& name) const;
   /// Continues a pause from before the restart.
   void restore_pause();
   /// The warm and unpin jobs of images, models and objects, newest last.
@@ -73,6 +79,9 @@ class ContentJobs {
     bool is_remote = false;
   };
 
+  [[nodiscard]] PublicationDeps publication_deps() const;
+  /// Why a user may not remove or unpin the publication, or empty.
+  [[nodiscard]] std::string owner_problem(const ops::NodeCommand& command) const;
   void cancel_unwanted(JobId id);
   [[nodiscard]] JobStart switch_pause(const ops::NodeCommand& command, const std::string& origin);
   [[nodiscard]] JobStart start_bench(const ops::NodeCommand& command, const NodeId& sender);

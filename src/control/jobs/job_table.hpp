@@ -19,6 +19,7 @@ class JobTable {
  public:
   /// So many may run, and so many are remembered together with those.
   static constexpr std::size_t jobs_max = 64;
+  static constexpr std::size_t user_jobs_max = 16;
   /// Further results are remembered until their callers come back.
   static constexpr std::size_t results_max = 1024;
   /// A mount's caller asks at least this often. kubelet pauses for up to 122 s.

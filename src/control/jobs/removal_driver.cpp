@@ -3,6 +3,7 @@
 
 #include "base/io/async_driver.hpp"
 #include "control/jobs/pins_driver.hpp"
+#include "control/publications/publication.hpp"
 #include "control/snapshots/mounts_driver.hpp"
 #include "control/snapshots/named_content_driver.hpp"
 #include "control/snapshots/snapshots_driver.hpp"
@@ -72,7 +73,30 @@ class Removal final : public CacheJob, public std::enable_shared_from_this<Remov
                          inventory.holds().is_mounted(blob) || inventory.has_needed_slices(blob);
       if (!stays && !inventory.catalog().copies_of(blob).empty()) request_.remove(blob, *progress_);
     }
-    end_when_pins_are_saved(deps_.pins, progress_);
+    if (!has_found && std::ranges::any_of(blobs_, [&](const Digest& blob) {
+          return inventory.holds().is_mounted(blob);
+        }))
+      progress_->warn("mounted files stay until `waggle umount`");
+    co_await withdraw_publication();
+    if (!is_canceled_) end_when_pins_are_saved(deps_.pins, progress_);
+  }
+
+  /// Frees the name if its newest version has no holder left. Others may be removing it just now.
+  asio::awaitable<void> withdraw_publication() {
+    const auto* removed = std::get_if<mirror::PublicationName>(&request_.name);
+    if (removed == nullptr) co_return;
+    const mirror::PublicationName name{removed->name};
+    const auto newest = Publication::find(deps_.lookups, name);
+    if (!newest || (!removed->version.empty() && !blobs_.contains(newest->manifest.digest)))
+      co_return;
+    const TimePoint deadline = steady_now() + std::chrono::milliseconds(500);
+    while (!is_canceled_ && deps_.store.is_available(newest->manifest.digest)) {
+      if (steady_now() > deadline) co_return;
+      co_await sleep_for(std::chrono::milliseconds(20));
+    }
+    if (is_canceled_ || Publication::find(deps_.lookups, name) != newest) co_return;
+    deps_.lookups.keep(Publication::shared_name(name), {}, content::SharedLookups::Reach::cluster);
+    deps_.snapshots.share_names();
   }
 
   /// Those are left by an interrupted `waggle mount`. A real mount fails the job.

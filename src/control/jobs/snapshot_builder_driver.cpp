@@ -4,7 +4,9 @@
 #include "base/io/async_driver.hpp"
 #include "base/user_text.hpp"
 #include "control/jobs/pins_driver.hpp"
+#include "control/publications/publication.hpp"
 #include "control/snapshots/snapshots_driver.hpp"
+#include "control/users/user_rules.hpp"
 #include "gossip/announce/log_barrier.hpp"
 #include "node/core_loop_driver.hpp"
 
@@ -27,6 +29,7 @@ std::string WarmOptions::filter_text() const {
 }
 
 boost::asio::awaitable<void> SnapshotBuilder::reserve(const Snapshot* outline, Missing missing) {
+  if (options_.user && !is_over()) check_user_quota(missing().value_or(0));
   if (is_over() || (!options_.pin && !options_.mount)) co_return;
   if (options_.mount && !deps_.mounts.table().shown_at(options_.mount->directory).empty()) {
     co_await deps_.mounts.sweep();
@@ -67,6 +70,31 @@ std::string SnapshotBuilder::room_problem(std::uint64_t bytes) const {
   return "the disk is too full; this needs " + format_bytes(bytes) + ", and only " +
          format_bytes(inventory.disk_room_bytes()) +
          " are free or can be evicted above cache.min_free; free some space";
+}
+
+void SnapshotBuilder::check_user_quota(std::uint64_t more_bytes) {
+  if (is_over() || !options_.user) return;
+  UserUsage usage(*options_.user);
+  for (const auto& [id, snapshot] : deps_.snapshots.all()) {
+    if (!snapshot->files.empty() &&
+        deps_.pins.table().holds(snapshot->pin, snapshot->files.back().digest) &&
+        (!replaced_ || !replaced_(snapshot->pin)))
+      usage.add_pinned(*snapshot);
+  }
+  for (const Made& made : made_) usage.add(*made.snapshot);
+  usage.add_volumes(deps_.mounts.table());
+  usage.add_jobs(deps_.table, options_.job);
+  const std::string problem = usage.problem(more_bytes, options_.user_bytes_max);
+  if (!problem.empty()) progress_->fail({}, problem);
+}
+
+void SnapshotBuilder::check_copies() {
+  if (is_over() || !options_.mount || made_.empty()) return;
+  const std::vector<SnapshotPtr> shown = deps_.mounts.table().shown_at(options_.mount->directory);
+  if (!shown.empty() && shown.front()->has_same_files(*made_.front().snapshot)) return;
+  const std::uint64_t bytes = copied_bytes_of(*made_.front().snapshot);
+  check_user_quota(bytes);
+  if (bytes > deps_.core.inventory().disk_room_bytes()) progress_->fail({}, room_problem(bytes));
 }
 
 void SnapshotBuilder::warn_last_known(const std::string& version, std::string_view origin) {
@@ -128,7 +156,10 @@ void SnapshotBuilder::check_order() {
       return progress_->fail({}, "a later command has pinned another version, which stays");
   }
   if (options_.mount && options_.mount->replaces &&
-      !deps_.table.may_set(options_.job, options_.mount->directory, versions))
+      !deps_.table.may_set(
+          options_.job,
+          (options_.user ? std::to_string(*options_.user) : "") + options_.mount->directory,
+          versions))
     progress_->fail({}, "a later command has mounted another version, which stays");
 }
 
@@ -155,6 +186,8 @@ boost::asio::awaitable<bool> SnapshotBuilder::mount() {
   const Mounts::Created created = co_await deps_.mounts.create(snapshots, *options_.mount);
   if (created.may_retry && options_.start_again) co_return true;
   if (created.id.empty()) progress_->fail({}, created.problem);
+  check_user_quota(0);  // the user's other mounts may have been built at the same time
+  if (progress_->has_failed()) co_await deps_.mounts.release_unconfirmed(created.id);
   for (const SnapshotPtr& snapshot : snapshots) {
     if (!is_over()) deps_.snapshots.note_mounted(snapshot->id());
   }
@@ -204,6 +237,8 @@ boost::asio::awaitable<void> SnapshotBuilder::wait_until_announced() {
 
 boost::asio::awaitable<void> SnapshotBuilder::finish() {
   is_finishing_ = true;
+  if (options_.pin) check_user_quota(0);
+  check_copies();
   check_order();
   co_await record();
   const bool runs_again = co_await mount();

@@ -31,6 +31,8 @@ struct WarmOptions {
   /// An operator has given the command to this node alone, so no recent answer of the origin will
   /// do.
   bool asks_afresh = false;
+  std::optional<std::uint32_t> user{};  ///< nullopt: an operator, who has no quota
+  std::uint64_t user_bytes_max = 0;
 
   /// A directory that is complete needs the cache no more.
   [[nodiscard]] bool needs_cache() const { return pin || mount || !to; }
@@ -52,6 +54,8 @@ class SnapshotBuilder {
   /// Waits until a pin or a mount may download, or fails it: see JobTable::admit.
   /// @param outline  the snapshot without its blobs; must outlive the call
   boost::asio::awaitable<void> reserve(const Snapshot* outline, Missing missing);
+  /// These pins do not count against the user's quota.
+  void expect_to_replace(cache::PinTable::Filter pins) { replaced_ = std::move(pins); }
   /// The origin has not confirmed that this version is the current one.
   void warn_last_known(const std::string& version, std::string_view origin);
   /// Keeps a blob from eviction and `rm` until finish(), if the job needs the cache. Call it before
@@ -85,6 +89,10 @@ class SnapshotBuilder {
   /// Fails a mount whose directory shows another version.
   void check_directory(const Snapshot& outline);
   [[nodiscard]] std::string room_problem(std::uint64_t bytes) const;
+  /// Fails the job if its snapshots and so many bytes more exceed the user's quota.
+  void check_user_quota(std::uint64_t more_bytes);
+  /// Fails a mount if the files that it has to copy do not fit.
+  void check_copies();
   /// Fails the job if its pin or mount would undo that of a later command.
   void check_order();
   boost::asio::awaitable<void> record();
@@ -101,6 +109,7 @@ class SnapshotBuilder {
   std::shared_ptr<JobProgress> progress_;
   std::set<Digest> held_;
   std::vector<Made> made_;
+  cache::PinTable::Filter replaced_;
   bool is_finishing_ = false;
   bool is_canceled_ = false;
   bool is_finished_ = false;

@@ -10,23 +10,35 @@
 
 namespace waggle::node {
 
-boost::asio::awaitable<bool> WholeBlob::append(content::BodyPart part) {
-  for (std::uint64_t done = 0; done < part.size;) {
-    const auto block =
-        std::make_shared<Bytes>(std::min<std::uint64_t>(part.size - done, limits::MiB));
-    if (part.descriptor < 0) {
-      std::ranges::copy(part.memory.subspan(done, block->size()), block->begin());
-    } else if (::pread(part.descriptor, block->data(), block->size(),
-                       static_cast<off_t>(part.file_offset + done)) != std::ssize(*block)) {
-      co_return false;
-    }
-    mirror::CallbackGate<void> gate(executor_);
-    writer_->async_write(block, gate.callback());
-    const auto written = co_await gate.wait(content::no_deadline);
-    if (!written) co_return false;
-    done += block->size();
+bool WholeBlob::buffer(const content::BodyPart& part) {
+  if (part.descriptor < 0) {
+    waggle::append(*buffered_, part.memory.first(part.size));
+    return true;
   }
-  co_return true;
+  buffered_->resize(buffered_->size() + part.size);
+  const MutableByteView room = MutableByteView(*buffered_).last(part.size);
+  return ::pread(part.descriptor, room.data(), room.size(), static_cast<off_t>(part.file_offset)) ==
+         std::ssize(room);
+}
+
+boost::asio::awaitable<bool> WholeBlob::flush() {
+  if (buffered_->empty()) co_return true;
+  mirror::CallbackGate<void> gate(executor_);
+  writer_->async_write(std::exchange(buffered_, std::make_shared<Bytes>()), gate.callback());
+  const auto written = co_await gate.wait(content::no_deadline);
+  co_return written.has_value();
+}
+
+boost::asio::awaitable<bool> WholeBlob::append(content::BodyPart part) {
+  bool is_written = true;
+  for (std::uint64_t done = 0; is_written && done < part.size; done += limits::MiB) {
+    const content::BodyPart block{std::min<std::uint64_t>(part.size - done, limits::MiB),
+                                  part.descriptor, part.file_offset + done,
+                                  part.descriptor < 0 ? part.memory.subspan(done) : ByteView()};
+    is_written = buffer(block);
+    if (is_written) is_written = co_await flush();
+  }
+  co_return is_written;
 }
 
 boost::asio::awaitable<std::optional<content::Piece>> WholeBlob::commit(bool is_cached) {

@@ -21,6 +21,9 @@ class WholeBlob {
 
   /// False if the cache cannot take it.
   [[nodiscard]] boost::asio::awaitable<bool> append(content::BodyPart part);
+  /// Keeps a copy of the part for the next append() or flush(). False if it cannot be read.
+  [[nodiscard]] bool buffer(const content::BodyPart& part);
+  [[nodiscard]] boost::asio::awaitable<bool> flush();
   [[nodiscard]] content::Piece written() const { return writer_->written(); }
   /// nullopt if the cache cannot take it. @param is_cached  it has these bytes already
   [[nodiscard]] boost::asio::awaitable<std::optional<content::Piece>> commit(bool is_cached);
@@ -28,6 +31,7 @@ class WholeBlob {
  private:
   boost::asio::any_io_executor executor_;
   std::unique_ptr<content::BlobWriter> writer_;
+  std::shared_ptr<Bytes> buffered_ = std::make_shared<Bytes>();
 };
 
 }  // namespace waggle::node

@@ -8,6 +8,7 @@
 #include "content/small_blobs_driver.hpp"
 #include "control/snapshots/mount_watch_driver.hpp"
 #include "control/snapshots/snapshots_driver.hpp"
+#include "control/users/user_rules.hpp"
 #include "http/callback_gate_driver.hpp"
 #include "mirror/content_name.hpp"
 #include "mirror/mount_point_driver.hpp"
@@ -84,6 +85,7 @@ Sightings look_at_all(const std::map<std::string, Watched>& places) {
 
 MountRecord record_for(const std::vector<SnapshotPtr>& snapshots, const MountRequest& request) {
   MountRecord record{request.directory, request.layout, snapshots.front()->id()};
+  record.user = request.user;
   for (std::size_t i = 1; i < snapshots.size(); ++i)
     record.further_ids.push_back(snapshots[i]->id());
   return record;
@@ -94,6 +96,8 @@ std::string exact_name_of(const Snapshot& snapshot) {
   mirror::ContentName name = mirror::read_content_name(snapshot.pin.name);
   if (auto* model = std::get_if<mirror::ModelReference>(&name)) model->revision = snapshot.version;
   if (auto* image = std::get_if<mirror::ImageName>(&name)) image->reference = snapshot.version;
+  if (auto* publication = std::get_if<mirror::PublicationName>(&name))
+    publication->version = snapshot.version;
   return mirror::shown_name(name);
 }
 
@@ -196,8 +200,10 @@ bool Mounts::mark_lost(const std::string& id, const Digest& digest) {
 
 VolumeTree Mounts::volume_tree(const std::string& id) const {
   const Volume& volume = all().at(id);
-  return {store_, tree_of(id), volume.snapshots, volume.record.layout,
-          [this] { return is_stopping_.load(); }};
+  return {
+      store_, tree_of(id), volume.snapshots, volume.record.layout, sole_reader_of(volume), [this] {
+        return is_stopping_.load();
+      }};
 }
 
 asio::awaitable<Mounts::Created> Mounts::create(std::vector<SnapshotPtr> snapshots,
@@ -321,11 +327,21 @@ asio::awaitable<std::string> Mounts::confirm(std::string id, std::string kind) {
   co_return problem;
 }
 
+asio::awaitable<bool> Mounts::lend(std::string id) {
+  if (!all().contains(id) || !all().at(id).record.kind.empty()) co_return false;
+  table_.set_ready(core_.now(), id);
+  const std::function<bool()> open = [folder = folder_of(id)] {
+    return ::chmod(folder.c_str(), open_folder_mode) == 0;
+  };
+  co_return co_await run_blocking(ordered(), open);
+}
+
 asio::awaitable<std::string> Mounts::save(std::string id) {
   const std::function<std::string()> job = [path = record_of(id), folder = folder_of(id),
                                             record = all().at(id).record]() mutable {
     note_boot(record);
-    ::chmod(folder.c_str(), record.kind == "link" ? open_folder_mode : closed_folder_mode);
+    ::chmod(folder.c_str(),
+            record.kind == "link" || record.user ? open_folder_mode : closed_folder_mode);
     const auto written = write_file_atomically(path, record.encode(), 0600);
     return written ? std::string() : "cannot write " + path + ": " + written.error().message();
   };

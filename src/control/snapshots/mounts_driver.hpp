@@ -33,6 +33,7 @@ struct MountRequest {
   std::optional<WarmDirectory> place{};
   bool replaces = false;  ///< a mount that the directory shows
   bool is_for_pod = false;
+  std::optional<std::uint32_t> user{};  ///< see MountRecord
 };
 
 /// All calls on the executor's thread.
@@ -60,6 +61,8 @@ class Mounts {
   /// Makes the volume outlast waggled. Call it before the tree is attached, and again afterwards.
   /// @param kind  see MountRecord  @return the problem, or empty
   [[nodiscard]] boost::asio::awaitable<std::string> confirm(std::string id, std::string kind);
+  /// Lets the caller read an unconfirmed volume, whose time begins anew. False if it has ended.
+  [[nodiscard]] boost::asio::awaitable<bool> lend(std::string id);
   /// Ends the holds at once, and removes the tree. Does nothing for an unknown id.
   boost::asio::awaitable<void> release(std::string id);
   boost::asio::awaitable<void> release_unconfirmed(std::string id);

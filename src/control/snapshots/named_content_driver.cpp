@@ -54,6 +54,7 @@ void name_loose_blob(NamedContent::LooseBlob& blob, const Provenance& provenance
 }  // namespace
 
 std::string version_of_pin(const cache::ImagePin& pin) {
+  if (mirror::PublicationName::is_meant(pin.name)) return pin.root.to_string();
   if (pin.name.find("://") != std::string::npos && !pin.name.starts_with("hf:")) return {};
   return mirror::names_model(pin.name) ? pinned_commit(pin) : pin.root.to_string();
 }

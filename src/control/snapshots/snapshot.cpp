@@ -3,6 +3,7 @@
 
 #include "base/limits.hpp"
 #include "base/msg.hpp"
+#include "content/shared_lookups.hpp"
 
 #include <xxhash.h>
 
@@ -13,7 +14,7 @@ namespace {
 
 constexpr std::string_view snapshot_file_header = "waggle-snapshot-1\n";
 constexpr std::string_view mount_file_header = "waggle-mount-1\n";
-/// Only for a mount of several snapshots, so that release 0.3.0 can read all others.
+/// Only for a mount of several snapshots or of a user, so that release 0.3.0 can read all others.
 constexpr std::string_view joint_mount_file_header = "waggle-mount-2\n";
 
 std::string checked_file(std::string_view header, const MsgWriter& body) {
@@ -118,7 +119,9 @@ std::optional<Snapshot> Snapshot::decode(std::string_view file) {
   snapshot.parts = read_entries(in);
   MsgReader list = in.array();
   while (list.ok() && list.remaining() > 0) {
-    content::NamedBlob& blob = snapshot.names[std::string(list.str())];
+    const std::string name(list.str());
+    content::NamedBlob& blob = snapshot.names[name];
+    if (name.starts_with(content::SharedLookups::ordered_prefix)) blob.media_type = snapshot.scope;
     blob.digest = read_snapshot_digest(list);
     blob.size = list.uint(limits::blob_bytes_max);
   }
@@ -134,15 +137,18 @@ std::vector<std::string> MountRecord::snapshot_ids() const {
 
 std::string MountRecord::encode() const {
   MsgWriter out;
-  out.array(7 + further_ids.size())
+  const bool is_joint = user || !further_ids.empty();
+  out.array((is_joint ? 8 : 7) + further_ids.size())
       .str(directory)
       .str(layout)
       .str(snapshot_id)
       .str(kind)
       .str(boot_id);
   out.uint(uptime_seconds).uint(parent_inode);
+  if (user) out.uint(*user);
+  if (is_joint && !user) out.nil();
   for (const std::string& id : further_ids) out.str(id);
-  return checked_file(further_ids.empty() ? mount_file_header : joint_mount_file_header, out);
+  return checked_file(is_joint ? joint_mount_file_header : mount_file_header, out);
 }
 
 std::optional<MountRecord> MountRecord::decode(std::string_view file) {
@@ -156,6 +162,7 @@ std::optional<MountRecord> MountRecord::decode(std::string_view file) {
   record.boot_id = in.str();
   record.uptime_seconds = in.uint();
   record.parent_inode = in.uint();
+  if (is_joint && !in.next_is_nil()) record.user = static_cast<std::uint32_t>(in.uint(UINT32_MAX));
   while (is_joint && in.ok() && in.remaining() > 0) record.further_ids.emplace_back(in.str());
   return in.done() ? std::optional(std::move(record)) : std::nullopt;
 }

@@ -66,6 +66,7 @@ struct MountRecord {
   /// Of the directory's parent, once waggled has seen the mount itself; else 0.
   std::uint64_t parent_inode = 0;
   std::vector<std::string> further_ids{};  ///< of the snapshots of --with
+  std::optional<std::uint32_t> user{};     ///< whose quota it takes; nullopt: an operator's
   bool operator==(const MountRecord&) const = default;
 
   [[nodiscard]] std::vector<std::string> snapshot_ids() const;

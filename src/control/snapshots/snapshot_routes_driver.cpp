@@ -9,6 +9,7 @@
 #include "control/commands/node_selector.hpp"
 #include "control/jobs/cache_jobs_driver.hpp"
 #include "control/jobs/content_jobs_driver.hpp"
+#include "control/publications/publication.hpp"
 #include "mirror/content_name.hpp"
 
 #include <nlohmann/json.hpp>
@@ -33,7 +34,7 @@ MountJson mount_json(const Mounts& mounts, const std::string& id, bool shows_pat
   MountJson with = MountJson::array();
   for (const SnapshotPtr& one : volume.snapshots) {
     bytes += one->bytes;
-    files += one->files.size();
+    files += file_count_of(*one);
     if (one.get() != &snapshot)
       with.push_back({{"name", one->pin.name}, {"version", one->version}});
   }
@@ -76,10 +77,10 @@ SnapshotRoutes::SnapshotRoutes(const asio::any_io_executor& executor, const Deps
   add("GET", "/api/v1/cluster", Access::read, &SnapshotRoutes::show_reports);
   add("GET", names_route, Access::read, &SnapshotRoutes::show_reports);
   add("GET", "/api/v1/jobs", Access::read, &SnapshotRoutes::list_jobs);
-  add("DELETE", "/api/v1/jobs", Access::admin, &SnapshotRoutes::cancel_job);
+  add("DELETE", "/api/v1/jobs", Access::user, &SnapshotRoutes::cancel_job);
   add("GET", "/api/v1/mounts", Access::read, &SnapshotRoutes::list_mounts);
-  add("POST", "/api/v1/mounts", Access::admin, &SnapshotRoutes::change_mount);
-  add("DELETE", "/api/v1/mounts", Access::admin, &SnapshotRoutes::change_mount);
+  add("POST", "/api/v1/mounts", Access::user, &SnapshotRoutes::change_mount);
+  add("DELETE", "/api/v1/mounts", Access::user, &SnapshotRoutes::change_mount);
 }
 
 NodeReport SnapshotRoutes::own_report(ClusterReports::Detail detail) const {
@@ -121,7 +122,8 @@ SnapshotRoutes::Answer SnapshotRoutes::show_reports(const ops::ApiRequest* reque
   const bool hides_secrets =
       request->access != ops::ApiRequest::Access::admin && deps_.config.ops.expose != "all";
   co_return ops::api_json(names_view(answers, [&](const NameRow& row) {
-    if ((hides_secrets && row.is_secret) || request->redact.hides_name(row.name)) return false;
+    const bool is_hidden = (hides_secrets && row.is_secret) || request->redact.hides_name(row.name);
+    if (is_hidden && !deps_.jobs.may_read(request->caller, row.name)) return false;
     return !wanted || mirror::is_named_by(*wanted, row.name, row.version) ||
            (row.name.starts_with("s3://") && mirror::shown_name(*wanted).starts_with(row.name));
   }));
@@ -132,12 +134,13 @@ SnapshotRoutes::Answer SnapshotRoutes::list_mounts(const ops::ApiRequest* reques
   co_await mounts.sweep();
   MountJson list = MountJson::array();
   for (const auto& [id, volume] : mounts.all()) {
-    if (volume.record.kind.empty() ||
-        std::ranges::any_of(volume.snapshots, [&](const SnapshotPtr& one) {
-          return request->redact.hides_name(one->pin.name);
-        }))
-      continue;
-    list.push_back(mount_json(mounts, id, request->access == ops::ApiRequest::Access::admin));
+    const bool is_own = request->may_act_for(volume.record.user);
+    const bool is_hidden = request->caller.is_user ||
+                           std::ranges::any_of(volume.snapshots, [&](const SnapshotPtr& one) {
+                             return request->redact.hides_name(one->pin.name);
+                           });
+    if (!volume.record.kind.empty() && (is_own || !is_hidden))
+      list.push_back(mount_json(mounts, id, is_own));
   }
   std::stable_sort(list.begin(), list.end(), [](const MountJson& a, const MountJson& b) {
     return a["directory"] < b["directory"];
@@ -150,11 +153,15 @@ SnapshotRoutes::Answer SnapshotRoutes::change_mount(const ops::ApiRequest* reque
   const std::string id = request->parameter("volume").value_or("");
   const std::string kind = request->parameter("kind").value_or("bind");
   if (kind != "bind" && kind != "link" && kind != "overlay" && kind != "detaching" &&
-      kind != "detached")
+      kind != "detached" && kind != "copy")
     co_return ops::api_error(
         400, "NOT_BEGUN",
-        "the parameter 'kind' must be bind, link, overlay, detaching or detached");
+        "the parameter 'kind' must be bind, link, overlay, detaching, detached or copy");
   const std::string directory = request->parameter("directory").value_or("");
+  const bool is_one_volume = directory.empty() && mounts.all().contains(id);
+  if ((is_one_volume || !directory.empty()) &&
+      !request->may_act_for(is_one_volume ? mounts.all().at(id).record.user : std::nullopt))
+    co_return ops::api_error(403, "FORBIDDEN", "users can change only their own mounts");
   if (request->method == "DELETE" && !directory.empty()) {
     deps_.jobs.cancel_mounts_at(directory);
     co_await mounts.release_at(directory);
@@ -168,8 +175,11 @@ SnapshotRoutes::Answer SnapshotRoutes::change_mount(const ops::ApiRequest* reque
     co_await mounts.release_unless_shown(id);
     co_return ops::api_json({{"released", existed && !mounts.all().contains(id)}});
   }
-  const std::string problem = co_await mounts.confirm(id, kind);
-  if (problem.empty() && mounts.all().contains(id))
+  std::string problem;
+  bool is_lent = true;
+  if (kind == "copy") is_lent = co_await mounts.lend(id);
+  if (kind != "copy") problem = co_await mounts.confirm(id, kind);
+  if (is_lent && problem.empty() && mounts.all().contains(id))
     co_return ops::api_json(mount_json(mounts, id, true));
   co_return ops::api_error(409, "NOT_DONE",
                            problem.empty() ? "the mount was ended meanwhile" : problem);
@@ -184,9 +194,9 @@ SnapshotRoutes::Answer SnapshotRoutes::list_jobs(const ops::ApiRequest* request)
     };
     // Only the operator may see the digests that rm and bench name.
     const bool is_shown =
-        request->access == ops::ApiRequest::Access::admin ||
-        ((command.verb == "warm" || command.verb == "mount") && !is_hidden(command.shown_what()) &&
-         std::ranges::none_of(command.with, is_hidden));
+        request->may_act_for(command.caller.user()) ||
+        (!request->caller.is_user && (command.verb == "warm" || command.verb == "mount") &&
+         !is_hidden(command.shown_what()) && std::ranges::none_of(command.with, is_hidden));
     if (!job.is_open() || !is_shown) continue;
     list.push_back({{"id", std::to_string(id)},
                     {"verb", command.verb},
@@ -201,9 +211,13 @@ SnapshotRoutes::Answer SnapshotRoutes::cancel_job(const ops::ApiRequest* request
   unsigned long long id = 0;
   if (!mirror::parse_decimal(request->parameter("id").value_or(""), id))
     co_return ops::api_error(400, "NOT_BEGUN", "a job's id is a number; `waggle jobs` lists them");
+  const auto job = deps_.jobs.table().all().find(id);
+  if (job != deps_.jobs.table().all().end() &&
+      !request->may_act_for(job->second.command.caller.user()))
+    co_return ops::api_error(403, "FORBIDDEN", "users can cancel only their own jobs");
   const bool is_unwanted = request->parameter("leave") != "true" || deps_.jobs.leave(id);
   std::string problem;
-  if (is_unwanted) problem = co_await deps_.jobs.cancel(id, "canceled by an operator");
+  if (is_unwanted) problem = co_await deps_.jobs.cancel(id, "canceled with `waggle jobs cancel`");
   if (!problem.empty()) co_return ops::api_error(409, "NOT_DONE", problem);
   co_return ops::api_json({{"id", std::to_string(id)}, {"canceled", is_unwanted}});
 }

@@ -123,7 +123,10 @@ void Snapshots::share_names() {
     if (incomplete_.contains(id)) continue;
     for (const auto& [name, blob] : snapshot->names) {
       if (!inventory_.size_here(blob.digest)) continue;
-      names[name] = blob;
+      content::NamedBlob& shared = names[name];
+      const bool is_ordered = name.starts_with(ClusterLookups::ordered_prefix);
+      if (!is_ordered || blob.media_type > shared.media_type) shared = blob;
+      if (is_ordered) continue;
       refusals.insert(mirror::StoredListings::refusal_name_for(name));
       const bool is_pinned = pins_.holds(snapshot->pin, blob.digest);
       if (is_pinned && !name.ends_with(snapshot->version))
@@ -139,7 +142,7 @@ void Snapshots::share_names() {
 void Snapshots::note_pinned(const Snapshot& snapshot) {
   ClusterLookups::Names names = tag_names_of(snapshot.pin, inventory_);
   for (const auto& [name, listing] : snapshot.names) {
-    if (!name.ends_with(snapshot.version))
+    if (!name.ends_with(snapshot.version) && !name.starts_with(ClusterLookups::ordered_prefix))
       names[mirror::StoredListings::last_pin_name(name)] = listing;
   }
   for (const auto& [name, blob] : names) lookups_.keep(name, blob, ClusterLookups::Reach::cluster);

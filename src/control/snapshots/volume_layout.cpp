@@ -26,8 +26,25 @@ std::string cached_tree_of(const Snapshot& snapshot, const mirror::StoredListing
 }  // namespace
 
 void VolumeLayout::add_files(const Snapshot& snapshot, const std::string& prefix) {
-  for (const SnapshotEntry& file : snapshot.files)
-    add_parents(files.emplace_back(prefix + file.path, &file).first);
+  for (const SnapshotEntry& file : snapshot.files) {
+    if (!mirror::is_safe_path(file.path))
+      problem = mirror::quote_name(file.path) + " is not a safe relative path; exclude it";
+    files.push_back({prefix + file.path, file.size, file.digest});
+    add_parents(files.back().path);
+  }
+}
+
+void VolumeLayout::add_tree(const mirror::TreeManifest& manifest) {
+  using Kind = mirror::TreeEntry::Kind;
+  for (const mirror::TreeEntry& entry : manifest.entries) {
+    if (entry.kind == Kind::directory) directories.insert(entry.path);
+    if (entry.kind == Kind::link) links[entry.path] = entry.target;
+    if (!entry.is_file()) continue;
+    files.push_back({entry.path, entry.size, entry.digest,
+                     entry.size == 0 ? entry.digest : manifest.blobs.at(entry.blob).whole.digest,
+                     manifest.is_copied(entry) ? std::optional(entry.offset) : std::nullopt,
+                     entry.kind == Kind::executable, entry.modified_seconds});
+  }
 }
 
 void VolumeLayout::add_repository(const Snapshot& snapshot,

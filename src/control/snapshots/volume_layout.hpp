@@ -3,6 +3,7 @@
 
 #include "control/snapshots/snapshot.hpp"
 #include "mirror/huggingface/offline/stored_listing.hpp"
+#include "mirror/publications/tree_manifest.hpp"
 
 #include <map>
 #include <set>
@@ -12,13 +13,28 @@
 
 namespace waggle::node {
 
-/// All paths are relative to the tree's root. The snapshots must outlive the object.
+struct VolumeFile {
+  std::string path;
+  std::uint64_t size = 0;
+  Digest digest;
+  Digest blob = digest;  ///< that has its bytes
+  /// Set: the file is a copy of the blob from there on, and has the next two. Else it is a hard
+  /// link.
+  std::optional<std::uint64_t> offset{};
+  bool is_executable = false;
+  std::uint64_t modified_seconds = 0;
+};
+
+/// All paths are relative to the tree's root.
 struct VolumeLayout {
-  std::vector<std::pair<std::string, const SnapshotEntry*>> files;
+  std::vector<VolumeFile> files;
+  std::map<std::string, std::string> links;  ///< with their targets
+  std::string problem;                       ///< why it cannot be built
   std::map<std::string, std::string> texts;  ///< files that waggled writes, with their content
   std::set<std::string> directories{""};
 
   void add_files(const Snapshot& snapshot, const std::string& prefix = {});
+  void add_tree(const mirror::TreeManifest& manifest);
   /// As one repository of a Hugging Face cache. @param listing  the snapshot's, if it has one
   void add_repository(const Snapshot& snapshot,
                       const std::optional<mirror::StoredListing>& listing);

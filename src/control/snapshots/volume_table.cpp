@@ -60,12 +60,16 @@ std::string VolumeTable::reuse(TimePoint now, const MountRecord& wanted,
   for (auto& [id, volume] : volumes_) {
     const MountRecord& record = volume.record;
     if (record.directory != wanted.directory || record.layout != wanted.layout ||
-        record.is_ending() || volume.is_unmounted)
+        record.user != wanted.user || record.is_ending() || volume.is_unmounted)
       continue;
     if (record.snapshot_ids() == wanted.snapshot_ids() &&
         volume.snapshots.size() < snapshots.size())
       set_snapshots(now, volume, snapshots);
     if (!std::ranges::equal(volume.snapshots, snapshots, is_same)) continue;
+    // A publication may have been made public or private since.
+    if (volume.snapshots.front()->scope != snapshots.front()->scope &&
+        record.snapshot_ids() == wanted.snapshot_ids())
+      set_snapshots(now, volume, snapshots);
     volume.ready_at = now;
     return id;
   }

@@ -4,6 +4,8 @@
 #include "base/io/descriptor_driver.hpp"
 #include "base/io/read_file_driver.hpp"
 #include "base/io/selinux_driver.hpp"
+#include "base/io/user_ids_driver.hpp"
+#include "control/publications/publication.hpp"
 #include "mirror/huggingface/file_hasher_driver.hpp"
 #include "mirror/huggingface/model_reference.hpp"
 
@@ -23,23 +25,29 @@ namespace {
 constexpr mode_t tree_directory_mode = 0555;
 constexpr mode_t tree_file_mode = 0444;
 
+mode_t mode_of(const VolumeFile& file) { return file.is_executable ? 0555 : tree_file_mode; }
+
 /// @param source  null: the file gets `text`  @return 0 or an errno
-int write_tree_file(const std::string& path, const cache::BlobFile* source,
-                    std::string_view text = {}) {
+int write_tree_file(const std::string& path, const VolumeFile& wanted,
+                    const cache::BlobFile* source, std::string_view text = {}) {
   const Descriptor file(
       ::open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, tree_file_mode));
-  if (!file.is_open() || ::fchmod(file.get(), tree_file_mode) != 0) return errno;
+  if (!file.is_open() || ::fchmod(file.get(), mode_of(wanted)) != 0) return errno;
   const ssize_t written = ::write(file.get(), text.data(), text.size());
   if (written != std::ssize(text)) return written < 0 ? errno : ENOSPC;
-  auto offset = static_cast<off_t>(source == nullptr ? 0 : source->file_offset());
-  const off_t end = offset + static_cast<off_t>(source == nullptr ? 0 : source->size());
+  auto offset =
+      static_cast<off_t>(source == nullptr ? 0 : source->file_offset() + wanted.offset.value_or(0));
+  const off_t end = offset + static_cast<off_t>(wanted.size);
   while (source != nullptr && offset < end) {
     const ssize_t count =
         ::sendfile(file.get(), source->fd(), &offset, static_cast<std::size_t>(end - offset));
     if (count < 0 && errno != EINTR) return errno;
     if (count == 0) break;
   }
-  return (source == nullptr && text.empty()) || ::fdatasync(file.get()) == 0 ? 0 : errno;
+  // The copies of a publication are many, and are synced together.
+  return (source == nullptr && text.empty()) || wanted.offset || ::fdatasync(file.get()) == 0
+             ? 0
+             : errno;
 }
 
 }  // namespace
@@ -48,6 +56,16 @@ VolumeLayout VolumeTree::read_layout() const {
   using mirror::StoredListing;
   VolumeLayout layout;
   for (const SnapshotPtr& snapshot : snapshots_) {
+    if (Publication::of(*snapshot)) {
+      const Digest& digest = snapshot->files.front().digest;
+      const auto text = read_file(store_.blob(digest), mirror::TreeManifest::bytes_max);
+      const auto manifest = text && sha256_of(as_bytes(*text)) == digest
+                                ? mirror::TreeManifest::decode(*text)
+                                : std::nullopt;
+      if (manifest) layout.add_tree(*manifest);
+      if (!manifest) layout.problem = "its manifest is damaged; run the command again";
+      continue;
+    }
     if (!is_hub_cache_) {
       layout.add_files(*snapshot);
       continue;
@@ -63,14 +81,24 @@ VolumeLayout VolumeTree::read_layout() const {
   return layout;
 }
 
-int VolumeTree::verify(const SnapshotEntry& file, const std::string& path) const {
+bool VolumeTree::set_writable(const std::string& directory, bool is_writable) const {
+  mode_t mode = tree_directory_mode;
+  if (directory.empty() && reader_) {
+    const bool needs_acl = *reader_ != 0 && *reader_ != ::geteuid();
+    if (needs_acl && !admit_only(root_, *reader_)) return false;
+    mode = needs_acl ? 0550 : 0500;
+  }
+  return ::chmod((root_ + "/" + directory).c_str(), is_writable ? mode | S_IWUSR : mode) == 0;
+}
+
+int VolumeTree::verify(const VolumeFile& file, const std::string& path) const {
   struct stat status {};
   if (::lstat(path.c_str(), &status) != 0) return errno;
   if (!S_ISREG(status.st_mode) || static_cast<std::uint64_t>(status.st_size) != file.size)
     return EBADMSG;
   cache::FileStat times;
   times.modified_ns = status.st_mtim.tv_nsec;
-  if (times.is_unchanged() && (status.st_mode & 0777) == tree_file_mode) return 0;
+  if (times.is_unchanged() && (status.st_mode & 0777) == mode_of(file)) return 0;
   const Descriptor opened(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
   if (!opened.is_open()) return errno;
   mirror::FileHasher hasher({file.path, file.size, file.digest.hex()});
@@ -81,32 +109,39 @@ int VolumeTree::verify(const SnapshotEntry& file, const std::string& path) const
   if (!read && is_cancelled_()) return ECANCELED;
   if (!read || !hasher.matches()) return EBADMSG;
   static_cast<void>(cache::posix_file_ops().set_read_only(opened.get()));
+  if (!file.offset) return 0;
+  // Python uses a .pyc file only if its source has the time that it had at compilation.
+  const std::array<timespec, 2> marked{
+      {{0, UTIME_OMIT}, {static_cast<time_t>(file.modified_seconds), cache::FileStat::mark_ns}}};
+  ::futimens(opened.get(), marked.data());
+  if (::fchmod(opened.get(), mode_of(file)) != 0) return errno;
   return 0;
 }
 
-int VolumeTree::place(const SnapshotEntry& file, const std::string& path,
+int VolumeTree::place(const VolumeFile& file, const std::string& path,
                       const cache::BlobFile* foreign) const {
-  if (file.size == 0) return write_tree_file(path, nullptr);
-  const std::string blob = store_.blob(file.digest);
-  int number = 0;
-  if (foreign != nullptr) {
-    number = write_tree_file(path, foreign);
-  } else if (::link(blob.c_str(), path.c_str()) != 0) {
-    number = errno;
+  const std::string blob = store_.blob(file.blob);
+  int number = EXDEV;
+  if (foreign != nullptr || file.size == 0) {
+    number = write_tree_file(path, file, foreign);
+  } else if (!file.offset) {
+    number = ::link(blob.c_str(), path.c_str()) == 0 ? 0 : errno;
   }
   if (number == ENOENT) return EBADMSG;
-  // The blob is on another file system, has too many links, or belongs to another user.
+  // Besides the copies: the blob is on another file system, has too many links, or belongs to
+  // another user.
   if (number == EXDEV || number == EMLINK || number == EPERM) {
     const auto own =
         cache::BlobFile::open(cache::posix_file_ops(), blob, cache::BlobFile::Store::own);
-    if (own) number = write_tree_file(path, own->get());
+    if (!own) return own.error() == cache::CacheError::not_found ? EBADMSG : EIO;
+    number = write_tree_file(path, file, own->get());
   }
-  return number != 0 ? number : verify(file, path);
+  return number != 0 || (file.size == 0 && !file.offset) ? number : verify(file, path);
 }
 
-void VolumeTree::note(Outcome& outcome, const SnapshotEntry& file, int number) {
+void VolumeTree::note(Outcome& outcome, const VolumeFile& file, int number) {
   if (number == 0) return;
-  if (number == EBADMSG) outcome.damaged.insert(file.digest);
+  if (number == EBADMSG) outcome.damaged.insert(file.blob);
   std::string cause = std::generic_category().message(number);
   if (number == EBADMSG) cause = "the cached copy is damaged";
   if (number == EEXIST) cause = "another file or a directory has the same name";
@@ -116,13 +151,17 @@ void VolumeTree::note(Outcome& outcome, const SnapshotEntry& file, int number) {
 
 std::string VolumeTree::prune(const VolumeLayout& layout, std::set<std::string>& kept) const {
   namespace fs = std::filesystem;
-  if (::chmod(root_.c_str(), 0755) != 0) return {};
+  if (!set_writable("", true)) return {};
   kept.insert("");
-  const std::map<std::string, const SnapshotEntry*> files(layout.files.begin(), layout.files.end());
+  std::map<std::string_view, const VolumeFile*> files;
+  for (const VolumeFile& file : layout.files) files[file.path] = &file;
   const auto is_right = [&](const std::string& name, fs::file_type type) {
     const std::string path = root_ + "/" + name;
     if (type == fs::file_type::directory)
-      return layout.directories.contains(name) && ::chmod(path.c_str(), 0755) == 0;
+      return layout.directories.contains(name) && set_writable(name, true);
+    std::error_code unread;
+    if (const auto link = layout.links.find(name); link != layout.links.end())
+      return fs::read_symlink(path, unread).native() == link->second;
     if (type != fs::file_type::regular) return false;
     if (const auto text = layout.texts.find(name); text != layout.texts.end()) {
       const auto found = read_file(path, text->second.size() + 1);
@@ -153,15 +192,22 @@ std::string VolumeTree::prune(const VolumeLayout& layout, std::set<std::string>&
 
 VolumeTree::Outcome VolumeTree::build(const std::map<Digest, cache::BlobHandle>& foreign) const {
   const VolumeLayout layout = read_layout();
-  for (const auto& [name, file] : layout.files) {
-    if (!mirror::is_safe_path(file->path))
-      return {mirror::quote_name(file->path) + " is not a safe relative path; exclude it"};
-  }
+  if (!layout.problem.empty()) return {layout.problem};
   std::set<std::string> kept;
   Outcome outcome{prune(layout, kept)};
   if (outcome.problem.empty()) outcome = add_missing(layout, kept, foreign);
-  for (const std::string& directory : layout.directories)
-    ::chmod((root_ + "/" + directory).c_str(), tree_directory_mode);
+  for (const std::string& directory : layout.directories) {
+    if (!set_writable(directory, false) && outcome.problem.empty())
+      outcome.problem =
+          "cannot set the rights of the files: " + std::generic_category().message(errno) +
+          "; a private mount needs POSIX ACLs in node.data_dir, and waggled outside a user "
+          "namespace";
+  }
+  const auto is_new_copy = [&kept](const VolumeFile& file) {
+    return file.offset && !kept.contains(file.path);
+  };
+  if (std::ranges::any_of(layout.files, is_new_copy))
+    ::syncfs(Descriptor(::open(root_.c_str(), O_RDONLY | O_CLOEXEC)).get());
   return outcome;
 }
 
@@ -178,36 +224,46 @@ VolumeTree::Outcome VolumeTree::add_missing(
   }
   for (const auto& [name, text] : layout.texts) {
     if (kept.contains(name)) continue;
-    if (const int number = write_tree_file(root_ + "/" + name, nullptr, text))
+    if (const int number = write_tree_file(root_ + "/" + name, {}, nullptr, text))
       return failure(name, number);
   }
+  for (const auto& [name, target] : layout.links) {
+    if (!kept.contains(name) && ::symlink(target.c_str(), (root_ + "/" + name).c_str()) != 0)
+      return failure(name, errno);
+  }
   Outcome outcome;
-  for (const auto& [name, file] : layout.files) {
-    if (kept.contains(name)) continue;
-    const auto other = foreign.find(file->digest);
-    const int number =
-        place(*file, root_ + "/" + name, other == foreign.end() ? nullptr : other->second.get());
-    note(outcome, *file, number);
+  for (const VolumeFile& file : layout.files) {
+    if (kept.contains(file.path)) continue;
+    const auto other = foreign.find(file.blob);
+    const int number = place(file, root_ + "/" + file.path,
+                             other == foreign.end() ? nullptr : other->second.get());
+    note(outcome, file, number);
     if (number != 0 && number != EBADMSG) return outcome;
   }
   return outcome;
 }
 
 VolumeTree::Outcome VolumeTree::relink(const std::set<Digest>& blobs) const {
-  Outcome outcome;
-  const std::string staged = root_ + ".new";
   const VolumeLayout layout = read_layout();
-  for (const auto& [name, file] : layout.files) {
-    if (!blobs.contains(file->digest)) continue;
-    const std::filesystem::path path = root_ + "/" + name;
-    int number = place(*file, staged, nullptr);
+  Outcome outcome{layout.problem};
+  // Other users may enter the volume's folder, but not this one.
+  const std::string folder = root_ + ".new";
+  const std::string staged = folder + "/file";
+  remove(folder);
+  ::mkdir(folder.c_str(), 0700);
+  for (const VolumeFile& file : layout.files) {
+    if (!blobs.contains(file.blob)) continue;
+    const std::string parent = std::filesystem::path(file.path).parent_path();
+    int number = place(file, staged, nullptr);
     if (selinux_label_of(root_) == container_label) set_container_label(staged);
-    ::chmod(path.parent_path().c_str(), 0755);
-    if (number == 0 && ::rename(staged.c_str(), path.c_str()) != 0) number = errno;
-    ::chmod(path.parent_path().c_str(), tree_directory_mode);
+    if (number == 0 && (!set_writable(parent, true) ||
+                        ::rename(staged.c_str(), (root_ + "/" + file.path).c_str()) != 0))
+      number = errno;
+    static_cast<void>(set_writable(parent, false));
     ::unlink(staged.c_str());
-    note(outcome, *file, number);
+    note(outcome, file, number);
   }
+  remove(folder);
   return outcome;
 }
 

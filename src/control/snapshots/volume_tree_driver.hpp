@@ -22,13 +22,16 @@ class VolumeTree {
   };
 
   /// @param layout  "hf-cache" needs snapshots of the Hub
+  /// @param reader  set: no other user but root and waggled's may enter the tree
   /// @param is_cancelled  asked during long reads
   VolumeTree(cache::StorePaths store, std::string root, std::vector<SnapshotPtr> snapshots,
-             const std::string& layout, std::function<bool()> is_cancelled)
+             const std::string& layout, std::optional<std::uint32_t> reader,
+             std::function<bool()> is_cancelled)
       : store_(std::move(store)),
         root_(std::move(root)),
         snapshots_(std::move(snapshots)),
         is_hub_cache_(layout == "hf-cache"),
+        reader_(reader),
         is_cancelled_(std::move(is_cancelled)) {}
 
   /// Of an existing tree it keeps what is right, and removes or replaces the rest. A blob that
@@ -43,22 +46,25 @@ class VolumeTree {
 
  private:
   [[nodiscard]] VolumeLayout read_layout() const;
+  /// @param directory  below the root; empty: the root  @return false, with errno set
+  [[nodiscard]] bool set_writable(const std::string& directory, bool is_writable) const;
   /// @return 0, an errno, or EBADMSG if the bytes are wrong
-  [[nodiscard]] int place(const SnapshotEntry& file, const std::string& path,
+  [[nodiscard]] int place(const VolumeFile& file, const std::string& path,
                           const cache::BlobFile* foreign) const;
-  [[nodiscard]] int verify(const SnapshotEntry& file, const std::string& path) const;
+  [[nodiscard]] int verify(const VolumeFile& file, const std::string& path) const;
   /// Removes all that does not belong into the tree, and makes its directories writable.
   /// @param kept  gets the paths below the root that are left
   /// @return the problem, or empty
   [[nodiscard]] std::string prune(const VolumeLayout& layout, std::set<std::string>& kept) const;
   [[nodiscard]] Outcome add_missing(const VolumeLayout& layout, const std::set<std::string>& kept,
                                     const std::map<Digest, cache::BlobHandle>& foreign) const;
-  static void note(Outcome& outcome, const SnapshotEntry& file, int number);
+  static void note(Outcome& outcome, const VolumeFile& file, int number);
 
   cache::StorePaths store_;
   std::string root_;
   std::vector<SnapshotPtr> snapshots_;
   bool is_hub_cache_;
+  std::optional<std::uint32_t> reader_;
   std::function<bool()> is_cancelled_;
 };
 

@@ -5,6 +5,7 @@
 #include "base/assert.hpp"
 #include "base/io/async_driver.hpp"
 #include "base/io/page_cache_driver.hpp"
+#include "base/io/user_ids_driver.hpp"
 #include "base/text.hpp"
 #include "http/callback_gate_driver.hpp"
 #include "http/error.hpp"
@@ -107,6 +108,7 @@ HttpConnection::HttpConnection(Socket socket_in, std::shared_ptr<HttpServerShare
       buffer_(shared_->config.header_bytes_max + limits::http_target_bytes_max),
       watchdog_(socket.get_executor(), [this] { expire(); }) {
   request.client = client;
+  if (!client) request.uid = peer_uid_of(socket.native_handle());
 }
 
 asio::awaitable<void> HttpConnection::run() {

@@ -38,6 +38,7 @@ struct HttpRequest {
   std::optional<Endpoint> client;  ///< nullopt on a unix socket
   bool is_tls = false;
   bool is_http_1_0 = false;
+  std::optional<std::uint32_t> uid{};  ///< of the client on a unix socket, if it is known
   /// The first header of that name, case-insensitive; empty when absent.
   [[nodiscard]] std::string_view header(std::string_view name) const;
   [[nodiscard]] bool is_head() const { return method == "HEAD"; }

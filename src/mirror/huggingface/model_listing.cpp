@@ -69,6 +69,9 @@ ModelResult<void> ModelListing::add_page(std::string_view tree_json) {
 }
 
 ModelResult<std::vector<ModelFile>> ModelListing::files() const {
+  if (files_.empty() && !path_.empty())
+    return ModelError{"none of the repository's files at " + quote_name(path_) +
+                      " matches, or it has no such path"};
   if (listed_count_ == 0) return ModelError{"the repository has no files at this revision"};
   if (files_.empty()) {
     return ModelError{"none of the repository's " + std::to_string(listed_count_) +

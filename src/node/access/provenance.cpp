@@ -27,6 +27,8 @@ Supplier Supplier::of(content::Supply supply, const content::AccessPolicy& polic
                            supply.credential == content::Credential::caller;
   Supplier supplier{std::move(supply.place), supply.credential,
                     is_personal ? Audience::protocol : Audience::everybody};
+  // No port can approve a caller for a publication.
+  if (supplier.is_private_publication()) supplier.audience = Audience::place;
   supplier.audience = supplier.audience_under(policy);
   return supplier;
 }

@@ -24,6 +24,10 @@ struct Supplier {
   bool operator==(const Supplier&) const = default;
 
   [[nodiscard]] static Supplier of(content::Supply supply, const content::AccessPolicy& policy);
+  [[nodiscard]] bool is_private_publication() const {
+    return place.server == content::Place::publication_server &&
+           credential == content::Credential::caller;
+  }
   /// A setting of `challenge` also covers what came in earlier.
   [[nodiscard]] Audience audience_under(const content::AccessPolicy& policy) const {
     return policy.challenges(place.protocol) ? Audience::place : audience;

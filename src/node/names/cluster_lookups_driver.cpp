@@ -84,7 +84,7 @@ void ClusterLookups::hold(Names names, Pins pins, const std::set<std::string>& f
   }
   for (const auto& [name, value] : held_) {
     const auto current = last(name);
-    keep(name, current && exists(*current) ? *current : value, Reach::cluster);
+    keep(name, current && outranks(name, *current, value) ? *current : value, Reach::cluster);
     if (is_shared_) keys.push_back(key_of(name));
   }
   for (const auto& [name, value] : pins_) {
@@ -124,7 +124,9 @@ std::vector<content::NamedBlob> ClusterLookups::pinned(std::string_view name) co
       .values(own == pins_.end() ? std::nullopt : std::optional(own->second));
 }
 
-bool ClusterLookups::exists(const content::NamedBlob& value) const {
+bool ClusterLookups::outranks(std::string_view name, const content::NamedBlob& value,
+                              const content::NamedBlob& held) const {
+  if (name.starts_with(ordered_prefix)) return value.media_type >= held.media_type;
   return value.size > 0 && core_.distributor().known_size(value.digest).has_value();
 }
 
@@ -139,7 +141,8 @@ std::optional<content::NamedBlob> ClusterLookups::last(std::string_view name) co
                   known->second.observed_ms > core_.distributor().gossip().name_clock_ms(key))))
     value = known->second.value;
   const auto held = held_.find(name);
-  return held == held_.end() || (value && exists(*value)) ? value : held->second;
+  return held == held_.end() || (value && outranks(name, *value, held->second)) ? value
+                                                                                : held->second;
 }
 
 std::uint64_t ClusterLookups::key_of(std::string_view name) const {

@@ -68,7 +68,9 @@ class ClusterLookups final : public content::SharedLookups {
   void announce(const KeptName& name);
   void receive(const NodeId& from, const LookupMessage& message);
   void send(const LookupSend& send);
-  [[nodiscard]] bool exists(const content::NamedBlob& value) const;
+  /// True if the cluster's value counts instead of the one that this node holds.
+  [[nodiscard]] bool outranks(std::string_view name, const content::NamedBlob& value,
+                              const content::NamedBlob& held) const;
   /// Delivers the asker's outputs and sets its timer.
   void drain();
   boost::asio::awaitable<void> deliver_timeouts();

@@ -105,8 +105,7 @@ void check_data_dir(ConfigResult& result) {
   }
 }
 
-void check_ops_socket(ConfigResult& result) {
-  const std::string& socket = result.config.ops.socket;
+void check_ops_socket(ConfigResult& result, const char* key, const std::string& socket) {
   if (socket.empty()) return;
   const std::filesystem::path directory = full_path(socket).parent_path();
   const std::string data_dir = full_path(result.config.node.data_dir).lexically_normal();
@@ -117,9 +116,10 @@ void check_ops_socket(ConfigResult& result) {
   } else if (type != FileType::socket && type != FileType::not_found && type != FileType::none) {
     problem = "it exists and is not a socket";
   } else if (!directory.lexically_normal().string().starts_with(data_dir)) {  // made before it
-    problem = directory_problem(directory, socket != Config::Ops().socket);
+    problem = directory_problem(
+        directory, directory != std::filesystem::path(Config::Ops().socket).parent_path());
   }
-  if (!problem.empty()) result.fail("ops.socket", "cannot use " + socket + ": " + problem);
+  if (!problem.empty()) result.fail(key, "cannot use " + socket + ": " + problem);
 }
 
 void check_listeners(ConfigResult& result) {
@@ -193,7 +193,11 @@ void check_machine(ConfigResult& result) {
   restore_typed_paths(result);
   try_start_step(result, [&] { result.keys = cluster_keys(result); });
   check_data_dir(result);
-  check_ops_socket(result);
+  const Config::Ops& ops = result.config.ops;
+  check_ops_socket(result, "ops.socket", ops.socket);
+  check_ops_socket(result, "ops.user_socket", ops.user_socket);
+  if (!ops.socket.empty() && ops.user_socket == ops.socket)
+    result.fail("ops.user_socket", "it is the path of ops.socket; choose another one");
   check_listeners(result);
   check_required_files(result);
   check_upstream(result);

@@ -8,12 +8,14 @@
 #include "content/segments/object_version.hpp"
 #include "control/jobs/objects/object_files_driver.hpp"
 #include "control/jobs/objects/pinned_objects_driver.hpp"
+#include "control/jobs/objects/read_plan.hpp"
 #include "control/jobs/objects/warm_packs_driver.hpp"
 #include "control/jobs/snapshot_writer_driver.hpp"
 #include "control/jobs/whole_blob_driver.hpp"
 #include "control/snapshots/snapshots_driver.hpp"
 #include "http/error.hpp"
 #include "mirror/huggingface/file_hasher_driver.hpp"
+#include "node/core_loop_driver.hpp"
 #include "objects/api/object_reads_driver.hpp"
 #include "objects/s3/conditions.hpp"
 
@@ -31,7 +33,6 @@ namespace {
 
 namespace asio = boost::asio;
 
-constexpr std::size_t warm_objects_at_once = 16;
 constexpr std::size_t warm_small_objects_at_once = 64;
 constexpr int object_attempts_max = 3;
 /// A reader bypasses the cache when a peer stalls. If so little is missing, it is read again.
@@ -208,13 +209,14 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
       packs_->plan(snapshot_.pin, objects_, reads_.has_packs(request_.objects.bucket));
     const bool are_all_packed =
         std::ranges::all_of(objects_, [this](const auto& object) { return packs_->takes(object); });
-    worker_count_ = are_all_packed ? warm_small_objects_at_once : warm_objects_at_once;
+    worker_count_ = are_all_packed ? warm_small_objects_at_once : plan_.object_count;
     for (std::size_t i = worker_count_; i > 0; --i) spawn(&ObjectWarm::work);
   }
 
   asio::awaitable<void> reserve() {
     const SnapshotBuilder::Missing missing = [this] { return find_whole_blobs(); };
-    if (request_.options.mount) co_await builder_.reserve(&snapshot_, missing);
+    if (request_.options.mount || request_.options.user)
+      co_await builder_.reserve(&snapshot_, missing);
   }
 
   /// Fills objects_. @return the problem, or empty
@@ -372,30 +374,9 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
         co_return "";
       }
     }
-    if (!is_over() && reading->file.size > 0)
-      reading->body = reading->object.read({0, reading->file.size - 1}, piece_listener(*reading));
-    if (reading->body) reading->body->set_prefetch(!request_.options.mount);
-    std::erase_if(bodies_, [](const auto& body) { return body.expired(); });
-    bodies_.push_back(reading->body);
-    while (reading->body && !is_over()) {
-      const mirror::ByteRange rest{reading->read_bytes, reading->file.size - 1};
-      const auto part = co_await reading->body->next(rest, content::no_deadline);
-      reading->may_retry = part.has_error();
-      if (!part) co_return part.error().message();
-      if (part->size == 0 || is_over()) break;
-      if (writer_) failure = co_await writer_->append(&stream, *part);
-      if (failure) co_return failure->message;
-      bool is_written = true;
-      if (whole) is_written = co_await whole->append(*part);
-      if (is_over()) break;
-      if (!is_written) co_return deps_.why_not_kept(reading->file.size);
-      reading->read_bytes += part->size;
-      note_stored_pieces(*reading);
-      if (part->source == content::Source::local) {
-        progress_->add_present(part->size);
-      } else {
-        progress_->add_fetched(steady_now(), part->size);
-      }
+    while (!is_over() && reading->read_bytes < reading->file.size) {
+      const std::string problem = co_await read_range(reading, &stream, whole ? &*whole : nullptr);
+      if (!problem.empty()) co_return problem;
     }
     if (whole && !is_over()) {
       builder_.hold(whole->written().digest);
@@ -406,6 +387,62 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
     }
     if (writer_ && !is_over()) failure = co_await writer_->finish(&stream);
     co_return failure ? failure->message : std::string();
+  }
+
+  /// @param whole  may be null  @return the problem, or empty
+  asio::awaitable<std::string> read_range(Reading* reading, SnapshotWriter::Stream* stream,
+                                          WholeBlob* whole) {
+    // The pieces of a local bucket have any size.
+    const ReadPlan plan = reading->object.version.source ? plan_ : ReadPlan();
+    mirror::ByteRange rest{
+        reading->read_bytes,
+        std::min(reading->file.size, reading->read_bytes + plan.range_bytes) - 1};
+    reading->body = reading->object.read(rest, piece_listener(*reading));
+    reading->body->set_prefetch(!request_.options.mount);
+    std::erase_if(bodies_, [](const auto& body) { return body.expired(); });
+    bodies_.push_back(reading->body);
+    bool is_written = true;
+    while (is_written && !is_over()) {
+      const auto part = co_await reading->body->next(rest, content::no_deadline);
+      reading->may_retry = part.has_error();
+      if (!part) co_return part.error().message();
+      if (part->size == 0 || is_over()) break;
+      SnapshotWriter::Outcome failure;
+      if (writer_) failure = co_await writer_->append(stream, *part);
+      if (failure) co_return failure->message;
+      if (whole != nullptr && plan.buffers()) is_written = whole->buffer(*part);
+      if (whole != nullptr && !plan.buffers()) is_written = co_await whole->append(*part);
+      count(*reading, *part);
+      rest.first = reading->read_bytes;
+    }
+    if (is_written && !is_over() && rest.first <= rest.last)
+      co_return "it is shorter than its size";
+    if (is_written && whole != nullptr && plan.buffers())
+      is_written = co_await write_buffered(reading, whole);
+    co_return is_written || is_over() ? "" : deps_.why_not_kept(reading->file.size);
+  }
+
+  /// Waits until the last segment can be evicted.
+  asio::awaitable<bool> write_buffered(Reading* reading, WholeBlob* whole) {
+    reading->body.reset();
+    const TimePoint began = steady_now();
+    do {
+      co_await sleep_for(piece_poll_period);
+    } while (!is_over() && reading->seen_count < reading->pieces->size() &&
+             may_still_arrive(reading->pieces->back().digest, steady_now() - began));
+    note_stored_pieces(*reading);
+    if (is_over()) co_return false;
+    co_return co_await whole->flush();
+  }
+
+  void count(Reading& reading, const content::BodyPart& part) {
+    reading.read_bytes += part.size;
+    note_stored_pieces(reading);
+    if (part.source == content::Source::local) {
+      progress_->add_present(part.size);
+    } else {
+      progress_->add_fetched(steady_now(), part.size);
+    }
   }
 
   /// Tells a piece that was evicted from one that is still being written.
@@ -442,13 +479,17 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
   std::optional<std::uint64_t> find_whole_blobs() {
     const mirror::ObjectReference& name = request_.objects;
     whole_files_.find_earlier(name.is_url() ? name.shown() : "s3://" + name.bucket);
+    std::uint64_t file_bytes = 0;
     std::optional<std::uint64_t> bytes;
     for (const mirror::SelectedObject& object : objects_) {
       if (whole_files_.take(hash_of(object.key, mirror::s3::quote_etag(object.etag)), object.size))
         continue;
       // An object of one segment may be in the cache as that segment, so it does not count.
       bytes = bytes.value_or(0) + (object.size > mirror::segment_bytes ? object.size : 0);
+      file_bytes += object.size;
     }
+    if (request_.options.mount)
+      plan_ = ReadPlan::within(file_bytes, deps_.core.inventory().room_bytes());
     return bytes;
   }
 
@@ -543,6 +584,7 @@ class ObjectWarm final : public CacheJob, public std::enable_shared_from_this<Ob
   Snapshot snapshot_;
   std::shared_ptr<WarmPacks> packs_;  ///< null before the listing, and when the job is over
   ObjectFiles whole_files_;
+  ReadPlan plan_;
   std::unique_ptr<PinnedObjects> pinned_;                   ///< null in a local bucket
   std::vector<std::weak_ptr<content::BlobReader>> bodies_;  ///< that are being read
   std::unique_ptr<SnapshotWriter> writer_;                  ///< with a target directory

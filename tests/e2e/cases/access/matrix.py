@@ -3,6 +3,7 @@
 The routes and their groups are in harness/access/routes.py, and the callers in harness/access/origins.py."""
 
 import itertools
+import os
 
 from harness.access import content
 from harness.access.content import PROTOCOLS
@@ -11,7 +12,9 @@ from harness.access.origins import ANONYMOUS, COLLEAGUE, FORGER, LATECOMER, OWNE
 from harness.access.routes import FOREIGN_ROUTES, OWN_ROUTES
 from harness.access.tenants import WARM, Cell, Tenants, in_parallel, state_of
 from harness.cases import case, expect, long_case
+from harness.clients import http_get
 from harness.objects import NODE_KEYS
+from harness.operations.trees import User, open_to_users, write_tree
 
 # (what, whose it is, who brings it in). The node's credentials open what belongs to "fleet". They serve an anonymous caller
 # only under `open`; under `challenge`, `warm` is the only way in that uses them for images and models.
@@ -165,6 +168,27 @@ register(case, PROTOCOLS, is_full=False)
 for count in range(len(PROTOCOLS) + 1):
     for setting in itertools.combinations(PROTOCOLS, count):
         register(long_case, setting, is_full=True)
+
+
+@case("no route of any port gives away the private publications of two users, although all are open")
+def _(context):
+    tenants = Tenants(context, 2, ())
+    open_to_users(context.scratch, tenants.nodes)
+    first, peer = tenants.start().nodes
+    owners = {User(context.scratch, uid): content.image(tenants.origins, "team")[0] for uid in (1001, 1002)}
+    for user, blob in owners.items():
+        user.run(first, "publish", write_tree(os.path.join(user.home, "a"), {"a": blob.content}), f"waggle://{user.uid}")
+    cells = [Cell(node, blob, route, STRANGER, form, REFUSED, "published") for node in tenants.nodes for blob in owners.values()
+             for route in FOREIGN_ROUTES if blob.kind in route.kinds and route.group != "ops port" for form in route.forms]
+    faults = tenants.faults(cells)
+    for user in owners:
+        user.run(peer, "warm", f"waggle://{user.uid}")
+    tenants.restart()
+    faults += tenants.faults(cells)
+    expect(not faults, "\n    ".join(["", *faults]))
+    for node, path in itertools.product(tenants.nodes, ("blobs", "content", "names", "warm", "recent")):
+        shown = http_get(f"{node.ops}/api/v1/{path}").body
+        expect(b"waggle://" not in shown, f"{path} names a publication")
 
 
 # What each access key of harness/access/grants.py may do below each prefix.

@@ -15,6 +15,7 @@ from harness.objects import BACKED, Store
 from harness.objects import start_nodes as start_object_nodes
 from harness.operations.artifacts import make_artifact
 from harness.operations.commands import cached, finish, hashes, restart, run, run_json, start
+from harness.operations.trees import write_tree
 from harness.process import wait_for
 
 from .mount import MODEL, mounts, needs_root, sha256s
@@ -22,30 +23,33 @@ from .mount_jobs import jobs, volumes
 from .mount_space import stored_mib
 
 ARTIFACT, OBJECTS = f"{HOST}/model:v1", f"s3://{BACKED}/m/"
-NAMES = (MODEL, ARTIFACT, OBJECTS)
+PUBLICATION = "waggle://model"
+NAMES = (MODEL, ARTIFACT, OBJECTS, PUBLICATION)
 
 
 class World:
-    """The cache holds three mounts, three pins and two more versions."""
+    """The cache holds three mounts, four pins and two more versions."""
 
     def __init__(self, context, seed):
         self.context, self.random = context, random.Random(seed)
         self.hub, self.registry, self.store = MockHub(context.scratch), MockRegistry(context.scratch), Store(context.scratch)
         self.repo = self.hub.add("org/model", {"a": b""})
         self.current, self.shown, self.pushes, self.fillers = {}, {}, 0, []
-        for name in NAMES:
-            self.push(name)
         upstream = {"registries": {HOST: {"endpoint": self.registry.endpoint}},
                     "allow_local": [self.store.relay.address, self.hub.cdn.removeprefix("http://")]}
-        config = merged(self.hub.config(), {"upstream": upstream, "cache": {"max_bytes": "19MiB"}})
+        config = merged(self.hub.config(), {"upstream": upstream, "cache": {"max_bytes": "21MiB"}})
         self.node, self.peer = start_object_nodes(context, 2, self.store, config).nodes
         self.directories = [f"{context.scratch.path}/{letter}" for letter in "abc"]
+        for name in NAMES:
+            self.push(name)
 
     def push(self, name):
         files = {path: self.random.randbytes(MIB) for path in "ab"}
         self.current[name], self.pushes = sha256s(files), self.pushes + 1
         if name == MODEL:
             self.repo.commit({path: Lfs(content) for path, content in files.items()})
+        elif name == PUBLICATION:
+            run(self.node, "publish", write_tree(self.context.scratch.dir("source"), files), name, "--keep", 1)
         elif name == ARTIFACT:
             self.registry.push(make_artifact(self.context.scratch, f"push{self.pushes}", files), "v1", "model")
         else:
@@ -95,6 +99,8 @@ class World:
     def remove(self, name):
         run(self.node, "warm", name)
         run(self.node, "rm", name, status=int(any(name == other for other, _ in self.shown.values())))
+        if name == PUBLICATION:
+            self.push(name)
 
     def cancel(self, _):
         self.push(MODEL)
@@ -129,7 +135,7 @@ class World:
         for directory in self.shown:
             run(self.node, "umount", directory)
         for name in (*NAMES, *self.fillers):
-            run(self.node, "rm", name)
+            run(self.node, "rm", name, "--all")
         wait_for(lambda: run(self.node, "gc") and stored_mib(self.node) == stored_mib(self.peer) == 0, 20, "no file is left")
         expect_equal((jobs(self.node), volumes(self.node)), ([], []), "the jobs and volumes")
         wait_for(lambda: not cached(self.node, "pinned"), 10, "nothing is held")

@@ -77,6 +77,16 @@ def _(context):
     expect_equal((hashes_in(directory), len(store.relay.requests)), (sha256s(files), before), "the files and requests")
 
 
+@case("objects mount in a cache that is hardly larger than they are, and serve a peer from there")
+def _(context):
+    store, files, nodes = start_with_objects(context, {"cache": {"max_bytes": "36MiB"}})
+    for node in nodes:
+        before = store.relay.sent_bytes()
+        run(node, "mount", PREFIX, context.scratch.dir(node.name, "model"))
+        expect_equal(hashes_in(context.scratch.dir(node.name, "model")), sha256s(files), "the files")
+    expect(store.relay.sent_bytes() - before < MIB, "the store has sent an object again")
+
+
 @case("below a lowered quota, a commit that changes only a README can be mounted, and one with new weights cannot")
 def _(context):
     hub, _, (node,) = start_with_model(context)

@@ -1,0 +1,50 @@
+// Reads a file or a directory tree with the caller's rights, and notices changes meanwhile.
+#pragma once
+
+#include "base/io/descriptor_driver.hpp"
+#include "mirror/publications/tree_manifest.hpp"
+
+#include <array>
+#include <map>
+#include <string>
+
+namespace waggle::cli {
+
+class LocalTree {
+ public:
+  /// Follows a link only if it is the path itself. A file becomes a tree of one entry.
+  [[nodiscard]] static mirror::ModelResult<LocalTree> scan(const std::string& path);
+
+  [[nodiscard]] const mirror::TreeManifest& outline() const { return outline_; }
+  /// Fails if it is not the file that was scanned.
+  [[nodiscard]] mirror::ModelResult<Descriptor> open(const mirror::TreeEntry& entry) const;
+  /// The next bytes of all files in order; empty at the end. Valid until the next call.
+  [[nodiscard]] mirror::ModelResult<ByteView> read();
+  /// Scans again, and names the first difference.
+  [[nodiscard]] mirror::ModelResult<void> check_unchanged() const;
+
+ private:
+  /// Inode, size, and the times of modification and change.
+  using Stamp = std::array<std::int64_t, 6>;
+
+  [[nodiscard]] std::string full_path(const std::string& relative) const {
+    return is_file_ ? root_ : root_ + "/" + relative;
+  }
+  [[nodiscard]] mirror::ModelResult<void> add(const std::string& relative);
+  [[nodiscard]] mirror::ModelResult<void> add_children(const std::string& prefix);
+  [[nodiscard]] mirror::ModelError changed(const std::string& relative) const;
+
+  std::string root_;
+  bool is_file_ = false;
+  mirror::TreeManifest outline_;
+  std::map<std::string, Stamp> stamps_;
+  std::size_t next_ = 0;  ///< the entry that read() is at
+  std::uint64_t offset_ = 0;
+  Descriptor file_;
+  Bytes buffer_;
+};
+
+/// "cannot ACTION 'PATH': " and errno's text.
+[[nodiscard]] mirror::ModelError path_error(std::string_view action, const std::string& path);
+
+}  // namespace waggle::cli

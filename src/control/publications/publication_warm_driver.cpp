@@ -1,0 +1,225 @@
+// `waggle warm` and `mount` of a publication, which may still be a draft.
+#include "base/io/async_driver.hpp"
+#include "control/publications/delta_files_driver.hpp"
+#include "control/publications/draft.hpp"
+#include "control/snapshots/snapshots_driver.hpp"
+
+#include <deque>
+#include <set>
+
+namespace waggle::node {
+namespace {
+
+namespace asio = boost::asio;
+
+constexpr std::size_t publication_blobs_at_once = 16;
+constexpr Duration publication_poll_period = std::chrono::milliseconds(5);
+
+class PublicationWarm final : public CacheJob,
+                              public std::enable_shared_from_this<PublicationWarm> {
+ public:
+  PublicationWarm(PublicationDeps deps, PublicationRequest request,
+                  std::shared_ptr<JobProgress> progress)
+      : deps_(std::move(deps)), request_(std::move(request)), progress_(std::move(progress)) {}
+
+  void start() override {
+    spawn(deps_.job.executor, run(shared_from_this(), &PublicationWarm::warm));
+  }
+  void cancel() override {
+    blobs_.cancel();
+    builder_.cancel();
+  }
+  bool stop(const std::string& problem) override {
+    if (!builder_.stop(problem)) return false;
+    blobs_.interrupt();
+    return true;
+  }
+
+ private:
+  using Step = asio::awaitable<void> (PublicationWarm::*)();
+  static asio::awaitable<void> run(std::shared_ptr<PublicationWarm> job, Step step) {
+    co_await ((*job).*step)();
+  }
+
+  [[nodiscard]] bool is_over() const { return blobs_.is_over(); }
+
+  asio::awaitable<void> warm() {
+    co_await blobs_.wait_until_ready();
+    if (request_.command.draft.empty()) {
+      resolve();
+    } else {
+      co_await follow_draft();
+    }
+    if (!is_over()) co_await blobs_.set_publication(publication_);
+    if (!is_over()) co_await read_manifest();
+    if (!is_over()) co_await fetch_all();
+    if (is_over()) blobs_.interrupt();
+    while (worker_count_ > 0) co_await sleep_for(publication_poll_period);
+    if (!is_over()) add_snapshot();
+    co_await builder_.finish();
+  }
+
+  void resolve() {
+    const auto found = Publication::find(deps_.job.lookups, request_.name);
+    if (!found) {
+      progress_->note_not_found();
+      return blobs_.fail("no node has it; `waggle ls --names --all` lists the publications");
+    }
+    publication_ = *found;
+    if (request_.name.version.empty() && !deps_.job.store.is_available(found->manifest.digest))
+      fall_back();
+    const ops::NodeCommand& command = request_.command;
+    if (command.as_caller ? !publication_.is_public : !publication_.is_readable_by(command.caller))
+      blobs_.fail(publication_.refusal() + ", and is not public");
+  }
+
+  /// Takes the newest version that this node has whole.
+  void fall_back() {
+    std::uint64_t best = 0;
+    std::string version;
+    for (const auto& [id, snapshot] : deps_.job.snapshots.all()) {
+      const auto other =
+          snapshot->pin.name == request_.name.name ? Publication::of(*snapshot) : std::nullopt;
+      if (!other || other->owner != publication_.owner || other->sequence <= best ||
+          !deps_.job.snapshots.state_of(*snapshot).is_complete)
+        continue;
+      publication_ = *other;
+      best = other->sequence;
+      version = snapshot->version;
+    }
+    if (best > 0) progress_->warn("no live node has the newest version, so this is " + version);
+  }
+
+  /// Its blobs count as private until the end.
+  asio::awaitable<void> follow_draft() {
+    co_await blobs_.set_publication(publication_);
+    Draft draft(deps_.job.lookups, request_.command.draft);
+    for (TimePoint heard = steady_now(); !is_over();) {
+      while (const auto blob = draft.take_blob()) want(*blob);
+      if (const auto result = draft.result()) {
+        publication_ = Publication::decode(*result).value_or(Publication());
+        if (publication_.manifest.size == 0) blobs_.fail("the publication has failed");
+        break;
+      }
+      if (draft.take_beat()) heard = steady_now();
+      if (steady_now() - heard > Draft::silence_max)
+        blobs_.fail("the publishing node has been silent for 30 s");
+      co_await sleep_for(publication_poll_period);
+    }
+  }
+
+  asio::awaitable<void> read_manifest() {
+    const std::string problem = co_await blobs_.fetch(publication_.manifest);
+    if (!problem.empty()) co_return blobs_.fail(problem);
+    progress_->take_back(publication_.manifest.size);
+    manifest_ = co_await blobs_.read_manifest(publication_.manifest);
+    if (!manifest_) co_return blobs_.fail("its manifest is damaged, or of a newer waggled");
+    const auto version = std::make_shared<Digest>();
+    const std::function<bool()> hash = [version, manifest = manifest_] {
+      *version = manifest->version();
+      return true;
+    };
+    co_await blobs_.on_worker(hash);
+    if (!version->to_string().starts_with(request_.name.version))
+      co_return blobs_.fail("no node has this version");
+    content::Piece shown = publication_.manifest;
+    if (!request_.options.selection().empty()) {
+      manifest_ =
+          std::make_shared<mirror::TreeManifest>(manifest_->select(request_.options.filter));
+      if (manifest_->file_count() == 0)
+        blobs_.fail("no file matches; a pattern must match the whole path, as '*.json' does");
+      const std::string text = manifest_->encode();
+      shown = co_await blobs_.store(as_bytes(text));
+    }
+    snapshot_ = publication_.snapshot(request_.name.name, *version, *manifest_, shown);
+  }
+
+  asio::awaitable<void> fetch_all() {
+    for (const mirror::TreeBlob& blob : manifest_->blobs) blobs_.adopt(blob.whole.digest);
+    const SnapshotBuilder::Missing missing = [this] {
+      std::optional<std::uint64_t> bytes;
+      for (const mirror::TreeBlob& blob : manifest_->blobs) {
+        if (!blobs_.is_here(blob.whole.digest)) bytes = bytes.value_or(0) + blob.whole.size;
+      }
+      return bytes;
+    };
+    co_await builder_.reserve(&snapshot_, missing);
+    for (const mirror::TreeBlob& blob : manifest_->blobs) want(blob);
+    while (worker_count_ > 0 && !is_over()) co_await sleep_for(publication_poll_period);
+  }
+
+  void want(const mirror::TreeBlob& blob) {
+    if (is_over() || !wanted_.insert(blob.whole.digest).second) return;
+    builder_.hold(blob.whole.digest);
+    progress_->add_size(blob.whole.size);
+    progress_->begin_fetching();
+    if (blobs_.is_here(blob.whole.digest)) return progress_->add_present(blob.whole.size);
+    queue_.push_back(blob);
+    if (worker_count_ == publication_blobs_at_once) return;
+    ++worker_count_;
+    spawn(deps_.job.executor, run(shared_from_this(), &PublicationWarm::work));
+  }
+
+  asio::awaitable<void> work() {
+    while (!is_over() && !queue_.empty()) {
+      const mirror::TreeBlob blob = queue_.front();
+      queue_.pop_front();
+      const bool is_rebuilt = co_await rebuild(blob);
+      if (is_rebuilt) continue;
+      const std::string problem = co_await blobs_.fetch(blob.whole);
+      if (!problem.empty()) blobs_.fail(problem);
+    }
+    --worker_count_;
+  }
+
+  asio::awaitable<bool> rebuild(mirror::TreeBlob blob) {
+    if (blob.delta.size == 0 || !blobs_.is_here(blob.base)) co_return false;
+    const std::string problem = co_await blobs_.fetch(blob.delta);
+    if (!problem.empty()) co_return false;
+    const bool is_rebuilt = co_await rebuild_from_delta(&blobs_, blob);
+    progress_->take_back(blob.delta.size);
+    if (is_rebuilt) progress_->add_fetched(steady_now(), blob.whole.size);
+    co_return is_rebuilt;
+  }
+
+  void add_snapshot() {
+    for (const mirror::TreeBlob& blob : manifest_->blobs) {
+      if (blob.delta.size > 0 && blobs_.is_here(blob.delta.digest))
+        snapshot_.parts.push_back({"", blob.delta.size, blob.delta.digest});
+      if (!blobs_.is_here(blob.whole.digest))
+        blobs_.fail("a file was lost during the download; run the command again");
+    }
+    // A pin of the name moves to the newest version; a pin of one version leaves the others alone.
+    const bool moves_pin = request_.options.pin && request_.name.version.empty() &&
+                           request_.options.selection().empty();
+    SnapshotPtr made = deps_.job.snapshots.find(snapshot_.id());
+    const bool is_pinned = made && deps_.job.snapshots.state_of(*made).is_pinned;
+    if (!made || made->files != snapshot_.files || made->names != snapshot_.names)
+      made = builder_.seal(std::move(snapshot_));
+    builder_.add(made,
+                 [name = moves_pin && !is_pinned ? request_.name.name : ""](
+                     const cache::ImagePin& pin) { return !name.empty() && pin.name == name; });
+  }
+
+  PublicationDeps deps_;
+  PublicationRequest request_;
+  std::shared_ptr<JobProgress> progress_;
+  SnapshotBuilder builder_{deps_.job, request_.options, progress_};
+  PublicationBlobs blobs_{deps_, request_.name.name, builder_, *progress_};
+  Publication publication_;
+  std::shared_ptr<const mirror::TreeManifest> manifest_;
+  Snapshot snapshot_;
+  std::set<Digest> wanted_;
+  std::deque<mirror::TreeBlob> queue_;
+  std::size_t worker_count_ = 0;
+};
+
+}  // namespace
+
+std::shared_ptr<CacheJob> make_publication_warm(const PublicationDeps& deps,
+                                                PublicationRequest request,
+                                                std::shared_ptr<JobProgress> progress) {
+  return std::make_shared<PublicationWarm>(deps, std::move(request), std::move(progress));
+}
+
+}  // namespace waggle::node

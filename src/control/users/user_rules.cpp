@@ -1,0 +1,106 @@
+// Options are allowed one by one, so a new one is closed to users until it is listed here.
+#include "control/users/user_rules.hpp"
+
+#include "base/user_text.hpp"
+#include "config/config.hpp"
+#include "control/publications/publication.hpp"
+
+namespace waggle::node {
+
+std::string user_problem(const ops::NodeCommand& command, const Config& config) {
+  if (!command.caller.is_user) return {};
+  if (command.caller.uid == ops::LocalCaller::unknown)
+    return std::string(ops::LocalCaller::unknown_problem);
+  const std::string& verb = command.verb;
+  if (!command.nodes.empty() || !command.draft.empty())
+    return "only an operator can command other nodes; run the command on each node, as with srun";
+  const bool removes = verb == "rm" || verb == "unpin";
+  if (removes && !mirror::PublicationName::is_meant(command.what))
+    return "users can " + verb + " only their own publications";
+  if (!removes && verb != "warm" && verb != "mount" && verb != "publish")
+    return "only an operator can " + verb;
+  ops::NodeCommand allowed{.verb = verb,
+                           .what = command.what,
+                           .pin = verb == "publish",
+                           .include = command.include,
+                           .exclude = command.exclude,
+                           .mount = verb == "mount" ? command.mount : "",
+                           .layout = command.layout,
+                           .replace = command.replace,
+                           .offline = command.offline,
+                           .with = command.with,
+                           .caller = command.caller};
+  if (allowed != command)
+    return "only an operator can use --pin, --to, --from and --mount; use `waggle mount` or "
+           "`waggle get`";
+  if (command.offline && needs_own_credentials(command, config) &&
+      !mirror::names_model(command.what))
+    return "only an operator can use --offline here, because the origin must approve each user";
+  return {};
+}
+
+bool needs_own_credentials(const ops::NodeCommand& command, const Config& config) {
+  if (!command.caller.is_user) return command.as_caller;
+  const mirror::ContentName name = mirror::read_content_name(command.what);
+  if (std::holds_alternative<mirror::PublicationName>(name)) return false;
+  if (std::holds_alternative<mirror::ModelReference>(name)) return true;
+  const auto* objects = std::get_if<mirror::ObjectReference>(&name);
+  if (objects != nullptr && !objects->is_url())
+    return config.objects.access != "open" || !config.objects.access_keys_file.empty() ||
+           config.objects.bind.empty();
+  return config.mirror.access != "open" || config.mirror.bind.empty();
+}
+
+std::optional<std::uint32_t> sole_reader_of(const Volume& volume) {
+  for (const SnapshotPtr& snapshot : volume.snapshots) {
+    const auto publication = Publication::of(*snapshot);
+    if (publication ? publication->is_public : snapshot->scope == "public") continue;
+    return publication ? publication->owner : volume.record.user;
+  }
+  return std::nullopt;
+}
+
+void UserUsage::add(const Snapshot& snapshot) {
+  for (const auto* entries : {&snapshot.files, &snapshot.parts}) {
+    for (const SnapshotEntry& entry : *entries) {
+      if (counted_.insert(entry.digest).second) bytes_ += entry.size;
+    }
+  }
+}
+
+void UserUsage::add_pinned(const Snapshot& snapshot) {
+  const auto publication = Publication::of(snapshot);
+  if (publication && publication->owner == uid_) add(snapshot);
+}
+
+void UserUsage::add_volumes(const VolumeTable& volumes) {
+  for (const auto& [id, volume] : volumes.all()) {
+    if (volume.record.user != uid_) continue;
+    ++volume_count_;
+    for (const SnapshotPtr& snapshot : volume.snapshots) {
+      add(*snapshot);
+      bytes_ += copied_bytes_of(*snapshot);
+    }
+  }
+}
+
+void UserUsage::add_jobs(const JobTable& jobs, JobId own) {
+  const std::string& subject = jobs.all().at(own).command.what;
+  for (const auto& [id, job] : jobs.all()) {
+    // Jobs of one name share a download.
+    if (job.command.caller.user() == uid_ && job.command.what != subject && job.need &&
+        !job.progress->has_ended())
+      bytes_ += job.need->bytes;
+  }
+}
+
+std::string UserUsage::problem(std::uint64_t more_bytes, std::uint64_t bytes_max) const {
+  if (volume_count_ > user_volumes_max)
+    return "a user has the limit of 256 mounts on a node; see `waggle mount`";
+  if (bytes_ + more_bytes <= bytes_max) return {};
+  return "your mounts and publications on this node would take " +
+         format_bytes(bytes_ + more_bytes) + ", and your quota (cache.max_user_bytes) is " +
+         format_bytes(bytes_max) + "; use `waggle umount` or `waggle rm`";
+}
+
+}  // namespace waggle::node

@@ -1,0 +1,25 @@
+// How users name a publication: waggle://NAME[@VERSION].
+#pragma once
+
+#include "mirror/huggingface/model_reference.hpp"
+
+#include <string>
+#include <string_view>
+
+namespace waggle::mirror {
+
+struct PublicationName {
+  static constexpr std::string_view scheme = "waggle://";
+  static constexpr std::size_t version_digits_min = 12;
+
+  std::string name;       ///< with the scheme
+  std::string version{};  ///< "sha256:" and 12 to 64 hex digits; empty: the newest
+
+  [[nodiscard]] static bool is_meant(std::string_view typed);
+  [[nodiscard]] static ModelResult<PublicationName> parse(std::string_view typed);
+  [[nodiscard]] std::string to_string() const {
+    return version.empty() ? name : name + "@" + version;
+  }
+};
+
+}  // namespace waggle::mirror

@@ -1,0 +1,139 @@
+"""`waggle publish`: trees, versions, deltas and failures."""
+
+import hashlib
+import os
+import pathlib
+import random
+import signal
+import time
+
+from harness.cases import case, expect, expect_equal
+from harness.hub_clients import IS_SOAK
+from harness.image import MIB
+from harness.operations.commands import cached, finish, restart, run, run_json, start
+from harness.operations.trees import change_values, describe_tree, write_tree
+from harness.process import wait_for
+
+from ..volumes.mount import start_with_model
+from ..volumes.mount_jobs import jobs, volumes
+from ..volumes.mount_space import stored_mib
+
+NAME = "waggle://team/model"
+
+
+def peer_bytes(node):
+    return node.metrics().total("waggle_bytes_total", source="peer")
+
+
+def mounted(context, node, name=NAME):
+    directory = f"{context.scratch.path}/{node.name}-mount"
+    run(node, "mount", name, directory, "--replace")
+    return describe_tree(directory)
+
+
+@case("a tree with programs, links, empty directories and odd names is the same in a mount and a copy on another node")
+def _(context):
+    _, _, (first, second) = start_with_model(context, 2)
+    files = {"bin/run": b"#!/bin/sh\n", "bin/large": os.urandom(MIB), "a b/line\nbreak\\": b"odd", "empty": b"",
+             os.fsdecode(b"latin\xe9"): b"odd", "weights": os.urandom(3 * MIB + 1), "a b.txt": b"sorts between"}
+    source, outside, copy = write_tree(context.scratch.dir("source"), files), context.scratch.dir("outside"), context.scratch.dir("copy")
+    for name in ("bin/run", "bin/large"):
+        os.chmod(f"{source}/{name}", 0o755)
+    os.makedirs(f"{source}/void/void")
+    os.symlink(outside, f"{source}/out")
+    os.symlink("../nowhere", f"{source}/bin/dangling")
+    published = run_json(first, "publish", source, NAME)
+    expect_equal((published["name"], published["bytes"], published["files"]), (NAME, sum(map(len, files.values())), 7), "the JSON")
+    expect_equal(mounted(context, second), describe_tree(source), "the mount")
+    expect_equal(run_json(second, "get", NAME, "-o", copy)["version"], published["version"], "the version")
+    expect_equal(run_json(second, "publish", copy, "waggle://copy")["version"], published["version"], "the copy's version")
+    expect_equal(run(first, "who-has", NAME).stdout.split(), ["n1", "n2"], "the holders")
+    run(second, "get", NAME, "-o", f"{copy}-part", "--include", "bin/r*")
+    expect_equal(set(describe_tree(f"{copy}-part")), {"bin", "bin/run"}, "a selection")
+    os.unlink(f"{source}/out")
+    run(first, "publish", write_tree(source, {"out/file": b"inside"}), NAME)
+    run(second, "get", NAME, "-o", copy)
+    expect_equal((describe_tree(copy), os.listdir(outside)), (describe_tree(source), []), "after a link became a directory")
+    run(first, "publish", f"{source}/weights", NAME)
+    expect_equal(set(mounted(context, second)), {"weights"}, "a single file")
+
+
+@case("the next version moves only its changes; a node with no base or a damaged one takes the whole file")
+def _(context):
+    _, _, nodes = start_with_model(context, 4)
+    weights = os.urandom(8 * MIB)
+    source = write_tree(context.scratch.dir("source"), {"weights": weights, "same": os.urandom(2 * MIB), "late": bytes(3 * MIB + 1),
+                                                        **{f"small/{number}": os.urandom(50_000) for number in range(40)}})
+    run(nodes[0], "publish", source, NAME, "--nodes", "n[2-3]")
+    digest, before = hashlib.sha256(weights).hexdigest(), peer_bytes(nodes[1])
+    with open(f"{nodes[2].config['node']['data_dir']}/blobs/sha256/{digest[:2]}/{digest}", "r+b") as file:
+        file.write(b"damaged")
+    change_values(f"{source}/weights", 0.02)
+    run(nodes[0], "publish", write_tree(source, {"small/7": b"new", "late": bytes(3 * MIB) + b"!"}), NAME, "--all")
+    expect(0 < peer_bytes(nodes[1]) - before < len(weights) / 20, f"n2 received {peer_bytes(nodes[1]) - before} bytes")
+    nodes[0].stop()
+    for node in nodes[1:]:
+        expect_equal(mounted(context, node), describe_tree(source), node.name)
+
+
+@case("two versions stay pinned, the newest outlasts restarts, and rm gives the name back to the previous one")
+def _(context):
+    _, _, (first, second) = start_with_model(context, 2)
+    sources = [write_tree(context.scratch.dir(str(number)), {"a": os.urandom(MIB)}) for number in range(3)]
+    versions = [run_json(first, "publish", source, NAME)["version"] for source in sources]
+    expect_equal({row["version"] for row in run_json(first, "ls", "--names")["content"] if row["pinned"]}, set(versions[1:]), "the pins")
+    expect_equal(mounted(context, second, f"{NAME}@{versions[0][7:19]}"), describe_tree(sources[0]), "the first version")
+    first.stop()
+    wait_for(lambda: second.alive_members() == 1, 30, "the publisher has left")
+    expect("newest version" in run(second, "warm", NAME).stderr, "an older version came without a warning")
+    restart([first, second])
+    wait_for(lambda: mounted(context, second) == describe_tree(sources[2]), 20, "the newest version")
+    run(second, "umount", f"{context.scratch.path}/n2-mount")
+    run(first, "rm", f"{NAME}@{versions[2]}", "--all")
+    wait_for(lambda: run_json(first, "get", NAME, "-o", context.scratch.dir("copy"))["version"] == versions[1], 20, "the previous one")
+    run(first, "rm", NAME, "--all")
+    run(second, "warm", NAME, status=1)
+    wait_for(lambda: not any(cached(node) or volumes(node) for node in (first, second)), 20, "nothing is left")
+
+
+@case("a pipe, a file that changes and a full cache give clear errors, and the previous version stays")
+def _(context):
+    _, _, (first, second) = start_with_model(context, 2, {"cache": {"max_bytes": "32MiB"}})
+    source = write_tree(context.scratch.dir("source"), {"a": b"first"})
+    previous = describe_tree(source)
+    run(first, "publish", source, NAME)
+    os.mkfifo(f"{source}/pipe")
+    expect("pipe' is a device" in run(first, "publish", source, NAME, status=1).stderr, "a pipe")
+    os.unlink(f"{source}/pipe")
+    write_tree(source, {"large": bytes(40 * MIB)})
+    expect("the cache is full" in run(first, "publish", source, NAME, "--all", status=1).stderr, "a full cache")
+    write_tree(source, {"large": os.urandom(4 * MIB)})
+    first.process.signal(signal.SIGSTOP)
+    command = start(context, first, "publish", source, NAME)
+    wait_for(lambda: any(path.is_socket() for path in pathlib.Path(f"/proc/{command.pid}/fd").iterdir() if int(path.name) > 2),
+             30, "the command has listed the files")
+    write_tree(source, {"a": b"other"})
+    first.process.signal(signal.SIGCONT)
+    expect("/a' changed" in finish(command, 1), "a change")
+    wait_for(lambda: not jobs(first) and not jobs(second) and stored_mib(first) == 0, 20, "no job or file is left")
+    expect_equal(mounted(context, second), previous, "the version")
+
+
+@case("killing the command or its daemon at any moment leaves the old or the new version, whole")
+def _(context):
+    _, _, nodes = start_with_model(context, 2)
+    source, chance = write_tree(context.scratch.dir("source"), {name: os.urandom(2 * MIB) for name in "abc"}), random.Random(1)
+    began = time.monotonic()
+    run(nodes[0], "publish", source, NAME, "--all")
+    seconds, known = time.monotonic() - began, [describe_tree(source)]
+    for turn in range(40 if IS_SOAK else 4):
+        known.append(describe_tree(write_tree(source, {name: os.urandom(2 * MIB) for name in "abc"})))
+        command = start(context, nodes[0], "publish", source, NAME, "--all")
+        time.sleep(chance.uniform(0, seconds))
+        if turn % 2:
+            nodes[0].kill9()
+            restart(nodes)
+        command.kill()
+        command.communicate()
+        shown = [known.index(mounted(context, node)) for node in nodes]
+        del known[:min(shown)]
